@@ -4,7 +4,8 @@
 foreach name : ['base', 'shamir', 'export']
   if get_option('ct_check')
     exe = executable('ct_' + name, 'test_' + name + '.c', c_args: test_args,
-      include_directories: test_inc, objects: lib_test.extract_objects('test.c'), link_with: core_libs, dependencies: crypto_deps,
+      include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps,
+      objects: lib_test.extract_objects('test.c', name == 'export' ? ['unit/vault_world.c'] : []),
       link_args: name == 'export' ? ['-Wl,--wrap=pl_gcm_open'] : [])
     test('ct_' + name, exe, suite: 'ct', protocol: 'tap', timeout: 120)
   else
