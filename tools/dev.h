@@ -10,6 +10,7 @@ struct dev {
     struct tool_home h;
     struct pl_crypto *c;
     unsigned n;
+    unsigned port; /* the last that was tried for an address; 0: none yet */
     struct tool_vault v[TOOL_VAULTS_MAX];
     char registry[128];    /* host:port; "" until it first ran */
     char operator_id[65];  /* tool_operator */

@@ -127,14 +127,16 @@ static pl_err vault_program(struct dev *d, unsigned i, char out[static PATH_MAX]
 }
 
 /* An address of its own from then on: below the ports that outgoing connections take, so that it is
- * free each time. */
-static pl_err choose_endpoint(char *at, size_t size)
+ * free each time. One after the other: a vault that waits for its birth does not hold its port. */
+static pl_err choose_endpoint(struct dev *d, char *at, size_t size)
 {
+    if (d->port == 0) {
+        PL_TRY(pl_entropy(&d->port, sizeof(d->port)));
+        d->port = 20000u + d->port % 10000u;
+    }
     for (unsigned tries = 0; *at == '\0'; tries++) {
-        uint16_t random;
         PL_REQUIRE(tries < 100, NET_SYSTEM);
-        PL_TRY(pl_entropy(&random, sizeof(random)));
-        unsigned port = 20000u + random % 10000u;
+        const unsigned port = ++d->port;
         struct sockaddr_in a = {.sin_family = AF_INET,
                                 .sin_port = htons((uint16_t)port),
                                 .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -162,7 +164,7 @@ static pl_err registry(struct dev *d)
     tool_path(collateral, &d->h, "authority/collateral");
     tool_path(root, &d->h, "authority/root.pem");
     tool_path(log, &d->h, "log/registry.log");
-    PL_TRY(about(d, log, choose_endpoint(d->registry, sizeof(d->registry))));
+    PL_TRY(about(d, log, choose_endpoint(d, d->registry, sizeof(d->registry))));
     const char *argv[] = {registryd, "--db",      db,  "--collateral", collateral,  "--dev-root",
                           root,      "--workers", "1", "--listen",     d->registry, NULL};
     const struct tool_proc_start how = {.argv = argv, .log = log, .pid_file = pid};
@@ -185,7 +187,7 @@ static pl_err run_vault(struct dev *d, unsigned i, struct tool_proc *p)
     tool_path(collateral, &d->h, "authority/collateral");
     PL_TRY(program(d, self, "pleiad"));
     PL_TRY(vault_program(d, i, vaultd));
-    PL_TRY(about(d, log, choose_endpoint(v->endpoint, sizeof(v->endpoint))));
+    PL_TRY(about(d, log, choose_endpoint(d, v->endpoint, sizeof(v->endpoint))));
     const char *argv[] = {self,
                           "sim",
                           "run",

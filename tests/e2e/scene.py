@@ -1,9 +1,10 @@
 """What a test of the whole needs, whoever plays in it: a private folder that goes away, named checks as TAP."""
-import contextlib, json, os, random, shutil, signal, socket, sys, tempfile, time
+import contextlib, itertools, json, os, random, shutil, signal, socket, sys, tempfile, time
 
 WAIT_S = 30
 work = tempfile.mkdtemp(prefix="pleiad-test.")
 checks = failures = 0
+ports = itertools.count(random.randrange(10000, 19900))
 
 
 def ok(name, good, *why):
@@ -31,11 +32,11 @@ def until(what):
 
 
 def free_port():
-    """For who comes back to it: below the ports that outgoing connections take."""
-    while True:
+    """For who comes back to it: below the ports that outgoing connections take, and none twice."""
+    for port in ports:
         with socket.socket() as s, contextlib.suppress(OSError):
-            s.bind(("127.0.0.1", random.randrange(10000, 20000)))
-            return s.getsockname()[1]
+            s.bind(("127.0.0.1", port))
+            return port
 
 
 def event(text, name):
