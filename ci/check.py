@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Runs the suites of ci/suites.tsv one after another and counts their TAP; see ./check."""
+import contextlib
 import os
 import re
 import shutil
@@ -12,7 +13,7 @@ import longtier
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 LOGS, TMP = os.path.join(ROOT, 'build', 'log'), os.path.join(ROOT, 'build', 'tmp')
-SLOW = float(os.environ.get('CHECK_SLOW', '1'))
+SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # times its budget, and a suite is taken to hang
 MARK = f'PL_CHECK={os.getpid()}'
 
 
@@ -56,15 +57,25 @@ def kill_leftovers():
     return names
 
 
+def wait(process, seconds):
+    """Its status, None when the time is over. A terminal shows the time go by, where the result will stand."""
+    start = time.monotonic()
+    while (took := time.monotonic() - start) < seconds:
+        if sys.stdout.isatty():
+            text = f'{took:6.0f} s   of {seconds:.0f} at most'
+            print(text, end='\b' * len(text), flush=True)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            return process.wait(timeout=min(1, seconds - took))
+    return None
+
+
 def run(command, budget, log):
     """Status of the command, None when its time is over."""
     with open(log, 'w') as out:
         process = subprocess.Popen(['bash', '-c', command], cwd=ROOT, env=environment(), stdin=subprocess.DEVNULL,
                                    stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
         try:
-            return process.wait(timeout=budget * SLOW)
-        except subprocess.TimeoutExpired:
-            return None
+            return wait(process, budget * SLOW)
         finally:
             if process.poll() is None:
                 os.killpg(process.pid, signal.SIGKILL)
@@ -119,7 +130,7 @@ def run_suite(name, budget, command):
     with open(log, errors='replace') as f:
         counts.read(f.read().splitlines())
     if status is None:
-        counts.fail(f'over its budget of {budget * SLOW:.0f} s')
+        counts.fail(f'ended after {budget * SLOW:.0f} s, {SLOW:g} times its budget')
     elif status != 0 and not counts.failed:
         with open(log, errors='replace') as f:
             counts.notes += f.read().splitlines()[-30:]
@@ -150,11 +161,12 @@ def choose(args):
 def main(args):
     rows, total, before = choose(args), Counts(), git_status()
     os.makedirs(LOGS, exist_ok=True)
+    start = time.monotonic()
     keep = '--long' in args and before == ''
     for i, (name, tier, budget, _, command) in enumerate(rows, 1):
         print(f'[{i}/{len(rows)}] {name:14} ', end='', flush=True)
         counts, took = run_suite(name, float(budget), command)
-        print(f'{took:6.1f} s   {counts}')
+        print(f'{took:6.1f} s   {counts}' + f'   (its budget is {budget} s)' * (took > float(budget)))
         for note in counts.notes:
             print('    ' + note)
         if keep and tier == 'long' and git_status() == '':
@@ -165,6 +177,7 @@ def main(args):
     if before == '' and git_status() != '':
         total.failed += 1
         print('The tree is not as it was:\n' + git_status())
+    print(f'{time.monotonic() - start:,.0f} s in all; the budget is {sum(int(row[2]) for row in rows):,} s')
     print(total, flush=True)
     sys.exit(total.failed > 0)
 

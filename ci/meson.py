@@ -2,7 +2,7 @@
 """The builds of the tree, one folder each under build/, and their tests as TAP.
 
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
-    ci/meson.py programs                 what people run, and no test, linked from build/bin
+    ci/meson.py programs [TARGET...]     what people run, linked from build/bin; says how far it is
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct)
 """
 import glob
@@ -13,17 +13,19 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-NO_RECOVER = '-Dc_args=-fno-sanitize-recover=all -fno-omit-frame-pointer'
+# For builds that only tests run: a report needs lines, not variables, and gold links in half the time.
+INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=gold', '-Db_lundef=false', '-Doptimization=1',
+                '-Dc_args=-gline-tables-only -fno-sanitize-recover=all -fno-omit-frame-pointer']
 
 CONFIGS = {
     'gcc': ('gcc', []),
-    'clang': ('clang', []),
-    'sanitize': ('clang', ['-Db_sanitize=address,undefined', '-Db_lundef=false', '-Doptimization=1', NO_RECOVER]),
-    'threads': ('clang', ['-Db_sanitize=thread', '-Db_lundef=false', '-Doptimization=1']),
+    'clang': ('clang', ['-Ddebug=false']),
+    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED]),
+    'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED]),
     'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=1', '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
                            '-Dc_link_args=-fprofile-instr-generate']),
-    'fuzz': ('clang', ['-Dfuzz=true', '-Db_lundef=false', '-Doptimization=1']),
-    **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dc_args=-gdwarf-4'])  # what valgrind reads
+    'fuzz': ('clang', ['-Dfuzz=true', *INSTRUMENTED]),
+    **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
        for cc in ('gcc', 'clang') for o in (2, 3)},
 }
 SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1',
@@ -91,6 +93,23 @@ def build(config, *targets):
         link_programs()
 
 
+def build_aloud(config, *targets):
+    """For somebody who waits: a line for each tenth of the work, and all that the compiler says."""
+    told = 0
+    with subprocess.Popen(['ninja', '-C', configure(config), *targets], stdout=subprocess.PIPE, text=True,
+                          env={**os.environ, 'NINJA_STATUS': '[%f/%t] '}) as ninja:
+        for line in ninja.stdout:
+            if step := re.match(r'\[(\d+)/(\d+)\] ', line):
+                tenth = 10 * int(step[1]) // int(step[2])
+                if tenth != told:
+                    print(f'Building: {step[1]} of {step[2]}', file=sys.stderr)
+                told = tenth
+            elif not line.startswith(('ninja: Entering', 'ninja: no work')):
+                sys.stderr.write(line)
+    if ninja.returncode:
+        sys.exit(1)
+
+
 def suites(test):
     return {s.split(':')[-1] for s in test['suite']}
 
@@ -112,6 +131,11 @@ def tap(entry):
     return lines
 
 
+def reporting(path):
+    """Sanitizers write to `path`.PID: nobody reads what a daemon says, and a test may pass with one vault less."""
+    return {name: f'{value}:log_path={path}' if name.endswith('_OPTIONS') else value for name, value in SANITIZE_ENV.items()}
+
+
 def test(config, names, wrapper=''):
     """Builds what the suites need and runs it. Fails when there is nothing to run."""
     out = folder(config)
@@ -123,32 +147,36 @@ def test(config, names, wrapper=''):
         build(config)
     select = [f'--suite={n}' for n in names] or ['--no-suite=ct']
     logs = os.path.join(out, 'meson-logs', 'testlog*.json')  # the name of the wrapper is part of it
-    for log in glob.glob(logs):
+    reports = os.path.join(out, 'meson-logs', 'report')
+    for log in glob.glob(logs) + glob.glob(reports + '.*'):
         os.unlink(log)
     # Tests wait more than they compute: two for each processor, each with twice its time.
     run = ['meson', 'test', '-C', out, '--num-processes', str(2 * os.cpu_count()),
            '-t', str(2 * float(os.environ.get('CHECK_SLOW', '1')))]
     done = subprocess.run([*run, *select, *([f'--wrapper={wrapper}'] if wrapper else [])],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          env={**os.environ, **(SANITIZE_ENV if config in ('sanitize', 'fuzz', 'threads') else {})})
+                          env={**os.environ, **(reporting(reports) if config in ('sanitize', 'fuzz', 'threads') else {})})
     if not glob.glob(logs):
         print(done.stdout + f'not ok - {config}: does not build')
         return False
     entries = [json.loads(line) for line in open(glob.glob(logs)[0])]
     for entry in entries:
         print('\n'.join(tap(entry)))
+    for report in glob.glob(reports + '.*'):
+        with open(report, errors='replace') as f:
+            print(''.join('# ' + line for line in f.readlines()[:30]) + f'not ok - {config}: a sanitizer wrote {report}')
     if len(entries) != len(wanted):
         print(f'not ok - {config}: {len(entries)} of {len(wanted)} tests ran')
         return False
-    return done.returncode == 0
+    return done.returncode == 0 and not glob.glob(reports + '.*')
 
 
 def main(args):
     if len(args) >= 2 and args[0] == 'build' and args[1] in CONFIGS:
         build(args[1], *args[2:])
         print(f'ok - {args[1]} builds')
-    elif args == ['programs']:
-        build('gcc', *(os.path.relpath(path, folder('gcc')) for path in programs().values()))
+    elif args[:1] == ['programs']:
+        build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in programs().values()), *args[1:])
         link_programs()
     elif len(args) >= 2 and args[0] == 'test' and args[1] in CONFIGS:
         sys.exit(not test(args[1], args[2:]))

@@ -20,6 +20,7 @@ set -u
 cd "$(dirname "$0")/.." || exit 1
 export index=$PWD/ci/planted/INDEX.tsv home=$PWD/build/planted
 export limit=${PL_PLANTED_LIMIT:-300} # seconds for one command
+export CCACHE_DIR=$home/cache CCACHE_TEMPDIR=$home/cache/tmp CCACHE_DEPEND=1 # what one copy compiled, or both before a patch
 export tier=check names='' part=''
 
 list=''
@@ -65,7 +66,7 @@ prepare() {
     restore || return 1
     # At -O1, the least at which every warning is seen; building is most of the time here.
     [[ -e $tree/build/build.ninja ]] ||
-        (cd "$tree" && CC=gcc meson setup build -Doptimization=1 -Ddebug=false) >"$tree.out" 2>&1
+        (cd "$tree" && CC='ccache gcc' CC_LD=gold meson setup build -Doptimization=1 -Ddebug=false) >"$tree.out" 2>&1
 }
 
 git_copy() { git -c user.name=check -c user.email=check@localhost "$@"; }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What ./check and ./demo begin with: packages and a build. Sourced from the root of the tree.
+# What ./check and ./demo begin with: packages. Sourced from the root of the tree.
 
 # Package groups that the named suites need; without names those of the check tier, or of all with --long.
 suite_groups() {
@@ -34,9 +34,4 @@ install_groups() {
             apt-get install -qqy --no-install-recommends "${missing[@]}"; } 2>&1 </dev/null |
             sed -u '/^(Reading\|^Selecting\|^Preparing\|^Unpacking/d' >&2
     ) || { echo "Could not install: ${missing[*]}" >&2; exit 1; }
-}
-
-# The programs, in build/bin, and the vault that lies; no test.
-build_programs() {
-    /usr/bin/python3 ci/meson.py programs && /usr/bin/python3 ci/meson.py build gcc tests/lying/pleiad-vaultd-lying
 }

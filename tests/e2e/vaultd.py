@@ -3,11 +3,12 @@
 load, a stop under load ends cleanly, one directory has one process, a copied directory or another
 configuration does not start, a full disk releases nothing and loses nothing, an ended certificate
 is nobody."""
-import base64, contextlib, hashlib, json, os, re, resource, shutil, signal, socket, subprocess, tempfile, threading
+import base64, contextlib, ctypes, hashlib, json, os, re, resource, shutil, signal, socket, subprocess, tempfile, threading
 
 from scene import WAIT_S, event, ok, play, until, work
 
 PLEIAD, VAULTD, SIMD, KIT = (os.environ[n] for n in ("PLEIAD", "VAULTD", "SIMD", "KIT"))
+CLONE_NEWNS = 0x20000
 
 
 class Machine:
@@ -327,11 +328,16 @@ def ended_certificate(vault):
     ok("one that ended meanwhile is nobody", out[3:4] == ["403 0"] and "connect anew" in out[2], out)
 
 
+def own_mounts():
+    """What this process mounts from now on goes with it, however it ends."""
+    return ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0 and subprocess.run(["mount", "--make-rprivate", "/"]).returncode == 0
+
+
 def full_disk(machine, client):
     disk = os.path.join(work, "disk")
     os.mkdir(disk)
     mount = ["mount", "-t", "tmpfs", "-o", "size=20m,mode=700", "tmpfs", disk]
-    if subprocess.run(mount, stderr=subprocess.DEVNULL).returncode != 0:
+    if not own_mounts() or subprocess.run(mount, stderr=subprocess.DEVNULL).returncode != 0:
         return ok("a full disk # SKIP nothing can be mounted here", True)
     try:
         fill(machine, client, disk)

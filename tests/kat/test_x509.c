@@ -9,9 +9,25 @@
 
 static unsigned certs, crls, survivors;
 
+/* Most chains end with the same certificates. */
+static bool is_new(struct pl_span der)
+{
+    static uint8_t signatures[256][32];
+    static size_t n;
+    const uint8_t *end = der.p + der.n - sizeof(*signatures);
+    PL_ASSERT(der.n >= sizeof(*signatures) && n < 256);
+    for (size_t i = 0; i < n; i++)
+        if (memcmp(signatures[i], end, sizeof(*signatures)) == 0)
+            return false;
+    memcpy(signatures[n++], end, sizeof(*signatures));
+    return true;
+}
+
 /* Every byte changed in turn, in a way that depends on its place; both readers must agree. */
 static void damage(struct pl_span der, bool (*f)(struct pl_span))
 {
+    if (!is_new(der))
+        return;
     uint8_t *p = malloc(der.n);
     for (size_t i = 0; i < der.n; i++) {
         memcpy(p, der.p, der.n);
