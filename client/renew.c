@@ -61,7 +61,7 @@ void pl_app_renew(struct pl_app *app)
     const struct pl_trust_set *before = app->trust;
     if (mark == app->collateral_mark)
         return;
-    if (pl_trust_renew(&app->trust, app->crypto, app->collateral, NULL) == PL_OK)
+    if (pl_trust_renew(&app->trust, app->crypto, app->collateral, pl_app_now(), NULL) == PL_OK)
         app->collateral_mark = mark;
     if (app->trust != before) /* those were judged by what was believed then */
         pl_kept_drop(app);

@@ -202,13 +202,14 @@ struct pl_pck {
 };
 enum { PL_CHAIN_CACHE_SLOTS = 16 };
 /* Verdicts on platform chains, keyed by a digest of chain and all collateral. Zeroed: empty. One
- * thread at a time. Time is checked at each use, so entries never grow stale. */
+ * thread at a time. Dates are checked at each use. */
 struct pl_chain_cache {
     unsigned next;
     struct pl_chain_slot {
         bool used;
         uint8_t key[PL_SHA256_BYTES];
         size_t collateral; /* which one */
+        int64_t from_s;    /* earlier, lists count that had ended by then */
         struct pl_pck pck;
     } slot[PL_CHAIN_CACHE_SLOTS];
 };

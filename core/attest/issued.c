@@ -32,6 +32,38 @@ static pl_err parse(struct pl_cert *out, struct pl_span der, bool leaf)
     return leaf ? pl_cert_is_leaf(out) : PL_OK;
 }
 
+static struct pl_span vector24(struct pl_rd *r)
+{
+    const size_t high = pl_rd_u8(r);
+    return pl_rd_bytes(r, high << 16 | pl_rd_be16(r));
+}
+
+/* RFC 5280 4.1, and none of its rules: the chain of a witness is of anybody's making. */
+static struct pl_span spki_of(struct pl_span der)
+{
+    struct pl_rd all = pl_rd(der), cert = pl_rd(pl_der(&all, PL_DER_SEQ));
+    struct pl_rd tbs = pl_rd(pl_der(&cert, PL_DER_SEQ));
+    if (pl_der_next_is(&tbs, PL_DER_CTX))
+        pl_der(&tbs, PL_DER_CTX);
+    pl_der(&tbs, PL_DER_INT);
+    for (int i = 0; i < 4; i++) /* signature, issuer, validity, subject */
+        pl_der(&tbs, PL_DER_SEQ);
+    return pl_rd_bytes(&tbs, pl_rd_left(&tbs)); /* begins with it */
+}
+
+pl_err pl_issued_screen(struct pl_span message, size_t most)
+{
+    struct pl_rd r = pl_rd(message);
+    PL_REQUIRE(pl_rd_u8(&r) == 0, TLS_CERTIFICATE); /* no request's context */
+    struct pl_rd list = pl_rd(vector24(&r));
+    for (size_t n = 0; pl_rd_left(&list) > 0; n++) {
+        PL_REQUIRE(n < most && pl_spki_known(spki_of(vector24(&list))), TLS_CERTIFICATE);
+        pl_rd_bytes(&list, pl_rd_be16(&list)); /* extensions */
+    }
+    PL_REQUIRE(pl_rd_end(&list) == PL_OK && pl_rd_end(&r) == PL_OK, TLS_CERTIFICATE);
+    return PL_OK;
+}
+
 pl_err pl_issued_leaf(struct pl_pub *out_key, struct pl_period *out_valid, struct pl_span leaf)
 {
     struct pl_cert cert;

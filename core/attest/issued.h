@@ -25,6 +25,9 @@ struct pl_issued {
     uint8_t text[PL_ISSUED_TEXT];
 };
 
+/* The body of a TLS 1.3 Certificate message (RFC 8446 4.4.2), before a library decodes the keys in
+ * it: TLS_CERTIFICATE unless it has `most` certificates or fewer, whose keys are pl_spki_known. */
+PL_CHECKED pl_err pl_issued_screen(struct pl_span message, size_t most);
 /* Key and dates of a leaf, whatever it is for, before anything is verified. X509_*, KEY_FORMAT. */
 PL_CHECKED pl_err pl_issued_leaf(struct pl_pub *out_key, struct pl_period *out_valid,
                                  struct pl_span leaf);

@@ -290,7 +290,7 @@ pl_err pl_pck_verify(const struct pl_verifier *v, struct pl_pck *out,
     PL_TRY(key_of(v, key, pem));
     for (const struct pl_chain_slot *s = v->cache->slot; s < v->cache->slot + PL_CHAIN_CACHE_SLOTS;
          s++)
-        if (s->used && memcmp(s->key, key, sizeof(key)) == 0) {
+        if (s->used && s->from_s <= v->now.earliest_s && memcmp(s->key, key, sizeof(key)) == 0) {
             *out = s->pck;
             *out_coll = &v->collateral[s->collateral];
             return PL_OK;
@@ -298,8 +298,10 @@ pl_err pl_pck_verify(const struct pl_verifier *v, struct pl_pck *out,
     PL_TRY(verify(v, out, out_coll, pem));
     struct pl_chain_slot *slot = &v->cache->slot[v->cache->next];
     v->cache->next = (v->cache->next + 1) % PL_CHAIN_CACHE_SLOTS;
-    *slot = (struct pl_chain_slot){
-        .used = true, .collateral = (size_t)(*out_coll - v->collateral), .pck = *out};
+    *slot = (struct pl_chain_slot){.used = true,
+                                   .collateral = (size_t)(*out_coll - v->collateral),
+                                   .from_s = v->now.earliest_s,
+                                   .pck = *out};
     memcpy(slot->key, key, sizeof(key));
     return PL_OK;
 }

@@ -130,6 +130,9 @@ enum pl_sig_alg {
     PL_SIG_ED25519,
     PL_SIG_RSA_SHA1, /* broken: only where something else covers the same bytes */
 };
+/* Does this SubjectPublicKeyInfo say RSA, Ed25519, or P-256, P-384 or P-521 by name? No other may
+ * reach OpenSSL: to decode a point on a curve of its sender's choice takes a third of a second. */
+bool pl_spki_known(struct pl_span spki);
 /* Over the message; sig as certificates carry it (ECDSA: DER). KEY_FORMAT unless spki is a key of
  * that algorithm on P-256, P-384 or P-521, or RSA of 2048 to 8192 bits; SIGNATURE otherwise. */
 PL_CHECKED pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg alg,

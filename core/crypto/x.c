@@ -37,18 +37,30 @@ static bool short_exponent(const EVP_PKEY *k)
 
 static bool size_fits(const EVP_PKEY *k)
 {
-    int bits = EVP_PKEY_get_bits(k);
-    if (EVP_PKEY_get_base_id(k) == EVP_PKEY_RSA)
-        return bits >= 2048 && bits <= 8192 && short_exponent(k);
-    if (EVP_PKEY_get_base_id(k) == EVP_PKEY_EC) {
-        char name[32] = "";
-        size_t n = 0;
-        return EVP_PKEY_get_group_name(k, name, sizeof(name), &n) == 1 &&
-               (pl_span_is(pl_span(name, n), "prime256v1") ||
-                pl_span_is(pl_span(name, n), "secp384r1") ||
-                pl_span_is(pl_span(name, n), "secp521r1"));
-    }
-    return true;
+    const int bits = EVP_PKEY_get_bits(k);
+    return EVP_PKEY_get_base_id(k) != EVP_PKEY_RSA ||
+           (bits >= 2048 && bits <= 8192 && short_exponent(k));
+}
+
+/* Contents of an AlgorithmIdentifier: RFC 3279 2.3.1, RFC 5480 2.1.1, RFC 8410 3. */
+#define RSA_ENCRYPTION "\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00"
+#define EC_PUBLIC_KEY  "\x06\x07\x2a\x86\x48\xce\x3d\x02\x01"
+
+bool pl_spki_known(struct pl_span spki)
+{
+    const struct pl_span known[] = {
+        PL_LIT(EC_PUBLIC_KEY "\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07"), /* P-256 */
+        PL_LIT(EC_PUBLIC_KEY "\x06\x05\x2b\x81\x04\x00\x22"),             /* P-384 */
+        PL_LIT(EC_PUBLIC_KEY "\x06\x05\x2b\x81\x04\x00\x23"),             /* P-521 */
+        PL_LIT("\x06\x03\x2b\x65\x70"),                                   /* Ed25519 */
+        PL_LIT(RSA_ENCRYPTION),
+    };
+    struct pl_rd all = pl_rd(spki), info = pl_rd(pl_der(&all, PL_DER_SEQ));
+    const struct pl_span algorithm = pl_der(&info, PL_DER_SEQ);
+    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
+        if (pl_span_eq(algorithm, known[i]))
+            return true;
+    return false;
 }
 
 pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg alg,
@@ -63,7 +75,7 @@ pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg 
         return pl_pub_verify(c, &pub, message, raw);
     }
     PL_REQUIRE(alg > PL_SIG_NONE && alg <= PL_SIG_RSA_SHA1, KEY_FORMAT);
-    PL_REQUIRE(spki.n > 0 && spki.n <= 8192, KEY_FORMAT);
+    PL_REQUIRE(pl_spki_known(spki) && spki.n <= 8192, KEY_FORMAT);
     const uint8_t *p = spki.p;
     EVP_PKEY *k PL_CLEANUP(free_pkey) = d2i_PUBKEY(NULL, &p, (long)spki.n);
     PL_REQUIRE(k && p == spki.p + spki.n, KEY_FORMAT);
@@ -90,11 +102,9 @@ static bool rsa_fits(struct pl_span n, struct pl_span e)
 
 pl_err pl_rsa_spki(struct pl_wr *out, struct pl_span n, struct pl_span e)
 {
-    static const uint8_t rsa_encryption[] = {0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7,
-                                             0x0d, 0x01, 0x01, 0x01, 0x05, 0x00};
     PL_REQUIRE(rsa_fits(n, e), KEY_FORMAT);
     size_t info = pl_der_open(out, PL_DER_SEQ);
-    pl_der_put(out, PL_DER_SEQ, PL_ARR(rsa_encryption));
+    pl_der_put(out, PL_DER_SEQ, PL_LIT(RSA_ENCRYPTION));
     size_t bits = pl_der_open(out, PL_DER_BITS);
     pl_wr_u8(out, 0);
     size_t key = pl_der_open(out, PL_DER_SEQ);

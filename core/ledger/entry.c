@@ -42,6 +42,7 @@ static pl_err derive(struct pl_crypto *c, uint8_t out[static 32], const uint8_t 
 pl_err pl_epoch_begin(struct pl_crypto *c, struct pl_epoch *out, const struct pl_epoch_start *start)
 {
     *out = (struct pl_epoch){.number = start->number, .index = start->end->index};
+    PL_REQUIRE(start->secret, LOG_FORGOTTEN);
     memcpy(out->vault_id, start->vault_id, sizeof(out->vault_id));
     memcpy(out->salt, start->salt, sizeof(out->salt));
     memcpy(out->tag, start->end->tag, sizeof(out->tag));

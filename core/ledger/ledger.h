@@ -109,7 +109,7 @@ struct pl_epoch_start {
     uint64_t number;
 };
 
-/* Derives an epoch's keys. */
+/* Derives an epoch's keys. LOG_FORGOTTEN without a secret. */
 PL_CHECKED pl_err pl_epoch_begin(struct pl_crypto *c, struct pl_epoch *out,
                                  const struct pl_epoch_start *start);
 
@@ -226,7 +226,8 @@ struct pl_vault_root {
     uint64_t lives;          /* 1: an entry became durable once, so there has to be a log */
     struct pl_log_secret log[2];
 };
-const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch); /* of this epoch */
+/* That of this epoch; NULL when it was forgotten: the zeros in its place are everybody's key. */
+const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
 
 /* magic 8 "PLROOT01" || sealer 16 || salt 32 || sealed 168: the key, operator, u64 lives, and for
  * each secret u64 from, i64 made, 32 || tag 16. Key = HKDF(seal key, salt), nonce 0 (the salt is
@@ -260,7 +261,12 @@ void pl_root_sealer(char out[static PL_SEALER_BYTES + 1], struct pl_span blob);
  * Key = HKDF(the epoch's secret, salt), AAD = the header, nonce = {1 in the last chunk, else 0} ||
  * chunk number: chunks cannot be reordered, and a missing end is seen. All but the last chunk hold
  * PL_SNAPSHOT_CHUNK bytes; the last may hold fewer, or none. A chunk on disk is its bytes and 16 of
- * tag. Entries from `index` on that stand in the same frame are replayed after the state. */
+ * tag. Entries from `index` on that stand in the same frame are replayed after the state.
+ *
+ *     reach    16   behind the last chunk, and the end of its AAD: the tag of a frame
+ *
+ * The state goes on changing while it is written, so it may hold effects of entries behind `index`,
+ * up to that frame. With a log that does not come by there it is of another history. */
 enum {
     PL_SNAPSHOT_HEADER_BYTES = 144,
     PL_SNAPSHOT_CHUNK = 65536 - PL_GCM_TAG_BYTES,
@@ -274,7 +280,8 @@ struct pl_snapshot {
 
 struct pl_snapshot_codec {
     uint8_t header[PL_SNAPSHOT_HEADER_BYTES];
-    uint8_t key[PL_AES_KEY_BYTES]; /* secret */
+    uint8_t reach[PL_GCM_TAG_BYTES]; /* the caller's to set, before the last chunk */
+    uint8_t key[PL_AES_KEY_BYTES];   /* secret */
     uint64_t chunk;
     bool done;
 };
@@ -287,8 +294,8 @@ PL_CHECKED pl_err pl_snapshot_begin(struct pl_crypto *c, struct pl_snapshot_code
 /* out: in.n + 16 bytes. in.n is PL_SNAPSHOT_CHUNK unless last (asserted). */
 PL_CHECKED pl_err pl_snapshot_seal(struct pl_crypto *c, struct pl_snapshot_codec *k, uint8_t *out,
                                    struct pl_span in, bool last);
-/* Begins reading: `in` begins with the header. SNAPSHOT_HEADER; nothing in out_info is believed
- * before a chunk was opened. */
+/* Begins reading: `in` begins with the header. SNAPSHOT_HEADER, LOG_FORGOTTEN; nothing in out_info
+ * is believed before a chunk was opened. */
 PL_CHECKED pl_err pl_snapshot_read(struct pl_crypto *c, struct pl_snapshot_codec *out,
                                    struct pl_snapshot *out_info, struct pl_span in,
                                    const struct pl_vault_root *root);

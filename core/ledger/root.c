@@ -16,7 +16,8 @@ static pl_err derive(struct pl_crypto *c, uint8_t out[static PL_AES_KEY_BYTES], 
 
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch)
 {
-    return r->log[epoch < r->log[0].from].secret;
+    const struct pl_log_secret *s = &r->log[epoch < r->log[0].from];
+    return s->from != 0 && s->from <= epoch ? s->secret : NULL;
 }
 
 static void write_plain(struct pl_wr *w, const struct pl_vault_root *r)

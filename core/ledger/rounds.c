@@ -113,7 +113,8 @@ pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_spa
     struct pl_seat *s = &r->seat[i];
     const bool page = s->page;
     s->page = status == 422 && !page;
-    if (page && (status == 404 || status == 405)) { /* it keeps none, or tells nobody */
+    if (page && (status == 404 || status == 405)) {     /* it keeps none, or tells nobody */
+        s->size = s->size > r->head.size ? 0 : s->size; /* nobody signed that it knows more */
         s->read = true;
         return PL_OK;
     }

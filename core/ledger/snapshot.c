@@ -4,6 +4,7 @@ static const char magic[8] = {'P', 'L', 'S', 'N', 'A', 'P', '0', '1'};
 
 static pl_err derive(struct pl_crypto *c, struct pl_snapshot_codec *k, const uint8_t *secret)
 {
+    PL_REQUIRE(secret, LOG_FORGOTTEN);
     struct pl_span salt =
         pl_span(k->header + sizeof(magic) + PL_VAULT_ID_BYTES, PL_EPOCH_SALT_BYTES);
     return pl_hkdf(c, k->key, sizeof(k->key), pl_span(secret, PL_ROOT_KEY_BYTES), salt,
@@ -39,6 +40,12 @@ static void nonce_of(uint8_t out[static PL_GCM_IV_BYTES], const struct pl_snapsh
     pl_put_be64(out + PL_GCM_IV_BYTES - 8, k->chunk);
 }
 
+static struct pl_span aad_of(const struct pl_snapshot_codec *k, bool last)
+{
+    _Static_assert(offsetof(struct pl_snapshot_codec, reach) == sizeof(k->header), "side by side");
+    return pl_span(k, sizeof(k->header) + (last ? sizeof(k->reach) : 0));
+}
+
 pl_err pl_snapshot_seal(struct pl_crypto *c, struct pl_snapshot_codec *k, uint8_t *out,
                         struct pl_span in, bool last)
 {
@@ -47,7 +54,7 @@ pl_err pl_snapshot_seal(struct pl_crypto *c, struct pl_snapshot_codec *k, uint8_
     nonce_of(iv, k, last);
     k->chunk++;
     k->done = last;
-    return pl_gcm_seal(c, out, k->key, iv, PL_ARR(k->header), in);
+    return pl_gcm_seal(c, out, k->key, iv, aad_of(k, last), in);
 }
 
 pl_err pl_snapshot_read(struct pl_crypto *c, struct pl_snapshot_codec *out,
@@ -83,7 +90,7 @@ pl_err pl_snapshot_open(struct pl_crypto *c, struct pl_snapshot_codec *k, uint8_
     PL_REQUIRE(n == PL_SNAPSHOT_CHUNK || (last && n < PL_SNAPSHOT_CHUNK), SNAPSHOT_SEAL);
     uint8_t iv[PL_GCM_IV_BYTES];
     nonce_of(iv, k, last);
-    pl_err e = pl_gcm_open(c, out, k->key, iv, PL_ARR(k->header), in);
+    pl_err e = pl_gcm_open(c, out, k->key, iv, aad_of(k, last), in);
     PL_REQUIRE(pl_err_code(e) != PL_E_DECRYPT, SNAPSHOT_SEAL);
     k->chunk++;
     k->done = last;

@@ -40,7 +40,8 @@ const char *pl_num(uint64_t n);
  * descriptor that is readable when one arrived. -1 on failure. */
 int pl_daemon_signals(void);
 /* Reads a folder of collateral again, and says what came of it when there is something to say. */
-void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir);
+void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
+                     struct pl_interval now);
 /* Takes what arrived there: true, end; false, SIGHUP: read again what may have changed. */
 bool pl_daemon_ends(int signals);
 
@@ -58,9 +59,11 @@ static inline bool pl_leaf_is_old(int64_t not_after_s, int64_t now_s)
 
 /* Serves GET /metrics (Prometheus text, version 0.0.4) on a loopback address, in a thread of its
  * own, one connection at a time. `write` appends the page. DAEMON_METRICS when the address is not
- * loopback or cannot be bound. Never stopped: ends with the process. */
+ * loopback or cannot be bound. The thread ends with the process. */
 PL_CHECKED pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w),
                                    void *arg);
+/* Once it returns, `write` does not run: the page is empty. Also where none was started. */
+void pl_metrics_stop(void);
 /* One sample with its help text. */
 void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v);
 

@@ -89,11 +89,12 @@ bool pl_daemon_ends(int signals)
     return read(signals, &s, sizeof(s)) != sizeof(s) || s.ssi_signo != SIGHUP;
 }
 
-void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir)
+void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
+                     struct pl_interval now)
 {
     const char *bad = "";
     const struct pl_trust_set *old = *set;
-    pl_err e = pl_trust_renew(set, c, dir, &bad);
+    pl_err e = pl_trust_renew(set, c, dir, now, &bad);
     if (e != PL_OK)
         pl_event_error("collateral", bad, e);
     if (*set != old)

@@ -18,6 +18,16 @@ struct metrics {
     void *arg;
 };
 
+static pthread_mutex_t page_mutex = PTHREAD_MUTEX_INITIALIZER;
+static bool stopped;
+
+void pl_metrics_stop(void)
+{
+    pthread_mutex_lock(&page_mutex);
+    stopped = true;
+    pthread_mutex_unlock(&page_mutex);
+}
+
 void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v)
 {
     const char *const parts[] = {"# HELP ", name, " ",  help, "\n# TYPE ", name, " ",
@@ -64,7 +74,10 @@ static void serve(const struct metrics *m, int fd)
     if (wants_metrics(fd, until_ms)) {
         pl_wr_str(&page, "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n"
                          "Connection: close\r\n\r\n");
-        m->write(m->arg, &page);
+        pthread_mutex_lock(&page_mutex);
+        if (!stopped)
+            m->write(m->arg, &page);
+        pthread_mutex_unlock(&page_mutex);
     } else {
         pl_wr_str(&page, "HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n");
     }

@@ -38,11 +38,13 @@ static pl_err make_ctx(struct pl_service *s, struct pl_crypto *c, const struct p
     PL_TRY(pl_clock_wall(&now_s));
     PL_TRY(pl_entropy(n.serial, sizeof(n.serial)));
     n.valid.from_s = now_s > PL_LEAF_BACKDATE_S ? now_s - PL_LEAF_BACKDATE_S : 0;
-    n.valid.to_s = s->leaf_to_s = n.valid.from_s + PL_LEAF_LIFE_S - 1;
+    n.valid.to_s = n.valid.from_s + PL_LEAF_LIFE_S - 1;
     PL_TRY(pl_ratls_make(c, &der, key, &n));
     const struct pl_tls_config cfg = {
         .server = true, .leaf = pl_wr_span(&der), .key = key, .now = now};
-    return pl_tls_ctx_new(out, c, &cfg);
+    PL_TRY(pl_tls_ctx_new(out, c, &cfg));
+    s->leaf_to_s = n.valid.to_s;
+    return PL_OK;
 }
 
 static pl_err fresh_ctx(struct pl_service *s, struct pl_crypto *c, struct pl_tls_ctx **out)
@@ -151,6 +153,12 @@ void pl_service_run(struct pl_service *s, struct pl_crypto *c, int signals)
         renew(s, c);
         upkeep_at = pl_clock_mono_ms() + UPKEEP_MS;
     }
+}
+
+void pl_service_stop(struct pl_service *s)
+{
+    pl_metrics_stop();
+    pl_server_stop(s->server, PL_SERVICE_GRACE_MS);
 }
 
 /* ---- answers ---- */

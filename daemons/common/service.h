@@ -4,7 +4,7 @@
  *
  *     pl_service_start      certificate, listening socket, workers, metrics page
  *     pl_service_run        until SIGTERM or SIGINT
- *     pl_server_stop
+ *     pl_service_stop
  */
 #ifndef PL_DAEMONS_COMMON_SERVICE_H
 #define PL_DAEMONS_COMMON_SERVICE_H
@@ -26,7 +26,7 @@ struct pl_service {
     void (*upkeep)(void *arg, struct pl_crypto *c);
     void (*write_metrics)(void *arg, struct pl_wr *w); /* its own; those of the server follow */
     void *arg;
-    struct pl_server *server; /* filled in by pl_service_start, for pl_server_stop */
+    struct pl_server *server; /* filled in by pl_service_start */
     int64_t leaf_to_s;        /* the last second of its certificate; filled in, too */
 };
 
@@ -35,6 +35,7 @@ bool pl_service_options(struct pl_service *s, const struct pl_dopt *opts);
 /* What failed is in the log already. */
 PL_CHECKED pl_err pl_service_start(struct pl_service *s, struct pl_crypto *c);
 void pl_service_run(struct pl_service *s, struct pl_crypto *c, int signals);
+void pl_service_stop(struct pl_service *s); /* also after a start that failed */
 
 /* pl_respond; what goes wrong is in the log, unless the peer can make it happen as often as he
  * likes: an answer that he did not wait for or has no room for. */

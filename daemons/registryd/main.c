@@ -72,7 +72,7 @@ static void upkeep(void *arg, struct pl_crypto *c)
 {
     (void)arg;
     sweep();
-    pl_daemon_trust(&reg.trust, c, pl_daemon_opt(opts, "collateral"));
+    pl_daemon_trust(&reg.trust, c, pl_daemon_opt(opts, "collateral"), registryd_now());
 }
 
 static void write_metrics(void *arg, struct pl_wr *w)
@@ -138,7 +138,7 @@ int main(int argc, char **argv)
         e = run(c, signals);
     else
         pl_event_error("start", NULL, e);
-    pl_server_stop(service.server, PL_SERVICE_GRACE_MS);
+    pl_service_stop(&service);
     store_close(store);
     pl_trust_free(reg.trust);
     pl_crypto_free(c);

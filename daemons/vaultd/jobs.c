@@ -25,6 +25,7 @@ struct job *job_new(struct pl_conn *c, uint32_t stream, size_t most)
     struct job *j = calloc(1, sizeof(*j));
     if (j)
         *j = (struct job){.worker = pl_worker_index(pl_conn_worker(c)),
+                          .address = pl_conn_address(c),
                           .conn = pl_conn_id_of(c),
                           .stream = stream,
                           .body = pl_wr_heap(most)};

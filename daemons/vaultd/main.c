@@ -62,14 +62,6 @@ static bool read_options(struct options *o)
     return ok;
 }
 
-/* Whoever reads the page when the vault ends waits for it, or gets an empty one. */
-static void metrics_switch(struct vaultd *vd, bool on)
-{
-    pthread_mutex_lock(&vd->page_mutex);
-    vd->metrics_on = on;
-    pthread_mutex_unlock(&vd->page_mutex);
-}
-
 static pl_err serve(struct vaultd *vd)
 {
     const struct pl_server_config cfg = {
@@ -86,7 +78,6 @@ static pl_err serve(struct vaultd *vd)
         pl_event_error("listen", vd->opt.listen, e);
         return e;
     }
-    metrics_switch(vd, true);
     if (vd->opt.metrics)
         e = pl_metrics_start(vd->opt.metrics, vaultd_metrics, vd);
     if (e != PL_OK)
@@ -193,7 +184,7 @@ static pl_err loop(struct vaultd *vd, int signals)
             return PL_OK;
         if (fds[0].revents || pl_clock_mono_ms() >= trust_at) {
             if (vd->config && vd->opt.collateral)
-                pl_daemon_trust(&vd->trust, vd->crypto, vd->opt.collateral);
+                pl_daemon_trust(&vd->trust, vd->crypto, vd->opt.collateral, vaultd_now(vd));
             trust_at = pl_clock_mono_ms() + TRUST_MS;
         }
         if (fds[1].revents)
@@ -223,7 +214,7 @@ static int run(struct vaultd *vd, int signals)
         e = loop(vd, signals);
         pl_event(PL_LOG_INFO, "stopping", NULL);
     }
-    metrics_switch(vd, false);
+    pl_metrics_stop();
     pl_server_stop(vd->server, STOP_GRACE_MS);
     vd->server = NULL;
     upkeep_end(vd);
@@ -256,7 +247,6 @@ int main(int argc, char **argv)
     pthread_mutex_init(&vd.quote_mutex, NULL);
     pthread_mutex_init(&vd.verdict_mutex, NULL);
     pthread_mutex_init(&vd.wake_mutex, NULL);
-    pthread_mutex_init(&vd.page_mutex, NULL);
     pthread_mutex_init(&vd.advert.mutex, NULL);
     pthread_mutex_init(&vd.heads.mutex, NULL);
     pthread_mutex_init(&vd.history.mutex, NULL);

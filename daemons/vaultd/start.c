@@ -157,6 +157,7 @@ static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
                                    .sealer = pl_tee_self(vd->tee)->tee,
                                    .now_s = vaultd_clock_s(),
                                    .every_s = (int64_t)reseal_days(vd) * 86400,
+                                   .first_epoch = vd->first_epoch,
                                    .next_epoch = vd->next_epoch};
     PL_REQUIRE(fresh, NO_MEMORY);
     PL_TRY(pl_entropy(salt, sizeof(salt)));
@@ -246,6 +247,7 @@ static pl_err on_replayed(void *ctx, struct pl_store_report *report)
     struct vaultd *vd = ctx;
     PL_REQUIRE(report->entries > 0 || !vd->root->lives, STORE_LOG_MISSING);
     PL_TRY(check_first(vd, report));
+    vd->first_epoch = report->first_epoch;
     vd->next_epoch = report->next_epoch;
     return vd->copy ? PL_OK : with_seal_key(vd, renew_root);
 }

@@ -73,7 +73,7 @@ struct leaf {
 
 /* A request that a thread of its own answers, and what came of it. */
 struct job {
-    unsigned worker;
+    unsigned worker, address;
     pl_conn_id conn;
     uint32_t stream;
     /* A session, for evidence.c. shown: the caller's own evidence was verified. */
@@ -160,7 +160,7 @@ struct vaultd {
     struct pl_config *config; /* counted, NULL while unborn */
     struct pl_config *next;   /* it waits for the witnesses of the other: nobody is served */
     char sealer[PL_SEALER_BYTES + 1]; /* who sealed its root; empty: not known, or this start */
-    uint64_t next_epoch;              /* that this start begins */
+    uint64_t first_epoch, next_epoch; /* that this start read, and begins */
     bool resealed;                    /* it drew new keys for log and snapshots */
     bool copy;  /* of another vault's directory: to be read once, not to be changed or served */
     bool again; /* it is in force: a TEE has one life, so the next process begins with it */
@@ -188,8 +188,6 @@ struct vaultd {
     pthread_mutex_t wake_mutex;                /* taken alone */
     struct job *_Atomic finished[WORKERS_MAX]; /* whose answers wait to be sent */
     struct worker *workers[WORKERS_MAX];       /* those that run and may be woken */
-    pthread_mutex_t page_mutex;                /* over metrics_on: there is something to count */
-    bool metrics_on;
     pthread_t snapshot_thread;
     bool snapshot_runs, locked_told;
     int64_t lapse_at_ms, refusals_at_ms, snapshot_at_ms; /* the main thread's */

@@ -143,7 +143,7 @@ int main(int argc, char **argv)
         e = run(d, c, signals);
     else
         pl_event_error("start", NULL, e);
-    pl_server_stop(service.server, PL_SERVICE_GRACE_MS);
+    pl_service_stop(&service);
     self_close(&d->self);
     heads_close(&d->heads);
     logs_free(d->logs);

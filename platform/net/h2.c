@@ -42,13 +42,15 @@ static void spend(struct pl_h2 *h, int points)
         give_up(h, PL_FAIL(NET_FLOOD), NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
-static int frame_cost(const nghttp2_frame_hd *hd)
+/* stray: of no stream that is open, or that it opens. */
+static int frame_cost(const nghttp2_frame_hd *hd, bool stray)
 {
+    const bool last = !stray && (hd->flags & NGHTTP2_FLAG_END_STREAM);
     switch (hd->type) {
     case NGHTTP2_DATA:
-        return hd->length < PL_H2_TINY && !(hd->flags & NGHTTP2_FLAG_END_STREAM) ? COST_TINY : 0;
+        return hd->length < PL_H2_TINY && !last ? COST_TINY : 0;
     case NGHTTP2_HEADERS:
-        return 0;
+        return stray ? COST_OTHER : 0;
     case NGHTTP2_RST_STREAM:
         return COST_RESET;
     case NGHTTP2_SETTINGS:
@@ -66,12 +68,38 @@ static int frame_cost(const nghttp2_frame_hd *hd)
     }
 }
 
-static int on_begin_frame(nghttp2_session *ng, const nghttp2_frame_hd *hd, void *arg)
+/* A frame's head is whole (RFC 9113 4.1). */
+static void begin_frame(struct pl_h2 *h)
 {
-    (void)ng;
-    struct pl_h2 *h = arg;
-    spend(h, frame_cost(hd));
-    return verdict(h);
+    struct pl_rd r = pl_rd(PL_ARR(h->head));
+    const uint32_t first = pl_rd_be32(&r);
+    const nghttp2_frame_hd hd = {
+        .length = first >> 8, .type = (uint8_t)first, .flags = pl_rd_u8(&r)};
+    const int32_t id = (int32_t)(pl_rd_be32(&r) & INT32_MAX);
+    const bool opens = h->cfg.server && !h->shut && hd.type == NGHTTP2_HEADERS && id > h->newest;
+    h->newest = opens ? id : h->newest;
+    h->head_n = 0;
+    h->payload = hd.length;
+    h->block_bytes = hd.length + (hd.type == NGHTTP2_CONTINUATION ? h->block_bytes : 0);
+    if (hd.type == NGHTTP2_CONTINUATION && h->block_bytes > PL_H2_HEADER_BLOCK)
+        give_up(h, PL_FAIL(NET_FLOOD), NGHTTP2_ENHANCE_YOUR_CALM);
+    spend(h, frame_cost(&hd, !opens && !nghttp2_session_get_stream_user_data(h->ng, id)));
+}
+
+/* Takes what `in` has of the current frame. Frames are counted here, because nghttp2 tells nothing
+ * of those that it ignores, though it works for them. */
+static struct pl_span next_frame(struct pl_h2 *h, struct pl_span *in)
+{
+    size_t n = 0;
+    while (h->payload == 0 && h->head_n < sizeof(h->head) && n < in->n)
+        h->head[h->head_n++] = in->p[n++];
+    if (h->head_n == sizeof(h->head))
+        begin_frame(h);
+    const size_t payload = h->payload < in->n - n ? h->payload : in->n - n;
+    const struct pl_span piece = pl_span_sub(*in, 0, n + payload);
+    h->payload -= payload;
+    *in = pl_span_sub(*in, piece.n, in->n - piece.n);
+    return piece;
 }
 
 void pl_h2_submit_rst(struct pl_h2 *h, struct h2_stream *s, uint32_t code)
@@ -310,7 +338,6 @@ static nghttp2_session_callbacks *callbacks(void)
     nghttp2_session_callbacks *cb;
     if (nghttp2_session_callbacks_new(&cb) != 0)
         return NULL;
-    nghttp2_session_callbacks_set_on_begin_frame_callback(cb, on_begin_frame);
     nghttp2_session_callbacks_set_on_begin_headers_callback(cb, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(cb, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(cb, on_data);
@@ -365,6 +392,7 @@ pl_err pl_h2_new(struct pl_h2 **out, const struct pl_h2_config *cfg, uint64_t no
     h->cfg = *cfg;
     h->now_ms = h->calm_ms = now_ms;
     h->calm = PL_H2_CALM;
+    h->payload = cfg->server ? NGHTTP2_CLIENT_MAGIC_LEN : 0;
     h->err = PL_OK;
     if (!new_session(h) || !greet(h)) {
         pl_h2_free(h, PL_FAIL(NO_MEMORY));
@@ -394,9 +422,11 @@ void pl_h2_free(struct pl_h2 *h, pl_err why)
 pl_err pl_h2_recv(struct pl_h2 *h, struct pl_span plain, uint64_t now_ms)
 {
     h->now_ms = now_ms;
-    if (h->err != PL_OK)
-        return h->err;
-    ssize_t n = nghttp2_session_mem_recv(h->ng, plain.p, plain.n);
+    ssize_t n = 0;
+    while (plain.n > 0 && n >= 0 && h->err == PL_OK) {
+        const struct pl_span piece = next_frame(h, &plain);
+        n = h->err == PL_OK ? nghttp2_session_mem_recv(h->ng, piece.p, piece.n) : 0;
+    }
     if (n == NGHTTP2_ERR_FLOODED || n == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS)
         give_up(h, PL_FAIL(NET_FLOOD), NGHTTP2_ENHANCE_YOUR_CALM);
     if (h->err == PL_OK && n < 0)

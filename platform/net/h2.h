@@ -6,11 +6,12 @@
  * PL_NET_RESPONSE_MAX. All of it comes from the pool of the thread and is wiped on the way back.
  *
  * Frames that cost the sender little and carry no request (RST_STREAM, PING, SETTINGS, PRIORITY,
- * WINDOW_UPDATE, tiny DATA, oversized headers, what opens a stream that is refused), and headers
- * that are too long by what they unfold to, draw on a budget of PL_H2_CALM points that refills by
- * PL_H2_CALM_PER_S; who exhausts it gets GOAWAY(ENHANCE_YOUR_CALM). nghttp2 bounds CONTINUATION
- * frames (8), settings entries (32), unsent acknowledgements, and checks the rules of messages:
- * pseudo headers, forbidden characters, content-length against what came.
+ * WINDOW_UPDATE, tiny DATA, oversized headers, what opens a stream that is refused, what is of a
+ * closed stream or an unknown type), and headers that are too long by what they unfold to, draw on
+ * a budget of PL_H2_CALM points that refills by PL_H2_CALM_PER_S; who exhausts it gets
+ * GOAWAY(ENHANCE_YOUR_CALM). nghttp2 bounds CONTINUATION frames (8), settings entries (32), unsent
+ * acknowledgements, and checks the rules of messages: pseudo headers, forbidden characters,
+ * content-length against what came.
  */
 #ifndef PL_PLATFORM_NET_H2_H
 #define PL_PLATFORM_NET_H2_H
@@ -24,7 +25,8 @@ enum {
     PL_H2_CALM = 1000,
     PL_H2_CALM_PER_S = 200,
     PL_H2_TINY = 64, /* DATA shorter than this, not the last, costs a point */
-    PL_H2_HEADER_BOMB = 4 * PL_NET_HEADER_LIST_MAX, /* past it the connection ends */
+    PL_H2_HEADER_BOMB = 4 * PL_NET_HEADER_LIST_MAX,      /* past it the connection ends */
+    PL_H2_HEADER_BLOCK = 3 * PL_NET_HEADER_LIST_MAX / 2, /* the same, in bytes on the wire */
 };
 
 /* Blocks of one thread, of all its connections. */

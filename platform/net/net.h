@@ -4,7 +4,8 @@
  * handshake, then the handler's verdict on the peer, then the first byte of application data.
  * Every size, count, rate and time below is a limit with an answer: 413, 429, 431, RST_STREAM,
  * GOAWAY or a closed connection, never a hang. What a connection costs is its own: it holds at most
- * PL_NET_CONN_BODY_MAX bytes of bodies, and an idle one at most 64 KiB beside its certificates.
+ * PL_NET_CONN_BODY_MAX bytes of bodies, and an idle one at most 64 KiB beside its certificates
+ * and 40 KiB of headers that did not end.
  * Where memory for bodies runs out, those who held most of it for longest are closed.
  */
 #ifndef PL_PLATFORM_NET_NET_H
@@ -141,6 +142,8 @@ unsigned pl_conn_address(const struct pl_conn *c);
  * refuse with 429. */
 enum { PL_WORK_NS = 200000, PL_WORK_EVIDENCE = 32 /* to verify new evidence, or a quote */ };
 bool pl_conn_budget(struct pl_conn *c, unsigned cost);
+/* The same by pl_conn_address, for work that ends when its caller may have hung up. */
+bool pl_address_budget(struct pl_worker *w, unsigned address, unsigned cost);
 /* Finish what is open, take nothing new. */
 void pl_conn_close(struct pl_conn *c);
 

@@ -140,8 +140,9 @@ static void deal(struct pl_server *s, int fd, const struct sockaddr_storage *fro
     a.peer = pl_net_peer_enter(&s->peers, key, s->cfg.connections_per_peer, pl_net_now_ms());
     bool calm = a.peer && pl_net_peer_take(&s->peers, &a.peer->hellos, 1, NET_HELLOS_BURST,
                                            NET_HELLOS_PER_S, pl_net_now_ms());
-    /* A little above the limit goes to the workers, which make room at the strangers' cost. */
-    if (!calm || now > s->cfg.connections + s->workers) {
+    /* A burst above the limit, of half the kept files, goes to the workers, which make room. */
+    const unsigned kept = s->cfg.connections < FILES_KEPT ? s->cfg.connections : FILES_KEPT;
+    if (!calm || now > s->cfg.connections + kept / 2) {
         if (calm) /* it was not let begin */
             pl_net_peer_give(&s->peers, &a.peer->hellos, 1);
         if (a.peer)

@@ -55,8 +55,12 @@ struct pl_h2 {
     size_t body_bytes; /* arenas and blocks taken */
     uint64_t now_ms, calm_ms;
     int calm;
-    unsigned unheld;   /* streams refused for want of memory, and not told yet */
-    size_t lost_bytes; /* of headers of such streams, not paid yet */
+    uint8_t head[9];        /* of the frame that comes */
+    size_t head_n, payload; /* of that, here; of the frame's payload, still to come */
+    size_t block_bytes;     /* of HEADERS and its CONTINUATION frames */
+    int32_t newest;         /* server: the last stream that was opened */
+    unsigned unheld;        /* streams refused for want of memory, and not told yet */
+    size_t lost_bytes;      /* of headers of such streams, not paid yet */
     bool shut;
     pl_err err;        /* why the connection must end */
     struct pl_wr *out; /* during pl_h2_send */

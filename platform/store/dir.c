@@ -263,9 +263,7 @@ pl_err pl_store_root_make(struct pl_store_dir *d, const struct pl_vault_root *ro
 pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
                            const struct pl_store_renewal *how)
 {
-    struct names names;
-    PL_TRY(pl_dir_names(d, &names));
-    bool old = root->log[1].from != 0, gone = old && names.first >= root->log[0].from;
+    bool old = root->log[1].from != 0, gone = old && how->first_epoch >= root->log[0].from;
     bool due = how->now_s - root->log[0].made_s >= how->every_s && (!old || gone);
     if (!gone && !due)
         return PL_OK;

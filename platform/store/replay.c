@@ -18,7 +18,8 @@ struct reading {
     bool end_known; /* false before the first frame of a log whose oldest segments were archived */
 
     struct pl_snapshot snapshot;
-    bool has_snapshot, chained; /* the frame that the snapshot names was seen */
+    uint8_t reach[PL_GCM_TAG_BYTES];
+    bool has_snapshot, chained, reached; /* the two frames that the snapshot names were seen */
     bool second, met; /* the tree grew from that of the snapshot before; and came by this one's */
 
     uint8_t *mem; /* SEGMENT_BYTES_MAX */
@@ -52,6 +53,9 @@ static pl_err read_chunks(struct reading *r, int fd, uint64_t size)
 {
     struct pl_snapshot_codec *k = &r->secrets->snapshot;
     const size_t sealed = PL_SNAPSHOT_CHUNK + PL_GCM_TAG_BYTES;
+    size -= sizeof(r->reach);
+    PL_TRY(pl_read_all(r->dir, fd, r->reach, sizeof(r->reach), size));
+    memcpy(k->reach, r->reach, sizeof(k->reach));
     for (uint64_t at = PL_SNAPSHOT_HEADER_BYTES; !k->done;) {
         r->report->place.offset = at;
         uint64_t left = size - at;
@@ -67,7 +71,7 @@ static pl_err read_chunks(struct reading *r, int fd, uint64_t size)
 
 static pl_err read_snapshot(struct reading *r, int fd, uint64_t size)
 {
-    PL_REQUIRE(size >= PL_SNAPSHOT_HEADER_BYTES, SNAPSHOT_HEADER);
+    PL_REQUIRE(size >= PL_SNAPSHOT_HEADER_BYTES + sizeof(r->reach), SNAPSHOT_HEADER);
     PL_TRY(pl_read_all(r->dir, fd, r->mem, PL_SNAPSHOT_HEADER_BYTES, 0));
     PL_TRY(pl_snapshot_read(r->c, &r->secrets->snapshot, &r->snapshot,
                             pl_span(r->mem, PL_SNAPSHOT_HEADER_BYTES), r->o->root));
@@ -180,6 +184,7 @@ static pl_err read_frame(struct reading *r, bool last_segment)
         PL_TRY(pl_spans_add(&r->spans, epoch, frame.index));
     r->spans.v[r->spans.n - 1].end = r->end.index;
     r->report->frames++;
+    r->reached |= pl_span_eq(PL_ARR(r->end.tag), PL_ARR(r->reach));
     PL_TRY(chain_snapshot(r, &frame));
     PL_TRY(give_entries(r, &frame));
     r->at += h.length;
@@ -251,6 +256,7 @@ static pl_err replay_log(struct reading *r)
     }
     r->report->entries = r->end.index;
     PL_REQUIRE(!r->has_snapshot || r->chained, STORE_LOG_SHORT);
+    PL_REQUIRE(!r->has_snapshot || r->reached, SNAPSHOT_CHAIN);
     PL_REQUIRE(!r->second || r->met, SNAPSHOT_CHAIN);
     return PL_OK;
 }

@@ -37,6 +37,9 @@ static pl_err write_chunks(struct writing *w)
         size_t n = 0;
         PL_TRY(w->pull(w->ctx, w->plain, PL_SNAPSHOT_CHUNK, &n));
         PL_ASSERT(n <= PL_SNAPSHOT_CHUNK);
+        PL_ASSERT(pthread_mutex_lock(&w->s->mutex) == 0);
+        memcpy(k->reach, w->s->end.tag, sizeof(k->reach));
+        PL_ASSERT(pthread_mutex_unlock(&w->s->mutex) == 0);
         PL_TRY(pl_snapshot_seal(w->c, k, w->sealed, pl_span(w->plain, n), n < PL_SNAPSHOT_CHUNK));
         PL_TRY(put(w, w->sealed, n + PL_GCM_TAG_BYTES));
         int r = chunks % SYNC_CHUNKS ? 0 : w->s->dir->io->sync(w->s->dir->io->ctx, w->fd);
@@ -45,7 +48,7 @@ static pl_err write_chunks(struct writing *w)
     }
     /* What only takes away goes on in the memory of a locked vault: no log will ever have it. */
     PL_REQUIRE(pl_store_state(w->s) == PL_STORE_RUNNING, LOG_LOCKED);
-    return PL_OK;
+    return put(w, k->reach, sizeof(k->reach));
 }
 
 static pl_err write_file(struct writing *w, const struct pl_snapshot *info)

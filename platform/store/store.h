@@ -84,7 +84,7 @@ struct pl_store_renewal {
     const uint8_t *seal_key, *salt, *fresh; /* salt and fresh: 32 new random bytes each */
     const char *sealer;
     int64_t now_s, every_s;
-    uint64_t next_epoch; /* the report's */
+    uint64_t first_epoch, next_epoch; /* the report's: the host may have moved files since */
 };
 /* In on_replayed, where what is there has been verified: forgets the log's older secret when no
  * segment is left that needs it, and draws another for the epochs to come when the last is older
@@ -248,7 +248,8 @@ void pl_store_mark(struct pl_store *s, struct pl_store_mark *out);
 /* Durable entries that a start would replay after the last mark. */
 uint64_t pl_store_since(struct pl_store *s);
 
-/* Fills out with the next bytes of the state; fewer than cap only at the end. */
+/* Fills out with the next bytes of the state; fewer than cap only at the end, and then not before
+ * every entry is durable whose effect they hold. */
 typedef pl_err pl_store_pull(void *ctx, uint8_t *out, size_t cap, size_t *out_n);
 
 /* Writes the marked state: waits until its entries are durable, writes beside, syncs, renames,

@@ -191,13 +191,31 @@ SSL_SESSION *pl_tls_get_session_cb(SSL *ssl, const unsigned char *id, int n, int
     return s;
 }
 
+/* The library decodes every key of a Certificate message before pl_tls_verify_cb is asked: 20 KB
+ * can take 19 seconds. Only its message callback comes earlier, and that cannot say no. So a
+ * message that is refused gets a request context, in the library's own buffer, at which it stops
+ * reading. */
+static void screen(struct pl_tls *t, uint8_t *message, size_t n)
+{
+    if (n <= SSL3_HM_HEADER_LENGTH || message[0] != SSL3_MT_CERTIFICATE)
+        return;
+    uint8_t *body = message + SSL3_HM_HEADER_LENGTH;
+    t->err = pl_issued_screen(pl_span(body, n - SSL3_HM_HEADER_LENGTH),
+                              t->ctx->cfg.issued ? PL_TLS_CHAIN_MAX : 1);
+    if (t->err != PL_OK)
+        body[0] = 0xff;
+}
+
 /* Messages after the handshake cost the receiver work and the sender 27 bytes: counted. */
 void pl_tls_message_cb(int write_p, int version, int type, const void *buf, size_t n, SSL *ssl,
                        void *arg)
 {
-    (void)version, (void)buf, (void)n, (void)arg;
+    (void)version, (void)arg;
     struct pl_tls *t = pl_tls_of(ssl);
-    if (!write_p && type == SSL3_RT_HANDSHAKE && t->state == PL_TLS_OPEN)
+    if (write_p || type != SSL3_RT_HANDSHAKE)
+        return;
+    screen(t, (uint8_t *)(uintptr_t)buf, n);
+    if (t->state == PL_TLS_OPEN)
         t->flooded = ++t->messages > PL_TLS_POST_HANDSHAKE_MAX;
 }
 

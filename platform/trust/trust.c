@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { PATH_BYTES = 1024 };
 
@@ -49,13 +50,14 @@ static pl_err load_folder(struct pl_trust_set *t, struct pl_crypto *c, const cha
     return PL_OK;
 }
 
+/* Any of its files: a folder that is being written is not taken for none. */
 static bool has_collateral(const char *dir)
 {
     char path[PATH_BYTES];
-    FILE *f = join(path, dir, pl_collateral_file[0].name) ? fopen(path, "re") : NULL;
-    if (f)
-        fclose(f);
-    return f != NULL;
+    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
+        if (join(path, dir, pl_collateral_file[i].name) && access(path, F_OK) == 0)
+            return true;
+    return false;
 }
 
 static void close_dir(DIR **d)
@@ -104,7 +106,8 @@ static bool same(const struct pl_trust_set *a, const struct pl_trust_set *b)
 {
     bool all = a->n == b->n;
     for (size_t i = 0; all && i < a->n; i++)
-        all = pl_span_eq(pl_wr_span(&a->mem[i]), pl_wr_span(&b->mem[i]));
+        all = pl_span_eq(pl_wr_span(&a->mem[i]), pl_wr_span(&b->mem[i])) &&
+              pl_span_eq(PL_ARR(a->collateral[i].id), PL_ARR(b->collateral[i].id));
     return all;
 }
 
@@ -119,31 +122,46 @@ static const struct pl_collateral *last(const struct pl_trust_set *t,
     return NULL;
 }
 
-/* COLLATERAL_ROLLBACK when something does not come into force. */
-static pl_err follow(struct pl_trust_set *t)
+/* What was issued a minute ago does not hold yet for a clock that may be five minutes off. */
+static pl_err may_follow(const struct pl_trust_set *t, const struct pl_collateral *is,
+                         const struct pl_collateral *was, struct pl_interval now)
+{
+    PL_REQUIRE(!pl_collateral_disowned(is, &t->lists), COLLATERAL_ROLLBACK);
+    if (!was)
+        return PL_OK;
+    PL_REQUIRE(!pl_collateral_is_older(is, was), COLLATERAL_ROLLBACK);
+    const struct pl_period before = pl_collateral_period(was);
+    const bool serves = before.from_s <= now.earliest_s && now.latest_s <= before.to_s;
+    PL_REQUIRE(!serves || pl_collateral_period(is).from_s <= now.earliest_s, COLLATERAL_EARLY);
+    return PL_OK;
+}
+
+/* An error when something does not come into force. */
+static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < t->n; i++) {
         const struct pl_collateral *is = &t->read[i], *was = last(t, is);
-        if (!pl_collateral_disowned(is, &t->lists) && !(was && pl_collateral_is_older(is, was)))
+        const pl_err why = may_follow(t, is, was, now);
+        if (why == PL_OK)
             continue;
         if (was)
             t->collateral[i] = *was;
-        e = PL_FAIL(COLLATERAL_ROLLBACK);
+        e = why;
         snprintf(bad_path, sizeof(bad_path), "%s", t->folder[i]);
     }
     return e;
 }
 
 pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
-                      const char **out_bad)
+                      struct pl_interval now, const char **out_bad)
 {
     struct pl_trust_set *old = *set, *fresh;
     PL_TRY(pl_trust_load(&fresh, c, &old->roots, dir, out_bad));
     fresh->older = old;
     fresh->lists.older = &old->lists;
     fresh->lists.number = old->lists.number + 1;
-    pl_err e = follow(fresh);
+    pl_err e = follow(fresh, now);
     if (same(fresh, old)) {
         fresh->older = NULL;
         pl_trust_free(fresh);

@@ -37,10 +37,11 @@ PL_CHECKED pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c,
 /* Reads the folder again; what differs is in force from now on. On an error what was goes on:
  * a folder that is being written is tried again later. COLLATERAL_ROLLBACK when what a platform
  * family has there is older than before, or by a signer that was revoked: that family keeps what it
- * had, if that was good, and all else is in force, whoever is revoked by any list in it too. One
+ * had, if that was good, and all else is in force, whoever is revoked by any list in it too.
+ * COLLATERAL_EARLY, likewise, when it has not begun `now` and what the family had still holds. One
  * thread at a time; any may read *set. */
 PL_CHECKED pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
-                                 const char *dir, const char **out_bad);
+                                 const char *dir, struct pl_interval now, const char **out_bad);
 void pl_trust_free(struct pl_trust_set *t); /* NULL allowed */
 /* A verifier over it for one thread; cache may be NULL. */
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,

@@ -282,7 +282,7 @@ static void copy_file(struct md_disk *to, struct md_disk *from, const char *name
     CHECK(md_file(to, name, &m) && n == m);
 }
 
-static pl_err renew_at(struct pl_store_dir *dir, int64_t now_s, uint64_t next_epoch)
+static pl_err renew_at(struct pl_store_dir *dir, int64_t now_s, const struct pl_store_report *r)
 {
     static const uint8_t salt[32] = {7};
     uint8_t fresh[32] = {(uint8_t)now_s, 1};
@@ -292,19 +292,24 @@ static pl_err renew_at(struct pl_store_dir *dir, int64_t now_s, uint64_t next_ep
                                          .sealer = "toy",
                                          .now_s = now_s,
                                          .every_s = 100,
-                                         .next_epoch = next_epoch};
+                                         .first_epoch = r->first_epoch,
+                                         .next_epoch = r->next_epoch};
     return pl_store_root_renew(dir, &toy.root, &how);
 }
 
-static uint64_t last_epoch(struct md_disk *d)
+static struct pl_store_report epochs_of(struct md_disk *d)
 {
+    struct pl_store_report r = {.first_epoch = 0};
     char name[32];
     size_t size;
-    uint64_t n = 64;
-    do
+    for (uint64_t n = 1; n <= 64; n++) {
         snprintf(name, sizeof(name), "log.%016llx", (unsigned long long)n);
-    while (!md_file(d, name, &size) && --n > 0);
-    return n;
+        if (!md_file(d, name, &size))
+            continue;
+        r.first_epoch = r.first_epoch ? r.first_epoch : n;
+        r.next_epoch = n + 1;
+    }
+    return r;
 }
 
 /* As each start does it, at this time; then a life with a segment and a snapshot more. */
@@ -315,15 +320,16 @@ static pl_err renew(struct md_disk *d, int64_t now_s)
     struct pl_store_dir *dir;
     PL_TRY(pl_store_dir(&dir, &found, &place, md_io(d), "/vault"));
     pl_err e = pl_store_root_load(dir, &toy.root, NULL, toy.seal_key);
+    const struct pl_store_report r = epochs_of(d);
     if (e == PL_OK)
-        e = renew_at(dir, now_s, last_epoch(d) + 1);
+        e = renew_at(dir, now_s, &r);
     pl_store_dir_close(dir);
     return e;
 }
 
 static pl_err renew_in_start(void *t, struct pl_store_report *r)
 {
-    return renew_at(((struct toy *)t)->dir, 100, r->next_epoch);
+    return renew_at(((struct toy *)t)->dir, 100, r);
 }
 
 static void live(struct md_disk *d)
@@ -365,8 +371,32 @@ TEST(an_old_secret_goes_when_no_file_needs_it)
     CHECK(pl_span_zero(PL_ARR(toy.root.log[1].secret)));
     live(d);
     copy_file(d, old, name); /* from a copy of the disk, with the seal key */
-    CHECK_ERR(start(d, &place), FRAME_SEAL);
+    CHECK_ERR(start(d, &place), LOG_FORGOTTEN);
     md_free(old);
+    md_free(d);
+}
+
+/* The host writes a whole life under a key of zeros, and puts it beside a true sealed root in which
+ * zeros stand where the secret of those epochs was. */
+TEST(a_forgotten_secret_is_no_key_of_zeros)
+{
+    struct pl_store_place place;
+    struct md_disk *d = md_new(1);
+    toy_init(&toy, md_io(d), "/vault");
+    memset(toy.root.log[0].secret, 0, PL_ROOT_KEY_BYTES);
+    live(d);
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    toy.root.log[0] = (struct pl_log_secret){.from = 9, .secret = {1}};
+    CHECK_OK(pl_store_root_reseal(toy.dir, &toy.root, toy.seal_key, toy.vault_id, "toy"));
+    toy_down(&toy);
+    CHECK_ERR(start(d, &place), LOG_FORGOTTEN);
+    NEED(CHECK(strncmp(place.file, "snapshot.", 9) == 0));
+    md_resize(d, place.file, 0);
+    CHECK_ERR(start(d, &place), LOG_FORGOTTEN);
+    CHECK(strcmp(place.file, "log.0000000000000001") == 0);
+    md_resize(d, "log.0000000000000001", 0);
+    md_resize(d, "log.0000000000000002", 0);
+    CHECK_ERR(start(d, &place), LOG_FORGOTTEN); /* nor is anything written under it */
     md_free(d);
 }
 
@@ -437,6 +467,50 @@ TEST(snapshot_of_another_history)
     CHECK_ERR(start(a, &place), SNAPSHOT_CHAIN);
     md_free(a);
     md_free(b);
+}
+
+static struct md_disk *forked;
+
+static void fork_and_go_on(struct toy *t)
+{
+    forked = md_copy(forked);
+    other = *t;
+    toy_append(t, 100);
+    toy_turn(t);
+}
+
+/* They part while a snapshot is written. It begins in the history of both, and may hold what
+ * happened in one alone: beside the other log it would undo what that says. */
+TEST(snapshot_that_ends_in_another_history)
+{
+    struct pl_store_place place;
+    char name[32];
+    struct md_disk *a = forked = make(&toy);
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    toy_append(&toy, 100);
+    toy_turn(&toy);
+    snprintf(name, sizeof(name), "snapshot.%016lx", (unsigned long)toy.count);
+    toy.meanwhile = fork_and_go_on;
+    CHECK_OK(toy_snapshot(&toy));
+    toy_down(&toy);
+    CHECK_OK(start(a, &place));
+
+    toy = other;
+    toy.salts += 1000;
+    toy.next_seed += 1000;
+    md_restart(forked, true, MD_KEEP_ALL, 0);
+    toy.io = md_io(forked);
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    for (int i = 0; i < 3; i++) {
+        toy_append(&toy, 100);
+        toy_turn(&toy);
+    }
+    toy_down(&toy);
+    CHECK_OK(start(forked, &place));
+    copy_file(forked, a, name);
+    CHECK_ERR(start(forked, &place), SNAPSHOT_CHAIN);
+    md_free(forked);
+    md_free(a);
 }
 
 /* The log's end taken away, as far as the snapshot shows it. */

@@ -204,6 +204,8 @@ pl_err toy_snapshot(struct toy *t)
         toy_turn(t);
     if (pl_store_state(t->store) != PL_STORE_RUNNING || pl_store_durable(t->store) < mark.index)
         return PL_FAIL(LOG_LOCKED);
+    if (t->meanwhile)
+        t->meanwhile(t);
     struct pulled p = {t, 0, FILLER + 8 * mark.index};
     return pl_store_snapshot(t->store, &mark, pull, &p);
 }

@@ -13,6 +13,7 @@ struct toy {
     size_t frame_bytes, segment_bytes;
     bool archived;
     void (*wake)(void *toy);
+    void (*meanwhile)(struct toy *t); /* when a snapshot is marked, and not yet written */
     pl_err (*on_replayed)(void *toy, struct pl_store_report *report);
 
     struct pl_store_dir *dir;

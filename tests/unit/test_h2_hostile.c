@@ -107,6 +107,36 @@ TEST(a_header_bomb_ends_the_connection)
     stop(&server);
 }
 
+TEST(frames_that_are_ignored_are_paid_for)
+{
+    static const uint8_t types[] = {T_HEADERS, T_DATA, 0xfa};
+    for (size_t t = 0; t < sizeof(types); t++) {
+        NEED(h2_raw_start());
+        get(1);
+        CHECK_OK(feed());
+        frame(types[t], END_HEADERS | END_STREAM, 1, PL_LIT(""));
+        CHECK_OK(feed()); /* one may cross the answer */
+        for (unsigned i = 0; i < PL_H2_CALM; i++)
+            frame(types[t], END_HEADERS | END_STREAM, 1, PL_LIT(""));
+        CHECK_ERR(feed(), NET_FLOOD);
+        CHECK(calmed());
+        stop(&server);
+    }
+}
+
+/* nghttp2 would unfold it, and keep it for as long as its end is missing. */
+TEST(a_long_header_of_a_closed_stream_is_not_kept)
+{
+    static const uint8_t name[16384] = {0x00, 0xff, 0xe9, 0xfa, 0x03}, more[16384]; /* of 65,000 */
+    NEED(h2_raw_start());
+    get(1);
+    CHECK_OK(feed());
+    frame(T_HEADERS, 0, 1, PL_ARR(name));
+    frame(T_CONT, 0, 1, PL_ARR(more));
+    CHECK_ERR(feed(), NET_FLOOD);
+    stop(&server);
+}
+
 TEST(ambiguous_requests_are_refused)
 {
     NEED(h2_raw_start());
@@ -320,11 +350,11 @@ TEST(a_ping_ack_flood) { flood(one_ping_ack, 20000); }
 TEST(a_settings_flood) { flood(one_settings, 5000); }
 TEST(a_priority_flood) { flood(one_priority, 20000); }
 TEST(a_window_update_flood) { flood(one_window, 20000); }
-/* RFC 9113 4.1: ignored. They cost the receiver less than the sender. */
+/* RFC 9113 4.1: ignored, unless they are a flood. */
 TEST(unknown_frames_are_ignored)
 {
     NEED(h2_raw_start());
-    for (unsigned i = 0; i < 20000; i++)
+    for (unsigned i = 0; i < 100; i++)
         one_unknown(i);
     get(1);
     CHECK_OK(feed());

@@ -319,6 +319,9 @@ TEST(snapshot_round_trip)
     CHECK_OK(pl_snapshot_open(c, &k, back, pl_span(out + SEALED, SEALED), false));
     CHECK_ERR(pl_snapshot_open(c, &k, back, pl_span(out + 2 * SEALED, 25), false), SNAPSHOT_SEAL);
     CHECK_ERR(pl_snapshot_open(c, &k, back, pl_span(out + 2 * SEALED, 15), true), SNAPSHOT_SEAL);
+    k.reach[15] ^= 1;
+    CHECK_ERR(pl_snapshot_open(c, &k, back, pl_span(out + 2 * SEALED, 25), true), SNAPSHOT_SEAL);
+    k.reach[15] ^= 1;
     CHECK_OK(pl_snapshot_open(c, &k, back, pl_span(out + 2 * SEALED, 25), true));
     CHECK(k.done);
     CHECK_ERR(pl_snapshot_open(c, &k, back, pl_span(out + 2 * SEALED, 25), true), SNAPSHOT_SEAL);

@@ -422,6 +422,16 @@ TEST(no_witness_is_shown_a_head_before_a_quorum_was_read)
     CHECK(pl_rounds_open(&r, 0) && pl_rounds_open(&r, 3));
 }
 
+TEST(a_size_that_nobody_signed_takes_no_witness_away)
+{
+    const struct pl_quorum q = {4, 1, 3};
+    struct pl_rounds r = {.quorum = &q, .head.size = 10};
+    CHECK_OK(pl_rounds_take(&r, 0, 409, PL_LIT("1000000\n")));
+    r.seat[0].page = true; /* as pl_rounds_ask does for one who knows more */
+    CHECK_OK(pl_rounds_take(&r, 0, 404, PL_LIT("")));
+    CHECK(!r.seat[0].page && r.seat[0].size <= r.head.size);
+}
+
 /* ---- time ---- */
 
 static void stamps(struct pl_signed by[static 4], const uint64_t t[static 4])
