@@ -3,10 +3,13 @@ within its deadline. Attackers come from many addresses (all of 127/8 is here), 
 share. Memory stays within what docs/LIMITS.md allows; each limit answers with its own code.
 
     hostile.py [--long]     the long run has 10,000 connections and the attacks that take 20 seconds"""
+import contextlib
+import itertools
 import json
 import multiprocessing
 import os
 import resource
+import shutil
 import signal
 import socket
 import ssl
@@ -27,7 +30,7 @@ ROOM = 24 * MIB  # the allocator's
 CALM = 11  # ENHANCE_YOUR_CALM
 LONG = "--long" in sys.argv
 PLACES = 10000  # connections to a vault
-LOG = 16 * 1024
+LOG = 4 * 1024
 FILES = 600
 ATTACK_S = 1500 if LONG else 240  # at most
 
@@ -123,7 +126,9 @@ class Beside:
 
 
 def attack(tap, vault, who, name, work, grows=ROOM):
-    """work(port) in another process, until it returns what is wrong (None: nothing)."""
+    """work(port) in another process, until it returns what is wrong (None: nothing). The vault is this attack's alone:
+    in what an earlier one left of the heap, nobody would see it grow."""
+    assert vault.port, vault.text()
     beside = Beside(vault, who)
     until(beside.look)
     out, into = multiprocessing.Pipe(False)
@@ -139,6 +144,9 @@ def attack(tap, vault, who, name, work, grows=ROOM):
     tap.ok(alive and said is None, f"{name}: its limit holds", said, "" if alive else vault.text())
     tap.ok(beside.seen and not beside.bad, f"{name}: an honest client is answered", *beside.bad[:3])
     tap.ok(grown <= grows, f"{name}: memory stays within {grows / MIB:.0f} MiB", f"+{grown / MIB:.1f} MiB")
+    status, said = vault.end(), vault.text()
+    tap.ok(status == 0 and len(said) < LOG, f"{name}: the vault says little, and ends cleanly", status, len(said), said[-500:])
+    shutil.rmtree(vault.folder)
 
 
 def guarded(work, port):
@@ -256,9 +264,14 @@ def more_than_files(port, who, pid):
     """Where a process may open few files: the log keeps some, whoever was idle for longest makes room."""
     conns = []
     for i in range(2 * FILES):
-        conns.append(Link(port, who if i % 2 else None, address(1000 + i // 20)))
+        conns.append(Link(port, who if i % 2 or i > FILES else None, address(1000 + i // 20)))
         conns[-1].call("GET", "/v1/status")
     used = len(os.listdir(f"/proc/{pid}/fd"))
+    time.sleep(0.3)  # a place is safe for a quarter of a second
+    slow = raw(port, address(1100))
+    time.sleep(0.3)
+    for s in [raw(port, address(1101)) for _ in range(40)] + [slow]:  # many at once; one from far away
+        conns.append(context(who).wrap_socket(s))
     return None if FILES // 2 < used < FILES - 100 else f"{used} of {FILES} files are open"
 
 
@@ -304,6 +317,7 @@ FLOODS = {
     "CONTINUATION flood": (lambda i: frame(CONTINUATION, 0, 1, literal("x", "y" * 100)) if i else
                            frame(HEADERS, END_STREAM, 1, head("GET", "/v1/keys")), 4000),
     "header bomb": (bomb, 100),
+    "frames of no known type": (lambda i: frame(0xfa, 0, 0, b""), 3000),
     "empty DATA": (lambda i: frame(DATA, 0, 1, b"") if i else frame(HEADERS, END_HEADERS, 1, head("POST", "/v1/keys")),
                    6000),
 }
@@ -359,23 +373,24 @@ def answered(port, who, big):
         try:
             link = Link(port, big[1], address(4 + i % 3))
             link.call("GET", "/v1/status")
-            return "a certificate of 60 KB was accepted"
+            return "a certificate of 64 KiB was accepted"
         except (Gone, OSError):
             pass
     return None
 
 
 def bodies(port, who):
-    """100 streams a connection, each with 200 KB of a body that does not end: 429 past 2 MiB."""
+    """20 streams a connection, each with 96 KiB of a body that does not end: more than all workers may hold."""
     links, limited = [], 0
-    for i in range(40):
+    for i in range(100):
         link = Link(port, who, address(300 + i), timeout=DEADLINE_S)
         until(lambda: link.settings_seen or link.read())
         while link.window < 2 * MIB - 65536:
             link.read()
-        for stream in range(1, 41, 2):
-            link.write(frame(HEADERS, END_HEADERS, stream, head("POST", "/v1/keys")) +
-                       b"".join(frame(DATA, 0, stream, b" " * 16384) for _ in range(6)))
+        with contextlib.suppress(Gone):  # who holds most gives way
+            for stream in range(1, 41, 2):
+                link.write(frame(HEADERS, END_HEADERS, stream, head("POST", "/v1/keys")) +
+                           b"".join(frame(DATA, 0, stream, b" " * 16384) for _ in range(6)))
         links.append(link)
     for link in links:
         try:
@@ -618,15 +633,14 @@ def main():
     tap = Tap()
     files_limit(20000)
     with World(quote_ms=50) as world:
-        vault = world.vault("vault", "--workers", str(WORKERS))
-        if not tap.ok(vault.port, "the vault starts", vault.text()):
-            return tap.end()
         me, other, looker = world.caller(), world.caller(), world.caller()
-        big = world.caller(9000), world.caller(60000)
-        run = lambda name, work, grows=ROOM: attack(tap, vault, me, name, work, grows)
+        big = world.caller(9000), world.caller(65536)
+        numbers = itertools.count()
+        fresh = lambda: world.vault(f"vault-{next(numbers)}", "--workers", str(WORKERS))
+        run = lambda name, work, grows=ROOM: attack(tap, fresh(), me, name, work, grows)
         idlers = PLACES - 500 if LONG else 600
         run("nothing but one's own requests", lambda port: time.sleep(1))
-        run("one who looks at his keys all the time", lambda port: looks(port, looker))  # while they are on the first page
+        run("one who looks at his keys all the time", lambda port: looks(port, looker))
         run(f"{idlers} idle connections", lambda port: idle(port, other, idlers), ROOM + idlers * IDLE)
         run("half-open handshakes", half_open, ROOM + 1000 * IDLE)
         run("hellos that boast", boasting)
@@ -637,25 +651,21 @@ def main():
         run("bodies that do not end", lambda port: bodies(port, other), ROOM + WORKERS * POOL)
         run("strangers who ask for evidence", strangers)
         run("strangers who sign for nothing", lambda port: signatures(port, other))
-        run("readers who do not read", lambda port: slow_readers(port, other, 200, 100), ROOM + WORKERS * POOL)
-        run("short answers that a stranger does not read", lambda port: slow_readers(port, None, 600, 4), ROOM + WORKERS * POOL)
+        run("readers who do not read", lambda port: slow_readers(port, other, 200, 100), ROOM + WORKERS * POOL + 200 * IDLE)
+        run("short answers that a stranger does not read", lambda port: slow_readers(port, None, 600, 4), ROOM + WORKERS * POOL + 600 * IDLE)
         run("one who asks for what he is refused", lambda port: refusals(port, other))
         run("one who asks again for what he was told", lambda port: repeats(port, other))
         run("a crowded site beside hoarders", lambda port: crowded_site(port, other), ROOM + WORKERS * POOL)
-        run("bursts of short requests", lambda port: bursts(port, vault.p.pid), ROOM + WORKERS * POOL + 250 * IDLE)
+        vault = fresh()
+        attack(tap, vault, me, "bursts of short requests", lambda port: bursts(port, vault.p.pid), ROOM + WORKERS * POOL + 250 * IDLE)
         if LONG:
             run("a full house", lambda port: full_house(port, other), ROOM + PLACES * IDLE)
             run("slow senders", lambda port: slow_senders(port, other))
         few = world.vault("few", how={"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (FILES // 2, FILES))})
         attack(tap, few, me, f"more connections than the {FILES} files of a vault", lambda port: more_than_files(port, other, few.p.pid))
-        few.end()
         world.vaultd = os.environ["FAULTY"]
         slow = world.vault("slow", "--workers", str(WORKERS), PL_SLOW="50")
         attack(tap, slow, me, "long answers that wait for a slow disk", lambda port: hoarded(port, other), ROOM + 2 * WORKERS * POOL)
-        slow.end()
-        said = vault.text()
-        tap.ok(len(said) < LOG, f"none of them made the vault write more than {LOG} bytes into its log", len(said), said[-500:])
-        tap.ok(vault.end() == 0, "the vault ends cleanly", vault.text())
     return tap.end()
 
 

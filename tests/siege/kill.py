@@ -5,6 +5,7 @@ restart the vault must have all of what it acknowledged and nothing that nobody 
     kill.py [KILLS] [--seed N]      12 kills unless said otherwise; every 25th waits for a snapshot"""
 import os
 import random
+import re
 import signal
 import sys
 import threading
@@ -26,6 +27,9 @@ class Key:
         self.body, self.handle = body, None
         self.sent, self.acked = {"create"}, set()
 
+    def create(self, link):
+        return link.ask("POST", "/v1/keys", self.body, [("idempotency-key", self.body["commitment"])])
+
     def states(self):
         """In which it may be, once it was activated."""
         return {"deleted"} if "delete" in self.acked else {"active", "deleted"} if "delete" in self.sent else {"active"}
@@ -38,6 +42,7 @@ class Account:
         self.who, self.keys, self.unknown = who, {}, {} # by handle; by commitment, created without an answer
         self.indexes = {}  # log entries that were acknowledged: index -> what
         self.doubts, self.before = [], set()
+        self.found = 0  # keys that were made, though nobody was told
 
     def entry(self, index, what):
         if index in self.indexes:
@@ -74,7 +79,7 @@ class Load(threading.Thread):
         key.sent.add(what)
         if what == "create":
             self.account.unknown[key.body["commitment"]] = key
-            return link.ask("POST", "/v1/keys", key.body)
+            return key.create(link)
         method, end = PATHS[what]
         return link.ask(method, f"/v1/keys/{key.handle}{end}", {} if method == "POST" else None)
 
@@ -188,22 +193,24 @@ def listed(link):
         page = f"?page={doc['next']}"
 
 
-def check_strange(link, account, handles):
-    """Keys whose creation was not answered: each is one that was sent, whole, or it is not there."""
+def ask_again(link, account, entries):
+    """Creations that were not answered. No list shows such a key, but its Idempotency-Key finds it among the `entries`
+    that the start read, or makes it now; either way it must be whole, and is checked with the other new ones."""
     bad = []
-    for handle in handles - set(account.keys):
-        status, doc = link.call("GET", f"/v1/keys/{handle}")
-        key = account.unknown.pop(doc.get("commitment"), None)
-        if status != 200 or key is None:
-            bad.append(f"{handle} is there, and nobody made it: {status} {doc}")
-            continue
-        key.handle = handle
-        key.acked.add("create")
-        settle(key, doc["state"])
-        account.keys[handle] = key
-        bad += check_known(link, account, [key])
+    for key in list(account.unknown.values()):
+        status, doc = link.answer(key.create(link))
+        if status == 201:
+            account.created(key, doc)
+            account.found += doc["index"] < entries
+        else:
+            bad.append(f"a create without an answer, asked again: {status} {doc}")
+    return bad
+
+
+def check_listed(account, handles):
     gone = [h for h, k in account.keys.items() if "activate" in k.acked and h not in handles]
-    return bad + [f"{h} is missing from the list" for h in gone]
+    return [f"{h} is there, and nobody made it" for h in handles - set(account.keys)] + \
+        [f"{h} is missing from the list" for h in gone]
 
 
 class Siege:
@@ -225,17 +232,18 @@ class Siege:
 
     def check(self, vault, everything=False):
         """What is new since the last kill, and some of all that is older."""
-        bad = []
+        bad, entries = [], int(re.search(r'"log-open".*?"entries":"(\d+)', vault.text())[1])
         for account in self.accounts:
             link = Link(vault.port, account.who)
             bad += self.identity(link) if account is self.accounts[0] else []
+            bad += ask_again(link, account, entries)
             keys = list(account.keys.values())
             if not everything:
                 keys = [k for h, k in account.keys.items() if h not in account.before]
                 keys += self.chance.sample(list(account.keys.values()), min(OLD_SAMPLE, len(account.keys)))
             bad += check_known(link, account, list(dict.fromkeys(keys)))
             if everything or (account in self.accounts[-CALLERS:] and self.chance.random() < 0.2):
-                bad += check_strange(link, account, listed(link))
+                bad += check_listed(account, listed(link))
             bad += account.doubts
             account.before = set(account.keys)
             link.close()
@@ -290,10 +298,13 @@ def main():
         bad = siege.check(vault, everything=True) if vault.port else [vault.text()]
         acked = sum(len(a.indexes) for a in siege.accounts)
         keys = sum(len(a.keys) for a in siege.accounts)
+        found = sum(a.found for a in siege.accounts)
         tap.note(f"{kills} kills, {siege.starts_cut} more before it served, {siege.snapshots_cut} while a snapshot was written; "
-                 f"{keys} keys, {acked} acknowledged entries")
+                 f"{keys} keys, {found} of them made without an answer, {acked} acknowledged entries")
         tap.ok(good and not bad, "kill -9 loses nothing that was acknowledged, and nothing is half made", *bad[:8])
         tap.ok(keys > 20 * kills and acked > 60 * kills, "the load was a load", keys, acked)
+        if kills >= 100:
+            tap.ok(found and siege.snapshots_cut and siege.starts_cut, "kills fell between a create and its answer, into a snapshot, into a start")
         tap.ok(vault.end() == 0, "and the vault still ends cleanly", vault.text())
     return tap.end()
 

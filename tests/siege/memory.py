@@ -78,7 +78,7 @@ def telling(world, search, folder="vault", how=None, **env):
     ours.sendall(canary)
     vault = world.vault(folder, pass_fds=[its.fileno()], how=how, PL_TELL=str(its.fileno()), **env)
     its.close()
-    for name in "seal", "root", "identity", "attestation", "record":
+    for name in "seal", "root", "log", "identity", "attestation", "record":
         search.add_key("key-" + name, told(ours))
     search.add("canary", canary)
     search.canary = canary

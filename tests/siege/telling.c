@@ -1,6 +1,6 @@
-/* A vault that tells (tell.h) the key that its root is sealed with, its root, and the private keys
- * made of it. With PL_DUMPABLE in its environment the kernel may write its memory to a file.
- * Nothing else of it differs from pleiad-vaultd-sim. */
+/* A vault that tells (tell.h) the key that its root is sealed with, its root, its log's secret, and
+ * the private keys made of it. With PL_DUMPABLE in its environment the kernel may write its memory
+ * to a file. Nothing else of it differs from pleiad-vaultd-sim. */
 #include "crypto/crypto.h"
 #include "platform/platform.h"
 #include "platform/store/store.h"
@@ -41,6 +41,7 @@ pl_err __wrap_pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out,
 {
     pl_err e = __real_pl_vault_keys(c, out, out_self, root);
     tell(root, PL_ROOT_KEY_BYTES);
+    tell(((const struct pl_vault_root *)(const void *)root)->log[0].secret, PL_ROOT_KEY_BYTES);
     tell(out->identity.raw, sizeof(out->identity.raw));
     tell(out->use[PL_USE_ATTESTATION].raw, sizeof(out->use[0].raw));
     tell(out->record, sizeof(out->record));
