@@ -35,14 +35,20 @@ void pl_map_free(struct pl_map *m)
     m->n = 0;
 }
 
-/* Two seeded 64 x 64 bit products, folded: without the seeds no set of colliding keys is known. */
+static uint64_t folded(uint64_t a, uint64_t b)
+{
+    const __uint128_t product = (__uint128_t)a * b;
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
+/* Two seeded products. The first goes into the second, so that no key makes them cancel: without
+ * the seeds no set of colliding keys is known. */
 static uint64_t hash(const struct pl_map *m, const uint8_t *key)
 {
     uint64_t w[4];
     memcpy(w, key, sizeof(w));
-    __uint128_t a = (__uint128_t)(w[0] ^ m->seed[0]) * (w[1] ^ m->seed[1]);
-    __uint128_t b = (__uint128_t)(w[2] ^ m->seed[1]) * (w[3] ^ m->seed[0]);
-    uint64_t h = (uint64_t)a ^ (uint64_t)(a >> 64) ^ (uint64_t)b ^ (uint64_t)(b >> 64);
+    uint64_t h = folded(w[0] ^ m->seed[0], w[1] ^ m->seed[1]);
+    h += folded(w[2] ^ m->seed[1] ^ h, w[3] ^ m->seed[0]);
     return ((h ^ m->seed[0]) * UINT64_C(0x9e3779b97f4a7c15)) >> 20;
 }
 

@@ -706,4 +706,22 @@ TEST(a_map_agrees_with_a_list)
     pl_map_free(&m);
 }
 
+TEST(keys_whose_halves_mirror_each_other_spread_over_a_map)
+{
+    struct pl_map m;
+    uint64_t seed[2];
+    uint32_t most = 0;
+    test_fill((uint8_t *)seed, sizeof(seed), 1);
+    pl_map_init(&m, 1, seed);
+    for (uint64_t i = 0; i < 1000; i++) {
+        const uint64_t key[4] = {i, 7, 7, i};
+        CHECK_OK(pl_map_reserve(&m, (const uint8_t *)key, 0));
+        pl_map_put(&m, (const uint8_t *)key);
+    }
+    for (size_t i = 0; i < PL_MAP_PARTS; i++)
+        most = m.part[i].n > most ? m.part[i].n : most;
+    CHECK(m.n == 1000 && most < 16);
+    pl_map_free(&m);
+}
+
 TEST_MAIN()

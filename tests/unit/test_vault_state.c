@@ -348,6 +348,14 @@ static void something(char made[static MADE][64], uint64_t step)
         CHECK_OK(pl_vault_lapse(w.vault, &w.log, (struct pl_interval){w.now_s, w.now_s}, &more));
 }
 
+/* What ended is forgotten part by part, and no entry says how far that got. */
+static void forget_what_ended(struct pl_vault *v)
+{
+    bool more;
+    for (size_t i = 0; i < 2 * PL_MAP_PARTS / SWEEP_PARTS; i++)
+        CHECK_OK(pl_vault_lapse(v, &w.log, (struct pl_interval){w.now_s, w.now_s}, &more));
+}
+
 TEST(a_snapshot_read_while_the_state_changes_is_the_state_after_replay)
 {
     static char made[MADE][64];
@@ -380,11 +388,13 @@ TEST(a_snapshot_read_while_the_state_changes_is_the_state_after_replay)
             world_config(&w, w.vault->config, &(struct world_config){&w.owner, "pleiad", ""});
         CHECK_ERR(pl_vault_adopt(loaded, w.c, &w.log, next, PL_TIME_UNKNOWN), STORE_LOG_SHORT);
         pl_config_put(next);
+        forget_what_ended(w.vault);
         for (size_t i = from; i < w.entries; i++) {
             struct pl_entry e = {.index = i, .kind = w.entry[i].kind, .body = w.entry[i].body};
             if (!CHECK_OK(pl_vault_replay(loaded, w.c, &e)))
                 break;
         }
+        forget_what_ended(loaded);
         same_state(w.vault, loaded);
         pl_vault_free(loaded);
         world_close(&w);
