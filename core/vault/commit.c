@@ -125,7 +125,7 @@ static pl_err check_key(const struct pl_turn *t)
     if (!t->answered)
         PL_TRY(pl_record_next(&next, r, t->since, pl_op_row(t->asked)->event));
     const struct pl_op_row *row = pl_op_row(t->asked);
-    bool harmless = row->event == PL_EVENT_LOOK || row->narrows;
+    bool harmless = row->event == PL_EVENT_LOOK || row->narrows || t->asked == PL_OP_DESTROY;
     PL_REQUIRE(harmless || pl_policy_expired(r->policy->policy, t->change.now) == PL_FALSE,
                KEY_EXPIRED);
     return PL_OK;

@@ -156,7 +156,7 @@ TEST(a_locked_log_still_lets_a_key_be_frozen_but_not_unfrozen)
     world_close(&w);
 }
 
-TEST(an_expired_key_can_be_frozen)
+TEST(an_expired_key_can_be_frozen_deleted_and_destroyed)
 {
     world_open(&w);
     char until[PL_TIME_LEN + 1], life[64];
@@ -168,6 +168,9 @@ TEST(an_expired_key_can_be_frozen)
     w.now_s += 10000;
     CHECK_OK(ask(&owner, path, "/freeze"));
     CHECK_ERR(ask(&owner, path, "/unfreeze"), KEY_EXPIRED);
+    CHECK_OK(world_call(&w, &owner, "DELETE", path, NULL, NULL));
+    CHECK_ERR(ask(&owner, path, "/restore"), KEY_EXPIRED);
+    CHECK_OK(ask(&owner, path, "/destroy"));
     world_close(&w);
 }
 
