@@ -165,6 +165,8 @@ struct load {
     struct node node[PL_POLICY_NODES];
     struct pl_quota quota[PL_POLICY_QUOTAS];
     struct word word[PL_POLICY_WORDS];
+    /* Sets of principals: for each, himself and all of his OIDC issuer; those of kind ROLES. */
+    uint64_t same_issuer[PL_POLICY_PRINCIPALS], by_role;
     bool present[FIELD_COUNT];
     struct pl_json at[FIELD_COUNT]; /* bookmarks at the values */
 };
@@ -209,6 +211,8 @@ void pl_load_principals(struct load *l, struct pl_json *j);
 void pl_load_approvals(struct load *l, struct pl_json *j, struct quorum *out);
 /* How many approvals can count at most. */
 unsigned pl_load_capacity(const struct load *l, const struct quorum *q);
+/* Those without whose approval too few can count. */
+uint64_t pl_load_needed(const struct load *l, const struct quorum *q);
 /* Where a condition stands. */
 struct place {
     bool plain;       /* not in a deny, not under not: what a caller can withhold may stand here */

@@ -5,34 +5,35 @@
 
 /* ---- Approvals ------------------------------------------------------------------------------ */
 
-/* Those of one OIDC issuer can count this often together, whoever of them signs. */
-static unsigned issuer_capacity(const struct load *l, const struct quorum *q, unsigned first)
+/* How often these, who are of one issuer, can count together. Many may have one role. */
+static unsigned issuer_capacity(const struct load *l, const struct quorum *q, uint64_t who)
 {
-    const struct word *issuer = &l->word[l->principal[first].words.at];
-    unsigned n = 0;
-    for (unsigned i = 0; i < l->p.principals; i++) {
-        const struct pl_principal *pr = &l->principal[i];
-        bool oidc = pr->kind == PL_KIND_OIDC || pr->kind == PL_KIND_ROLES;
-        const struct word *his = &l->word[pr->words.at];
-        if ((q->of >> i & 1) == 0 || !oidc || his->n != issuer->n ||
-            memcmp(l->text.p + his->at, l->text.p + issuer->at, his->n) != 0)
-            continue;
-        if (i < first)
-            return 0; /* counted there */
-        n += pr->kind == PL_KIND_ROLES ? q->per_issuer : 1;
-    }
+    const unsigned n = who & l->by_role ? q->per_issuer : (unsigned)__builtin_popcountll(who);
     return n < q->per_issuer ? n : q->per_issuer;
 }
 
 unsigned pl_load_capacity(const struct load *l, const struct quorum *q)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < l->p.principals; i++) {
-        bool oidc = l->principal[i].kind == PL_KIND_OIDC || l->principal[i].kind == PL_KIND_ROLES;
-        if ((q->of >> i & 1) != 0)
-            n += oidc ? issuer_capacity(l, q, i) : 1;
+    for (uint64_t left = q->of, same; left != 0; left &= ~same) {
+        same = left & l->same_issuer[__builtin_ctzll(left)];
+        n += issuer_capacity(l, q, same);
     }
     return n;
+}
+
+/* Without one of them there is one approval fewer at most. Of those with a role he is only one. */
+uint64_t pl_load_needed(const struct load *l, const struct quorum *q)
+{
+    uint64_t needed = 0;
+    if (pl_load_capacity(l, q) > q->at_least)
+        return 0;
+    for (uint64_t left = q->of & ~l->by_role; left != 0; left &= left - 1) {
+        const uint64_t he = left & -left, same = q->of & l->same_issuer[__builtin_ctzll(left)];
+        if (issuer_capacity(l, q, same & ~he) < issuer_capacity(l, q, same))
+            needed |= he;
+    }
+    return needed;
 }
 
 static void load_signers(struct load *l, struct pl_json *j, struct quorum *q)

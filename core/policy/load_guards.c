@@ -292,30 +292,17 @@ static bool could_use(const struct load *l)
     return false;
 }
 
-/* Could so many (NULL: none) approve what the i-th principal asks for? Of those with a role he is
- * only one. */
-static bool could_approve(const struct load *l, const struct quorum *q, unsigned i)
-{
-    if (!q)
-        return true;
-    struct quorum others = *q;
-    if (!others.self && l->principal[i].kind != PL_KIND_ROLES)
-        others.of &= ~(UINT64_C(1) << i);
-    return pl_load_capacity(l, &others) >= others.at_least;
-}
-
 /* Is there somebody who could ask, and enough others to approve? */
 static bool could_agree(const struct load *l, enum pl_guard g)
 {
     const struct guard guard = pl_guard_of(&l->p, g);
-    const uint64_t by = guard.by & alive(l); /* of owners enough: see load_by */
-    bool agree = false;
-    for (unsigned i = 0; i < l->p.principals && !agree; i++) {
-        agree = (by >> i & 1) != 0;
-        for (unsigned d = 0; d < pl_demands(&l->p) && agree; d++)
-            agree = could_approve(l, pl_demand(&l->p, &guard, d), i);
+    uint64_t by = guard.by & alive(l); /* of owners enough: see load_by */
+    for (unsigned d = 0; d < pl_demands(&l->p); d++) {
+        const struct quorum *q = pl_demand(&l->p, &guard, d);
+        if (q && !q->self)
+            by &= ~pl_load_needed(l, q);
     }
-    return agree;
+    return by != 0;
 }
 
 /* A guard that names somebody, or stands for the owners, must be one that they can satisfy: else a

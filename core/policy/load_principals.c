@@ -271,6 +271,27 @@ static void load_principal(struct load *l, struct pl_json *j, struct pl_principa
     check_unique(l, j, pr);
 }
 
+static bool has_issuer(const struct pl_principal *pr)
+{
+    return pr->kind == PL_KIND_OIDC || pr->kind == PL_KIND_ROLES;
+}
+
+/* Issuers are compared here, once: every set of approvals asks who shares one. */
+static void note_issuer(struct load *l, unsigned i)
+{
+    const struct pl_principal *pr = &l->principal[i];
+    l->same_issuer[i] = UINT64_C(1) << i;
+    l->by_role |= (uint64_t)(pr->kind == PL_KIND_ROLES) << i;
+    for (unsigned k = 0; k != i && has_issuer(pr); k++) {
+        const struct pl_principal *other = &l->principal[k];
+        if (has_issuer(other) &&
+            pl_span_eq(word_at(l, other->words.at), word_at(l, pr->words.at))) {
+            l->same_issuer[i] |= UINT64_C(1) << k;
+            l->same_issuer[k] |= UINT64_C(1) << i;
+        }
+    }
+}
+
 static void load_group(struct load *l, struct pl_json *j, enum pl_group g)
 {
     struct pl_span key;
@@ -284,6 +305,7 @@ static void load_group(struct load *l, struct pl_json *j, enum pl_group g)
         pr->group = g;
         pl_load_name(l->why, j, key, pr->name);
         load_principal(l, j, pr);
+        note_issuer(l, l->p.principals);
         l->p.group[g] |= UINT64_C(1) << l->p.principals++;
     }
 }

@@ -575,4 +575,39 @@ TEST(examples_load)
     check_example("full.json", true, "");
 }
 
+/* 64 owners, two at each issuer; 16 must approve of so many, from the last one down. */
+static pl_err crowd_loads(unsigned of, unsigned step, const char *by)
+{
+    static char text[16384];
+    struct pl_policy *p;
+    int n = snprintf(text, 128,
+                     "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"owner_quorum\":1,"
+                     "\"principals\":{\"owner\":{");
+    for (unsigned i = 0; i < PL_POLICY_PRINCIPALS; i++)
+        n += snprintf(text + n, 128,
+                      "%s\"%02u\":{\"kind\":\"oidc\",\"issuer\":\"https://%u\",\"sub\":\"%u\"}",
+                      i ? "," : "", i, i / 2, i);
+    n += snprintf(text + n, 256,
+                  "}},\"operations\":[],\"mutability\":{\"operations\":{\"by\":[\"%s\"],"
+                  "\"approvals\":{\"at_least\":16,\"fresh_for\":\"1h\",\"of\":[",
+                  by);
+    for (unsigned i = 0; i < of; i++)
+        n += snprintf(text + n, 16, "%s\"owner/%02u\"", i ? "," : "", 63 - i * step);
+    snprintf(text + n, 8, "]}}}}");
+    pl_err e = pl_policy_load(&p, c, pl_span_str(text), NULL);
+    pl_policy_free(p);
+    return e;
+}
+
+TEST(approvers_count_by_issuer_among_as_many_as_there_can_be)
+{
+    CHECK_OK(crowd_loads(64, 1, "owner/63"));
+    CHECK_ERR(crowd_loads(30, 1, "owner/00"), POLICY_UNUSABLE); /* 15 issuers */
+    CHECK_OK(crowd_loads(31, 1, "owner/63"));                   /* 62 approves in his place */
+    CHECK_ERR(crowd_loads(31, 1, "owner/33"), POLICY_UNUSABLE); /* nobody in his */
+    CHECK_ERR(crowd_loads(16, 2, "owner/63"), POLICY_UNUSABLE);
+    CHECK_OK(crowd_loads(16, 2, "owner/62"));
+    CHECK_OK(crowd_loads(17, 2, "owner/63"));
+}
+
 TEST_MAIN()
