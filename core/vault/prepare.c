@@ -142,13 +142,28 @@ static pl_err seal_share(struct pl_turn *t, const struct pl_env *env, struct pl_
     return pl_sha256_one(env->crypto, t->change.sealed_sha256, pl_span(t->sealed, t->sealed_n));
 }
 
-/* A first look, so that nobody from outside makes the vault compile policies: commit decides. */
-static bool could_create(const struct pl_turn *t)
+/* What can be said of a request or grant without the policy, in the words of the full check. */
+static pl_err could_cover(const struct pl_turn *t, const struct pl_statement *s)
 {
-    bool could = t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256);
-    for (unsigned i = 0; i < t->statements; i++)
-        could |= pl_config_lists(t->config, t->proofs->statement[i].signer.authenticator);
-    return could;
+    const bool his = s->has_profile ? t->peer.claims != NULL
+                                    : memcmp(s->requester, t->peer.spki_sha256, 32) == 0;
+    PL_REQUIRE(s->op == PL_OP_CREATE, STATEMENT_OP);
+    PL_REQUIRE(his || s->typ != PL_TYP_GRANT, GRANT_PROFILE);
+    PL_REQUIRE(his, STATEMENT_REQUESTER);
+    return pl_statement_current(s, t->change.now);
+}
+
+/* A first look, so that nobody from outside makes the vault compile policies: commit decides. */
+static pl_err could_create(const struct pl_turn *t)
+{
+    if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256))
+        return PL_OK;
+    for (unsigned i = 0; i < t->statements; i++) {
+        const struct pl_statement *s = &t->proofs->statement[i];
+        if (s->typ != PL_TYP_APPROVAL && pl_config_lists(t->config, s->signer.authenticator))
+            return could_cover(t, s);
+    }
+    return PL_FAIL(CREATE_DENIED);
 }
 
 static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
@@ -157,7 +172,7 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
     struct change *ch = &t->change;
     PL_REQUIRE(t->peer.has_key, CREATE_STRANGER);
     PL_REQUIRE(t->config, UNBORN);
-    PL_REQUIRE(could_create(t), CREATE_DENIED);
+    PL_TRY(could_create(t));
     PL_TRY(pl_key_type_parse(&ch->birth.type, pl_span_str(m->type)));
     pl_err e = pl_policy_ref_load(&t->policy, env->crypto, m->policy, &t->why);
     if (e != PL_OK) {

@@ -81,7 +81,10 @@ bool pl_call_rereads(const struct pl_call *call)
     return call->explain || call->profiles || call->op == PL_OP_PROMOTE || call->op == PL_OP_RETIRE;
 }
 
-bool pl_turn_known(const struct pl_turn *t) { return t->principal || t->call.op == PL_OP_LIST; }
+bool pl_turn_known(const struct pl_turn *t)
+{
+    return t->principal || t->call.op == PL_OP_LIST || t->call.op == PL_OP_CREATE;
+}
 
 bool pl_turn_made(const struct pl_turn *t)
 {

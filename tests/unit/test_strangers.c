@@ -238,4 +238,43 @@ TEST(refusals_are_told_by_key_and_source)
     world_close(&w);
 }
 
+/* Under a policy that does not load: POLICY_NAME says that it was read. */
+static pl_err create_with(const struct pl_peer *who, const char *statements)
+{
+    w.principals = ",\"nobody\":{}";
+    const char *body = world_create_body(&w, 3, 40, statements);
+    w.principals = NULL;
+    return world_call(&w, who, "POST", "/v1/keys", body, NULL);
+}
+
+TEST(no_policy_is_read_for_a_statement_that_was_picked_up)
+{
+    world_open(&w);
+    const struct pl_peer app = world_peer(&w, &w.app, NULL), other = world_peer(&w, &w.other, NULL);
+    const struct pl_act create = world_create_act(&w, 3), freeze = {.op = PL_OP_FREEZE};
+    const char *s = world_statements(world_request(&w, &create, w.app_spki));
+    CHECK_ERR(create_with(&app, s), POLICY_NAME);
+    CHECK_ERR(create_with(&other, s), STATEMENT_REQUESTER);
+    w.now_s += 4000;
+    CHECK_ERR(create_with(&app, s), STATEMENT_EXPIRED);
+    s = world_statements(world_request(&w, &freeze, w.app_spki));
+    CHECK_ERR(create_with(&app, s), STATEMENT_OP);
+    s = world_statements(world_signed(&w, PL_TYP_APPROVAL, &create, w.app_spki, &w.owner));
+    CHECK_ERR(create_with(&app, s), CREATE_DENIED);
+    CHECK_ERR(create_with(&app, world_grant(&w, 3, 1)), GRANT_PROFILE);
+    world_close(&w);
+}
+
+/* It names no key whose existence the price could tell. */
+TEST(a_refused_create_is_paid_by_its_time)
+{
+    world_open(&w);
+    const struct pl_peer other = world_peer(&w, &w.other, NULL);
+    CHECK_ERR(create_with(&other, NULL), CREATE_DENIED);
+    CHECK(pl_turn_known(w.turn));
+    CHECK_ERR(world_call(&w, &other, "GET", world_active(&w, 5, 40), NULL, NULL), DENIED);
+    CHECK(!pl_turn_known(w.turn));
+    world_close(&w);
+}
+
 TEST_MAIN()
