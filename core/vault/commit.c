@@ -123,7 +123,7 @@ static pl_err check_key(const struct pl_turn *t)
     PL_REQUIRE(pl_op_fits(t->asked, r->birth.type), KEY_TYPE_OP);
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
     if (!t->answered)
-        PL_TRY(pl_record_next(&next, r, t->since, pl_op_row(t->asked)->event));
+        PL_TRY(pl_record_next(&next, r, t->since, t->asked));
     const struct pl_op_row *row = pl_op_row(t->asked);
     bool harmless = row->event == PL_EVENT_LOOK || row->narrows || t->asked == PL_OP_DESTROY;
     PL_REQUIRE(harmless || pl_policy_expired(r->policy->policy, t->change.now) == PL_FALSE,
@@ -350,6 +350,21 @@ static void share_policy(const struct pl_vault *v, struct policy_ref **mine, str
     ch->policy = pl_policy_text(same->policy);
 }
 
+/* Does what was prepared still hold? It does for a frozen key that was only frozen again: else
+ * whoever may freeze could make everybody start over for ever. */
+static bool catch_up(struct pl_turn *t, struct record *is)
+{
+    struct record *was = t->record;
+    if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
+        was->policy_version == is->policy_version && was->accepted == is->accepted &&
+        was->staged_n == is->staged_n) {
+        pl_record_get(is);
+        pl_record_put(was);
+        t->record = is;
+    }
+    return t->record == is;
+}
+
 pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
                       uint64_t *out_wait)
 {
@@ -360,7 +375,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     if (t->call.op == PL_OP_LIST)
         return pl_commit_list(v, t, log, out_wait);
     if (t->call.has_handle)
-        PL_REQUIRE(pl_vault_find(v, t->call.handle) == t->record, TURN_AGAIN);
+        PL_REQUIRE(catch_up(t, pl_vault_find(v, t->call.handle)), TURN_AGAIN);
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
     if (e == PL_OK && !t->answered) {

@@ -166,9 +166,9 @@ bool pl_never_came(int64_t s, struct pl_interval now);
  * since: of the vault. Then it is as good as frozen while it is active: */
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS]);
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS]);
-/* The state after the event, if that state allows it. */
+/* The state after the operation, if that state allows it. */
 PL_CHECKED pl_err pl_record_next(enum pl_state *out, const struct record *r,
-                                 const uint64_t since[static PL_BELIEFS], enum pl_event event);
+                                 const uint64_t since[static PL_BELIEFS], enum pl_op op);
 /* This change of it is at this place in the log. Where a key is not stale, who changes its policy
  * sees whom the vault believes. */
 void pl_record_date(struct record *r, const struct change *ch, uint64_t index);

@@ -59,10 +59,13 @@ enum pl_state pl_record_state(const struct record *r, const uint64_t since[stati
     return r->state == PL_STATE_ACTIVE && pl_record_stale(r, since) ? PL_STATE_FROZEN : r->state;
 }
 
-/* Whatever a frozen key allows, an active one does, too. */
+/* Whatever a frozen key allows, an active one does, too. Its policy can be replaced where something
+ * can be taken away; but not while it is stale, when nobody knows who its principals are. */
 pl_err pl_record_next(enum pl_state *out, const struct record *r,
-                      const uint64_t since[static PL_BELIEFS], enum pl_event event)
+                      const uint64_t since[static PL_BELIEFS], enum pl_op op)
 {
+    const bool mends = op == PL_OP_UPDATE_POLICY && !pl_record_stale(r, since);
+    const enum pl_event event = mends ? PL_EVENT_NARROW : pl_op_row(op)->event;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));
     return pl_state_next(out, r->state, event);
 }

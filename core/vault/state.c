@@ -261,7 +261,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     struct record *r = ch->has_handle ? pl_vault_find(v, ch->handle) : NULL;
     PL_REQUIRE(r && ch->kind == pl_change_kind(ch->op), ENTRY_BODY);
     PL_REQUIRE(!policy == !ch->policy.n, BUG);
-    PL_TRY(pl_record_next(&next, r, v->since, pl_op_row(ch->op)->event));
+    PL_TRY(pl_record_next(&next, r, v->since, ch->op));
     struct pl_wr staged PL_CLEANUP(pl_wr_free) = pl_wr_heap(STAGED_BYTES);
     PL_TRY(pl_staged_next(&staged, r, ch));
     struct record *copy = pl_record_copy(r, pl_wr_span(&staged));

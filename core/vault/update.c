@@ -120,6 +120,20 @@ pl_err pl_check_time(const struct pl_turn *t, const struct pl_policy *p)
     return PL_OK;
 }
 
+/* Who could not unfreeze a key must not rewrite what keeps it frozen. An owner may still take away;
+ * others may not, or they could outrun their own removal with ever new versions. */
+static pl_err check_frozen(const struct pl_turn *t)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const bool owner = (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER)) != 0;
+    if (t->record->state != PL_STATE_FROZEN || (owner && t->facts.narrows))
+        return PL_OK;
+    struct pl_facts thaw = t->facts;
+    thaw.op = PL_OP_UNFREEZE;
+    PL_REQUIRE(pl_policy_evaluate(p, &thaw, NULL).verdict == PL_ALLOW, STATE);
+    return PL_OK;
+}
+
 /* Whoever paid and still owns it goes on; an owner who comes pays if he agreed, and has room. A key
  * that somebody paid for is not left to owners who did not agree: else whoever gives his keys away
  * could make new ones without end, or fill what is another's. Where all owners are keys one of them
@@ -129,6 +143,7 @@ pl_err pl_check_update(const struct pl_vault *v, struct pl_turn *t)
     const struct pl_policy *next = t->next->policy;
     uint64_t consents = 0;
     bool keys = true;
+    PL_TRY(check_frozen(t));
     PL_TRY(pl_check_time(t, next));
     for (size_t i = 0; i < pl_policy_principals(next); i++) {
         const struct pl_principal *who = pl_policy_principal(next, i);

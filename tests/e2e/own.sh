@@ -222,6 +222,13 @@ ok "a vault that is listed twice would count twice" run 1 split x --descriptor x
 ok "which is said" says 'DEV_LIST'
 cp once home/vaults
 
+cold() { "$PLEIAD" key "$1" --as owner --anchor anchor.json --descriptor cold.key; }
+sed 's/"mine"/"his"/' own.json > mended.json
+ok "another key" run 0 split cold --descriptor cold.key
+ok "is frozen" run 0 cold freeze
+ok "gets another policy" run 0 "$PLEIAD" policy set --yes --anchor anchor.json --descriptor cold.key mended.json
+ok "and still serves nobody" run 3 cold recover
+
 ok "the owner freezes the app's key" run 0 "$PLEIAD" key freeze --as owner --anchor anchor.json --descriptor app.key
 ok "everywhere" test "$(grep -c frozen "$work/out")" = 3
 ok "the app gets nothing" run 3 app key recover --anchor anchor.json --descriptor app.key

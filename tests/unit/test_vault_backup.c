@@ -307,4 +307,17 @@ TEST(a_key_that_needs_witnesses_for_the_time_is_not_served_by_a_hosts_clock)
     close_both();
 }
 
+TEST(a_key_from_a_backup_gets_no_other_policy_before_it_is_unfrozen)
+{
+    char body[4200];
+    open_old();
+    const char *path = new_key(5, RECOVERABLE("true"));
+    open_new("pleiad", NAMED, old.entries);
+    CHECK_OK(restore(old.entries));
+    snprintf(body, sizeof(body), "{\"policy\":%s}", world_policy(&new, 5));
+    new.if_match = "1";
+    CHECK_ERR(world_call(&new, &owner, "PUT", world_join(path, "/policy"), body, NULL), STATE);
+    close_both();
+}
+
 TEST_MAIN()

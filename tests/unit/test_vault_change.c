@@ -699,4 +699,69 @@ TEST(who_may_narrow_hides_no_policy_from_those_who_could_change_it_back)
     world_close(&w);
 }
 
+/* ---- another policy for a frozen key ---- */
+
+TEST(who_keeps_freezing_a_key_is_taken_out_of_it)
+{
+    static const char by[] =
+        "\"mutability\":{\"by\":[\"owner/*\"]},\"narrow\":{\"by\":[\"managers/it\"]}";
+    const struct doc without = {.salt = 1, .mutability = "\"mutability\":{\"by\":[\"owner/*\"]}"};
+    world_open(&w);
+    const char *path = key_under(&(struct doc){.salt = 1, .mutability = by});
+    struct pl_peer owner = world_peer(&w, &w.owner, NULL), manager = world_peer(&w, &w.other, NULL);
+    struct pl_env env = {.crypto = w.c,
+                         .keys = &w.keys,
+                         .self = &w.self,
+                         .secrets = &w.secrets,
+                         .now = {w.now_s, w.now_s}};
+    struct pl_call call = {.body = pl_span_str(as_update(policy_of(&without), NULL)),
+                           .if_match = PL_LIT("1")};
+    struct pl_turn *turn[2];
+    uint64_t wait;
+    CHECK_OK(ask(&manager, path, "/freeze"));
+    CHECK_OK(pl_call_route(&call, PL_LIT("PUT"), pl_span_str(world_join(path, "/policy"))));
+    for (size_t i = 0; i < 2; i++) {
+        CHECK_OK(pl_turn_new(&turn[i]));
+        pl_turn_begin(w.vault, turn[i], &call, &owner);
+        CHECK_OK(pl_turn_prepare(turn[i], &env));
+    }
+    CHECK_OK(ask(&manager, path, "/freeze"));
+    CHECK_OK(pl_turn_commit(w.vault, turn[0], &w.log, &wait));
+    CHECK_ERR(pl_turn_commit(w.vault, turn[1], &w.log, &wait), TURN_AGAIN); /* a real change */
+    for (size_t i = 0; i < 2; i++) {
+        pl_turn_end(w.vault, turn[i]);
+        pl_turn_free(turn[i]);
+    }
+    CHECK(record_at(path)->state == PL_STATE_FROZEN);
+    comes_back();
+    CHECK_OK(ask(&owner, path, "/unfreeze"));
+    CHECK_ERR(ask(&manager, path, "/freeze"), DENIED);
+    world_close(&w);
+}
+
+/* Here unfreezing takes the manager's approval, because a rule asks for it. */
+TEST(nobody_rewrites_what_keeps_a_key_frozen)
+{
+    static const char guarded[] = ",{\"id\":\"two\",\"allow\":[\"export\"],\"to\":[\"owner/"
+                                  "*\"],\"when\":{\"approvals\":{\"of\":[\"managers/"
+                                  "it\"],\"at_least\":1,\"fresh_for\":\"1h\"}}}";
+    char both[512];
+    snprintf(both, sizeof(both), "%s%s", guarded, more);
+    struct doc d = {.salt = 1, .mutability = narrow_by_all, .rules = both};
+    world_open(&w);
+    const char *path = key_under(&d);
+    struct pl_peer owner = world_peer(&w, &w.owner, NULL), manager = world_peer(&w, &w.other, NULL);
+    CHECK_OK(ask(&manager, path, "/freeze"));
+    d.rules = guarded; /* only takes away */
+    CHECK_ERR(put_by(&manager, path, as_update(policy_of(&d), NULL), "1", NULL), STATE);
+    CHECK_OK(put_by(&owner, path, as_update(policy_of(&d), NULL), "1", NULL));
+    const char *lax = policy_of(&doc_old);
+    CHECK_ERR(put_by(&owner, path, as_update(lax, NULL), "2", NULL), STATE);
+    CHECK_ERR(ask(&owner, path, "/unfreeze"), DENIED);
+    const char *approval = agreed(PL_TYP_APPROVAL, path, lax, w.owner_spki, &w.other);
+    CHECK_OK(put_by(&owner, path, as_update(lax, approval), "2", NULL));
+    comes_back();
+    world_close(&w);
+}
+
 TEST_MAIN()

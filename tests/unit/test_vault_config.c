@@ -218,6 +218,25 @@ TEST(no_other_change_unfreezes_a_key)
     world_close(&w);
 }
 
+TEST(a_key_gets_no_other_policy_before_its_owners_accept)
+{
+    char body[4200];
+    open_world();
+    const char *key = new_key(2, issuer_manager, NULL);
+    snprintf(body, sizeof(body), "{\"policy\":%s}", world_policy(&w, 2));
+    change("others", "");
+    w.if_match = "1";
+    CHECK_ERR(world_call(&w, &owner, "PUT", world_join(key, "/policy"), body, NULL), STATE);
+    CHECK_OK(ask(key, "/freeze"));
+    CHECK_ERR(world_call(&w, &owner, "PUT", world_join(key, "/policy"), body, NULL), STATE);
+    CHECK_OK(ask(key, "/unfreeze"));
+    CHECK_OK(ask(key, "/freeze"));
+    CHECK_OK(world_call(&w, &owner, "PUT", world_join(key, "/policy"), body, NULL));
+    CHECK(is(key, "frozen"));
+    comes_back();
+    world_close(&w);
+}
+
 /* Who brings other keys of an issuer can be anybody whom it names: he must not be the one who
  * accepts that. An owner who is known by a key can, also where unfreezing is a manager's else. */
 TEST(nobody_unfreezes_a_key_by_what_has_just_changed)
