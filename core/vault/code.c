@@ -97,7 +97,15 @@ void pl_code_birth(struct coder *k, struct birth *b)
     pl_code_u64(k, &b->generation);
     pl_code_bytes(k, b->commitment, 32);
     pl_code_bytes(k, b->tag, 32);
-    pl_code_flag(k, &b->by_anyone);
+    uint8_t by = b->has_sponsor ? 2 : b->by_anyone;
+    pl_code_u8(k, &by);
+    pl_code_need(k, by <= 2);
+    if (!k->w) {
+        b->by_anyone = by == 1;
+        b->has_sponsor = by == 2;
+    }
+    if (b->has_sponsor)
+        pl_code_bytes(k, b->sponsor, 32);
     if (pl_code_flag(k, &b->has_subject)) {
         pl_code_flag(k, &b->subject_is_profile);
         pl_code_bytes(k, b->subject, 32);

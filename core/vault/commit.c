@@ -27,17 +27,27 @@ static pl_err check_grant(const struct pl_vault *v, const struct pl_turn *t)
     return PL_OK;
 }
 
-/* Who may create at all is configuration: the connection, or whoever signed for this creation. Keys
- * that `anyone` alone lets be made have a bound of their own: owners cost nothing to invent, so
- * quotas of owners do not hold them, and those who are listed keep their room. */
+/* Of several that are listed, the last. */
+static void note_sponsor(struct pl_turn *t, const uint8_t key[static 32])
+{
+    if (!pl_config_lists(t->config, key))
+        return;
+    t->change.birth.has_sponsor = true;
+    memcpy(t->change.birth.sponsor, key, 32);
+}
+
+/* Who may create at all is configuration: the connection, or whoever signed for this creation.
+ * Owners cost nothing to invent, so a key counts against the listed one who let it be made, too.
+ * Keys that `anyone` alone lets be made have a bound of their own. */
 static pl_err check_creator(const struct pl_vault *v, struct pl_turn *t)
 {
-    bool listed = pl_config_lists(t->config, t->peer.spki_sha256);
+    note_sponsor(t, t->peer.spki_sha256);
     for (unsigned i = 0; i < t->requests; i++)
-        listed |= t->proofs->request[i].form == PL_PROOF_JWS &&
-                  pl_config_lists(t->config, t->proofs->request[i].authenticator);
+        if (t->proofs->request[i].form == PL_PROOF_JWS)
+            note_sponsor(t, t->proofs->request[i].authenticator);
     for (unsigned i = 0; i < t->consents; i++)
-        listed |= pl_config_lists(t->config, t->consent[i]);
+        note_sponsor(t, t->consent[i]);
+    const bool listed = t->change.birth.has_sponsor;
     t->change.birth.by_anyone = !listed;
     PL_REQUIRE(listed || t->config->anyone, CREATE_DENIED);
     PL_REQUIRE(listed || t->answered || v->by_anyone < t->config->anyone_keys, VAULT_FULL);
@@ -58,6 +68,8 @@ static pl_err check_owners(const struct pl_vault *v, const struct pl_turn *t)
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t agree = who_agree(t);
+    const uint64_t *sponsored = pl_map_get(&v->owners, t->change.birth.sponsor);
+    PL_REQUIRE(!sponsored || *sponsored < t->config->keys_per_owner, OWNER_KEYS);
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
         if (!(agree >> i & 1) || who->kind != PL_KIND_KEY)

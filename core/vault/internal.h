@@ -42,13 +42,15 @@ struct birth {
     enum pl_key_type type;
     uint64_t generation;
     uint8_t commitment[32], tag[32];
-    bool by_anyone;                       /* the configuration's `anyone` alone let it be made */
+    bool by_anyone;   /* the configuration's `anyone` alone let it be made */
+    bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
+    uint8_t sponsor[32];
     bool has_subject, subject_is_profile; /* whom the grant named */
     uint8_t subject[32];
     uint64_t consents; /* the policy's principals that are owners and agreed */
 };
-/* type word, u64 generation, 32 commitment, 32 tag, flag by anyone, flag {flag is a profile, 32
- * subject}, u64 consents */
+/* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}), flag {flag
+ * is a profile, 32 subject}, u64 consents */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 /* ---- change.c: what an entry's body says --------------------------------------------------------
@@ -156,6 +158,8 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
 /* A copy with one further version, without references, and with this list of what is staged. NULL:
  * no memory. */
 struct record *pl_record_copy(const struct record *r, struct pl_span staged);
+/* Is this the key that let it be made? */
+bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32]);
 void pl_record_get(struct record *r);
 void pl_record_put(struct record *r);
 void pl_policy_put(struct policy_ref *p);
@@ -322,7 +326,7 @@ struct pl_vault {
     struct pl_map grants;   /* grant -> struct grant_value */
     struct pl_map idem;     /* request id -> struct idem_value */
     struct pl_map callers;  /* caller -> uint64_t remembered requests */
-    struct pl_map owners;   /* owner -> uint64_t keys */
+    struct pl_map owners;   /* owner or sponsor -> uint64_t keys */
     struct pl_map uses;     /* handle || 0^16 -> struct uses * */
     struct uses *uses_next; /* reserved for the next change */
     struct pl_map policies; /* digest -> struct policy_ref *, not counted */

@@ -45,6 +45,11 @@ struct record *pl_record_copy(const struct record *r, struct pl_span staged)
     return copy;
 }
 
+bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
+{
+    return r->birth.has_sponsor && memcmp(r->birth.sponsor, key, 32) == 0;
+}
+
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS])
 {
     bool stale = false;

@@ -93,6 +93,7 @@ static pl_err reserve_record(struct pl_vault *v, const struct record *r)
     for (size_t i = 0; i < pl_policy_principals(p); i++)
         PL_TRY(pl_map_reserve(&v->owners, pl_policy_principal(p, i)->spki_sha256,
                               PL_POLICY_PRINCIPALS));
+    PL_TRY(pl_map_reserve(&v->owners, r->birth.sponsor, PL_POLICY_PRINCIPALS));
     return pl_order_reserve(&v->order);
 }
 
@@ -135,6 +136,14 @@ static void name_policy(struct pl_vault *v, struct policy_ref *p)
     p->home = &v->policies;
 }
 
+static void count_owner(struct pl_vault *v, const uint8_t key[static 32], int by)
+{
+    uint64_t *n = pl_map_put(&v->owners, key);
+    *n += (uint64_t)by;
+    if (*n == 0)
+        pl_map_remove(&v->owners, key);
+}
+
 static void count_owners(struct pl_vault *v, const struct record *r, int by)
 {
     const struct pl_policy *p = r->policy->policy;
@@ -143,11 +152,11 @@ static void count_owners(struct pl_vault *v, const struct record *r, int by)
         const struct pl_principal *who = pl_policy_principal(p, i);
         if (!(r->birth.consents >> i & 1) || who->kind != PL_KIND_KEY)
             continue;
-        uint64_t *n = pl_map_put(&v->owners, who->spki_sha256);
-        *n += (uint64_t)by;
-        if (*n == 0)
-            pl_map_remove(&v->owners, who->spki_sha256);
+        if (!pl_record_sponsor(r, who->spki_sha256))
+            count_owner(v, who->spki_sha256, by);
     }
+    if (r->birth.has_sponsor)
+        count_owner(v, r->birth.sponsor, by);
 }
 
 void pl_vault_put_record(struct pl_vault *v, struct record *r)

@@ -149,7 +149,7 @@ pl_err pl_check_update(const struct pl_vault *v, struct pl_turn *t)
         const struct pl_principal *who = pl_policy_principal(next, i);
         bool before = pays(who) && paid(t->record, who->spki_sha256);
         const uint64_t *n = pl_map_get(&v->owners, who->spki_sha256);
-        if (!before && (t->agreed >> i & 1))
+        if (!before && (t->agreed >> i & 1) && !pl_record_sponsor(t->record, who->spki_sha256))
             PL_REQUIRE(!n || *n < t->config->keys_per_owner, OWNER_KEYS);
         consents |= (uint64_t)(before || (t->agreed >> i & 1)) << i;
         keys &= who->group != PL_GROUP_OWNER || pays(who);

@@ -139,4 +139,22 @@ TEST(an_owner_who_approved_a_birth_agreed_to_it)
     world_close(&w);
 }
 
+TEST(a_key_counts_against_the_listed_one_who_let_it_be_made)
+{
+    world_open(&w);
+    struct pl_peer tenant = world_peer(&w, &w.owner, &w.app_claims);
+    w.vault->config->keys_per_owner = 2;
+    CHECK_OK(create(&tenant, policy(by_key("me", w.owner_spki), ""))); /* counts once */
+    CHECK_OK(create(&tenant, policy(evidence, "")));
+    const char *path = world_path(&w, "");
+    CHECK_ERR(create(&tenant, policy(evidence, "")), OWNER_KEYS);
+    struct pl_vault *again = world_replay(&w);
+    const uint64_t *his = pl_map_get(&again->owners, w.owner_spki);
+    CHECK(his && *his == 2);
+    pl_vault_free(again);
+    CHECK_OK(world_call(&w, &tenant, "DELETE", path, NULL, NULL));
+    CHECK_OK(create(&tenant, policy(evidence, "")));
+    world_close(&w);
+}
+
 TEST_MAIN()

@@ -145,21 +145,22 @@ TEST(the_largest_entry_of_a_key_can_be_shown)
     char text[PRINCIPALS_TEXT];
     memset(text, 'a', sizeof(text));
     const struct pl_span names = pl_span(text, sizeof(text));
-    struct change ch = {.kind = PL_ENTRY_RETURNED,
-                        .op = PL_OP_RECEIVE,
-                        .has_key = true,
-                        .attested = true,
-                        .rule = pl_span(text, 64),
-                        .principals = names,
-                        .approvers = names,
-                        .back = names,
-                        .has_handle = true,
-                        .has_idem = true,
-                        .spends = PL_STATEMENTS_MAX,
-                        .has_grant = true,
-                        .birth = {.type = PL_KEY_RAW_SHARE, .has_subject = true},
-                        .policy = pl_span(fill, PL_POLICY_BYTES),
-                        .uses = pl_span(fill, USES_BYTES)};
+    struct change ch = {
+        .kind = PL_ENTRY_RETURNED,
+        .op = PL_OP_RECEIVE,
+        .has_key = true,
+        .attested = true,
+        .rule = pl_span(text, 64),
+        .principals = names,
+        .approvers = names,
+        .back = names,
+        .has_handle = true,
+        .has_idem = true,
+        .spends = PL_STATEMENTS_MAX,
+        .has_grant = true,
+        .birth = {.type = PL_KEY_RAW_SHARE, .has_sponsor = true, .has_subject = true},
+        .policy = pl_span(fill, PL_POLICY_BYTES),
+        .uses = pl_span(fill, USES_BYTES)};
     struct pl_wr payload = pl_wr_heap(PL_ENTRY_BODY_MAX), page = pl_wr_heap(1 << 20);
     pl_wr_be16(&payload, PL_ENTRY_RETURNED);
     CHECK_OK(pl_change_write(&payload, &ch));

@@ -641,7 +641,9 @@ TEST(keys_of_an_owner_are_counted_where_the_owner_changes)
     CHECK_ERR(put_by(&he, path, as_update(given, NULL), "2", NULL), DENIED);
     const char *carrier = agreed(PL_TYP_REQUEST, path, given, w.app_spki, &w.owner);
     CHECK_OK(put_by(&he, path, as_update(given, carrier), "2", NULL));
-    CHECK(w.vault->owners.n == 1 && pl_map_get(&w.vault->owners, w.app_spki));
+    CHECK(w.vault->owners.n == 2 && pl_map_get(&w.vault->owners, w.app_spki));
+    /* he may have invented the other */
+    CHECK_ERR(world_call(&w, &owner, "POST", "/v1/keys", birth_of(&d), NULL), OWNER_KEYS);
     comes_back();
     CHECK_OK(world_call(&w, &he, "DELETE", path, NULL, NULL));
     world_close(&w);
