@@ -330,6 +330,8 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
 {
     uint64_t index = 0;
     struct record *fresh = NULL;
+    if (t->call.op == PL_OP_AUDIT)
+        pl_tell_unplaced(t->record, log, t->change.now);
     PL_TRY(write_entry(v, t));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);

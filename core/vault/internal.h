@@ -129,10 +129,18 @@ struct policy_ref {
     struct pl_map *home; /* the table that names it; NULL: none yet */
 };
 
+/* Refusals since they were told last. */
+struct tally {
+    enum pl_op op;
+    uint32_t told, times; /* entries of their own; those that were only counted */
+};
+
 /* Immutable once it is in the table; a change puts a new one in its place. refs and the policy's
- * refs are touched under the mutex only. */
+ * refs are touched under the mutex only; so are unplaced and minute, which no snapshot holds. */
 struct record {
     uint32_t refs;
+    struct tally unplaced; /* refused.c */
+    uint32_t minute;       /* of the vault, in which unplaced.told counts */
     uint8_t handle[PL_HANDLE_BYTES];
     enum pl_state state;
     uint64_t version;        /* of the record: grows with every change */
@@ -302,11 +310,12 @@ struct page {
 /* refused.c: refusals of one source and key since they were told last. */
 enum { REFUSALS = 64 };
 struct refused {
-    bool used, real; /* real: there is such a key */
+    bool used;
     uint8_t handle[PL_HANDLE_BYTES], source[PL_SOURCE_BYTES];
-    enum pl_op op;
-    uint32_t told, times; /* entries of their own; those that were only counted */
+    struct tally n;
 };
+/* Before the log of this key is read: an entry for its refusals that found no place. */
+void pl_tell_unplaced(struct record *key, const struct pl_log *log, struct pl_interval now);
 struct pl_vault {
     struct pl_vault_self self;
     struct pl_config *config;   /* NULL: unborn */
@@ -333,6 +342,7 @@ struct pl_vault {
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
     struct order order;
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */
+    uint32_t minute;                       /* how often they were told */
     uint64_t sweep_order;                  /* where the next sweep goes on */
     size_t sweep_part;
     /* A snapshot is read from a state that changes meanwhile: it holds all that the entries below

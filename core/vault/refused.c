@@ -1,30 +1,33 @@
 /* Refusals. A principal's is an entry of the log, up to a number of them in a while from one
  * source; further ones and those of strangers are counted by key and source, and told together once
  * the while is over. A key that is not there is treated like one that is: what the log grows by
- * tells nobody whether there is one. */
+ * tells nobody whether there is one. So what finds no place in the table is counted with its key,
+ * and told only when the log of that key is asked for. */
 #include "vault/internal.h"
 
 #include <string.h>
 
-enum { TOLD_MAX = 60 }; /* entries of their own */
+enum {
+    TOLD_MAX = 60,      /* entries of their own */
+    SOURCE_PLACES = 16, /* of the table, for one source */
+};
 
-/* Where this refusal counts. Whoever asks for keys that are not there cannot fill the table: a key
- * that is takes such a place, and what stood there counts among the others. */
+/* Where this refusal counts; NULL: there is no place for it. Whether there is such a key has no say
+ * in that: whoever reads the log of his own key sees who got a place. */
 static struct refused *place(struct pl_vault *v, const struct pl_turn *t)
 {
-    struct refused *others = &v->refusals[REFUSALS], *spare = NULL;
-    for (struct refused *r = v->refusals; r < others; r++) {
-        bool same = memcmp(r->handle, t->call.handle, sizeof(r->handle)) == 0 &&
-                    memcmp(r->source, t->peer.source, sizeof(r->source)) == 0;
-        if (r->used && same)
+    struct refused *spare = NULL;
+    unsigned taken = 0;
+    for (struct refused *r = v->refusals; r < v->refusals + REFUSALS; r++) {
+        const bool his = r->used && memcmp(r->source, t->peer.source, sizeof(r->source)) == 0;
+        if (his && memcmp(r->handle, t->call.handle, sizeof(r->handle)) == 0)
             return r;
-        if (!r->used || (!r->real && !(spare && !spare->used)))
-            spare = r;
+        taken += his;
+        spare = r->used ? spare : r;
     }
-    if (!spare || (spare->used && !t->record))
-        return others;
-    others->times += spare->times;
-    *spare = (struct refused){.used = true, .real = t->record != NULL};
+    if (!spare || taken == SOURCE_PLACES)
+        return NULL;
+    *spare = (struct refused){.used = true};
     memcpy(spare->handle, t->call.handle, sizeof(spare->handle));
     memcpy(spare->source, t->peer.source, sizeof(spare->source));
     return spare;
@@ -54,6 +57,32 @@ pl_err pl_turn_failed(struct pl_turn *t, const struct pl_log *log, pl_err why, u
     return write_down(t, log, PL_ENTRY_FAILED, why, out_wait);
 }
 
+/* False: it is to be an entry of its own. */
+static bool count(struct tally *n, const struct pl_turn *t)
+{
+    if (t->principal && n->told < TOLD_MAX) {
+        n->told++;
+        return false;
+    }
+    n->times += n->times < UINT32_MAX;
+    n->op = t->call.op;
+    return true;
+}
+
+static bool count_unplaced(struct pl_vault *v, const struct pl_turn *t)
+{
+    struct record *key = pl_vault_find(v, t->call.handle);
+    struct tally *others = &v->refusals[REFUSALS].n;
+    if (key && key->minute != v->minute) {
+        key->minute = v->minute;
+        key->unplaced.told = 0;
+    }
+    if (key && !count(&key->unplaced, t))
+        return false;
+    others->times++;
+    return true;
+}
+
 /* The refusal stands either way: when the log has no room it only goes unrecorded. */
 void pl_turn_refused(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log, pl_err why,
                      uint64_t *out_wait)
@@ -62,12 +91,8 @@ void pl_turn_refused(struct pl_vault *v, struct pl_turn *t, const struct pl_log 
     *out_wait = 0;
     v->refused++;
     v->strangers += !t->principal;
-    if (!t->principal || r->told == TOLD_MAX) {
-        r->times++;
-        r->op = t->call.op;
+    if (r ? count(&r->n, t) : count_unplaced(v, t))
         return;
-    }
-    r->told++;
     pl_note_rule(t);
     t->change.has_handle = t->call.has_handle;
     memcpy(t->change.handle, t->call.handle, sizeof(t->change.handle));
@@ -81,12 +106,12 @@ static pl_err tell(const struct refused *r, const struct pl_log *log, struct pl_
     uint8_t body[512];
     struct pl_wr w = pl_wr_fixed(body, sizeof(body));
     struct change ch = {.kind = PL_ENTRY_REFUSALS,
-                        .op = r->op,
+                        .op = r->n.op,
                         .now = now,
                         .error = PL_E_DENIED,
-                        .count = r->times,
+                        .count = r->n.times,
                         .has_handle = memcmp(r->handle, none, sizeof(none)) != 0};
-    if (r->times == 0)
+    if (r->n.times == 0)
         return PL_OK;
     memcpy(ch.handle, r->handle, sizeof(ch.handle));
     memcpy(ch.source, r->source, sizeof(ch.source));
@@ -101,6 +126,15 @@ void pl_vault_refusals(struct pl_vault *v, const struct pl_log *log, struct pl_i
     for (size_t i = 0; i <= REFUSALS; i++)
         if (tell(&v->refusals[i], log, now) == PL_OK)
             v->refusals[i] = (struct refused){.used = false};
+    v->minute++;
+}
+
+void pl_tell_unplaced(struct record *key, const struct pl_log *log, struct pl_interval now)
+{
+    struct refused r = {.n = key->unplaced};
+    memcpy(r.handle, key->handle, sizeof(r.handle));
+    if (tell(&r, log, now) == PL_OK)
+        key->unplaced.times = 0;
 }
 
 static void put_v4(struct pl_wr *w, const uint8_t *ip)

@@ -224,17 +224,76 @@ TEST(refusals_are_told_by_key_and_source)
     CHECK(w.entries == from + 60 && tell() == 1 && told_of(w.entries - 1, path, source) == 10);
     CHECK(strcmp(source, "2001:0db8:0001:0000::/64") == 0);
 
-    /* Whoever asks for a thousand keys that are not there hides no other refusal, and how much is
-     * told does not say whether there is a key. */
+    /* Whoever asks for a thousand keys that are not there takes no place from another source, and
+     * how much is told does not say whether there is a key. */
     for (int i = 0; i < 1000; i++) {
         snprintf(missing, sizeof(missing), "/v1/keys/%03dAAAAAAAAAAAAAAAAAAA/export", i);
         CHECK(world_call(&w, &other, "POST", missing, "{}", NULL) != PL_OK);
     }
+    other.source[15]++;
     CHECK(world_call(&w, &other, "POST", world_join(path, "/export"), "{}", NULL) != PL_OK);
     from = w.entries;
-    CHECK(tell() == 65 && told_of(from, path, source) == 1);
+    CHECK(tell() == 16 + 2 && told_of(from, path, source) == 1);
     CHECK(world_call(&w, &other, "POST", missing, "{}", NULL) != PL_OK);
     CHECK(tell() == 1);
+    world_close(&w);
+}
+
+static void refuse(const struct pl_priv *who, uint8_t source, const char *path, unsigned times)
+{
+    struct pl_peer peer = world_peer(&w, who, NULL);
+    peer.source[0] = source;
+    while (times--)
+        CHECK_ERR(world_call(&w, &peer, "POST", world_join(path, "/export"), NULL, NULL), DENIED);
+}
+
+static void take_places(const char *path, uint8_t n)
+{
+    for (; n > 0; n--)
+        refuse(&w.other, n, path, 1);
+}
+
+TEST(refusals_at_one_key_hide_none_at_another)
+{
+    char source[PL_SOURCE_TEXT];
+    world_open(&w);
+    w.rules = ",{\"id\":\"log\",\"allow\":[\"audit\"],\"to\":[\"owner/*\"]}";
+    const char *his = world_active(&w, 5, 40), *path = world_active(&w, 6, 40);
+    const struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    for (int minute = 0; minute < 2; minute++) {
+        take_places(his, REFUSALS);
+        refuse(&w.owner, 100, his, 70);
+        const size_t from = w.entries;
+        refuse(&w.owner, 100, path, 62);
+        refuse(&w.other, 101, path, 3);
+        CHECK(w.entries == from + 60 && tell() == REFUSALS + 1);
+        CHECK_OK(world_call(&w, &owner, "POST", world_join(path, "/freeze"), NULL, NULL));
+        const size_t before = w.entries;
+        CHECK_OK(world_call(&w, &owner, "GET", world_join(path, "/audit"), NULL, NULL));
+        w.entries--; /* without the look itself */
+        CHECK(told_of(before, path, source) == 2 + 3);
+        w.entries++;
+    }
+    pl_vault_free(world_replay(&w));
+    world_close(&w);
+}
+
+TEST(the_last_place_for_refusals_tells_nobody_whether_there_is_a_key)
+{
+    char source[PL_SOURCE_TEXT];
+    world_open(&w);
+    const char *his = world_active(&w, 5, 40);
+    const char *asked[] = {world_active(&w, 6, 40), "/v1/keys/AQAAAAAAAAAAAAAAAAAAAA"};
+    for (size_t i = 0; i < 2; i++) {
+        const size_t from = w.entries;
+        take_places(his, REFUSALS - 1);
+        refuse(&w.other, 100, asked[i], 1);
+        refuse(&w.other, 100, his, 1);
+        CHECK(tell() == REFUSALS + 1 && told_of(from, his, source) == REFUSALS - 1);
+        take_places(his, REFUSALS);
+        refuse(&w.other, 100, asked[i], 1);
+        CHECK(tell() == REFUSALS + 1);
+    }
     world_close(&w);
 }
 
