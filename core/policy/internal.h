@@ -217,6 +217,7 @@ uint64_t pl_load_needed(const struct load *l, const struct quorum *q);
 struct place {
     bool plain;       /* not in a deny, not under not: what a caller can withhold may stand here */
     unsigned nesting; /* of all, any, not */
+    unsigned lists;   /* of all, any */
 };
 void pl_load_condition(struct load *l, struct pl_json *j, struct place at);
 void pl_load_quotas(struct load *l, struct pl_json *j);

@@ -353,6 +353,10 @@ static void load_time(struct load *l, struct pl_json *j, struct node *n, struct 
 static void load_list(struct load *l, struct pl_json *j, struct node *n, struct place at)
 {
     (void)n;
+    if (at.lists++ == PL_POLICY_LISTS)
+        pl_load_refuse(l->why, j, PL_FAIL(POLICY_LIMIT),
+                       "`all` and `any` are nested deeper than %u: write several rules instead",
+                       PL_POLICY_LISTS);
     bool seen = false;
     for (pl_json_array(j); pl_json_item(j); seen = true)
         pl_load_condition(l, j, at);
@@ -364,7 +368,7 @@ static void load_list(struct load *l, struct pl_json *j, struct node *n, struct 
 static void load_not(struct load *l, struct pl_json *j, struct node *n, struct place at)
 {
     (void)n;
-    pl_load_condition(l, j, (struct place){false, at.nesting});
+    pl_load_condition(l, j, (struct place){false, at.nesting, at.lists});
 }
 
 static const struct {
@@ -416,8 +420,8 @@ void pl_load_condition(struct load *l, struct pl_json *j, struct place at)
         else if (condition_stands(l, j, key, kind, at)) {
             struct node *n = &l->node[l->p.nodes++];
             n->kind = (uint8_t)kind;
-            conditions[kind].load(l, j, n,
-                                  (struct place){at.plain, at.nesting + conditions[kind].nests});
+            conditions[kind].load(
+                l, j, n, (struct place){at.plain, at.nesting + conditions[kind].nests, at.lists});
             n->end = l->p.nodes;
         }
     }

@@ -73,7 +73,7 @@ static unsigned load_rule_member(struct load *l, struct pl_json *j, struct pl_sp
     }
     if (pl_span_is(key, "when")) {
         r->when = l->p.nodes;
-        pl_load_condition(l, j, (struct place){!r->deny, 0});
+        pl_load_condition(l, j, (struct place){.plain = !r->deny});
         r->end = l->p.nodes;
     } else {
         pl_load_unknown(l->why, j, key, "a rule has id, allow or deny, to and when");

@@ -32,7 +32,10 @@ enum {
     PL_POLICY_RULES = 64,
     PL_POLICY_NODES = 256, /* conditions of all rules together */
     PL_POLICY_NESTING = 5, /* all / any / not inside each other */
-    PL_POLICY_NAME = 31,   /* a name: a-z A-Z 0-9 - _ . and no other byte, 1 to 31 of them */
+    /* Of these, all / any, each two levels of JSON: a policy so has 13 at most, and a file of
+     * approvals carries it three deep. */
+    PL_POLICY_LISTS = 3,
+    PL_POLICY_NAME = 31, /* a name: a-z A-Z 0-9 - _ . and no other byte, 1 to 31 of them */
     PL_SALT_BYTES = 16,
     PL_POLICY_WORDS = 256, /* names and addresses in principals and conditions together */
     PL_POLICY_QUOTAS = 16,

@@ -192,20 +192,20 @@ class Reader:
         self.kinds[kind] = self.kinds.get(kind, 0) + 1
         if self.kinds[kind] > most: self.no("POLICY_LIMIT")
 
-    def condition(self, c, plain, depth=0):
+    def condition(self, c, plain, depth=0, lists=0):
         self.one_more("all together", 256)
         if set(c) - set(CONDITIONS): self.no("POLICY_NAME")
         if len(c) != 1: return self.no("JSON_MISSING" if not c else "POLICY_VALUE")
         (word, args), = c.items()
         if word not in CONDITIONS: return self.no("POLICY_NAME")
         if word in WITHHELD and not plain: return self.no("POLICY_VALUE")
-        if word in ("all", "any", "not") and depth >= 5:
+        if word in ("all", "any", "not") and depth >= 5 or word in ("all", "any") and lists >= 3:
             self.codes |= {"POLICY_LIMIT", "JSON_DEPTH"}
             return
         if word in ("all", "any"):
             if not args: return self.no("POLICY_VALUE")
-            for x in args: self.condition(x, plain, depth + 1)
-        elif word == "not": self.condition(args, False, depth + 1)
+            for x in args: self.condition(x, plain, depth + 1, lists + 1)
+        elif word == "not": self.condition(args, False, depth + 1, lists)
         else: getattr(self, word)(args)
 
     # -- rules, quotas, guards
@@ -481,7 +481,7 @@ EDITS = {
     ],
     "forms": [
         *[who(by_key("77"), "clients/" + n) for n in ("a_z.A-Z0.9", "`", "{", "@", "[", ":", "a`", "a{", "a@", "a[", "a:")],
-        when({"attested": {"profile": "p", "more": 1}}), when(nested(4)), when(nested(5)), when(nested(6)), when(nots(5)), when(nots(6)), who(by_key("77"), "clients/" + "n" * 30), at("principals/clients/", by_key("77")),
+        when({"attested": {"profile": "p", "more": 1}}), when(nested(3)), when(nested(4)), when(nested(5)), when(nested(6)), when(nots(5)), when(nots(6)), who(by_key("77"), "clients/" + "n" * 30), at("principals/clients/", by_key("77")),
         when({"time": {"hours": "0800-0900"}}), when({"time": {"hours": "08:00-9:00"}}), when({"time": {"hours": "08:00-09:00:00"}}), when({"time": {"days": "mon,"}}), when({"time": {"days": "monday"}}),
         many(254, {"time": {"days": "mon"}}), many(255, {"time": {"days": "mon"}}), when({"time": {"hours": "08:00-29:59"}}), when({"time": {"hours": "0a:00-09:00"}}), when({"time": {"hours": "08:00-09:6"}}),
         when({"time": {"days": "sun-sun"}}), when({"time": {"days": "sun-son"}}), when({"time": {"days": "mon-"}}), when({"time": {"days": "m"}}), when({"time": {"days": ""}}), when({"time": {"days": "mon;tue"}}),

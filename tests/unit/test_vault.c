@@ -724,4 +724,33 @@ TEST(keys_whose_halves_mirror_each_other_spread_over_a_map)
     pl_map_free(&m);
 }
 
+/* Every way to nest `all` and `not`, around the deepest condition that may stand there. */
+TEST(a_policy_that_loads_fits_into_a_file_of_approvals)
+{
+    char rule[512], file[4200];
+    world_open(&w);
+    w.rules = rule;
+    for (unsigned way = 1; way < 2u << PL_POLICY_NESTING; way++) {
+        const int levels = 31 - __builtin_clz(way), lists = __builtin_popcount(way) - 1;
+        struct pl_wr r = pl_wr_fixed(rule, sizeof(rule));
+        struct pl_policy *p;
+        struct pl_json j;
+        pl_wr_str(&r, ",{\"id\":\"deep\",\"allow\":[\"export\"],\"to\":[\"*\"],\"when\":");
+        for (int i = 0; i < levels; i++)
+            pl_wr_str(&r, way >> i & 1 ? "{\"all\":[" : "{\"not\":");
+        pl_wr_str(&r, lists == levels ? "{\"role\":{\"of\":[\"owner\"]}}"
+                                      : "{\"time\":{\"days\":\"mon\"}}");
+        for (int i = levels; i--;)
+            pl_wr_str(&r, way >> i & 1 ? "]}" : "}");
+        pl_wr_bytes(&r, pl_span("}", 2));
+        pl_err e = pl_policy_load(&p, w.c, pl_span_str(world_policy(&w, 1)), NULL);
+        CHECK(pl_err_code(e) == (lists <= PL_LIMIT_POLICY_LISTS ? PL_E_OK : PL_E_POLICY_LIMIT));
+        snprintf(file, sizeof(file), "{\"vaults\":[{\"policy\":%s}]}", world_policy(&w, 1));
+        pl_json_init(&j, pl_span_str(file));
+        CHECK(!p || pl_json_skip(&j));
+        pl_policy_free(p);
+    }
+    world_close(&w);
+}
+
 TEST_MAIN()
