@@ -201,8 +201,15 @@ struct pl_span pl_load_word(struct load *l, struct pl_json *j, size_t max, struc
 void pl_load_words(struct load *l, struct pl_json *j, unsigned most, struct pl_words *words);
 enum pl_group pl_load_group_of(struct pl_span word); /* NONE when there is none */
 bool pl_load_group_rules(enum pl_group g);           /* may stand in rules and guards */
-/* The next text of an array that begins at `list` and has none twice. False: no more. */
-bool pl_load_next(struct load *l, struct pl_json *j, struct pl_json list, struct pl_span *out);
+/* What an array named so far. Its reader refuses a name that it does not know, and none knows so
+ * many. */
+struct names {
+    size_t n;
+    struct pl_span at[2 * PL_POLICY_PRINCIPALS];
+};
+#define NO_NAMES ((struct names){.n = 0})
+/* The next text of an array that has none twice. False: no more. */
+bool pl_load_next(struct load *l, struct pl_json *j, struct names *list, struct pl_span *out);
 /* An array of references: "GROUP/NAME", a star instead of the name, or a star alone. Is there one
  * such? Principals of `platforms` are refused unless `staging`. *out was 0. */
 bool pl_load_refs(struct load *l, struct pl_json *j, bool staging, uint64_t *out);

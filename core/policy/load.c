@@ -86,18 +86,17 @@ void pl_load_unknown(struct pl_refusal *why, struct pl_json *j, struct pl_span k
                    has);
 }
 
-bool pl_load_next(struct load *l, struct pl_json *j, struct pl_json list, struct pl_span *out)
+bool pl_load_next(struct load *l, struct pl_json *j, struct names *list, struct pl_span *out)
 {
-    struct pl_span one;
     if (!pl_json_item(j) || !pl_json_plain(j, out))
         return false;
-    for (pl_json_array(&list); pl_json_item(&list) && pl_json_plain(&list, &one);) {
-        if (one.p == out->p)
-            break;
-        if (pl_span_eq(one, *out))
+    for (const struct pl_span *one = list->at; one != list->at + list->n; one++) {
+        if (pl_span_eq(*one, *out))
             return pl_load_refuse(l->why, j, PL_FAIL(POLICY_TWICE), "`%s` stands here twice",
-                                  pl_shown(one).text);
+                                  pl_shown(*one).text);
     }
+    PL_ASSERT(list->n < sizeof(list->at) / sizeof(*list->at));
+    list->at[list->n++] = *out;
     return true;
 }
 

@@ -159,9 +159,9 @@ static void load_bare(struct load *l, struct pl_json *j, struct pl_principal *pr
 
 static void load_tee(struct load *l, struct pl_json *j, struct pl_principal *pr)
 {
-    struct pl_json list = *j;
+    struct names list = NO_NAMES;
     struct pl_span name;
-    for (pl_json_array(j); pl_load_next(l, j, list, &name);) {
+    for (pl_json_array(j); pl_load_next(l, j, &list, &name);) {
         unsigned i = 0;
         while (i < l->p.profiles && !pl_span_is(name, l->profile[i].name))
             i++;
@@ -367,9 +367,9 @@ static void load_ref(struct load *l, struct pl_json *j, struct pl_span s, bool s
 bool pl_load_refs(struct load *l, struct pl_json *j, bool staging, uint64_t *out)
 {
     bool all = false;
-    struct pl_json list = *j;
+    struct names list = NO_NAMES;
     struct pl_span s;
-    for (pl_json_array(j); pl_load_next(l, j, list, &s);) {
+    for (pl_json_array(j); pl_load_next(l, j, &list, &s);) {
         if (!pl_span_is(s, "*"))
             load_ref(l, j, s, staging, out);
         else

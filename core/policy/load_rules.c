@@ -19,9 +19,9 @@ static const char *const elsewhere[PL_RULED_COUNT] = {
 
 static void load_ops(struct load *l, struct pl_json *j, struct rule *r)
 {
-    struct pl_json list = *j;
+    struct names list = NO_NAMES;
     struct pl_span word;
-    for (pl_json_array(j); pl_load_next(l, j, list, &word);) {
+    for (pl_json_array(j); pl_load_next(l, j, &list, &word);) {
         enum pl_op op = pl_op_of(word);
         const char *other = elsewhere[pl_op_row(op)->ruled];
         if (op == PL_OP_NONE)
