@@ -14,7 +14,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # For builds that only tests run: a report needs lines, not variables, and gold links in half the time.
-INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=gold', '-Db_lundef=false', '-Doptimization=1',
+INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=gold -Wl,--rosegment', '-Db_lundef=false', '-Doptimization=1',
                 '-Dc_args=-gline-tables-only -fno-sanitize-recover=all -fno-omit-frame-pointer']
 
 CONFIGS = {

@@ -75,6 +75,7 @@ static int touch(void *p)
 {
     struct rlimit none = {0, 0};
     setrlimit(RLIMIT_CORE, &none);
+    signal(SIGSEGV, SIG_DFL); /* no sanitizer's report: it is meant */
     *(volatile uint8_t *)p = 1;
     return 0;
 }
@@ -86,8 +87,8 @@ TEST(locked_memory_has_guards_and_a_child_does_not_inherit_it)
     struct pl_locked m;
     NEED(CHECK_OK(pl_locked_map(&m, 4096)));
     CHECK(in_child(touch, m.base) == 0);
-    CHECK(in_child(touch, m.base - 1) != 0);
-    CHECK(in_child(touch, m.base + m.size) != 0);
+    CHECK(in_child(touch, m.base - 1) == 128 + SIGSEGV);
+    CHECK(in_child(touch, m.base + m.size) == 128 + SIGSEGV);
     m.base[0] = 7;
     CHECK(in_child(is_zero, m.base) == 0);
     CHECK(m.base[0] == 7);
