@@ -38,17 +38,33 @@ static struct pl_span vector24(struct pl_rd *r)
     return pl_rd_bytes(r, high << 16 | pl_rd_be16(r));
 }
 
-/* RFC 5280 4.1, and none of its rules: the chain of a witness is of anybody's making. */
-static struct pl_span spki_of(struct pl_span der)
+static bool few_extensions(struct pl_rd *tbs)
+{
+    if (pl_rd_left(tbs) == 0)
+        return true;
+    struct pl_rd tagged = pl_rd(pl_der(tbs, PL_DER_CTX | 3));
+    struct pl_rd list = pl_rd(pl_der(&tagged, PL_DER_SEQ));
+    for (unsigned i = 0; i < PL_CERT_EXTENSIONS && pl_rd_left(&list) > 0; i++)
+        pl_der(&list, PL_DER_SEQ);
+    return pl_rd_end(&tagged) == PL_OK && pl_rd_end(&list) == PL_OK;
+}
+
+/* The shape of RFC 5280 4.1, and none of its rules: the chain of a witness is of anybody's making.
+ */
+static bool is_cheap(struct pl_span der)
 {
     struct pl_rd all = pl_rd(der), cert = pl_rd(pl_der(&all, PL_DER_SEQ));
     struct pl_rd tbs = pl_rd(pl_der(&cert, PL_DER_SEQ));
+    struct pl_span spki = {0};
+    uint8_t tag;
     if (pl_der_next_is(&tbs, PL_DER_CTX))
         pl_der(&tbs, PL_DER_CTX);
     pl_der(&tbs, PL_DER_INT);
+    bool small = true;
     for (int i = 0; i < 4; i++) /* signature, issuer, validity, subject */
-        pl_der(&tbs, PL_DER_SEQ);
-    return pl_rd_bytes(&tbs, pl_rd_left(&tbs)); /* begins with it */
+        small &= pl_der(&tbs, PL_DER_SEQ).n <= PL_ISSUED_NAME_BYTES;
+    pl_der_any(&tbs, &tag, &spki);
+    return small && pl_spki_known(spki) && few_extensions(&tbs);
 }
 
 pl_err pl_issued_screen(struct pl_span message, size_t most)
@@ -57,7 +73,7 @@ pl_err pl_issued_screen(struct pl_span message, size_t most)
     PL_REQUIRE(pl_rd_u8(&r) == 0, TLS_CERTIFICATE); /* no request's context */
     struct pl_rd list = pl_rd(vector24(&r));
     for (size_t n = 0; pl_rd_left(&list) > 0; n++) {
-        PL_REQUIRE(n < most && pl_spki_known(spki_of(vector24(&list))), TLS_CERTIFICATE);
+        PL_REQUIRE(n < most && is_cheap(vector24(&list)), TLS_CERTIFICATE);
         pl_rd_bytes(&list, pl_rd_be16(&list)); /* extensions */
     }
     PL_REQUIRE(pl_rd_end(&list) == PL_OK && pl_rd_end(&r) == PL_OK, TLS_CERTIFICATE);

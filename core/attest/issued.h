@@ -14,7 +14,8 @@
 enum {
     PL_ISSUED_CERTS = 4, /* the leaf and its CAs, each of at most PL_CERT_MAX bytes */
     PL_ISSUED_NAMES = 8,
-    PL_ISSUED_TEXT = 1024, /* of all names */
+    PL_ISSUED_TEXT = 1024,      /* of all names */
+    PL_ISSUED_NAME_BYTES = 512, /* of an issuer or subject in a handshake */
 };
 
 struct pl_issued {
@@ -26,7 +27,8 @@ struct pl_issued {
 };
 
 /* The body of a TLS 1.3 Certificate message (RFC 8446 4.4.2), before a library decodes the keys in
- * it: TLS_CERTIFICATE unless it has `most` certificates or fewer, whose keys are pl_spki_known. */
+ * it: TLS_CERTIFICATE unless it has `most` certificates or fewer, whose keys are pl_spki_known,
+ * with short names and few extensions. */
 PL_CHECKED pl_err pl_issued_screen(struct pl_span message, size_t most);
 /* Key and dates of a leaf, whatever it is for, before anything is verified. X509_*, KEY_FORMAT. */
 PL_CHECKED pl_err pl_issued_leaf(struct pl_pub *out_key, struct pl_period *out_valid,

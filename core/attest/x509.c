@@ -43,8 +43,6 @@ static const struct pl_span oid_crl_number = {(const uint8_t *)"\x55\x1d\x14", 3
 static const struct pl_span oid_delta = {(const uint8_t *)"\x55\x1d\x1b", 3};
 static const struct pl_span oid_idp = {(const uint8_t *)"\x55\x1d\x1c", 3};
 
-enum { EXTENSIONS_MAX = 32 };
-
 static struct pl_span whole(struct pl_rd *r, uint8_t tag)
 {
     uint8_t got = 0;
@@ -126,11 +124,11 @@ bool pl_cert_next_extension(struct pl_rd *r, struct pl_span *out_oid, struct pl_
 /* Two of one kind: RFC 5280 4.2 forbids it. Quadratic over at most 32. */
 static pl_err no_duplicates(struct pl_span extensions)
 {
-    struct pl_span seen[EXTENSIONS_MAX];
+    struct pl_span seen[PL_CERT_EXTENSIONS];
     struct extension e;
     size_t n = 0;
     for (struct pl_rd r = pl_rd(extensions); pl_rd_left(&r) > 0; n++) {
-        PL_REQUIRE(n < EXTENSIONS_MAX && extension(&r, &e), X509_FORMAT);
+        PL_REQUIRE(n < PL_CERT_EXTENSIONS && extension(&r, &e), X509_FORMAT);
         for (size_t i = 0; i < n; i++)
             PL_REQUIRE(!pl_span_eq(seen[i], e.oid), X509_DUPLICATE);
         seen[n] = e.oid;

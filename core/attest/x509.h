@@ -12,6 +12,8 @@ enum { /* keyUsage bits as RFC 5280 4.2.1.3 numbers them */
        PL_KU_CRL_SIGN = 1 << 6,
 };
 
+enum { PL_CERT_EXTENSIONS = 32 };
+
 struct pl_cert {
     struct pl_span der, tbs;        /* tbs: whole, what is signed */
     struct pl_span serial;          /* magnitude; empty is zero */

@@ -664,7 +664,7 @@ static void on_wake(struct pl_worker *pw)
     struct job *jobs = atomic_exchange(&w->vd->finished[pl_worker_index(pw)], NULL);
     for (struct job *j = jobs; j; j = j->next) {
         struct pl_conn *c = pl_conn_find(pw, j->conn);
-        pl_address_budget(pw, j->address, j->work);
+        pl_address_charge(pw, j->address, j->work);
         if (c && j->err == PL_OK && j->on.witnessed)
             wait_for_witnesses(w, c, j);
         else if (j->err == PL_OK)

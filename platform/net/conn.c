@@ -175,26 +175,29 @@ static struct pl_conn *conn_new(struct pl_worker *w, const struct net_accepted *
     return NULL;
 }
 
-/* The first of this list, if it had a while. */
-static struct pl_conn *oldest(const struct pl_worker *w, enum net_list list)
-{
-    struct pl_conn *c = w->lists[list].first;
-    return c && w->now_ms - c->since_ms >= NET_TICK_MS ? c : NULL;
-}
-
-/* Room for one more: the stranger that was idle for longest goes, else whoever was for longest in
- * his handshake or idle with a certificate (anybody can make one). */
+/* Room for one more. Of the first of these lists whose oldest had his time, he goes. Anybody can
+ * make a certificate, so that keeps no place from a handshake that is merely far away. */
 static bool make_room(struct pl_worker *w)
 {
+    static const struct {
+        enum net_list list;
+        unsigned safe_ms;
+    } order[] = {
+        {NET_IDLE_STRANGER, NET_TICK_MS},
+        {NET_HANDSHAKING, 6 * NET_TICK_MS},
+        {NET_IDLE_KNOWN, NET_TICK_MS},
+        {NET_HANDSHAKING, NET_TICK_MS},
+    };
     if (w->conns < w->conns_max)
         return true;
-    struct pl_conn *shaking = oldest(w, NET_HANDSHAKING), *known = oldest(w, NET_IDLE_KNOWN);
-    struct pl_conn *c = oldest(w, NET_IDLE_STRANGER);
-    if (!c)
-        c = known && (!shaking || known->since_ms < shaking->since_ms) ? known : shaking;
-    if (c)
+    for (size_t i = 0; i < sizeof(order) / sizeof(*order); i++) {
+        struct pl_conn *c = w->lists[order[i].list].first;
+        if (!c || w->now_ms - c->since_ms < order[i].safe_ms)
+            continue;
         conn_end(c, PL_FAIL(NET_STREAMS));
-    return c != NULL;
+        return true;
+    }
+    return false;
 }
 
 void pl_conn_adopt(struct pl_worker *w, const struct net_accepted *a)
@@ -414,16 +417,16 @@ pl_err pl_conn_begin_session(struct pl_conn *c, struct pl_session_state *out)
     return pl_tls_begin_session(c->wire.tls, out);
 }
 
-bool pl_address_budget(struct pl_worker *w, unsigned address, unsigned cost)
-{
-    struct net_peers *p = &w->server->peers;
-    return pl_net_peer_take(p, &p->slot[address].work, cost, NET_WORK_BURST, NET_WORK_PER_S,
-                            w->now_ms);
-}
-
 bool pl_conn_budget(struct pl_conn *c, unsigned cost)
 {
-    return pl_address_budget(c->worker, pl_conn_address(c), cost);
+    return pl_net_peer_take(&c->worker->server->peers, &c->peer->work, cost, NET_WORK_BURST,
+                            NET_WORK_PER_S, c->worker->now_ms);
+}
+
+void pl_address_charge(struct pl_worker *w, unsigned address, unsigned cost)
+{
+    struct net_peers *p = &w->server->peers;
+    pl_net_peer_take(p, &p->slot[address].work, cost, UINT32_MAX, NET_WORK_PER_S, w->now_ms);
 }
 
 void pl_conn_close(struct pl_conn *c)

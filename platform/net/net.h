@@ -142,8 +142,8 @@ unsigned pl_conn_address(const struct pl_conn *c);
  * refuse with 429. */
 enum { PL_WORK_NS = 200000, PL_WORK_EVIDENCE = 32 /* to verify new evidence, or a quote */ };
 bool pl_conn_budget(struct pl_conn *c, unsigned cost);
-/* The same by pl_conn_address, for work that ends when its caller may have hung up. */
-bool pl_address_budget(struct pl_worker *w, unsigned address, unsigned cost);
+/* For work that is done: also as a debt, also when its caller hung up. address: pl_conn_address. */
+void pl_address_charge(struct pl_worker *w, unsigned address, unsigned cost);
 /* Finish what is open, take nothing new. */
 void pl_conn_close(struct pl_conn *c);
 

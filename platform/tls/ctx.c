@@ -73,6 +73,7 @@ static bool set_server(SSL_CTX *s, bool ask)
     SSL_CTX_set_session_cache_mode(s, SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL);
     SSL_CTX_sess_set_new_cb(s, pl_tls_new_session_cb);
     SSL_CTX_sess_set_get_cb(s, pl_tls_get_session_cb);
+    SSL_CTX_set_client_hello_cb(s, pl_tls_hello_cb, NULL);
     SSL_CTX_set_timeout(s, PL_TLS_RESUME_S);
     /* None at the end of the handshake: the verdict comes first (pl_tls_open). */
     return SSL_CTX_set_num_tickets(s, 0) == 1 &&

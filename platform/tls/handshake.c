@@ -47,6 +47,22 @@ pl_err pl_tls_clear(struct tls_clear *c, struct pl_span in)
     return PL_OK;
 }
 
+/* Two lists that nobody here reads, and that the library would unfold to fifty times their size and
+ * keep with the connection. */
+int pl_tls_hello_cb(SSL *ssl, int *alert, void *arg)
+{
+    (void)arg;
+    const unsigned char *p;
+    size_t names = 0, responders = 0;
+    SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_certificate_authorities, &p, &names);
+    SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_status_request, &p, &responders);
+    if (names + responders <= PL_TLS_HELLO_LIST_MAX)
+        return SSL_CLIENT_HELLO_SUCCESS;
+    pl_tls_of(ssl)->err = PL_FAIL(TLS_MESSAGE_SIZE);
+    *alert = SSL_AD_ILLEGAL_PARAMETER;
+    return SSL_CLIENT_HELLO_ERROR;
+}
+
 /* The leaf's bytes, and what they parse to, into t. */
 static pl_err take_leaf(struct pl_tls *t, X509 *x)
 {

@@ -90,6 +90,7 @@ struct pl_tls_session {
 pl_err pl_tls_bio_new(BIO_METHOD **out);
 struct pl_tls *pl_tls_of(const SSL *ssl);
 /* Callbacks of the context (handshake.c). */
+int pl_tls_hello_cb(SSL *ssl, int *alert, void *arg);
 int pl_tls_verify_cb(X509_STORE_CTX *x, void *arg);
 int pl_tls_alpn_cb(SSL *ssl, const unsigned char **out, unsigned char *out_n,
                    const unsigned char *in, unsigned int in_n, void *arg);

@@ -50,11 +50,11 @@ static pl_err load_folder(struct pl_trust_set *t, struct pl_crypto *c, const cha
     return PL_OK;
 }
 
-/* Any of its files: a folder that is being written is not taken for none. */
-static bool has_collateral(const char *dir)
+/* Any of the first so many files of collateral. */
+static bool has_any(const char *dir, unsigned files)
 {
     char path[PATH_BYTES];
-    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
+    for (unsigned i = 0; i < files; i++)
         if (join(path, dir, pl_collateral_file[i].name) && access(path, F_OK) == 0)
             return true;
     return false;
@@ -68,14 +68,14 @@ static void close_dir(DIR **d)
 
 static pl_err load_tree(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
 {
-    if (has_collateral(dir))
+    if (has_any(dir, 1))
         return load_folder(t, c, dir);
     DIR *d PL_CLEANUP(close_dir) = opendir(dir);
     snprintf(bad_path, sizeof(bad_path), "%s", dir);
     PL_REQUIRE(d, FILE_MISSING);
     for (struct dirent *e; (e = readdir(d));) {
         char sub[PATH_BYTES];
-        if (e->d_name[0] != '.' && join(sub, dir, e->d_name) && has_collateral(sub))
+        if (e->d_name[0] != '.' && join(sub, dir, e->d_name) && has_any(sub, PL_COLLATERAL_FILES))
             PL_TRY(load_folder(t, c, sub));
     }
     PL_REQUIRE(t->n > 0, TRUST_EMPTY);
@@ -136,6 +136,18 @@ static pl_err may_follow(const struct pl_trust_set *t, const struct pl_collatera
     return PL_OK;
 }
 
+/* In place of one that is early: the last that was early before, and is no more. Else whoever
+ * fetches every minute would never get any into force. */
+static const struct pl_collateral *waited(const struct pl_trust_set *t,
+                                          const struct pl_collateral *was, struct pl_interval now)
+{
+    for (const struct pl_trust_set *old = t->older; old; old = old->older)
+        for (const struct pl_collateral *c = old->read; c < old->read + old->n; c++)
+            if (pl_collateral_same_platform(c, was) && may_follow(t, c, was, now) == PL_OK)
+                return c;
+    return was;
+}
+
 /* An error when something does not come into force. */
 static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
 {
@@ -146,7 +158,8 @@ static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
         if (why == PL_OK)
             continue;
         if (was)
-            t->collateral[i] = *was;
+            t->collateral[i] =
+                pl_err_code(why) == PL_E_COLLATERAL_EARLY ? *waited(t, was, now) : *was;
         e = why;
         snprintf(bad_path, sizeof(bad_path), "%s", t->folder[i]);
     }

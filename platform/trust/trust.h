@@ -3,6 +3,7 @@
  * A collateral folder holds the files of one platform family, or sub-folders that do:
  *     tcb_info.json  tcb_info_issuer_chain.pem  qe_identity.json  qe_identity_issuer_chain.pem
  *     pck_crl.der  root_ca_crl.der
+ * A sub-folder with only some of them is taken to be half written: an error.
  * Collateral is signed: whoever can write the folder can make verification fail, and bring back an
  * older one that is still in date at a start; never make false evidence true.
  *

@@ -147,7 +147,7 @@ def test():
     for f in files(folder, "archived"):
         if f >= back:
             os.rename(os.path.join(folder, f), os.path.join(folder, "log" + f[8:]))
-    ok("nobody reads the older ones again, with all that this vault has", *refused(machine, folder, config, "log" + back[8:], "FRAME_SEAL"))
+    ok("nobody reads the older ones again, with all that this vault has", *refused(machine, folder, config, "log" + back[8:], "LOG_FORGOTTEN"))
     os.unlink(os.path.join(folder, "log" + back[8:]))
 
     last = files(folder, "log.0")[0]

@@ -34,8 +34,10 @@ static void screened(const struct pl_span *chain, size_t n)
         put_length(&w, chain[i].n);
         pl_wr_bytes(&w, chain[i]);
         pl_wr_be16(&w, 0);
-        if (pl_cert_parse(&cert, chain[i], PL_CERT_MAX, NULL, 0) == PL_OK)
-            ++*(pl_spki_known(cert.spki) ? &known : &unknown);
+        if (pl_cert_parse(&cert, chain[i], PL_CERT_MAX, NULL, 0) != PL_OK)
+            continue;
+        unknown += !pl_spki_known(cert.spki);
+        known += pl_spki_known(cert.spki) && cert.issuer.n + cert.subject.n <= PL_ISSUED_NAME_BYTES;
     }
     FUZZ_CHECK(pl_issued_screen(pl_wr_span(&w), n) == PL_OK ? unknown == 0 : known < n);
     FUZZ_CHECK(n == 0 || pl_issued_screen(pl_wr_span(&w), n - 1) != PL_OK);

@@ -270,7 +270,8 @@ def more_than_files(port, who, pid):
     time.sleep(0.3)  # a place is safe for a quarter of a second
     slow = raw(port, address(1100))
     time.sleep(0.3)
-    for s in [raw(port, address(1101)) for _ in range(40)] + [slow]:  # many at once; one from far away
+    crowd = [raw(port, address(1101)) for _ in range(40)]
+    for s in crowd[:2] + [slow] + crowd[2:]:  # many at once; one from far away
         conns.append(context(who).wrap_socket(s))
     return None if FILES // 2 < used < FILES - 100 else f"{used} of {FILES} files are open"
 

@@ -22,6 +22,7 @@ unit_tests = {
   'h2': [net_dep],
   'h2_hostile': [net_dep],
   'tls': [net_dep],
+  'tls_dear': [net_dep],
   'net': [net_dep],
   'channel': [net_dep, fixture_dep],
   'webauthn': [],

@@ -619,59 +619,6 @@ TEST(a_server_with_a_chain_is_for_who_asks_for_it)
     }
 }
 
-static unsigned decoded;
-
-/* Stands in for the library's own, also where libssl calls it. */
-__attribute__((visibility("default"))) X509 *d2i_X509(X509 **x, const unsigned char **in, long n)
-{
-    decoded++;
-    return (X509 *)ASN1_item_d2i((ASN1_VALUE **)x, in, n, ASN1_ITEM_rptr(X509));
-}
-
-/* How many certificates our end decodes of a good leaf and `more` with a key on this curve. */
-static unsigned decodes(bool server, const char *curve, const char *encoding, unsigned more)
-{
-    struct raw r;
-    struct pl_tls *t;
-    EVP_PKEY *k;
-    const struct pl_tls_config cfg = {.server = server,
-                                      .ask_certificate = server,
-                                      .issued = true,
-                                      .leaf = leaf_der(&vault),
-                                      .key = &vault.key};
-    X509 *x = raw_foreign_leaf("EC", curve, &k);
-    PL_ASSERT(EVP_PKEY_set_utf8_string_param(k, "encoding", encoding) == 1 &&
-              X509_set_pubkey(x, k) == 1 && X509_sign(x, k, EVP_sha256()) > 0);
-    PL_ASSERT(raw_make(&r, !server) &&
-              raw_identity(&r, leaf_der(&app), raw_key(&app.key, &app.key)));
-    for (unsigned i = 0; i < more; i++)
-        CHECK(SSL_CTX_add1_chain_cert(r.ctx, x) == 1);
-    raw_start(&r);
-    struct pl_tls_ctx *ctx = pair_ctx_of(&cfg);
-    PL_ASSERT(pl_tls_new(&t, ctx, pair_crypto, NULL) == PL_OK);
-    decoded = 0;
-    const pl_err err = raw_handshake(&r, t);
-    const unsigned ours = decoded - (SSL_get0_peer_certificate(r.ssl) != NULL);
-    CHECK(pl_err_code(err) == (ours ? PL_E_OK : PL_E_TLS_CERTIFICATE));
-    pl_tls_free(t);
-    pl_tls_ctx_free(ctx);
-    raw_free(&r);
-    X509_free(x);
-    EVP_PKEY_free(k);
-    return ours;
-}
-
-TEST(attack_keys_that_are_dear_to_decode)
-{
-    NEED(leaves());
-    for (int server = 0; server < 2; server++) {
-        CHECK(decodes(server, "P-384", "named_curve", 3) == 4);
-        CHECK(decodes(server, "P-384", "named_curve", 4) == 0);
-        CHECK(decodes(server, "P-384", "explicit", 1) == 0);
-        CHECK(decodes(server, "P-224", "named_curve", 1) == 0);
-    }
-}
-
 TEST(attack_a_certificate_over_the_limit)
 {
     static struct leaf big;
