@@ -162,7 +162,7 @@ def test(config, names, wrapper=''):
     entries = [json.loads(line) for line in open(glob.glob(logs)[0])]
     for entry in entries:
         print('\n'.join(tap(entry)))
-    for report in glob.glob(reports + '.*'):
+    for report in glob.glob(reports + '.*')[:5]:
         with open(report, errors='replace') as f:
             print(''.join('# ' + line for line in f.readlines()[:30]) + f'not ok - {config}: a sanitizer wrote {report}')
     if len(entries) != len(wanted):

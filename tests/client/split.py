@@ -113,6 +113,8 @@ def ids_of(d):
 
 def swapped(x, t):
     """While vaults take their time to answer, their shares wait where no swap can take them."""
+    if "PL_ASAN" in os.environ:
+        return t.ok(True, "shares on their way lie in locked memory alone # SKIP a sanitizer makes mlock do nothing")
     for i in range(50):  # all may have answered before it looks
         r = x.app("split", LOOK="1", DESCRIPTOR=x.path(f"look{i}.pleiad"))
         if r.get("locked"):

@@ -215,7 +215,11 @@ for kb in 4000 1000 900 800 700 600 500; do
     grep -q MEMLOCK said && [ ! -e long.key ] && [ ! -e long.key.journal ] || all=$kb
 done
 ok "with little memory to lock it is split whole, or not at all" test "$all" = good
-ok "and there was too little" test "$refused"
+if [ -n "${PL_ASAN-}" ]; then
+    ok "and there was too little # SKIP a sanitizer makes mlock do nothing" true
+else
+    ok "and there was too little" test "$refused"
+fi
 cp home/vaults once
 { cat once; head -1 once | sed 's/127.0.0.1/localhost/'; } > home/vaults
 ok "a vault that is listed twice would count twice" run 1 split x --descriptor x.key

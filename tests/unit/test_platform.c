@@ -51,7 +51,7 @@ static bool mlock_works(void)
 {
     if (!getenv("PL_ASAN"))
         return true;
-    test_skip("AddressSanitizer makes mlock do nothing");
+    test_skip("a sanitizer makes mlock do nothing");
     return false;
 }
 
