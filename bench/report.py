@@ -32,10 +32,9 @@ def load():
     return rows
 
 
-def save(rows, order):
+def save(rows):
     with open(TSV + '.new', 'w') as f:
-        for key in sorted(rows, key=order.index):
-            facts, values = rows[key]
+        for key, (facts, values) in rows.items():
             for kind, texts in facts.items():
                 f.writelines(f'{kind}\t{key}\t{text}\n' for text in texts)
             for workload, contender, unit, *numbers in values:
@@ -43,8 +42,8 @@ def save(rows, order):
     os.replace(TSV + '.new', TSV)
 
 
-def facts_of(row):
-    facts = {'title': [row.title], 'command': row.commands,
+def facts_of(row, compiler):
+    facts = {'title': [row.title], 'command': row.commands, 'machine': machine(compiler),
              'day': [f'{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}, load average {os.getloadavg()[1]:.1f}']}
     if row.targets:
         facts['target'] = [row.targets]
@@ -60,7 +59,7 @@ def grouped(values):
 
 def table(values):
     """Ratios are of the first contender of a workload, ours, to each other one."""
-    lines = ['| workload | contender | unit | median | least | most | ours to it |', '|---|---|---|--:|--:|--:|--:|']
+    lines = ['| workload | contender | unit | median | least | most | the first to it |', '|---|---|---|--:|--:|--:|--:|']
     for (workload, unit), group in grouped(values).items():
         for _, contender, _, median, least, most in group:
             ratio = '' if contender == group[0][1] or not median else f'{group[0][3] / median:.2f}'
@@ -73,7 +72,7 @@ def svg(title, values):
     out, y = [], 30
     for (workload, unit), group in grouped(values).items():
         y += TEXT + GAP
-        more = ', more is better' if unit in ('GB/s', '1/cpu-s') else ''
+        more = ', more is better' if unit in ('GB/s', '1/cpu-s', '1/s') else ''
         out.append(f'<text x="8" y="{y}" font-weight="bold">{html.escape(workload)} ({html.escape(unit)}{more})</text>')
         y += GAP
         scale = WIDTH / max(max(v[5] for v in group), 1e-9)
@@ -109,7 +108,15 @@ def machine(compiler):
     cpu = next((line.split(':', 1)[1].strip() for line in open('/proc/cpuinfo') if line.startswith('model name')), '')
     lines = [f'{platform.machine()}, {os.cpu_count()} cores, {cpu}', f'Linux {platform.release()}, {compiler}']
     shown = subprocess.run(['dpkg-query', '-W', '-f', '${Package} ${Version}\\n', *PACKAGES], capture_output=True, text=True)
-    return '\n'.join('* ' + line for line in lines + [', '.join(shown.stdout.split('\n')[:-1])])
+    return lines + [', '.join(shown.stdout.split('\n')[:-1])]
+
+
+def machines(rows):
+    """Each machine, and the rows that it measured: a run of some rows may be on another than the rest."""
+    keys = {}
+    for key, (facts, _) in rows.items():
+        keys.setdefault(tuple(facts['machine']), []).append(key)
+    return [f'The machine of {", ".join(of)}:\n\n' + '\n'.join('* ' + line for line in lines) for lines, of in keys.items()]
 
 
 def section(key, facts, values, said):
@@ -126,16 +133,16 @@ def write(measured, order, compiler):
     """Adds what was measured to what was there, and writes everything anew."""
     rows, said = load(), notes()
     for row in measured:
-        rows[row.key] = facts_of(row), row.values
-    save(rows, order)
+        rows[row.key] = facts_of(row, compiler), row.values
+    rows = {key: rows[key] for key in sorted(rows, key=order.index)}
+    save(rows)
     os.makedirs(PLOTS, exist_ok=True)
-    text = ['# Measured', 'Written by `bench/run`; numbers of one machine, worth comparing within a table only. Each '
+    text = ['# Measured', 'Written by `bench/run`; numbers are worth comparing within a table only. Each '
             'is the median of five rounds (P3 and P17: three; `hostile` and `strangers`: one; P12 to P14 those of their programs) in which the contenders took turns, with the least and the most of them. '
-            '"cpu-s" is a second of processor time of all threads of the server.', machine(compiler)]
-    if '' in said or 'All' in said:
+            '"cpu-s" is a second of processor time of all threads of the server.', *machines(rows)]
+    if 'All' in said:
         text.append(said['All'])
-    for key in sorted(rows, key=order.index):
-        facts, values = rows[key]
+    for key, (facts, values) in rows.items():
         with open(os.path.join(PLOTS, key + '.svg'), 'w') as f:
             f.write(svg(f'{key}: {facts["title"][0].split(":")[0]}', values))
         text.append(section(key, facts, values, said.get(key)))

@@ -394,9 +394,9 @@ def p10(b):
     e, ping = b.w.floor('bench_floor', 'echo', b.w.dir, '1', cpu=b.cpu(SERVER_CPU))
     pid, seen = b.cosigned()
     b.turns(row, 'p50 of a release', 'us', {
+        'pleiad': lambda: b.load('new', 'keep', address, vault.pid, 1)['p50_us'],
         'pleiad, three other vaults cosign its log': lambda: b.load(
             'new', 'keep', seen, pid, 1, handles='four.handles')['p50_us'],
-        'pleiad': lambda: b.load('new', 'keep', address, vault.pid, 1)['p50_us'],
         'floor: HTTP/2, durable frame': lambda: b.load(
             b.w.path('owner.pem'), 'keep', f'127.0.0.1:{port}', f.pid, 1)['p50_us'],
         'floor: TLS ping-pong, durable write': lambda: json.loads(b.w.run(
@@ -526,12 +526,13 @@ def p15(b):
         vault, _, seconds = b.w.vault('machine', 'big', *options)
         b.w.stop(vault)
         return seconds * 1000
-    b.turns(row, f'start with {b.keys:,} shares', 'ms', {'pleiad': start})
-    files = [b.w.path('big', f) for f in os.listdir(b.w.path('big')) if f.startswith(('log.', 'snapshot.'))]
-    newest = max((f for f in files if 'snapshot.' in f), default='')
-    files = [f for f in files if 'snapshot.' not in f or f == newest]
-    b.turns(row, f'start with {b.keys:,} shares', 'ms', {
-        'floor: log and snapshot read and opened by AES-GCM': lambda: float(b.w.run(['bench_floor', 'scan', *files]))})
+
+    def scan():
+        files = [b.w.path('big', f) for f in os.listdir(b.w.path('big')) if f.startswith(('log.', 'snapshot.'))]
+        newest = max((f for f in files if 'snapshot.' in f), default='')
+        return float(b.w.run(['bench_floor', 'scan', *(f for f in files if 'snapshot.' not in f or f == newest)]))
+    b.turns(row, f'start with {b.keys:,} shares', 'ms',
+            {'pleiad': start, 'floor: log and snapshot read and opened by AES-GCM': scan})
     return row
 
 
@@ -616,16 +617,17 @@ def p19(b):
         'floor: bench_floor h2 FOLDER 1, FOLDER 2'], 'per cpu-second, two workers reach 0.9 of one')
     b.serving()
     contenders, ends = {}, []
-    for n in (1, 2):
+    for n, workers in (2, '2 workers'), (1, '1 worker'):
         vault, port, _ = b.w.vault('machine', f'workers-{n}', '--config', b.w.path('config.json'), '--workers', str(n))
         b.make(f'127.0.0.1:{port}', 100, f'handles-{n}')
         f, fport = b.w.floor('bench_floor', 'h2', b.w.dir, str(n))
         ends += [lambda v=vault: b.w.stop(v), lambda f=f: b.w.floor_end(f)]
-        contenders[f'pleiad, {n} worker{"s"[:n - 1]}'] = lambda v=vault, p=port, n=n: b.per_cpu(
+        contenders[f'pleiad, {workers}'] = lambda v=vault, p=port, n=n: b.per_cpu(
             b.load('new', 'keep', f'127.0.0.1:{p}', v.pid, 64, False, f'handles-{n}'))
-        contenders[f'floor, {n} worker{"s"[:n - 1]}'] = lambda f=f, p=fport, n=n: b.per_cpu(
+        contenders[f'floor, {workers}'] = lambda f=f, p=fport, n=n: b.per_cpu(
             b.load(b.w.path('owner.pem'), 'keep', f'127.0.0.1:{p}', f.pid, 64, False, f'handles-{n}'))
-    b.turns(row, 'releases per cpu-second', '1/cpu-s', contenders)
+    for name, got in b.samples('P19', contenders).items():
+        row.put(f'releases per cpu-second: {name.split(",")[0]}', name, '1/cpu-s', got)
     for end in ends:
         end()
     return row
