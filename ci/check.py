@@ -100,12 +100,16 @@ class Counts:
         self.notes.append(note)
 
     def read(self, lines):
-        """Counts TAP; keeps the diagnostics that precede a failure."""
-        context = []
-        for line in lines:
+        """Counts TAP; keeps the diagnostics that precede and follow a failure."""
+        context, failed = [], False
+        for line in lines + ['']:
             m = re.match(r'(not )?ok\b(?:.*?# SKIP\s*(.*))?', line)
+            if failed and not line.startswith('#'):
+                self.notes += context[:30]
+                context, failed = [], False
             if m and m[1]:
                 self.notes += context[-30:]
+                failed = True
                 self.fail(line)
             elif m and m[2] is not None:
                 if skip_allowed(self.suite, m[2]):

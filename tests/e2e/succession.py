@@ -4,7 +4,7 @@ hang on what changed wait for their owner."""
 import base64, json, os, shutil, signal, subprocess
 
 import vaultd
-from members import CONFIG, all_go_over, birth, config, next_config, root, run, succeeds
+from members import AGAIN, CONFIG, all_go_over, birth, config, next_config, root, run, succeeds
 from put_away import history
 from scene import event, free_port, ok, path, until
 from vaultd import Client
@@ -141,8 +141,9 @@ def moved(members):
     for m in members:
         m.stop()
         m.start(path("wrong.json"))
-    a = members[0]
-    ok("nobody serves where witnesses are not", a.now.has_said("NET_CONNECT") and not any('"ready"' in m.now.text() for m in members))
+    first = until(lambda: next((m for m in members if m.now.p.poll() == AGAIN), None)).start(path("wrong.json"))
+    looked = first.has_said("NET_CONNECT", *sorted(at for was, at in nowhere.items() if was not in first.url))
+    ok("nobody serves where witnesses are not", looked and not any('"ready"' in m.now.text() for m in members), first.text())
     next_places("wrong.json", "right.json", {now: at for at, now in nowhere.items()})
     ok("until it is put right", all_go_over(members, path("right.json")), *[m.now.text() for m in members])
 

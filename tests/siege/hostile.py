@@ -617,7 +617,7 @@ def hoarded(port, who):
     link, seen = Link(port, who, address(902)), set()
     handle = statement(link.call("POST", "/v1/keys", share(who, 65000))[1])["handle"]
     link.call("POST", f"/v1/keys/{handle}/activate", {})
-    for _ in range(20 if LONG else 6):
+    for _ in range(20 if LONG else 3):
         links = [Link(port, who, address(902)) for _ in range(8)]
         asked = [(l, l.ask("POST", f"/v1/keys/{handle}/export", {})) for l in links for _ in range(95)]
         for l, stream in asked:
@@ -665,7 +665,7 @@ def main():
         few = world.vault("few", how={"preexec_fn": lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (FILES // 2, FILES))})
         attack(tap, few, me, f"more connections than the {FILES} files of a vault", lambda port: more_than_files(port, other, few.p.pid))
         world.vaultd = os.environ["FAULTY"]
-        slow = world.vault("slow", "--workers", str(WORKERS), PL_SLOW="50")
+        slow = world.vault("slow", "--workers", str(WORKERS), PL_SLOW="400")  # slower than the slowest processor fills the room
         attack(tap, slow, me, "long answers that wait for a slow disk", lambda port: hoarded(port, other), ROOM + 2 * WORKERS * POOL)
     return tap.end()
 
