@@ -3,7 +3,7 @@
 # a poisoned byte. Elsewhere they are skipped, and need no header of valgrind.
 foreach name : ['base', 'shamir', 'export']
   if get_option('ct_check')
-    exe = executable('ct_' + name, 'test_' + name + '.c', c_args: test_args,
+    exe = executable('ct_' + name, 'test_' + name + '.c', c_args: optimised_args,
       include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps,
       objects: lib_test.extract_objects('test.c', name == 'export' ? ['unit/vault_world.c'] : []),
       link_args: name == 'export' ? ['-Wl,--wrap=pl_gcm_open'] : [])

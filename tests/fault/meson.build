@@ -1,5 +1,5 @@
 # The store on a disk that fails (memdisk.h), and a small vault that keeps account (toy.h).
-lib_toy = static_library('toy', 'memdisk.c', 'toy.c', c_args: test_args,
+lib_toy = static_library('toy', 'memdisk.c', 'toy.c', c_args: optimised_args,
   include_directories: test_inc, dependencies: [store_dep])
 toy_dep = declare_dependency(link_with: lib_toy, dependencies: [store_dep])
 # The suite `threads` runs under ThreadSanitizer too.

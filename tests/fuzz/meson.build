@@ -42,7 +42,7 @@ foreach name : fuzz_targets
   foreach wrap : wraps
     links += '-Wl,--wrap=' + wrap
   endforeach
-  exe = executable('fuzz_' + name, 'fuzz_' + name + '.c', c_args: test_args, include_directories: test_inc,
+  exe = executable('fuzz_' + name, 'fuzz_' + name + '.c', c_args: optimised_args, include_directories: test_inc,
     link_with: [get_option('fuzz') ? [] : lib_replay, more.get('libs', []), lib_test, lib_client, core_libs],
     link_args: links + (get_option('fuzz') ? ['-fsanitize=fuzzer'] : []), dependencies: more.get('deps', []) + crypto_deps)
   seeds = meson.current_source_dir() / 'corpus' / name

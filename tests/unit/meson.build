@@ -48,7 +48,7 @@ if get_option('b_sanitize') == 'none' and get_option('optimization') != '0'
   unit_tests += {'residue': []}
 endif
 foreach name, deps : unit_tests
-  exe = executable('test_' + name, 'test_' + name + '.c', c_args: test_args,
+  exe = executable('test_' + name, 'test_' + name + '.c', c_args: name == 'residue' ? optimised_args : test_args,
     include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs,
     dependencies: deps + crypto_deps,
     link_args: name == 'net' ? ['-Wl,--wrap=getaddrinfo'] : [])
