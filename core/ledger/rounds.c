@@ -152,6 +152,7 @@ bool pl_rounds_due(const struct pl_rounds *r, int64_t now_ms)
 void pl_rounds_begin(struct pl_rounds *r, const struct pl_head *head, struct pl_span note,
                      struct pl_tiles tiles, int64_t now_ms)
 {
+    r->shown_ms = head->size == r->head.size ? r->shown_ms : now_ms;
     r->head = *head;
     r->note = note;
     r->tiles = tiles;

@@ -53,6 +53,7 @@ struct pl_rounds {
     struct pl_signed by[PL_WITNESSES_MAX];
     unsigned lines;             /* cosignatures that were counted */
     int64_t began_ms, since_ms; /* since: there is a head without a quorum */
+    int64_t shown_ms;           /* when this head was shown first: no cosignature is older */
     /* The result. */
     uint64_t cosigned;       /* of the last head that a quorum cosigned; 0: none yet */
     struct pl_interval time; /* what their stamps prove; never goes back. {0, 0}: nothing yet */

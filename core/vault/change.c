@@ -34,8 +34,8 @@
  *     BACKUP            32 vault id, u64 entries, u64 keys to come: pl_backup
  *
  * Words and names, not numbers of tables, so that a later build reads an older log. The material
- * itself stands in the MATERIAL entry before its CREATE, in the same frame (version, 16 handle,
- * vec): the entry that an auditor is shown holds nothing of it.
+ * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry
+ * that an auditor is shown holds nothing of it.
  */
 #include "vault/internal.h"
 

@@ -94,11 +94,10 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
     return check_grant(v, t);
 }
 
-/* What was signed before whom the vault believes changed does not accept that. */
-static bool is_newer(const struct pl_turn *t)
+bool pl_signed_after(const struct pl_turn *t, int64_t s)
 {
     bool newer = true;
-    const int64_t since_s = pl_never_came(t->believed_s, t->change.now) ? INT64_MIN : t->believed_s;
+    const int64_t since_s = pl_never_came(s, t->change.now) ? INT64_MIN : s;
     for (unsigned i = 0; i < t->requests; i++)
         newer &= t->proofs->request[i].iat_s > since_s;
     for (unsigned i = 0; i < t->approvals; i++)
@@ -107,7 +106,7 @@ static bool is_newer(const struct pl_turn *t)
 }
 
 /* Unfreezing a stale key accepts whom the vault believes now, so it takes owners who are known
- * without that. They alone are enough where nobody froze it. */
+ * without that, and signed since. They alone are enough where nobody froze it. */
 static pl_err check_accepts(const struct pl_turn *t)
 {
     const struct record *r = t->record;
@@ -116,7 +115,7 @@ static pl_err check_accepts(const struct pl_turn *t)
         return allowed ? PL_OK : PL_FAIL(DENIED);
     const enum pl_tri accepts = pl_policy_accepts(r->policy->policy, &t->facts);
     if (pl_record_stale(r, t->since)) {
-        PL_REQUIRE(accepts != PL_FALSE && is_newer(t), KEY_ACCEPT);
+        PL_REQUIRE(accepts != PL_FALSE && pl_signed_after(t, t->believed_s), KEY_ACCEPT);
         PL_TRY(pl_check_time(t, r->policy->policy));
     }
     const bool alone = r->state == PL_STATE_ACTIVE && t->trace.denied == PL_FALSE;
@@ -150,8 +149,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_update(v, t));
     if (t->answered)
         return PL_OK;
-    if (t->unfit)
-        return t->unfit;
+    PL_TRY(t->unfit);
     return check_spent(v, &t->change);
 }
 
@@ -240,7 +238,7 @@ static pl_err decide_again(const struct pl_vault *v, struct pl_turn *t, uint64_t
 {
     if (t->call.op != PL_OP_CREATE && !t->next && (!t->record || t->record->last == index))
         return PL_OK;
-    pl_err e = t->misfit ? PL_FAIL(DENIED) : decide(v, t);
+    pl_err e = t->misfit == PL_OK ? decide(v, t) : PL_FAIL(DENIED);
     return pl_err_code(e) == PL_E_DENIED ? PL_FAIL(IDEMPOTENCY_GONE) : e;
 }
 
@@ -251,8 +249,7 @@ static pl_err judge(struct pl_vault *v, struct pl_turn *t, uint64_t *index, uint
     PL_TRY(find_answered(v, t, index));
     if (t->answered)
         return decide_again(v, t, *index);
-    if (t->misfit)
-        return t->misfit;
+    PL_TRY(t->misfit);
     if (is_done(t)) {
         t->answered = true;
         *index = done_by(t);
@@ -304,8 +301,9 @@ static pl_err next_record(struct pl_vault *v, struct pl_turn *t, struct record *
     return PL_OK;
 }
 
-/* MATERIAL and CREATE go into one frame, or neither does. A log that is locked for good still lets
- * a change happen that only takes away: in memory, told as pending, lost with a restart. */
+/* There is room for MATERIAL and CREATE, or neither is written; replay drops a MATERIAL that a
+ * crash left alone. A log that is locked for good still lets a change happen that only takes away:
+ * in memory, told as pending, lost with a restart. */
 static pl_err append(struct pl_turn *t, const struct pl_log *log, uint64_t *out_index)
 {
     if (t->call.op != PL_OP_CREATE) {

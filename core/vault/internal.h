@@ -145,7 +145,8 @@ struct record {
     enum pl_state state;
     uint64_t version;        /* of the record: grows with every change */
     uint64_t policy_version; /* 1 at birth */
-    int64_t changed_s; /* by then anything had last been done but proposing and promoting builds */
+    int64_t changed_s; /* by then anything had last been done but proposing and promoting builds,
+                        * and freezing what was frozen */
     struct policy_ref *policy;
     uint8_t creator[32]; /* SPKI hash of the connection that made it */
     struct birth birth;
@@ -357,6 +358,8 @@ bool pl_vault_drains(const struct pl_vault *v);
 /* An entry that changes no record. */
 PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch);
 
+/* Is each request and approval dated after this time? Who signed before did not know of it. */
+bool pl_signed_after(const struct pl_turn *t, int64_t s);
 /* t->change.rule: what decided. */
 void pl_note_rule(struct pl_turn *t);
 
@@ -469,7 +472,7 @@ struct pl_turn {
     bool numbered;             /* explain: an earlier refusal, which this names: */
     uint8_t refused[PL_NUMBER_BYTES];
     struct number number;
-    pl_err unfit;  /* why it cannot be: told once it is allowed; NULL: it can */
+    pl_err unfit;  /* why it cannot be: told once it is allowed; PL_OK: it can */
     pl_err misfit; /* what a statement does not cover: told unless this was answered before */
     struct pl_act act;
     enum pl_op asked; /* what is decided: call.op, or what is to be explained */

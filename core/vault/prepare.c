@@ -300,7 +300,7 @@ static pl_err (*const apply[PL_TYP_COUNT])(struct pl_turn *t, const struct pl_en
 
 /* What every statement says must hold for exactly this; one that does not refuses the request. In
  * whatever order they came, requests first: approvals may be for whoever signed one. */
-static pl_err apply_each(struct pl_turn *t, const struct pl_env *env)
+static pl_err apply_statements(struct pl_turn *t, const struct pl_env *env)
 {
     for (unsigned typ = PL_TYP_REQUEST; typ < PL_TYP_COUNT; typ++) {
         struct pl_caller who = caller_of(t, env);
@@ -309,13 +309,6 @@ static pl_err apply_each(struct pl_turn *t, const struct pl_env *env)
                 PL_TRY(apply[typ](t, env, &t->proofs->statement[i], &who));
     }
     return PL_OK;
-}
-
-static pl_err apply_statements(struct pl_turn *t, const struct pl_env *env)
-{
-    pl_err e = apply_each(t, env);
-    t->misfit = e == PL_OK ? NULL : e;
-    return e;
 }
 
 /* What their signers read was what this does here. Grants were asked already. */
@@ -454,7 +447,7 @@ static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
 {
     if (t->principal)
         PL_TRY(read_change(t, env, m));
-    if (!t->unfit)
+    if (t->unfit == PL_OK)
         PL_TRY(check_words(t));
     return t->principal ? pl_prepare_quotas(t, env->crypto) : PL_OK;
 }
@@ -477,7 +470,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     struct pl_caller who = caller_of(t, env);
     recognise_creator(t, &who);
     if (e == PL_OK)
-        e = apply_statements(t, env);
+        e = t->misfit = apply_statements(t, env);
     who = caller_of(t, env);
     pl_policy_facts(&t->facts, t->policy->policy, &who);
     t->facts.op = t->call.op; /* a bare token is good enough to be told */
@@ -489,7 +482,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     if (e == PL_OK)
         return prepare_change(t, env, &m);
     /* commit knows whether it was answered before */
-    return t->misfit && t->change.has_idem && t->call.has_handle ? PL_OK : e;
+    return t->misfit != PL_OK && t->change.has_idem && t->call.has_handle ? PL_OK : e;
 }
 
 pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env)
@@ -500,20 +493,22 @@ pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env)
     return e;
 }
 
-static bool by_time(const struct record *r)
+static bool by_time(const struct policy_ref *ref)
 {
-    const struct pl_policy *p = r->policy->policy;
+    const struct pl_policy *p = ref->policy;
     const struct pl_lifecycle *life = pl_policy_lifecycle(p);
     return life->timed || life->expires_s != INT64_MAX || pl_policy_quotas(p) > 0;
 }
 
-/* Statements, tokens, certificates and evidence end. To a stranger nothing does: no delay tells him
- * what there is, and nobody asks witnesses for him. */
+/* Statements, tokens, certificates and evidence end, and so do tombstones and proposals; a new
+ * policy may count from now on. To a stranger nothing ends: no delay tells him what there is, and
+ * nobody asks witnesses for him. */
 bool pl_turn_timed(const struct pl_turn *t)
 {
     bool timed = t->statements || t->token.form || t->peer.certified || t->peer.claims;
-    timed |= t->record && by_time(t->record);
+    timed |= t->call.op == PL_OP_RESTORE || t->call.op == PL_OP_PROMOTE;
+    timed |= (t->record && by_time(t->record->policy)) || (t->next && by_time(t->next));
     for (size_t i = 0; i < t->listed; i++)
-        timed |= by_time(t->list[i]);
+        timed |= by_time(t->list[i]->policy);
     return timed && (t->principal || t->listed || t->call.op == PL_OP_CREATE);
 }

@@ -46,6 +46,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     entry.bad = false;
     *t = (struct pl_turn){
         .call = *call, .asked = call->op, .peer = *peer, .entry = entry, .proofs = t->proofs};
+    t->unfit = t->misfit = PL_OK;
     v->turns++;
     t->config = v->config;
     memcpy(t->since, v->since, sizeof(t->since));

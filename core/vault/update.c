@@ -120,8 +120,9 @@ pl_err pl_check_time(const struct pl_turn *t, const struct pl_policy *p)
     return PL_OK;
 }
 
-/* Who could not unfreeze a key must not rewrite what keeps it frozen. An owner may still take away;
- * others may not, or they could outrun their own removal with ever new versions. */
+/* Who could not unfreeze a key must not rewrite what keeps it frozen, nor may he by what was agreed
+ * to before the freeze. An owner may still take away; others may not, or they could outrun their
+ * own removal with ever new versions. */
 static pl_err check_frozen(const struct pl_turn *t)
 {
     const struct pl_policy *p = t->policy->policy;
@@ -131,6 +132,7 @@ static pl_err check_frozen(const struct pl_turn *t)
     struct pl_facts thaw = t->facts;
     thaw.op = PL_OP_UNFREEZE;
     PL_REQUIRE(pl_policy_evaluate(p, &thaw, NULL).verdict == PL_ALLOW, STATE);
+    PL_REQUIRE(pl_signed_after(t, t->record->changed_s), STATEMENT_FROZEN);
     return PL_OK;
 }
 

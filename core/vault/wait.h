@@ -27,9 +27,9 @@ struct pl_known {
                               * UINT64_MAX: there are no witnesses */
     uint64_t shown;          /* size of the largest head that anybody may have seen */
     struct pl_interval time; /* what the rounds so far prove; latest_s 0: nothing */
-    int64_t alone_ms;        /* since a quorum cosigned last, by a timer that the host cannot slow;
-                              * 0: this hardware has none */
-    bool away;               /* a quorum does not answer: nobody should begin to wait for it */
+    int64_t alone_ms; /* since that head was shown first, by a timer that the host cannot slow;
+                       * 0: this hardware has none */
+    bool away;        /* a quorum does not answer: nobody should begin to wait for it */
 };
 /* Entries that nobody can undo any more. */
 uint64_t pl_known_settled(const struct pl_known *k);

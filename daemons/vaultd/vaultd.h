@@ -123,6 +123,7 @@ struct witnesses {
     uint64_t disk;                            /* entries in the log when this process began */
     atomic_uint_fast64_t size; /* of the last head that a quorum cosigned; 0: none of this start */
     atomic_int_fast64_t cosigned_ms; /* when that was, by the monotonic clock */
+    atomic_int_fast64_t asked_ms;    /* and at the earliest, if the host held their answers back */
     atomic_bool away;      /* the next one is without a quorum for longer than answers wait */
     atomic_bool over;      /* the vault has to end: the log says why */
     struct pl_looks looks; /* under the vault's mutex */

@@ -186,6 +186,7 @@ static void settle(struct round *r)
     if (!news)
         return;
     atomic_store(&ws->cosigned_ms, pl_clock_mono_ms());
+    atomic_store(&ws->asked_ms, r->of.shown_ms);
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
@@ -377,7 +378,7 @@ struct pl_known vaultd_known(const struct vaultd *vd)
     k.shown = atomic_load(&ws->shown);
     k.durable = pl_store_durable(vd->store);
     if (ws->running && pl_tee_self(vd->tee)->trusted_timer)
-        k.alone_ms = pl_clock_mono_ms() - atomic_load(&ws->cosigned_ms);
+        k.alone_ms = pl_clock_mono_ms() - atomic_load(&ws->asked_ms);
     return k;
 }
 

@@ -50,6 +50,10 @@ static bool set_rules(SSL_CTX *s)
 {
     SSL_CTX_set_options(s, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET |
                                SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_CLEANSE_PLAINTEXT);
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* from OpenSSL 3.2 on: it would pass screen() unseen  \
+                                             */
+    SSL_CTX_set_options(s, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
+#endif
     SSL_CTX_clear_options(s, SSL_OP_ENABLE_MIDDLEBOX_COMPAT | SSL_OP_ALLOW_NO_DHE_KEX);
     SSL_CTX_set_mode(s, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
     SSL_CTX_set_read_ahead(s, 1);

@@ -48,7 +48,7 @@ pl_err pl_tls_clear(struct tls_clear *c, struct pl_span in)
 }
 
 /* Two lists that nobody here reads, and that the library would unfold to fifty times their size and
- * keep with the connection. */
+ * keep with the connection; and the cipher suites, of which it keeps a pointer for each. */
 int pl_tls_hello_cb(SSL *ssl, int *alert, void *arg)
 {
     (void)arg;
@@ -56,7 +56,8 @@ int pl_tls_hello_cb(SSL *ssl, int *alert, void *arg)
     size_t names = 0, responders = 0;
     SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_certificate_authorities, &p, &names);
     SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_status_request, &p, &responders);
-    if (names + responders <= PL_TLS_HELLO_LIST_MAX)
+    if (names + responders <= PL_TLS_HELLO_LIST_MAX &&
+        SSL_client_hello_get0_ciphers(ssl, &p) <= 2 * PL_TLS_HELLO_SUITES_MAX)
         return SSL_CLIENT_HELLO_SUCCESS;
     pl_tls_of(ssl)->err = PL_FAIL(TLS_MESSAGE_SIZE);
     *alert = SSL_AD_ILLEGAL_PARAMETER;

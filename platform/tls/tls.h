@@ -29,6 +29,7 @@ struct pl_ratls; /* attest/ratls.h */
 
 enum {
     PL_TLS_CERT_MAX = 20 * 1024,   /* a peer's Certificate message */
+    PL_TLS_HELLO_SUITES_MAX = 256, /* cipher suites that a ClientHello may offer */
     PL_TLS_HELLO_LIST_MAX = 128,   /* bytes of a ClientHello's CA names and OCSP responders */
     PL_TLS_LEAF_MAX_S = 24 * 3600, /* longest validity of a leaf that signed itself */
     PL_TLS_CHAIN_MAX = 4,          /* certificates of one that did not */

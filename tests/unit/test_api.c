@@ -275,6 +275,7 @@ TEST(every_error_is_a_problem_and_back)
 _Static_assert((int)PL_LEAF_LIFE_S == (int)PL_TLS_LEAF_MAX_S,
                "vaults' certificates last as long as may be");
 _Static_assert((int)PL_LIMIT_HELLO_LIST_BYTES == (int)PL_TLS_HELLO_LIST_MAX &&
+                   (int)PL_LIMIT_HELLO_SUITES == (int)PL_TLS_HELLO_SUITES_MAX &&
                    (int)PL_LIMIT_CERT_NAME_BYTES == (int)PL_ISSUED_NAME_BYTES,
                "handshakes");
 _Static_assert((int)PL_LIMIT_HELLOS_BURST == (int)NET_HELLOS_BURST &&

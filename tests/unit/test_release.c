@@ -5,6 +5,10 @@ enum { DAYS_3 = 3 * 86400, DOUBT = 600 /* of two times */ };
 
 /* Platform ci may release; profiles, apps and platforms are the owner's. */
 static const char *releases = "\"platforms/ci\"";
+static const char guards[] = "\"profiles\":{\"by\":[\"owner/*\"]},"
+                             "\"principals.apps\":{\"by\":[\"owner/*\"]},"
+                             "\"principals.platforms\":{\"by\":[\"owner/*\"]},"
+                             "\"lifecycle\":{\"by\":[\"owner/*\"]}";
 static void open_released(void)
 {
     static char text[256];
@@ -14,10 +18,7 @@ static void open_released(void)
              releases);
     releases = "\"platforms/ci\"";
     life = text;
-    open_key("\"profiles\":{\"by\":[\"owner/*\"]},"
-             "\"principals.apps\":{\"by\":[\"owner/*\"]},"
-             "\"principals.platforms\":{\"by\":[\"owner/*\"]},"
-             "\"lifecycle\":{\"by\":[\"owner/*\"]}");
+    open_key(guards);
     life = "";
 }
 
@@ -28,6 +29,25 @@ static bool ruled(const char *word)
     struct pl_span last = w.entry[w.entries - 1].body;
     snprintf(text + 4, sizeof(text) - 4, "%s", word);
     return memmem(last.p, last.n, text, 4 + strlen(word)) != NULL;
+}
+
+/* Else a host who holds witnesses back could bring back what has lapsed, or use up the owner's time
+ * to object before it began. */
+TEST(what_ends_or_begins_a_period_waits_for_the_true_time)
+{
+    static char body[8192];
+    open_released();
+    const struct pl_span released = pl_policy_text(record()->policy->policy);
+    snprintf(body, sizeof(body), "{\"policy\":%.*s}", (int)released.n, released.p);
+    world_close(&w);
+    open_key(guards);
+    const char *doc = document("v2", "app", "x");
+    CHECK(stage(&ci, doc) == PL_OK && !w.timed);
+    CHECK(post(&owner, at(doc, "/promote"), NULL) == PL_OK && w.timed);
+    CHECK(send(&owner, "DELETE", "", NULL, NULL) == PL_OK && !w.timed);
+    CHECK(post(&owner, "/restore", NULL) == PL_OK && w.timed);
+    CHECK(send(&owner, "PUT", "/policy", body, NULL) == PL_OK && w.timed);
+    world_close(&w);
 }
 
 TEST(a_release_comes_in_by_itself_once_the_owner_had_his_time)

@@ -320,6 +320,55 @@ TEST(a_relay_adds_nothing_to_the_owners_request)
     world_close(&w);
 }
 
+/* The same statement with another last letter of what its signer read. */
+static const char *reworded(enum pl_op op, const char *doc, const char *members)
+{
+    static char body[PL_STATEMENT_BYTES + 4096];
+    char *text = strchr(signed_body(PL_TYP_REQUEST, op, doc, NULL), '[') + 1;
+    struct pl_wr out = pl_wr_fixed(body, sizeof(body));
+    strstr(text, "\",\"exp\"")[-1] = '?';
+    pl_wr_str(&out, members);
+    pl_wr_str(&out, "\"statements\":[");
+    CHECK_OK(pl_statement_sign(&out, w.c, pl_span(text, strlen(text) - strlen("]}")), &w.owner));
+    pl_wr_bytes(&out, PL_LIT("]}\0"));
+    return body;
+}
+
+TEST(who_signs_for_a_profile_has_read_what_happens)
+{
+    open_key(alone);
+    char members[4096];
+    const char *doc = document("v2", "app", "x");
+    snprintf(members, sizeof(members), "{\"document\":%s,", doc);
+    CHECK_ERR(post(&two, "/profiles", reworded(PL_OP_STAGE, doc, members)), STATEMENT_DISPLAY);
+    CHECK_OK(stage(&ci, doc));
+    CHECK_ERR(send(&two, "DELETE", at(doc, ""), reworded(PL_OP_REVOKE, doc, "{"), NULL),
+              STATEMENT_DISPLAY);
+    CHECK_ERR(post(&two, at(doc, "/promote"), reworded(PL_OP_PROMOTE, doc, "{")),
+              STATEMENT_DISPLAY);
+    CHECK_OK(post(&owner, at(doc, "/promote"), NULL));
+    CHECK_ERR(post(&two, "/retire", reworded(PL_OP_RETIRE, "v1", "{\"profile\":\"v1\",")),
+              STATEMENT_DISPLAY);
+    world_close(&w);
+}
+
+/* Neither act makes another version of the policy, so the statements would fit again. */
+TEST(a_signed_proposal_or_revocation_is_good_once)
+{
+    open_key(alone);
+    static char proposal[PL_STATEMENT_BYTES + 4096];
+    const char *doc = document("v2", "app", "x");
+    snprintf(proposal, sizeof(proposal), "{\"document\":%s,%s", doc,
+             signed_body(PL_TYP_REQUEST, PL_OP_STAGE, doc, &w.owner) + 1);
+    const char *revocation = signed_body(PL_TYP_REQUEST, PL_OP_REVOKE, doc, &w.owner);
+    CHECK_OK(post(&two, "/profiles", proposal));
+    CHECK_OK(send(&two, "DELETE", at(doc, ""), revocation, NULL));
+    CHECK_ERR(post(&two, "/profiles", proposal), STATEMENT_SPENT);
+    CHECK_OK(stage(&ci, doc));
+    CHECK_ERR(send(&two, "DELETE", at(doc, ""), revocation, NULL), STATEMENT_SPENT);
+    world_close(&w);
+}
+
 /* Else it would be served once more between the two. */
 TEST(a_frozen_key_loses_its_bad_build_before_it_serves_again)
 {

@@ -114,6 +114,37 @@ static pl_err hello_with(unsigned names, unsigned responders)
     return meet(&r, true);
 }
 
+/* A hello that names one suite so many times, as no library would. */
+static pl_err hello_of(size_t suites)
+{
+    static struct pipe said, made;
+    enum { SUITES_AT = 5 + 4 + 2 + 32 + 1 + 32 }; /* record, message, version, random, session */
+    struct raw r;
+    begin(&r, false);
+    SSL_do_handshake(r.ssl);
+    said.n = 0;
+    raw_drain(&r, &said);
+    const size_t rest = SUITES_AT + 2 + (size_t)(said.p[SUITES_AT] << 8 | said.p[SUITES_AT + 1]);
+    const size_t message = SUITES_AT - 9 + 2 + 2 * suites + said.n - rest;
+    struct pl_wr w = pl_wr_fixed(made.p, sizeof(made.p));
+    pl_wr_bytes(&w, pl_span(said.p, 3));
+    pl_wr_be16(&w, (uint16_t)(4 + message));
+    pl_wr_be32(&w, SSL3_MT_CLIENT_HELLO << 24 | (uint32_t)message);
+    pl_wr_bytes(&w, pl_span(said.p + 9, SUITES_AT - 9));
+    pl_wr_be16(&w, (uint16_t)(2 * suites));
+    for (size_t i = 0; i < suites; i++)
+        pl_wr_be16(&w, TLS1_3_CK_AES_256_GCM_SHA384 & 0xffff);
+    pl_wr_bytes(&w, pl_span(said.p + rest, said.n - rest));
+    CHECK(BIO_write(r.out, w.p, (int)w.n) == (int)w.n);
+    return meet(&r, true);
+}
+
+TEST(attack_a_hello_of_many_suites)
+{
+    CHECK(pl_err_code(hello_of(PL_TLS_HELLO_SUITES_MAX)) != PL_E_TLS_MESSAGE_SIZE);
+    CHECK_ERR(hello_of(PL_TLS_HELLO_SUITES_MAX + 1), TLS_MESSAGE_SIZE);
+}
+
 TEST(attack_a_hello_that_unfolds)
 {
     CHECK_OK(hello_with(1, 1));

@@ -741,6 +741,21 @@ TEST(who_keeps_freezing_a_key_is_taken_out_of_it)
     world_close(&w);
 }
 
+TEST(a_freeze_stops_a_change_that_was_approved_before)
+{
+    const struct doc was = {.salt = 1, .mutability = approved_only},
+                     is = {.salt = 1, .mutability = approved_only, .rules = more};
+    world_open(&w);
+    const char *path = key_under(&was);
+    struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    w.now_s += 3600;
+    const char *approval = agreed(PL_TYP_APPROVAL, path, policy_of(&is), w.owner_spki, &w.other);
+    CHECK_OK(ask(&owner, path, "/freeze"));
+    CHECK_ERR(put_by(&owner, path, as_update(policy_of(&is), approval), "1", NULL),
+              STATEMENT_FROZEN);
+    world_close(&w);
+}
+
 /* Here unfreezing takes the manager's approval, because a rule asks for it. */
 TEST(nobody_rewrites_what_keeps_a_key_frozen)
 {
@@ -761,6 +776,10 @@ TEST(nobody_rewrites_what_keeps_a_key_frozen)
     CHECK_ERR(put_by(&owner, path, as_update(lax, NULL), "2", NULL), STATE);
     CHECK_ERR(ask(&owner, path, "/unfreeze"), DENIED);
     const char *approval = agreed(PL_TYP_APPROVAL, path, lax, w.owner_spki, &w.other);
+    CHECK_ERR(put_by(&owner, path, as_update(lax, approval), "2", NULL), STATEMENT_FROZEN);
+    w.now_s += PL_TIME_HOST_SKEW_S + 1;
+    approval = agreed(PL_TYP_APPROVAL, path, lax, w.owner_spki, &w.other);
+    CHECK_OK(ask(&manager, path, "/freeze")); /* once more: that voids nothing */
     CHECK_OK(put_by(&owner, path, as_update(lax, approval), "2", NULL));
     comes_back();
     world_close(&w);

@@ -422,6 +422,18 @@ TEST(no_witness_is_shown_a_head_before_a_quorum_was_read)
     CHECK(pl_rounds_open(&r, 0) && pl_rounds_open(&r, 3));
 }
 
+/* A host may keep what they answered the first time, and hand it over a week later. */
+TEST(a_head_that_is_shown_again_is_as_old_as_it_was)
+{
+    const struct pl_quorum q = {4, 1, 3};
+    struct pl_rounds r = {.quorum = &q};
+    pl_rounds_begin(&r, &(struct pl_head){.size = 10}, r.note, r.tiles, 1000);
+    pl_rounds_begin(&r, &(struct pl_head){.size = 10}, r.note, r.tiles, 600000);
+    CHECK(r.shown_ms == 1000);
+    pl_rounds_begin(&r, &(struct pl_head){.size = 11}, r.note, r.tiles, 700000);
+    CHECK(r.shown_ms == 700000);
+}
+
 TEST(a_size_that_nobody_signed_takes_no_witness_away)
 {
     const struct pl_quorum q = {4, 1, 3};
