@@ -11,7 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-enum { CHUNK = 64 * 1024, PATH_BYTES = 4096 };
+enum { CHUNK = 64 * 1024, PATH_BYTES = 4096, KEPT_BYTES = 64 << 20 };
 
 /* An executable mapping. */
 struct region {
@@ -23,7 +23,17 @@ struct region {
 struct bytes { /* a file's content */
     uint8_t *p;
     size_t n;
+    uint8_t sha256[PL_SHA256_BYTES];
 };
+
+/* Programs come again, and share their libraries. To compare a file with one that was hashed takes
+ * a tenth of hashing it, and relies on no name, number or date. One measurement at a time: simd is
+ * single-threaded. */
+static struct {
+    struct bytes file[PL_MEASURE_FILES_MAX];
+    size_t n, bytes;
+} kept;
+static uint8_t chunk[CHUNK];
 
 static void free_bytes(struct bytes *b) { free(b->p); }
 static void close_fd(int *fd)
@@ -141,7 +151,44 @@ static pl_err read_all(struct bytes *out, int fd, const struct stat *st)
         PL_REQUIRE(n > 0, MEASURE_UNSTABLE);
         at += (size_t)n;
     }
+    return PL_OK;
+}
+
+static bool holds(int fd, const struct stat *st, const struct bytes *b)
+{
+    bool same = (size_t)st->st_size == b->n;
+    for (size_t at = 0; same && at < b->n; at += CHUNK) {
+        size_t n = b->n - at < CHUNK ? b->n - at : CHUNK;
+        same = pread(fd, chunk, n, (off_t)at) == (ssize_t)n && memcmp(chunk, b->p + at, n) == 0;
+    }
+    return same;
+}
+
+static pl_err keep(struct pl_crypto *c, int fd, const struct stat *st)
+{
+    struct bytes b PL_CLEANUP(free_bytes) = {0};
+    PL_TRY(read_all(&b, fd, st));
+    PL_TRY(pl_sha256_one(c, b.sha256, pl_span(b.p, b.n)));
+    if (kept.n == PL_MEASURE_FILES_MAX || kept.bytes + b.n > KEPT_BYTES)
+        for (kept.bytes = 0; kept.n > 0; kept.n--)
+            free_bytes(&kept.file[kept.n - 1]);
+    kept.file[kept.n++] = b;
+    kept.bytes += b.n;
+    b.p = NULL;
+    return PL_OK;
+}
+
+/* What the file holds; good until the next call. */
+static pl_err content(struct pl_crypto *c, const struct bytes **out, int fd, const struct stat *st)
+{
     struct stat now;
+    *out = NULL;
+    for (size_t i = 0; i < kept.n && !*out; i++)
+        *out = holds(fd, st, &kept.file[i]) ? &kept.file[i] : NULL;
+    if (!*out) {
+        PL_TRY(keep(c, fd, st));
+        *out = &kept.file[kept.n - 1];
+    }
     PL_REQUIRE(fstat(fd, &now) == 0 && same_file(st, &now), MEASURE_UNSTABLE);
     return PL_OK;
 }
@@ -149,16 +196,15 @@ static pl_err read_all(struct bytes *out, int fd, const struct stat *st)
 /* What is in memory is what the file holds there; behind its end there are only zeros. */
 static pl_err compare(int mem, const struct region *r, const struct bytes *file)
 {
-    static uint8_t buf[CHUNK]; /* one measurement at a time: simd is single-threaded */
     for (uint64_t at = r->start; at < r->end;) {
         size_t want = r->end - at < CHUNK ? (size_t)(r->end - at) : CHUNK;
-        ssize_t n = pread(mem, buf, want, (off_t)at);
+        ssize_t n = pread(mem, chunk, want, (off_t)at);
         PL_REQUIRE(n > 0, MEASURE_ACCESS);
         uint64_t from = r->offset + (at - r->start);
         size_t in_file = from >= file->n ? 0 : file->n - from;
         size_t both = (size_t)n < in_file ? (size_t)n : in_file;
-        PL_REQUIRE(both == 0 || memcmp(buf, file->p + from, both) == 0, MEASURE_PATCHED);
-        PL_REQUIRE(pl_span_zero(pl_span(buf + both, (size_t)n - both)), MEASURE_PATCHED);
+        PL_REQUIRE(both == 0 || memcmp(chunk, file->p + from, both) == 0, MEASURE_PATCHED);
+        PL_REQUIRE(pl_span_zero(pl_span(chunk + both, (size_t)n - both)), MEASURE_PATCHED);
         at += (uint64_t)n;
     }
     return PL_OK;
@@ -215,13 +261,13 @@ static pl_err compare_all(struct measuring *m, const struct region *first, const
 static pl_err count_file(struct measuring *m, const struct region *r, const char *rest)
 {
     struct stat st;
-    struct bytes file PL_CLEANUP(free_bytes) = {0};
+    const struct bytes *file;
     int fd PL_CLEANUP(close_fd) = -1;
     PL_REQUIRE(m->out->n < PL_MEASURE_FILES_MAX, MEASURE_LIMIT);
     PL_TRY(open_mapped(&fd, m->proc, r, &st));
-    PL_TRY(read_all(&file, fd, &st));
-    PL_TRY(compare_all(m, r, rest, &file));
-    PL_TRY(pl_sha256_one(m->c, m->out->digest[m->out->n], pl_span(file.p, file.n)));
+    PL_TRY(content(m->c, &file, fd, &st));
+    PL_TRY(compare_all(m, r, rest, file));
+    memcpy(m->out->digest[m->out->n], file->sha256, PL_SHA256_BYTES);
     m->seen[m->out->n].inode = r->inode;
     m->seen[m->out->n].dev_major = r->dev_major;
     m->seen[m->out->n].dev_minor = r->dev_minor;
@@ -300,16 +346,4 @@ bool pl_measured_lives(int mem, uint64_t probe_at)
 {
     uint8_t byte;
     return mem >= 0 && pread(mem, &byte, 1, (off_t)probe_at) == 1;
-}
-
-pl_err pl_measure_file(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], const char *path)
-{
-    struct stat st;
-    struct bytes file PL_CLEANUP(free_bytes) = {0};
-    int fd PL_CLEANUP(close_fd) = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    PL_REQUIRE(fd >= 0, MEASURE_ACCESS);
-    PL_REQUIRE(fstat(fd, &st) == 0 && S_ISREG(st.st_mode), MEASURE_ACCESS);
-    PL_REQUIRE(st.st_size > 0 && st.st_size <= PL_MEASURE_FILE_BYTES_MAX, MEASURE_LIMIT);
-    PL_TRY(read_all(&file, fd, &st));
-    return pl_sha256_one(c, out, pl_span(file.p, file.n));
 }

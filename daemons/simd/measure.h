@@ -7,6 +7,8 @@
  * while it is read. Refused: code in memory without a file, writable code, a process under a
  * tracer, a file that was replaced or deleted since.
  *
+ * For one thread: up to 64 MiB of files that were measured stay in memory, to be known again.
+ *
  * Not covered, by its nature: data and the stack, code that is loaded later (a program says hello
  * early), and whoever may trace the process between its start and its being non-dumpable. */
 #ifndef PL_SIMD_MEASURE_H
@@ -38,8 +40,5 @@ bool pl_measured_lives(int mem, uint64_t probe_at);
  * MEASURE_UNSTABLE, MEASURE_LIMIT, MEASURE_ACCESS (not ours to read). */
 PL_CHECKED pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid,
                                      int pidfd);
-/* The content of one file, as it counts above. */
-PL_CHECKED pl_err pl_measure_file(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
-                                  const char *path);
 
 #endif
