@@ -27,6 +27,7 @@ FILES = ('change.c', 'evaluate.c', 'facts*.c', 'load*.c', 'quota*.c', 'staged.c'
 SAMPLE, SITUATIONS, CHANGED, PATIENCE = 120, 4000, 60, 120
 TESTS = ('tests/policy/policy_driver', 'tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_staged', 'tests/unit/test_release',
          'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter', 'tests/unit/test_change')
+LIMIT = {}  # seconds of a processor for each test: five times what it takes here without a mutant
 FAULTS = 'tests/fault/test_fault_paths'   # without memory
 SANITIZERS = ['-fsanitize=address,undefined', '-fno-sanitize-recover=all']
 TOKEN = re.compile(r'//[^\n]*|/\*.*?\*/|^[ \t]*#(?:\\\n|[^\n])*|"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'|[A-Za-z_]\w*'
@@ -257,8 +258,7 @@ def fails(program, number):
     """Crashing and not ending are failing."""
     command = [program] + (['--check', os.path.join(OUT, 'situations')] if program.endswith('driver') else [])
     try:
-        # Of a processor; all of it needs a fifth of that.
-        seconds = 1 if program == os.path.join(OUT, 'policy_driver') else 5
+        seconds = LIMIT.get(program, PATIENCE)
         return subprocess.run(['sh', '-c', f'ulimit -t {seconds}; exec "$@"', '-', *command], env={**os.environ, 'PL_MUTANT': str(number)},
                               cwd=OUT, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                               timeout=PATIENCE).returncode != 0
@@ -311,8 +311,11 @@ def mutated(files, chosen, pool):
 
 def survivors(tests, chosen, pool):
     """Each mutant that no test notices."""
-    if any(pool.map(lambda t: fails(t, 0), tests)):
-        sys.exit('Bail out! without a mutant, too, the tests fail')
+    for test in tests:
+        before = sum(os.times()[2:4])
+        if fails(test, 0):
+            sys.exit('Bail out! without a mutant, too, the tests fail')
+        LIMIT[test] = 1 + int(5 * (sum(os.times()[2:4]) - before))
     seen = pool.map(lambda m: any(fails(t, m.number) for t in tests), chosen)
     return (m for m, noticed in zip(chosen, seen) if not noticed)
 
