@@ -165,6 +165,7 @@ def run_due(names, seconds):
                 if not running:
                     state = read_state()
                     left = sorted(n for n in every if n not in state or not is_done(state[n]))
+                    good = good and not left
                     print(f'{"ok" if good else "not ok"} - fuzz: all targets are done' + (f' but {", ".join(left)}' if left else ''))
                     return good
                 for future in concurrent.futures.wait(running, return_when='FIRST_COMPLETED').done:
