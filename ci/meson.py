@@ -2,6 +2,7 @@
 """The builds of the tree, one folder each under build/, and their tests as TAP.
 
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
+    ci/meson.py product CONFIG           the same for all but tests
     ci/meson.py programs [TARGET...]     what people run, linked from build/bin; says how far it is
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct)
 """
@@ -175,6 +176,10 @@ def main(args):
     if len(args) >= 2 and args[0] == 'build' and args[1] in CONFIGS:
         build(args[1], *args[2:])
         print(f'ok - {args[1]} builds')
+    elif len(args) == 2 and args[0] == 'product' and args[1] in CONFIGS:
+        files = (os.path.relpath(t['filename'][0], folder(args[1])) for t in introspect(args[1], 'targets') if t['type'] != 'run')
+        build(args[1], *(f for f in files if not f.startswith('tests/')))
+        print(f'ok - {args[1]} builds the product')
     elif args[:1] == ['programs']:
         build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in programs().values()), *args[1:])
         link_programs()

@@ -3,11 +3,14 @@ lib_toy = static_library('toy', 'memdisk.c', 'toy.c', c_args: optimised_args,
   include_directories: test_inc, dependencies: [store_dep])
 toy_dep = declare_dependency(link_with: lib_toy, dependencies: [store_dep])
 # The suite `threads` runs under ThreadSanitizer too.
-fault_tests = {'log_damage': ['fault'], 'log_fault': ['fault'], 'log_tree': ['fault'], 'store': ['fault', 'threads']}
+fault_tests = {'log_damage': ['fault'], 'log_fault': ['sweep'], 'log_tree': ['sweep'], 'store': ['fault', 'threads']}
 foreach name, suites : fault_tests
   exe = executable('test_' + name, 'test_' + name + '.c', c_args: test_args,
     include_directories: test_inc, link_with: lib_test, dependencies: [toy_dep] + crypto_deps)
   test(name, exe, suite: suites, protocol: 'tap', timeout: 300)
+  if name == 'log_fault' # each error path once
+    test('log_fault_once', exe, args: 'call_fails_once', suite: 'fault', protocol: 'tap', timeout: 120)
+  endif
 endforeach
 
 # Calls that fail at the k-th time, by the linker (fault.h).

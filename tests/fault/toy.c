@@ -56,11 +56,9 @@ static pl_err on_entry(void *ctx, const struct pl_entry *e)
 static pl_err on_snapshot(void *ctx, struct pl_span chunk, bool last)
 {
     struct toy *t = ctx;
-    for (size_t i = 0; i < chunk.n; i++) {
-        if (t->skip > 0) {
-            t->skip--;
-            continue;
-        }
+    const size_t filler = t->skip < chunk.n ? t->skip : chunk.n;
+    t->skip -= filler;
+    for (size_t i = filler; i < chunk.n; i++) {
         t->part[t->part_n++] = chunk.p[i];
         if (t->part_n < 8)
             continue;
@@ -187,10 +185,12 @@ struct pulled {
 static pl_err pull(void *ctx, uint8_t *out, size_t cap, size_t *out_n)
 {
     struct pulled *p = ctx;
-    size_t n = 0;
-    for (; n < cap && p->at < p->end; n++, p->at++) {
+    size_t n = p->at < FILLER ? FILLER - p->at : 0;
+    n = n < cap ? n : cap;
+    memset(out, 0x5a, n);
+    for (p->at += n; n < cap && p->at < p->end; n++, p->at++) {
         size_t i = p->at - FILLER;
-        out[n] = p->at < FILLER ? 0x5a : (uint8_t)(p->t->state[i / 8] >> (56 - 8 * (i % 8)));
+        out[n] = (uint8_t)(p->t->state[i / 8] >> (56 - 8 * (i % 8)));
     }
     *out_n = n;
     return PL_OK;

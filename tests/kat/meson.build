@@ -11,5 +11,5 @@ foreach name, deps : kat_tests
   exe = executable('kat_' + name, 'test_' + name + '.c',
     c_args: test_args, include_directories: test_inc, link_with: [lib_test] + core_libs,
     dependencies: deps + crypto_deps)
-  test('kat_' + name, exe, suite: 'kat', protocol: 'tap', timeout: 300)
+  test('kat_' + name, exe, suite: name == 'x509' ? 'sweep' : 'kat', protocol: 'tap', timeout: 300)
 endforeach

@@ -52,7 +52,7 @@ foreach name, deps : unit_tests
     include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs,
     dependencies: deps + crypto_deps,
     link_args: name == 'net' ? ['-Wl,--wrap=getaddrinfo'] : [])
-  test(name, exe, suite: name == 'net' ? ['unit', 'threads'] : ['unit'], protocol: 'tap')
+  test(name, exe, suite: {'net': ['unit', 'threads'], 'tree': 'sweep'}.get(name, 'unit'), protocol: 'tap')
 endforeach
 api = executable('test_api', 'test_api.c', c_args: test_args,
   include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs, dependencies: crypto_deps)
