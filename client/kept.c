@@ -55,7 +55,7 @@ void pl_link_abandon(struct pl_link *l)
 
 bool pl_kept_put(struct pl_vc *vc)
 {
-    if (!vc->fan->anchor || !vc->link || vc->state != PL_VC_DONE ||
+    if (!vc->link || !vc->fan->anchor || vc->state != PL_VC_DONE ||
         pl_session_bound(&vc->session) != PL_OK)
         return false;
     struct pl_kept *k = calloc(1, sizeof(*k));

@@ -29,19 +29,23 @@ static void on_answer(struct pl_vc *vc, struct pl_span body) { pl_vc_take(vc, bo
 
 static const struct pl_fan_events events_on = {ask_activate, on_answer, NULL};
 
+static struct pl_recover_order order_of(const struct pl_split_order *o, struct pl_span text)
+{
+    return (struct pl_recover_order){.descriptor = text.p,
+                                     .descriptor_bytes = text.n,
+                                     .anchor = o->anchor,
+                                     .bound = o->bound,
+                                     .name = o->name,
+                                     .place = o->place,
+                                     .places = o->places,
+                                     .deadline_ms = o->deadline_ms ? o->deadline_ms : PL_SPLIT_MS};
+}
+
 static pl_err activate(struct pl_app *app, const struct pl_split_order *o, struct pl_span text,
                        unsigned *out_k, struct pl_report *report)
 {
     struct recover *r;
-    const struct pl_recover_order order = {.descriptor = text.p,
-                                           .descriptor_bytes = text.n,
-                                           .anchor = o->anchor,
-                                           .bound = o->bound,
-                                           .name = o->name,
-                                           .place = o->place,
-                                           .places = o->places,
-                                           .deadline_ms =
-                                               o->deadline_ms ? o->deadline_ms : PL_SPLIT_MS};
+    const struct pl_recover_order order = order_of(o, text);
     PL_TRY(pl_recover_new(&r, app));
     r->w.fan.events = &events_on;
     r->w.step = pl_step_each;
@@ -171,6 +175,17 @@ static pl_err check_ours(struct pl_app *app, const struct pl_split_files *f, con
     return PL_FAIL(FILE_EXISTS);
 }
 
+/* It is whole: but is it the split that is asked for? */
+static pl_err check_same(struct pl_app *app, const struct pl_split_order *o, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor_info info;
+    PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
+    const struct pl_recover_order order = order_of(o, pl_wr_span(&text));
+    pl_err e = pl_descriptor_verify(&info, app, &order);
+    return pl_err_code(e) == PL_E_ANCHOR_KEY ? PL_FAIL(SPLIT_OTHER) : e;
+}
+
 static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enum pl_resumed *out,
                      const struct pl_split_files *f, struct pl_report *r)
 {
@@ -181,6 +196,8 @@ static pl_err resume(struct pl_app *app, const struct pl_split_order *order, enu
         PL_TRY(check_ours(app, f, f->fresh));
     if (final) { /* renamed, and nothing else was left to do */
         PL_TRY(check_ours(app, f, f->final));
+        if (!order->anew)
+            PL_TRY(check_same(app, order, f->final));
         unlink(f->fresh); /* a file system that cannot rename so had both names for a moment */
         PL_TRY(pl_split_forget(f));
         *out = PL_RESUMED_DONE;

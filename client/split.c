@@ -306,9 +306,8 @@ static pl_err take_created(struct pl_vc *vc, struct pl_api_in *in)
     PL_TRY(pl_journal_prepared(&s->journal, vc->place.vault_id, c->handle));
     pl_wr_free(&c->statement);
     c->statement = pl_wr_heap(PL_STATEMENT_BYTES * 2);
-    pl_wr_bytes(&c->statement, m.statement);
     c->prepared = true;
-    return pl_wr_end(&c->statement);
+    return pl_jcs(&c->statement, m.statement); /* white space is unsigned, and fills descriptors */
 }
 
 static pl_err take_receipt(struct pl_vc *vc, struct pl_api_in *in)

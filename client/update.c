@@ -72,6 +72,8 @@ pl_err pl_update_read(struct pl_update *u, struct pl_app *app, const struct pl_r
                       struct pl_report *report)
 {
     struct pl_recover_order order = *key;
+    struct pl_report own;
+    report = report ? report : &own;
     order.approvals = 0; /* they are of the change, not of looking */
     PL_TRY(pl_update_begin(u, app, key));
     pl_err e = pl_recover_each(app, &order, &events_read, u, report);

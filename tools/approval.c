@@ -12,7 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LIST_FILES = 1024 };
+enum {
+    LIST_FILES = 1024,
+    AHEAD_S =
+        60, /* a later date could make what is signed now look younger than a freeze to come */
+};
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 static void free_bytes(void **p) { free(*p); }
@@ -123,7 +127,7 @@ static const char *state_of(const struct pl_approval_file *f)
     }
     if (pl_clock_wall(&now_s) != PL_OK || now_s > f->statement.exp_s)
         return "expired";
-    if (f->statement.iat_s > now_s + PL_CLOCK_SKEW_S)
+    if (f->statement.iat_s > now_s + AHEAD_S)
         return "early";
     return good ? "approved" : claimed ? "claimed" : f->approvals ? "unproved" : "asked";
 }

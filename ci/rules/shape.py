@@ -13,7 +13,7 @@ from rule import Exceptions, Tap, code, files
 LINES, MEDIAN, P95, COMPLEXITY, FILE, PARAMETERS = 100, 20, 60, 15, 800, 6
 # What pleiad-vaultd is made of; the goal is 12,000 lines. The ceiling is where it stands, so
 # that each rise is somebody's decision.
-VAULT_LINES, VAULT_GOAL = 32291, 12000
+VAULT_LINES, VAULT_GOAL = 32294, 12000
 VAULT = ('core/', 'platform/', 'daemons/vaultd/', 'daemons/common/')
 NOT_VAULT = ('core/shamir/', 'platform/sim/', 'platform/net/client.c', 'platform/net/lookup.', 'daemons/common/service.')
 

@@ -146,7 +146,7 @@ struct record {
     uint64_t version;        /* of the record: grows with every change */
     uint64_t policy_version; /* 1 at birth */
     int64_t changed_s; /* by then anything had last been done but proposing and promoting builds,
-                        * and freezing what was frozen */
+                        * and, while it was frozen, freezing it and dropping proposals */
     struct policy_ref *policy;
     uint8_t creator[32]; /* SPKI hash of the connection that made it */
     struct birth birth;

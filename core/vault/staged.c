@@ -135,12 +135,13 @@ static pl_err propose(struct pl_turn *t, const struct pl_env *env, const struct 
      * came when nobody knew the time. */
     const struct pl_policy *p = t->policy->policy;
     const bool timed = same && same->at.latest_s != INT64_MAX;
-    if (same && by_releaser(p, same))
-        t->staged = timed;
-    else
-        t->staged =
+    bool waits = timed;
+    if (!same || !by_releaser(p, same))
+        waits =
             same && !by_releaser(p, mine) && (!by_platform(same) || (by_platform(mine) && timed));
-    if (t->staged)
+    PL_REQUIRE(!waits || !t->statements, STAGED_TWICE); /* no entry would spend them */
+    t->staged = waits;
+    if (waits)
         return PL_OK;
     size_t gone = gives_way(s, n, mine);
     bool own = gone < n && pl_span_eq(s[gone].by, mine->by);

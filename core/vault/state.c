@@ -278,7 +278,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     copy->state = next;
     copy->ends_s = state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
-    const bool same = ch->op == PL_OP_FREEZE && r->state == PL_STATE_FROZEN;
+    const bool same =
+        r->state == PL_STATE_FROZEN && (ch->op == PL_OP_FREEZE || ch->op == PL_OP_REVOKE);
     if (ch->op != PL_OP_STAGE && ch->op != PL_OP_PROMOTE && !same)
         copy->changed_s = ch->now.latest_s;
     if (policy)

@@ -418,6 +418,15 @@ static pl_err look_before(void)
     return PL_OK;
 }
 
+static pl_err ask_without_report(const struct pl_recover_order *key)
+{
+    char *json = NULL;
+    const struct pl_approval_order order = {.key = key, .op = "export", .requester = bound};
+    pl_err e = pl_approval_request(&json, app, &order, NULL);
+    free(json);
+    return e;
+}
+
 static int do_recover(const char *verb)
 {
     struct pl_secret secret = {0};
@@ -432,6 +441,8 @@ static int do_recover(const char *verb)
         e = pl_recover(app, &o, &secret, &report);
     else if (pl_ok(e) && strcmp(verb, "status") == 0)
         e = pl_keys_status(app, &o, &report);
+    else if (pl_ok(e) && strcmp(verb, "ask") == 0)
+        e = ask_without_report(&o);
     else if (pl_ok(e))
         e = pl_keys_delete(app, &o, &report);
     int code = tell(e, &secret, "");

@@ -50,6 +50,8 @@ def interrupt_each(x, t, sweep, seen):
             t.ok(r["exit"] == 0, f"step {stop}: split anew", r)
         else:
             shutil.copy(x.path("kept.journal"), x.path(d + ".journal"))
+            r = x.app("resume", NAME="another", **env)
+            t.ok(r["error"] == "SPLIT_OTHER", f"step {stop}: a whole descriptor is no split of another name", r)
             r = x.app("resume", **env)
             t.ok(r["more"] == "done" and files(x, d) == [""], f"step {stop}: or dies between rename and the journal's end", r)
         r = x.app("recover", **env)
@@ -152,6 +154,8 @@ def few(x, t):
     t.ok(r["secret"] == SECRET, "for one they are", r)
     r = x.app("delete", DESCRIPTOR=x.path("few.pleiad"))
     t.ok(r["exit"] == 1 and whys(r) == {"DENIED"}, "an app may not delete its key", r)
+    r = x.app("ask", DESCRIPTOR=x.path("few.pleiad"))
+    t.ok(r["exit"] == 1 and r["error"], "nor read its policy, which is told also to who wants no report", r)
 
 
 def one_machine(x, t):

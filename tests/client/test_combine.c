@@ -104,4 +104,7 @@ TEST(no_line_of_a_journal_follows_a_part_of_one)
     unlink(path);
 }
 
+/* As after an error between two vaults of a call. */
+TEST(a_vault_that_got_no_place_is_not_kept) { CHECK(!pl_kept_put(&(struct pl_vc){0})); }
+
 TEST_MAIN()

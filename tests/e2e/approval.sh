@@ -42,6 +42,15 @@ ok "it is for four vaults, and approved by nobody" json 'len(d["vaults"]) == 4 a
 ok "alice, who has files only, reads and signs" run 0 sign ask.json alice.pem alice.json
 ok "she was shown what it is and the policy" says 'export this key by rule boot, with-two'
 ok "in sentences" says 'managers/alice'
+python3 - << 'END'
+import json, re, time
+text = open("ask.json").read()
+later = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 240))
+open("ahead", "w").write(re.sub(r'"iat":"[^"]*"', f'"iat":"{later}"', text))
+END
+ok "nothing that is dated minutes ahead" run 1 sign ahead alice.pem ahead.json
+ok "which she is told" says STATEMENT_EARLY
+rm ahead
 ok "not twice" run 1 sign alice.json alice.pem again.json
 ok "without a terminal nobody is asked, nothing signed" run 1 sh -c 'setsid "$0" approval sign ask.json --identity bob.pem < /dev/null' "$PLEIAD"
 ok "which is said" says APPROVAL_REFUSED

@@ -465,6 +465,16 @@ def tagged():
            done.returncode, done.stderr.decode())
 
 
+def padded():
+    """White space is not signed, and a descriptor has to fit into the header of a container."""
+    def lie(kind, status, text):
+        return status, text.replace(b'{"proof":', b"{" + b" " * 8000 + b'"proof":') if kind == "created" else text
+
+    done, _ = tell.during(lie, lambda: split("padded"))
+    ok("a vault does not fill a descriptor with white space", tell.lied and done.returncode == 0 and
+       b" " * 100 not in open(path("padded"), "rb").read(), done.stderr.decode())
+
+
 def pending():
     """What a vault did while its disk or witnesses are away is no success yet, also where nothing is left to do."""
     def lie(kind, status, text):
@@ -644,14 +654,9 @@ def test():
         "split": lambda n: Trial(n, splits.op, splits.judge, ("created/index", "created/state", "receipt/index"), new=splits.new),
     }
     only = dict((a + "=").split("=")[:2] for a in sys.argv[1:] if not a.startswith("--"))
-    if not only or "made-up" in only:
-        made_up()
-    if not only or "floods" in only:
-        floods()
-    if not only or "tagged" in only:
-        tagged()
-    if not only or "pending" in only:
-        pending()
+    for name, part in {"made-up": made_up, "floods": floods, "tagged": tagged, "padded": padded, "pending": pending}.items():
+        if not only or name in only:
+            part()
     for name, trial in trials.items():
         if not only or name in only:
             trial(name).run(only.get(name, ""))

@@ -1,7 +1,7 @@
 """What stays in memory and files. A vault takes, keeps and releases shares whose bytes the test knows, and
 tells the test its keys (telling.c). Then every mapping of the living process, the file that the kernel writes
 of it when it dies (of a twin that lets it: the vault itself leaves none), and every file that it wrote, is
-searched for them: raw, hex, base64 and base64url, any 16 bytes in a row. The same for a process of libpleiad
+searched for them: raw, hex, base64 and base64url, any 31 bytes in a row. The same for a process of libpleiad
 that splits and recovers (telling_app.c), while it lives and after it closed. What the test planted must be
 found in each. Keys may stand in memory that no core dump holds; shares and secrets nowhere.
 

@@ -361,6 +361,9 @@ TEST(a_signed_proposal_or_revocation_is_good_once)
     snprintf(proposal, sizeof(proposal), "{\"document\":%s,%s", doc,
              signed_body(PL_TYP_REQUEST, PL_OP_STAGE, doc, &w.owner) + 1);
     const char *revocation = signed_body(PL_TYP_REQUEST, PL_OP_REVOKE, doc, &w.owner);
+    CHECK_OK(stage(&owner, doc));
+    CHECK_ERR(post(&two, "/profiles", proposal), STAGED_TWICE); /* not done, and not spent */
+    CHECK_OK(send(&owner, "DELETE", at(doc, ""), NULL, NULL));
     CHECK_OK(post(&two, "/profiles", proposal));
     CHECK_OK(send(&two, "DELETE", at(doc, ""), revocation, NULL));
     CHECK_ERR(post(&two, "/profiles", proposal), STATEMENT_SPENT);
@@ -380,7 +383,10 @@ TEST(a_frozen_key_loses_its_bad_build_before_it_serves_again)
     CHECK_OK(stage(&ci, doc));
     CHECK_OK(post(&manager, "/freeze", NULL));
     CHECK_ERR(post(&owner, at(doc, "/promote"), NULL), STATE);
+    const int64_t frozen_s = record()->changed_s;
+    w.now_s += 60;
     CHECK_OK(send(&manager, "DELETE", at(doc, ""), NULL, NULL));
+    CHECK(record()->changed_s == frozen_s); /* that voids no approval of his removal */
     CHECK_OK(post(&manager, "/retire", "{\"profile\":\"v1\"}"));
     CHECK(says("\"frozen\"") && record()->staged_n == 0);
     CHECK_ERR(post(&new_build, "/export", NULL), STATE);
