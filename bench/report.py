@@ -138,7 +138,7 @@ def write(measured, order, compiler):
     save(rows)
     os.makedirs(PLOTS, exist_ok=True)
     text = ['# Measured', 'Written by `bench/run`; numbers are worth comparing within a table only. Each '
-            'is the median of five rounds (P3 and P17: three; `hostile` and `strangers`: one; P12 to P14 those of their programs) in which the contenders took turns, with the least and the most of them. '
+            'is the median of five rounds (P3 and P17: three; `hostile`, `strangers` and the empty vault of P18: one; P12 to P14 those of their programs) in which the contenders took turns, with the least and the most of them. '
             '"cpu-s" is a second of processor time of all threads of the server.', *machines(rows)]
     if 'All' in said:
         text.append(said['All'])
