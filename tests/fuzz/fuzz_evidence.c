@@ -76,8 +76,21 @@ static void change(struct pl_span part, struct pl_span in)
     PL_ASSERT(!changed.bad);
 }
 
-/* Twice with a memory of chains: the same verdict. */
-static pl_err judge(struct scene *s)
+/* What was in force before can only refuse more, and does where it revoked a signer of now. */
+static void judge_after(struct scene *s, struct pl_collateral *coll,
+                        const struct pl_collateral *before, pl_err alone)
+{
+    struct pl_claims claims;
+    const struct pl_lists older = {before, 1, 1, NULL}, lists = {coll, 1, 2, &older};
+    struct pl_verifier v = scene_verifier(s, coll);
+    v.lists = &lists;
+    const bool disowned = pl_collateral_disowned(coll, &lists);
+    if (pl_evidence_verify(&v, &claims, pl_wr_span(&s->quote), s->expected) == PL_OK)
+        FUZZ_CHECK(alone == PL_OK && !disowned);
+}
+
+/* Twice with a memory of chains: the same verdict. before: the unchanged collateral, or NULL. */
+static pl_err judge(struct scene *s, const struct pl_collateral *before)
 {
     static struct pl_collateral coll;
     struct pl_claims again;
@@ -89,6 +102,8 @@ static pl_err judge(struct scene *s)
     for (int i = 0; i < 2; i++)
         FUZZ_CHECK(pl_err_code(pl_evidence_verify(&v, &again, pl_wr_span(&s->quote),
                                                   s->expected)) == pl_err_code(e));
+    if (before)
+        judge_after(s, &coll, before, e);
     return e;
 }
 
@@ -100,9 +115,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct scene *s = scene(data[1]);
     struct pl_wr *part = part_of(s, data[0] % 128 % PARTS), kept = *part;
     any_signature = !(data[0] & 128);
+    static struct pl_collateral before;
+    const bool renewed = part != &s->quote && scene_collateral(s, &before) == PL_OK;
     change(pl_wr_span(part), pl_span(data + 2, size - 2));
     *part = changed;
-    pl_err e = judge(s);
+    pl_err e = judge(s, renewed ? &before : NULL);
     *part = kept;
     struct pl_claims got = s->claims;
     s->claims = base;

@@ -15,7 +15,7 @@ enum {
     F_PARK = 4,    /* requests are answered a piece later */
     F_LARGE = 8,   /* bodies of 100,000 bytes, which need a window */
     F_SLOW = 16,   /* a piece takes two seconds */
-    F_REFUSE = 32, /* admit says no */
+    F_REFUSE = 32, /* admit says no; with F_PARK, that it is a flood */
     F_TWO = 64,    /* two connections take turns */
     F_SHORT = 128, /* a pool that is soon empty */
     LARGE = 100000,
@@ -79,7 +79,9 @@ static void on_reset(void *arg, uint32_t stream)
 
 static pl_err admit(void *arg)
 {
-    PL_REQUIRE(!(((struct side *)arg)->flags & F_REFUSE), NET_RATE);
+    const unsigned flags = ((struct side *)arg)->flags;
+    PL_REQUIRE(!(flags & F_REFUSE) || !(flags & F_PARK), NET_FLOOD);
+    PL_REQUIRE(!(flags & F_REFUSE), NET_RATE);
     return PL_OK;
 }
 
@@ -150,6 +152,7 @@ static void turn(struct side *s, struct pl_span piece, uint64_t now)
         e = pl_h2_tick(s->h2, now);
     pl_h2_send(s->h2, &out, now);
     FUZZ_CHECK(!out.bad && pl_h2_open_streams(s->h2) < OPEN_MAX);
+    FUZZ_CHECK(pl_h2_weight(s->h2, now + 1000) >= pl_h2_weight(s->h2, now));
     FUZZ_CHECK(e == PL_OK || pl_h2_recv(s->h2, piece, now) != PL_OK); /* it stays so */
     FUZZ_CHECK(e != PL_OK || pl_h2_next_ms(s->h2) > now);
     s->over = e != PL_OK || (!pl_h2_waiting(s->h2) && pl_h2_done(s->h2));
@@ -164,7 +167,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     unsigned flags = data[0], n = flags & F_TWO ? 2 : 1;
     size_t cut = data[1] ? (size_t)data[1] * 8 : size;
     struct pl_span rest = pl_span(data + 2, size - 2);
-    pl_h2_pool_init(&pool, flags & F_SHORT ? 40 * PL_H2_ARENA : 8 * 1024 * 1024);
+    const size_t little =
+        flags & F_CLIENT ? LARGE : 40 * PL_H2_ARENA; /* none for a large request */
+    pl_h2_pool_init(&pool, flags & F_SHORT ? little : 8 * 1024 * 1024);
     for (unsigned i = 0; i < n; i++) {
         struct pl_span first = pl_span((const uint8_t *)preface, sizeof(preface) - 1);
         begin(&side[i], flags, &pool);
