@@ -1,6 +1,6 @@
 #!/bin/sh
 # Errors: no vault or daemon takes a pl_err for a truth value, or compares it with NULL. PL_OK is an address like any
-# error's, so `if (e)` holds for success, too. Only a parameter may be guarded against a caller's NULL.
+# error's, so `if (e)` holds for success, too. Only `e ? :` may guard a parameter against a caller's NULL.
 cd "$(dirname "$0")/../.." || exit 1
 found=$(git ls-files -co --exclude-standard 'core/*.c' 'platform/*.c' 'daemons/*.c' |
     xargs -P 2 -n 32 sh -c 'clang-query-14 -f ci/rules/errors.query "$@" -- -std=gnu17 -w -I. -Icore -Iinclude \

@@ -288,11 +288,11 @@ enum pl_resumed {
     PL_RESUMED_UNDONE,      /* it was dropped: split anew, with a new secret */
 };
 /* Needs anchor and descriptor of the order. `bound` and `name` when they are not NULL must be those
- * of the interrupted split (ANCHOR_BOUND, SPLIT_OTHER); min_vaults is how many are good enough now:
- * SPLIT_STUCK while fewer answer. Where vaults know its keys no more, since a prepared key lapses
- * after an hour, it is dropped. A share that was active already stays where its policy does not let
- * this caller delete it. A file with one of these names that is not of this split stays as it is:
- * FILE_EXISTS, JOURNAL_FORM. */
+ * of the interrupted split (ANCHOR_BOUND, SPLIT_OTHER), unless `anew`; min_vaults is how many are
+ * good enough now: SPLIT_STUCK while fewer answer. Where vaults know its keys no more, since a
+ * prepared key lapses after an hour, it is dropped. A share that was active already stays where its
+ * policy does not let this caller delete it. A file with one of these names that is not of this
+ * split stays as it is: FILE_EXISTS, JOURNAL_FORM. */
 PL_API_CHECKED pl_err pl_split_resume(struct pl_app *app, const struct pl_split_order *order,
                                       enum pl_resumed *out, struct pl_report *report);
 
