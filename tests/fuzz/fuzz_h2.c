@@ -167,8 +167,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     unsigned flags = data[0], n = flags & F_TWO ? 2 : 1;
     size_t cut = data[1] ? (size_t)data[1] * 8 : size;
     struct pl_span rest = pl_span(data + 2, size - 2);
-    const size_t little =
-        flags & F_CLIENT ? LARGE : 40 * PL_H2_ARENA; /* none for a large request */
+    const size_t little = (flags & F_CLIENT ? 80 : 40) * PL_H2_ARENA; /* not for a large body */
     pl_h2_pool_init(&pool, flags & F_SHORT ? little : 8 * 1024 * 1024);
     for (unsigned i = 0; i < n; i++) {
         struct pl_span first = pl_span((const uint8_t *)preface, sizeof(preface) - 1);
