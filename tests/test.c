@@ -5,7 +5,7 @@
 #include <string.h>
 
 static struct test_case *first, **last = &first;
-static unsigned checks, failures;
+static _Atomic unsigned checks, failures; /* threads of a test check, too */
 static const char *skip_reason;
 
 void test_add(struct test_case *t)
