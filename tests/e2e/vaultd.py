@@ -93,7 +93,7 @@ class Client:
 
     def at_once(self, requests):
         """On one connection, side by side; the code of each problem."""
-        lines = ["parallel", "parallel-immediate", 'parallel-max = "100"']
+        lines = ["parallel", 'parallel-max = "100"']
         for i, (method, url, body) in enumerate(requests):
             with open(f"{self.dir}/once-{i}", "w") as f:
                 f.write(compact(body))
