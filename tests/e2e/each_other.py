@@ -79,6 +79,7 @@ def quiet(members, client):
 def strangers_ask(members):
     """Whoever asks proves nothing about himself: the log's signature counts, and what is public already changes nothing."""
     a, b = members[:2]
+    ok("also a witness whom the quorum did not need cosigns", until(lambda: kept(b, a).startswith("pleiad/vault/")), kept(b, a))
     head = curl(f"https://{a.at}/log/checkpoint")
     size, signed = head.split("\n")[1], head.split("\n\n")[1].split("\n")[0]
     ask = lambda note, old=size: curl(f"https://{b.at}/witness/add-checkpoint", "--data-binary", f"old {old}\n\n{note}",

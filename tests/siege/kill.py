@@ -134,13 +134,19 @@ class Load(threading.Thread):
 # ---- after a restart -----------------------------------------------------------------------------
 
 
+def patient(link, method, path):
+    """So much looking uses up what an address may cost: then it is told to wait."""
+    call = lambda: link.call(method, path, {} if method == "POST" else None)
+    return until(lambda: (got := call())[0] != 429 and got, step=0.1) or call()
+
+
 def ask_all(link, jobs):
     """(method, path) each; their answers in order."""
     out = []
     for i in range(0, len(jobs), 24):
         streams = [link.ask(m, p, {} if m == "POST" else None) for m, p in jobs[i:i + 24]]
         out += [link.answer(s) for s in streams]
-    return out
+    return [patient(link, *job) if got[0] == 429 else got for job, got in zip(jobs, out)]
 
 
 def check_prepared(link, account, keys):
@@ -185,7 +191,7 @@ def settle(key, state):
 def listed(link):
     handles, page = set(), ""
     while True:
-        status, doc = link.call("GET", "/v1/keys" + page)
+        status, doc = patient(link, "GET", "/v1/keys" + page)
         assert status == 200, doc
         handles |= {k["handle"] for k in doc["keys"]}
         if "next" not in doc:

@@ -25,7 +25,7 @@ if get_option('b_sanitize') == 'none' and meson.get_compiler('c').get_id() == 'g
                             'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()}
   foreach name : ['kill', 'hostile', 'memory', 'full']
     test('siege_' + name, python, args: files(name + '.py'), env: siege_env, suite: 'siege', protocol: 'tap',
-      timeout: 240, priority: 1, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
+      timeout: 300, priority: 1, depends: [client_probe, client_kit, pleiad, simd, vaultd_sim, siege_search, vaultd_telling,
                        vaultd_faulty, client_telling, witnessd, serve_log])
   endforeach
 endif
