@@ -27,7 +27,7 @@ struct bytes { /* a file's content */
 };
 
 /* Programs come again, and share their libraries. To compare a file with one that was hashed takes
- * a tenth of hashing it, and relies on no name, number or date. One measurement at a time: simd is
+ * less than to hash it, and relies on no name, number or date. One measurement at a time: simd is
  * single-threaded. */
 static struct {
     struct bytes file[PL_MEASURE_FILES_MAX];
