@@ -66,12 +66,9 @@ void pl_tee_close(struct pl_tee_device *t)
 
 const struct pl_tee_self *pl_tee_self(const struct pl_tee_device *t) { return &t->self; }
 
-pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
-                       const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES],
-                       unsigned timeout_ms)
+/* Checks what a back end appended after `before`, and takes it back on any error. */
+static pl_err finish_evidence(struct pl_wr *out, size_t before, pl_err e)
 {
-    size_t before = out->n;
-    pl_err e = t->ops->evidence(t->dev, out, report_data, timeout_ms);
     if (e == PL_OK && (out->n == before || out->n - before > PL_TEE_EVIDENCE_MAX))
         e = PL_FAIL(TEE_DEVICE);
     if (e == PL_OK)
@@ -79,6 +76,25 @@ pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
     if (e != PL_OK)
         out->n = before;
     return e;
+}
+
+pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
+                       const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES],
+                       unsigned timeout_ms)
+{
+    size_t before = out->n;
+    return finish_evidence(out, before, t->ops->evidence(t->dev, out, report_data, timeout_ms));
+}
+
+pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *out,
+                              const struct pl_tee_fields *fields, unsigned timeout_ms)
+{
+    size_t before = out->n;
+    PL_REQUIRE(t->ops->evidence_fields, TEE_NONE);
+    PL_REQUIRE(fields->nonce.n <= PL_TEE_NONCE_MAX && fields->user_data.n <= PL_TEE_USER_DATA_MAX &&
+                   fields->public_key.n <= PL_TEE_PUBLIC_KEY_MAX,
+               TEE_REFUSED);
+    return finish_evidence(out, before, t->ops->evidence_fields(t->dev, out, fields, timeout_ms));
 }
 
 pl_err pl_tee_seal_key(struct pl_tee_device *t, uint8_t out[static PL_TEE_SEAL_KEY_BYTES],

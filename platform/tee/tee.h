@@ -45,7 +45,8 @@ struct pl_tee_self {
         *format; /* the evidence's format: "sgx" also when tee is not a vendor's own; static */
     bool trusted_timer; /* the host cannot slow this process's timers; false: assume it can */
     bool debug;         /* the host can read this process: evidence will say so */
-    bool seals;         /* pl_tee_seal_key works; false: unlock by peers (80-lifecycle) */
+    bool seals;         /* pl_tee_seal_key works; a vault needs it */
+    bool host_readable; /* memory is not encrypted: whoever runs the machine can read it (TPM) */
     uint64_t svn;       /* security version of the code; 0 where there is none */
     size_t measurements;
     struct pl_tee_measurement measurement[PL_TEE_MEASUREMENTS_MAX];
@@ -83,6 +84,22 @@ PL_CHECKED pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
                                   const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES],
                                   unsigned timeout_ms);
 
+/* The three fields that an AWS Nitro attestation document signs separately. A field whose .p is
+ * NULL is absent, and is null in the document. */
+struct pl_tee_fields {
+    struct pl_span nonce;      /* at most PL_TEE_NONCE_MAX bytes */
+    struct pl_span user_data;  /* at most PL_TEE_USER_DATA_MAX bytes */
+    struct pl_span public_key; /* at most PL_TEE_PUBLIC_KEY_MAX bytes */
+};
+enum { PL_TEE_NONCE_MAX = 512, PL_TEE_USER_DATA_MAX = 512, PL_TEE_PUBLIC_KEY_MAX = 1024 };
+
+/* Appends an attestation document with these fields to `out`, completely or not at all. On Nitro,
+ * pl_tee_evidence is this call with the report data as user_data and no other field. Returns
+ * TEE_NONE if the device's evidence has no such fields (any TEE but Nitro), and TEE_REFUSED if a
+ * field is too long. */
+PL_CHECKED pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *out,
+                                         const struct pl_tee_fields *fields, unsigned timeout_ms);
+
 /* A key that this device gives to this measurement alone, one per label (1 to PL_TEE_LABEL_MAX
  * bytes): another machine, another measurement or another label has another key. The caller wipes
  * it. TEE_NO_SEALING where the hardware has none. */
@@ -104,6 +121,9 @@ struct pl_tee_backend {
                        unsigned timeout_ms);
     pl_err (*seal_key)(void *dev, uint8_t *out, struct pl_span label); /* NULL: no sealing */
     pl_err (*measured)(void *dev, struct pl_tee_files *out);           /* NULL: none */
+    /* NULL where evidence has no separate fields. Their lengths have been checked. */
+    pl_err (*evidence_fields)(void *dev, struct pl_wr *out, const struct pl_tee_fields *fields,
+                              unsigned timeout_ms);
 };
 
 /* Ended by NULL. Defined by table.c or platform/sim/table.c, one of which each program links. */
