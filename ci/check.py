@@ -9,8 +9,6 @@ import subprocess
 import sys
 import time
 
-import longtier
-
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 LOGS, TMP = os.path.join(ROOT, 'build', 'log'), os.path.join(ROOT, 'build', 'tmp')
 SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # times its budget, and a suite is taken to hang
@@ -154,7 +152,7 @@ def git(*args):
 
 
 def git_status():
-    return git('status', '--porcelain', '--', '.', ':!docs/LONG.md', ':!tests/fuzz/campaigns.tsv')
+    return git('status', '--porcelain', '--', '.', ':!tests/fuzz/campaigns.tsv')
 
 
 def choose(args):
@@ -166,15 +164,12 @@ def main(args):
     rows, total, before = choose(args), Counts(), git_status()
     os.makedirs(LOGS, exist_ok=True)
     start = time.monotonic()
-    keep = '--long' in args and before == ''
     for i, (name, tier, budget, _, command) in enumerate(rows, 1):
         print(f'[{i}/{len(rows)}] {name:14} ', end='', flush=True)
         counts, took = run_suite(name, float(budget), command)
         print(f'{took:6.1f} s   {counts}' + f'   (its budget is {budget} s)' * (took > float(budget)))
         for note in counts.notes:
             print('    ' + note)
-        if keep and tier == 'long' and git_status() == '':
-            longtier.record(name, git('rev-parse', 'HEAD'), took, str(counts))
         total.passed += counts.passed
         total.failed += counts.failed
         total.skipped += counts.skipped

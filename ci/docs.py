@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Docs: the commands that README.md and docs/ show are commands that work.
+"""Docs: the commands that README.md, CONTRIBUTING.md and docs/ (with its folders) show are commands that work.
 
     ci/docs.py [FILE...]     without names: all
 
@@ -83,7 +83,7 @@ def run_story(blocks):
 def main():
     failed = 0
     wanted = sys.argv[1:]
-    for name in [f for f in files('.md') if f in wanted or not wanted and (f == 'README.md' or f.startswith('docs/'))]:
+    for name in [f for f in files('.md') if f in wanted or not wanted and (f in ('README.md', 'CONTRIBUTING.md') or f.startswith('docs/'))]:
         found, bad = stories(name)
         results = [(f'{name}: {story}', run_story(blocks)) for story, blocks in found.items()]
         results.append((f'{name}: every shown command is run or says why not', bad))

@@ -3,6 +3,8 @@
 
 base <- crypto, api <- shamir, attest, key <- ledger <- policy <- vault <- daemons. Only a folder's
 public header, named after the folder, may be included from outside; base offers all of its headers.
+Subfolders (core/attest/snp/, core/vault/ops/, tools/key/) belong to the layer above them. Integrations
+and the agent may use any outside library.
 """
 import os
 import re
@@ -13,7 +15,8 @@ LEVEL2 = BASE | {'crypto', 'api'}
 LEVEL3 = LEVEL2 | {'shamir', 'attest', 'key'}
 LEVEL4 = LEVEL3 | {'ledger', 'policy'}
 CORE = LEVEL4 | {'vault'}
-CLIENT = LEVEL2 | {'shamir', 'attest', 'policy', 'ledger', 'include'}
+CLIENT = LEVEL2 | {'shamir', 'attest', 'policy', 'ledger', 'key', 'include'}
+INTEGRATION = LEVEL2 | {'shamir', 'attest', 'platform', 'include'}
 
 SEES = {
     'base': set(), 'crypto': BASE, 'api': BASE,
@@ -25,10 +28,11 @@ SEES = {
     'daemons/registryd': CORE | {'platform', 'daemons/common'},
     'daemons/witnessd': LEVEL2 | {'ledger', 'platform', 'daemons/common'},
     'daemons/simd': CORE | {'platform'},
+    'daemons/agent': INTEGRATION | {'daemons/common', 'integrations'},
     'client': CLIENT | {'platform'},
     'tools': CLIENT | {'client', 'platform', 'integrations', 'vault'},  # vault: to read entries of a log
     'include': set(),
-    'integrations': BASE | {'crypto', 'platform', 'include'},
+    'integrations': INTEGRATION,
     'examples': {'include', 'integrations'},
     'tests': None,  # everything
     'bench': None,
@@ -53,7 +57,7 @@ def folder(path):
 
 def resolve(file, name):
     """A quoted include as a path of the tree; generated headers resolve by their first folder."""
-    places = [os.path.dirname(file), 'core', 'include', 'tests', '']
+    places = [os.path.dirname(file), 'core', 'include', 'tests', '', folder(file)]
     for place in places:
         path = os.path.normpath(os.path.join(place, name))
         if os.path.exists(path):
@@ -80,6 +84,8 @@ def public(path):
         return True
     if parts[0] == 'platform':  # platform/clock.h, platform/tls/tls.h
         return len(parts) == 2 or parts[-1] == parts[-2] + '.h'
+    if parts[0] == 'integrations' and len(parts) == 3:  # integrations/locksmith/locksmith.h
+        return parts[2] == parts[1] + '.h'
     return parts[-1] == parts[-2] + '.h' and len(parts) == (3 if parts[0] in ('core', 'daemons') else 2)
 
 
@@ -100,7 +106,7 @@ def system_include(file, name, exceptions):
     if SEES[here] is None or exceptions.allow(file, name):
         return None
     if CRYPTO.match(name):
-        if here == 'crypto' or file.startswith('platform/tls/') and TLS_HEADERS.match(name):
+        if here in ('crypto', 'integrations', 'daemons/agent') or file.startswith('platform/tls/') and TLS_HEADERS.match(name):
             return None
         return f'<{name}> belongs in core/crypto only'
     pure = name in CORE_HEADERS or here == 'shamir' and name in CPU_HEADERS

@@ -7,14 +7,26 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 os.chdir(ROOT)
+# ci/lint limits the rules to the files that this variable lists, one on each line.
+ONLY = os.environ.get('PL_LINT_FILES', '').splitlines()
 
 
-def files(*suffixes, under=''):
-    """Tracked files and new ones that git would track, without the planted violations."""
-    names = subprocess.run(['git', 'ls-files', '-z', '-co', '--exclude-standard', '--', under or '.'],
-                           check=True, capture_output=True, text=True).stdout.split('\0')
-    return sorted(n for n in set(names) if n and os.path.isfile(n) and n.endswith(suffixes or '')
-                  and not n.startswith('ci/planted/'))
+def tree():
+    """Tracked files and new ones that git would track; in an unpacked archive, all but the builds."""
+    if os.path.exists('.git'):
+        return subprocess.run(['git', 'ls-files', '-z', '-co', '--exclude-standard'],
+                              check=True, capture_output=True, text=True).stdout.split('\0')
+    names = []
+    for folder, folders, found in os.walk('.'):
+        folders[:] = [f for f in folders if f != '__pycache__' and not (folder == '.' and f.startswith('build'))]
+        names += [os.path.join(folder, f)[2:] for f in found]
+    return names
+
+
+def files(*suffixes, whole=False):
+    """The files to check, without the planted violations. `whole` ignores the selection of ci/lint."""
+    return sorted(n for n in set(tree() if whole or not ONLY else ONLY)
+                  if os.path.isfile(n) and n.endswith(suffixes or '') and not n.startswith('ci/planted/'))
 
 
 def text(name):
@@ -51,7 +63,7 @@ class Exceptions:
 
     def errors(self):
         return [f'ci/rules/exceptions.tsv: {"not four columns" if len(row) != 4 else "not needed"}: '
-                + ' '.join(row[:3]) for i, row in enumerate(self.rows) if i not in self.used or len(row) != 4]
+                + ' '.join(row[:3]) for i, row in enumerate(self.rows) if (i not in self.used and not ONLY) or len(row) != 4]
 
 
 class Tap:
@@ -70,3 +82,7 @@ class Tap:
     def end(self):
         print(f'1..{self.count}')
         sys.exit(self.failed > 0)
+
+
+if __name__ == '__main__':  # for the rules written in shell: the files that have one of these suffixes
+    sys.stdout.writelines(name + '\n' for name in files(*sys.argv[1:]))

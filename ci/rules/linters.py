@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""Linters: clang-tidy, flake8 and, outside tests/, mypy --strict, on every file that unlinted.txt does not list."""
+import json
+import os
+import shlex
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from rule import Tap, files
+
+BUILD = Path('build/gcc').absolute()
+# For headers, and for sources that only another configuration compiles.
+DEFAULT_FLAGS = ['-I.', '-Icore', '-Iinclude', '-Itests', '-D_GNU_SOURCE', '-DPL_VERSION=""', '-DPL_SOURCE_ROOT=""']
+
+
+def run(command: list[str]) -> list[str]:
+    """Returns the output of a command that fails, and nothing for one that succeeds."""
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors='replace')
+    if done.returncode == 0:
+        return []
+    return done.stdout.splitlines() or [f'{command[0]} exited with status {done.returncode}']
+
+
+def compile_flags() -> dict[str, list[str]]:
+    """Maps each source file to the include folders and macros that the gcc build gives it."""
+    database = BUILD / 'compile_commands.json'
+    flags: dict[str, list[str]] = {}
+    for entry in json.loads(database.read_text()) if database.exists() else []:
+        words = shlex.split(entry['command'])
+        flags.setdefault(os.path.relpath(BUILD / entry['file']), [
+            f'-I{BUILD / word[2:]}' if word.startswith('-I') else word
+            for word in words if word.startswith(('-I', '-D', '-isystem'))])
+    return flags
+
+
+def clang_tidy(names: list[str]) -> list[list[str]]:
+    flags = compile_flags()
+    # A header may need the include folders of any library.
+    libraries = sorted({flag for own in flags.values() for flag in own if flag.startswith('-I/usr/')})
+    return [['clang-tidy-14', '--quiet', name, '--', '-xc', '-std=gnu17', '-w', '-fno-caret-diagnostics',
+             *flags.get(name, DEFAULT_FLAGS + libraries)] for name in names]
+
+
+def is_python(name: str) -> bool:
+    with open(name, 'rb') as file:
+        first = file.readline(100)
+    return name.endswith('.py') or first.startswith(b'#!') and b'python' in first
+
+
+def mypy(names: list[str]) -> list[list[str]]:
+    """One command for each file, since scripts in different folders may share a module name."""
+    return [['/usr/bin/python3', '-m', 'mypy', '--config-file=mypy.ini', '--strict', name] for name in names]
+
+
+def main() -> None:
+    unlinted = set(Path('ci/rules/unlinted.txt').read_text().splitlines())
+    names = [name for name in files() if name not in unlinted]
+    python = [name for name in names if is_python(name)]
+    linters = {
+        'clang-tidy': clang_tidy([name for name in names if name.endswith(('.c', '.h'))]),
+        'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
+        'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
+    }
+    tap = Tap()
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        for linter, commands in linters.items():
+            # The runs of mypy share a cache, so they go one after another.
+            results = map(run, commands) if linter.startswith('mypy') else pool.map(run, commands)
+            tap.check(linter, [line for lines in results for line in lines])
+            sys.stdout.flush()
+    tap.end()
+
+
+if __name__ == '__main__':
+    main()
