@@ -115,6 +115,25 @@ size_t pl_pub_to_spki(uint8_t out[static PL_SPKI_MAX], const struct pl_pub *pub)
 PL_CHECKED pl_err pl_pub_verify(struct pl_crypto *c, const struct pl_pub *pub,
                                 struct pl_span message, const uint8_t sig[static 64]);
 
+/* The public bytes of a typed key: 32 for Ed25519, X || Y (64) for the other curves. */
+enum pl_curve { PL_CURVE_NONE = 0, PL_CURVE_ED25519, PL_CURVE_P256, PL_CURVE_SECP256K1 };
+/* Appends the DER SubjectPublicKeyInfo, at most PL_SPKI_MAX bytes. Bytes after the point, such as a
+ * BIP-32 chain code, are ignored. KEY_SIZE when `pub` is too short or the curve is NONE. */
+PL_CHECKED pl_err pl_curve_spki(struct pl_wr *out, enum pl_curve curve, struct pl_span pub);
+/* The reverse: returns the curve and borrows the public bytes from `spki`, without validating the
+ * point. NONE unless it is exactly one of the three encodings, with an uncompressed point. */
+enum pl_curve pl_curve_from_spki(struct pl_span *out_pub, struct pl_span spki);
+/* ECDSA signatures of P-256 and secp256k1: r || s to and from strict DER (error: DER). */
+enum { PL_ECDSA_DER_MAX = 72 };
+PL_CHECKED static inline pl_err pl_ecdsa_from_der(uint8_t out[static 64], struct pl_span der)
+{
+    return pl_p256_sig_from_der(out, der);
+}
+static inline void pl_ecdsa_to_der(struct pl_wr *w, const uint8_t sig[static 64])
+{
+    pl_p256_sig_to_der(w, sig);
+}
+
 /* Signatures by keys that are not Pleiad's own: certificates of TEE vendors and other projects. */
 enum pl_sig_alg {
     PL_SIG_NONE = 0,
