@@ -1,0 +1,346 @@
+/* libpleiad: typed keys, which are generated in a vault and used there.
+ *
+ *     struct pl_hsm *hsm;
+ *     struct pl_hsm_key *key = NULL;
+ *     struct pl_hsm_result *signature = NULL;
+ *     pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = ".pleiad", .as_owner = true));
+ *     if (pl_ok(e))
+ *         e = pl_hsm_key_open(&key, hsm, "release");
+ *     if (pl_ok(e))
+ *         e = pl_hsm_sign(key, "hello", 5, NULL, &signature);
+ *
+ * Threads. A pl_hsm and its keys may be used from any number of threads at once. Each pl_hsm has
+ * one I/O thread, which keeps attested connections to the vaults, multiplexes calls over them and
+ * runs completion callbacks. A pl_hsm must not be used in a forked child.
+ *
+ * Errors. Outputs are NULL or zero on error. pl_error_name() and pl_error_text() describe the
+ * error; pl_hsm_detail() adds the file, vault or reason.
+ *
+ * Arguments are copied before a function returns, also by the asynchronous ones. Structs that the
+ * caller fills start with their size, so that later versions can add members: initialise them with
+ * the macro beside each. A member that is left zero has its default. */
+#ifndef PLEIAD_KEY_H
+#define PLEIAD_KEY_H
+
+#include <pleiad/pleiad.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum {
+    PL_HSM_BATCH_MAX = 256,      /* operations in one batch */
+    PL_HSM_DATA_MAX = 64 * 1024, /* bytes of one message or plaintext */
+    PL_HSM_PENDING_MAX = 65536,  /* calls of one pl_hsm that have not completed */
+    PL_HSM_NAME_MAX = 128,       /* bytes of a key's name */
+};
+
+/* ---- Results --------------------------------------------------------------------------------- */
+
+/* What a call returned: bytes, or a list of further results. The caller frees it. */
+struct pl_hsm_result;
+
+/* The outcome of an asynchronous call or of one item of a batch. */
+PL_API pl_err pl_hsm_result_error(const struct pl_hsm_result *r);
+/* What is known beyond the error: the vault and its explanation. "" when there is nothing. */
+PL_API const char *pl_hsm_result_detail(const struct pl_hsm_result *r);
+/* The bytes of the result, followed by a NUL that *out_n does not count. out_n may be NULL. They
+ * stay valid until the result is freed. */
+PL_API const void *pl_hsm_result_bytes(const struct pl_hsm_result *r, size_t *out_n);
+/* The key version that was used or created; 0 where none applies. */
+PL_API uint32_t pl_hsm_result_version(const struct pl_hsm_result *r);
+/* The number of items in a list; 0 for any other result. */
+PL_API size_t pl_hsm_result_count(const struct pl_hsm_result *r);
+/* Item i of a list, owned by the list; NULL when i is out of range. */
+PL_API const struct pl_hsm_result *pl_hsm_result_item(const struct pl_hsm_result *r, size_t i);
+/* Wipes and frees a result and its items. NULL is allowed. */
+PL_API void pl_hsm_result_free(struct pl_hsm_result *r);
+
+/* The detail of the last pl_hsm_* function that failed in this thread; "" when there is none. */
+PL_API const char *pl_hsm_detail(void);
+
+/* ---- The constellation ----------------------------------------------------------------------- */
+
+struct pl_hsm;
+
+struct pl_hsm_config {
+    size_t size;
+    /* The constellation's folder, as `pleiad dev up` writes it. It supplies the list of vaults, the
+     * named keys, the development root if it has one, and the defaults below. It must belong to
+     * this user and be writable by nobody else. NULL: none; keys are then opened by descriptor. */
+    const char *folder;
+    /* The file of the anchor. When the TEE measured a file with this base name, the measured bytes
+     * are used. NULL: the anchor of the folder's owner. */
+    const char *anchor;
+    bool measured_anchor; /* refuse an anchor that is not measured input */
+    /* Authenticate with the folder's owner key and without evidence. Otherwise the caller is who
+     * `app` says: its TEE, its client key, its tokens. */
+    bool as_owner;
+    const struct pl_app_config *app; /* NULL: all defaults */
+    /* Vaults for new keys and newer endpoints for existing ones; none: the folder's list. */
+    const struct pl_place *place;
+    size_t places;
+    unsigned connections; /* to one vault at most, opened as load requires; 1 to 64, default 4 */
+    unsigned deadline_ms; /* of a call, connecting included; default 15000 */
+};
+#define PL_HSM_CONFIG(...)                                                                         \
+    ((struct pl_hsm_config){.size = sizeof(struct pl_hsm_config), __VA_ARGS__})
+
+/* Opens the TEE, reads the anchor and starts the I/O thread; no vault is contacted yet. Call it
+ * before the process starts other threads, as pl_app_open() requires. Errors: DEV_NONE,
+ * HOME_OTHERS, ANCHOR_*, FILE_*, CALL_ARGUMENT, and those of pl_app_open(). */
+PL_API_CHECKED pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config);
+/* Completes every pending call with NET_CANCELLED, stops the thread and frees everything. No other
+ * thread may still use it, and it must not be called from a callback. NULL is allowed. */
+PL_API void pl_hsm_close(struct pl_hsm *hsm);
+/* Whether the anchor was measured input of this process. */
+PL_API bool pl_hsm_anchor_measured(const struct pl_hsm *hsm);
+
+/* The names of the folder's keys, split keys included, in ascending order: one item each. Reads
+ * only the folder. */
+PL_API_CHECKED pl_err pl_hsm_list(struct pl_hsm *hsm, struct pl_hsm_result **out);
+
+/* ---- Keys ------------------------------------------------------------------------------------ */
+
+struct pl_hsm_key;
+
+/* Opens a key by its name in the folder, or else by the path of its descriptor, and verifies the
+ * descriptor against the anchor. No vault is contacted. Errors: NAME_UNKNOWN, DESCRIPTOR_KIND for a
+ * split key, DESCRIPTOR_FORM, ANCHOR_*. */
+PL_API_CHECKED pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                      const char *name_or_path);
+/* Opens a key from the bytes of its descriptor. A descriptor is untrusted input: pass the name that
+ * the key must have (ANCHOR_KEY otherwise), or NULL to accept any key that the anchor covers. */
+PL_API_CHECKED pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                      const void *descriptor, size_t n, const char *name);
+/* Releases the handle; calls that are in flight still complete. NULL is allowed. */
+PL_API void pl_hsm_key_close(struct pl_hsm_key *key);
+/* The key's name, valid until the key is closed. */
+PL_API const char *pl_hsm_key_name(const struct pl_hsm_key *key);
+/* The key's type, such as "ed25519", valid until the key is closed. */
+PL_API const char *pl_hsm_key_type(const struct pl_hsm_key *key);
+/* The key's descriptor, which holds no secret, valid until the key is closed. */
+PL_API const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *out_n);
+
+struct pl_hsm_key_spec {
+    size_t size;
+    const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
+    /* "ed25519", "p256", "secp256k1", "aes256_gcm", "hmac_sha256" or "bip32_seed". */
+    const char *type;
+    /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
+     * Empty: the owner may do everything, and nobody else anything. */
+    struct pl_bytes policy;
+    const char *owner_name; /* default "me" */
+    struct pl_bytes grant;  /* the owner's grant, for a caller that is not the owner */
+    const char *descriptor; /* the file to write; default: keys/NAME.key in the folder */
+    const char *vault;      /* a prefix of the vault's id in hex; default: any that answers */
+    bool exportable;        /* allow pl_hsm_export(); this cannot be changed later */
+    bool fault_check;       /* the vault verifies each signature before it returns it */
+    bool auto_migrate;      /* as in struct pl_grant_spec */
+};
+#define PL_HSM_KEY_SPEC(...)                                                                       \
+    ((struct pl_hsm_key_spec){.size = sizeof(struct pl_hsm_key_spec), __VA_ARGS__})
+
+/* Generates a key in a vault, writes its descriptor and opens it. Blocks. An interrupted call
+ * leaves DESCRIPTOR.pending, which the next call for that name completes or discards. Errors:
+ * NAME_FORM, NAME_TAKEN, POLICY_*, GRANT_FILE, FILE_*, NET_*, and the vault's refusal. */
+PL_API_CHECKED pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                        const struct pl_hsm_key_spec *spec);
+
+/* ---- Operations ------------------------------------------------------------------------------ */
+
+enum pl_hsm_op {
+    PL_HSM_SIGN = 1,   /* data -> 64 bytes: r || s, or as RFC 8032 and BIP-340 define them */
+    PL_HSM_VERIFY,     /* data, proof (a 64-byte signature) -> nothing */
+    PL_HSM_WRAP,       /* data -> a blob that names its key version */
+    PL_HSM_UNWRAP,     /* data (a blob) -> the plaintext */
+    PL_HSM_MAC,        /* data -> 32 bytes */
+    PL_HSM_MAC_VERIFY, /* data, proof (a tag) -> nothing */
+    PL_HSM_DERIVE,     /* options.path -> the extended public key, as text */
+    PL_HSM_ROTATE,     /* -> the new version */
+    PL_HSM_EXPORT,     /* -> the private key's raw bytes */
+    PL_HSM_DESCRIBE,   /* -> JSON, the schema `key` of docs/openapi.json */
+};
+
+struct pl_hsm_options {
+    size_t size;
+    uint32_t version;        /* the key version to use; default: the newest */
+    bool digest;             /* sign and verify with ECDSA: data is a 32-byte digest */
+    bool bip340;             /* sign and verify with secp256k1: Schnorr instead of ECDSA */
+    const char *path;        /* bip32_seed: a derivation path, such as m/44'/0'/0' */
+    struct pl_bytes context; /* wrap and unwrap: authenticated, and not stored in the blob */
+    /* Signed approval files for exactly this call. They name the client key of this pl_hsm. */
+    const struct pl_bytes *approval;
+    size_t approvals;
+    unsigned deadline_ms; /* default: that of the pl_hsm */
+};
+#define PL_HSM_OPTIONS(...)                                                                        \
+    ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})
+
+/* One operation with its inputs. This struct is final: new parameters go into the options. */
+struct pl_hsm_call {
+    enum pl_hsm_op op;
+    struct pl_bytes data, proof;
+    const struct pl_hsm_options *options; /* NULL: all defaults */
+};
+
+/* Receives the result of an asynchronous call, which it must free. It runs once, in the I/O thread,
+ * and delays every other call while it runs. It may start further asynchronous calls; a blocking
+ * call fails there with CALL_BLOCKING. */
+typedef void pl_hsm_done(void *arg, struct pl_hsm_result *result);
+
+/* Performs an operation and waits for it. The key's vaults are tried in order until one can be
+ * reached. `out` may be NULL. Errors: CALL_ARGUMENT, INPUT_SIZE, CALL_QUEUE, NET_*, a vault that
+ * does not satisfy the anchor, or the vault's refusal, such as DENIED or SIGNATURE. */
+PL_API_CHECKED pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                                 struct pl_hsm_result **out);
+/* Starts an operation. `done` is called exactly once if this returns success, and else never. */
+PL_API_CHECKED pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                                   pl_hsm_done *done, void *arg);
+
+/* Performs 1 to PL_HSM_BATCH_MAX calls of one operation, other than derive, rotate, export and
+ * describe, in one request of at most 256 KiB. The result has one item for each call, with its own
+ * error. The approvals and the deadline are those in the options of the first call. */
+PL_API_CHECKED pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls,
+                                   size_t n, struct pl_hsm_result **out);
+/* Starts a batch as pl_hsm_batch() describes it; `done` is called as by pl_hsm_start(). */
+PL_API_CHECKED pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl_hsm_call *calls,
+                                         size_t n, pl_hsm_done *done, void *arg);
+
+/* The functions below are pl_hsm_run() and pl_hsm_start() for one operation each. `options` may be
+ * NULL. */
+
+/* Signs a message, or with options.digest its digest. The result is the 64-byte signature. */
+PL_API_CHECKED pl_err pl_hsm_sign(struct pl_hsm_key *key, const void *message, size_t n,
+                                  const struct pl_hsm_options *options, struct pl_hsm_result **out);
+PL_API_CHECKED pl_err pl_hsm_sign_start(struct pl_hsm_key *key, const void *message, size_t n,
+                                        const struct pl_hsm_options *options, pl_hsm_done *done,
+                                        void *arg);
+/* Has the vault verify a 64-byte signature. SIGNATURE when it does not match. */
+PL_API_CHECKED pl_err pl_hsm_verify(struct pl_hsm_key *key, struct pl_bytes message,
+                                    struct pl_bytes signature,
+                                    const struct pl_hsm_options *options);
+PL_API_CHECKED pl_err pl_hsm_verify_start(struct pl_hsm_key *key, struct pl_bytes message,
+                                          struct pl_bytes signature,
+                                          const struct pl_hsm_options *options, pl_hsm_done *done,
+                                          void *arg);
+/* Encrypts under options.context. The result is the blob. */
+PL_API_CHECKED pl_err pl_hsm_wrap(struct pl_hsm_key *key, const void *plaintext, size_t n,
+                                  const struct pl_hsm_options *options, struct pl_hsm_result **out);
+PL_API_CHECKED pl_err pl_hsm_wrap_start(struct pl_hsm_key *key, const void *plaintext, size_t n,
+                                        const struct pl_hsm_options *options, pl_hsm_done *done,
+                                        void *arg);
+/* Decrypts a blob that was made under options.context. The result is the plaintext. */
+PL_API_CHECKED pl_err pl_hsm_unwrap(struct pl_hsm_key *key, const void *blob, size_t n,
+                                    const struct pl_hsm_options *options,
+                                    struct pl_hsm_result **out);
+PL_API_CHECKED pl_err pl_hsm_unwrap_start(struct pl_hsm_key *key, const void *blob, size_t n,
+                                          const struct pl_hsm_options *options, pl_hsm_done *done,
+                                          void *arg);
+/* Computes HMAC-SHA-256. The result is the 32-byte tag. */
+PL_API_CHECKED pl_err pl_hsm_mac(struct pl_hsm_key *key, const void *message, size_t n,
+                                 const struct pl_hsm_options *options, struct pl_hsm_result **out);
+PL_API_CHECKED pl_err pl_hsm_mac_start(struct pl_hsm_key *key, const void *message, size_t n,
+                                       const struct pl_hsm_options *options, pl_hsm_done *done,
+                                       void *arg);
+/* Has the vault verify a tag of 16 to 32 bytes. MAC_MISMATCH when it does not match. */
+PL_API_CHECKED pl_err pl_hsm_mac_verify(struct pl_hsm_key *key, struct pl_bytes message,
+                                        struct pl_bytes tag, const struct pl_hsm_options *options);
+PL_API_CHECKED pl_err pl_hsm_mac_verify_start(struct pl_hsm_key *key, struct pl_bytes message,
+                                              struct pl_bytes tag,
+                                              const struct pl_hsm_options *options,
+                                              pl_hsm_done *done, void *arg);
+/* Derives the BIP-32 node at `path`. The result is its xpub. */
+PL_API_CHECKED pl_err pl_hsm_derive(struct pl_hsm_key *key, const char *path,
+                                    const struct pl_hsm_options *options,
+                                    struct pl_hsm_result **out);
+PL_API_CHECKED pl_err pl_hsm_derive_start(struct pl_hsm_key *key, const char *path,
+                                          const struct pl_hsm_options *options, pl_hsm_done *done,
+                                          void *arg);
+/* Adds a key version, which new signatures, blobs and tags then use. The result has its number. */
+PL_API_CHECKED pl_err pl_hsm_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                                    struct pl_hsm_result **out);
+/* Returns the raw private bytes of a key that was created exportable. */
+PL_API_CHECKED pl_err pl_hsm_export(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                                    struct pl_hsm_result **out);
+/* Returns the key's state, policy version, versions and public keys as JSON. The result's version
+ * is the newest one. */
+PL_API_CHECKED pl_err pl_hsm_describe(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                                      struct pl_hsm_result **out);
+
+/* ---- State and approvals --------------------------------------------------------------------- */
+
+enum pl_hsm_change {
+    PL_HSM_FREEZE = 1,
+    PL_HSM_UNFREEZE,
+    PL_HSM_DELETE,
+    PL_HSM_RESTORE,
+    PL_HSM_DESTROY,
+};
+/* Changes the key's state at each of its vaults, as pl_keys_freeze() and its relatives do. Blocks.
+ * Only the approvals and the deadline of `options` apply. */
+PL_API_CHECKED pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
+                                        const struct pl_hsm_options *options);
+
+/* Makes the file that approvers sign (`pleiad approval sign`) for exactly this call, or for this
+ * batch when n is above 1. Blocks; the caller must be allowed to read the key's policy. requester:
+ * the 32-byte SPKI hash of the client key that will make the call, or NULL for this pl_hsm's own.
+ * life_s: as in struct pl_approval_order. The result is the file's text. */
+PL_API_CHECKED pl_err pl_hsm_approval_request(struct pl_hsm_key *key,
+                                              const struct pl_hsm_call *calls, size_t n,
+                                              const uint8_t *requester, int64_t life_s,
+                                              struct pl_hsm_result **out);
+
+/* ---- Formats --------------------------------------------------------------------------------- */
+
+enum pl_hsm_format {
+    PL_HSM_RAW = 0,  /* key: the Ed25519 point, or 0x04 || X || Y. Signature: 64 bytes */
+    PL_HSM_DER,      /* key: SubjectPublicKeyInfo (RFC 5280). Signature: ECDSA-Sig-Value */
+    PL_HSM_PEM,      /* key only: PUBLIC KEY (RFC 7468) */
+    PL_HSM_SSH,      /* key: a line of authorized_keys. Signature: OpenSSH's armored SSHSIG */
+    PL_HSM_SSH_WIRE, /* the key or signature blob of RFC 4253 section 6.6, as ssh-agent sends it */
+    PL_HSM_JOSE,     /* key: JWK (RFC 7517). Signature: compact JWS (RFC 7515) with its payload */
+};
+
+/* The public key of options.version, by default the newest. Blocks, and needs the `describe`
+ * permission, unless the handle knows the requested version already. Errors: DESCRIPTOR_KIND for a
+ * symmetric key; FORMAT_TYPE, since SSH defines no secp256k1 keys. */
+PL_API_CHECKED pl_err pl_hsm_public_key(struct pl_hsm_key *key, enum pl_hsm_format format,
+                                        const struct pl_hsm_options *options,
+                                        struct pl_hsm_result **out);
+
+/* Converts a 64-byte signature of this key to PL_HSM_RAW, PL_HSM_DER or PL_HSM_SSH_WIRE. */
+PL_API_CHECKED pl_err pl_hsm_signature_encode(const struct pl_hsm_key *key,
+                                              enum pl_hsm_format format, struct pl_bytes signature,
+                                              struct pl_hsm_result **out);
+
+/* A message that is fed in pieces and then signed or verified in one of the formats. With
+ * PL_HSM_SSH, and with ECDSA in any format but PL_HSM_JOSE, it is hashed here, in constant memory,
+ * and may have any size. Otherwise the vault needs all of it, up to PL_HSM_DATA_MAX bytes. One
+ * thread at a time may use it. */
+struct pl_hsm_message;
+
+/* Begins a message. name_space: the SSHSIG namespace, such as "file"; NULL for the other formats.
+ * signature: empty to sign the message, or else the signature that it is to be verified against.
+ * The key and what `options` points to must outlive the message. Errors: DESCRIPTOR_KIND,
+ * FORMAT_TYPE, CALL_ARGUMENT, SIGNATURE_FORM, SIGNATURE_NAMESPACE. */
+PL_API_CHECKED pl_err pl_hsm_message_new(struct pl_hsm_message **out, struct pl_hsm_key *key,
+                                         enum pl_hsm_format format, const char *name_space,
+                                         struct pl_bytes signature,
+                                         const struct pl_hsm_options *options);
+/* Appends n bytes. INPUT_SIZE as soon as a message that is not hashed here is too large. */
+PL_API_CHECKED pl_err pl_hsm_message_update(struct pl_hsm_message *m, const void *data, size_t n);
+/* Ends the input and returns the call that pl_hsm_message_finish() will make, for
+ * pl_hsm_approval_request(). It borrows from the message. */
+PL_API_CHECKED pl_err pl_hsm_message_call(struct pl_hsm_message *m, struct pl_hsm_call *out);
+/* Ends the input, and signs or verifies. Blocks. The result of signing is the signature in the
+ * message's format. `out` may be NULL. Errors: those of pl_hsm_run(), and SIGNATURE_SIGNER. */
+PL_API_CHECKED pl_err pl_hsm_message_finish(struct pl_hsm_message *m, struct pl_hsm_result **out);
+/* Frees a message. NULL is allowed. */
+PL_API void pl_hsm_message_free(struct pl_hsm_message *m);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
