@@ -38,25 +38,12 @@ pl_err pl_key_type_parse(enum pl_key_type *out, struct pl_span word)
 
 /* ---- Operations ----------------------------------------------------------------------------- */
 
-#define BIT(t) (UINT32_C(1) << PL_KEY_##t)
-enum {
-    TYPES_RAW_SHARE = BIT(RAW_SHARE),
-    TYPES_AES256_GCM = BIT(AES256_GCM),
-    TYPES_HMAC_SHA256 = BIT(HMAC_SHA256),
-    TYPES_BIP32_SEED = BIT(BIP32_SEED),
-    TYPES_SIGNING = BIT(ED25519) | BIT(P256) | BIT(SECP256K1) | BIT(BIP32_SEED),
-    TYPES_WRAPPING = BIT(AES256_GCM) | BIT(WRAPPED_BLOB),
-    /* Not shares, which arrive only inside the channel of whoever split, and not blobs. */
-    TYPES_KEYS = TYPES_SIGNING | BIT(AES256_GCM) | BIT(HMAC_SHA256),
-    TYPES_ALL = (1 << PL_KEY_TYPE_COUNT) - 2,
-};
-
 static const struct pl_op_row ops[PL_OP_COUNT] = {
-    [PL_OP_NONE] = {"none", 0, PL_USAGE_NONE, PL_GIVES_NONE, false, false, PL_EVENT_NONE,
-                    PL_AUDIT_NONE, PL_RULED_NOBODY},
-#define PL_OP(name, word, types_, usage, gives, changes, narrows, event, audit, ruled)             \
-    [PL_OP_##name] = {word,    TYPES_##types_,   PL_USAGE_##usage, PL_GIVES_##gives, changes,      \
-                      narrows, PL_EVENT_##event, PL_AUDIT_##audit, PL_RULED_##ruled},
+    [PL_OP_NONE] = {.word = "none"},
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds, ...)  \
+    [PL_OP_##                                                                                      \
+        name] = {word,    PL_SCOPE_##scope, PL_USAGE_##usage, PL_GIVES_##gives, changes,           \
+                 narrows, PL_EVENT_##event, PL_AUDIT_##audit, PL_RULED_##ruled, PL_BINDS_##binds},
 #include "key/op.def"
 #undef PL_OP
 };
@@ -76,10 +63,7 @@ enum pl_op pl_op_of(struct pl_span word)
     return PL_OP_NONE;
 }
 
-bool pl_op_fits(enum pl_op op, enum pl_key_type type)
-{
-    return (unsigned)type < PL_KEY_TYPE_COUNT && (pl_op_row(op)->types >> type & 1) != 0;
-}
+bool pl_op_is_use(enum pl_op op) { return pl_op_row(op)->binds == PL_BINDS_USE; }
 
 /* ---- States --------------------------------------------------------------------------------- */
 
@@ -134,4 +118,9 @@ pl_err pl_state_next(enum pl_state *out, enum pl_state from, enum pl_event event
     PL_REQUIRE(cell != NO, STATE);
     *out = cell == STAY ? from : (enum pl_state)(cell - TO);
     return PL_OK;
+}
+
+bool pl_op_fits(enum pl_op op, enum pl_key_type type)
+{
+    return type == PL_KEY_RAW_SHARE && (pl_op_row(op)->scope == PL_SCOPE_ALL || op == PL_OP_EXPORT);
 }

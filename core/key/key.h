@@ -46,6 +46,25 @@ enum pl_usage {
     PL_USAGE_UNWRAP,
     PL_USAGE_MAC,
     PL_USAGE_DERIVE,
+    PL_USAGE_MAC_VERIFY,
+};
+
+/* The key types that an operation works on. */
+enum pl_scope {
+    PL_SCOPE_NONE = 0,
+    PL_SCOPE_ALL,
+    PL_SCOPE_KEYS,  /* those that a vault can generate: neither shares nor stored blobs */
+    PL_SCOPE_USAGE, /* those that have a function for its usage, in key/type.h */
+};
+
+/* The parameters that a signed request or approval covers: see struct pl_params. */
+enum pl_binds {
+    PL_BINDS_UNSET = 0, /* no statement can be made or accepted */
+    PL_BINDS_NOTHING,   /* the operation has no parameters */
+    PL_BINDS_CREATION,  /* type and generation; for a typed key also its flags and source */
+    PL_BINDS_DOCUMENT,  /* a policy, a staged profile or a profile's name */
+    PL_BINDS_USE,       /* every member of every item */
+    PL_BINDS_VERSION,   /* the key version, if the request names one */
 };
 
 /* What the answer holds. Whoever asks for more than a receipt must be the connection that gets it:
@@ -93,7 +112,7 @@ enum pl_event {
 
 struct pl_op_row {
     const char *word; /* "mac_verify": in policies and paths; the CLI writes hyphens */
-    uint32_t types;   /* mask of 1 << pl_key_type that it works on */
+    enum pl_scope scope;
     enum pl_usage usage;
     enum pl_gives gives;
     bool changes; /* changes the vault's state beyond its log */
@@ -101,12 +120,16 @@ struct pl_op_row {
     enum pl_event event;
     enum pl_audit audit;
     enum pl_ruled ruled;
+    enum pl_binds binds;
 };
 
 /* Every value answers; out of range is the row of NONE: no types, nobody. */
 const struct pl_op_row *pl_op_row(enum pl_op op);
 enum pl_op pl_op_of(struct pl_span word); /* NONE when there is no such operation */
 bool pl_op_fits(enum pl_op op, enum pl_key_type type);
+/* True for sign, verify, wrap, unwrap, mac, mac_verify and derive: the key is used inside the vault
+ * and nothing but the log and its counters changes. */
+bool pl_op_is_use(enum pl_op op);
 
 /* ---- States --------------------------------------------------------------------------------- */
 

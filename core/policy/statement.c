@@ -39,14 +39,33 @@ bool pl_about_profile(enum pl_op op)
     return op == PL_OP_STAGE || op == PL_OP_PROMOTE || op == PL_OP_RETIRE || op == PL_OP_REVOKE;
 }
 
+/* Whether the parameters that the operation binds are there. */
+static bool has_params(enum pl_op op, const struct pl_params *p)
+{
+    const enum pl_binds binds = pl_op_row(op)->binds;
+    if (binds == PL_BINDS_NOTHING || binds == PL_BINDS_VERSION)
+        return true;
+    if (binds == PL_BINDS_UNSET || !p)
+        return false;
+    const bool typed = binds == PL_BINDS_CREATION && p->type != PL_KEY_RAW_SHARE;
+    return p->summary[0] || !(typed || binds == PL_BINDS_USE);
+}
+
+static bool has_summary(enum pl_op op, const struct pl_params *p)
+{
+    const enum pl_binds binds = pl_op_row(op)->binds;
+    return p && p->summary[0] && binds != PL_BINDS_NOTHING && binds != PL_BINDS_DOCUMENT;
+}
+
 pl_err pl_params_sha256(struct pl_crypto *c, uint8_t out[static 32], enum pl_op op,
                         const struct pl_params *p)
 {
-    uint8_t text[128];
+    uint8_t text[192];
     struct pl_wr w = pl_wr_fixed(text, sizeof(text));
     struct pl_jw j = pl_jw(&w);
+    PL_REQUIRE(has_params(op, p), STATEMENT_PARAMS);
     pl_jw_open(&j, '{');
-    if (changes_policy(op) || pl_about_profile(op)) {
+    if (pl_op_row(op)->binds == PL_BINDS_DOCUMENT || has_summary(op, p)) {
         pl_jw_key(&j, "document_sha256");
         pl_jw_hex(&j, PL_ARR(p->document_sha256));
     }
@@ -130,10 +149,17 @@ static void say_act(struct pl_wr *w, const struct pl_statement_draft *d)
         pl_wr_str(w, ", generation ");
         pl_say_number(w, d->params->generation);
     } else {
-        pl_wr_str(w, pl_about_profile(d->op) ? " a profile of this key" : " this key");
+        pl_wr_str(w, pl_about_profile(d->op) ? " a profile of this key"
+                     : pl_op_is_use(d->op)   ? " with this key"
+                                             : " this key");
     }
     if (pl_about_profile(d->op))
         say_hex(w, ", document ", d->params->document_sha256);
+    if (has_summary(d->op, d->params)) {
+        pl_wr_str(w, " (");
+        pl_wr_bytes(w, pl_span(d->params->summary, strnlen(d->params->summary, PL_PARAMS_SUMMARY)));
+        pl_wr_str(w, ")");
+    }
 }
 
 static void say_request(struct pl_wr *w, const struct pl_statement_draft *d)
@@ -312,10 +338,11 @@ pl_err pl_statement_build(struct pl_wr *out, struct pl_crypto *c,
 {
     PL_TRY(check_draft(d));
     PL_REQUIRE(d->params || !changes_policy(d->op), STATEMENT_FIELD);
-    uint8_t text[PL_STATEMENT_DISPLAY], params[32];
+    uint8_t text[PL_STATEMENT_DISPLAY], params[32] = {0};
     struct pl_wr display = pl_wr_fixed(text, sizeof(text));
     PL_TRY(pl_statement_display(&display, d));
-    PL_TRY(pl_params_sha256(c, params, d->op, d->params));
+    if (d->typ != PL_TYP_GRANT)
+        PL_TRY(pl_params_sha256(c, params, d->op, d->params));
     return write_statement(out, d, params, pl_wr_span(&display), fill);
 }
 

@@ -67,6 +67,7 @@ enum {
     PL_STATEMENT_TARGETS = 32,
     PL_STATEMENT_DISPLAY = 4096, /* a change that takes more words is agreed to in parts */
     PL_PROOF_BYTES = 3 * 1024,   /* of a passkey's proof, decoded; what a signer keeps of a token */
+    PL_PARAMS_SUMMARY = 512,
     PL_NONCE_BYTES = 16,
     PL_GRANT_ID_BYTES = 16,
     PL_HANDLE_BYTES = 16,
@@ -92,6 +93,8 @@ const char *pl_proof_word(enum pl_proof_form f); /* "passkey"; "?" for none */
 /* Parameters that a statement covers. Zeroed: none. Their canonical forms are
  *   common    create: {"generation":G,"op":"create","type":T}
  *             update_policy, stage, promote, retire, revoke: {"document_sha256":H,"op":W}
+ *             create of a typed key: {"document_sha256":H,"generation":0,"op":"create","type":T}
+ *             a use of a typed key; export and rotate with a version: {"document_sha256":H,"op":W}
  *             others: {"op":W}
  *   per vault create: {"commitment":B,"policy_sha256":H,"tag":B} others: {}
  *             create, in a grant: {"policy_sha256":H}
@@ -106,6 +109,9 @@ struct pl_params {
     /* What is the same at all vaults. update_policy: pl_policy_common of the new policy; stage,
      * promote, revoke: SHA-256 of the canonical document that is staged; retire: of the name. */
     uint8_t document_sha256[32];
+    /* Typed keys: the functions of policy/params.h fill this and document_sha256. It is what a
+     * signer reads about the parameters, in printable ASCII without quotes or backslashes. */
+    char summary[PL_PARAMS_SUMMARY];
 };
 
 /* One operation at one vault. */

@@ -8,14 +8,16 @@ TEST(operations_have_unique_words_and_full_rows)
     for (unsigned op = 1; op < PL_OP_COUNT; op++) {
         const struct pl_op_row *row = pl_op_row((enum pl_op)op);
         CHECK(pl_op_of(pl_span_str(row->word)) == op);
-        CHECK(row->types != 0 && row->gives != PL_GIVES_NONE && row->event != PL_EVENT_NONE);
+        CHECK(row->scope != PL_SCOPE_NONE && row->binds != PL_BINDS_UNSET);
+        CHECK(row->gives != PL_GIVES_NONE && row->event != PL_EVENT_NONE);
         CHECK(row->audit != PL_AUDIT_NONE && row->ruled != PL_RULED_NOBODY);
         CHECK(row->gives != PL_GIVES_MATERIAL || row->audit == PL_AUDIT_RELEASE);
         CHECK(!row->narrows || row->changes);
     }
     CHECK(pl_op_of(PL_LIT("mac-verify")) == PL_OP_NONE);
     CHECK(pl_op_row((enum pl_op)1000)->ruled == PL_RULED_NOBODY);
-    CHECK(pl_op_fits(PL_OP_EXPORT, PL_KEY_RAW_SHARE) && !pl_op_fits(PL_OP_EXPORT, PL_KEY_ED25519));
+    CHECK(pl_op_fits(PL_OP_EXPORT, PL_KEY_RAW_SHARE) &&
+          !pl_op_fits(PL_OP_EXPORT, PL_KEY_WRAPPED_BLOB));
     CHECK(pl_op_fits(PL_OP_SIGN, PL_KEY_ED25519) && !pl_op_fits(PL_OP_SIGN, PL_KEY_AES256_GCM));
     CHECK(!pl_op_fits(PL_OP_IMPORT, PL_KEY_RAW_SHARE) && !pl_op_fits(PL_OP_SIGN, PL_KEY_NONE));
 }
@@ -27,7 +29,6 @@ TEST(only_export_of_shares_is_a_use_that_releases)
         bool use = row->usage != PL_USAGE_NONE && row->gives == PL_GIVES_MATERIAL;
         CHECK(use == (op == PL_OP_EXPORT));
     }
-    CHECK(pl_op_row(PL_OP_EXPORT)->types == 1u << PL_KEY_RAW_SHARE);
 }
 
 TEST(types_of_later_builds_are_refused_by_name)

@@ -204,6 +204,7 @@ TEST(only_changes_with_a_receipt_may_pass_a_relay)
     for (unsigned op = 1; op < PL_OP_COUNT; op++) {
         struct pl_act act = op == PL_OP_CREATE ? create_act('a') : export_act('a');
         act.op = (enum pl_op)op;
+        act.params.summary[0] = pl_op_is_use(act.op) ? 'x' : 0;
         struct pl_wr w = request(&act, "a", signer, &key);
         struct pl_statement s;
         CHECK_OK(pl_statement_verify(c, &s, pl_wr_span(&w), NULL));

@@ -1,0 +1,43 @@
+/* The parameters of operations on typed keys, as statements and sealed imports bind them. Clients
+ * and vaults call the same functions, so that they cannot differ.
+ *
+ * Each pl_params_of_*() sets document_sha256 and summary and leaves the other members of *out
+ * alone. An approval file needs only those two, never the data.
+ */
+#ifndef PL_POLICY_PARAMS_H
+#define PL_POLICY_PARAMS_H
+
+#include "api/api.h"
+#include "policy/statement.h"
+
+/* For sign, verify, wrap, unwrap, mac, mac_verify and derive: n items, one for a single request.
+ * Covers every member but the statements. */
+PL_CHECKED pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out,
+                                   const struct pl_api_use *items, size_t n);
+/* For export with `version` and rotate with `min_version`. Without that member, these operations
+ * have no parameters: pass 0, or do not call it. */
+PL_CHECKED pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *out, enum pl_op op,
+                                       uint64_t version);
+/* For a request or approval of the creation of a typed key: covers its flags and where its material
+ * comes from. The caller sets type, commitment and policy_sha256. Grants do not need it. */
+PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
+                                      const struct pl_api_create *m);
+
+/* What a use works on: its digest if it has one, and otherwise the SHA-256 of its data. */
+PL_CHECKED pl_err pl_use_input_sha256(struct pl_crypto *c, uint8_t out[static 32],
+                                      const struct pl_api_use *item);
+
+/* HPKE's info and associated data for a sealed import:
+ *   info  "pleiad import 1" || vault_id || be64 not_after
+ *   aad   import_id || policy_sha256 || commitment || exportable || fault_check || type
+ * The flags are one byte each, an absent commitment is 32 zeros, and policy_sha256 is that of the
+ * canonical policy at this vault. Of `m`, only commitment, the flags and type are read. */
+struct pl_import_binding {
+    uint8_t info[15 + 32 + 8], aad[16 + 32 + 32 + 2 + 32];
+    size_t aad_n;
+};
+void pl_import_bind(struct pl_import_binding *out, const uint8_t vault_id[static 32],
+                    const struct pl_api_sealed_key *sealed, const struct pl_api_create *m,
+                    const uint8_t policy_sha256[static 32]);
+
+#endif
