@@ -50,6 +50,9 @@ void pl_crypto_free(struct pl_crypto *c)
 {
     if (!c)
         return;
+    if (c->secp256k1)
+        c->secp256k1_free(c->secp256k1);
+    EC_KEY_free(c->spare_signer);
     BN_CTX_free(c->bn);
     EVP_MAC_CTX_free(c->mac);
     EVP_CIPHER_CTX_free(c->cipher);
@@ -62,6 +65,13 @@ void pl_crypto_free(struct pl_crypto *c)
     EVP_MD_free(c->sha384);
     EVP_MD_free(c->sha256);
     free(c);
+}
+
+/* Not instrumented: AddressSanitizer would move the array off the real stack. */
+__attribute__((noinline, no_sanitize_address)) void pl_crypto_clear_stack(void)
+{
+    uint8_t below[16384];
+    pl_wipe(below, sizeof(below));
 }
 
 static pl_err digest(struct pl_crypto *c, const EVP_MD *md, uint8_t *out,
@@ -139,12 +149,26 @@ pl_err pl_hkdf(struct pl_crypto *c, uint8_t *out, size_t out_n, struct pl_span i
     return e;
 }
 
-static bool gcm_start(struct pl_crypto *c, int seal, const uint8_t *key, const uint8_t *iv,
-                      struct pl_span aad)
+static bool gcm_init(struct pl_crypto *c, int seal, const struct pl_gcm_params *p)
+{
+    if (p->iv.n == PL_GCM_IV_BYTES)
+        return EVP_CipherInit_ex2(c->cipher, c->gcm, p->key, p->iv.p, seal, NULL) == 1;
+    return p->iv.n <= INT32_MAX &&
+           EVP_CipherInit_ex2(c->cipher, c->gcm, NULL, NULL, seal, NULL) == 1 &&
+           EVP_CIPHER_CTX_ctrl(c->cipher, EVP_CTRL_AEAD_SET_IVLEN, (int)p->iv.n, NULL) == 1 &&
+           EVP_CipherInit_ex2(c->cipher, NULL, p->key, p->iv.p, seal, NULL) == 1;
+}
+
+static bool gcm_aad(struct pl_crypto *c, struct pl_span aad)
 {
     int n;
-    return aad.n <= INT32_MAX && EVP_CipherInit_ex2(c->cipher, c->gcm, key, iv, seal, NULL) == 1 &&
+    return aad.n <= INT32_MAX &&
            (aad.n == 0 || EVP_CipherUpdate(c->cipher, NULL, &n, aad.p, (int)aad.n) == 1);
+}
+
+static bool gcm_start(struct pl_crypto *c, int seal, const struct pl_gcm_params *p)
+{
+    return gcm_init(c, seal, p) && gcm_aad(c, p->aad[0]) && gcm_aad(c, p->aad[1]);
 }
 
 static bool gcm_run(struct pl_crypto *c, uint8_t *out, struct pl_span in)
@@ -155,12 +179,12 @@ static bool gcm_run(struct pl_crypto *c, uint8_t *out, struct pl_span in)
            (size_t)n == in.n;
 }
 
-pl_err pl_gcm_seal(struct pl_crypto *c, uint8_t *out, const uint8_t key[static PL_AES_KEY_BYTES],
-                   const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad, struct pl_span in)
+pl_err pl_gcm_encrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_params *p,
+                      struct pl_span in)
 {
     int n;
     uint8_t end[16], *tag = out + in.n;
-    bool ok = gcm_start(c, 1, key, iv, aad) && gcm_run(c, out, in) &&
+    bool ok = gcm_start(c, 1, p) && gcm_run(c, out, in) &&
               EVP_CipherFinal_ex(c->cipher, end, &n) == 1 &&
               EVP_CIPHER_CTX_ctrl(c->cipher, EVP_CTRL_AEAD_GET_TAG, PL_GCM_TAG_BYTES, tag) == 1;
     if (!ok)
@@ -170,15 +194,15 @@ pl_err pl_gcm_seal(struct pl_crypto *c, uint8_t *out, const uint8_t key[static P
     return PL_OK;
 }
 
-pl_err pl_gcm_open(struct pl_crypto *c, uint8_t *out, const uint8_t key[static PL_AES_KEY_BYTES],
-                   const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad, struct pl_span in)
+pl_err pl_gcm_decrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_params *p,
+                      struct pl_span in)
 {
     int n;
     uint8_t end[16], tag[PL_GCM_TAG_BYTES];
     PL_REQUIRE(in.n >= sizeof(tag), DECRYPT);
     in.n -= sizeof(tag);
     memcpy(tag, in.p + in.n, sizeof(tag));
-    bool ok = gcm_start(c, 0, key, iv, aad) && gcm_run(c, out, in) &&
+    bool ok = gcm_start(c, 0, p) && gcm_run(c, out, in) &&
               EVP_CIPHER_CTX_ctrl(c->cipher, EVP_CTRL_AEAD_SET_TAG, PL_GCM_TAG_BYTES, tag) == 1;
     bool authentic = ok && EVP_CipherFinal_ex(c->cipher, end, &n) == 1;
     if (!authentic)
@@ -187,6 +211,20 @@ pl_err pl_gcm_open(struct pl_crypto *c, uint8_t *out, const uint8_t key[static P
     PL_REQUIRE(ok, CRYPTO_FAILED);
     PL_REQUIRE(authentic, DECRYPT);
     return PL_OK;
+}
+
+pl_err pl_gcm_seal(struct pl_crypto *c, uint8_t *out, const uint8_t key[static PL_AES_KEY_BYTES],
+                   const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad, struct pl_span in)
+{
+    const struct pl_gcm_params p = {.key = key, .iv = pl_span(iv, PL_GCM_IV_BYTES), .aad = {aad}};
+    return pl_gcm_encrypt(c, out, &p, in);
+}
+
+pl_err pl_gcm_open(struct pl_crypto *c, uint8_t *out, const uint8_t key[static PL_AES_KEY_BYTES],
+                   const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad, struct pl_span in)
+{
+    const struct pl_gcm_params p = {.key = key, .iv = pl_span(iv, PL_GCM_IV_BYTES), .aad = {aad}};
+    return pl_gcm_decrypt(c, out, &p, in);
 }
 
 pl_err pl_aes_block(struct pl_crypto *c, uint8_t out[static PL_AES_BLOCK_BYTES],

@@ -35,6 +35,9 @@ struct pl_crypto; /* one thread's fetched algorithms and kept contexts */
 PL_CHECKED pl_err pl_crypto_new(struct pl_crypto **out);
 void pl_crypto_free(struct pl_crypto *c); /* NULL allowed */
 
+/* Zeroes the 16 KiB of stack below the caller, where the libraries leave copies of keys. */
+void pl_crypto_clear_stack(void);
+
 /* Hashes over the concatenation of n parts. */
 PL_CHECKED pl_err pl_sha256(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                             const struct pl_span *parts, size_t n);
@@ -65,6 +68,16 @@ PL_CHECKED pl_err pl_gcm_open(struct pl_crypto *c, uint8_t *out,
                               const uint8_t key[static PL_AES_KEY_BYTES],
                               const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad,
                               struct pl_span in);
+
+/* The same with an IV of 1 to 128 bytes, and AAD that is the concatenation of two parts. */
+struct pl_gcm_params {
+    const uint8_t *key; /* PL_AES_KEY_BYTES */
+    struct pl_span iv, aad[2];
+};
+PL_CHECKED pl_err pl_gcm_encrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_params *p,
+                                 struct pl_span in);
+PL_CHECKED pl_err pl_gcm_decrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_params *p,
+                                 struct pl_span in);
 
 /* One block of AES-256 (FIPS 197), enciphered, or deciphered when `back`: a permutation of 16
  * bytes, under which equal blocks come out equal. For texts there is GCM. */

@@ -21,6 +21,10 @@ struct pl_crypto {
     EVP_CIPHER_CTX *cipher;
     EVP_MAC_CTX *mac;
     BN_CTX *bn;
+    EC_KEY *spare_signer; /* has the group but no private key; saves copying the group */
+    /* Set on first use, so that only programs that use libsecp256k1 link and start it. */
+    struct secp256k1_context_struct *secp256k1;
+    void (*secp256k1_free)(struct secp256k1_context_struct *);
 };
 
 #endif

@@ -1,4 +1,5 @@
 #include "crypto/internal.h"
+#include "crypto/signer.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -38,6 +39,19 @@ pl_err pl_ed25519_sign(uint8_t out[static PL_ED25519_SIG_BYTES],
         return PL_FAIL(CRYPTO_FAILED);
     }
     return PL_OK;
+}
+
+pl_err pl_ed25519_pair_sign(uint8_t out[static PL_ED25519_SIG_BYTES],
+                            const uint8_t pair[static PL_ED25519_PAIR_BYTES],
+                            struct pl_span message)
+{
+    PL_REQUIRE(crypto_sign_detached(out, NULL, message.p, message.n, pair) == 0, CRYPTO_FAILED);
+    return PL_OK;
+}
+
+bool pl_ed25519_on_curve(const uint8_t pub[static PL_ED25519_PUB_BYTES])
+{
+    return crypto_core_ed25519_is_valid_point(pub) == 1;
 }
 
 pl_err pl_ed25519_verify(const uint8_t pub[static PL_ED25519_PUB_BYTES], struct pl_span message,

@@ -1,8 +1,10 @@
 #include "crypto/internal.h"
+#include "crypto/signer.h"
 
 #include <string.h>
 
 static void free_bn(BIGNUM **b) { BN_clear_free(*b); }
+static void free_bn_ctx(BN_CTX **b) { BN_CTX_free(*b); }
 static void free_point(EC_POINT **p) { EC_POINT_free(*p); }
 static void free_key(EC_KEY **k) { EC_KEY_free(*k); }
 static void free_sig(ECDSA_SIG **s) { ECDSA_SIG_free(*s); }
@@ -27,10 +29,12 @@ pl_err pl_p256_make(struct pl_crypto *c, uint8_t out_priv[static PL_P256_PRIV_BY
     BIGNUM *d PL_CLEANUP(free_bn) = BN_secure_new();
     BIGNUM *wide PL_CLEANUP(free_bn) = BN_secure_new();
     BIGNUM *limit PL_CLEANUP(free_bn) = BN_dup(EC_GROUP_get0_order(c->group));
-    PL_REQUIRE(d && wide && limit && BN_bin2bn(seed, PL_P256_SEED_BYTES, wide), NO_MEMORY);
+    /* Not c->bn: a kept context would keep the remainder, which is the key minus one. */
+    BN_CTX *bn PL_CLEANUP(free_bn_ctx) = BN_CTX_secure_new();
+    PL_REQUIRE(d && wide && limit && bn && BN_bin2bn(seed, PL_P256_SEED_BYTES, wide), NO_MEMORY);
     BN_set_flags(wide, BN_FLG_CONSTTIME);
     BN_set_flags(d, BN_FLG_CONSTTIME);
-    PL_REQUIRE(BN_sub_word(limit, 1) == 1 && BN_mod(d, wide, limit, c->bn) == 1, CRYPTO_FAILED);
+    PL_REQUIRE(BN_sub_word(limit, 1) == 1 && BN_mod(d, wide, limit, bn) == 1, CRYPTO_FAILED);
     PL_REQUIRE(BN_add_word(d, 1) == 1, CRYPTO_FAILED);
     PL_TRY(public_of(c, out_pub, d));
     PL_REQUIRE(BN_bn2binpad(d, out_priv, PL_P256_PRIV_BYTES) == PL_P256_PRIV_BYTES, CRYPTO_FAILED);
@@ -61,6 +65,46 @@ static pl_err raw_signature(uint8_t *out, const ECDSA_SIG *s)
     PL_REQUIRE(BN_bn2binpad(r, out, 32) == 32 && BN_bn2binpad(t, out + 32, 32) == 32,
                CRYPTO_FAILED);
     return PL_OK;
+}
+
+/* A signer is an EC_KEY. */
+pl_err pl_p256_signer_new(struct pl_crypto *c, struct pl_p256_signer **out,
+                          const uint8_t priv[static PL_P256_PRIV_BYTES])
+{
+    *out = NULL;
+    BIGNUM *d PL_CLEANUP(free_bn) = BN_secure_new();
+    PL_TRY(scalar(c, d, priv));
+    EC_KEY *k PL_CLEANUP(free_key) = c->spare_signer;
+    c->spare_signer = NULL;
+    if (!k) {
+        k = EC_KEY_new();
+        PL_REQUIRE(k && EC_KEY_set_group(k, c->group) == 1, CRYPTO_FAILED);
+    }
+    PL_REQUIRE(EC_KEY_set_private_key(k, d) == 1, CRYPTO_FAILED);
+    *out = (struct pl_p256_signer *)k;
+    k = NULL;
+    return PL_OK;
+}
+
+pl_err pl_p256_signer_sign(struct pl_p256_signer *signer, uint8_t out[static PL_P256_SIG_BYTES],
+                           const uint8_t digest[static PL_SHA256_BYTES])
+{
+    ECDSA_SIG *s PL_CLEANUP(free_sig) = ECDSA_do_sign(digest, PL_SHA256_BYTES, (EC_KEY *)signer);
+    PL_REQUIRE(s, CRYPTO_FAILED);
+    return raw_signature(out, s);
+}
+
+void pl_p256_signer_free(struct pl_crypto *c, struct pl_p256_signer *signer)
+{
+    EC_KEY *k = (EC_KEY *)signer;
+    if (!k)
+        return;
+    /* Setting NULL clears the key, but not in every OpenSSL 3.0 release: check that it did. */
+    (void)EC_KEY_set_private_key(k, NULL);
+    if (c->spare_signer || EC_KEY_get0_private_key(k))
+        EC_KEY_free(k);
+    else
+        c->spare_signer = k;
 }
 
 pl_err pl_p256_sign(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
@@ -95,6 +139,12 @@ static EC_KEY *public_key(struct pl_crypto *c, const uint8_t *pub)
     return NULL;
 }
 
+bool pl_p256_on_curve(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES])
+{
+    EC_KEY *k PL_CLEANUP(free_key) = public_key(c, pub);
+    return k != NULL;
+}
+
 pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES],
                       const uint8_t digest[static PL_SHA256_BYTES],
                       const uint8_t sig[static PL_P256_SIG_BYTES])
@@ -127,8 +177,11 @@ pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_spa
 
 void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES])
 {
-    size_t o = pl_der_open(w, PL_DER_SEQ);
-    pl_der_put_uint(w, pl_span(sig, 32));
-    pl_der_put_uint(w, pl_span(sig + 32, 32));
-    pl_der_close(w, o);
+    uint8_t room[PL_ECDSA_DER_MAX + 16]; /* an open element takes more than its final size */
+    struct pl_wr der = pl_wr_fixed(room, sizeof(room));
+    size_t o = pl_der_open(&der, PL_DER_SEQ);
+    pl_der_put_uint(&der, pl_span(sig, 32));
+    pl_der_put_uint(&der, pl_span(sig + 32, 32));
+    pl_der_close(&der, o);
+    pl_wr_bytes(w, pl_wr_span(&der));
 }

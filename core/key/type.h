@@ -103,6 +103,7 @@ struct pl_type_functions {
     pl_err (*derive)(struct pl_open_key *k, struct pl_key_material *out, struct pl_span path,
                      enum pl_key_type as);
     pl_err (*xpub)(struct pl_open_key *k, char *out, struct pl_span path);
+    void (*close)(struct pl_open_key *k); /* releases what a library holds, if anything */
     enum pl_curve curve; /* of the first public bytes, for pl_curve_spki(); NONE if symmetric */
 };
 

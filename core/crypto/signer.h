@@ -1,0 +1,27 @@
+/* Ed25519 and P-256 for many signatures with one key. Unlike pl_ed25519_sign() and pl_p256_sign(),
+ * these neither recompute the public key nor verify their result. */
+#ifndef PL_CRYPTO_SIGNER_H
+#define PL_CRYPTO_SIGNER_H
+
+#include "crypto/crypto.h"
+
+/* `pair` is seed || public key. Signing with any other public half reveals the private key. */
+enum { PL_ED25519_PAIR_BYTES = PL_ED25519_SEED_BYTES + PL_ED25519_PUB_BYTES };
+PL_CHECKED pl_err pl_ed25519_pair_sign(uint8_t out[static PL_ED25519_SIG_BYTES],
+                                       const uint8_t pair[static PL_ED25519_PAIR_BYTES],
+                                       struct pl_span message);
+/* True for the canonical encoding of a point of prime order. */
+bool pl_ed25519_on_curve(const uint8_t pub[static PL_ED25519_PUB_BYTES]);
+
+/* OpenSSL's copy of a private key, until pl_p256_signer_free() wipes it. */
+struct pl_p256_signer;
+/* KEY_FORMAT when the scalar is out of range. */
+PL_CHECKED pl_err pl_p256_signer_new(struct pl_crypto *c, struct pl_p256_signer **out,
+                                     const uint8_t priv[static PL_P256_PRIV_BYTES]);
+PL_CHECKED pl_err pl_p256_signer_sign(struct pl_p256_signer *signer,
+                                      uint8_t out[static PL_P256_SIG_BYTES],
+                                      const uint8_t digest[static PL_SHA256_BYTES]);
+void pl_p256_signer_free(struct pl_crypto *c, struct pl_p256_signer *signer); /* NULL allowed */
+bool pl_p256_on_curve(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES]);
+
+#endif
