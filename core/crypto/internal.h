@@ -25,6 +25,7 @@ struct pl_crypto {
     /* Set on first use, so that only programs that use libsecp256k1 link and start it. */
     struct secp256k1_context_struct *secp256k1;
     void (*secp256k1_free)(struct secp256k1_context_struct *);
+    bool secp256k1_blinded;
 };
 
 #endif

@@ -1,7 +1,6 @@
 #include "crypto/internal.h"
 #include "crypto/secp256k1.h"
 
-#include <openssl/rand.h>
 #include <openssl/ripemd.h>
 #include <secp256k1.h>
 #include <secp256k1_extrakeys.h>
@@ -11,22 +10,26 @@
 
 _Static_assert(sizeof(secp256k1_keypair) == PL_BIP340_PAIR_BYTES, "a pair is a secp256k1_keypair");
 
-/* Only multiplying the generator by a secret needs a context; its blinding changes no result. */
-static pl_err start(struct pl_crypto *c)
+/* Whether a secret scalar is valid is public: the caller reports it. */
+static bool succeeded(int result)
 {
-    uint8_t blinding[32];
-    if (c->secp256k1)
-        return PL_OK;
-    PL_REQUIRE(RAND_priv_bytes(blinding, sizeof(blinding)) == 1, ENTROPY);
-    secp256k1_context *context = secp256k1_context_create(SECP256K1_CONTEXT_NONE);
-    const bool ok = context && secp256k1_context_randomize(context, blinding) == 1;
-    pl_wipe(blinding, sizeof(blinding));
-    if (!ok) {
-        secp256k1_context_destroy(context);
-        return PL_FAIL(CRYPTO_INIT);
+    pl_ct_declassify(&result, sizeof(result));
+    return result == 1;
+}
+
+/* Only multiplying the generator by a secret needs a context. The first entropy that a signature
+ * brings also blinds that multiplication, which changes no result. */
+static pl_err start(struct pl_crypto *c, const uint8_t *entropy)
+{
+    if (!c->secp256k1) {
+        c->secp256k1 = secp256k1_context_create(SECP256K1_CONTEXT_NONE);
+        c->secp256k1_free = secp256k1_context_destroy;
+        PL_REQUIRE(c->secp256k1, CRYPTO_INIT);
     }
-    c->secp256k1 = context;
-    c->secp256k1_free = secp256k1_context_destroy;
+    if (entropy && !c->secp256k1_blinded) {
+        PL_REQUIRE(succeeded(secp256k1_context_randomize(c->secp256k1, entropy)), CRYPTO_INIT);
+        c->secp256k1_blinded = true;
+    }
     return PL_OK;
 }
 
@@ -47,18 +50,11 @@ static void write_point(uint8_t *out, const secp256k1_pubkey *point)
     memcpy(out, sec1 + 1, PL_SECP256K1_PUB_BYTES);
 }
 
-/* Whether a secret scalar is valid is public: the caller reports it. */
-static bool succeeded(int result)
-{
-    pl_ct_declassify(&result, sizeof(result));
-    return result == 1;
-}
-
 pl_err pl_secp256k1_public(struct pl_crypto *c, uint8_t out[static 64],
                            const uint8_t priv[static 32])
 {
     secp256k1_pubkey point;
-    PL_TRY(start(c));
+    PL_TRY(start(c, NULL));
     PL_REQUIRE(succeeded(secp256k1_ec_pubkey_create(c->secp256k1, &point, priv)), KEY_VALUE);
     write_point(out, &point);
     return PL_OK;
@@ -74,7 +70,7 @@ pl_err pl_secp256k1_sign(struct pl_crypto *c, uint8_t out[static 64], const uint
                          const uint8_t digest[static 32], const uint8_t *entropy)
 {
     secp256k1_ecdsa_signature sig;
-    PL_TRY(start(c));
+    PL_TRY(start(c, entropy));
     PL_REQUIRE(succeeded(secp256k1_ecdsa_sign(c->secp256k1, &sig, digest, priv, NULL, entropy)),
                KEY_VALUE);
     (void)secp256k1_ecdsa_signature_serialize_compact(c->secp256k1, out, &sig); /* cannot fail */
@@ -96,7 +92,7 @@ pl_err pl_secp256k1_verify(const uint8_t pub[static 64], const uint8_t digest[st
 pl_err pl_bip340_pair(struct pl_crypto *c, uint8_t out[static PL_BIP340_PAIR_BYTES],
                       const uint8_t priv[static 32])
 {
-    PL_TRY(start(c));
+    PL_TRY(start(c, NULL));
     PL_REQUIRE(succeeded(secp256k1_keypair_create(c->secp256k1, (secp256k1_keypair *)out, priv)),
                KEY_VALUE);
     return PL_OK;
@@ -108,7 +104,7 @@ pl_err pl_bip340_sign(struct pl_crypto *c, uint8_t out[static 64],
 {
     uint8_t aux_rand[32] = {0};
     secp256k1_schnorrsig_extraparams params = SECP256K1_SCHNORRSIG_EXTRAPARAMS_INIT;
-    PL_TRY(start(c));
+    PL_TRY(start(c, aux));
     if (aux)
         memcpy(aux_rand, aux, sizeof(aux_rand));
     params.ndata = aux_rand;

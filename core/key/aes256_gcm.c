@@ -32,7 +32,7 @@ static pl_err generate(struct pl_crypto *c, struct pl_key_material *out, const u
     return import(c, out, pl_span(entropy, PL_AES_KEY_BYTES));
 }
 
-/* The first part of out->aad starts with the blob's header. */
+/* Also leaves the blob's header at the start of the cached AAD. */
 static pl_err blob_params(struct pl_open_key *k, struct pl_gcm_params *out,
                           const struct pl_blob_binding *binding, const uint8_t *iv)
 {
@@ -61,9 +61,9 @@ static pl_err decrypt(struct pl_open_key *k, uint8_t *out, const struct pl_gcm_p
 static pl_err wrap(struct pl_open_key *k, uint8_t *out, const struct pl_blob_binding *binding,
                    const uint8_t *iv, struct pl_span plain)
 {
-    struct pl_gcm_params params;
+    struct pl_gcm_params params = {0};
     PL_TRY(blob_params(k, &params, binding, iv));
-    memcpy(out, params.aad[0].p, HEADER_BYTES);
+    memcpy(out, PL_KEY_CACHE(struct cache, k)->aad, HEADER_BYTES);
     memcpy(out + HEADER_BYTES, iv, PL_GCM_IV_BYTES);
     return pl_gcm_encrypt(k->crypto, out + CIPHERTEXT_AT, &params, plain);
 }
@@ -81,7 +81,7 @@ pl_err pl_blob_version(uint32_t *out, struct pl_span blob)
 static pl_err unwrap(struct pl_open_key *k, uint8_t *out, const struct pl_blob_binding *binding,
                      struct pl_span blob)
 {
-    struct pl_gcm_params params;
+    struct pl_gcm_params params = {0};
     uint32_t version;
     PL_TRY(pl_blob_version(&version, blob));
     PL_REQUIRE(version == binding->version, BLOB_CONTEXT);
