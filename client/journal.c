@@ -32,7 +32,8 @@ bool pl_file_there(const char *path)
 pl_err pl_journal_lock(int fd, const char *path)
 {
     struct stat held, there;
-    PL_REQUIRE(flock(fd, LOCK_EX | LOCK_NB) == 0, DESCRIPTOR_BUSY);
+    PL_REQUIRE(flock(fd, LOCK_EX | LOCK_NB) == 0 || (errno == ENOSYS && pl_library_os()),
+               DESCRIPTOR_BUSY);
     PL_REQUIRE(fstat(fd, &held) == 0 && lstat(path, &there) == 0, DESCRIPTOR_BUSY);
     PL_REQUIRE(held.st_ino == there.st_ino, DESCRIPTOR_BUSY); /* another's, since it was opened */
     return PL_OK;

@@ -27,6 +27,8 @@ static int64_t read_ns(clockid_t clock)
 }
 
 int64_t pl_clock_mono_ns(void) { return read_ns(CLOCK_MONOTONIC); }
-int64_t pl_clock_cpu_ns(void) { return read_ns(CLOCK_THREAD_CPUTIME_ID); }
+
+/* Gramine answers with wall time, which would count waiting as work. */
+int64_t pl_clock_cpu_ns(void) { return pl_library_os() ? 0 : read_ns(CLOCK_THREAD_CPUTIME_ID); }
 
 int64_t pl_clock_mono_ms(void) { return pl_clock_mono_ns() / 1000000; }

@@ -156,8 +156,20 @@ static pl_err write_new(const char *path, struct pl_span bytes, unsigned mode)
     return e == PL_OK ? e : drop(path, e);
 }
 
+/* Gramine ignores fsync on a directory. Syncing the file after it was created or renamed makes
+ * ext4, XFS and Btrfs commit its name too. */
+static pl_err sync_name(const char *path)
+{
+    PL_CLEANUP(close_fd) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT)
+        return PL_OK;
+    return fd >= 0 && fsync(fd) == 0 ? PL_OK : pl_file_err(errno);
+}
+
 pl_err pl_folder_sync(const char *path)
 {
+    if (pl_library_os())
+        PL_TRY(sync_name(path));
     char folder[PATH_MAX];
     const char *slash = strrchr(path, '/');
     size_t n = slash == path ? 1 : slash ? (size_t)(slash - path) : 0;
@@ -169,13 +181,26 @@ pl_err pl_folder_sync(const char *path)
     return PL_OK;
 }
 
+/* Gramine has neither renameat2 nor link, so another process could create `to` between the check
+ * and the rename. Reserving the name first would leave an empty file after a crash. */
+static int move_if_absent(const char *from, const char *to)
+{
+    struct stat st;
+    if (lstat(to, &st) != 0)
+        return errno == ENOENT ? rename(from, to) : -1;
+    errno = EEXIST;
+    return -1;
+}
+
 static int move_new(const char *from, const char *to)
 {
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
         return 0;
     if (errno != EINVAL && errno != ENOSYS)
         return -1;
-    return link(from, to) == 0 ? unlink(from) : -1; /* file systems without the flag */
+    if (link(from, to) == 0) /* file systems without the flag */
+        return unlink(from);
+    return errno == ENOSYS && pl_library_os() ? move_if_absent(from, to) : -1;
 }
 
 pl_err pl_file_move(const char *from, const char *to)

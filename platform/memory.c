@@ -1,5 +1,6 @@
 #include "platform/platform.h"
 
+#include <errno.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -10,11 +11,18 @@ static size_t page(void)
     return (size_t)n;
 }
 
+/* Gramine has neither advice. It writes no core dumps; a forked child keeps a copy, in an enclave
+ * of the same measurement. */
+static bool advise(uint8_t *base, size_t size, int advice)
+{
+    return madvise(base, size, advice) == 0 || (errno == ENOSYS && pl_library_os());
+}
+
 /* The part between the guard pages: usable, locked, private to this process and its running. */
 static bool prepare(uint8_t *base, size_t size)
 {
     return mprotect(base, size, PROT_READ | PROT_WRITE) == 0 && mlock(base, size) == 0 &&
-           madvise(base, size, MADV_DONTDUMP) == 0 && madvise(base, size, MADV_WIPEONFORK) == 0;
+           advise(base, size, MADV_DONTDUMP) && advise(base, size, MADV_WIPEONFORK);
 }
 
 pl_err pl_locked_map(struct pl_locked *out, size_t size)

@@ -31,11 +31,15 @@ PL_CHECKED pl_err pl_clock_wall(int64_t *out_s);
 struct pl_interval pl_clock_about(int64_t skew_s);
 /* Since some moment in the past; never goes back; stands still while the machine sleeps. */
 int64_t pl_clock_mono_ms(void);
-int64_t pl_clock_cpu_ns(void); /* processor time of this thread */
+int64_t pl_clock_cpu_ns(void); /* processor time of this thread; always 0 in a library OS */
 int64_t pl_clock_mono_ns(void);
 
+/* Returns true inside a library OS (Gramine), which emulates Linux and lacks some of its calls.
+ * The functions of this header adapt by themselves; docs/HARDWARE.md lists the differences. */
+bool pl_library_os(void);
+
 /* Not dumpable, not traceable by its own user, no core file, no new privileges by exec. HARDEN on
- * failure. An exec resets all but the last. */
+ * failure. An exec resets all but the last. A library OS has no prctl and needs none. */
 PL_CHECKED pl_err pl_process_harden(void);
 
 /* The code that fits an errno of a file operation: FILE_MISSING, FILE_EXISTS, FILE_ACCESS,

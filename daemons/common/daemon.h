@@ -5,6 +5,8 @@
 #include "base/base.h"
 #include "platform/trust/trust.h"
 
+#include <poll.h>
+
 /* ---- options: `--name value` only; secrets never -----------------------------------------------
  */
 
@@ -39,6 +41,9 @@ const char *pl_num(uint64_t n);
 /* Blocks SIGTERM, SIGINT and SIGHUP in all threads to come, ignores SIGPIPE, and returns a
  * descriptor that is readable when one arrived. -1 on failure. */
 int pl_daemon_signals(void);
+/* poll(2) for the main loop, which must wait here for that descriptor to work under Gramine. A
+ * negative timeout counts as 0. */
+int pl_daemon_poll(struct pollfd *fds, size_t n, int64_t timeout_ms);
 /* Reads a folder of collateral again, and says what came of it when there is something to say. */
 void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
                      struct pl_interval now);

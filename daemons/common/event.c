@@ -1,11 +1,9 @@
 #include "daemons/common/daemon.h"
 #include "platform/platform.h"
 
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <unistd.h>
 
 enum { EVENT_MAX = 4096 };
@@ -68,25 +66,6 @@ void pl_event_error(const char *event, const char *what, pl_err e)
     snprintf(site, sizeof(site), "%s:%d", e ? e->file : "", e ? e->line : 0);
     pl_event(PL_LOG_ERROR, event, "what", what ? what : "", "code", pl_code_name(c), "text",
              pl_code_text(c), "site", site, NULL);
-}
-
-int pl_daemon_signals(void)
-{
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGTERM);
-    sigaddset(&set, SIGINT);
-    sigaddset(&set, SIGHUP);
-    const struct sigaction ignore = {.sa_handler = SIG_IGN};
-    if (sigaction(SIGPIPE, &ignore, NULL) != 0 || sigprocmask(SIG_BLOCK, &set, NULL) != 0)
-        return -1;
-    return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
-bool pl_daemon_ends(int signals)
-{
-    struct signalfd_siginfo s;
-    return read(signals, &s, sizeof(s)) != sizeof(s) || s.ssi_signo != SIGHUP;
 }
 
 void pl_daemon_trust(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,

@@ -1,2 +1,2 @@
-lib_daemon = static_library('pl_daemon', 'event.c', 'metrics.c', 'options.c', 'service.c',
+lib_daemon = static_library('pl_daemon', 'event.c', 'metrics.c', 'options.c', 'signals.c', 'service.c',
   include_directories: root_inc, dependencies: threads)

@@ -139,7 +139,7 @@ void pl_service_run(struct pl_service *s, struct pl_crypto *c, int signals)
                            {.fd = pl_server_fd(s->server), .events = POLLIN}};
     for (;;) {
         int64_t left = upkeep_at - pl_clock_mono_ms();
-        if (poll(fds, 2, left > 0 ? (int)left : 0) < 0)
+        if (pl_daemon_poll(fds, 2, left) < 0)
             return;
         if (fds[0].revents && pl_daemon_ends(signals))
             return;

@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
-enum { STOP_GRACE_MS = 3000 };
+enum {
+    STOP_GRACE_MS = 3000,
+    TRUST_WITHOUT_SIGHUP_MS = 60000, /* Gramine delivers no SIGHUP to ask for a reload with */
+};
 
 static struct pl_dopt opts[] = {
     {"dir", "DIR", "the vault's directory; made on the first start", NULL, true},
@@ -168,7 +170,8 @@ static bool is_over(const struct vaultd *vd)
  */
 static pl_err loop(struct vaultd *vd, int signals)
 {
-    int64_t upkeep_at = pl_clock_mono_ms() + UPKEEP_MS, trust_at = upkeep_at + TRUST_MS;
+    const int64_t trust_ms = pl_library_os() ? TRUST_WITHOUT_SIGHUP_MS : TRUST_MS;
+    int64_t upkeep_at = pl_clock_mono_ms() + UPKEEP_MS, trust_at = upkeep_at + trust_ms;
     vd->snapshot_at_ms = upkeep_at + SNAPSHOT_MS;
     struct pollfd fds[] = {{.fd = signals, .events = POLLIN},
                            {.fd = pl_server_fd(vd->server), .events = POLLIN},
@@ -178,14 +181,14 @@ static pl_err loop(struct vaultd *vd, int signals)
         if (is_over(vd))
             return PL_OK;
         int64_t left = upkeep_at - pl_clock_mono_ms();
-        if (poll(fds, 3, left > 0 ? (int)left : 0) < 0)
+        if (pl_daemon_poll(fds, 3, left) < 0)
             return PL_OK;
         if (fds[0].revents && pl_daemon_ends(signals))
             return PL_OK;
         if (fds[0].revents || pl_clock_mono_ms() >= trust_at) {
             if (vd->config && vd->opt.collateral)
                 pl_daemon_trust(&vd->trust, vd->crypto, vd->opt.collateral, vaultd_now(vd));
-            trust_at = pl_clock_mono_ms() + TRUST_MS;
+            trust_at = pl_clock_mono_ms() + trust_ms;
         }
         if (fds[1].revents)
             pl_server_accept(vd->server);

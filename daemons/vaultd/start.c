@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 static const struct pl_span seal_label = {(const uint8_t *)"pleiad vault root 1", 19};
@@ -74,7 +76,9 @@ static pl_err fail_at(const char *event, const struct pl_store_place *place, pl_
 
 static pl_err take_secrets(struct vaultd *vd)
 {
-    PL_TRY(pl_locked_map(&vd->locked, ROOT_ARENA_BYTES));
+    pl_err e = pl_locked_map(&vd->locked, ROOT_ARENA_BYTES);
+    if (e != PL_OK)
+        return fail("memory", NULL, e);
     vd->secrets = pl_locked_arena(&vd->locked);
     vd->root = (struct pl_vault_root *)(void *)pl_arena_take(&vd->secrets, sizeof(*vd->root));
     vd->keys = (struct pl_vault_keys *)(void *)pl_arena_take(&vd->secrets, sizeof(*vd->keys));
@@ -188,6 +192,16 @@ static pl_err with_root(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, cons
     return e == PL_OK ? e : fail("sealed-root", what, e);
 }
 
+static void warn_about_directory(const char *dir)
+{
+    struct statfs fs;
+    if (statfs(dir, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
+        pl_event(PL_LOG_WARN, "ram-disk", "dir", dir, "text",
+                 "this directory is in memory, so a reboot destroys the vault's keys and log; "
+                 "move it to a disk",
+                 NULL);
+}
+
 static pl_err open_root(struct vaultd *vd)
 {
     enum pl_store_found found;
@@ -197,6 +211,8 @@ static pl_err open_root(struct vaultd *vd)
         e = PL_FAIL(STORE_ROOT_MISSING);
     if (e != PL_OK)
         return fail_at("directory", &place, e);
+    if (!vd->copy)
+        warn_about_directory(vd->opt.dir);
     if (found == PL_FOUND_NOTHING)
         PL_TRY(first_operator(vd));
     return with_root(vd, found == PL_FOUND_NOTHING ? first_root : load_root);
@@ -400,16 +416,29 @@ pl_err vaultd_open(struct vaultd *vd, struct pl_store_report *report)
     return open_log(vd, report);
 }
 
+static pl_err open_tee(struct vaultd *vd)
+{
+    pl_err e = pl_tee_open(&vd->tee, vd->opt.tee);
+    if (e != PL_OK)
+        return fail("tee", vd->opt.tee ? vd->opt.tee : pl_tee_names(), e);
+    const struct pl_tee_self *self = pl_tee_self(vd->tee);
+    if (!self->seals)
+        return fail("tee", self->tee, PL_FAIL(TEE_NO_SEALING));
+    if (self->host_readable)
+        pl_event(PL_LOG_WARN, "host-readable", "tee", self->tee, "text",
+                 "memory is not encrypted: whoever controls this machine can read its keys", NULL);
+    e = pl_process_harden(); /* after the TEE measured this process */
+    return e == PL_OK ? e : fail("start", NULL, e);
+}
+
 pl_err vaultd_start(struct vaultd *vd)
 {
     struct pl_store_report report = {0};
     vd->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    PL_REQUIRE(vd->wake_fd >= 0, DAEMON_START);
-    PL_TRY(pl_crypto_new(&vd->crypto));
-    pl_err e = pl_tee_open(&vd->tee, vd->opt.tee);
+    pl_err e = vd->wake_fd >= 0 ? pl_crypto_new(&vd->crypto) : PL_FAIL(DAEMON_START);
     if (e != PL_OK)
-        return fail("tee", vd->opt.tee ? vd->opt.tee : pl_tee_names(), e);
-    PL_TRY(pl_process_harden()); /* after the TEE measured this process */
+        return fail("start", NULL, e);
+    PL_TRY(open_tee(vd));
     PL_TRY(vaultd_open(vd, &report));
     vd->key_list = pl_wr_heap(PL_KEY_LIST_BYTES);
     PL_TRY(pl_key_list_make(vd->crypto, &vd->key_list, &vd->self, &vd->keys->identity));

@@ -1,6 +1,7 @@
 /* The main thread's part of a server: listen, accept, deal, stop. */
 #include "platform/net/server.h"
 #include "platform/net/lookup.h"
+#include "platform/platform.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -25,6 +26,8 @@ static unsigned within_files(unsigned connections)
 {
     struct rlimit r = {.rlim_max = RLIM_INFINITY};
     (void)getrlimit(RLIMIT_NOFILE, &r);
+    if (pl_library_os()) /* the hard limit is emulated; the manifest sets the soft one */
+        r.rlim_max = r.rlim_cur;
     (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){r.rlim_max, r.rlim_max});
     rlim_t most = r.rlim_max > 2 * FILES_KEPT ? r.rlim_max - FILES_KEPT : r.rlim_max / 2;
     return most < connections ? (unsigned)most : connections;

@@ -1,6 +1,8 @@
 /* The real files behind the table. */
 #include "platform/store/io.h"
 
+#include "platform/platform.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +39,9 @@ static int sys_dir(void *ctx, const char *path, int create)
 static int sys_lock(void *ctx, int dir)
 {
     (void)ctx;
-    return RETRY(flock(dir, LOCK_EX | LOCK_NB));
+    int r = RETRY(flock(dir, LOCK_EX | LOCK_NB));
+    /* No lock taken inside Gramine reaches the host: its launcher locks the directory instead. */
+    return r == -ENOSYS && pl_library_os() ? 0 : r;
 }
 
 static int sys_list(void *ctx, int dir, void (*each)(void *to, const char *name), void *to)
@@ -73,7 +77,8 @@ static int sys_open(void *ctx, int dir, const char *name, enum pl_io_mode mode)
         [PL_IO_KEEP] = O_RDWR | O_CREAT,
         [PL_IO_DIRECT] = O_WRONLY | O_DIRECT | O_DSYNC,
     };
-    if (mode == PL_IO_NONE)
+    /* Gramine accepts O_DSYNC and drops it. Refusing makes the caller sync each write itself. */
+    if (mode == PL_IO_NONE || (mode == PL_IO_DIRECT && pl_library_os()))
         return -EINVAL;
     /* O_NONBLOCK: a name that turns out to be a pipe must not hold the start up for ever. */
     int fd = RETRY(openat(dir, name, flags[mode] | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600));
@@ -119,8 +124,17 @@ static int sys_sync(void *ctx, int fd)
 
 static int sys_rename(void *ctx, int dir, const char *from, const char *to)
 {
-    (void)ctx;
-    return RETRY(renameat(dir, from, dir, to));
+    int r = RETRY(renameat(dir, from, dir, to));
+    if (r < 0 || !pl_library_os())
+        return r;
+    /* Gramine ignores a sync of the directory. A sync of the renamed file makes ext4, XFS and Btrfs
+     * commit the new name. */
+    int fd = sys_open(ctx, dir, to, PL_IO_READ);
+    if (fd < 0)
+        return fd;
+    r = RETRY(fsync(fd));
+    close(fd);
+    return r;
 }
 
 static int sys_unlink(void *ctx, int dir, const char *name)
