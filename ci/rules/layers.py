@@ -69,7 +69,9 @@ def resolve(file, name):
 
 
 # A folder with more than one contract.
-PUBLIC_TOO = {'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h', 'core/attest/issued.h',
+PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/snp/snp.h',
+              'core/attest/tpm/eventlog.h', 'core/attest/tpm/tpm.h',
+              'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h', 'core/attest/issued.h',
               'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h',
               'core/ledger/note.h', 'core/ledger/receipt.h', 'core/ledger/rounds.h', 'core/ledger/tree.h', 'core/ledger/witness.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h', 'client/approval.h',

@@ -32,6 +32,10 @@ static const struct {
     ROW(PL_SIG_PSS_SHA256, PSS("\x01", "\x20")),
     ROW(PL_SIG_PSS_SHA384, PSS("\x02", "\x30")),
     ROW(PL_SIG_PSS_SHA512, PSS("\x03", "\x40")),
+    /* AMD spells out the default trailerField in its CAs and older VCEKs. */
+    ROW(PL_SIG_PSS_SHA384,
+        "\x30\x46\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0a\x30\x39\xa0\x0f" HASH(
+            "\x02") "\xa1\x1c" MGF1("\x02") "\xa2\x03\x02\x01\x30\xa3\x03\x02\x01\x01"),
     ROW(PL_SIG_ED25519, "\x30\x05\x06\x03\x2b\x65\x70"),
     ROW(PL_SIG_RSA_SHA1, RSA("\x05")),
 #undef ROW

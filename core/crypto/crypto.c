@@ -53,6 +53,8 @@ void pl_crypto_free(struct pl_crypto *c)
     if (c->secp256k1)
         c->secp256k1_free(c->secp256k1);
     EC_KEY_free(c->spare_signer);
+    for (size_t i = 0; i < PL_KEPT_KEYS; i++)
+        EVP_PKEY_CTX_free(c->kept[i].verify);
     BN_CTX_free(c->bn);
     EVP_MAC_CTX_free(c->mac);
     EVP_CIPHER_CTX_free(c->cipher);
@@ -100,6 +102,12 @@ pl_err pl_sha512(struct pl_crypto *c, uint8_t out[static PL_SHA512_BYTES],
                  const struct pl_span *parts, size_t n)
 {
     return digest(c, c->sha512, out, parts, n);
+}
+
+pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
+                        const struct pl_span *parts, size_t n)
+{
+    return digest(c, EVP_sha1(), out, parts, n);
 }
 
 pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span in)

@@ -12,6 +12,7 @@
 #include "base/base.h"
 
 enum {
+    PL_SHA1_BYTES = 20,
     PL_SHA256_BYTES = 32,
     PL_SHA384_BYTES = 48,
     PL_SHA512_BYTES = 64,
@@ -47,6 +48,10 @@ PL_CHECKED pl_err pl_sha512(struct pl_crypto *c, uint8_t out[static PL_SHA512_BY
                             const struct pl_span *parts, size_t n);
 PL_CHECKED pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                                 struct pl_span in);
+
+/* SHA-1 is broken. It is here only to replay the SHA-1 bank of a TPM's event log. */
+PL_CHECKED pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
+                                   const struct pl_span *parts, size_t n);
 
 /* HMAC-SHA-256 (RFC 2104) over the concatenation of n parts. */
 PL_CHECKED pl_err pl_hmac(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
@@ -103,6 +108,18 @@ PL_CHECKED pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static P
 /* ECDSA-Sig-Value (RFC 3279) to r || s and back; DER when not strict. out holds up to 72 bytes. */
 PL_CHECKED pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_span der);
 void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES]);
+
+/* P-384 with SHA-384, to sign as simulated hardware does. The private key is its seed. Verify with
+ * pl_spki_verify. The SubjectPublicKeyInfo is the prefix and X || Y; a signature is r || s. */
+enum { PL_P384_SEED_BYTES = 64, PL_P384_SPKI_BYTES = 120, PL_P384_SIG_BYTES = 96 };
+#define PL_P384_SPKI_PREFIX                                                                        \
+    "\x30\x76\x30\x10\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x22\x03\x62\x00" \
+    "\x04"
+PL_CHECKED pl_err pl_p384_spki(struct pl_crypto *c, uint8_t out[static PL_P384_SPKI_BYTES],
+                               const uint8_t seed[static PL_P384_SEED_BYTES]);
+PL_CHECKED pl_err pl_p384_sign(struct pl_crypto *c, uint8_t out[static PL_P384_SIG_BYTES],
+                               const uint8_t seed[static PL_P384_SEED_BYTES],
+                               struct pl_span message);
 
 /* Ed25519 (RFC 8032) by libsodium. */
 PL_CHECKED pl_err pl_ed25519_public(uint8_t out_pub[static PL_ED25519_PUB_BYTES],

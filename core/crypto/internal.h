@@ -12,6 +12,8 @@
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>
 
+enum { PL_KEPT_KEYS = 16 };
+
 struct pl_crypto {
     EVP_MD *sha256, *sha384, *sha512;
     EVP_CIPHER *gcm, *block;
@@ -21,6 +23,13 @@ struct pl_crypto {
     EVP_CIPHER_CTX *cipher;
     EVP_MAC_CTX *mac;
     BN_CTX *bn;
+    /* The public keys that pl_spki_verify used last: decoding one costs several RSA signatures. */
+    struct pl_kept_key {
+        uint8_t spki_sha256[PL_SHA256_BYTES];
+        enum pl_sig_alg alg;
+        EVP_PKEY_CTX *verify;
+    } kept[PL_KEPT_KEYS];
+    unsigned next_kept;
     EC_KEY *spare_signer; /* has the group but no private key; saves copying the group */
     /* Set on first use, so that only programs that use libsecp256k1 link and start it. */
     struct secp256k1_context_struct *secp256k1;

@@ -9,22 +9,22 @@ static const struct {
     int key; /* EVP_PKEY_* */
     const EVP_MD *(*md)(void);
     bool pss;
+    pl_err (*hash)(struct pl_crypto *c, uint8_t *out, const struct pl_span *parts, size_t n);
 } algs[] = {
-    [PL_SIG_ECDSA_SHA256] = {EVP_PKEY_EC, EVP_sha256, false},
-    [PL_SIG_ECDSA_SHA384] = {EVP_PKEY_EC, EVP_sha384, false},
-    [PL_SIG_ECDSA_SHA512] = {EVP_PKEY_EC, EVP_sha512, false},
-    [PL_SIG_RSA_SHA256] = {EVP_PKEY_RSA, EVP_sha256, false},
-    [PL_SIG_RSA_SHA384] = {EVP_PKEY_RSA, EVP_sha384, false},
-    [PL_SIG_RSA_SHA512] = {EVP_PKEY_RSA, EVP_sha512, false},
-    [PL_SIG_PSS_SHA256] = {EVP_PKEY_RSA, EVP_sha256, true},
-    [PL_SIG_PSS_SHA384] = {EVP_PKEY_RSA, EVP_sha384, true},
-    [PL_SIG_PSS_SHA512] = {EVP_PKEY_RSA, EVP_sha512, true},
-    [PL_SIG_ED25519] = {EVP_PKEY_ED25519, NULL, false},
-    [PL_SIG_RSA_SHA1] = {EVP_PKEY_RSA, EVP_sha1, false},
+    [PL_SIG_ECDSA_SHA256] = {EVP_PKEY_EC, EVP_sha256, false, pl_sha256},
+    [PL_SIG_ECDSA_SHA384] = {EVP_PKEY_EC, EVP_sha384, false, pl_sha384},
+    [PL_SIG_ECDSA_SHA512] = {EVP_PKEY_EC, EVP_sha512, false, pl_sha512},
+    [PL_SIG_RSA_SHA256] = {EVP_PKEY_RSA, EVP_sha256, false, pl_sha256},
+    [PL_SIG_RSA_SHA384] = {EVP_PKEY_RSA, EVP_sha384, false, pl_sha384},
+    [PL_SIG_RSA_SHA512] = {EVP_PKEY_RSA, EVP_sha512, false, pl_sha512},
+    [PL_SIG_PSS_SHA256] = {EVP_PKEY_RSA, EVP_sha256, true, pl_sha256},
+    [PL_SIG_PSS_SHA384] = {EVP_PKEY_RSA, EVP_sha384, true, pl_sha384},
+    [PL_SIG_PSS_SHA512] = {EVP_PKEY_RSA, EVP_sha512, true, pl_sha512},
+    [PL_SIG_RSA_SHA1] = {EVP_PKEY_RSA, EVP_sha1, false, pl_insecure_sha1},
 };
 
 static void free_pkey(EVP_PKEY **k) { EVP_PKEY_free(*k); }
-static void free_md(EVP_MD_CTX **m) { EVP_MD_CTX_free(*m); }
+static void free_ctx(EVP_PKEY_CTX **ctx) { EVP_PKEY_CTX_free(*ctx); }
 
 /* To verify costs what the exponent is long, and its owner chose it. */
 static bool short_exponent(const EVP_PKEY *k)
@@ -63,6 +63,48 @@ bool pl_spki_known(struct pl_span spki)
     return false;
 }
 
+static pl_err new_verifier(EVP_PKEY_CTX **out, struct pl_span spki, enum pl_sig_alg alg)
+{
+    const uint8_t *p = spki.p;
+    EVP_PKEY *k PL_CLEANUP(free_pkey) = d2i_PUBKEY(NULL, &p, (long)spki.n);
+    PL_REQUIRE(k && p == spki.p + spki.n, KEY_FORMAT);
+    PL_REQUIRE(EVP_PKEY_get_base_id(k) == algs[alg].key && size_fits(k), KEY_FORMAT);
+    EVP_PKEY_CTX *ctx PL_CLEANUP(free_ctx) = EVP_PKEY_CTX_new_from_pkey(NULL, k, NULL);
+    const EVP_MD *hash = algs[alg].md();
+    PL_REQUIRE(ctx && EVP_PKEY_verify_init(ctx) == 1 &&
+                   EVP_PKEY_CTX_set_signature_md(ctx, hash) == 1,
+               CRYPTO_FAILED);
+    if (algs[alg].pss)
+        PL_REQUIRE(EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_PSS_PADDING) == 1 &&
+                       EVP_PKEY_CTX_set_rsa_mgf1_md(ctx, hash) == 1 &&
+                       EVP_PKEY_CTX_set_rsa_pss_saltlen(ctx, RSA_PSS_SALTLEN_DIGEST) == 1,
+                   CRYPTO_FAILED);
+    *out = ctx;
+    ctx = NULL;
+    return PL_OK;
+}
+
+/* *out belongs to the context and is valid until the next call. */
+static pl_err kept_verifier(struct pl_crypto *c, EVP_PKEY_CTX **out, struct pl_span spki,
+                            enum pl_sig_alg alg)
+{
+    struct pl_kept_key key = {.alg = alg};
+    PL_TRY(pl_sha256_one(c, key.spki_sha256, spki));
+    for (size_t i = 0; i < PL_KEPT_KEYS; i++) {
+        const struct pl_kept_key *kept = &c->kept[i];
+        if (kept->alg == alg && pl_span_eq(PL_ARR(kept->spki_sha256), PL_ARR(key.spki_sha256))) {
+            *out = kept->verify;
+            return PL_OK;
+        }
+    }
+    PL_TRY(new_verifier(&key.verify, spki, alg));
+    EVP_PKEY_CTX_free(c->kept[c->next_kept].verify);
+    c->kept[c->next_kept] = key;
+    c->next_kept = (c->next_kept + 1) % PL_KEPT_KEYS;
+    *out = key.verify;
+    return PL_OK;
+}
+
 pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg alg,
                       struct pl_span message, struct pl_span sig)
 {
@@ -76,20 +118,17 @@ pl_err pl_spki_verify(struct pl_crypto *c, struct pl_span spki, enum pl_sig_alg 
     }
     PL_REQUIRE(alg > PL_SIG_NONE && alg <= PL_SIG_RSA_SHA1, KEY_FORMAT);
     PL_REQUIRE(pl_spki_known(spki) && spki.n <= 8192, KEY_FORMAT);
-    const uint8_t *p = spki.p;
-    EVP_PKEY *k PL_CLEANUP(free_pkey) = d2i_PUBKEY(NULL, &p, (long)spki.n);
-    PL_REQUIRE(k && p == spki.p + spki.n, KEY_FORMAT);
-    PL_REQUIRE(EVP_PKEY_get_base_id(k) == algs[alg].key && size_fits(k), KEY_FORMAT);
-    EVP_MD_CTX *md PL_CLEANUP(free_md) = EVP_MD_CTX_new();
-    EVP_PKEY_CTX *pctx = NULL; /* owned by md */
-    const EVP_MD *hash = algs[alg].md ? algs[alg].md() : NULL;
-    PL_REQUIRE(md && EVP_DigestVerifyInit(md, &pctx, hash, NULL, k) == 1, CRYPTO_FAILED);
-    if (algs[alg].pss)
-        PL_REQUIRE(EVP_PKEY_CTX_set_rsa_padding(pctx, RSA_PKCS1_PSS_PADDING) == 1 &&
-                       EVP_PKEY_CTX_set_rsa_mgf1_md(pctx, hash) == 1 &&
-                       EVP_PKEY_CTX_set_rsa_pss_saltlen(pctx, RSA_PSS_SALTLEN_DIGEST) == 1,
-                   CRYPTO_FAILED);
-    PL_REQUIRE(EVP_DigestVerify(md, sig.p, sig.n, message.p, message.n) == 1, SIGNATURE);
+    if (alg == PL_SIG_ED25519) {
+        PL_REQUIRE(pl_pub_from_spki(&pub, spki) == PL_OK && pub.type == PL_PUB_ED25519, KEY_FORMAT);
+        PL_REQUIRE(sig.n == PL_ED25519_SIG_BYTES, SIGNATURE);
+        return pl_pub_verify(c, &pub, message, sig.p);
+    }
+    EVP_PKEY_CTX *verify = NULL;
+    uint8_t digest[PL_SHA512_BYTES];
+    const size_t digest_n = (size_t)EVP_MD_get_size(algs[alg].md());
+    PL_TRY(kept_verifier(c, &verify, spki, alg));
+    PL_TRY(algs[alg].hash(c, digest, &message, 1));
+    PL_REQUIRE(EVP_PKEY_verify(verify, sig.p, sig.n, digest, digest_n) == 1, SIGNATURE);
     return PL_OK;
 }
 

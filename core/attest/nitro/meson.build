@@ -1,0 +1,1 @@
+nitro_sources = files('document.c')

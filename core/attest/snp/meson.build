@@ -1,0 +1,1 @@
+snp_sources = files('report.c', 'table.c')

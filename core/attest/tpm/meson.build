@@ -1,0 +1,1 @@
+tpm_sources = files('envelope.c', 'eventlog.c', 'hcl.c', 'quote.c')
