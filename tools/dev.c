@@ -11,7 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-enum { VAULTS = 4, VAULTS_MAX = 32, REPORT_MAX = 256 * 1024, ISSUERS_MAX = 64 * 1024 };
+enum { VAULTS = 4, REPORT_MAX = 256 * 1024, ISSUERS_MAX = 64 * 1024 };
 
 static void end(struct dev **d)
 {
@@ -80,6 +80,10 @@ static void machine_json(const struct dev *d, struct pl_jw *j, unsigned i)
     pl_jw_i64(j, running(d, "vault", i));
     pl_jw_key(j, "machine_pid");
     pl_jw_i64(j, running(d, "machine", i));
+    if (i <= TOOL_DEV_VAULTS_MAX && *d->build[i].resealed_from) {
+        pl_jw_key(j, "resealed_from");
+        pl_jw_text(j, d->build[i].resealed_from);
+    }
     pl_jw_close(j, '}');
 }
 
@@ -189,6 +193,18 @@ static pl_err of_birth(struct dev *d)
     return PL_OK;
 }
 
+static void tell_resealed(const struct dev *d)
+{
+    unsigned n = 0;
+    for (unsigned i = 1; i <= d->n; i++)
+        n += *d->build[i].resealed_from != '\0';
+    if (n)
+        printf("\nMoved %u vault%s from another build to this one, with all keys.\n"
+               "Descriptors stay valid. Anchors name the build, so write them again: "
+               "pleiad identity anchor\n",
+               n, n == 1 ? "" : "s");
+}
+
 static int up(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
@@ -200,6 +216,9 @@ static int up(struct tool *t)
     if (d->n && want != d->n)
         return tool_usage(t, "there are %u vaults in %s already; use another --dir", d->n,
                           d->h.dir);
+    if (want > TOOL_DEV_VAULTS_MAX)
+        return tool_fail_with(t, d->h.dir, PL_FAIL(DEV_LIST), "a folder runs at most %d vaults",
+                              (int)TOOL_DEV_VAULTS_MAX);
     d->n = want;
     e = programs(d);
     if (e == PL_OK)
@@ -209,11 +228,15 @@ static int up(struct tool *t)
     if (e == PL_OK)
         e = tool_dev_up(d);
     tool_progress_end(t);
+    if (pl_err_code(e) == PL_E_DEV_START && *d->reason)
+        return tool_fail_with(t, d->failed, e, "%s", d->reason);
     if (e != PL_OK)
         return tool_fail(t, d->failed, e);
     e = show(d);
     if (e != PL_OK)
         return tool_fail(t, "standard output", e);
+    if (!t->json)
+        tell_resealed(d);
     if (!t->json)
         printf("\n%sSimulated hardware: nothing here protects a real secret.%s\n"
                "Keys, list and profile of the vaults: %s\n"
@@ -241,25 +264,6 @@ static int status(struct tool *t)
     return all ? TOOL_DONE : TOOL_UNREACHABLE;
 }
 
-/* All of one kind; the first error, after all were tried. */
-static pl_err stop_all(struct dev *d, const char *kind, unsigned *stopped)
-{
-    pl_err first = PL_OK;
-    for (unsigned i = 0; i <= VAULTS_MAX; i++) {
-        char pid[PATH_MAX];
-        tool_dev_pid(pid, d, kind, i);
-        struct tool_proc p = tool_proc_find(pid);
-        pl_err e = tool_proc_stop(p, pid);
-        if (e != PL_OK && first == PL_OK) {
-            snprintf(d->failed, sizeof(d->failed), "%s-%u", kind, i);
-            first = e;
-        } else if (e == PL_OK && p.pid) {
-            (*stopped)++;
-        }
-    }
-    return first;
-}
-
 static int down(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
@@ -269,12 +273,7 @@ static int down(struct tool *t)
     /* Where it never came fully up there is no list; its processes have pid files all the same. */
     if (e != PL_OK && !(pl_err_code(e) == PL_E_DEV_NONE && d && *d->h.dir))
         return tool_fail(t, d ? d->failed : NULL, e);
-    static const char *const kinds[] = {"vault", "registry", "machine"};
-    e = PL_OK; /* vaults first: they take leave of the registry */
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
-        pl_err other = stop_all(d, kinds[i], &stopped);
-        e = e == PL_OK ? other : e;
-    }
+    e = tool_dev_stop_all(d, &stopped);
     if (e != PL_OK)
         return tool_fail(t, d->failed, e);
     if (t->json)
@@ -292,7 +291,7 @@ static const struct tool_opt up_opts[] = {
      .arg = TOOL_NUMBER,
      .meta = "N",
      .min = 1,
-     .max = VAULTS_MAX,
+     .max = TOOL_DEV_VAULTS_MAX,
      .help = "how many vaults, each on a machine of its own (default 4)"},
     {.name = "program",
      .arg = TOOL_TEXT,

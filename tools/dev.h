@@ -5,6 +5,25 @@
 #include "tools/home.h"
 #include "tools/proc.h"
 
+enum { TOOL_DEV_VAULTS_MAX = 32 };
+
+/* In the order in which they are stopped: vaults withdraw their entries from the registry. */
+enum tool_dev_kind { TOOL_DEV_VAULT, TOOL_DEV_REGISTRY, TOOL_DEV_MACHINE, TOOL_DEV_KINDS };
+
+/* A process that this command started. */
+struct tool_dev_process {
+    struct tool_proc proc; /* pid 0: none */
+    off_t log_from;        /* the size of its log before it started */
+};
+
+/* The program that is to run as a vault. */
+struct tool_dev_build {
+    bool chosen;            /* by --program */
+    char profile[1024];     /* as `pleiad sim measure` prints it */
+    char measurement[65];   /* hex */
+    char resealed_from[65]; /* the build from which this command moved the vault, or "" */
+};
+
 struct dev {
     struct tool *t;
     struct tool_home h;
@@ -15,11 +34,49 @@ struct dev {
     char registry[128];    /* host:port; "" until it first ran */
     char operator_id[65];  /* tool_operator */
     char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
+    char reason[1024];     /* with DEV_START: why the program failed, from its log */
+    char reason_code[64];  /* the error code in that reason, or "" */
+    struct tool_dev_build build[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i; 0: pleiad-vaultd-sim */
+    struct tool_dev_process started[TOOL_DEV_KINDS][TOOL_DEV_VAULTS_MAX + 1];
 };
 
-/* Makes what is missing and starts what does not run. DEV_*, FILE_*. */
+/* Makes what is missing and starts what does not run. After an error no process that it started is
+ * left. DEV_*, FILE_*. */
 PL_CHECKED pl_err tool_dev_up(struct dev *d);
 /* The pid file of "vault" or "machine" i (from 1), or of "registry" 0. */
 void tool_dev_pid(char out[static PATH_MAX], const struct dev *d, const char *kind, unsigned i);
+
+/* ---- dev_process.c. A function that fails sets d->failed, and d->reason with DEV_START. ---- */
+
+/* Returns e. If that is an error, records `what` as the thing that failed. */
+PL_CHECKED pl_err tool_dev_about(struct dev *d, const char *what, pl_err e);
+/* Starts a daemon and waits until it is ready. p is its element of d->started. */
+PL_CHECKED pl_err tool_dev_start(struct dev *d, struct tool_dev_process *p,
+                                 const struct tool_proc_start *how);
+/* Runs a program to its end, with its standard output in the file `out` (NULL: discarded). */
+PL_CHECKED pl_err tool_dev_run(struct dev *d, const char *const *argv, const char *out,
+                               const char *log);
+/* For a vault that is not running: DEV_START if this command started it and it ended for any reason
+ * other than a change of configuration. */
+PL_CHECKED pl_err tool_dev_may_restart(struct dev *d, unsigned i);
+/* Stop one process, or all of the folder, and add to *stopped how many were running. DEV_STOP. */
+PL_CHECKED pl_err tool_dev_stop(struct dev *d, enum tool_dev_kind kind, unsigned i,
+                                unsigned *stopped);
+PL_CHECKED pl_err tool_dev_stop_all(struct dev *d, unsigned *stopped);
+/* Stops the processes that this command started, and no others. */
+void tool_dev_stop_started(struct dev *d);
+
+/* ---- dev_builds.c ---- */
+
+/* The text of a member of a JSON object; "null" if there is none. */
+struct pl_span tool_dev_member(struct pl_span object, const char *name);
+/* Sets the profile and the measurement that `program` has as a vault. */
+PL_CHECKED pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *program);
+/* Adds d->build, and the builds that the folder's files name, to the file `builds`. */
+PL_CHECKED pl_err tool_dev_record_builds(struct dev *d);
+/* Stops the processes that belong to another build than d->build. */
+PL_CHECKED pl_err tool_dev_stop_outdated(struct dev *d);
+/* Has the machine of vault i seal the vault's root for d->build[i], and tells the user. */
+PL_CHECKED pl_err tool_dev_reseal(struct dev *d, unsigned i);
 
 #endif

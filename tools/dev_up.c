@@ -25,26 +25,18 @@ void tool_dev_pid(char out[static PATH_MAX], const struct dev *d, const char *ki
     tool_path(out, &d->h, "run/%s-%u.pid", kind, i);
 }
 
-/* Remembers what is being done, so that an error can name it. */
-static pl_err about(struct dev *d, const char *what, pl_err e)
-{
-    if (e != PL_OK)
-        snprintf(d->failed, sizeof(d->failed), "%s", what);
-    return e;
-}
-
 static pl_err folder(struct dev *d, const char *name)
 {
     char path[PATH_MAX];
     tool_path(path, &d->h, "%s", name);
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        return about(d, path, pl_file_err(errno));
+        return tool_dev_about(d, path, pl_file_err(errno));
     return PL_OK;
 }
 
 static pl_err program(struct dev *d, char out[static PATH_MAX], const char *name)
 {
-    return about(d, name, tool_program(out, name));
+    return tool_dev_about(d, name, tool_program(out, name));
 }
 
 /* ---- keys and the authority ---- */
@@ -58,14 +50,14 @@ static pl_err authority(struct dev *d)
         return PL_OK;
     PL_TRY(program(d, simd, "pleiad-simd"));
     const char *argv[] = {simd, "--new-authority", dir, NULL};
-    return about(d, log, tool_proc_wait(argv, NULL, log));
+    return tool_dev_run(d, argv, NULL, log);
 }
 
 static pl_err key(struct dev *d, const char *name)
 {
     char path[PATH_MAX];
     tool_path(path, &d->h, "%s", name);
-    return tool_exists(path) ? PL_OK : about(d, path, tool_key_new(d->c, path));
+    return tool_exists(path) ? PL_OK : tool_dev_about(d, path, tool_key_new(d->c, path));
 }
 
 static pl_err instance(struct dev *d)
@@ -78,7 +70,7 @@ static pl_err instance(struct dev *d)
     PL_TRY(pl_entropy(id, sizeof(id)));
     pl_hex(hex, PL_ARR(id));
     hex[64] = '\n';
-    return about(d, path, pl_file_write(path, pl_span(hex, 65), 0600, PL_FILE_NEW));
+    return tool_dev_about(d, path, pl_file_write(path, pl_span(hex, 65), 0600, PL_FILE_NEW));
 }
 
 /* ---- machines and vaults ---- */
@@ -87,7 +79,6 @@ static pl_err machine(struct dev *d, unsigned i)
 {
     char dir[PATH_MAX], name[32], authority_dir[PATH_MAX], log[PATH_MAX], pid[PATH_MAX],
         simd[PATH_MAX];
-    struct tool_proc p;
     tool_dev_pid(pid, d, "machine", i);
     if (tool_proc_find(pid).pid)
         return PL_OK;
@@ -101,7 +92,7 @@ static pl_err machine(struct dev *d, unsigned i)
                           authority_dir, "--ready-fd", READY_FD_TEXT, NULL};
     const struct tool_proc_start how = {
         .argv = argv, .log = log, .pid_file = pid, .ready_fd = true};
-    return about(d, log, tool_proc_run(&p, &how));
+    return tool_dev_start(d, &d->started[TOOL_DEV_MACHINE][i], &how);
 }
 
 /* What runs as vault i, or as the registry: the genuine one, or what a `program-NAME` in the folder
@@ -114,7 +105,7 @@ static pl_err chosen_program(struct dev *d, const char *name, const char *genuin
     tool_path(path, &d->h, "program-%s", name);
     if (!tool_exists(path))
         return program(d, out, genuine);
-    PL_TRY(about(d, path, tool_read(&w, path, PATH_MAX - 1)));
+    PL_TRY(tool_dev_about(d, path, tool_read(&w, path, PATH_MAX - 1)));
     memcpy(out, w.p, w.n + 1);
     return PL_OK;
 }
@@ -154,7 +145,6 @@ static pl_err registry(struct dev *d)
 {
     char registryd[PATH_MAX], db[PATH_MAX], collateral[PATH_MAX], root[PATH_MAX], log[PATH_MAX],
         pid[PATH_MAX], path[PATH_MAX];
-    struct tool_proc p;
     tool_dev_pid(pid, d, "registry", 0);
     if (tool_proc_find(pid).pid)
         return PL_OK;
@@ -164,17 +154,18 @@ static pl_err registry(struct dev *d)
     tool_path(collateral, &d->h, "authority/collateral");
     tool_path(root, &d->h, "authority/root.pem");
     tool_path(log, &d->h, "log/registry.log");
-    PL_TRY(about(d, log, choose_endpoint(d, d->registry, sizeof(d->registry))));
+    PL_TRY(tool_dev_about(d, log, choose_endpoint(d, d->registry, sizeof(d->registry))));
     const char *argv[] = {registryd, "--db",      db,  "--collateral", collateral,  "--dev-root",
                           root,      "--workers", "1", "--listen",     d->registry, NULL};
     const struct tool_proc_start how = {.argv = argv, .log = log, .pid_file = pid};
-    PL_TRY(about(d, log, tool_proc_run(&p, &how)));
+    PL_TRY(tool_dev_start(d, &d->started[TOOL_DEV_REGISTRY][0], &how));
     tool_path(path, &d->h, "registry");
-    return about(d, path, pl_file_write(path, pl_span_str(d->registry), 0600, PL_FILE_REPLACE));
+    return tool_dev_about(d, path,
+                          pl_file_write(path, pl_span_str(d->registry), 0600, PL_FILE_REPLACE));
 }
 
 /* The vault of machine i; without a configuration it is not born yet. */
-static pl_err run_vault(struct dev *d, unsigned i, struct tool_proc *p)
+static pl_err run_vault(struct dev *d, unsigned i)
 {
     char self[PATH_MAX], vaultd[PATH_MAX], sock[PATH_MAX], dir[PATH_MAX], config[PATH_MAX],
         collateral[PATH_MAX], log[PATH_MAX], pid[PATH_MAX];
@@ -187,7 +178,7 @@ static pl_err run_vault(struct dev *d, unsigned i, struct tool_proc *p)
     tool_path(collateral, &d->h, "authority/collateral");
     PL_TRY(program(d, self, "pleiad"));
     PL_TRY(vault_program(d, i, vaultd));
-    PL_TRY(about(d, log, choose_endpoint(d, v->endpoint, sizeof(v->endpoint))));
+    PL_TRY(tool_dev_about(d, log, choose_endpoint(d, v->endpoint, sizeof(v->endpoint))));
     const char *argv[] = {self,
                           "sim",
                           "run",
@@ -214,7 +205,11 @@ static pl_err run_vault(struct dev *d, unsigned i, struct tool_proc *p)
                           NULL};
     const struct tool_proc_start how = {
         .argv = argv, .log = log, .pid_file = pid, .vault_id = v->id};
-    return about(d, log, tool_proc_run(p, &how));
+    pl_err e = tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
+    if (e == PL_OK || strcmp(d->reason_code, pl_code_name(PL_E_ROOT_SEAL)) != 0)
+        return e;
+    PL_TRY(tool_dev_reseal(d, i));
+    return tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
 }
 
 /* ---- the configuration ---- */
@@ -226,14 +221,15 @@ static pl_err ask_witnesses(struct dev *d, struct tool_witnesses *ws)
     PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
     pl_err e = tool_app(&app, &d->h, false);
     for (unsigned i = 1; e == PL_OK && i <= d->n; i++) {
-        struct tool_proc p;
+        struct tool_proc *p = &d->started[TOOL_DEV_VAULT][i].proc;
         char pid[PATH_MAX];
         tool_dev_pid(pid, d, "vault", i);
-        e = run_vault(d, i, &p);
+        e = run_vault(d, i);
         if (e == PL_OK)
-            e = about(d, d->v[i - 1].endpoint,
-                      tool_witness_ask(ws, app, d->v[i - 1].endpoint, false));
-        pl_err stopped = tool_proc_stop(p, pid);
+            e = tool_dev_about(d, d->v[i - 1].endpoint,
+                               tool_witness_ask(ws, app, d->v[i - 1].endpoint, false));
+        pl_err stopped = tool_proc_stop(*p, pid);
+        p->pid = 0;
         e = e == PL_OK ? stopped : e;
     }
     return e == PL_OK ? tool_witnesses_count(ws, -1) : e;
@@ -251,7 +247,7 @@ static pl_err config(struct dev *d)
     if (tool_flag(d->t, "witnesses"))
         PL_TRY(ask_witnesses(d, &ws));
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
-    return about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_NEW));
+    return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_NEW));
 }
 
 /* ---- what the vaults must be ---- */
@@ -296,47 +292,52 @@ static pl_err config_pins(struct dev *d, uint8_t out[static 32], uint8_t authori
     struct pl_config *cfg = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     tool_path(path, &d->h, "config.json");
-    PL_TRY(about(d, path, tool_read(&text, path, PL_CONFIG_BYTES)));
-    PL_TRY(about(d, path, pl_config_load(&cfg, d->c, pl_wr_span(&text), NULL)));
+    PL_TRY(tool_dev_about(d, path, tool_read(&text, path, PL_CONFIG_BYTES)));
+    PL_TRY(tool_dev_about(d, path, pl_config_load(&cfg, d->c, pl_wr_span(&text), NULL)));
     memcpy(out, cfg->root, sizeof(cfg->root));
     for (size_t i = 0; i < cfg->roots.n; i++)
         if (cfg->roots.root[i].trust == PL_TRUST_DEV)
             e = pl_sha256_one(d->c, authority_key, cfg->roots.root[i].spki);
     pl_config_put(cfg);
-    return about(d, path, e);
+    return tool_dev_about(d, path, e);
 }
 
-static pl_err profile(struct dev *d, const char *vaultd, const char *name)
+static pl_err profile(struct dev *d, const struct tool_dev_build *build, const char *name)
 {
-    char self[PATH_MAX], log[PATH_MAX], raw[PATH_MAX], path[PATH_MAX];
+    char path[PATH_MAX];
     uint8_t root[32], authority_key[32];
-    struct pl_wr measured PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_MAX);
-    tool_path(log, &d->h, "log/measure.log");
-    tool_path(raw, &d->h, "run/vault.profile");
     tool_path(path, &d->h, "%s", name);
-    PL_TRY(program(d, self, "pleiad"));
-    const char *argv[] = {self, "sim", "measure", "--as", "vault", "--", vaultd, NULL};
-    PL_TRY(about(d, log, tool_proc_wait(argv, raw, log)));
-    PL_TRY(about(d, raw, tool_read(&measured, raw, PROFILE_MAX)));
     PL_TRY(config_pins(d, root, authority_key));
-    PL_TRY(about(d, raw, pin(&text, pl_wr_span(&measured), root, authority_key)));
-    unlink(raw);
-    return about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
+    PL_TRY(tool_dev_about(d, path, pin(&text, pl_span_str(build->profile), root, authority_key)));
+    return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
 }
 
 static pl_err profiles(struct dev *d)
 {
-    char path[PATH_MAX], name[32];
-    PL_TRY(program(d, path, "pleiad-vaultd-sim"));
-    PL_TRY(profile(d, path, "vaults.profile"));
+    char name[32];
+    PL_TRY(profile(d, &d->build[0], "vaults.profile"));
     for (unsigned i = 1; i <= d->n; i++) {
+        snprintf(name, sizeof(name), "vault-%u.profile", i);
+        if (d->build[i].chosen)
+            PL_TRY(profile(d, &d->build[i], name));
+    }
+    return PL_OK;
+}
+
+static pl_err measure_programs(struct dev *d)
+{
+    char path[PATH_MAX];
+    PL_TRY(program(d, path, "pleiad-vaultd-sim"));
+    PL_TRY(tool_dev_measure(d, &d->build[0], path));
+    for (unsigned i = 1; i <= d->n; i++) {
+        d->build[i] = d->build[0];
         tool_path(path, &d->h, "program-%u", i);
         if (!tool_exists(path))
             continue;
-        snprintf(name, sizeof(name), "vault-%u.profile", i);
+        d->build[i].chosen = true;
         PL_TRY(vault_program(d, i, path));
-        PL_TRY(profile(d, path, name));
+        PL_TRY(tool_dev_measure(d, &d->build[i], path));
     }
     return PL_OK;
 }
@@ -350,7 +351,11 @@ static unsigned listed(const struct dev *d, const struct pl_registry_list *l)
         for (size_t k = 0; k < l->n; k++) {
             char id[65];
             pl_hex(id, PL_ARR(l->entry[k].place.vault_id));
-            n += strcmp(id, d->v[i].id) == 0;
+            /* The entry of the earlier build stays listed if that one was killed. */
+            const struct tool_dev_build *build = &d->build[i + 1];
+            const bool outdated =
+                *build->resealed_from && strcmp(l->entry[k].measurement, build->measurement) != 0;
+            n += strcmp(id, d->v[i].id) == 0 && !outdated;
         }
     return n;
 }
@@ -359,12 +364,12 @@ static pl_err vaults(struct dev *d)
 {
     for (unsigned i = 1; i <= d->n; i++) {
         char pid[PATH_MAX];
-        struct tool_proc p;
         tool_dev_pid(pid, d, "vault", i);
         if (tool_proc_find(pid).pid)
             continue;
         tool_progress(d->t, "starting vaults", i, d->n);
-        PL_TRY(run_vault(d, i, &p));
+        PL_TRY(tool_dev_may_restart(d, i));
+        PL_TRY(run_vault(d, i));
     }
     return PL_OK;
 }
@@ -378,11 +383,11 @@ static pl_err all_listed(struct dev *d)
     const struct pl_registry_order o = {.url = d->registry};
     int64_t until = pl_clock_mono_ms() + TOOL_READY_MS;
     tool_path(log, &d->h, "log/registry.log");
-    PL_TRY(about(d, log, tool_app(&app, &d->h, false)));
+    PL_TRY(tool_dev_about(d, log, tool_app(&app, &d->h, false)));
     for (unsigned n = 0; n < d->n && pl_clock_mono_ms() < until;) {
         struct pl_registry_list l;
         tool_progress(d->t, "waiting for the registry", n, d->n);
-        PL_TRY(about(d, log, pl_registry_read(app, &o, &l)));
+        PL_TRY(tool_dev_about(d, log, pl_registry_read(app, &o, &l)));
         n = listed(d, &l);
         pl_registry_free(&l);
         if (n == d->n)
@@ -390,7 +395,8 @@ static pl_err all_listed(struct dev *d)
         PL_TRY(vaults(d));
         (void)poll(NULL, 0, LISTED_MS);
     }
-    return about(d, log, PL_FAIL(DEV_START));
+    snprintf(d->reason, sizeof(d->reason), "not every vault was listed at the registry in time");
+    return tool_dev_about(d, log, PL_FAIL(DEV_START));
 }
 
 /* ---- all of it ---- */
@@ -405,9 +411,8 @@ static pl_err folders_and_keys(struct dev *d)
     return instance(d);
 }
 
-pl_err tool_dev_up(struct dev *d)
+static pl_err start_all(struct dev *d)
 {
-    PL_TRY(folders_and_keys(d));
     for (unsigned i = 0; i <= d->n; i++) { /* 0: the apps' */
         tool_progress(d->t, "starting machines", i, d->n);
         PL_TRY(machine(d, i));
@@ -418,4 +423,16 @@ pl_err tool_dev_up(struct dev *d)
     PL_TRY(tool_vaults_write(&d->h, d->v, d->n));
     PL_TRY(profiles(d));
     return all_listed(d);
+}
+
+pl_err tool_dev_up(struct dev *d)
+{
+    PL_TRY(folders_and_keys(d));
+    PL_TRY(measure_programs(d));
+    PL_TRY(tool_dev_record_builds(d));
+    PL_TRY(tool_dev_stop_outdated(d));
+    pl_err e = start_all(d);
+    if (e != PL_OK)
+        tool_dev_stop_started(d);
+    return e;
 }

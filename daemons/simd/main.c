@@ -1,4 +1,5 @@
 /* pleiad-simd: one machine of simulated hardware. Options: docs/man/pleiad-simd.8. */
+#include "daemons/simd/reseal.h"
 #include "daemons/simd/server.h"
 #include "platform/platform.h"
 
@@ -24,7 +25,9 @@ static const char usage[] =
     "  --ready-fd N       write a byte to this descriptor once the socket listens\n"
     "  --version, --help\n"
     "or:    pleiad-simd --new-authority DIR\n"
-    "                     make a development authority with fresh keys, and end\n";
+    "                     make a development authority with fresh keys, and end\n"
+    "or:    pleiad-simd --dir DIR --authority DIR --reseal VAULT --builds FILE --to HEX\n"
+    "                     seal a vault's directory for the build with this measurement, and end\n";
 
 enum {
     O_DIR = 1,
@@ -39,6 +42,9 @@ enum {
     O_TIMER,
     O_READY_FD,
     O_NEW_AUTHORITY,
+    O_RESEAL,
+    O_BUILDS,
+    O_TO,
     O_VERSION,
     O_HELP,
 };
@@ -56,6 +62,9 @@ static const struct option options[] = {
     {"trusted-timer", no_argument, NULL, O_TIMER},
     {"ready-fd", required_argument, NULL, O_READY_FD},
     {"new-authority", required_argument, NULL, O_NEW_AUTHORITY},
+    {"reseal", required_argument, NULL, O_RESEAL},
+    {"builds", required_argument, NULL, O_BUILDS},
+    {"to", required_argument, NULL, O_TO},
     {"version", no_argument, NULL, O_VERSION},
     {"help", no_argument, NULL, O_HELP},
     {0},
@@ -119,6 +128,17 @@ static bool set(struct pl_simd_config *c, int option, const char *text)
     }
 }
 
+static bool set_reseal(struct pl_simd_reseal *r, int option, const char *text)
+{
+    if (option == O_RESEAL)
+        r->vault_dir = text;
+    else if (option == O_BUILDS)
+        r->builds_file = text;
+    else
+        return option == O_TO && pl_unhex(r->to, sizeof(r->to), pl_span_str(text)) == PL_OK;
+    return true;
+}
+
 static pl_err new_authority(const char *dir)
 {
     struct pl_crypto *c = NULL;
@@ -139,8 +159,25 @@ static int finish(pl_err e)
     return 1;
 }
 
+/* Prints the measurement that had sealed the directory. */
+static int reseal(const struct pl_simd_config *c, const struct pl_simd_reseal *r)
+{
+    uint8_t from[32];
+    char hex[65];
+    if (!r->vault_dir || !r->builds_file || pl_span_zero(PL_ARR(r->to))) {
+        fputs("pleiad-simd: --reseal, --builds and --to go together; see pleiad-simd --help\n",
+              stderr);
+        return 2;
+    }
+    pl_err e = pl_simd_reseal(from, &c->machine, r);
+    if (e != PL_OK)
+        return finish(e);
+    pl_hex(hex, PL_ARR(from));
+    return puts(hex) < 0;
+}
+
 /* -1 to go on, or the exit code. */
-static int parse(struct pl_simd_config *c, int argc, char **argv)
+static int parse(struct pl_simd_config *c, struct pl_simd_reseal *r, int argc, char **argv)
 {
     int option;
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -151,7 +188,7 @@ static int parse(struct pl_simd_config *c, int argc, char **argv)
         }
         if (option == O_NEW_AUTHORITY)
             return finish(new_authority(optarg));
-        if (option == '?' || !set(c, option, optarg)) {
+        if (option == '?' || !(set(c, option, optarg) || set_reseal(r, option, optarg))) {
             fputs("pleiad-simd: a bad option; see pleiad-simd --help\n", stderr);
             return 2;
         }
@@ -167,9 +204,12 @@ int main(int argc, char **argv)
 {
     static char socket_path[1024];
     struct pl_simd_config c = {.machine.cpu_svn = -1, .ready_fd = -1};
-    int code = parse(&c, argc, argv);
+    struct pl_simd_reseal r = {0};
+    int code = parse(&c, &r, argc, argv);
     if (code >= 0)
         return code;
+    if (r.vault_dir || r.builds_file || !pl_span_zero(PL_ARR(r.to)))
+        return reseal(&c, &r);
     if (!c.socket_path) {
         snprintf(socket_path, sizeof(socket_path), "%s/simd.sock", c.machine.dir);
         c.socket_path = socket_path;

@@ -5,8 +5,8 @@ lib_fixture = static_library('pl_fixture', 'authority.c', 'fixture.c', 'fx_cert.
 fixture_dep = declare_dependency(link_with: [lib_fixture, lib_platform])
 lib_measure = static_library('pl_measure', 'measure.c', include_directories: root_inc)
 measure_dep = declare_dependency(link_with: lib_measure)
-simd = executable('pleiad-simd', 'client.c', 'machine.c', 'main.c', 'server.c',
+simd = executable('pleiad-simd', 'client.c', 'machine.c', 'main.c', 'reseal.c', 'server.c',
   include_directories: root_inc, link_with: [lib_measure, lib_fixture, lib_sim] +
-  [lib_platform] + core_libs, dependencies: crypto_deps, install: true,
+  [lib_platform] + core_libs, dependencies: crypto_deps + [store_dep], install: true,
   install_dir: get_option('sbindir'))
 install_man(meson.project_source_root() / 'docs/man/pleiad-simd.8')

@@ -1,0 +1,154 @@
+/* The processes of a development constellation: starting them, saying why one failed, stopping. */
+#include "platform/platform.h"
+#include "tools/dev.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+
+static const char *const kind_name[TOOL_DEV_KINDS] = {
+    [TOOL_DEV_VAULT] = "vault", [TOOL_DEV_REGISTRY] = "registry", [TOOL_DEV_MACHINE] = "machine"};
+
+pl_err tool_dev_about(struct dev *d, const char *what, pl_err e)
+{
+    if (e != PL_OK)
+        snprintf(d->failed, sizeof(d->failed), "%s", what);
+    return e;
+}
+
+/* ---- why a program failed ---- */
+
+static off_t file_size(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 ? st.st_size : 0;
+}
+
+/* Takes the reason from a line of a log: an event of level "error", or a plain message if there has
+ * been no such event. */
+static void read_reason(struct dev *d, struct pl_span line)
+{
+    char level[16] = "", event[64] = "", what[256] = "", text[512] = "", code[64] = "";
+    const struct {
+        const char *name;
+        char *value;
+        size_t size;
+    } fields[] = {{"level", level, sizeof(level)},
+                  {"event", event, sizeof(event)},
+                  {"what", what, sizeof(what)},
+                  {"text", text, sizeof(text)},
+                  {"code", code, sizeof(code)}};
+    if (line.p[0] != '{' && !*d->reason_code)
+        snprintf(d->reason, sizeof(d->reason), "%.*s", (int)line.n, (const char *)line.p);
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
+        struct pl_json j;
+        pl_json_init(&j, tool_dev_member(line, fields[i].name));
+        if (!pl_json_str(&j, fields[i].value, fields[i].size, 0, NULL))
+            *fields[i].value = '\0';
+    }
+    if (strcmp(level, "error") != 0)
+        return;
+    snprintf(d->reason, sizeof(d->reason), "%s%s%s: %s [%s]", event, *what ? ", " : "", what, text,
+             code);
+    snprintf(d->reason_code, sizeof(d->reason_code), "%s", code);
+}
+
+/* Names the log as what failed, and sets the reason from what was appended to it after `from`. */
+static void explain(struct dev *d, const char *log, off_t from, const char *otherwise)
+{
+    char *line = NULL;
+    size_t cap = 0;
+    FILE *f = fopen(log, "re");
+    snprintf(d->failed, sizeof(d->failed), "%s", log);
+    snprintf(d->reason, sizeof(d->reason), "%s", otherwise);
+    *d->reason_code = '\0';
+    if (!f)
+        return;
+    if (fseeko(f, from, SEEK_SET) == 0)
+        for (ssize_t n = getline(&line, &cap, f); n > 0; n = getline(&line, &cap, f))
+            if (n > 1)
+                read_reason(d, pl_span(line, (size_t)n - (line[n - 1] == '\n')));
+    free(line);
+    fclose(f);
+}
+
+/* ---- starting ---- */
+
+pl_err tool_dev_start(struct dev *d, struct tool_dev_process *p, const struct tool_proc_start *how)
+{
+    const int64_t deadline_ms = pl_clock_mono_ms() + TOOL_READY_MS;
+    *d->reason = *d->reason_code = '\0';
+    p->log_from = file_size(how->log);
+    pl_err e = tool_proc_run(&p->proc, how);
+    if (pl_err_code(e) == PL_E_DEV_START)
+        explain(d, how->log, p->log_from,
+                pl_clock_mono_ms() >= deadline_ms ? "it did not become ready in time"
+                                                  : "it ended without a message");
+    return tool_dev_about(d, how->log, e);
+}
+
+pl_err tool_dev_run(struct dev *d, const char *const *argv, const char *out, const char *log)
+{
+    const off_t from = file_size(log);
+    pl_err e = tool_proc_wait(argv, out, log);
+    if (pl_err_code(e) == PL_E_DEV_START)
+        explain(d, log, from, "it ended without a message");
+    return tool_dev_about(d, log, e);
+}
+
+pl_err tool_dev_may_restart(struct dev *d, unsigned i)
+{
+    char log[PATH_MAX];
+    struct tool_dev_process *p = &d->started[TOOL_DEV_VAULT][i];
+    int status = 0;
+    if (p->proc.pid == 0 || waitpid(p->proc.pid, &status, 0) < 0)
+        return PL_OK;
+    p->proc.pid = 0;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL)
+        return PL_OK;
+    tool_path(log, &d->h, "log/vault-%u.log", i);
+    explain(d, log, p->log_from, "it ended without a message");
+    return PL_FAIL(DEV_START);
+}
+
+/* ---- stopping ---- */
+
+pl_err tool_dev_stop(struct dev *d, enum tool_dev_kind kind, unsigned i, unsigned *stopped)
+{
+    char pid[PATH_MAX];
+    tool_dev_pid(pid, d, kind_name[kind], i);
+    const struct tool_proc p = tool_proc_find(pid);
+    pl_err e = tool_proc_stop(p, pid);
+    if (e != PL_OK)
+        snprintf(d->failed, sizeof(d->failed), "%s-%u", kind_name[kind], i);
+    else if (p.pid)
+        (*stopped)++;
+    return e;
+}
+
+pl_err tool_dev_stop_all(struct dev *d, unsigned *stopped)
+{
+    pl_err last = PL_OK;
+    for (unsigned kind = 0; kind < TOOL_DEV_KINDS; kind++)
+        for (unsigned i = 0; i <= TOOL_DEV_VAULTS_MAX; i++) {
+            pl_err e = tool_dev_stop(d, (enum tool_dev_kind)kind, i, stopped);
+            last = e == PL_OK ? last : e;
+        }
+    return last;
+}
+
+void tool_dev_stop_started(struct dev *d)
+{
+    char pid[PATH_MAX];
+    for (unsigned kind = 0; kind < TOOL_DEV_KINDS; kind++)
+        for (unsigned i = 0; i <= d->n; i++) {
+            const struct tool_proc p = d->started[kind][i].proc;
+            tool_dev_pid(pid, d, kind_name[kind], i);
+            const bool was_running = p.pid == 0 && tool_proc_find(pid).pid != 0;
+            if (!was_running && tool_proc_stop(p, pid) != PL_OK)
+                tool_note(d->t, "process %d does not end", (int)p.pid);
+        }
+}
