@@ -1,0 +1,8 @@
+# What release 49fe2ed stored and offered still works. A test that uses released.py takes `compat_env` and
+# `compat_depends`.
+compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
+  override_options: ['b_sanitize=none'])
+compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
+test('compat_stored', find_program('stored.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
+  protocol: 'tap', timeout: 240)
