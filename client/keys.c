@@ -243,14 +243,23 @@ pl_err pl_vault_call(struct pl_app *app, const struct pl_call_order *order, stru
 
 /* ---- show, status: without an anchor a vault is verified, and nothing is accepted ---- */
 
-static void show_sgx(struct pl_jw *j, const struct pl_sgx_claims *s)
+/* `main_measurement` is the one that registries list, whatever the TEE. */
+static void show_measurements(struct pl_jw *j, const struct pl_claims *c)
 {
-    pl_jw_key(j, "fmspc");
-    pl_jw_hex(j, PL_ARR(s->fmspc));
-    pl_jw_key(j, "mrenclave");
-    pl_jw_hex(j, PL_ARR(s->mrenclave));
-    pl_jw_key(j, "mrsigner");
-    pl_jw_hex(j, PL_ARR(s->mrsigner));
+    for (unsigned i = PL_CLAIM_NONE + 1; i < PL_CLAIM_COUNT; i++) {
+        const enum pl_claim claim = (enum pl_claim)i;
+        const struct pl_span value = pl_claim_get(c, claim);
+        const bool shown =
+            pl_claim_is_measurement(claim) || claim == PL_CLAIM_FMSPC || claim == PL_CLAIM_MRSIGNER;
+        if (!shown || value.n == 0)
+            continue;
+        pl_jw_key(j, pl_claim_text(claim));
+        pl_jw_hex(j, value);
+    }
+    pl_jw_key(j, "main_measurement");
+    pl_jw_hex(j, pl_claims_measurement(c));
+    pl_jw_key(j, "memory");
+    pl_jw_text(j, c->memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
 }
 
 static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
@@ -307,7 +316,7 @@ static void show_claims(struct pl_jw *j, const struct pl_vc *vc)
     pl_jw_key(j, "platform");
     pl_jw_hex(j, pl_span(c->platform_id, c->platform_id_n));
     show_tcb(j, c);
-    show_sgx(j, &c->sgx);
+    show_measurements(j, c);
     pl_jw_key(j, "svn");
     pl_jw_u64(j, c->svn);
     pl_jw_key(j, "debug");

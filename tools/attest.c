@@ -2,6 +2,7 @@
  * prints. */
 #include "tools/tool.h"
 
+#include "attest/intel/intel.h"
 #include "attest/ratls.h"
 #include "platform/platform.h"
 #include "policy/policy.h"
@@ -260,36 +261,6 @@ static void moment(struct pl_jw *w, const char *key, int64_t value)
     pl_jw_time(w, value);
 }
 
-static void tri(struct pl_jw *w, const char *key, enum pl_tri value)
-{
-    if (value != PL_UNKNOWN)
-        boolean(w, key, value == PL_TRUE);
-}
-
-static void sgx(struct pl_jw *w, const struct pl_sgx_claims *s)
-{
-    hex(w, "mrenclave", PL_ARR(s->mrenclave));
-    hex(w, "mrsigner", PL_ARR(s->mrsigner));
-    number(w, "isv_prod_id", s->isv_prod_id);
-    number(w, "isv_svn", s->isv_svn);
-    hex(w, "attributes", PL_ARR(s->attributes));
-    hex(w, "misc_select", PL_ARR(s->misc_select));
-    hex(w, "config_id", PL_ARR(s->config_id));
-    number(w, "config_svn", s->config_svn);
-    hex(w, "isv_family_id", PL_ARR(s->family_id));
-    hex(w, "isv_ext_prod_id", PL_ARR(s->ext_prod_id));
-    hex(w, "cpu_svn", PL_ARR(s->cpu_svn));
-    hex(w, "fmspc", PL_ARR(s->fmspc));
-    hex(w, "pce_id", PL_ARR(s->pce_id));
-    number(w, "pce_svn", s->pce_svn);
-    hex(w, "tcb_components", PL_ARR(s->tcb_components));
-    if (s->has_instance_id)
-        hex(w, "platform_instance_id", PL_ARR(s->instance_id));
-    tri(w, "dynamic_platform", s->dynamic_platform);
-    tri(w, "cached_keys", s->cached_keys);
-    tri(w, "smt", s->smt);
-}
-
 static void collateral(struct pl_jw *w, const struct pl_claims *c)
 {
     const struct pl_collateral_numbers *n = &c->collateral.numbers;
@@ -335,7 +306,7 @@ static void claims(struct pl_jw *w, const struct pl_claims *c)
     text(w, "memory", c->memory == PL_MEMORY_ENCRYPTED ? "encrypted" : "host_readable");
     hex(w, "report_data", PL_ARR(c->report_data));
     hex(w, "platform_id", pl_span(c->platform_id, c->platform_id_n));
-    sgx(w, &c->sgx);
+    pl_claims_write(w, c);
     collateral(w, c);
     if (c->has_pleiad)
         pleiad_entry(w, &c->pleiad);
@@ -416,10 +387,11 @@ static pl_err print_claims(const struct job *j)
     }
     tool_cell(&tab, "debug");
     tool_cell(&tab, c->debug ? "yes" : "no");
-    row(&tab, "MRENCLAVE", PL_ARR(c->sgx.mrenclave));
-    row(&tab, "MRSIGNER", PL_ARR(c->sgx.mrsigner));
+    row(&tab, "MRENCLAVE", pl_claim_get(c, PL_CLAIM_MRENCLAVE));
+    row(&tab, "MRSIGNER", pl_claim_get(c, PL_CLAIM_MRSIGNER));
     tool_cell(&tab, "product, version");
-    tool_cellf(&tab, "%u, %u", (unsigned)c->sgx.isv_prod_id, (unsigned)c->sgx.isv_svn);
+    tool_cellf(&tab, "%u, %u", (unsigned)pl_claim_number(c, PL_CLAIM_ISV_PROD_ID),
+               (unsigned)c->svn);
     row(&tab, "report data", PL_ARR(c->report_data));
     row(&tab, "platform", pl_span(c->platform_id, c->platform_id_n));
     return tool_table_print(j->t, &tab);

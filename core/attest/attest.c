@@ -1,12 +1,15 @@
 #include "attest/internal.h"
+#include "attest/runtime.h"
 
 #include <string.h>
 
 static const struct {
     const char *text, *vendor;
     const struct pl_tee_ops *ops;
+    enum pl_claim main;
 } tees[PL_TEE_COUNT] = {
-#define PL_TEE_ROW(name, text, vendor, ops) [PL_TEE_##name] = {text, vendor, ops},
+#define PL_TEE_ROW(name, text, vendor, ops, main)                                                  \
+    [PL_TEE_##name] = {text, vendor, ops, PL_CLAIM_##main},
 #include "attest/tee.def"
 #undef PL_TEE_ROW
 };
@@ -43,6 +46,17 @@ enum pl_tee pl_tee_parse(struct pl_span text)
     return PL_TEE_NONE;
 }
 
+enum pl_tee pl_tee_of_name(struct pl_span name)
+{
+    const bool sim = name.n > 4 && memcmp(name.p, "sim-", 4) == 0;
+    return pl_tee_parse(sim ? pl_span_sub(name, 4, name.n - 4) : name);
+}
+
+enum pl_claim pl_tee_measurement(enum pl_tee tee)
+{
+    return known_tee(tee) ? tees[tee].main : PL_CLAIM_NONE;
+}
+
 bool pl_tcb_nameable(enum pl_tcb s) { return known_tcb(s) && tcbs[s].nameable; }
 
 enum pl_tcb pl_tcb_parse(struct pl_span text)
@@ -53,117 +67,7 @@ enum pl_tcb pl_tcb_parse(struct pl_span text)
     return PL_TCB_NONE;
 }
 
-/* ---- Roots ---- */
-
-static bool label_ok(const char *label)
-{
-    size_t n = label ? strlen(label) : 0;
-    return n > 0 && n <= PL_LABEL_MAX &&
-           strspn(label, "abcdefghijklmnopqrstuvwxyz0123456789-._") == n;
-}
-
-/* A line a TEE that is built. */
-static const struct pl_roots builtin = {
-    .n = 1,
-    .root = {{.tee = PL_TEE_SGX,
-              .trust = PL_TRUST_VENDOR,
-              .label = "intel-sgx-root-ca",
-              .spki = {pl_sgx_root_spki, PL_P256_SPKI_BYTES}}},
-};
-const struct pl_roots *pl_roots_builtin(void) { return &builtin; }
-
-static bool compiled_in(enum pl_tee tee, struct pl_span spki)
-{
-    for (size_t i = 0; i < builtin.n; i++)
-        if (builtin.root[i].tee == tee && pl_span_eq(builtin.root[i].spki, spki))
-            return true;
-    return false;
-}
-
-pl_err pl_roots_add(struct pl_roots *roots, enum pl_tee tee, enum pl_trust trust, const char *label,
-                    struct pl_span spki)
-{
-    struct pl_pub key;
-    PL_REQUIRE(pl_tee_ops(tee), TEE_UNSUPPORTED);
-    PL_REQUIRE(label_ok(label), ROOT_LABEL);
-    PL_REQUIRE(pl_pub_from_spki(&key, spki) == PL_OK && key.type == PL_PUB_P256, X509_KEY);
-    if (compiled_in(tee, spki))
-        trust = PL_TRUST_VENDOR;
-    else
-        PL_REQUIRE(trust == PL_TRUST_DEV || trust == PL_TRUST_CUSTOM, ROOT_NOT_VENDOR);
-    for (size_t i = 0; i < roots->n; i++) {
-        const struct pl_root *r = &roots->root[i];
-        if (r->tee == tee && pl_span_eq(r->spki, spki))
-            return PL_OK;
-        PL_REQUIRE(strcmp(r->label, label) != 0, ROOT_LABEL);
-    }
-    PL_REQUIRE(roots->n < PL_ROOTS_MAX, ROOTS_FULL);
-    struct pl_root *r = &roots->root[roots->n];
-    *r = (struct pl_root){.tee = tee, .trust = trust, .spki = spki};
-    memcpy(r->label, label, strlen(label) + 1);
-    roots->n++;
-    return PL_OK;
-}
-
-pl_err pl_roots_add_cert(struct pl_crypto *c, struct pl_roots *roots, enum pl_tee tee,
-                         enum pl_trust trust, const char *label, struct pl_span der)
-{
-    struct pl_cert cert;
-    PL_TRY(pl_cert_parse(&cert, der, PL_CERT_MAX, NULL, 0));
-    PL_REQUIRE(pl_span_eq(cert.issuer, cert.subject), UNTRUSTED_ROOT);
-    PL_TRY(pl_cert_may_issue(&cert, 0));
-    PL_TRY(pl_cert_signed_by(c, &cert, cert.spki));
-    return pl_roots_add(roots, tee, trust, label, cert.spki);
-}
-
-/* A root whose own words say VENDOR is that only when its key is compiled in. */
-const struct pl_root *pl_root_find(const struct pl_roots *roots, enum pl_tee tee,
-                                   struct pl_span spki)
-{
-    for (size_t i = 0; i < roots->n && i < PL_ROOTS_MAX; i++) {
-        const struct pl_root *r = &roots->root[i];
-        bool usable = r->trust == PL_TRUST_DEV || r->trust == PL_TRUST_CUSTOM ||
-                      (r->trust == PL_TRUST_VENDOR && compiled_in(tee, r->spki));
-        if (r->tee == tee && usable && label_ok(r->label) && pl_span_eq(r->spki, spki))
-            return r;
-    }
-    return NULL;
-}
-
-/* ---- Collateral and evidence of any TEE ---- */
-
-pl_err pl_collateral_verify(struct pl_crypto *c, const struct pl_roots *roots,
-                            struct pl_collateral *out, const struct pl_collateral_in *in)
-{
-    const struct pl_tee_ops *ops = pl_tee_ops(in->tee);
-    *out = (struct pl_collateral){0};
-    PL_REQUIRE(ops, TEE_UNSUPPORTED);
-    pl_err e = ops->collateral(c, roots, out, in);
-    if (e != PL_OK)
-        *out = (struct pl_collateral){0};
-    return e;
-}
-
-struct pl_period pl_collateral_period(const struct pl_collateral *coll)
-{
-    struct pl_period p = pl_period_both(coll->tcb_info_chain, coll->qe_identity_chain);
-    p = pl_period_both(p, pl_period_both(coll->tcb_info, coll->qe_identity));
-    return pl_period_both(p, pl_period_both(coll->root_crl, coll->pck_crl));
-}
-
-bool pl_collateral_same_platform(const struct pl_collateral *a, const struct pl_collateral *b)
-{
-    return memcmp(a->fmspc, b->fmspc, sizeof(a->fmspc)) == 0 &&
-           memcmp(a->pce_id, b->pce_id, sizeof(a->pce_id)) == 0 &&
-           a->platform_ca == b->platform_ca &&
-           memcmp(a->root_spki_sha256, b->root_spki_sha256, sizeof(a->root_spki_sha256)) == 0;
-}
-
-bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_collateral *than)
-{
-    return c->numbers.tcb_eval < than->numbers.tcb_eval ||
-           c->numbers.qe_eval < than->numbers.qe_eval;
-}
+/* ---- Evidence of any TEE ---- */
 
 struct pl_report_data pl_report_data(const uint8_t want[static PL_REPORT_DATA_BYTES])
 {
@@ -179,12 +83,10 @@ struct pl_report_data pl_report_data_unchecked(void)
 static enum pl_tee foreign(struct pl_span in)
 {
     struct pl_rd r = pl_rd(in);
-    uint32_t first = pl_rd_le32(&r), second = pl_rd_le32(&r);
+    uint32_t first = pl_rd_le32(&r);
+    pl_rd_le32(&r);
     if (r.bad)
         return PL_TEE_NONE;
-    if (((first & 0xffff) == 4 && second == 0x81) || /* TDX, quote version 4 and 5 */
-        ((first & 0xffff) == 5 && second == 0x81))
-        return PL_TEE_TDX;
     if (in.n >= 1184 && first >= 2 && first <= 5 && in.n % 1184 == 0)
         return PL_TEE_SNP;
     if (memcmp(in.p, "\x84\x44\xa1\x01\x38\x22", 6) == 0 ||
@@ -195,22 +97,46 @@ static enum pl_tee foreign(struct pl_span in)
 
 enum pl_tee pl_evidence_tee(struct pl_span evidence)
 {
-    enum pl_tee named = foreign(evidence);
-    if (named != PL_TEE_NONE)
-        return named;
+    evidence = pl_runtime_split(evidence, NULL);
     for (unsigned t = PL_TEE_NONE + 1; t < PL_TEE_COUNT; t++)
         if (tees[t].ops && tees[t].ops->is_mine(evidence))
             return (enum pl_tee)t;
-    return PL_TEE_NONE;
+    const enum pl_tee named = foreign(evidence);
+    return pl_tee_supported(named) ? PL_TEE_NONE : named;
+}
+
+static pl_err find_tee(enum pl_tee *out, struct pl_span evidence)
+{
+    *out = pl_evidence_tee(evidence);
+    PL_REQUIRE(*out != PL_TEE_NONE && evidence.n <= PL_EVIDENCE_MAX, EVIDENCE_UNKNOWN);
+    PL_REQUIRE(pl_tee_ops(*out), TEE_UNSUPPORTED);
+    return PL_OK;
+}
+
+pl_err pl_evidence_stated(struct pl_crypto *c, struct pl_claims *out, struct pl_span evidence)
+{
+    enum pl_tee tee;
+    *out = (struct pl_claims){0};
+    PL_TRY(find_tee(&tee, evidence));
+    pl_err e = pl_tee_ops(tee)->stated(c, out, pl_runtime_split(evidence, NULL));
+    out->tee = tee;
+    if (e != PL_OK)
+        *out = (struct pl_claims){0};
+    return e;
 }
 
 static pl_err verify(const struct pl_verifier *v, struct pl_claims *out, struct pl_span evidence,
                      struct pl_report_data expected)
 {
-    enum pl_tee tee = pl_evidence_tee(evidence);
-    PL_REQUIRE(tee != PL_TEE_NONE && evidence.n <= PL_EVIDENCE_MAX, EVIDENCE_UNKNOWN);
-    PL_REQUIRE(pl_tee_ops(tee), TEE_UNSUPPORTED);
-    PL_TRY(pl_tee_ops(tee)->verify(v, out, evidence));
+    enum pl_tee tee;
+    struct pl_span log;
+    PL_TRY(find_tee(&tee, evidence));
+    PL_TRY(pl_tee_ops(tee)->verify(v, out, pl_runtime_split(evidence, &log)));
+    /* Without these, all builds or all machines would look alike. */
+    PL_REQUIRE(out->tee == tee && pl_claims_measurement(out).n > 0 && out->platform_id_n > 0,
+               CLAIM_VALUE);
+    if (log.n > 0)
+        PL_TRY(pl_runtime_replay(v->crypto, out, log));
     if (!expected.unchecked)
         PL_REQUIRE(expected.want &&
                        memcmp(expected.want, out->report_data, PL_REPORT_DATA_BYTES) == 0,
@@ -226,4 +152,42 @@ pl_err pl_evidence_verify(const struct pl_verifier *v, struct pl_claims *out,
     if (e != PL_OK)
         *out = (struct pl_claims){0};
     return e;
+}
+
+/* ---- The cache of chains ---- */
+
+static unsigned slot_of(const struct pl_chain_cache *cache, const uint8_t *key)
+{
+    unsigned i = 0;
+    while (i < PL_CHAIN_CACHE_SLOTS &&
+           !(cache->slot[i].used && memcmp(cache->slot[i].key, key, PL_SHA256_BYTES) == 0))
+        i++;
+    return i;
+}
+
+bool pl_cache_get(const struct pl_chain_cache *cache, const uint8_t key[static PL_SHA256_BYTES],
+                  void *out, size_t n)
+{
+    PL_ASSERT(n <= PL_CHAIN_CACHE_BYTES);
+    const unsigned i = cache ? slot_of(cache, key) : PL_CHAIN_CACHE_SLOTS;
+    if (i < PL_CHAIN_CACHE_SLOTS && n > 0)
+        memcpy(out, cache->slot[i].value, n);
+    return i < PL_CHAIN_CACHE_SLOTS;
+}
+
+void pl_cache_put(struct pl_chain_cache *cache, const uint8_t key[static PL_SHA256_BYTES],
+                  const void *value, size_t n)
+{
+    PL_ASSERT(n <= PL_CHAIN_CACHE_BYTES);
+    if (!cache)
+        return;
+    unsigned i = slot_of(cache, key);
+    if (i == PL_CHAIN_CACHE_SLOTS) {
+        i = cache->next;
+        cache->next = (cache->next + 1) % PL_CHAIN_CACHE_SLOTS;
+    }
+    cache->slot[i] = (struct pl_chain_slot){.used = true};
+    memcpy(cache->slot[i].key, key, PL_SHA256_BYTES);
+    if (n > 0)
+        memcpy(cache->slot[i].value, value, n);
 }

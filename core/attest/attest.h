@@ -9,9 +9,9 @@
  * nothing, and the caller of pl_evidence_verify states which report data it expects or says in
  * words that it does not check (pl_report_data_unchecked).
  *
- *     struct pl_collateral coll;
- *     PL_TRY(pl_collateral_verify(crypto, &roots, &coll, &files));     once per collateral
- *     struct pl_verifier v = {.crypto = crypto, .roots = &roots, .collateral = &coll,
+ *     struct pl_collateral *coll = malloc(pl_collateral_size());      Intel only
+ *     PL_TRY(pl_collateral_verify(crypto, &roots, coll, &files));      once per collateral
+ *     struct pl_verifier v = {.crypto = crypto, .roots = &roots, .collateral = coll,
  *                             .collateral_n = 1, .cache = &cache, .now = now};
  *     PL_TRY(pl_evidence_verify(&v, &claims, quote, pl_report_data(expected)));
  *     PL_TRY(pl_profile_match(&claims, &profile, now));
@@ -19,7 +19,7 @@
  * Errors: class INVALID malformed, PEER not proven (signature, root, revoked, expired, mismatch),
  * AGAIN when the time interval does not decide (EVIDENCE_TIME), DENIED from profiles. Outputs are
  * zeroed on error, and zeroed claims match no profile. Distinct objects may be used from any
- * thread; const objects may be shared. Sources: Intel DCAP (quote v3, PCS v4), RFC 5280.
+ * thread; const objects may be shared. Each vendor's formats are private to its folder.
  * Certificates that carry evidence are in attest/ratls.h, session bindings in attest/session.h. */
 #ifndef PL_ATTEST_ATTEST_H
 #define PL_ATTEST_ATTEST_H
@@ -35,7 +35,7 @@ enum {
     PL_TCB_LEVELS_MAX = 64,
     PL_ADVISORIES_MAX = 64,
     PL_ADVISORY_BYTES = 32,
-    PL_ROOTS_MAX = 16,
+    PL_ROOTS_MAX = 32,
     PL_LABEL_MAX = 32,    /* a root's label: a-z 0-9 - . _ */
     PL_TEE_NAME_MAX = 47, /* "custom-" and a label fit */
     PL_REPORT_DATA_BYTES = 64,
@@ -46,7 +46,7 @@ enum {
 
 enum pl_tee {
     PL_TEE_NONE = 0,
-#define PL_TEE_ROW(name, text, vendor, verifier) PL_TEE_##name,
+#define PL_TEE_ROW(name, text, vendor, verifier, main) PL_TEE_##name,
 #include "attest/tee.def"
 #undef PL_TEE_ROW
     PL_TEE_COUNT
@@ -56,6 +56,8 @@ const char *pl_tee_text(enum pl_tee tee);
 enum pl_tee pl_tee_parse(struct pl_span text); /* NONE when unknown */
 const char *pl_tee_vendor(enum pl_tee tee);    /* "intel" */
 bool pl_tee_supported(enum pl_tee tee);        /* this build verifies it */
+/* The TEE behind a name in claims or profiles: "tdx" or "sim-tdx". NONE for "custom-<label>". */
+enum pl_tee pl_tee_of_name(struct pl_span name);
 
 /* TCB status. Sets of them are masks of PL_TCB_BIT. */
 enum pl_tcb {
@@ -70,7 +72,7 @@ enum pl_tcb {
 #define PL_TCB_FLOOR (PL_TCB_BIT(PL_TCB_UP_TO_DATE) | PL_TCB_BIT(PL_TCB_SW_HARDENING))
 const char *pl_tcb_text(enum pl_tcb status);   /* "UpToDate"; "none" otherwise */
 enum pl_tcb pl_tcb_parse(struct pl_span text); /* NONE when unknown */
-bool pl_tcb_nameable(enum pl_tcb status);      /* false for Revoked: no profile can accept it */
+bool pl_tcb_nameable(enum pl_tcb status);      /* false for Revoked and NotRated */
 
 /* ---- Trusted roots -------------------------------------------------------------------------- */
 
@@ -82,6 +84,8 @@ enum pl_trust {
     PL_TRUST_CUSTOM, /* any other the operator supplied: "custom-<label>" */
 };
 
+/* A root serves every TEE of its vendor (Intel's serves SGX and TDX). A development root serves
+ * every TEE. Its key is RSA, P-256, P-384 or P-521. */
 struct pl_root {
     enum pl_tee tee;
     enum pl_trust trust;
@@ -107,8 +111,8 @@ PL_CHECKED pl_err pl_roots_add_cert(struct pl_crypto *c, struct pl_roots *roots,
 
 /* ---- Collateral ----------------------------------------------------------------------------- */
 
-/* As the vendor serves it. For SGX: TCB info and QE identity (the exact bytes received), the PEM
- * chains of their signers, both CRLs in DER. Borrowed. */
+/* Intel's collateral as its service sends it, for `tee` SGX or TDX: TCB info and QE identity (the
+ * exact bytes received), the PEM chains of their signers, both CRLs in DER. Borrowed. */
 struct pl_collateral_in {
     enum pl_tee tee;
     struct pl_span tcb_info, tcb_info_chain;       /* JSON; PEM [signer, root] */
@@ -116,7 +120,7 @@ struct pl_collateral_in {
     struct pl_span pck_crl, root_crl;              /* DER */
 };
 
-/* The files of a collateral folder for SGX, in the order of the members above, and how large they
+/* The files of a folder of Intel collateral, in the order of the members above, and how large they
  * may be. */
 enum { PL_COLLATERAL_FILES = 6 };
 struct pl_collateral_file {
@@ -124,6 +128,7 @@ struct pl_collateral_file {
     size_t max;
 };
 extern const struct pl_collateral_file pl_collateral_file[PL_COLLATERAL_FILES];
+/* `tee` is TDX when both documents say so, else SGX. */
 struct pl_collateral_in pl_collateral_of(const struct pl_span file[static PL_COLLATERAL_FILES]);
 
 /* From when to when something says it holds, seconds since 1970, both ends included. */
@@ -136,45 +141,22 @@ struct pl_collateral_numbers {
     uint64_t root_crl, pck_crl; /* CRL numbers; 0 where it has none */
 };
 
-/* Reached by a platform, or an enclave, whose versions are each at least these. */
-struct pl_tcb_level {
-    uint8_t svn[16]; /* of the platform's components; zeros for an enclave */
-    uint16_t isvsvn; /* of the enclave; for a platform that of its PCE */
-    enum pl_tcb status;
-    int64_t date_s;
-    struct pl_span advisories; /* JSON array, borrowed from the signed bytes; may be empty */
-};
-struct pl_tcb_levels {
-    unsigned n;
-    struct pl_tcb_level level[PL_TCB_LEVELS_MAX]; /* descending */
-};
+/* Intel collateral whose signatures lead to a trusted root. Immutable. Its periods are checked at
+ * each verification, so it can be kept as long as its root is trusted. It borrows tcb_info,
+ * qe_identity and both CRLs of its input, which must outlive it. The caller provides
+ * pl_collateral_size() bytes with the alignment of malloc, and may copy them. */
+struct pl_collateral;
+size_t pl_collateral_size(void);
 
-/* Collateral whose signatures lead to a trusted root. Immutable; holds whenever `now` is inside its
- * periods, which every verification checks again, so it can be kept as long as its root is
- * trusted. Borrows tcb_info, qe_identity and both CRLs of its input: they must outlive it. About
- * 10 KiB. Fields are readable; only pl_collateral_verify writes them. */
-struct pl_collateral {
-    uint8_t id[PL_SHA256_BYTES]; /* digest of all input bytes: the key for a cache */
+/* What may be known of verified collateral outside its vendor's folder. */
+struct pl_collateral_info {
+    uint8_t id[PL_SHA256_BYTES]; /* digest of all input bytes */
     enum pl_tee tee;
-    enum pl_trust trust;
-    char root_label[PL_LABEL_MAX + 1];
-    struct pl_pub root_key;
-    uint8_t root_spki_sha256[PL_SHA256_BYTES];
+    char family[16]; /* the FMSPC in hex */
     struct pl_collateral_numbers numbers;
-    struct pl_period tcb_info_chain, qe_identity_chain; /* certificates */
-    struct pl_period tcb_info, qe_identity, root_crl, pck_crl;
-    struct pl_span root_crl_der, pck_crl_der;
-    bool platform_ca; /* the PCK CRL is that of the Platform CA, else of the Processor CA */
-    uint8_t fmspc[6], pce_id[2];
-    struct pl_tcb_levels tcb, qe_tcb;
-    uint8_t qe_misc_select[4], qe_misc_mask[4];
-    uint8_t qe_attributes[16], qe_attributes_mask[16];
-    uint8_t qe_mrsigner[32];
-    uint16_t qe_prod_id;
-    struct pl_serial {
-        uint8_t n, v[20];
-    } signer[2]; /* of TCB info and QE identity */
+    int64_t issued_s; /* of the TCB info */
 };
+struct pl_collateral_info pl_collateral_info(const struct pl_collateral *coll);
 
 /* Every signature of the collateral except the PCK CRL's (its key stands in the evidence's chain).
  * No time: periods are checked at each use. */
@@ -183,35 +165,30 @@ PL_CHECKED pl_err pl_collateral_verify(struct pl_crypto *c, const struct pl_root
                                        const struct pl_collateral_in *in);
 /* From the earliest to the latest second at which all of it holds (without the PCK chain). */
 struct pl_period pl_collateral_period(const struct pl_collateral *coll);
-/* Are both for one platform family, under one root? */
+/* Are both for one TEE and platform family, under one root? */
 bool pl_collateral_same_platform(const struct pl_collateral *a, const struct pl_collateral *b);
 /* Either of its evaluation numbers is lower. */
 bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_collateral *than);
 
 /* ---- Verification --------------------------------------------------------------------------- */
 
-/* What a PCK chain said, after it was verified against one collateral. */
-struct pl_pck {
-    struct pl_pub key;
-    struct pl_period chain; /* all three certificates */
-    bool platform_ca;       /* else Processor CA */
-    bool has_instance_id, has_configuration;
-    bool dynamic_platform, cached_keys, smt;
-    uint8_t ppid[16], instance_id[16], fmspc[6], pce_id[2], components[16];
-    uint16_t pce_svn;
-};
-enum { PL_CHAIN_CACHE_SLOTS = 16 };
-/* Verdicts on platform chains, keyed by a digest of chain and all collateral. Zeroed: empty. One
- * thread at a time. Dates are checked at each use. */
+enum { PL_CHAIN_CACHE_SLOTS = 16, PL_CHAIN_CACHE_BYTES = 192 };
+/* Results of verifying certificate chains, keyed by a digest of all that they depend on. Zeroed:
+ * empty. One thread at a time. Dates are checked at each use. */
 struct pl_chain_cache {
     unsigned next;
     struct pl_chain_slot {
         bool used;
         uint8_t key[PL_SHA256_BYTES];
-        size_t collateral; /* which one */
-        int64_t from_s;    /* earlier, lists count that had ended by then */
-        struct pl_pck pck;
+        uint8_t value[PL_CHAIN_CACHE_BYTES];
     } slot[PL_CHAIN_CACHE_SLOTS];
+};
+
+/* A certificate, chain or CRL from the collateral folder, under its file name: "vcek.pem",
+ * "vlek.pem", "chain.pem", "crl.der". Unverified. Names repeat, once for each sub-folder. */
+struct pl_endorsement {
+    const char *name;
+    struct pl_span bytes;
 };
 
 /* Collateral whose lists count: whom a root revoked for ever, whom a CA revoked until the list
@@ -239,6 +216,8 @@ struct pl_verifier {
      * says so; profiles refuse that unless they name an age. Never certificates or the root CRL. */
     uint32_t grace_s;
     struct pl_span pck_chain; /* PEM, for quotes that carry no chain; empty: such are refused */
+    const struct pl_endorsement *endorsement; /* for evidence that does not carry its own */
+    size_t endorsements;
 };
 
 /* What the caller demands of the 64 bytes of report data. Zeroed: nothing passes. */
@@ -252,17 +231,23 @@ struct pl_report_data pl_report_data_unchecked(void);
 /* `host_readable`: the machine's host can read or fork its memory. A profile must name it. */
 enum pl_memory { PL_MEMORY_NONE = 0, PL_MEMORY_ENCRYPTED, PL_MEMORY_HOST_READABLE };
 
-struct pl_sgx_claims {
-    uint8_t mrenclave[32], mrsigner[32];
-    uint16_t isv_prod_id, isv_svn, config_svn;
-    uint8_t config_id[64], family_id[16], ext_prod_id[16];
-    uint8_t attributes[16], misc_select[4], cpu_svn[16]; /* as in the report */
-    uint8_t fmspc[6], pce_id[2];
-    uint16_t pce_svn;           /* of the PCK certificate */
-    uint8_t tcb_components[16]; /* of the PCK certificate */
-    bool has_instance_id;
-    uint8_t instance_id[16];                        /* platform CA only */
-    enum pl_tri dynamic_platform, cached_keys, smt; /* UNKNOWN where not stated */
+enum pl_claim {
+    PL_CLAIM_NONE = 0,
+#define PL_CLAIM_ROW(name, text, tees, type, least, most, uses) PL_CLAIM_##name,
+#include "attest/claim.def"
+#undef PL_CLAIM_ROW
+    PL_CLAIM_COUNT
+};
+enum { PL_CLAIM_PCRS = 24, PL_CLAIM_LIST_BYTES = 3584 };
+
+/* The named values of one piece of evidence. Flat; zeroed it is empty. Use pl_claim_get and
+ * pl_claim_put. */
+struct pl_claim_list {
+    uint16_t used;
+    struct {
+        uint16_t at, n;
+    } entry[PL_CLAIM_COUNT];
+    uint8_t bytes[PL_CLAIM_LIST_BYTES];
 };
 
 /* Configuration of a vault or app inside its evidence: the `pleiad` entry of the signed claims. */
@@ -280,14 +265,15 @@ struct pl_claims {
     char root_label[PL_LABEL_MAX + 1];
     uint8_t root_spki_sha256[PL_SHA256_BYTES];
     bool debug;
-    uint32_t svn; /* of the program: SGX ISVSVN */
+    uint32_t svn; /* of the program: SGX ISVSVN, SNP GUEST_SVN; else 0 */
     enum pl_memory memory;
     uint8_t report_data[PL_REPORT_DATA_BYTES];
-    size_t platform_id_n; /* SGX: the 16 bytes of the PPID */
+    /* Equal for evidence of one machine. Intel: the PPID. SNP: the chip id. Never empty. */
+    size_t platform_id_n;
     uint8_t platform_id[PL_PLATFORM_ID_MAX];
     struct {
         enum pl_tcb status;       /* converged: the worst of the parts */
-        enum pl_tcb platform, qe; /* each by itself */
+        enum pl_tcb platform, qe; /* each by itself; Intel only */
         int64_t date_s;           /* the oldest of the parts */
         unsigned advisories;      /* sorted, each once */
         char advisory[PL_ADVISORIES_MAX][PL_ADVISORY_BYTES + 1];
@@ -301,8 +287,8 @@ struct pl_claims {
     } collateral;
     int64_t earliest_s, latest_s; /* all of it holds in between (without grace) */
     int64_t firm_s; /* so long does that for which there is no grace: certificates, root CRL */
-    struct pl_sgx_claims sgx; /* tee SGX */
-    bool has_pleiad;          /* set only by attest/ratls.h: covered by report_data */
+    struct pl_claim_list list;
+    bool has_pleiad; /* set only by attest/ratls.h: covered by report_data */
     struct pl_pleiad_claims pleiad;
 };
 
@@ -313,42 +299,91 @@ void pl_claims_narrow(struct pl_claims *c, struct pl_period period, int64_t firm
 /* A quote may be followed by zeros, nothing else. */
 PL_CHECKED pl_err pl_evidence_verify(const struct pl_verifier *v, struct pl_claims *out,
                                      struct pl_span evidence, struct pl_report_data expected);
+/* The claims as the evidence states them, with NOTHING verified: tee, debug, report data and the
+ * values that need no certificate. `trust` stays NONE, so they match no profile. */
+PL_CHECKED pl_err pl_evidence_stated(struct pl_crypto *c, struct pl_claims *out,
+                                     struct pl_span evidence);
 /* The same program on the same kind of trust: TEE, root, measurement, debug, svn, platform. For the
  * session's evidence beside the certificate's. */
 bool pl_claims_same_instance(const struct pl_claims *a, const struct pl_claims *b);
 
-/* ---- Acceptance ----------------------------------------------------------------------------- */
+/* ---- Named claims ---------------------------------------------------------------------------- */
 
-enum pl_claim {
-    PL_CLAIM_NONE = 0,
-#define PL_CLAIM_ROW(name, text, tee, field) PL_CLAIM_##name,
-#include "attest/claim.def"
-#undef PL_CLAIM_ROW
-    PL_CLAIM_COUNT
+enum pl_claim_type {
+    PL_CLAIM_BYTES = 0, /* hex in JSON */
+    PL_CLAIM_NUMBER,    /* 8 bytes, big endian */
+    PL_CLAIM_FLAG,      /* one byte, 0 or 1 */
+    PL_CLAIM_TEXT,      /* printable ASCII */
 };
+enum pl_claim_use {
+    PL_CLAIM_USE_NONE = 0,
+    PL_CLAIM_USE_INSTANCE = 1, /* constant while a program runs: see pl_claims_same_instance */
+    /* The next two may be listed under a profile's `measurements`, and enter the log's digest. */
+    PL_CLAIM_USE_REGISTER,
+    PL_CLAIM_USE_PROGRAM, /* enough by itself to name a program */
+    PL_CLAIM_USE_OPT_IN,  /* weakens isolation unless zero: a profile must name any other value */
+    PL_CLAIM_USE_VERSION, /* a component of the TCB, for a profile's `min_tcb` */
+};
+struct pl_claim_info {
+    const char *text;
+    unsigned tees; /* mask of PL_TEE_BIT */
+    enum pl_claim_type type;
+    size_t least, most; /* bytes */
+    enum pl_claim_use use;
+};
+#define PL_TEE_BIT(tee) (1u << (unsigned)(tee))
+/* The row of claim.def; for an unknown claim one named "none" that no TEE has. */
+const struct pl_claim_info *pl_claim_info(enum pl_claim claim);
 enum pl_claim pl_claim_parse(struct pl_span text); /* NONE when unknown */
 const char *pl_claim_text(enum pl_claim claim);
-size_t pl_claim_bytes(enum pl_claim claim); /* its length; 0 for NONE */
-/* Empty when these claims are of another TEE. */
+bool pl_claim_is_measurement(enum pl_claim claim); /* REGISTER or PROGRAM */
+
+/* The value, borrowed; empty when the evidence has none. */
 struct pl_span pl_claim_get(const struct pl_claims *claims, enum pl_claim claim);
+/* The value of a NUMBER or FLAG; 0 when the evidence has none. */
+uint64_t pl_claim_number(const struct pl_claims *claims, enum pl_claim claim);
+/* Sets or replaces a value. CLAIM_VALUE when its length or text is outside the row's bounds or the
+ * list is full. */
+PL_CHECKED pl_err pl_claim_put(struct pl_claims *claims, enum pl_claim claim, struct pl_span value);
+PL_CHECKED pl_err pl_claim_put_number(struct pl_claims *claims, enum pl_claim claim,
+                                      uint64_t value);
+/* Writes one value, or every claim but report_data as members of the open object. */
+void pl_claim_write(struct pl_jw *w, enum pl_claim claim, struct pl_span value);
+void pl_claims_write(struct pl_jw *w, const struct pl_claims *claims);
+
+/* The claim that tells builds of this TEE apart (tee.def), and its value: 32 to 64 bytes in
+ * verified claims. */
+enum pl_claim pl_tee_measurement(enum pl_tee tee);
+struct pl_span pl_claims_measurement(const struct pl_claims *claims);
+/* A digest of trust, platform and every measurement, as a vault's log records a caller. */
+PL_CHECKED pl_err pl_claims_digest(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
+                                   const struct pl_claims *claims);
+
+/* ---- Acceptance ----------------------------------------------------------------------------- */
 
 enum {
-    PL_PROFILE_MEASUREMENTS_MAX = 32,
+    PL_PROFILE_MEASUREMENTS_MAX = 32, /* values of one measurement */
+    PL_PROFILE_VALUES_MAX = 96,       /* values of all measurements and images together */
+    PL_PROFILE_VALUE_BYTES = 64,
+    PL_PROFILE_MINIMUMS_MAX = 8,
     PL_PROFILE_PLATFORMS_MAX = 32,
     PL_PROFILE_ROOTS_MAX = 4,
     PL_PROFILE_CONFIG_ROOTS_MAX = 8,
-    PL_PROFILE_CLAIMS_MAX = PL_CLAIM_COUNT - 1, /* each once */
+    PL_PROFILE_CLAIMS_MAX = 16,
 };
 
-/* Which evidence is good enough. Flat, no pointers, about 8 KiB; copy freely. Zeroed it matches
+/* Which evidence is good enough. Flat, no pointers, about 12 KiB; copy freely. Zeroed it matches
  * nothing; pl_profile_init gives the defaults of an absent field (floor TCB, no debug, any platform
  * is NOT a default: say it). All that is listed must hold. */
 struct pl_profile {
     char tee[PL_TEE_NAME_MAX + 1]; /* compared with claims.name */
     unsigned roots;                /* 0: for "sgx" the vendor's, else any of that name */
-    unsigned mrenclaves, signers;  /* one match in either list is needed; both empty: no match */
+    /* Each name among the measurements must have one of its listed values, and together they must
+     * name a program (pl_profile_names_program). An SGX signer may stand in for the mrenclave. */
+    unsigned measurements, signers;
+    unsigned minimums; /* lowest TCB components */
     uint32_t min_svn;
-    unsigned tcb; /* mask of PL_TCB_BIT; Revoked never passes */
+    unsigned tcb; /* mask of PL_TCB_BIT; Revoked never passes, NotRated always */
     bool debug;   /* accept debug programs too */
     bool any_platform;
     bool host_readable; /* accept memory that the host can read */
@@ -360,7 +395,14 @@ struct pl_profile {
     unsigned claims;
     /* The lists; everything before them is of one size. */
     uint8_t root_spki_sha256[PL_PROFILE_ROOTS_MAX][PL_SHA256_BYTES];
-    uint8_t mrenclave[PL_PROFILE_MEASUREMENTS_MAX][32];
+    struct pl_profile_value {
+        enum pl_claim claim;
+        uint8_t n, want[PL_PROFILE_VALUE_BYTES];
+    } measurement[PL_PROFILE_VALUES_MAX];
+    struct pl_profile_minimum {
+        enum pl_claim claim;
+        uint32_t least;
+    } minimum[PL_PROFILE_MINIMUMS_MAX];
     struct pl_profile_signer {
         uint8_t mrsigner[32];
         uint16_t isv_prod_id;
@@ -370,26 +412,30 @@ struct pl_profile {
         uint8_t id[PL_PLATFORM_ID_MAX];
     } platform[PL_PROFILE_PLATFORMS_MAX];
     uint8_t config_root[PL_PROFILE_CONFIG_ROOTS_MAX][32];
-    struct pl_profile_claim {
-        enum pl_claim claim;
-        uint8_t want[64]; /* the first pl_claim_bytes(claim) */
-    } claim[PL_PROFILE_CLAIMS_MAX];
+    struct pl_profile_value claim[PL_PROFILE_CLAIMS_MAX];
 };
 
 void pl_profile_init(struct pl_profile *p);
+/* Adds an accepted value of a measurement or of `image`; false when it does not fit. */
+bool pl_profile_add(struct pl_profile *p, enum pl_claim claim, struct pl_span value);
+bool pl_profile_lists(const struct pl_profile *p, enum pl_claim claim); /* as a measurement */
+/* Whether its measurements identify a program of this TEE. SGX needs mrenclave or a signer, TDX
+ * mrtd or td_digest, SNP its measurement, Nitro pcr0, pcr2 or pcr8, a TPM pcr_digest or any PCR.
+ * Azure needs pcr_digest, or a PCR together with the launch measurement of the paravisor. */
+bool pl_profile_names_program(const struct pl_profile *p, enum pl_tee tee);
 /* The same without the room that its lists do not use: for policies, of which a vault holds many.
  * In memory only; the form is this build's. */
 void pl_profile_pack(struct pl_wr *out, const struct pl_profile *p);
 /* Of bytes that pl_profile_pack wrote; allocates nothing. Past the end of a list *out is
  * undefined. */
 void pl_profile_unpack(struct pl_profile *out, const uint8_t *packed);
-/* PL_OK or the first reason of: PROFILE_TEE, PROFILE_ROOT, PROFILE_MEASUREMENT, PROFILE_SVN,
- * PROFILE_DEBUG, PROFILE_REVOKED, PROFILE_TCB, PROFILE_PLATFORM, PROFILE_MEMORY,
- * PROFILE_COLLATERAL, PROFILE_CONFIG_ROOT, PROFILE_CLAIM. */
+/* PL_OK or the first reason of: PROFILE_TEE, PROFILE_ROOT, PROFILE_MEASUREMENT, PROFILE_IMAGE,
+ * PROFILE_SVN, PROFILE_DEBUG, PROFILE_REVOKED, PROFILE_TCB, PROFILE_PLATFORM, PROFILE_MEMORY,
+ * PROFILE_COLLATERAL, PROFILE_CONFIG_ROOT, PROFILE_CLAIM, PROFILE_OPT_IN. */
 PL_CHECKED pl_err pl_profile_match(const struct pl_claims *claims, const struct pl_profile *p,
                                    struct pl_interval now);
 /* What is refused whoever asks, without a word on measurements: debug, a status outside the floor,
- * host-readable memory, stale collateral. For display: it is no permission. */
+ * host-readable memory, stale collateral, OPT_IN claims. For display: it is no permission. */
 PL_CHECKED pl_err pl_accept_default(const struct pl_claims *claims);
 
 #endif

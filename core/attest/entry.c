@@ -134,11 +134,6 @@ pl_err pl_vault_entry_read(struct pl_crypto *c, struct pl_vault_entry *out, stru
 
 /* ---- verifying ---- */
 
-struct pl_span pl_claims_measurement(const struct pl_claims *claims)
-{
-    return pl_claim_get(claims, PL_CLAIM_MRENCLAVE);
-}
-
 /* The hardware signed what the entry says of vault, configuration and program. */
 static pl_err check_claims(const struct pl_api_vault_entry *said, const struct pl_claims *claims)
 {

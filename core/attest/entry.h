@@ -53,8 +53,6 @@ PL_CHECKED pl_err pl_vault_entry_verify(const struct pl_verifier *v, struct pl_v
                                         struct pl_claims *claims, struct pl_span carrier,
                                         struct pl_arena *scratch);
 
-/* The measurement that entries are searched by, as bytes: SGX MRENCLAVE. Empty for others. */
-struct pl_span pl_claims_measurement(const struct pl_claims *claims);
 /* host:port, host a name, an IPv4 address or [an IPv6 address]; and name=value: the name of a-z 0-9
  * . _ -, the value printable ASCII without space, quote, backslash, '&', '%', '+' and '#'. */
 bool pl_endpoint_ok(struct pl_span text);

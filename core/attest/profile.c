@@ -3,39 +3,6 @@
 
 #include <string.h>
 
-static const struct {
-    const char *text;
-    enum pl_tee tee; /* NONE: all */
-    size_t at, n;
-} claim_rows[PL_CLAIM_COUNT] = {
-#define PL_CLAIM_ROW(name, text, tee, field)                                                       \
-    [PL_CLAIM_##name] = {text, PL_TEE_##tee, offsetof(struct pl_claims, field),                    \
-                         sizeof(((struct pl_claims *)0)->field)},
-#include "attest/claim.def"
-#undef PL_CLAIM_ROW
-};
-
-static bool known(enum pl_claim c) { return c > PL_CLAIM_NONE && c < PL_CLAIM_COUNT; }
-
-enum pl_claim pl_claim_parse(struct pl_span text)
-{
-    for (unsigned i = PL_CLAIM_NONE + 1; i < PL_CLAIM_COUNT; i++)
-        if (pl_span_is(text, claim_rows[i].text))
-            return (enum pl_claim)i;
-    return PL_CLAIM_NONE;
-}
-
-const char *pl_claim_text(enum pl_claim c) { return known(c) ? claim_rows[c].text : "none"; }
-size_t pl_claim_bytes(enum pl_claim c) { return known(c) ? claim_rows[c].n : 0; }
-
-struct pl_span pl_claim_get(const struct pl_claims *claims, enum pl_claim c)
-{
-    if (!known(c) || claims->tee == PL_TEE_NONE ||
-        (claim_rows[c].tee != PL_TEE_NONE && claim_rows[c].tee != claims->tee))
-        return pl_span(NULL, 0);
-    return pl_span((const uint8_t *)claims + claim_rows[c].at, claim_rows[c].n);
-}
-
 void pl_profile_init(struct pl_profile *p) { *p = (struct pl_profile){.tcb = PL_TCB_FLOOR}; }
 
 #define LIST(count, list)                                                                          \
@@ -46,8 +13,9 @@ void pl_profile_init(struct pl_profile *p) { *p = (struct pl_profile){.tcb = PL_
 static const struct {
     size_t count, at, size;
 } lists[] = {
-    LIST(roots, root_spki_sha256), LIST(mrenclaves, mrenclave),     LIST(signers, signer),
-    LIST(platforms, platform),     LIST(config_roots, config_root), LIST(claims, claim),
+    LIST(roots, root_spki_sha256), LIST(measurements, measurement), LIST(minimums, minimum),
+    LIST(signers, signer),         LIST(platforms, platform),       LIST(config_roots, config_root),
+    LIST(claims, claim),
 };
 enum {
     HEAD = offsetof(struct pl_profile, root_spki_sha256),
@@ -101,16 +69,105 @@ static pl_err trust(const struct pl_claims *c, const struct pl_profile *p)
     return PL_OK;
 }
 
+bool pl_profile_add(struct pl_profile *p, enum pl_claim claim, struct pl_span value)
+{
+    if (p->measurements >= PL_PROFILE_VALUES_MAX || value.n == 0 ||
+        value.n > PL_PROFILE_VALUE_BYTES)
+        return false;
+    struct pl_profile_value *v = &p->measurement[p->measurements++];
+    *v = (struct pl_profile_value){.claim = claim, .n = (uint8_t)value.n};
+    memcpy(v->want, value.p, value.n);
+    return true;
+}
+
+bool pl_profile_lists(const struct pl_profile *p, enum pl_claim claim)
+{
+    for (unsigned i = 0; i < p->measurements && i < PL_PROFILE_VALUES_MAX; i++)
+        if (p->measurement[i].claim == claim)
+            return true;
+    return false;
+}
+
+static bool lists_a_pcr(const struct pl_profile *p)
+{
+    for (unsigned i = 0; i < PL_CLAIM_PCRS; i++)
+        if (pl_profile_lists(p, (enum pl_claim)(PL_CLAIM_PCR0 + i)))
+            return true;
+    return false;
+}
+
+bool pl_profile_names_program(const struct pl_profile *p, enum pl_tee tee)
+{
+    if (pl_profile_lists(p, pl_tee_measurement(tee)))
+        return true;
+    const bool td = pl_profile_lists(p, PL_CLAIM_MRTD) || pl_profile_lists(p, PL_CLAIM_TD_DIGEST);
+    /* On Azure the paravisor holds the TPM: PCRs mean nothing unless it is the expected one. */
+    const bool enough[PL_TEE_COUNT] = {
+        [PL_TEE_SGX] = p->signers > 0,
+        [PL_TEE_TDX] = td,
+        [PL_TEE_NITRO] = pl_profile_lists(p, PL_CLAIM_PCR2) || pl_profile_lists(p, PL_CLAIM_PCR8),
+        [PL_TEE_TPM] = lists_a_pcr(p),
+        [PL_TEE_AZURE_SNP] = lists_a_pcr(p) && pl_profile_lists(p, PL_CLAIM_MEASUREMENT),
+        [PL_TEE_AZURE_TDX] = lists_a_pcr(p) && td,
+    };
+    return tee < PL_TEE_COUNT && enough[tee];
+}
+
+static bool has_value(const struct pl_claims *c, const struct pl_profile_value *v)
+{
+    return v->n > 0 && v->n <= sizeof(v->want) &&
+           pl_span_eq(pl_claim_get(c, v->claim), pl_span(v->want, v->n));
+}
+
+static bool has_signer(const struct pl_claims *c, const struct pl_profile *p)
+{
+    for (unsigned i = 0; i < p->signers && i < PL_PROFILE_MEASUREMENTS_MAX; i++)
+        if (p->signer[i].isv_prod_id == pl_claim_number(c, PL_CLAIM_ISV_PROD_ID) &&
+            pl_span_eq(PL_ARR(p->signer[i].mrsigner), pl_claim_get(c, PL_CLAIM_MRSIGNER)))
+            return true;
+    return false;
+}
+
 static pl_err measurement(const struct pl_claims *c, const struct pl_profile *p)
 {
-    PL_REQUIRE(c->tee == PL_TEE_SGX, PROFILE_MEASUREMENT);
-    if (in_list(p->mrenclave[0], p->mrenclaves, PL_PROFILE_MEASUREMENTS_MAX, c->sgx.mrenclave))
-        return PL_OK;
-    for (unsigned i = 0; i < p->signers && i < PL_PROFILE_MEASUREMENTS_MAX; i++)
-        if (p->signer[i].isv_prod_id == c->sgx.isv_prod_id &&
-            memcmp(p->signer[i].mrsigner, c->sgx.mrsigner, 32) == 0)
-            return PL_OK;
-    return PL_FAIL(PROFILE_MEASUREMENT);
+    bool listed[PL_CLAIM_COUNT] = {0}, found[PL_CLAIM_COUNT] = {0};
+    PL_REQUIRE(p->measurements <= PL_PROFILE_VALUES_MAX && pl_profile_names_program(p, c->tee),
+               PROFILE_MEASUREMENT);
+    for (const struct pl_profile_value *v = p->measurement; v < p->measurement + p->measurements;
+         v++) {
+        PL_REQUIRE(v->claim < PL_CLAIM_COUNT, PROFILE_MEASUREMENT);
+        listed[v->claim] = true;
+        found[v->claim] |= has_value(c, v);
+    }
+    listed[PL_CLAIM_MRENCLAVE] |= p->signers > 0;
+    found[PL_CLAIM_MRENCLAVE] |= has_signer(c, p);
+    for (unsigned i = 0; i < PL_CLAIM_COUNT; i++)
+        PL_REQUIRE(i == PL_CLAIM_IMAGE || !listed[i] || found[i], PROFILE_MEASUREMENT);
+    PL_REQUIRE(!listed[PL_CLAIM_IMAGE] || found[PL_CLAIM_IMAGE], PROFILE_IMAGE);
+    return PL_OK;
+}
+
+static pl_err minimums(const struct pl_claims *c, const struct pl_profile *p)
+{
+    PL_REQUIRE(p->minimums <= PL_PROFILE_MINIMUMS_MAX, PROFILE_TCB);
+    for (unsigned i = 0; i < p->minimums; i++)
+        PL_REQUIRE(pl_claim_number(c, p->minimum[i].claim) >= p->minimum[i].least, PROFILE_TCB);
+    return PL_OK;
+}
+
+/* `named` are claims whose values were compared already. */
+static pl_err opted_in(const struct pl_claims *c, const struct pl_profile_value *named, unsigned n)
+{
+    for (unsigned i = PL_CLAIM_NONE + 1; i < PL_CLAIM_COUNT; i++) {
+        const enum pl_claim claim = (enum pl_claim)i;
+        if (pl_claim_info(claim)->use != PL_CLAIM_USE_OPT_IN)
+            continue;
+        bool ok = pl_span_zero(pl_claim_get(c, claim));
+        for (unsigned k = 0; k < n; k++)
+            ok |= named[k].claim == claim;
+        PL_REQUIRE(ok, PROFILE_OPT_IN);
+    }
+    return PL_OK;
 }
 
 static pl_err platform(const struct pl_claims *c, const struct pl_profile *p)
@@ -148,17 +205,16 @@ static pl_err collateral(const struct pl_claims *c, const struct pl_profile *p,
 static pl_err wanted_claims(const struct pl_claims *c, const struct pl_profile *p)
 {
     PL_REQUIRE(p->claims <= PL_PROFILE_CLAIMS_MAX, PROFILE_CLAIM);
-    for (unsigned i = 0; i < p->claims; i++) {
-        struct pl_span got = pl_claim_get(c, p->claim[i].claim);
-        PL_REQUIRE(got.n > 0 && got.n <= sizeof(p->claim[i].want), PROFILE_CLAIM);
-        PL_REQUIRE(pl_span_eq(got, pl_span(p->claim[i].want, got.n)), PROFILE_CLAIM);
-    }
-    return PL_OK;
+    for (unsigned i = 0; i < p->claims; i++)
+        PL_REQUIRE(has_value(c, &p->claim[i]), PROFILE_CLAIM);
+    return opted_in(c, p->claim, p->claims);
 }
 
 static pl_err status(const struct pl_claims *c, unsigned accepted)
 {
     PL_REQUIRE(c->tcb.status != PL_TCB_NONE, PROFILE_TCB);
+    if (c->tcb.status == PL_TCB_NOT_RATED)
+        return PL_OK;
     PL_REQUIRE(pl_tcb_nameable(c->tcb.status), PROFILE_REVOKED);
     PL_REQUIRE(accepted & PL_TCB_BIT(c->tcb.status), PROFILE_TCB);
     return PL_OK;
@@ -172,6 +228,7 @@ pl_err pl_profile_match(const struct pl_claims *c, const struct pl_profile *p,
     PL_REQUIRE(c->svn >= p->min_svn, PROFILE_SVN);
     PL_REQUIRE(!c->debug || p->debug, PROFILE_DEBUG);
     PL_TRY(status(c, p->tcb));
+    PL_TRY(minimums(c, p));
     PL_TRY(platform(c, p));
     PL_REQUIRE(c->memory == PL_MEMORY_ENCRYPTED ||
                    (c->memory == PL_MEMORY_HOST_READABLE && p->host_readable),
@@ -191,26 +248,5 @@ pl_err pl_accept_default(const struct pl_claims *c)
     PL_TRY(status(c, PL_TCB_FLOOR));
     PL_REQUIRE(c->memory == PL_MEMORY_ENCRYPTED, PROFILE_MEMORY);
     PL_REQUIRE(!c->collateral.stale, PROFILE_COLLATERAL);
-    return PL_OK;
-}
-
-void pl_claims_narrow(struct pl_claims *c, struct pl_period period, int64_t firm_s)
-{
-    c->earliest_s = period.from_s > c->earliest_s ? period.from_s : c->earliest_s;
-    c->latest_s = period.to_s < c->latest_s ? period.to_s : c->latest_s;
-    c->firm_s = firm_s < c->firm_s ? firm_s : c->firm_s;
-}
-
-bool pl_claims_same_instance(const struct pl_claims *a, const struct pl_claims *b)
-{
-    const struct pl_sgx_claims *x = &a->sgx, *y = &b->sgx;
-    return a->tee == PL_TEE_SGX && b->tee == PL_TEE_SGX && a->trust == b->trust &&
-           a->debug == b->debug && a->svn == b->svn && strcmp(a->name, b->name) == 0 &&
-           memcmp(a->root_spki_sha256, b->root_spki_sha256, PL_SHA256_BYTES) == 0 &&
-           pl_span_eq(pl_span(a->platform_id, a->platform_id_n),
-                      pl_span(b->platform_id, b->platform_id_n)) &&
-           memcmp(x->mrenclave, y->mrenclave, 32) == 0 &&
-           memcmp(x->mrsigner, y->mrsigner, 32) == 0 && x->isv_prod_id == y->isv_prod_id &&
-           x->config_svn == y->config_svn && memcmp(x->config_id, y->config_id, 64) == 0 &&
-           memcmp(x->attributes, y->attributes, 16) == 0;
+    return opted_in(c, NULL, 0);
 }

@@ -88,14 +88,12 @@ static pl_err pleiad_entry(struct pl_pleiad_claims *out, struct pl_rd value)
     return PL_OK;
 }
 
-/* 60000([quote, claims]), nothing behind. */
-static pl_err tagged(struct pl_ratls *out, struct pl_ratls_evidence *e, struct pl_span value)
+/* [evidence, claims], nothing behind. */
+static pl_err with_claims(struct pl_ratls *out, struct pl_ratls_evidence *e, struct pl_rd r)
 {
-    struct pl_rd r = pl_rd(value), map, entry;
-    uint64_t tag = pl_cbor_head(&r, PL_CBOR_TAG), alg;
+    struct pl_rd map, entry;
+    uint64_t alg;
     struct pl_span hash;
-    PL_REQUIRE(!r.bad, CBOR_FORMAT);
-    PL_REQUIRE(tag == TAG_EVIDENCE, RATLS_TAG);
     bool pair = pl_cbor_head(&r, PL_CBOR_ARRAY) == 2;
     e->evidence = pl_cbor_bytes(&r);
     e->claims = pl_cbor_bytes(&r);
@@ -107,18 +105,51 @@ static pl_err tagged(struct pl_ratls *out, struct pl_ratls_evidence *e, struct p
     return out->has_pleiad ? pleiad_entry(&out->pleiad, entry) : PL_OK;
 }
 
-/* TAGGED goes first, so that evidence[0] is the one with claims. */
+static pl_err tagged(struct pl_ratls *out, struct pl_ratls_evidence *e, struct pl_span value)
+{
+    struct pl_rd r = pl_rd(value);
+    const uint64_t tag = pl_cbor_head(&r, PL_CBOR_TAG);
+    PL_REQUIRE(!r.bad, CBOR_FORMAT);
+    PL_REQUIRE(tag == TAG_EVIDENCE, RATLS_TAG);
+    return with_claims(out, e, r);
+}
+
+/* The CBOR choice of the extension. Records of other media types bind their key in unknown ways. */
+static pl_err cmw(struct pl_ratls *out, struct pl_ratls_evidence *e, struct pl_span value)
+{
+    struct pl_rd der = pl_rd(value), r = pl_rd(pl_der(&der, PL_DER_OCTETS));
+    const bool pair = pl_cbor_head(&r, PL_CBOR_ARRAY) == 2;
+    PL_REQUIRE(pair && pl_span_is(pl_cbor_text(&r), PL_RATLS_MEDIA_TYPE), TEE_UNSUPPORTED);
+    const struct pl_span record = pl_cbor_bytes(&r);
+    PL_REQUIRE(pl_rd_end(&r) == PL_OK && pl_rd_end(&der) == PL_OK, CBOR_FORMAT);
+    return with_claims(out, e, pl_rd(record));
+}
+
+static bool has_claims(enum pl_ratls_form form)
+{
+    return form == PL_RATLS_TAGGED || form == PL_RATLS_CMW;
+}
+
+enum pl_ratls_form pl_ratls_form_of(enum pl_tee tee)
+{
+    const bool quote = tee == PL_TEE_SGX || tee == PL_TEE_TDX || tee == PL_TEE_NONE;
+    return quote ? PL_RATLS_TAGGED : PL_RATLS_CMW;
+}
+
+/* Evidence with claims goes first, and there is at most one such. */
 static pl_err add_evidence(struct pl_ratls *out, enum pl_ratls_form form, struct pl_span value)
 {
-    PL_REQUIRE(form != PL_RATLS_CMW, TEE_UNSUPPORTED); /* its TEEs are not in this build */
+    PL_REQUIRE(!has_claims(form) || !has_claims(out->evidence[0].form), RATLS_MANY);
     PL_REQUIRE(out->evidences < 2, RATLS_MANY);
     struct pl_ratls_evidence *e = &out->evidence[out->evidences];
-    if (form == PL_RATLS_TAGGED && out->evidences == 1) {
+    if (has_claims(form) && out->evidences == 1) {
         out->evidence[1] = out->evidence[0];
         e = &out->evidence[0];
     }
     *e = (struct pl_ratls_evidence){.form = form, .evidence = value};
     out->evidences++;
+    if (form == PL_RATLS_CMW)
+        return cmw(out, e, value);
     return form == PL_RATLS_TAGGED ? tagged(out, e, value) : PL_OK;
 }
 
@@ -179,7 +210,7 @@ static pl_err parse(struct pl_crypto *c, struct pl_ratls *out, struct pl_span de
     PL_TRY(own_signature(c, &cert, mode));
     PL_TRY(key_parts(c, out));
     PL_TRY(find_evidence(out, &cert, mode));
-    if (out->evidence[0].form == PL_RATLS_TAGGED)
+    if (has_claims(out->evidence[0].form))
         PL_TRY(pl_sha256_one(c, out->claims_sha256, out->evidence[0].claims));
     return PL_OK;
 }
@@ -234,6 +265,9 @@ static pl_err expected_data(struct pl_crypto *c, const struct pl_ratls *cert,
     case PL_RATLS_TAGGED:
         PL_TRY(claims_name_key(c, cert, e->claims));
         return pl_sha256_one(c, out, e->claims);
+    case PL_RATLS_CMW:
+        PL_TRY(claims_name_key(c, cert, e->claims));
+        return pl_sha512(c, out, &e->claims, 1);
     case PL_RATLS_GRAMINE:
         memcpy(out, cert->spki_sha256, PL_SHA256_BYTES);
         return PL_OK;
@@ -241,7 +275,6 @@ static pl_err expected_data(struct pl_crypto *c, const struct pl_ratls *cert,
         memcpy(out, cert->rsa ? cert->key_sha256 : cert->spki_sha256, PL_SHA256_BYTES);
         return PL_OK;
     case PL_RATLS_NONE:
-    case PL_RATLS_CMW:
     default:
         return PL_FAIL(RATLS_FORM);
     }
@@ -250,14 +283,13 @@ static pl_err expected_data(struct pl_crypto *c, const struct pl_ratls *cert,
 static pl_err bound(struct pl_crypto *c, const struct pl_ratls *cert,
                     const struct pl_ratls_evidence *e, uint8_t want[static PL_REPORT_DATA_BYTES])
 {
-    uint8_t got[PL_REPORT_DATA_BYTES];
-    enum pl_tee tee = pl_evidence_tee(e->evidence);
+    struct pl_claims stated;
     PL_TRY(expected_data(c, cert, e, want));
-    PL_REQUIRE(tee != PL_TEE_NONE, EVIDENCE_UNKNOWN);
-    PL_REQUIRE(pl_tee_ops(tee), TEE_UNSUPPORTED);
-    PL_TRY(pl_tee_ops(tee)->report_data(e->evidence, got));
-    bool same = memcmp(got, want, sizeof(got)) == 0;
-    PL_REQUIRE(same || e->form != PL_RATLS_TAGGED, RATLS_CLAIMS_HASH);
+    PL_TRY(pl_evidence_stated(c, &stated, e->evidence));
+    PL_REQUIRE((e->form == PL_RATLS_CMW) == (pl_ratls_form_of(stated.tee) == PL_RATLS_CMW),
+               RATLS_FORM);
+    bool same = memcmp(stated.report_data, want, PL_REPORT_DATA_BYTES) == 0;
+    PL_REQUIRE(same || !has_claims(e->form), RATLS_CLAIMS_HASH);
     PL_REQUIRE(same, RATLS_KEY);
     return PL_OK;
 }
@@ -340,4 +372,12 @@ pl_err pl_ratls_report_data(struct pl_crypto *c, uint8_t out[static PL_REPORT_DA
 {
     memset(out, 0, PL_REPORT_DATA_BYTES);
     return pl_sha256_one(c, out, claims);
+}
+
+pl_err pl_ratls_report_data_for(struct pl_crypto *c, enum pl_tee tee,
+                                uint8_t out[static PL_REPORT_DATA_BYTES], struct pl_span claims)
+{
+    if (pl_ratls_form_of(tee) == PL_RATLS_TAGGED)
+        return pl_ratls_report_data(c, out, claims);
+    return pl_sha512(c, out, &claims, 1);
 }

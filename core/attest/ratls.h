@@ -2,7 +2,8 @@
  *
  * The channel accepts one form, CCC interoperable RA-TLS (extension 2.23.133.5.4.9, CBOR tag 60000
  * [quote, claims], report data = SHA-256(claims) || 0^32, claims name the hash of this
- * certificate's key), and later the IETF CMW extension for TEEs without a CBOR tag.
+ * certificate's key), for SGX and TDX. Other TEEs use the IETF CMW extension: a CBOR record
+ * [PL_RATLS_MEDIA_TYPE, bytes of [evidence, claims]], with report data = SHA-512(claims).
  * PL_RATLS_OFFLINE reads others too, each with the binding that belongs to its OID and key type,
  * never a search over hashes. Extensions are found by their whole OID in the certificate itself;
  * evidence inside another extension, tags 60001 and 60002, and quotes under the PCK extension's OID
@@ -20,6 +21,8 @@ enum {
     PL_RATLS_CLAIMS_BYTES = 256,    /* what pl_ratls_claims writes at most */
 };
 
+#define PL_RATLS_MEDIA_TYPE "application/vnd.pleiad.evidence+cbor"
+
 enum pl_ratls_mode {
     PL_RATLS_CHANNEL = 0, /* emitted forms only; exactly one or none; key P-256 */
     PL_RATLS_KNOWN,       /* the same, of bytes whose own signature was verified before */
@@ -29,7 +32,7 @@ enum pl_ratls_mode {
 enum pl_ratls_form {
     PL_RATLS_NONE = 0, /* no evidence */
     PL_RATLS_TAGGED,   /* 2.23.133.5.4.9 */
-    PL_RATLS_CMW,      /* 1.3.6.1.5.5.7.1.35: known by name, refused until its TEEs are built */
+    PL_RATLS_CMW,      /* 1.3.6.1.5.5.7.1.35: every TEE but SGX and TDX */
     PL_RATLS_GRAMINE,  /* the OID wrapped twice: report data = SHA-256(SPKI) || 0^32 */
     PL_RATLS_LEGACY,   /* 1.2.840.113741.1337.6: EC keys as GRAMINE, RSA keys SHA-256 of the
                         * PKCS#1 key (rats-tls) */
@@ -47,11 +50,11 @@ struct pl_ratls {
     struct pl_ratls_evidence {
         enum pl_ratls_form form;
         struct pl_span evidence; /* the quote */
-        struct pl_span claims;   /* TAGGED: the exact bytes of the map */
+        struct pl_span claims;   /* TAGGED, CMW: the exact bytes of the map */
     } evidence[2];
     bool has_pleiad; /* of evidence[0], NOT yet verified: covered only after pl_ratls_verify */
     struct pl_pleiad_claims pleiad;
-    uint8_t claims_sha256[PL_SHA256_BYTES]; /* for attest/session.h; zero without TAGGED claims */
+    uint8_t claims_sha256[PL_SHA256_BYTES]; /* for attest/session.h; zero without claims */
 };
 
 /* Parses, finds the evidence, verifies the certificate's own signature; evidence is optional here
@@ -81,9 +84,14 @@ void pl_ratls_claims(struct pl_wr *w, const uint8_t spki_sha256[static PL_SHA256
 PL_CHECKED pl_err pl_ratls_report_data(struct pl_crypto *c,
                                        uint8_t out[static PL_REPORT_DATA_BYTES],
                                        struct pl_span claims);
+/* The report data for evidence of this TEE: the above for SGX and TDX, else SHA-512(claims). */
+PL_CHECKED pl_err pl_ratls_report_data_for(struct pl_crypto *c, enum pl_tee tee,
+                                           uint8_t out[static PL_REPORT_DATA_BYTES],
+                                           struct pl_span claims);
+enum pl_ratls_form pl_ratls_form_of(enum pl_tee tee); /* TAGGED or CMW */
 /* A whole Extension (DER SEQUENCE): any OID (content bytes), not critical. */
 void pl_ratls_put_extension(struct pl_wr *w, struct pl_span oid, struct pl_span value);
-/* The evidence extension for a quote and its claims, whole. */
+/* The evidence extension for evidence and its claims, whole, in the form of its TEE. */
 void pl_ratls_put_evidence(struct pl_wr *w, struct pl_span quote, struct pl_span claims);
 
 struct pl_ratls_new {

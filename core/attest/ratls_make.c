@@ -9,6 +9,7 @@ static const uint8_t ecdsa_sha256[] = {0x30, 0x0a, 0x06, 0x08, 0x2a, 0x86,
                                        0x48, 0xce, 0x3d, 0x04, 0x03, 0x02};
 static const uint8_t oid_cn[] = {0x55, 0x04, 0x03};
 static const uint8_t oid_evidence[] = {0x67, 0x81, 0x05, 0x05, 0x04, 0x09};
+static const uint8_t oid_cmw[] = {0x2b, 0x06, 0x01, 0x05, 0x05, 0x07, 0x01, 0x23};
 /* keyUsage, critical, digitalSignature: what a TLS 1.3 leaf does. */
 static const uint8_t usage[] = {0x30, 0x0e, 0x06, 0x03, 0x55, 0x1d, 0x0f, 0x01,
                                 0x01, 0xff, 0x04, 0x04, 0x03, 0x02, 0x07, 0x80};
@@ -58,8 +59,36 @@ void pl_ratls_put_extension(struct pl_wr *w, struct pl_span oid, struct pl_span 
     pl_der_close(w, o);
 }
 
+static size_t cbor_bytes_size(struct pl_span s)
+{
+    uint8_t head[9];
+    struct pl_wr w = pl_wr_fixed(head, sizeof(head));
+    pl_cbor_put(&w, PL_CBOR_BYTES, s.n);
+    return w.n + s.n;
+}
+
+static void put_cmw(struct pl_wr *w, struct pl_span evidence, struct pl_span claims)
+{
+    size_t o = pl_der_open(w, PL_DER_SEQ);
+    pl_der_put(w, PL_DER_OID, PL_ARR(oid_cmw));
+    size_t value = pl_der_open(w, PL_DER_OCTETS), choice = pl_der_open(w, PL_DER_OCTETS);
+    pl_cbor_put(w, PL_CBOR_ARRAY, 2);
+    pl_cbor_put_text(w, PL_RATLS_MEDIA_TYPE);
+    pl_cbor_put(w, PL_CBOR_BYTES, 1 + cbor_bytes_size(evidence) + cbor_bytes_size(claims));
+    pl_cbor_put(w, PL_CBOR_ARRAY, 2);
+    pl_cbor_put_bytes(w, evidence);
+    pl_cbor_put_bytes(w, claims);
+    pl_der_close(w, choice);
+    pl_der_close(w, value);
+    pl_der_close(w, o);
+}
+
 void pl_ratls_put_evidence(struct pl_wr *w, struct pl_span quote, struct pl_span claims)
 {
+    if (pl_ratls_form_of(pl_evidence_tee(quote)) == PL_RATLS_CMW) {
+        put_cmw(w, quote, claims);
+        return;
+    }
     size_t o = pl_der_open(w, PL_DER_SEQ);
     pl_der_put(w, PL_DER_OID, PL_ARR(oid_evidence));
     size_t v = pl_der_open(w, PL_DER_OCTETS);

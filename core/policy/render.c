@@ -172,31 +172,70 @@ static void render_principal(struct page *g, const struct pl_principal *pr)
     end(g);
 }
 
-static void say_program(struct page *g, const struct pl_profile *f)
+static unsigned values_of(const struct pl_profile *f, enum pl_claim claim)
 {
-    unsigned n = f->mrenclaves + f->signers;
-    say(g, "; the program has ");
-    for (unsigned i = 0; i < f->mrenclaves; i++) {
-        say(g, "%smrenclave ", comma(i, n, " or "));
-        say_hex(g, f->mrenclave[i], 32);
+    unsigned n = claim == PL_CLAIM_MRENCLAVE ? f->signers : 0;
+    for (unsigned i = 0; i < f->measurements; i++)
+        n += f->measurement[i].claim == claim;
+    return n;
+}
+
+/* The n accepted values of one measurement. SGX signers are alternatives to the mrenclave. */
+static void say_values(struct page *g, const struct pl_profile *f, enum pl_claim claim, unsigned n)
+{
+    unsigned said = 0;
+    for (unsigned i = 0; i < f->measurements; i++) {
+        if (f->measurement[i].claim != claim)
+            continue;
+        say(g, "%s%s %s", comma(said++, n, " or "), pl_claim_text(claim),
+            claim == PL_CLAIM_IMAGE ? "sha256:" : "");
+        say_hex(g, f->measurement[i].want, f->measurement[i].n);
     }
-    for (unsigned i = 0; i < f->signers; i++) {
-        say(g, "%smrsigner ", comma(f->mrenclaves + i, n, " or "));
+    for (unsigned i = 0; said < n; i++) {
+        say(g, "%smrsigner ", comma(said++, n, " or "));
         say_hex(g, f->signer[i].mrsigner, 32);
         say(g, " with product %u", f->signer[i].isv_prod_id);
     }
+}
+
+static void say_program(struct page *g, const struct pl_profile *f)
+{
+    const char *lead = "; the program has ";
+    for (unsigned i = PL_CLAIM_NONE + 1; i < PL_CLAIM_COUNT; i++) {
+        const unsigned n = values_of(f, (enum pl_claim)i);
+        if (n == 0)
+            continue;
+        say(g, "%s", lead);
+        say_values(g, f, (enum pl_claim)i, n);
+        lead = "; and it has ";
+    }
+    if (pl_profile_lists(f, PL_CLAIM_MRTD) && !pl_profile_lists(f, PL_CLAIM_RTMR1) &&
+        !pl_profile_lists(f, PL_CLAIM_TD_DIGEST) &&
+        pl_tee_of_name(pl_span_str(f->tee)) == PL_TEE_TDX)
+        say(g, "; WITHOUT rtmr1, ANY KERNEL THAT THIS FIRMWARE BOOTS IS ACCEPTED");
     if (f->min_svn > 0)
         say(g, "; its security version is at least %u", f->min_svn);
 }
 
-static void say_platform(struct page *g, const struct pl_profile *f)
+static void say_tcb(struct page *g, const struct pl_profile *f)
 {
     unsigned n = (unsigned)__builtin_popcount(f->tcb), said = 0;
+    for (unsigned i = 0; i < f->minimums; i++)
+        say(g, "; its %s is at least %u", pl_claim_text(f->minimum[i].claim), f->minimum[i].least);
+    if (f->tcb == PL_TCB_BIT(PL_TCB_NOT_RATED)) {
+        say(g, "%s", f->minimums > 0 ? "" : "; with any firmware version");
+        return;
+    }
     say(g, "; the TCB status is %s", n == 0 ? "one of none" : "");
     for (unsigned s = 1; s < PL_TCB_COUNT; s++) {
         if ((f->tcb & PL_TCB_BIT(s)) != 0)
             say(g, "%s%s", comma(said++, n, " or "), pl_tcb_text((enum pl_tcb)s));
     }
+}
+
+static void say_platform(struct page *g, const struct pl_profile *f)
+{
+    say_tcb(g, f);
     say(g, f->any_platform ? "; on any platform" : "; on platform ");
     for (unsigned i = 0; i < f->platforms; i++) {
         say(g, "%s", comma(i, f->platforms, " or "));
@@ -210,6 +249,20 @@ static void say_platform(struct page *g, const struct pl_profile *f)
         say(g, "; collateral issued at most %u seconds before", f->collateral_max_age_s);
 }
 
+static void say_claim(struct page *g, const struct pl_profile_value *v)
+{
+    char text[2 * PL_PROFILE_VALUE_BYTES + 3];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
+    struct pl_jw j = pl_jw(&w);
+    if (pl_claim_info(v->claim)->type == PL_CLAIM_BYTES) {
+        say_hex(g, v->want, v->n);
+        return;
+    }
+    pl_claim_write(&j, v->claim, pl_span(v->want, v->n));
+    text[w.n] = 0;
+    say(g, "%s", text);
+}
+
 static void say_pins(struct page *g, const struct pl_profile *f)
 {
     for (unsigned i = 0; i < f->config_roots; i++) {
@@ -218,7 +271,7 @@ static void say_pins(struct page *g, const struct pl_profile *f)
     }
     for (unsigned i = 0; i < f->claims; i++) {
         say(g, "; its %s is ", pl_claim_text(f->claim[i].claim));
-        say_hex(g, f->claim[i].want, pl_claim_bytes(f->claim[i].claim));
+        say_claim(g, &f->claim[i]);
     }
 }
 
@@ -446,9 +499,21 @@ static void render_staging(struct page *g)
     end(g);
 }
 
+static bool all_sgx(const struct pl_policy *p)
+{
+    struct pl_profile f;
+    for (unsigned i = 0; i < p->profiles; i++) {
+        pl_profile_unpack(&f, p->packed + p->profile[i].packed_at);
+        if (!pl_profile_names_program(&f, PL_TEE_SGX))
+            return false;
+    }
+    return true;
+}
+
 static void say_release(struct page *g)
 {
-    say(g, "a profile that only replaces `mrenclave`, ");
+    say(g, "a profile that only replaces %s, ",
+        all_sgx(g->p) ? "`mrenclave`" : "measured values and images");
     say_duration(g, g->p->life.release.after_s);
     say(g, " after it was proposed by whoever promotes it, and after any other change of the "
            "key: ");

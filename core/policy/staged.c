@@ -97,16 +97,43 @@ pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c, const stru
 
 /* ---- releases ---- */
 
-/* Two canonical profiles that are equal but for the value of `mrenclave`. */
+/* Whether two canonical objects have the same members, with equal values unless `may_differ`. */
+static bool same_members(struct pl_span was, struct pl_span is, bool (*may_differ)(struct pl_span))
+{
+    struct pl_json a, b;
+    struct pl_span key, other, x, y;
+    pl_json_init(&a, was);
+    pl_json_init(&b, is);
+    pl_json_object(&b);
+    for (pl_json_object(&a); pl_json_key(&a, &key);) {
+        const bool any_value = may_differ(key); /* reading the value ends the life of `key` */
+        if (!pl_json_key(&b, &other) || !pl_span_eq(key, other) || !pl_json_raw(&a, &x) ||
+            !pl_json_raw(&b, &y) || !(any_value || pl_span_eq(x, y)))
+            return false;
+    }
+    return !pl_json_key(&b, &other) && pl_json_end(&a) == PL_OK && pl_json_end(&b) == PL_OK;
+}
+
+static bool describes_build(struct pl_span key)
+{
+    return pl_span_is(key, "measurements") || pl_span_is(key, "image");
+}
+
+/* Measurements that name a signer or an owner do not change with a build. */
+static bool measures_build(struct pl_span key)
+{
+    const enum pl_claim claim = pl_claim_parse(key);
+    return claim != PL_CLAIM_NONE && claim != PL_CLAIM_ID_KEY_DIGEST &&
+           claim != PL_CLAIM_AUTHOR_KEY_DIGEST && claim != PL_CLAIM_MR_OWNER;
+}
+
+/* Two canonical profiles that are equal but for the values of measurements and images. */
 static bool another_build(struct pl_span was, struct pl_span is)
 {
-    struct pl_span a = pl_json_member(pl_json_member(was, "measurements"), "mrenclave");
-    struct pl_span b = pl_json_member(pl_json_member(is, "measurements"), "mrenclave");
-    if (!a.n || !b.n)
-        return false;
-    size_t from = (size_t)(a.p - was.p), after = was.n - from - a.n;
-    return (size_t)(b.p - is.p) == from && is.n - from - b.n == after &&
-           memcmp(was.p, is.p, from) == 0 && memcmp(a.p + a.n, b.p + b.n, after) == 0;
+    struct pl_span a = pl_json_member(was, "measurements"), b = pl_json_member(is, "measurements");
+    const bool signer_only = pl_json_member(a, "signer").n && !pl_json_member(a, "mrenclave").n;
+    return !signer_only && same_members(was, is, describes_build) &&
+           same_members(a, b, measures_build);
 }
 
 bool pl_policy_next_build(const struct pl_policy *was, struct pl_span document)

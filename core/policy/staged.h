@@ -18,8 +18,8 @@ enum { PL_STAGED_BYTES = 4096 /* the document, canonical */ };
 PL_CHECKED pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c,
                                     const struct pl_policy *was, struct pl_span document,
                                     struct pl_refusal *why);
-/* Is it another build, and no more: does the profile differ in `mrenclave` alone from one that the
- * app has? document: canonical. */
+/* Is it another build, and no more: does the profile differ in measured values alone from one that
+ * the app has? document: canonical. */
 bool pl_policy_next_build(const struct pl_policy *was, struct pl_span document);
 /* POLICY_NAME when there is no such profile, or a rule or a principal who keeps it names it. why
  * may be NULL. */

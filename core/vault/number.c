@@ -5,7 +5,15 @@
 
 #include <string.h>
 
-enum who { NOBODY = 0, CLIENT, CODE, CALLERS, WHO_BITS = 2, PART = 3 /* bytes of a digest */ };
+enum who {
+    NOBODY = 0,
+    CLIENT,
+    CODE,
+    VM_CODE,
+    CALLERS,
+    WHO_BITS = 2,
+    PART = 3 /* bytes of a digest */
+};
 
 static const struct {
     const char *was, *next;
@@ -16,6 +24,8 @@ static const struct {
                 "compare it with the policy's principals: it may have got another key"},
     [CODE] = {"attested code with the mrenclave ",
               "compare it with the policy's profiles: a new build waits to be promoted"},
+    [VM_CODE] = {"attested code with the main measurement ",
+                 "compare it with the policy's profiles: a new build waits to be promoted"},
 };
 
 static uint32_t about(struct pl_interval now)
@@ -31,12 +41,13 @@ pl_err pl_turn_number(uint8_t out[static PL_NUMBER_BYTES], const struct pl_turn 
     uint8_t block[PL_AES_BLOCK_BYTES];
     struct pl_wr w = pl_wr_fixed(block, sizeof(block));
     const struct pl_claims *code = t->peer.claims;
-    const enum who who = code ? CODE : t->peer.has_key ? CLIENT : NOBODY;
+    const enum who attested = code && code->tee != PL_TEE_SGX ? VM_CODE : CODE;
+    const enum who who = code ? attested : t->peer.has_key ? CLIENT : NOBODY;
     _Static_assert(PL_OP_COUNT << WHO_BITS <= UINT8_MAX + 1, "both fit");
     pl_wr_be32(&w, about(env->now));
     pl_wr_be16(&w, (uint16_t)pl_err_code(why));
     pl_wr_u8(&w, (uint8_t)((unsigned)t->call.op << WHO_BITS | who));
-    pl_wr_bytes(&w, pl_span(code ? code->sgx.mrenclave : t->peer.spki_sha256, PART));
+    pl_wr_bytes(&w, pl_span(code ? pl_claims_measurement(code).p : t->peer.spki_sha256, PART));
     pl_wr_bytes(&w, pl_span(t->call.handle, PART));
     pl_wr_bytes(&w, pl_span(env->entropy + sizeof(env->entropy) - PART, PART));
     PL_TRY(pl_wr_end(&w));

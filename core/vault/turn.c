@@ -29,13 +29,8 @@ void pl_turn_free(struct pl_turn *t)
 
 pl_err pl_peer_claims(struct pl_crypto *c, struct pl_peer *peer, const struct pl_claims *claims)
 {
-    const struct pl_span parts[] = {
-        PL_LIT("pleiad claims 1"),        pl_span_str(claims->name),
-        PL_ARR(claims->root_spki_sha256), pl_span(claims->platform_id, claims->platform_id_n),
-        PL_ARR(claims->sgx.mrenclave),    PL_ARR(claims->sgx.mrsigner),
-    };
     peer->claims = claims;
-    return pl_sha256(c, peer->claims_sha256, parts, sizeof(parts) / sizeof(*parts));
+    return pl_claims_digest(c, peer->claims_sha256, claims);
 }
 
 void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *call,

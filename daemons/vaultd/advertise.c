@@ -39,8 +39,9 @@ static pl_err split(const char *text, struct pl_span *out, size_t max, size_t *o
 
 static pl_err main_measurement(const struct pl_tee_self *tee, char out[static 129])
 {
+    const enum pl_claim claim = pl_tee_measurement(pl_tee_parse(pl_span_str(tee->format)));
     for (size_t i = 0; i < tee->measurements; i++)
-        if (strcmp(tee->measurement[i].name, pl_claim_text(PL_CLAIM_MRENCLAVE)) == 0) {
+        if (strcmp(tee->measurement[i].name, pl_claim_text(claim)) == 0) {
             pl_hex(out, pl_span(tee->measurement[i].bytes, tee->measurement[i].n));
             return PL_OK;
         }

@@ -12,7 +12,7 @@
 #ifndef PL_PLATFORM_TRUST_TRUST_H
 #define PL_PLATFORM_TRUST_TRUST_H
 
-#include "attest/attest.h"
+#include "attest/intel/intel.h"
 
 enum { PL_TRUST_FOLDERS = 8 };
 

@@ -128,7 +128,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     FUZZ_CHECK(got.tee == base.tee && got.trust == PL_TRUST_DEV);
     if (!any_signature && data[1] % SCENES == 0) {
-        FUZZ_CHECK(memcmp(&got.sgx, &base.sgx, sizeof(base.sgx)) == 0);
+        FUZZ_CHECK(memcmp(&got.list, &base.list, sizeof(base.list)) == 0);
         FUZZ_CHECK(got.tcb.status == base.tcb.status);
     }
     return 0;

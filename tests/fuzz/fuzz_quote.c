@@ -1,5 +1,5 @@
 /* Quotes: parts lie inside the input and leave nothing over but zeros. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 #include "fuzz.h"
 
 static bool inside(struct pl_span part, struct pl_span whole)

@@ -1,5 +1,5 @@
 /* TCB info and QE identity: bounded, descending, and only from complete documents. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 #include "fuzz.h"
 
 #include <string.h>

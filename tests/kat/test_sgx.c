@@ -23,13 +23,14 @@ static bool advisories_are(const struct pl_claims *c, const struct vector *v)
 
 static void identity(const struct pl_claims *c, const struct vector *v)
 {
-    CHECK(hex_is(PL_ARR(c->sgx.mrenclave), v->mrenclave));
-    CHECK(hex_is(PL_ARR(c->sgx.mrsigner), v->mrsigner));
-    CHECK(hex_is(PL_ARR(c->sgx.attributes), v->attributes));
+    CHECK(hex_is(pl_claim_get(c, PL_CLAIM_MRENCLAVE), v->mrenclave));
+    CHECK(hex_is(pl_claim_get(c, PL_CLAIM_MRSIGNER), v->mrsigner));
+    CHECK(hex_is(pl_claim_get(c, PL_CLAIM_ATTRIBUTES), v->attributes));
     CHECK(hex_is(PL_ARR(c->report_data), v->report_data));
-    CHECK(hex_is(PL_ARR(c->sgx.fmspc), v->fmspc));
+    CHECK(hex_is(pl_claim_get(c, PL_CLAIM_FMSPC), v->fmspc));
     CHECK(!v->has_debug || c->debug == v->debug);
-    CHECK(!v->has_prod || (c->sgx.isv_prod_id == v->isv_prod_id && c->sgx.isv_svn == v->isv_svn));
+    CHECK(!v->has_prod || (pl_claim_number(c, PL_CLAIM_ISV_PROD_ID) == v->isv_prod_id &&
+                           pl_claim_number(c, PL_CLAIM_ISV_SVN) == v->isv_svn));
     CHECK(c->collateral.numbers.tcb_eval == v->eval[0] &&
           c->collateral.numbers.qe_eval == v->eval[1]);
 }
@@ -108,27 +109,6 @@ static void intel_root(const char *dir)
 TEST(synthetic_fails_under_intels_root)
 {
     if (vector_each("vectors/dcap-synthetic", "sgx- tdx-", intel_root) == 0)
-        test_skip("../shared/vectors/dcap-synthetic is not here");
-}
-
-static void refused_by_name(const char *dir)
-{
-    struct vector v;
-    struct pl_roots roots;
-    struct pl_verifier ver = {.crypto = vector_crypto(), .roots = &roots};
-    struct pl_claims claims;
-    NEED(CHECK(vector_load(&v, dir)));
-    NEED(CHECK_OK(vector_roots(&v, &roots)));
-    pl_err e = pl_evidence_verify(&ver, &claims, v.quote, pl_report_data_unchecked());
-    if (strstr(dir, "tdx-v4-tee-type"))
-        CHECK(e != PL_OK);
-    else
-        CHECK_ERR(e, TEE_UNSUPPORTED);
-}
-
-TEST(tdx_is_refused_by_name)
-{
-    if (vector_each("vectors/dcap-synthetic", "tdx-", refused_by_name) == 0)
         test_skip("../shared/vectors/dcap-synthetic is not here");
 }
 

@@ -1,5 +1,5 @@
 /* TCB info and QE identity as text: what the parser refuses even when Intel had signed it. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 #include "tests/test.h"
 
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #ifndef PL_TESTS_KAT_VECTORS_H
 #define PL_TESTS_KAT_VECTORS_H
 
+#include "attest/intel/intel.h"
 #include "attest/ratls.h"
 #include "attest/x509.h"
 #include "tests/test.h"

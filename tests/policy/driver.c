@@ -286,7 +286,9 @@ static void claims(struct situation *s, char *text)
                                    .tcb.status = PL_TCB_UP_TO_DATE,
                                    .earliest_s = number(part[1]),
                                    .latest_s = number(part[2])};
-    key(s->claims.sgx.mrenclave, part[0]);
+    uint8_t mrenclave[32];
+    key(mrenclave, part[0]);
+    PL_ASSERT(pl_claim_put(&s->claims, PL_CLAIM_MRENCLAVE, PL_ARR(mrenclave)) == PL_OK);
     s->who.claims = &s->claims;
 }
 

@@ -1,5 +1,5 @@
 /* The quote reader: any bytes, of each length up to MAX. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 #include "proof.h"
 
 enum {

@@ -1,5 +1,6 @@
 /* What pleiad-simd promises: measurements, sealing keys, evidence that the production verifier
  * takes for what it is, and quotes as slow as it was told. */
+#include "attest/intel/intel.h"
 #include "sim_test.h"
 #include "attest/attest.h"
 #include "platform/platform.h"
@@ -227,10 +228,10 @@ TEST(evidence_is_authentic_and_named_simulated)
     CHECK_OK(verify(&j, dir, &roots));
     CHECK(strcmp(j.claims.name, "sim-sgx") == 0 && j.claims.trust == PL_TRUST_DEV);
     CHECK(!j.claims.debug && j.claims.tcb.status == PL_TCB_UP_TO_DATE);
-    CHECK(j.claims.svn == 3 && j.claims.sgx.isv_prod_id == 4);
+    CHECK(j.claims.svn == 3 && pl_claim_number(&j.claims, PL_CLAIM_ISV_PROD_ID) == 4);
     CHECK(measured(shared(), want, LIST("--as", "app", "--svn", "3", "--prod-id", "4"),
                    sim_env("SIMD_APP")));
-    pl_hex(hex, PL_ARR(j.claims.sgx.mrenclave));
+    pl_hex(hex, pl_claim_get(&j.claims, PL_CLAIM_MRENCLAVE));
     CHECK(strcmp(hex, want) == 0);
     forget(&j);
 }
@@ -253,8 +254,9 @@ TEST(evidence_is_never_a_vendors)
     pl_profile_init(&p);
     snprintf(p.tee, sizeof(p.tee), "sgx");
     p.any_platform = true;
-    p.mrenclaves = 1;
-    memcpy(p.mrenclave[0], j.claims.sgx.mrenclave, 32);
+    p.measurements = 1;
+    p.measurement[0] = (struct pl_profile_value){.claim = PL_CLAIM_MRENCLAVE, .n = 32};
+    memcpy(p.measurement[0].want, pl_claims_measurement(&j.claims).p, 32);
     struct pl_interval now = {j.claims.earliest_s, j.claims.earliest_s};
     CHECK_ERR(pl_profile_match(&j.claims, &p, now), PROFILE_TEE);
     forget(&j);

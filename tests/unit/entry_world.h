@@ -2,6 +2,7 @@
 #ifndef PL_TESTS_ENTRY_WORLD_H
 #define PL_TESTS_ENTRY_WORLD_H
 
+#include "attest/intel/intel.h"
 #include "attest/entry.h"
 #include "daemons/simd/fixture.h"
 #include "test.h"

@@ -62,7 +62,7 @@ static inline const char *document(const char *name, const char *app, const char
 {
     static char text[2048];
     char measurement[65];
-    pl_hex(measurement, PL_ARR(w.changed_claims.sgx.mrenclave));
+    pl_hex(measurement, pl_claim_get(&w.changed_claims, PL_CLAIM_MRENCLAVE));
     snprintf(text, sizeof(text),
              "{\"app\":\"%s\",\"claims\":[\"commits=a1..b2\"],\"name\":\"%s\",\"note\":\"%s\","
              "\"profile\":{\"measurements\":{\"mrenclave\":[\"%s\"]},\"platforms\":\"any\",\"tee\":"

@@ -33,7 +33,7 @@ TEST(names_are_the_vendors)
 {
     CHECK(strcmp(pl_tee_text(PL_TEE_SGX), "sgx") == 0);
     CHECK(strcmp(pl_tee_text(PL_TEE_NONE), "none") == 0);
-    CHECK(pl_tee_supported(PL_TEE_SGX) && !pl_tee_supported(PL_TEE_TDX));
+    CHECK(pl_tee_supported(PL_TEE_SGX) && !pl_tee_supported(PL_TEE_NONE));
     for (unsigned i = PL_TCB_NONE + 1; i < PL_TCB_COUNT; i++)
         CHECK(pl_tcb_parse(pl_span_str(pl_tcb_text((enum pl_tcb)i))) == (enum pl_tcb)i);
     CHECK(pl_tcb_parse(PL_LIT("uptodate")) == PL_TCB_NONE);
@@ -54,7 +54,7 @@ TEST(only_compiled_in_keys_are_vendor_roots)
     pl_pub_to_spki(other, &pub);
     CHECK_ERR(pl_roots_add(&r, PL_TEE_SGX, PL_TRUST_VENDOR, "x", pl_span(spki, n)),
               ROOT_NOT_VENDOR);
-    CHECK_ERR(pl_roots_add(&r, PL_TEE_TDX, PL_TRUST_DEV, "x", pl_span(spki, n)), TEE_UNSUPPORTED);
+    CHECK_ERR(pl_roots_add(&r, PL_TEE_NONE, PL_TRUST_DEV, "x", pl_span(spki, n)), TEE_UNSUPPORTED);
     CHECK_ERR(pl_roots_add(&r, PL_TEE_SGX, PL_TRUST_DEV, "", pl_span(spki, n)), ROOT_LABEL);
     CHECK_ERR(pl_roots_add(&r, PL_TEE_SGX, PL_TRUST_DEV, "A b", pl_span(spki, n)), ROOT_LABEL);
     CHECK_OK(pl_roots_add(&r, PL_TEE_SGX, PL_TRUST_DEV, "dev", pl_span(spki, n)));
@@ -66,6 +66,14 @@ TEST(only_compiled_in_keys_are_vendor_roots)
 }
 
 /* ---- Profiles ---- */
+
+static void fill_claim(struct pl_claims *c, enum pl_claim claim, uint32_t seed)
+{
+    uint8_t value[64];
+    const size_t n = pl_claim_info(claim)->most;
+    test_fill(value, n, seed);
+    CHECK_OK(pl_claim_put(c, claim, pl_span(value, n)));
+}
 
 static struct pl_claims good_claims(void)
 {
@@ -81,13 +89,13 @@ static struct pl_claims good_claims(void)
                           .latest_s = 2000,
                           .has_pleiad = true,
                           .firm_s = 3000};
-    test_fill(c.sgx.mrenclave, 32, 1);
-    test_fill(c.sgx.mrsigner, 32, 2);
+    fill_claim(&c, PL_CLAIM_MRENCLAVE, 1);
+    fill_claim(&c, PL_CLAIM_MRSIGNER, 2);
     test_fill(c.pleiad.config_root, 32, 3);
     test_fill(c.platform_id, 16, 4);
-    test_fill(c.sgx.config_id, 64, 5);
+    fill_claim(&c, PL_CLAIM_CONFIG_ID, 5);
     test_fill(c.root_spki_sha256, 32, 6);
-    c.sgx.isv_prod_id = 7;
+    CHECK_OK(pl_claim_put_number(&c, PL_CLAIM_ISV_PROD_ID, 7));
     return c;
 }
 
@@ -96,8 +104,9 @@ static struct pl_profile good_profile(void)
     struct pl_profile p;
     pl_profile_init(&p);
     memcpy(p.tee, "sgx", 4);
-    p.mrenclaves = 1;
-    test_fill(p.mrenclave[0], 32, 1);
+    p.measurements = 1;
+    p.measurement[0] = (struct pl_profile_value){.claim = PL_CLAIM_MRENCLAVE, .n = 32};
+    test_fill(p.measurement[0].want, 32, 1);
     p.any_platform = true;
     p.min_svn = 5;
     return p;
@@ -121,8 +130,8 @@ TEST(a_profile_gives_each_reason)
     MATCH(c.trust = PL_TRUST_NONE, PROFILE_TEE);
     MATCH(p.roots = 1, PROFILE_ROOT);
     MATCH((p.roots = 1, test_fill(p.root_spki_sha256[0], 32, 6)), OK);
-    MATCH(p.mrenclaves = 0, PROFILE_MEASUREMENT);
-    MATCH(c.sgx.mrenclave[31] ^= 1, PROFILE_MEASUREMENT);
+    MATCH(p.measurements = 0, PROFILE_MEASUREMENT);
+    MATCH(p.measurement[0].want[31] ^= 1, PROFILE_MEASUREMENT);
     MATCH(p.min_svn = 6, PROFILE_SVN);
     MATCH(c.debug = true, PROFILE_DEBUG);
     MATCH((c.debug = true, p.debug = true), OK);
@@ -160,10 +169,10 @@ TEST(claims_do_not_outlive_what_holds_them_up)
 
 TEST(a_profile_matches_signers_platforms_and_claims)
 {
-    MATCH((p.mrenclaves = 0, p.signers = 1, test_fill(p.signer[0].mrsigner, 32, 2),
+    MATCH((p.measurements = 0, p.signers = 1, test_fill(p.signer[0].mrsigner, 32, 2),
            p.signer[0].isv_prod_id = 7),
           OK);
-    MATCH((p.mrenclaves = 0, p.signers = 1, test_fill(p.signer[0].mrsigner, 32, 2)),
+    MATCH((p.measurements = 0, p.signers = 1, test_fill(p.signer[0].mrsigner, 32, 2)),
           PROFILE_MEASUREMENT);
     MATCH((p.any_platform = false, p.platforms = 1, p.platform[0].n = 16,
            test_fill(p.platform[0].id, 16, 4)),
@@ -172,17 +181,18 @@ TEST(a_profile_matches_signers_platforms_and_claims)
            test_fill(p.platform[0].id, 15, 4)),
           PROFILE_PLATFORM);
     MATCH((p.any_platform = false, p.platforms = 1, c.platform_id_n = 0), PROFILE_PLATFORM);
-    MATCH((p.claims = 1, p.claim[0].claim = PL_CLAIM_CONFIG_ID, test_fill(p.claim[0].want, 64, 5)),
+    MATCH((p.claims = 1, p.claim[0].claim = PL_CLAIM_CONFIG_ID, p.claim[0].n = 64,
+           test_fill(p.claim[0].want, 64, 5)),
           OK);
-    MATCH((p.claims = 1, p.claim[0].claim = PL_CLAIM_CONFIG_ID), PROFILE_CLAIM);
+    MATCH((p.claims = 1, p.claim[0].claim = PL_CLAIM_CONFIG_ID, p.claim[0].n = 64), PROFILE_CLAIM);
     MATCH(p.claims = 1, PROFILE_CLAIM);
     MATCH(p.claims = PL_PROFILE_CLAIMS_MAX + 1, PROFILE_CLAIM);
     for (unsigned i = PL_CLAIM_NONE + 1; i < PL_CLAIM_COUNT; i++) {
         struct pl_claims c = good_claims();
         enum pl_claim claim = (enum pl_claim)i;
         CHECK(pl_claim_parse(pl_span_str(pl_claim_text(claim))) == claim);
-        CHECK(pl_claim_get(&c, claim).n == pl_claim_bytes(claim) && pl_claim_bytes(claim) <= 64);
-        c.tee = PL_TEE_NONE;
+        CHECK(pl_claim_get(&c, claim).n <= pl_claim_info(claim)->most);
+        c = (struct pl_claims){0};
         CHECK(pl_claim_get(&c, claim).n == 0);
     }
 }
@@ -210,7 +220,7 @@ TEST(an_empty_profile_and_empty_claims_match_nothing)
     d.platform_id[3] ^= 1;
     CHECK(!pl_claims_same_instance(&c, &d));
     d = c;
-    d.sgx.mrenclave[0] ^= 1;
+    fill_claim(&d, PL_CLAIM_MRENCLAVE, 9);
     CHECK(!pl_claims_same_instance(&c, &d));
     d = c;
     d.debug = true;

@@ -1,5 +1,6 @@
 /* Attested channels end to end, without sockets: TLS pumps, evidence of simulated machines in the
  * certificates, POST /v1/session both ways, and an attacker at every point of it. */
+#include "attest/intel/intel.h"
 #include "attest/session_state.h"
 #include "daemons/simd/fixture.h"
 #include "tls_pair.h"
@@ -91,8 +92,9 @@ static bool believe_as(struct belief *b, const struct machine *m, enum pl_trust 
                                 .now = {T0, T0}};
     pl_profile_init(&b->profile);
     memcpy(b->profile.tee, "sim-sgx", 8);
-    b->profile.mrenclaves = 1;
-    test_fill(b->profile.mrenclave[0], 32, program);
+    b->profile.measurements = 1;
+    b->profile.measurement[0] = (struct pl_profile_value){.claim = PL_CLAIM_MRENCLAVE, .n = 32};
+    test_fill(b->profile.measurement[0].want, 32, program);
     b->profile.any_platform = true;
     return ok;
 }

@@ -54,8 +54,9 @@ TEST(a_true_entry_verifies)
     pl_profile_init(&p);
     memcpy(p.tee, "sim-sgx", sizeof("sim-sgx"));
     p.any_platform = true;
-    p.mrenclaves = 1;
-    memcpy(p.mrenclave[0], hw.fx.report.mrenclave, 32);
+    p.measurements = 1;
+    p.measurement[0] = (struct pl_profile_value){.claim = PL_CLAIM_MRENCLAVE, .n = 32};
+    memcpy(p.measurement[0].want, hw.fx.report.mrenclave, 32);
     CHECK_OK(pl_profile_match(&claims, &p, hw.v.now));
 }
 

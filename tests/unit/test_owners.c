@@ -29,7 +29,7 @@ static const char *policy(const char *one, const char *other)
 {
     static char text[2048];
     char app[65];
-    pl_hex(app, PL_ARR(w.app_claims.sgx.mrenclave));
+    pl_hex(app, pl_claim_get(&w.app_claims, PL_CLAIM_MRENCLAVE));
     snprintf(
         text, sizeof(text),
         "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{\"owner\":{%s"

@@ -66,7 +66,7 @@ TEST(a_policy_loads_with_its_parts)
     CHECK(pl_policy_expired(p, PL_TIME_UNKNOWN) == PL_FALSE);
     struct pl_profile profile;
     pl_policy_profile(p, 0, &profile);
-    CHECK(strcmp(profile.tee, "sim-sgx") == 0 && profile.any_platform && profile.mrenclaves == 1);
+    CHECK(strcmp(profile.tee, "sim-sgx") == 0 && profile.any_platform && profile.measurements == 1);
     static const char alone[] =
         "{\"measurements\":{\"mrenclave\":[\"" AS "\"]},\"platforms\":\"any\",\"tee\":\"sim-sgx\"}";
     CHECK_OK(pl_sha256_one(c, digest, pl_span_str(alone)));
@@ -132,7 +132,7 @@ TEST(a_profile_loads_by_itself)
     CHECK_OK(pl_profile_load(&p, digest, c, pl_span_str(text), NULL));
     CHECK_OK(pl_sha256_one(c, want, pl_span_str(canonical)));
     CHECK_BYTES(PL_ARR(digest), PL_ARR(want));
-    CHECK(strcmp(p.tee, "sgx") == 0 && p.mrenclaves == 1 && p.mrenclave[0][31] == 0xaa);
+    CHECK(strcmp(p.tee, "sgx") == 0 && p.measurements == 1 && p.measurement[0].want[31] == 0xaa);
     CHECK_OK(pl_profile_load(&p, NULL, c, pl_span_str(text), &why));
     CHECK_ERR(pl_profile_load(&p, digest, c, PL_LIT("{\"tee\":\"sgx\"}"), &why), POLICY_VALUE);
     CHECK(p.tee[0] == '\0' && strstr(why.text, "measurements") != NULL);
@@ -161,7 +161,8 @@ TEST(a_profile_holds_all_that_its_document_says)
     NEED(CHECK_OK(pl_profile_load(&p, NULL, c, pl_span_str(full_profile), NULL)));
     CHECK(p.roots == 2 && all_bytes(p.root_spki_sha256[0], 0x11));
     CHECK(all_bytes(p.root_spki_sha256[1], 0x22));
-    CHECK(p.mrenclaves == 2 && all_bytes(p.mrenclave[0], 0xaa) && all_bytes(p.mrenclave[1], 0x11));
+    CHECK(p.measurements == 2 && all_bytes(p.measurement[0].want, 0xaa) &&
+          all_bytes(p.measurement[1].want, 0x11));
     CHECK(p.signers == 2 && all_bytes(p.signer[0].mrsigner, 0x11) && p.signer[0].isv_prod_id == 1);
     CHECK(all_bytes(p.signer[1].mrsigner, 0x22) && p.signer[1].isv_prod_id == 65535);
     CHECK(p.min_svn == UINT32_MAX && p.debug && p.host_readable);
@@ -286,7 +287,8 @@ static const struct {
     {"\"me\"", "\"m e\"", "POLICY_VALUE", "/principals/owner/m e", "no name"},
     {"\"profiles\":[\"p\"]", "\"profiles\":[\"x\"]", "POLICY_NAME",
      "/principals/apps/one/profiles/0", "`x`"},
-    {"\"tee\":\"sim-sgx\"", "\"tee\":\"tdx\"", "POLICY_BUILD", "/profiles/p/tee", "tdx"},
+    {"\"tee\":\"sim-sgx\"", "\"tee\":\"tdx\"", "JSON_UNKNOWN", "/profiles/p/measurements/mrenclave",
+     "mrtd"},
     {"\"tee\":\"sim-sgx\"", "\"tee\":\"sex\"", "POLICY_NAME", "/profiles/p/tee", "sex"},
     {"\"tee\":\"sim-sgx\",", "", "JSON_MISSING", "/profiles/p", "tee"},
     {"[\"" AS "\"]", "[]", "POLICY_VALUE", "/profiles/p/measurements/mrenclave", "empty"},
@@ -346,7 +348,8 @@ static const struct {
     {"\"tee\":\"sim-sgx\"", "\"tee\":\"custom-\"", "POLICY_NAME", "/profiles/p/tee", "custom-"},
     {"\"tee\":\"sim-sgx\"", "\"tee\":\"custom-01234567890123456789012345678901234567890\"",
      "POLICY_NAME", "/profiles/p/tee", "custom-"},
-    {"\"tee\":\"sim-sgx\"", "\"tee\":\"sim-tdx\"", "POLICY_BUILD", "/profiles/p/tee", "tdx"},
+    {"\"tee\":\"sim-sgx\"", "\"tee\":\"sim-snp\"", "JSON_UNKNOWN",
+     "/profiles/p/measurements/mrenclave", "measurement"},
     {"\"profiles\":{\"p\":",
      "\"vault_profiles\":{\"v\":{\"tee\":\"sgx\",\"measurements\":{\"mrenclave\":[\"" AS
      "\"]},\"platforms\":\"any\"}},\"profiles\":{\"p\":",

@@ -216,7 +216,7 @@ TEST(only_another_build_is_released_and_only_by_who_proposed_it)
         CHECK(e != PL_OK || pl_err_code(post(&ci, at(doc, "/promote"), NULL)) == PL_E_DENIED);
     }
     char by_signer[2048], hex[65]; /* no build at all is named: a signer's every program */
-    pl_hex(hex, PL_ARR(w.changed_claims.sgx.mrenclave));
+    pl_hex(hex, pl_claim_get(&w.changed_claims, PL_CLAIM_MRENCLAVE));
     snprintf(by_signer, sizeof(by_signer),
              "{\"app\":\"app\",\"name\":\"w9\",\"profile\":{\"measurements\":{\"signer\":[{"
              "\"isv_prod_id\":0,\"mrsigner\":\"%s\"}]},\"platforms\":\"any\",\"tee\":\"sim-sgx\"},"

@@ -103,7 +103,7 @@ TEST(the_owner_is_told_what_the_number_of_a_refusal_means)
     CHECK_ERR(world_call(&w, &changed, "POST", world_join(path, "/export"), NULL, NULL), DENIED);
     CHECK(memcmp(number, w.told.number, sizeof(number)) != 0); /* the same once more */
     CHECK_OK(look_up(&owner, path, number));
-    pl_hex(code, pl_span(w.changed_claims.sgx.mrenclave, 3));
+    pl_hex(code, pl_span(pl_claims_measurement(&w.changed_claims).p, 3));
     CHECK(says("\"code\":\"denied\"") && says("\"op\":\"export\"") && says(code));
     CHECK(says("2027-01-15T08:00:00Z"));
     CHECK_OK(look_up(&owner, path, other));

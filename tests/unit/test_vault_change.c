@@ -25,7 +25,7 @@ static const char *policy_of(const struct doc *d)
     pl_b64u(salted, PL_ARR(salt));
     pl_hex(owner, PL_ARR(w.owner_spki));
     pl_hex(other, PL_ARR(w.other_spki));
-    pl_hex(app, PL_ARR(w.app_claims.sgx.mrenclave));
+    pl_hex(app, pl_claim_get(&w.app_claims, PL_CLAIM_MRENCLAVE));
     snprintf(text, sizeof(text),
              "{\"pleiad_policy\":1,\"salt\":\"%s\",\"principals\":{\"owner\":{\"me\":{\"kind\":"
              "\"key\",\"spki_sha256\":\"%s\"}},\"managers\":{%s\"it\":{\"kind\":\"key\","

@@ -44,7 +44,9 @@ static void make_claims(struct pl_claims *out, uint8_t measurement)
                               .latest_s = INT64_MAX};
     out->tcb.status = PL_TCB_UP_TO_DATE;
     out->collateral.next_update_s = INT64_MAX;
-    memset(out->sgx.mrenclave, measurement, 32);
+    uint8_t mrenclave[32];
+    memset(mrenclave, measurement, 32);
+    CHECK_OK(pl_claim_put(out, PL_CLAIM_MRENCLAVE, PL_ARR(mrenclave)));
 }
 
 static void hex32(char out[static 65], const uint8_t *bytes) { pl_hex(out, pl_span(bytes, 32)); }
@@ -197,7 +199,7 @@ const char *world_policy(struct world *w, uint8_t salt)
     memset(bytes, salt, sizeof(bytes));
     pl_b64u(salted, PL_ARR(bytes));
     hex32(owner, w->owner_spki);
-    hex32(app, w->app_claims.sgx.mrenclave);
+    hex32(app, pl_claims_measurement(&w->app_claims).p);
     snprintf(
         text, sizeof(text),
         "{\"pleiad_policy\":1,\"salt\":\"%s\",\"principals\":{\"owner\":{\"me\":{\"kind\":"

@@ -1,6 +1,6 @@
-/* The PCK chain of a quote: [leaf, intermediate, root] (61-attestation-formats section 1.4 and 3,
- * steps 2 and 3), and the values its SGX extension gives to the TCB comparison. */
-#include "attest/internal.h"
+/* The PCK chain of a quote: [leaf, intermediate, root], and the values its SGX extension gives to
+ * the TCB comparison. */
+#include "attest/intel/intel.h"
 
 #include <string.h>
 
@@ -179,7 +179,7 @@ bool pl_collateral_disowned(const struct pl_collateral *c, const struct pl_lists
 }
 
 /* Nobody of whom the own collateral or the platform hangs. The list's signature was checked by
- * pl_sgx_collateral. */
+ * pl_collateral_verify. */
 static pl_err not_by_root(const struct pl_cert cert[static 3], const struct pl_collateral *c,
                           const struct pl_collateral *own)
 {
@@ -227,13 +227,13 @@ static pl_err not_revoked(const struct pl_verifier *v, const struct pl_cert cert
 }
 
 /* The first collateral for this platform that is current, else the first for it, else the first. */
-static const struct pl_collateral *choose(const struct pl_verifier *v, const struct pl_pck *pck,
-                                          const struct pl_root *root)
+static const struct pl_collateral *choose(const struct pl_verifier *v, enum pl_tee tee,
+                                          const struct pl_pck *pck, const struct pl_root *root)
 {
     const struct pl_collateral *fits = NULL;
     for (size_t i = 0; i < v->collateral_n; i++) {
         const struct pl_collateral *c = &v->collateral[i];
-        if (memcmp(c->fmspc, pck->fmspc, sizeof(c->fmspc)) != 0 ||
+        if (c->tee != tee || memcmp(c->fmspc, pck->fmspc, sizeof(c->fmspc)) != 0 ||
             memcmp(c->pce_id, pck->pce_id, sizeof(c->pce_id)) != 0 ||
             c->platform_ca != pck->platform_ca || !pl_root_is(c, root))
             continue;
@@ -245,7 +245,7 @@ static const struct pl_collateral *choose(const struct pl_verifier *v, const str
 }
 
 static pl_err verify(const struct pl_verifier *v, struct pl_pck *out,
-                     const struct pl_collateral **out_coll, struct pl_span pem)
+                     const struct pl_collateral **out_coll, enum pl_tee tee, struct pl_span pem)
 {
     struct pl_cert cert[3];
     uint8_t der[3][PL_CERT_MAX];
@@ -256,7 +256,7 @@ static pl_err verify(const struct pl_verifier *v, struct pl_pck *out,
     PL_TRY(links(v, cert, root));
     PL_TRY(pl_pub_from_spki(&out->key, cert[0].spki));
     PL_TRY(pl_pck_extension(out, &cert[0]));
-    const struct pl_collateral *coll = choose(v, out, root);
+    const struct pl_collateral *coll = choose(v, tee, out, root);
     PL_REQUIRE(pl_root_is(coll, root), COLLATERAL_ROOTS);
     PL_TRY(not_revoked(v, cert, coll, root));
     out->chain = pl_period_both(cert[0].valid, pl_period_both(cert[1].valid, cert[2].valid));
@@ -266,11 +266,12 @@ static pl_err verify(const struct pl_verifier *v, struct pl_pck *out,
 
 /* Of the chain's bytes, all collateral that the caller trusts, and which lists count. */
 static pl_err key_of(const struct pl_verifier *v, uint8_t out[static PL_SHA256_BYTES],
-                     struct pl_span pem)
+                     enum pl_tee tee, struct pl_span pem)
 {
     const uint64_t number = v->lists ? v->lists->number : 0;
-    const struct pl_span begin[] = {pl_span(&number, sizeof(number)), pem};
-    PL_TRY(pl_sha256(v->crypto, out, begin, 2));
+    const struct pl_span begin[] = {pl_span_str(pl_tee_text(tee)), pl_span(&number, sizeof(number)),
+                                    pem};
+    PL_TRY(pl_sha256(v->crypto, out, begin, 3));
     for (size_t i = 0; i < v->collateral_n; i++) {
         const struct pl_span both[] = {pl_span(out, PL_SHA256_BYTES), PL_ARR(v->collateral[i].id)};
         PL_TRY(pl_sha256(v->crypto, out, both, 2));
@@ -278,30 +279,31 @@ static pl_err key_of(const struct pl_verifier *v, uint8_t out[static PL_SHA256_B
     return PL_OK;
 }
 
+struct verdict {
+    size_t collateral; /* which one */
+    int64_t from_s;    /* at an earlier time, CRLs count that had expired by then */
+    struct pl_pck pck;
+};
+_Static_assert(sizeof(struct verdict) <= PL_CHAIN_CACHE_BYTES, "it fits a slot of the cache");
+
 pl_err pl_pck_verify(const struct pl_verifier *v, struct pl_pck *out,
-                     const struct pl_collateral **out_coll, struct pl_span pem)
+                     const struct pl_collateral **out_coll, enum pl_tee tee, struct pl_span pem)
 {
     uint8_t key[PL_SHA256_BYTES];
     *out = (struct pl_pck){0};
     PL_REQUIRE(v->collateral_n > 0, COLLATERAL_MISSING);
     PL_REQUIRE(pem.n <= PL_PCK_CHAIN_MAX, X509_SIZE);
     if (!v->cache)
-        return verify(v, out, out_coll, pem);
-    PL_TRY(key_of(v, key, pem));
-    for (const struct pl_chain_slot *s = v->cache->slot; s < v->cache->slot + PL_CHAIN_CACHE_SLOTS;
-         s++)
-        if (s->used && s->from_s <= v->now.earliest_s && memcmp(s->key, key, sizeof(key)) == 0) {
-            *out = s->pck;
-            *out_coll = &v->collateral[s->collateral];
-            return PL_OK;
-        }
-    PL_TRY(verify(v, out, out_coll, pem));
-    struct pl_chain_slot *slot = &v->cache->slot[v->cache->next];
-    v->cache->next = (v->cache->next + 1) % PL_CHAIN_CACHE_SLOTS;
-    *slot = (struct pl_chain_slot){.used = true,
-                                   .collateral = (size_t)(*out_coll - v->collateral),
-                                   .from_s = v->now.earliest_s,
-                                   .pck = *out};
-    memcpy(slot->key, key, sizeof(key));
+        return verify(v, out, out_coll, tee, pem);
+    struct verdict known;
+    PL_TRY(key_of(v, key, tee, pem));
+    if (pl_cache_get(v->cache, key, &known, sizeof(known)) && known.from_s <= v->now.earliest_s) {
+        *out = known.pck;
+        *out_coll = &v->collateral[known.collateral];
+        return PL_OK;
+    }
+    PL_TRY(verify(v, out, out_coll, tee, pem));
+    known = (struct verdict){(size_t)(*out_coll - v->collateral), v->now.earliest_s, *out};
+    pl_cache_put(v->cache, key, &known, sizeof(known));
     return PL_OK;
 }

@@ -1,7 +1,7 @@
 /* TCB info and QE identity (PCS v4): signed JSON into flat fields. Values are taken only from the
  * bytes that the signature covers. Unknown members are skipped, as Intel adds some within a
  * version; a member twice is refused by the reader. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 
 #include <string.h>
 
@@ -48,6 +48,8 @@ static bool status(struct pl_json *j, enum pl_tcb *out)
     if (!pl_json_plain(j, &text))
         return false;
     *out = pl_tcb_parse(text);
+    if (*out > PL_TCB_REVOKED) /* the later ones are results, which no level has */
+        *out = PL_TCB_NONE;
     if (*out == PL_TCB_NONE)
         pl_json_refuse(j, PL_FAIL(JSON_VALUE));
     return *out != PL_TCB_NONE;
@@ -63,7 +65,7 @@ static bool is(struct pl_json *j, const char *want)
  */
 struct head {
     uint64_t version;
-    bool is_sgx; /* id "SGX" or "QE", the ones for SGX */
+    bool is_wanted; /* its id is the one for this TEE */
     struct pl_period period;
     uint32_t eval;
 };
@@ -73,7 +75,7 @@ enum { H_ID = 1, H_VERSION = 2, H_ISSUED = 4, H_NEXT = 8, H_EVAL = 16, H_LEVELS 
 static unsigned head_member(struct pl_json *j, struct pl_span key, const char *id, struct head *h)
 {
     if (pl_span_is(key, "id")) {
-        h->is_sgx = is(j, id);
+        h->is_wanted = is(j, id);
         return H_ID;
     }
     if (pl_span_is(key, "version"))
@@ -139,6 +141,8 @@ static bool tcb(struct pl_json *j, struct pl_tcb_level *out, bool enclave)
             continue;
         if (!enclave && pl_span_is(key, "sgxtcbcomponents"))
             v3 = components_v3(j, out->svn);
+        else if (!enclave && pl_span_is(key, "tdxtcbcomponents"))
+            out->has_tdx_svn = components_v3(j, out->tdx_svn);
         else if (pl_span_is(key, enclave ? "isvsvn" : "pcesvn"))
             isvsvn = u16(j, &out->isvsvn);
         else
@@ -176,7 +180,8 @@ static void read_level(struct pl_json *j, struct pl_tcb_level *out, bool enclave
 static int order(const struct pl_tcb_level *a, const struct pl_tcb_level *b)
 {
     int c = memcmp(a->svn, b->svn, sizeof(a->svn));
-    return c ? c : (int)a->isvsvn - (int)b->isvsvn;
+    c = c ? c : (int)a->isvsvn - (int)b->isvsvn;
+    return c ? c : memcmp(a->tdx_svn, b->tdx_svn, sizeof(a->tdx_svn));
 }
 
 /* Keeps the list descending whatever order it came in; two equal levels contradict each other. */
@@ -199,6 +204,76 @@ static void read_levels(struct pl_json *j, struct pl_tcb_levels *out, bool encla
     }
 }
 
+pl_err pl_module_levels(struct pl_tcb_levels *out, const struct pl_tdx_module *module)
+{
+    struct pl_json j;
+    out->n = 0;
+    pl_json_init(&j, module->levels);
+    read_levels(&j, out, true);
+    PL_REQUIRE(pl_json_end(&j) == PL_OK, TCB_INFO_FORMAT);
+    return PL_OK;
+}
+
+/* "TDX_" and the major version in two hex digits, in either case. */
+static bool module_id(struct pl_json *j, uint8_t *out_major)
+{
+    struct pl_span id;
+    uint8_t lower[6];
+    if (!pl_json_plain(j, &id) || id.n != sizeof(lower))
+        return false;
+    for (size_t i = 0; i < sizeof(lower); i++)
+        lower[i] = id.p[i] >= 'A' && id.p[i] <= 'Z' ? (uint8_t)(id.p[i] + ('a' - 'A')) : id.p[i];
+    return memcmp(lower, "tdx_", 4) == 0 &&
+           pl_unhex(out_major, 1, pl_span(lower + 4, 2)) == PL_OK && *out_major > 0;
+}
+
+/* `tdxModule`, or with `versioned` an element of `tdxModuleIdentities`. */
+static void read_module(struct pl_json *j, struct pl_collateral *out, bool versioned)
+{
+    struct pl_tdx_module m = {0};
+    struct pl_span key;
+    bool id = !versioned, levels = !versioned, signer = false, attributes = false;
+    for (pl_json_object(j); pl_json_key(j, &key);) {
+        if (versioned && pl_span_is(key, "id"))
+            id = module_id(j, &m.major);
+        else if (versioned && pl_span_is(key, "tcbLevels"))
+            levels = pl_json_raw(j, &m.levels);
+        else if (pl_span_is(key, "mrsigner"))
+            signer = pl_json_hex_exact(j, m.mrsigner, sizeof(m.mrsigner));
+        else if (pl_span_is(key, "attributes"))
+            attributes = pl_json_hex_exact(j, m.attributes, sizeof(m.attributes));
+        else
+            pl_json_skip(j);
+    }
+    bool ok = id && levels && signer && attributes && out->modules < PL_TDX_MODULES_MAX;
+    for (unsigned i = 0; i < out->modules; i++)
+        ok &= out->module[i].major != m.major;
+    if (ok)
+        out->module[out->modules++] = m;
+    else
+        pl_json_refuse(j, PL_FAIL(JSON_VALUE));
+}
+
+static void tdx_member(struct pl_json *j, struct pl_span key, struct pl_collateral *out)
+{
+    if (out->tee == PL_TEE_TDX && pl_span_is(key, "tdxModule"))
+        read_module(j, out, false);
+    else if (out->tee == PL_TEE_TDX && pl_span_is(key, "tdxModuleIdentities"))
+        for (pl_json_array(j); pl_json_item(j);)
+            read_module(j, out, true);
+    else
+        pl_json_skip(j);
+}
+
+/* Every level of a TDX platform states TDX components, and none of an SGX platform does. */
+static bool levels_fit(const struct pl_collateral *c)
+{
+    bool ok = c->tcb.n > 0;
+    for (unsigned i = 0; i < c->tcb.n; i++)
+        ok &= c->tcb.level[i].has_tdx_svn == (c->tee == PL_TEE_TDX);
+    return ok;
+}
+
 pl_err pl_tcb_info_parse(struct pl_collateral *out, struct pl_span inner)
 {
     struct pl_json j;
@@ -206,10 +281,11 @@ pl_err pl_tcb_info_parse(struct pl_collateral *out, struct pl_span inner)
     struct head h = {0};
     unsigned seen = 0;
     uint64_t type = 0;
+    const bool tdx = out->tee == PL_TEE_TDX;
     bool fmspc = false, pce = false, typed = false;
     pl_json_init(&j, inner);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        unsigned bit = head_member(&j, key, "SGX", &h);
+        unsigned bit = head_member(&j, key, tdx ? "TDX" : "SGX", &h);
         seen |= bit;
         if (bit)
             continue;
@@ -222,14 +298,14 @@ pl_err pl_tcb_info_parse(struct pl_collateral *out, struct pl_span inner)
         else if (pl_span_is(key, "tcbLevels"))
             read_levels(&j, &out->tcb, false);
         else
-            pl_json_skip(&j);
+            tdx_member(&j, key, out);
     }
     PL_REQUIRE(pl_json_end(&j) == PL_OK, TCB_INFO_FORMAT);
     PL_REQUIRE(seen & H_VERSION && (h.version == 2 || h.version == 3), TCB_INFO_VERSION);
-    PL_REQUIRE(seen & H_ID ? h.is_sgx : h.version == 2, TCB_INFO_TEE);
+    PL_REQUIRE(seen & H_ID ? h.is_wanted : h.version == 2 && !tdx, TCB_INFO_TEE);
     PL_REQUIRE(typed && type == 0, TCB_INFO_TYPE);
     unsigned need = H_ISSUED | H_NEXT | H_EVAL;
-    PL_REQUIRE((seen & need) == need && fmspc && pce && out->tcb.n > 0, TCB_INFO_FORMAT);
+    PL_REQUIRE((seen & need) == need && fmspc && pce && levels_fit(out), TCB_INFO_FORMAT);
     out->tcb_info = h.period;
     out->numbers.tcb_eval = h.eval;
     return PL_OK;
@@ -262,7 +338,7 @@ pl_err pl_qe_identity_parse(struct pl_collateral *out, struct pl_span inner)
     unsigned seen = 0, fields = 0;
     pl_json_init(&j, inner);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        unsigned bit = head_member(&j, key, "QE", &h);
+        unsigned bit = head_member(&j, key, out->tee == PL_TEE_TDX ? "TD_QE" : "QE", &h);
         seen |= bit;
         unsigned field = bit ? 0 : identity_member(&j, key, out);
         fields |= field;
@@ -275,7 +351,7 @@ pl_err pl_qe_identity_parse(struct pl_collateral *out, struct pl_span inner)
     }
     PL_REQUIRE(pl_json_end(&j) == PL_OK, QE_IDENTITY_FORMAT);
     PL_REQUIRE(seen & H_VERSION && h.version == 2, QE_IDENTITY_VERSION);
-    PL_REQUIRE(seen & H_ID && h.is_sgx, QE_IDENTITY_TEE);
+    PL_REQUIRE(seen & H_ID && h.is_wanted, QE_IDENTITY_TEE);
     unsigned need = H_ISSUED | H_NEXT | H_EVAL;
     PL_REQUIRE((seen & need) == need && fields == 63 && out->qe_tcb.n > 0, QE_IDENTITY_FORMAT);
     out->qe_identity = h.period;

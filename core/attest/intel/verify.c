@@ -1,5 +1,5 @@
-/* An SGX quote against collateral: claims (61-attestation-formats section 3). */
-#include "attest/internal.h"
+/* An SGX or TDX quote against collateral: claims. */
+#include "attest/intel/intel.h"
 
 #include <string.h>
 
@@ -11,19 +11,12 @@ const uint8_t pl_sgx_root_spki[PL_P256_SPKI_BYTES] = {
     0x88, 0xe4, 0x0d, 0x86, 0x0b, 0xd0, 0xcc, 0x4e, 0xe2, 0x6a, 0xac, 0xc9, 0x88, 0xe5, 0x05, 0xa9,
     0x53, 0x55, 0x8c, 0x45, 0x3f, 0x6b, 0x09, 0x04, 0xae, 0x73, 0x94};
 
-enum { FLAG_DEBUG = 0x02 };
-
 static struct pl_span field(struct pl_span report, size_t at, size_t n)
 {
     return pl_span_sub(report, at, n);
 }
 
-static uint16_t field16(struct pl_span report, size_t at)
-{
-    return (uint16_t)(report.p[at] | report.p[at + 1] << 8);
-}
-
-/* Steps 7, 8 and 10: the platform signed the QE, the QE vouches for the key, the key signed. */
+/* The platform signed the QE, the QE vouches for the key, the key signed. */
 static pl_err signatures(const struct pl_verifier *v, const struct pl_quote *q,
                          const struct pl_pck *pck)
 {
@@ -50,7 +43,7 @@ static bool masked_eq(const uint8_t *got, const uint8_t *mask, const uint8_t *wa
     return true;
 }
 
-/* Step 9. The debug bit of the QE is inside the mask. */
+/* The debug bit of the QE is inside the mask. */
 static pl_err qe_identity(const struct pl_collateral *c, struct pl_span r)
 {
     PL_REQUIRE(masked_eq(r.p + PL_REPORT_MISC_SELECT, c->qe_misc_mask, c->qe_misc_select, 4),
@@ -58,53 +51,8 @@ static pl_err qe_identity(const struct pl_collateral *c, struct pl_span r)
     PL_REQUIRE(masked_eq(r.p + PL_REPORT_ATTRIBUTES, c->qe_attributes_mask, c->qe_attributes, 16),
                QE_ATTRIBUTES);
     PL_REQUIRE(memcmp(r.p + PL_REPORT_MRSIGNER, c->qe_mrsigner, 32) == 0, QE_MRSIGNER);
-    PL_REQUIRE(field16(r, PL_REPORT_PROD_ID) == c->qe_prod_id, QE_PROD_ID);
+    PL_REQUIRE(pl_report_u16(r, PL_REPORT_PROD_ID) == c->qe_prod_id, QE_PROD_ID);
     return PL_OK;
-}
-
-/* The highest that is reached, component by component: a version vector is no big number. */
-static const struct pl_tcb_level *reached(const struct pl_tcb_levels *all,
-                                          const uint8_t svn[static 16], uint16_t isvsvn)
-{
-    for (const struct pl_tcb_level *l = all->level; l < all->level + all->n; l++) {
-        bool all_there = isvsvn >= l->isvsvn;
-        for (size_t i = 0; i < sizeof(l->svn); i++)
-            all_there &= svn[i] >= l->svn[i];
-        if (all_there)
-            return l;
-    }
-    return NULL;
-}
-
-/* Step 14: what an out-of-date or revoked QE makes of the platform's status. */
-static enum pl_tcb converge(enum pl_tcb platform, enum pl_tcb qe)
-{
-    if (platform == PL_TCB_REVOKED || qe == PL_TCB_REVOKED)
-        return PL_TCB_REVOKED;
-    if (qe != PL_TCB_OUT_OF_DATE)
-        return platform;
-    if (platform == PL_TCB_UP_TO_DATE || platform == PL_TCB_SW_HARDENING)
-        return PL_TCB_OUT_OF_DATE;
-    if (platform == PL_TCB_CONFIGURATION || platform == PL_TCB_CONFIGURATION_SW_HARDENING)
-        return PL_TCB_OUT_OF_DATE_CONFIGURATION;
-    return platform;
-}
-
-/* Steps 11, 12, 14. */
-static pl_err tcb_status(struct pl_claims *out, const struct pl_collateral *c,
-                         const struct pl_pck *pck, uint16_t qe_svn)
-{
-    static const uint8_t none[16];
-    const struct pl_tcb_level *l = reached(&c->tcb, pck->components, pck->pce_svn),
-                              *q = reached(&c->qe_tcb, none, qe_svn);
-    PL_REQUIRE(l, TCB_NO_LEVEL);
-    PL_REQUIRE(q, QE_NO_LEVEL);
-    out->tcb.platform = l->status;
-    out->tcb.qe = q->status;
-    out->tcb.status = converge(l->status, q->status);
-    out->tcb.date_s = l->date_s < q->date_s ? l->date_s : q->date_s;
-    PL_TRY(pl_advisories_add(out, l->advisories));
-    return pl_advisories_add(out, q->advisories);
 }
 
 static struct pl_period longer(struct pl_period p, uint32_t grace_s)
@@ -153,49 +101,6 @@ static void collateral_claims(struct pl_claims *out, const struct pl_verifier *v
     out->firm_s = pl_period_both(firm, chains).to_s;
 }
 
-static enum pl_tri stated(bool has, bool value)
-{
-    return !has ? PL_UNKNOWN : value ? PL_TRUE : PL_FALSE;
-}
-
-static void platform_claims(struct pl_claims *out, const struct pl_pck *pck)
-{
-    struct pl_sgx_claims *s = &out->sgx;
-    memcpy(s->fmspc, pck->fmspc, sizeof(s->fmspc));
-    memcpy(s->pce_id, pck->pce_id, sizeof(s->pce_id));
-    memcpy(s->tcb_components, pck->components, sizeof(s->tcb_components));
-    memcpy(s->instance_id, pck->instance_id, sizeof(s->instance_id));
-    s->pce_svn = pck->pce_svn;
-    s->has_instance_id = pck->has_instance_id;
-    s->dynamic_platform = stated(pck->has_configuration, pck->dynamic_platform);
-    s->cached_keys = stated(pck->has_configuration, pck->cached_keys);
-    s->smt = stated(pck->has_configuration, pck->smt);
-    out->platform_id_n = sizeof(pck->ppid);
-    memcpy(out->platform_id, pck->ppid, sizeof(pck->ppid));
-}
-
-static void report_claims(struct pl_claims *out, struct pl_span r)
-{
-    struct pl_sgx_claims *s = &out->sgx;
-#define COPY(to, at) memcpy((to), r.p + (at), sizeof(to))
-    COPY(s->mrenclave, PL_REPORT_MRENCLAVE);
-    COPY(s->mrsigner, PL_REPORT_MRSIGNER);
-    COPY(s->config_id, PL_REPORT_CONFIG_ID);
-    COPY(s->family_id, PL_REPORT_FAMILY_ID);
-    COPY(s->ext_prod_id, PL_REPORT_EXT_PROD_ID);
-    COPY(s->attributes, PL_REPORT_ATTRIBUTES);
-    COPY(s->misc_select, PL_REPORT_MISC_SELECT);
-    COPY(s->cpu_svn, PL_REPORT_CPU_SVN);
-    COPY(out->report_data, PL_REPORT_DATA);
-#undef COPY
-    s->isv_prod_id = field16(r, PL_REPORT_PROD_ID);
-    s->isv_svn = field16(r, PL_REPORT_SVN);
-    s->config_svn = field16(r, PL_REPORT_CONFIG_SVN);
-    out->svn = s->isv_svn;
-    out->debug = (s->attributes[0] & FLAG_DEBUG) != 0;
-    out->memory = PL_MEMORY_ENCRYPTED;
-}
-
 /* The name says how the root came to be trusted, now: never what a cache remembers. */
 static pl_err trust_claims(struct pl_claims *out, const struct pl_verifier *v,
                            const struct pl_collateral *c)
@@ -204,20 +109,7 @@ static pl_err trust_claims(struct pl_claims *out, const struct pl_verifier *v,
     for (size_t i = 0; i < v->roots->n && !root; i++)
         if (pl_root_is(c, &v->roots->root[i]))
             root = pl_root_find(v->roots, PL_TEE_SGX, v->roots->root[i].spki);
-    PL_REQUIRE(root, UNTRUSTED_ROOT);
-    out->tee = PL_TEE_SGX;
-    out->trust = root->trust;
-    struct pl_wr w = pl_wr_fixed(out->name, sizeof(out->name) - 1);
-    if (root->trust == PL_TRUST_CUSTOM) {
-        pl_wr_str(&w, "custom-");
-        pl_wr_str(&w, root->label);
-    } else {
-        pl_wr_str(&w, root->trust == PL_TRUST_VENDOR ? "" : "sim-");
-        pl_wr_str(&w, pl_tee_text(PL_TEE_SGX));
-    }
-    memcpy(out->root_label, root->label, sizeof(out->root_label));
-    memcpy(out->root_spki_sha256, c->root_spki_sha256, sizeof(out->root_spki_sha256));
-    return pl_wr_end(&w);
+    return pl_claims_set_root(v->crypto, out, c->tee, root);
 }
 
 static pl_err verify(const struct pl_verifier *v, struct pl_claims *out, struct pl_span evidence)
@@ -228,29 +120,30 @@ static pl_err verify(const struct pl_verifier *v, struct pl_claims *out, struct 
     PL_TRY(pl_quote_parse(&q, evidence));
     struct pl_span chain = q.cert_type == PL_CERT_PCK_CHAIN ? q.cert_data : v->pck_chain;
     PL_REQUIRE(chain.n > 0, QUOTE_CERT_TYPE);
-    PL_TRY(pl_pck_verify(v, &pck, &c, chain));
+    PL_TRY(pl_pck_verify(v, &pck, &c, q.tee, chain));
+    PL_REQUIRE(c->tee == q.tee, TCB_INFO_TEE);
     PL_TRY(trust_claims(out, v, c));
     PL_TRY(current(v, c, &pck));
     PL_REQUIRE(memcmp(c->fmspc, pck.fmspc, sizeof(pck.fmspc)) == 0, FMSPC_MISMATCH);
     PL_REQUIRE(memcmp(c->pce_id, pck.pce_id, sizeof(pck.pce_id)) == 0, PCEID_MISMATCH);
     PL_TRY(signatures(v, &q, &pck));
     PL_TRY(qe_identity(c, q.qe_report));
-    PL_TRY(tcb_status(out, c, &pck, field16(q.qe_report, PL_REPORT_SVN)));
-    report_claims(out, q.report);
-    platform_claims(out, &pck);
+    PL_TRY(pl_quote_tcb(out, c, &pck, &q));
+    PL_TRY(pl_quote_claims(v->crypto, out, &q));
+    PL_TRY(pl_pck_claims(out, &pck));
     collateral_claims(out, v, c, &pck);
     return PL_OK;
 }
 
-static pl_err stated_report_data(struct pl_span evidence, uint8_t out[static PL_REPORT_DATA_BYTES])
+static pl_err stated(struct pl_crypto *c, struct pl_claims *out, struct pl_span evidence)
 {
     struct pl_quote q;
     PL_TRY(pl_quote_parse(&q, evidence));
-    memcpy(out, q.report.p + PL_REPORT_DATA, PL_REPORT_DATA_BYTES);
-    return PL_OK;
+    return pl_quote_claims(c, out, &q);
 }
 
-const struct pl_tee_ops pl_tee_sgx = {.verify = verify,
-                                      .collateral = pl_sgx_collateral,
-                                      .report_data = stated_report_data,
-                                      .is_mine = pl_quote_magic};
+static bool is_sgx(struct pl_span evidence) { return pl_quote_tee(evidence) == PL_TEE_SGX; }
+static bool is_tdx(struct pl_span evidence) { return pl_quote_tee(evidence) == PL_TEE_TDX; }
+
+const struct pl_tee_ops pl_tee_sgx = {.verify = verify, .stated = stated, .is_mine = is_sgx};
+const struct pl_tee_ops pl_tee_tdx = {.verify = verify, .stated = stated, .is_mine = is_tdx};

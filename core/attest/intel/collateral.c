@@ -1,6 +1,6 @@
-/* SGX collateral: signing chains, signed JSON, CRLs (61-attestation-formats section 3, steps 3-5).
+/* Intel collateral: signing chains, signed JSON, CRLs.
  * Signatures only; every date is kept and compared at each use. */
-#include "attest/internal.h"
+#include "attest/intel/intel.h"
 
 #include <string.h>
 
@@ -13,10 +13,18 @@ const struct pl_collateral_file pl_collateral_file[PL_COLLATERAL_FILES] = {
     {"root_ca_crl.der", PL_CRL_MAX},
 };
 
+static bool has_id(struct pl_span document, const char *name, const char *quoted_id)
+{
+    return document.n > 0 &&
+           pl_span_is(pl_json_member(pl_json_member(document, name), "id"), quoted_id);
+}
+
 struct pl_collateral_in pl_collateral_of(const struct pl_span file[static PL_COLLATERAL_FILES])
 {
-    return (struct pl_collateral_in){PL_TEE_SGX, file[0], file[1], file[2],
-                                     file[3],    file[4], file[5]};
+    const bool tdx =
+        has_id(file[2], "enclaveIdentity", "\"TD_QE\"") && has_id(file[0], "tcbInfo", "\"TDX\"");
+    return (struct pl_collateral_in){
+        tdx ? PL_TEE_TDX : PL_TEE_SGX, file[0], file[1], file[2], file[3], file[4], file[5]};
 }
 
 /* The two documents go through the same steps and answer with codes of their own. */
@@ -86,7 +94,7 @@ static pl_err root_crl(struct pl_crypto *c, struct pl_crl *out, struct pl_span d
 }
 
 /* One document: its chain under the root, its signature over the bytes received. *out_inner are
- * those bytes. Whether its signer is revoked is looked at each time (sgx_chain.c). */
+ * those bytes. Whether its signer is revoked is looked at each time (chain.c). */
 static pl_err document(struct pl_crypto *c, const struct pl_roots *roots,
                        struct pl_collateral *coll, const struct document *d,
                        struct pl_span *out_inner, struct pl_period *out_chain)
@@ -118,7 +126,7 @@ static pl_err document(struct pl_crypto *c, const struct pl_roots *roots,
     return PL_OK;
 }
 
-/* Parsed only: its issuer's key is in the chain of the quote (sgx_chain.c verifies it). */
+/* Parsed only: its issuer's key is in the chain of the quote (chain.c verifies it). */
 static pl_err pck_crl(struct pl_collateral *out)
 {
     struct pl_crl crl;
@@ -149,8 +157,8 @@ static pl_err digest(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
     return pl_sha256(c, out, all, N + 1);
 }
 
-pl_err pl_sgx_collateral(struct pl_crypto *c, const struct pl_roots *roots,
-                         struct pl_collateral *out, const struct pl_collateral_in *in)
+static pl_err verify(struct pl_crypto *c, const struct pl_roots *roots, struct pl_collateral *out,
+                     const struct pl_collateral_in *in)
 {
 #define DOCUMENT(NAME)                                                                             \
     PL_FAIL(NAME##_CHAIN_LEN), PL_FAIL(NAME##_SIGNER), PL_FAIL(NAME##_CHAIN_SIG),                  \
@@ -163,7 +171,7 @@ pl_err pl_sgx_collateral(struct pl_crypto *c, const struct pl_roots *roots,
     PL_REQUIRE(in->tcb_info.n && in->tcb_info_chain.n && in->qe_identity.n &&
                    in->qe_identity_chain.n && in->pck_crl.n && in->root_crl.n,
                COLLATERAL_MISSING);
-    out->tee = PL_TEE_SGX;
+    out->tee = in->tee;
     out->root_crl_der = in->root_crl;
     out->pck_crl_der = in->pck_crl;
     PL_TRY(document(c, roots, out, &tcb, &inner, &out->tcb_info_chain));
@@ -179,4 +187,47 @@ pl_err pl_sgx_collateral(struct pl_crypto *c, const struct pl_roots *roots,
     memcpy(out->root_label, root->label, sizeof(out->root_label));
     PL_TRY(pck_crl(out));
     return digest(c, out->id, in);
+}
+
+pl_err pl_collateral_verify(struct pl_crypto *c, const struct pl_roots *roots,
+                            struct pl_collateral *out, const struct pl_collateral_in *in)
+{
+    *out = (struct pl_collateral){0};
+    PL_REQUIRE(in->tee == PL_TEE_SGX || in->tee == PL_TEE_TDX, TEE_UNSUPPORTED);
+    pl_err e = verify(c, roots, out, in);
+    if (e != PL_OK)
+        *out = (struct pl_collateral){0};
+    return e;
+}
+
+size_t pl_collateral_size(void) { return sizeof(struct pl_collateral); }
+
+struct pl_collateral_info pl_collateral_info(const struct pl_collateral *coll)
+{
+    struct pl_collateral_info info = {
+        .tee = coll->tee, .numbers = coll->numbers, .issued_s = coll->tcb_info.from_s};
+    memcpy(info.id, coll->id, sizeof(info.id));
+    pl_hex(info.family, PL_ARR(coll->fmspc));
+    return info;
+}
+
+struct pl_period pl_collateral_period(const struct pl_collateral *coll)
+{
+    struct pl_period p = pl_period_both(coll->tcb_info_chain, coll->qe_identity_chain);
+    p = pl_period_both(p, pl_period_both(coll->tcb_info, coll->qe_identity));
+    return pl_period_both(p, pl_period_both(coll->root_crl, coll->pck_crl));
+}
+
+bool pl_collateral_same_platform(const struct pl_collateral *a, const struct pl_collateral *b)
+{
+    return a->tee == b->tee && memcmp(a->fmspc, b->fmspc, sizeof(a->fmspc)) == 0 &&
+           memcmp(a->pce_id, b->pce_id, sizeof(a->pce_id)) == 0 &&
+           a->platform_ca == b->platform_ca &&
+           memcmp(a->root_spki_sha256, b->root_spki_sha256, sizeof(a->root_spki_sha256)) == 0;
+}
+
+bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_collateral *than)
+{
+    return c->numbers.tcb_eval < than->numbers.tcb_eval ||
+           c->numbers.qe_eval < than->numbers.qe_eval;
 }
