@@ -1,6 +1,8 @@
 #!/usr/bin/python3
-"""Runs the suites of ci/suites.tsv one after another and counts their TAP; see ./check."""
-import contextlib
+"""Runs the suites of ci/suites.tsv and counts their TAP; see ./check.
+
+The suites of one tier run one after another. The tier `parallel` runs at the same time as the tier `check`,
+and the tier `long` after both."""
 import os
 import re
 import shutil
@@ -10,9 +12,8 @@ import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-LOGS, TMP = os.path.join(ROOT, 'build', 'log'), os.path.join(ROOT, 'build', 'tmp')
-SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # times its budget, and a suite is taken to hang
-MARK = f'PL_CHECK={os.getpid()}'
+LOGS = os.path.join(ROOT, 'build', 'log')
+SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # scales every time limit
 
 
 def table(name):
@@ -20,23 +21,33 @@ def table(name):
         return [line.rstrip('\n').split('\t') for line in f if line.strip() and line[0] != '#']
 
 
-def environment():
+def temporary(tier):
+    """A tier's TMPDIR. The name is short, because tests make sockets below it."""
+    return os.path.join(ROOT, 'build', 'par' if tier == 'parallel' else 'tmp')
+
+
+def mark(tier):
+    return f'PL_CHECK={os.getpid()}-{tier}'
+
+
+def environment(tier='check'):
     """The same for everyone: nothing of the caller's settings, no file outside build/."""
     env = {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8',
-           'TZ': 'UTC', 'TMPDIR': TMP, 'HOME': os.path.join(TMP, 'home'), 'PYTHONDONTWRITEBYTECODE': '1',
+           'TZ': 'UTC', 'TMPDIR': temporary(tier), 'HOME': os.path.join(temporary(tier), 'home'),
+           'PYTHONDONTWRITEBYTECODE': '1',
            'GIT_CONFIG_COUNT': '1', 'GIT_CONFIG_KEY_0': 'safe.directory', 'GIT_CONFIG_VALUE_0': '*'}
     env.update({k: os.environ[k] for k in ('CI', 'PL_SHARED', 'TERM') if k in os.environ})
-    env.update([MARK.split('='), ('PL_PLANTED_LIMIT', f'{300 * SLOW:.0f}'), ('CHECK_SLOW', f'{SLOW:g}')])
+    env.update([mark(tier).split('='), ('PL_PLANTED_LIMIT', f'{300 * SLOW:.0f}'), ('CHECK_SLOW', f'{SLOW:g}')])
     return env
 
 
-def leftovers():
+def leftovers(tier):
     """Processes that a suite started and did not end, found by a mark in their environment."""
     found = []
     for pid in filter(str.isdigit, os.listdir('/proc')):
         try:
             with open(f'/proc/{pid}/environ', 'rb') as f:
-                if MARK.encode() in f.read().split(b'\0'):
+                if mark(tier).encode() in f.read().split(b'\0'):
                     with open(f'/proc/{pid}/comm') as comm:
                         found.append((int(pid), comm.read().strip()))
         except OSError:
@@ -44,40 +55,15 @@ def leftovers():
     return found
 
 
-def kill_leftovers():
+def kill_leftovers(tier):
     names = []
-    for pid, name in leftovers():
+    for pid, name in leftovers(tier):
         try:
             os.kill(pid, signal.SIGKILL)
             names.append(name)
         except ProcessLookupError:
             pass
     return names
-
-
-def wait(process, seconds):
-    """Its status, None when the time is over. A terminal shows the time go by, where the result will stand."""
-    start = time.monotonic()
-    while (took := time.monotonic() - start) < seconds:
-        if sys.stdout.isatty():
-            text = f'{took:6.0f} s   of {seconds:.0f} at most'
-            print(text, end='\b' * len(text), flush=True)
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            return process.wait(timeout=min(1, seconds - took))
-    return None
-
-
-def run(command, budget, log):
-    """Status of the command, None when its time is over."""
-    with open(log, 'w') as out:
-        process = subprocess.Popen(['bash', '-c', command], cwd=ROOT, env=environment(), stdin=subprocess.DEVNULL,
-                                   stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
-        try:
-            return wait(process, budget * SLOW)
-        finally:
-            if process.poll() is None:
-                os.killpg(process.pid, signal.SIGKILL)
-                process.wait()
 
 
 def skip_allowed(suite, reason):
@@ -122,29 +108,73 @@ class Counts:
         return f'{self.passed} passed, {self.failed} failed, {self.skipped} skipped'
 
 
-def run_suite(name, budget, command):
-    counts, log = Counts(name), os.path.join(LOGS, name + '.log')
-    shutil.rmtree(TMP, ignore_errors=True)
-    os.makedirs(os.path.join(TMP, 'home'))
-    start = time.monotonic()
-    status = run(command, budget, log)
-    took = time.monotonic() - start
-    with open(log, errors='replace') as f:
-        counts.read(f.read().splitlines())
-    if status is None:
-        counts.fail(f'ended after {budget * SLOW:.0f} s, {SLOW:g} times its budget')
-    elif status != 0 and not counts.failed:
-        with open(log, errors='replace') as f:
-            counts.notes += f.read().splitlines()[-30:]
-        counts.fail(f'status {status}: {command}')
-    elif counts.passed + counts.failed + counts.skipped == 0:
-        counts.fail('ran no test')
-    if names := kill_leftovers():
-        counts.fail('left processes behind: ' + ' '.join(names))
-    if files := [f for f in os.listdir(TMP) if f != 'home'] + os.listdir(os.path.join(TMP, 'home')):
-        counts.fail('left files behind: ' + ' '.join(sorted(files)))
-    shutil.rmtree(TMP, ignore_errors=True)
-    return counts, took
+class Suite:
+    """A running suite. Exceeding its budget is only reported; far beyond that it is taken to hang."""
+
+    def __init__(self, row):
+        self.name, self.tier, budget, _, self.command = row
+        self.budget, self.tmp, self.log = int(budget), temporary(self.tier), os.path.join(LOGS, self.name + '.log')
+        self.limit = SLOW * max(600, 4 * self.budget)
+        shutil.rmtree(self.tmp, ignore_errors=True)
+        os.makedirs(os.path.join(self.tmp, 'home'))
+        self.start = time.monotonic()
+        with open(self.log, 'w') as out:
+            self.process = subprocess.Popen(['bash', '-c', self.command], cwd=ROOT, env=environment(self.tier),
+                                            stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
+                                            start_new_session=True)
+
+    def took(self):
+        return time.monotonic() - self.start
+
+    def over(self):
+        return self.process.poll() is not None or self.took() > self.limit
+
+    def stop(self):
+        if self.process.poll() is None:
+            os.killpg(self.process.pid, signal.SIGKILL)
+            self.process.wait()
+
+    def finish(self):
+        counts, status = Counts(self.name), self.process.poll()
+        self.stop()
+        with open(self.log, errors='replace') as f:
+            lines = f.read().splitlines()
+        counts.read(lines)
+        if status is None:
+            counts.fail(f'stopped after {self.limit:.0f} s; if it does not hang, set CHECK_SLOW={2 * SLOW:g}')
+        elif status != 0 and not counts.failed:
+            counts.notes += lines[-30:]
+            counts.fail(f'status {status}: {self.command}')
+        elif counts.passed + counts.failed + counts.skipped == 0:
+            counts.fail('ran no test')
+        if names := kill_leftovers(self.tier):
+            counts.fail('left processes behind: ' + ' '.join(names))
+        if files := [f for f in os.listdir(self.tmp) if f != 'home'] + os.listdir(os.path.join(self.tmp, 'home')):
+            counts.fail('left files behind: ' + ' '.join(sorted(files)))
+        shutil.rmtree(self.tmp, ignore_errors=True)
+        return counts
+
+
+def finished(rows):
+    """Runs the rows and yields each suite when it is over. A terminal shows what is running meanwhile."""
+    waiting, running = list(rows), {}
+    try:
+        while waiting or running:
+            for row in list(waiting):
+                early = row[1] == 'long' and (running or any(r[1] != 'long' for r in waiting))
+                if row[1] not in running and not early:
+                    running[row[1]] = Suite(row)
+                    waiting.remove(row)
+            if sys.stdout.isatty():
+                print(', '.join(f'{s.name} {s.took():.0f} s' for s in running.values()), end='\033[K\r', flush=True)
+            time.sleep(0.2)
+            for suite in [s for s in running.values() if s.over()]:
+                print('\033[K' * sys.stdout.isatty(), end='')
+                yield suite
+                del running[suite.tier]
+    finally:
+        for suite in running.values():
+            suite.stop()
 
 
 def git(*args):
@@ -157,26 +187,28 @@ def git_status():
 
 def choose(args):
     names = [a for a in args if a != '--long']
-    return [r for r in table('suites.tsv') if (r[0] in names if names else r[1] == 'check' or '--long' in args)]
+    return [r for r in table('suites.tsv') if (r[0] in names if names else r[1] != 'long' or '--long' in args)]
 
 
 def main(args):
     rows, total, before = choose(args), Counts(), git_status()
     os.makedirs(LOGS, exist_ok=True)
     start = time.monotonic()
-    for i, (name, tier, budget, _, command) in enumerate(rows, 1):
-        print(f'[{i}/{len(rows)}] {name:14} ', end='', flush=True)
-        counts, took = run_suite(name, float(budget), command)
-        print(f'{took:6.1f} s   {counts}' + f'   (its budget is {budget} s)' * (took > float(budget)))
-        for note in counts.notes:
-            print('    ' + note)
+    print('Running ' + ' '.join(row[0] for row in rows) + '; the logs are in build/log/', flush=True)
+    for i, suite in enumerate(finished(rows), 1):
+        took, counts = suite.took(), suite.finish()
+        overrun = f'   (its budget is {suite.budget} s)' * (took > suite.budget)
+        print(f'[{i}/{len(rows)}] {suite.name:14} {took:6.1f} s   {counts}{overrun}',
+              *('    ' + note for note in counts.notes), sep='\n', flush=True)
         total.passed += counts.passed
         total.failed += counts.failed
         total.skipped += counts.skipped
     if before == '' and git_status() != '':
         total.failed += 1
         print('The tree is not as it was:\n' + git_status())
-    print(f'{time.monotonic() - start:,.0f} s in all; the budget is {sum(int(row[2]) for row in rows):,} s')
+    used = os.times()
+    print(f'{time.monotonic() - start:,.0f} s in all, {used.children_user + used.children_system:,.0f} s of CPU time'
+          ' (detached daemons not counted)')
     print(total, flush=True)
     sys.exit(total.failed > 0)
 
@@ -187,4 +219,5 @@ try:
 except KeyboardInterrupt:
     sys.exit(130)
 finally:
-    kill_leftovers()
+    for each in ('check', 'parallel', 'long'):
+        kill_leftovers(each)

@@ -2,10 +2,21 @@
 """The builds of the tree, one folder each under build/, and their tests as TAP.
 
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
-    ci/meson.py product CONFIG           the same for all but tests
+    ci/meson.py product CONFIG           the same for all but tests and benchmarks
     ci/meson.py programs [TARGET...]     what people run, linked from build/bin; says how far it is
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct)
+    ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
+
+The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
+
+    long, siege   only in the long tier
+    plain         in gcc's build, and never under a sanitizer
+    sweep         in gcc's build, and under sanitizers in the long tier
+
+A test that the sanitizers' build does not define runs in gcc's.
 """
+import contextlib
+import fcntl
 import glob
 import json
 import os
@@ -33,6 +44,8 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'UBSAN_OPTIONS': 'print_stacktrace=1', 'PL_ASAN': '1',
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
+NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'siege', 'ct'}, {'plain', 'sweep'}
+SANITIZED = ('sanitize', 'fuzz', 'threads')
 
 
 def folder(config):
@@ -64,12 +77,21 @@ def configure(config, source=ROOT):
     return out
 
 
+@contextlib.contextmanager
+def locked(config):
+    """The configured build folder, for one process at a time: suites overlap, and ninja takes no lock."""
+    os.makedirs(os.path.join(ROOT, 'build'), exist_ok=True)
+    with open(folder(config) + '.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield configure(config)
+
+
 def introspect(config, what):
     """What meson knows of a configuration: its tests, its targets."""
-    out = configure(config)
-    quiet(['ninja', '-C', out, 'build.ninja'])
-    return json.loads(subprocess.run(['meson', 'introspect', out, '--' + what], check=True,
-                                     capture_output=True, text=True).stdout)
+    with locked(config) as out:
+        quiet(['ninja', '-C', out, 'build.ninja'])
+        with open(os.path.join(out, 'meson-info', f'intro-{what}.json')) as f:
+            return json.load(f)
 
 
 def programs():
@@ -89,8 +111,17 @@ def link_programs():
 
 
 def build(config, *targets):
-    quiet(['ninja', '-C', configure(config), *targets])
+    with locked(config) as out:
+        quiet(['ninja', '-C', out, *targets])
     if config == 'gcc' and not targets:
+        link_programs()
+
+
+def build_product(config):
+    files = (os.path.relpath(t['filename'][0], folder(config)) for t in introspect(config, 'targets')
+             if t['type'] not in ('run', 'alias'))
+    build(config, *(f for f in files if not f.startswith(('tests/', 'bench/'))))
+    if config == 'gcc':
         link_programs()
 
 
@@ -139,30 +170,51 @@ def reporting(path):
 
 def test(config, names, wrapper=''):
     """Builds what the suites need and runs it. Fails when there is nothing to run."""
-    out = folder(config)
-    wanted = [t for t in introspect(config, 'tests') if suites(t) & set(names or suites(t) - {'ct'})]
-    if not wanted:
-        print(f'not ok - {config}: no test in {" ".join(names) or "any suite"}')
-        return False
+    wanted = [t for t in introspect(config, 'tests') if suites(t) & set(names or suites(t) - {'ct'})
+              and not (config in SANITIZED and 'plain' in suites(t))]
     if not names:
         build(config)
-    select = [f'--suite={n}' for n in names] or ['--no-suite=ct']
+    return run_tests(config, wanted, wrapper)
+
+
+def check(config):
+    """Runs the tests of the check tier that belong to `config`. The sanitizers' build compiles every target."""
+    if config == 'gcc':
+        build_product(config)
+    else:
+        build(config)
+    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if not suites(t) & CHECKED_WITH_GCC}
+    return run_tests(config, [t for t in introspect(config, 'tests') if not suites(t) & NOT_IN_CHECK
+                              and (t['name'] in sanitized) == (config == 'sanitize')])
+
+
+def run_tests(config, wanted, wrapper=''):
+    out = folder(config)
+    if not wanted:
+        print(f'not ok - {config}: no test to run')
+        return False
+    needed = {target for t in wanted for target in t['depends']}
+    build(config, 'build.ninja', *(os.path.relpath(f, out) for t in introspect(config, 'targets')
+                                   if t['id'] in needed for f in t['filename']))
+    select = sorted({t['name'] for t in wanted})
     logs = os.path.join(out, 'meson-logs', 'testlog*.json')  # the name of the wrapper is part of it
     reports = os.path.join(out, 'meson-logs', 'report')
     for log in glob.glob(logs) + glob.glob(reports + '.*'):
         os.unlink(log)
-    # Tests wait more than they compute: two for each processor, each with twice its time.
-    run = ['meson', 'test', '-C', out, '--num-processes', str(2 * os.cpu_count()),
-           '-t', str(2 * float(os.environ.get('CHECK_SLOW', '1')))]
+    # Tests also wait, so one more runs than there are processors. A time limit only has to catch a hang.
+    run = ['meson', 'test', '-C', out, '--no-rebuild', '--num-processes', str(len(os.sched_getaffinity(0)) + 1),
+           '-t', str(4 * float(os.environ.get('CHECK_SLOW', '1')))]
     done = subprocess.run([*run, *select, *([f'--wrapper={wrapper}'] if wrapper else [])],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          env={**os.environ, **(reporting(reports) if config in ('sanitize', 'fuzz', 'threads') else {})})
+                          env={**os.environ, **(reporting(reports) if config in SANITIZED else {})})
     if not glob.glob(logs):
-        print(done.stdout + f'not ok - {config}: does not build')
+        print(done.stdout + f'not ok - {config}: meson ran no test')
         return False
     entries = [json.loads(line) for line in open(glob.glob(logs)[0])]
     for entry in entries:
         print('\n'.join(tap(entry)))
+    slowest = sorted(entries, key=lambda e: -e['duration'])[:10]
+    print('Slowest: ' + ', '.join(f'{e["name"].split(" / ")[-1]} {e["duration"]:.0f} s' for e in slowest))
     for report in glob.glob(reports + '.*')[:5]:
         with open(report, errors='replace') as f:
             print(''.join('# ' + line for line in f.readlines()[:30]) + f'not ok - {config}: a sanitizer wrote {report}')
@@ -177,14 +229,15 @@ def main(args):
         build(args[1], *args[2:])
         print(f'ok - {args[1]} builds')
     elif len(args) == 2 and args[0] == 'product' and args[1] in CONFIGS:
-        files = (os.path.relpath(t['filename'][0], folder(args[1])) for t in introspect(args[1], 'targets') if t['type'] != 'run')
-        build(args[1], *(f for f in files if not f.startswith('tests/')))
+        build_product(args[1])
         print(f'ok - {args[1]} builds the product')
     elif args[:1] == ['programs']:
         build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in programs().values()), *args[1:])
         link_programs()
     elif len(args) >= 2 and args[0] == 'test' and args[1] in CONFIGS:
         sys.exit(not test(args[1], args[2:]))
+    elif args in (['check', 'sanitize'], ['check', 'gcc']):
+        sys.exit(not check(args[1]))
     else:
         sys.exit(__doc__ + '\nCONFIG: ' + ' '.join(CONFIGS))
 

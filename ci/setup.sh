@@ -5,7 +5,7 @@
 suite_groups() {
     awk -F'\t' -v names="$*" 'BEGIN { n = split(names, a, " "); for (i = 1; i <= n; i++)
             if (a[i] !~ /^-/) { want[a[i]] = 1; some = 1 } else if (a[i] == "--long") long = 1 }
-        !/^#/ && NF && (some ? $1 in want : $2 == "check" || long) { gsub(",", "\n", $4); print $4 }' ci/suites.tsv
+        !/^#/ && NF && (some ? $1 in want : $2 != "long" || long) { gsub(",", "\n", $4); print $4 }' ci/suites.tsv
 }
 
 # Packages of the groups that are not installed.

@@ -26,8 +26,11 @@ def run(command: list[str]) -> list[str]:
 def compile_flags() -> dict[str, list[str]]:
     """Maps each source file to the include folders and macros that the gcc build gives it."""
     database = BUILD / 'compile_commands.json'
+    if not database.exists():
+        if failure := run(['/usr/bin/python3', 'ci/meson.py', 'build', 'gcc', 'build.ninja']):
+            sys.exit('\n'.join(failure))
     flags: dict[str, list[str]] = {}
-    for entry in json.loads(database.read_text()) if database.exists() else []:
+    for entry in json.loads(database.read_text()):
         words = shlex.split(entry['command'])
         flags.setdefault(os.path.relpath(BUILD / entry['file']), [
             f'-I{BUILD / word[2:]}' if word.startswith('-I') else word

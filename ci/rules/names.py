@@ -3,7 +3,7 @@
 
 In README.md, CONTRIBUTING.md and docs/ a `path/with.ext` or `folder/` in backticks must exist; in
 ARCHITECTURE.md an `identifier_like_this` must also stand in the code, in the file that follows it
-in brackets if there is one, or be a planted violation."""
+in brackets if there is one."""
 import os
 import re
 from rule import Tap, code, files, text
@@ -27,7 +27,7 @@ def paths(name):
 
 def identifiers(name):
     words = {n: set(re.findall(r'\w+', code(n))) for n in files('.c', '.h', '.def', whole=True)}
-    every = set().union(*words.values()) | {f[:-6] for f in os.listdir('ci/planted') if f.endswith('.patch')}
+    every = set().union(*words.values())
     for word, line, rest in quoted(name):
         if not re.fullmatch(r'[a-z]\w*_[\w*]+|[A-Z]+_[A-Z_]+', word):
             continue

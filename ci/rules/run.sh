@@ -1,7 +1,5 @@
 #!/bin/sh
 # All rules that need no build, two at a time; the status says whether all hold.
 cd "$(dirname "$0")" || exit 1
-# The rule on suites is about the whole tree, so ci/lint leaves it out when it is given files.
-[ -n "${PL_LINT_FILES-}" ] || suites=suites.py
-echo errors.sh shell.sh layers.py shape.py banned.py names.py format.sh spelling.sh "${suites-}" |
+echo errors.sh shell.sh layers.py shape.py banned.py names.py format.sh spelling.sh suites.py |
     xargs -n 1 -P 2 sh -c 'said=$("./$1" 2>&1); status=$?; printf "%s\n" "$said"; [ $status = 0 ]' rule

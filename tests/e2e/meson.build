@@ -1,5 +1,5 @@
-# Scripts that run the built commands; TAP, see lib.sh. Suite `story`: long ones, which gcc's build alone runs in each
-# check.
+# Scripts that run the built commands; TAP, see lib.sh. Suite `story`: those of many steps. ci/meson.py says what the
+# suites `long` and `sweep` mean.
 bash = find_program('bash')
 e2e_env = {'PLEIAD': pleiad.full_path()}
 foreach name, script : {'cli': 'cli.sh', 'share_cli': 'share.sh'}
@@ -20,7 +20,8 @@ test('luks', find_program('luks.py'), env: e2e_env + kill_at_env + {'LIBPLEIAD':
   depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: 'e2e', protocol: 'tap', timeout: 240)
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
   test(name, bash, args: files(script), env: e2e_env + kill_at_env,
-    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: 'story', protocol: 'tap', timeout: 180, priority: 1)
+    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: name == 'profile' ? 'story' : ['story', 'sweep'],
+    protocol: 'tap', timeout: 180, priority: 1)
 endforeach
 # A real vault under load from a caller that is not ours.
 client_kit = executable('client_kit', 'client_kit.c', include_directories: root_inc,
@@ -35,11 +36,12 @@ test('log', find_program('../ledger/live.py'), depends: [pleiad, simd, vaultd_si
   protocol: 'tap', timeout: 180)
 foreach name : ['history', 'hostile', 'tokens']
   test(name, find_program(name + '.py'), depends: [pleiad, simd, vaultd_sim, registryd, client_kit],
-    env: e2e_env + {'KIT': client_kit.full_path(), 'SOURCE': meson.project_source_root()}, suite: 'story', protocol: 'tap', timeout: 120)
+    env: e2e_env + {'KIT': client_kit.full_path(), 'SOURCE': meson.project_source_root()},
+    suite: name == 'tokens' ? 'story' : ['story', 'long'], protocol: 'tap', timeout: 120)
 endforeach
 test('liar', find_program('liar.py'), depends: [pleiad, simd, vaultd_sim, vaultd_lying, registryd, client_kit],
   env: e2e_env + {'KIT': client_kit.full_path(), 'LYING': vaultd_lying.full_path(), 'SOURCE': meson.project_source_root()},
-  suite: 'story', protocol: 'tap', timeout: 240, priority: 1)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 240, priority: 1)
 test('units', bash, args: [files('units.sh'), meson.project_source_root() / 'packaging/systemd',
   vaultd, registryd, witnessd], suite: 'e2e', protocol: 'tap')
 test('audit_cli', find_program('../ledger/audit_cli.py'), depends: [pleiad, make_log, serve_log],
@@ -49,22 +51,22 @@ test('clocks', find_program('clocks.py'), env: vaultd_env + {'VAULTD': vaultd_cl
   depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock], suite: 'story', protocol: 'tap', timeout: 180)
 test('astray', find_program('astray.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd_clock.full_path(), 'SERVE_LOG': serve_log.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: 'story', protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd_clock, serve_log], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('away', find_program('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: 'story', protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('put_away', find_program('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit], suite: 'story', protocol: 'tap', timeout: 180)
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('witnesses', find_program('witnesses.py'), env: vaultd_env + {'WITNESSD': witnessd.full_path(),
   'SERVE_LOG': serve_log.full_path()}, depends: [pleiad, simd, vaultd_sim, client_kit, witnessd, serve_log],
   suite: 'story', protocol: 'tap', timeout: 180, priority: 1)
 test('tiles', find_program('tiles.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path(),
   'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path()},
-  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd], suite: 'story', protocol: 'tap', timeout: 120)
+  depends: [pleiad, simd, vaultd_clock, client_kit, witnessd], suite: ['story', 'long'], protocol: 'tap', timeout: 120)
 test('succession', find_program('succession.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: 'story', protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('tamper', find_program('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: 'story', protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('backup', find_program('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: 'story', protocol: 'tap', timeout: 180)
 test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: 'story', protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
