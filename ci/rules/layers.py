@@ -87,8 +87,8 @@ def public(path):
         return True
     if parts[0] == 'platform':  # platform/clock.h, platform/tls/tls.h
         return len(parts) == 2 or parts[-1] == parts[-2] + '.h'
-    if parts[0] == 'integrations' and len(parts) == 3:  # integrations/locksmith/locksmith.h
-        return parts[2] == parts[1] + '.h'
+    if parts[0] == 'integrations' or path.startswith('core/attest/'):  # integrations/luks/luks.h, core/attest/snp/snp.h
+        return parts[-1] == parts[-2] + '.h'
     return parts[-1] == parts[-2] + '.h' and len(parts) == (3 if parts[0] in ('core', 'daemons') else 2)
 
 

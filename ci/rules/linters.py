@@ -2,6 +2,7 @@
 """Linters: clang-tidy, flake8 and, outside tests/, mypy --strict, on every file that unlinted.txt does not list."""
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -21,6 +22,13 @@ def run(command: list[str]) -> list[str]:
     if done.returncode == 0:
         return []
     return done.stdout.splitlines() or [f'{command[0]} exited with status {done.returncode}']
+
+
+def concise(lines: list[str]) -> list[str]:
+    """Leaves out the source excerpts and macro expansions that clang-tidy prints around its diagnostics."""
+    diagnostics = [line.removeprefix(os.getcwd() + '/') for line in lines
+                   if re.match(r'/.*:\d+:\d+: (error|note): (?!expanded from macro)', line)]
+    return diagnostics or lines
 
 
 def compile_flags() -> dict[str, list[str]]:
@@ -71,7 +79,7 @@ def main() -> None:
         for linter, commands in linters.items():
             # The runs of mypy share a cache, so they go one after another.
             results = map(run, commands) if linter.startswith('mypy') else pool.map(run, commands)
-            tap.check(linter, [line for lines in results for line in lines])
+            tap.check(linter, [line for lines in results for line in concise(lines)])
             sys.stdout.flush()
     tap.end()
 
