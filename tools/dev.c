@@ -228,8 +228,10 @@ static int up(struct tool *t)
     if (e == PL_OK)
         e = tool_dev_up(d);
     tool_progress_end(t);
-    if (pl_err_code(e) == PL_E_DEV_START && *d->reason)
-        return tool_fail_with(t, d->failed, e, "%s", d->reason);
+    if (pl_err_code(e) == PL_E_DEV_START && *d->reason) {
+        tool_note(t, "%s: %s [%s]", d->failed, d->reason, pl_code_name(PL_E_DEV_START));
+        return tool_exit_of(PL_E_DEV_START);
+    }
     if (e != PL_OK)
         return tool_fail(t, d->failed, e);
     e = show(d);

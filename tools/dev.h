@@ -56,6 +56,8 @@ PL_CHECKED pl_err tool_dev_start(struct dev *d, struct tool_dev_process *p,
 /* Runs a program to its end, with its standard output in the file `out` (NULL: discarded). */
 PL_CHECKED pl_err tool_dev_run(struct dev *d, const char *const *argv, const char *out,
                                const char *log);
+/* True if this command started vault i and it has not yet said that it serves. */
+bool tool_dev_is_starting(const struct dev *d, unsigned i);
 /* For a vault that is not running: DEV_START if this command started it and it ended for any reason
  * other than a change of configuration. */
 PL_CHECKED pl_err tool_dev_may_restart(struct dev *d, unsigned i);

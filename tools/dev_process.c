@@ -29,8 +29,9 @@ static off_t file_size(const char *path)
 
 /* Takes the reason from a line of a log: an event of level "error", or a plain message if there has
  * been no such event. */
-static void read_reason(struct dev *d, struct pl_span line)
+static void read_reason(void *arg, struct pl_span line)
 {
+    struct dev *d = arg;
     char level[16] = "", event[64] = "", what[256] = "", text[512] = "", code[64] = "";
     const struct {
         const char *name;
@@ -56,23 +57,30 @@ static void read_reason(struct dev *d, struct pl_span line)
     snprintf(d->reason_code, sizeof(d->reason_code), "%s", code);
 }
 
-/* Names the log as what failed, and sets the reason from what was appended to it after `from`. */
-static void explain(struct dev *d, const char *log, off_t from, const char *otherwise)
+/* Calls `each` for the lines that were appended to a log after `from`. */
+static void read_log(const char *log, off_t from, void (*each)(void *arg, struct pl_span line),
+                     void *arg)
 {
     char *line = NULL;
     size_t cap = 0;
     FILE *f = fopen(log, "re");
-    snprintf(d->failed, sizeof(d->failed), "%s", log);
-    snprintf(d->reason, sizeof(d->reason), "%s", otherwise);
-    *d->reason_code = '\0';
     if (!f)
         return;
     if (fseeko(f, from, SEEK_SET) == 0)
         for (ssize_t n = getline(&line, &cap, f); n > 0; n = getline(&line, &cap, f))
             if (n > 1)
-                read_reason(d, pl_span(line, (size_t)n - (line[n - 1] == '\n')));
+                each(arg, pl_span(line, (size_t)n - (line[n - 1] == '\n')));
     free(line);
     fclose(f);
+}
+
+/* Names the log as what failed, and sets the reason from what was appended to it after `from`. */
+static void explain(struct dev *d, const char *log, off_t from, const char *otherwise)
+{
+    snprintf(d->failed, sizeof(d->failed), "%s", log);
+    snprintf(d->reason, sizeof(d->reason), "%s", otherwise);
+    *d->reason_code = '\0';
+    read_log(log, from, read_reason, d);
 }
 
 /* ---- starting ---- */
@@ -85,8 +93,8 @@ pl_err tool_dev_start(struct dev *d, struct tool_dev_process *p, const struct to
     pl_err e = tool_proc_run(&p->proc, how);
     if (pl_err_code(e) == PL_E_DEV_START)
         explain(d, how->log, p->log_from,
-                pl_clock_mono_ms() >= deadline_ms ? "it did not become ready in time"
-                                                  : "it ended without a message");
+                pl_clock_mono_ms() >= deadline_ms ? "the program did not become ready in time"
+                                                  : "the program ended without a message");
     return tool_dev_about(d, how->log, e);
 }
 
@@ -95,8 +103,25 @@ pl_err tool_dev_run(struct dev *d, const char *const *argv, const char *out, con
     const off_t from = file_size(log);
     pl_err e = tool_proc_wait(argv, out, log);
     if (pl_err_code(e) == PL_E_DEV_START)
-        explain(d, log, from, "it ended without a message");
+        explain(d, log, from, "the program ended without a message");
     return tool_dev_about(d, log, e);
+}
+
+static void find_ready(void *found, struct pl_span line)
+{
+    *(bool *)found |= pl_span_is(tool_dev_member(line, "event"), "\"ready\"");
+}
+
+bool tool_dev_is_starting(const struct dev *d, unsigned i)
+{
+    char log[PATH_MAX];
+    const struct tool_dev_process *p = &d->started[TOOL_DEV_VAULT][i];
+    bool ready = false;
+    if (p->proc.pid == 0)
+        return false;
+    tool_path(log, &d->h, "log/vault-%u.log", i);
+    read_log(log, p->log_from, find_ready, &ready);
+    return !ready;
 }
 
 pl_err tool_dev_may_restart(struct dev *d, unsigned i)
@@ -110,7 +135,7 @@ pl_err tool_dev_may_restart(struct dev *d, unsigned i)
     if (WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL)
         return PL_OK;
     tool_path(log, &d->h, "log/vault-%u.log", i);
-    explain(d, log, p->log_from, "it ended without a message");
+    explain(d, log, p->log_from, "the program ended without a message");
     return PL_FAIL(DEV_START);
 }
 

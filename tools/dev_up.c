@@ -351,11 +351,11 @@ static unsigned listed(const struct dev *d, const struct pl_registry_list *l)
         for (size_t k = 0; k < l->n; k++) {
             char id[65];
             pl_hex(id, PL_ARR(l->entry[k].place.vault_id));
-            /* The entry of the earlier build stays listed if that one was killed. */
+            /* The entry of an earlier start stays listed if that vault was killed. */
             const struct tool_dev_build *build = &d->build[i + 1];
             const bool outdated =
                 *build->resealed_from && strcmp(l->entry[k].measurement, build->measurement) != 0;
-            n += strcmp(id, d->v[i].id) == 0 && !outdated;
+            n += strcmp(id, d->v[i].id) == 0 && !outdated && !tool_dev_is_starting(d, i + 1);
         }
     return n;
 }
