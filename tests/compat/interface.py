@@ -1,0 +1,258 @@
+#!/usr/bin/env python3
+"""Everything that release 49fe2ed offered to programs is still there. TAP.
+
+    interface.py BUILD                      compare this tree and its build folder with the record
+    interface.py --record SOURCE BUILD      print the record of a release
+
+The record has one fact on each line: kind, subject and value, separated by tabs. Additions pass, and so do
+wider limits. The JSON output of the commands is compared in stored.py.
+"""
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+SOURCE = os.path.dirname(os.path.dirname(HERE))
+DAEMONS = ["vaultd/pleiad-vaultd", "vaultd/pleiad-vaultd-sim", "registryd/pleiad-registryd",
+           "witnessd/pleiad-witnessd", "simd/pleiad-simd"]
+LOWER_BOUNDS = ("minimum", "minLength")
+UPPER_BOUNDS = ("maximum", "maxLength", "maxItems", "x-max-bytes")
+INCLUDE = "#include <pleiad/pleiad.h>\n"
+CC = shlex.split(os.environ.get("CC", "cc"))
+
+
+def output(*command, stdin=None):
+    return subprocess.run(command, input=stdin, check=True, capture_output=True, text=True).stdout
+
+
+# ---- facts: each function yields (subject, value) ----
+
+def exports(build):
+    for library in ("libpleiad.so.0", "libpleiad-sim.so.0"):
+        for line in output("nm", "-D", "--defined-only", os.path.join(build, "client", library)).splitlines():
+            yield f"{library} {line.split()[-1]}", "yes"
+
+
+def options(command, text):
+    required = []
+    for letter, name, argument, rest in re.findall(r"^ +(?:-(\w), )?(--[\w-]+)( [^ ]+)? +(.*)$", text, re.M):
+        subject = f"{command} {name}"
+        yield subject, "value" if argument else "flag"
+        if letter:
+            yield subject + " letter", letter
+        if "; may be repeated" in rest:
+            yield subject + " repeats", "yes"
+        if rest.endswith(("; required", "(required)")):
+            required.append(name)
+        for low, high in re.findall(r" \((\d+) to (\d+)\)(?:;|$)", rest):
+            yield subject + " minimum", low
+            yield subject + " maximum", high
+        for choices in re.findall(r" \(((?!pleiad)[\w,-]+)\)(?:;|$)", rest if " " in command else ""):
+            yield from ((f"{subject} choice {choice}", "yes") for choice in choices.split(","))
+    yield command + " needs", " ".join(sorted(required))
+
+
+def flags(build):
+    pleiad = os.path.join(build, "tools", "pleiad")
+    for noun in re.findall(r"^  pleiad ([\w-]+) ", output(pleiad, "--help"), re.M):
+        text = output(pleiad, noun, "--help")
+        for verb in [] if text.startswith("usage:") else re.findall(rf"^  pleiad {noun} ([\w-]+) ", text, re.M):
+            yield from options(f"pleiad {noun} {verb}", output(pleiad, noun, verb, "--help"))
+    for daemon in DAEMONS:
+        text = output(os.path.join(build, "daemons", daemon), "--help")
+        yield from options(os.path.basename(daemon), text)
+        yield from ((f"{os.path.basename(daemon)} names {name}", "yes") for name in re.findall(r"--[\w-]+", text))
+
+
+def errors(source):
+    with open(os.path.join(source, "core/base/err.def")) as f:
+        for name, *properties in re.findall(r"^PL_ERR\((\w+), *(\w+), *(\d+), *(\d),", f.read(), re.M):
+            yield name, " ".join(properties)
+
+
+def flatten(at, node, required_as):
+    """The facts of a part of an OpenAPI document. `required_as` names the fact of required members."""
+    if node.get("type") == "object":
+        yield f"{at} {required_as}", " ".join(sorted(node.get("required", [])))
+    for name, value in node.items():
+        if name == "properties":
+            for field, schema in value.items():
+                yield f"{at}.{field}", "yes"
+                yield from flatten(f"{at}.{field}", schema, required_as)
+        elif name == "parameters":
+            yield f"{at} needs", " ".join(sorted(p["name"] for p in value if p["required"]))
+            yield from ((f"{at} parameter {p['name']}", p["in"]) for p in value)
+        elif name == "enum":
+            yield from ((f"{at} word {word}", "yes") for word in value)
+        elif isinstance(value, dict):
+            yield from flatten(f"{at} {name}", value, "promises" if name == "responses" else required_as)
+        elif name not in ("description", "summary", "required", "additionalProperties"):
+            yield f"{at} {name}", str(value)
+
+
+def documents(source):
+    for server, name in (("vault", "openapi.json"), ("registry", "openapi-registry.json")):
+        with open(os.path.join(source, "docs", name)) as f:
+            yield server, json.load(f)
+
+
+def routes(source):
+    for server, document in documents(source):
+        for path, methods in document["paths"].items():
+            for method, operation in methods.items():
+                yield from flatten(f"{server} {method.upper()} {path}", operation, "needs")
+
+
+def referenced(node):
+    return set(re.findall(r"#/components/schemas/(\w+)", json.dumps(node)))
+
+
+def fields(source):
+    """A response keeps its required members. A request or a file gets no further ones."""
+    for server, document in documents(source):
+        schemas = document["components"]["schemas"]
+        responses = referenced([op["responses"] for path in document["paths"].values() for op in path.values()])
+        for _ in schemas:
+            responses |= referenced([schemas[name] for name in responses])
+        for name, schema in schemas.items():
+            yield from flatten(f"{server} {name}", schema, "promises" if name in responses else "needs")
+
+
+def facts(source, build):
+    return {"export": dict(exports(build)), "flag": dict(flags(build)), "route": dict(routes(source)),
+            "field": dict(fields(source)), "error": dict(errors(source))}
+
+
+def holds(subject, old, new):
+    last = subject.split()[-1]
+    if new is None:
+        return last in LOWER_BOUNDS + UPPER_BOUNDS  # no limit any more
+    if last in LOWER_BOUNDS:
+        return int(new) <= int(old)
+    if last in UPPER_BOUNDS:
+        return int(new) >= int(old)
+    if last == "needs":
+        return set(new.split()) <= set(old.split())
+    if last == "promises":
+        return set(new.split()) >= set(old.split())
+    return new == old
+
+
+def broken(old, new):
+    return [f"{subject}: was `{value}`, is " + (f"`{new[subject]}`" if subject in new else "gone")
+            for subject, value in old.items() if not holds(subject, value, new.get(subject))]
+
+
+# ---- the public header: its declarations are recorded, and the compiler compares them ----
+
+def declarations(source):
+    include = "-I" + os.path.join(source, "include")
+    pieces = re.split(r'^# \d+ "(.*)".*$', output(*CC, include, "-E", "-xc", "-", stdin=INCLUDE), flags=re.M)
+    text = " ".join(" ".join(piece for name, piece in zip(pieces[1::2], pieces[2::2]) if "/pleiad/" in name).split())
+    text = re.sub(r'__attribute__\(\(visibility\("default"\)[^)]*\)\) ', "", text)
+    found = {"struct": dict(re.findall(r"struct (\w+) \{ ([^}]*) \};", text))}
+    found["function"] = {name: f"{result.strip()} {name}({parameters})" for result, name, parameters
+                         in re.findall(r"([\w *]+?)\b(pl_\w+)\(([^;]*)\);", text)}
+    names = [item.split()[0] for body in re.findall(r"enum \w* ?\{([^}]*)\}", text) for item in body.split(",")
+             if item.strip()]
+    prints = "".join(f'printf("%d\\n", (int){name});' for name in names)
+    with tempfile.TemporaryDirectory() as work:
+        output(*CC, include, "-xc", "-", "-o", work + "/values",
+               stdin=f"{INCLUDE}#include <stdio.h>\nint main(void) {{ {prints} }}")
+        found["enum"] = dict(zip(names, output(work + "/values").split()))
+    return found
+
+
+def struct_assertions(name, body):
+    old, new = f"struct released_{name}", f"struct {name}"
+    yield f"{old} {{ {body} }};"
+    yield f'_Static_assert(sizeof({old}) == sizeof({new}), "size of {name}");'
+    for member in re.findall(r"(\w+)(?:\[[^;,]*\]|\)\[[^;,]*\])? ?[;,]", body):
+        a, b = (f"__typeof__(&(({struct} *)0)->{member})" for struct in (old, new))
+        yield (f"_Static_assert(offsetof({old}, {member}) == offsetof({new}, {member}) && "
+               f'__builtin_types_compatible_p({a}, {b}), "{name}.{member}");')
+
+
+def assertions(kind, recorded):
+    for name, value in recorded.items():
+        if kind == "struct":
+            yield from struct_assertions(name, value)
+        elif kind == "enum":
+            yield f'_Static_assert({name} == {value}, "value of {name}");'
+        else:  # the name is still declared, and with the same type
+            yield f"typedef __typeof__({name}) *declared_{name}; {value};"
+
+
+def compiler_errors(kind, recorded):
+    result = subprocess.run([*CC, "-std=c11", "-fsyntax-only", "-I" + os.path.join(SOURCE, "include"), "-xc", "-"],
+                            input=INCLUDE + "\n".join(assertions(kind, recorded)), capture_output=True, text=True)
+    return [line for line in result.stderr.splitlines() if "error" in line] or ["no compiler"] * bool(result.returncode)
+
+
+# ---- the test ----
+
+def read_record():
+    record = {}
+    with open(os.path.join(HERE, "49fe2ed", "interface.txt")) as f:
+        for line in f:
+            kind, subject, *value = line.rstrip("\n").split("\t")
+            record.setdefault(kind, {})[subject] = "".join(value)
+    return record
+
+
+def follow_renames(record, today):
+    """A schema's name is not on the wire: where another took its place, that one must have its fields."""
+    for kind in ("route", "field"):
+        for subject, old in list(record[kind].items()):
+            new = today[kind].get(subject, old)
+            if subject.endswith("$ref") and new != old:
+                was, now = (f"{subject.split()[0]} {ref.split('/')[-1]}" for ref in (old, new))
+                record[kind][subject] = new
+                record["field"].update({now + field[len(was):]: value for field, value in record["field"].items()
+                                        if re.match(re.escape(was) + "[. ]", field)})
+
+
+def checks(build):
+    """Yields (name, problems)."""
+    record, today = read_record(), facts(SOURCE, build)
+    follow_renames(record, today)
+    for kind, old in record.items():
+        yield (f"{len(old)} {kind} facts of the release hold",
+               broken(old, today[kind]) if kind in today else compiler_errors(kind, old))
+    breaks = {
+        "a removed name": broken({"pl_gone": "yes"}, today["export"]),
+        "a changed status": broken({"DENIED": "DENIED 200 0"}, today["error"]),
+        "a narrower limit": broken({"x maximum": "9"}, {"x maximum": "8"}),
+        "a new required option": broken({"x needs": "--a"}, {"x needs": "--a --b"}),
+        "a response field that became optional": broken({"x promises": "a b"}, {"x promises": "a"}),
+        "a moved member": compiler_errors("struct", {"pl_secret": "uint8_t *p; size_t mapped, n;"}),
+        "a struct that grew": compiler_errors("struct", {"pl_secret": "uint8_t *p; size_t n;"}),
+        "another enum value": compiler_errors("enum", {"PL_STEP_NONE": "1"}),
+        "another parameter": compiler_errors("function", {"pl_app_close": "void pl_app_close(int app)"}),
+        "an undeclared function": compiler_errors("function", {"pl_gone": "void pl_gone(void)"}),
+    }
+    for name, noticed in breaks.items():
+        yield f"{name} is noticed", [] if noticed else ["it passed"]
+
+
+def main(args):
+    if len(args) == 3 and args[0] == "--record":
+        for kind, found in {**declarations(args[1]), **facts(args[1], args[2])}.items():
+            for subject, value in found.items():
+                print(f"{kind}\t{subject}\t{value}".rstrip("\t"))
+        return 0
+    if len(args) != 1:
+        return __doc__
+    results = list(checks(args[0]))
+    for number, (name, problems) in enumerate(results, 1):
+        print(f"{'not ok' if problems else 'ok'} {number} - {name}", *problems, sep="\n#   ")
+    print(f"1..{len(results)}")
+    return int(any(problems for _, problems in results))
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
