@@ -198,11 +198,20 @@ static void tell_resealed(const struct dev *d)
     unsigned n = 0;
     for (unsigned i = 1; i <= d->n; i++)
         n += *d->build[i].resealed_from != '\0';
-    if (n)
+    if (n && !d->t->json)
         printf("\nMoved %u vault%s from another build to this one, with all keys.\n"
                "Descriptors stay valid. Anchors name the build, so write them again: "
                "pleiad identity anchor\n",
                n, n == 1 ? "" : "s");
+}
+
+/* The text of DEV_START speaks of a timeout, so the program's own reason replaces it. */
+static int fail_up(const struct dev *d, pl_err e)
+{
+    if (pl_err_code(e) != PL_E_DEV_START || !*d->reason)
+        return tool_fail(d->t, d->failed, e);
+    tool_note(d->t, "%s: %s [%s]", d->failed, d->reason, pl_code_name(PL_E_DEV_START));
+    return tool_exit_of(PL_E_DEV_START);
 }
 
 static int up(struct tool *t)
@@ -228,17 +237,12 @@ static int up(struct tool *t)
     if (e == PL_OK)
         e = tool_dev_up(d);
     tool_progress_end(t);
-    if (pl_err_code(e) == PL_E_DEV_START && *d->reason) {
-        tool_note(t, "%s: %s [%s]", d->failed, d->reason, pl_code_name(PL_E_DEV_START));
-        return tool_exit_of(PL_E_DEV_START);
-    }
     if (e != PL_OK)
-        return tool_fail(t, d->failed, e);
+        return fail_up(d, e);
     e = show(d);
     if (e != PL_OK)
         return tool_fail(t, "standard output", e);
-    if (!t->json)
-        tell_resealed(d);
+    tell_resealed(d);
     if (!t->json)
         printf("\n%sSimulated hardware: nothing here protects a real secret.%s\n"
                "Keys, list and profile of the vaults: %s\n"

@@ -81,7 +81,7 @@ pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *p
         e = tool_dev_about(d, path, PL_FAIL(JSON_MISSING));
     unlink(path);
     PL_TRY(e);
-    memcpy(out->profile, text.p, text.n + 1);
+    snprintf(out->profile, sizeof(out->profile), "%s", (const char *)text.p);
     return PL_OK;
 }
 
