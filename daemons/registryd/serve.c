@@ -11,7 +11,7 @@ struct worker {
     struct pl_worker *w;
     struct store *st;
     struct pl_chain_cache chains;
-    uint8_t scratch[PL_VAULT_ENTRY_SCRATCH];
+    _Alignas(16) uint8_t scratch[PL_VAULT_ENTRY_SCRATCH];
 };
 
 /* One request on its way to its answer. */
