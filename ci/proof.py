@@ -37,7 +37,7 @@ ROWS = [  # name, driver, what it is compiled with, sources
     ('json-key', 'proof_json.c', 'OP=KEY MAX=5', JSON),
     ('json-item', 'proof_json.c', 'OP=ITEM MAX=6', JSON),
     ('json-end', 'proof_json.c', 'OP=END MAX=6', JSON),
-    ('quote', 'proof_quote.c', 'EXTRA=2', 'core/attest/quote.c core/base/span.c'),
+    ('quote', 'proof_quote.c', 'EXTRA=2', 'core/attest/intel/quote.c core/base/span.c'),
     ('frame-header', 'proof_frame.c', 'OP=HEADER MAX=0', 'core/ledger/entry.c core/base/span.c'),
     ('frame-tail', 'proof_frame.c', 'OP=TAIL MAX=0', 'core/ledger/entry.c core/base/span.c'),
     ('frame-open', 'proof_frame.c', 'OP=OPEN MAX=0', 'core/ledger/entry.c core/base/span.c'),
@@ -48,7 +48,7 @@ ROWS = [  # name, driver, what it is compiled with, sources
 # annotation before a line, in a copy of the file. It changes no code.
 SPLITS = {
     'core/base/span.c': ('    struct pl_span s = pl_span(r->p, n);\n', 'n <= 40'),
-    'core/attest/quote.c': ('    struct pl_rd data = pl_rd(pl_rd_bytes(&r, n));\n',
+    'core/attest/intel/quote.c': ('    struct pl_rd data = pl_rd(pl_rd_bytes(&r, n));\n',
                             '(n >= 128 && n < 144) || n >= 576'),
 }
 

@@ -53,6 +53,15 @@ extern const struct pl_site pl_site_ok;
         &pl_site_here;                                                                             \
     }))
 
+/* Clang's analyzer forgets that a pointer differs from an address, but not that it differs from a
+ * number. Without this it follows paths on which a function both fails and succeeds. */
+#ifdef __clang_analyzer__
+#undef PL_OK
+#undef PL_FAIL
+#define PL_OK ((pl_err)1)
+#define PL_FAIL(name) ((pl_err)(2UL + PL_E_##name))
+#endif
+
 /* Returns the error of `expr` from the enclosing function unless it is PL_OK. */
 #define PL_TRY(expr)                                                                               \
     do {                                                                                           \
