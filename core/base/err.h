@@ -58,7 +58,7 @@ extern const struct pl_site pl_site_ok;
 #ifdef __clang_analyzer__
 #undef PL_OK
 #undef PL_FAIL
-#define PL_OK ((pl_err)1)
+#define PL_OK         ((pl_err)1)
 #define PL_FAIL(name) ((pl_err)(2UL + PL_E_##name))
 #endif
 
