@@ -96,6 +96,8 @@ static pl_err check_words(const struct audit_vault *v, const struct pl_api_key_l
     PL_REQUIRE(is_text(m->has_source, m->source, pl_span_str(s.source)), VAULT_ANSWER);
     PL_REQUIRE(m->has_times == (s.times > 0) && (!m->has_times || m->times == s.times),
                VAULT_ANSWER);
+    PL_REQUIRE(m->version == s.version && m->has_input_sha256 == s.has_input, VAULT_ANSWER);
+    PL_REQUIRE(memcmp(m->input_sha256, s.input, sizeof(s.input)) == 0, VAULT_ANSWER);
     PL_REQUIRE(is_time(m->has_earliest, m->earliest, s.now.earliest_s > 0, s.now.earliest_s),
                VAULT_ANSWER);
     PL_REQUIRE(is_time(m->has_latest, m->latest, s.now.latest_s < INT64_MAX, s.now.latest_s),

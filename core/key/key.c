@@ -119,8 +119,3 @@ pl_err pl_state_next(enum pl_state *out, enum pl_state from, enum pl_event event
     *out = cell == STAY ? from : (enum pl_state)(cell - TO);
     return PL_OK;
 }
-
-bool pl_op_fits(enum pl_op op, enum pl_key_type type)
-{
-    return type == PL_KEY_RAW_SHARE && (pl_op_row(op)->scope == PL_SCOPE_ALL || op == PL_OP_EXPORT);
-}

@@ -50,6 +50,11 @@ static uint64_t count(const struct pl_vault *v, const struct pl_restore *r)
 static pl_err reseal(struct pl_crypto *c, const struct pl_restore *r, const struct record *k,
                      uint8_t *out)
 {
+    if (k->birth.type != PL_KEY_RAW_SHARE) {
+        struct pl_wr w = pl_wr_fixed(out, k->sealed_n);
+        const struct version_seal to = {c, r->keys, k->handle}, from = {c, r->from_keys, k->handle};
+        return pl_versions_reseal(&w, &to, &from, pl_span(k->sealed, k->sealed_n), r->secrets);
+    }
     const size_t n = k->sealed_n - PL_GCM_TAG_BYTES, mark = pl_arena_mark(r->secrets);
     uint8_t *plain = pl_arena_take(r->secrets, n);
     pl_err e = plain ? pl_record_open(c, plain, r->from_keys, k) : PL_FAIL(NO_MEMORY);

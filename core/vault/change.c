@@ -22,6 +22,9 @@
  *     PROMOTE, RETIRE   the same; PROMOTE: 32 id of the staged profile
  *     STAGE             it (staged.c)
  *     REVOKE            32 its id
+ *     USE               u32 key version, flag {32 digest of the input}
+ *     ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32 SHA-256 of the
+ *                       sealed version
  *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED)
  *     LIST              u64 keys listed
  *     SNAPSHOT          u64 entries whose effect it has
@@ -44,23 +47,11 @@ enum { CHANGE_VERSION = 4 };
 enum pl_entry_kind pl_change_kind(enum pl_op op)
 {
     static const enum pl_entry_kind kinds[PL_OP_COUNT] = {
-        [PL_OP_CREATE] = PL_ENTRY_CREATE,
-        [PL_OP_ACTIVATE] = PL_ENTRY_ACTIVATE,
-        [PL_OP_EXPORT] = PL_ENTRY_EXPORT,
-        [PL_OP_DELETE] = PL_ENTRY_DELETE,
-        [PL_OP_DESCRIBE] = PL_ENTRY_DESCRIBE,
-        [PL_OP_LIST] = PL_ENTRY_LIST,
-        [PL_OP_READ_POLICY] = PL_ENTRY_READ_POLICY,
-        [PL_OP_FREEZE] = PL_ENTRY_FREEZE,
-        [PL_OP_RESTORE] = PL_ENTRY_RESTORE,
-        [PL_OP_DESTROY] = PL_ENTRY_DESTROY,
-        [PL_OP_AUDIT] = PL_ENTRY_AUDIT,
-        [PL_OP_UNFREEZE] = PL_ENTRY_UNFREEZE,
-        [PL_OP_UPDATE_POLICY] = PL_ENTRY_UPDATE_POLICY,
-        [PL_OP_STAGE] = PL_ENTRY_STAGE,
-        [PL_OP_PROMOTE] = PL_ENTRY_PROMOTE,
-        [PL_OP_RETIRE] = PL_ENTRY_RETIRE,
-        [PL_OP_REVOKE] = PL_ENTRY_REVOKE,
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
+              method, path, entry, reader, finisher)                                               \
+    [PL_OP_##name] = PL_ENTRY_##entry,
+#include "key/op.def"
+#undef PL_OP
     };
     return kinds[(unsigned)op < PL_OP_COUNT ? op : PL_OP_NONE];
 }
@@ -149,6 +140,17 @@ static void code_page(struct coder *k, struct change *ch)
     pl_code_need(k, ch->page.n > 0);
 }
 
+static void code_use(struct coder *k, struct change *ch)
+{
+    pl_code_u32(k, &ch->use.version);
+    if (pl_code_flag(k, &ch->use.has_input))
+        pl_code_bytes(k, ch->use.input, sizeof(ch->use.input));
+    if (ch->kind != PL_ENTRY_ROTATE)
+        return;
+    pl_code_u32(k, &ch->min_version);
+    pl_code_bytes(k, ch->sealed_sha256, sizeof(ch->sealed_sha256));
+}
+
 static void code_version(struct coder *k)
 {
     uint8_t version = CHANGE_VERSION;
@@ -181,6 +183,8 @@ static void code_change(struct coder *k, struct change *ch)
     pl_code_need(k, ch->charges.n % CHARGE_BYTES == 0);
     if (ch->kind == PL_ENTRY_COSIGNED)
         code_page(k, ch);
+    else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE)
+        code_use(k, ch);
     else
         code_kind(k, ch);
 }
@@ -205,7 +209,7 @@ static void code_material(struct coder *k, uint8_t *handle, struct pl_span *seal
 {
     code_version(k);
     pl_code_bytes(k, handle, PL_HANDLE_BYTES);
-    pl_code_vec(k, sealed, pl_record_sealed_bytes(PL_SHARE_MAX));
+    pl_code_vec(k, sealed, SEALED_MAX);
 }
 
 pl_err pl_material_write(struct pl_wr *w, uint8_t handle[static PL_HANDLE_BYTES],

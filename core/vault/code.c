@@ -12,6 +12,14 @@ void pl_code_bytes(struct coder *k, void *p, size_t n)
 
 void pl_code_u8(struct coder *k, uint8_t *v) { pl_code_bytes(k, v, 1); }
 
+void pl_code_u32(struct coder *k, uint32_t *v)
+{
+    if (k->w)
+        pl_wr_be32(k->w, *v);
+    else
+        *v = pl_rd_be32(&k->r);
+}
+
 void pl_code_u64(struct coder *k, uint64_t *v)
 {
     if (k->w)
@@ -88,6 +96,29 @@ void pl_code_need(struct coder *k, bool good)
 
 static const char *type_word(unsigned v) { return pl_key_type_word((enum pl_key_type)v); }
 
+static const char *origin_word(unsigned v)
+{
+    return v ? pl_api_origin_word((enum pl_api_origin)v) : "";
+}
+
+static void code_typed(struct coder *k, struct typed *t)
+{
+    pl_code_flag(k, &t->exportable);
+    pl_code_flag(k, &t->fault_check);
+    const unsigned origin = pl_code_word(k, t->origin, PL_API_origin_end, origin_word);
+    pl_code_need(k, origin > 0 && origin < PL_API_origin_end);
+    pl_code_u32(k, &t->versions);
+    pl_code_u32(k, &t->min_version);
+    pl_code_need(k, t->min_version >= 1 && t->min_version <= t->versions &&
+                        t->versions <= VERSIONS_MAX);
+    uint64_t wraps = __atomic_load_n(&t->wraps, __ATOMIC_RELAXED);
+    pl_code_u64(k, &wraps);
+    if (!k->w) {
+        t->origin = (enum pl_api_origin)origin;
+        t->wraps = wraps;
+    }
+}
+
 void pl_code_birth(struct coder *k, struct birth *b)
 {
     unsigned type = pl_code_word(k, b->type, PL_KEY_TYPE_COUNT, type_word);
@@ -111,4 +142,6 @@ void pl_code_birth(struct coder *k, struct birth *b)
         pl_code_bytes(k, b->subject, 32);
     }
     pl_code_u64(k, &b->consents);
+    if (type != PL_KEY_RAW_SHARE)
+        code_typed(k, &b->typed);
 }

@@ -1,6 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
-#include "vault/internal.h"
+#include "vault/ops/ops.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -91,6 +91,7 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
     PL_REQUIRE(!pl_vault_find(v, t->handle), TURN_AGAIN);
     PL_TRY(check_owners(v, t));
+    PL_TRY(pl_check_source(v, t));
     return check_grant(v, t);
 }
 
@@ -131,7 +132,7 @@ static pl_err check_key(const struct pl_turn *t)
     PL_REQUIRE(drops || !t->only_prepared, DENIED);
     if (!drops)
         PL_TRY(check_accepts(t));
-    PL_REQUIRE(pl_op_fits(t->asked, r->birth.type), KEY_TYPE_OP);
+    PL_TRY(pl_record_fits(r, t->asked));
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
     if (!t->answered)
         PL_TRY(pl_record_next(&next, r, t->since, t->asked));
@@ -150,6 +151,8 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
     if (t->answered)
         return PL_OK;
     PL_TRY(t->unfit);
+    if (t->call.op == PL_OP_WRAP)
+        PL_REQUIRE(t->record->birth.typed.wraps + t->use.items <= WRAPS_MAX, KEY_WRAP_LIMIT);
     return check_spent(v, &t->change);
 }
 
@@ -277,10 +280,13 @@ void pl_note_rule(struct pl_turn *t)
     t->change.rule = pl_wr_span(&w);
 }
 
-static pl_err write_entry(const struct pl_vault *v, struct pl_turn *t)
+static pl_err write_entry(const struct pl_vault *v, struct pl_turn *t, size_t item)
 {
     struct change *ch = &t->change;
-    ch->kind = pl_change_kind(t->call.op);
+    const bool typed_export = t->call.op == PL_OP_EXPORT && ch->use.version;
+    ch->kind = typed_export ? PL_ENTRY_USE : pl_change_kind(t->call.op);
+    if (t->use.items)
+        ch->use = t->use.state[item].logged;
     ch->has_handle = t->call.op != PL_OP_LIST;
     memcpy(ch->handle, t->call.op == PL_OP_CREATE ? t->handle : t->call.handle, sizeof(ch->handle));
     pl_note_rule(t);
@@ -306,7 +312,7 @@ static pl_err next_record(struct pl_vault *v, struct pl_turn *t, struct record *
  * in memory, told as pending, lost with a restart. */
 static pl_err append(struct pl_turn *t, const struct pl_log *log, uint64_t *out_index)
 {
-    if (t->call.op != PL_OP_CREATE) {
+    if (t->sealed.n == 0) {
         pl_err e = log->room(log->ctx, 1, t->entry.n);
         t->pending = pl_err_class(e) == PL_C_LOCKED && pl_op_row(t->call.op)->narrows;
         if (t->pending)
@@ -316,21 +322,21 @@ static pl_err append(struct pl_turn *t, const struct pl_log *log, uint64_t *out_
         return PL_OK;
     }
     struct pl_wr m PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
-    PL_TRY(pl_material_write(&m, t->handle, pl_span(t->sealed, t->sealed_n)));
+    PL_TRY(pl_material_write(&m, t->change.handle, t->change.sealed));
     PL_TRY(log->room(log->ctx, 2, m.n + t->entry.n));
     (void)log->append(log->ctx, PL_ENTRY_MATERIAL, pl_wr_span(&m));
     *out_index = log->append(log->ctx, t->change.kind, pl_wr_span(&t->entry));
     return PL_OK;
 }
 
-static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
+static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log, size_t item,
                       uint64_t *out_index)
 {
     uint64_t index = 0;
     struct record *fresh = NULL;
     if (t->call.op == PL_OP_AUDIT)
         pl_tell_unplaced(t->record, log, t->change.now);
-    PL_TRY(write_entry(v, t));
+    PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);
     if (e == PL_OK)
@@ -348,6 +354,42 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     pl_vault_apply(v, &t->change, index, fresh);
     *out_index = index;
     return PL_OK;
+}
+
+/* Between the items of a batch, nothing but the quotas can change the decision. */
+static pl_err decide_item(const struct pl_vault *v, struct pl_turn *t)
+{
+    if (t->counted == 0)
+        return PL_OK;
+    memset(t->facts.room_is, 0, sizeof(t->facts.room_is));
+    memset(t->facts.room_maybe, 0xff, sizeof(t->facts.room_maybe));
+    pl_ask_quotas(v, t);
+    t->decision = pl_policy_evaluate(t->policy->policy, &t->facts, NULL);
+    return t->decision.verdict == PL_ALLOW ? PL_OK : PL_FAIL(DENIED);
+}
+
+/* The first item of a use has been allowed and logged, and has spent the statements. Decides and
+ * logs the others, until one is refused. Returns how many were allowed. */
+static size_t perform_items(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
+                            uint64_t first, uint64_t *out_last)
+{
+    const unsigned spends = t->change.spends;
+    size_t n = 1;
+    uint64_t wait = 0;
+    t->use.state[0].index = first;
+    t->change.spends = t->taps = 0;
+    for (; n < t->use.items; n++) {
+        t->use.refusal = decide_item(v, t);
+        if (t->use.refusal == PL_OK)
+            t->use.refusal = perform(v, t, log, n, &t->use.state[n].index);
+        if (t->use.refusal != PL_OK)
+            break;
+    }
+    if (n < t->use.items)
+        pl_turn_refused(v, t, log, t->use.refusal, &wait);
+    t->change.spends = spends;
+    *out_last = wait ? wait - 1 : t->use.state[n - 1].index;
+    return n;
 }
 
 /* One policy is held once, however many keys it has. */
@@ -391,12 +433,13 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
     if (e == PL_OK && !t->answered) {
-        e = perform(v, t, log, &index);
+        e = perform(v, t, log, 0, &index);
         if (pl_err_class(e) == PL_C_AGAIN || pl_err_class(e) == PL_C_LOCKED)
             return e; /* nobody refused it */
     }
     if (e == PL_OK) {
-        t->permit = (struct permit){true, t->call.op, t->record, index};
+        const size_t items = t->use.items ? perform_items(v, t, log, index, &last) : 0;
+        t->permit = (struct permit){true, t->call.op, t->record, index, items};
         *out_wait = t->pending ? 0 : (last > index ? last : index) + 1;
         return PL_OK;
     }

@@ -1,7 +1,7 @@
 /* The only use of key material, under a permit. */
-#include "api/api.h"
-#include "vault/internal.h"
+#include "vault/ops/ops.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const char key_typ[] = "pleiad-key-1";
@@ -25,6 +25,38 @@ static void find_owners(struct owners *o, const struct pl_policy *p)
     }
 }
 
+static bool is_typed(const struct record *r) { return r->birth.type != PL_KEY_RAW_SHARE; }
+
+/* The chain code of a bip32_seed is left out: it is for those who may derive. */
+static struct pl_span public_key_of(const struct key_version *v)
+{
+    return pl_span(v->pub.p, v->pub.n < PL_P256_PUB_BYTES ? v->pub.n : PL_P256_PUB_BYTES);
+}
+
+static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r)
+{
+    const struct typed *typed = &r->birth.typed;
+    struct key_version v;
+    PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), typed->versions));
+    m->has_generation = false;
+    m->has_created_earliest = r->created.earliest_s > 0;
+    m->created_earliest = r->created.earliest_s;
+    m->has_created_latest = r->created.latest_s < INT64_MAX;
+    m->created_latest = r->created.latest_s;
+    m->has_custody = m->has_exportable = m->has_fault_check = m->has_index = true;
+    m->custody = PL_API_CUSTODY_IN_VAULT;
+    m->exportable = typed->exportable;
+    m->fault_check = typed->fault_check;
+    m->index = r->born;
+    m->has_origin = m->has_policy_version = m->has_version = true;
+    m->origin = v.number == 1 ? typed->origin : PL_API_ORIGIN_GENERATED;
+    m->policy_version = r->policy_version;
+    m->version = v.number;
+    m->has_public_key = v.pub.n > 0;
+    m->public_key = public_key_of(&v);
+    return PL_OK;
+}
+
 /* What the vault says of a key it made, signed with its attestation key. */
 static pl_err sign_key(const struct pl_env *env, struct pl_wr *out, const struct record *r)
 {
@@ -36,6 +68,8 @@ static pl_err sign_key(const struct pl_env *env, struct pl_wr *out, const struct
         .generation = r->birth.generation,
         .type = pl_key_type_word(r->birth.type),
     };
+    if (is_typed(r))
+        PL_TRY(state_typed(&m, r));
     find_owners(&owners, r->policy->policy);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
@@ -124,11 +158,34 @@ static pl_err finish_update(const struct pl_turn *t, const struct pl_env *env,
     return pl_api_write_updated(body, &m);
 }
 
-static pl_err finish_export(const struct pl_turn *t, const struct pl_env *env,
+static pl_err finish_rotate(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
     (void)t;
+    struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    PL_REQUIRE(p->record, IDEMPOTENCY_GONE);
+    PL_TRY(sign_key(env, &carrier, p->record));
+    const struct pl_api_rotated m = {.index = p->index,
+                                     .min_version = p->record->birth.typed.min_version,
+                                     .statement = pl_wr_span(&carrier),
+                                     .version = p->record->birth.typed.versions};
+    return pl_api_write_rotated(body, &m);
+}
+
+static pl_err finish_use(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
+                         struct pl_wr *body)
+{
+    return p->record->birth.type == PL_KEY_WRAPPED_BLOB
+               ? pl_finish_stored_blob(t, env, p->record, body)
+               : pl_finish_uses(t, env, p, body);
+}
+
+static pl_err finish_export(const struct pl_turn *t, const struct pl_env *env,
+                            const struct permit *p, struct pl_wr *body)
+{
     const struct record *r = p->record;
+    if (is_typed(r))
+        return pl_finish_typed_export(t, env, p, body);
     size_t n = r->sealed_n - PL_GCM_TAG_BYTES;
     uint8_t *share = pl_arena_take(env->secrets, n);
     PL_REQUIRE(share, NO_MEMORY);
@@ -149,12 +206,38 @@ static size_t allowed(const struct pl_turn *t, struct pl_span *out)
         f.op = (enum pl_op)op;
         memset(f.room_is, 0xff, sizeof(f.room_is)); /* quotas aside */
         bool born = pl_op_row(f.op)->event == PL_EVENT_CREATE || f.op == PL_OP_ACTIVATE;
-        if (born || !pl_op_fits(f.op, t->record->birth.type))
+        if (born || pl_record_fits(t->record, f.op) != PL_OK)
             continue;
         if (pl_policy_evaluate(t->policy->policy, &f, NULL).verdict == PL_ALLOW)
             out[n++] = pl_span_str(pl_op_row(f.op)->word);
     }
     return n;
+}
+
+static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const struct record *r)
+{
+    const struct typed *typed = &r->birth.typed;
+    struct pl_api_key_version *items = calloc(typed->versions, sizeof(*items));
+    struct key_version v;
+    size_t n = 0;
+    PL_REQUIRE(items, NO_MEMORY);
+    for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
+         n < typed->versions && pl_version_next(&in, &v); n++)
+        items[n] = (struct pl_api_key_version){.created = v.created_s,
+                                               .has_public_key = v.pub.n > 0,
+                                               .public_key = public_key_of(&v),
+                                               .version = v.number};
+    m->custody = PL_API_CUSTODY_IN_VAULT;
+    m->exportable = typed->exportable;
+    m->has_generation = false;
+    m->origin = typed->origin;
+    m->has_min_version = m->has_versions = true;
+    m->min_version = typed->min_version;
+    m->versions.v = items;
+    m->versions.n = n;
+    pl_err e = pl_api_write_key(body, m);
+    free(items);
+    return e;
 }
 
 static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
@@ -174,7 +257,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
         .has_generation = true,
         .generation = r->birth.generation,
         .index = r->born,
-        .memory = PL_API_MEMORY_ENCRYPTED,
+        .memory = env->host_readable ? PL_API_MEMORY_HOST_READABLE : PL_API_MEMORY_ENCRYPTED,
         .origin = r->birth.has_subject ? PL_API_ORIGIN_GRANTED : PL_API_ORIGIN_IMPORTED,
         .pending = is_pending(r, env),
         .policy_version = r->policy_version,
@@ -185,7 +268,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     memcpy(m.commitment, r->birth.commitment, sizeof(m.commitment));
     memcpy(m.handle, r->handle, sizeof(m.handle));
     memcpy(m.policy_sha256, pl_policy_sha256(r->policy->policy), 32);
-    return pl_api_write_key(body, &m);
+    return is_typed(r) ? write_typed_key(body, &m, r) : pl_api_write_key(body, &m);
 }
 
 static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,
@@ -238,15 +321,12 @@ typedef pl_err finish_fn(const struct pl_turn *t, const struct pl_env *env, cons
                          struct pl_wr *body);
 
 static finish_fn *const finish_of[PL_OP_COUNT] = {
-    [PL_OP_CREATE] = finish_create,     [PL_OP_ACTIVATE] = finish_receipt,
-    [PL_OP_EXPORT] = finish_export,     [PL_OP_DELETE] = finish_receipt,
-    [PL_OP_DESCRIBE] = finish_describe, [PL_OP_READ_POLICY] = finish_policy,
-    [PL_OP_LIST] = finish_list,         [PL_OP_FREEZE] = finish_receipt,
-    [PL_OP_RESTORE] = finish_receipt,   [PL_OP_DESTROY] = finish_receipt,
-    [PL_OP_UNFREEZE] = finish_receipt,  [PL_OP_UPDATE_POLICY] = finish_update,
-    [PL_OP_STAGE] = finish_receipt,     [PL_OP_PROMOTE] = finish_receipt,
-    [PL_OP_RETIRE] = finish_receipt,    [PL_OP_REVOKE] = finish_receipt,
-    [PL_OP_AUDIT] = finish_audit,
+#define finish_unrouted NULL
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
+              method, path, entry, reader, finisher)                                               \
+    [PL_OP_##name] = finish_##finisher,
+#include "key/op.def"
+#undef PL_OP
 };
 
 pl_err pl_turn_finish(struct pl_turn *t, const struct pl_env *env, struct pl_wr *body,
@@ -261,6 +341,7 @@ pl_err pl_turn_finish(struct pl_turn *t, const struct pl_env *env, struct pl_wr 
     *out_status = permit.op == PL_OP_CREATE ? 201 : t->pending ? 202 : 200;
     pl_err e = finish_of[permit.op](t, env, &permit, body);
     pl_arena_release(env->secrets, mark);
+    pl_release_uses(t);
     if (e != PL_OK && body->p) {
         pl_wipe(body->p + from, body->n - from);
         body->n = from;

@@ -50,7 +50,10 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         .approvers = ch.approvers,
         .back = ch.back,
         .times = counted ? ch.count : 0,
+        .version = ch.use.version,
+        .has_input = ch.use.has_input,
     };
+    memcpy(out->input, ch.use.input, sizeof(out->input));
     if (counted)
         pl_source_text(out->source, ch.source);
     return true;

@@ -2,9 +2,10 @@
 #ifndef PL_VAULT_INTERNAL_H
 #define PL_VAULT_INTERNAL_H
 
+#include "api/api.h"
 #include "policy/staged.h"
 #include "vault/map.h"
-#include "vault/vault.h"
+#include "vault/versions.h"
 
 enum {
     PRINCIPALS_TEXT = 512, /* names of matched principals in an entry, comma separated */
@@ -25,6 +26,7 @@ struct coder {
     struct pl_rd r;
 };
 void pl_code_u8(struct coder *k, uint8_t *v);
+void pl_code_u32(struct coder *k, uint32_t *v);
 void pl_code_u64(struct coder *k, uint64_t *v);
 void pl_code_i64(struct coder *k, int64_t *v);
 void pl_code_interval(struct coder *k, struct pl_interval *t);
@@ -37,11 +39,26 @@ void pl_code_vec(struct coder *k, struct pl_span *s, size_t max);
 unsigned pl_code_word(struct coder *k, unsigned v, unsigned n, const char *(*word)(unsigned v));
 void pl_code_need(struct coder *k, bool good); /* reading: else the whole does not read */
 
+/* What a typed key has and a share has not. */
+struct typed {
+    bool exportable, fault_check;
+    enum pl_api_origin origin; /* of version 1 */
+    uint32_t versions, min_version;
+    /* Values wrapped with the newest version, or more after a replay. It alone changes in place:
+     * atomically and under the mutex, because a snapshot reads it without. */
+    uint64_t wraps;
+};
+
 /* What a CREATE decides once and for all. */
 struct birth {
     enum pl_key_type type;
     uint64_t generation;
-    uint8_t commitment[32], tag[32];
+    uint8_t commitment[32];
+    union {
+        uint8_t tag[32];    /* of a share */
+        uint8_t key_id[32]; /* of a key that wraps */
+    };
+    struct typed typed;
     bool by_anyone;   /* the configuration's `anyone` alone let it be made */
     bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
@@ -50,7 +67,8 @@ struct birth {
     uint64_t consents; /* the policy's principals that are owners and agreed */
 };
 /* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}), flag {flag
- * is a profile, 32 subject}, u64 consents */
+ * is a profile, 32 subject}, u64 consents. For every type but raw_share then: flag exportable,
+ * flag fault check, origin word, u32 versions, u32 minimum version, u64 wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 /* ---- change.c: what an entry's body says --------------------------------------------------------
@@ -68,6 +86,13 @@ struct staged {
     struct pl_interval at;
     uint8_t caller[32];
     struct pl_span by, document; /* "GROUP/NAME"; canonical */
+};
+
+/* What an entry says about the version that was used or made. */
+struct logged_use {
+    uint32_t version; /* 0: none */
+    bool has_input;
+    uint8_t input[32];
 };
 
 /* Everything a log entry about a request holds, decoded. Spans borrow the entry's body. Which
@@ -108,6 +133,8 @@ struct change {
     struct pl_interval created; /* RETURNED; and, as quota.c writes them, its quotas and passkeys */
     struct pl_span uses;
     struct staged staged;  /* STAGE; PROMOTE and REVOKE: its id */
+    struct logged_use use; /* USE, ROTATE */
+    uint32_t min_version;  /* ROTATE */
     struct pl_span sealed; /* from the MATERIAL entry, not in this one's body */
 };
 /* The entry that says that this happened; 0: none. */
@@ -167,6 +194,10 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
 /* A copy with one further version, without references, and with this list of what is staged. NULL:
  * no memory. */
 struct record *pl_record_copy(const struct record *r, struct pl_span staged);
+/* Applies a ROTATE to a fresh copy, which it takes over. NULL: no memory. */
+struct record *pl_record_rotate(struct record *copy, const struct change *ch);
+/* KEY_TYPE_OP or KEY_NOT_EXPORTABLE if no policy can allow this operation on this key. */
+PL_CHECKED pl_err pl_record_fits(const struct record *r, enum pl_op op);
 /* Is this the key that let it be made? */
 bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32]);
 void pl_record_get(struct record *r);
@@ -411,7 +442,24 @@ struct permit {
     enum pl_op op;
     const struct record *record;
     uint64_t index;
+    size_t items; /* of a use: so many, from the first on */
 };
+
+/* The items of a use. They lie in the locked arena from prepare until finish or pl_turn_end. */
+struct use_state {
+    struct logged_use logged;
+    pl_err error;   /* why it has no version */
+    uint64_t index; /* of its entry */
+};
+struct use_request {
+    const struct pl_api_use *item;
+    struct use_state *state;
+    size_t items;
+    pl_err refusal;         /* of the items that the permit does not cover */
+    struct pl_arena *arena; /* NULL: nothing is held */
+    size_t mark;
+};
+void pl_release_uses(struct pl_turn *t);
 
 /* update.c: reads what the new policy changes, for a principal; act.params was filled before. Then
  * under the mutex: is it the version that stands, and who will the key's owners be? */
@@ -446,6 +494,9 @@ PL_CHECKED pl_err pl_number_open(struct number *out, const struct pl_env *env,
                                  const uint8_t handle[static PL_HANDLE_BYTES]);
 /* As `explained`. */
 PL_CHECKED pl_err pl_number_said(struct pl_wr *out, const struct number *n);
+
+/* Does its policy depend on the time, by a condition, an expiry or a quota? */
+bool pl_policy_by_time(const struct policy_ref *ref);
 
 /* "GROUP/NAME" of each, with commas between; those that have no room are left out. */
 struct pl_span pl_principal_names(char out[static PRINCIPALS_TEXT], const struct pl_policy *p,
@@ -498,8 +549,12 @@ struct pl_turn {
     uint8_t consent[PL_STATEMENTS_MAX][32];
     struct pl_signer token;           /* the connection's; its form NONE: there is none */
     const struct pl_statement *grant; /* among the statements, that covers; NULL: none */
-    uint8_t *sealed;
-    size_t sealed_n;
+    struct pl_wr sealed;              /* new material */
+    struct use_request use;
+    uint32_t version; /* export: which; rotate: the new minimum; 0: not given */
+    bool has_source;  /* create: change.spent[0] is an import or a ticket */
+    bool has_parent;  /* create: from a ticket of this key: */
+    uint8_t parent[PL_HANDLE_BYTES];
     uint8_t handle[PL_HANDLE_BYTES]; /* create: the new one */
     struct change change;
     struct pl_wr entry;

@@ -37,7 +37,7 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
 {
     struct change *ch = &t->change;
     PL_REQUIRE(t->peer.has_key || t->peer.claims, DENIED);
-    t->permit = (struct permit){true, PL_OP_LIST, NULL, 0};
+    t->permit = (struct permit){true, PL_OP_LIST, NULL, 0, 0};
     if (t->listed == 0) { /* nothing was shown: whoever has a certificate writes no log with it */
         v->strangers++;
         return PL_OK;

@@ -1,9 +1,8 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
-#include "api/api.h"
 #include "policy/change.h"
-#include "vault/internal.h"
+#include "policy/params.h"
+#include "vault/ops/ops.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* Statements are verified against the key each carries, before any key of the vault is looked at;
@@ -20,16 +19,21 @@ static pl_err read_statements(struct pl_turn *t, struct pl_crypto *c, const stru
     return PL_OK;
 }
 
-static pl_err read_create(struct pl_api_create *m, struct pl_api_in *in)
+static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
 {
+    (void)t;
     PL_TRY(pl_api_read_create(m, in));
-    /* raw_share is the only type of this build, and has all four. */
+    if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE)
+        return PL_OK;
     PL_REQUIRE(m->has_commitment && m->has_generation && m->has_share && m->has_tag, JSON_MISSING);
+    PL_REQUIRE(!m->has_exportable && !m->has_fault_check && !m->has_import && !m->has_ticket,
+               USE_MEMBER);
     return PL_OK;
 }
 
-static pl_err read_update(struct pl_api_create *m, struct pl_api_in *in)
+static pl_err read_update(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
 {
+    (void)t;
     struct pl_api_update u;
     PL_TRY(pl_api_read_update(&u, in));
     m->policy = u.policy;
@@ -37,8 +41,9 @@ static pl_err read_update(struct pl_api_create *m, struct pl_api_in *in)
     return PL_OK;
 }
 
-static pl_err read_stage(struct pl_api_create *m, struct pl_api_in *in)
+static pl_err read_stage(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
 {
+    (void)t;
     struct pl_api_stage s;
     PL_TRY(pl_api_read_stage(&s, in));
     m->policy = s.document;
@@ -46,8 +51,9 @@ static pl_err read_stage(struct pl_api_create *m, struct pl_api_in *in)
     return PL_OK;
 }
 
-static pl_err read_retire(struct pl_api_create *m, struct pl_api_in *in)
+static pl_err read_retire(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
 {
+    (void)t;
     struct pl_api_retire r;
     PL_TRY(pl_api_read_retire(&r, in));
     m->type = r.profile;
@@ -55,7 +61,7 @@ static pl_err read_retire(struct pl_api_create *m, struct pl_api_in *in)
     return PL_OK;
 }
 
-static pl_err read_operation(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
+static pl_err read_plain(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
 {
     struct pl_api_operation o;
     if (in->body.n == 0) /* as good as an empty object */
@@ -65,6 +71,51 @@ static pl_err read_operation(struct pl_turn *t, struct pl_api_create *m, struct 
     m->statements = o.statements;
     return PL_OK;
 }
+
+static pl_err read_export(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
+{
+    struct pl_api_export x;
+    if (in->body.n == 0)
+        return PL_OK;
+    PL_TRY(pl_api_read_export(&x, in));
+    t->only_prepared = x.prepared;
+    t->version = (uint32_t)x.version;
+    m->statements = x.statements;
+    return PL_OK;
+}
+
+static pl_err read_rotate(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
+{
+    struct pl_api_rotate r;
+    if (in->body.n == 0)
+        return PL_OK;
+    PL_TRY(pl_api_read_rotate(&r, in));
+    t->version = (uint32_t)r.min_version;
+    m->statements = r.statements;
+    return PL_OK;
+}
+
+static pl_err read_use(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
+{
+    return pl_read_uses(t, &m->statements, in);
+}
+
+typedef pl_err read_fn(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in);
+
+/* All uses have one reader; their column names a struct use_kind instead. */
+#define READER_USE(reader)      read_use
+#define READER_NOTHING(reader)  read_##reader
+#define READER_CREATION(reader) read_##reader
+#define READER_DOCUMENT(reader) read_##reader
+#define READER_VERSION(reader)  read_##reader
+static read_fn *const readers[PL_OP_COUNT] = {
+    [PL_OP_NONE] = read_plain,
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
+              method, path, entry, reader, finisher)                                               \
+    [PL_OP_##name] = READER_##binds(reader),
+#include "key/op.def"
+#undef PL_OP
+};
 
 static pl_err read_number(struct pl_turn *t, const struct pl_api_explain *x)
 {
@@ -104,15 +155,7 @@ static pl_err read_explain(struct pl_turn *t, struct pl_api_create *m, struct pl
 static pl_err read_body(struct pl_turn *t, const struct pl_env *env, struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = t->call.body, .scratch = env->secrets};
-    static pl_err (*const readers[PL_OP_COUNT])(struct pl_api_create * m, struct pl_api_in * in) = {
-        [PL_OP_CREATE] = read_create,
-        [PL_OP_UPDATE_POLICY] = read_update,
-        [PL_OP_STAGE] = read_stage,
-        [PL_OP_RETIRE] = read_retire,
-    };
-    pl_err e = t->call.explain       ? read_explain(t, m, &in)
-               : readers[t->call.op] ? readers[t->call.op](m, &in)
-                                     : read_operation(t, m, &in);
+    pl_err e = (t->call.explain ? read_explain : readers[t->call.op])(t, m, &in);
     if (e != PL_OK) {
         memcpy(t->why.pointer, in.pointer, sizeof(t->why.pointer));
         return e;
@@ -135,11 +178,13 @@ void pl_point_into_policy(struct pl_refusal *why)
 
 static pl_err seal_share(struct pl_turn *t, const struct pl_env *env, struct pl_span share)
 {
-    t->sealed_n = pl_record_sealed_bytes(share.n);
-    t->sealed = malloc(t->sealed_n);
-    PL_REQUIRE(t->sealed, NO_MEMORY);
-    PL_TRY(pl_record_seal(env->crypto, t->sealed, env->keys, t->handle, share));
-    return pl_sha256_one(env->crypto, t->change.sealed_sha256, pl_span(t->sealed, t->sealed_n));
+    const size_t n = pl_record_sealed_bytes(share.n);
+    t->sealed = pl_wr_heap(n);
+    uint8_t *sealed = pl_wr_take(&t->sealed, n);
+    PL_REQUIRE(sealed, NO_MEMORY);
+    PL_TRY(pl_record_seal(env->crypto, sealed, env->keys, t->handle, share));
+    t->change.sealed = pl_wr_span(&t->sealed);
+    return pl_sha256_one(env->crypto, t->change.sealed_sha256, t->change.sealed);
 }
 
 /* What can be said of a request or grant without the policy, in the words of the full check. */
@@ -180,17 +225,16 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
         return e;
     }
     memcpy(t->handle, env->entropy, sizeof(t->handle));
-    PL_TRY(seal_share(t, env, m->share));
     ch->birth.generation = m->generation;
     memcpy(ch->birth.commitment, m->commitment, 32);
     memcpy(ch->birth.tag, m->tag, 32);
     ch->policy = pl_policy_text(t->policy->policy);
-    ch->sealed = pl_span(t->sealed, t->sealed_n);
     t->act.params = (struct pl_params){.type = ch->birth.type, .generation = m->generation};
     memcpy(t->act.params.policy_sha256, pl_policy_sha256(t->policy->policy), 32);
     memcpy(t->act.params.commitment, m->commitment, 32);
     memcpy(t->act.params.tag, m->tag, 32);
-    return PL_OK;
+    return ch->birth.type == PL_KEY_RAW_SHARE ? seal_share(t, env, m->share)
+                                              : pl_prepare_typed_key(t, env, m);
 }
 
 static void describe_act(struct pl_turn *t, const struct pl_env *env)
@@ -418,6 +462,10 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
     PL_TRY(read_body(t, env, m));
     if (t->call.op == PL_OP_LIST)
         pl_prepare_list(t, env);
+    if (pl_op_is_use(t->call.op))
+        return pl_bind_uses(t, env);
+    if (pl_op_row(t->call.op)->binds == PL_BINDS_VERSION)
+        return pl_params_of_version(env->crypto, &t->act.params, t->call.op, t->version);
     if (t->asked == PL_OP_UPDATE_POLICY)
         return digest_policy(t, env, m->policy);
     if (t->call.op == PL_OP_STAGE)
@@ -429,12 +477,29 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
     return t->call.op == PL_OP_CREATE ? prepare_birth(t, env, m) : PL_OK;
 }
 
+/* Chooses the key version, or makes one. Whether the operation fits the key is asked in commit. */
+static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct birth *b = &t->record->birth;
+    if (pl_record_fits(t->record, t->call.op) != PL_OK)
+        return PL_OK;
+    if (pl_op_is_use(t->call.op))
+        return pl_prepare_uses(t, env);
+    if (t->call.op == PL_OP_ROTATE)
+        return pl_prepare_rotate(t, env);
+    if (t->call.op != PL_OP_EXPORT || (b->type == PL_KEY_RAW_SHARE && !t->version))
+        return PL_OK;
+    t->change.use.version = t->version ? t->version : b->typed.versions;
+    return pl_check_key_version(t->record, t->change.use.version);
+}
+
 /* What a principal would make of the key. */
 static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
                           const struct pl_api_create *m)
 {
     if (t->asked == PL_OP_UPDATE_POLICY)
         return pl_prepare_update(t, env, m->policy);
+    t->unfit = prepare_version(t, env);
     if (pl_about_profile(t->asked) && !t->unnamed)
         t->unfit = pl_prepare_staged(t, env, m->type);
     if (t->numbered)
@@ -489,11 +554,16 @@ pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env)
 {
     size_t mark = pl_arena_mark(env->secrets);
     pl_err e = prepare(t, env);
+    if (e == PL_OK && pl_op_is_use(t->call.op)) { /* finish needs the items */
+        t->use.arena = env->secrets;
+        t->use.mark = mark;
+        return PL_OK;
+    }
     pl_arena_release(env->secrets, mark); /* the share is sealed now, or not wanted */
     return e;
 }
 
-static bool by_time(const struct policy_ref *ref)
+bool pl_policy_by_time(const struct policy_ref *ref)
 {
     const struct pl_policy *p = ref->policy;
     const struct pl_lifecycle *life = pl_policy_lifecycle(p);
@@ -507,8 +577,9 @@ bool pl_turn_timed(const struct pl_turn *t)
 {
     bool timed = t->statements || t->token.form || t->peer.certified || t->peer.claims;
     timed |= t->call.op == PL_OP_RESTORE || t->call.op == PL_OP_PROMOTE;
-    timed |= (t->record && by_time(t->record->policy)) || (t->next && by_time(t->next));
+    timed |= (t->record && pl_policy_by_time(t->record->policy)) ||
+             (t->next && pl_policy_by_time(t->next));
     for (size_t i = 0; i < t->listed; i++)
-        timed |= by_time(t->list[i]->policy);
+        timed |= pl_policy_by_time(t->list[i]->policy);
     return timed && (t->principal || t->listed || t->call.op == PL_OP_CREATE);
 }

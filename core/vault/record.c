@@ -45,6 +45,33 @@ struct record *pl_record_copy(const struct record *r, struct pl_span staged)
     return copy;
 }
 
+struct record *pl_record_rotate(struct record *copy, const struct change *ch)
+{
+    const size_t added = ch->use.version ? ch->sealed.n : 0, kept = copy->sealed_n + copy->staged_n;
+    copy->birth.typed.min_version = ch->min_version;
+    if (added == 0)
+        return copy;
+    struct record *r = realloc(copy, sizeof(*r) + kept + added);
+    if (!r) {
+        pl_record_put(copy);
+        return NULL;
+    }
+    memmove(r->sealed + added, r->sealed, kept);
+    memcpy(r->sealed, ch->sealed.p, added);
+    r->sealed_n += (uint32_t)added;
+    r->birth.typed.versions = ch->use.version;
+    r->birth.typed.wraps = 0;
+    return r;
+}
+
+pl_err pl_record_fits(const struct record *r, enum pl_op op)
+{
+    const bool exportable = r->birth.type == PL_KEY_RAW_SHARE || r->birth.typed.exportable;
+    PL_REQUIRE(pl_op_fits(op, r->birth.type), KEY_TYPE_OP);
+    PL_REQUIRE(op != PL_OP_EXPORT || exportable, KEY_NOT_EXPORTABLE);
+    return PL_OK;
+}
+
 bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
 {
     return r->birth.has_sponsor && memcmp(r->birth.sponsor, key, 32) == 0;

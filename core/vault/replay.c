@@ -50,22 +50,41 @@ pl_err pl_vault_policy_of(struct pl_vault *v, struct policy_ref **out, struct pl
     return PL_OK;
 }
 
+/* Sets ch->sealed to the MATERIAL entry that came before, if it is the one that ch names. */
+static pl_err match_material(const struct pl_vault *v, struct pl_crypto *c, struct change *ch)
+{
+    uint8_t digest[32];
+    struct pl_span m = pl_wr_span(&v->material);
+    PL_REQUIRE(m.n > PL_HANDLE_BYTES && memcmp(m.p, ch->handle, PL_HANDLE_BYTES) == 0, ENTRY_BODY);
+    ch->sealed = pl_span_sub(m, PL_HANDLE_BYTES, m.n - PL_HANDLE_BYTES);
+    PL_TRY(pl_sha256_one(c, digest, ch->sealed));
+    PL_REQUIRE(memcmp(digest, ch->sealed_sha256, sizeof(digest)) == 0, ENTRY_BODY);
+    return PL_OK;
+}
+
+static pl_err check_rotate(const struct pl_vault *v, struct pl_crypto *c, struct change *ch)
+{
+    const struct record *r = ch->has_handle ? pl_vault_find(v, ch->handle) : NULL;
+    PL_REQUIRE(r && pl_op_fits(PL_OP_ROTATE, r->birth.type), ENTRY_BODY);
+    const uint32_t versions = r->birth.typed.versions;
+    PL_REQUIRE(ch->min_version >= 1 && ch->min_version <= versions, ENTRY_BODY);
+    if (ch->use.version == 0)
+        return PL_OK;
+    PL_REQUIRE(ch->use.version == versions + 1 && versions < VERSIONS_MAX, ENTRY_BODY);
+    return match_material(v, c, ch);
+}
+
 static pl_err replay_create(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
                             uint64_t index)
 {
-    uint8_t digest[32];
     struct policy_ref *policy;
-    struct pl_span m = pl_wr_span(&v->material);
     struct record *r = ch->has_handle ? pl_vault_find(v, ch->handle) : NULL;
     if (r && r->born == index && index < v->until) {
         pl_vault_apply(v, ch, index, NULL);
         return PL_OK;
     }
     PL_REQUIRE(ch->has_handle && !r, ENTRY_BODY);
-    PL_REQUIRE(m.n > PL_HANDLE_BYTES && memcmp(m.p, ch->handle, PL_HANDLE_BYTES) == 0, ENTRY_BODY);
-    ch->sealed = pl_span_sub(m, PL_HANDLE_BYTES, m.n - PL_HANDLE_BYTES);
-    PL_TRY(pl_sha256_one(c, digest, ch->sealed));
-    PL_REQUIRE(memcmp(digest, ch->sealed_sha256, sizeof(digest)) == 0, ENTRY_BODY);
+    PL_TRY(match_material(v, c, ch));
     PL_TRY(pl_vault_policy_of(v, &policy, c, ch->policy));
     r = pl_record_new(ch, policy, index);
     if (!r) {
@@ -125,9 +144,23 @@ static bool done_before(const struct pl_vault *v, const struct change *ch, uint6
     return index < v->until && (!r || index <= r->last);
 }
 
-static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch, uint64_t index)
+static pl_err replay_change(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
+                            uint64_t index)
 {
     struct record *next = NULL;
+    bool done = done_before(v, ch, index);
+    if (!done && ch->policy.n)
+        return replay_update(v, c, ch, index);
+    if (!done && ch->kind == PL_ENTRY_ROTATE)
+        PL_TRY(check_rotate(v, c, ch));
+    if (!done)
+        PL_TRY(pl_vault_next_record(v, &next, ch, index, NULL));
+    pl_vault_apply(v, ch, index, next);
+    return PL_OK;
+}
+
+static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch, uint64_t index)
+{
     if (ch->kind == PL_ENTRY_REFUSED || ch->kind == PL_ENTRY_REFUSALS ||
         ch->kind == PL_ENTRY_FAILED || ch->kind == PL_ENTRY_LIST)
         return PL_OK; /* these only tell */
@@ -136,13 +169,7 @@ static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
         return replay_create(v, c, ch, index);
     if (ch->kind == PL_ENTRY_CONFIG || ch->kind == PL_ENTRY_CONFIG_CHANGE)
         return replay_config(v, c, ch, index);
-    bool done = done_before(v, ch, index);
-    if (!done && ch->policy.n)
-        return replay_update(v, c, ch, index);
-    if (!done)
-        PL_TRY(pl_vault_next_record(v, &next, ch, index, NULL));
-    pl_vault_apply(v, ch, index, next);
-    return PL_OK;
+    return replay_change(v, c, ch, index);
 }
 
 pl_err pl_vault_replay(struct pl_vault *v, struct pl_crypto *c, const struct pl_entry *entry)

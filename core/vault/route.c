@@ -2,35 +2,25 @@
 
 #include <string.h>
 
-/* What stands behind /v1/keys: a method, whether a handle follows, and what it means. */
+/* A route below /v1/keys. */
 struct route {
     const char *method;
-    bool handle;
-    const char *word; /* the last part; NULL: none. With a slash it follows a profile's id */
+    const char *word; /* what follows the handle. With a slash it follows a profile's id */
     enum pl_op op;
 };
 
 static const struct route routes[] = {
-    {"POST", false, NULL, PL_OP_CREATE},
-    {"GET", false, NULL, PL_OP_LIST},
-    {"GET", true, NULL, PL_OP_DESCRIBE},
-    {"DELETE", true, NULL, PL_OP_DELETE},
-    {"GET", true, "policy", PL_OP_READ_POLICY},
-    {"PUT", true, "policy", PL_OP_UPDATE_POLICY},
-    {"POST", true, "activate", PL_OP_ACTIVATE},
-    {"POST", true, "export", PL_OP_EXPORT},
-    {"POST", true, "freeze", PL_OP_FREEZE},
-    {"POST", true, "unfreeze", PL_OP_UNFREEZE},
-    {"POST", true, "policy/explain", PL_OP_READ_POLICY},
-    {"GET", true, "profiles", PL_OP_READ_POLICY},
-    {"POST", true, "profiles", PL_OP_STAGE},
-    {"POST", true, "/promote", PL_OP_PROMOTE},
-    {"DELETE", true, "/", PL_OP_REVOKE},
-    {"POST", true, "retire", PL_OP_RETIRE},
-    {"POST", true, "restore", PL_OP_RESTORE},
-    {"POST", true, "destroy", PL_OP_DESTROY},
-    {"GET", true, "audit", PL_OP_AUDIT},
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
+              method, path, entry, reader, finisher)                                               \
+    {method, path, PL_OP_##name},
+#include "key/op.def"
+#undef PL_OP
+    /* Other views of the policy. */
+    {"POST", "policy/explain", PL_OP_READ_POLICY},
+    {"GET", "profiles", PL_OP_READ_POLICY},
 };
+
+static bool takes_handle(enum pl_op op) { return op != PL_OP_CREATE && op != PL_OP_LIST; }
 
 /* Takes `prefix` from the front of *s. */
 static bool take(struct pl_span *s, const char *prefix)
@@ -84,7 +74,8 @@ static pl_err match(struct pl_call *out, struct pl_span method, struct pl_span w
     bool known = false;
     for (size_t i = 0; i < sizeof(routes) / sizeof(*routes); i++) {
         const struct route *r = &routes[i];
-        if (r->handle != out->has_handle || !pl_span_eq(word, pl_span_str(r->word)))
+        if (!*r->method || takes_handle(r->op) != out->has_handle || !pl_span_is(word, r->word) ||
+            (out->batch && !pl_op_is_use(r->op)))
             continue;
         known = true;
         if (!pl_span_is(method, r->method))
@@ -116,6 +107,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
         }
     }
     out->profiles = pl_span_is(word, "profiles");
+    out->batch = take(&word, "batch/");
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));
     PL_REQUIRE(query.n == 0 || out->op == PL_OP_LIST || out->op == PL_OP_AUDIT, PATH_QUERY);

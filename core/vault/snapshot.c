@@ -315,7 +315,7 @@ static pl_err load_head(struct pl_vault *v, struct pl_crypto *c, struct coder *k
 static pl_err place_record(struct pl_vault *v, struct record *r, struct coder *k)
 {
     code_record(k, r);
-    struct pl_span sealed = pl_rd_vec(&k->r, pl_record_sealed_bytes(PL_SHARE_MAX));
+    struct pl_span sealed = pl_rd_vec(&k->r, SEALED_MAX);
     struct pl_span staged = pl_rd_vec(&k->r, STAGED_BYTES);
     PL_REQUIRE(sealed.n > PL_GCM_TAG_BYTES && pl_rd_end(&k->r) == PL_OK, SNAPSHOT_STATE);
     memcpy(r->sealed, sealed.p, sealed.n);

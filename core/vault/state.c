@@ -274,6 +274,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     struct pl_wr staged PL_CLEANUP(pl_wr_free) = pl_wr_heap(STAGED_BYTES);
     PL_TRY(pl_staged_next(&staged, r, ch));
     struct record *copy = pl_record_copy(r, pl_wr_span(&staged));
+    if (copy && ch->kind == PL_ENTRY_ROTATE)
+        copy = pl_record_rotate(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->ends_s = state_ends(next, ch->now);
@@ -288,11 +290,20 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     return PL_OK;
 }
 
+static void count_wrap(struct pl_vault *v, const struct change *ch)
+{
+    const bool wrap = ch->kind == PL_ENTRY_USE && ch->op == PL_OP_WRAP;
+    struct record *r = wrap ? pl_vault_find(v, ch->handle) : NULL;
+    if (r)
+        __atomic_fetch_add(&r->birth.typed.wraps, 1, __ATOMIC_RELAXED);
+}
+
 void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
                     struct record *fresh)
 {
     spend(v, ch, index);
     pl_uses_apply(v, ch, index);
+    count_wrap(v, ch);
     v->applied = index >= v->applied ? index + 1 : v->applied;
     if (ch->kind == PL_ENTRY_LAPSE && ch->now.earliest_s > v->floor_s)
         v->floor_s = ch->now.earliest_s;

@@ -65,6 +65,10 @@ uint32_t pl_turn_ahead(const struct pl_turn *t)
     uint32_t most = t->record ? pl_policy_lifecycle(t->record->policy->policy)->unwitnessed_max
                               : PL_UNWITNESSED_MAX;
     most = t->change.spends ? 0 : most; /* what is good once is not good again */
+    /* Only a round of witnesses confirms the time by which such a use was decided. */
+    if (pl_op_is_use(t->call.op) && t->record && t->config->time != PL_TIME_HOST &&
+        pl_policy_by_time(t->record->policy))
+        most = 0;
     for (size_t i = 0; i < t->listed; i++) {
         const struct pl_lifecycle *life = pl_policy_lifecycle(t->list[i]->policy->policy);
         most = life->unwitnessed_max < most ? life->unwitnessed_max : most;
@@ -87,6 +91,13 @@ bool pl_turn_made(const struct pl_turn *t)
     return !t->answered && pl_op_row(t->call.op)->changes;
 }
 
+void pl_release_uses(struct pl_turn *t)
+{
+    if (t->use.arena)
+        pl_arena_release(t->use.arena, t->use.mark);
+    t->use.arena = NULL;
+}
+
 void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
 {
     (void)v;
@@ -101,8 +112,8 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     t->policy = t->next = NULL;
     pl_config_put(t->config);
     t->config = NULL;
-    free(t->sealed);
-    t->sealed = NULL;
+    pl_wr_free(&t->sealed);
+    pl_release_uses(t);
     pl_wr_free(&t->document);
 }
 

@@ -35,8 +35,9 @@ enum {
     PL_STAGED_MAX = 12,       /* of one key, and beside them */
     PL_STAGED_PLATFORMS = 4,  /* those that platforms proposed */
     PL_STAGED_RENEW_S = 60,   /* so old is one that its own proposer pushes out */
-    PL_TURN_ENTROPY = 32,
-    PL_WITNESS_PAGE_MAX = 1024, /* of a log in the configuration */
+    PL_TURN_ENTROPY = 64,
+    PL_TURN_SECRETS = 384 * 1024, /* of the locked arena, for the largest request */
+    PL_WITNESS_PAGE_MAX = 1024,   /* of a log in the configuration */
 };
 
 /* ---- the vault's own keys ----------------------------------------------------------------------
@@ -216,9 +217,12 @@ struct pl_call {
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool profiles;                  /* read_policy: what is staged instead */
     uint8_t staged[32];             /* promote, revoke: which */
+    bool batch;                     /* the body holds several uses */
+    bool has_via;                   /* set by pl_turn_follow_up() alone: the wrapped_blob */
+    uint8_t via[PL_HANDLE_BYTES];
 };
 /* NO_ROUTE, METHOD; PATH_HANDLE when a handle is not 22 base64url digits, or a profile's id 43.
- * Fills op, handle, page, profiles, staged. */
+ * Fills op, handle, page, profiles, staged, batch. */
 PL_CHECKED pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span path);
 /* May its answer need the whole text of the key's policy read again, however short the request? */
 bool pl_call_rereads(const struct pl_call *call);
@@ -247,10 +251,11 @@ struct pl_env {
     struct pl_crypto *crypto;
     const struct pl_vault_keys *keys;
     const struct pl_vault_self *self;
-    struct pl_arena *secrets; /* at least PL_SHARE_MAX + 4 KiB free */
+    struct pl_arena *secrets; /* PL_TURN_SECRETS free; for shares, PL_SHARE_MAX + 4 KiB */
     struct pl_span vendor;    /* of this vault's TEE, as policies name it; empty: not known */
+    bool host_readable;       /* the host of this machine can read its memory */
     struct pl_interval now;
-    uint8_t entropy[PL_TURN_ENTROPY]; /* fresh for each turn */
+    uint8_t entropy[PL_TURN_ENTROPY]; /* fresh for each turn; secret, so wipe it afterwards */
     bool unwitnessed;                 /* no witness will see it soon: it is told as pending */
     uint64_t settled;                 /* entries that are durable and cosigned */
 };
@@ -286,6 +291,10 @@ uint32_t pl_turn_ahead(const struct pl_turn *t);
  * commits a FAILED entry with pl_turn_failed. */
 PL_CHECKED pl_err pl_turn_finish(struct pl_turn *t, const struct pl_env *env, struct pl_wr *body,
                                  int *out_status);
+/* After a finish that succeeded. True for a wrapped_blob: what finish wrote is not the answer, but
+ * the body of *out, a request to its key-encryption key. Run that for the same peer; its answer is
+ * the answer. */
+bool pl_turn_follow_up(const struct pl_turn *t, struct pl_call *out);
 /* Under the mutex: what an earlier entry allowed did not happen. */
 PL_CHECKED pl_err pl_turn_failed(struct pl_turn *t, const struct pl_log *log, pl_err why,
                                  uint64_t *out_wait);
@@ -327,12 +336,20 @@ struct pl_entry_said {
     struct pl_span rule, principals, approvers, back; /* back: whose passkey's counter went back */
     uint64_t times;              /* so many requests; 0: one, and its own entry */
     char source[PL_SOURCE_TEXT]; /* of these */
+    uint32_t version;            /* of the typed key that was used or made; 0: none */
+    bool has_input;
+    uint8_t input[32]; /* sign: the digest, or the SHA-256 of the message */
 };
 /* When it happened; false: it does not say until when. */
 bool pl_entry_when(struct pl_interval *out, const struct pl_entry *entry);
 /* False unless it is about this key, and holds nothing of another. */
 bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
                     const uint8_t handle[static PL_HANDLE_BYTES]);
+
+/* ---- imports -------------------------------------------------------------------------------- */
+
+/* Appends the carrier of an import_key that is valid for seven days from env->now. */
+PL_CHECKED pl_err pl_import_key(struct pl_wr *out, const struct pl_env *env);
 
 /* ---- approvals for others ----------------------------------------------------------------------
  */

@@ -16,7 +16,7 @@ struct pl_interval pl_known_now(struct pl_interval proved)
 pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away)
 {
     const struct pl_op_row *row = pl_op_row(op);
-    const bool look = row->event == PL_EVENT_LOOK;
+    const bool look = row->event == PL_EVENT_LOOK || pl_op_is_use(op);
     *out = (struct pl_wait){.witnessed = !look && !away,
                             .pending = !look && away,
                             .looks = look,
@@ -37,7 +37,7 @@ bool pl_wait_timed(const struct pl_turn *t)
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)
 {
     const bool look = pl_op_row(t->call.op)->event == PL_EVENT_LOOK && !t->call.explain;
-    return away && look && t->change.spends > 0 && pl_turn_known(t);
+    return away && (look || pl_op_is_use(t->call.op)) && t->change.spends > 0 && pl_turn_known(t);
 }
 
 struct pl_wait pl_wait_hold(const struct pl_known *k)
@@ -70,11 +70,13 @@ pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const struct pl_t
                     const struct pl_known *k)
 {
     const uint32_t most = k->alone_ms > PL_UNWITNESSED_MS ? 0 : pl_turn_ahead(t);
-    const uint64_t oldest = looks->n + PL_UNWITNESSED_MAX - most;
+    const size_t acts = t->permit.items ? t->permit.items : 1;
+    const uint64_t oldest = looks->n + PL_UNWITNESSED_MAX - most + acts - 1;
     if (!pl_wait_ahead(w, k))
         return PL_OK;
-    if (most && looks->size[oldest % PL_UNWITNESSED_MAX] <= k->cosigned) {
-        add(looks, w->size);
+    if (most >= acts && looks->size[oldest % PL_UNWITNESSED_MAX] <= k->cosigned) {
+        for (size_t i = 0; i < acts; i++)
+            add(looks, w->size);
         return PL_OK;
     }
     w->witnessed = true;

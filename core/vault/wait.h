@@ -41,12 +41,13 @@ struct pl_wait {
     uint64_t size;          /* entries that have to be there */
     bool witnessed;         /* in a cosigned head, not only on the disk */
     bool pending;           /* it takes away while a quorum is away: told as pending */
-    bool looks;             /* it only shows something */
+    bool looks;             /* it only shows something, or uses a typed key */
     struct pl_interval now; /* as when it was decided; latest_s INT64_MAX: that was no assumption */
 };
 
-/* Whoever only looks need not wait for witnesses. All else is answered when a quorum has seen that
- * it was done. While there is none, what only takes away is done; WITNESSES_AWAY for the rest. */
+/* Whoever only looks, or uses a typed key, need not wait for witnesses. All else is answered when a
+ * quorum has seen that it was done. While there is none, what only takes away is done;
+ * WITNESSES_AWAY for the rest. */
 PL_CHECKED pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away);
 
 /* Where the latest that it can be is only assumed: must it be proved first? */

@@ -94,7 +94,11 @@ static pl_err put_entry(struct page *p, const struct pl_epoch *epoch, const stru
         .source = keep(k->source, sizeof(k->source) - 1, pl_span_str(said->source)),
         .has_times = said->times > 0,
         .times = said->times,
+        .has_version = said->version > 0,
+        .version = said->version,
+        .has_input_sha256 = said->has_input,
     };
+    memcpy(m->input_sha256, said->input, sizeof(m->input_sha256));
     pl_wr_be16(&k->payload, (uint16_t)entry->kind);
     pl_wr_bytes(&k->payload, entry->body);
     PL_TRY(pl_entry_salt(p->c, m->salt, epoch, entry->index));

@@ -264,7 +264,8 @@ static void failed(struct worker *w, pl_err why, uint64_t *out_wait)
     pthread_mutex_unlock(&vd->mutex);
     if (e != PL_OK)
         pl_event_error("failed-entry", NULL, e);
-    if (pl_err_code(why) != PL_E_WITNESSES_AWAY) /* told already */
+    /* A missing quorum was reported already, and wrong input is the caller's matter. */
+    if (pl_err_code(why) != PL_E_WITNESSES_AWAY && pl_err_class(why) != PL_C_INVALID)
         pl_event_error("operation", NULL, why);
 }
 
@@ -324,6 +325,8 @@ static bool looks(const struct pl_call *call)
 static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call *call, bool shown,
                 bool refused)
 {
+    if (shown && pl_op_is_use(call->op)) /* the work that the vault is there for */
+        return;
     const bool timed = shown ? !pl_turn_made(w->turn) : pl_turn_known(w->turn);
     const unsigned sent = shown && !call->explain ? 0 : work_sent(call);
     struct client *cl = pl_conn_user(c);
@@ -363,7 +366,15 @@ static pl_err admit(struct pl_conn *c, struct worker *w, const struct pl_call *c
     return PL_OK;
 }
 
-static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *call)
+/* A request that the answer to another one turns into: see pl_turn_follow_up(). */
+struct follow_up {
+    bool due, witnessed; /* the first request has to wait for witnesses */
+    struct pl_call call;
+    struct pl_wr body;
+};
+
+static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *call,
+                     struct follow_up *next)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct client *cl = pl_conn_user(c);
@@ -388,9 +399,18 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     pay(c, w, call, shown, p.problem);
     if (w->place)
         history_release(w->vd);
+    p.on.witnessed |= next->witnessed;
+    next->due = e == PL_OK && pl_turn_follow_up(w->turn, &next->call);
+    pl_wipe(w->env.entropy, sizeof(w->env.entropy));
     pthread_mutex_lock(&w->vd->mutex);
     pl_turn_end(w->vd->vault, w->turn);
     pthread_mutex_unlock(&w->vd->mutex);
+    if (next->due) {
+        next->witnessed = p.on.witnessed;
+        next->body = p.body;
+        next->call.body = pl_wr_span(&next->body);
+        return;
+    }
     if (later) {
         pl_wr_free(&p.body);
         return;
@@ -410,117 +430,33 @@ static void keys(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
                            .authorization = r->authorization,
                            .if_match = r->if_match};
     pl_err e = pl_call_route(&call, r->method, r->path);
+    struct follow_up next = {.due = false};
     if (e == PL_OK)
-        run_turn(c, stream, &call);
+        run_turn(c, stream, &call, &next);
     else
         answer_error(w, pl_conn_id_of(c), stream, e);
+    if (next.due)
+        run_turn(c, stream, &next.call, &(struct follow_up){.witnessed = next.witnessed});
+    pl_wr_free(&next.body);
 }
 
 /* ---- public reads ---- */
 
-static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struct pl_api_status *m)
+static bool public_read(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
-    const struct pl_tee_self *tee = pl_tee_self(vd->tee);
-    bool witnessed = vaultd_witnessed(vd);
-    struct pl_interval now = vaultd_now(vd);
-    bool locked = pl_store_state(vd->store) == PL_STORE_LOCKED || witnesses_away(vd) || !vd->open;
-    const struct pl_quorum quorum = vd->config ? vd->config->quorum : (struct pl_quorum){0};
-    *m = (struct pl_api_status){
-        .has_cosigned_size = vd->witnesses.running,
-        .cosigned_size = heads_size(vd),
-        .epoch = vd->epoch,
-        .labels = {vd->config ? vd->config->label : NULL, vd->config ? vd->config->labels : 0},
-        .log_size = heads_size(vd), /* more would tell when a share is released */
-        .memory = PL_API_MEMORY_ENCRYPTED,
-        .has_now_earliest = now.earliest_s > 0,
-        .now_earliest = now.earliest_s,
-        .has_now_latest = !witnessed && now.latest_s < INT64_MAX, /* nobody proved one */
-        .now_latest = now.latest_s,
-        .has_sealed_at = true,
-        .sealed_at = vd->root->log[0].made_s,
-        .sim = strncmp(tee->tee, "sim", 3) == 0,
-        .state = !s->born      ? PL_API_VAULT_UNBORN
-                 : locked      ? PL_API_VAULT_LOCKED
-                 : s->draining ? PL_API_VAULT_DRAINING
-                               : PL_API_VAULT_SERVING,
-        .tee = tee->tee,
-        .time = witnessed ? PL_API_TIME_WITNESSED : PL_API_TIME_HOST,
-        .has_unlock = true,
-        .unlock = PL_API_UNLOCK_SEAL,
-        .version = PL_VERSION,
-        .has_witnesses = quorum.n > 0,
-        .witnesses = quorum.n,
-        .has_witnesses_lying = quorum.n > 0,
-        .witnesses_lying = quorum.f,
-        .has_witnesses_needed = quorum.n > 0,
-        .witnesses_needed = quorum.w,
-    };
-    memcpy(m->config_root, s->config_root, sizeof(m->config_root));
-    memcpy(m->vault_id, vd->self.vault_id, sizeof(m->vault_id));
-}
-
-static pl_err read_status(struct vaultd *vd, struct pl_wr *body)
-{
-    struct pl_vault_status s;
-    struct pl_api_status m;
-    pthread_mutex_lock(&vd->mutex);
-    pl_vault_status(vd->vault, &s);
-    pthread_mutex_unlock(&vd->mutex);
-    put_status(vd, &s, &m);
-    return pl_api_write_status(body, &m);
-}
-
-static pl_err read_identity(struct vaultd *vd, struct pl_wr *body)
-{
-    struct pl_api_identity m = {.key_list = pl_wr_span(&vd->key_list)};
-    memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
-    return pl_api_write_identity(body, &m);
-}
-
-static pl_err read_attestation(struct vaultd *vd, struct pl_wr *body)
-{
-    struct pl_api_attestation m = {0};
-    memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
-    pthread_mutex_lock(&vd->quote_mutex);
-    m.certificate = pl_wr_span(&vd->leaf.der);
-    pl_err e = pl_api_write_attestation(body, &m);
-    pthread_mutex_unlock(&vd->quote_mutex);
-    return e;
-}
-
-static pl_err read_openapi(struct vaultd *vd, struct pl_wr *body)
-{
-    (void)vd;
-    pl_wr_bytes(body, vaultd_openapi());
-    return pl_wr_end(body);
-}
-
-static const struct {
-    const char *path;
-    pl_err (*read)(struct vaultd *vd, struct pl_wr *body);
-} public_reads[] = {
-    {"/v1/status", read_status},
-    {"/v1/identity", read_identity},
-    {"/v1/attestation", read_attestation},
-    {"/v1/openapi.json", read_openapi},
-};
-
-static bool public_read(struct worker *w, pl_conn_id conn, uint32_t stream,
-                        const struct pl_request *r)
-{
-    for (size_t i = 0; i < sizeof(public_reads) / sizeof(*public_reads); i++) {
-        if (!pl_span_is(r->path, public_reads[i].path))
-            continue;
-        struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-        pl_err e =
-            pl_span_is(r->method, "GET") ? public_reads[i].read(w->vd, &body) : PL_FAIL(METHOD);
-        if (e == PL_OK)
-            send_body(w, conn, stream, 200, false, pl_wr_span(&body));
-        else
-            answer_error(w, conn, stream, e);
-        return true;
-    }
-    return false;
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const struct public_page *page = public_page_at(r->path);
+    if (!page)
+        return false;
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    pl_err e = !pl_span_is(r->method, "GET")          ? PL_FAIL(METHOD)
+               : page->signs && !pl_conn_budget(c, 2) ? PL_FAIL(PEER_BUDGET)
+                                                      : page->read(w, &body);
+    if (e == PL_OK)
+        send_body(w, pl_conn_id_of(c), stream, 200, false, pl_wr_span(&body));
+    else
+        answer_error(w, pl_conn_id_of(c), stream, e);
+    return true;
 }
 
 /* The log, below its prefix /log: C2SP tlog-tiles. A tile never changes; making it costs some
@@ -627,7 +563,7 @@ static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_reque
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     pl_conn_id id = pl_conn_id_of(c);
-    if (public_read(w, id, stream, r) || witness_call(c, stream, r))
+    if (public_read(c, stream, r) || witness_call(c, stream, r))
         return;
     if (!w->vd->open) {
         answer_error(w, id, stream, PL_FAIL(WITNESSES_AWAITED));
@@ -739,6 +675,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .keys = vd->keys,
                              .self = &vd->self,
                              .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
+                             .host_readable = pl_tee_self(vd->tee)->host_readable,
                              .secrets = &w->secrets};
     enlist(w, w);
     *out = w;

@@ -41,7 +41,7 @@ enum {
     QUOTE_TIMEOUT_MS = 10000,
     VERDICTS = 1024,
     ROOT_ARENA_BYTES = 64 * 1024 + PL_SHARE_MAX,
-    WORKER_ARENA_BYTES = 256 * 1024,
+    WORKER_ARENA_BYTES = PL_TURN_SECRETS,
     UPKEEP_MS = 1000,
     LAPSE_MS = 10000,
     REFUSALS_MS = 60000,
@@ -350,5 +350,15 @@ void vaultd_put_away(struct vaultd *vd); /* archive.c */
 void upkeep(struct vaultd *vd);
 void upkeep_end(struct vaultd *vd);
 void vaultd_metrics(void *arg, struct pl_wr *w);
+
+/* ---- public.c ------------------------------------------------------------------------------- */
+
+struct public_page {
+    const char *path;
+    pl_err (*read)(struct worker *w, struct pl_wr *body);
+    bool signs; /* so each request is charged to its address */
+};
+/* NULL if no public page has this path. */
+const struct public_page *public_page_at(struct pl_span path);
 
 #endif

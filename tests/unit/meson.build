@@ -29,6 +29,7 @@ unit_tests = {
   'passkey': [],
   'vault': [],
   'approval': [],
+  'typed': [],
   'vault_state': [],
   'vault_backup': [],
   'courier': [],

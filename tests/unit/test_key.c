@@ -31,12 +31,12 @@ TEST(only_export_of_shares_is_a_use_that_releases)
     }
 }
 
-TEST(types_of_later_builds_are_refused_by_name)
+TEST(unknown_types_are_refused_by_name)
 {
     enum pl_key_type t;
     CHECK_OK(pl_key_type_parse(&t, PL_LIT("raw_share")));
     CHECK(t == PL_KEY_RAW_SHARE);
-    CHECK_ERR(pl_key_type_parse(&t, PL_LIT("ed25519")), KEY_TYPE_BUILD);
+    CHECK_OK(pl_key_type_parse(&t, PL_LIT("ed25519")));
     CHECK_ERR(pl_key_type_parse(&t, PL_LIT("rsa")), KEY_TYPE);
     CHECK(t == PL_KEY_NONE);
 }

@@ -15,9 +15,14 @@ static const char *const key_routes[][3] = {
 };
 
 /* A body of the right form: what has none is told to everybody. */
-static const char *body_of(const char *request)
+static const char *body_of(const char *route, const char *request)
 {
+    if (strcmp(request, "use") == 0)
+        return strstr(route, "verify")   ? "{\"data\":\"\",\"signature\":\"\"}"
+               : strstr(route, "derive") ? "{\"path\":\"m\"}"
+                                         : "{\"data\":\"\"}";
     static const char *const bodies[][2] = {{"update", "{\"policy\":{}}"},
+                                            {"batch", "{\"items\":[{\"data\":\"\"}]}"},
                                             {"stage", "{\"document\":{}}"},
                                             {"retire", "{\"profile\":\"v1\"}"},
                                             {"explain", "{\"op\":\"export\"}"}};
@@ -32,7 +37,7 @@ static bool key_call(size_t i, const struct pl_peer *peer, const char *path, pl_
 {
     const char *full = world_route(path, key_routes[i][1]);
     if (full)
-        *out = world_call(&w, peer, key_routes[i][0], full, body_of(key_routes[i][2]), NULL);
+        *out = world_call(&w, peer, key_routes[i][0], full, body_of(full, key_routes[i][2]), NULL);
     return full != NULL;
 }
 

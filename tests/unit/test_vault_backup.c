@@ -111,6 +111,37 @@ static void close_both(void)
     world_close(&old);
 }
 
+TEST(every_version_of_a_typed_key_comes_along)
+{
+    static char body[8192], tags[2][128];
+    char key[64];
+    open_old();
+    old.rules =
+        ",{\"id\":\"use\",\"allow\":[\"mac\",\"rotate\"],\"to\":[\"owner/*\"]}" RECOVERABLE("true");
+    snprintf(body, sizeof(body), "{\"policy\":%s,\"type\":\"hmac_sha256\"}", world_policy(&old, 5));
+    CHECK_OK(world_call(&old, &owner, "POST", "/v1/keys", body, NULL));
+    snprintf(key, sizeof(key), "%s", world_path(&old, ""));
+    CHECK_OK(ask(&old, &owner, key, "/activate"));
+    CHECK_OK(ask(&old, &owner, key, "/rotate"));
+    for (int moved = 0; moved < 2; moved++) {
+        struct world *w = moved ? &new : &old;
+        for (int i = 0; i < 2; i++) {
+            snprintf(body, sizeof(body), "{\"data\":\"\",\"version\":%d}", i + 1);
+            CHECK_OK(world_call(w, &owner, "POST", world_join(key, "/mac"), body, NULL));
+            if (!moved)
+                memcpy(tags[i], w->body.p, 52); /* {"data":"TAG */
+            CHECK(memcmp(tags[i], w->body.p, 52) == 0);
+        }
+        if (moved)
+            break;
+        open_new("pleiad", NAMED, old.entries);
+        CHECK_OK(restore(old.entries));
+        CHECK_OK(ask(&new, &owner, key, "/unfreeze"));
+    }
+    comes_back();
+    close_both();
+}
+
 TEST(what_may_be_in_backups_comes_frozen_with_its_quotas)
 {
     open_old();

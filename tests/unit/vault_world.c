@@ -291,6 +291,15 @@ pl_err world_call(struct world *w, const struct pl_peer *peer, const char *metho
     w->body.n = 0;
     pl_turn_begin(v, w->turn, &call, peer);
     pl_err e = run(w, v, &env);
+    struct pl_wr follow_up PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TURN_SECRETS);
+    if (e == PL_OK && pl_turn_follow_up(w->turn, &call)) {
+        pl_wr_bytes(&follow_up, pl_wr_span(&w->body));
+        call.body = pl_wr_span(&follow_up);
+        w->body.n = 0;
+        pl_turn_end(v, w->turn);
+        pl_turn_begin(v, w->turn, &call, peer);
+        e = run(w, v, &env);
+    }
     w->told = (struct pl_told){.code = PL_E_OK, .pointer = "", .detail = ""};
     if (e != PL_OK) {
         w->told = pl_turn_problem(w->turn, e);
@@ -463,6 +472,8 @@ const char *world_route(const char *path, const char *route)
     const char *tail = strstr(route, "{handle}");
     if (!tail)
         return NULL;
+    if (strstr(tail, "{operation}"))
+        tail = "{handle}/batch/mac";
     const char *brace = strstr(tail += strlen("{handle}"), "{id}");
     snprintf(out, sizeof(out), "%s%.*s%s%s", path, brace ? (int)(brace - tail) : 64, tail,
              brace ? id : "", brace ? brace + strlen("{id}") : "");

@@ -1,0 +1,143 @@
+/* Operations on typed keys, one file for each family. The request pipeline in core/vault calls
+ * them; it alone decides, logs and issues permits.
+ *
+ * The last five columns of key/op.def connect an operation to the pipeline:
+ *
+ *     method, path  its route below /v1/keys/{handle}/
+ *     entry         the kind of log entry that records it
+ *     reader        read_NAME() in prepare.c; for a use, the `struct use_kind` pl_use_NAME
+ *     finisher      finish_NAME() in finish.c
+ *
+ * A new use therefore needs one row there and one `struct use_kind` in this folder.
+ */
+#ifndef PL_VAULT_OPS_OPS_H
+#define PL_VAULT_OPS_OPS_H
+
+#include "key/type.h"
+#include "vault/internal.h"
+
+enum {
+    WRAP_BYTES_MAX = 64 * 1024,
+    TICKET_S = 600,
+    IMPORT_KEY_S = 7 * 86400,
+    VERIFY_TRIES = 4096, /* key versions that one request may try when its items name none */
+};
+#define WRAPS_MAX (UINT64_C(1) << 32) /* with random IVs under one key: SP 800-38D, section 8.3 */
+
+/* ---- random.c ------------------------------------------------------------------------------- */
+
+/* Secret bytes for this request, independent for each label and of the public handle. */
+PL_CHECKED pl_err pl_random_secret(uint8_t *out, size_t n, const struct pl_env *env,
+                                   const char *label);
+/* At most 32 bytes that may become public, such as an IV; independent for each counter. */
+PL_CHECKED pl_err pl_random_public(uint8_t *out, size_t n, const struct pl_env *env,
+                                   uint64_t counter);
+
+/* ---- use.c: what all uses have in common ---------------------------------------------------- */
+
+/* The members of the message `use`. */
+enum use_member {
+    USE_CONTEXT = 1 << 0,
+    USE_DATA = 1 << 1,
+    USE_DIGEST = 1 << 2,
+    USE_IV = 1 << 3,
+    USE_KEEP = 1 << 4,
+    USE_KEK_STATEMENTS = 1 << 5,
+    USE_PATH = 1 << 6,
+    USE_RAW = 1 << 7,
+    USE_SCHEME = 1 << 8,
+    USE_SIGNATURE = 1 << 9,
+    USE_STATEMENTS = 1 << 10,
+    USE_VERSION = 1 << 11,
+};
+
+/* A key while a permit is being used. */
+struct use_run {
+    const struct pl_turn *turn;
+    const struct pl_env *env;
+    const struct record *record;
+    struct pl_open_key *key; /* in the locked arena, as is `secret` */
+    uint8_t *secret;
+    uint32_t version; /* the one that is open; 0: none */
+    size_t item;      /* position in the batch */
+    unsigned tries;
+};
+
+struct use_kind {
+    unsigned takes, needs; /* sets of use_member */
+    bool logs_input;       /* the entry holds the digest of the input */
+    /* Optional: checks that do not depend on the key. */
+    pl_err (*check)(const struct pl_api_use *item);
+    /* Optional: the version that an item names otherwise than by `version`. */
+    pl_err (*version)(uint32_t *out, const struct record *r, const struct pl_api_use *item);
+    /* The item's version is open. What `out` points to is taken from the arena. */
+    pl_err (*run)(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out);
+};
+extern const struct use_kind pl_use_sign, pl_use_verify, pl_use_wrap, pl_use_unwrap, pl_use_mac,
+    pl_use_mac_verify, pl_use_derive;
+
+/* Reads the items into t->use, and returns the statements that came with them. */
+PL_CHECKED pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements,
+                               struct pl_api_in *in);
+/* Computes what statements must cover. It does not look at the key. */
+PL_CHECKED pl_err pl_bind_uses(struct pl_turn *t, const struct pl_env *env);
+/* For a principal: chooses each item's version. An error is for t->unfit. */
+PL_CHECKED pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env);
+PL_CHECKED pl_err pl_finish_uses(const struct pl_turn *t, const struct pl_env *env,
+                                 const struct permit *p, struct pl_wr *body);
+/* Exports one version of a typed key. */
+PL_CHECKED pl_err pl_finish_typed_export(const struct pl_turn *t, const struct pl_env *env,
+                                         const struct permit *p, struct pl_wr *body);
+/* KEY_VERSION or KEY_VERSION_RETIRED unless this version can be used. */
+PL_CHECKED pl_err pl_check_key_version(const struct record *r, uint64_t version);
+
+/* n bytes of the arena, until the item's result is written; *out_span covers them. */
+uint8_t *pl_use_output(struct use_run *u, struct pl_span *out_span, size_t n);
+/* Sets out->valid by `check`, which returns `mismatch` for a wrong signature or tag. An item that
+ * names no version is tried with each one that is not retired, newest first. */
+PL_CHECKED pl_err pl_use_any_version(
+    struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out,
+    pl_err (*check)(struct use_run *u, const struct pl_api_use *item), enum pl_code mismatch);
+
+/* ---- wrap.c --------------------------------------------------------------------------------- */
+
+/* For a wrapped_blob: writes the body of the request to its key-encryption key. */
+PL_CHECKED pl_err pl_finish_stored_blob(const struct pl_turn *t, const struct pl_env *env,
+                                        const struct record *r, struct pl_wr *body);
+
+/* ---- ticket.c: material that one request computes and a later create stores ------------------ */
+
+struct ticket {
+    enum pl_key_type type;
+    struct pl_span secret, pub;
+    /* Filled by pl_ticket_open(): */
+    uint8_t parent[PL_HANDLE_BYTES], policy_sha256[32];
+    bool exportable, fault_check;
+    struct spent spent;
+};
+/* Seals type, secret and pub for this client into out->ticket. The key in use is the parent. */
+PL_CHECKED pl_err pl_ticket_seal(struct use_run *u, struct pl_api_used *out,
+                                 const struct ticket *ticket);
+/* TICKET unless this vault made it for this client and it is still valid. Spans lie in the arena.
+ */
+PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
+                                 const struct pl_env *env, struct pl_span sealed);
+
+/* ---- import.c ------------------------------------------------------------------------------- */
+
+/* Opens m->import, for a key with the policy t->policy. *out_spent makes it single-use. */
+PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_spent,
+                                 const struct pl_turn *t, const struct pl_env *env,
+                                 const struct pl_api_create *m);
+
+/* ---- create.c: new keys and new versions ---------------------------------------------------- */
+
+/* Generates, imports or redeems the first version, and seals it into t->sealed. */
+PL_CHECKED pl_err pl_prepare_typed_key(struct pl_turn *t, const struct pl_env *env,
+                                       const struct pl_api_create *m);
+/* Under the mutex: the source of the material may still be used. */
+PL_CHECKED pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t);
+/* For a principal. An error is for t->unfit. */
+PL_CHECKED pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env);
+
+#endif

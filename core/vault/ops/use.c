@@ -1,0 +1,273 @@
+/* What all uses of a typed key have in common: reading their items, choosing the key version, and
+ * running them under a permit. */
+#include "policy/params.h"
+#include "vault/ops/ops.h"
+
+#include <string.h>
+
+#define KIND_USE(name, reader) [PL_OP_##name] = &pl_use_##reader,
+#define KIND_NOTHING(name, reader)
+#define KIND_CREATION(name, reader)
+#define KIND_DOCUMENT(name, reader)
+#define KIND_VERSION(name, reader)
+static const struct use_kind *const kinds[PL_OP_COUNT] = {
+#define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
+              method, path, entry, reader, finisher)                                               \
+    KIND_##binds(name, reader)
+#include "key/op.def"
+#undef PL_OP
+};
+
+/* ---- Reading -------------------------------------------------------------------------------- */
+
+/* In the order of enum use_member. */
+static const char *const member_names[] = {"context", "data",           "digest",     "iv",
+                                           "keep",    "kek_statements", "path",       "raw",
+                                           "scheme",  "signature",      "statements", "version"};
+
+static unsigned members_of(const struct pl_api_use *u)
+{
+    const bool has[] = {u->has_context, u->has_data,           u->has_digest,     u->has_iv,
+                        u->has_keep,    u->has_kek_statements, u->has_path,       u->has_raw,
+                        u->has_scheme,  u->has_signature,      u->has_statements, u->has_version};
+    unsigned set = 0;
+    for (unsigned i = 0; i < sizeof(has) / sizeof(*has); i++)
+        set |= (unsigned)has[i] << i;
+    return set;
+}
+
+static void point_at(const struct pl_turn *t, char *pointer, size_t item, unsigned members)
+{
+    struct pl_wr w = pl_wr_fixed(pointer, PL_JSON_POINTER_MAX - 1);
+    if (t->call.batch) {
+        pl_wr_str(&w, "/items/");
+        pl_wr_decimal(&w, item);
+    }
+    if (members) {
+        pl_wr_u8(&w, '/');
+        pl_wr_str(&w, member_names[__builtin_ctz(members)]);
+    }
+    pointer[w.n] = 0;
+}
+
+static pl_err check_item(const struct pl_turn *t, size_t i, char *pointer)
+{
+    const struct use_kind *kind = kinds[t->call.op];
+    const struct pl_api_use *item = &t->use.item[i];
+    const unsigned single = USE_KEEP | USE_KEK_STATEMENTS | USE_STATEMENTS;
+    const unsigned takes = t->call.batch ? kind->takes & ~single : kind->takes | USE_STATEMENTS;
+    const unsigned has = members_of(item), extra = has & ~takes, missing = kind->needs & ~has;
+    pl_err e = extra         ? PL_FAIL(USE_MEMBER)
+               : missing     ? PL_FAIL(JSON_MISSING)
+               : kind->check ? kind->check(item)
+                             : PL_OK;
+    if (e != PL_OK)
+        point_at(t, pointer, i, extra ? extra : missing);
+    return e;
+}
+
+static pl_err read_items(struct pl_turn *t, struct pl_spans *out_statements, struct pl_api_in *in)
+{
+    if (t->call.batch) {
+        struct pl_api_batch batch;
+        PL_TRY(pl_api_read_batch(&batch, in));
+        PL_REQUIRE(batch.items.n > 0, JSON_LENGTH);
+        t->use.item = batch.items.v;
+        t->use.items = batch.items.n;
+        *out_statements = batch.statements;
+        return PL_OK;
+    }
+    struct pl_api_use *one = (void *)pl_arena_take(in->scratch, sizeof(*one));
+    PL_REQUIRE(one, NO_MEMORY);
+    if (in->body.n)
+        PL_TRY(pl_api_read_use(one, in));
+    t->use.item = one;
+    t->use.items = 1;
+    *out_statements = one->statements;
+    return PL_OK;
+}
+
+pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements, struct pl_api_in *in)
+{
+    PL_TRY(read_items(t, out_statements, in));
+    for (size_t i = 0; i < t->use.items; i++)
+        PL_TRY(check_item(t, i, in->pointer));
+    t->use.state = (void *)pl_arena_take(in->scratch, t->use.items * sizeof(*t->use.state));
+    PL_REQUIRE(t->use.state, NO_MEMORY);
+    return PL_OK;
+}
+
+/* The caller of a wrapped_blob does not have its ciphertext, so statements for its key-encryption
+ * key cover the blob's handle instead. No blob is as short as a handle. */
+pl_err pl_bind_uses(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct pl_api_use stored = {.has_data = true, .data = PL_ARR(t->call.via)};
+    if (t->statements == 0)
+        return PL_OK;
+    return pl_params_of_use(env->crypto, &t->act.params, t->call.has_via ? &stored : t->use.item,
+                            t->use.items);
+}
+
+/* ---- Choosing versions ---------------------------------------------------------------------- */
+
+pl_err pl_check_key_version(const struct record *r, uint64_t version)
+{
+    PL_REQUIRE(version >= 1 && version <= r->birth.typed.versions, KEY_VERSION);
+    PL_REQUIRE(version >= r->birth.typed.min_version, KEY_VERSION_RETIRED);
+    return PL_OK;
+}
+
+static pl_err choose_version(uint32_t *out, const struct pl_turn *t, const struct pl_api_use *item)
+{
+    const struct use_kind *kind = kinds[t->call.op];
+    *out = item->has_version ? (uint32_t)item->version : t->record->birth.typed.versions;
+    if (kind->version)
+        PL_TRY(kind->version(out, t->record, item));
+    return pl_check_key_version(t->record, *out);
+}
+
+pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct use_kind *kind = kinds[t->call.op];
+    const bool stored = t->record->birth.type == PL_KEY_WRAPPED_BLOB;
+    PL_REQUIRE(!stored || !(t->call.batch || t->call.has_via), KEY_TYPE_OP);
+    for (size_t i = 0; i < t->use.items; i++) {
+        struct use_state *s = &t->use.state[i];
+        s->error = choose_version(&s->logged.version, t, &t->use.item[i]);
+        s->logged.version = s->error == PL_OK ? s->logged.version : 0;
+        s->logged.has_input = kind->logs_input;
+        if (kind->logs_input)
+            PL_TRY(pl_use_input_sha256(env->crypto, s->logged.input, &t->use.item[i]));
+    }
+    return t->call.batch ? PL_OK : t->use.state[0].error;
+}
+
+/* ---- Running -------------------------------------------------------------------------------- */
+
+static pl_err begin_run(struct use_run *u, const struct pl_turn *t, const struct pl_env *env,
+                        const struct permit *p)
+{
+    *u = (struct use_run){.turn = t, .env = env, .record = p->record};
+    u->key = (void *)pl_arena_take(env->secrets, sizeof(*u->key));
+    u->secret = pl_arena_take(env->secrets, PL_KEY_SECRET_MAX);
+    PL_REQUIRE(u->key && u->secret, NO_MEMORY);
+    return PL_OK;
+}
+
+static void close_version(struct use_run *u)
+{
+    if (u->version)
+        pl_type_close(u->key);
+    u->version = 0;
+}
+
+static pl_err open_version(struct use_run *u, uint32_t number)
+{
+    const struct record *r = u->record;
+    const struct version_seal at = {u->env->crypto, u->env->keys, r->handle};
+    struct key_version v;
+    if (u->version == number)
+        return PL_OK;
+    close_version(u);
+    PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), number));
+    const size_t n = pl_version_secret_bytes(&v);
+    PL_REQUIRE(n <= PL_KEY_SECRET_MAX, BUG);
+    PL_TRY(pl_version_open(u->secret, &at, &v));
+    pl_type_open(u->key, u->env->crypto, r->birth.type, pl_span(u->secret, n), v.pub);
+    u->version = number;
+    return PL_OK;
+}
+
+uint8_t *pl_use_output(struct use_run *u, struct pl_span *out_span, size_t n)
+{
+    uint8_t *p = pl_arena_take(u->env->secrets, n + 1);
+    *out_span = pl_span(p, p ? n : 0);
+    return p;
+}
+
+pl_err pl_use_any_version(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out,
+                          pl_err (*check)(struct use_run *u, const struct pl_api_use *item),
+                          enum pl_code mismatch)
+{
+    const uint32_t oldest = item->has_version ? u->version : u->record->birth.typed.min_version;
+    pl_err e = check(u, item);
+    while (pl_err_code(e) == mismatch && u->version > oldest) {
+        PL_REQUIRE(++u->tries <= VERIFY_TRIES, USE_TRIES);
+        PL_TRY(open_version(u, u->version - 1));
+        e = check(u, item);
+    }
+    out->has_valid = true;
+    out->valid = e == PL_OK;
+    out->has_version = out->valid;
+    out->version = u->version;
+    return pl_err_code(e) == mismatch ? PL_OK : e;
+}
+
+static pl_err run_item(struct use_run *u, struct pl_api_used *out)
+{
+    const struct use_state *s = &u->turn->use.state[u->item];
+    PL_TRY(s->error);
+    PL_TRY(open_version(u, s->logged.version));
+    out->has_version = true;
+    out->version = u->version;
+    return kinds[u->turn->call.op]->run(u, &u->turn->use.item[u->item], out);
+}
+
+/* In a batch a failure is that item's result; otherwise it is the request's. */
+static pl_err write_item(struct use_run *u, const struct permit *p, struct pl_wr *body)
+{
+    const struct pl_turn *t = u->turn;
+    const bool allowed = u->item < p->items;
+    const size_t mark = pl_arena_mark(u->env->secrets);
+    struct pl_api_used m = {.has_index = false};
+    char code[PL_CODE_TEXT];
+    pl_err e = allowed ? run_item(u, &m) : t->use.refusal;
+    if (e != PL_OK && t->call.batch) {
+        pl_api_code(code, pl_err_code(e));
+        m = (struct pl_api_used){.has_error = true, .error = code};
+        e = PL_OK;
+    }
+    m.has_index = allowed;
+    m.index = t->use.state[u->item].index;
+    if (e == PL_OK)
+        e = pl_api_write_used(body, &m);
+    pl_arena_release(u->env->secrets, mark);
+    return e;
+}
+
+pl_err pl_finish_uses(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
+                      struct pl_wr *body)
+{
+    struct use_run u;
+    pl_err e = PL_OK;
+    PL_TRY(begin_run(&u, t, env, p));
+    pl_wr_str(body, t->call.batch ? "{\"items\":[" : "");
+    for (; e == PL_OK && u.item < t->use.items; u.item++) {
+        pl_wr_str(body, u.item ? "," : "");
+        e = write_item(&u, p, body);
+    }
+    close_version(&u);
+    PL_TRY(e);
+    pl_wr_str(body, t->call.batch ? "]}" : "");
+    return pl_wr_end(body);
+}
+
+pl_err pl_finish_typed_export(const struct pl_turn *t, const struct pl_env *env,
+                              const struct permit *p, struct pl_wr *body)
+{
+    struct use_run u;
+    PL_TRY(begin_run(&u, t, env, p));
+    uint8_t *room = pl_arena_take(env->secrets, PL_KEY_SECRET_MAX);
+    PL_REQUIRE(room && p->record->birth.typed.exportable, BUG);
+    struct pl_wr raw = pl_wr_fixed(room, PL_KEY_SECRET_MAX);
+    PL_TRY(open_version(&u, t->change.use.version));
+    pl_err e = pl_type_export(u.key, &raw);
+    close_version(&u);
+    PL_TRY(e);
+    return pl_api_write_used(body, &(struct pl_api_used){.has_data = true,
+                                                         .data = pl_wr_span(&raw),
+                                                         .has_index = true,
+                                                         .index = p->index,
+                                                         .has_version = true,
+                                                         .version = t->change.use.version});
+}

@@ -1,0 +1,134 @@
+/* wrap and unwrap, and the wrapped_blob: a blob that the vault stores under a policy of its own.
+ * Its public bytes are the handle of its key-encryption key, and its secret is the blob and the
+ * context as vectors. */
+#include "vault/ops/ops.h"
+
+#include <string.h>
+
+static struct pl_blob_binding binding_of(const struct use_run *u, const struct pl_api_use *item)
+{
+    return (struct pl_blob_binding){u->record->birth.key_id, u->version, item->context};
+}
+
+static pl_err check_wrap(const struct pl_api_use *item)
+{
+    PL_REQUIRE(item->data.n <= WRAP_BYTES_MAX, USE_TOO_LONG);
+    return PL_OK;
+}
+
+static pl_err wrap(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct pl_blob_binding binding = binding_of(u, item);
+    const size_t n = item->data.n + (item->raw ? PL_GCM_TAG_BYTES : PL_BLOB_OVERHEAD);
+    uint8_t *sealed = pl_use_output(u, &out->data, n);
+    PL_REQUIRE(sealed, NO_MEMORY);
+    PL_TRY(pl_random_public(out->iv, sizeof(out->iv), u->env, u->item));
+    out->has_data = true;
+    out->has_iv = item->raw;
+    return item->raw ? pl_type_wrap_raw(u->key, sealed, out->iv, item->context, item->data)
+                     : pl_type_wrap(u->key, sealed, &binding, out->iv, item->data);
+}
+
+static pl_err check_unwrap(const struct pl_api_use *item)
+{
+    PL_REQUIRE(item->data.n <= WRAP_BYTES_MAX + PL_BLOB_OVERHEAD, USE_TOO_LONG);
+    if (!item->has_keep)
+        return PL_OK;
+    PL_REQUIRE(!item->has_iv, USE_MEMBER);
+    PL_REQUIRE(pl_key_type_of(pl_span_str(item->keep)) == PL_KEY_WRAPPED_BLOB, JSON_VALUE);
+    return PL_OK;
+}
+
+static pl_err unwrap_version(uint32_t *out, const struct record *r, const struct pl_api_use *item)
+{
+    if (r->birth.type == PL_KEY_WRAPPED_BLOB) {
+        PL_REQUIRE(!item->has_data && !item->has_context && !item->has_iv && !item->has_keep,
+                   USE_MEMBER);
+        return PL_OK;
+    }
+    PL_REQUIRE(!item->has_kek_statements, USE_MEMBER);
+    if (item->has_iv)
+        return PL_OK;
+    PL_TRY(pl_blob_version(out, item->data));
+    PL_REQUIRE(!item->has_version || item->version == *out, KEY_VERSION);
+    return PL_OK;
+}
+
+/* The blob has been opened, so it is valid; its plaintext is not returned. */
+static pl_err keep_blob(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const size_t n = 4 + item->data.n + 4 + item->context.n;
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(n);
+    pl_wr_vec(&w, item->data);
+    pl_wr_vec(&w, item->context);
+    PL_TRY(pl_wr_end(&w));
+    return pl_ticket_seal(u, out,
+                          &(struct ticket){.type = PL_KEY_WRAPPED_BLOB,
+                                           .secret = pl_wr_span(&w),
+                                           .pub = PL_ARR(u->record->handle)});
+}
+
+static pl_err unwrap(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct pl_blob_binding binding = binding_of(u, item);
+    const size_t overhead = item->has_iv ? PL_GCM_TAG_BYTES : PL_BLOB_OVERHEAD;
+    PL_REQUIRE(item->data.n >= overhead, BLOB_FORMAT);
+    uint8_t *plain = pl_use_output(u, &out->data, item->data.n - overhead);
+    PL_REQUIRE(plain, NO_MEMORY);
+    PL_TRY(item->has_iv ? pl_type_unwrap_raw(u->key, plain, item->iv, item->context, item->data)
+                        : pl_type_unwrap(u->key, plain, &binding, item->data));
+    out->has_data = !item->has_keep;
+    return item->has_keep ? keep_blob(u, item, out) : PL_OK;
+}
+
+pl_err pl_finish_stored_blob(const struct pl_turn *t, const struct pl_env *env,
+                             const struct record *r, struct pl_wr *body)
+{
+    const struct version_seal at = {env->crypto, env->keys, r->handle};
+    struct key_version v;
+    PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), 1));
+    const size_t n = pl_version_secret_bytes(&v);
+    uint8_t *stored = pl_arena_take(env->secrets, n);
+    PL_REQUIRE(stored, NO_MEMORY);
+    PL_TRY(pl_version_open(stored, &at, &v));
+    struct pl_rd in = pl_rd(pl_span(stored, n));
+    struct pl_api_use m = {.has_context = true,
+                           .has_data = true,
+                           .has_statements = t->use.item->has_kek_statements,
+                           .statements = t->use.item->kek_statements};
+    m.data = pl_rd_vec(&in, n);
+    m.context = pl_rd_vec(&in, n);
+    PL_TRY(pl_rd_end(&in));
+    return pl_api_write_use(body, &m);
+}
+
+bool pl_turn_follow_up(const struct pl_turn *t, struct pl_call *out)
+{
+    const struct record *r = t->record;
+    struct key_version v;
+    if (t->call.op != PL_OP_UNWRAP || !r || r->birth.type != PL_KEY_WRAPPED_BLOB ||
+        pl_version_find(&v, pl_span(r->sealed, r->sealed_n), 1) != PL_OK ||
+        v.pub.n != PL_HANDLE_BYTES)
+        return false;
+    *out = (struct pl_call){.op = PL_OP_UNWRAP,
+                            .has_handle = true,
+                            .authorization = t->call.authorization,
+                            .has_via = true};
+    memcpy(out->handle, v.pub.p, PL_HANDLE_BYTES);
+    memcpy(out->via, t->call.handle, PL_HANDLE_BYTES);
+    return true;
+}
+
+const struct use_kind pl_use_wrap = {
+    .takes = USE_CONTEXT | USE_DATA | USE_RAW,
+    .needs = USE_DATA,
+    .check = check_wrap,
+    .run = wrap,
+};
+
+const struct use_kind pl_use_unwrap = {
+    .takes = USE_CONTEXT | USE_DATA | USE_IV | USE_KEEP | USE_KEK_STATEMENTS | USE_VERSION,
+    .check = check_unwrap,
+    .version = unwrap_version,
+    .run = unwrap,
+};

@@ -1,0 +1,114 @@
+/* What anybody may read: the vault's status, identity, evidence, import key and schema. */
+#include "vaultd.h"
+
+#include "api/api.h"
+
+#include <string.h>
+
+static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struct pl_api_status *m)
+{
+    const struct pl_tee_self *tee = pl_tee_self(vd->tee);
+    bool witnessed = vaultd_witnessed(vd);
+    struct pl_interval now = vaultd_now(vd);
+    bool locked = pl_store_state(vd->store) == PL_STORE_LOCKED || witnesses_away(vd) || !vd->open;
+    const struct pl_quorum quorum = vd->config ? vd->config->quorum : (struct pl_quorum){0};
+    *m = (struct pl_api_status){
+        .has_cosigned_size = vd->witnesses.running,
+        .cosigned_size = heads_size(vd),
+        .epoch = vd->epoch,
+        .labels = {vd->config ? vd->config->label : NULL, vd->config ? vd->config->labels : 0},
+        .log_size = heads_size(vd), /* more would tell when a share is released */
+        .memory = tee->host_readable ? PL_API_MEMORY_HOST_READABLE : PL_API_MEMORY_ENCRYPTED,
+        .has_now_earliest = now.earliest_s > 0,
+        .now_earliest = now.earliest_s,
+        .has_now_latest = !witnessed && now.latest_s < INT64_MAX, /* nobody proved one */
+        .now_latest = now.latest_s,
+        .has_sealed_at = true,
+        .sealed_at = vd->root->log[0].made_s,
+        .sim = strncmp(tee->tee, "sim", 3) == 0,
+        .state = !s->born      ? PL_API_VAULT_UNBORN
+                 : locked      ? PL_API_VAULT_LOCKED
+                 : s->draining ? PL_API_VAULT_DRAINING
+                               : PL_API_VAULT_SERVING,
+        .tee = tee->tee,
+        .time = witnessed ? PL_API_TIME_WITNESSED : PL_API_TIME_HOST,
+        .has_unlock = true,
+        .unlock = PL_API_UNLOCK_SEAL,
+        .version = PL_VERSION,
+        .has_witnesses = quorum.n > 0,
+        .witnesses = quorum.n,
+        .has_witnesses_lying = quorum.n > 0,
+        .witnesses_lying = quorum.f,
+        .has_witnesses_needed = quorum.n > 0,
+        .witnesses_needed = quorum.w,
+    };
+    memcpy(m->config_root, s->config_root, sizeof(m->config_root));
+    memcpy(m->vault_id, vd->self.vault_id, sizeof(m->vault_id));
+}
+
+static pl_err read_status(struct worker *w, struct pl_wr *body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_vault_status s;
+    struct pl_api_status m;
+    pthread_mutex_lock(&vd->mutex);
+    pl_vault_status(vd->vault, &s);
+    pthread_mutex_unlock(&vd->mutex);
+    put_status(vd, &s, &m);
+    return pl_api_write_status(body, &m);
+}
+
+static pl_err read_identity(struct worker *w, struct pl_wr *body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_api_identity m = {.key_list = pl_wr_span(&vd->key_list)};
+    memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
+    return pl_api_write_identity(body, &m);
+}
+
+static pl_err read_attestation(struct worker *w, struct pl_wr *body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_api_attestation m = {0};
+    memcpy(m.vault_id, vd->self.vault_id, sizeof(m.vault_id));
+    pthread_mutex_lock(&vd->quote_mutex);
+    m.certificate = pl_wr_span(&vd->leaf.der);
+    pl_err e = pl_api_write_attestation(body, &m);
+    pthread_mutex_unlock(&vd->quote_mutex);
+    return e;
+}
+
+static pl_err read_openapi(struct worker *w, struct pl_wr *body)
+{
+    (void)w;
+    pl_wr_bytes(body, vaultd_openapi());
+    return pl_wr_end(body);
+}
+
+static pl_err read_import_key(struct worker *w, struct pl_wr *body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    w->env.now = vaultd_now(vd);
+    PL_TRY(pl_import_key(&key, &w->env));
+    struct pl_api_import_offer m = {.import_key = pl_wr_span(&key),
+                                    .key_list = pl_wr_span(&vd->key_list)};
+    pthread_mutex_lock(&vd->quote_mutex);
+    m.certificate = pl_wr_span(&vd->leaf.der);
+    pl_err e = pl_api_write_import_offer(body, &m);
+    pthread_mutex_unlock(&vd->quote_mutex);
+    return e;
+}
+
+const struct public_page *public_page_at(struct pl_span path)
+{
+    static const struct public_page pages[] = {
+        {"/v1/status", read_status, false},           {"/v1/identity", read_identity, false},
+        {"/v1/attestation", read_attestation, false}, {"/v1/import-key", read_import_key, true},
+        {"/v1/openapi.json", read_openapi, false},
+    };
+    for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
+        if (pl_span_is(path, pages[i].path))
+            return &pages[i];
+    return NULL;
+}
