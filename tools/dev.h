@@ -61,6 +61,9 @@ bool tool_dev_is_starting(const struct dev *d, unsigned i);
 /* For a vault that is not running: DEV_START if this command started it and it ended for any reason
  * other than a change of configuration. */
 PL_CHECKED pl_err tool_dev_may_restart(struct dev *d, unsigned i);
+/* For a request to the registry that failed with e: DEV_START if this command started the registry
+ * and it has ended, else e. */
+PL_CHECKED pl_err tool_dev_registry_failed(struct dev *d, const char *log, pl_err e);
 /* Stop one process, or all of the folder, and add to *stopped how many were running. DEV_STOP. */
 PL_CHECKED pl_err tool_dev_stop(struct dev *d, enum tool_dev_kind kind, unsigned i,
                                 unsigned *stopped);

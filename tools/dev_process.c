@@ -139,6 +139,17 @@ pl_err tool_dev_may_restart(struct dev *d, unsigned i)
     return PL_FAIL(DEV_START);
 }
 
+pl_err tool_dev_registry_failed(struct dev *d, const char *log, pl_err e)
+{
+    char pid[PATH_MAX];
+    const struct tool_dev_process *p = &d->started[TOOL_DEV_REGISTRY][0];
+    tool_dev_pid(pid, d, "registry", 0);
+    if (p->proc.pid == 0 || tool_proc_find(pid).pid != 0)
+        return tool_dev_about(d, log, e);
+    explain(d, log, p->log_from, "the program ended without a message");
+    return PL_FAIL(DEV_START);
+}
+
 /* ---- stopping ---- */
 
 pl_err tool_dev_stop(struct dev *d, enum tool_dev_kind kind, unsigned i, unsigned *stopped)

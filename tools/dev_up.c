@@ -387,7 +387,9 @@ static pl_err all_listed(struct dev *d)
     for (unsigned n = 0; n < d->n && pl_clock_mono_ms() < until;) {
         struct pl_registry_list l;
         tool_progress(d->t, "waiting for the registry", n, d->n);
-        PL_TRY(tool_dev_about(d, log, pl_registry_read(app, &o, &l)));
+        pl_err e = pl_registry_read(app, &o, &l);
+        if (e != PL_OK)
+            return tool_dev_registry_failed(d, log, e);
         n = listed(d, &l);
         pl_registry_free(&l);
         if (n == d->n)

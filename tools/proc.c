@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -167,32 +166,47 @@ pl_err tool_proc_stop(struct tool_proc p, const char *pid_file)
 
 /* ---- starting one ---- */
 
-static pl_err spawn(pid_t *out, const char *const *argv, int out_fd, int err_fd, int ready_fd)
+/* Becomes the program once a byte arrives on `gate`; ends if the gate closes without one. */
+static _Noreturn void child(const char *const *argv, int out_fd, int err_fd, int ready_fd, int gate)
 {
-    posix_spawn_file_actions_t acts;
-    posix_spawnattr_t attr;
+    char byte;
     sigset_t none;
-    PL_REQUIRE(posix_spawn_file_actions_init(&acts) == 0, NO_MEMORY);
-    if (posix_spawnattr_init(&attr) != 0) {
-        posix_spawn_file_actions_destroy(&acts);
-        return PL_FAIL(NO_MEMORY);
-    }
-    sigemptyset(&none);
-    bool ok =
-        posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK) == 0 &&
-        posix_spawnattr_setsigmask(&attr, &none) == 0 &&
-        posix_spawn_file_actions_addopen(&acts, 0, "/dev/null", O_RDONLY, 0) == 0 &&
-        posix_spawn_file_actions_adddup2(&acts, out_fd, 1) == 0 &&
-        posix_spawn_file_actions_adddup2(&acts, err_fd, 2) == 0 &&
-        (ready_fd < 0 || posix_spawn_file_actions_adddup2(&acts, ready_fd, TOOL_READY_FD) == 0);
     union {
         const char *const *from;
-        char *const *to; /* posix_spawn changes nothing in it */
+        char *const *to; /* execve changes nothing in it */
     } args = {.from = argv};
-    ok = ok && posix_spawn(out, argv[0], &acts, &attr, args.to, environ) == 0;
-    posix_spawnattr_destroy(&attr);
-    posix_spawn_file_actions_destroy(&acts);
-    PL_REQUIRE(ok, DEV_START);
+    sigemptyset(&none);
+    const int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (read(gate, &byte, 1) == 1 && setsid() >= 0 && sigprocmask(SIG_SETMASK, &none, NULL) == 0 &&
+        dup2(out_fd, 1) == 1 && dup2(err_fd, 2) == 2 && dup2(null, 0) == 0 &&
+        (ready_fd < 0 ||
+         (dup2(ready_fd, TOOL_READY_FD) >= 0 && fcntl(TOOL_READY_FD, F_SETFD, 0) == 0))) {
+        execve(argv[0], args.to, environ);
+        dprintf(2, "%s: %s\n", argv[0], strerrordesc_np(errno));
+    }
+    _exit(127);
+}
+
+/* The program runs only after its pid file is written (NULL: none). If this process is killed
+ * before that, nothing is left that `pleiad dev down` could not find. */
+static pl_err spawn(struct tool_proc *out, const struct tool_proc_start *how, int out_fd,
+                    int err_fd, int ready_fd)
+{
+    int ends[2];
+    PL_REQUIRE(pipe2(ends, O_CLOEXEC) == 0, DEV_START);
+    int gate PL_CLEANUP(close_fd) = ends[0];
+    int opener PL_CLEANUP(close_fd) = ends[1];
+    const pid_t pid = fork();
+    PL_REQUIRE(pid >= 0, DEV_START);
+    if (pid == 0) {
+        close(opener);
+        child(how->argv, out_fd, err_fd, ready_fd, gate);
+    }
+    const struct tool_proc p = {.pid = pid, .born = born(pid)};
+    if (how->pid_file)
+        PL_TRY(write_pid(how->pid_file, &p));
+    PL_REQUIRE(write(opener, "", 1) == 1, DEV_START);
+    *out = p;
     return PL_OK;
 }
 
@@ -269,20 +283,16 @@ static pl_err start(struct tool_proc *out, const struct tool_proc_start *how, in
         *watch = inotify_init1(IN_CLOEXEC);
         PL_REQUIRE(*watch >= 0 && inotify_add_watch(*watch, how->log, IN_MODIFY) >= 0, DEV_START);
     }
-    PL_TRY(spawn(&out->pid, how->argv, log_fd, log_fd, ready_fd));
-    out->born = born(out->pid);
+    PL_TRY(spawn(out, how, log_fd, log_fd, ready_fd));
     int pidfd PL_CLEANUP(close_fd) = pidfd_open(out->pid, 0);
     if (ready_fd >= 0)
         close(ready_fd); /* so that its end shows when the child ends */
-    pl_err e = how->pid_file ? write_pid(how->pid_file, out) : PL_OK;
-    if (e == PL_OK && (pidfd < 0 || !wait_ready(how, *watch, pidfd, from)))
-        e = PL_FAIL(DEV_START);
-    if (e == PL_OK)
+    if (pidfd >= 0 && wait_ready(how, *watch, pidfd, from))
         return PL_OK;
     if (tool_proc_stop(*out, how->pid_file) != PL_OK)
         return PL_FAIL(DEV_STOP);
     out->pid = 0;
-    return e;
+    return PL_FAIL(DEV_START);
 }
 
 pl_err tool_proc_run(struct tool_proc *out, const struct tool_proc_start *how)
@@ -298,15 +308,16 @@ pl_err tool_proc_run(struct tool_proc *out, const struct tool_proc_start *how)
 
 pl_err tool_proc_wait(const char *const *argv, const char *out, const char *log)
 {
-    pid_t pid = -1;
+    struct tool_proc p;
+    const struct tool_proc_start how = {.argv = argv};
     int status = -1;
     int log_fd PL_CLEANUP(close_fd) = -1;
     PL_TRY(open_log(&log_fd, log));
     int out_fd PL_CLEANUP(close_fd) =
         open(out ? out : "/dev/null", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     PL_REQUIRE(out_fd >= 0, FILE_ACCESS);
-    PL_TRY(spawn(&pid, argv, out_fd, log_fd, -1));
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+    PL_TRY(spawn(&p, &how, out_fd, log_fd, -1));
+    while (waitpid(p.pid, &status, 0) < 0 && errno == EINTR)
         ;
     PL_REQUIRE(WIFEXITED(status) && WEXITSTATUS(status) == 0, DEV_START);
     return PL_OK;

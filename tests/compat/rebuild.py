@@ -142,11 +142,26 @@ def failures():
     ok("not as a timeout, and nothing is left", b"in time" not in result.stderr and not processes(), result.stderr)
 
 
+def registry_ends():
+    """The script says that it is ready, and ends when the configuration is made."""
+    with open(path("registry"), "w") as f:
+        f.write("""#!/bin/sh
+echo '{"event":"ready"}'
+while [ ! -e second/config.json ]; do sleep 0.01; done
+echo 'out of luck'
+""")
+    os.chmod(path("registry"), 0o700)
+    result = a.run("dev", "up", "--dir", "second", "--vaults", "1", "--program", "registry=" + path("registry"))
+    ok("a registry that ends is reported",
+       result.returncode == 1 and b"registry.log: out of luck" in result.stderr, result.stderr)
+
+
 def test():
     while_running()
     outside_dev_up()
     interrupted()
     failures()
+    registry_ends()
 
 
 play(test, lambda: a.run("dev", "down"))
