@@ -79,30 +79,13 @@ struct pl_report_data pl_report_data_unchecked(void)
     return (struct pl_report_data){.unchecked = true};
 }
 
-/* Formats that are known by name but not verified here, so that a refusal can say which. */
-static enum pl_tee foreign(struct pl_span in)
-{
-    struct pl_rd r = pl_rd(in);
-    uint32_t first = pl_rd_le32(&r);
-    pl_rd_le32(&r);
-    if (r.bad)
-        return PL_TEE_NONE;
-    if (in.n >= 1184 && first >= 2 && first <= 5 && in.n % 1184 == 0)
-        return PL_TEE_SNP;
-    if (memcmp(in.p, "\x84\x44\xa1\x01\x38\x22", 6) == 0 ||
-        memcmp(in.p, "\xd2\x84\x44\xa1\x01\x38\x22", 7) == 0)
-        return PL_TEE_NITRO;
-    return memcmp(in.p, "\xff\x54\x43\x47", 4) == 0 ? PL_TEE_TPM : PL_TEE_NONE;
-}
-
 enum pl_tee pl_evidence_tee(struct pl_span evidence)
 {
     evidence = pl_runtime_split(evidence, NULL);
     for (unsigned t = PL_TEE_NONE + 1; t < PL_TEE_COUNT; t++)
         if (tees[t].ops && tees[t].ops->is_mine(evidence))
             return (enum pl_tee)t;
-    const enum pl_tee named = foreign(evidence);
-    return pl_tee_supported(named) ? PL_TEE_NONE : named;
+    return PL_TEE_NONE;
 }
 
 static pl_err find_tee(enum pl_tee *out, struct pl_span evidence)

@@ -172,7 +172,7 @@ bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_colla
 
 /* ---- Verification --------------------------------------------------------------------------- */
 
-enum { PL_CHAIN_CACHE_SLOTS = 16, PL_CHAIN_CACHE_BYTES = 192 };
+enum { PL_CHAIN_CACHE_SLOTS = 64, PL_CHAIN_CACHE_BYTES = 192 };
 /* Results of verifying certificate chains, keyed by a digest of all that they depend on. Zeroed:
  * empty. One thread at a time. Dates are checked at each use. */
 struct pl_chain_cache {

@@ -37,5 +37,18 @@ void pl_cache_put(struct pl_chain_cache *cache, const uint8_t key[static PL_SHA2
 
 /* Intel SGX Root CA; its key is the same in every chain Intel has issued. */
 extern const uint8_t pl_sgx_root_spki[PL_P256_SPKI_BYTES];
+/* The other vendors' roots. AMD's are whole certificates, with their keys at the same offset. */
+enum {
+    PL_AMD_ARK_BYTES = 1639,
+    PL_AMD_ARK_SPKI_AT = 372,
+    PL_AMD_ARK_SPKI_BYTES = 550,
+    PL_GOOGLE_VTPM_SPKI_BYTES = 550,
+    PL_AZURE_VTPM_SPKI_BYTES = 550,
+};
+extern const uint8_t pl_amd_ark_milan[PL_AMD_ARK_BYTES + 1], pl_amd_ark_genoa[PL_AMD_ARK_BYTES + 1],
+    pl_amd_ark_turin[PL_AMD_ARK_BYTES + 1];
+extern const uint8_t pl_aws_nitro_root_spki[PL_P384_SPKI_BYTES];
+extern const uint8_t pl_google_vtpm_root_spki[PL_GOOGLE_VTPM_SPKI_BYTES];
+extern const uint8_t pl_azure_vtpm_root_spki[PL_AZURE_VTPM_SPKI_BYTES];
 
 #endif

@@ -16,12 +16,14 @@ struct pl_path {
 PL_CHECKED pl_err pl_path_add(struct pl_path *path, struct pl_span der);
 
 /* Checks names, CA constraints, signatures and validity at v->now, up to a root that v->roots holds
- * for `tee`. The leaf must not be a CA; its key usage is left to the caller. *out_valid is the
- * period in which every certificate is valid. Signatures found in v->cache are not verified again;
- * everything else is. Errors: UNTRUSTED_ROOT, X509_*, CHAIN_*, EVIDENCE_TIME. */
-PL_CHECKED pl_err pl_path_verify(const struct pl_verifier *v, enum pl_tee tee,
-                                 const struct pl_path *path, const struct pl_root **out_root,
-                                 struct pl_period *out_valid);
+ * for `tee`. The leaf must not be a CA; its key usage is left to the caller. Sets the trust and the
+ * period of the claims, and the TCB status NotRated. Signatures found in v->cache are not verified
+ * again; everything else is. Errors: UNTRUSTED_ROOT, X509_*, CHAIN_*, EVIDENCE_TIME. */
+PL_CHECKED pl_err pl_path_claims(const struct pl_verifier *v, struct pl_claims *out,
+                                 enum pl_tee tee, const struct pl_path *path);
+/* Checks the signature of a root's CRL, parsed from `der`, through the cache. ROOT_CRL_SIG. */
+PL_CHECKED pl_err pl_crl_verify(const struct pl_verifier *v, const struct pl_crl *crl,
+                                struct pl_span der, struct pl_span root_spki);
 
 /* Appends the certificates of a file as concatenated DER. The file is DER, which zeros may follow,
  * or PEM with any text around its blocks. X509_FORMAT when it holds no certificate. */

@@ -10,12 +10,20 @@ static bool label_ok(const char *label)
            strspn(label, "abcdefghijklmnopqrstuvwxyz0123456789-._") == n;
 }
 
+#define ARK(der)  der + PL_AMD_ARK_SPKI_AT, PL_AMD_ARK_SPKI_BYTES
+#define KEY(spki) spki, sizeof(spki)
 static const struct pl_roots builtin = {
-    .n = 1,
-    .root = {{.tee = PL_TEE_SGX,
-              .trust = PL_TRUST_VENDOR,
-              .label = "intel-sgx-root-ca",
-              .spki = {pl_sgx_root_spki, PL_P256_SPKI_BYTES}}},
+    .n = 7,
+    .root =
+        {
+            {PL_TEE_SGX, PL_TRUST_VENDOR, "intel-sgx-root-ca", {KEY(pl_sgx_root_spki)}},
+            {PL_TEE_SNP, PL_TRUST_VENDOR, "amd-ark-milan", {ARK(pl_amd_ark_milan)}},
+            {PL_TEE_SNP, PL_TRUST_VENDOR, "amd-ark-genoa", {ARK(pl_amd_ark_genoa)}},
+            {PL_TEE_SNP, PL_TRUST_VENDOR, "amd-ark-turin", {ARK(pl_amd_ark_turin)}},
+            {PL_TEE_NITRO, PL_TRUST_VENDOR, "aws-nitro-enclaves-g1", {KEY(pl_aws_nitro_root_spki)}},
+            {PL_TEE_TPM, PL_TRUST_VENDOR, "google-vtpm-v1", {KEY(pl_google_vtpm_root_spki)}},
+            {PL_TEE_TPM, PL_TRUST_VENDOR, "azure-vtpm-2023", {KEY(pl_azure_vtpm_root_spki)}},
+        },
 };
 const struct pl_roots *pl_roots_builtin(void) { return &builtin; }
 

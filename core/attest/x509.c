@@ -167,7 +167,9 @@ static bool usage(struct pl_cert *out, struct pl_span value)
     if (pl_rd_end(&all) != PL_OK || b.n < 2 || b.n > 3 || b.p[0] > 7)
         return false;
     uint8_t last = b.p[b.n - 1];
-    if ((last & ((1u << b.p[0]) - 1)) != 0 || (last >> b.p[0] & 1) == 0)
+    /* AMD's intermediates encode keyCertSign with one trailing zero bit. */
+    const bool amd = pl_span_eq(b, PL_LIT("\x01\x04"));
+    if ((last & ((1u << b.p[0]) - 1)) != 0 || ((last >> b.p[0] & 1) == 0 && !amd))
         return false;
     out->has_usage = true;
     for (unsigned i = 0; i < 8; i++)

@@ -1,1 +1,1 @@
-nitro_sources = files('document.c')
+nitro_sources = files('document.c', 'root.c', 'verify.c')

@@ -28,6 +28,8 @@ enum { /* offsets in the report */
        PL_SNP_SIGNATURE = 0x2a0,
 };
 
+enum { PL_SNP_POLICY_RESERVED_ONE = 1 << 17 };
+
 struct pl_snp_product {
     const char *name;
     size_t chip_id_bytes;
@@ -49,5 +51,27 @@ enum { PL_SNP_LEAF, PL_SNP_ISSUER, PL_SNP_ARK, PL_SNP_CHAIN };
 /* The chain's entries in a certificate table, PEM or DER, borrowed; empty where there is none. */
 PL_CHECKED pl_err pl_snp_table_parse(struct pl_span out[static PL_SNP_CHAIN], struct pl_span table,
                                      bool vlek);
+
+/* AMD's published certificates (DER) for the issuer of this common name: its own and its ARK's.
+ * False when there is no such issuer. */
+bool pl_snp_amd_issuers(struct pl_span out[static PL_SNP_CHAIN], struct pl_span issuer_name);
+
+struct pl_snp_chain {
+    struct pl_path path; /* borrows from `der` and from static memory */
+    uint8_t der[PL_SNP_CHAIN][2 * PL_CERT_MAX];
+};
+/* Takes each certificate from the table, or else from the verifier's endorsements. AMD's published
+ * issuers are used only if neither has a chain. Verifies no signature. */
+PL_CHECKED pl_err pl_snp_chain_find(struct pl_snp_chain *out, const struct pl_verifier *v,
+                                    const struct pl_snp_report *report, struct pl_span table);
+
+struct pl_snp_key {
+    const struct pl_snp_product *product;
+    uint8_t chip_id[64];   /* zero under a VLEK if the host masks it */
+    struct pl_span csp_id; /* VLEK only; borrowed */
+};
+/* Checks that a VCEK or VLEK is the one for this report's kind of key, product, chip and TCB. */
+PL_CHECKED pl_err pl_snp_key_match(struct pl_snp_key *out, const struct pl_cert *leaf,
+                                   const struct pl_snp_report *report);
 
 #endif

@@ -2,7 +2,6 @@
 #include "attest/snp/internal.h"
 
 enum {
-    POLICY_RESERVED_ONE = 1 << 17,
     POLICY_MIGRATE_MA = 1 << 18,
     POLICY_DEBUG = 1 << 19,
     POLICY_BITS = 26,
@@ -67,7 +66,7 @@ pl_err pl_snp_report_parse(struct pl_snp_report *out, struct pl_span evidence)
     const uint32_t signing_key = word(p, PL_SNP_KEY_INFO) >> 2;
     PL_REQUIRE(version >= 2 && version <= 5, SNP_VERSION);
     PL_REQUIRE(word(p, PL_SNP_SIGNATURE_ALGO) == ECDSA_P384_SHA384 && signing_key <= 1, SNP_SIGNER);
-    PL_REQUIRE(policy & POLICY_RESERVED_ONE && policy >> POLICY_BITS == 0, SNP_FORMAT);
+    PL_REQUIRE(policy & PL_SNP_POLICY_RESERVED_ONE && policy >> POLICY_BITS == 0, SNP_FORMAT);
     PL_REQUIRE(reserved_are_zero(p), SNP_FORMAT);
     PL_REQUIRE(word(p, PL_SNP_VMPL) <= 3, SNP_VMPL);
     *out = (struct pl_snp_report){

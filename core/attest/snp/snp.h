@@ -10,6 +10,7 @@ enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256 };
 
 /* Appends the evidence for a report. `table` is the host's certificate table and may be empty.
  * `files` are n files of certificates, PEM or DER, in any order; they supply what the table lacks.
+ * Without any root among them, AMD's published ASK or ASVK and ARK are used.
  * SNP_CERTIFICATES when one of the three is still missing; SNP_TABLE, SNP_FORMAT, X509_*. */
 PL_CHECKED pl_err pl_snp_evidence(struct pl_wr *out, struct pl_span report, struct pl_span table,
                                   const struct pl_span *files, size_t n);

@@ -44,19 +44,25 @@ pl_err pl_snp_table_parse(struct pl_span out[static PL_SNP_CHAIN], struct pl_spa
     return PL_OK;
 }
 
-/* Picks the leaf by the kind of key that signed, and each further link by its name. */
+/* Picks the leaf by the kind of key that signed, and each further link by its name. AMD's published
+ * issuers complete a pool that has no root. */
 static pl_err pick_chain(struct pl_span out[static PL_SNP_CHAIN], struct pl_span pool, bool vlek)
 {
     struct pl_span wanted = vlek ? PL_LIT("SEV-VLEK") : PL_LIT("SEV-VCEK");
+    bool has_root = false;
     for (size_t role = 0; role < PL_SNP_CHAIN; role++) {
-        struct pl_rd r = pl_rd(pool);
-        struct pl_cert cert;
-        do {
-            PL_REQUIRE(pl_rd_left(&r) > 0, SNP_CERTIFICATES);
+        struct pl_cert cert, found = {0};
+        for (struct pl_rd r = pl_rd(pool); pl_rd_left(&r) > 0;) {
             PL_TRY(pl_cert_parse(&cert, pl_certs_next(&r), PL_CERT_MAX, NULL, 0));
-        } while (!pl_span_eq(pl_name_cn(cert.subject), wanted));
-        out[role] = cert.der;
-        wanted = pl_name_cn(cert.issuer);
+            has_root |= cert.ca && pl_span_eq(cert.subject, cert.issuer);
+            if (found.der.n == 0 && pl_span_eq(pl_name_cn(cert.subject), wanted))
+                found = cert;
+        }
+        PL_REQUIRE(found.der.n > 0, SNP_CERTIFICATES);
+        out[role] = found.der;
+        wanted = pl_name_cn(found.issuer);
+        if (!has_root && pl_snp_amd_issuers(out, wanted))
+            break;
     }
     return PL_OK;
 }

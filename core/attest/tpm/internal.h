@@ -4,17 +4,16 @@
 
 #include "attest/tpm/tpm.h"
 
-#define PL_TPM_MAGIC "\x82\x63tpm"
+#define PL_TPM_MAGIC     "\x82\x63tpm"
+#define PL_TPM_NO_EXPIRY 253402300799 /* the last second of the year 9999 */
 
 /* Verifies the quote under a trusted AK, then the PCR values, the report data and the event log
  * against the quote. If parts->ak is present, it must be that key. */
 PL_CHECKED pl_err pl_tpm_quote_verify(struct pl_crypto *c, struct pl_tpm_quote *out,
                                       const struct pl_tpm_parts *parts, struct pl_span ak_spki);
-/* The report data that the evidence states; nothing is verified. */
-PL_CHECKED pl_err pl_tpm_report_data(struct pl_span evidence,
-                                     uint8_t out[static PL_REPORT_DATA_BYTES]);
-/* Sets the report data and adds the PCRs of a verified quote. */
-PL_CHECKED pl_err pl_tpm_claims_add(struct pl_claims *out, const struct pl_tpm_parts *parts,
+/* Sets the report data, and adds the nonce, the quoted PCRs and their digest. */
+PL_CHECKED pl_err pl_tpm_claims_add(struct pl_crypto *c, struct pl_claims *out,
+                                    const struct pl_tpm_parts *parts,
                                     const struct pl_tpm_quote *quote);
 
 #endif
