@@ -10,6 +10,7 @@ lib_test = static_library('pl_test', 'test.c', 'fixture/authenticator.c', 'fixtu
 # Suite `sweep`: what tries every call, byte or size. gcc's build runs it in each check, the sanitizers' in the long tier.
 subdir('unit')
 subdir('kat')
+subdir('vendors')
 subdir('keytypes')
 subdir('fault')
 subdir('fuzz')

@@ -67,7 +67,8 @@ static pl_err add_file(struct input *in, const char *path)
 /* The image from the options; 0, or the exit code of what was reported. */
 static int gather(struct tool *t, struct input *in)
 {
-    const char *path;
+    const char *path, *tee = tool_text(t, "tee");
+    in->image.tee = tee ? pl_sim_tee_parse(pl_span_str(tee)) : PL_SIM_SGX;
     in->image.prod_id = (uint16_t)tool_number(t, "prod-id", 0);
     in->image.svn = (uint16_t)tool_number(t, "svn", 1);
     pl_err e = copy_name(in->image.name, sizeof(in->image.name), tool_text(t, "as"));
@@ -275,27 +276,32 @@ static pl_err count_all(struct program *p, const char *name)
     return count_libraries(p, pl_wr_span(&text));
 }
 
-/* A profile as a policy has it (30-policy). */
-static pl_err profile(struct pl_wr *w, const struct input *in, const uint8_t mrenclave[static 32])
+/* A profile as a policy has it. */
+static pl_err profile(struct pl_wr *w, const struct input *in, const uint8_t *measurement)
 {
+    const struct pl_sim_tee_info *tee = &pl_sim_tees[in->image.tee];
     struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "tee");
-    pl_jw_text(&j, "sim-sgx");
+    pl_jw_text(&j, tee->name);
     pl_jw_key(&j, "measurements");
     pl_jw_open(&j, '{');
-    pl_jw_key(&j, "mrenclave");
+    pl_jw_key(&j, tee->measurement);
     pl_jw_open(&j, '[');
-    pl_jw_hex(&j, pl_span(mrenclave, 32));
+    pl_jw_hex(&j, pl_span(measurement, tee->measurement_bytes));
     pl_jw_close(&j, ']');
     pl_jw_close(&j, '}');
-    pl_jw_key(&j, "min_svn");
-    pl_jw_u64(&j, in->image.svn);
-    pl_jw_key(&j, "tcb");
-    pl_jw_open(&j, '[');
-    pl_jw_text(&j, "UpToDate");
-    pl_jw_text(&j, "SWHardeningNeeded");
-    pl_jw_close(&j, ']');
+    if (tee->has_svn) {
+        pl_jw_key(&j, "min_svn");
+        pl_jw_u64(&j, in->image.svn);
+    }
+    if (in->image.tee == PL_SIM_SGX || in->image.tee == PL_SIM_TDX) { /* only Intel rates a TCB */
+        pl_jw_key(&j, "tcb");
+        pl_jw_open(&j, '[');
+        pl_jw_text(&j, "UpToDate");
+        pl_jw_text(&j, "SWHardeningNeeded");
+        pl_jw_close(&j, ']');
+    }
     pl_jw_key(&j, "platforms");
     pl_jw_text(&j, "any");
     pl_jw_close(&j, '}');
@@ -307,7 +313,7 @@ static int measure(struct tool *t)
     struct input in PL_CLEANUP(free_input) = {0};
     struct program p PL_CLEANUP(free_program) = {0};
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
-    uint8_t mrenclave[PL_SHA256_BYTES];
+    uint8_t mrenclave[PL_SHA256_BYTES], measurement[PL_SIM_MEASUREMENT_MAX];
     int code = gather(t, &in);
     if (code)
         return code;
@@ -315,7 +321,9 @@ static int measure(struct tool *t)
     if (e == PL_OK)
         e = pl_sim_mrenclave(p.c, mrenclave, p.digest, p.n, &in.image);
     if (e == PL_OK)
-        e = profile(&w, &in, mrenclave);
+        e = pl_sim_measurement(p.c, measurement, in.image.tee, mrenclave);
+    if (e == PL_OK)
+        e = profile(&w, &in, measurement);
     if (e == PL_OK)
         e = tool_json(t, pl_wr_span(&w));
     return e == PL_OK ? TOOL_DONE : tool_fail(t, t->args[0], e);
@@ -330,7 +338,7 @@ static int measure(struct tool *t)
         {.name = "tee",                                                                            \
          .arg = TOOL_CHOICE,                                                                       \
          .meta = "TEE",                                                                            \
-         .choices = "sgx",                                                                         \
+         .choices = "sgx,tdx,snp,nitro",                                                           \
          .help = "which TEE to simulate; default: sgx"},                                           \
         {.name = "measured",                                                                       \
          .arg = TOOL_FILE,                                                                         \

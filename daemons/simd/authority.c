@@ -211,14 +211,10 @@ static bool young(const char *p, int64_t now_s, int64_t age_s)
     return age_s > 0 && stat(p, &st) == 0 && st.st_mtime > now_s - age_s && st.st_mtime <= now_s;
 }
 
-pl_err pl_authority_publish(struct pl_fx_world *w, const char *dir, int64_t now_s,
-                            int64_t only_older_than_s)
+static pl_err publish_folder(struct pl_fx_world *w, const char *dir, const char *sub, int64_t now_s,
+                             int64_t only_older_than_s)
 {
-    char p[PATH_BYTES], sub[32];
-    int fd PL_CLEANUP(close_fd) = -1;
-    PL_TRY(lock(&fd, dir));
-    pl_authority_collateral(w, sub);
-    memcpy(w->tcb_info.fmspc, w->platform.fmspc, sizeof(w->tcb_info.fmspc));
+    char p[PATH_BYTES];
     /* The last one written: when it is young, so are all. */
     PL_TRY(path(p, dir, sub, pl_collateral_file[PL_COLLATERAL_FILES - 1].name));
     if (young(p, now_s, only_older_than_s))
@@ -235,6 +231,23 @@ pl_err pl_authority_publish(struct pl_fx_world *w, const char *dir, int64_t now_
         PL_TRY(pl_file_write(p, pl_wr_span(&b), 0644, PL_FILE_REPLACE));
     }
     return PL_OK;
+}
+
+pl_err pl_authority_publish(struct pl_fx_world *w, const char *dir, int64_t now_s,
+                            int64_t only_older_than_s)
+{
+    char sgx[32], tdx[40];
+    int fd PL_CLEANUP(close_fd) = -1;
+    PL_TRY(lock(&fd, dir));
+    pl_authority_collateral(w, sgx);
+    snprintf(tdx, sizeof(tdx), "%s/tdx", sgx);
+    memcpy(w->tcb_info.fmspc, w->platform.fmspc, sizeof(w->tcb_info.fmspc));
+    w->tdx = false;
+    PL_TRY(publish_folder(w, dir, sgx, now_s, only_older_than_s));
+    w->tdx = true;
+    const pl_err e = publish_folder(w, dir, tdx, now_s, only_older_than_s);
+    w->tdx = false;
+    return e;
 }
 
 static void wipe_world(struct pl_fx_world *w) { pl_fx_world_wipe(w); }

@@ -4,6 +4,7 @@
  *     root.pem ca.pem tcb.pem   their certificates; root.pem is what a verifier must be told
  *     revoked                   serials of revoked PCK certificates, hex, a line each
  *     collateral/               what the vendor would publish, in the layout verifiers read
+ *     collateral/tdx/           the same for TDX
  *     collateral-<fmspc>/       the same for machines of another family
  *     lock                      held while any of it is written
  *

@@ -171,6 +171,7 @@ static pl_err measure(struct client *k, struct pl_machine *m)
     k->probe_at = files.probe_at;
     k->verdict.prod_id = k->image.prod_id;
     k->verdict.svn = k->image.svn;
+    k->verdict.tee = k->image.tee;
     return pl_sim_mrenclave(m->c, k->verdict.mrenclave, files.digest, files.n, &k->image);
 }
 
@@ -200,35 +201,49 @@ static void do_measured(struct client *k)
     answer(k, PL_SIM_OK);
 }
 
-static bool ask_quote(struct client *k, struct pl_span body, bool queue_full)
+static bool ask_quote(struct client *k, uint8_t op, struct pl_span body, bool queue_full)
 {
-    if (body.n != sizeof(k->report_data))
-        return false;
     if (queue_full) {
         answer(k, PL_SIM_BUSY);
         return true;
     }
-    memcpy(k->report_data, body.p, body.n);
+    PL_ASSERT(body.n <= sizeof(k->request));
+    memcpy(k->request, body.p, body.n);
+    k->request_n = body.n;
+    k->request_op = op;
     k->wants_quote = true;
     return true;
+}
+
+static pl_err make_evidence(struct client *k, struct pl_machine *m)
+{
+    struct pl_tee_fields fields;
+    if (k->request_op == PL_SIM_EVIDENCE)
+        return pl_machine_quote(m, &k->out, &k->verdict, k->request);
+    PL_TRY(pl_sim_fields_read(&fields, pl_span(k->request, k->request_n)));
+    return pl_machine_document(m, &k->out, &k->verdict, &fields);
 }
 
 void client_quote(struct client *k, struct pl_machine *m)
 {
     k->wants_quote = false;
     pl_wr_zeros(&k->out, HEAD + 1);
-    answer_or_fail(k, pl_machine_quote(m, &k->out, &k->verdict, k->report_data));
+    answer_or_fail(k, make_evidence(k, m));
 }
 
 /* Requests of a process that was measured. */
 static bool serve(struct client *k, struct pl_machine *m, uint8_t op, struct pl_span body,
                   bool queue_full)
 {
+    struct pl_tee_fields fields;
     if (!pl_measured_lives(k->mem, k->probe_at))
         return false;
     switch (op) {
     case PL_SIM_EVIDENCE:
-        return ask_quote(k, body, queue_full);
+        return body.n == PL_TEE_REPORT_DATA_BYTES && ask_quote(k, op, body, queue_full);
+    case PL_SIM_DOCUMENT:
+        return k->verdict.tee == PL_SIM_NITRO && pl_sim_fields_read(&fields, body) == PL_OK &&
+               ask_quote(k, op, body, queue_full);
     case PL_SIM_SEAL_KEY:
         if (body.n < 1 || body.n > PL_TEE_LABEL_MAX)
             return false;

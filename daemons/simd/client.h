@@ -27,8 +27,10 @@ struct client {
     int mem; /* with probe_at: the memory that the verdict is about; -1 before */
     uint64_t probe_at;
     bool wants_quote;
-    uint64_t ticket; /* place in the queue for quotes: the lowest is next */
-    uint8_t report_data[PL_TEE_REPORT_DATA_BYTES];
+    uint64_t ticket;    /* place in the queue for quotes: the lowest is next */
+    uint8_t request_op; /* EVIDENCE or DOCUMENT, and its body */
+    uint8_t request[PL_SIM_FIELDS_MAX];
+    size_t request_n;
 };
 
 /* Takes an accepted descriptor. False, and it is closed, when the peer cannot be known or is

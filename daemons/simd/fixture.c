@@ -195,7 +195,7 @@ bool pl_fx_platform_status(struct pl_fx_world *w, const char *status)
     return false;
 }
 
-static pl_err der(struct pl_fx_world *w, struct pl_fx_der *out, const struct pl_fx_cert *spec)
+pl_err pl_fx_der(struct pl_fx_world *w, struct pl_fx_der *out, const struct pl_fx_cert *spec)
 {
     struct pl_wr b = pl_wr_fixed(out->p, sizeof(out->p));
     PL_TRY(pl_fx_cert(w, &b, spec));
@@ -205,11 +205,11 @@ static pl_err der(struct pl_fx_world *w, struct pl_fx_der *out, const struct pl_
 
 pl_err pl_fx_certs(struct pl_fx_world *w)
 {
-    PL_TRY(der(w, &w->der.root, &w->root));
-    PL_TRY(der(w, &w->der.ca, &w->ca));
-    PL_TRY(der(w, &w->der.pck, &w->pck));
-    PL_TRY(der(w, &w->der.tcb_signer, &w->tcb_signer));
-    return der(w, &w->der.qe_signer, &w->qe_signer);
+    PL_TRY(pl_fx_der(w, &w->der.root, &w->root));
+    PL_TRY(pl_fx_der(w, &w->der.ca, &w->ca));
+    PL_TRY(pl_fx_der(w, &w->der.pck, &w->pck));
+    PL_TRY(pl_fx_der(w, &w->der.tcb_signer, &w->tcb_signer));
+    return pl_fx_der(w, &w->der.qe_signer, &w->qe_signer);
 }
 
 static void pem(struct pl_wr *out, const struct pl_fx_der *d)

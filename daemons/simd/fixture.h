@@ -91,6 +91,12 @@ struct pl_fx_report {
 };
 enum { PL_FX_ATTR_DEBUG = 0x02 }; /* attributes[0] */
 
+/* What varies in the body of a TD quote; its other registers are zero. */
+struct pl_fx_td {
+    uint8_t mrtd[48], report_data[64];
+    bool debug;
+};
+
 struct pl_fx_quote {
     uint16_t version, ak_type, cert_type;
     uint32_t tee_type;
@@ -120,6 +126,8 @@ struct pl_fx_world {
     struct pl_fx_signed tcb_info, qe_identity;
     struct pl_fx_report report, qe_report;
     struct pl_fx_quote quote;
+    bool tdx; /* collateral and quotes are those of TDX: quote version 4, over `td` */
+    struct pl_fx_td td;
     struct {
         struct pl_fx_der root, ca, pck, tcb_signer, qe_signer;
     } der;
@@ -142,6 +150,9 @@ bool pl_fx_platform_status(struct pl_fx_world *w, const char *status);
 
 /* Parts. Each appends to `out` and may be used by itself. */
 PL_CHECKED pl_err pl_fx_cert(struct pl_fx_world *w, struct pl_wr *out, const struct pl_fx_cert *s);
+/* Like pl_fx_cert, but replaces *out. */
+PL_CHECKED pl_err pl_fx_der(struct pl_fx_world *w, struct pl_fx_der *out,
+                            const struct pl_fx_cert *spec);
 PL_CHECKED pl_err pl_fx_crl(struct pl_fx_world *w, struct pl_wr *out, const struct pl_fx_crl *s);
 PL_CHECKED pl_err pl_fx_tcb_info(struct pl_fx_world *w, struct pl_wr *out);
 PL_CHECKED pl_err pl_fx_qe_identity(struct pl_fx_world *w, struct pl_wr *out);

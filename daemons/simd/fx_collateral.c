@@ -45,9 +45,9 @@ static void advisories(struct pl_jw *j, const struct pl_fx_level *l)
     pl_jw_close(j, ']');
 }
 
-static void components(struct pl_jw *j, uint8_t svn)
+static void component_list(struct pl_jw *j, const char *key, uint8_t svn)
 {
-    pl_jw_key(j, "sgxtcbcomponents");
+    pl_jw_key(j, key);
     pl_jw_open(j, '[');
     for (unsigned i = 0; i < 16; i++) {
         pl_jw_open(j, '{');
@@ -55,10 +55,29 @@ static void components(struct pl_jw *j, uint8_t svn)
         pl_jw_close(j, '}');
     }
     pl_jw_close(j, ']');
-    number(j, "pcesvn", svn);
 }
 
-static void levels(struct pl_jw *j, const struct pl_fx_signed *s, bool platform)
+/* A simulated TDX module has version 0, so the platform's components alone decide the level. */
+static void components(struct pl_jw *j, uint8_t svn, bool tdx)
+{
+    component_list(j, "sgxtcbcomponents", svn);
+    number(j, "pcesvn", svn);
+    if (tdx)
+        component_list(j, "tdxtcbcomponents", 0);
+}
+
+static void tdx_module(struct pl_jw *j)
+{
+    static const uint8_t zeros[48];
+    pl_jw_key(j, "tdxModule");
+    pl_jw_open(j, '{');
+    upper_hex(j, "mrsigner", PL_ARR(zeros));
+    upper_hex(j, "attributes", pl_span(zeros, 8));
+    upper_hex(j, "attributesMask", PL_LIT("\xff\xff\xff\xff\xff\xff\xff\xff"));
+    pl_jw_close(j, '}');
+}
+
+static void levels(struct pl_jw *j, const struct pl_fx_signed *s, bool platform, bool tdx)
 {
     if (s->no_levels)
         return;
@@ -70,7 +89,7 @@ static void levels(struct pl_jw *j, const struct pl_fx_signed *s, bool platform)
         pl_jw_key(j, "tcb");
         pl_jw_open(j, '{');
         if (platform)
-            components(j, l->svn);
+            components(j, l->svn, tdx);
         else
             number(j, "isvsvn", l->svn);
         pl_jw_close(j, '}');
@@ -84,10 +103,10 @@ static void levels(struct pl_jw *j, const struct pl_fx_signed *s, bool platform)
     pl_jw_close(j, ']');
 }
 
-static void head(struct pl_jw *j, const struct pl_fx_signed *s)
+static void head(struct pl_jw *j, const struct pl_fx_signed *s, const char *id)
 {
     pl_jw_key(j, "id");
-    pl_jw_text(j, s->id);
+    pl_jw_text(j, id);
     number(j, "version", s->version);
     date(j, "issueDate", s->issued_s);
     date(j, "nextUpdate", s->next_update_s);
@@ -115,12 +134,14 @@ pl_err pl_fx_tcb_info(struct pl_fx_world *w, struct pl_wr *out)
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 18);
     struct pl_jw j = pl_jw(&body);
     pl_jw_open(&j, '{');
-    head(&j, s);
+    head(&j, s, w->tdx ? "TDX" : s->id);
     upper_hex(&j, "fmspc", PL_ARR(s->fmspc));
     upper_hex(&j, "pceId", PL_ARR(s->pce_id));
     number(&j, "tcbType", s->tcb_type);
     number(&j, "tcbEvaluationDataNumber", s->eval);
-    levels(&j, s, true);
+    if (w->tdx)
+        tdx_module(&j);
+    levels(&j, s, true, w->tdx);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&body));
     return pl_fx_sign_json(w, out, "tcbInfo", pl_wr_span(&body), s->signer);
@@ -132,7 +153,7 @@ pl_err pl_fx_qe_identity(struct pl_fx_world *w, struct pl_wr *out)
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 18);
     struct pl_jw j = pl_jw(&body);
     pl_jw_open(&j, '{');
-    head(&j, s);
+    head(&j, s, w->tdx ? "TD_QE" : s->id);
     number(&j, "tcbEvaluationDataNumber", s->eval);
     upper_hex(&j, "miscselect", PL_ARR(s->misc));
     upper_hex(&j, "miscselectMask", PL_ARR(s->misc_mask));
@@ -140,7 +161,7 @@ pl_err pl_fx_qe_identity(struct pl_fx_world *w, struct pl_wr *out)
     upper_hex(&j, "attributesMask", PL_ARR(s->attributes_mask));
     upper_hex(&j, "mrsigner", PL_ARR(s->mrsigner));
     number(&j, "isvprodid", s->prod_id);
-    levels(&j, s, false);
+    levels(&j, s, false, false);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&body));
     return pl_fx_sign_json(w, out, "enclaveIdentity", pl_wr_span(&body), s->signer);

@@ -102,28 +102,6 @@ pl_err pl_machine_refresh(struct pl_machine *m, int64_t now_s)
     return pl_authority_publish(&m->world, m->config.authority, now_s, DAY);
 }
 
-pl_err pl_machine_hello(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v)
-{
-    pl_wr_u8(out, (uint8_t)((m->config.debug ? PL_SIM_FLAG_DEBUG : 0) |
-                            (m->config.trusted_timer ? PL_SIM_FLAG_TIMER : 0)));
-    pl_wr_bytes(out, PL_ARR(v->mrenclave));
-    pl_wr_bytes(out, PL_ARR(m->world.report.mrsigner));
-    pl_wr_be16(out, v->prod_id);
-    pl_wr_be16(out, v->svn);
-    return pl_wr_end(out);
-}
-
-pl_err pl_machine_quote(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v,
-                        const uint8_t report_data[64])
-{
-    struct pl_fx_report *r = &m->world.report;
-    memcpy(r->mrenclave, v->mrenclave, sizeof(r->mrenclave));
-    memcpy(r->report_data, report_data, sizeof(r->report_data));
-    r->prod_id = v->prod_id;
-    r->svn = v->svn;
-    return pl_fx_quote(&m->world, out, pl_wr_span(&m->chain));
-}
-
 pl_err pl_machine_seal_key(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v,
                            struct pl_span label)
 {

@@ -6,6 +6,7 @@
 #define PL_SIMD_MACHINE_H
 
 #include "daemons/simd/authority.h"
+#include "daemons/simd/fx_vendors.h"
 #include "platform/sim/sim.h"
 
 struct pl_machine_config {
@@ -21,6 +22,7 @@ struct pl_machine_config {
 struct pl_verdict {
     uint8_t mrenclave[32];
     uint16_t prod_id, svn;
+    enum pl_sim_tee tee;
 };
 
 struct pl_machine {
@@ -30,6 +32,8 @@ struct pl_machine {
     struct pl_fx_world world;
     struct pl_wr chain; /* PEM */
     char collateral[32];
+    struct pl_fx_snp snp; /* these two are certified when a process first needs them */
+    struct pl_fx_nitro nitro;
 };
 
 /* Opens or makes the machine; publishes collateral. The config's strings are borrowed. */
@@ -43,6 +47,10 @@ PL_CHECKED pl_err pl_machine_hello(struct pl_machine *m, struct pl_wr *out,
                                    const struct pl_verdict *v);
 PL_CHECKED pl_err pl_machine_quote(struct pl_machine *m, struct pl_wr *out,
                                    const struct pl_verdict *v, const uint8_t report_data[64]);
+/* A Nitro document with these fields. */
+PL_CHECKED pl_err pl_machine_document(struct pl_machine *m, struct pl_wr *out,
+                                      const struct pl_verdict *v,
+                                      const struct pl_tee_fields *fields);
 /* HKDF of the device's secret over measurement, mode and label. */
 PL_CHECKED pl_err pl_machine_seal_key(struct pl_machine *m, struct pl_wr *out,
                                       const struct pl_verdict *v, struct pl_span label);

@@ -13,6 +13,7 @@ struct sim {
     int fd;
     bool owed; /* the answer of a call that timed out has yet to come */
     bool spent;
+    enum pl_sim_tee tee;
 };
 
 /* The descriptor that was inherited, if it is a socket of this kind at all. */
@@ -78,16 +79,25 @@ static pl_err hello(struct sim *s, struct pl_tee_self *self)
     PL_REQUIRE(prctl(PR_SET_DUMPABLE, 0UL, 0UL, 0UL, 0UL) == 0, HARDEN);
     struct pl_rd r = pl_rd(PL_ARR(answer));
     uint8_t flags = pl_rd_u8(&r);
-    *self = (struct pl_tee_self){.tee = "sim-sgx",
-                                 .format = "sgx",
+    PL_REQUIRE(flags >> PL_SIM_FLAG_TEE_SHIFT < PL_SIM_TEES, TEE_DEVICE);
+    s->tee = (enum pl_sim_tee)(flags >> PL_SIM_FLAG_TEE_SHIFT);
+    const struct pl_sim_tee_info *tee = &pl_sim_tees[s->tee];
+    *self = (struct pl_tee_self){.tee = tee->name,
+                                 .format = tee->format,
                                  .trusted_timer = flags & PL_SIM_FLAG_TIMER,
                                  .debug = flags & PL_SIM_FLAG_DEBUG,
                                  .seals = true,
-                                 .measurements = 2};
-    self->measurement[0] = (struct pl_tee_measurement){.name = "mrenclave", .n = 32};
-    self->measurement[1] = (struct pl_tee_measurement){.name = "mrsigner", .n = 32};
-    pl_rd_copy(&r, self->measurement[0].bytes, 32);
-    pl_rd_copy(&r, self->measurement[1].bytes, 32);
+                                 .measurements = 1};
+    self->measurement[0] =
+        (struct pl_tee_measurement){.name = tee->measurement, .n = tee->measurement_bytes};
+    pl_rd_copy(&r, self->measurement[0].bytes, tee->measurement_bytes);
+    if (s->tee == PL_SIM_SGX) {
+        self->measurement[self->measurements++] =
+            (struct pl_tee_measurement){.name = "mrsigner", .n = 32};
+        pl_rd_copy(&r, self->measurement[1].bytes, 32);
+    } else {
+        pl_rd_bytes(&r, 64 - tee->measurement_bytes);
+    }
     (void)pl_rd_be16(&r); /* prod_id: in the evidence */
     self->svn = pl_rd_be16(&r);
     return pl_rd_end(&r);
@@ -118,6 +128,18 @@ static pl_err sim_evidence(void *dev, struct pl_wr *out, const uint8_t *report_d
                 timeout_ms);
 }
 
+static pl_err sim_evidence_fields(void *dev, struct pl_wr *out, const struct pl_tee_fields *fields,
+                                  unsigned timeout_ms)
+{
+    struct sim *s = dev;
+    uint8_t body[PL_SIM_FIELDS_MAX];
+    struct pl_wr w = pl_wr_fixed(body, sizeof(body));
+    PL_REQUIRE(s->tee == PL_SIM_NITRO, TEE_NONE);
+    pl_sim_fields_write(&w, fields);
+    PL_TRY(pl_wr_end(&w));
+    return call(s, PL_SIM_DOCUMENT, pl_wr_span(&w), out, timeout_ms);
+}
+
 static pl_err sim_seal_key(void *dev, uint8_t *out, struct pl_span label)
 {
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
@@ -144,4 +166,5 @@ const struct pl_tee_backend pl_tee_sim = {
     .evidence = sim_evidence,
     .seal_key = sim_seal_key,
     .measured = sim_measured,
+    .evidence_fields = sim_evidence_fields,
 };

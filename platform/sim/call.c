@@ -9,6 +9,50 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+const struct pl_sim_tee_info pl_sim_tees[PL_SIM_TEES] = {
+    [PL_SIM_SGX] = {"sgx", "sim-sgx", "mrenclave", 32, .has_svn = true, .hardware_seals = true},
+    [PL_SIM_TDX] = {"tdx", "sim-tdx", "mrtd", 48, .has_svn = false, .hardware_seals = false},
+    [PL_SIM_SNP] = {"snp", "sim-snp", "measurement", 48, .has_svn = true, .hardware_seals = true},
+    [PL_SIM_NITRO] = {"nitro", "sim-nitro", "pcr0", 48, .has_svn = false, .hardware_seals = false},
+};
+
+enum pl_sim_tee pl_sim_tee_parse(struct pl_span format)
+{
+    unsigned i = 0;
+    while (i < PL_SIM_TEES && !pl_span_is(format, pl_sim_tees[i].format))
+        i++;
+    return (enum pl_sim_tee)i;
+}
+
+void pl_sim_fields_write(struct pl_wr *w, const struct pl_tee_fields *fields)
+{
+    const struct pl_span all[] = {fields->nonce, fields->user_data, fields->public_key};
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+        pl_wr_u8(w, all[i].p != NULL);
+        if (all[i].p)
+            pl_wr_vec(w, all[i]);
+    }
+}
+
+static struct pl_span field(struct pl_rd *r, size_t max)
+{
+    const uint8_t present = pl_rd_u8(r);
+    r->bad |= present > 1;
+    if (!present)
+        return pl_span(NULL, 0);
+    const struct pl_span value = pl_rd_vec(r, max);
+    return value.n > 0 ? value : PL_LIT(""); /* empty, but not absent */
+}
+
+pl_err pl_sim_fields_read(struct pl_tee_fields *out, struct pl_span in)
+{
+    struct pl_rd r = pl_rd(in);
+    out->nonce = field(&r, PL_TEE_NONCE_MAX);
+    out->user_data = field(&r, PL_TEE_USER_DATA_MAX);
+    out->public_key = field(&r, PL_TEE_PUBLIC_KEY_MAX);
+    return pl_rd_end(&r);
+}
+
 void pl_sim_image_write(struct pl_wr *w, const struct pl_sim_image *image)
 {
     pl_wr_be16(w, image->prod_id);
@@ -19,6 +63,8 @@ void pl_sim_image_write(struct pl_wr *w, const struct pl_sim_image *image)
         pl_wr_vec(w, pl_span_str(image->file[i].name));
         pl_wr_vec(w, image->file[i].bytes);
     }
+    if (image->tee != PL_SIM_SGX)
+        pl_wr_u8(w, (uint8_t)image->tee);
 }
 
 /* A name for people and for profiles: printable ASCII without a slash. */
@@ -49,6 +95,8 @@ pl_err pl_sim_image_read(struct pl_sim_image *out, struct pl_span in)
         PL_REQUIRE(ok, TEE_REFUSED);
         out->file[i].bytes = pl_rd_vec(&r, PL_SIM_FILE_MAX);
     }
+    if (!r.bad && pl_rd_left(&r) == 1 && r.p[0] > PL_SIM_SGX && r.p[0] < PL_SIM_TEES)
+        out->tee = (enum pl_sim_tee)pl_rd_u8(&r);
     return pl_rd_end(&r);
 }
 

@@ -31,6 +31,16 @@ pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32], uint8_t (*d
     return pl_sha256_one(c, out, pl_wr_span(&w));
 }
 
+pl_err pl_sim_measurement(struct pl_crypto *c, uint8_t out[static PL_SIM_MEASUREMENT_MAX],
+                          enum pl_sim_tee tee, const uint8_t mrenclave[static 32])
+{
+    const struct pl_span parts[] = {pl_span_str(pl_sim_tees[tee].name), pl_span(mrenclave, 32)};
+    if (tee != PL_SIM_SGX)
+        return pl_sha384(c, out, parts, 2);
+    memcpy(out, mrenclave, 32);
+    return PL_OK;
+}
+
 pl_err pl_sim_mrsigner(struct pl_crypto *c, uint8_t out[static 32])
 {
     return pl_sha256_one(c, out, PL_LIT("pleiad development signer 1"));

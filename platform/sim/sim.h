@@ -5,9 +5,13 @@
  *     answer    kind is an enum pl_sim_status; a body only after OK
  *     vec       u32 length, bytes
  *
- *     REGISTER   u16 prod_id, u16 svn, vec name, u8 n, n times {vec name, vec bytes}  -> nothing
+ *     REGISTER   u16 prod_id, u16 svn, vec name, u8 n, n times {vec name, vec bytes},
+ *                then u8 enum pl_sim_tee unless that is SGX                           -> nothing
  *     HELLO      nothing              -> u8 flags, mrenclave 32, mrsigner 32, u16 prod_id, u16 svn
- *     EVIDENCE   report data 64       -> the quote
+ *                                        (other TEEs: measurement 48 and 16 zeros for the two)
+ *     EVIDENCE   report data 64       -> the quote, report or document
+ *     DOCUMENT   nonce, user data and public key, each u8 0, or u8 1 and a vec; Nitro only
+ *                                     -> the document
  *     SEAL_KEY   label 1..64          -> key 32
  *     MEASURED   nothing              -> u8 n, n times {vec name, vec bytes}
  *
@@ -46,6 +50,7 @@ enum pl_sim_op {
     PL_SIM_EVIDENCE,
     PL_SIM_SEAL_KEY,
     PL_SIM_MEASURED,
+    PL_SIM_DOCUMENT,
 };
 
 enum pl_sim_status {
@@ -56,12 +61,27 @@ enum pl_sim_status {
     PL_SIM_FAILED,  /* simd's own trouble */
 };
 
-enum { PL_SIM_FLAG_DEBUG = 1, PL_SIM_FLAG_TIMER = 2 };
+/* The bits of the flags from PL_SIM_FLAG_TEE_SHIFT on hold the enum pl_sim_tee. */
+enum { PL_SIM_FLAG_DEBUG = 1, PL_SIM_FLAG_TIMER = 2, PL_SIM_FLAG_TEE_SHIFT = 4 };
+
+/* Every simulated machine offers all of these; a process chooses one when it registers. */
+enum pl_sim_tee { PL_SIM_SGX = 0, PL_SIM_TDX, PL_SIM_SNP, PL_SIM_NITRO, PL_SIM_TEES };
+enum { PL_SIM_MEASUREMENT_MAX = 48 };
+struct pl_sim_tee_info {
+    const char *format, *name; /* "tdx" and "sim-tdx" */
+    const char *measurement;   /* the claim that holds the measurement */
+    size_t measurement_bytes;
+    bool has_svn;        /* its evidence states the program's security version */
+    bool hardware_seals; /* the real TEE has sealing keys; a simulated one always has */
+};
+extern const struct pl_sim_tee_info pl_sim_tees[PL_SIM_TEES];
+enum pl_sim_tee pl_sim_tee_parse(struct pl_span format); /* PL_SIM_TEES when unknown */
 
 /* What `pleiad sim run` registers. Spans are borrowed. */
 struct pl_sim_image {
     char name[PL_SIM_NAME_MAX + 1]; /* printable ASCII, 1 to 64 */
     uint16_t prod_id, svn;
+    enum pl_sim_tee tee;
     size_t files;
     struct {
         char name[PL_TEE_FILE_NAME_MAX + 1]; /* base name, printable ASCII; each once */
@@ -78,11 +98,22 @@ struct pl_crypto;
 PL_CHECKED pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32],
                                    uint8_t (*digest)[32], size_t n,
                                    const struct pl_sim_image *image);
+/* That measurement as `tee` reports it, in pl_sim_tees[tee].measurement_bytes bytes. */
+PL_CHECKED pl_err pl_sim_measurement(struct pl_crypto *c,
+                                     uint8_t out[static PL_SIM_MEASUREMENT_MAX],
+                                     enum pl_sim_tee tee, const uint8_t mrenclave[static 32]);
 /* MRSIGNER of every simulated program: there is one development signer. */
 PL_CHECKED pl_err pl_sim_mrsigner(struct pl_crypto *c, uint8_t out[static 32]);
 
 /* {u8 n, n times {vec name, vec bytes}} appended to / parsed from borrowed bytes. */
 PL_CHECKED pl_err pl_sim_files_read(struct pl_tee_files *out, struct pl_span in);
+
+/* The body of DOCUMENT. Reading borrows from `in`; TRUNCATED or TRAILING when it is malformed. */
+enum {
+    PL_SIM_FIELDS_MAX = 3 * 5 + PL_TEE_NONCE_MAX + PL_TEE_USER_DATA_MAX + PL_TEE_PUBLIC_KEY_MAX
+};
+void pl_sim_fields_write(struct pl_wr *w, const struct pl_tee_fields *fields);
+PL_CHECKED pl_err pl_sim_fields_read(struct pl_tee_fields *out, struct pl_span in);
 
 /* Connects. TEE_NONE when nobody listens there; FILE_KIND when the path is too long. */
 PL_CHECKED pl_err pl_sim_connect(int *out_fd, const char *socket_path);

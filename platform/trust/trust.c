@@ -68,8 +68,12 @@ static void close_dir(DIR **d)
 
 static pl_err load_tree(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
 {
-    if (has_any(dir, 1))
-        return load_folder(t, c, dir);
+    if (has_any(dir, 1)) { /* one family, with its TDX collateral in the sub-folder "tdx" */
+        char tdx[PATH_BYTES];
+        PL_TRY(load_folder(t, c, dir));
+        return join(tdx, dir, "tdx") && has_any(tdx, PL_COLLATERAL_FILES) ? load_folder(t, c, tdx)
+                                                                          : PL_OK;
+    }
     DIR *d PL_CLEANUP(close_dir) = opendir(dir);
     snprintf(bad_path, sizeof(bad_path), "%s", dir);
     PL_REQUIRE(d, FILE_MISSING);

@@ -52,6 +52,15 @@ pl_err pl_machine_quote(struct pl_machine *m, struct pl_wr *out, const struct pl
     return pl_wr_end(out);
 }
 
+pl_err pl_machine_document(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v,
+                           const struct pl_tee_fields *fields)
+{
+    (void)m;
+    FUZZ_CHECK(v->tee == PL_SIM_NITRO && fields->nonce.n <= PL_TEE_NONCE_MAX);
+    pl_sim_fields_write(out, fields);
+    return pl_wr_end(out);
+}
+
 pl_err pl_machine_seal_key(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v,
                            struct pl_span label)
 {
