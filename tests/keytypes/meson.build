@@ -15,3 +15,13 @@ if get_option('ct_check')
     link_with: core_libs, dependencies: crypto_deps, objects: lib_test.extract_objects('test.c'),
     link_args: keytypes_wraps), suite: 'ct', protocol: 'tap', timeout: 120)
 endif
+
+# Through the API of a running vault, with the HTTP/2 client of tests/siege.
+keytypes_env = client_env + {'KIT': client_kit.full_path(), 'PYTHONPATH': meson.project_source_root() / 'tests/siege'}
+keytypes_programs = [client_kit, pleiad, simd, vaultd_sim]
+test('keytypes_known_answers', python, args: files('known_answers.py'), env: keytypes_env, depends: keytypes_programs,
+  suite: 'kat', protocol: 'tap', timeout: 300)
+if is_variable('siege_search')
+  test('keytypes_no_key_in_clear', python, args: files('no_key_in_clear.py'), depends: keytypes_programs + [siege_search],
+    env: keytypes_env + {'SEARCH': siege_search.full_path()}, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+endif
