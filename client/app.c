@@ -49,8 +49,10 @@ static pl_err add_root(struct pl_app *app, const struct pl_root_file *r, struct 
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PEM_BYTES);
     pl_app_say(app, r->path, "");
-    PL_REQUIRE(strcmp(r->tee, pl_tee_text(PL_TEE_SGX)) == 0, TEE_NONE);
+    const enum pl_tee tee = pl_tee_parse(pl_span_str(r->tee));
+    PL_REQUIRE(tee != PL_TEE_NONE, TEE_NONE);
     PL_TRY(pl_file_read(&file, r->path, PEM_BYTES));
+    pl_collateral_normalise(&file, r->path);
     struct pl_span in = pl_wr_span(&file);
     *mem = pl_wr_heap(PEM_BYTES);
     uint8_t *der = pl_wr_take(mem, in.n);
@@ -60,7 +62,7 @@ static pl_err add_root(struct pl_app *app, const struct pl_root_file *r, struct 
         memcpy(der, in.p, in.n);
     else
         PL_TRY(pl_unpem(der, in.n, &n, &in, "CERTIFICATE"));
-    PL_TRY(pl_roots_add_cert(app->crypto, &app->roots, PL_TEE_SGX,
+    PL_TRY(pl_roots_add_cert(app->crypto, &app->roots, tee,
                              r->development ? PL_TRUST_DEV : PL_TRUST_CUSTOM, r->label,
                              pl_span(der, n)));
     pl_app_say(app, "", "");
@@ -75,7 +77,7 @@ static pl_err load_trust(struct pl_app *app, const struct pl_app_config *cfg)
     if (cfg->collateral) {
         app->collateral = strdup(cfg->collateral);
         PL_REQUIRE(app->collateral, NO_MEMORY);
-        app->collateral_mark = pl_collateral_mark(app->collateral);
+        app->collateral_mark = pl_trust_mark(app->collateral);
     }
     PL_REQUIRE(cfg->roots <= PL_ROOTS_MAX, ROOTS_FULL);
     for (size_t i = 0; i < cfg->roots; i++)

@@ -63,7 +63,7 @@ struct pl_app {
 
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);
-uint64_t pl_collateral_mark(const char *dir); /* differs when a file in it was written since */
+
 struct pl_interval pl_app_now(void);
 struct pl_interval pl_app_tls_now(void *unused); /* the same, as channels ask for it */
 void pl_app_say(struct pl_app *app, const char *what, const char *more);

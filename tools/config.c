@@ -1,5 +1,6 @@
 #include "tools/config.h"
 #include "platform/platform.h"
+#include "tools/roots.h"
 #include "policy/config.h"
 
 #include <stdio.h>
@@ -20,7 +21,7 @@ pl_err tool_witness_ask(struct tool_witnesses *ws, struct pl_app *app, const cha
                 {"witness_key", w->key, sizeof(w->key)},
                 {"config_root", w->root, sizeof(w->root)},
                 {"operator", w->operator_id, sizeof(w->operator_id)},
-                {"mrenclave", w->program, sizeof(w->program)},
+                {"main_measurement", w->program, sizeof(w->program)},
                 {"vault_id", w->id, sizeof(w->id)}};
     struct pl_json j;
     PL_REQUIRE(ws->n < PL_WITNESSES_MAX && strlen(endpoint) < sizeof(w->at), CONFIG_VALUE);
@@ -93,21 +94,21 @@ static void write_witnesses(struct pl_jw *j, const struct tool_witnesses *ws)
     pl_jw_close(j, '}');
 }
 
-static void write_root(struct pl_jw *j, struct pl_span der)
+static pl_err write_root(struct pl_jw *j, const struct tool_root *r, const char *trust)
 {
-    pl_jw_key(j, "roots");
-    pl_jw_open(j, '[');
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(tool_root_read(&der, r->path));
     pl_jw_open(j, '{');
     pl_jw_key(j, "label");
-    pl_jw_text(j, "dev");
+    pl_jw_text(j, r->label);
     pl_jw_key(j, "tee");
-    pl_jw_text(j, "sgx");
+    pl_jw_text(j, pl_tee_text(r->tee));
     pl_jw_key(j, "trust");
-    pl_jw_text(j, "dev");
+    pl_jw_text(j, trust);
     pl_jw_key(j, "cert");
-    pl_jw_b64u(j, der);
+    pl_jw_b64u(j, pl_wr_span(&der));
     pl_jw_close(j, '}');
-    pl_jw_close(j, ']');
+    return PL_OK;
 }
 
 /* What is being made, and from what. */
@@ -128,18 +129,26 @@ static pl_err read_file(const struct making *m, struct pl_wr *out, const char *n
     return tool_exists(m->failed) ? tool_read(out, m->failed, max) : PL_OK;
 }
 
-/* The development authority's; without one the vendors' roots alone count. */
+/* The development authority's and the home's custom roots. The vendors' roots always count. */
 static pl_err write_roots(const struct making *m, struct pl_jw *j)
 {
-    uint8_t der[PL_CERT_MAX];
-    size_t n;
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(read_file(m, &w, "authority/root.pem", 16384));
-    struct pl_span in = pl_wr_span(&w);
-    if (in.n == 0)
+    struct tool_root dev = {.label = "dev", .tee = PL_TEE_SGX};
+    struct tool_roots custom;
+    tool_path(dev.path, m->h, "authority/root.pem");
+    tool_path(m->failed, m->h, "roots");
+    PL_TRY(tool_roots_of_home(&custom, m->h));
+    if (!tool_exists(dev.path) && custom.n == 0)
         return PL_OK;
-    PL_TRY(pl_unpem(der, sizeof(der), &n, &in, "CERTIFICATE"));
-    write_root(j, pl_span(der, n));
+    pl_jw_key(j, "roots");
+    pl_jw_open(j, '[');
+    memcpy(m->failed, dev.path, PATH_MAX);
+    if (tool_exists(dev.path))
+        PL_TRY(write_root(j, &dev, "dev"));
+    for (size_t i = 0; i < custom.n; i++) {
+        memcpy(m->failed, custom.root[i].path, PATH_MAX);
+        PL_TRY(write_root(j, &custom.root[i], "custom"));
+    }
+    pl_jw_close(j, ']');
     return PL_OK;
 }
 

@@ -11,7 +11,7 @@ struct tool_witness {
     char at[128]; /* host:port of a vault; else the url */
     char key[512], log[512];
     /* Of a vault, in hex: whom it was made for, its configuration, its program, itself. */
-    char operator_id[65], root[65], program[65], id[65];
+    char operator_id[65], root[65], program[129], id[65];
 };
 struct tool_witnesses {
     struct pl_quorum quorum; /* of each log */

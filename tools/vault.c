@@ -192,6 +192,7 @@ static const struct {
     {"tcb_qe", "  quoting enclave"},
     {"fmspc", "  family"},
     {"mrenclave", "program, quoted by it"},
+    {"main_measurement", "  its main measurement"},
     {"mrsigner", "  its signer"},
     {"svn", "  its security version"},
     {"debug", "  can be debugged"},

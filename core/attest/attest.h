@@ -167,8 +167,18 @@ PL_CHECKED pl_err pl_collateral_verify(struct pl_crypto *c, const struct pl_root
 struct pl_period pl_collateral_period(const struct pl_collateral *coll);
 /* Are both for one TEE and platform family, under one root? */
 bool pl_collateral_same_platform(const struct pl_collateral *a, const struct pl_collateral *b);
-/* Either of its evaluation numbers is lower. */
+/* A document of it has a lower evaluation number and was not issued later. A lower number that was
+ * issued later is not older: Intel's `standard` stream follows its `early` stream by weeks. */
 bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_collateral *than);
+/* Whether the first certificate of this PEM chain is a CA under the collateral's root and signed
+ * its PCK CRL. */
+bool pl_collateral_crl_verifies(struct pl_crypto *c, const struct pl_collateral *coll,
+                                struct pl_span issuer_pem);
+/* Whether the root CRL, or the PCK CRL, of `old` revokes nothing beyond that of `by`. A PCK CRL
+ * that expired before since_s revokes nothing. One that is not `by_verified` covers only a copy. */
+bool pl_collateral_root_crl_covers(const struct pl_collateral *by, const struct pl_collateral *old);
+bool pl_collateral_pck_crl_covers(const struct pl_collateral *by, bool by_verified,
+                                  const struct pl_collateral *old, int64_t since_s);
 
 /* ---- Verification --------------------------------------------------------------------------- */
 

@@ -111,9 +111,12 @@ static pl_err verify(struct call *k, struct pl_arena *scratch, struct pl_vault_e
                      struct pl_claims *claims)
 {
     struct worker *w = k->w;
+    struct pl_trust_set *trust = pl_trust_hold(&w->r->trust);
     struct pl_verifier v =
-        pl_trust_verifier(w->r->trust, pl_worker_crypto(w->w), &w->chains, registryd_now());
-    return pl_vault_entry_verify(&v, out, claims, k->r->body, scratch);
+        pl_trust_verifier(trust, pl_worker_crypto(w->w), &w->chains, registryd_now());
+    const pl_err e = pl_vault_entry_verify(&v, out, claims, k->r->body, scratch);
+    pl_trust_free(trust);
+    return e;
 }
 
 static pl_err post(struct call *k)

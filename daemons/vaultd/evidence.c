@@ -68,8 +68,9 @@ static pl_err put_extensions(struct vaultd *vd, struct pl_crypto *c, const struc
     struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LEAF_PROOF_BYTES);
     const struct pl_leaf leaf = {.epoch = vd->epoch, .not_after_s = m->valid.to_s};
     struct pl_leaf full = leaf;
+    const enum pl_tee tee = pl_tee_parse(pl_span_str(pl_tee_self(vd->tee)->format));
     memcpy(full.spki_sha256, m->spki_sha256, sizeof(full.spki_sha256));
-    PL_TRY(pl_ratls_report_data(c, report_data, claims));
+    PL_TRY(pl_ratls_report_data_for(c, tee, report_data, claims));
     PL_TRY(pl_tee_evidence(vd->tee, &quote, report_data, QUOTE_TIMEOUT_MS));
     PL_TRY(pl_leaf_proof_make(c, &proof, pl_wr_span(&vd->key_list),
                               &vd->keys->use[PL_USE_ATTESTATION], &full));

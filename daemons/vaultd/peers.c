@@ -62,7 +62,8 @@ static struct worker *worker_of(struct pl_conn *c) { return pl_worker_arg(pl_con
 
 static struct pl_verifier verifier(struct worker *w, struct client *cl)
 {
-    cl->trust = w->vd->trust;
+    pl_trust_free(cl->trust);
+    cl->trust = pl_trust_hold(&w->vd->trust);
     return pl_trust_verifier(cl->trust, w->env.crypto, &w->chains, vaultd_now(w->vd));
 }
 
@@ -105,6 +106,7 @@ static pl_err judge_issued(struct pl_conn *c, struct client *cl)
 static void client_free(struct client *cl)
 {
     free(cl ? cl->issued : NULL);
+    pl_trust_free(cl ? cl->trust : NULL);
     free(cl);
 }
 

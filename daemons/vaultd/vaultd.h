@@ -240,9 +240,9 @@ PL_CHECKED pl_err evidence_queue(struct vaultd *vd, struct job *job);
 
 /* peers.c: what is kept of a connection. */
 struct client {
-    struct pl_peer peer;              /* its claims: those of the bound session */
-    int64_t not_after_s;              /* of its certificate: it is nobody afterwards */
-    const struct pl_trust_set *trust; /* under which its claims were verified: nor under another */
+    struct pl_peer peer;        /* its claims: those of the bound session */
+    int64_t not_after_s;        /* of its certificate: it is nobody afterwards */
+    struct pl_trust_set *trust; /* a reference to the set under which its claims were verified */
     struct pl_session_state session;
     struct pl_issued *issued; /* what a CA says of it; NULL: its certificate signed itself */
     struct pl_certified certified;

@@ -1,201 +1,238 @@
-#include "platform/trust/trust.h"
-#include "platform/platform.h"
+/* Trust sets: which collateral is in force after a renewal, and which earlier entries are kept. */
+#include "platform/trust/internal.h"
 
-#include <dirent.h>
-#include <stdio.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-enum { PATH_BYTES = 1024 };
+/* An expired CRL is kept this long, for a clock that was ahead and for a verifier's grace. */
+enum { CRL_KEPT_S = 24 * 3600 };
 
-static _Thread_local char bad_path[PATH_BYTES];
+/* Makes reading *set and counting the reference one step. */
+static pthread_mutex_t current = PTHREAD_MUTEX_INITIALIZER;
 
-static bool join(char *out, const char *dir, const char *name)
+struct pl_trust_set *pl_trust_hold(struct pl_trust_set *_Atomic *set)
 {
-    int n = snprintf(out, PATH_BYTES, "%s/%s", dir, name);
-    return n > 0 && n < PATH_BYTES;
+    pthread_mutex_lock(&current);
+    struct pl_trust_set *t = *set;
+    t->references++;
+    pthread_mutex_unlock(&current);
+    return t;
 }
 
-/* All six, one behind the other in the set's memory, and the folder's name. */
-static pl_err read_files(struct pl_wr *mem, const char *dir, size_t *out_at)
+void pl_trust_free(struct pl_trust_set *t)
 {
-    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++) {
-        PL_REQUIRE(join(bad_path, dir, pl_collateral_file[i].name), TRUST_EMPTY);
-        out_at[i] = mem->n;
-        PL_TRY(pl_file_read(mem, bad_path, pl_collateral_file[i].max));
-    }
-    out_at[PL_COLLATERAL_FILES] = mem->n;
-    pl_wr_bytes(mem, pl_span(dir, strlen(dir) + 1));
-    return pl_wr_end(mem);
+    if (!t || --t->references > 0)
+        return;
+    for (size_t i = 0; i < t->n; i++)
+        pl_trust_entry_free(t->read[i]);
+    for (size_t i = t->n; i < t->helds; i++)
+        pl_trust_entry_free(t->held[i]);
+    pl_wr_free(&t->endorsement_bytes);
+    free(t->endorsement);
+    free(t->collateral);
+    free((void *)t->held);
+    free(t->lists);
+    free(t);
 }
 
-static pl_err load_folder(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+static void link_lists(struct pl_trust_set *t)
 {
-    size_t at[PL_COLLATERAL_FILES + 1];
-    struct pl_span part[PL_COLLATERAL_FILES];
-    PL_REQUIRE(t->n < PL_TRUST_FOLDERS, TRUST_FULL);
-    const size_t n = t->n++;
-    struct pl_wr *mem = &t->mem[n];
-    *mem = pl_wr_heap(4 * PL_CRL_MAX);
-    PL_TRY(read_files(mem, dir, at));
-    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
-        part[i] = pl_span(mem->p + at[i], at[i + 1] - at[i]);
-    const struct pl_collateral_in in = pl_collateral_of(part);
-    t->folder[n] = (const char *)mem->p + at[PL_COLLATERAL_FILES];
-    snprintf(bad_path, sizeof(bad_path), "%s", dir);
-    PL_TRY(pl_collateral_verify(c, &t->roots, &t->read[n], &in));
-    for (size_t i = 0; i < n; i++) /* which of them would count? */
-        PL_REQUIRE(!pl_collateral_same_platform(&t->read[i], &t->read[n]), TRUST_TWICE);
+    for (size_t i = 0; i < t->helds; i++)
+        t->lists[i] = (struct pl_lists){t->held[i]->collateral, 1, t->generation,
+                                        i + 1 < t->helds ? &t->lists[i + 1] : NULL};
+}
+
+static void copy_in_force(struct pl_trust_set *t)
+{
+    const size_t size = pl_collateral_size();
+    for (size_t i = 0; i < t->n; i++)
+        memcpy((uint8_t *)t->collateral + i * size, t->in_force[i]->collateral, size);
+}
+
+/* With room for `earlier` more entries. */
+static pl_err fill(struct pl_trust_set *t, struct pl_crypto *c, const char *dir, size_t earlier)
+{
+    if (dir)
+        PL_TRY(pl_trust_read_folder(t, c, dir));
+    t->held = (struct pl_trust_entry **)calloc(t->n + earlier + 1, sizeof(struct pl_trust_entry *));
+    t->lists = calloc(t->n + earlier + 1, sizeof(*t->lists));
+    t->collateral = t->n > 0 ? calloc(t->n, pl_collateral_size()) : NULL;
+    PL_REQUIRE(t->held && t->lists && (t->collateral || t->n == 0), NO_MEMORY);
+    for (; t->helds < t->n; t->helds++)
+        t->in_force[t->helds] = t->held[t->helds] = t->read[t->helds];
+    link_lists(t);
+    copy_in_force(t);
     return PL_OK;
 }
 
-/* Any of the first so many files of collateral. */
-static bool has_any(const char *dir, unsigned files)
+static pl_err load(struct pl_trust_set **out, struct pl_crypto *c, const struct pl_roots *roots,
+                   const char *dir, size_t earlier)
 {
-    char path[PATH_BYTES];
-    for (unsigned i = 0; i < files; i++)
-        if (join(path, dir, pl_collateral_file[i].name) && access(path, F_OK) == 0)
-            return true;
-    return false;
-}
-
-static void close_dir(DIR **d)
-{
-    if (*d)
-        closedir(*d);
-}
-
-static pl_err load_tree(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
-{
-    if (has_any(dir, 1)) { /* one family, with its TDX collateral in the sub-folder "tdx" */
-        char tdx[PATH_BYTES];
-        PL_TRY(load_folder(t, c, dir));
-        return join(tdx, dir, "tdx") && has_any(tdx, PL_COLLATERAL_FILES) ? load_folder(t, c, tdx)
-                                                                          : PL_OK;
-    }
-    DIR *d PL_CLEANUP(close_dir) = opendir(dir);
-    snprintf(bad_path, sizeof(bad_path), "%s", dir);
-    PL_REQUIRE(d, FILE_MISSING);
-    for (struct dirent *e; (e = readdir(d));) {
-        char sub[PATH_BYTES];
-        if (e->d_name[0] != '.' && join(sub, dir, e->d_name) && has_any(sub, PL_COLLATERAL_FILES))
-            PL_TRY(load_folder(t, c, sub));
-    }
-    PL_REQUIRE(t->n > 0, TRUST_EMPTY);
-    return PL_OK;
+    struct pl_trust_set *t = calloc(1, sizeof(*t));
+    *out = NULL;
+    PL_REQUIRE(t, NO_MEMORY);
+    t->references = 1;
+    t->roots = *roots;
+    const pl_err e = fill(t, c, dir, earlier);
+    if (e == PL_OK)
+        *out = t;
+    else
+        pl_trust_free(t);
+    return e;
 }
 
 pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c, const struct pl_roots *roots,
                      const char *dir, const char **out_bad)
 {
-    struct pl_trust_set *t = calloc(1, sizeof(*t));
-    *out = NULL;
     if (out_bad)
-        *out_bad = bad_path;
-    PL_REQUIRE(t, NO_MEMORY);
-    t->roots = *roots;
-    pl_err e = dir ? load_tree(t, c, dir) : PL_OK;
-    if (e != PL_OK) {
-        pl_trust_free(t);
-        return e;
-    }
-    memcpy(t->collateral, t->read, t->n * sizeof(*t->read));
-    t->lists = (struct pl_lists){t->read, t->n, 0, NULL};
-    *out = t;
-    return PL_OK;
+        *out_bad = pl_trust_blame(NULL);
+    return load(out, c, roots, dir, 0);
+}
+
+/* ---- What comes into force ---- */
+
+static bool same_files(const struct pl_trust_entry *a, const struct pl_trust_entry *b)
+{
+    const struct pl_collateral_info x = pl_collateral_info(a->collateral),
+                                    y = pl_collateral_info(b->collateral);
+    return memcmp(x.id, y.id, sizeof(x.id)) == 0;
 }
 
 static bool same(const struct pl_trust_set *a, const struct pl_trust_set *b)
 {
-    bool all = a->n == b->n;
+    bool all = a->n == b->n && a->endorsements == b->endorsements &&
+               pl_span_eq(pl_wr_span(&a->endorsement_bytes), pl_wr_span(&b->endorsement_bytes));
     for (size_t i = 0; all && i < a->n; i++)
-        all = pl_span_eq(pl_wr_span(&a->mem[i]), pl_wr_span(&b->mem[i])) &&
-              pl_span_eq(PL_ARR(a->collateral[i].id), PL_ARR(b->collateral[i].id));
+        all = same_files(a->read[i], b->read[i]) && same_files(a->in_force[i], b->in_force[i]);
     return all;
 }
 
-/* The last that was in force for this platform, and is not by a signer who is revoked now. */
-static const struct pl_collateral *last(const struct pl_trust_set *t,
-                                        const struct pl_collateral *is)
+/* The entry that was last in force for this family, unless its signer is revoked by now. */
+static struct pl_trust_entry *last(const struct pl_trust_set *t, const struct pl_collateral *is)
 {
-    for (const struct pl_trust_set *old = t->older; old; old = old->older)
-        for (const struct pl_collateral *c = old->collateral; c < old->collateral + old->n; c++)
-            if (pl_collateral_same_platform(c, is) && !pl_collateral_disowned(c, &t->lists))
-                return c;
-    return NULL;
+    struct pl_trust_entry *found = NULL;
+    for (size_t i = t->n; i < t->helds; i++) {
+        struct pl_trust_entry *e = t->held[i];
+        if (e->in_force_at > (found ? found->in_force_at : 0) &&
+            pl_collateral_same_platform(e->collateral, is) &&
+            !pl_collateral_disowned(e->collateral, t->lists))
+            found = e;
+    }
+    return found;
 }
 
-/* What was issued a minute ago does not hold yet for a clock that may be five minutes off. */
+/* What was issued a minute ago is not yet valid for a clock that may be five minutes off. */
 static pl_err may_follow(const struct pl_trust_set *t, const struct pl_collateral *is,
-                         const struct pl_collateral *was, struct pl_interval now)
+                         const struct pl_trust_entry *was, struct pl_interval now)
 {
-    PL_REQUIRE(!pl_collateral_disowned(is, &t->lists), COLLATERAL_ROLLBACK);
+    PL_REQUIRE(!pl_collateral_disowned(is, t->lists), COLLATERAL_ROLLBACK);
     if (!was)
         return PL_OK;
-    PL_REQUIRE(!pl_collateral_is_older(is, was), COLLATERAL_ROLLBACK);
-    const struct pl_period before = pl_collateral_period(was);
+    PL_REQUIRE(!pl_collateral_is_older(is, was->collateral), COLLATERAL_ROLLBACK);
+    const struct pl_period before = pl_collateral_period(was->collateral);
     const bool serves = before.from_s <= now.earliest_s && now.latest_s <= before.to_s;
     PL_REQUIRE(!serves || pl_collateral_period(is).from_s <= now.earliest_s, COLLATERAL_EARLY);
     return PL_OK;
 }
 
-/* In place of one that is early: the last that was early before, and is no more. Else whoever
- * fetches every minute would never get any into force. */
-static const struct pl_collateral *waited(const struct pl_trust_set *t,
-                                          const struct pl_collateral *was, struct pl_interval now)
+/* In place of one that is early: the newest that was early before and has begun since. Otherwise
+ * an operator who fetches every minute would never get any into force. */
+static struct pl_trust_entry *waited(const struct pl_trust_set *t, struct pl_trust_entry *was,
+                                     struct pl_interval now)
 {
-    for (const struct pl_trust_set *old = t->older; old; old = old->older)
-        for (const struct pl_collateral *c = old->read; c < old->read + old->n; c++)
-            if (pl_collateral_same_platform(c, was) && may_follow(t, c, was, now) == PL_OK)
-                return c;
+    for (size_t i = t->n; i < t->helds && t->held[i] != was; i++)
+        if (pl_collateral_same_platform(t->held[i]->collateral, was->collateral) &&
+            may_follow(t, t->held[i]->collateral, was, now) == PL_OK)
+            return t->held[i];
     return was;
 }
 
-/* An error when something does not come into force. */
+/* Returns an error when something does not come into force. */
 static pl_err follow(struct pl_trust_set *t, struct pl_interval now)
 {
     pl_err e = PL_OK;
     for (size_t i = 0; i < t->n; i++) {
-        const struct pl_collateral *is = &t->read[i], *was = last(t, is);
-        const pl_err why = may_follow(t, is, was, now);
+        struct pl_trust_entry *was = last(t, t->read[i]->collateral);
+        const pl_err why = may_follow(t, t->read[i]->collateral, was, now);
         if (why == PL_OK)
             continue;
         if (was)
-            t->collateral[i] =
-                pl_err_code(why) == PL_E_COLLATERAL_EARLY ? *waited(t, was, now) : *was;
+            t->in_force[i] = pl_err_code(why) == PL_E_COLLATERAL_EARLY ? waited(t, was, now) : was;
         e = why;
-        snprintf(bad_path, sizeof(bad_path), "%s", t->folder[i]);
+        pl_trust_blame(t->read[i]->folder);
     }
     return e;
+}
+
+/* ---- What is kept ---- */
+
+static void mark_in_force(const struct pl_trust_set *t)
+{
+    for (size_t i = 0; i < t->n; i++)
+        t->in_force[i]->in_force_at = t->generation + 1;
+}
+
+/* Whether `e` still says something that the first `kept` entries do not: it is in force, or was the
+ * last in force for its family, or has not begun, or revokes a certificate. */
+static bool matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
+                    struct pl_interval now)
+{
+    const struct pl_collateral *c = e->collateral;
+    const int64_t since_s = now.earliest_s > CRL_KEPT_S ? now.earliest_s - CRL_KEPT_S : 0;
+    bool last_in_force = e->in_force_at > 0,
+         early = pl_collateral_period(c).from_s > now.earliest_s;
+    bool root_list = true, pck_list = true;
+    for (size_t i = 0; i < kept; i++) {
+        const struct pl_trust_entry *by = t->held[i];
+        if (pl_collateral_same_platform(by->collateral, c) && by->in_force_at > e->in_force_at)
+            last_in_force = false;
+        early &= !same_files(by, e);
+        root_list &= !pl_collateral_root_crl_covers(by->collateral, c);
+        pck_list &= !pl_collateral_pck_crl_covers(by->collateral, by->crl_verified, c, since_s);
+    }
+    return last_in_force || early || root_list || pck_list;
+}
+
+static void forget(struct pl_trust_set *t, struct pl_interval now)
+{
+    size_t kept = t->n;
+    for (size_t i = t->n; i < t->helds; i++)
+        if (matters(t, kept, t->held[i], now))
+            t->held[kept++] = t->held[i];
+        else
+            pl_trust_entry_free(t->held[i]);
+    t->helds = kept;
+    link_lists(t);
 }
 
 pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, const char *dir,
                       struct pl_interval now, const char **out_bad)
 {
-    struct pl_trust_set *old = *set, *fresh;
-    PL_TRY(pl_trust_load(&fresh, c, &old->roots, dir, out_bad));
-    fresh->older = old;
-    fresh->lists.older = &old->lists;
-    fresh->lists.number = old->lists.number + 1;
-    pl_err e = follow(fresh, now);
+    struct pl_trust_set *old = *set, *fresh = NULL;
+    if (out_bad)
+        *out_bad = pl_trust_blame(NULL);
+    PL_TRY(load(&fresh, c, &old->roots, dir, old->helds));
+    fresh->generation = old->generation + 1;
+    for (size_t i = 0; i < old->helds; i++) {
+        old->held[i]->references++;
+        fresh->held[fresh->helds++] = old->held[i];
+    }
+    link_lists(fresh);
+    mark_in_force(old);
+    const pl_err e = follow(fresh, now);
     if (same(fresh, old)) {
-        fresh->older = NULL;
         pl_trust_free(fresh);
-    } else {
-        *set = fresh;
+        return e;
     }
+    mark_in_force(fresh);
+    copy_in_force(fresh);
+    forget(fresh, now);
+    pthread_mutex_lock(&current);
+    *set = fresh;
+    pthread_mutex_unlock(&current);
+    pl_trust_free(old);
     return e;
-}
-
-void pl_trust_free(struct pl_trust_set *t)
-{
-    for (struct pl_trust_set *older; t; t = older) {
-        older = t->older;
-        for (size_t i = 0; i < t->n; i++)
-            pl_wr_free(&t->mem[i]);
-        free(t);
-    }
 }
 
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
@@ -206,8 +243,10 @@ struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_cry
         .roots = &t->roots,
         .collateral = t->collateral,
         .collateral_n = t->n,
-        .lists = &t->lists,
+        .lists = t->lists,
         .cache = cache,
         .now = now,
+        .endorsement = t->endorsement,
+        .endorsements = t->endorsements,
     };
 }

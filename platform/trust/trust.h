@@ -1,51 +1,81 @@
-/* What a process believes about TEEs: pinned roots and the collateral on its disk.
+/* What a process trusts about TEEs: pinned roots and the collateral on its disk.
  *
- * A collateral folder holds the files of one platform family, or sub-folders that do:
+ * A collateral folder holds the files of one platform family, sub-folders that do, or both. For
+ * Intel these are:
  *     tcb_info.json  tcb_info_issuer_chain.pem  qe_identity.json  qe_identity_issuer_chain.pem
- *     pck_crl.der  root_ca_crl.der
- * A sub-folder with only some of them is taken to be half written: an error.
- * Collateral is signed: whoever can write the folder can make verification fail, and bring back an
- * older one that is still in date at a start; never make false evidence true.
+ *     pck_crl.der  root_ca_crl.der  and optionally  pck_crl_issuer_chain.pem
+ * A sub-folder with only some of them is taken to be half written, which is an error. For AMD they
+ * are any of vcek.pem, vlek.pem, chain.pem, crl.der, ark*.pem, ask*.pem and asvk*.pem. Beside Intel
+ * files at the top, only sub-folders whose names start with sgx, tdx or snp are read.
  *
- * A list of what was revoked is its CA's: it counts for the platforms of each sub-folder.
+ * Collateral is signed. Whoever can write the folder can make verification fail, or at a start
+ * bring back older collateral that has not expired, but cannot make false evidence verify.
+ * A CRL applies to every platform of its CA, whichever sub-folder it is in.
  */
 #ifndef PL_PLATFORM_TRUST_TRUST_H
 #define PL_PLATFORM_TRUST_TRUST_H
 
-#include "attest/intel/intel.h"
+#include "attest/attest.h"
 
-enum { PL_TRUST_FOLDERS = 8 };
+enum { PL_TRUST_FOLDERS = 64, PL_TRUST_ENDORSEMENTS = 1024 };
 
-/* Immutable once loaded; any number of threads may read it. */
+struct pl_trust_entry; /* the verified files of one Intel folder */
+
+/* Immutable once loaded; any number of threads may read it. Reference counted. */
 struct pl_trust_set {
     struct pl_roots roots; /* borrowed keys: whoever gave them keeps them */
-    size_t n;
-    struct pl_collateral collateral[PL_TRUST_FOLDERS]; /* in force: as read, or from before */
-    struct pl_collateral read[PL_TRUST_FOLDERS];
-    const char *folder[PL_TRUST_FOLDERS]; /* where that was */
-    struct pl_wr mem[PL_TRUST_FOLDERS];
-    struct pl_lists lists;      /* of all that was ever read */
-    struct pl_trust_set *older; /* what was in force before, for whoever still looks at it */
+    size_t n;              /* Intel folders */
+    struct pl_trust_entry *read[PL_TRUST_FOLDERS];
+    struct pl_trust_entry *in_force[PL_TRUST_FOLDERS]; /* as read, or from before */
+    struct pl_collateral *collateral;                  /* copies of those in force, as an array */
+    /* References to `read` and to every earlier entry that still matters, newest first. */
+    struct pl_trust_entry **held;
+    struct pl_lists *lists; /* one for each of `held` */
+    size_t helds;
+    struct pl_endorsement *endorsement;
+    size_t endorsements;
+    struct pl_wr endorsement_bytes;
+    uint64_t generation;
+    _Atomic unsigned references;
 };
 
-/* Loads and verifies the folder (NULL: none, and then no evidence verifies) under these roots.
- * out_bad (may be NULL) names the folder or file that failed; it is valid until the next call of
- * this thread. NULL out on error. TRUST_EMPTY when there is no collateral in it, TRUST_TWICE when
- * two folders are for one platform family, FILE_*, and those of pl_collateral_verify. */
+/* Loads and verifies the folder under these roots. With NULL for a folder, only evidence that needs
+ * no collateral verifies. out_bad (may be NULL) names the folder or file that failed; it is valid
+ * until the next call of this thread. NULL out on error. TRUST_EMPTY when there is no collateral in
+ * it, TRUST_TWICE when two folders are for one platform family, TRUST_FULL, FILE_*, and those of
+ * pl_collateral_verify. */
 PL_CHECKED pl_err pl_trust_load(struct pl_trust_set **out, struct pl_crypto *c,
                                 const struct pl_roots *roots, const char *dir,
                                 const char **out_bad);
-/* Reads the folder again; what differs is in force from now on. On an error what was goes on:
- * a folder that is being written is tried again later. COLLATERAL_ROLLBACK when what a platform
- * family has there is older than before, or by a signer that was revoked: that family keeps what it
- * had, if that was good, and all else is in force, whoever is revoked by any list in it too.
- * COLLATERAL_EARLY, likewise, when it has not begun `now` and what the family had still holds. One
- * thread at a time; any may read *set. */
+/* Reads the folder again. If it differs, *set is replaced and its reference to the old set is
+ * dropped. On an error of pl_trust_load the old set stays.
+ *
+ * With two errors, one family keeps what it had while all else, CRLs included, comes into force:
+ *   COLLATERAL_ROLLBACK  its signer is revoked, or it is older (pl_collateral_is_older)
+ *   COLLATERAL_EARLY     it has not begun `now`, and what the family had is still valid
+ * One thread renews; other threads must take the set with pl_trust_hold. */
 PL_CHECKED pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c,
                                  const char *dir, struct pl_interval now, const char **out_bad);
-void pl_trust_free(struct pl_trust_set *t); /* NULL allowed */
+/* A new reference to the current set. */
+struct pl_trust_set *pl_trust_hold(struct pl_trust_set *_Atomic *set);
+void pl_trust_free(struct pl_trust_set *t); /* drops a reference; NULL allowed */
 /* A verifier over it for one thread; cache may be NULL. */
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
                                      struct pl_chain_cache *cache, struct pl_interval now);
+
+/* ---- Files ---- */
+
+/* An entry's collateral, and the path of the folder that it was read from. */
+const struct pl_collateral *pl_trust_entry_collateral(const struct pl_trust_entry *e);
+const char *pl_trust_entry_folder(const struct pl_trust_entry *e);
+
+/* Rewrites a file of collateral, known by the ending of its name, from the forms in which services
+ * and editors deliver it to the one that verifiers read. It removes a byte order mark, decodes a
+ * URL-encoded .pem, and turns a CRL in PEM or hex into DER. Anything else stays as it is. */
+void pl_collateral_normalise(struct pl_wr *file, const char *name);
+/* The name of the Intel file that an error of verification is about; NULL when there is none. */
+const char *pl_collateral_file_at_fault(pl_err e);
+/* A number that changes when a file that pl_trust_load reads is written, added or removed. */
+uint64_t pl_trust_mark(const char *dir);
 
 #endif

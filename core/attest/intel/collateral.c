@@ -217,17 +217,3 @@ struct pl_period pl_collateral_period(const struct pl_collateral *coll)
     p = pl_period_both(p, pl_period_both(coll->tcb_info, coll->qe_identity));
     return pl_period_both(p, pl_period_both(coll->root_crl, coll->pck_crl));
 }
-
-bool pl_collateral_same_platform(const struct pl_collateral *a, const struct pl_collateral *b)
-{
-    return a->tee == b->tee && memcmp(a->fmspc, b->fmspc, sizeof(a->fmspc)) == 0 &&
-           memcmp(a->pce_id, b->pce_id, sizeof(a->pce_id)) == 0 &&
-           a->platform_ca == b->platform_ca &&
-           memcmp(a->root_spki_sha256, b->root_spki_sha256, sizeof(a->root_spki_sha256)) == 0;
-}
-
-bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_collateral *than)
-{
-    return c->numbers.tcb_eval < than->numbers.tcb_eval ||
-           c->numbers.qe_eval < than->numbers.qe_eval;
-}

@@ -1,0 +1,253 @@
+/* Reading a collateral folder and its sub-folders. */
+#include "platform/platform.h"
+#include "platform/trust/internal.h"
+
+#include <dirent.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PATH_BYTES = 4096, ENDORSEMENT_BYTES = 16 * 1024 * 1024 };
+
+static const char crl_issuer[] = "pck_crl_issuer_chain.pem";
+
+static _Thread_local char bad_path[PATH_BYTES];
+
+const char *pl_trust_blame(const char *path)
+{
+    if (path)
+        snprintf(bad_path, sizeof(bad_path), "%s", path);
+    return bad_path;
+}
+
+static bool join(char out[static PATH_BYTES], const char *dir, const char *name)
+{
+    const int n = snprintf(out, PATH_BYTES, "%s/%s", dir, name);
+    return n > 0 && n < PATH_BYTES;
+}
+
+static pl_err read_file(struct pl_wr *out, const char *dir, const char *name, size_t max)
+{
+    PL_REQUIRE(join(bad_path, dir, name), FILE_KIND);
+    *out = pl_wr_heap(max);
+    PL_TRY(pl_file_read(out, bad_path, max));
+    pl_collateral_normalise(out, name);
+    return PL_OK;
+}
+
+/* ---- Listing ---- */
+
+struct listing {
+    struct dirent **entry;
+    int n; /* negative when the folder cannot be read */
+};
+
+static int visible(const struct dirent *e) { return e->d_name[0] != '.'; }
+
+static struct listing list(const char *dir)
+{
+    struct listing l = {0};
+    l.n = scandir(dir, &l.entry, visible, alphasort);
+    return l;
+}
+
+static void listing_free(struct listing *l)
+{
+    for (int i = 0; i < l->n; i++)
+        free(l->entry[i]);
+    free((void *)l->entry);
+}
+
+/* Whether the folder has any of the first `files` files of Intel's collateral. */
+static bool has_any(const char *dir, unsigned files)
+{
+    char path[PATH_BYTES];
+    for (unsigned i = 0; i < files; i++)
+        if (join(path, dir, pl_collateral_file[i].name) && access(path, F_OK) == 0)
+            return true;
+    return false;
+}
+
+/* The name under which verifiers know this file; NULL when it is no endorsement. */
+static const char *endorsement_name(const char *file)
+{
+    static const char *const rows[][2] = {
+        {"vcek.pem", "vcek.pem"},   {"vlek.pem", "vlek.pem"},  {"chain.pem", "chain.pem"},
+        {"crl.der", "crl.der"},     {"ark*.pem", "chain.pem"}, {"ask*.pem", "chain.pem"},
+        {"asvk*.pem", "chain.pem"},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
+        if (fnmatch(rows[i][0], file, 0) == 0)
+            return rows[i][1];
+    return NULL;
+}
+
+/* ---- Intel ---- */
+
+const struct pl_collateral *pl_trust_entry_collateral(const struct pl_trust_entry *e)
+{
+    return e->collateral;
+}
+
+const char *pl_trust_entry_folder(const struct pl_trust_entry *e) { return e->folder; }
+
+void pl_trust_entry_free(struct pl_trust_entry *e)
+{
+    if (--e->references > 0)
+        return;
+    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
+        pl_wr_free(&e->file[i]);
+    free(e->collateral);
+    free(e->folder);
+    free(e);
+}
+
+static pl_err read_entry(struct pl_trust_entry *e, struct pl_crypto *c,
+                         const struct pl_roots *roots)
+{
+    struct pl_span part[PL_COLLATERAL_FILES];
+    struct pl_wr issuer PL_CLEANUP(pl_wr_free) = {0};
+    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++) {
+        PL_TRY(read_file(&e->file[i], e->folder, pl_collateral_file[i].name,
+                         pl_collateral_file[i].max));
+        part[i] = pl_wr_span(&e->file[i]);
+    }
+    const struct pl_collateral_in in = pl_collateral_of(part);
+    const pl_err why = pl_collateral_verify(c, roots, e->collateral, &in);
+    if (why == PL_OK && read_file(&issuer, e->folder, crl_issuer, PL_PCK_CHAIN_MAX) == PL_OK)
+        e->crl_verified = pl_collateral_crl_verifies(c, e->collateral, pl_wr_span(&issuer));
+    const char *file = why == PL_OK ? NULL : pl_collateral_file_at_fault(why);
+    if (!file || !join(bad_path, e->folder, file))
+        pl_trust_blame(e->folder);
+    return why;
+}
+
+static pl_err add_entry(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+{
+    pl_trust_blame(dir);
+    PL_REQUIRE(t->n < PL_TRUST_FOLDERS, TRUST_FULL);
+    struct pl_trust_entry *e = calloc(1, sizeof(*e));
+    PL_REQUIRE(e, NO_MEMORY);
+    e->references = 1;
+    t->read[t->n++] = e;
+    e->collateral = malloc(pl_collateral_size());
+    e->folder = strdup(dir);
+    PL_REQUIRE(e->collateral && e->folder, NO_MEMORY);
+    PL_TRY(read_entry(e, c, &t->roots));
+    for (size_t i = 0; i + 1 < t->n; i++)
+        PL_REQUIRE(!pl_collateral_same_platform(t->read[i]->collateral, e->collateral),
+                   TRUST_TWICE);
+    return PL_OK;
+}
+
+/* ---- Other vendors ---- */
+
+/* The bytes may still move, so only their length is recorded. */
+static pl_err add_endorsement(struct pl_trust_set *t, const char *dir, const char *file)
+{
+    struct pl_wr one PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(read_file(&one, dir, file, PL_CRL_MAX));
+    PL_REQUIRE(t->endorsements < PL_TRUST_ENDORSEMENTS, TRUST_FULL);
+    struct pl_endorsement *more = realloc(t->endorsement, (t->endorsements + 1) * sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    t->endorsement = more;
+    more[t->endorsements++] = (struct pl_endorsement){endorsement_name(file), {NULL, one.n}};
+    pl_wr_bytes(&t->endorsement_bytes, pl_wr_span(&one));
+    return pl_wr_end(&t->endorsement_bytes);
+}
+
+static pl_err add_endorsements(struct pl_trust_set *t, const char *dir, const struct listing *l)
+{
+    for (int i = 0; i < l->n; i++)
+        if (endorsement_name(l->entry[i]->d_name))
+            PL_TRY(add_endorsement(t, dir, l->entry[i]->d_name));
+    return PL_OK;
+}
+
+/* ---- The tree ---- */
+
+static bool named_for_a_tee(const char *name)
+{
+    return strncmp(name, "sgx", 3) == 0 || strncmp(name, "tdx", 3) == 0 ||
+           strncmp(name, "snp", 3) == 0;
+}
+
+static pl_err read_sub_folder(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+{
+    struct listing l PL_CLEANUP(listing_free) = list(dir);
+    if (has_any(dir, PL_COLLATERAL_FILES))
+        PL_TRY(add_entry(t, c, dir));
+    return add_endorsements(t, dir, &l);
+}
+
+pl_err pl_trust_read_folder(struct pl_trust_set *t, struct pl_crypto *c, const char *dir)
+{
+    struct listing l PL_CLEANUP(listing_free) = list(dir);
+    const bool own = has_any(dir, 1);
+    char sub[PATH_BYTES];
+    t->endorsement_bytes = pl_wr_heap(ENDORSEMENT_BYTES);
+    pl_trust_blame(dir);
+    PL_REQUIRE(own || l.n >= 0, FILE_MISSING);
+    if (own)
+        PL_TRY(add_entry(t, c, dir));
+    PL_TRY(add_endorsements(t, dir, &l));
+    for (int i = 0; i < l.n; i++)
+        if ((!own || named_for_a_tee(l.entry[i]->d_name)) && join(sub, dir, l.entry[i]->d_name))
+            PL_TRY(read_sub_folder(t, c, sub));
+    struct pl_rd bytes = pl_rd(pl_wr_span(&t->endorsement_bytes));
+    for (size_t i = 0; i < t->endorsements; i++)
+        t->endorsement[i].bytes = pl_rd_bytes(&bytes, t->endorsement[i].bytes.n);
+    pl_trust_blame(dir);
+    PL_REQUIRE(t->n + t->endorsements > 0, TRUST_EMPTY);
+    return PL_OK;
+}
+
+/* ---- Noticing a change ---- */
+
+static uint64_t mark_of(const struct stat *st)
+{
+    const uint64_t what[] = {(uint64_t)st->st_ino, (uint64_t)st->st_size,
+                             (uint64_t)st->st_mtim.tv_sec, (uint64_t)st->st_mtim.tv_nsec,
+                             (uint64_t)st->st_ctim.tv_nsec};
+    uint64_t mark = 0xcbf29ce484222325; /* FNV-1a, by words */
+    for (size_t i = 0; i < sizeof(what) / sizeof(*what); i++)
+        mark = (mark ^ what[i]) * 0x100000001b3;
+    return mark;
+}
+
+static bool is_collateral(const char *name)
+{
+    for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)
+        if (strcmp(name, pl_collateral_file[i].name) == 0)
+            return true;
+    return endorsement_name(name) != NULL;
+}
+
+static uint64_t mark_files(const char *dir, const struct listing *l)
+{
+    char path[PATH_BYTES];
+    struct stat st;
+    uint64_t mark = 0;
+    for (int i = 0; i < l->n; i++)
+        if (is_collateral(l->entry[i]->d_name) && join(path, dir, l->entry[i]->d_name) &&
+            stat(path, &st) == 0)
+            mark = mark * 3 + mark_of(&st);
+    return mark;
+}
+
+uint64_t pl_trust_mark(const char *dir)
+{
+    struct listing l PL_CLEANUP(listing_free) = list(dir);
+    char sub[PATH_BYTES];
+    uint64_t mark = mark_files(dir, &l);
+    for (int i = 0; i < l.n; i++) {
+        if (is_collateral(l.entry[i]->d_name) || !join(sub, dir, l.entry[i]->d_name))
+            continue;
+        struct listing inner PL_CLEANUP(listing_free) = list(sub);
+        mark += mark_files(sub, &inner);
+    }
+    return mark;
+}

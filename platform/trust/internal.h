@@ -1,0 +1,25 @@
+/* Shared between the reading of a collateral folder and its renewal. */
+#ifndef PL_PLATFORM_TRUST_INTERNAL_H
+#define PL_PLATFORM_TRUST_INTERNAL_H
+
+#include "platform/trust/trust.h"
+
+/* Shared between the sets that hold it. */
+struct pl_trust_entry {
+    _Atomic unsigned references;
+    struct pl_wr file[PL_COLLATERAL_FILES];
+    struct pl_collateral *collateral; /* borrows the files */
+    char *folder;
+    /* For the renewing thread only: 1 + the last generation in which it was in force, or 0. */
+    uint64_t in_force_at;
+    bool crl_verified; /* the PCK CRL's issuer came with it, and signed it */
+};
+void pl_trust_entry_free(struct pl_trust_entry *e); /* drops a reference */
+
+/* Fills `read`, `n` and the endorsements. The set owns what was read, also after an error. */
+PL_CHECKED pl_err pl_trust_read_folder(struct pl_trust_set *t, struct pl_crypto *c,
+                                       const char *dir);
+/* Records the path that an error is about, and returns this thread's copy of it. */
+const char *pl_trust_blame(const char *path);
+
+#endif
