@@ -15,7 +15,7 @@ static bool asked_for(enum pl_op op)
     for (size_t i = 0; i < sizeof(plain) / sizeof(*plain); i++)
         if (op == plain[i])
             return true;
-    return pl_change_has_document(op);
+    return pl_change_has_document(op) || pl_use_document_allowed(op);
 }
 
 static pl_err fill_up(struct pl_crypto *c, uint8_t out[static PL_STATEMENT_FILL],
@@ -74,6 +74,9 @@ static pl_err set_seat(struct pl_approval_seat *s, struct pl_crypto *c, enum pl_
     memcpy(s->act.handle, v->handle, sizeof(s->act.handle));
     PL_TRY(pl_policy_load(&s->policy, c, v->policy, NULL));
     memcpy(s->act.policy_sha256, pl_policy_sha256(s->policy), 32);
+    if (document.n && pl_use_document_allowed(op))
+        return pl_use_document_read(&s->act.params, s->note, c, document);
+    PL_REQUIRE(!pl_op_is_use(op), APPROVAL_OP); /* it would approve any data */
     if (!pl_change_has_document(op))
         return PL_OK;
     return pl_change_next(&s->next, c, &s->act, document, s->policy, why);
@@ -100,7 +103,9 @@ static pl_err write_file(struct pl_wr *out, const struct pl_approval_spec *spec,
 {
     struct pl_api_approval_vault v[PL_STATEMENT_TARGETS];
     struct pl_api_approval_file m = {.approvals = approvals,
-                                     .has_document = pl_change_has_document(spec->op),
+                                     .has_document =
+                                         pl_change_has_document(spec->op) ||
+                                         (spec->document.n && pl_use_document_allowed(spec->op)),
                                      .document = spec->document,
                                      .name = spec->name,
                                      .statement = statement,
@@ -248,7 +253,8 @@ static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
     struct pl_act act[PL_STATEMENT_TARGETS];
     memcpy(d.nonce, s->nonce, sizeof(d.nonce));
     PL_REQUIRE(asked_for(s->op), APPROVAL_OP);
-    PL_REQUIRE(f->m.has_document == pl_change_has_document(s->op), APPROVAL_FILE);
+    PL_REQUIRE(f->m.has_document == pl_change_has_document(s->op) || pl_use_document_allowed(s->op),
+               APPROVAL_FILE);
     PL_TRY(check_places(&f->m));
     for (size_t i = 0; i < f->m.vaults.n; i++) {
         const struct pl_api_approval_vault *v = &f->m.vaults.v[i];

@@ -12,6 +12,7 @@
 
 #include "api/api.h"
 #include "client/change.h"
+#include "client/use_document.h"
 #include "policy/jwt.h"
 
 enum {
@@ -51,6 +52,7 @@ struct pl_approval_file {
     size_t vaults;
     struct pl_approval_seat {
         struct pl_act act;
+        char note[PL_USE_NOTE_SIZE];     /* as pl_use_document_read() sets it */
         struct pl_policy *policy, *next; /* in force; what the act makes of it, or NULL */
     } at[PL_STATEMENT_TARGETS];
     size_t approvals;

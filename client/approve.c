@@ -117,11 +117,10 @@ void pl_recover_approvals_end(struct recover *r)
 
 /* The owner's own request at this vault, where his key is another at each: the connection's is the
  * one that the approvals name. */
-static pl_err sign_request(struct pl_wr *out, const struct pl_vc *vc,
+static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
                            const struct pl_approval_seat *at, const struct pl_statement *like)
 {
     const struct pl_act *act = &at->act;
-    const struct pl_app *app = vc->fan->app;
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     uint8_t target[1][32], fill[PL_STATEMENT_FILL];
@@ -137,26 +136,30 @@ static pl_err sign_request(struct pl_wr *out, const struct pl_vc *vc,
                                    .requester = app->spki_sha256};
     PL_TRY(pl_entropy(d.nonce, sizeof(d.nonce)));
     PL_TRY(pl_entropy(fill, sizeof(fill)));
-    PL_TRY(pl_target(app->crypto, target[0], d.typ, d.nonce, act));
-    PL_TRY(pl_statement_build(&text, app->crypto, &d, fill));
+    PL_TRY(pl_target(c, target[0], d.typ, d.nonce, act));
+    PL_TRY(pl_statement_build(&text, c, &d, fill));
     PL_TRY(pl_locked_map(&locked, sizeof(struct pl_priv)));
     struct pl_priv *key = (struct pl_priv *)(void *)locked.base;
-    PL_TRY(pl_owner_derive(app->crypto, key, app->owner, vc->place.vault_id));
-    return pl_statement_sign(out, app->crypto, pl_wr_span(&text), key);
+    PL_TRY(pl_owner_derive(c, key, app->owner, act->vault_id));
+    return pl_statement_sign(out, c, pl_wr_span(&text), key);
+}
+
+pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
+                        const struct pl_approval_file *f, const uint8_t vault_id[static 32])
+{
+    for (size_t i = 0; i < f->vaults; i++)
+        if (memcmp(f->at[i].act.vault_id, vault_id, 32) == 0)
+            return sign_request(out, c, app, &f->at[i], &f->statement);
+    return PL_OK;
 }
 
 static pl_err own_request(struct pl_jw *j, const struct pl_vc *vc)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     const struct recover *r = vc->fan->user;
-    const struct pl_approval_file *f = r->file;
-    for (size_t i = 0; i < f->vaults; i++) {
-        if (memcmp(f->at[i].act.vault_id, vc->place.vault_id, 32) != 0)
-            continue;
-        PL_TRY(sign_request(&w, vc, &f->at[i], &f->statement));
+    PL_TRY(pl_owner_request(&w, r->w.app->crypto, r->w.app, r->file, vc->place.vault_id));
+    if (w.n)
         pl_jw_raw(j, pl_wr_span(&w));
-        break;
-    }
     return PL_OK;
 }
 

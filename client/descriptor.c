@@ -1,5 +1,6 @@
 /* The descriptor file, and what a share is tied to. */
 #include "client/internal.h"
+#include "client/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +14,9 @@ void pl_descriptor_free(struct pl_descriptor *d)
 }
 
 /* What the schema cannot say: counts that fit, no vault twice. */
-static pl_err check_shape(const struct pl_api_descriptor *m)
+static pl_err check_shape(const struct pl_api_descriptor *m, unsigned least_k)
 {
-    PL_REQUIRE(m->k >= 2 && m->k <= m->n && m->n == m->vaults.n, DESCRIPTOR_FORM);
+    PL_REQUIRE(m->k >= least_k && m->k <= m->n && m->n == m->vaults.n, DESCRIPTOR_FORM);
     PL_REQUIRE(m->vaults.n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
     for (size_t i = 0; i < m->vaults.n; i++)
         for (size_t j = 0; j < i; j++)
@@ -24,21 +25,39 @@ static pl_err check_shape(const struct pl_api_descriptor *m)
     return PL_OK;
 }
 
-static pl_err read_both(struct pl_descriptor *d, struct pl_app *app)
+static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
 {
     struct pl_api_descriptor_file f;
+    PL_TRY(pl_api_read_descriptor_file(&f, in));
+    d->type = PL_KEY_RAW_SHARE;
+    d->text = f.descriptor;
+    memcpy(d->mac, f.mac, sizeof(d->mac));
+    in->body = f.descriptor;
+    PL_TRY(pl_api_read_descriptor(&d->m, in));
+    return check_shape(&d->m, 2);
+}
+
+static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
+{
+    struct pl_api_key_descriptor m;
+    PL_TRY(pl_api_read_key_descriptor(&m, in));
+    d->type = pl_key_type_of(pl_span_str(m.type));
+    PL_REQUIRE(d->type != PL_KEY_NONE && d->type != PL_KEY_RAW_SHARE, DESCRIPTOR_FORM);
+    d->m = (struct pl_api_descriptor){
+        .k = 1, .n = m.vaults.n, .name = m.name, .vaults = {m.vaults.v, m.vaults.n}};
+    memcpy(d->m.key_id, m.key_id, sizeof(m.key_id));
+    return check_shape(&d->m, 1);
+}
+
+static pl_err read_both(struct pl_descriptor *d, struct pl_app *app)
+{
     struct pl_arena scratch = pl_arena(d->scratch, d->scratch_n);
-    struct pl_api_in in = {.body = pl_wr_span(&d->copy), .scratch = &scratch};
-    pl_err e = pl_api_read_descriptor_file(&f, &in);
-    if (e == PL_OK) {
-        d->text = f.descriptor;
-        memcpy(d->mac, f.mac, sizeof(d->mac));
-        in.body = f.descriptor;
-        e = pl_api_read_descriptor(&d->m, &in);
-    }
-    pl_app_say(app, e == PL_OK ? "" : in.pointer, "");
-    PL_TRY(e);
-    return check_shape(&d->m);
+    struct pl_api_in in = {.body = pl_without_bom(pl_wr_span(&d->copy)), .scratch = &scratch};
+    const bool typed = pl_json_member(in.body, "typ").n > 0; /* a split key's is one level down */
+    pl_err e = typed ? read_typed(d, &in) : read_split(d, &in);
+    if (app)
+        pl_app_say(app, e == PL_OK ? "" : in.pointer, "");
+    return e;
 }
 
 pl_err pl_descriptor_read(struct pl_descriptor *out, struct pl_app *app, struct pl_span file)
@@ -112,6 +131,13 @@ pl_err pl_commitment(struct pl_crypto *c, uint8_t out[static 32], struct pl_span
     return pl_hmac(c, out, link_secret, parts, sizeof(parts) / sizeof(*parts));
 }
 
+pl_err pl_name_commitment(struct pl_crypto *c, uint8_t out[static 32],
+                          const uint8_t key_id[static 32])
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad key name 1"), pl_span(key_id, 32)};
+    return pl_sha256(c, out, parts, 2);
+}
+
 /* ---- statements of vaults ---- */
 
 static pl_err read_statement(struct pl_crypto *c, struct pl_api_key_statement *out,
@@ -128,13 +154,15 @@ static pl_err read_statement(struct pl_crypto *c, struct pl_api_key_statement *o
  * this key in the owner's name. */
 static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expected *want)
 {
+    const enum pl_key_type type = want->type ? want->type : PL_KEY_RAW_SHARE;
     PL_REQUIRE(memcmp(m->vault_id, want->vault_id, 32) == 0, ANCHOR_STATEMENT);
-    PL_REQUIRE(strcmp(m->type, "raw_share") == 0, ANCHOR_STATEMENT);
+    PL_REQUIRE(strcmp(m->type, pl_key_type_word(type)) == 0, ANCHOR_STATEMENT);
     PL_REQUIRE(memcmp(m->handle, want->handle, 16) == 0, ANCHOR_STATEMENT);
     PL_REQUIRE(memcmp(m->policy_sha256, want->policy_sha256, 32) == 0, ANCHOR_STATEMENT);
     PL_REQUIRE(m->owners.n == 1 && !m->has_other_owners, ANCHOR_STATEMENT);
     PL_REQUIRE(memcmp(m->owners.v[0].p, want->owner_sha256, 32) == 0, ANCHOR_STATEMENT);
-    PL_REQUIRE(m->has_generation && m->generation == want->generation, ANCHOR_COMMITMENT);
+    PL_REQUIRE(type != PL_KEY_RAW_SHARE || (m->has_generation && m->generation == want->generation),
+               ANCHOR_COMMITMENT);
     PL_REQUIRE(m->has_commitment && pl_ct_eq(m->commitment, want->commitment, 32),
                ANCHOR_COMMITMENT);
     return PL_OK;

@@ -2,6 +2,7 @@
 #include "client/internal.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,6 +79,16 @@ static pl_err send_session(struct pl_vc *vc, struct pl_span body)
     return pl_link_request(vc->link, &stream, &r, left > 1 ? (unsigned)left : 1);
 }
 
+/* The two apps of a pl_hsm share one device, which serves one thread at a time. */
+static pl_err own_evidence(struct pl_app *app, struct pl_wr *out, const uint8_t *report_data)
+{
+    static pthread_mutex_t device = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&device);
+    pl_err e = pl_tee_evidence(app->tee, out, report_data, PL_QUOTE_MS);
+    pthread_mutex_unlock(&device);
+    return e;
+}
+
 /* A quote for this vault alone: what two vaults see has nothing in common, and none learns how many
  * are asked. */
 static pl_err prove(struct pl_vc *vc)
@@ -91,7 +102,7 @@ static pl_err prove(struct pl_vc *vc)
         return send_session(vc, PL_LIT("{}"));
     PL_TRY(pl_session_own_binding(app->crypto, &vc->session, binding));
     PL_TRY(pl_batch_expect(app->crypto, report_data, binding, &alone));
-    PL_TRY(pl_tee_evidence(app->tee, &quote, report_data, PL_QUOTE_MS));
+    PL_TRY(own_evidence(app, &quote, report_data));
     PL_TRY(pl_session_write(&body, pl_wr_span(&quote), &alone));
     return send_session(vc, pl_wr_span(&body));
 }

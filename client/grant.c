@@ -1,5 +1,6 @@
 /* The owner's side: grants for apps, made offline. */
 #include "client/internal.h"
+#include "pleiad/key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +34,7 @@ static pl_err draw(struct fresh *f, const struct pl_grant_spec *spec)
 }
 
 static pl_err issue(struct pl_wr *out, struct pl_app *app, const struct pl_grant_spec *spec,
-                    struct fresh *f)
+                    enum pl_key_type type, struct fresh *f)
 {
     int64_t now_s;
     struct pl_refusal why = {0};
@@ -46,7 +47,7 @@ static pl_err issue(struct pl_wr *out, struct pl_app *app, const struct pl_grant
         .name = spec->name,
         .owner_name = spec->owner_name,
         .policy = pl_span(spec->policy, spec->policy_bytes),
-        .type = PL_KEY_RAW_SHARE,
+        .type = type,
         .profile = spec->profile,
         .requester = spec->requester,
         .count = spec->count,
@@ -64,13 +65,16 @@ static pl_err issue(struct pl_wr *out, struct pl_app *app, const struct pl_grant
     return e;
 }
 
-pl_err pl_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_spec *spec)
+pl_err pl_hsm_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_spec *spec,
+                         const char *type)
 {
+    enum pl_key_type parsed;
     struct pl_locked locked;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_GRANT_BYTES);
     *out_json = NULL;
+    PL_TRY(pl_key_type_parse(&parsed, pl_span_str(type)));
     PL_TRY(pl_locked_map(&locked, sizeof(struct fresh))); /* it holds the root key */
-    pl_err e = issue(&w, app, spec, (struct fresh *)(void *)locked.base);
+    pl_err e = issue(&w, app, spec, parsed, (struct fresh *)(void *)locked.base);
     pl_locked_unmap(&locked);
     PL_TRY(e);
     pl_wr_u8(&w, 0);
@@ -78,6 +82,26 @@ pl_err pl_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_
     *out_json = strdup((const char *)w.p);
     PL_REQUIRE(*out_json, NO_MEMORY);
     return PL_OK;
+}
+
+pl_err pl_grant_make(char **out_json, struct pl_app *app, const struct pl_grant_spec *spec)
+{
+    return pl_hsm_grant_make(out_json, app, spec, pl_key_type_word(PL_KEY_RAW_SHARE));
+}
+
+pl_err pl_owner_sha256_at(uint8_t out[static 32], struct pl_app *app,
+                          const uint8_t vault_id[static 32])
+{
+    struct pl_pub pub;
+    const size_t mark = pl_arena_mark(&app->secrets);
+    struct pl_priv *key = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*key));
+    PL_REQUIRE(key, NO_MEMORY);
+    pl_err e = pl_owner_derive(app->crypto, key, app->owner, vault_id);
+    if (e == PL_OK)
+        e = pl_priv_public(app->crypto, &pub, key);
+    pl_arena_release(&app->secrets, mark);
+    PL_TRY(e);
+    return pl_pub_sha256(app->crypto, out, &pub);
 }
 
 pl_err pl_grant_vaults(struct pl_app *app, const void *grant, size_t bytes,

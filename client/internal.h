@@ -80,6 +80,17 @@ struct pl_span pl_token_for(const struct pl_app *app, const uint8_t vault_id[sta
 
 /* A copy, in the place of what is there. */
 PL_CHECKED pl_err pl_answer_keep(struct pl_answer *out, int status, struct pl_span body);
+/* Reads a problem document: returns its error, and copies its request id and detail to `seen`. */
+PL_CHECKED pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_api_in *in);
+/* The SPKI hash of the owner's key at this vault; app->owner is set. */
+PL_CHECKED pl_err pl_owner_sha256_at(uint8_t out[static 32], struct pl_app *app,
+                                     const uint8_t vault_id[static 32]);
+/* Appends the owner's signed request for the act of this approval file at this vault, for a
+ * connection with the app's client key; nothing if the file does not name the vault. */
+struct pl_approval_file;
+PL_CHECKED pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
+                                   const struct pl_approval_file *f,
+                                   const uint8_t vault_id[static 32]);
 /* The error of a code that came over the wire. */
 pl_err pl_told_err(enum pl_code code);
 
@@ -214,7 +225,10 @@ void pl_work_result(struct pl_work *w, pl_err e);
 
 /* ---- descriptor ---- */
 
+/* A typed key's descriptor is read into the same form, with k = 1 and no split, link secret or MAC.
+ */
 struct pl_descriptor {
+    enum pl_key_type type;
     struct pl_api_descriptor m;
     struct pl_span text; /* canonical, what the MAC covers */
     uint8_t mac[32];
@@ -222,6 +236,7 @@ struct pl_descriptor {
     size_t scratch_n;
     struct pl_wr copy; /* of the file */
 };
+/* `app` receives the detail of an error, and may be NULL. */
 PL_CHECKED pl_err pl_descriptor_read(struct pl_descriptor *out, struct pl_app *app,
                                      struct pl_span file);
 void pl_descriptor_free(struct pl_descriptor *d);
@@ -239,11 +254,16 @@ PL_CHECKED pl_err pl_members(struct pl_crypto *c, uint8_t out[static 32], unsign
                              struct pl_span vault_ids);
 PL_CHECKED pl_err pl_commitment(struct pl_crypto *c, uint8_t out[static 32],
                                 struct pl_span link_secret, const struct pl_commit *what);
+/* What ties a typed key to its name. It is the same at every vault, and reveals nothing to one that
+ * does not know the instance id. */
+PL_CHECKED pl_err pl_name_commitment(struct pl_crypto *c, uint8_t out[static 32],
+                                     const uint8_t key_id[static 32]);
 /* What a vault said about its key, against what is expected of it. The signer is compared with the
  * vault's listed key by the caller once it is known: *out_signer. */
 struct pl_expected {
     const uint8_t *vault_id, *handle, *policy_sha256, *owner_sha256, *commitment;
     uint64_t generation;
+    enum pl_key_type type; /* NONE: a share */
 };
 PL_CHECKED pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
                                          struct pl_span carrier, const struct pl_expected *want);

@@ -24,7 +24,9 @@ static pl_err take_key(struct pl_vc *vc, struct pl_api_in *in)
     PL_REQUIRE(memcmp(m.handle, r->d.m.vaults.v[i].handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
     PL_REQUIRE(m.has_commitment && pl_ct_eq(m.commitment, r->v[i].commitment, 32),
                ANCHOR_COMMITMENT);
-    PL_REQUIRE(m.has_generation && m.generation == r->d.m.generation, ANCHOR_COMMITMENT);
+    PL_REQUIRE(r->d.type != PL_KEY_RAW_SHARE ||
+                   (m.has_generation && m.generation == r->d.m.generation),
+               ANCHOR_COMMITMENT);
     snprintf(vc->seen->state, sizeof(vc->seen->state), "%s", m.state);
     vc->seen->policy_version = m.policy_version;
     vc->seen->pending = m.pending;

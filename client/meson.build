@@ -3,6 +3,10 @@
 client_sources = files('anchor.c', 'app.c', 'approval.c', 'approve.c', 'ask.c', 'change.c', 'update.c', 'descriptor.c', 'error.c', 'fan.c', 'grant.c',
   'keys.c', 'list.c', 'place.c', 'recover.c', 'registry.c', 'report.c', 'resume.c', 'split.c', 'journal.c', 'kept.c',
   'owner_grant.c', 'renew.c', 'token.c', 'vault.c', 'work.c')
+client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/channel.c',
+  'hsm/create.c', 'hsm/engine.c', 'hsm/folder.c', 'hsm/format.c', 'hsm/hsm.c', 'hsm/key.c',
+  'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
+  'hsm/ssh.c', 'hsm/wire.c')
 lib_client = static_library('pl_client', client_sources, include_directories: root_inc)
 client_libs = [lib_client, lib_trust, lib_policy, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
   lib_crypto, lib_base]
@@ -23,9 +27,11 @@ libpleiad_sim = shared_library('pleiad-sim', link_whole: client_whole + [lib_tee
   version: '0.1.0', soversion: '0', dependencies: client_system, link_args: client_link,
   link_depends: client_exports, install: true)
 static_library('pleiad', link_whole: client_whole + [lib_tee_table], install: true)
-install_headers(meson.project_source_root() / 'include/pleiad/pleiad.h', subdir: 'pleiad')
+install_headers(meson.project_source_root() / 'include/pleiad/pleiad.h',
+  meson.project_source_root() / 'include/pleiad/key.h', subdir: 'pleiad')
 import('pkgconfig').generate(libpleiad, name: 'libpleiad', filebase: 'libpleiad',
   description: 'Keys split over vaults in trusted execution environments',
   requires_private: ['libcrypto >= 3.0', 'libssl', 'libsodium', 'libnghttp2'])
 libpleiad_dep = declare_dependency(link_with: libpleiad_sim, include_directories: include_directories('../include'))
 install_man(meson.project_source_root() / 'docs/man/libpleiad.3')
+install_man(meson.project_source_root() / 'docs/man/libpleiad-key.3')

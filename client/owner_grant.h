@@ -73,6 +73,10 @@ PL_CHECKED pl_err pl_grant_policy(struct pl_wr *out, struct pl_span template,
                                   const char *owner_name, const uint8_t salt[static PL_SALT_BYTES],
                                   const uint8_t owner_sha256[static 32]);
 
+/* Appends the default template for a key of this type: its owner, "me", may do and change
+ * everything, and nobody else anything. */
+PL_CHECKED pl_err pl_owner_policy(struct pl_wr *out, enum pl_key_type type, bool exportable);
+
 /* ---- Making one (owner) --------------------------------------------------------------------- */
 
 struct pl_grant_vault {

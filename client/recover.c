@@ -37,13 +37,16 @@ static pl_err check_vault(struct recover *r, size_t i)
     struct pl_owner_cert cert;
     PL_TRY(pl_anchor_cert(c, r->w.fan.anchor, &cert, v->certificate, &what, r->d.m.name));
     PL_REQUIRE(memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
-    PL_TRY(pl_commitment(c, r->v[i].commitment, PL_ARR(r->d.m.link_secret), &what));
+    PL_TRY(r->d.type == PL_KEY_RAW_SHARE
+               ? pl_commitment(c, r->v[i].commitment, PL_ARR(r->d.m.link_secret), &what)
+               : pl_name_commitment(c, r->v[i].commitment, r->d.m.key_id));
     const struct pl_expected want = {.vault_id = v->vault_id,
                                      .handle = v->handle,
                                      .policy_sha256 = v->policy_sha256,
                                      .owner_sha256 = cert.owner_sha256,
                                      .commitment = r->v[i].commitment,
-                                     .generation = r->d.m.generation};
+                                     .generation = r->d.m.generation,
+                                     .type = r->d.type};
     return pl_key_statement_check(c, &r->v[i].signer, v->statement, &want);
 }
 
@@ -54,7 +57,7 @@ static pl_err check_descriptor(struct recover *r, const struct pl_recover_order 
     PL_TRY(pl_anchor_key(r->w.app->crypto, o->anchor, m->name, m->key_id));
     PL_REQUIRE(!o->name || strcmp(o->name, m->name) == 0, ANCHOR_KEY);
     PL_REQUIRE(r->any_bound || pl_ct_eq(m->bound, o->bound ? o->bound : zeros, 32), ANCHOR_BOUND);
-    PL_REQUIRE(m->k >= o->anchor->k, ANCHOR_FEW);
+    PL_REQUIRE(r->d.type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k, ANCHOR_FEW);
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
     for (size_t i = 0; i < m->vaults.n; i++)
         memcpy(id[i], m->vaults.v[i].vault_id, PL_ID_BYTES);
@@ -104,6 +107,7 @@ pl_err pl_recover_open(struct recover *r, const struct pl_recover_order *o)
     struct pl_span file = pl_span(o->descriptor, o->descriptor_bytes);
     PL_REQUIRE(o->anchor, ANCHOR_FORM);
     PL_TRY(pl_descriptor_read(&r->d, r->w.app, file));
+    PL_REQUIRE(r->need || r->d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND); /* shares to combine */
     PL_TRY(pl_recover_approvals(r, o));
     PL_TRY(pl_fan_open(&r->w.fan, r->w.app, r->d.m.vaults.n));
     r->w.fan.anchor = o->anchor;

@@ -247,15 +247,20 @@ void pl_vc_ask_with(struct pl_vc *vc, const char *method, const char *path, stru
 }
 
 /* What a problem document says; an answer that is none is no answer. */
-static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)
+pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_api_in *in)
 {
     struct pl_api_problem p;
     PL_TRY(pl_api_read_problem(&p, in));
     if (p.has_request_id)
-        pl_b64u(vc->seen->request_id, PL_ARR(p.request_id));
-    snprintf(vc->seen->detail, sizeof(vc->seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
+        pl_b64u(seen->request_id, PL_ARR(p.request_id));
+    snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
              p.has_pointer && p.has_detail ? ": " : "", p.has_detail ? p.detail : "");
     return pl_told_err(pl_api_code_of(pl_span_str(p.code)));
+}
+
+static pl_err take_problem(struct pl_vc *vc, struct pl_api_in *in)
+{
+    return pl_problem_read(vc->seen, in);
 }
 
 static void ask_again(struct pl_vc *vc)

@@ -1,5 +1,6 @@
 # Compiled against the installed header and the shared library alone, and run by the tests.
 example_recover = executable('example_recover', 'recover.c', dependencies: libpleiad_dep)
+example_sign = executable('example_sign', 'sign.c', dependencies: libpleiad_dep)
 example_vaults = executable('example_vaults', 'vaults.c', dependencies: libpleiad_dep)
 # The app of the demo.
 billing = executable('billing', 'billing.c', include_directories: root_inc, dependencies: luks_sim_dep)

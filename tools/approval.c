@@ -6,6 +6,7 @@
 #include "tools/fido2.h"
 #include "tools/job.h"
 #include "tools/policy_diff.h"
+#include "tools/use/use.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -85,23 +86,39 @@ static int ask(struct tool *t, struct pl_approval_order *o)
     return e == PL_OK ? tool_deliver(t, json) : code;
 }
 
+/* The owner may name no requester for the use of a typed key: it is then the owner's own key. */
+static int check_request(const struct tool *t, bool is_use)
+{
+    const int requesters = (tool_text(t, "identity") != NULL) + (tool_text(t, "requester") != NULL);
+    if (requesters != 1 && !(requesters == 0 && is_use))
+        return tool_usage(t, "whose connection will use it: --identity or --requester");
+    if (!tool_text(t, "like") && !tool_text(t, "descriptor"))
+        return tool_usage(t, "for which key: --key, --descriptor or --like");
+    if (t->n_args && !is_use)
+        return tool_usage(t, "this operation reads no input");
+    return -1;
+}
+
 static int request(struct tool *t)
 {
     uint8_t who[32];
     char op[32];
     struct pl_wr document PL_CLEANUP(pl_wr_free) = {0};
-    if (!tool_text(t, "identity") == !tool_text(t, "requester"))
-        return tool_usage(t, "whose connection will use it: --identity or --requester");
+    const bool named = tool_text(t, "identity") || tool_text(t, "requester");
     bool like = tool_text(t, "like") != NULL;
-    if (!like && (!tool_text(t, "descriptor") || !tool_text(t, "anchor")))
-        return tool_usage(t, "for which key: --descriptor and --anchor, or --like");
     snprintf(op, sizeof(op), "%s", tool_text(t, "op") ? tool_text(t, "op") : "export");
     for (char *p = op; *p; p++)
         *p = *p == '-' ? '_' : *p;
-    pl_err e = requester(t, who);
+    const enum pl_hsm_op use = tool_use_op(t, op);
+    int code = check_request(t, use != 0);
+    if (code >= 0)
+        return code;
+    pl_err e = named ? requester(t, who) : PL_OK;
     if (e != PL_OK)
         return tool_fail(t, tool_text(t, "identity") ? tool_text(t, "identity") : "--requester", e);
-    int code = tool_document(t, pl_op_of(pl_span_str(op)), &document);
+    if (use)
+        return tool_use_request(t, use, named ? who : NULL);
+    code = tool_document(t, pl_op_of(pl_span_str(op)), &document);
     if (code >= 0)
         return code;
     struct pl_approval_order o = {.op = op,
@@ -221,7 +238,10 @@ static void show_text(FILE *out, const struct pl_approval_file *f)
 {
     char hex[65], handle[PL_B64U_LEN(PL_HANDLE_BYTES) + 1];
     show_display(out, f->statement.display);
-    if (f->m.has_document && !f->at[0].next) /* the words name it by its digest alone */
+    if (f->at[0].note[0])
+        fprintf(out, "signs      %s\n", f->at[0].note);
+    /* The words name a proposal by its digest alone. */
+    if (pl_change_has_document(f->statement.op) && !f->at[0].next)
         fprintf(out, "proposal   %.*s\n", (int)f->m.document.n, (const char *)f->m.document.p);
     fprintf(out, "key        %s, as the one who asks calls it\n", f->name);
     for (size_t i = 0; i < f->vaults; i++) {
@@ -563,14 +583,17 @@ static const struct tool_opt request_opts[] = {
      .arg = TOOL_CHOICE,
      .meta = "OP",
      .choices = "export,delete,freeze,unfreeze,restore,destroy,describe,read-policy,update-policy,"
-                "promote,retire,revoke",
+                "promote,retire,revoke,sign,verify,wrap,unwrap,mac,mac-verify,derive,rotate",
      .help = "what is to be approved (default export)"},
     TOOL_DOCUMENT_OPTS,
-    {.name = "descriptor", .arg = TOOL_FILE, .meta = "FILE", .help = "the key, at its vaults"},
-    {.name = "anchor",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "whose key it is and which vaults may hold it"},
+    TOOL_SIGNING_OPTS,
+    TOOL_SIGNATURE_OPT(false),
+    TOOL_CONTEXT_OPT,
+    TOOL_TAG_OPT(false),
+    TOOL_MIN_VERSION_OPT,
+    TOOL_KEY_OPT(false),
+    TOOL_DESCRIPTOR_OPT,
+    TOOL_OWN_ANCHOR_OPT,
     {.name = "like",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -589,7 +612,7 @@ static const struct tool_opt request_opts[] = {
      .min = 1,
      .max = 55,
      .help = "how long it is good, beyond five minutes by which clocks may differ (default 5)"},
-    TOOL_AS_OPT("app"),
+    TOOL_AS_OPT(TOOL_AS_DEFAULT),
     TOOL_TOKEN_OPT,
     TOOL_DEADLINE_OPT,
     TOOL_REPORT_OPT,
@@ -646,7 +669,8 @@ static const struct tool_opt export_opts[] = {
 const struct tool_cmd tool_approval[] = {
     {.verb = "request",
      .summary = "make the file that others approve, for one operation at all vaults of a key",
-     .args = "",
+     .args = "[FILE]",
+     .max_args = 1,
      .opts = request_opts,
      .example = "pleiad approval request --op export --anchor anchor.json --descriptor backup.key "
                 "--identity me.pem --out ask.json",

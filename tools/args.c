@@ -135,10 +135,15 @@ static int option(struct tool *t, int argc, char **argv, int *i)
     return value ? take(t, o, value) : tool_usage(t, "--%s needs a value", o->name);
 }
 
+static bool replaced(const struct tool *t, const struct tool_opt *o)
+{
+    return o->unless && tool_takes(t, o->unless) && tool_text(t, o->unless);
+}
+
 static int check_whole(const struct tool *t)
 {
     for (const struct tool_opt *o = t->cmd->opts; o && o->name; o++)
-        if (o->required && !given(t, o, 0))
+        if (o->required && !given(t, o, 0) && !replaced(t, o))
             return tool_usage(t, "--%s is missing", o->name);
     if (t->n_args < t->cmd->min_args)
         return tool_usage(t, "too few arguments");
@@ -223,6 +228,11 @@ static const struct tool_opt *own(const struct tool *t, const char *name)
     const struct tool_opt *o = find(t->cmd->opts, name, strlen(name));
     PL_ASSERT(o);
     return o;
+}
+
+int tool_default(struct tool *t, const char *name, const char *value)
+{
+    return given(t, own(t, name), 0) ? -1 : take(t, own(t, name), value);
 }
 
 bool tool_flag(const struct tool *t, const char *name) { return given(t, own(t, name), 0) != NULL; }

@@ -49,13 +49,7 @@ PL_CHECKED pl_err audit_key_read_all(struct audit_key *k, audit_take *take, void
 
 /* The options that audit_key_open reads. */
 #define AUDIT_KEY_OPTS                                                                             \
-    TOOL_ANCHOR_OPT,                                                                               \
-        {.name = "descriptor",                                                                     \
-         .arg = TOOL_FILE,                                                                         \
-         .meta = "FILE",                                                                           \
-         .required = true,                                                                         \
-         .help = "of the key"},                                                                    \
-        TOOL_PINNED_NAME_OPT,                                                                      \
+    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT,            \
         {.name = "patience",                                                                       \
          .arg = TOOL_NUMBER,                                                                       \
          .meta = "S",                                                                              \

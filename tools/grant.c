@@ -1,6 +1,7 @@
 /* pleiad grant: let an app make keys in the owner's name. */
 #include "platform/platform.h"
 #include "client/owner_grant.h"
+#include "pleiad/key.h"
 #include "tools/client.h"
 #include "tools/policy_set.h"
 
@@ -29,7 +30,8 @@ static pl_err order(struct tool *t, const struct tool_home *h, struct pl_app *ap
     spec->vault_id = (const uint8_t(*)[PL_ID_BYTES])id;
     spec->count = (uint32_t)tool_number(t, "count", 16);
     spec->life_s = (int64_t)tool_number(t, "days", 1) * 86400;
-    return pl_grant_make(json, app, spec);
+    const char *type = tool_text(t, "type");
+    return pl_hsm_grant_make(json, app, spec, type ? type : "raw_share");
 }
 
 static int issue(struct tool *t)
@@ -153,6 +155,11 @@ static const struct tool_opt issue_opts[] = {
      .meta = "NAME",
      .help = "the member of principals.owner that is you (default: me)"},
     {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .help = "what you call the grant"},
+    {.name = "type",
+     .arg = TOOL_CHOICE,
+     .meta = "TYPE",
+     .choices = "raw_share,ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed",
+     .help = "the type of the keys; the default is raw_share, for `key split`"},
     {.name = "count",
      .arg = TOOL_NUMBER,
      .meta = "N",

@@ -128,14 +128,19 @@ void tool_completion_bash(void)
     printf("# bash completion for pleiad; made by `pleiad completion bash`\n"
            "_pleiad()\n{\n"
            "    local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]}\n"
-           "    local noun=${COMP_WORDS[1]} verb=${COMP_WORDS[2]} words=''\n"
+           "    local noun=${COMP_WORDS[1]} verb=${COMP_WORDS[2]} words='' alone=''\n"
            "    COMPREPLY=()\n"
            "    if [ \"$COMP_CWORD\" -eq 1 ]; then\n        words='");
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
         printf("%s ", n->name);
     printf("--help --version'\n"
            "        COMPREPLY=($(compgen -W \"$words\" -- \"$cur\")); return\n    fi\n"
-           "    if [ \"$COMP_CWORD\" -eq 2 ]; then\n        case $noun in\n");
+           "    case $noun in\n");
+    for (const struct tool_noun *n = tool_nouns; n->name; n++)
+        if (!*n->cmds->verb)
+            printf("    %s) verb='' alone=1 ;;\n", n->name);
+    printf("    esac\n"
+           "    if [ \"$COMP_CWORD\" -eq 2 ] && [ -z \"$alone\" ]; then\n        case $noun in\n");
     for (const struct tool_noun *n = tool_nouns; n->name; n++) {
         printf("        %s) words='", n->name);
         for (const struct tool_cmd *c = n->cmds; c->verb; c++)

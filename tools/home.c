@@ -1,4 +1,5 @@
 #include "tools/home.h"
+#include "client/text.h"
 #include "platform/platform.h"
 
 #include <errno.h>
@@ -48,6 +49,10 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
 {
     *out = pl_wr_heap(max + 1);
     PL_TRY(pl_file_read(out, path, max));
+    const struct pl_span text = pl_without_bom(pl_wr_span(out));
+    if (text.n < out->n)
+        memmove(out->p, text.p, text.n);
+    out->n = text.n;
     pl_wr_u8(out, 0);
     PL_TRY(pl_wr_end(out));
     out->n--;

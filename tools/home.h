@@ -8,6 +8,7 @@
  *     vaults                one line a vault: vault_id@host:port
  *     registry              host:port of the development registry; registryd/ its database
  *     registry.seen         entries of these vaults as a registry showed them last
+ *     keys/NAME.key         the descriptor of each named key
  *     run/  log/            pid files and logs
  */
 #ifndef PL_TOOLS_HOME_H
@@ -42,7 +43,7 @@ const char *tool_home_name(const struct tool *t); /* the path before it was look
 void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 bool tool_exists(const char *path);
-/* A writer with the whole file and a NUL behind it that is not counted. */
+/* A writer with the whole text file, without a byte order mark, and a NUL that is not counted. */
 PL_CHECKED pl_err tool_read(struct pl_wr *out, const char *path, size_t max);
 
 /* Private keys: PKCS#8 in PEM, mode 0600. */

@@ -1,10 +1,13 @@
 #include "tools/job.h"
+#include "pleiad/key.h"
 
 #include <string.h>
 
 static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
 {
     const char *path = tool_text(t, "anchor");
+    if (!path)
+        return pl_hsm_folder_anchor(&j->anchor, j->app, j->h.dir);
     const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
     const void *measured;
     size_t n;

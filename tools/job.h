@@ -47,6 +47,12 @@ void tool_approvals_end(struct tool_approvals *a);
 /* --diversity: TEEs of how many vendors; 0 without it. False: it is none, and that was said. */
 bool tool_diversity(struct tool *t, unsigned *out_vendors);
 
+/* key_name.c. Sets --descriptor from --key, and --as owner when no option names another caller or
+ * an anchor. Returns -1, or an exit code. */
+int tool_apply_defaults(struct tool *t);
+/* The key as the user named it: --key, or else --descriptor. */
+const char *tool_key_given(const struct tool *t);
+
 /* key_list.c */
 int tool_key_list(struct tool *t);
 int tool_key_describe(struct tool *t);
@@ -63,6 +69,23 @@ int tool_key_describe(struct tool *t);
         .help = "whose key it is and which vaults may hold it; measured input where there is any", \
         .required = true                                                                           \
     }
+#define TOOL_OWN_ANCHOR_OPT                                                                        \
+    {                                                                                              \
+        .name = "anchor", .arg = TOOL_FILE, .meta = "FILE",                                        \
+        .help = "whose key it is and which vaults may hold it (default: the folder's owner's)"     \
+    }
+#define TOOL_KEY_OPT(needed)                                                                       \
+    {                                                                                              \
+        .name = "key", .arg = TOOL_TEXT, .meta = "KEY", .required = (needed),                      \
+        .unless = "descriptor",                                                                    \
+        .help = "the key's name in the folder, or the file of its descriptor"                      \
+    }
+#define TOOL_DESCRIPTOR_OPT                                                                        \
+    {                                                                                              \
+        .name = "descriptor", .arg = TOOL_FILE, .meta = "FILE",                                    \
+        .help = "instead of --key: the file of the key's descriptor"                               \
+    }
+#define TOOL_AS_DEFAULT "app with --anchor, --identity or --token, else owner"
 #define TOOL_AS_OPT(otherwise)                                                                     \
     {                                                                                              \
         .name = "as", .arg = TOOL_CHOICE, .meta = "WHO", .choices = "owner,app",                   \

@@ -1,8 +1,11 @@
-/* pleiad key: split a secret over the vaults, recover it, look after it. */
+/* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
+ * are in use/keys.c. */
+#include "client/owner_grant.h"
 #include "client/update.h"
 #include "platform/platform.h"
 #include "tools/seats.h"
 #include "tools/registry.h"
+#include "tools/use/use.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,8 +63,12 @@ static pl_err read_secret(struct tool *t, struct pl_secret *out)
 static pl_err split_order(struct tool *t, struct job *j, struct pl_split_order *o,
                           struct pl_wr *grant, struct pl_place *places)
 {
-    const char *own = tool_text(t, "policy"), *me = tool_text(t, "owner");
-    PL_TRY(tool_read(grant, own ? own : tool_text(t, "grant"), TOOL_FILE_MAX));
+    const bool own = !tool_text(t, "grant");
+    const char *file = tool_text(t, own ? "policy" : "grant");
+    const char *me = file ? tool_text(t, "owner") : NULL;
+    *grant = pl_wr_heap(TOOL_FILE_MAX);
+    PL_TRY(file ? tool_read(grant, file, TOOL_FILE_MAX)
+                : pl_owner_policy(grant, PL_KEY_RAW_SHARE, true));
     *o = (struct pl_split_order){
         .name = tool_text(t, "name"),
         .k = (unsigned)tool_number(t, "k", 2),
@@ -153,17 +160,30 @@ static pl_err tell_split(struct tool *t, const struct pl_report *r, enum pl_resu
     return tool_json(t, pl_wr_span(&w));
 }
 
+/* Without --descriptor, the key is kept in the folder under its name. */
+static int default_descriptor(struct tool *t)
+{
+    static char path[PL_HSM_PATH_SIZE];
+    if (tool_text(t, "descriptor"))
+        return -1;
+    pl_err e = pl_hsm_folder_new_key(path, tool_home_name(t), tool_text(t, "name"));
+    return e == PL_OK ? tool_default(t, "descriptor", path)
+                      : tool_use_fail(t, tool_text(t, "name"), e);
+}
+
 static int split(struct tool *t)
 {
     struct job j PL_CLEANUP(job_end) = {0};
     enum pl_resumed how = PL_RESUMED_NOTHING;
     if (tool_number(t, "k", 2) > tool_number(t, "n", 4))
         return tool_usage(t, "-k is at most -n");
-    if (!tool_text(t, "grant") == !tool_text(t, "policy"))
+    if (tool_text(t, "grant") && tool_text(t, "policy"))
         return tool_usage(t, "--grant in an app, or --policy as the owner: one of them");
     if (!tool_diversity(t, &j.vendors))
         return TOOL_USAGE;
-    int code = tool_job_begin(t, &j.j, tool_text(t, "policy") ? TOOL_OWNER : TOOL_APP);
+    int code = tool_job_begin(t, &j.j, tool_text(t, "grant") ? TOOL_APP : TOOL_OWNER);
+    if (code < 0)
+        code = default_descriptor(t);
     if (code >= 0)
         return code;
     pl_err e = do_split(t, &j, &how);
@@ -332,18 +352,17 @@ static int destroy(struct tool *t)
 
 /* ---- the table ---- */
 
-#define DESCRIPTOR_OPT(text)                                                                       \
-    {                                                                                              \
-        .name = "descriptor", .arg = TOOL_FILE, .meta = "FILE", .help = text, .required = true     \
-    }
 static const struct tool_opt split_opts[] = {
-    DESCRIPTOR_OPT("where the key will be found: a new file"),
-    TOOL_ANCHOR_OPT,
+    {.name = "descriptor",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"},
+    TOOL_OWN_ANCHOR_OPT,
     TOOL_GRANT_OPT(false),
     {.name = "policy",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "without a grant, as the owner: the policy that the key will have"},
+     .help = "without a grant: the key's policy (default: only the owner may recover it)"},
     {.name = "owner",
      .arg = TOOL_TEXT,
      .meta = "NAME",
@@ -377,30 +396,22 @@ static const struct tool_opt split_opts[] = {
     {0},
 };
 static const struct tool_opt recover_opts[] = {
-    DESCRIPTOR_OPT("where the key is"),
-    TOOL_ANCHOR_OPT,
-    TOOL_PINNED_NAME_OPT,
-    TOOL_DEADLINE_OPT,
-    TOOL_LINGER_OPT,
-    TOOL_DIVERSITY_OPT,
-    TOOL_REGISTRY_OPT,
-    TOOL_AS_OPT("app"),
-    TOOL_IDENTITY_OPT,
-    TOOL_TOKEN_OPT,
-    TOOL_APPROVAL_OPT,
-    TOOL_REPORT_OPT,
-    TOOL_HOME_OPT,
-    {0},
+    TOOL_KEY_OPT(true),   TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT,
+    TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,   TOOL_LINGER_OPT,
+    TOOL_DIVERSITY_OPT,   TOOL_REGISTRY_OPT,   TOOL_AS_OPT(TOOL_AS_DEFAULT),
+    TOOL_IDENTITY_OPT,    TOOL_TOKEN_OPT,      TOOL_APPROVAL_OPT,
+    TOOL_REPORT_OPT,      TOOL_HOME_OPT,       {0},
 };
 #define EACH_OPTS                                                                                  \
-    DESCRIPTOR_OPT("where the key is"), TOOL_ANCHOR_OPT, TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,  \
-        TOOL_AS_OPT("app"), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, TOOL_APPROVAL_OPT, TOOL_REPORT_OPT, \
-        TOOL_HOME_OPT
+    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT,            \
+        TOOL_DEADLINE_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT,        \
+        TOOL_APPROVAL_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
 static const struct tool_opt each_opts[] = {EACH_OPTS, {0}};
 static const struct tool_opt destroy_opts[] = {
     EACH_OPTS, {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask"}, {0}};
 static const struct tool_opt list_opts[] = {
-    TOOL_ANCHOR_OPT,
+    TOOL_KEY_OPT(false),
+    TOOL_OWN_ANCHOR_OPT,
     {.name = "descriptor",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -416,32 +427,56 @@ static const struct tool_opt list_opts[] = {
     {0},
 };
 
-#define APP "pleiad sim run --as billing --measured anchor.json -- pleiad key "
-#define ONE "--anchor anchor.json --descriptor backup.key"
+#define ONE "--key db"
 const struct tool_cmd tool_key[] = {
+    {.verb = "create",
+     .summary = "generate a typed key in a vault",
+     .args = "[FILE]",
+     .max_args = 1,
+     .opts = tool_key_create_opts,
+     .example = "pleiad key create --type ed25519 --name release",
+     .run = tool_key_create},
+    {.verb = "public",
+     .summary = "print the public key",
+     .args = "",
+     .opts = tool_key_public_opts,
+     .example = "pleiad key public --key release --format ssh",
+     .run = tool_key_public_half},
+    {.verb = "rotate",
+     .summary = "add a version to a typed key, or retire old versions",
+     .args = "",
+     .opts = tool_key_rotate_opts,
+     .example = "pleiad key rotate --key release",
+     .run = tool_key_rotate},
+    {.verb = "export",
+     .summary = "write the raw bytes of a key that was created exportable",
+     .args = "",
+     .opts = tool_key_export_opts,
+     .example = "pleiad key export --key transport > transport.bin",
+     .run = tool_key_export},
     {.verb = "split",
      .summary = "split a secret over vaults that do not trust each other",
      .args = "",
      .opts = split_opts,
-     .example = APP "split --name backup --generate 32 --grant grant.json " ONE,
+     .example = "pleiad key split --name db < secret",
      .run = split},
     {.verb = "recover",
      .summary = "put it together again and write it to standard output",
      .args = "",
      .opts = recover_opts,
-     .example = APP "recover --name backup " ONE " > secret",
+     .example = "pleiad key recover --key db > secret",
      .run = recover},
     {.verb = "status",
      .summary = "ask each vault for the state of its share",
      .args = "",
      .opts = each_opts,
-     .example = "pleiad key status --as owner " ONE,
+     .example = "pleiad key status " ONE,
      .run = status},
     {.verb = "list",
      .summary = "the keys that the owner may see at each vault",
      .args = "",
      .opts = list_opts,
-     .example = "pleiad key list --anchor anchor.json",
+     .example = "pleiad key list",
      .run = tool_key_list},
     {.verb = "describe",
      .summary = "each of these keys: policy, generation, when and how it was made",
@@ -453,31 +488,31 @@ const struct tool_cmd tool_key[] = {
      .summary = "delete it at each vault: from now on it serves nobody",
      .args = "",
      .opts = each_opts,
-     .example = "pleiad key delete --as owner " ONE,
+     .example = "pleiad key delete " ONE,
      .run = delete},
     {.verb = "freeze",
      .summary = "until it is unfrozen it serves nobody; acts at once",
      .args = "",
      .opts = each_opts,
-     .example = "pleiad key freeze --as owner " ONE,
+     .example = "pleiad key freeze " ONE,
      .run = freeze},
     {.verb = "unfreeze",
      .summary = "it serves again",
      .args = "",
      .opts = each_opts,
-     .example = "pleiad key unfreeze --as owner " ONE,
+     .example = "pleiad key unfreeze " ONE,
      .run = unfreeze},
     {.verb = "restore",
      .summary = "take a deleted key back, within seven days; it is frozen then",
      .args = "",
      .opts = each_opts,
-     .example = "pleiad key restore --as owner " ONE,
+     .example = "pleiad key restore " ONE,
      .run = restore},
     {.verb = "destroy",
      .summary = "end a deleted key now and for ever, not after seven days",
      .args = "",
      .opts = destroy_opts,
-     .example = "pleiad key destroy --as owner " ONE,
+     .example = "pleiad key destroy " ONE,
      .run = destroy},
     {0},
 };

@@ -1,17 +1,29 @@
 /* pleiad key list and describe: what vaults hold, as far as the caller may see it. */
-#include "tools/job.h"
+#include "api/api.h"
+#include "tools/key_rows.h"
 #include "tools/registry.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum { JSON_MAX = 64 << 20 };
 
 struct shown {
     struct pl_key_info *key;
     size_t n;
+    struct tool_key_rows rows;
+    struct pl_answer answer; /* about one typed key, from the vault of key[0] */
+    struct pl_api_key typed; /* borrows from the answer and from `scratch` */
+    void *scratch;
 };
 
-static void shown_end(struct shown *s) { free(s->key); }
+static void shown_end(struct shown *s)
+{
+    free(s->key);
+    free(s->scratch);
+    pl_answer_free(&s->answer);
+    tool_key_rows_free(&s->rows);
+}
 
 static void time_text(char out[static PL_TIME_LEN + 1], int64_t at)
 {
@@ -45,6 +57,21 @@ static void describe_json(struct pl_jw *j, const struct pl_key_info *k)
     pl_jw_hex(j, PL_ARR(k->policy_sha256));
 }
 
+static void name_json(struct pl_jw *j, const struct shown *s, size_t i)
+{
+    const char *name = tool_key_rows_name(&s->rows, i);
+    if (name) {
+        pl_jw_key(j, "name");
+        pl_jw_text(j, name);
+    }
+    if (i > 0 || !s->typed.has_versions)
+        return;
+    pl_jw_key(j, "min_version");
+    pl_jw_u64(j, s->typed.min_version);
+    pl_jw_key(j, "versions");
+    pl_jw_raw(j, pl_json_member(pl_span(s->answer.body, s->answer.n), "versions"));
+}
+
 static pl_err print_json(const struct tool *t, const struct shown *s)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
@@ -57,6 +84,7 @@ static pl_err print_json(const struct tool *t, const struct shown *s)
             describe_json(&j, k);
         pl_jw_key(&j, "handle");
         pl_jw_b64u(&j, PL_ARR(k->handle));
+        name_json(&j, s, i);
         pl_jw_key(&j, "pending");
         pl_jw_bool(&j, k->pending);
         pl_jw_key(&j, "policy_version");
@@ -88,25 +116,33 @@ static void key_cells(struct tool_table *tab, const struct pl_key_info *k)
     tool_cellf(tab, "%s%s", k->state, tool_pending(k->pending));
 }
 
-static pl_err print_list(const struct tool *t, const struct shown *s)
+static pl_err print_versions(const struct tool *t, const struct shown *s)
 {
-    static const char *const heads[] = {"VAULT", "HANDLE", "TYPE", "STATE", "POLICY VERSION"};
-    struct tool_table tab = tool_table(5, heads);
-    for (size_t i = 0; i < s->n; i++) {
-        key_cells(&tab, &s->key[i]);
-        tool_cellf(&tab, "%llu", (unsigned long long)s->key[i].policy_version);
-        PL_TRY(tool_table_flow(t, &tab));
+    static const char *const heads[] = {"VERSION", "CREATED", "STATE"};
+    struct tool_table tab = tool_table(3, heads);
+    for (size_t i = 0; i < s->typed.versions.n; i++) {
+        const struct pl_api_key_version *v = &s->typed.versions.v[i];
+        char when[PL_TIME_LEN + 1];
+        time_text(when, v->created);
+        tool_cellf(&tab, "%llu", (unsigned long long)v->version);
+        tool_cell(&tab, when);
+        tool_cell(&tab, i == 0                              ? "newest"
+                        : v->version < s->typed.min_version ? "retired"
+                                                            : "usable");
     }
+    printf("\nthe key is %sexportable\n", s->typed.exportable ? "" : "not ");
     return tool_table_print(t, &tab);
 }
 
 static pl_err print_described(const struct tool *t, const struct shown *s)
 {
-    static const char *const heads[] = {"VAULT",  "HANDLE",  "TYPE",   "STATE",      "CUSTODY",
-                                        "ORIGIN", "CREATED", "POLICY", "GENERATION", "ALLOWED NOW"};
-    struct tool_table tab = tool_table(10, heads);
+    static const char *const heads[] = {"VAULT",      "HANDLE", "TYPE",       "STATE",
+                                        "CUSTODY",    "ORIGIN", "CREATED",    "POLICY",
+                                        "GENERATION", "NAME",   "ALLOWED NOW"};
+    struct tool_table tab = tool_table(11, heads);
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_key_info *k = &s->key[i];
+        const char *name = tool_key_rows_name(&s->rows, i);
         char when[PL_TIME_LEN + 1] = "", policy[65] = "";
         if (k->described)
             time_text(when, (k->created_earliest_s + k->created_latest_s) / 2);
@@ -118,10 +154,12 @@ static pl_err print_described(const struct tool *t, const struct shown *s)
         tool_cell(&tab, when);
         tool_cellf(&tab, "%.16s", policy);
         tool_cellf(&tab, "%llu", (unsigned long long)k->generation);
+        tool_cell(&tab, name ? name : "-");
         tool_cell(&tab, k->allowed);
         PL_TRY(tool_table_flow(t, &tab));
     }
-    return tool_table_print(t, &tab);
+    PL_TRY(tool_table_print(t, &tab));
+    return s->typed.has_versions ? print_versions(t, s) : PL_OK;
 }
 
 /* ---- both ---- */
@@ -135,6 +173,25 @@ static pl_err only(struct tool *t, struct tool_job *j, struct pl_descriptor_info
                                          .anchor = j->anchor,
                                          .name = tool_text(t, "name")};
     return pl_descriptor_verify(out, j->app, &key);
+}
+
+static pl_err read_versions(struct shown *s, struct tool_job *j, const struct pl_descriptor_info *d)
+{
+    const size_t room = pl_api_scratch(PL_API_key) + 64;
+    const struct pl_descriptor_place *at = d->vault;
+    char handle[PL_B64U_LEN(16) + 1], path[64];
+    while (memcmp(at->place.vault_id, s->key->vault_id, PL_ID_BYTES) != 0)
+        at++;
+    pl_b64u(handle, PL_ARR(at->handle));
+    snprintf(path, sizeof(path), "/v1/keys/%s", handle);
+    const struct pl_call_order order = {
+        .place = &at->place, .anchor = j->anchor, .method = "GET", .path = path};
+    PL_TRY(pl_vault_call(j->app, &order, &s->answer, NULL));
+    s->scratch = malloc(room);
+    PL_REQUIRE(s->scratch, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(s->scratch, room);
+    struct pl_api_in in = {.body = pl_span(s->answer.body, s->answer.n), .scratch = &scratch};
+    return pl_api_read_key(&s->typed, &in);
 }
 
 static pl_err look(struct tool *t, struct tool_job *j, bool describe)
@@ -153,9 +210,12 @@ static pl_err look(struct tool *t, struct tool_job *j, bool describe)
         PL_TRY(tool_places_all(t, j->app, &j->h, places, &o.places));
     }
     PL_TRY(pl_keys_list(j->app, &o, &s.key, &s.n, &j->report));
+    PL_TRY(tool_key_rows(&s.rows, t, s.key, s.n, tool_text(t, "descriptor")));
+    if (describe && o.only && s.n && strcmp(s.key->type, "raw_share") != 0)
+        PL_TRY(read_versions(&s, j, &info));
     if (t->json)
         return print_json(t, &s);
-    return describe ? print_described(t, &s) : print_list(t, &s);
+    return describe ? print_described(t, &s) : tool_key_rows_print(t, &s.rows);
 }
 
 /* Vaults that do not answer are named, and the exit code says so; the others' keys are shown. */

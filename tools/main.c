@@ -1,15 +1,16 @@
-#include "tools/tool.h"
+#include "tools/job.h"
 
 #include <stdio.h>
 
-#define NOUN(name, summary) extern const struct tool_cmd tool_##name[];
+#define NOUN(name, summary)          NOUN_AS(name, #name, summary)
+#define NOUN_AS(name, word, summary) extern const struct tool_cmd tool_##name[];
 #include "tools/nouns.def"
-#undef NOUN
+#undef NOUN_AS
 
 const struct tool_noun tool_nouns[] = {
-#define NOUN(name, summary) {#name, summary, tool_##name},
+#define NOUN_AS(name, word, summary) {word, summary, tool_##name},
 #include "tools/nouns.def"
-#undef NOUN
+#undef NOUN_AS
     {0},
 };
 
@@ -17,6 +18,8 @@ int main(int argc, char **argv)
 {
     struct tool t = {0};
     int code = tool_parse(&t, argc, argv);
+    if (code < 0)
+        code = tool_apply_defaults(&t);
     if (code < 0)
         code = t.cmd->run(&t);
     tool_progress_end(&t);

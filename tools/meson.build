@@ -3,12 +3,16 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'audit.c', 'audit_compa
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'log_files.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'roots.c', 'seats.c', 'share.c',
   'sim.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
+tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/input.c', 'use/keys.c', 'use/session.c')
 pleiad = executable('pleiad', tool_sources, include_directories: root_inc,
   link_with: core_libs + [lib_platform],
   dependencies: crypto_deps + [sim_dep, luks_sim_dep, libfido2], install: true)
 foreach page : ['pleiad', 'pleiad-approval', 'pleiad-attest', 'pleiad-audit', 'pleiad-completion', 'pleiad-dev', 'pleiad-grant',
     'pleiad-identity', 'pleiad-key', 'pleiad-luks', 'pleiad-policy', 'pleiad-profile', 'pleiad-share', 'pleiad-sim', 'pleiad-vault']
   install_man(meson.project_source_root() / 'docs/man' / page + '.1')
+endforeach
+foreach page : ['sign', 'verify', 'wrap', 'unwrap', 'mac', 'mac-verify', 'derive']
+  install_man(meson.project_source_root() / 'docs/man' / 'pleiad-' + page + '.1')
 endforeach
 # For tests that call commands as functions.
 tool_parts = files('args.c', 'help.c', 'output.c', 'prompt.c', 'share.c')

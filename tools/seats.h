@@ -43,12 +43,7 @@ int tool_seats_done(struct tool *t, const struct tool_job *as, pl_err e);
 bool tool_agreed(struct tool *t, const char *question);
 
 #define TOOL_SEATS_OPTS                                                                            \
-    {.name = "descriptor",                                                                         \
-     .arg = TOOL_FILE,                                                                             \
-     .meta = "FILE",                                                                               \
-     .help = "where the key is",                                                                   \
-     .required = true},                                                                            \
-        TOOL_ANCHOR_OPT, TOOL_DEADLINE_OPT, TOOL_AS_OPT("owner"), TOOL_IDENTITY_OPT,               \
-        TOOL_TOKEN_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
+    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_DEADLINE_OPT,               \
+        TOOL_AS_OPT("owner"), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
 
 #endif

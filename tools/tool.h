@@ -41,6 +41,7 @@ struct tool_opt {
     const char *meta; /* how help calls the value: "FILE" */
     const char *help; /* one line, no full stop */
     bool required, repeats;
+    const char *unless;  /* an option that can be given instead of this required one */
     uint64_t min, max;   /* TOOL_NUMBER only */
     const char *choices; /* TOOL_CHOICE only */
 };
@@ -89,6 +90,8 @@ bool tool_flag(const struct tool *t, const char *name);
 const char *tool_text(const struct tool *t, const char *name);
 uint64_t tool_number(const struct tool *t, const char *name, uint64_t absent);
 int64_t tool_time(const struct tool *t, const char *name, int64_t absent);
+/* Gives an option this value unless it has one. Returns -1, or an exit code. */
+int tool_default(struct tool *t, const char *name, const char *value);
 /* The i-th value of an option that repeats; NULL when there is none. */
 const char *tool_nth(const struct tool *t, const char *name, unsigned i);
 

@@ -53,6 +53,14 @@ PL_CHECKED pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA25
 PL_CHECKED pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
                                    const struct pl_span *parts, size_t n);
 
+/* SHA-256 or SHA-512 of data that arrives in pieces. pl_hash_final() writes 32 or 64 bytes, once.
+ */
+struct pl_hash;
+PL_CHECKED pl_err pl_hash_new(struct pl_hash **out, bool sha512);
+PL_CHECKED pl_err pl_hash_update(struct pl_hash *h, struct pl_span data);
+PL_CHECKED pl_err pl_hash_final(struct pl_hash *h, uint8_t out[static PL_SHA512_BYTES]);
+void pl_hash_free(struct pl_hash *h); /* NULL allowed */
+
 /* HMAC-SHA-256 (RFC 2104) over the concatenation of n parts. */
 PL_CHECKED pl_err pl_hmac(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                           struct pl_span key, const struct pl_span *parts, size_t n);

@@ -29,10 +29,13 @@ extern "C" {
 #endif
 
 enum {
-    PL_HSM_BATCH_MAX = 256,      /* operations in one batch */
-    PL_HSM_DATA_MAX = 64 * 1024, /* bytes of one message or plaintext */
-    PL_HSM_PENDING_MAX = 65536,  /* calls of one pl_hsm that have not completed */
-    PL_HSM_NAME_MAX = 128,       /* bytes of a key's name */
+    PL_HSM_BATCH_MAX = 256,       /* operations in one batch */
+    PL_HSM_DATA_MAX = 128 * 1024, /* bytes of one message or blob */
+    PL_HSM_WRAP_MAX = 64 * 1024,  /* bytes of one plaintext */
+    PL_HSM_CONTEXT_MAX = 4096,    /* bytes of a blob's context */
+    PL_HSM_PATH_SIZE = 4096,      /* a file's path with its NUL */
+    PL_HSM_PENDING_MAX = 65536,   /* calls of one pl_hsm that have not completed */
+    PL_HSM_NAME_MAX = 128,        /* bytes of a key's name */
 };
 
 /* ---- Results --------------------------------------------------------------------------------- */
@@ -96,9 +99,27 @@ PL_API void pl_hsm_close(struct pl_hsm *hsm);
 /* Whether the anchor was measured input of this process. */
 PL_API bool pl_hsm_anchor_measured(const struct pl_hsm *hsm);
 
-/* The names of the folder's keys, split keys included, in ascending order: one item each. Reads
- * only the folder. */
-PL_API_CHECKED pl_err pl_hsm_list(struct pl_hsm *hsm, struct pl_hsm_result **out);
+/* ---- The constellation's folder; these functions contact no vault ---------------------------- */
+
+/* The names of the folder's keys, split keys included, in ascending order: one item each. */
+PL_API_CHECKED pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder);
+/* The descriptor of an existing key: keys/NAME.key in the folder, or else the file `name_or_path`.
+ * *out_named tells which. `folder` may be NULL. NAME_UNKNOWN when there is neither. */
+PL_API_CHECKED pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_named,
+                                         const char *folder, const char *name_or_path);
+/* The path for the descriptor of a new key; creates the directory keys/. NAME_FORM, NAME_TAKEN. */
+PL_API_CHECKED pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder,
+                                            const char *name);
+/* pl_app_open() with the folder's development root and collateral, if it has them and `cfg` names
+ * no roots of its own. */
+PL_API_CHECKED pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg,
+                                        const char *folder);
+/* The anchor of the folder's owner, as `pleiad identity anchor` prints it. */
+PL_API_CHECKED pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app,
+                                           const char *folder);
+/* The key type that a descriptor claims, without verification: "raw_share" for a split key, NULL
+ * when it is malformed. The text is static. */
+PL_API const char *pl_hsm_descriptor_type(const void *descriptor, size_t n);
 
 /* ---- Keys ------------------------------------------------------------------------------------ */
 
@@ -147,6 +168,10 @@ struct pl_hsm_key_spec {
 PL_API_CHECKED pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                         const struct pl_hsm_key_spec *spec);
 
+/* pl_grant_make() for keys of this type, which their creator passes as spec.grant. */
+PL_API_CHECKED pl_err pl_hsm_grant_make(char **out_json, struct pl_app *app,
+                                        const struct pl_grant_spec *spec, const char *type);
+
 /* ---- Operations ------------------------------------------------------------------------------ */
 
 enum pl_hsm_op {
@@ -157,7 +182,7 @@ enum pl_hsm_op {
     PL_HSM_MAC,        /* data -> 32 bytes */
     PL_HSM_MAC_VERIFY, /* data, proof (a tag) -> nothing */
     PL_HSM_DERIVE,     /* options.path -> the extended public key, as text */
-    PL_HSM_ROTATE,     /* -> the new version */
+    PL_HSM_ROTATE,     /* -> the newest version */
     PL_HSM_EXPORT,     /* -> the private key's raw bytes */
     PL_HSM_DESCRIBE,   /* -> JSON, the schema `key` of docs/openapi.json */
 };
@@ -169,6 +194,10 @@ struct pl_hsm_options {
     bool bip340;             /* sign and verify with secp256k1: Schnorr instead of ECDSA */
     const char *path;        /* bip32_seed: a derivation path, such as m/44'/0'/0' */
     struct pl_bytes context; /* wrap and unwrap: authenticated, and not stored in the blob */
+    /* wrap and unwrap: plain AES-256-GCM instead of a blob. Wrapping returns the 12-byte IV that
+     * the vault chose, the ciphertext and the tag; unwrapping takes the same, and `version`. */
+    bool plain_gcm;
+    uint32_t min_version; /* rotate: add no version, but retire those below this one */
     /* Signed approval files for exactly this call. They name the client key of this pl_hsm. */
     const struct pl_bytes *approval;
     size_t approvals;
@@ -198,7 +227,20 @@ PL_API_CHECKED pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_cal
 PL_API_CHECKED pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                                    pl_hsm_done *done, void *arg);
 
-/* Performs 1 to PL_HSM_BATCH_MAX calls of one operation, other than derive, rotate, export and
+/* Performs PL_HSM_VERIFY or PL_HSM_MAC_VERIFY with each usable key version, newest first, until one
+ * matches; the result has its number. With options.version or approvals it equals pl_hsm_run(). */
+PL_API_CHECKED pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                                        struct pl_hsm_result **out);
+
+/* Stores the result of a call as a new key in the same vault, instead of returning it. Blocks.
+ * PL_HSM_DERIVE makes a child of type "secp256k1" or "bip32_seed", which inherits the parent's
+ * policy and flags; the caller must be the owner. PL_HSM_UNWRAP makes a "wrapped_blob", which is
+ * unwrapped without data and needs the permission of both keys. Errors: as pl_hsm_key_create(). */
+PL_API_CHECKED pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
+                                      const struct pl_hsm_call *call,
+                                      const struct pl_hsm_key_spec *spec);
+
+/* Performs 1 to PL_HSM_BATCH_MAX calls of one operation, other than rotate, export and
  * describe, in one request of at most 256 KiB. The result has one item for each call, with its own
  * error. The approvals and the deadline are those in the options of the first call. */
 PL_API_CHECKED pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls,
@@ -321,20 +363,21 @@ PL_API_CHECKED pl_err pl_hsm_signature_encode(const struct pl_hsm_key *key,
 struct pl_hsm_message;
 
 /* Begins a message. name_space: the SSHSIG namespace, such as "file"; NULL for the other formats.
- * signature: empty to sign the message, or else the signature that it is to be verified against.
+ * signature: NULL to sign the message, or else the signature that it is to be verified against.
  * The key and what `options` points to must outlive the message. Errors: DESCRIPTOR_KIND,
  * FORMAT_TYPE, CALL_ARGUMENT, SIGNATURE_FORM, SIGNATURE_NAMESPACE. */
 PL_API_CHECKED pl_err pl_hsm_message_new(struct pl_hsm_message **out, struct pl_hsm_key *key,
                                          enum pl_hsm_format format, const char *name_space,
-                                         struct pl_bytes signature,
+                                         const struct pl_bytes *signature,
                                          const struct pl_hsm_options *options);
 /* Appends n bytes. INPUT_SIZE as soon as a message that is not hashed here is too large. */
 PL_API_CHECKED pl_err pl_hsm_message_update(struct pl_hsm_message *m, const void *data, size_t n);
 /* Ends the input and returns the call that pl_hsm_message_finish() will make, for
  * pl_hsm_approval_request(). It borrows from the message. */
 PL_API_CHECKED pl_err pl_hsm_message_call(struct pl_hsm_message *m, struct pl_hsm_call *out);
-/* Ends the input, and signs or verifies. Blocks. The result of signing is the signature in the
- * message's format. `out` may be NULL. Errors: those of pl_hsm_run(), and SIGNATURE_SIGNER. */
+/* Ends the input, and signs, or verifies as pl_hsm_verify_any() does. Blocks. The result of signing
+ * is the signature in the message's format. `out` may be NULL. Errors: those of pl_hsm_run(), and
+ * SIGNATURE_SIGNER. */
 PL_API_CHECKED pl_err pl_hsm_message_finish(struct pl_hsm_message *m, struct pl_hsm_result **out);
 /* Frees a message. NULL is allowed. */
 PL_API void pl_hsm_message_free(struct pl_hsm_message *m);

@@ -35,7 +35,7 @@ check_command() { # noun verb
 
 for noun in $nouns; do
     run 0 "$PLEIAD" "$noun" --help
-    verbs=$(sed -n "s/^  pleiad $noun \([a-z-]*\) .*/\1/p" "$work/out")
+    verbs=$(sed -n "s/^  pleiad $noun \([a-z][a-z-]*\) .*/\1/p" "$work/out")
     ok "$noun: an unknown verb is a usage error" run 2 "$PLEIAD" "$noun" --no-such-option
     if [ -z "$verbs" ]; then check_command "$noun"; fi
     for verb in $verbs; do check_command "$noun" "$verb"; done
@@ -54,4 +54,5 @@ complete_words() { # words..., the last is being completed
 ok "it completes nouns" test "$(complete_words pleiad comp)" = completion
 ok "it completes verbs" test "$(complete_words pleiad completion b)" = bash
 ok "it completes options" test "$(complete_words pleiad completion bash --ver)" = --verbose
+ok "also of a command without verbs" test "$(complete_words pleiad sign --names)" = --namespace
 finish

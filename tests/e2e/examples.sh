@@ -24,7 +24,10 @@ ok "grant show" example 0 grant show
 for verb in split recover status list describe freeze unfreeze delete restore; do
     ok "key $verb" example 0 key "$verb"
 done
-ok "what was recovered is the generated secret" test "$(stat -c %s secret)" = 32
+ok "what was recovered is the secret" same kept
+for verb in create public rotate; do ok "key $verb" example 0 key "$verb"; done
+pleiad sim run --as billing --measured anchor.json -- pleiad key split --name backup --generate 32 \
+    --grant grant.json --anchor anchor.json --descriptor backup.key
 ok "luks format" example 0 luks format
 ok "policy show" example 0 policy show
 ok "audit read" example 0 audit read

@@ -22,7 +22,7 @@ printf 'kept by its owner' > secret
 
 ok "nothing is there yet" run 0 "$PLEIAD" key list --json --anchor anchor.json
 ok "as JSON" json 'd == []'
-ok "neither grant nor policy: usage" run 2 "$PLEIAD" key split --name x --anchor anchor.json --descriptor x.key
+ok "both grant and policy: usage" run 2 "$PLEIAD" key split --name x --grant own.json --policy own.json --anchor anchor.json --descriptor x.key
 ok "both: usage" run 2 split x --grant own.json --descriptor x.key
 ok "the owner splits without a grant" run 0 split paper --descriptor paper.key
 ok "and recovers" recover paper.key

@@ -1,0 +1,234 @@
+/* Calls in flight: starting them, and waiting for them. */
+#include "client/hsm/hsm.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct call {
+    struct pl_exchange exchange; /* first */
+    struct pl_hsm_key *key;
+    enum pl_hsm_op op;
+    size_t batch_items;
+    struct pl_wr body;
+    pl_hsm_done *done;
+    void *arg;
+};
+
+struct waiter {
+    sem_t ready;
+    struct pl_hsm_result *result;
+};
+
+static void wake_waiter(void *arg, struct pl_hsm_result *result)
+{
+    struct waiter *w = arg;
+    w->result = result;
+    sem_post(&w->ready);
+}
+
+static pl_err waiter_init(struct waiter *w, const struct pl_hsm *hsm)
+{
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_REQUIRE(sem_init(&w->ready, 0, 0) == 0, NET_SYSTEM);
+    return PL_OK;
+}
+
+/* Waits for the result if the call has started. */
+static struct pl_hsm_result *waiter_finish(struct waiter *w, pl_err started)
+{
+    while (started == PL_OK && sem_wait(&w->ready) != 0)
+        continue; /* interrupted by a signal */
+    sem_destroy(&w->ready);
+    return started == PL_OK ? w->result : pl_result_failed(started, pl_hsm_detail());
+}
+
+pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
+{
+    uint8_t random[16];
+    PL_TRY(pl_entropy(random, sizeof(random)));
+    pl_hex(x->idempotency_key, PL_ARR(random));
+    return PL_OK;
+}
+
+/* ---- Operations on a key --------------------------------------------------------------------- */
+
+static void call_free(struct call *c)
+{
+    pl_hsm_key_close(c->key);
+    pl_wr_free(&c->body);
+    free(c);
+}
+
+static void on_call_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
+{
+    struct call *c = (struct call *)(void *)x;
+    pl_hsm_done *const done = c->done;
+    void *const arg = c->arg;
+    struct pl_hsm_result *result =
+        e == PL_OK ? pl_decode(c->key, c->op, c->batch_items, in) : pl_result_failed(e, detail);
+    call_free(c);
+    done(arg, result);
+}
+
+static pl_err submit(struct call *c, const struct pl_encoded *e)
+{
+    struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
+    struct pl_exchange *x = &c->exchange;
+    const struct pl_hsm *hsm = c->key->hsm;
+    PL_TRY(pl_statements_read(&s, c->key, &e->options));
+    PL_TRY(pl_encoded_request(x, &c->body, e, (struct pl_spans){s.carrier, s.n}));
+    /* A rotation, a ticket and the owner's request each belong to one vault. */
+    const bool first_only = e->op == PL_HSM_ROTATE || e->item->has_keep || s.own.n;
+    x->replica = c->key->replica;
+    x->replicas = first_only ? 1 : c->key->replicas;
+    x->deadline_ms =
+        pl_now_ms() + (e->options.deadline_ms ? e->options.deadline_ms : hsm->deadline_ms);
+    x->done = on_call_done;
+    return pl_engine_submit(hsm->engine, x);
+}
+
+static pl_err start_encoded(struct pl_hsm_key *key, const struct pl_encoded *e, pl_hsm_done *done,
+                            void *arg)
+{
+    PL_REQUIRE(done, CALL_ARGUMENT);
+    struct call *c = malloc(sizeof(*c));
+    PL_REQUIRE(c, NO_MEMORY);
+    *c = (struct call){.key = key,
+                       .op = e->op,
+                       .batch_items = e->batch ? e->items : 0,
+                       .body = pl_wr_heap(PL_NET_REQUEST_MAX),
+                       .done = done,
+                       .arg = arg};
+    key->references++;
+    const pl_err submitted = submit(c, e);
+    if (submitted != PL_OK)
+        call_free(c);
+    return submitted;
+}
+
+static struct pl_hsm_result *await_encoded(struct pl_hsm_key *key, const struct pl_encoded *e)
+{
+    struct waiter w;
+    const pl_err allowed = waiter_init(&w, key->hsm);
+    if (allowed != PL_OK)
+        return pl_result_failed(allowed, "");
+    return waiter_finish(&w, start_encoded(key, e, wake_waiter, &w));
+}
+
+pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_encoded *e,
+                          struct pl_hsm_result **out)
+{
+    return pl_result_deliver(out, await_encoded(key, e));
+}
+
+static pl_err start(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
+                    pl_hsm_done *done, void *arg)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    pl_hsm_enter();
+    PL_TRY(pl_encode(&e, key, calls, n, batch));
+    return start_encoded(key, &e, done, arg);
+}
+
+static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
+                  struct pl_hsm_result **out)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    if (out)
+        *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_encode(&e, key, calls, n, batch));
+    return pl_hsm_run_encoded(key, &e, out);
+}
+
+pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call, pl_hsm_done *done,
+                    void *arg)
+{
+    return start(key, call, 1, false, done, arg);
+}
+
+pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
+                          pl_hsm_done *done, void *arg)
+{
+    return start(key, calls, n, true, done, arg);
+}
+
+pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                  struct pl_hsm_result **out)
+{
+    return run(key, call, 1, false, out);
+}
+
+pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
+                    struct pl_hsm_result **out)
+{
+    return run(key, calls, n, true, out);
+}
+
+pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                         struct pl_hsm_result **out)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    if (out)
+        *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(call->op == PL_HSM_VERIFY || call->op == PL_HSM_MAC_VERIFY, CALL_ARGUMENT);
+    PL_TRY(pl_encode(&e, key, call, 1, false));
+    struct pl_hsm_result *r = await_encoded(key, &e);
+    const pl_err first = r->error;
+    if (e.options.version || e.options.approvals)
+        return pl_result_deliver(out, r);
+    /* Only a mismatch is an error with a version. */
+    for (uint32_t tried = r->version; r->error != PL_OK && r->version && tried > 1;) {
+        pl_hsm_result_free(r);
+        e.item->has_version = true;
+        e.item->version = --tried;
+        r = await_encoded(key, &e);
+    }
+    if (pl_err_code(r->error) != PL_E_KEY_VERSION_RETIRED || !e.item->has_version)
+        return pl_result_deliver(out, r);
+    pl_hsm_result_free(r);
+    return pl_hsm_explain(first, "version %u and older are retired and were not tried",
+                          (unsigned)e.item->version);
+}
+
+/* ---- Any request ----------------------------------------------------------------------------- */
+
+struct raw_call {
+    struct pl_exchange exchange; /* first */
+    struct waiter waiter;
+};
+
+static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
+{
+    struct raw_call *c = (struct raw_call *)(void *)x;
+    wake_waiter(&c->waiter, e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail));
+}
+
+pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
+{
+    struct raw_call c = {.exchange = *x};
+    c.exchange.repeatable = true;
+    c.exchange.done = on_raw_done;
+    if (!x->deadline_ms)
+        c.exchange.deadline_ms = pl_now_ms() + hsm->deadline_ms;
+    if (strcmp(x->method, "GET") != 0)
+        PL_TRY(pl_hsm_idempotency_key(&c.exchange));
+    PL_TRY(waiter_init(&c.waiter, hsm));
+    struct pl_hsm_result *r = waiter_finish(&c.waiter, pl_engine_submit(hsm->engine, &c.exchange));
+    x->signer = c.exchange.signer;
+    return pl_result_deliver(out, r);
+}
+
+pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, struct pl_span text)
+{
+    const size_t size = pl_api_scratch(kind) + 64;
+    p->scratch = malloc(size);
+    PL_REQUIRE(p->scratch, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(p->scratch, size);
+    struct pl_api_in in = {.body = text, .scratch = &scratch};
+    return pl_api_read(kind, out_message, &in);
+}
+
+void pl_parsed_free(struct pl_parsed *p) { free(p->scratch); }

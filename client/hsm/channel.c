@@ -1,0 +1,506 @@
+/* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
+ * session is bound in both directions, so no request can reach an unverified vault. */
+#include "client/hsm/channel.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    TICK_MS = 50,      /* resolution of delays, and of deadlines in a queue */
+    AUDIT_MS = 1000,   /* between checks that the vaults' evidence is still acceptable */
+    BACKOFF_MS = 1000, /* a vault that could not be reached is tried last for this long */
+    BUSY_STREAMS = 48, /* another connection is opened when each has this many requests */
+    BODY_BYTES = PL_NET_CONN_BODY_MAX / 4, /* of requests in flight on one connection */
+    REPEATS_MAX = 3,
+};
+
+struct connection {
+    struct connection *next;
+    struct pl_channel *channel;
+    struct pl_link *link;
+    struct pl_session_state session;
+    struct pl_pub signer;
+    int64_t opened_ms, used_ms;
+    bool retired; /* it takes no more requests, and closes after its last response */
+    size_t streams, body_bytes;
+    struct {
+        uint32_t id;
+        struct pl_exchange *exchange;
+    } stream[PL_NET_STREAMS_MAX];
+};
+
+/* A connection that is being opened. */
+struct attempt {
+    struct pl_fan fan;
+    struct pl_report report;
+};
+
+struct pl_channel {
+    struct pl_channel *next;
+    struct pl_channels *all;
+    struct pl_place place;
+    struct pl_queue waiting;
+    struct connection *first;
+    struct attempt *attempt;
+    int64_t backoff_until_ms;
+};
+
+void pl_queue_push(struct pl_queue *q, struct pl_exchange *x)
+{
+    x->next = NULL;
+    if (q->first)
+        q->last->next = x;
+    else
+        q->first = x;
+    q->last = x;
+}
+
+struct pl_exchange *pl_queue_pop(struct pl_queue *q)
+{
+    struct pl_exchange *x = q->first;
+    if (x)
+        q->first = x->next;
+    return x;
+}
+
+static struct pl_queue take_all(struct pl_queue *q)
+{
+    const struct pl_queue all = *q;
+    *q = (struct pl_queue){0};
+    return all;
+}
+
+/* ---- Completing and routing ------------------------------------------------------------------ */
+
+void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen)
+{
+    char id[2 * 4 + 1];
+    const bool denied = pl_err_code(seen->why) == PL_E_DENIED && seen->request_id[0];
+    pl_hex(id, pl_span(seen->vault_id, 4));
+    snprintf(out, PL_DETAIL_SIZE, "vault %s %s%s%s%s%s", id, seen->endpoint,
+             seen->detail[0] ? ": " : "", seen->detail, denied ? "; request id " : "",
+             denied ? seen->request_id : "");
+}
+
+static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_report_vault seen)
+{
+    char detail[PL_DETAIL_SIZE];
+    const struct pl_place *place = &x->replica[x->at].place;
+    memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
+    memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
+    pl_vault_detail(detail, &seen);
+    all->pending--;
+    x->done(x, seen.why, NULL, detail);
+}
+
+static void fail(struct pl_channels *all, struct pl_exchange *x, pl_err why)
+{
+    fail_with(all, x, (struct pl_report_vault){.why = why});
+}
+
+static struct pl_channel *channel_of(struct pl_channels *all, const struct pl_place *place)
+{
+    struct pl_channel *ch = all->first;
+    while (ch && (memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
+                  strcmp(ch->place.endpoint, place->endpoint) != 0))
+        ch = ch->next;
+    if (!ch && (ch = calloc(1, sizeof(*ch)))) {
+        *ch = (struct pl_channel){.next = all->first, .all = all, .place = *place};
+        all->first = ch;
+    }
+    return ch;
+}
+
+static bool is_down(const struct pl_channel *ch)
+{
+    return !ch->first && pl_now_ms() < ch->backoff_until_ms;
+}
+
+void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
+{
+    struct pl_channel *ch = channel_of(all, &x->replica[x->at].place);
+    while (ch && x->at + 1 < x->replicas && is_down(ch))
+        ch = channel_of(all, &x->replica[++x->at].place);
+    if (all->stopping)
+        fail(all, x, PL_FAIL(NET_CANCELLED));
+    else if (!ch)
+        fail(all, x, PL_FAIL(NO_MEMORY));
+    else
+        pl_queue_push(&ch->waiting, x);
+}
+
+/* The current replica has certainly not performed the request: try the next one. */
+static void fail_over(struct pl_channels *all, struct pl_exchange *x,
+                      const struct pl_report_vault *seen)
+{
+    if (x->at + 1 == x->replicas) {
+        fail_with(all, x, *seen);
+        return;
+    }
+    x->at++;
+    pl_channels_route(all, x);
+}
+
+/* Returns false when the deadline leaves no time for it. */
+static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl_err why)
+{
+    x->due_ms = pl_now_ms() + ms;
+    x->delay_reason = why;
+    if (x->due_ms >= x->deadline_ms)
+        return false;
+    pl_queue_push(&all->delayed, x);
+    return true;
+}
+
+/* ---- Responses ------------------------------------------------------------------------------- */
+
+static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
+{
+    struct pl_channels *all = c->channel->all;
+    const enum pl_code code = pl_err_code(why);
+    if (code == PL_E_NET_STREAMS && delay(all, x, TICK_MS, why)) /* refused unread */
+        return;
+    c->retired = true; /* after a timeout too: the peer may be gone without a reset */
+    if (all->stopping)
+        fail(all, x, PL_FAIL(NET_CANCELLED));
+    else if (code != PL_E_NET_DEADLINE && x->repeatable && x->repeats++ < REPEATS_MAX)
+        pl_channels_route(all, x);
+    else
+        fail(all, x, why);
+}
+
+static void on_problem(struct connection *c, struct pl_exchange *x, const struct pl_response *r,
+                       struct pl_api_in *in)
+{
+    struct pl_channels *all = c->channel->all;
+    struct pl_report_vault seen = {0};
+    seen.why = pl_problem_read(&seen, in);
+    const enum pl_code code = pl_err_code(seen.why);
+    const bool expired = code == PL_E_SESSION_EXPIRED;
+    const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
+    const int64_t retry_ms = 1000 * (int64_t)(r->retry_after_s ? r->retry_after_s : 1);
+    c->retired |= expired;
+    if (r->status == 429 && pl_code_retry(code) && delay(all, x, retry_ms, seen.why))
+        return;
+    if ((expired || (unknown && x->idempotency_key[0])) && x->repeats++ < REPEATS_MAX)
+        pl_channels_route(all, x);
+    else if (pl_err_class(seen.why) == PL_C_LOCKED)
+        fail_over(all, x, &seen);
+    else
+        fail_with(all, x, seen);
+}
+
+static struct pl_exchange *take_stream(struct connection *c, uint32_t id)
+{
+    size_t i = 0;
+    while (i < c->streams && c->stream[i].id != id)
+        i++;
+    PL_ASSERT(i < c->streams);
+    struct pl_exchange *x = c->stream[i].exchange;
+    c->stream[i] = c->stream[--c->streams];
+    c->body_bytes -= x->body.n;
+    return x;
+}
+
+static void on_response(struct pl_link *l, uint32_t id, const struct pl_response *r, pl_err why)
+{
+    struct connection *c = pl_link_user(l);
+    struct pl_channels *all = c->channel->all;
+    struct pl_exchange *x = take_stream(c, id);
+    if (!r) {
+        on_lost(c, x, why);
+        return;
+    }
+    struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
+    if (r->status >= 200 && r->status < 300) {
+        all->pending--;
+        x->done(x, PL_OK, &in, "");
+    } else {
+        on_problem(c, x, r, &in);
+    }
+    pl_arena_release(&all->scratch, 0);
+}
+
+static void on_closed(struct pl_link *l, pl_err why)
+{
+    struct connection *c = pl_link_user(l), **at = &c->channel->first;
+    (void)why;
+    PL_ASSERT(c->streams == 0); /* each has had its on_response */
+    while (*at != c)
+        at = &(*at)->next;
+    *at = c->next;
+    free(c);
+}
+
+/* ---- Connecting ------------------------------------------------------------------------------ */
+
+static void on_bound(struct pl_vc *vc)
+{
+    static const struct pl_link_events events = {.on_response = on_response,
+                                                 .on_closed = on_closed};
+    struct pl_channel *ch = vc->fan->user;
+    struct connection *c = calloc(1, sizeof(*c));
+    if (!c) {
+        pl_vc_fail(vc, PL_FAIL(NO_MEMORY));
+        return;
+    }
+    c->next = ch->first;
+    c->channel = ch;
+    c->link = vc->link;
+    c->session = vc->session;
+    c->signer = vc->self.use[PL_USE_ATTESTATION];
+    c->opened_ms = c->used_ms = pl_now_ms();
+    ch->first = c;
+    pl_link_hand_over(c->link, &events, c);
+    vc->link = NULL;
+    pl_vc_done(vc);
+}
+
+static size_t usable_connections(const struct pl_channel *ch)
+{
+    size_t n = 0;
+    for (const struct connection *c = ch->first; c; c = c->next)
+        n += !c->retired;
+    return n;
+}
+
+static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *seen)
+{
+    ch->backoff_until_ms = pl_now_ms() + BACKOFF_MS;
+    if (usable_connections(ch) > 0)
+        return;
+    struct pl_queue waiting = take_all(&ch->waiting);
+    for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
+        fail_over(ch->all, x, seen);
+}
+
+/* A silent vault may use up its share of the time, and leaves the rest to the other replicas. */
+static int64_t connect_deadline(const struct pl_exchange *x)
+{
+    const int64_t now = pl_now_ms(), replicas = (int64_t)(x->replicas - x->at);
+    return now + (x->deadline_ms - now) / (replicas < 4 ? replicas : 4);
+}
+
+static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
+{
+    static const struct pl_fan_events events = {.ready = on_bound};
+    struct attempt *a = calloc(1, sizeof(*a));
+    if (a)
+        a->fan = (struct pl_fan){.anchor = ch->all->anchor,
+                                 .events = &events,
+                                 .user = ch,
+                                 .report = &a->report,
+                                 .deadline_ms = deadline_ms};
+    if (!a || pl_fan_open(&a->fan, ch->all->app, 1) != PL_OK) {
+        free(a);
+        connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
+        return;
+    }
+    ch->attempt = a;
+    pl_fan_place(&a->fan, 0, &ch->place);
+    pl_fan_connect(&a->fan, 0);
+}
+
+static void end_attempt(struct pl_channel *ch)
+{
+    pl_fan_close(&ch->attempt->fan);
+    free(ch->attempt);
+    ch->attempt = NULL;
+}
+
+static void step_attempt(struct pl_channel *ch)
+{
+    pl_fan_step(&ch->attempt->fan);
+    if (!pl_fan_settled(&ch->attempt->fan))
+        return;
+    const struct pl_report_vault seen = ch->attempt->report.vault[0];
+    end_attempt(ch);
+    if (seen.why)
+        connect_failed(ch, &seen);
+}
+
+/* ---- Sending --------------------------------------------------------------------------------- */
+
+static struct connection *least_busy(const struct pl_channel *ch)
+{
+    struct connection *best = NULL;
+    for (struct connection *c = ch->first; c; c = c->next)
+        if (!c->retired && c->streams < PL_NET_STREAMS_MAX && c->body_bytes < BODY_BYTES &&
+            (!best || c->streams < best->streams))
+            best = c;
+    return best;
+}
+
+static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t now_ms)
+{
+    const struct pl_replica *replica = &x->replica[x->at];
+    uint8_t text[128];
+    struct pl_wr path = pl_wr_fixed(text, sizeof(text));
+    PL_REQUIRE(now_ms < x->deadline_ms, NET_DEADLINE);
+    PL_REQUIRE(replica->signer.type == PL_PUB_NONE ||
+                   (replica->signer.type == c->signer.type &&
+                    memcmp(replica->signer.raw, c->signer.raw, sizeof(c->signer.raw)) == 0),
+               ANCHOR_STATEMENT);
+    pl_wr_str(&path, replica->prefix);
+    pl_wr_str(&path, x->path);
+    PL_TRY(pl_wr_end(&path));
+    const struct pl_request r = {
+        .method = pl_span_str(x->method),
+        .path = pl_wr_span(&path),
+        .content_type = x->body.n ? PL_LIT("application/json") : (struct pl_span){0},
+        .idempotency_key =
+            x->idempotency_key[0] ? pl_span_str(x->idempotency_key) : (struct pl_span){0},
+        .authorization = pl_token_for(c->channel->all->app, replica->place.vault_id),
+        .body = x->body,
+    };
+    PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,
+                           (unsigned)(x->deadline_ms - now_ms)));
+    c->stream[c->streams++].exchange = x;
+    c->body_bytes += x->body.n;
+    c->used_ms = now_ms;
+    x->signer = c->signer;
+    return PL_OK;
+}
+
+static void send_waiting(struct pl_channel *ch, int64_t now_ms)
+{
+    for (struct connection *c; ch->waiting.first && (c = least_busy(ch));) {
+        struct pl_exchange *x = pl_queue_pop(&ch->waiting);
+        pl_err e = send_request(c, x, now_ms);
+        if (pl_err_code(e) == PL_E_NET_CLOSED) {
+            c->retired = true;
+            pl_queue_push(&ch->waiting, x);
+        } else if (pl_err_code(e) == PL_E_NET_STREAMS && delay(ch->all, x, TICK_MS, e)) {
+            return;
+        } else if (e != PL_OK) {
+            fail_over(ch->all, x, &(struct pl_report_vault){.why = e});
+        }
+    }
+}
+
+static void connect_if_needed(struct pl_channel *ch, int64_t now_ms)
+{
+    const size_t usable = usable_connections(ch);
+    if (ch->attempt || usable >= ch->all->connections)
+        return;
+    if (usable == 0) {
+        if (ch->waiting.first)
+            begin_attempt(ch, connect_deadline(ch->waiting.last));
+        return;
+    }
+    const struct connection *c = least_busy(ch);
+    if ((!c || c->streams >= BUSY_STREAMS) && now_ms >= ch->backoff_until_ms)
+        begin_attempt(ch, now_ms + PL_RECOVER_MS);
+}
+
+/* ---- Time ------------------------------------------------------------------------------------ */
+
+static void expire_waiting(struct pl_channel *ch, int64_t now_ms)
+{
+    struct pl_queue waiting = take_all(&ch->waiting);
+    for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
+        if (now_ms < x->deadline_ms)
+            pl_queue_push(&ch->waiting, x);
+        else
+            fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
+}
+
+static void tick(struct pl_channels *all, int64_t now_ms)
+{
+    struct pl_queue delayed = take_all(&all->delayed);
+    all->next_tick_ms = now_ms + TICK_MS;
+    for (struct pl_exchange *x; (x = pl_queue_pop(&delayed));)
+        if (now_ms < x->due_ms)
+            pl_queue_push(&all->delayed, x);
+        else
+            pl_channels_route(all, x);
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next)
+        expire_waiting(ch, now_ms);
+}
+
+static bool is_stale(const struct connection *c, int64_t now_ms)
+{
+    const struct pl_anchor *anchor = c->channel->all->anchor;
+    const struct pl_session_profiles any = {anchor->profile, anchor->profiles};
+    return now_ms - c->used_ms >= PL_KEPT_MS || now_ms - c->opened_ms >= PL_KEPT_LIFE_MS ||
+           pl_session_match(pl_session_claims(&c->session), any, pl_app_now(), NULL) != PL_OK;
+}
+
+/* Retires connections that are idle or old, or that were verified under replaced collateral. */
+static void audit(struct pl_channels *all, int64_t now_ms)
+{
+    const struct pl_trust_set *before = all->app->trust;
+    all->next_audit_ms = now_ms + AUDIT_MS;
+    pl_app_renew(all->app);
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next)
+        for (struct connection *c = ch->first; c; c = c->next)
+            c->retired = c->retired || all->app->trust != before || is_stale(c, now_ms);
+}
+
+void pl_channels_advance(struct pl_channels *all)
+{
+    const int64_t now_ms = pl_now_ms();
+    if (now_ms >= all->next_audit_ms)
+        audit(all, now_ms);
+    if (now_ms >= all->next_tick_ms)
+        tick(all, now_ms);
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
+        if (ch->attempt)
+            step_attempt(ch);
+        send_waiting(ch, now_ms);
+        connect_if_needed(ch, now_ms);
+        for (struct connection *c = ch->first; c; c = c->next)
+            if (c->retired && c->streams == 0)
+                pl_link_close(c->link);
+    }
+}
+
+static bool can_proceed(const struct pl_channel *ch)
+{
+    if (ch->attempt &&
+        (ch->attempt->fan.vc->state == PL_VC_BIND || pl_fan_settled(&ch->attempt->fan)))
+        return true;
+    return ch->waiting.first && (least_busy(ch) || (!ch->attempt && !usable_connections(ch)));
+}
+
+int pl_channels_timeout_ms(const struct pl_channels *all)
+{
+    bool ticking = all->delayed.first != NULL, connected = false;
+    for (const struct pl_channel *ch = all->first; ch; ch = ch->next) {
+        if (can_proceed(ch))
+            return 0;
+        ticking = ticking || ch->attempt || ch->waiting.first;
+        connected = connected || ch->first;
+    }
+    if (ticking)
+        return TICK_MS;
+    return connected ? PL_KEPT_MS / 4 : -1;
+}
+
+static void close_channel(struct pl_channel *ch)
+{
+    if (ch->attempt)
+        end_attempt(ch);
+    while (ch->first) {
+        for (struct connection *c = ch->first; c; c = c->next)
+            pl_link_close(c->link);
+        pl_client_step(ch->all->app->loop);
+    }
+    for (struct pl_exchange *x; (x = pl_queue_pop(&ch->waiting));)
+        fail(ch->all, x, PL_FAIL(NET_CANCELLED));
+}
+
+void pl_channels_close(struct pl_channels *all)
+{
+    PL_ASSERT(all->stopping);
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next)
+        close_channel(ch);
+    for (struct pl_exchange *x; (x = pl_queue_pop(&all->delayed));)
+        fail(all, x, PL_FAIL(NET_CANCELLED));
+    while (all->first) {
+        struct pl_channel *ch = all->first;
+        all->first = ch->next;
+        free(ch);
+    }
+}

@@ -1,0 +1,256 @@
+/* Creating a typed key. The vault prepares it, DESCRIPTOR.pending is written, the key is activated,
+ * and the file is renamed. A prepared key lapses by itself, so no active key lacks a descriptor. */
+#include "client/hsm/create.h"
+#include "client/split.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+struct files {
+    char final[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
+};
+
+static void free_places(struct pl_place **p) { free(*p); }
+
+static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec)
+{
+    PL_TRY(pl_hsm_check_name(spec->name));
+    if (spec->descriptor)
+        PL_TRY(pl_hsm_join(out->final, spec->descriptor, ""));
+    else if (hsm->folder)
+        PL_TRY(pl_hsm_folder_new_key(out->final, hsm->folder, spec->name));
+    else
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
+    if (pl_file_there(out->final))
+        return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s", out->final);
+    return pl_hsm_join(out->pending, out->final, ".pending");
+}
+
+/* ---- Activation ------------------------------------------------------------------------------ */
+
+static pl_err activate(struct pl_hsm_key *key)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_exchange x = {.replica = key->replica,
+                            .replicas = 1,
+                            .method = "POST",
+                            .path = "/activate",
+                            .body = PL_LIT("{}")};
+    struct pl_api_receipt m;
+    PL_TRY(pl_hsm_exchange(key->hsm, &x, &r));
+    PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(r->bytes, r->n)));
+    PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
+    PL_REQUIRE(!m.pending, KEYS_PENDING);
+    return PL_OK;
+}
+
+static pl_err commit(const struct files *f)
+{
+    return pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final);
+}
+
+/* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
+ * set aside rather than removed, since a refusal does not prove that the key is gone. */
+static pl_err resume(struct pl_hsm *hsm, const struct files *f, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    char lapsed[PL_HSM_PATH_SIZE];
+    pl_err e = pl_file_read(&text, f->pending, PL_DESCRIPTOR_MAX);
+    if (e == PL_OK)
+        e = pl_hsm_key_load(&key, hsm, text.p, text.n, name);
+    if (e != PL_OK)
+        return pl_hsm_explain(e, "%s", f->pending);
+    e = activate(key);
+    const enum pl_class refusal = pl_err_class(e);
+    const bool refused =
+        refusal == PL_C_DENIED || refusal == PL_C_NOT_FOUND || refusal == PL_C_CONFLICT;
+    if (e != PL_OK && !refused)
+        return e;
+    if (e == PL_OK) {
+        PL_TRY(commit(f));
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "its interrupted creation is now complete");
+    }
+    PL_TRY(pl_hsm_join(lapsed, f->final, ".lapsed"));
+    PL_TRY(pl_hsm_explain(pl_file_write(lapsed, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
+                          lapsed));
+    pl_hsm_enter();
+    return unlink(f->pending) == 0 ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", f->pending);
+}
+
+static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    enum pl_key_type type;
+    struct files f;
+    PL_TRY(pl_hsm_explain(pl_key_type_parse(&type, pl_span_str(spec->type)), "%s",
+                          spec->type ? spec->type : "no type is given"));
+    if (type == PL_KEY_RAW_SHARE)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a raw_share is made by splitting");
+    PL_TRY(find_files(&f, hsm, spec));
+    return pl_file_there(f.pending) ? resume(hsm, &f, spec->name) : PL_OK;
+}
+
+pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
+                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    *out_n = 0;
+    PL_TRY(check_spec(hsm, spec));
+    return pl_hsm_allowed_vaults(out, out_n, hsm, spec);
+}
+
+/* ---- Creation -------------------------------------------------------------------------------- */
+
+static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const struct pl_placement *p,
+                      struct pl_api_create m)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    const struct pl_replica vault = {.place = p->place};
+    const struct pl_span grant = pl_wr_span(&p->grant);
+    m.has_statements = grant.n > 0;
+    m.statements = (struct pl_spans){&grant, m.has_statements};
+    PL_TRY(pl_api_write_create(&body, &m));
+    struct pl_exchange x = {.replica = &vault,
+                            .replicas = 1,
+                            .method = "POST",
+                            .path = "/v1/keys",
+                            .body = pl_wr_span(&body)};
+    return pl_hsm_exchange(hsm, &x, out);
+}
+
+static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
+                               const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                               struct pl_span response)
+{
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES);
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    const struct pl_span endpoint = pl_span_str(p->place.endpoint);
+    struct pl_api_created created;
+    PL_TRY(pl_parse(&parsed, PL_API_created, &created, response));
+    PL_TRY(pl_jcs(&statement, created.statement));
+    struct pl_api_descriptor_vault v = {.certificate = pl_wr_span(&p->certificate),
+                                        .endpoints = {&endpoint, 1},
+                                        .statement = pl_wr_span(&statement)};
+    struct pl_api_key_descriptor m = {.name = spec->name, .type = spec->type, .vaults = {&v, 1}};
+    memcpy(m.key_id, p->key_id, sizeof(m.key_id));
+    memcpy(v.vault_id, p->place.vault_id, sizeof(v.vault_id));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    PL_TRY(pl_hsm_unlock(
+        hsm, pl_key_statement_peek(app->crypto, v.handle, v.policy_sha256, v.statement)));
+    PL_TRY(pl_api_write_key_descriptor(out, &m));
+    pl_wr_u8(out, '\n');
+    return pl_wr_end(out);
+}
+
+/* Loading the descriptor verifies the vault's statement against the certificate and the name, and
+ * activation that this very vault signed it. */
+static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                     const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                     const struct pl_hsm_result *created)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct files f;
+    PL_TRY(write_descriptor(&text, hsm, spec, p, pl_span(created->bytes, created->n)));
+    PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
+    PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
+    PL_TRY(find_files(&f, hsm, spec));
+    const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
+    PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
+    PL_TRY(pl_hsm_explain(written, "%s", f.pending));
+    PL_TRY(activate(key));
+    PL_TRY(commit(&f));
+    *out = key;
+    key = NULL;
+    return PL_OK;
+}
+
+pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                        const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                        const struct pl_api_create *request)
+{
+    struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
+    *out = NULL;
+    PL_TRY(prepare(&created, hsm, p, *request));
+    return finish(out, hsm, spec, p, created);
+}
+
+/* *out_next: the failure is this vault's own, and another may do better. */
+static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct pl_hsm *hsm,
+                          const struct pl_hsm_key_spec *spec, const struct pl_place *place)
+{
+    struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
+    struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
+    *out_next = false;
+    PL_TRY(pl_hsm_place(&p, hsm, spec, place));
+    const pl_err e = prepare(&created, hsm, &p, pl_placement_request(&p, spec));
+    *out_next = e != PL_OK && pl_err_class(e) != PL_C_INVALID;
+    PL_TRY(e);
+    return finish(out, hsm, spec, &p, created);
+}
+
+pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec)
+{
+    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    struct pl_hsm_key_spec s;
+    size_t n;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(place, NO_MEMORY);
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
+    PL_TRY(pl_hsm_candidates(place, &n, hsm, &s));
+    pl_err e = PL_FAIL(BUG);
+    bool next = true;
+    for (size_t i = 0; next && i < n; i++)
+        e = generate_at(out, &next, hsm, &s, &place[i]);
+    return e;
+}
+
+/* ---- From another key ------------------------------------------------------------------------ */
+
+static pl_err place_child(struct pl_placement *out, struct pl_hsm_key *parent,
+                          struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_exchange x = {
+        .replica = parent->replica, .replicas = 1, .method = "GET", .path = "/policy"};
+    struct pl_api_policy m;
+    if (spec->policy.n || spec->grant.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a child inherits its parent's policy");
+    spec->exportable = parent->exportable;
+    spec->fault_check = parent->fault_check;
+    PL_TRY(pl_hsm_exchange(parent->hsm, &x, &r));
+    PL_TRY(pl_parse(&parsed, PL_API_policy, &m, pl_span(r->bytes, r->n)));
+    return pl_hsm_place_exactly(out, parent->hsm, spec->name, &parent->replica->place, m.policy);
+}
+
+pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
+                       const struct pl_hsm_call *call, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
+    struct pl_hsm_result *ticket PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_key_spec s;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(call->op == PL_HSM_DERIVE || call->op == PL_HSM_UNWRAP, CALL_ARGUMENT);
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    PL_TRY(pl_encode(&e, parent, call, 1, false));
+    PL_TRY(check_spec(parent->hsm, &s));
+    PL_TRY(call->op == PL_HSM_DERIVE ? place_child(&p, parent, &s)
+                                     : pl_hsm_place(&p, parent->hsm, &s, &parent->replica->place));
+    e.item->has_keep = true;
+    e.item->keep = s.type;
+    PL_TRY(pl_hsm_run_encoded(parent, &e, &ticket));
+    struct pl_api_create request = pl_placement_request(&p, &s);
+    request.has_ticket = true;
+    request.ticket = pl_span(ticket->bytes, ticket->n);
+    return pl_hsm_create_at(out, parent->hsm, &s, &p, &request);
+}

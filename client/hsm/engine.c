@@ -1,0 +1,181 @@
+/* The I/O thread and the queue through which other threads reach it. */
+#include "client/hsm/channel.h"
+#include "pleiad/key.h"
+
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+enum { SCRATCH_BYTES = 2 * PL_NET_RESPONSE_MAX };
+
+struct pl_engine {
+    struct pl_channels channels;
+    pthread_t thread;
+    int wake_fd;
+    struct pollfd *fds;
+    size_t fds_cap;
+    bool resubmitted; /* a callback has queued more since the inbox was emptied */
+
+    pthread_mutex_t lock; /* guards the members below */
+    struct pl_queue inbox;
+    bool woken; /* wake_fd was written since the inbox was emptied */
+    bool stop;
+};
+
+static _Thread_local const struct pl_engine *current;
+
+bool pl_engine_is_current(const struct pl_engine *engine) { return current == engine; }
+
+static void wake(const struct pl_engine *engine)
+{
+    eventfd_write(engine->wake_fd, 1); /* fails only when the counter is full, which wakes too */
+}
+
+pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
+{
+    const bool inside = pl_engine_is_current(engine);
+    pthread_mutex_lock(&engine->lock);
+    pl_err e = PL_OK;
+    if (engine->stop)
+        e = PL_FAIL(NET_CANCELLED);
+    else if (engine->channels.pending >= PL_HSM_PENDING_MAX)
+        e = PL_FAIL(CALL_QUEUE);
+    const bool must_wake = e == PL_OK && !inside && !engine->woken;
+    if (e == PL_OK) {
+        engine->channels.pending++;
+        pl_queue_push(&engine->inbox, x);
+    }
+    engine->woken |= must_wake;
+    pthread_mutex_unlock(&engine->lock);
+    if (inside)
+        engine->resubmitted = true;
+    if (must_wake)
+        wake(engine);
+    return e;
+}
+
+/* Routes what was submitted. Returns false once the engine is to stop. */
+static bool admit(struct pl_engine *engine)
+{
+    pthread_mutex_lock(&engine->lock);
+    struct pl_queue inbox = engine->inbox;
+    const bool stop = engine->stop;
+    engine->inbox = (struct pl_queue){0};
+    engine->woken = false;
+    pthread_mutex_unlock(&engine->lock);
+    engine->resubmitted = false;
+    engine->channels.stopping = stop;
+    for (struct pl_exchange *x; (x = pl_queue_pop(&inbox));)
+        pl_channels_route(&engine->channels, x);
+    if (!stop)
+        pl_channels_advance(&engine->channels);
+    return !stop;
+}
+
+static bool reserve_fds(struct pl_engine *engine, size_t n)
+{
+    if (n <= engine->fds_cap)
+        return true;
+    struct pollfd *more = reallocarray(engine->fds, 2 * n, sizeof(*more));
+    if (!more)
+        return false;
+    engine->fds = more;
+    engine->fds_cap = 2 * n;
+    return true;
+}
+
+static void wait_for_work(struct pl_engine *engine)
+{
+    struct pl_client *loop = engine->channels.app->loop;
+    int timeout_ms;
+    eventfd_t count;
+    if (!reserve_fds(engine, pl_client_links(loop) + 1)) {
+        poll(NULL, 0, 10); /* without memory to wait on the sockets, they are stepped in turn */
+        return;
+    }
+    size_t n = pl_client_poll(loop, engine->fds, engine->fds_cap - 1, &timeout_ms);
+    const int own_ms = engine->resubmitted ? 0 : pl_channels_timeout_ms(&engine->channels);
+    if (own_ms >= 0 && (timeout_ms < 0 || own_ms < timeout_ms))
+        timeout_ms = own_ms;
+    if (timeout_ms == 0)
+        return;
+    engine->fds[n] = (struct pollfd){.fd = engine->wake_fd, .events = POLLIN};
+    if (poll(engine->fds, (nfds_t)n + 1, timeout_ms) > 0 && engine->fds[n].revents)
+        eventfd_read(engine->wake_fd, &count);
+}
+
+static void *run(void *arg)
+{
+    struct pl_engine *engine = arg;
+    current = engine;
+    while (admit(engine)) {
+        pl_client_step(engine->channels.app->loop);
+        if (!admit(engine))
+            break;
+        wait_for_work(engine);
+    }
+    pl_channels_close(&engine->channels);
+    return NULL;
+}
+
+/* The thread blocks all signals: they belong to the application's threads. */
+static pl_err start_thread(struct pl_engine *engine)
+{
+    sigset_t all, before;
+    PL_REQUIRE(engine->channels.scratch.base, NO_MEMORY);
+    PL_REQUIRE(engine->wake_fd >= 0, NET_SYSTEM);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    const int error = pthread_create(&engine->thread, NULL, run, engine);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    PL_REQUIRE(error == 0, NET_SYSTEM);
+    return PL_OK;
+}
+
+static void engine_free(struct pl_engine *engine)
+{
+    if (engine->wake_fd >= 0)
+        close(engine->wake_fd);
+    pthread_mutex_destroy(&engine->lock);
+    free(engine->channels.scratch.base);
+    free(engine->fds);
+    free(engine);
+}
+
+pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app, const struct pl_anchor *anchor,
+                       unsigned connections)
+{
+    *out = NULL;
+    struct pl_engine *engine = calloc(1, sizeof(*engine));
+    PL_REQUIRE(engine, NO_MEMORY);
+    void *scratch = calloc(1, SCRATCH_BYTES);
+    engine->channels.app = app;
+    engine->channels.anchor = anchor;
+    engine->channels.connections = connections;
+    if (scratch)
+        engine->channels.scratch = pl_arena(scratch, SCRATCH_BYTES);
+    engine->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&engine->lock, NULL);
+    pl_err e = start_thread(engine);
+    if (e == PL_OK)
+        *out = engine;
+    else
+        engine_free(engine);
+    return e;
+}
+
+void pl_engine_stop(struct pl_engine *engine)
+{
+    if (!engine)
+        return;
+    PL_ASSERT(!pl_engine_is_current(engine));
+    pthread_mutex_lock(&engine->lock);
+    engine->stop = true;
+    pthread_mutex_unlock(&engine->lock);
+    wake(engine);
+    pthread_join(engine->thread, NULL);
+    engine_free(engine);
+}

@@ -1,0 +1,54 @@
+/* The I/O thread of a pl_hsm. It keeps attested connections to vaults, multiplexes requests over
+ * them, repeats what is safe to repeat, and fails over between the replicas of a key. */
+#ifndef PL_CLIENT_HSM_ENGINE_H
+#define PL_CLIENT_HSM_ENGINE_H
+
+#include "client/internal.h"
+
+enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
+
+/* A vault that can answer a request. */
+struct pl_replica {
+    struct pl_place place;
+    char prefix[32];      /* of request paths: /v1/keys/HANDLE, or empty */
+    struct pl_pub signer; /* the attestation key that the vault must have; PL_PUB_NONE: any */
+};
+
+/* One request and its response. The submitter fills the first part, zeroes the rest, and keeps the
+ * struct and what it points to alive until `done` is called. */
+struct pl_exchange {
+    const struct pl_replica *replica; /* in order of preference */
+    size_t replicas;
+    const char *method, *path; /* the path follows the replica's prefix */
+    struct pl_span body;
+    char idempotency_key[33]; /* empty: none */
+    bool repeatable;          /* it may be sent again when its response was lost */
+    int64_t deadline_ms;      /* on the clock of pl_now_ms() */
+    /* Runs in the I/O thread. On success `in` holds the response, else `detail` names the vault. */
+    void (*done)(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail);
+
+    struct pl_exchange *next;
+    size_t at;            /* the replica in use */
+    unsigned repeats;     /* after lost responses and expired sessions */
+    int64_t due_ms;       /* while it is delayed */
+    pl_err delay_reason;  /* the error to report if the deadline passes first */
+    struct pl_pub signer; /* the attestation key of the vault that it was sent to */
+};
+
+/* Names a vault and what it said, for an error's detail. */
+void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen);
+
+struct pl_engine;
+
+/* Starts the thread, which is the only user of `app` until pl_engine_stop(). */
+PL_CHECKED pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app,
+                                  const struct pl_anchor *anchor, unsigned connections);
+/* Completes what is pending with NET_CANCELLED and frees the engine. NULL is allowed. */
+void pl_engine_stop(struct pl_engine *engine);
+/* Queues an exchange, from any thread. `done` is called if and only if this succeeds. CALL_QUEUE,
+ * NET_CANCELLED. */
+PL_CHECKED pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x);
+/* Whether the caller is a completion callback of this engine. */
+bool pl_engine_is_current(const struct pl_engine *engine);
+
+#endif

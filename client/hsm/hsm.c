@@ -1,0 +1,151 @@
+/* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
+#include "client/hsm/hsm.h"
+#include "client/split.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { CONNECTIONS = 4, CONNECTIONS_MAX = 64, DEADLINE_MS = 15000, ANCHOR_BYTES = 256 * 1024 };
+
+struct pl_app *pl_hsm_lock(struct pl_hsm *hsm)
+{
+    pthread_mutex_lock(&hsm->lock);
+    pl_app_say(hsm->app, "", "");
+    return hsm->app;
+}
+
+pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e)
+{
+    if (hsm->app->detail[0])
+        pl_hsm_explain(e, "%s", hsm->app->detail);
+    pthread_mutex_unlock(&hsm->lock);
+    return e;
+}
+
+/* The folder decides which roots are trusted, so nobody else may be able to write to it. */
+static pl_err open_folder(struct pl_hsm *hsm, const char *folder)
+{
+    struct stat st;
+    PL_REQUIRE(stat(folder, &st) == 0 && S_ISDIR(st.st_mode), DEV_NONE);
+    PL_REQUIRE(st.st_uid == geteuid() && (st.st_mode & (S_IWGRP | S_IWOTH)) == 0, HOME_OTHERS);
+    hsm->folder = realpath(folder, NULL);
+    PL_REQUIRE(hsm->folder, DEV_NONE);
+    return PL_OK;
+}
+
+static pl_err open_app(struct pl_app **out, const struct pl_app_config *cfg, const char *folder)
+{
+    const pl_err e = folder ? pl_hsm_folder_app(out, cfg, folder) : pl_app_open(out, cfg);
+    return pl_hsm_explain(e, "%s", pl_app_detail(NULL));
+}
+
+static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+{
+    char owner[PL_HSM_PATH_SIZE];
+    struct pl_app_config cfg = config->app ? *config->app : (struct pl_app_config){0};
+    if (config->as_owner && !cfg.owner_key) {
+        if (!hsm->folder)
+            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "as_owner needs a folder or owner_key");
+        PL_TRY(pl_hsm_join(owner, hsm->folder, "/owner.pem"));
+        cfg.owner_key = owner;
+    }
+    cfg.no_tee |= config->as_owner;
+    PL_TRY(open_app(&hsm->app, &cfg, hsm->folder));
+    cfg.no_tee = true;
+    cfg.must_attest = false;
+    PL_TRY(open_app(&hsm->io_app, &cfg, hsm->folder));
+    hsm->io_app->tee = hsm->app->tee;
+    return PL_OK;
+}
+
+static pl_err read_anchor(struct pl_hsm *hsm, const char *path, bool must_be_measured)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const void *measured;
+    size_t n;
+    hsm->anchor_measured = pl_app_measured(hsm->app, name, &measured, &n);
+    if (hsm->anchor_measured || must_be_measured)
+        return pl_anchor_measured(&hsm->anchor, hsm->app, name);
+    PL_TRY(pl_file_read(&text, path, ANCHOR_BYTES));
+    const struct pl_span json = pl_without_bom(pl_wr_span(&text));
+    return pl_anchor_read(&hsm->anchor, hsm->app, json.p, json.n);
+}
+
+static pl_err open_anchor(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+{
+    const char *detail = hsm->app->detail;
+    if (config->anchor) {
+        const pl_err e = read_anchor(hsm, config->anchor, config->measured_anchor);
+        return pl_hsm_explain(e, "%s%s%s", config->anchor, *detail ? ": " : "", detail);
+    }
+    if (!hsm->folder || config->measured_anchor)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no anchor is given");
+    const pl_err e = pl_hsm_folder_anchor(&hsm->anchor, hsm->app, hsm->folder);
+    return pl_hsm_explain(e, "%s", detail);
+}
+
+static pl_err read_places(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_REQUIRE(config->places <= PL_VAULTS_MAX, PLACE_FORM);
+    for (; hsm->places < config->places; hsm->places++)
+        hsm->place[hsm->places] = config->place[hsm->places];
+    if (hsm->places || !hsm->folder)
+        return PL_OK;
+    PL_TRY(pl_hsm_join(path, hsm->folder, "/vaults"));
+    if (!pl_file_there(path))
+        return PL_OK;
+    return pl_hsm_explain(pl_places_file(hsm->place, PL_VAULTS_MAX, &hsm->places, path), "%s",
+                          path);
+}
+
+static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
+{
+    struct pl_hsm_config config;
+    PL_TRY(pl_hsm_copy_sized(&config, sizeof(config), given));
+    if (config.connections > CONNECTIONS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d connections", CONNECTIONS_MAX);
+    if (config.folder)
+        PL_TRY(pl_hsm_explain(open_folder(hsm, config.folder), "%s", config.folder));
+    hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
+    PL_TRY(open_apps(hsm, &config));
+    PL_TRY(open_anchor(hsm, &config));
+    PL_TRY(read_places(hsm, &config));
+    return pl_engine_start(&hsm->engine, hsm->io_app, hsm->anchor,
+                           config.connections ? config.connections : CONNECTIONS);
+}
+
+pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config)
+{
+    *out = NULL;
+    pl_hsm_enter();
+    struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
+    PL_REQUIRE(hsm, NO_MEMORY);
+    pthread_mutex_init(&hsm->lock, NULL);
+    const pl_err e = open_hsm(hsm, config);
+    if (e == PL_OK)
+        *out = hsm;
+    else
+        pl_hsm_close(hsm);
+    return e;
+}
+
+void pl_hsm_close(struct pl_hsm *hsm)
+{
+    if (!hsm)
+        return;
+    pl_engine_stop(hsm->engine);
+    if (hsm->io_app)
+        hsm->io_app->tee = NULL;
+    pl_app_close(hsm->io_app);
+    pl_anchor_free(hsm->anchor);
+    pl_app_close(hsm->app);
+    pthread_mutex_destroy(&hsm->lock);
+    free(hsm->folder);
+    free(hsm);
+}
+
+bool pl_hsm_anchor_measured(const struct pl_hsm *hsm) { return hsm->anchor_measured; }

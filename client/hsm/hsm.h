@@ -1,0 +1,171 @@
+/* What the files behind include/pleiad/key.h share. */
+#ifndef PL_CLIENT_HSM_HSM_H
+#define PL_CLIENT_HSM_HSM_H
+
+#include "client/approval.h"
+#include "client/hsm/engine.h"
+#include "client/text.h"
+#include "pleiad/key.h"
+
+#include <pthread.h>
+
+enum { PL_POINT_BYTES = 64, PL_HSM_SIGNATURE_BYTES = 64 };
+
+struct pl_hsm {
+    pthread_mutex_t lock;  /* guards `app`; never held while waiting for the engine */
+    struct pl_app *app;    /* for the callers' threads */
+    struct pl_app *io_app; /* for the engine; it borrows the TEE of `app` */
+    struct pl_engine *engine;
+    struct pl_anchor *anchor;
+    char *folder; /* absolute; NULL: none */
+    struct pl_place place[PL_VAULTS_MAX];
+    size_t places;
+    unsigned deadline_ms;
+    bool anchor_measured;
+};
+
+struct pl_known_version {
+    uint32_t version;
+    uint8_t point[PL_POINT_BYTES]; /* Ed25519: the first 32 */
+};
+
+struct pl_hsm_key {
+    struct pl_hsm *hsm;
+    _Atomic unsigned references; /* the caller's, and one for each call in flight */
+    char name[PL_HSM_NAME_MAX + 1];
+    enum pl_key_type type;
+    uint8_t commitment[32];
+    bool exportable, fault_check;
+    struct pl_wr descriptor;
+    struct pl_replica *replica;
+    size_t replicas;
+
+    pthread_mutex_t lock; /* guards the public keys seen so far */
+    struct pl_known_version *known;
+    size_t known_n;
+};
+
+/* ---- result.c -------------------------------------------------------------------------------- */
+
+struct pl_hsm_result {
+    pl_err error;
+    uint32_t version;
+    struct pl_hsm_result **item;
+    size_t items;
+    size_t n; /* of `bytes`, which hold the detail when there is an error */
+    uint8_t *bytes;
+};
+
+/* These three never return NULL: without memory, the result is the error NO_MEMORY. */
+struct pl_hsm_result *pl_result_new(struct pl_span bytes, uint32_t version);
+struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail);
+struct pl_hsm_result *pl_result_list(size_t items); /* the caller sets each item */
+/* Ends a blocking call: returns the result's error and sets the thread's detail. Moves a successful
+ * result to *out if `out` is not NULL, and frees it otherwise. */
+PL_CHECKED pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r);
+/* Delivers the contents of a writer. */
+PL_CHECKED pl_err pl_result_of(struct pl_hsm_result **out, const struct pl_wr *w, uint32_t version);
+void pl_result_cleanup(struct pl_hsm_result **r); /* for PL_CLEANUP */
+
+/* Sets the thread's detail unless `e` is success, and returns `e`. */
+pl_err pl_hsm_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Starts a public function: clears the thread's detail. */
+void pl_hsm_enter(void);
+/* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
+ * has no size or sets members that this library does not know. */
+PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
+
+static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
+
+/* ---- hsm.c, folder.c ------------------------------------------------------------------------- */
+
+/* Takes the lock and returns the app. */
+struct pl_app *pl_hsm_lock(struct pl_hsm *hsm);
+/* Releases the lock and returns `e`, with the app's detail as the thread's if there is one. */
+pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
+PL_CHECKED pl_err pl_hsm_check_name(const char *name);
+/* FILE_KIND when the path does not fit. */
+PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
+                              const char *second);
+
+/* ---- key.c ----------------------------------------------------------------------------------- */
+
+enum pl_curve pl_hsm_curve(const struct pl_hsm_key *key); /* NONE for a symmetric key */
+/* Records the public key of a version. Without memory it is forgotten, and asked for again. */
+void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span point);
+/* Finds the public key with out->version, or the newest when that is 0. Asks the vault if needed.
+ */
+PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
+                                      unsigned deadline_ms);
+/* Finds the version with out->point. Asks the vault if needed. SIGNATURE_SIGNER. */
+PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out,
+                                    unsigned deadline_ms);
+/* The key as the functions of pleiad.h take it. */
+struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
+void pl_hsm_key_cleanup(struct pl_hsm_key **key); /* for PL_CLEANUP */
+
+/* ---- wire.c ---------------------------------------------------------------------------------- */
+
+/* Calls in the form in which they are sent and approved. It borrows from them. */
+struct pl_encoded {
+    enum pl_hsm_op op;
+    bool batch;
+    struct pl_hsm_options options; /* of the first call */
+    struct pl_api_use *item, one;
+    size_t items;
+};
+/* Checks the calls against the key's type and the limits. Free *out in any case. */
+PL_CHECKED pl_err pl_encode(struct pl_encoded *out, const struct pl_hsm_key *key,
+                            const struct pl_hsm_call *calls, size_t n, bool batch);
+void pl_encoded_free(struct pl_encoded *e);
+enum pl_op pl_encoded_op(const struct pl_encoded *e);
+/* DESCRIPTOR_KIND unless keys of this type have the operation. */
+PL_CHECKED pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op);
+/* Sets the method, path and repeatability of `x`, and writes the body. */
+PL_CHECKED pl_err pl_encoded_request(struct pl_exchange *x, struct pl_wr *body,
+                                     const struct pl_encoded *e, struct pl_spans statements);
+/* Reads a successful response. batch_items: 0 for a single call. */
+struct pl_hsm_result *pl_decode(struct pl_hsm_key *key, enum pl_hsm_op op, size_t batch_items,
+                                struct pl_api_in *in);
+
+/* ---- format.c -------------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err pl_hsm_no_format(const struct pl_hsm_key *key); /* FORMAT_TYPE, explained */
+
+/* ---- manage.c -------------------------------------------------------------------------------- */
+
+/* The signed statements of a call's approval files. */
+struct pl_statements {
+    struct pl_approval_file *file;
+    size_t files;
+    struct pl_span carrier[PL_STATEMENTS_MAX];
+    size_t n;
+    struct pl_wr own; /* the owner's request, which is valid at the key's first vault only */
+};
+/* Free *out in any case. */
+PL_CHECKED pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *key,
+                                     const struct pl_hsm_options *o);
+void pl_statements_free(struct pl_statements *s);
+
+/* ---- call.c ---------------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err pl_hsm_idempotency_key(struct pl_exchange *x);
+/* Sends encoded calls and waits for the result. */
+PL_CHECKED pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_encoded *e,
+                                     struct pl_hsm_result **out);
+/* Sends any request and waits; the result is the response's body. The caller sets replica,
+ * replicas, method, path and body, and optionally deadline_ms. Anything but a GET is sent with an
+ * idempotency key. x->signer is then the attestation key of the vault that answered. */
+PL_CHECKED pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x,
+                                  struct pl_hsm_result **out);
+
+/* A message of api.def with the memory behind it. */
+struct pl_parsed {
+    void *scratch;
+};
+/* *out_message borrows from `p` and from `text`. Free `p` in any case. */
+PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
+                           struct pl_span text);
+void pl_parsed_free(struct pl_parsed *p);
+
+#endif

@@ -1,0 +1,223 @@
+/* Key handles: a verified descriptor, and the public keys seen so far. */
+#include "client/hsm/hsm.h"
+#include "client/place.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+void pl_hsm_key_close(struct pl_hsm_key *key)
+{
+    if (!key || --key->references > 0)
+        return;
+    pthread_mutex_destroy(&key->lock);
+    pl_wr_free(&key->descriptor);
+    free(key->replica);
+    free(key->known);
+    free(key);
+}
+
+void pl_hsm_key_cleanup(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
+
+const char *pl_hsm_key_name(const struct pl_hsm_key *key) { return key->name; }
+
+const char *pl_hsm_key_type(const struct pl_hsm_key *key) { return pl_key_type_word(key->type); }
+
+const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *out_n)
+{
+    *out_n = key->descriptor.n;
+    return key->descriptor.p;
+}
+
+enum pl_curve pl_hsm_curve(const struct pl_hsm_key *key)
+{
+    static const enum pl_curve curves[PL_KEY_TYPE_COUNT] = {
+        [PL_KEY_ED25519] = PL_CURVE_ED25519,
+        [PL_KEY_P256] = PL_CURVE_P256,
+        [PL_KEY_SECP256K1] = PL_CURVE_SECP256K1,
+        [PL_KEY_BIP32_SEED] = PL_CURVE_SECP256K1,
+    };
+    return curves[key->type];
+}
+
+struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
+{
+    return (struct pl_recover_order){
+        .descriptor = key->descriptor.p,
+        .descriptor_bytes = key->descriptor.n,
+        .anchor = key->hsm->anchor,
+        .place = key->hsm->place,
+        .places = key->hsm->places,
+        .deadline_ms = o->deadline_ms ? o->deadline_ms : key->hsm->deadline_ms,
+        .approval = o->approval,
+        .approvals = o->approvals,
+    };
+}
+
+/* ---- Opening --------------------------------------------------------------------------------- */
+
+static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
+                          const struct pl_api_descriptor_vault *v)
+{
+    struct pl_replica *replica = &key->replica[key->replicas++];
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_statement m;
+    struct pl_span text;
+    char prefix[96];
+    pl_place_of(&replica->place, v);
+    for (size_t i = 0; i < key->hsm->places; i++)
+        if (memcmp(key->hsm->place[i].vault_id, v->vault_id, PL_ID_BYTES) == 0)
+            replica->place = key->hsm->place[i];
+    pl_key_path(prefix, v->handle, "");
+    PL_ASSERT(strlen(prefix) < sizeof(replica->prefix));
+    memcpy(replica->prefix, prefix, strlen(prefix) + 1);
+    PL_TRY(pl_signed_read(c, &text, &replica->signer, "pleiad-key-1", v->statement));
+    PL_TRY(pl_parse(&parsed, PL_API_key_statement, &m, text));
+    if (m.has_public_key && m.has_version)
+        pl_hsm_learn(key, (uint32_t)m.version, m.public_key);
+    key->exportable = m.exportable;
+    key->fault_check = m.fault_check;
+    return PL_OK;
+}
+
+static pl_err verify_descriptor(struct pl_hsm_key *key, struct pl_app *app, const char *name)
+{
+    struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
+    struct pl_descriptor_info *info = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    order.name = name;
+    const pl_err e = pl_descriptor_verify(info, app, &order);
+    free(info);
+    return e;
+}
+
+static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    PL_TRY(pl_wr_end(&key->descriptor));
+    PL_TRY(pl_descriptor_read(&d, app, pl_wr_span(&key->descriptor)));
+    if (d.type == PL_KEY_RAW_SHARE)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "it is a split key, which is recovered");
+    PL_TRY(verify_descriptor(key, app, name));
+    snprintf(key->name, sizeof(key->name), "%s", d.m.name);
+    key->type = d.type;
+    PL_TRY(pl_name_commitment(app->crypto, key->commitment, d.m.key_id));
+    key->replica = calloc(d.m.vaults.n, sizeof(*key->replica));
+    PL_REQUIRE(key->replica, NO_MEMORY);
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        PL_TRY(add_replica(key, app->crypto, &d.m.vaults.v[i]));
+    return PL_OK;
+}
+
+pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hsm, const void *descriptor,
+                       size_t n, const char *name)
+{
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
+    struct pl_hsm_key *key = calloc(1, sizeof(*key));
+    PL_REQUIRE(key, NO_MEMORY);
+    key->hsm = hsm;
+    key->references = 1;
+    key->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    pthread_mutex_init(&key->lock, NULL);
+    pl_wr_bytes(&key->descriptor, pl_span(descriptor, n));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    const pl_err e = pl_hsm_unlock(hsm, load(key, app, name));
+    if (e == PL_OK)
+        *out = key;
+    else
+        pl_hsm_key_close(key);
+    return e;
+}
+
+pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    *out = NULL;
+    PL_TRY(pl_hsm_folder_find(path, &named, hsm->folder, name_or_path));
+    pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
+    if (e == PL_OK)
+        e = pl_hsm_key_load(out, hsm, text.p, text.n, named ? name_or_path : NULL);
+    return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
+                 : e;
+}
+
+const char *pl_hsm_descriptor_type(const void *descriptor, size_t n)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const pl_err e = pl_descriptor_read(&d, NULL, pl_span(descriptor, n));
+    return e == PL_OK ? pl_key_type_word(d.type) : NULL;
+}
+
+/* ---- Public keys ----------------------------------------------------------------------------- */
+
+/* The caller holds the lock. */
+static const struct pl_known_version *lookup(const struct pl_hsm_key *key,
+                                             const struct pl_known_version *want, bool by_point)
+{
+    for (size_t i = 0; i < key->known_n; i++) {
+        const struct pl_known_version *k = &key->known[i];
+        if (by_point ? memcmp(k->point, want->point, PL_POINT_BYTES) == 0
+                     : k->version == want->version)
+            return k;
+    }
+    return NULL;
+}
+
+void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span point)
+{
+    struct pl_known_version seen = {.version = version};
+    memcpy(seen.point, point.p, point.n < PL_POINT_BYTES ? point.n : PL_POINT_BYTES);
+    pthread_mutex_lock(&key->lock);
+    struct pl_known_version *more =
+        lookup(key, &seen, false) ? NULL : reallocarray(key->known, key->known_n + 1, sizeof(seen));
+    if (more) {
+        key->known = more;
+        key->known[key->known_n++] = seen;
+    }
+    pthread_mutex_unlock(&key->lock);
+}
+
+static bool recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by_point)
+{
+    pthread_mutex_lock(&key->lock);
+    const struct pl_known_version *k = lookup(key, out, by_point);
+    if (k)
+        *out = *k;
+    pthread_mutex_unlock(&key->lock);
+    return k != NULL;
+}
+
+static pl_err refresh(struct pl_hsm_key *key, uint32_t *out_newest, unsigned deadline_ms)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    PL_TRY(pl_hsm_describe(key, &PL_HSM_OPTIONS(.deadline_ms = deadline_ms), &r));
+    *out_newest = r->version;
+    return PL_OK;
+}
+
+pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
+                           unsigned deadline_ms)
+{
+    uint32_t newest;
+    if (out->version && recall(key, out, false))
+        return PL_OK;
+    PL_TRY(refresh(key, &newest, deadline_ms));
+    out->version = out->version ? out->version : newest;
+    if (recall(key, out, false))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
+}
+
+pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out, unsigned deadline_ms)
+{
+    uint32_t newest;
+    if (recall(key, out, true))
+        return PL_OK;
+    PL_TRY(refresh(key, &newest, deadline_ms));
+    PL_REQUIRE(recall(key, out, true), SIGNATURE_SIGNER);
+    return PL_OK;
+}

@@ -1,0 +1,168 @@
+/* Approvals and changes of state, through the functions that split keys use too. */
+#include "client/hsm/hsm.h"
+#include "client/use_document.h"
+#include "policy/params.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+static void free_report(struct pl_report **r) { free(*r); }
+static void free_text(char **text) { free(*text); }
+
+/* ---- Attaching approvals --------------------------------------------------------------------- */
+
+static pl_err add_carrier(struct pl_statements *s, struct pl_span carrier)
+{
+    PL_REQUIRE(s->n < PL_STATEMENTS_MAX, STATEMENT_COUNT);
+    s->carrier[s->n++] = carrier;
+    return PL_OK;
+}
+
+static pl_err add_file(struct pl_statements *s, struct pl_crypto *c, struct pl_span text)
+{
+    struct pl_approval_file *f = &s->file[s->files++];
+    const size_t before = s->n;
+    PL_TRY(pl_hsm_explain(pl_approval_read(f, c, pl_without_bom(text)), "approval %zu", s->files));
+    for (size_t i = 0; i < f->approvals; i++)
+        if (f->by[i].proof == PL_OK)
+            PL_TRY(add_carrier(s, f->by[i].carrier));
+    if (s->n > before)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "nobody has signed approval %zu yet", s->files);
+}
+
+pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *key,
+                          const struct pl_hsm_options *o)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    const struct pl_app *app = key->hsm->app; /* only its constant keys are read */
+    if (o->approvals == 0)
+        return PL_OK;
+    PL_REQUIRE(o->approvals <= PL_STATEMENTS_MAX, STATEMENT_COUNT);
+    PL_TRY(pl_crypto_new(&c));
+    out->file = calloc(o->approvals, sizeof(*out->file));
+    PL_REQUIRE(out->file, NO_MEMORY);
+    for (size_t i = 0; i < o->approvals; i++)
+        PL_TRY(add_file(out, c, pl_span_of(o->approval[i])));
+    if (!app->owner || !app->own_key)
+        return PL_OK;
+    out->own = pl_wr_heap(PL_STATEMENT_BYTES);
+    PL_TRY(pl_owner_request(&out->own, c, app, out->file, key->replica->place.vault_id));
+    return out->own.n ? add_carrier(out, pl_wr_span(&out->own)) : PL_OK;
+}
+
+void pl_statements_free(struct pl_statements *s)
+{
+    for (size_t i = 0; i < s->files; i++)
+        pl_approval_free(&s->file[i]);
+    free(s->file);
+    pl_wr_free(&s->own);
+}
+
+/* ---- Asking for approvals -------------------------------------------------------------------- */
+
+/* Replaces a summary error by the first vault's own, and names that vault. */
+static pl_err first_failure(pl_err e, const struct pl_report *report)
+{
+    const enum pl_code code = pl_err_code(e);
+    if (code != PL_E_KEYS_SOME && code != PL_E_RECOVER_FEW)
+        return e;
+    for (size_t i = 0; i < report->vaults; i++) {
+        const struct pl_report_vault *v = &report->vault[i];
+        char detail[PL_DETAIL_SIZE];
+        if (!v->why || v->why == PL_OK)
+            continue;
+        pl_vault_detail(detail, v);
+        return pl_hsm_explain(v->why, "%s", detail);
+    }
+    return e;
+}
+
+static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struct pl_encoded *e)
+{
+    struct pl_params params = {0};
+    const enum pl_op op = pl_encoded_op(e);
+    const bool one_signature = e->op == PL_HSM_SIGN && e->items == 1;
+    if (pl_op_is_use(op))
+        PL_TRY(pl_params_of_use(c, &params, e->item, e->items));
+    else if (e->op != PL_HSM_DESCRIBE)
+        PL_TRY(pl_params_of_version(
+            c, &params, op, e->op == PL_HSM_ROTATE ? e->options.min_version : e->options.version));
+    if (!params.summary[0])
+        return PL_OK;
+    return pl_use_document_write(out, &params, one_signature ? e->item->data : (struct pl_span){0});
+}
+
+/* The SPKI hash of the key with which this process connects to the key's first vault. */
+static pl_err own_requester(uint8_t out[static 32], struct pl_app *app,
+                            const struct pl_hsm_key *key)
+{
+    if (app->own_key) {
+        memcpy(out, app->spki_sha256, 32);
+        return PL_OK;
+    }
+    if (app->owner)
+        return pl_owner_sha256_at(out, app, key->replica->place.vault_id);
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                          "an approval names a client key, and this caller has none");
+}
+
+static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_key *key,
+                      const struct pl_encoded *e, struct pl_approval_order order)
+{
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
+    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    const struct pl_recover_order key_order =
+        pl_hsm_order(key, &PL_HSM_OPTIONS(.deadline_ms = e->options.deadline_ms));
+    uint8_t requester[32];
+    PL_REQUIRE(report, NO_MEMORY);
+    if (!order.requester) {
+        PL_TRY(own_requester(requester, app, key));
+        order.requester = requester;
+    }
+    PL_TRY(write_document(&document, app->crypto, e));
+    order.key = &key_order;
+    order.op = pl_op_row(pl_encoded_op(e))->word;
+    order.document = document.p;
+    order.document_bytes = document.n;
+    return first_failure(pl_approval_request(out_json, app, &order, report), report);
+}
+
+pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n,
+                               const uint8_t *requester, int64_t life_s, struct pl_hsm_result **out)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    char *json PL_CLEANUP(free_text) = NULL;
+    const struct pl_approval_order order = {.requester = requester, .life_s = life_s};
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_encode(&e, key, calls, n, n > 1));
+    struct pl_app *app = pl_hsm_lock(key->hsm);
+    PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, order)));
+    return pl_result_deliver(out, pl_result_new(pl_span_str(json), 0));
+}
+
+/* ---- State ----------------------------------------------------------------------------------- */
+
+pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
+                         const struct pl_hsm_options *options)
+{
+    static pl_err (*const act[])(struct pl_app *, const struct pl_recover_order *,
+                                 struct pl_report *) = {
+        [PL_HSM_FREEZE] = pl_keys_freeze,   [PL_HSM_UNFREEZE] = pl_keys_unfreeze,
+        [PL_HSM_DELETE] = pl_keys_delete,   [PL_HSM_RESTORE] = pl_keys_restore,
+        [PL_HSM_DESTROY] = pl_keys_destroy,
+    };
+    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_hsm_options o;
+    pl_hsm_enter();
+    PL_REQUIRE(report, NO_MEMORY);
+    PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
+    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    const struct pl_recover_order order = pl_hsm_order(key, &o);
+    struct pl_app *app = pl_hsm_lock(key->hsm);
+    return first_failure(pl_hsm_unlock(key->hsm, act[change](app, &order, report)), report);
+}

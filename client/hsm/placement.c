@@ -1,0 +1,202 @@
+/* Where a new key may go, and its policy and owner certificate there. */
+#include "client/hsm/create.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+static void free_grant(struct pl_grant_file **g) { free(*g); }
+
+void pl_placement_free(struct pl_placement *p)
+{
+    pl_wr_free(&p->policy);
+    pl_wr_free(&p->certificate);
+    pl_wr_free(&p->grant);
+}
+
+static pl_err begin(struct pl_placement *out, struct pl_app *app, const struct pl_anchor *anchor,
+                    const char *name, const struct pl_place *place)
+{
+    *out = (struct pl_placement){.place = *place,
+                                 .policy = pl_wr_heap(PL_POLICY_BYTES),
+                                 .certificate = pl_wr_heap(PL_STATEMENT_BYTES),
+                                 .grant = pl_wr_heap(PL_STATEMENT_BYTES)};
+    memcpy(out->key_id, anchor->id, sizeof(out->key_id));
+    if (anchor->has_instance)
+        PL_TRY(pl_key_id(app->crypto, out->key_id, anchor->id, pl_span_str(name)));
+    return pl_name_commitment(app->crypto, out->commitment, out->key_id);
+}
+
+/* ---- As the owner ---------------------------------------------------------------------------- */
+
+static pl_err require_owner(struct pl_app *app, const struct pl_anchor *anchor)
+{
+    struct pl_pub root;
+    uint8_t root_sha256[32];
+    if (!app->owner)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "only the owner, or a caller with the owner's grant, creates keys");
+    PL_TRY(pl_priv_public(app->crypto, &root, app->owner));
+    PL_TRY(pl_pub_sha256(app->crypto, root_sha256, &root));
+    PL_REQUIRE(memcmp(root_sha256, anchor->owner_sha256, 32) == 0, ANCHOR_OWNER);
+    return PL_OK;
+}
+
+static pl_err certify(struct pl_placement *p, struct pl_app *app)
+{
+    struct pl_owner_cert cert = {.is_key = true};
+    PL_TRY(pl_wr_end(&p->policy));
+    memcpy(cert.id, p->key_id, sizeof(cert.id));
+    memcpy(cert.vault_id, p->place.vault_id, sizeof(cert.vault_id));
+    PL_TRY(pl_owner_sha256_at(cert.owner_sha256, app, p->place.vault_id));
+    PL_TRY(pl_sha256_one(app->crypto, cert.policy_sha256, pl_wr_span(&p->policy)));
+    return pl_owner_cert_sign(&p->certificate, app->crypto, &cert, app->owner);
+}
+
+static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
+                             const struct pl_hsm_key_spec *spec)
+{
+    struct pl_wr fallback PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_span template = pl_without_bom(pl_span_of(spec->policy));
+    const char *owner_name = spec->policy.n && spec->owner_name ? spec->owner_name : "me";
+    struct pl_refusal why = {0};
+    uint8_t salt[PL_SALT_BYTES], owner[32];
+    if (!spec->policy.n) {
+        PL_TRY(
+            pl_owner_policy(&fallback, pl_key_type_of(pl_span_str(spec->type)), spec->exportable));
+        template = pl_wr_span(&fallback);
+    }
+    /* The template is loaded first because the loader says where a mistake is. */
+    const pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
+    PL_TRY(
+        pl_hsm_explain(e, "policy%s%s: %s", why.pointer[0] ? " at " : "", why.pointer, why.text));
+    PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);
+    PL_TRY(pl_entropy(salt, sizeof(salt)));
+    PL_TRY(pl_owner_sha256_at(owner, app, p->place.vault_id));
+    PL_TRY(pl_hsm_explain(pl_grant_policy(&p->policy, template, owner_name, salt, owner),
+                          "the policy needs the key principals.owner.%s", owner_name));
+    return certify(p, app);
+}
+
+/* ---- With a grant ---------------------------------------------------------------------------- */
+
+static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
+                         const struct pl_anchor *anchor, struct pl_bytes text)
+{
+    struct pl_grant_file *g = *out = malloc(sizeof(*g));
+    PL_REQUIRE(g, NO_MEMORY);
+    PL_TRY(
+        pl_hsm_explain(pl_grant_read(app->crypto, g, pl_without_bom(pl_span_of(text))), "grant"));
+    PL_REQUIRE(memcmp(g->owner_sha256, anchor->owner_sha256, 32) == 0, SPLIT_GRANT);
+    PL_REQUIRE(anchor->has_instance && memcmp(g->instance_id, anchor->id, 32) == 0, SPLIT_GRANT);
+    return PL_OK;
+}
+
+static const struct pl_grant_candidate *granted(const struct pl_grant_file *g,
+                                                const struct pl_place *place)
+{
+    for (size_t i = 0; i < g->candidates; i++)
+        if (memcmp(g->candidate[i].vault_id, place->vault_id, PL_ID_BYTES) == 0)
+            return &g->candidate[i];
+    return NULL;
+}
+
+static pl_err check_granted_type(struct pl_crypto *c, struct pl_span carrier, const char *type)
+{
+    struct pl_statement grant;
+    PL_TRY(pl_statement_verify(c, &grant, carrier, NULL));
+    if (strcmp(pl_key_type_word(grant.type), type) == 0)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(SPLIT_GRANT), "the grant is for keys of type %s",
+                          pl_key_type_word(grant.type));
+}
+
+static pl_err place_by_grant(struct pl_placement *p, struct pl_app *app,
+                             const struct pl_anchor *anchor, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
+    if (spec->policy.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
+    PL_TRY(read_grant(&g, app, anchor, spec->grant));
+    const struct pl_grant_candidate *c = granted(g, &p->place);
+    PL_REQUIRE(c, SPLIT_GRANT);
+    PL_TRY(check_granted_type(app->crypto, c->grant, spec->type));
+    PL_TRY(pl_grant_policy(&p->policy, g->policy, g->owner_name, c->salt, c->owner_sha256));
+    pl_wr_bytes(&p->certificate, c->certificate);
+    pl_wr_bytes(&p->grant, c->grant);
+    PL_TRY(pl_wr_end(&p->certificate));
+    return pl_wr_end(&p->grant);
+}
+
+/* ---- Both ------------------------------------------------------------------------------------ */
+
+pl_err pl_hsm_place(struct pl_placement *out, struct pl_hsm *hsm,
+                    const struct pl_hsm_key_spec *spec, const struct pl_place *place)
+{
+    struct pl_app *app = pl_hsm_lock(hsm);
+    pl_err e = begin(out, app, hsm->anchor, spec->name, place);
+    if (e == PL_OK && !spec->grant.n)
+        e = require_owner(app, hsm->anchor);
+    if (e == PL_OK)
+        e = spec->grant.n ? place_by_grant(out, app, hsm->anchor, spec)
+                          : place_as_owner(out, app, spec);
+    return pl_hsm_unlock(hsm, e);
+}
+
+pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *hsm, const char *name,
+                            const struct pl_place *place, struct pl_span policy)
+{
+    struct pl_app *app = pl_hsm_lock(hsm);
+    pl_err e = begin(out, app, hsm->anchor, name, place);
+    pl_wr_bytes(&out->policy, policy);
+    if (e == PL_OK)
+        e = require_owner(app, hsm->anchor);
+    if (e == PL_OK)
+        e = certify(out, app);
+    return pl_hsm_unlock(hsm, e);
+}
+
+static bool has_prefix(const struct pl_place *place, const char *prefix)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    pl_hex(id, PL_ARR(place->vault_id));
+    return !prefix || strncasecmp(id, prefix, strlen(prefix)) == 0;
+}
+
+pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
+                             struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
+    uint32_t first;
+    *out_n = 0;
+    if (spec->grant.n) {
+        struct pl_app *app = pl_hsm_lock(hsm);
+        PL_TRY(pl_hsm_unlock(hsm, read_grant(&g, app, hsm->anchor, spec->grant)));
+    }
+    PL_TRY(pl_entropy(&first, sizeof(first))); /* spreads keys over the vaults */
+    for (size_t i = 0; i < hsm->places; i++) {
+        const struct pl_place *place = &hsm->place[(first + i) % hsm->places];
+        if (has_prefix(place, spec->vault) && (!g || granted(g, place)))
+            out[(*out_n)++] = *place;
+    }
+    if (*out_n)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "none of the %zu listed vaults %s", hsm->places,
+                          spec->vault ? "has this id" : "can take the key");
+}
+
+struct pl_api_create pl_placement_request(const struct pl_placement *p,
+                                          const struct pl_hsm_key_spec *spec)
+{
+    struct pl_api_create m = {.has_commitment = true,
+                              .has_exportable = spec->exportable,
+                              .exportable = spec->exportable,
+                              .has_fault_check = spec->fault_check,
+                              .fault_check = spec->fault_check,
+                              .policy = pl_wr_span(&p->policy),
+                              .type = spec->type};
+    memcpy(m.commitment, p->commitment, sizeof(m.commitment));
+    return m;
+}

@@ -1,0 +1,14 @@
+/* Text files as editors save them. */
+#ifndef PL_CLIENT_TEXT_H
+#define PL_CLIENT_TEXT_H
+
+#include "base/span.h"
+
+/* The text without a leading UTF-8 byte order mark. */
+static inline struct pl_span pl_without_bom(struct pl_span text)
+{
+    const bool marked = text.n >= 3 && pl_span_eq(pl_span(text.p, 3), PL_LIT("\xef\xbb\xbf"));
+    return marked ? pl_span_sub(text, 3, text.n - 3) : text;
+}
+
+#endif

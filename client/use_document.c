@@ -1,0 +1,91 @@
+#include "client/use_document.h"
+#include "client/hsm/ssh.h"
+#include "policy/params.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { MESSAGE_MAX = 512 };
+
+bool pl_use_document_allowed(enum pl_op op)
+{
+    const enum pl_binds binds = pl_op_row(op)->binds;
+    return binds == PL_BINDS_USE || binds == PL_BINDS_VERSION;
+}
+
+static bool is_printable(struct pl_span text)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (text.p[i] < ' ' || text.p[i] > '~' || text.p[i] == '"' || text.p[i] == '\\')
+            return false;
+    return true;
+}
+
+static bool read_ssh(struct pl_sshsig *out, struct pl_span *out_hash, struct pl_span message)
+{
+    return pl_sshsig_read_signed(out, out_hash, message) && is_printable(out->name_space);
+}
+
+pl_err pl_use_document_write(struct pl_wr *out, const struct pl_params *params,
+                             struct pl_span message)
+{
+    struct pl_sshsig ssh;
+    struct pl_span hash;
+    struct pl_jw j = pl_jw(out);
+    pl_jw_open(&j, '{');
+    if (read_ssh(&ssh, &hash, message)) {
+        pl_jw_key(&j, "message");
+        pl_jw_b64u(&j, message);
+    }
+    pl_jw_key(&j, "parameters_sha256");
+    pl_jw_hex(&j, PL_ARR(params->document_sha256));
+    pl_jw_key(&j, "summary");
+    pl_jw_text(&j, params->summary);
+    pl_jw_close(&j, '}');
+    return pl_wr_end(out);
+}
+
+/* The summary of one use starts with the hash of its data, followed by a comma. */
+static pl_err describe_message(char note[static PL_USE_NOTE_SIZE], struct pl_crypto *c,
+                               const char *summary, struct pl_span message)
+{
+    const struct pl_api_use use = {.has_data = true, .data = message};
+    struct pl_params expected = {0};
+    struct pl_sshsig ssh;
+    struct pl_span hash;
+    char hex[2 * PL_SHA512_BYTES + 1];
+    PL_TRY(pl_params_of_use(c, &expected, &use, 1));
+    PL_REQUIRE(strncmp(summary, expected.summary, strcspn(expected.summary, ",") + 1) == 0,
+               APPROVAL_FILE);
+    PL_REQUIRE(read_ssh(&ssh, &hash, message), APPROVAL_FILE);
+    pl_hex(hex, hash);
+    snprintf(note, PL_USE_NOTE_SIZE, "the file with SHA-%s %s, in the SSH namespace \"%.*s\"",
+             ssh.sha512 ? "512" : "256", hex, (int)ssh.name_space.n,
+             (const char *)ssh.name_space.p);
+    return PL_OK;
+}
+
+pl_err pl_use_document_read(struct pl_params *out, char note[static PL_USE_NOTE_SIZE],
+                            struct pl_crypto *c, struct pl_span document)
+{
+    uint8_t message[MESSAGE_MAX];
+    size_t message_n = 0;
+    unsigned required = 0;
+    struct pl_json j;
+    struct pl_span key;
+    note[0] = '\0';
+    pl_json_init(&j, document);
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        if (pl_span_is(key, "message"))
+            pl_json_b64u(&j, message, sizeof(message), &message_n);
+        else if (pl_span_is(key, "parameters_sha256"))
+            required += pl_json_hex_exact(&j, out->document_sha256, sizeof(out->document_sha256));
+        else if (pl_span_is(key, "summary"))
+            required += pl_json_str(&j, out->summary, sizeof(out->summary), 1, NULL);
+        else
+            pl_json_refuse(&j, PL_FAIL(JSON_UNKNOWN));
+    }
+    PL_REQUIRE(pl_json_end(&j) == PL_OK && required == 2, APPROVAL_FILE);
+    PL_REQUIRE(is_printable(pl_span_str(out->summary)), APPROVAL_FILE);
+    return message_n ? describe_message(note, c, out->summary, pl_span(message, message_n)) : PL_OK;
+}

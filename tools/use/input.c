@@ -1,0 +1,151 @@
+/* From options and input to a call. */
+#include "platform/platform.h"
+#include "tools/use/use.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { CHUNK_BYTES = 64 * 1024, SIGNATURE_FILE_MAX = 256 * 1024, TAG_BYTES_MIN = 16 };
+
+enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise)
+{
+    static const struct {
+        const char *word;
+        enum pl_hsm_format format;
+    } formats[] = {{"raw", PL_HSM_RAW}, {"der", PL_HSM_DER},  {"pem", PL_HSM_PEM},
+                   {"ssh", PL_HSM_SSH}, {"jws", PL_HSM_JOSE}, {"jwk", PL_HSM_JOSE}};
+    const char *word = tool_use_option(t, "format");
+    for (size_t i = 0; word && i < sizeof(formats) / sizeof(*formats); i++)
+        if (strcmp(word, formats[i].word) == 0)
+            return formats[i].format;
+    return otherwise;
+}
+
+static uint32_t version_option(const struct tool *t, const char *name)
+{
+    return tool_takes(t, name) ? (uint32_t)tool_number(t, name, 0) : 0;
+}
+
+static struct pl_hsm_options options_of(const struct tool *t, const struct tool_use *u)
+{
+    const char *scheme = tool_use_option(t, "scheme");
+    const struct pl_span context = pl_span_str(tool_use_option(t, "context"));
+    return PL_HSM_OPTIONS(.version = version_option(t, "key-version"),
+                          .min_version = version_option(t, "min-version"),
+                          .digest = tool_use_option(t, "digest") != NULL,
+                          .bip340 = scheme && strcmp(scheme, "bip340") == 0,
+                          .path = tool_use_option(t, "path"), .context = {context.p, context.n},
+                          .approval = u->approvals.file, .approvals = u->approvals.n);
+}
+
+/* ---- The input ------------------------------------------------------------------------------- */
+
+/* Input that is not hashed is read to one byte past the limit, which the SDK then reports. */
+static pl_err take(struct tool_use *u, struct pl_span chunk)
+{
+    if (u->message)
+        return pl_hsm_message_update(u->message, chunk.p, chunk.n);
+    pl_wr_bytes(&u->input, chunk);
+    return pl_wr_end(&u->input);
+}
+
+static pl_err read_all(struct tool *t, struct tool_use *u, int fd)
+{
+    uint8_t chunk[CHUNK_BYTES];
+    uint64_t total = 0;
+    pl_err e = PL_OK;
+    while (e == PL_OK && u->input.n <= PL_HSM_DATA_MAX) {
+        const ssize_t n = read(fd, chunk, sizeof(chunk));
+        if (n == 0)
+            break;
+        if (n < 0) {
+            e = errno == EINTR ? PL_OK : pl_file_err(errno);
+            continue;
+        }
+        e = take(u, pl_span(chunk, (size_t)n));
+        total += (uint64_t)n;
+        if (total >> 20)
+            tool_progress(t, "MiB read:", total >> 20, 0);
+    }
+    pl_wipe(chunk, sizeof(chunk));
+    tool_progress_end(t);
+    return e;
+}
+
+static int read_input(struct tool *t, struct tool_use *u)
+{
+    const char *path = t->n_args && strcmp(t->args[0], "-") != 0 ? t->args[0] : NULL;
+    const int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
+    if (fd < 0)
+        return tool_fail(t, path, pl_file_err(errno));
+    u->input = pl_wr_heap(PL_HSM_DATA_MAX + CHUNK_BYTES);
+    const pl_err e = read_all(t, u, fd);
+    if (path)
+        close(fd);
+    return e == PL_OK ? -1 : tool_use_fail(t, path ? path : "standard input", e);
+}
+
+/* ---- The call -------------------------------------------------------------------------------- */
+
+static int prepare_message(struct tool *t, struct tool_use *u, const char *signature_path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNATURE_FILE_MAX);
+    const enum pl_hsm_format format = tool_use_format(t, PL_HSM_RAW);
+    const char *name_space = tool_text(t, "namespace");
+    if (name_space && format != PL_HSM_SSH)
+        return tool_usage(t, "--namespace goes with --format ssh");
+    if (!name_space && format == PL_HSM_SSH)
+        name_space = "file";
+    pl_err e = signature_path ? pl_file_read(&text, signature_path, SIGNATURE_FILE_MAX) : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, signature_path, e);
+    const struct pl_bytes signature = {text.p, text.n};
+    e = pl_hsm_message_new(&u->message, u->key, format, name_space,
+                           signature_path ? &signature : NULL, &u->options);
+    const bool about_signature = strncmp(pl_error_name(e), "SIGNATURE", strlen("SIGNATURE")) == 0;
+    if (e != PL_OK)
+        return tool_use_fail(t, about_signature ? signature_path : u->subject, e);
+    const int code = read_input(t, u);
+    if (code >= 0)
+        return code;
+    e = pl_hsm_message_call(u->message, &u->call);
+    return e == PL_OK ? -1 : tool_use_fail(t, u->subject, e);
+}
+
+static int read_tag(struct tool *t, struct tool_use *u)
+{
+    struct pl_span hex = pl_span_str(tool_text(t, "tag"));
+    while (hex.n && hex.p[hex.n - 1] <= ' ')
+        hex.n--;
+    const size_t n = hex.n / 2;
+    if (n < TAG_BYTES_MIN || n > sizeof(u->tag) || pl_unhex(u->tag, n, hex) != PL_OK)
+        return tool_usage(t, "--tag takes 32 to 64 hex digits");
+    u->call.proof = (struct pl_bytes){u->tag, n};
+    return -1;
+}
+
+static bool has_input(const struct tool_use *u, enum pl_hsm_op op)
+{
+    if (op == PL_HSM_UNWRAP)
+        return strcmp(pl_hsm_key_type(u->key), "wrapped_blob") != 0;
+    return op == PL_HSM_WRAP || op == PL_HSM_MAC || op == PL_HSM_MAC_VERIFY;
+}
+
+int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
+{
+    u->options = options_of(t, u);
+    u->call = (struct pl_hsm_call){.op = op, .options = &u->options};
+    if (op == PL_HSM_VERIFY && !tool_text(t, "signature")) /* `approval request` may lack it */
+        return tool_usage(t, "--signature is missing");
+    if (op == PL_HSM_SIGN || op == PL_HSM_VERIFY)
+        return prepare_message(t, u, op == PL_HSM_VERIFY ? tool_text(t, "signature") : NULL);
+    if (!has_input(u, op))
+        return t->n_args ? tool_usage(t, "this operation reads no input") : -1;
+    int code = op == PL_HSM_MAC_VERIFY ? read_tag(t, u) : -1;
+    if (code < 0)
+        code = read_input(t, u);
+    u->call.data = (struct pl_bytes){u->input.p, u->input.n};
+    return code;
+}

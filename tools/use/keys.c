@@ -1,0 +1,193 @@
+/* pleiad key create, public, rotate and export. */
+#include "tools/policy_set.h"
+#include "tools/use/use.h"
+
+#include <string.h>
+
+/* ---- create ---------------------------------------------------------------------------------- */
+
+static int check_create(const struct tool *t, bool is_blob)
+{
+    if (tool_text(t, "policy") && tool_text(t, "grant"))
+        return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
+    if (tool_text(t, "set") && !tool_text(t, "policy"))
+        return tool_usage(t, "--set goes with --policy");
+    if (is_blob != (tool_text(t, "kek") != NULL))
+        return tool_usage(t, "--kek goes with --type wrapped_blob, and that type needs it");
+    if (!is_blob && (t->n_args || tool_text(t, "context")))
+        return tool_usage(t, "only --type wrapped_blob takes a FILE and --context");
+    return -1;
+}
+
+static int read_policy_or_grant(struct tool *t, struct pl_wr *text, struct pl_hsm_key_spec *spec)
+{
+    const char *policy = tool_text(t, "policy"), *grant = tool_text(t, "grant");
+    char first_profile[TOOL_PROFILE_NAME];
+    if (!policy && !grant)
+        return -1;
+    const pl_err e = grant ? tool_read(text, grant, TOOL_FILE_MAX) : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, grant, e);
+    const int code = policy ? tool_policy_set(t, policy, text, first_profile) : -1;
+    if (code >= 0)
+        return code;
+    if (text->n == 0) /* the SDK would take it for the default policy */
+        return tool_fail_with(t, policy ? policy : grant, PL_FAIL(TRUNCATED), "the file is empty");
+    *(policy ? &spec->policy : &spec->grant) = (struct pl_bytes){text->p, text->n};
+    return -1;
+}
+
+static int begin_create(struct tool *t, struct tool_use *u)
+{
+    const char *kek = tool_text(t, "kek");
+    int code = tool_use_connect(t, u, !tool_text(t, "grant"), tool_text(t, "identity"));
+    if (code < 0 && kek)
+        code = tool_use_open_key(t, u, kek);
+    return code < 0 && kek ? tool_use_prepare(t, u, PL_HSM_UNWRAP) : code;
+}
+
+int tool_key_create(struct tool *t)
+{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_hsm_key *key;
+    struct pl_hsm_key_spec spec =
+        PL_HSM_KEY_SPEC(.name = tool_text(t, "name"), .type = tool_text(t, "type"),
+                        .owner_name = tool_text(t, "owner"),
+                        .descriptor = tool_text(t, "descriptor"), .vault = tool_text(t, "vault"),
+                        .exportable = tool_flag(t, "exportable"),
+                        .fault_check = tool_flag(t, "fault-check"),
+                        .auto_migrate = tool_flag(t, "auto-migrate"));
+    int code = check_create(t, strcmp(spec.type, "wrapped_blob") == 0);
+    if (code < 0)
+        code = begin_create(t, &u); /* first: a TEE measures the process before it reads files */
+    if (code < 0)
+        code = read_policy_or_grant(t, &text, &spec);
+    if (code >= 0)
+        return code;
+    const pl_err e = u.key ? pl_hsm_key_keep(&key, u.key, &u.call, &spec)
+                           : pl_hsm_key_create(&key, u.hsm, &spec);
+    const bool about_policy = strncmp(pl_hsm_detail(), "policy", strlen("policy")) == 0;
+    if (e != PL_OK)
+        return tool_use_fail(t, about_policy ? tool_text(t, "policy") : spec.name, e);
+    code = tool_use_print_created(t, key, spec.descriptor);
+    pl_hsm_key_close(key);
+    return code;
+}
+
+/* ---- public, rotate, export ------------------------------------------------------------------ */
+
+int tool_key_public_half(struct tool *t)
+{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    const enum pl_hsm_format format = tool_use_format(t, PL_HSM_PEM);
+    const enum tool_output how =
+        format == PL_HSM_RAW || format == PL_HSM_DER ? TOOL_OUT_BYTES : TOOL_OUT_TEXT;
+    int code = tool_use_check_output(t, how);
+    if (code < 0)
+        code = tool_use_begin(t, &u);
+    if (code >= 0)
+        return code;
+    const uint32_t version = (uint32_t)tool_number(t, "key-version", 0);
+    const pl_err e =
+        pl_hsm_public_key(u.key, format, &PL_HSM_OPTIONS(.version = version), &u.result);
+    return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);
+}
+
+static int perform(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
+{
+    int code = tool_use_begin(t, u);
+    if (code < 0)
+        code = tool_use_prepare(t, u, op);
+    if (code >= 0)
+        return code;
+    const pl_err e = pl_hsm_run(u->key, &u->call, &u->result);
+    return e == PL_OK ? -1 : tool_use_fail(t, u->subject, e);
+}
+
+int tool_key_rotate(struct tool *t)
+{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    const int code = perform(t, &u, PL_HSM_ROTATE);
+    if (code >= 0)
+        return code;
+    if (t->json)
+        return tool_use_print(t, &u, NULL, TOOL_OUT_NOTHING);
+    tool_put(stdout, pl_hsm_key_name(u.key));
+    printf(" is at version %u", (unsigned)pl_hsm_result_version(u.result));
+    if (u.options.min_version)
+        printf("; the versions below %u are retired", (unsigned)u.options.min_version);
+    putchar('\n');
+    return TOOL_DONE;
+}
+
+int tool_key_export(struct tool *t)
+{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    int code = tool_use_check_output(t, TOOL_OUT_BYTES);
+    if (code < 0)
+        code = perform(t, &u, PL_HSM_EXPORT);
+    return code >= 0 ? code : tool_use_print(t, &u, "private_key", TOOL_OUT_BYTES);
+}
+
+/* ---- Options --------------------------------------------------------------------------------- */
+
+const struct tool_opt tool_key_create_opts[] = {
+    {.name = "type",
+     .arg = TOOL_CHOICE,
+     .meta = "TYPE",
+     .choices = "ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed,wrapped_blob",
+     .help = "the type of the key",
+     .required = true},
+    {.name = "name",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "its name: letters, digits, dots, hyphens and underscores",
+     .required = true},
+    {.name = "policy",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "its policy (default: the owner may do everything, and nobody else anything)"},
+    TOOL_SET_OPT,
+    TOOL_OWNER_NAME_OPT,
+    TOOL_MIGRATE_OPT,
+    TOOL_GRANT_OPT(false),
+    {.name = "exportable", .arg = TOOL_FLAG, .help = "allow `key export`; this is permanent"},
+    {.name = "fault-check",
+     .arg = TOOL_FLAG,
+     .help = "have the vault verify each signature before it returns it"},
+    {.name = "vault",
+     .arg = TOOL_TEXT,
+     .meta = "ID",
+     .help = "the first hex digits of the vault that is to hold it (default: any)"},
+    {.name = "descriptor",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"},
+    {.name = "kek",
+     .arg = TOOL_TEXT,
+     .meta = "KEY",
+     .help = "wrapped_blob: the key that wrapped the blob in FILE or standard input"},
+    TOOL_CONTEXT_OPT,
+    TOOL_OWN_ANCHOR_OPT,
+    TOOL_IDENTITY_OPT,
+    TOOL_TOKEN_OPT,
+    TOOL_CALL_DEADLINE_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
+const struct tool_opt tool_key_public_opts[] = {
+    TOOL_KEY_OPT(true),
+    {.name = "format",
+     .arg = TOOL_CHOICE,
+     .meta = "FORMAT",
+     .choices = "pem,ssh,jwk,der,raw",
+     .help = "the format; the default is pem"},
+    TOOL_KEY_VERSION_OPT,
+    TOOL_CALLER_OPTS,
+    {0},
+};
+const struct tool_opt tool_key_rotate_opts[] = {
+    TOOL_KEY_OPT(true), TOOL_MIN_VERSION_OPT, TOOL_USE_OPTS, {0}};
+const struct tool_opt tool_key_export_opts[] = {
+    TOOL_KEY_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};

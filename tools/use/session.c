@@ -1,0 +1,165 @@
+/* Opening the constellation and the key, and printing results. */
+#include "platform/platform.h"
+#include "tools/use/use.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { OUTPUT_MAX = 1 << 20 };
+
+const char *tool_use_option(const struct tool *t, const char *name)
+{
+    return tool_takes(t, name) ? tool_text(t, name) : NULL;
+}
+
+int tool_use_fail(const struct tool *t, const char *subject, pl_err e)
+{
+    const char *detail = pl_hsm_detail();
+    return *detail ? tool_fail_with(t, subject, e, "%s", detail) : tool_fail(t, subject, e);
+}
+
+int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity)
+{
+    const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");
+    const struct pl_app_config app = {.client_key = identity, .token = tool_text(t, "token")};
+    /* An application needs only an anchor and a descriptor. */
+    const bool needs_folder = as_owner || !anchor || tool_text(t, "dir") || tool_exists(folder);
+    const struct pl_hsm_config config =
+        PL_HSM_CONFIG(.folder = needs_folder ? folder : NULL, .anchor = anchor,
+                      .as_owner = as_owner, .app = &app, .connections = 1,
+                      .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
+    pl_err e = pl_hsm_open(&u->hsm, &config);
+    if (e == PL_OK)
+        e = pl_process_harden(); /* after the TEE has measured this process */
+    if (e != PL_OK)
+        return tool_use_fail(t, NULL, e);
+    if (anchor && !as_owner && !pl_hsm_anchor_measured(u->hsm))
+        tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
+    return tool_takes(t, "approval") ? tool_approvals_read(t, &u->approvals) : -1;
+}
+
+int tool_use_open_key(struct tool *t, struct tool_use *u, const char *name_or_path)
+{
+    u->subject = name_or_path;
+    const pl_err e = pl_hsm_key_open(&u->key, u->hsm, name_or_path);
+    return e == PL_OK ? -1 : tool_use_fail(t, name_or_path, e);
+}
+
+int tool_use_begin(struct tool *t, struct tool_use *u)
+{
+    const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
+    const int code = tool_use_connect(t, u, as_owner, tool_text(t, "identity"));
+    return code >= 0 ? code : tool_use_open_key(t, u, tool_text(t, "key"));
+}
+
+void tool_use_end(struct tool_use *u)
+{
+    pl_hsm_result_free(u->result);
+    pl_hsm_message_free(u->message);
+    pl_hsm_key_close(u->key);
+    pl_hsm_close(u->hsm);
+    pl_wr_free(&u->input);
+    tool_approvals_end(&u->approvals);
+}
+
+/* ---- Output ---------------------------------------------------------------------------------- */
+
+int tool_use_check_output(const struct tool *t, enum tool_output how)
+{
+    if (how != TOOL_OUT_BYTES || t->json || !isatty(STDOUT_FILENO))
+        return -1;
+    return tool_usage(t, "the output is binary: redirect it to a file or a program");
+}
+
+static void write_json(struct pl_wr *w, const struct tool_use *u, const char *field,
+                       enum tool_output how, struct pl_span bytes)
+{
+    struct pl_jw j = pl_jw(w);
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "key");
+    pl_jw_text(&j, pl_hsm_key_name(u->key));
+    if (field)
+        pl_jw_key(&j, field);
+    if (how == TOOL_OUT_TEXT)
+        pl_jw_str(&j, bytes);
+    else if (how == TOOL_OUT_HEX)
+        pl_jw_hex(&j, bytes);
+    else if (how == TOOL_OUT_BYTES)
+        pl_jw_b64u(&j, bytes);
+    else if (field)
+        pl_jw_bool(&j, true);
+    pl_jw_key(&j, "version");
+    pl_jw_u64(&j, pl_hsm_result_version(u->result));
+    pl_jw_close(&j, '}');
+}
+
+int tool_use_print(const struct tool *t, const struct tool_use *u, const char *field,
+                   enum tool_output how)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(OUTPUT_MAX);
+    struct pl_span bytes;
+    char hex[2 * sizeof(u->tag) + 1];
+    bytes.p = pl_hsm_result_bytes(u->result, &bytes.n);
+    if (how == TOOL_OUT_TEXT && bytes.n && bytes.p[bytes.n - 1] == '\n')
+        bytes.n--;
+    if (t->json) {
+        write_json(&w, u, field, how, bytes);
+    } else if (how == TOOL_OUT_HEX) {
+        PL_ASSERT(bytes.n <= sizeof(u->tag));
+        pl_hex(hex, bytes);
+        pl_wr_str(&w, hex);
+    } else {
+        pl_wr_bytes(&w, bytes);
+    }
+    if (t->json || how != TOOL_OUT_BYTES)
+        pl_wr_u8(&w, '\n');
+    pl_err e = pl_wr_end(&w);
+    if (e == PL_OK)
+        e = tool_out_bytes(pl_wr_span(&w), false);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
+}
+
+static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
+                            const char *descriptor)
+{
+    static struct pl_descriptor_info info;
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(OUTPUT_MAX);
+    struct pl_jw j = pl_jw(&w);
+    char path[PL_HSM_PATH_SIZE], vault[2 * PL_ID_BYTES + 1];
+    bool named;
+    size_t n;
+    const void *text = pl_hsm_key_descriptor(key, &n);
+    PL_TRY(pl_descriptor_info(&info, NULL, text, n));
+    PL_TRY(pl_hsm_folder_find(path, &named, descriptor ? NULL : tool_home_name(t),
+                              descriptor ? descriptor : info.name));
+    pl_hex(vault, PL_ARR(info.vault[0].place.vault_id));
+    if (!t->json) {
+        printf("created the %s key %s in vault %.8s; its descriptor is ", pl_hsm_key_type(key),
+               info.name, vault);
+        tool_put(stdout, path);
+        putchar('\n');
+        return PL_OK;
+    }
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "descriptor");
+    pl_jw_text(&j, path);
+    pl_jw_key(&j, "handle");
+    pl_jw_b64u(&j, PL_ARR(info.vault[0].handle));
+    pl_jw_key(&j, "name");
+    pl_jw_text(&j, info.name);
+    pl_jw_key(&j, "type");
+    pl_jw_text(&j, pl_hsm_key_type(key));
+    pl_jw_key(&j, "vault_id");
+    pl_jw_text(&j, vault);
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(t, pl_wr_span(&w));
+}
+
+int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
+                           const char *descriptor)
+{
+    const pl_err e = print_created(t, key, descriptor);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, pl_hsm_key_name(key), e);
+}

@@ -1,0 +1,98 @@
+/* What the commands on typed keys share: who speaks, which key, and the call that the options and
+ * the input describe. `approval request` builds the same call as the command that it approves. */
+#ifndef PL_TOOLS_USE_USE_H
+#define PL_TOOLS_USE_USE_H
+
+#include "pleiad/key.h"
+#include "tools/job.h"
+
+struct tool_use {
+    struct pl_hsm *hsm;
+    struct pl_hsm_key *key;
+    const char *subject; /* what errors are about: the key, as it was given */
+    struct tool_approvals approvals;
+    struct pl_hsm_options options;
+    struct pl_hsm_message *message; /* sign and verify */
+    struct pl_wr input;             /* the other operations */
+    uint8_t tag[32];
+    struct pl_hsm_call call;
+    struct pl_hsm_result *result;
+};
+
+/* The functions that return int give -1 to go on, or the exit code after reporting the error. */
+
+/* The value of an option that the command may lack; NULL then. */
+const char *tool_use_option(const struct tool *t, const char *name);
+/* Opens the constellation as the options say. `identity` is the client key's file, or NULL. */
+int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity);
+int tool_use_open_key(struct tool *t, struct tool_use *u, const char *name_or_path);
+/* Both of the above, from --as, --identity and --key. */
+int tool_use_begin(struct tool *t, struct tool_use *u);
+/* Reads the input and sets u->call. */
+int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
+void tool_use_end(struct tool_use *u);
+/* Reports an error of the SDK and returns the exit code. */
+int tool_use_fail(const struct tool *t, const char *subject, pl_err e);
+enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise);
+
+/* How a result is printed. With --json it is the member `field`; bytes are then base64url. */
+enum tool_output { TOOL_OUT_NOTHING, TOOL_OUT_TEXT, TOOL_OUT_HEX, TOOL_OUT_BYTES };
+/* Refuses to send bytes to a terminal, before anything is done. */
+int tool_use_check_output(const struct tool *t, enum tool_output how);
+int tool_use_print(const struct tool *t, const struct tool_use *u, const char *field,
+                   enum tool_output how);
+/* Reports a new key. `descriptor` is its file, or NULL when it is in the folder. */
+int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
+                           const char *descriptor);
+
+/* The operation on a typed key that `approval request --op` names; 0 for any other. */
+enum pl_hsm_op tool_use_op(const struct tool *t, const char *word);
+/* Writes the approval file for that operation. `requester` may be NULL. */
+int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester);
+
+/* Verbs of `pleiad key`. */
+int tool_key_create(struct tool *t);
+int tool_key_public_half(struct tool *t);
+int tool_key_rotate(struct tool *t);
+int tool_key_export(struct tool *t);
+extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], tool_key_rotate_opts[],
+    tool_key_export_opts[];
+
+/* clang-format off */
+#define TOOL_CALL_DEADLINE_OPT \
+    {.name = "deadline", .arg = TOOL_NUMBER, .meta = "MS", .min = 100, .max = 600000, \
+     .help = "give up after this time (default 15000)"}
+#define TOOL_CALLER_OPTS \
+    TOOL_OWN_ANCHOR_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, \
+    TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT
+#define TOOL_USE_OPTS TOOL_APPROVAL_OPT, TOOL_CALLER_OPTS
+#define TOOL_KEY_VERSION_OPT \
+    {.name = "key-version", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 1024, \
+     .help = "use only this version of the key"}
+#define TOOL_MIN_VERSION_OPT \
+    {.name = "min-version", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 1024, \
+     .help = "add no version, but retire the versions below this one"}
+#define TOOL_PATH_OPT(needed) \
+    {.name = "path", .arg = TOOL_TEXT, .meta = "PATH", .required = (needed), \
+     .help = "the BIP-32 derivation path, such as m/44'/0'/0'"}
+#define TOOL_CONTEXT_OPT \
+    {.name = "context", .arg = TOOL_TEXT, .meta = "TEXT", \
+     .help = "what the blob is bound to; unwrapping needs the same text"}
+#define TOOL_SIGNATURE_OPT(needed) \
+    {.name = "signature", .arg = TOOL_FILE, .meta = "FILE", .required = (needed), \
+     .help = "the signature to verify"}
+#define TOOL_TAG_OPT(needed) \
+    {.name = "tag", .arg = TOOL_TEXT, .meta = "HEX", .required = (needed), \
+     .help = "the tag to verify: 32 to 64 hex digits"}
+#define TOOL_SIGNING_OPTS \
+    {.name = "format", .arg = TOOL_CHOICE, .meta = "FORMAT", .choices = "raw,der,ssh,jws", \
+     .help = "the signature's format; the default is raw"}, \
+    {.name = "namespace", .arg = TOOL_TEXT, .meta = "TEXT", \
+     .help = "with the ssh format: what the signature is for (default: file)"}, \
+    {.name = "digest", .arg = TOOL_FLAG, .help = "ECDSA: the input is a 32-byte digest"}, \
+    {.name = "scheme", .arg = TOOL_CHOICE, .meta = "SCHEME", .choices = "ecdsa,bip340", \
+     .help = "for secp256k1 and BIP-32 keys; the default is ecdsa"}, \
+    TOOL_PATH_OPT(false), TOOL_KEY_VERSION_OPT
+/* clang-format on */
+
+#endif
