@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum { ARENA_ROOM = PL_H2_ARENA - sizeof(struct h2_stream) };
+enum { ARENA_ROOM = PL_H2_ARENA - sizeof(struct h2_stream), RESPONSE_HEAD_ROOM = 1024 };
 _Static_assert(PL_NET_HEAD_MAX + 512 <= ARENA_ROOM, "headers and a small body fit an arena");
 
 /* A block within the connection's budget and the thread's. The less the thread has left, the less
@@ -84,7 +84,10 @@ bool pl_h2_block_grow(struct pl_h2 *h, struct h2_stream *s, struct h2_block *b, 
 {
     if (b->own && b->cap - b->n >= n)
         return true;
-    if (!b->own && grow_inside(s, b, n))
+    /* A request's body shares the arena, and its header limit, with the response's headers. */
+    const bool leaves_room =
+        h->cfg.server || b != &s->out || n <= PL_NET_HEAD_MAX - RESPONSE_HEAD_ROOM;
+    if (!b->own && leaves_room && grow_inside(s, b, n))
         return true;
     size_t cap;
     uint8_t *p = take(h, b->n + n, &cap);

@@ -34,7 +34,8 @@ TEST(a_request_and_its_answer)
 
 TEST(bodies_of_every_size_class)
 {
-    static const size_t sizes[] = {0, 1, 1000, 8000, 8192, 65535, 65536, 65537, 262143, 262144};
+    static const size_t sizes[] = {0,    1,     1000,  5120,  6144,   7000,  8000,
+                                   8192, 65535, 65536, 65537, 262143, 262144};
     static uint8_t body[PL_NET_REQUEST_MAX];
     NEED(both());
     test_fill(body, sizeof(body), 1);
