@@ -23,6 +23,7 @@ foreach name, sources : {
   'floor': ['floor.c', 'floor_parts.c'],
   'floor_cold': ['floor_cold.c', 'floor_parts.c'],
   'quote': ['quote.c'],
+  'verifiers': ['verifiers.c', '../tools/evidence_files.c'],
 }
   bench_programs += executable('bench_' + name, sources, include_directories: root_inc,
     link_with: bench_libs, dependencies: bench_deps)

@@ -427,13 +427,17 @@ def p11(b):
 
 
 def p12(b):
-    row = Row('P12', 'SGX evidence verified', [
-        'pleiad sim run --as load -- bench_quote COLLATERAL ROOT'], 'at most 600 us')
+    row = Row('P12', 'Evidence verified', [
+        'pleiad sim run --as load -- bench_quote COLLATERAL ROOT', 'bench_verifiers ../shared/vectors'],
+        'SGX at most 600 us; each at most 1.5 times its signatures')
     b.w.authority()
     if not os.path.exists(b.w.path('callers')):
         b.w.machine('callers')
     row.put_lines(b.w.run([*b.w.attested('callers', 'quote'), 'bench_quote', b.w.path('authority/collateral'),
                            b.w.path('authority/root.pem')], cpu=b.cpu(SERVER_CPU)))
+    vectors = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'shared', 'vectors')
+    if os.path.isdir(vectors):
+        row.put_lines(b.w.run(['bench_verifiers', vectors], cpu=b.cpu(SERVER_CPU)))
     return row
 
 

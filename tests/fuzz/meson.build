@@ -12,6 +12,9 @@ fuzz_more = {
   'sim': {'libs': [lib_sim, lib_platform]},
   'registry': {'libs': [lib_registryd, lib_daemon, lib_trust], 'deps': registryd_deps},
   'evidence': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
+  'nitro': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
+  'snp': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
+  'tpm': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'approval': {'any_signature': true},
   'config': {'any_signature': true},
   'jwt': {'any_signature': true},
@@ -27,7 +30,8 @@ fuzz_more = {
   'cose': {'deps': [libcbor]},
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
-fuzz_targets = ['anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
+fuzz_targets = ['eventlog', 'nitro', 'snp', 'tpm',
+  'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'luks', 'note', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']

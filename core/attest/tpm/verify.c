@@ -41,8 +41,8 @@ static bool has_tpm_purpose(const struct pl_cert *leaf)
     return false;
 }
 
-static pl_err certified_key(const struct pl_verifier *v, struct pl_claims *out,
-                            struct pl_span *out_spki, struct pl_span certificates)
+static pl_err verify_chain(const struct pl_verifier *v, struct pl_claims *out,
+                           struct pl_span *out_spki, struct pl_span certificates)
 {
     struct pl_path path = {0};
     for (struct pl_rd r = pl_rd(certificates); pl_rd_left(&r) > 0;)
@@ -51,6 +51,54 @@ static pl_err certified_key(const struct pl_verifier *v, struct pl_claims *out,
     PL_TRY(pl_cert_is_leaf(&path.cert[0]));
     PL_REQUIRE(has_tpm_purpose(&path.cert[0]), X509_KEY_USAGE);
     *out_spki = path.cert[0].spki;
+    return PL_OK;
+}
+
+/* What a verified chain established. An RSA signature costs no more than parsing a chain does, so
+ * the whole result is cached and not only the signatures. */
+struct known_chain {
+    struct pl_period valid;
+    size_t root, spki_at, spki_bytes; /* positions in v->roots and in the certificates */
+    uint8_t root_spki_sha256[PL_SHA256_BYTES];
+};
+
+/* False if the chain's root is no longer trusted in that position, or the chain is not valid now.
+ */
+static bool reuse_chain(const struct pl_verifier *v, struct pl_claims *out,
+                        const struct known_chain *known)
+{
+    if (known->root >= v->roots->n || pl_period_holds(v->now, known->valid) != PL_TRUE)
+        return false;
+    const struct pl_root *root =
+        pl_root_find(v->roots, PL_TEE_TPM, v->roots->root[known->root].spki);
+    if (pl_claims_set_root(v->crypto, out, PL_TEE_TPM, root) != PL_OK)
+        return false;
+    out->earliest_s = known->valid.from_s;
+    out->latest_s = out->firm_s = known->valid.to_s;
+    out->tcb.status = PL_TCB_NOT_RATED;
+    return pl_span_eq(PL_ARR(out->root_spki_sha256), PL_ARR(known->root_spki_sha256));
+}
+
+static pl_err certified_key(const struct pl_verifier *v, struct pl_claims *out,
+                            struct pl_span *out_spki, struct pl_span certificates)
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad tpm chain 1"), certificates};
+    uint8_t id[PL_SHA256_BYTES];
+    struct known_chain known = {0};
+    PL_TRY(pl_sha256(v->crypto, id, parts, 2));
+    if (pl_cache_get(v->cache, id, &known, sizeof(known)) && reuse_chain(v, out, &known)) {
+        *out_spki = pl_span_sub(certificates, known.spki_at, known.spki_bytes);
+        return PL_OK;
+    }
+    PL_TRY(verify_chain(v, out, out_spki, certificates));
+    known = (struct known_chain){.valid = {out->earliest_s, out->latest_s},
+                                 .spki_at = (size_t)(out_spki->p - certificates.p),
+                                 .spki_bytes = out_spki->n};
+    while (known.root < v->roots->n &&
+           strcmp(v->roots->root[known.root].label, out->root_label) != 0)
+        known.root++;
+    memcpy(known.root_spki_sha256, out->root_spki_sha256, sizeof(known.root_spki_sha256));
+    pl_cache_put(v->cache, id, &known, sizeof(known));
     return PL_OK;
 }
 
