@@ -57,6 +57,7 @@ static pl_err open_dev(struct dev **out, struct tool *t, bool make, int *fd)
     PL_TRY(e);
     d->n = (unsigned)n;
     PL_TRY(tool_registry_read(&d->h, d->registry));
+    PL_TRY(tool_dev_tees_read(d));
     return pl_crypto_new(&d->c);
 }
 
@@ -76,6 +77,8 @@ static void machine_json(const struct dev *d, struct pl_jw *j, unsigned i)
     pl_jw_text(j, d->v[i - 1].id);
     pl_jw_key(j, "endpoint");
     pl_jw_text(j, d->v[i - 1].endpoint);
+    pl_jw_key(j, "tee");
+    pl_jw_text(j, pl_sim_tees[d->tee[i <= TOOL_DEV_VAULTS_MAX ? i : 0]].name);
     pl_jw_key(j, "vault_pid");
     pl_jw_i64(j, running(d, "vault", i));
     pl_jw_key(j, "machine_pid");
@@ -229,6 +232,9 @@ static int up(struct tool *t)
         return tool_fail_with(t, d->h.dir, PL_FAIL(DEV_LIST), "a folder runs at most %d vaults",
                               (int)TOOL_DEV_VAULTS_MAX);
     d->n = want;
+    const int code = tool_dev_tees_choose(d);
+    if (code)
+        return code;
     e = programs(d);
     if (e == PL_OK)
         e = issuers(d);
@@ -299,6 +305,11 @@ static const struct tool_opt up_opts[] = {
      .min = 1,
      .max = TOOL_DEV_VAULTS_MAX,
      .help = "how many vaults, each on a machine of its own (default 4)"},
+    {.name = "tee",
+     .arg = TOOL_TEXT,
+     .meta = "LIST",
+     .help =
+         "the vaults' TEEs in turn, of sgx, tdx, snp and nitro: at the first start (default sgx)"},
     {.name = "program",
      .arg = TOOL_TEXT,
      .meta = "I=FILE",

@@ -2,6 +2,7 @@
 #ifndef PL_TOOLS_DEV_H
 #define PL_TOOLS_DEV_H
 
+#include "platform/sim/sim.h"
 #include "tools/home.h"
 #include "tools/proc.h"
 
@@ -20,7 +21,7 @@ struct tool_dev_process {
 struct tool_dev_build {
     bool chosen;            /* by --program */
     char profile[1024];     /* as `pleiad sim measure` prints it */
-    char measurement[65];   /* hex */
+    char measurement[65];   /* hex; the mrenclave, for which the machine seals on every TEE */
     char resealed_from[65]; /* the build from which this command moved the vault, or "" */
 };
 
@@ -36,7 +37,9 @@ struct dev {
     char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
     char reason[1024];     /* with DEV_START: why the program failed, from its log */
     char reason_code[64];  /* the error code in that reason, or "" */
-    struct tool_dev_build build[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i; 0: pleiad-vaultd-sim */
+    struct tool_dev_build build[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i */
+    struct tool_dev_build genuine[PL_SIM_TEES];   /* pleiad-vaultd-sim, on each TEE in use */
+    enum pl_sim_tee tee[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i; 0: that of vault 1 */
     struct tool_dev_process started[TOOL_DEV_KINDS][TOOL_DEV_VAULTS_MAX + 1];
 };
 
@@ -71,12 +74,25 @@ PL_CHECKED pl_err tool_dev_stop_all(struct dev *d, unsigned *stopped);
 /* Stops the processes that this command started, and no others. */
 void tool_dev_stop_started(struct dev *d);
 
+/* ---- dev_tees.c ---- */
+
+/* Sets d->tee from the folder's file `tees`. Without it, every vault is on SGX. */
+PL_CHECKED pl_err tool_dev_tees_read(struct dev *d);
+/* The same for `up`, which may choose them with --tee. Returns 0, or the exit code of the error
+ * that it reported. */
+int tool_dev_tees_choose(struct dev *d);
+
 /* ---- dev_builds.c ---- */
 
 /* The text of a member of a JSON object; "null" if there is none. */
 struct pl_span tool_dev_member(struct pl_span object, const char *name);
-/* Sets the profile and the measurement that `program` has as a vault. */
-PL_CHECKED pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *program);
+/* Sets the profile and the measurement that `program` has as a vault on this TEE. */
+PL_CHECKED pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *program,
+                                   enum pl_sim_tee tee);
+/* Whether the measurement in a registry entry (hex) is that of d->build[i]. */
+bool tool_dev_is_build(const struct dev *d, unsigned i, const char *listed);
+/* Records that vault i now runs d->build[i], if its registry entry will not say so. */
+PL_CHECKED pl_err tool_dev_record_running(struct dev *d, unsigned i);
 /* Adds d->build, and the builds that the folder's files name, to the file `builds`. */
 PL_CHECKED pl_err tool_dev_record_builds(struct dev *d);
 /* Stops the processes that belong to another build than d->build. */

@@ -58,31 +58,69 @@ static bool measurement_in(char out[static LINE_BYTES], const char *path, const 
     return next_measurement(out, &value);
 }
 
-/* The build that last served as vault i. */
+/* The build that last served as vault i. Only on SGX does its entry state the mrenclave. */
 static bool last_build(char out[static LINE_BYTES], const struct dev *d, unsigned i)
 {
     char path[PATH_MAX];
-    tool_path(path, &d->h, "vault-%u/entry.json", i);
-    return measurement_in(out, path, "statement", "measurement");
+    if (d->tee[i] == PL_SIM_SGX) {
+        tool_path(path, &d->h, "vault-%u/entry.json", i);
+        return measurement_in(out, path, "statement", "measurement");
+    }
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    tool_path(path, &d->h, "run/vault-%u.build", i);
+    struct pl_span rest =
+        tool_read(&text, path, LINE_BYTES) == PL_OK ? pl_wr_span(&text) : PL_LIT("");
+    return next_measurement(out, &rest);
 }
 
-pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *program)
+bool tool_dev_is_build(const struct dev *d, unsigned i, const char *listed)
+{
+    uint8_t mrenclave[HEX_DIGITS / 2], expected[PL_SIM_MEASUREMENT_MAX];
+    char hex[LINE_BYTES];
+    if (pl_unhex(mrenclave, sizeof(mrenclave), pl_span_str(d->build[i].measurement)) != PL_OK ||
+        pl_sim_main_measurement(d->c, expected, d->tee[i], mrenclave) != PL_OK)
+        return false;
+    pl_hex(hex, pl_span(expected, HEX_DIGITS / 2)); /* every TEE's has at least so many digits */
+    return strncmp(listed, hex, HEX_DIGITS) == 0;
+}
+
+pl_err tool_dev_record_running(struct dev *d, unsigned i)
+{
+    char path[PATH_MAX];
+    if (d->tee[i] == PL_SIM_SGX)
+        return PL_OK;
+    tool_path(path, &d->h, "run/vault-%u.build", i);
+    return tool_dev_about(
+        d, path, pl_file_write(path, pl_span_str(d->build[i].measurement), 0600, PL_FILE_REPLACE));
+}
+
+static pl_err measure(struct dev *d, struct tool_dev_build *out, const char *program,
+                      enum pl_sim_tee tee)
 {
     char self[PATH_MAX], log[PATH_MAX], path[PATH_MAX];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     tool_path(log, &d->h, "log/measure.log");
     tool_path(path, &d->h, "run/vault.profile");
     PL_TRY(tool_dev_about(d, "pleiad", tool_program(self, "pleiad")));
-    const char *argv[] = {self, "sim", "measure", "--as", "vault", "--", program, NULL};
+    const char *argv[] = {self,   "sim",   "measure", "--tee", pl_sim_tees[tee].format,
+                          "--as", "vault", "--",      program, NULL};
     pl_err e = tool_dev_run(d, argv, path, log);
     if (e == PL_OK)
         e = tool_dev_about(d, path, tool_read(&text, path, sizeof(out->profile) - 1));
-    if (e == PL_OK && !measurement_in(out->measurement, path, "measurements", "mrenclave"))
+    if (e == PL_OK && tee == PL_SIM_SGX &&
+        !measurement_in(out->measurement, path, "measurements", "mrenclave"))
         e = tool_dev_about(d, path, PL_FAIL(JSON_MISSING));
     unlink(path);
     PL_TRY(e);
     snprintf(out->profile, sizeof(out->profile), "%s", (const char *)text.p);
     return PL_OK;
+}
+
+pl_err tool_dev_measure(struct dev *d, struct tool_dev_build *out, const char *program,
+                        enum pl_sim_tee tee)
+{
+    PL_TRY(measure(d, out, program, PL_SIM_SGX));
+    return tee == PL_SIM_SGX ? PL_OK : measure(d, out, program, tee);
 }
 
 /* ---- the list of builds ---- */

@@ -182,6 +182,8 @@ static pl_err run_vault(struct dev *d, unsigned i)
     const char *argv[] = {self,
                           "sim",
                           "run",
+                          "--tee",
+                          pl_sim_tees[d->tee[i]].format,
                           "--as",
                           "vault",
                           "--socket",
@@ -205,6 +207,7 @@ static pl_err run_vault(struct dev *d, unsigned i)
                           NULL};
     const struct tool_proc_start how = {
         .argv = argv, .log = log, .pid_file = pid, .vault_id = v->id};
+    PL_TRY(tool_dev_record_running(d, i));
     pl_err e = tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
     if (e == PL_OK || strcmp(d->reason_code, pl_code_name(PL_E_ROOT_SEAL)) != 0)
         return e;
@@ -313,10 +316,16 @@ static pl_err profile(struct dev *d, const struct tool_dev_build *build, const c
     return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
 }
 
+/* vaults.profile is for the TEE of vault 1, and vaults-TEE.profile for each other one. */
 static pl_err profiles(struct dev *d)
 {
     char name[32];
-    PL_TRY(profile(d, &d->build[0], "vaults.profile"));
+    PL_TRY(profile(d, &d->genuine[d->tee[0]], "vaults.profile"));
+    for (unsigned tee = 0; tee < PL_SIM_TEES; tee++) {
+        snprintf(name, sizeof(name), "vaults-%s.profile", pl_sim_tees[tee].format);
+        if (tee != d->tee[0] && *d->genuine[tee].profile)
+            PL_TRY(profile(d, &d->genuine[tee], name));
+    }
     for (unsigned i = 1; i <= d->n; i++) {
         snprintf(name, sizeof(name), "vault-%u.profile", i);
         if (d->build[i].chosen)
@@ -328,16 +337,19 @@ static pl_err profiles(struct dev *d)
 static pl_err measure_programs(struct dev *d)
 {
     char path[PATH_MAX];
-    PL_TRY(program(d, path, "pleiad-vaultd-sim"));
-    PL_TRY(tool_dev_measure(d, &d->build[0], path));
     for (unsigned i = 1; i <= d->n; i++) {
-        d->build[i] = d->build[0];
+        struct tool_dev_build *genuine = &d->genuine[d->tee[i]];
+        if (!*genuine->profile) {
+            PL_TRY(program(d, path, "pleiad-vaultd-sim"));
+            PL_TRY(tool_dev_measure(d, genuine, path, d->tee[i]));
+        }
+        d->build[i] = *genuine;
         tool_path(path, &d->h, "program-%u", i);
         if (!tool_exists(path))
             continue;
         d->build[i].chosen = true;
         PL_TRY(vault_program(d, i, path));
-        PL_TRY(tool_dev_measure(d, &d->build[i], path));
+        PL_TRY(tool_dev_measure(d, &d->build[i], path, d->tee[i]));
     }
     return PL_OK;
 }
@@ -354,7 +366,7 @@ static unsigned listed(const struct dev *d, const struct pl_registry_list *l)
             /* The entry of an earlier start stays listed if that vault was killed. */
             const struct tool_dev_build *build = &d->build[i + 1];
             const bool outdated =
-                *build->resealed_from && strcmp(l->entry[k].measurement, build->measurement) != 0;
+                *build->resealed_from && !tool_dev_is_build(d, i + 1, l->entry[k].measurement);
             n += strcmp(id, d->v[i].id) == 0 && !outdated && !tool_dev_is_starting(d, i + 1);
         }
     return n;

@@ -5,6 +5,7 @@
  *     owner.pem  instance   the owner's root key; the id under which the keys of apps are named
  *     operator.pem          the configuration authority
  *     config.json           the signed configuration, vaults.profile what the vaults must be
+ *     tees                  the vaults' TEEs, if chosen; vaults-TEE.profile for each but the first
  *     vaults                one line a vault: vault_id@host:port
  *     registry              host:port of the development registry; registryd/ its database
  *     registry.seen         entries of these vaults as a registry showed them last

@@ -1,6 +1,7 @@
 /* pleiad identity: the owner's root key, and the anchor that names it to apps. */
 #include "platform/platform.h"
 #include "client/owner_grant.h"
+#include "platform/sim/sim.h"
 #include "tools/client.h"
 
 #include <stdio.h>
@@ -108,6 +109,20 @@ static int write_anchor(struct tool *t, const struct tool_home *h, struct pl_cry
     return e == PL_OK ? tool_deliver(t, json) : tool_app_fail(t, app, "anchor", e);
 }
 
+/* The n-th --profile, or without any the n-th of the folder's profiles; NULL after the last. */
+static const char *nth_profile(struct tool *t, const struct tool_home *h, size_t n,
+                               char path[static PATH_MAX])
+{
+    if (tool_nth(t, "profile", 0))
+        return tool_nth(t, "profile", (unsigned)n);
+    tool_path(path, h, "vaults.profile");
+    for (size_t tee = 0; n > 0 && tee < PL_SIM_TEES; tee++) {
+        tool_path(path, h, "vaults-%s.profile", pl_sim_tees[tee].format);
+        n -= tool_exists(path);
+    }
+    return n == 0 ? path : NULL;
+}
+
 static int anchor(struct tool *t)
 {
     struct tool_home h;
@@ -121,11 +136,9 @@ static int anchor(struct tool *t)
         e = pl_crypto_new(&c);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    tool_path(path, &h, "vaults.profile");
-    for (; (name = tool_nth(t, "profile", (unsigned)n)) || n == 0; n++) {
+    for (; (name = nth_profile(t, &h, n, path)); n++) {
         if (n == PROFILES_MAX)
             return tool_usage(t, "at most %d times --profile", (int)PROFILES_MAX);
-        name = name ? name : path;
         e = tool_read(&text[n], name, PROFILE_MAX);
         if (e != PL_OK)
             return tool_fail(t, name, e);
@@ -160,7 +173,7 @@ static const struct tool_opt anchor_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .repeats = true,
-     .help = "what vaults must be; a vault satisfies one of them (default: DIR/vaults.profile)"},
+     .help = "what vaults must be; a vault satisfies one of them (default: DIR/vaults*.profile)"},
     {.name = "k",
      .letter = 'k',
      .arg = TOOL_NUMBER,

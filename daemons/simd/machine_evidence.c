@@ -7,7 +7,7 @@
 pl_err pl_machine_hello(struct pl_machine *m, struct pl_wr *out, const struct pl_verdict *v)
 {
     uint8_t measurements[64] = {0};
-    PL_TRY(pl_sim_measurement(m->c, measurements, v->tee, v->mrenclave));
+    PL_TRY(pl_sim_main_measurement(m->c, measurements, v->tee, v->mrenclave));
     if (v->tee == PL_SIM_SGX)
         memcpy(measurements + 32, m->world.report.mrsigner, 32);
     pl_wr_u8(out, (uint8_t)((m->config.debug ? PL_SIM_FLAG_DEBUG : 0) |

@@ -67,6 +67,22 @@ static void let_in(int fd, bool in)
     (void)prctl(PR_SET_PTRACER, in ? (unsigned long)peer.pid : 0UL, 0UL, 0UL, 0UL);
 }
 
+/* The first is the TEE's main measurement, which a vault publishes in its registry entry. */
+static void read_measurements(struct pl_tee_self *self, enum pl_sim_tee tee, const uint8_t *bytes)
+{
+    struct pl_tee_measurement *m = self->measurement;
+    m[0] = (struct pl_tee_measurement){.name = pl_sim_tees[tee].measurement,
+                                       .n = pl_sim_tees[tee].measurement_bytes};
+    if (tee == PL_SIM_TDX)
+        m[0] = (struct pl_tee_measurement){.name = "td_digest", .n = 32};
+    memcpy(m[0].bytes, bytes, m[0].n);
+    self->measurements = 1;
+    if (tee == PL_SIM_SGX) {
+        m[self->measurements++] = (struct pl_tee_measurement){.name = "mrsigner", .n = 32};
+        memcpy(m[1].bytes, bytes + 32, 32);
+    }
+}
+
 static pl_err hello(struct sim *s, struct pl_tee_self *self)
 {
     uint8_t answer[PL_SIM_HELLO_BYTES];
@@ -86,18 +102,8 @@ static pl_err hello(struct sim *s, struct pl_tee_self *self)
                                  .format = tee->format,
                                  .trusted_timer = flags & PL_SIM_FLAG_TIMER,
                                  .debug = flags & PL_SIM_FLAG_DEBUG,
-                                 .seals = true,
-                                 .measurements = 1};
-    self->measurement[0] =
-        (struct pl_tee_measurement){.name = tee->measurement, .n = tee->measurement_bytes};
-    pl_rd_copy(&r, self->measurement[0].bytes, tee->measurement_bytes);
-    if (s->tee == PL_SIM_SGX) {
-        self->measurement[self->measurements++] =
-            (struct pl_tee_measurement){.name = "mrsigner", .n = 32};
-        pl_rd_copy(&r, self->measurement[1].bytes, 32);
-    } else {
-        pl_rd_bytes(&r, 64 - tee->measurement_bytes);
-    }
+                                 .seals = true};
+    read_measurements(self, s->tee, pl_rd_bytes(&r, 64).p);
     (void)pl_rd_be16(&r); /* prod_id: in the evidence */
     self->svn = pl_rd_be16(&r);
     return pl_rd_end(&r);

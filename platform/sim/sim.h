@@ -8,7 +8,7 @@
  *     REGISTER   u16 prod_id, u16 svn, vec name, u8 n, n times {vec name, vec bytes},
  *                then u8 enum pl_sim_tee unless that is SGX                           -> nothing
  *     HELLO      nothing              -> u8 flags, mrenclave 32, mrsigner 32, u16 prod_id, u16 svn
- *                                        (other TEEs: measurement 48 and 16 zeros for the two)
+ *                                        (other TEEs: their main measurement, padded to 64)
  *     EVIDENCE   report data 64       -> the quote, report or document
  *     DOCUMENT   nonce, user data and public key, each u8 0, or u8 1 and a vec; Nitro only
  *                                     -> the document
@@ -102,6 +102,11 @@ PL_CHECKED pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32],
 PL_CHECKED pl_err pl_sim_measurement(struct pl_crypto *c,
                                      uint8_t out[static PL_SIM_MEASUREMENT_MAX],
                                      enum pl_sim_tee tee, const uint8_t mrenclave[static 32]);
+/* The measurement that registry entries state: the same, except for 32 bytes of td_digest on TDX.
+ * Bytes after it are left as they are. */
+PL_CHECKED pl_err pl_sim_main_measurement(struct pl_crypto *c,
+                                          uint8_t out[static PL_SIM_MEASUREMENT_MAX],
+                                          enum pl_sim_tee tee, const uint8_t mrenclave[static 32]);
 /* MRSIGNER of every simulated program: there is one development signer. */
 PL_CHECKED pl_err pl_sim_mrsigner(struct pl_crypto *c, uint8_t out[static 32]);
 
