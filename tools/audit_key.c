@@ -318,7 +318,7 @@ void *audit_grow(void *array, size_t n, size_t each)
 
 void audit_words(char out[static AUDIT_WORDS], const struct pl_api_key_log_entry *m)
 {
-    char error[128] = "", back[576] = "";
+    char error[128] = "", back[576] = "", use[160] = "", input[65] = "";
     const char *text = pl_entry_text(kind_of(m));
     if (m->has_times) {
         snprintf(out, AUDIT_WORDS, "%s: %" PRIu64 " from %s, the last %s", text, m->times,
@@ -329,7 +329,12 @@ void audit_words(char out[static AUDIT_WORDS], const struct pl_api_key_log_entry
         snprintf(error, sizeof(error), ": %s [%s]", m->op, m->error);
     if (m->has_counter_back)
         snprintf(back, sizeof(back), "; COUNTER WENT BACK: passkey of %s", m->counter_back);
-    snprintf(out, AUDIT_WORDS, "%s%s%s", text, error, back);
+    if (m->has_input_sha256)
+        pl_hex(input, PL_ARR(m->input_sha256));
+    if (m->has_version && !m->has_error)
+        snprintf(use, sizeof(use), ": %s, version %" PRIu64 "%s%s", m->op, m->version,
+                 *input ? ", input " : "", input);
+    snprintf(out, AUDIT_WORDS, "%s%s%s%s", text, use, error, back);
 }
 
 int64_t audit_when(const struct pl_api_key_log_entry *m)

@@ -86,7 +86,7 @@ read -ra reviewed < <(sed -n 's/^To promote this.*: --yes/--yes/p' out)
 ok "and promoted" run 0 pleiad profile promote --key hook "${reviewed[@]}"
 ok "then it can" run 0 enclave next mac --key hook app.tar.gz
 ok "with the same key" cmp out tag
-ok "until the quota is used up" refused 'QUOTA' enclave ci mac --key hook app.tar.gz
+ok "until the quota is used up" refused 'quota "few" is used up' enclave ci mac --key hook app.tar.gz
 
 # ---- The owner under an approval, on secret input
 edit policy.json kek.json "p['operations'][0].update(allow=['wrap'], to=['owner/*'])"

@@ -296,8 +296,10 @@ TEST(a_call_fails_over_to_the_next_vault_of_the_descriptor)
 {
     struct fixture f PL_CLEANUP(fixture_end) = {0}, pair PL_CLEANUP(fixture_end) = {0};
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 20);
-    struct pl_hsm_result *first PL_CLEANUP(result_end) = NULL, *second PL_CLEANUP(result_end) = NULL;
-    struct pl_hsm_result *before PL_CLEANUP(result_end) = NULL, *after PL_CLEANUP(result_end) = NULL;
+    struct pl_hsm_result *first PL_CLEANUP(result_end) = NULL,
+                                *second PL_CLEANUP(result_end) = NULL;
+    struct pl_hsm_result *before PL_CLEANUP(result_end) = NULL,
+                                 *after PL_CLEANUP(result_end) = NULL;
     NEED(CHECK_OK(begin(&f, "hmac_sha256", "failover")));
     NEED(CHECK_OK(add_twin(&descriptor, f.hsm, 1, &first)));
     NEED(CHECK_OK(add_twin(&descriptor, f.hsm, 2, &second)));
