@@ -5,6 +5,7 @@
 #include "attest/tpm/tpm.h"
 #include "bench/bench.h"
 #include "bench/kit.h"
+#include "platform/trust/trust.h"
 #include "tools/evidence_files.h"
 
 #include <openssl/evp.h>
@@ -12,7 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { P384, RSA2048, RSA4096, KINDS };
+#define AZURE_TDX "tpm/azure-tdx-ak-chain"
+
+enum { P384, RSA2048, RSA4096, P256, KINDS };
 
 static struct signature {
     EVP_PKEY_CTX *verify;
@@ -38,6 +41,7 @@ static struct row {
      {0, 2, 1},
      {0, 1, 0}},
     {"Azure vTPM on SEV-SNP", "tpm/azure-snp-genoa", 1781913600, false, {1, 1, 2}, {1, 1, 0}},
+    {"Azure vTPM on TDX", AZURE_TDX, 1781913600, false, {0, 1, 0, 5}, {0, 1, 0, 2}},
 };
 
 static struct pl_verifier verifier;
@@ -99,8 +103,14 @@ int main(int argc, char **argv)
 {
     if (argc != 2)
         return 2;
-    MUST(pl_crypto_new(&verifier.crypto));
-    verifier.roots = pl_roots_builtin();
+    struct pl_crypto *c = NULL;
+    struct pl_trust_set *trust = NULL;
+    char collateral[PATH_MAX];
+    snprintf(collateral, sizeof(collateral), "%s/" AZURE_TDX, argv[1]);
+    MUST(pl_crypto_new(&c));
+    MUST(pl_trust_load(&trust, c, pl_roots_builtin(), collateral, NULL));
+    verifier = pl_trust_verifier(trust, c, NULL, PL_TIME_UNKNOWN);
+    prepare(&signatures[P256], EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
     prepare(&signatures[P384], EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-384"));
     prepare(&signatures[RSA2048], EVP_RSA_gen(2048));
     prepare(&signatures[RSA4096], EVP_RSA_gen(4096));
