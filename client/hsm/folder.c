@@ -2,6 +2,7 @@
 #include "client/hsm/hsm.h"
 #include "client/split.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -110,20 +111,81 @@ pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder)
 
 /* ---- Trust ----------------------------------------------------------------------------------- */
 
+struct folder_roots {
+    size_t n;
+    struct pl_root_file file[PL_ROOTS_MAX];
+    struct {
+        char path[PL_HSM_PATH_SIZE], label[PL_LABEL_MAX + 1];
+    } text[PL_ROOTS_MAX];
+};
+
+static const char root_suffix[] = ".pem";
+
+static int is_root_file(const struct dirent *e)
+{
+    const char *dot = strrchr(e->d_name, '.');
+    return e->d_name[0] != '.' && dot && strcmp(dot, root_suffix) == 0;
+}
+
+/* "Test Root.pem" is labelled "test-root". */
+static pl_err add_root(struct folder_roots *roots, const char *dir, const char *name,
+                       const char *tee)
+{
+    PL_REQUIRE(roots->n < PL_ROOTS_MAX, ROOTS_FULL);
+    char *path = roots->text[roots->n].path, *label = roots->text[roots->n].label;
+    for (size_t i = 0; i < strlen(name) - strlen(root_suffix) && i < PL_LABEL_MAX; i++)
+        label[i] = (char)(strchr(ALPHANUMERIC "._", name[i]) ? tolower(name[i]) : '-');
+    roots->file[roots->n++] = (struct pl_root_file){path, label, tee, false};
+    return pl_hsm_join(path, dir, name);
+}
+
+/* Adds the operator's own roots for one TEE: roots/TEE/LABEL.pem. */
+static pl_err add_custom_roots(struct folder_roots *roots, const char *folder, const char *tee)
+{
+    char dir[PL_HSM_PATH_SIZE], below[64];
+    struct dirent **found = NULL;
+    (void)snprintf(below, sizeof(below), "/roots/%s/", tee);
+    PL_TRY(pl_hsm_join(dir, folder, below));
+    const int n = scandir(dir, &found, is_root_file, alphasort);
+    pl_err e = n < 0 && errno != ENOENT ? pl_file_err(errno) : PL_OK;
+    for (int i = 0; i < n; i++) {
+        if (e == PL_OK)
+            e = add_root(roots, dir, found[i]->d_name, tee);
+        free(found[i]);
+    }
+    free(found);
+    return e;
+}
+
+static pl_err open_with_roots(struct pl_app **out, struct pl_app_config cfg, const char *folder,
+                              struct folder_roots *roots)
+{
+    char development[PL_HSM_PATH_SIZE], custom[PL_HSM_PATH_SIZE], collateral[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(development, folder, "/authority/root.pem"));
+    PL_TRY(pl_hsm_join(custom, folder, "/roots"));
+    if (pl_file_there(development))
+        roots->file[roots->n++] = (struct pl_root_file){development, "dev", "sgx", true};
+    PL_TRY(pl_hsm_join(collateral, folder, roots->n ? "/authority/collateral" : "/collateral"));
+    if (!cfg.collateral && (roots->n || pl_file_there(collateral)))
+        cfg.collateral = collateral;
+    const bool has_custom = pl_file_there(custom);
+    for (unsigned t = PL_TEE_NONE + 1; has_custom && t < PL_TEE_COUNT; t++)
+        PL_TRY(add_custom_roots(roots, folder, pl_tee_text((enum pl_tee)t)));
+    cfg.root = roots->file;
+    cfg.roots = roots->n;
+    return pl_app_open(out, &cfg);
+}
+
 pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg, const char *folder)
 {
-    char root_path[PL_HSM_PATH_SIZE], collateral[PL_HSM_PATH_SIZE];
-    const struct pl_root_file root = {root_path, "dev", "sgx", true};
-    struct pl_app_config with_root = *cfg;
     *out = NULL;
-    PL_TRY(pl_hsm_join(root_path, folder, "/authority/root.pem"));
-    PL_TRY(pl_hsm_join(collateral, folder, "/authority/collateral"));
-    if (cfg->roots || !pl_file_there(root_path))
+    if (cfg->roots)
         return pl_app_open(out, cfg);
-    with_root.collateral = cfg->collateral ? cfg->collateral : collateral;
-    with_root.root = &root;
-    with_root.roots = 1;
-    return pl_app_open(out, &with_root);
+    struct folder_roots *roots = calloc(1, sizeof(*roots));
+    PL_REQUIRE(roots, NO_MEMORY);
+    const pl_err e = open_with_roots(out, *cfg, folder, roots);
+    free(roots);
+    return e;
 }
 
 /* Reads a text file without the white space at its end, and terminates it with a NUL. */

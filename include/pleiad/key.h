@@ -110,8 +110,8 @@ PL_API_CHECKED pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_n
 /* The path for the descriptor of a new key; creates the directory keys/. NAME_FORM, NAME_TAKEN. */
 PL_API_CHECKED pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder,
                                             const char *name);
-/* pl_app_open() with the folder's development root and collateral, if it has them and `cfg` names
- * no roots of its own. */
+/* pl_app_open() with the folder's development root, custom roots (roots/TEE/LABEL.pem) and
+ * collateral, if it has them and `cfg` names no roots of its own. */
 PL_API_CHECKED pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg,
                                         const char *folder);
 /* The anchor of the folder's owner, as `pleiad identity anchor` prints it. */
