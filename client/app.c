@@ -154,10 +154,13 @@ static pl_err open_tee(struct pl_app *app, const struct pl_app_config *cfg)
     pl_err e = pl_tee_open(&app->tee, cfg->tee);
     bool optional = !cfg->tee && !cfg->must_attest && pl_err_code(e) == PL_E_TEE_NONE;
     if (e != PL_OK && !optional)
-        pl_app_say(app, cfg->tee ? cfg->tee : pl_tee_names(), "");
+        pl_app_say(app, cfg->tee ? cfg->tee : pl_tee_names(), pl_tee_detail());
     if (e != PL_OK)
         return optional ? PL_OK : e;
-    return pl_tee_measured(app->tee, &app->measured);
+    e = pl_tee_measured(app->tee, &app->measured);
+    if (e != PL_OK)
+        pl_app_say(app, "measured input", pl_tee_detail());
+    return e;
 }
 
 /* The last of the file: an older one may stand before it. */

@@ -231,7 +231,7 @@ pl_err evidence_leaf(struct vaultd *vd)
 {
     pl_err e = renew_leaf(vd, vd->crypto);
     if (e != PL_OK)
-        pl_event_error("evidence", NULL, e);
+        pl_event_error("evidence", pl_tee_detail(), e);
     return e;
 }
 

@@ -27,7 +27,7 @@ static struct pl_dopt opts[] = {
      "take the keys out of this copy of another vault's directory, where the configuration lets it",
      NULL, false},
     {"collateral", "DIR", "collateral to judge callers' evidence with", NULL, false},
-    {"tee", "NAME", "back end; the first that is here when not given", NULL, false},
+    {"tee", "NAME", "gramine, snp or tpm; the first that is present when not given", NULL, false},
     {"workers", "N", "threads that serve", "2", false},
     {"snapshot-every", "ENTRIES", "log entries from one snapshot to the next, for each 50,000 keys",
      "10000", false},

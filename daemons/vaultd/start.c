@@ -63,6 +63,12 @@ static pl_err fail(const char *event, const char *what, pl_err e)
     return e;
 }
 
+/* fail, with what the TEE says about its last error if it says anything. */
+static pl_err fail_tee(const char *event, const char *otherwise, pl_err e)
+{
+    return fail(event, *pl_tee_detail() ? pl_tee_detail() : otherwise, e);
+}
+
 /* The place of damage, as an operator can use it. */
 static pl_err fail_at(const char *event, const struct pl_store_place *place, pl_err e)
 {
@@ -189,7 +195,7 @@ static pl_err with_root(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, cons
     pl_err e = with_seal_key(vd, use);
     snprintf(what, sizeof(what), "root.sealed, sealed by %s",
              *vd->sealer ? vd->sealer : "nobody known");
-    return e == PL_OK ? e : fail("sealed-root", what, e);
+    return e == PL_OK ? e : fail_tee("sealed-root", what, e);
 }
 
 static void warn_about_directory(const char *dir)
@@ -420,7 +426,7 @@ static pl_err open_tee(struct vaultd *vd)
 {
     pl_err e = pl_tee_open(&vd->tee, vd->opt.tee);
     if (e != PL_OK)
-        return fail("tee", vd->opt.tee ? vd->opt.tee : pl_tee_names(), e);
+        return fail_tee("tee", vd->opt.tee ? vd->opt.tee : pl_tee_names(), e);
     const struct pl_tee_self *self = pl_tee_self(vd->tee);
     if (!self->seals)
         return fail("tee", self->tee, PL_FAIL(TEE_NO_SEALING));

@@ -4,4 +4,4 @@ lib_sim = static_library('pl_sim', 'call.c', 'digest.c', include_directories: ro
 sim_dep = declare_dependency(link_with: [lib_sim, lib_platform])
 lib_tee_table_sim = static_library('pl_tee_table_sim', 'backend.c', 'table.c',
   include_directories: root_inc)
-tee_sim_dep = declare_dependency(link_with: [lib_tee, lib_tee_table_sim, lib_sim, lib_platform])
+tee_sim_dep = declare_dependency(link_with: [lib_tee_table_sim, lib_sim], dependencies: tee_dep)

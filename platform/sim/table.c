@@ -1,8 +1,8 @@
 #include "platform/sim/backend.h"
 
-/* The rows of platform/tee/table.c come first here too: a program that finds real hardware uses it.
- */
+/* The simulator comes first: it is present only in a program that `pleiad sim run` started. */
 const struct pl_tee_backend *const pl_tee_table[] = {
     &pl_tee_sim,
+    PL_TEE_HARDWARE,
     NULL,
 };

@@ -1,5 +1,7 @@
-#include "platform/tee/tee.h"
+#include "platform/tee/internal.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +10,19 @@ struct pl_tee_device {
     void *dev;
     struct pl_tee_self self;
 };
+
+static _Thread_local char detail[384];
+
+const char *pl_tee_detail(void) { return detail; }
+
+pl_err pl_tee_explain(pl_err e, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(detail, sizeof(detail), format, arguments);
+    va_end(arguments);
+    return e;
+}
 
 void pl_tee_files_free(struct pl_tee_files *f)
 {
@@ -40,6 +55,7 @@ const char *pl_tee_names(void)
 pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
 {
     *out = NULL;
+    detail[0] = '\0';
     pl_err e = PL_FAIL(TEE_NONE);
     struct pl_tee_device *t = calloc(1, sizeof(*t));
     PL_REQUIRE(t, NO_MEMORY);
@@ -47,6 +63,9 @@ pl_err pl_tee_open(struct pl_tee_device **out, const char *name)
         t->ops = pl_tee_table[i];
         if (!name || strcmp(name, t->ops->name) == 0)
             e = t->ops->open(&t->dev, &t->self);
+        const enum pl_code code = pl_err_code(e);
+        if (!name && t->ops->ambient && (code == PL_E_TEE_ACCESS || code == PL_E_TEE_SETUP))
+            e = PL_FAIL(TEE_NONE); /* the detail still says why */
     }
     if (e != PL_OK) {
         free(t);
@@ -83,6 +102,7 @@ pl_err pl_tee_evidence(struct pl_tee_device *t, struct pl_wr *out,
                        unsigned timeout_ms)
 {
     size_t before = out->n;
+    detail[0] = '\0';
     return finish_evidence(out, before, t->ops->evidence(t->dev, out, report_data, timeout_ms));
 }
 
@@ -90,6 +110,7 @@ pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *out,
                               const struct pl_tee_fields *fields, unsigned timeout_ms)
 {
     size_t before = out->n;
+    detail[0] = '\0';
     PL_REQUIRE(t->ops->evidence_fields, TEE_NONE);
     PL_REQUIRE(fields->nonce.n <= PL_TEE_NONCE_MAX && fields->user_data.n <= PL_TEE_USER_DATA_MAX &&
                    fields->public_key.n <= PL_TEE_PUBLIC_KEY_MAX,
@@ -101,6 +122,7 @@ pl_err pl_tee_seal_key(struct pl_tee_device *t, uint8_t out[static PL_TEE_SEAL_K
                        struct pl_span label)
 {
     PL_ASSERT(label.n >= 1 && label.n <= PL_TEE_LABEL_MAX);
+    detail[0] = '\0';
     PL_REQUIRE(t->ops->seal_key, TEE_NO_SEALING);
     return t->ops->seal_key(t->dev, out, label);
 }
@@ -108,6 +130,7 @@ pl_err pl_tee_seal_key(struct pl_tee_device *t, uint8_t out[static PL_TEE_SEAL_K
 pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *out)
 {
     *out = (struct pl_tee_files){.mem = pl_wr_heap(PL_TEE_FILES_BYTES_MAX)};
+    detail[0] = '\0';
     pl_err e = t->ops->measured ? t->ops->measured(t->dev, out) : PL_OK;
     if (e != PL_OK)
         pl_tee_files_free(out);

@@ -11,7 +11,9 @@
  *
  * Errors: TEE_NONE (this build has no such back end, or there is no such device here), TEE_DEVICE
  * (the device answers wrongly or not at all: the handle is spent, open again), TEE_BUSY (its queue
- * is full: try again), TEE_REFUSED (the device will not serve this process), NO_MEMORY.
+ * is full: try again), TEE_REFUSED (the device will not serve this process), TEE_ACCESS (no
+ * permission on the device), TEE_SETUP (a driver, setting or certificate is missing or wrong),
+ * NO_MEMORY. pl_tee_detail says more.
  */
 #ifndef PL_PLATFORM_TEE_TEE_H
 #define PL_PLATFORM_TEE_TEE_H
@@ -23,9 +25,10 @@ enum {
     PL_TEE_SEAL_KEY_BYTES = 32,
     PL_TEE_LABEL_MAX = 64,           /* of a sealing key */
     PL_TEE_EVIDENCE_MAX = 64 * 1024, /* as on the wire (20-api: evidence) */
-    PL_TEE_MEASUREMENTS_MAX = 16,
-    PL_TEE_MEASURED_MAX = 8, /* measured files of one process */
-    PL_TEE_FILES_MAX = 16,   /* in one struct pl_tee_files */
+    PL_TEE_MEASUREMENTS_MAX = 17,    /* a TPM's digest and 16 PCRs */
+    PL_TEE_DIGEST_BYTES = 32,        /* of a set of measured files */
+    PL_TEE_MEASURED_MAX = 8,         /* measured files of one process */
+    PL_TEE_FILES_MAX = 16,           /* in one struct pl_tee_files */
     PL_TEE_FILE_NAME_MAX = 63,
     PL_TEE_FILES_BYTES_MAX = 2 * 1024 * 1024, /* all files of one set together */
 };
@@ -43,12 +46,12 @@ struct pl_tee_self {
     const char *tee; /* as a profile names it: "sgx", "tdx", ...; static */
     const char
         *format; /* the evidence's format: "sgx" also when tee is not a vendor's own; static */
-    bool trusted_timer; /* the host cannot slow this process's timers; false: assume it can */
-    bool debug;         /* the host can read this process: evidence will say so */
-    bool seals;         /* pl_tee_seal_key works; a vault needs it */
-    bool host_readable; /* memory is not encrypted: whoever runs the machine can read it (TPM) */
-    uint64_t svn;       /* security version of the code; 0 where there is none */
-    size_t measurements;
+    bool trusted_timer;  /* the host cannot slow this process's timers; false: assume it can */
+    bool debug;          /* the host can read this process: evidence will say so */
+    bool seals;          /* pl_tee_seal_key works; a vault needs it */
+    bool host_readable;  /* memory is not encrypted: whoever runs the machine can read it (TPM) */
+    uint64_t svn;        /* security version of the code; 0 where there is none */
+    size_t measurements; /* the first one identifies the program */
     struct pl_tee_measurement measurement[PL_TEE_MEASUREMENTS_MAX];
 };
 
@@ -64,6 +67,16 @@ struct pl_tee_files {
 void pl_tee_files_free(struct pl_tee_files *f); /* NULL and a zeroed one are allowed */
 /* The bytes of the file of this name; .p NULL when there is none. */
 struct pl_span pl_tee_file(const struct pl_tee_files *f, const char *name);
+/* Reads a file into a set that started as {.mem = pl_wr_heap(PL_TEE_FILES_BYTES_MAX)}, under its
+ * base name. After an error the set can only be freed. */
+PL_CHECKED pl_err pl_tee_files_add(struct pl_tee_files *f, const char *path);
+/* The digest that hardware measures for a set: what `sha256sum NAME... | sha256sum` prints. */
+PL_CHECKED pl_err pl_tee_files_digest(const struct pl_tee_files *f,
+                                      uint8_t out[static PL_TEE_DIGEST_BYTES]);
+
+/* The file, setting or command that this thread's last failed call concerned, or "". The text is
+ * valid until the thread's next call. */
+const char *pl_tee_detail(void);
 
 struct pl_tee_device;
 
@@ -110,10 +123,21 @@ PL_CHECKED pl_err pl_tee_seal_key(struct pl_tee_device *t,
  * these bytes, never the path again. An empty set where there are none. Free it. */
 PL_CHECKED pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *out);
 
+/* --- TPM enrolment; neither call needs a certificate or an open device --- */
+
+/* Appends the TPM's attestation key as a DER SubjectPublicKeyInfo. */
+PL_CHECKED pl_err pl_tee_tpm_key(struct pl_wr *out_spki);
+/* Extends the PCR for measured input with a digest of pl_tee_files_digest, unless it already holds
+ * that digest. Returns TEE_SETUP and leaves the PCR alone if it holds anything else. */
+PL_CHECKED pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES]);
+
 /* --- for back ends --- */
 
 struct pl_tee_backend {
     const char *name;
+    /* The device can be present although nobody chose it. Unless it is opened by name, it then
+     * counts as absent if it is inaccessible or not set up. */
+    bool ambient;
     /* Fills *self and *out_dev. TEE_NONE when its device is not here (open tries the next). */
     pl_err (*open)(void **out_dev, struct pl_tee_self *self);
     void (*close)(void *dev);
@@ -125,6 +149,12 @@ struct pl_tee_backend {
     pl_err (*evidence_fields)(void *dev, struct pl_wr *out, const struct pl_tee_fields *fields,
                               unsigned timeout_ms);
 };
+
+extern const struct pl_tee_backend pl_backend_gramine, pl_backend_tdx, pl_backend_snp,
+    pl_backend_nitro, pl_backend_tpm;
+/* The hardware back ends in order of preference. */
+#define PL_TEE_HARDWARE                                                                            \
+    &pl_backend_gramine, &pl_backend_tdx, &pl_backend_snp, &pl_backend_nitro, &pl_backend_tpm
 
 /* Ended by NULL. Defined by table.c or platform/sim/table.c, one of which each program links. */
 extern const struct pl_tee_backend *const pl_tee_table[];
