@@ -1,4 +1,5 @@
 /* One question to each vault of a descriptor, or to one vault. */
+#include "attest/entry.h"
 #include "client/recover.h"
 #include "ledger/note.h"
 
@@ -369,7 +370,10 @@ static pl_err check_health(struct pl_vc *vc, struct pl_api_in *in)
     PL_TRY(pl_api_read_status(&m, in));
     PL_REQUIRE(memcmp(m.vault_id, c->pleiad.vault_id, 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(memcmp(m.config_root, c->pleiad.config_root, 32) == 0, VAULT_ANSWER);
-    PL_REQUIRE(strcmp(m.tee, c->name) == 0 && m.epoch == c->pleiad.epoch, VAULT_ANSWER);
+    PL_REQUIRE(strcmp(m.tee, pl_claims_own_name(c)) == 0 && m.epoch == c->pleiad.epoch,
+               VAULT_ANSWER);
+    PL_REQUIRE((m.memory == PL_API_MEMORY_ENCRYPTED) == (c->memory == PL_MEMORY_ENCRYPTED),
+               VAULT_ANSWER);
     return PL_OK;
 }
 

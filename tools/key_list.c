@@ -149,7 +149,9 @@ static pl_err print_described(const struct tool *t, const struct shown *s)
         if (k->described)
             pl_hex(policy, PL_ARR(k->policy_sha256));
         key_cells(&tab, k);
-        tool_cell(&tab, k->described ? k->custody : "not shown");
+        const bool readable = k->described && strcmp(k->memory, "host_readable") == 0;
+        tool_cellf(&tab, "%s%s", k->described ? k->custody : "not shown",
+                   readable ? " (host_readable)" : "");
         tool_cell(&tab, k->described ? k->origin : "");
         tool_cell(&tab, when);
         tool_cellf(&tab, "%.16s", policy);

@@ -48,12 +48,18 @@ static int list_own(struct tool *t, const struct tool_home *h)
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);
 }
 
+static bool is_host_readable(const struct pl_registry_entry *e)
+{
+    return strcmp(e->tee, "tpm") == 0;
+}
+
 static void entry_json(struct pl_jw *j, const struct pl_registry_entry *e)
 {
     const struct {
         const char *name, *value;
     } text[] = {{"endpoint", e->place.endpoint},
                 {"tee", e->tee},
+                {"memory", is_host_readable(e) ? "host_readable" : "encrypted"},
                 {"measurement", e->measurement},
                 {"labels", e->labels}};
     pl_jw_open(j, '{');
@@ -112,7 +118,7 @@ static pl_err print_entries(const struct tool *t, const struct pl_registry_list 
         pl_time_format(until, e->not_after_s);
         tool_cell(&tab, id);
         tool_cell(&tab, e->place.endpoint);
-        tool_cell(&tab, e->tee);
+        tool_cellf(&tab, "%s%s", e->tee, is_host_readable(e) ? " (host_readable)" : "");
         tool_cellf(&tab, "%.16s", e->measurement);
         tool_cellf(&tab, "%s%s", until, e->listed ? "" : " (seen earlier)");
         tool_cell(&tab, e->labels);

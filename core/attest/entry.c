@@ -134,6 +134,12 @@ pl_err pl_vault_entry_read(struct pl_crypto *c, struct pl_vault_entry *out, stru
 
 /* ---- verifying ---- */
 
+const char *pl_claims_own_name(const struct pl_claims *claims)
+{
+    const bool enrolled = claims->tee == PL_TEE_TPM && claims->trust == PL_TRUST_CUSTOM;
+    return enrolled ? pl_tee_text(PL_TEE_TPM) : claims->name;
+}
+
 /* The hardware signed what the entry says of vault, configuration and program. */
 static pl_err check_claims(const struct pl_api_vault_entry *said, const struct pl_claims *claims)
 {
@@ -143,7 +149,7 @@ static pl_err check_claims(const struct pl_api_vault_entry *said, const struct p
     PL_REQUIRE(m.n > 0 && m.n <= 64 && claims->has_pleiad, ENTRY_CLAIMS);
     pl_hex(hex, m);
     PL_REQUIRE(strcmp(said->measurement, hex) == 0, ENTRY_CLAIMS);
-    PL_REQUIRE(strcmp(said->tee, claims->name) == 0, ENTRY_CLAIMS);
+    PL_REQUIRE(strcmp(said->tee, pl_claims_own_name(claims)) == 0, ENTRY_CLAIMS);
     PL_REQUIRE(memcmp(said->vault_id, p->vault_id, sizeof(p->vault_id)) == 0, ENTRY_CLAIMS);
     PL_REQUIRE(memcmp(said->config_root, p->config_root, sizeof(p->config_root)) == 0,
                ENTRY_CLAIMS);

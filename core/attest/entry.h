@@ -73,4 +73,8 @@ PL_CHECKED pl_err pl_vault_leave_make(struct pl_crypto *c, struct pl_wr *out,
 PL_CHECKED pl_err pl_vault_leave_read(struct pl_crypto *c, struct pl_api_vault_leave *out,
                                       const struct pl_pub *registry, struct pl_span carrier);
 
+/* The TEE name that a vault with these claims must give in its entry and status. It is
+ * claims->name, except that a TPM says "tpm" whatever label a verifier gives its authority. */
+const char *pl_claims_own_name(const struct pl_claims *claims);
+
 #endif
