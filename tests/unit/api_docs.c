@@ -383,14 +383,16 @@ static void field_limit(struct pl_wr *w, const char *message, const struct pl_ap
 static void limits(struct pl_wr *w)
 {
     static const char head[] = "|---|---|---|\n";
-    pl_wr_str(w, "# Limits\n\nEvery size, count, rate and time-out, and what happens past it. Made "
-                 "from core/api/limit.def\nand core/api/api.def by `ninja docs`.\n\n| at most | of "
-                 "what | past it |\n");
+    pl_wr_str(w, "# Limits\n\nThis page lists sizes, counts, rates and timeouts. `ninja docs` "
+                 "generates it from\n"
+                 "`core/api/limit.def` and `core/api/api.def`. An address is an IPv4 address or an "
+                 "IPv6 /64.\n\n"
+                 "| Limit | Applies to | Beyond it |\n");
     pl_wr_str(w, head);
 #define PL_LIMIT(name, value, unit, what, past) limit(w, value, unit, what, past);
 #include "api/limit.def"
 #undef PL_LIMIT
-    pl_wr_str(w, "\n## Fields of messages\n\n| at most | of what | past it |\n");
+    pl_wr_str(w, "\n## Message fields\n\n| Limit | Applies to | Beyond it |\n");
     pl_wr_str(w, head);
     for (int k = 1; k < PL_API_COUNT; k++) {
         const struct pl_api_row *row = pl_api_row((enum pl_api_msg)k);

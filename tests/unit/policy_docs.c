@@ -51,7 +51,7 @@ static void head(const char *columns, unsigned n)
 
 static void fields(void)
 {
-    head("field | needed | says", 3);
+    head("Field | Required | Meaning", 3);
 #define PL_FIELD(name, word, required, load)                                                       \
     printf("| `%s` | %s | %s |\n", word, (required) ? "yes" : "", says("field", word));
 #include "policy/field.def"
@@ -60,7 +60,7 @@ static void fields(void)
 
 static void groups(void)
 {
-    head("group | who | may stand in rules", 3);
+    head("Group | Who | Usable in rules", 3);
 #define PL_GROUP(name, word, rules)                                                                \
     printf("| `%s` | %s | %s |\n", word, says("group", word),                                      \
            (rules) ? "yes" : "only in `staging`");
@@ -86,7 +86,7 @@ static void members(enum pl_kind kind)
 
 static void kinds(void)
 {
-    head("`kind` | members | is you when", 3);
+    head("`kind` | Members | Matches when", 3);
 #define PL_KIND(name, word, mark)                                                                  \
     printf("| `%s` | ", word);                                                                     \
     members(PL_KIND_##name);                                                                       \
@@ -97,7 +97,7 @@ static void kinds(void)
 
 static void conditions(void)
 {
-    head("`when` | written | true when | where", 4);
+    head("Condition | Form | True when | Usable in", 4);
 #define PL_COND(name, word, withheld, load, next)                                                  \
     printf("| `%s` | %s | %s | %s |\n", word, says("form", word), says("condition", word),         \
            (withheld) ? "allow rules, not under `not`" : "anywhere");
@@ -107,15 +107,14 @@ static void conditions(void)
 
 static void guards(void)
 {
-    static const char FIELD[] = "changing it", ACT[] = "deleting, restoring, destroying",
-                      NARROW[] = "what only takes away: freezing, withdrawing profiles and grants, "
-                                 "changes that certainly only take away",
-                      DERIVED[] = "unfreezing; never listed: as `profiles` where that is";
-    static const char NOBODY[] = "nobody, for the life of the key", OWNERS[] = "the owners' quorum",
-                      STRICTEST[] =
-                          "the owners' quorum, with every set of approvals in the document "
-                          "that asks for the most";
-    head("in `mutability` | rules | where it is not listed", 3);
+    static const char FIELD[] = "Changes to this field", ACT[] = "Delete, restore and destroy",
+                      NARROW[] = "Freeze, retire, revoke, and "
+                                 "changes that only remove rights",
+                      DERIVED[] = "Unfreeze; cannot be listed, and follows `profiles`";
+    static const char NOBODY[] = "Nobody", OWNERS[] = "The owners' quorum",
+                      STRICTEST[] = "The owners' quorum, with the largest sets of approvals "
+                                    "that the policy requires anywhere";
+    head("Entry | Governs | If it is not listed", 3);
 #define PL_GUARD(name, word, kind, absent) printf("| `%s` | %s | %s |\n", word, kind, absent);
 #include "policy/guard.def"
 #undef PL_GUARD
@@ -164,30 +163,28 @@ static void operations(void)
 {
     static const char *const ruled[PL_RULED_COUNT] = {
         [PL_RULED_BIRTH] = "the owners' quorum, by request or grant",
-        [PL_RULED_OPERATIONS] = "rules of `operations`",
+        [PL_RULED_OPERATIONS] = "`operations`",
         [PL_RULED_CHANGED] = "`mutability` of each field that changes, or `narrow`",
         [PL_RULED_STAGING] = "`staging`",
         [PL_RULED_PROFILES] = "`mutability.profiles`",
-        [PL_RULED_THAW] = "`mutability.profiles`; else the owners, as `unfreeze` below",
-        [PL_RULED_NARROW] = "`mutability.narrow`; else the owners",
+        [PL_RULED_THAW] = "`mutability.profiles`",
+        [PL_RULED_NARROW] = "`mutability.narrow`",
         [PL_RULED_VAULT_PROFILES] = "`mutability.vault_profiles`",
-        [PL_RULED_LIFECYCLE] = "`mutability.lifecycle_acts`; else the owners, as below",
+        [PL_RULED_LIFECYCLE] = "`mutability.lifecycle_acts`",
     };
-    head("operation | does | who may is said by | in this build", 4);
+    head("Operation | Effect | Governed by | Available", 4);
     for (unsigned op = 1; op < PL_OP_COUNT; op++) {
         const struct pl_op_row *row = pl_op_row((enum pl_op)op);
         printf("| `%s` | %s | %s | %s |\n", row->word, says("operation", row->word),
-               ruled[row->ruled],
-               reached((enum pl_op)op) ? "yes" : "not yet: loads, and no call asks for it");
+               ruled[row->ruled], reached((enum pl_op)op) ? "yes" : "no; policies may name it");
     }
 }
 
 static void types(void)
 {
-    head("key type | what it is | in this build", 3);
+    head("Key type | Description | Available", 3);
 #define PL_KEY_TYPE(name, word, built)                                                             \
-    printf("| `%s` | %s | %s |\n", word, says("type", word),                                       \
-           (built) ? "yes" : "not yet: refused by name");
+    printf("| `%s` | %s | %s |\n", word, says("type", word), (built) ? "yes" : "no");
 #include "key/type.def"
 #undef PL_KEY_TYPE
 }
