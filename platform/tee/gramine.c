@@ -84,6 +84,7 @@ static pl_err gramine_seal_key(void *dev, uint8_t *out, struct pl_span label)
 
 const struct pl_tee_backend pl_backend_gramine = {
     .name = "gramine",
+    .if_absent = "this process does not run under gramine-sgx",
     .ambient = true,
     .open = gramine_open,
     .close = free,

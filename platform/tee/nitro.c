@@ -139,6 +139,7 @@ static pl_err nitro_evidence(void *dev, struct pl_wr *out, const uint8_t *report
 
 const struct pl_tee_backend pl_backend_nitro = {
     .name = "nitro",
+    .if_absent = DEVICE " is missing: it needs a Nitro enclave",
     .ambient = true,
     .open = nitro_open,
     .close = free,

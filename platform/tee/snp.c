@@ -126,6 +126,7 @@ static pl_err snp_measured(void *dev, struct pl_tee_files *out)
 
 const struct pl_tee_backend pl_backend_snp = {
     .name = "snp",
+    .if_absent = DEVICE " is missing: it needs an SEV-SNP guest with the sev-guest module",
     .ambient = true,
     .open = snp_open,
     .close = free,

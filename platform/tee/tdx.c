@@ -86,6 +86,7 @@ static pl_err tdx_measured(void *dev, struct pl_tee_files *out)
 
 const struct pl_tee_backend pl_backend_tdx = {
     .name = "tdx",
+    .if_absent = DEVICE " is missing: it needs a TDX guest with the tdx_guest module",
     .ambient = true,
     .open = tdx_open,
     .close = free,

@@ -135,6 +135,7 @@ PL_CHECKED pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_B
 
 struct pl_tee_backend {
     const char *name;
+    const char *if_absent; /* the detail when it is opened by name and is not here; may be NULL */
     /* The device can be present although nobody chose it. Unless it is opened by name, it then
      * counts as absent if it is inaccessible or not set up. */
     bool ambient;

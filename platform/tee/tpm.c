@@ -461,6 +461,7 @@ static pl_err tpm_measured(void *dev, struct pl_tee_files *out)
 
 const struct pl_tee_backend pl_backend_tpm = {
     .name = "tpm",
+    .if_absent = DEFAULT_CERTIFICATE " is missing: enrol this machine",
     .open = tpm_open,
     .close = tpm_close,
     .evidence = tpm_evidence,
