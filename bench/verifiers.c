@@ -1,4 +1,4 @@
-/* P12: real evidence of SEV-SNP, Nitro, a TPM and Azure, with and without the cache of chains,
+/* P12: real evidence of every TEE, with and without the cache of chains,
  * against its signatures alone: OpenSSL with keys that are decoded beforehand.
  *
  *     bench_verifiers VECTORS */
@@ -12,8 +12,7 @@
 #include <openssl/rsa.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#define AZURE_TDX "tpm/azure-tdx-ak-chain"
+#include <string.h>
 
 enum { P384, RSA2048, RSA4096, P256, KINDS };
 
@@ -31,6 +30,8 @@ static struct row {
     bool without_log;
     unsigned all[KINDS], fresh[KINDS];
 } rows[] = {
+    {"SGX quote", "sgx/phala-v3-00a067-cfg-swhard", 1751624924, false, {0, 0, 0, 5}, {0, 0, 0, 2}},
+    {"TDX quote", "tdx/phala-v4-b0c06f-uptodate", 1751624191, false, {0, 0, 0, 5}, {0, 0, 0, 2}},
     {"SEV-SNP report", "snp/genoa-v5-oak", 1781913600, false, {1, 0, 2}, {1, 0, 0}},
     {"Nitro document", "nitro/prod-veracruz-2022", 1668034320, false, {5, 0, 0}, {1, 0, 0}},
     {"TPM quote", "tpm/gce-cos-85-nonce9009", 1781913600, true, {0, 2, 1}, {0, 1, 0}},
@@ -41,7 +42,7 @@ static struct row {
      {0, 2, 1},
      {0, 1, 0}},
     {"Azure vTPM on SEV-SNP", "tpm/azure-snp-genoa", 1781913600, false, {1, 1, 2}, {1, 1, 0}},
-    {"Azure vTPM on TDX", AZURE_TDX, 1781913600, false, {0, 1, 0, 5}, {0, 1, 0, 2}},
+    {"Azure vTPM on TDX", "tpm/azure-tdx-ak-chain", 1781913600, false, {0, 1, 0, 5}, {0, 1, 0, 2}},
 };
 
 static struct pl_verifier verifier;
@@ -73,7 +74,7 @@ static void verify(void *cache)
     MUST(pl_evidence_verify(&verifier, &claims, evidence, pl_report_data_unchecked()));
 }
 
-static void run(struct row *row, const char *vectors)
+static void run(struct pl_crypto *c, struct row *row, const char *vectors)
 {
     static struct pl_chain_cache cache;
     struct pl_wr read PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_EVIDENCE_MAX);
@@ -89,7 +90,10 @@ static void run(struct row *row, const char *vectors)
         MUST(pl_tpm_evidence(&bare, &parts));
         evidence = pl_wr_span(&bare);
     }
-    verifier.now = (struct pl_interval){row->at_s, row->at_s};
+    struct pl_trust_set *trust = NULL;
+    const bool intel = strcmp(pl_tee_vendor(pl_evidence_tee(evidence)), "intel") == 0;
+    MUST(pl_trust_load(&trust, c, pl_roots_builtin(), intel ? path : NULL, NULL));
+    verifier = pl_trust_verifier(trust, c, NULL, (struct pl_interval){row->at_s, row->at_s});
     const struct bench_contender first[] = {{"pleiad", verify, NULL},
                                             {"floor: its signatures", signatures_alone, row->all}};
     const struct bench_contender again[] = {
@@ -97,6 +101,7 @@ static void run(struct row *row, const char *vectors)
     bench_run("P12", row->name, 0, first, 2);
     snprintf(workload, sizeof(workload), "%s, its chain seen before", row->name);
     bench_run("P12", workload, 0, again, 2);
+    pl_trust_free(trust);
 }
 
 int main(int argc, char **argv)
@@ -104,17 +109,12 @@ int main(int argc, char **argv)
     if (argc != 2)
         return 2;
     struct pl_crypto *c = NULL;
-    struct pl_trust_set *trust = NULL;
-    char collateral[PATH_MAX];
-    snprintf(collateral, sizeof(collateral), "%s/" AZURE_TDX, argv[1]);
     MUST(pl_crypto_new(&c));
-    MUST(pl_trust_load(&trust, c, pl_roots_builtin(), collateral, NULL));
-    verifier = pl_trust_verifier(trust, c, NULL, PL_TIME_UNKNOWN);
     prepare(&signatures[P256], EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"));
     prepare(&signatures[P384], EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-384"));
     prepare(&signatures[RSA2048], EVP_RSA_gen(2048));
     prepare(&signatures[RSA4096], EVP_RSA_gen(4096));
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-        run(&rows[i], argv[1]);
+        run(c, &rows[i], argv[1]);
     return 0;
 }

@@ -152,11 +152,15 @@ size_t pl_collateral_size(void);
 struct pl_collateral_info {
     uint8_t id[PL_SHA256_BYTES]; /* digest of all input bytes */
     enum pl_tee tee;
-    char family[16]; /* the FMSPC in hex */
+    char family[16];  /* the FMSPC in hex */
+    bool platform_ca; /* the PCK CRL is the Platform CA's, else the Processor CA's */
     struct pl_collateral_numbers numbers;
     int64_t issued_s; /* of the TCB info */
 };
 struct pl_collateral_info pl_collateral_info(const struct pl_collateral *coll);
+/* Sets tee, family and platform_ca to those of the collateral that a quote needs. Verifies nothing.
+ * QUOTE_CERT_TYPE when the quote carries no certificates. */
+PL_CHECKED pl_err pl_collateral_wanted(struct pl_collateral_info *out, struct pl_span quote);
 
 /* Every signature of the collateral except the PCK CRL's (its key stands in the evidence's chain).
  * No time: periods are checked at each use. */
@@ -200,6 +204,14 @@ struct pl_endorsement {
     const char *name;
     struct pl_span bytes;
 };
+
+/* The validity of a CRL (DER) that a trusted root of this TEE signed. CRL_FORMAT, ROOT_CRL_SIG. */
+PL_CHECKED pl_err pl_root_crl_period(struct pl_crypto *c, struct pl_period *out,
+                                     const struct pl_roots *roots, enum pl_tee tee,
+                                     struct pl_span crl);
+/* Checks a PEM file of [CA, root], as AMD serves it: the root is trusted and signed the CA. */
+PL_CHECKED pl_err pl_root_chain_check(struct pl_crypto *c, const struct pl_roots *roots,
+                                      enum pl_tee tee, struct pl_span pem);
 
 /* Collateral whose lists count: whom a root revoked for ever, whom a CA revoked until the list
  * ends. */

@@ -118,3 +118,27 @@ pl_err pl_claims_set_root(struct pl_crypto *c, struct pl_claims *out, enum pl_te
     pl_claims_set_tee(out, tee);
     return pl_sha256_one(c, out->root_spki_sha256, root->spki);
 }
+
+pl_err pl_root_crl_period(struct pl_crypto *c, struct pl_period *out, const struct pl_roots *roots,
+                          enum pl_tee tee, struct pl_span crl)
+{
+    struct pl_crl parsed;
+    PL_TRY(pl_crl_parse(&parsed, crl));
+    *out = parsed.valid;
+    for (size_t i = 0; i < roots->n; i++)
+        if (pl_root_find(roots, tee, roots->root[i].spki) &&
+            pl_crl_signed_by(c, &parsed, roots->root[i].spki) == PL_OK)
+            return PL_OK;
+    return PL_FAIL(ROOT_CRL_SIG);
+}
+
+pl_err pl_root_chain_check(struct pl_crypto *c, const struct pl_roots *roots, enum pl_tee tee,
+                           struct pl_span pem)
+{
+    struct pl_cert cert[2];
+    uint8_t der[2][PL_CERT_MAX];
+    PL_TRY(pl_chain_parse(cert, der, 2, pem, PL_FAIL(CHAIN_LENGTH)));
+    PL_REQUIRE(pl_root_find(roots, tee, cert[1].spki), UNTRUSTED_ROOT);
+    PL_REQUIRE(pl_cert_signed_by(c, &cert[0], cert[1].spki) == PL_OK, CHAIN_SIGNATURE);
+    return PL_OK;
+}

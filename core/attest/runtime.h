@@ -26,4 +26,16 @@ struct pl_span pl_runtime_split(struct pl_span evidence, struct pl_span *out_log
 PL_CHECKED pl_err pl_runtime_replay(struct pl_crypto *c, struct pl_claims *claims,
                                     struct pl_span log);
 
+/* ---- The boot log of a TD (CCEL) ---- */
+
+struct pl_ccel {
+    unsigned events;
+    unsigned registers; /* 3, or 4 when the log extends RTMR3 */
+    uint8_t rtmr[4][PL_SHA384_BYTES];
+};
+/* Replays the log and compares it with the RTMRs that the evidence states; the evidence itself is
+ * not verified. RTMR3 is compared only if the log extends it. CCEL_REPLAY, EVENTLOG_*. */
+PL_CHECKED pl_err pl_ccel_replay(struct pl_crypto *c, struct pl_ccel *out, struct pl_span log,
+                                 struct pl_span evidence);
+
 #endif

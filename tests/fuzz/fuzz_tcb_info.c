@@ -4,6 +4,20 @@
 
 #include <string.h>
 
+static void as_tdx(struct pl_span inner)
+{
+    static struct pl_collateral c;
+    static struct pl_tcb_levels levels;
+    c = (struct pl_collateral){.tee = PL_TEE_TDX};
+    if (pl_tcb_info_parse(&c, inner) != PL_OK)
+        return;
+    FUZZ_CHECK(c.tcb.n > 0 && c.tcb.level[0].has_tdx_svn && c.modules <= PL_TDX_MODULES_MAX);
+    for (unsigned m = 0; m < c.modules; m++)
+        if (c.module[m].major > 0 && pl_module_levels(&levels, &c.module[m]) == PL_OK)
+            for (unsigned i = 1; i < levels.n; i++)
+                FUZZ_CHECK(levels.level[i - 1].isvsvn > levels.level[i].isvsvn);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_collateral c;
@@ -11,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pl_span in = pl_span(data, size), inner = in;
     if (pl_signed_json(in, "tcbInfo", &inner, sig) != PL_OK)
         inner = in;
+    as_tdx(inner);
     memset(&c, 0, sizeof(c));
     if (pl_tcb_info_parse(&c, inner) == PL_OK) {
         FUZZ_CHECK(c.tcb.n > 0 && c.tcb.n <= PL_TCB_LEVELS_MAX);

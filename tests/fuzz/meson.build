@@ -15,6 +15,7 @@ fuzz_more = {
   'nitro': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'snp': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'tpm': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
+  'runtime': {'libs': [lib_trust]},
   'approval': {'any_signature': true},
   'config': {'any_signature': true},
   'jwt': {'any_signature': true},
@@ -33,7 +34,7 @@ fuzz_more = {
 fuzz_targets = ['eventlog', 'nitro', 'snp', 'tpm',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'luks', 'note', 'policy', 'qe_identity',
-  'quote', 'ratls', 'receipt', 'registry', 'root', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
+  'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets

@@ -1,4 +1,4 @@
-/* SGX evidence of real machines and of a synthetic PKI: the results of expected.json. */
+/* SGX and TDX evidence of real machines and of a synthetic PKI: the results of expected.json. */
 #include "tests/kat/vectors.h"
 
 #include <stdio.h>
@@ -48,8 +48,9 @@ static void authentic(const struct vector *v, const struct pl_roots *roots,
     CHECK(c->tcb.date_s == v->tcb_date);
     CHECK(advisories_are(c, v));
     identity(c, v);
-    CHECK(strcmp(c->name, v->test_root.p ? "custom-test" : "sgx") == 0);
-    CHECK((pl_accept_default(c) == PL_OK) == (in_floor(v->tcb_status) && !v->debug));
+    CHECK(strcmp(c->name, v->test_root.p ? "custom-test" : pl_tee_text(c->tee)) == 0);
+    CHECK((pl_accept_default(c) == PL_OK) ==
+          (in_floor(v->tcb_status) && !v->debug && !strstr(v->dir, "mrservicetd")));
     CHECK(c->earliest_s <= v->at && v->at <= c->latest_s);
     CHECK_OK(vector_verify(v, roots, c->earliest_s, &other));
     CHECK_OK(vector_verify(v, roots, c->latest_s, &other));
@@ -93,6 +94,15 @@ TEST(sgx_synthetic)
         test_skip("../shared/vectors/dcap-synthetic is not here");
     else
         CHECK(n >= 44);
+}
+
+TEST(tdx_of_real_machines_and_synthetic)
+{
+    unsigned n = vector_each("vectors/tdx", "", one);
+    if (n == 0)
+        test_skip("../shared/vectors/tdx is not here");
+    else
+        CHECK(n >= 13 && vector_each("vectors/dcap-synthetic", "tdx-", one) >= 19);
 }
 
 static void intel_root(const char *dir)

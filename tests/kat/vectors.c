@@ -104,6 +104,8 @@ bool vector_load(struct vector *v, const char *dir)
     for (size_t i = 0; i < PL_COLLATERAL_FILES; i++)
         part[i] = file(dir, pl_collateral_file[i].name);
     v->in = pl_collateral_of(part);
+    if (v->quote.p && pl_evidence_tee(v->quote) == PL_TEE_TDX)
+        v->in.tee = PL_TEE_TDX;
     struct pl_span expected = file(dir, "expected.json");
     pl_json_init(&j, expected);
     for (pl_json_object(&j); pl_json_key(&j, &key);)
@@ -212,6 +214,12 @@ bool vector_code_fits(const char *code, enum pl_code ours)
         {"TCB_NOT_SUPPORTED", PL_E_QE_NO_LEVEL},
         {"TCB_SIGNING_REVOKED", PL_E_TCB_INFO_SIGNER_REVOKED},
         {"TCB_SIGNING_REVOKED", PL_E_QE_IDENTITY_SIGNER_REVOKED},
+        {"TCB_NOT_SUPPORTED", PL_E_TDX_MODULE_NO_LEVEL},
+        {"TDX_MODULE_MISMATCH", PL_E_TDX_MODULE},
+        {"TDX_MODULE_MISMATCH", PL_E_TCB_INFO_FORMAT}, /* Intel's sample has SVNs above 255 */
+        {"QE_IDENTITY_TEE_MISMATCH", PL_E_QE_IDENTITY_TEE},
+        {"CERT_TYPE", PL_E_QUOTE_CERT_TYPE},
+        {"TEE_TYPE", PL_E_QUOTE_TEE_TYPE},
         {"TRAILING_DATA", PL_E_QUOTE_TRAILING},
         {"UNTRUSTED_ROOT", PL_E_UNTRUSTED_ROOT},
         {"CERT_SIG", PL_E_RATLS_SELF_SIG},

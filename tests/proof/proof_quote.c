@@ -20,7 +20,7 @@ static void parse(size_t there, size_t n)
 {
     struct pl_quote q;
     struct pl_span in = pl_span(proof_bytes(there), n);
-    pl_quote_magic(in);
+    pl_quote_tee(in);
     if (pl_quote_parse(&q, in) != PL_OK)
         return;
     PROOF_CLAIM(q.report.n == PL_REPORT_BYTES && q.qe_report.n == PL_REPORT_BYTES);

@@ -307,3 +307,18 @@ pl_err pl_pck_verify(const struct pl_verifier *v, struct pl_pck *out,
     pl_cache_put(v->cache, key, &known, sizeof(known));
     return PL_OK;
 }
+
+pl_err pl_collateral_wanted(struct pl_collateral_info *out, struct pl_span quote)
+{
+    struct pl_quote q;
+    struct pl_cert cert[3];
+    struct pl_pck pck = {0};
+    uint8_t der[3][PL_CERT_MAX];
+    PL_TRY(pl_quote_parse(&q, quote));
+    PL_REQUIRE(q.cert_type == PL_CERT_PCK_CHAIN, QUOTE_CERT_TYPE);
+    PL_TRY(pl_chain_parse(cert, der, 3, q.cert_data, PL_FAIL(PCK_CHAIN_LEN)));
+    PL_TRY(pl_pck_extension(&pck, &cert[0]));
+    *out = (struct pl_collateral_info){.tee = q.tee};
+    pl_hex(out->family, PL_ARR(pck.fmspc));
+    return names(PL_TRUST_CUSTOM, cert, &out->platform_ca);
+}

@@ -207,6 +207,7 @@ struct pl_collateral_info pl_collateral_info(const struct pl_collateral *coll)
     struct pl_collateral_info info = {
         .tee = coll->tee, .numbers = coll->numbers, .issued_s = coll->tcb_info.from_s};
     memcpy(info.id, coll->id, sizeof(info.id));
+    info.platform_ca = coll->platform_ca;
     pl_hex(info.family, PL_ARR(coll->fmspc));
     return info;
 }

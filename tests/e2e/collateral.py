@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""`pleiad collateral` against a local server that serves the vectors as a PCCS and AMD's KDS do.
+
+Every fetch goes through fetch(), which passes --url, so no vendor is ever contacted. TAP."""
+import base64
+import http.server
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.parse
+from pathlib import Path
+
+pleiad = os.environ["PLEIAD"]
+vectors = Path(os.environ.get("PL_SHARED") or sys.argv[1]) / "vectors"
+env = {k: v for k, v in os.environ.items() if not k.lower().endswith("_proxy")}
+checks = failures = 0
+
+
+def check(ok, name, why=""):
+    global checks, failures
+    checks += 1
+    failures += not ok
+    print(f"{'ok' if ok else 'not ok'} {checks} - {name}{'' if ok else ': ' + repr(why)}")
+
+
+class Service(http.server.BaseHTTPRequestHandler):
+    routes = {}   # path -> (body, headers)
+    before = []   # (status, headers) of the next answers
+    asked = []
+
+    def do_GET(self):
+        self.asked.append(self.path)
+        path = self.path.split("?")[0]
+        body, headers = self.routes.get(path, (b"", {}))
+        status = 200 if path in self.routes else 404
+        if self.before:
+            body, (status, headers) = b"busy", self.before.pop(0)
+        self.send_response(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        try:
+            self.wfile.write(body)
+        except ConnectionError:
+            pass  # the client refuses an oversized answer
+
+    def log_message(self, *args):
+        pass
+
+
+def serve_intel(folder, tee):
+    def with_chain(name, header, chain):
+        return (folder / name).read_bytes(), {header: urllib.parse.quote((folder / chain).read_bytes())}
+    Service.routes.update({
+        f"/{tee}/certification/v4/tcb":
+            with_chain("tcb_info.json", "TCB-Info-Issuer-Chain", "tcb_info_issuer_chain.pem"),
+        f"/{tee}/certification/v4/qe/identity":
+            with_chain("qe_identity.json", "sgx-enclave-identity-issuer-chain", "qe_identity_issuer_chain.pem"),
+        "/sgx/certification/v4/pckcrl":
+            with_chain("pck_crl.der", "SGX-PCK-CRL-Issuer-Chain", "pck_crl_issuer_chain.pem"),
+        "/sgx/certification/v4/rootcacrl": ((folder / "root_ca_crl.der").read_bytes().hex().encode(), {})})
+    Service.asked.clear()
+    return json.loads((folder / "expected.json").read_text())
+
+
+def run(*args):
+    r = subprocess.run([pleiad, *map(str, args)], capture_output=True, text=True, env=env)
+    return r.returncode, r.stdout, r.stderr
+
+
+def fetch(folder, *args, url=None):
+    return run("collateral", "fetch", "--url", url or f"http://127.0.0.1:{server.server_port}",
+               "--collateral", folder, *args)
+
+
+def verify(evidence, folder, at, *args):
+    out = run("attest", "verify", "--evidence", evidence, "--collateral", folder, "--at", at, "--json", *args)[1]
+    return json.loads(out)
+
+
+def contents(folder):
+    return {p: p.read_bytes() for p in folder.rglob("*") if p.is_file()}
+
+
+def intel(work):
+    store = work / "intel"
+    for tee, name in (("sgx", "phala-v3-00a067-cfg-swhard"), ("tdx", "phala-v4-b0c06f-uptodate")):
+        source = vectors / tee / name
+        want = serve_intel(source, tee)
+        got = fetch(store, "--evidence", source / "quote.bin")
+        check(got[0] == 0 and f"fmspc={want['fmspc']}&update=standard" in Service.asked[0], f"fetch for {tee}", got)
+        got = verify(source / "quote.bin", store, want["verification_time"])
+        check(got.get("tcb_status") == want["tcb_status"], f"the {tee} quote verifies with it", got)
+    check("ca=platform" in Service.asked[2], "the quote chooses the CRL", Service.asked)
+    Service.asked.clear()
+    got = fetch(store, "--tee", "tdx", "--update", "early")
+    check(got[0] == 0 and len(Service.asked) == 4 and "update=early" in Service.asked[0], "renew one TEE", got)
+    got = fetch(store)
+    check(got[0] == 1 and len(Service.asked) == 12, "one family that fails does not stop the other", got)
+
+    one = work / "one"
+    got = fetch(one, "--tee", "tdx", "--fmspc", want["fmspc"].upper(),
+                url=f"http://127.0.0.1:{server.server_port}/sgx/certification/v4/")
+    check(got[0] == 0, "by FMSPC, with the URL as Intel's configuration writes it", got)
+    for at, more, code, state in ((want["verification_time"], [], 0, "valid"),
+                                  (want["verification_time"], ["--days", 40], 1, "expiring"),
+                                  ("2040-01-01T00:00:00Z", [], 1, "expired")):
+        got = run("collateral", "status", "--collateral", one, "--at", at, "--json", *more)
+        row = json.loads(got[1])["collateral"][0]
+        check((got[0], row["state"], row["family"]) == (code, state, want["fmspc"]), f"status: {state}", got)
+    failures_keep_the_folder(one, source)
+
+
+def failures_keep_the_folder(store, source):
+    tcb = "/tdx/certification/v4/tcb"
+    stored, (body, headers) = contents(store), Service.routes[tcb]
+    for name, route, error in (("a changed document", (body.replace(b"OutOfDate", b"UpToDate"), headers),
+                                "TCB_INFO_SIG"),
+                               ("no issuer chain", (body, {}), "FETCH_ANSWER"),
+                               ("an oversized answer", (b" " * 300000, headers), "FETCH_ANSWER")):
+        Service.routes[tcb] = route
+        got = fetch(store)
+        check(got[0] == 1 and error in got[2], f"refuses {name}", got)
+    serve_intel(source, "tdx")
+    got = fetch(store, "--tee", "tdx", "--fmspc", "00806f050000")
+    check(got[0] == 1 and "FMSPC_MISMATCH" in got[2], "refuses another family's collateral", got)
+    for status, headers, more, code in ((404, {}, [], 1), (302, {"Location": "/"}, [], 1),
+                                        (503, {}, ["--retries", 0], 3), (429, {"Retry-After": 3600}, [], 3)):
+        Service.before[:] = [(status, headers)]
+        Service.asked.clear()
+        got = fetch(store, *more)
+        check(got[0] == code and len(Service.asked) == 1, f"gives up on {status} {headers}", got)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        got = fetch(store, "--retries", 0, url=f"http://127.0.0.1:{closed.getsockname()[1]}")
+    check(got[0] == 3 and "FETCH_UNREACHABLE" in got[2], "a service that is down", got)
+    check(contents(store) == stored, "the folder is unchanged after every failure")
+    Service.before[:] = [(503, {}), (429, {"Retry-After": 3})]
+    began = time.monotonic()
+    got = fetch(store)
+    check(got[0] == 0 and time.monotonic() - began >= 4, "retries, and waits as Retry-After asks", got)
+
+
+def rollback(work):
+    """Into a folder that an operator filled by hand."""
+    store = work / "by-hand"
+    shutil.copytree(vectors / "tdx/flashbots-v4-gcp-00806f05-uptodate", store, copy_function=shutil.copyfile)
+    store.chmod(0o755)
+    stored = contents(store)
+    serve_intel(vectors / "tdx/teepot-v4-00806f05-uptodate-2024", "tdx")
+    got = fetch(store)
+    check(got[0] == 1 and "COLLATERAL_ROLLBACK" in got[2] and contents(store) == stored, "refuses older", got)
+    serve_intel(vectors / "tdx/flashbots-v4-gcp-00806f05-uptodate", "tdx")
+    got = fetch(store)
+    check(got[0] == 0 and contents(store).keys() == stored.keys(), "renews in place", got)
+
+
+def der(pem):
+    return base64.b64decode("".join(pem.read_text().strip().splitlines()[1:-1]))
+
+
+def own_root_with_crl(work):
+    """The vectors have no CRL of AMD's, and only AMD can sign one."""
+    def openssl(*args):
+        subprocess.run(["openssl", *args], cwd=work, check=True, capture_output=True)
+    (work / "roots").mkdir()
+    (work / "index").touch()
+    (work / "number").write_text("01\n")
+    (work / "ca.cnf").write_text("[ca]\ndefault_ca=c\n[c]\ndatabase=index\ncrlnumber=number\ndefault_md=sha256\n")
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key",
+            "-out", "roots/own.pem", "-subj", "/CN=own", "-addext", "keyUsage=keyCertSign,cRLSign")
+    openssl("ca", "-gencrl", "-config", "ca.cnf", "-keyfile", "key", "-cert", "roots/own.pem", "-crldays", "30",
+            "-out", "crl.pem")
+    shutil.copyfile(vectors / "snp/roots/ark_genoa.pem", work / "roots/ark.pem")
+    return der(work / "crl.pem")
+
+
+def amd(work):
+    source, store = vectors / "snp/genoa-v5-oak", work / "amd"
+    want = json.loads((source / "expected.json").read_text())
+    want["verification_time"] = "2026-06-20T00:00:00Z"
+    vcek = f"/vcek/v1/Genoa/{want['chip_id']}"
+    Service.routes.update({"/vcek/v1/Genoa/cert_chain": ((source / "chain.pem").read_bytes(), {}),
+                           "/vcek/v1/Genoa/crl": (own_root_with_crl(work), {}),
+                           vcek: (der(vectors / "snp/genoa-v3-veraison/vcek.pem"), {})})
+    report = shutil.copyfile(source / "report.bin", work / "report.bin")
+    args = ["--evidence", report, "--at", want["verification_time"]]
+    got = fetch(store, *args)
+    check(got[0] == 1 and "ROOT_CRL_SIG" in got[2], "refuses a CRL that no trusted root signed", got)
+    args += ["--roots", work / "roots"]
+    got = fetch(store, *args)
+    check(got[0] == 1 and not store.exists(), "refuses another chip's VCEK", got)
+    Service.routes[vcek] = (der(source / "vcek.pem"), {})
+    got = fetch(store, *args, "--json")
+    check(got[0] == 0 and json.loads(got[1])["vceks"] == 1, "fetch for SEV-SNP", got)
+    check(f"snpSPL={want['reported_tcb']['snp']}" in Service.asked[-1], "asks for the reported TCB", Service.asked)
+    Service.asked.clear()
+    got = fetch(store, "--roots", work / "roots")
+    check(got[0] == 0 and len(Service.asked) == 2, "renews chain and CRL", got)
+    (store / "snp-Genoa/crl.der").unlink()
+    got = verify(report, store, want["verification_time"])
+    check(got.get("accepted"), "the bare report verifies with the folder", got)
+
+
+if not vectors.is_dir():
+    print("1..0 # SKIP ../shared/vectors is not here")
+    sys.exit(0)
+server = http.server.HTTPServer(("127.0.0.1", 0), Service)
+threading.Thread(target=server.serve_forever, daemon=True).start()
+with tempfile.TemporaryDirectory() as directory:
+    intel(Path(directory))
+    rollback(Path(directory))
+    amd(Path(directory))
+print(f"1..{checks}")
+sys.exit(failures > 0)

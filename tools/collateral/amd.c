@@ -1,0 +1,91 @@
+/* Certificates and CRLs from AMD's Key Distribution Service (AMD 57230). */
+#include "tools/collateral/collateral.h"
+
+#include "attest/snp/snp.h"
+#include "platform/platform.h"
+
+#include <string.h>
+
+const char *const amd_products[AMD_PRODUCTS] = {"Milan", "Genoa", "Turin"};
+
+static const char kds[] = "https://kdsintf.amd.com";
+
+static pl_err get_chain(struct collateral_job *j, struct pl_wr *out, const char *key,
+                        const char *product)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/%s/v1/%s/cert_chain", key, product);
+    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = out}));
+    return pl_root_chain_check(j->crypto, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out));
+}
+
+/* It must not be older than the one in `folder`. */
+static pl_err get_crl(struct collateral_job *j, struct pl_wr *out, const char *product,
+                      const char *folder)
+{
+    struct pl_wr old PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CRL_MAX);
+    struct pl_period is, was;
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "/vcek/v1/%s/crl", product);
+    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = out}));
+    pl_collateral_normalise(out, "crl.der");
+    PL_TRY(pl_root_crl_period(j->crypto, &is, &j->amd.roots, PL_TEE_SNP, pl_wr_span(out)));
+    PL_TRY(collateral_path(path, folder, "crl.der"));
+    if (pl_file_read(&old, path, PL_CRL_MAX) == PL_OK &&
+        pl_root_crl_period(j->crypto, &was, &j->amd.roots, PL_TEE_SNP, pl_wr_span(&old)) == PL_OK)
+        PL_REQUIRE(is.from_s >= was.from_s, COLLATERAL_ROLLBACK);
+    return PL_OK;
+}
+
+/* A VCEK is right when the report verifies with it. It is specific to one chip at one TCB, so its
+ * folder is named by a hash of the request. */
+static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char *product,
+                         struct pl_span report, struct pl_span chain)
+{
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CERT_MAX);
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
+    struct pl_claims claims;
+    uint8_t digest[PL_SHA256_BYTES];
+    char id[17], name[64], folder[PATH_MAX];
+    PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = &der}));
+    pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
+    PL_TRY(pl_wr_end(&pem));
+    const struct collateral_file file = {"vcek.pem", pl_wr_span(&pem)};
+    const struct pl_endorsement both[] = {{file.name, file.bytes}, {"chain.pem", chain}};
+    /* The service dates a VCEK by its own clock, which may be ahead of this one. */
+    const int64_t at_s = j->now_s + 3600;
+    const struct pl_verifier v = {.crypto = j->crypto,
+                                  .roots = &j->amd.roots,
+                                  .now = {at_s, at_s},
+                                  .endorsement = both,
+                                  .endorsements = 2};
+    PL_TRY(pl_evidence_verify(&v, &claims, report, pl_report_data_unchecked()));
+    PL_TRY(pl_sha256_one(j->crypto, digest, pl_span_str(path)));
+    pl_hex(id, pl_span(digest, 8));
+    snprintf(name, sizeof(name), "snp-%s-%s", product, id);
+    PL_TRY(collateral_path(folder, j->dir, name));
+    return collateral_store(j, folder, &file, 1);
+}
+
+pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struct pl_span report)
+{
+    struct pl_wr chain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
+    struct pl_wr vlek_chain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
+    struct pl_wr crl PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CRL_MAX);
+    const bool vlek = tool_flag(j->t, "vlek");
+    char vcek_path[PL_SNP_KDS_PATH_MAX], name[32], folder[PATH_MAX];
+    if (report.n > 0)
+        PL_TRY(pl_snp_kds_path(vcek_path, report, &product));
+    snprintf(name, sizeof(name), "snp-%s", product);
+    PL_TRY(collateral_path(folder, j->dir, name));
+    PL_TRY(get_chain(j, &chain, "vcek", product));
+    if (vlek)
+        PL_TRY(get_chain(j, &vlek_chain, "vlek", product));
+    PL_TRY(get_crl(j, &crl, product, folder));
+    if (report.n > 0)
+        PL_TRY(fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)));
+    const struct collateral_file files[] = {{"chain.pem", pl_wr_span(&chain)},
+                                            {"crl.der", pl_wr_span(&crl)},
+                                            {"asvk.pem", pl_wr_span(&vlek_chain)}};
+    return collateral_store(j, folder, files, vlek ? 3 : 2);
+}

@@ -1,0 +1,50 @@
+/* What the files of `pleiad collateral` share. */
+#ifndef PL_TOOLS_COLLATERAL_COLLATERAL_H
+#define PL_TOOLS_COLLATERAL_COLLATERAL_H
+
+#include "platform/trust/trust.h"
+#include "tools/collateral/http.h"
+#include "tools/roots.h"
+
+enum { AMD_PRODUCTS = 3 };
+extern const char *const amd_products[AMD_PRODUCTS];
+
+/* One run of a command over a collateral folder. */
+struct collateral_job {
+    struct tool *t;
+    struct pl_crypto *crypto;
+    struct tool_root_set intel, amd;
+    char dir[PATH_MAX];
+    struct pl_trust_set *stored; /* what the folder held at the start */
+    int64_t now_s;
+    struct http *http;
+    char failed[PATH_MAX]; /* the URL or path that an error is about */
+};
+
+struct collateral_file {
+    const char *name;
+    struct pl_span bytes;
+};
+/* dir/name; FILE_KIND when that is too long. */
+PL_CHECKED pl_err collateral_path(char out[static PATH_MAX], const char *dir, const char *name);
+/* GETs base + path. With --url, that replaces `base`. */
+PL_CHECKED pl_err collateral_get(struct collateral_job *j, const char *base, const char *path,
+                                 struct http_request request);
+/* Writes files into a folder. A new folder appears complete; in an existing one each file is
+ * replaced atomically. */
+PL_CHECKED pl_err collateral_store(struct collateral_job *j, const char *folder,
+                                   const struct collateral_file *files, size_t n);
+
+/* Each fetches, verifies and only then stores. */
+PL_CHECKED pl_err collateral_fetch_intel(struct collateral_job *j,
+                                         const struct pl_collateral_info *want);
+/* The product's chain and CRL; with a report (else empty) its VCEK too. With a report of version 3
+ * or later, product may be NULL. */
+PL_CHECKED pl_err collateral_fetch_amd(struct collateral_job *j, const char *product,
+                                       struct pl_span report);
+
+/* Prints what j->stored holds. TOOL_REFUSED when something is not valid for margin_s more seconds.
+ */
+int collateral_status(struct collateral_job *j, int64_t margin_s);
+
+#endif
