@@ -1,0 +1,74 @@
+/* The parts of OpenPGP (RFC 4880) that neither librnp nor GPGME offers: packet boundaries, armor
+ * without a checksum, keys made from a given seed, and changes to unauthenticated key ids. All
+ * cryptography on messages is done by those libraries. Malformed input gives PGP_FORMAT. */
+#ifndef PL_LOCKSMITH_PACKETS_H
+#define PL_LOCKSMITH_PACKETS_H
+
+#include "integrations/locksmith/derive.h"
+
+enum pl_pgp_tag {
+    PL_PGP_PKESK = 1,
+    PL_PGP_SIGNATURE = 2,
+    PL_PGP_SECRET_KEY = 5,
+    PL_PGP_PUBLIC_KEY = 6,
+    PL_PGP_SECRET_SUBKEY = 7,
+    PL_PGP_USER_ID = 13,
+    PL_PGP_PUBLIC_SUBKEY = 14,
+    PL_PGP_SEIPD = 18,
+};
+enum { PL_PGP_KEY_ID_BYTES = 8, PL_PGP_FINGERPRINT_BYTES = 20, PL_PGP_FINGERPRINT_TEXT = 41 };
+
+struct pl_pgp_packet {
+    unsigned tag;
+    struct pl_span whole; /* with its header */
+    struct pl_span body;  /* only the first part if the packet has partial lengths */
+};
+
+/* Removes the first packet from *rest. */
+PL_CHECKED pl_err pl_pgp_packet(struct pl_pgp_packet *out, struct pl_span *rest);
+void pl_pgp_put_packet(struct pl_wr *out, enum pl_pgp_tag tag, struct pl_span body);
+/* Removes the first certificate from *rest. HOLDER_CERT if it contains a secret key. */
+PL_CHECKED pl_err pl_pgp_next_cert(struct pl_span *out, struct pl_span *rest);
+/* Removes the first encrypted message from *rest: session key packets, then one SEIPD packet. */
+PL_CHECKED pl_err pl_pgp_next_message(struct pl_span *out, struct pl_span *rest);
+
+/* Decodes all armored blocks of `in`, concatenated, into a new writer that the caller frees. Text
+ * around the blocks is ignored. Binary input is copied. */
+PL_CHECKED pl_err pl_pgp_dearmor(struct pl_wr *out, struct pl_span in);
+
+/* A key that may be the hidden recipient or the signer. */
+struct pl_pgp_key_id {
+    uint8_t id[PL_PGP_KEY_ID_BYTES];
+    uint8_t algorithm;
+};
+/* Appends `message` with the key id of every recipient set to zero. */
+PL_CHECKED pl_err pl_pgp_hide_recipients(struct pl_wr *out, struct pl_span message);
+/* Appends `message` with each anonymous session key packet addressed to each of the n keys that
+ * has its algorithm. The packets are rotated so that number `first`, counted from 0, leads. */
+PL_CHECKED pl_err pl_pgp_name_recipients(struct pl_wr *out, struct pl_span message,
+                                         const struct pl_pgp_key_id *keys, size_t n, size_t first);
+/* What a signature says about itself. Unverified. */
+struct pl_pgp_issuer {
+    int64_t created_s;
+    char key_id[2 * PL_PGP_KEY_ID_BYTES + 1]; /* upper-case hex; "" if it names none */
+};
+/* `signature` must be a single v4 signature of a binary or text document. */
+PL_CHECKED pl_err pl_pgp_issuer(struct pl_pgp_issuer *out, struct pl_span signature);
+/* Appends the single v4 document signature `signature`, with `key` as its unhashed issuer. */
+PL_CHECKED pl_err pl_pgp_set_issuer(struct pl_wr *out, struct pl_span signature,
+                                    const struct pl_pgp_key_id *key);
+
+/* Derived keys (derived_key.c). The children of `account` are v4 keys with creation time 1. */
+enum pl_pgp_role {
+    PL_PGP_QUORUM_KEY = 1, /* certify, with subkeys to sign, encrypt and authenticate */
+    PL_PGP_SHARD_SIGNER,   /* one key that certifies and signs */
+};
+enum { PL_PGP_DERIVED_MAX = 4096 };
+/* Appends the binary certificate, or with `secret` the unprotected secret key. */
+PL_CHECKED pl_err pl_pgp_derived_key(struct pl_wr *out, const struct pl_ls_node *account,
+                                     enum pl_pgp_role role, bool secret);
+/* The fingerprint of child `index`, in upper-case hex. Child 0 is the primary key. */
+PL_CHECKED pl_err pl_pgp_derived_fingerprint(char out[static PL_PGP_FINGERPRINT_TEXT],
+                                             const struct pl_ls_node *account, uint32_t index);
+
+#endif

@@ -1,0 +1,142 @@
+#include "integrations/locksmith/rnp_support.h"
+
+#include <stdio.h>
+#include <string.h>
+
+FILE *pl_rnp_enter(void)
+{
+    static FILE *sink;
+    FILE *saved = stderr;
+    if (!sink)
+        sink = fopencookie(NULL, "w", (cookie_io_functions_t){0});
+    if (sink)
+        stderr = sink;
+    return saved;
+}
+
+__attribute__((noinline)) void pl_rnp_leave(FILE **saved)
+{
+    uint8_t below[256 * 1024];
+    pl_wipe(below, sizeof(below));
+    stderr = *saved;
+}
+
+static bool read_nothing(void *context, void *buffer, size_t size, size_t *n)
+{
+    (void)context;
+    (void)buffer;
+    (void)size;
+    *n = 0;
+    return true;
+}
+
+pl_err pl_rnp_input(rnp_input_t *out, struct pl_span bytes)
+{
+    /* librnp refuses an empty memory input. */
+    return rnp_status(bytes.n ? rnp_input_from_memory(out, bytes.p, bytes.n, false)
+                              : rnp_input_from_callback(out, read_nothing, NULL, NULL));
+}
+
+pl_err pl_rnp_import(rnp_ffi_t *store, struct pl_span keys)
+{
+    rnp_input_t input PL_CLEANUP(free_input) = NULL;
+    if (!*store)
+        RNP_TRY(rnp_ffi_create(store, "GPG", "GPG"));
+    PL_TRY(pl_rnp_input(&input, keys));
+    rnp_result_t result =
+        rnp_import_keys(*store, input, RNP_LOAD_SAVE_PUBLIC_KEYS | RNP_LOAD_SAVE_SECRET_KEYS, NULL);
+    PL_LS_REQUIRE(result == RNP_SUCCESS, PGP_FORMAT, "it is damaged or is not a version 4 key");
+    return PL_OK;
+}
+
+/* The number that a session key packet has for an algorithm; 0 if it cannot encrypt. */
+static uint8_t encryption_algorithm(const char *name)
+{
+    if (strcmp(name, RNP_ALGNAME_RSA) == 0)
+        return 1;
+    if (strcmp(name, RNP_ALGNAME_ELGAMAL) == 0)
+        return 16;
+    return strcmp(name, RNP_ALGNAME_ECDH) == 0 ? 18 : 0;
+}
+
+static pl_err describe_key(struct pl_pgp_key *out, rnp_key_handle_t key)
+{
+    char *fingerprint PL_CLEANUP(free_text) = NULL, *grip PL_CLEANUP(free_text) = NULL;
+    char *id PL_CLEANUP(free_text) = NULL, *algorithm PL_CLEANUP(free_text) = NULL;
+    uint64_t until = 0;
+    RNP_TRY(rnp_key_get_fprint(key, &fingerprint));
+    RNP_TRY(rnp_key_get_grip(key, &grip));
+    RNP_TRY(rnp_key_get_keyid(key, &id));
+    RNP_TRY(rnp_key_get_alg(key, &algorithm));
+    RNP_TRY(rnp_key_valid_till64(key, &until));
+    RNP_TRY(rnp_key_is_revoked(key, &out->revoked));
+    RNP_TRY(rnp_key_allows_usage(key, "sign", &out->signs));
+    RNP_TRY(rnp_key_allows_usage(key, "encrypt", &out->encrypts));
+    PL_LS_REQUIRE(strlen(fingerprint) + 1 == sizeof(out->fingerprint), PGP_FORMAT,
+                  "it is not a version 4 key");
+    snprintf(out->fingerprint, sizeof(out->fingerprint), "%s", fingerprint);
+    snprintf(out->grip, sizeof(out->grip), "%s", grip);
+    out->id.algorithm = encryption_algorithm(algorithm);
+    out->valid_until_s = until > INT64_MAX ? INT64_MAX : (int64_t)until;
+    return pl_unhex(out->id.id, sizeof(out->id.id), pl_span_str(id));
+}
+
+static pl_err find_primary(rnp_key_handle_t *out, rnp_ffi_t store)
+{
+    rnp_identifier_iterator_t iterator = NULL;
+    const char *fingerprint = NULL;
+    size_t primaries = 0;
+    RNP_TRY(rnp_identifier_iterator_create(store, &iterator, "fingerprint"));
+    while (rnp_identifier_iterator_next(iterator, &fingerprint) == RNP_SUCCESS && fingerprint) {
+        rnp_key_handle_t key PL_CLEANUP(free_key) = NULL;
+        bool primary = false;
+        if (rnp_locate_key(store, "fingerprint", fingerprint, &key) == RNP_SUCCESS && key &&
+            rnp_key_is_primary(key, &primary) == RNP_SUCCESS && primary && primaries++ == 0) {
+            *out = key;
+            key = NULL;
+        }
+    }
+    rnp_identifier_iterator_destroy(iterator);
+    PL_LS_REQUIRE(primaries == 1, PGP_FORMAT, "expected one certificate, found %zu", primaries);
+    return PL_OK;
+}
+
+pl_err pl_pgp_cert_load(struct pl_pgp_cert *cert, struct pl_span bytes)
+{
+    RNP_SCOPE;
+    rnp_key_handle_t primary PL_CLEANUP(free_key) = NULL;
+    char *user_id PL_CLEANUP(free_text) = NULL;
+    size_t subkeys = 0;
+    PL_TRY(pl_rnp_import(&cert->store, bytes));
+    PL_TRY(find_primary(&primary, cert->store));
+    if (rnp_key_get_primary_uid(primary, &user_id) != RNP_SUCCESS)
+        (void)rnp_key_get_uid_at(primary, 0, &user_id);
+    pl_ls_printable(cert->user_id, sizeof(cert->user_id),
+                    pl_span_str(user_id ? user_id : "(no user id)"));
+    PL_TRY(describe_key(&cert->key[0], primary));
+    RNP_TRY(rnp_key_get_subkey_count(primary, &subkeys));
+    PL_LS_REQUIRE(subkeys < PL_PGP_KEYS_MAX, LOCKSMITH_LIMIT, "%s has more than %d subkeys",
+                  cert->user_id, PL_PGP_KEYS_MAX - 1);
+    for (size_t i = 0; i < subkeys; i++) {
+        rnp_key_handle_t subkey PL_CLEANUP(free_key) = NULL;
+        RNP_TRY(rnp_key_get_subkey_at(primary, i, &subkey));
+        PL_TRY(describe_key(&cert->key[1 + i], subkey));
+    }
+    cert->keys = 1 + subkeys;
+    return PL_OK;
+}
+
+void pl_pgp_cert_free(struct pl_pgp_cert *cert)
+{
+    RNP_SCOPE; /* a store closes the stderr that it was created with, unless that is still current
+                */
+    rnp_ffi_destroy(cert->store);
+    cert->store = NULL;
+}
+
+bool pl_pgp_key_valid(const struct pl_pgp_cert *cert, size_t i, int64_t now_s)
+{
+    const struct pl_pgp_key *primary = &cert->key[0], *key = &cert->key[i];
+    return !primary->revoked && !key->revoked && now_s < primary->valid_until_s &&
+           now_s < key->valid_until_s;
+}
