@@ -1,0 +1,90 @@
+/* What the files of pleiad-secret share. A command returns an error with a description
+ * (PL_LS_EXPLAIN), which main.c prints. */
+#ifndef PL_TOOLS_SECRET_INTERNAL_H
+#define PL_TOOLS_SECRET_INTERNAL_H
+
+#include "attest/attest.h"
+#include "integrations/locksmith/locksmith.h"
+#include "tools/secret/secret.h"
+
+#define SECRETS_DIR ".caution/secrets"
+#define V0_BUNDLE   ".caution/secrets/bundle.json"
+#define V1_BUNDLE   ".caution/quorum-bundle.json"
+
+PL_CHECKED pl_err secret_new(struct tool *t);
+PL_CHECKED pl_err secret_add(struct tool *t);
+PL_CHECKED pl_err secret_list(struct tool *t);
+PL_CHECKED pl_err secret_inspect(struct tool *t);
+PL_CHECKED pl_err secret_send(struct tool *t);
+PL_CHECKED pl_err secret_rotate(struct tool *t);
+PL_CHECKED pl_err secret_status(struct tool *t);
+PL_CHECKED pl_err secret_derive(struct tool *t);
+PL_CHECKED pl_err secret_exec(struct tool *t);
+
+/* files.c */
+
+/* An option's value, or `absent`. */
+const char *secret_option(const struct tool *t, const char *name, const char *absent);
+const char *secret_bundle_path(const struct tool *t);
+/* Reads the bundle. The proof of a V1 bundle is verified if the keymaker's profile is available,
+ * and *proven tells whether it was. */
+PL_CHECKED pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct tool *t);
+/* Reads the keyrings that the arguments name and --threshold, and checks that they qualify. */
+PL_CHECKED pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holders,
+                                     const struct tool *t);
+/* FILE_EXISTS if there is anything at this path. */
+PL_CHECKED pl_err secret_require_absent(const char *path);
+/* Creates the folders above `path`, and checks that a file can be created there. */
+PL_CHECKED pl_err secret_prepare_folder(const char *path);
+PL_CHECKED pl_err secret_write(const char *path, struct pl_span bytes, enum pl_file_how how);
+/* Prints and frees a JSON value. */
+PL_CHECKED pl_err secret_print_json(const struct tool *t, json_t *value);
+
+/* inspect.c */
+PL_CHECKED pl_err secret_show_bundle(const struct tool *t, const struct pl_ls_bundle *bundle,
+                                     const char *path, bool proven);
+
+/* verify.c */
+
+/* The expected measurements of an enclave, and the roots and collateral to verify it with. */
+struct secret_trust;
+/* Reads a profile or a PCR file. Free *out after an error too. */
+PL_CHECKED pl_err secret_trust_load(struct secret_trust **out, const struct tool *t,
+                                    const char *path);
+void secret_trust_free(struct secret_trust **trust);
+/* The file of the keymaker's measurements, or NULL if there is none. */
+const char *secret_keymaker_profile(const struct tool *t);
+/* Verifies the proof of a V1 bundle. */
+PL_CHECKED pl_err secret_verify_proof(const struct secret_trust *trust,
+                                      const struct pl_ls_bundle *bundle);
+/* Verifies step 2 of the shard protocol, and stores the enclave's X25519 key in reply->key. */
+PL_CHECKED pl_err secret_verify_session(struct pl_claims *claims, struct pl_ls_reply *reply,
+                                        const struct secret_trust *trust, const char *nonce,
+                                        const struct pl_ls_bundle *bundle);
+
+/* keymaker.c */
+
+/* Requests a bundle, verifies it, and stores its text in a new writer that the caller frees. */
+PL_CHECKED pl_err secret_keymaker_generate(struct pl_wr *out, const struct tool *t, const char *url,
+                                           json_t *request);
+
+/* gnupg.c: the holder's keys stay in gpg-agent or on a card. */
+
+struct gpgme_context;
+struct secret_gnupg {
+    struct gpgme_context *context;
+    const struct pl_ls_bundle *bundle;
+    size_t holder;
+};
+/* Finds the one holder whose secret key GnuPG has, among those that match `wanted` (NULL: all).
+ * *g must be zeroed; close it after an error too. */
+PL_CHECKED pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_bundle *bundle,
+                                    const char *wanted);
+void secret_gnupg_close(struct secret_gnupg *g);
+/* Decrypts and checks the holder's share and the threshold. */
+PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g);
+/* Appends an armored detached signature. */
+PL_CHECKED pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g,
+                                    struct pl_span text);
+
+#endif

@@ -1,0 +1,48 @@
+#include "tools/secret/internal.h"
+
+#include <string.h>
+
+const struct tool_noun tool_nouns[] = {
+    {"secret", "secrets that a quorum of people unlocks in an enclave", tool_secret_commands},
+    {0},
+};
+
+static const struct {
+    const char *verb;
+    pl_err (*run)(struct tool *t);
+} commands[] = {
+    {"new", secret_new},         {"add", secret_add},       {"list", secret_list},
+    {"inspect", secret_inspect}, {"send", secret_send},     {"rotate-holders", secret_rotate},
+    {"status", secret_status},   {"derive", secret_derive}, {"exec", secret_exec},
+};
+
+int tool_secret_run(struct tool *t)
+{
+    size_t i = 0;
+    while (strcmp(commands[i].verb, t->cmd->verb) != 0)
+        PL_ASSERT(++i < sizeof(commands) / sizeof(*commands));
+    if (tool_takes(t, "env-file") && !tool_text(t, "env-file") == !t->n_args)
+        return tool_usage(t, "give either a NAME or --env-file");
+    pl_err e = pl_ls_protect_memory();
+    if (e == PL_OK)
+        e = commands[i].run(t);
+    if (e == PL_OK)
+        return TOOL_DONE;
+    fflush(stdout);
+    fputs("pleiad: ", stderr);
+    tool_put(stderr, pl_ls_message(e));
+    if (t->verbose)
+        fprintf(stderr, " (%s:%d)", e->file, e->line);
+    fputc('\n', stderr);
+    return tool_exit_of(pl_err_code(e));
+}
+
+int main(int argc, char **argv)
+{
+    struct tool t = {0};
+    int code = tool_parse(&t, argc, argv);
+    if (code < 0)
+        code = t.cmd->run(&t);
+    pl_err e = tool_out_end();
+    return e == PL_OK ? code : tool_fail(&t, "standard output", e);
+}
