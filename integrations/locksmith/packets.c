@@ -123,13 +123,30 @@ static pl_err decode_block(struct pl_wr *out, struct pl_span *rest, size_t *line
     return PL_OK;
 }
 
+/* An armor copied from a web page may have no-break spaces. */
+static void put_with_plain_spaces(struct pl_wr *out, struct pl_span in)
+{
+    while (in.n) {
+        if (pl_ls_skip(&in, "\xc2\xa0")) {
+            pl_wr_u8(out, ' ');
+        } else {
+            pl_wr_u8(out, in.p[0]);
+            in = pl_span(in.p + 1, in.n - 1);
+        }
+    }
+}
+
 pl_err pl_pgp_dearmor(struct pl_wr *out, struct pl_span in)
 {
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(in.n + 1);
     *out = pl_wr_heap(in.n + 1);
     if (in.n && (in.p[0] & 0x80) && !pl_utf8_ok(in)) {
         pl_wr_bytes(out, in);
         return pl_wr_end(out);
     }
+    put_with_plain_spaces(&text, in);
+    PL_TRY(pl_wr_end(&text));
+    in = pl_wr_span(&text);
     for (size_t line_number = 0; in.n;) {
         struct pl_span line = pl_ls_trim(pl_ls_line(&in));
         line_number++;

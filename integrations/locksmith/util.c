@@ -113,6 +113,18 @@ static pl_err from_utf16(struct pl_wr *out, struct pl_span in, const char *encod
     return PL_OK;
 }
 
+/* A CR by itself ends a line only in a text that has no LF. */
+static void put_with_line_feeds(struct pl_wr *out, struct pl_span in)
+{
+    bool has_lf = in.n && memchr(in.p, '\n', in.n);
+    for (size_t i = 0; i < in.n; i++) {
+        if (in.p[i] == '\r' && !has_lf)
+            pl_wr_u8(out, '\n');
+        else if (in.p[i] != '\r' || i + 1 == in.n || in.p[i + 1] != '\n')
+            pl_wr_u8(out, in.p[i]);
+    }
+}
+
 pl_err pl_ls_normalize(struct pl_wr *out, struct pl_span in)
 {
     struct pl_wr converted PL_CLEANUP(pl_wr_free) = {0};
@@ -124,9 +136,10 @@ pl_err pl_ls_normalize(struct pl_wr *out, struct pl_span in)
         in = pl_wr_span(&converted);
     }
     *out = pl_wr_heap(in.n + 1);
-    for (size_t i = 0; i < in.n; i++)
-        if (binary || in.p[i] != '\r' || i + 1 == in.n || in.p[i + 1] != '\n')
-            pl_wr_u8(out, in.p[i]);
+    if (binary)
+        pl_wr_bytes(out, in);
+    else
+        put_with_line_feeds(out, in);
     return pl_wr_end(out);
 }
 

@@ -45,7 +45,7 @@ struct pl_span pl_ls_line(struct pl_span *rest);
 bool pl_ls_skip(struct pl_span *text, const char *prefix);
 
 /* Reads a file into a new writer, which the caller frees. A byte order mark is removed, UTF-16 is
- * converted to UTF-8, and CRLF becomes LF. Binary OpenPGP data is left unchanged. */
+ * converted to UTF-8, and line ends become LF. Binary OpenPGP data is left unchanged. */
 PL_CHECKED pl_err pl_ls_read_text(struct pl_wr *out, const char *path, size_t max_bytes);
 /* The same conversion for bytes in memory. */
 PL_CHECKED pl_err pl_ls_normalize(struct pl_wr *out, struct pl_span in);

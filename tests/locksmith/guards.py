@@ -33,6 +33,7 @@ def certificates(alice, bob):
     ok('nothing was generated', not os.path.exists('.caution'))
     text = w.read(both)
     for name, data in (('UTF-16 with CRLF', text.replace('\n', '\r\n').encode('utf-16')),
+                       ('pasted with CR and no-break spaces', text.replace('\n', '\r').replace(' ', '\xa0')),
                        ('binary', b''.join(h.gpg('--export').stdout for h in (alice, bob))),
                        ('indented, without checksums', ''.join(
                            f'  {line} \n' for line in text.splitlines() if not line.startswith('=')))):

@@ -95,7 +95,9 @@ def test():
     refusals(enclave, alice, bob, eve, shares)
     fails('a locked enclave does not rotate',
           enclave.send(alice, 'keyring.asc', '-k', '3', '--out', 'x.json', verb='rotate-holders'), 'unlock it first')
-    succeeds('the first shard', enclave.send(carol), enclave.address, 'pcr0', 'bundle hash', '1 more shard is needed')
+    carol.gpg('--passphrase', '', '--quick-add-key', carol.fingerprint, 'ed25519', 'sign')
+    succeeds('the first shard, though its holder has added a signing key',
+             enclave.send(carol), enclave.address, 'pcr0', 'bundle hash', '1 more shard is needed')
     fails('a repeated shard is named', enclave.send(carol), 'SHARD_REPEATED', 'Carol')
     ok('the one-shot waits for the quorum', waiting.poll() is None)
     answer = enclave.deliver(bob, enclave.shard(bob, 2), options=['--textmode'])

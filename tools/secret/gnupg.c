@@ -162,6 +162,22 @@ pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g)
     return PL_OK;
 }
 
+/* The newest usable signing key that the bundle lists. gpg would prefer a subkey added since, which
+ * the enclave does not know. NULL if there is none. */
+static const char *known_signing_key(gpgme_key_t key, const struct pl_pgp_cert *cert)
+{
+    const char *found = NULL;
+    for (gpgme_subkey_t sub = key->subkeys; sub; sub = sub->next) {
+        if (!sub->can_sign || !sub->secret || sub->expired || sub->revoked || !sub->fpr)
+            continue;
+        for (size_t i = 0; i < cert->keys; i++)
+            if (strcmp(cert->key[i].fingerprint, sub->fpr) == 0 &&
+                pl_pgp_key_valid(cert, i, pl_clock_about(0).latest_s))
+                found = sub->fpr;
+    }
+    return found;
+}
+
 pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span text)
 {
     gpgme_data_t source PL_CLEANUP(free_data) = NULL, sink PL_CLEANUP(free_data) = NULL;
@@ -172,7 +188,15 @@ pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g, struct
     GPG_TRY(gpgme_signers_add(g->context, key));
     gpgme_set_armor(g->context, 1);
     PL_TRY(open_streams(&source, &sink, out, text));
-    PL_TRY(PL_LS_EXPLAIN(status_of(gpgme_op_sign(g->context, source, sink, GPGME_SIG_MODE_DETACH)),
-                         "signing as %s", holder->name));
+    /* GPGME 1.18 cannot select a subkey, but passes this field to gpg, where "!" selects one. */
+    const char *subkey = known_signing_key(key, &holder->cert);
+    char exact[PL_PGP_FINGERPRINT_TEXT + 1], *key_id = key->subkeys->keyid;
+    if (subkey) {
+        snprintf(exact, sizeof(exact), "%s!", subkey);
+        key->subkeys->keyid = exact;
+    }
+    gpgme_error_t error = gpgme_op_sign(g->context, source, sink, GPGME_SIG_MODE_DETACH);
+    key->subkeys->keyid = key_id;
+    PL_TRY(PL_LS_EXPLAIN(status_of(error), "signing as %s", holder->name));
     return pl_wr_end(out);
 }
