@@ -46,6 +46,7 @@ subdir('platform')
 subdir('client')
 subdir('integrations')
 subdir('daemons')
+subdir('integrations/locksmith') # uses daemons/common
 subdir('examples')
 subdir('tools')
 subdir('tests')

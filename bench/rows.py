@@ -8,6 +8,7 @@ import statistics
 import subprocess
 import time
 
+import locksmith as quorum
 from world import Silent, memory_kib, tell
 
 SERVER_CPU, LOAD_CPU = 0, 1
@@ -675,6 +676,13 @@ def log(b):
     return row
 
 
+def locksmith(b):
+    return quorum.measure(b, Row('locksmith', 'From the last shard to decrypted secrets, on simulated Nitro hardware', [
+        'pleiad secret send --yes, while pleiad-locksmith-oneshot waits', 'gpg --decrypt NAME.asc'],
+        'faster than one gpg call for each secret'))
+
+
 ROWS = {f.__name__.upper() if f.__name__[0] == 'p' else f.__name__: f for f in
-        (p1, p2, p3, p5, p6, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19, scale, hostile, strangers, log)}
+        (p1, p2, p3, p5, p6, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19, scale, hostile, strangers, log,
+         locksmith)}
 NOT_QUICK = {'P3', 'hostile', 'strangers', 'log'}

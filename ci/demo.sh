@@ -15,7 +15,9 @@ verdict 'the demo once more, with --keep'
 echo "$said"
 sed -n '/To try next/,$s/^    //p' <<< "$said" | bash -ex 2>&1
 verdict 'what it prints to try next works'
+./demo locksmith
+verdict 'the demo of the locksmith'
 [[ $(git status --porcelain) == "$before" ]]
 verdict 'nothing is left in the tree'
-echo 1..4
+echo 1..5
 exit "$failed"

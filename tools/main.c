@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+/* The name tool_secret belongs to a function of tool.h. */
+#define tool_secret tool_secret_commands
+
 #define NOUN(name, summary)          NOUN_AS(name, #name, summary)
 #define NOUN_AS(name, word, summary) extern const struct tool_cmd tool_##name[];
 #include "tools/nouns.def"

@@ -5,6 +5,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'atte
   'sim.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
 tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/input.c', 'use/keys.c', 'use/session.c')
 subdir('collateral')
+tool_sources += files('secret/commands.c', 'secret/launch.c')
 pleiad = executable('pleiad', tool_sources, collateral_tool_sources, include_directories: root_inc,
   link_with: core_libs + [lib_platform],
   dependencies: crypto_deps + [sim_dep, luks_sim_dep, libfido2, libcurl_headers], install: true)
@@ -15,5 +16,11 @@ endforeach
 foreach page : ['sign', 'verify', 'wrap', 'unwrap', 'mac', 'mac-verify', 'derive']
   install_man(meson.project_source_root() / 'docs/man' / 'pleiad-' + page + '.1')
 endforeach
+# `pleiad secret` executes this program, which must lie beside it.
+pleiad_secret = executable('pleiad-secret', 'args.c', 'help.c', 'output.c', 'prompt.c',
+  'secret/add.c', 'secret/commands.c', 'secret/enclave.c', 'secret/files.c', 'secret/gnupg.c', 'secret/inspect.c',
+  'secret/keymaker.c', 'secret/main.c', 'secret/new.c', 'secret/send.c', 'secret/verify.c',
+  include_directories: root_inc, link_with: core_libs,
+  dependencies: [locksmith_dep, trust_dep, dependency('gpgme'), dependency('libcurl')], install: true)
 # For tests that call commands as functions.
 tool_parts = files('args.c', 'help.c', 'output.c', 'prompt.c', 'share.c')

@@ -32,7 +32,7 @@ SEES = {
     'client': CLIENT | {'platform'},
     'tools': CLIENT | {'client', 'platform', 'integrations', 'vault'},  # vault: to read entries of a log
     'include': set(),
-    'integrations': INTEGRATION,
+    'integrations': INTEGRATION | {'daemons/common'},
     'examples': {'include', 'integrations'},
     'tests': None,  # everything
     'bench': None,
@@ -77,7 +77,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h', 'client/approval.h',
               'core/crypto/hpke.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/policy/params.h',
               'client/ask.h', 'client/text.h', 'client/owner_grant.h', 'client/update.h',
-              'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h'}
+              'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h', 'platform/net/lookup.h'}
 
 
 def public(path):

@@ -9,6 +9,10 @@ fuzz_more = {
   'luks': {'deps': [cryptsetup], 'libs': [lib_luks], 'wraps': ['crypt_set_log_callback', 'crypt_init',
     'crypt_load', 'crypt_free', 'crypt_get_uuid', 'crypt_dump_json', 'crypt_token_status',
     'crypt_token_json_get', 'crypt_token_json_set', 'crypt_set_label', 'crypt_get_label']},
+  'locksmith_bundle': {'deps': [locksmith_dep]},
+  'locksmith_pgp': {'deps': [locksmith_dep]},
+  'locksmith_text': {'deps': [locksmith_dep]},
+  'locksmith_wire': {'deps': [locksmith_dep]},
   'sim': {'libs': [lib_sim, lib_platform]},
   'registry': {'libs': [lib_registryd, lib_daemon, lib_trust], 'deps': registryd_deps},
   'evidence': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
@@ -32,6 +36,7 @@ fuzz_more = {
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
 fuzz_targets = ['eventlog', 'nitro', 'snp', 'tpm',
+  'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'luks', 'note', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
