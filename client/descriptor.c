@@ -40,6 +40,15 @@ static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
 static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
 {
     struct pl_api_key_descriptor m;
+    struct pl_wr canonical = pl_wr_heap(2 * PL_DESCRIPTOR_MAX);
+    /* The signed parts are canonical, so this restores them in a file that was reformatted. */
+    if (pl_jcs(&canonical, in->body) == PL_OK) {
+        pl_wr_free(&d->copy);
+        d->copy = canonical;
+        in->body = pl_wr_span(&d->copy);
+    } else {
+        pl_wr_free(&canonical);
+    }
     PL_TRY(pl_api_read_key_descriptor(&m, in));
     d->type = pl_key_type_of(pl_span_str(m.type));
     PL_REQUIRE(d->type != PL_KEY_NONE && d->type != PL_KEY_RAW_SHARE, DESCRIPTOR_FORM);

@@ -118,7 +118,7 @@ static void key_cells(struct tool_table *tab, const struct pl_key_info *k)
 
 static pl_err print_versions(const struct tool *t, const struct shown *s)
 {
-    static const char *const heads[] = {"VERSION", "CREATED", "STATE"};
+    static const char *const heads[] = {"VERSION", "CREATED AFTER", "STATE"};
     struct tool_table tab = tool_table(3, heads);
     for (size_t i = 0; i < s->typed.versions.n; i++) {
         const struct pl_api_key_version *v = &s->typed.versions.v[i];

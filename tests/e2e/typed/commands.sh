@@ -158,6 +158,8 @@ ok "has one row for each key" test "$(tail -n +2 out | cut -d' ' -f1 | xargs)" =
 ok "with its type and state" prints '^db +raw_share +active .* 4 of 4$'
 cp .pleiad/keys/p256.key copy.key
 ok "a descriptor file names a key too" run 0 pleiad sign --key copy.key small
+python3 -m json.tool copy.key > indented.key
+ok "also when it was reformatted" run 0 pleiad sign --key indented.key small
 sed 's/"name":"p256"/"name":"renamed"/' copy.key > renamed.key
 ok "an edited descriptor is refused" refused 1 'ANCHOR_' sign --key renamed.key small
 cp copy.key .pleiad/keys/swapped.key
