@@ -212,10 +212,47 @@ static pl_err owner_public_key(struct pl_pub *out, struct pl_app *app, const cha
     return pl_priv_public(app->crypto, out, key);
 }
 
+struct profiles {
+    struct pl_wr file[PL_ANCHOR_PROFILES];
+    const char *text[PL_ANCHOR_PROFILES];
+    size_t n;
+};
+
+static void profiles_free(struct profiles *p)
+{
+    for (size_t i = 0; i < p->n; i++)
+        pl_wr_free(&p->file[i]);
+}
+
+static pl_err add_profile(struct profiles *p, struct pl_app *app, const char *folder,
+                          const char *file)
+{
+    PL_REQUIRE(p->n < PL_ANCHOR_PROFILES, ANCHOR_FORM);
+    struct pl_wr *w = &p->file[p->n++];
+    *w = pl_wr_heap(PROFILE_BYTES);
+    PL_TRY(read_text(w, app, folder, file));
+    p->text[p->n - 1] = (const char *)w->p;
+    return PL_OK;
+}
+
+/* vaults.profile, and vaults-TEE.profile for each further TEE that the vaults run on. */
+static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char *folder)
+{
+    PL_TRY(add_profile(out, app, folder, "/vaults.profile"));
+    for (unsigned tee = PL_TEE_NONE + 1; tee < PL_TEE_COUNT; tee++) {
+        char file[64], path[PL_HSM_PATH_SIZE];
+        snprintf(file, sizeof(file), "/vaults-%s.profile", pl_tee_text((enum pl_tee)tee));
+        PL_TRY(pl_hsm_join(path, folder, file));
+        if (pl_file_there(path))
+            PL_TRY(add_profile(out, app, folder, file));
+    }
+    return PL_OK;
+}
+
 pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)
 {
     struct pl_wr instance PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
-    struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+    struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     uint8_t spki[PL_SPKI_MAX], instance_id[PL_INSTANCE_ID_BYTES];
     struct pl_pub owner;
     char *json;
@@ -223,13 +260,12 @@ pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const ch
     PL_TRY(owner_public_key(&owner, app, folder));
     PL_TRY(read_text(&instance, app, folder, "/instance"));
     PL_TRY(pl_unhex(instance_id, sizeof(instance_id), pl_span(instance.p, instance.n - 1)));
-    PL_TRY(read_text(&profile, app, folder, "/vaults.profile"));
-    const char *const profiles[] = {(const char *)profile.p};
+    PL_TRY(read_profiles(&profiles, app, folder));
     const struct pl_anchor_order order = {.owner_spki = spki,
                                           .owner_spki_bytes = pl_pub_to_spki(spki, &owner),
                                           .instance_id = instance_id,
-                                          .vault_profile = profiles,
-                                          .vault_profiles = 1};
+                                          .vault_profile = profiles.text,
+                                          .vault_profiles = profiles.n};
     PL_TRY(pl_anchor_make(&json, app, &order));
     const pl_err e = pl_anchor_read(out, app, json, strlen(json));
     free(json);
