@@ -1,25 +1,13 @@
 #include "tools/client.h"
 #include "platform/platform.h"
-#include "tools/roots.h"
+#include "pleiad/key.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 static pl_err open_app(struct pl_app **out, const struct tool_home *h, struct pl_app_config cfg)
 {
-    char root_path[PATH_MAX], collateral[PATH_MAX];
-    tool_path(root_path, h, "authority/root.pem");
-    const bool dev = tool_exists(root_path);
-    struct tool_roots custom;
-    struct pl_root_file root[TOOL_ROOTS_MAX + 1] = {{root_path, "dev", "sgx", true}};
-    tool_path(collateral, h, "%s", dev ? "authority/collateral" : "collateral");
-    cfg.collateral = dev || tool_exists(collateral) ? collateral : NULL;
-    cfg.root = root;
-    cfg.roots = dev;
-    PL_TRY(tool_roots_of_home(&custom, h));
-    for (const struct tool_root *r = custom.root; r < custom.root + custom.n; r++)
-        root[cfg.roots++] = (struct pl_root_file){r->path, r->label, pl_tee_text(r->tee), false};
-    PL_TRY(pl_app_open(out, &cfg));
+    PL_TRY(pl_hsm_folder_app(out, &cfg, h->dir));
     pl_err e = pl_process_harden(); /* after the TEE measured this process */
     if (e != PL_OK)
         tool_app_close(out);
