@@ -2,7 +2,7 @@
 tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'attest_report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'dev.c', 'dev_builds.c', 'dev_process.c', 'dev_tees.c', 'dev_up.c', 'evidence_files.c', 'document.c', 'fido2.c',
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'log_files.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'roots.c', 'seats.c', 'share.c',
-  'sim.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
+  'sim.c', 'tee.c', 'tpm.c', 'tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
 tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/input.c', 'use/keys.c', 'use/session.c')
 subdir('collateral')
 tool_sources += files('secret/commands.c', 'secret/launch.c')
@@ -10,7 +10,7 @@ pleiad = executable('pleiad', tool_sources, collateral_tool_sources, include_dir
   link_with: core_libs + [lib_platform],
   dependencies: crypto_deps + [sim_dep, luks_sim_dep, libfido2, libcurl_headers], install: true)
 foreach page : ['pleiad', 'pleiad-approval', 'pleiad-attest', 'pleiad-audit', 'pleiad-collateral', 'pleiad-completion', 'pleiad-dev', 'pleiad-grant',
-    'pleiad-identity', 'pleiad-key', 'pleiad-luks', 'pleiad-policy', 'pleiad-profile', 'pleiad-share', 'pleiad-sim', 'pleiad-vault']
+    'pleiad-identity', 'pleiad-key', 'pleiad-luks', 'pleiad-policy', 'pleiad-profile', 'pleiad-share', 'pleiad-sim', 'pleiad-tee', 'pleiad-tpm', 'pleiad-vault']
   install_man(meson.project_source_root() / 'docs/man' / page + '.1')
 endforeach
 foreach page : ['sign', 'verify', 'wrap', 'unwrap', 'mac', 'mac-verify', 'derive']
