@@ -272,10 +272,12 @@ static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
     for (unsigned i = 0; i < c->tcb.advisories; i++)
         pl_jw_text(j, c->tcb.advisory[i]);
     pl_jw_close(j, ']');
-    pl_jw_key(j, "collateral_next_update");
-    pl_jw_time(j, c->collateral.next_update_s);
     pl_jw_key(j, "tcb");
     pl_jw_text(j, pl_tcb_text(c->tcb.status));
+    if (c->tcb.status == PL_TCB_NOT_RATED)
+        return;
+    pl_jw_key(j, "collateral_next_update");
+    pl_jw_time(j, c->collateral.next_update_s);
     pl_jw_key(j, "tcb_platform");
     pl_jw_text(j, pl_tcb_text(c->tcb.platform));
     pl_jw_key(j, "tcb_qe");

@@ -201,6 +201,7 @@ static pl_err verify(struct job *j)
     struct pl_verifier v =
         pl_trust_verifier(j->trust, j->crypto, NULL, (struct pl_interval){r->at_s, r->at_s});
     v.roots = &j->roots.roots;
+    v.grace_s = j->profile.collateral_max_age_s;
     v.pck_chain = pl_wr_span(&j->pck_chain);
     e = r->is_cert ? pl_ratls_verify(&v, &r->claims, &r->cert)
                    : pl_evidence_verify(&v, &r->claims, evidence_of(j), pl_report_data_unchecked());

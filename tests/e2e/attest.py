@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 import urllib.parse
+from datetime import datetime, timedelta
 
 pleiad = os.environ["PLEIAD"]
 shared = os.environ.get("PL_SHARED") or sys.argv[1]
@@ -121,6 +122,19 @@ def draft(name, work):
             values[0] = "ab" * (len(values[0]) // 2)
 
 
+def outage(work):
+    """Expired collateral serves for as long as the profile allows."""
+    folder = f"{vectors}/tdx/phala-v4-b0c06f-uptodate"
+    want = json.load(open(f"{folder}/expected.json"))
+    late = (datetime.fromisoformat(want["valid_to"]) + timedelta(days=5)).strftime("%Y-%m-%dT%H:%M:%SZ")
+    base = {"tee": "tdx", "measurements": {"mrtd": [want["mrtd"]]}, "platforms": "any"}
+    for more, exit_code in (({}, 1), ({"collateral_max_age": "32d"}, 1), ({"collateral_max_age": "40d"}, 0)):
+        with open(f"{work}/profile.json", "w") as f:
+            json.dump({**base, **more}, f)
+        code, got = run("--evidence", folder, "--at", late, "--profile", f"{work}/profile.json")
+        check(code == exit_code, f"five days after expiry with {more}", str(got)[:200])
+
+
 def event_log(work):
     folder = f"{vectors}/tpm/tdx-ccel-gcp-cos113"
     want = json.load(open(f"{folder}/expected.json"))
@@ -175,6 +189,7 @@ with tempfile.TemporaryDirectory() as d:
                    "nitro/prod-dstack-2025", "tpm/gce-cos-85-nonce9009", "tpm/azure-snp-genoa",
                    "tpm/azure-tdx-ak-chain"):
         draft(vector, d)
+    outage(d)
     event_log(d)
     saved_forms(d)
 for f in folders("dcap-synthetic"):

@@ -79,7 +79,8 @@ TEST(on_azure_pcrs_count_only_with_the_paravisor)
     CHECK_OK(match(LIST("measurement", H48("01")) "," LIST("pcr4", H32("04")), ""));
     CHECK_ERR(match(LIST("measurement", H48("01")), ""), POLICY_VALUE);
     CHECK_ERR(match(LIST("pcr4", H32("04")), ""), POLICY_VALUE);
-    strcpy(claims.name, "custom-own"); /* these load, as profiles for SEV-SNP and for a TPM */
+    /* Under a custom root these load, as profiles for SEV-SNP and for a TPM. */
+    snprintf(claims.name, sizeof(claims.name), "custom-own");
     CHECK_ERR(match(LIST("measurement", H48("01")), ""), PROFILE_MEASUREMENT);
     CHECK_ERR(match(LIST("pcr4", H32("04")), ""), PROFILE_MEASUREMENT);
 }

@@ -274,6 +274,14 @@ static bool levels_fit(const struct pl_collateral *c)
     return ok;
 }
 
+/* Version 2 has no id, and exists only for SGX. */
+static pl_err tcb_info_kind(const struct head *h, unsigned seen, bool tdx)
+{
+    PL_REQUIRE(seen & H_VERSION && (h->version == 2 || h->version == 3), TCB_INFO_VERSION);
+    PL_REQUIRE(seen & H_ID ? h->is_wanted : h->version == 2 && !tdx, TCB_INFO_TEE);
+    return PL_OK;
+}
+
 pl_err pl_tcb_info_parse(struct pl_collateral *out, struct pl_span inner)
 {
     struct pl_json j;
@@ -301,8 +309,7 @@ pl_err pl_tcb_info_parse(struct pl_collateral *out, struct pl_span inner)
             tdx_member(&j, key, out);
     }
     PL_REQUIRE(pl_json_end(&j) == PL_OK, TCB_INFO_FORMAT);
-    PL_REQUIRE(seen & H_VERSION && (h.version == 2 || h.version == 3), TCB_INFO_VERSION);
-    PL_REQUIRE(seen & H_ID ? h.is_wanted : h.version == 2 && !tdx, TCB_INFO_TEE);
+    PL_TRY(tcb_info_kind(&h, seen, tdx));
     PL_REQUIRE(typed && type == 0, TCB_INFO_TYPE);
     unsigned need = H_ISSUED | H_NEXT | H_EVAL;
     PL_REQUIRE((seen & need) == need && fmspc && pce && levels_fit(out), TCB_INFO_FORMAT);
