@@ -15,7 +15,7 @@ enum { BACKLOG = 128, START_PATIENCE_MS = 10000, RETRY_MS = 20, READ_BYTES = 16 
 static pl_err parse_vsock(struct pl_ls_address *out, struct pl_span text)
 {
     const uint8_t *colon = memchr(text.p, ':', text.n);
-    uint64_t cid = VMADDR_CID_ANY, port = 0;
+    uint64_t cid = (uint32_t)VMADDR_CID_ANY, port = 0;
     PL_LS_REQUIRE(colon, NET_ADDRESS, "write vsock:CID:PORT");
     struct pl_span cid_text = pl_span(text.p, (size_t)(colon - text.p));
     PL_LS_REQUIRE((pl_span_is(cid_text, "any") || pl_undecimal(&cid, cid_text) == PL_OK) &&
