@@ -7,7 +7,9 @@ client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/c
   'hsm/create.c', 'hsm/engine.c', 'hsm/folder.c', 'hsm/format.c', 'hsm/hsm.c', 'hsm/key.c',
   'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
   'hsm/ssh.c', 'hsm/wire.c')
-lib_client = static_library('pl_client', client_sources, include_directories: root_inc)
+subdir('import')
+lib_client = static_library('pl_client', client_sources, include_directories: root_inc,
+  dependencies: pkcs11_header)
 client_libs = [lib_client, lib_trust, lib_policy, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
   lib_crypto, lib_base]
 client_deps = crypto_deps + [net_dep, platform_dep, threads]

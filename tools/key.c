@@ -3,6 +3,7 @@
 #include "client/owner_grant.h"
 #include "client/update.h"
 #include "platform/platform.h"
+#include "tools/import/import.h"
 #include "tools/seats.h"
 #include "tools/registry.h"
 #include "tools/use/use.h"
@@ -436,6 +437,26 @@ const struct tool_cmd tool_key[] = {
      .opts = tool_key_create_opts,
      .example = "pleiad key create --type ed25519 --name release",
      .run = tool_key_create},
+    {.verb = "import",
+     .summary = "bring an existing key into a vault",
+     .args = "[FILE]",
+     .max_args = 1,
+     .opts = tool_key_import_opts,
+     .example = "pleiad key import --type ed25519 --name deploy key.pem",
+     .run = tool_key_import},
+    {.verb = "attest",
+     .summary = "write the vault's proof of a key's origin, flags and policy",
+     .args = "",
+     .opts = tool_key_attest_opts,
+     .example = "pleiad key attest --key release --out release.attestation",
+     .run = tool_key_attest},
+    {.verb = "verify-attestation",
+     .summary = "verify such a proof without a network",
+     .args = "[FILE]",
+     .max_args = 1,
+     .opts = tool_key_verify_attestation_opts,
+     .example = "pleiad key verify-attestation --require-generated release.attestation",
+     .run = tool_key_verify_attestation},
     {.verb = "public",
      .summary = "print the public key",
      .args = "",

@@ -6,6 +6,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'atte
 tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/input.c', 'use/keys.c', 'use/session.c')
 subdir('collateral')
 tool_sources += files('secret/commands.c', 'secret/launch.c')
+tool_sources += files('import/attestation.c', 'import/commands.c', 'import/input.c', 'import/offline.c')
 pleiad = executable('pleiad', tool_sources, collateral_tool_sources, include_directories: root_inc,
   link_with: core_libs + [lib_platform],
   dependencies: crypto_deps + [sim_dep, luks_sim_dep, libfido2, libcurl_headers], install: true)
@@ -13,7 +14,7 @@ foreach page : ['pleiad', 'pleiad-approval', 'pleiad-attest', 'pleiad-audit', 'p
     'pleiad-identity', 'pleiad-key', 'pleiad-luks', 'pleiad-policy', 'pleiad-profile', 'pleiad-share', 'pleiad-sim', 'pleiad-tee', 'pleiad-tpm', 'pleiad-vault']
   install_man(meson.project_source_root() / 'docs/man' / page + '.1')
 endforeach
-foreach page : ['sign', 'verify', 'wrap', 'unwrap', 'mac', 'mac-verify', 'derive']
+foreach page : ['sign', 'verify', 'wrap', 'unwrap', 'mac', 'mac-verify', 'derive', 'import', 'key-attest']
   install_man(meson.project_source_root() / 'docs/man' / 'pleiad-' + page + '.1')
 endforeach
 # `pleiad secret` executes this program, which must lie beside it.

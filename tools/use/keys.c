@@ -8,10 +8,6 @@
 
 static int check_create(const struct tool *t, bool is_blob)
 {
-    if (tool_text(t, "policy") && tool_text(t, "grant"))
-        return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
-    if (tool_text(t, "set") && !tool_text(t, "policy"))
-        return tool_usage(t, "--set goes with --policy");
     if (is_blob != (tool_text(t, "kek") != NULL))
         return tool_usage(t, "--kek goes with --type wrapped_blob, and that type needs it");
     if (!is_blob && (t->n_args || tool_text(t, "context")))
@@ -19,10 +15,21 @@ static int check_create(const struct tool *t, bool is_blob)
     return -1;
 }
 
-static int read_policy_or_grant(struct tool *t, struct pl_wr *text, struct pl_hsm_key_spec *spec)
+int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
 {
-    const char *policy = tool_text(t, "policy"), *grant = tool_text(t, "grant");
+    const char *policy = tool_text(t, "policy"), *grant = tool_use_option(t, "grant");
     char first_profile[TOOL_PROFILE_NAME];
+    *spec =
+        PL_HSM_KEY_SPEC(.name = tool_text(t, "name"), .type = tool_text(t, "type"),
+                        .owner_name = tool_text(t, "owner"),
+                        .descriptor = tool_use_option(t, "descriptor"),
+                        .vault = tool_text(t, "vault"), .exportable = tool_flag(t, "exportable"),
+                        .fault_check = tool_flag(t, "fault-check"),
+                        .auto_migrate = tool_flag(t, "auto-migrate"));
+    if (policy && grant)
+        return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
+    if (tool_text(t, "set") && !policy)
+        return tool_usage(t, "--set goes with --policy");
     if (!policy && !grant)
         return -1;
     const pl_err e = grant ? tool_read(text, grant, TOOL_FILE_MAX) : PL_OK;
@@ -51,18 +58,12 @@ int tool_key_create(struct tool *t)
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_hsm_key *key;
-    struct pl_hsm_key_spec spec =
-        PL_HSM_KEY_SPEC(.name = tool_text(t, "name"), .type = tool_text(t, "type"),
-                        .owner_name = tool_text(t, "owner"),
-                        .descriptor = tool_text(t, "descriptor"), .vault = tool_text(t, "vault"),
-                        .exportable = tool_flag(t, "exportable"),
-                        .fault_check = tool_flag(t, "fault-check"),
-                        .auto_migrate = tool_flag(t, "auto-migrate"));
-    int code = check_create(t, strcmp(spec.type, "wrapped_blob") == 0);
+    struct pl_hsm_key_spec spec;
+    int code = check_create(t, strcmp(tool_text(t, "type"), "wrapped_blob") == 0);
     if (code < 0)
         code = begin_create(t, &u); /* first: a TEE measures the process before it reads files */
     if (code < 0)
-        code = read_policy_or_grant(t, &text, &spec);
+        code = tool_key_spec(t, &spec, &text);
     if (code >= 0)
         return code;
     const pl_err e = u.key ? pl_hsm_key_keep(&key, u.key, &u.call, &spec)
@@ -139,31 +140,9 @@ const struct tool_opt tool_key_create_opts[] = {
      .choices = "ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed,wrapped_blob",
      .help = "the type of the key",
      .required = true},
-    {.name = "name",
-     .arg = TOOL_TEXT,
-     .meta = "NAME",
-     .help = "its name: letters, digits, dots, hyphens and underscores",
-     .required = true},
-    {.name = "policy",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "its policy (default: the owner may do everything, and nobody else anything)"},
-    TOOL_SET_OPT,
-    TOOL_OWNER_NAME_OPT,
-    TOOL_MIGRATE_OPT,
+    TOOL_KEY_SPEC_OPTS,
     TOOL_GRANT_OPT(false),
-    {.name = "exportable", .arg = TOOL_FLAG, .help = "allow `key export`; this is permanent"},
-    {.name = "fault-check",
-     .arg = TOOL_FLAG,
-     .help = "have the vault verify each signature before it returns it"},
-    {.name = "vault",
-     .arg = TOOL_TEXT,
-     .meta = "ID",
-     .help = "the first hex digits of the vault that is to hold it (default: any)"},
-    {.name = "descriptor",
-     .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"},
+    TOOL_NEW_DESCRIPTOR_OPT,
     {.name = "kek",
      .arg = TOOL_TEXT,
      .meta = "KEY",

@@ -50,6 +50,9 @@ enum pl_hsm_op tool_use_op(const struct tool *t, const char *word);
 /* Writes the approval file for that operation. `requester` may be NULL. */
 int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester);
 
+/* Describes a new key from --type and TOOL_KEY_SPEC_OPTS. `text` holds its policy or grant. */
+int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text);
+
 /* Verbs of `pleiad key`. */
 int tool_key_create(struct tool *t);
 int tool_key_public_half(struct tool *t);
@@ -66,6 +69,20 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
     TOOL_OWN_ANCHOR_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, \
     TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT
 #define TOOL_USE_OPTS TOOL_APPROVAL_OPT, TOOL_CALLER_OPTS
+#define TOOL_KEY_SPEC_OPTS \
+    {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .required = true, \
+     .help = "its name: letters, digits, dots, hyphens and underscores"}, \
+    {.name = "policy", .arg = TOOL_FILE, .meta = "FILE", \
+     .help = "its policy (default: the owner may do everything, and nobody else anything)"}, \
+    TOOL_SET_OPT, TOOL_OWNER_NAME_OPT, TOOL_MIGRATE_OPT, \
+    {.name = "exportable", .arg = TOOL_FLAG, .help = "allow `key export`; this is permanent"}, \
+    {.name = "fault-check", .arg = TOOL_FLAG, \
+     .help = "have the vault verify each signature before it returns it"}, \
+    {.name = "vault", .arg = TOOL_TEXT, .meta = "ID", \
+     .help = "the first hex digits of the vault that is to hold it (default: any)"}
+#define TOOL_NEW_DESCRIPTOR_OPT \
+    {.name = "descriptor", .arg = TOOL_FILE, .meta = "FILE", \
+     .help = "write the descriptor to this new file instead of DIR/keys/NAME.key"}
 #define TOOL_KEY_VERSION_OPT \
     {.name = "key-version", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 1024, \
      .help = "use only this version of the key"}

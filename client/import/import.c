@@ -1,0 +1,337 @@
+/* Importing a key, in one step or through files that are carried to another machine.
+ *
+ * The owner signs all terms of an offer, because a key that was sealed under a policy or flags of
+ * somebody else's choosing would be theirs to export. HPKE's associated data then holds the vault
+ * to the same terms. */
+#include "client/hsm/create.h"
+#include "client/import/offline.h"
+#include "crypto/hpke.h"
+#include "policy/params.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SEALED_BYTES = 1024, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
+static const char consent_typ[] = "pleiad-import-consent-1";
+
+static void free_places(struct pl_place **p) { free(*p); }
+
+/* ---- Sealing --------------------------------------------------------------------------------- */
+
+static pl_err read_import_key(struct pl_api_import_key *out, struct pl_crypto *c,
+                              struct pl_span carrier, const struct pl_pub *attestation_key,
+                              const uint8_t vault_id[static 32])
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_span text;
+    struct pl_pub signer;
+    PL_TRY(pl_signed_read(c, &text, &signer, "pleiad-import-key-1", carrier));
+    PL_TRY(pl_parse(&parsed, PL_API_import_key, out, text));
+    PL_REQUIRE(pl_same_key(&signer, attestation_key), VAULT_OTHER);
+    PL_REQUIRE(memcmp(out->vault_id, vault_id, 32) == 0, VAULT_OTHER);
+    return PL_OK;
+}
+
+/* Appends the sealed_key for this request, whose policy is canonical. */
+static pl_err seal(struct pl_wr *out, struct pl_crypto *c, const struct pl_api_import_key *to,
+                   const struct pl_api_create *request, const struct pl_import_key *key)
+{
+    uint8_t ciphertext[PL_KEY_SECRET_MAX + PL_HPKE_OVERHEAD], seed[PL_HPKE_SEED_BYTES], policy[32];
+    struct pl_api_sealed_key m = {.ciphertext = pl_span(ciphertext, key->n + PL_HPKE_OVERHEAD),
+                                  .not_after = to->not_after};
+    struct pl_import_binding bound;
+    PL_TRY(pl_entropy(m.import_id, sizeof(m.import_id)));
+    PL_TRY(pl_sha256_one(c, policy, request->policy));
+    pl_import_bind(&bound, to->vault_id, &m, request, policy);
+    const struct pl_hpke_binding binding = {PL_ARR(bound.info), pl_span(bound.aad, bound.aad_n)};
+    pl_err e = pl_entropy(seed, sizeof(seed));
+    if (e == PL_OK)
+        e = pl_hpke_seal(c, ciphertext, to->public_key, seed, &binding, pl_span(key->raw, key->n));
+    pl_wipe(seed, sizeof(seed));
+    PL_TRY(e);
+    return pl_api_write_sealed_key(out, &m);
+}
+
+static pl_err require_type(const struct pl_import_key *key, const char *type)
+{
+    const char *has = pl_key_type_word(key->type);
+    if (type && strcmp(has, type) == 0)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_TYPE), "it is %s, not %s", has, type ? type : "NULL");
+}
+
+/* ---- With the vault -------------------------------------------------------------------------- */
+
+/* A vault's offer, and the new key's place at that vault. */
+struct target {
+    struct pl_hsm_key_spec spec;
+    struct pl_placement placement;
+    struct pl_hsm_result *offer;
+    struct pl_api_import_key key;
+};
+
+static void free_target(struct target *t)
+{
+    pl_placement_free(&t->placement);
+    pl_hsm_result_free(t->offer);
+}
+
+/* The attested channel vouches for the attestation key, and that for the import key. */
+static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_place *place)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    const struct pl_replica vault = {.place = *place};
+    struct pl_exchange x = {
+        .replica = &vault, .replicas = 1, .method = "GET", .path = "/v1/import-key"};
+    struct pl_api_import_offer m;
+    PL_TRY(pl_hsm_exchange(hsm, &x, &r));
+    PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_span(r->bytes, r->n)));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    PL_TRY(pl_hsm_unlock(
+        hsm, read_import_key(&t->key, app->crypto, m.import_key, &x.signer, place->vault_id)));
+    t->offer = r;
+    r = NULL;
+    return PL_OK;
+}
+
+static pl_err find_target(struct target *t, struct pl_hsm *hsm)
+{
+    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    size_t n;
+    PL_REQUIRE(place, NO_MEMORY);
+    if (pl_key_type_of(pl_span_str(t->spec.type)) == PL_KEY_WRAPPED_BLOB)
+        return pl_hsm_explain(PL_FAIL(KEY_TYPE), "wrapped_blob cannot be imported");
+    PL_TRY(pl_hsm_candidates(place, &n, hsm, &t->spec));
+    pl_err e = PL_FAIL(BUG);
+    for (size_t i = 0; i < n; i++) {
+        pl_hsm_enter();
+        e = fetch_offer(t, hsm, &place[i]);
+        if (e == PL_OK)
+            return pl_hsm_place(&t->placement, hsm, &t->spec, &place[i]);
+    }
+    return e;
+}
+
+pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec, const struct pl_import_key *key)
+{
+    struct target t PL_CLEANUP(free_target) = {0};
+    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_BYTES);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
+    PL_TRY(require_type(key, t.spec.type));
+    PL_TRY(find_target(&t, hsm));
+    struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
+    struct pl_app *app = pl_hsm_lock(hsm);
+    PL_TRY(pl_hsm_unlock(hsm, seal(&sealed, app->crypto, &t.key, &request, key)));
+    request.has_import = true;
+    request.import = pl_wr_span(&sealed);
+    return pl_hsm_create_at(out, hsm, &t.spec, &t.placement, &request);
+}
+
+/* ---- The file -------------------------------------------------------------------------------- */
+
+static pl_err deliver_file(struct pl_hsm_result **out, const struct pl_api_import_file *m)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
+    PL_TRY(pl_api_write_import_file(&text, m));
+    return pl_result_of(out, &text, 0);
+}
+
+static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app, const struct target *t)
+{
+    struct pl_wr offer PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
+    struct pl_wr terms PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
+    struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
+    struct pl_api_import_consent consent;
+    PL_TRY(pl_jcs(&offer, pl_span(t->offer->bytes, t->offer->n)));
+    const struct pl_api_import_terms m = {.exportable = t->spec.exportable,
+                                          .fault_check = t->spec.fault_check,
+                                          .name = t->spec.name,
+                                          .offer = pl_wr_span(&offer),
+                                          .policy = pl_wr_span(&t->placement.policy),
+                                          .type = t->spec.type};
+    PL_TRY(pl_api_write_import_terms(&terms, &m));
+    memcpy(consent.key_id, t->placement.key_id, sizeof(consent.key_id));
+    PL_TRY(pl_sha256_one(app->crypto, consent.terms_sha256, pl_wr_span(&terms)));
+    PL_TRY(pl_api_write_import_consent(&statement, &consent));
+    PL_TRY(pl_signed_make(app->crypto, &carrier, app->owner, consent_typ, pl_wr_span(&statement)));
+    return deliver_file(out, &(struct pl_api_import_file){.consent = pl_wr_span(&carrier),
+                                                          .terms = pl_wr_span(&terms)});
+}
+
+pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                             const struct pl_hsm_key_spec *spec)
+{
+    struct target t PL_CLEANUP(free_target) = {0};
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
+    if (t.spec.grant.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner prepares an offline import");
+    PL_TRY(find_target(&t, hsm));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    return pl_hsm_unlock(hsm, write_offer(out, app, &t));
+}
+
+/* An import file that the anchor's owner signed. */
+struct import {
+    struct pl_document document;
+    struct pl_parsed terms_memory, offer_memory;
+    struct pl_api_import_file file;
+    struct pl_api_import_consent consent;
+    struct pl_api_import_terms terms;
+    struct pl_api_import_offer offer;
+    struct pl_api_import_key key;
+    struct pl_offline_vault vault;
+};
+
+static void free_import(struct import *m)
+{
+    pl_parsed_free(&m->offer_memory);
+    pl_parsed_free(&m->terms_memory);
+    pl_document_free(&m->document);
+}
+
+static pl_err verify_consent(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_span text;
+    struct pl_pub signer;
+    uint8_t digest[32];
+    if (pl_signed_read(c, &text, &signer, consent_typ, m->file.consent) != PL_OK)
+        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "its signature does not verify");
+    if (!pl_same_key(&signer, &anchor->owner))
+        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "another key signed it");
+    PL_TRY(pl_parse(&parsed, PL_API_import_consent, &m->consent, text));
+    PL_TRY(pl_sha256_one(c, digest, m->file.terms));
+    if (memcmp(digest, m->consent.terms_sha256, sizeof(digest)) != 0)
+        return pl_hsm_explain(PL_FAIL(IMPORT_ALTERED), "its terms are not those that were signed");
+    return PL_OK;
+}
+
+static pl_err read_import(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor,
+                          struct pl_bytes file)
+{
+    PL_TRY(
+        pl_document_read(&m->document, PL_API_import_file, &m->file, file, PL_FAIL(IMPORT_FILE)));
+    PL_TRY(verify_consent(m, c, anchor));
+    PL_TRY(pl_parse(&m->terms_memory, PL_API_import_terms, &m->terms, m->file.terms));
+    PL_TRY(pl_parse(&m->offer_memory, PL_API_import_offer, &m->offer, m->terms.offer));
+    return pl_anchor_key(c, anchor, m->terms.name, m->consent.key_id);
+}
+
+/* ---- Without a network ----------------------------------------------------------------------- */
+
+static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl_anchor *anchor,
+                           struct pl_bytes file)
+{
+    const struct pl_session_profiles profiles = {anchor->profile, anchor->profiles};
+    const struct pl_vault_self *self = &m->vault.self;
+    char expiry[PL_TIME_LEN + 1];
+    PL_TRY(read_import(m, app->crypto, anchor, file));
+    PL_TRY(pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0));
+    PL_TRY(read_import_key(&m->key, app->crypto, m->offer.import_key,
+                           &self->use[PL_USE_ATTESTATION], self->vault_id));
+    if (pl_time_before(pl_app_now(), m->key.not_after) == PL_TRUE)
+        return PL_OK;
+    pl_time_format(expiry, m->key.not_after);
+    return pl_hsm_explain(PL_FAIL(IMPORT_EXPIRED), "it was valid until %s", expiry);
+}
+
+pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
+                        const struct pl_anchor *anchor, struct pl_bytes offer)
+{
+    struct import m PL_CLEANUP(free_import) = {0};
+    struct pl_wr report PL_CLEANUP(pl_wr_free) = pl_wr_heap(REPORT_MAX);
+    struct pl_jw j = pl_jw(&report);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(verify_offer(&m, app, anchor, offer));
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "name");
+    pl_jw_text(&j, m.terms.name);
+    pl_jw_key(&j, "type");
+    pl_jw_text(&j, m.terms.type);
+    pl_jw_key(&j, "exportable");
+    pl_jw_bool(&j, m.terms.exportable);
+    pl_jw_key(&j, "owner_sha256");
+    pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
+    pl_jw_key(&j, "not_after");
+    pl_jw_time(&j, m.key.not_after);
+    pl_jw_key(&j, "sealed");
+    pl_jw_bool(&j, m.file.has_sealed);
+    pl_report_offline_vault(&j, &m.vault);
+    PL_TRY(pl_report_policy(&j, app->crypto, m.terms.policy));
+    pl_jw_close(&j, '}');
+    return pl_result_of(out, &report, 0);
+}
+
+pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
+                      const struct pl_anchor *anchor, struct pl_bytes offer,
+                      const struct pl_import_key *key)
+{
+    struct import m PL_CLEANUP(free_import) = {0};
+    struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(SEALED_BYTES);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(verify_offer(&m, app, anchor, offer));
+    if (m.file.has_sealed)
+        return pl_hsm_explain(PL_FAIL(IMPORT_FILE), "it holds a sealed key already");
+    PL_TRY(require_type(key, m.terms.type));
+    struct pl_api_create request = {.has_commitment = true,
+                                    .has_exportable = m.terms.exportable,
+                                    .exportable = m.terms.exportable,
+                                    .has_fault_check = m.terms.fault_check,
+                                    .fault_check = m.terms.fault_check,
+                                    .policy = m.terms.policy,
+                                    .type = m.terms.type};
+    PL_TRY(pl_name_commitment(app->crypto, request.commitment, m.consent.key_id));
+    PL_TRY(seal(&sealed, app->crypto, &m.key, &request, key));
+    m.file.has_sealed = true;
+    m.file.sealed = pl_wr_span(&sealed);
+    return deliver_file(out, &m.file);
+}
+
+/* ---- Loading --------------------------------------------------------------------------------- */
+
+/* The owner's signature covers the import key, and the channel attests the vault again. */
+static pl_err read_sealed(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor,
+                          struct pl_bytes file)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    PL_TRY(read_import(m, c, anchor, file));
+    if (!m->file.has_sealed)
+        return pl_hsm_explain(PL_FAIL(IMPORT_FILE), "it is an offer, which holds no key yet");
+    return pl_parse(&parsed, PL_API_import_key, &m->key,
+                    pl_json_member(m->offer.import_key, "statement"));
+}
+
+pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_bytes sealed,
+                          const char *descriptor)
+{
+    struct import m PL_CLEANUP(free_import) = {0};
+    struct pl_placement placement PL_CLEANUP(pl_placement_free) = {0};
+    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    char vault[2 * PL_ID_BYTES + 1];
+    size_t n;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(place, NO_MEMORY);
+    struct pl_app *app = pl_hsm_lock(hsm);
+    PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app->crypto, hsm->anchor, sealed)));
+    pl_hex(vault, PL_ARR(m.key.vault_id));
+    const struct pl_hsm_key_spec spec =
+        PL_HSM_KEY_SPEC(.name = m.terms.name, .type = m.terms.type, .descriptor = descriptor,
+                        .vault = vault, .exportable = m.terms.exportable,
+                        .fault_check = m.terms.fault_check);
+    PL_TRY(pl_hsm_candidates(place, &n, hsm, &spec));
+    PL_TRY(pl_hsm_place_exactly(&placement, hsm, spec.name, place, m.terms.policy));
+    struct pl_api_create request = pl_placement_request(&placement, &spec);
+    request.has_import = true;
+    request.import = m.file.sealed;
+    return pl_hsm_create_at(out, hsm, &spec, &placement, &request);
+}

@@ -1,0 +1,182 @@
+/* Reading a key file: which form it has, and whether its key fits the type. */
+#include "client/import/material.h"
+
+#include <string.h>
+
+enum { SEED_MIN = 16, SEED_MAX = 64, DER_SEQUENCE = 0x30, AMBIGUOUS_BYTES = 16 };
+
+pl_err pl_material_new(struct pl_import_key **out, const char *type)
+{
+    const enum pl_key_type t = pl_key_type_of(pl_span_str(type));
+    struct pl_locked locked;
+    PL_REQUIRE(t != PL_KEY_NONE && t != PL_KEY_RAW_SHARE && t != PL_KEY_WRAPPED_BLOB, KEY_TYPE);
+    PL_TRY(pl_locked_map(&locked, sizeof(**out)));
+    *out = (struct pl_import_key *)(void *)locked.base;
+    **out = (struct pl_import_key){.locked = locked, .type = t, .source = ""};
+    return PL_OK;
+}
+
+void pl_import_key_free(struct pl_import_key *key)
+{
+    if (!key)
+        return;
+    struct pl_locked locked = key->locked;
+    pl_locked_unmap(&locked);
+}
+
+void pl_material_cleanup(struct pl_import_key **key) { pl_import_key_free(*key); }
+
+const char *pl_import_key_source(const struct pl_import_key *key) { return key->source; }
+
+static bool size_fits(enum pl_key_type type, size_t n)
+{
+    if (type == PL_KEY_HMAC_SHA256)
+        return n >= 1 && n <= PL_KEY_SECRET_MAX;
+    if (type == PL_KEY_BIP32_SEED)
+        return (n >= SEED_MIN && n <= SEED_MAX) || n == PL_XPRV_BYTES;
+    return n == PL_SCALAR_BYTES;
+}
+
+pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw, const char *source)
+{
+    if (!size_fits(key->type, raw.n))
+        return pl_hsm_explain(PL_FAIL(KEY_SIZE), "read as %s, it has %zu bytes", source, raw.n);
+    memcpy(key->raw, raw.p, raw.n);
+    key->n = raw.n;
+    key->source = source;
+    return PL_OK;
+}
+
+pl_err pl_material_expect(const struct pl_import_key *key, const char *found)
+{
+    const char *wanted = pl_key_type_word(key->type);
+    if (strcmp(found, wanted) == 0)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_TYPE), "it is %s, not %s", found, wanted);
+}
+
+/* ---- Detecting the form ---------------------------------------------------------------------- */
+
+static pl_err unreadable(const char *why)
+{
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "%s", why);
+}
+
+static bool is_text(struct pl_span s)
+{
+    for (size_t i = 0; i < s.n; i++)
+        if (s.p[i] < ' ' && s.p[i] != '\t' && s.p[i] != '\r' && s.p[i] != '\n')
+            return false;
+    return pl_utf8_ok(s);
+}
+
+static bool starts_with(struct pl_span text, const char *word)
+{
+    return text.n >= strlen(word) && memcmp(text.p, word, strlen(word)) == 0;
+}
+
+static pl_err read_encoded(struct pl_import_key *key, struct pl_span text, bool hex)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (!(hex ? pl_decode_hex(&raw, text) : pl_decode_base64(&raw, text)))
+        return unreadable(hex ? "it is not an even number of hex digits" : "it is not base64");
+    return pl_material_store(key, pl_wr_span(&raw), hex ? "hex" : "base64");
+}
+
+/* Shared secrets such as those of webhooks are text, and often consist of hex digits. */
+static pl_err read_hmac_text(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    PL_REQUIRE(!pl_decode_hex(&raw, text) || raw.n < AMBIGUOUS_BYTES, IMPORT_AMBIGUOUS);
+    while (text.n && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
+        text.n--;
+    return pl_material_store(key, text, "text, without a line ending");
+}
+
+static pl_err read_seed_text(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (starts_with(text, "xprv")) {
+        if (!pl_decode_extended_key_vartime(&raw, text))
+            return unreadable("the xprv has a wrong length, character or checksum");
+        return pl_material_store(key, pl_wr_span(&raw), "an xprv");
+    }
+    if (pl_decode_hex(&raw, text))
+        return pl_material_store(key, pl_wr_span(&raw), "hex");
+    return unreadable("a bip32_seed is a mainnet xprv, or a seed in hex or raw bytes; "
+                      "convert a mnemonic to its seed first");
+}
+
+static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr hex PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    struct pl_wr base64 PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (pl_decode_hex(&hex, text))
+        return pl_material_store(key, pl_wr_span(&hex), "hex");
+    if (pl_decode_base64(&base64, text) && base64.n == PL_SCALAR_BYTES)
+        return pl_material_store(key, pl_wr_span(&base64), "base64");
+    if (starts_with(text, "ssh-") || starts_with(text, "ecdsa-sha2-"))
+        return unreadable("it is an OpenSSH public key; give the file without .pub");
+    return unreadable("it is text, but neither PEM nor 32 bytes in hex or base64");
+}
+
+static pl_err read_binary(struct pl_import_key *key, struct pl_span file, struct pl_span passphrase)
+{
+    if (file.p[0] == DER_SEQUENCE && file.n > PL_SCALAR_BYTES) {
+        const pl_err e = pl_pkix_read(key, file, passphrase);
+        if (pl_err_code(e) != PL_E_IMPORT_KEY_FILE)
+            return e;
+        pl_hsm_enter();
+    }
+    return pl_material_store(key, file, "raw bytes");
+}
+
+static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
+                     struct pl_span passphrase)
+{
+    const struct pl_span openssh = pl_text_from(text, PL_OPENSSH_BEGIN);
+    if (openssh.n)
+        return pl_openssh_read(key, openssh);
+    if (pl_text_from(text, "-----BEGIN ").n)
+        return pl_pkix_read(key, text, passphrase);
+    if (!is_text(text))
+        return read_binary(key, file, passphrase);
+    if (key->type == PL_KEY_HMAC_SHA256)
+        return read_hmac_text(key, text);
+    if (key->type == PL_KEY_BIP32_SEED)
+        return read_seed_text(key, pl_trimmed(text));
+    if (file.n == PL_SCALAR_BYTES && pl_trimmed(text).n == file.n)
+        return pl_material_store(key, file, "raw bytes");
+    return read_fixed_text(key, pl_trimmed(text));
+}
+
+static pl_err read_file(struct pl_import_key *key, struct pl_span file,
+                        const struct pl_import_options *o)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (file.n == 0 || file.n > PL_IMPORT_KEY_FILE_MAX)
+        return unreadable(file.n ? "it is larger than 64 KiB" : "it is empty");
+    if (o->format == PL_IMPORT_RAW)
+        return pl_material_store(key, file, "raw bytes");
+    pl_plain_text(&text, file);
+    PL_TRY(pl_wr_end(&text));
+    if (o->format == PL_IMPORT_DETECT)
+        return detect(key, file, pl_wr_span(&text), pl_span_of(o->passphrase));
+    PL_REQUIRE(o->format == PL_IMPORT_HEX || o->format == PL_IMPORT_BASE64, CALL_ARGUMENT);
+    return read_encoded(key, pl_wr_span(&text), o->format == PL_IMPORT_HEX);
+}
+
+pl_err pl_import_key_read(struct pl_import_key **out, const char *type, struct pl_bytes file,
+                          const struct pl_import_options *options)
+{
+    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_import_options o;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    PL_TRY(pl_material_new(&key, type));
+    PL_TRY(read_file(key, pl_span_of(file), &o));
+    *out = key;
+    key = NULL;
+    return PL_OK;
+}

@@ -1,0 +1,56 @@
+/* Key material on its way to a vault, and the readers that produce it. */
+#ifndef PL_CLIENT_IMPORT_MATERIAL_H
+#define PL_CLIENT_IMPORT_MATERIAL_H
+
+#include "client/hsm/hsm.h"
+#include "key/type.h"
+#include "pleiad/import.h"
+
+enum { PL_SCALAR_BYTES = 32, PL_XPRV_BYTES = 78 };
+
+/* Lies in the locked memory that it describes. */
+struct pl_import_key {
+    struct pl_locked locked;
+    enum pl_key_type type;
+    const char *source;
+    size_t n;
+    uint8_t raw[PL_KEY_SECRET_MAX]; /* as pl_type_import() takes it */
+};
+
+/* ---- material.c ------------------------------------------------------------------------------ */
+
+/* An empty key of a type that can be imported. */
+PL_CHECKED pl_err pl_material_new(struct pl_import_key **out, const char *type);
+void pl_material_cleanup(struct pl_import_key **key); /* for PL_CLEANUP */
+/* Stores raw private bytes. KEY_SIZE when the type does not take that many. */
+PL_CHECKED pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw,
+                                    const char *source);
+/* IMPORT_KEY_TYPE, explained, unless `found` is the word for the key's type. */
+PL_CHECKED pl_err pl_material_expect(const struct pl_import_key *key, const char *found);
+
+/* ---- text.c ---------------------------------------------------------------------------------- */
+
+/* Appends the text of a file without its byte order mark. ASCII that was saved as UTF-16 becomes
+ * ASCII again. */
+void pl_plain_text(struct pl_wr *out, struct pl_span file);
+/* Each appends the decoded bytes and returns true, or returns false. White space is skipped. Hex
+ * may start with 0x and contain colons; base64 may use either alphabet and lack its padding. */
+bool pl_decode_hex(struct pl_wr *out, struct pl_span text);
+bool pl_decode_base64(struct pl_wr *out, struct pl_span text);
+/* Decodes Base58Check of PL_XPRV_BYTES, and verifies the checksum. Not constant time. */
+bool pl_decode_extended_key_vartime(struct pl_wr *out, struct pl_span text);
+struct pl_span pl_trimmed(struct pl_span text);
+/* The text from the first occurrence of `word`; empty when there is none. */
+struct pl_span pl_text_from(struct pl_span text, const char *word);
+
+/* ---- openssh.c, pkix.c ----------------------------------------------------------------------- */
+
+#define PL_OPENSSH_BEGIN "-----BEGIN OPENSSH PRIVATE KEY-----"
+/* `text` starts with PL_OPENSSH_BEGIN. */
+PL_CHECKED pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text);
+/* Reads the first private key, or else the first public key, of PEM or DER. IMPORT_KEY_FILE when
+ * there is neither. */
+PL_CHECKED pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file,
+                               struct pl_span passphrase);
+
+#endif

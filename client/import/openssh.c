@@ -1,0 +1,80 @@
+/* OpenSSH's private key file (PROTOCOL.key in its sources), for Ed25519 and P-256. */
+#include "client/import/material.h"
+
+#include <string.h>
+
+enum { FIELD_MAX = PL_IMPORT_KEY_FILE_MAX };
+
+static pl_err damaged(void)
+{
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "the OpenSSH private key is damaged");
+}
+
+static pl_err read_ed25519(struct pl_import_key *key, struct pl_rd *r)
+{
+    PL_TRY(pl_material_expect(key, "ed25519"));
+    const struct pl_span point = pl_rd_vec(r, FIELD_MAX), pair = pl_rd_vec(r, FIELD_MAX);
+    if (pair.n != (size_t)2 * PL_SCALAR_BYTES ||
+        !pl_span_eq(point, pl_span_sub(pair, PL_SCALAR_BYTES, PL_SCALAR_BYTES)))
+        return damaged();
+    return pl_material_store(key, pl_span(pair.p, PL_SCALAR_BYTES), "an OpenSSH private key");
+}
+
+static pl_err read_p256(struct pl_import_key *key, struct pl_rd *r)
+{
+    uint8_t scalar[PL_SCALAR_BYTES] = {0};
+    PL_TRY(pl_material_expect(key, "p256"));
+    (void)pl_rd_vec(r, FIELD_MAX); /* the curve's name */
+    (void)pl_rd_vec(r, FIELD_MAX); /* the point */
+    struct pl_span mpint = pl_rd_vec(r, FIELD_MAX);
+    if (mpint.n && mpint.p[0] == 0)
+        mpint = pl_span_sub(mpint, 1, mpint.n - 1);
+    if (mpint.n == 0 || mpint.n > sizeof(scalar))
+        return damaged();
+    memcpy(scalar + sizeof(scalar) - mpint.n, mpint.p, mpint.n);
+    const pl_err e = pl_material_store(key, PL_ARR(scalar), "an OpenSSH private key");
+    pl_wipe(scalar, sizeof(scalar));
+    return e;
+}
+
+static pl_err read_private_section(struct pl_import_key *key, struct pl_span section)
+{
+    struct pl_rd r = pl_rd(section);
+    const uint32_t check = pl_rd_be32(&r), check_again = pl_rd_be32(&r);
+    const struct pl_span algorithm = pl_rd_vec(&r, FIELD_MAX);
+    if (check != check_again || algorithm.n == 0)
+        return damaged();
+    if (pl_span_is(algorithm, "ssh-ed25519"))
+        return read_ed25519(key, &r);
+    if (pl_span_is(algorithm, "ecdsa-sha2-nistp256"))
+        return read_p256(key, &r);
+    return pl_material_expect(key,
+                              pl_span_is(algorithm, "ssh-rsa") ? "RSA" : "an unsupported type");
+}
+
+pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr blob PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    const struct pl_span magic = PL_LIT("openssh-key-v1\0");
+    struct pl_span body =
+        pl_span_sub(text, strlen(PL_OPENSSH_BEGIN), text.n - strlen(PL_OPENSSH_BEGIN));
+    const struct pl_span end = pl_text_from(body, "-----END ");
+    body.n -= end.n;
+    if (!end.n || !pl_decode_base64(&blob, body))
+        return damaged();
+    struct pl_rd r = pl_rd(pl_wr_span(&blob));
+    const bool has_magic = pl_span_eq(pl_rd_bytes(&r, magic.n), magic);
+    const struct pl_span cipher = pl_rd_vec(&r, FIELD_MAX);
+    (void)pl_rd_vec(&r, FIELD_MAX); /* the KDF */
+    (void)pl_rd_vec(&r, FIELD_MAX); /* its options */
+    const uint32_t keys = pl_rd_be32(&r);
+    (void)pl_rd_vec(&r, FIELD_MAX); /* the public key */
+    const struct pl_span section = pl_rd_vec(&r, FIELD_MAX);
+    if (!has_magic || keys != 1 || section.n == 0)
+        return damaged();
+    if (!pl_span_is(cipher, "none"))
+        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
+                              "the OpenSSH key is encrypted; copy it to a RAM disk, and remove "
+                              "the copy's passphrase with `ssh-keygen -p -f COPY`");
+    return read_private_section(key, section);
+}

@@ -1,0 +1,141 @@
+/* Keys in PEM and DER, decoded by OpenSSL. */
+#include "client/import/material.h"
+
+#include <openssl/core_names.h>
+#include <openssl/decoder.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <string.h>
+
+struct passphrase {
+    struct pl_span text;
+    bool asked;
+};
+
+static void free_pkey(EVP_PKEY **p) { EVP_PKEY_free(*p); }
+
+static int give_passphrase(char *out, int cap, int writing, void *arg)
+{
+    struct passphrase *p = arg;
+    (void)writing;
+    p->asked = true;
+    if (p->text.n == 0 || p->text.n > (size_t)cap)
+        return -1;
+    memcpy(out, p->text.p, p->text.n);
+    return (int)p->text.n;
+}
+
+/* The PEM functions skip other blocks, such as certificates and EC PARAMETERS. */
+static EVP_PKEY *decode_pem(struct pl_span text, bool is_private, struct passphrase *p)
+{
+    BIO *in = BIO_new_mem_buf(text.p, (int)text.n);
+    EVP_PKEY *key = NULL;
+    if (in && is_private)
+        key = PEM_read_bio_PrivateKey(in, NULL, give_passphrase, p);
+    else if (in)
+        key = PEM_read_bio_PUBKEY(in, NULL, give_passphrase, p);
+    BIO_free(in);
+    return key;
+}
+
+static EVP_PKEY *decode_der(struct pl_span der, bool is_private, struct passphrase *p)
+{
+    EVP_PKEY *key = NULL;
+    if (!is_private)
+        return d2i_PUBKEY(NULL, &der.p, (long)der.n);
+    OSSL_DECODER_CTX *ctx =
+        OSSL_DECODER_CTX_new_for_pkey(&key, "DER", NULL, NULL, EVP_PKEY_KEYPAIR, NULL, NULL);
+    if (ctx && OSSL_DECODER_CTX_set_pem_password_cb(ctx, give_passphrase, p))
+        OSSL_DECODER_from_data(ctx, &der.p, &der.n);
+    OSSL_DECODER_CTX_free(ctx);
+    return key;
+}
+
+static pl_err expect_type(const struct pl_import_key *key, const EVP_PKEY *pkey)
+{
+    char group[64];
+    if (EVP_PKEY_is_a(pkey, "ED25519"))
+        return pl_material_expect(key, "ed25519");
+    if (EVP_PKEY_is_a(pkey, "EC") && EVP_PKEY_get_group_name(pkey, group, sizeof(group), NULL))
+        return pl_material_expect(key, strcmp(group, "prime256v1") == 0 ? "p256" : group);
+    const char *name = EVP_PKEY_get0_type_name(pkey);
+    return pl_material_expect(key, name ? name : "an unsupported type");
+}
+
+static bool take_private(struct pl_import_key *key, const EVP_PKEY *pkey)
+{
+    BIGNUM *scalar = NULL;
+    key->n = PL_SCALAR_BYTES;
+    if (key->type == PL_KEY_ED25519)
+        return EVP_PKEY_get_raw_private_key(pkey, key->raw, &key->n) == 1;
+    const bool ok = EVP_PKEY_get_bn_param(pkey, OSSL_PKEY_PARAM_PRIV_KEY, &scalar) == 1 &&
+                    BN_bn2binpad(scalar, key->raw, PL_SCALAR_BYTES) == PL_SCALAR_BYTES;
+    BN_clear_free(scalar);
+    return ok;
+}
+
+/* A vault takes a named curve and an uncompressed point only. */
+static bool take_public(struct pl_import_key *key, EVP_PKEY *pkey)
+{
+    uint8_t *at = key->raw;
+    if (key->type != PL_KEY_ED25519 &&
+        !(EVP_PKEY_set_utf8_string_param(pkey, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+                                         "uncompressed") &&
+          EVP_PKEY_set_utf8_string_param(pkey, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve")))
+        return false;
+    const int n = i2d_PUBKEY(pkey, NULL);
+    if (n <= 0 || (size_t)n > sizeof(key->raw))
+        return false;
+    key->n = (size_t)n;
+    return i2d_PUBKEY(pkey, &at) == n;
+}
+
+static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct passphrase *p)
+{
+    const bool pem = pl_text_from(file, "-----BEGIN ").n > 0;
+    EVP_PKEY *(*decode)(struct pl_span, bool, struct passphrase *) = pem ? decode_pem : decode_der;
+    EVP_PKEY *pkey PL_CLEANUP(free_pkey) = decode(file, true, p);
+    PL_REQUIRE(pkey || !p->asked, IMPORT_PASSPHRASE);
+    /* A damaged private key must not turn into the public key that follows it. */
+    if (!pkey && !pl_text_from(file, "PRIVATE KEY-----").n)
+        pkey = decode(file, false, p);
+    if (!pkey)
+        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "no intact private or public key is in it");
+    PL_TRY(expect_type(key, pkey));
+    key->source = pem ? "a PEM private key" : "a DER private key";
+    if (take_private(key, pkey))
+        return PL_OK;
+    key->source = "a public key, which can only verify";
+    PL_REQUIRE(take_public(key, pkey), IMPORT_KEY_FILE);
+    return PL_OK;
+}
+
+/* Keys that are pasted from a configuration file or a web page are often indented. */
+static void unindent(struct pl_wr *out, struct pl_span text)
+{
+    bool line_start = true;
+    for (size_t i = 0; i < text.n; i++) {
+        const uint8_t c = text.p[i];
+        const bool lone_cr = c == '\r' && (i + 1 == text.n || text.p[i + 1] != '\n');
+        if (line_start && (c == ' ' || c == '\t'))
+            continue;
+        line_start = c == '\n' || lone_cr;
+        pl_wr_u8(out, lone_cr ? '\n' : c);
+    }
+}
+
+pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file, struct pl_span passphrase)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    struct passphrase p = {.text = passphrase};
+    if (pl_text_from(file, "-----BEGIN ").n) {
+        unindent(&text, file);
+        PL_TRY(pl_wr_end(&text));
+        file = pl_wr_span(&text);
+    }
+    ERR_set_mark();
+    const pl_err e = read_key(key, file, &p);
+    ERR_pop_to_mark();
+    return e;
+}

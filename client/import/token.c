@@ -1,0 +1,240 @@
+/* Finding a key in a PKCS#11 token. The module is loaded for this one use. */
+#include "client/import/token.h"
+
+#include <dlfcn.h>
+#include <string.h>
+
+enum { SLOTS_MAX = 256, VALUE_MAX = 4096 };
+
+static pl_err failed(const char *function, CK_RV rv)
+{
+    return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "%s returned 0x%lx", function, rv);
+}
+
+static void close_token(struct pl_token *t)
+{
+    if (t->session != CK_INVALID_HANDLE)
+        t->f->C_CloseSession(t->session);
+    if (t->initialized)
+        t->f->C_Finalize(NULL);
+    if (t->library)
+        dlclose(t->library);
+}
+
+/* Modules register exit handlers and threads, so their code stays mapped. */
+static pl_err load_module(struct pl_token *t, const char *path)
+{
+    CK_C_INITIALIZE_ARGS args = {.flags = CKF_OS_LOCKING_OK};
+    CK_C_GetFunctionList get_functions;
+    if (!path)
+        return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "no module is named");
+    t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+    void *symbol = t->library ? dlsym(t->library, "C_GetFunctionList") : NULL;
+    if (!symbol)
+        return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "%s", dlerror());
+    memcpy(&get_functions, &symbol, sizeof(symbol));
+    CK_RV rv = get_functions(&t->f);
+    if (rv != CKR_OK)
+        return failed("C_GetFunctionList", rv);
+    rv = t->f->C_Initialize(&args);
+    t->initialized = rv == CKR_OK;
+    return rv == CKR_OK || rv == CKR_CRYPTOKI_ALREADY_INITIALIZED ? PL_OK
+                                                                  : failed("C_Initialize", rv);
+}
+
+/* ---- The token ------------------------------------------------------------------------------- */
+
+static bool field_matches(struct pl_span wanted, struct pl_span padded)
+{
+    while (padded.n && (padded.p[padded.n - 1] == ' ' || padded.p[padded.n - 1] == '\0'))
+        padded.n--;
+    return !wanted.p || pl_span_eq(wanted, padded);
+}
+
+static bool token_matches(const struct pl_token_uri *uri, const CK_TOKEN_INFO *info)
+{
+    return (info->flags & CKF_TOKEN_INITIALIZED) &&
+           field_matches(uri->value[PL_URI_TOKEN], PL_ARR(info->label)) &&
+           field_matches(uri->value[PL_URI_SERIAL], PL_ARR(info->serialNumber)) &&
+           field_matches(uri->value[PL_URI_MANUFACTURER], PL_ARR(info->manufacturerID)) &&
+           field_matches(uri->value[PL_URI_MODEL], PL_ARR(info->model));
+}
+
+/* The PIN must never be tried at a token that it was not meant for. */
+static pl_err open_session(struct pl_token *t, CK_FLAGS *out_flags, const struct pl_token_uri *uri)
+{
+    CK_SLOT_ID slots[SLOTS_MAX], slot = 0;
+    CK_ULONG n = SLOTS_MAX, matches = 0;
+    CK_RV rv = t->f->C_GetSlotList(CK_TRUE, slots, &n);
+    if (rv != CKR_OK)
+        return failed("C_GetSlotList", rv);
+    for (CK_ULONG i = 0; i < n && i < SLOTS_MAX; i++) {
+        CK_TOKEN_INFO info;
+        if (t->f->C_GetTokenInfo(slots[i], &info) != CKR_OK || !token_matches(uri, &info))
+            continue;
+        matches++;
+        slot = slots[i];
+        *out_flags = info.flags;
+    }
+    if (matches != 1)
+        return pl_hsm_explain(PL_FAIL(IMPORT_OBJECT), "%lu tokens match", matches);
+    rv = t->f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &t->session);
+    return rv == CKR_OK ? PL_OK : failed("C_OpenSession", rv);
+}
+
+static pl_err log_in(const struct pl_token *t, CK_FLAGS flags, struct pl_span pin)
+{
+    struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_MAX);
+    if (!pin.n && !(flags & CKF_PROTECTED_AUTHENTICATION_PATH))
+        return flags & CKF_LOGIN_REQUIRED ? pl_hsm_explain(PL_FAIL(IMPORT_PIN), "no PIN is given")
+                                          : PL_OK;
+    pl_wr_bytes(&copy, pin);
+    PL_TRY(pl_wr_end(&copy));
+    const CK_RV rv = t->f->C_Login(t->session, CKU_USER, pin.n ? copy.p : NULL, copy.n);
+    if (rv == CKR_OK || rv == CKR_USER_ALREADY_LOGGED_IN)
+        return PL_OK;
+    if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_LOCKED)
+        return pl_hsm_explain(PL_FAIL(IMPORT_PIN), "the PIN is %s",
+                              rv == CKR_PIN_LOCKED ? "locked" : "wrong");
+    return pl_hsm_explain(PL_FAIL(IMPORT_PIN), "C_Login returned 0x%lx", rv);
+}
+
+/* ---- The key --------------------------------------------------------------------------------- */
+
+static bool is_asymmetric(enum pl_key_type type)
+{
+    return type == PL_KEY_ED25519 || type == PL_KEY_P256 || type == PL_KEY_SECP256K1;
+}
+
+/* An attribute of a template, which borrows from the URI's own text. */
+static CK_ATTRIBUTE attribute_of(struct pl_token_uri *uri, CK_ATTRIBUTE_TYPE type, struct pl_span v)
+{
+    return (CK_ATTRIBUTE){type, uri->text + ((const char *)v.p - uri->text), v.n};
+}
+
+static pl_err find_key(CK_OBJECT_HANDLE *out, const struct pl_token *t, struct pl_token_uri *uri,
+                       bool asymmetric)
+{
+    const struct pl_span type = uri->value[PL_URI_TYPE];
+    const char *wanted = asymmetric ? "private" : "secret-key";
+    CK_OBJECT_CLASS class = asymmetric ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
+    CK_ATTRIBUTE template[3] = {{CKA_CLASS, &class, sizeof(class)}};
+    CK_OBJECT_HANDLE found[2];
+    CK_ULONG n = 1;
+    if (type.p && !pl_span_is(type, wanted))
+        return pl_hsm_explain(PL_FAIL(IMPORT_URI), "this key type needs type=%s", wanted);
+    if (uri->value[PL_URI_OBJECT].p)
+        template[n++] = attribute_of(uri, CKA_LABEL, uri->value[PL_URI_OBJECT]);
+    if (uri->value[PL_URI_ID].p)
+        template[n++] = attribute_of(uri, CKA_ID, uri->value[PL_URI_ID]);
+    CK_RV rv = t->f->C_FindObjectsInit(t->session, template, n);
+    if (rv != CKR_OK)
+        return failed("C_FindObjectsInit", rv);
+    rv = t->f->C_FindObjects(t->session, found, 2, &n);
+    t->f->C_FindObjectsFinal(t->session);
+    if (rv != CKR_OK)
+        return failed("C_FindObjects", rv);
+    if (n != 1)
+        return pl_hsm_explain(PL_FAIL(IMPORT_OBJECT), "%s keys of type=%s match",
+                              n ? "several" : "no", wanted);
+    *out = found[0];
+    return PL_OK;
+}
+
+/* Empty when the token does not reveal the attribute. */
+static struct pl_span read_attribute(void *mem, size_t cap, const struct pl_token *t,
+                                     CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type)
+{
+    CK_ATTRIBUTE a = {type, mem, cap};
+    const bool ok = t->f->C_GetAttributeValue(t->session, key, &a, 1) == CKR_OK;
+    return pl_span(mem, ok && a.ulValueLen <= cap ? a.ulValueLen : 0);
+}
+
+/* CKA_EC_PARAMS is the DER of an object identifier, or for Edwards curves also of a name. */
+static const char *curve_of(struct pl_span params)
+{
+    if (pl_span_eq(params, PL_LIT("\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07")))
+        return "p256";
+    if (pl_span_eq(params, PL_LIT("\x06\x05\x2b\x81\x04\x00\x0a")))
+        return "secp256k1";
+    if (pl_span_eq(params, PL_LIT("\x06\x03\x2b\x65\x70")) ||
+        pl_span_eq(params, PL_LIT("\023\014edwards25519")))
+        return "ed25519";
+    return "on an unsupported curve";
+}
+
+static pl_err check_type(const struct pl_import_key *key, const struct pl_token *t,
+                         CK_OBJECT_HANDLE object)
+{
+    CK_KEY_TYPE type = CKK_VENDOR_DEFINED;
+    uint8_t params[64];
+    (void)read_attribute(&type, sizeof(type), t, object, CKA_KEY_TYPE);
+    if (type == CKK_EC || type == CKK_EC_EDWARDS)
+        return pl_material_expect(
+            key, curve_of(read_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS)));
+    if (type == CKK_GENERIC_SECRET)
+        return PL_OK;
+    if (type == CKK_AES || type == CKK_SHA256_HMAC)
+        return pl_material_expect(key, type == CKK_AES ? "aes256_gcm" : "hmac_sha256");
+    return pl_material_expect(key, type == CKK_RSA ? "RSA" : "an unsupported type");
+}
+
+static pl_err take_wrapped(struct pl_import_key *key, const struct pl_token *t,
+                           CK_OBJECT_HANDLE object)
+{
+    static const char source[] = "a key that the token wrapped";
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_MAX);
+    PL_TRY(pl_token_wrap_out(&plain, t, object));
+    if (!is_asymmetric(key->type))
+        return pl_material_store(key, pl_wr_span(&plain), source);
+    PL_TRY(pl_pkix_read(key, pl_wr_span(&plain), (struct pl_span){0}));
+    PL_REQUIRE(key->n == PL_SCALAR_BYTES, IMPORT_KEY_FILE);
+    key->source = source;
+    return PL_OK;
+}
+
+/* An ECDSA scalar is an integer, whose leading zeros a token may leave out. */
+static pl_err take_in_clear(struct pl_import_key *key, const struct pl_token *t,
+                            CK_OBJECT_HANDLE object)
+{
+    uint8_t mem[PL_SCALAR_BYTES + VALUE_MAX] = {0};
+    struct pl_span value = read_attribute(mem + PL_SCALAR_BYTES, VALUE_MAX, t, object, CKA_VALUE);
+    PL_REQUIRE(value.n, IMPORT_UNEXTRACTABLE);
+    if ((key->type == PL_KEY_P256 || key->type == PL_KEY_SECP256K1) && value.n < PL_SCALAR_BYTES)
+        value = pl_span(mem + value.n, PL_SCALAR_BYTES);
+    const pl_err e = pl_material_store(key, value, "a key that the token revealed in clear");
+    pl_wipe(mem, sizeof(mem));
+    return e;
+}
+
+static pl_err take(struct pl_import_key *key, const char *module, struct pl_token_uri *uri,
+                   struct pl_span pin)
+{
+    struct pl_token t PL_CLEANUP(close_token) = {.session = CK_INVALID_HANDLE};
+    CK_OBJECT_HANDLE object = CK_INVALID_HANDLE;
+    CK_FLAGS flags = 0;
+    PL_TRY(load_module(&t, module ? module : (const char *)uri->value[PL_URI_MODULE_PATH].p));
+    PL_REQUIRE(t.f, IMPORT_MODULE);
+    PL_TRY(open_session(&t, &flags, uri));
+    PL_TRY(log_in(&t, flags, pin));
+    PL_TRY(find_key(&object, &t, uri, is_asymmetric(key->type)));
+    PL_TRY(check_type(key, &t, object));
+    const pl_err e = take_wrapped(key, &t, object);
+    return pl_err_code(e) == PL_E_IMPORT_UNEXTRACTABLE ? take_in_clear(key, &t, object) : e;
+}
+
+pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type, const char *module,
+                            const char *uri, struct pl_bytes pin)
+{
+    struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
+    struct pl_token_uri parsed;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_token_uri_parse(&parsed, uri));
+    PL_TRY(pl_material_new(&key, type));
+    PL_TRY(take(key, module, &parsed, pl_span_of(pin)));
+    pl_hsm_enter();
+    *out = key;
+    key = NULL;
+    return PL_OK;
+}

@@ -1,0 +1,140 @@
+/* libpleiad: importing keys, and proving to others how a key is held.
+ *
+ * A key enters a vault sealed with HPKE (RFC 9180) to an import key that the vault's evidence
+ * vouches for. pl_hsm_key_import() does that in one step. When the key is on a machine without a
+ * network, the owner calls pl_hsm_import_prepare(), that machine calls pl_import_seal(), and the
+ * owner calls pl_hsm_import_load().
+ *
+ * The conventions of <pleiad/key.h> apply: outputs are NULL on error, pl_hsm_detail() explains an
+ * error, and structs start with their size. Every function blocks. Those that take a pl_app contact
+ * no vault, and one thread at a time may use that app. */
+#ifndef PLEIAD_IMPORT_H
+#define PLEIAD_IMPORT_H
+
+#include <pleiad/key.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum {
+    PL_IMPORT_KEY_FILE_MAX = 64 * 1024, /* bytes of a key file */
+    PL_IMPORT_DOCUMENT_MAX = 512 * 1024 /* bytes of an offer, a sealed import or an attestation */
+};
+
+/* ---- The key to import ----------------------------------------------------------------------- */
+
+/* A key of one type, held in locked memory. */
+struct pl_import_key;
+
+enum pl_import_format {
+    /* PEM or DER (PKCS#8, encrypted PKCS#8, SEC 1, SubjectPublicKeyInfo), an unencrypted OpenSSH
+     * private key, an xprv, hex, base64 of 32 bytes, or raw bytes. An hmac_sha256 key may be text,
+     * of which a byte order mark and the final line ending are not a part. */
+    PL_IMPORT_DETECT = 0,
+    PL_IMPORT_RAW, /* every byte is a part of the key */
+    PL_IMPORT_HEX,
+    PL_IMPORT_BASE64,
+};
+
+struct pl_import_options {
+    size_t size;
+    enum pl_import_format format;
+    struct pl_bytes passphrase; /* of an encrypted PEM or DER file */
+};
+#define PL_IMPORT_OPTIONS(...)                                                                     \
+    ((struct pl_import_options){.size = sizeof(struct pl_import_options), __VA_ARGS__})
+
+/* Reads a key of `type`, as in struct pl_hsm_key_spec, from the contents of a file. A public key
+ * gives a key that only verifies. `options` may be NULL. Errors: KEY_TYPE, KEY_SIZE,
+ * IMPORT_KEY_FILE, IMPORT_KEY_TYPE, IMPORT_AMBIGUOUS, IMPORT_PASSPHRASE. */
+PL_API_CHECKED pl_err pl_import_key_read(struct pl_import_key **out, const char *type,
+                                         struct pl_bytes file,
+                                         const struct pl_import_options *options);
+
+/* Takes a key of `type` out of a PKCS#11 token. `uri` (RFC 7512) selects one token by token,
+ * serial, manufacturer and model, and one key by object, id and type. `module` is the library to
+ * load, or NULL for the URI's module-path. An empty `pin` logs in only at a token with a PIN pad.
+ *
+ * The token wraps the key if it can, and this process unwraps it. Otherwise the key is read in
+ * clear if it is not sensitive. Either way the key is in this process's memory afterwards. No other
+ * thread may use the module meanwhile. Errors: IMPORT_URI, IMPORT_MODULE, IMPORT_OBJECT,
+ * IMPORT_PIN, IMPORT_KEY_TYPE, IMPORT_UNEXTRACTABLE, KEY_SIZE. */
+PL_API_CHECKED pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type,
+                                           const char *module, const char *uri,
+                                           struct pl_bytes pin);
+
+/* How the key was obtained, for people, such as "an OpenSSH private key". The text is static. */
+PL_API const char *pl_import_key_source(const struct pl_import_key *key);
+/* Wipes and frees the key. NULL is allowed. */
+PL_API void pl_import_key_free(struct pl_import_key *key);
+
+/* ---- Importing ------------------------------------------------------------------------------- */
+
+/* Creates a key as pl_hsm_key_create() does, but from `key`, whose type must be spec->type. Errors:
+ * those of pl_hsm_key_create(), IMPORT_KEY_TYPE, KEY_VALUE. */
+PL_API_CHECKED pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                        const struct pl_hsm_key_spec *spec,
+                                        const struct pl_import_key *key);
+
+/* Makes an offer: one vault's evidence and import key, and the new key's name, type, flags and
+ * policy, all signed by the owner, who must be the caller. The result is the file's text, which
+ * holds no secret and is valid for seven days. spec->descriptor does not apply. Errors: those of
+ * pl_hsm_key_create(). */
+PL_API_CHECKED pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                            const struct pl_hsm_key_spec *spec);
+
+/* Verifies an offer: the signature of the anchor's owner, the vault's evidence under the app's
+ * roots and collateral, the anchor's vault profiles, and the vault's signature on the import key.
+ * The result is a JSON object, described in libpleiad-import(3). Errors: IMPORT_FILE,
+ * IMPORT_ALTERED, IMPORT_EXPIRED, ANCHOR_KEY, PROFILE_*, and those of evidence. */
+PL_API_CHECKED pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
+                                       const struct pl_anchor *anchor, struct pl_bytes offer);
+
+/* Verifies an offer as pl_import_review() does, and seals the key to it. The result is the text of
+ * the sealed import, which only that vault can open, once, for exactly the key that the offer
+ * describes. Errors: those of pl_import_review(), IMPORT_KEY_TYPE. */
+PL_API_CHECKED pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
+                                     const struct pl_anchor *anchor, struct pl_bytes offer,
+                                     const struct pl_import_key *key);
+
+/* Creates the key of a sealed import, as its owner. `descriptor` is the file to write, or NULL for
+ * keys/NAME.key in the folder. Errors: those of pl_hsm_key_create(), IMPORT_FILE, IMPORT_ALTERED,
+ * IMPORT_EXPIRED, IMPORT_USED, HPKE_OPEN, KEY_VALUE. */
+PL_API_CHECKED pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                         struct pl_bytes sealed, const char *descriptor);
+
+/* ---- Key attestation ------------------------------------------------------------------------- */
+
+/* Returns the text of an attestation of the key's newest version and its present policy. It holds
+ * no secret, but it does hold the policy. The caller needs the `describe` and `read_policy`
+ * permissions. Errors: those of pl_hsm_run(); KEYS_PENDING while a change is not yet cosigned. */
+PL_API_CHECKED pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out);
+
+struct pl_attestation_options {
+    size_t size;
+    /* Exactly one of these two says which vaults are genuine. An anchor also verifies the key's
+     * name and owner. The profile is JSON, as in an anchor, and must name a config_root. */
+    const struct pl_anchor *anchor;
+    struct pl_bytes vault_profile;
+    int64_t at_s;               /* verify the evidence as of this Unix time; default: now */
+    bool require_generated;     /* refuse a key that is exportable or was not generated inside */
+    struct pl_bytes public_key; /* refuse any key but this one, in PEM or DER */
+};
+#define PL_ATTESTATION_OPTIONS(...)                                                                \
+    ((struct pl_attestation_options){.size = sizeof(struct pl_attestation_options), __VA_ARGS__})
+
+/* Verifies an attestation: the evidence under the app's roots and collateral, the vault's identity
+ * and key list, its statement about the key, and the policy's digest. The vault's certificate may
+ * have expired. The result is a JSON object, described in libpleiad-import(3). Errors:
+ * ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET, ANCHOR_*, PROFILE_*, and those of
+ * evidence. */
+PL_API_CHECKED pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
+                                            struct pl_bytes attestation,
+                                            const struct pl_attestation_options *options);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
