@@ -1,5 +1,6 @@
 /* pleiad share: Shamir alone, offline. A share is a file of its own; see shamir/shamir.h. */
 #include "tools/tool.h"
+#include "tools/share_text.h"
 #include "platform/platform.h"
 #include "shamir/shamir.h"
 
@@ -23,6 +24,10 @@ struct job {
     struct pl_split split;
     struct pl_wr files[PL_SHARES_MAX]; /* whole contents */
     unsigned n_files;
+    /* combine: the shares that are used, and for each file why it is not, or NULL */
+    struct pl_share share[PL_SHARES_MAX];
+    unsigned file_of[PL_SHARES_MAX], n_shares;
+    const char *skipped[PL_SHARES_MAX];
 };
 
 static void job_end(struct job **j)
@@ -43,7 +48,7 @@ static pl_err job_start(struct job **out, struct tool *t, size_t secret_memory, 
     PL_REQUIRE(j, NO_MEMORY);
     j->t = t;
     for (; j->n_files < files; j->n_files++)
-        j->files[j->n_files] = pl_wr_heap(PL_SHARE_FILE_MAX);
+        j->files[j->n_files] = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
     PL_TRY(pl_process_harden());
     PL_TRY(pl_locked_map(&j->locked, secret_memory));
     j->arena = pl_locked_arena(&j->locked);
@@ -223,8 +228,37 @@ static int split(struct tool *t)
 
 /* ---- combine ---- */
 
-/* Everything that can be said about the files without combining; says it, and returns an exit code,
- * or -1 when they fit together. */
+enum format { PLEIAD, PLAIN, VAULT };
+
+/* The command line's files, parsed. */
+struct parsed {
+    struct pl_split split[PL_SHARES_MAX];
+    struct pl_share share[PL_SHARES_MAX];
+    pl_err why[PL_SHARES_MAX];
+    const char *seen[PL_SHARES_MAX]; /* what a refused file looks like instead; may be NULL */
+};
+
+static pl_err parse_file(struct job *j, struct parsed *p, unsigned i, enum format format)
+{
+    const size_t most = format == VAULT ? TOOL_SHARE_TEXT_MAX : PL_SHARE_FILE_MAX;
+    PL_TRY(pl_file_read(&j->files[i], j->t->args[i], most));
+    const struct pl_span bytes = pl_wr_span(&j->files[i]);
+    pl_err e = format == VAULT   ? tool_share_parse_vault(&p->share[i], &j->files[i])
+               : format == PLAIN ? pl_share_parse_plain(&p->share[i], bytes)
+                                 : pl_share_parse(&p->split[i], &p->share[i], bytes);
+    if (e != PL_OK && (pl_err_code(e) == PL_E_SHARE_FORMAT || pl_err_code(e) == PL_E_SHARE_FILE))
+        p->seen[i] = tool_share_describe(bytes);
+    return e;
+}
+
+static int fail_file(struct job *j, const struct parsed *p, unsigned i)
+{
+    return p->seen[i]
+               ? tool_fail_with(j->t, j->t->args[i], p->why[i], "it looks like %s", p->seen[i])
+               : tool_fail(j->t, j->t->args[i], p->why[i]);
+}
+
+/* Reports why file i does not fit the earlier ones and returns an exit code, or returns -1. */
 static int check_pair(struct job *j, const struct pl_split *splits, const struct pl_share *shares,
                       unsigned i)
 {
@@ -243,34 +277,113 @@ static int check_pair(struct job *j, const struct pl_split *splits, const struct
     return -1;
 }
 
-static int load(struct job *j, struct pl_split *splits, struct pl_share *shares, bool plain)
+/* Requires every file to be a share of the same split. Returns an exit code, or -1. */
+static int take_all(struct job *j, const struct parsed *p, unsigned least)
 {
     for (unsigned i = 0; i < j->n_files; i++) {
-        const char *path = j->t->args[i];
-        pl_err e = pl_file_read(&j->files[i], path, PL_SHARE_FILE_MAX);
-        struct pl_span bytes = pl_wr_span(&j->files[i]);
-        if (e == PL_OK)
-            e = plain ? pl_share_parse_plain(&shares[i], bytes)
-                      : pl_share_parse(&splits[i], &shares[i], bytes);
-        if (e != PL_OK)
-            return tool_fail(j->t, path, e);
-        int code = check_pair(j, splits, shares, i);
+        int code = p->why[i] == PL_OK ? check_pair(j, p->split, p->share, i) : fail_file(j, p, i);
         if (code >= 0)
             return code;
+        j->share[i] = p->share[i];
     }
-    unsigned least = plain ? 2 : splits[0].k;
+    j->n_shares = j->n_files;
     if (j->n_files < least)
         return tool_fail_with(j->t, "combine", PL_FAIL(SHARE_FEW), "%u needed, %u given", least,
                               j->n_files);
     return -1;
 }
 
-static pl_err combine_plain(struct job *j, struct pl_combined *out, const struct pl_share *shares)
+static bool same_split(const struct parsed *p, unsigned a, unsigned b)
 {
-    uint8_t *p = pl_arena_take(&j->arena, shares[0].y.n);
-    PL_REQUIRE(p, SECRET_SIZE);
-    out->secret = pl_span(p, shares[0].y.n);
-    return pl_shamir_at(p, 0, shares, j->n_files, &j->arena);
+    const struct pl_split *x = &p->split[a], *y = &p->split[b];
+    return p->why[a] == PL_OK && p->why[b] == PL_OK && x->k == y->k && x->n == y->n &&
+           memcmp(x->id, y->id, sizeof(x->id)) == 0;
+}
+
+static bool is_copy(const struct job *j, const struct pl_share *share)
+{
+    for (unsigned i = 0; i < j->n_shares; i++)
+        if (j->share[i].x == share->x && pl_span_eq(j->share[i].y, share->y))
+            return true;
+    return false;
+}
+
+/* Takes the files of the same split as file `leader`, and skips the others. */
+static void take_split(struct job *j, const struct parsed *p, unsigned leader)
+{
+    j->n_shares = 0;
+    for (unsigned i = 0; i < j->n_files; i++) {
+        j->skipped[i] = p->why[i] != PL_OK          ? "it is unreadable or not an intact share file"
+                        : !same_split(p, i, leader) ? "it belongs to another split"
+                        : is_copy(j, &p->share[i])  ? "it is a copy of another file"
+                                                    : NULL;
+        if (j->skipped[i])
+            continue;
+        j->file_of[j->n_shares] = i;
+        j->share[j->n_shares++] = p->share[i];
+    }
+}
+
+/* Uses the one split of which there are enough shares. If there is none, or several, or no
+ * file to spare, take_all reports the first file that does not fit. */
+static int combine_verified(struct job *j, const struct parsed *p, struct pl_combined *out)
+{
+    unsigned leader = 0, splits = 0;
+    int code = -1;
+    for (unsigned i = 0; i < j->n_files; i++) {
+        take_split(j, p, i);
+        if (j->n_shares && j->file_of[0] == i && j->n_shares >= p->split[i].k) {
+            leader = i;
+            splits++;
+        }
+    }
+    if (splits != 1 || j->n_files == p->split[leader].k)
+        code = take_all(j, p, p->split[0].k);
+    if (code >= 0)
+        return code;
+    take_split(j, p, leader);
+    pl_err e =
+        pl_share_combine(j->crypto, out, &p->split[leader], j->share, j->n_shares, &j->arena);
+    for (unsigned i = 0; i < j->n_shares; i++)
+        if (out->wrong[i])
+            j->skipped[j->file_of[i]] = "it does not agree with the other shares";
+    return e == PL_OK ? -1 : tool_fail(j->t, "combine", e);
+}
+
+/* Bare shares have no checksum, so anything that looks like another format must be refused. */
+static int refuse_text(struct job *j)
+{
+    const char *seen = NULL;
+    unsigned first = 0, count = 0;
+    for (unsigned i = j->n_files; i-- > 0;) {
+        const char *kind = tool_share_describe(pl_wr_span(&j->files[i]));
+        if (kind) {
+            seen = kind;
+            first = i;
+            count++;
+        }
+    }
+    /* A very short binary share can look like text by chance. */
+    if (!count || (count < j->n_files && j->files[first].n < TOOL_SHARE_SURELY_TEXT))
+        return -1;
+    return tool_fail_with(j->t, j->t->args[first], PL_FAIL(SHARE_FORMAT),
+                          "--plain reads binary shares x || y, but this looks like %s", seen);
+}
+
+static int combine_bare(struct job *j, const struct parsed *p, enum format format,
+                        struct pl_combined *out)
+{
+    int code = format == PLAIN ? refuse_text(j) : -1;
+    if (code < 0)
+        code = take_all(j, p, 2);
+    if (code >= 0)
+        return code;
+    const size_t n = j->share[0].y.n;
+    uint8_t *secret = n <= PL_SHARE_FILE_MAX ? pl_arena_take(&j->arena, n) : NULL;
+    pl_err e =
+        secret ? pl_shamir_at(secret, 0, j->share, j->n_shares, &j->arena) : PL_FAIL(SECRET_SIZE);
+    out->secret = pl_span(secret, secret ? n : 0);
+    return e == PL_OK ? -1 : tool_fail(j->t, "combine", e);
 }
 
 /* Where the secret goes: standard output, or the file of --out. */
@@ -284,11 +397,11 @@ static int deliver(struct job *j, struct pl_span secret)
 static int report_combined(struct job *j, const struct pl_combined *c)
 {
     for (unsigned i = 0; i < j->n_files; i++)
-        if (c->wrong[i])
+        if (j->skipped[i])
             tool_note(j->t,
                       "%s: this share is wrong and was not used; the secret was verified "
-                      "without it",
-                      j->t->args[i]);
+                      "without it (%s)",
+                      j->t->args[i], j->skipped[i]);
     if (!j->t->json)
         return TOOL_DONE;
     struct pl_wr w = pl_wr_heap(PL_SHARES_MAX * PATH_MAX);
@@ -299,7 +412,7 @@ static int report_combined(struct job *j, const struct pl_combined *c)
     pl_jw_key(&o, "wrong");
     pl_jw_open(&o, '[');
     for (unsigned i = 0; i < j->n_files; i++)
-        if (c->wrong[i])
+        if (j->skipped[i])
             pl_jw_text(&o, j->t->args[i]);
     pl_jw_close(&o, ']');
     pl_jw_close(&o, '}');
@@ -312,23 +425,24 @@ static int report_combined(struct job *j, const struct pl_combined *c)
 static int combine(struct tool *t)
 {
     PL_CLEANUP(job_end) struct job *j = NULL;
-    static struct pl_split splits[PL_SHARES_MAX];
-    struct pl_share shares[PL_SHARES_MAX];
+    static struct parsed files;
     struct pl_combined out = {0};
-    bool plain = tool_flag(t, "plain");
+    const char *word = tool_text(t, "format");
+    const enum format format = word ? VAULT : tool_flag(t, "plain") ? PLAIN : PLEIAD;
+    if (word && strcmp(word, "vault") != 0)
+        return tool_usage(t, "--format takes the value vault");
     if (t->json && !tool_text(t, "out"))
         return tool_usage(t, "--json needs --out: standard output carries the secret");
     pl_err e = job_start(&j, t, 2 * (size_t)PL_SECRET_MAX + PL_SHAMIR_SCRATCH + 4096, t->n_args);
     if (e != PL_OK)
         return tool_fail(t, "combine", e);
-    memset(splits, 0, sizeof(splits));
-    int code = load(j, splits, shares, plain);
+    memset(&files, 0, sizeof(files));
+    for (unsigned i = 0; i < j->n_files; i++)
+        files.why[i] = parse_file(j, &files, i, format);
+    int code = format == PLEIAD ? combine_verified(j, &files, &out)
+                                : combine_bare(j, &files, format, &out);
     if (code >= 0)
         return code;
-    e = plain ? combine_plain(j, &out, shares)
-              : pl_share_combine(j->crypto, &out, &splits[0], shares, t->n_args, &j->arena);
-    if (e != PL_OK)
-        return tool_fail(t, "combine", e);
     code = deliver(j, out.secret);
     return code == TOOL_DONE ? report_combined(j, &out) : code;
 }
@@ -376,6 +490,10 @@ static const struct tool_opt combine_opts[] = {
     {.name = "plain",
      .arg = TOOL_FLAG,
      .help = "the files are bare shares x || y; all of them are used and nothing is verified"},
+    {.name = "format",
+     .arg = TOOL_TEXT,
+     .meta = "vault",
+     .help = "the files are HashiCorp Vault shares, in hex, base64 or binary; nothing is verified"},
     {0},
 };
 

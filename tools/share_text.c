@@ -1,0 +1,105 @@
+#include "tools/share_text.h"
+
+#include <ctype.h>
+#include <string.h>
+
+enum { SHORTEST_TEXT = 4 }; /* one byte and x, in hex or base64 */
+
+static bool begins(struct pl_span s, struct pl_span with)
+{
+    return s.n >= with.n && memcmp(s.p, with.p, with.n) == 0;
+}
+
+/* Appends the characters of an ASCII text saved as UTF-8 or UTF-16. False if it is no such text. */
+static bool read_text(struct pl_wr *out, struct pl_span file)
+{
+    const bool big = begins(file, PL_LIT("\xfe\xff")),
+               wide = big || begins(file, PL_LIT("\xff\xfe"));
+    const size_t step = wide ? 2 : 1, mark = begins(file, PL_LIT("\xef\xbb\xbf")) ? 3 : 0;
+    if (file.n % step)
+        return false;
+    for (size_t i = wide ? 2 : mark; i < file.n; i += step) {
+        const uint8_t c = file.p[i + big];
+        if ((wide && file.p[i + !big]) || c >= 0x7f || !(isprint(c) || isspace(c)))
+            return false;
+        pl_wr_u8(out, c);
+    }
+    return out->n >= SHORTEST_TEXT;
+}
+
+/* Removes white space, and the label that `vault operator init` prints before a share. */
+static void strip(struct pl_wr *text)
+{
+    const uint8_t *colon = memchr(text->p, ':', text->n);
+    const bool label = colon && memmem(text->p, (size_t)(colon - text->p), "Key ", 4);
+    size_t n = 0;
+    for (size_t i = label ? (size_t)(colon - text->p) + 1 : 0; i < text->n; i++)
+        if (!isspace(text->p[i]))
+            text->p[n++] = text->p[i];
+    pl_wipe(text->p + n, text->n - n);
+    text->n = n;
+}
+
+static size_t hex_digits_at_end(struct pl_span s)
+{
+    size_t n = 0;
+    while (n < s.n && isxdigit(s.p[s.n - 1 - n]))
+        n++;
+    return n;
+}
+
+/* [token-]index-hex */
+static bool is_ssss(struct pl_span s)
+{
+    const size_t head = s.n - hex_digits_at_end(s);
+    return head >= 2 && head < s.n && s.p[head - 1] == '-' && isdigit(s.p[head - 2]);
+}
+
+/* Appends what hex or base64 stands for. */
+static bool decode(struct pl_wr *out, struct pl_span text)
+{
+    size_t n = text.n / 2;
+    uint8_t *p = text.n ? pl_wr_take(out, text.n) : NULL;
+    const bool good =
+        p && (hex_digits_at_end(text) == text.n ? pl_unhex(p, n, text)
+                                                : pl_unb64(p, text.n, &n, text)) == PL_OK;
+    if (good)
+        out->n = n;
+    return good;
+}
+
+const char *tool_share_describe(struct pl_span file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    if (begins(file, PL_LIT("PLSHARE1")))
+        return "a Pleiad share file, which needs neither --plain nor --format";
+    if (!read_text(&text, file))
+        return NULL;
+    strip(&text);
+    if (is_ssss(pl_wr_span(&text)))
+        return "a share of ssss, which only ssss-combine can read";
+    if (!decode(&bytes, pl_wr_span(&text)))
+        return "text that is not one share in hex or base64";
+    if (begins(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
+        return "a Pleiad share file in hex or base64, which must be decoded first";
+    return "hex or base64 text; use --format vault if it comes from HashiCorp Vault";
+}
+
+pl_err tool_share_parse_vault(struct pl_share *out, struct pl_wr *file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    struct pl_span share = pl_wr_span(file);
+    if (read_text(&text, share)) {
+        strip(&text);
+        PL_REQUIRE(decode(&bytes, pl_wr_span(&text)), SHARE_FORMAT);
+        share = pl_wr_span(&bytes);
+    }
+    PL_REQUIRE(!begins(share, PL_LIT("PLSHARE1")), SHARE_FORMAT);
+    PL_REQUIRE(share.n >= 2, SHARE_LENGTH);
+    PL_REQUIRE(share.p[share.n - 1] != 0, SHARE_POINT);
+    memmove(file->p, share.p, share.n);
+    *out = (struct pl_share){file->p[share.n - 1], pl_span(file->p, share.n - 1)};
+    return PL_OK;
+}
