@@ -68,7 +68,7 @@ bool pl_op_is_use(enum pl_op op) { return pl_op_row(op)->binds == PL_BINDS_USE; 
 /* ---- States --------------------------------------------------------------------------------- */
 
 static const char *const state_words[PL_STATE_COUNT] = {
-    "none", "prepared", "active", "frozen", "deleted", "destroyed",
+    "none", "prepared", "active", "frozen", "deleted", "destroyed", "handed_over",
 };
 
 const char *pl_state_word(enum pl_state s)
@@ -83,29 +83,33 @@ enum { BLANK = 0, NO, STAY, TO };
 /* clang-format off */
 static const uint8_t next[PL_STATE_COUNT][PL_EVENT_COUNT] = {
     /*                 none create          activate      use   look  change narrow freeze */
-    /*                 unfreeze      delete         restore       destroy         lapse    */
+    /*                 unfreeze      delete         restore       destroy         lapse  hand_over */
     [PL_STATE_NONE] = {NO,  MOVE(PREPARED), NO,           NO,   NO,   NO,    NO,    NO,
-                       NO,           NO,            NO,           NO,             NO},
+                       NO,           NO,            NO,           NO,             NO,    NO},
     /* Invisible until it is whole at all vaults; whoever made it may give it up. */
     [PL_STATE_PREPARED] =
                       {NO,  NO,             MOVE(ACTIVE), NO,   NO,   NO,    NO,    NO,
-                       NO,           MOVE(DESTROYED), NO,         NO,             MOVE(DESTROYED)},
+                       NO,           MOVE(DESTROYED), NO,         NO,             MOVE(DESTROYED), NO},
     /* To activate, freeze or unfreeze twice is to do it once: who repeats it at many vaults need
      * not ask. */
     [PL_STATE_ACTIVE] =
                       {NO,  NO,             STAY,         STAY, STAY, STAY,  STAY,  MOVE(FROZEN),
-                       STAY,         MOVE(DELETED), NO,           NO,             NO},
+                       STAY,         MOVE(DELETED), NO,           NO,             NO,    MOVE(HANDED_OVER)},
     /* What made somebody freeze it can be taken away before it serves again. */
     [PL_STATE_FROZEN] =
                       {NO,  NO,             NO,           NO,   STAY, NO,    STAY,  STAY,
-                       MOVE(ACTIVE), MOVE(DELETED), NO,           NO,             NO},
+                       MOVE(ACTIVE), MOVE(DELETED), NO,           NO,             NO,    STAY},
     /* Restored frozen: what it was before is not asked, and unfreezing has its own guard. */
     [PL_STATE_DELETED] =
                       {NO,  NO,             NO,           NO,   STAY, NO,    NO,    NO,
-                       NO,           NO,            MOVE(FROZEN), MOVE(DESTROYED), MOVE(DESTROYED)},
+                       NO,           NO,            MOVE(FROZEN), MOVE(DESTROYED), MOVE(DESTROYED), NO},
     [PL_STATE_DESTROYED] =
                       {NO,  NO,             NO,           NO,   STAY, NO,    NO,    NO,
-                       NO,           NO,            NO,           NO,             NO},
+                       NO,           NO,            NO,           NO,             NO,    NO},
+    /* Its policy changes at the target. After a freeze, a repeated hand-over arrives frozen. */
+    [PL_STATE_HANDED_OVER] =
+                      {NO,  NO,             NO,           NO,   STAY, NO,    NO,    MOVE(FROZEN),
+                       MOVE(ACTIVE), MOVE(DELETED), NO,           NO,             NO,    STAY},
 };
 /* clang-format on */
 

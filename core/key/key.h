@@ -65,6 +65,7 @@ enum pl_binds {
     PL_BINDS_DOCUMENT,  /* a policy, a staged profile or a profile's name */
     PL_BINDS_USE,       /* every member of every item */
     PL_BINDS_VERSION,   /* the key version, if the request names one */
+    PL_BINDS_TARGET,    /* the vault that receives the key, and the owner's key there */
 };
 
 /* What the answer holds. Whoever asks for more than a receipt must be the connection that gets it:
@@ -107,6 +108,7 @@ enum pl_event {
     PL_EVENT_RESTORE,
     PL_EVENT_DESTROY,
     PL_EVENT_LAPSE, /* time: an hour in `prepared`, or 7 days in `deleted`, are over */
+    PL_EVENT_HAND_OVER,
     PL_EVENT_COUNT
 };
 
@@ -140,6 +142,8 @@ enum pl_state {
     PL_STATE_FROZEN,
     PL_STATE_DELETED,   /* tombstone, restorable for PL_TOMBSTONE_S */
     PL_STATE_DESTROYED, /* for ever: handles are never reused */
+    /* Frozen by a hand-over alone, so the target may make it active. Shown as frozen. */
+    PL_STATE_HANDED_OVER,
     PL_STATE_COUNT
 };
 enum { PL_PREPARED_S = 3600, PL_TOMBSTONE_S = 7 * 86400 };

@@ -299,6 +299,8 @@ static enum pl_tri changes_value(const struct eval *e)
 /* By the entry of `profiles`; or without it, where the owners let a release key go on by itself. */
 static enum pl_tri promotion_value(const struct eval *e, enum pl_basis *out)
 {
+    if (e->f->vault_profile)
+        return guard_value(e, PL_GUARD_VAULT_PROFILES);
     const enum pl_tri guard = guard_value(e, PL_GUARD_PROFILES);
     const enum pl_tri by = (e->is & e->p->life.release.by) != 0 ? PL_TRUE : PL_FALSE;
     const enum pl_tri release = pl_both(by, e->f->released);

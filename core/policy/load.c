@@ -343,8 +343,8 @@ static pl_err load_canonical(struct pl_policy **out, struct pl_crypto *c, struct
     l->why = why;
     l->text = canonical;
     l->packed = pl_wr_heap(PACKED_MAX);
-    l->p.life =
-        (struct pl_lifecycle){.expires_s = INT64_MAX, .unwitnessed_max = PL_UNWITNESSED_MAX};
+    l->p.life = (struct pl_lifecycle){
+        .expires_s = INT64_MAX, .replicas = 1, .unwitnessed_max = PL_UNWITNESSED_MAX};
     l->p.node = l->node;
     PL_TRY(load_fields(l, canonical));
     PL_TRY(pl_sha256_one(c, l->p.sha256, canonical));

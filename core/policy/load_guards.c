@@ -18,9 +18,10 @@ static void load_replicas(struct load *l, struct pl_json *j)
 {
     uint64_t n;
     pl_json_u53(j, UINT32_MAX, &n);
-    if (n != 1)
-        pl_load_refuse(l->why, j, PL_FAIL(POLICY_BUILD),
-                       "replicas are not supported by this build: write 1");
+    if (n < 1 || n > PL_REPLICAS_MAX)
+        pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE), "replicas must be a number from 1 to %u",
+                       (unsigned)PL_REPLICAS_MAX);
+    l->p.life.replicas = (uint32_t)n;
 }
 
 static void load_recoverable(struct load *l, struct pl_json *j)
@@ -347,7 +348,8 @@ static pl_err owners_are_distinct(struct load *l)
 
 static pl_err staging_leads_somewhere(struct load *l)
 {
-    if (!l->present[FIELD_STAGING] || could_change(l, PL_GUARD_PROFILES))
+    if (!l->present[FIELD_STAGING] || could_change(l, PL_GUARD_PROFILES) ||
+        could_change(l, PL_GUARD_VAULT_PROFILES))
         return PL_OK;
     return pl_load_refuse_at(l->why, PL_FAIL(POLICY_UNUSABLE), "/staging",
                              "nobody could ever promote what is staged: list `profiles` in "

@@ -116,6 +116,11 @@ pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
 {
     uint8_t source[32];
     struct pl_wr w = summary_of(out);
+    if (m->has_parcel) {
+        PL_TRY(pl_sha256_one(c, source, m->parcel));
+        say_digest(&w, "received from another vault in parcel ", source);
+        return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
+    }
     PL_TRY(pl_sha256_one(c, source, m->has_import ? m->import : m->ticket));
     if (m->has_import || m->has_ticket)
         say_digest(&w, m->has_import ? "imported from sealed key " : "made from ticket ", source);

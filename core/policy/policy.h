@@ -45,6 +45,7 @@ enum {
     PL_POLICY_VAULTS = 32,    /* conditions `vault` */
     PL_SIGNER_ROLES = 32,
     PL_UNWITNESSED_MAX = 1000,
+    PL_REPLICAS_MAX = 16,
     PL_SIGNER_AMR = 8,
 };
 
@@ -129,6 +130,7 @@ enum pl_policy_time { PL_POLICY_TIME_ANY = 0, PL_POLICY_TIME_HOST, PL_POLICY_TIM
 struct pl_lifecycle {
     int64_t expires_s; /* INT64_MAX: never */
     bool recoverable;  /* may be in backups */
+    uint32_t replicas; /* vaults that are meant to hold a typed key; 1 forbids replicate */
     bool sealed;       /* nobody changes this policy */
     /* WITNESSED: a vault whose time is its host's clock must refuse to create the key. */
     enum pl_policy_time time;
@@ -283,6 +285,7 @@ struct pl_facts {
     uint32_t profile_is, profile_maybe; /* profiles that the caller's claims satisfy */
     uint32_t changes;                   /* update_policy: guards of the fields that change */
     bool narrows;                       /* update_policy: it is certain that it only takes away */
+    bool vault_profile;                 /* promote: the document proposes a vault profile */
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but
                            * another build (pl_policy_next_build) */
     uint32_t role_is;     /* `role` conditions of an issuer that hold */

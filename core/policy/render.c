@@ -561,6 +561,8 @@ static void render_life(struct page *g)
     begin(g);
     say(g, "It %s%s", life->expires_s == INT64_MAX ? "never expires" : "expires at ", text);
     say(g, life->recoverable ? "; it may be in backups" : "; it is in no backup");
+    if (life->replicas > 1)
+        say(g, "; it may have %u replicas, each of which counts its own quotas", life->replicas);
     say(g, life->time == PL_POLICY_TIME_WITNESSED ? "; only where time is witnessed" : "");
     if (life->unwitnessed_max == 0)
         say(g, "; nothing of it is shown before witnesses saw that");

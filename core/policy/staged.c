@@ -2,6 +2,7 @@
 #include "policy/staged.h"
 #include "api/api.h"
 #include "policy/internal.h"
+#include "policy/transfer.h"
 
 #include <string.h>
 
@@ -76,6 +77,25 @@ static pl_err splice(struct pl_wr *out, const struct pl_policy *was, const struc
     return pl_wr_end(out);
 }
 
+static pl_err splice_vault_profile(struct pl_wr *out, const struct pl_policy *was,
+                                   const struct pl_api_staged *m, struct pl_refusal *why)
+{
+    const struct pl_span text = pl_policy_text(was), all = pl_json_member(text, "vault_profiles");
+    const struct pl_span there = all.n ? pl_json_member(all, m->name) : all;
+    PL_REQUIRE(!pl_span_eq(there, m->profile), POLICY_SAME);
+    if (there.n)
+        return pl_load_refuse_at(why, PL_FAIL(POLICY_TWICE), "/document/name",
+                                 "the policy has another vault profile `%s`: choose a new name",
+                                 m->name);
+    const size_t at = all.n ? (size_t)(all.p - text.p) + 1 : 1;
+    pl_wr_bytes(out, pl_span(text.p, at));
+    pl_wr_str(out, all.n ? "" : "\"vault_profiles\":{");
+    put_first(out, all, m->name, m->profile);
+    pl_wr_str(out, all.n ? "" : "},");
+    pl_wr_bytes(out, pl_span_sub(text, at, text.n - at));
+    return pl_wr_end(out);
+}
+
 pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c, const struct pl_policy *was,
                          struct pl_span document, struct pl_refusal *why)
 {
@@ -91,7 +111,8 @@ pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c, const stru
     if (e != PL_OK)
         return pl_load_refuse_at(why, e, "/document", "at %s: %s", in.pointer,
                                  pl_code_text(pl_err_code(e)));
-    PL_TRY(splice(&text, was, &m, why));
+    PL_TRY(
+        (strcmp(m.app, PL_STAGED_VAULT) == 0 ? splice_vault_profile : splice)(&text, was, &m, why));
     return pl_policy_load(out, c, pl_wr_span(&text), why);
 }
 

@@ -43,7 +43,7 @@ bool pl_about_profile(enum pl_op op)
 static bool has_params(enum pl_op op, const struct pl_params *p)
 {
     const enum pl_binds binds = pl_op_row(op)->binds;
-    if (binds == PL_BINDS_NOTHING || binds == PL_BINDS_VERSION)
+    if (binds == PL_BINDS_NOTHING || binds == PL_BINDS_VERSION || binds == PL_BINDS_TARGET)
         return true;
     if (binds == PL_BINDS_UNSET || !p)
         return false;
@@ -54,7 +54,8 @@ static bool has_params(enum pl_op op, const struct pl_params *p)
 static bool has_summary(enum pl_op op, const struct pl_params *p)
 {
     const enum pl_binds binds = pl_op_row(op)->binds;
-    return p && p->summary[0] && binds != PL_BINDS_NOTHING && binds != PL_BINDS_DOCUMENT;
+    return p && p->summary[0] &&
+           (binds == PL_BINDS_CREATION || binds == PL_BINDS_USE || binds == PL_BINDS_VERSION);
 }
 
 pl_err pl_params_sha256(struct pl_crypto *c, uint8_t out[static 32], enum pl_op op,
@@ -91,6 +92,12 @@ static pl_err vault_params_sha256(struct pl_crypto *c, uint8_t out[static 32], e
     struct pl_wr w = pl_wr_fixed(text, sizeof(text));
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
+    if (pl_op_row(act->op)->binds == PL_BINDS_TARGET) {
+        pl_jw_key(&j, "owner");
+        pl_jw_hex(&j, PL_ARR(act->params.to_owner));
+        pl_jw_key(&j, "vault_id");
+        pl_jw_hex(&j, PL_ARR(act->params.to_vault));
+    }
     if (act->op == PL_OP_CREATE && typ != PL_TYP_GRANT) {
         pl_jw_key(&j, "commitment");
         pl_jw_b64u(&j, PL_ARR(act->params.commitment));

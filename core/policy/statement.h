@@ -99,6 +99,7 @@ const char *pl_proof_word(enum pl_proof_form f); /* "passkey"; "?" for none */
  *   per vault create: {"commitment":B,"policy_sha256":H,"tag":B} others: {}
  *             create, in a grant: {"policy_sha256":H}
  *             update_policy: {"policy_sha256":H}, of the new policy there
+ *             hand_over, replicate: {"owner":H,"vault_id":H}, of the target
  * B base64url of 32 bytes. A share itself is not covered: a digest of it would leave the channel it
  * arrives in. That channel is the requester's, and the tag is the owner's check on the share. */
 struct pl_params {
@@ -109,6 +110,8 @@ struct pl_params {
     /* What is the same at all vaults. update_policy: pl_policy_common of the new policy; stage,
      * promote, revoke: SHA-256 of the canonical document that is staged; retire: of the name. */
     uint8_t document_sha256[32];
+    /* hand_over, replicate; at this vault: the target, and the owner's key there or zeros. */
+    uint8_t to_vault[32], to_owner[32];
     /* Typed keys: the functions of policy/params.h fill this and document_sha256. It is what a
      * signer reads about the parameters, in printable ASCII without quotes or backslashes. */
     char summary[PL_PARAMS_SUMMARY];

@@ -22,7 +22,8 @@ static pl_err allowed(const struct pl_vault *v, struct pl_crypto *c, const struc
 
 static bool comes(const struct pl_vault *v, const struct record *r)
 {
-    return (r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN) &&
+    return (r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
+            r->state == PL_STATE_HANDED_OVER) &&
            pl_policy_lifecycle(r->policy->policy)->recoverable && !pl_vault_find(v, r->handle);
 }
 
@@ -50,7 +51,7 @@ static uint64_t count(const struct pl_vault *v, const struct pl_restore *r)
 static pl_err reseal(struct pl_crypto *c, const struct pl_restore *r, const struct record *k,
                      uint8_t *out)
 {
-    if (k->birth.type != PL_KEY_RAW_SHARE) {
+    if (k->birth.type != PL_KEY_RAW_SHARE || k->birth.received_share) {
         struct pl_wr w = pl_wr_fixed(out, k->sealed_n);
         const struct version_seal to = {c, r->keys, k->handle}, from = {c, r->from_keys, k->handle};
         return pl_versions_reseal(&w, &to, &from, pl_span(k->sealed, k->sealed_n), r->secrets);

@@ -25,6 +25,8 @@
  *     USE               u32 key version, flag {32 digest of the input}
  *     ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32 SHA-256 of the
  *                       sealed version
+ *     TRANSFER          32 id of the vault that the key was sealed to
+ *     RECEIVED          as RETURNED; flag frozen
  *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED)
  *     LIST              u64 keys listed
  *     SNAPSHOT          u64 entries whose effect it has
@@ -103,17 +105,30 @@ static void code_start(struct coder *k, struct change *ch)
         pl_code_backup(k, &ch->backup);
 }
 
+static void code_new_key(struct coder *k, struct change *ch)
+{
+    pl_code_birth(k, &ch->birth);
+    pl_code_vec(k, &ch->policy, PL_POLICY_BYTES);
+    pl_code_bytes(k, ch->sealed_sha256, 32);
+    if (ch->kind == PL_ENTRY_CREATE)
+        return;
+    pl_code_interval(k, &ch->created);
+    pl_code_vec(k, &ch->uses, USES_BYTES);
+    if (ch->kind == PL_ENTRY_RECEIVED)
+        pl_code_flag(k, &ch->frozen);
+}
+
+bool pl_entry_makes_key(enum pl_entry_kind kind)
+{
+    return kind == PL_ENTRY_CREATE || kind == PL_ENTRY_RETURNED || kind == PL_ENTRY_RECEIVED;
+}
+
 static void code_kind(struct coder *k, struct change *ch)
 {
-    if (ch->kind == PL_ENTRY_CREATE || ch->kind == PL_ENTRY_RETURNED) {
-        pl_code_birth(k, &ch->birth);
-        pl_code_vec(k, &ch->policy, PL_POLICY_BYTES);
-        pl_code_bytes(k, ch->sealed_sha256, 32);
-    }
-    if (ch->kind == PL_ENTRY_RETURNED) {
-        pl_code_interval(k, &ch->created);
-        pl_code_vec(k, &ch->uses, USES_BYTES);
-    }
+    if (pl_entry_makes_key(ch->kind))
+        code_new_key(k, ch);
+    if (ch->kind == PL_ENTRY_TRANSFER)
+        pl_code_bytes(k, ch->to_vault, sizeof(ch->to_vault));
     if (ch->kind == PL_ENTRY_UPDATE_POLICY || ch->kind == PL_ENTRY_PROMOTE ||
         ch->kind == PL_ENTRY_RETIRE) {
         pl_code_vec(k, &ch->policy, PL_POLICY_BYTES);

@@ -105,6 +105,7 @@ static void code_typed(struct coder *k, struct typed *t)
 {
     pl_code_flag(k, &t->exportable);
     pl_code_flag(k, &t->fault_check);
+    pl_code_flag(k, &t->replicated);
     const unsigned origin = pl_code_word(k, t->origin, PL_API_origin_end, origin_word);
     pl_code_need(k, origin > 0 && origin < PL_API_origin_end);
     pl_code_u32(k, &t->versions);
@@ -128,12 +129,13 @@ void pl_code_birth(struct coder *k, struct birth *b)
     pl_code_u64(k, &b->generation);
     pl_code_bytes(k, b->commitment, 32);
     pl_code_bytes(k, b->tag, 32);
-    uint8_t by = b->has_sponsor ? 2 : b->by_anyone;
+    uint8_t by = (uint8_t)((b->has_sponsor ? 2 : b->by_anyone) | (b->received_share ? 4 : 0));
     pl_code_u8(k, &by);
-    pl_code_need(k, by <= 2);
+    pl_code_need(k, by < 8 && (by & 3) != 3);
     if (!k->w) {
-        b->by_anyone = by == 1;
-        b->has_sponsor = by == 2;
+        b->by_anyone = (by & 1) != 0;
+        b->has_sponsor = (by & 2) != 0;
+        b->received_share = (by & 4) != 0;
     }
     if (b->has_sponsor)
         pl_code_bytes(k, b->sponsor, 32);

@@ -89,6 +89,7 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
         return PL_OK;
     PL_REQUIRE(!pl_vault_drains(v), CREATE_DRAINING);
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
+    PL_REQUIRE(!t->received || !pl_vault_find(v, t->handle), KEY_EXISTS);
     PL_REQUIRE(!pl_vault_find(v, t->handle), TURN_AGAIN);
     PL_TRY(check_owners(v, t));
     PL_TRY(pl_check_source(v, t));
@@ -143,6 +144,14 @@ static pl_err check_key(const struct pl_turn *t)
     return PL_OK;
 }
 
+/* Replicas count on their own, so each has its part of the limit. */
+static pl_err check_wraps(const struct pl_turn *t)
+{
+    const uint64_t most = WRAPS_MAX / pl_policy_lifecycle(t->policy->policy)->replicas;
+    PL_REQUIRE(t->record->birth.typed.wraps + t->use.items <= most, KEY_WRAP_LIMIT);
+    return PL_OK;
+}
+
 static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
 {
     PL_TRY(t->asked == PL_OP_CREATE ? check_birth(v, t) : check_key(t));
@@ -152,7 +161,9 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         return PL_OK;
     PL_TRY(t->unfit);
     if (t->call.op == PL_OP_WRAP)
-        PL_REQUIRE(t->record->birth.typed.wraps + t->use.items <= WRAPS_MAX, KEY_WRAP_LIMIT);
+        PL_TRY(check_wraps(t));
+    if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
+        PL_TRY(pl_check_transfer(v, t));
     return check_spent(v, &t->change);
 }
 
@@ -284,7 +295,9 @@ static pl_err write_entry(const struct pl_vault *v, struct pl_turn *t, size_t it
 {
     struct change *ch = &t->change;
     const bool typed_export = t->call.op == PL_OP_EXPORT && ch->use.version;
-    ch->kind = typed_export ? PL_ENTRY_USE : pl_change_kind(t->call.op);
+    ch->kind = typed_export  ? PL_ENTRY_USE
+               : t->received ? PL_ENTRY_RECEIVED
+                             : pl_change_kind(t->call.op);
     if (t->use.items)
         ch->use = t->use.state[item].logged;
     ch->has_handle = t->call.op != PL_OP_LIST;
@@ -353,6 +366,8 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     }
     pl_vault_apply(v, &t->change, index, fresh);
     *out_index = index;
+    if (t->change.kind == PL_ENTRY_TRANSFER)
+        pl_commit_transfer(v, t);
     return PL_OK;
 }
 

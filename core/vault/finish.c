@@ -33,6 +33,18 @@ static struct pl_span public_key_of(const struct key_version *v)
     return pl_span(v->pub.p, v->pub.n < PL_P256_PUB_BYTES ? v->pub.n : PL_P256_PUB_BYTES);
 }
 
+static enum pl_api_custody custody_of(const struct typed *typed)
+{
+    return typed->replicated ? PL_API_CUSTODY_REPLICATED : PL_API_CUSTODY_IN_VAULT;
+}
+
+/* False if the version has no seed. */
+static bool copy_seed(uint8_t out[static VERSION_SEED_BYTES], const struct key_version *v)
+{
+    memcpy(out, v->seed, VERSION_SEED_BYTES);
+    return !pl_span_zero(pl_span(out, VERSION_SEED_BYTES));
+}
+
 static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r)
 {
     const struct typed *typed = &r->birth.typed;
@@ -44,12 +56,14 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     m->has_created_latest = r->created.latest_s < INT64_MAX;
     m->created_latest = r->created.latest_s;
     m->has_custody = m->has_exportable = m->has_fault_check = m->has_index = true;
-    m->custody = PL_API_CUSTODY_IN_VAULT;
+    m->custody = custody_of(typed);
     m->exportable = typed->exportable;
     m->fault_check = typed->fault_check;
     m->index = r->born;
     m->has_origin = m->has_policy_version = m->has_version = true;
-    m->origin = v.number == 1 ? typed->origin : PL_API_ORIGIN_GENERATED;
+    /* What came in a parcel, the replica secret included, was not generated here. */
+    const bool inherited = v.number == 1 || typed->origin == PL_API_ORIGIN_HANDED_OVER;
+    m->origin = inherited ? typed->origin : PL_API_ORIGIN_GENERATED;
     m->policy_version = r->policy_version;
     m->version = v.number;
     m->has_public_key = v.pub.n > 0;
@@ -165,10 +179,14 @@ static pl_err finish_rotate(const struct pl_turn *t, const struct pl_env *env,
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     PL_REQUIRE(p->record, IDEMPOTENCY_GONE);
     PL_TRY(sign_key(env, &carrier, p->record));
-    const struct pl_api_rotated m = {.index = p->index,
-                                     .min_version = p->record->birth.typed.min_version,
-                                     .statement = pl_wr_span(&carrier),
-                                     .version = p->record->birth.typed.versions};
+    struct pl_api_rotated m = {.index = p->index,
+                               .min_version = p->record->birth.typed.min_version,
+                               .statement = pl_wr_span(&carrier),
+                               .version = p->record->birth.typed.versions};
+    struct key_version v;
+    PL_TRY(
+        pl_version_find(&v, pl_span(p->record->sealed, p->record->sealed_n), (uint32_t)m.version));
+    m.has_seed = copy_seed(m.seed, &v);
     return pl_api_write_rotated(body, &m);
 }
 
@@ -186,12 +204,8 @@ static pl_err finish_export(const struct pl_turn *t, const struct pl_env *env,
     const struct record *r = p->record;
     if (is_typed(r))
         return pl_finish_typed_export(t, env, p, body);
-    size_t n = r->sealed_n - PL_GCM_TAG_BYTES;
-    uint8_t *share = pl_arena_take(env->secrets, n);
-    PL_REQUIRE(share, NO_MEMORY);
-    PL_TRY(pl_record_open(env->crypto, share, env->keys, r));
-    struct pl_api_released m = {
-        .generation = r->birth.generation, .index = p->index, .share = pl_span(share, n)};
+    struct pl_api_released m = {.generation = r->birth.generation, .index = p->index};
+    PL_TRY(pl_record_share(&m.share, env, r));
     memcpy(m.commitment, r->birth.commitment, sizeof(m.commitment));
     memcpy(m.tag, r->birth.tag, sizeof(m.tag));
     return pl_api_write_released(body, &m);
@@ -222,12 +236,14 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
     size_t n = 0;
     PL_REQUIRE(items, NO_MEMORY);
     for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
-         n < typed->versions && pl_version_next(&in, &v); n++)
+         n < typed->versions && pl_version_next(&in, &v); n++) {
         items[n] = (struct pl_api_key_version){.created = v.created_s,
                                                .has_public_key = v.pub.n > 0,
                                                .public_key = public_key_of(&v),
                                                .version = v.number};
-    m->custody = PL_API_CUSTODY_IN_VAULT;
+        items[n].has_seed = copy_seed(items[n].seed, &v);
+    }
+    m->custody = custody_of(typed);
     m->exportable = typed->exportable;
     m->has_generation = false;
     m->origin = typed->origin;
@@ -258,7 +274,11 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
         .generation = r->birth.generation,
         .index = r->born,
         .memory = env->host_readable ? PL_API_MEMORY_HOST_READABLE : PL_API_MEMORY_ENCRYPTED,
-        .origin = r->birth.has_subject ? PL_API_ORIGIN_GRANTED : PL_API_ORIGIN_IMPORTED,
+        .has_handed_over = r->state == PL_STATE_HANDED_OVER,
+        .handed_over = true,
+        .origin = r->birth.received_share ? PL_API_ORIGIN_HANDED_OVER
+                  : r->birth.has_subject  ? PL_API_ORIGIN_GRANTED
+                                          : PL_API_ORIGIN_IMPORTED,
         .pending = is_pending(r, env),
         .policy_version = r->policy_version,
         .state = state_word(t, r),
@@ -322,6 +342,7 @@ typedef pl_err finish_fn(const struct pl_turn *t, const struct pl_env *env, cons
 
 static finish_fn *const finish_of[PL_OP_COUNT] = {
 #define finish_unrouted NULL
+#define finish_transfer pl_finish_transfer
 #define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
               method, path, entry, reader, finisher)                                               \
     [PL_OP_##name] = finish_##finisher,

@@ -41,7 +41,7 @@ void pl_code_need(struct coder *k, bool good); /* reading: else the whole does n
 
 /* What a typed key has and a share has not. */
 struct typed {
-    bool exportable, fault_check;
+    bool exportable, fault_check, replicated;
     enum pl_api_origin origin; /* of version 1 */
     uint32_t versions, min_version;
     /* Values wrapped with the newest version, or more after a replay. It alone changes in place:
@@ -59,6 +59,9 @@ struct birth {
         uint8_t key_id[32]; /* of a key that wraps */
     };
     struct typed typed;
+    /* A share from a parcel. Its handle may have sealed another share here before, so it is sealed
+     * as version 1 of versions.h, under a salt. */
+    bool received_share;
     bool by_anyone;   /* the configuration's `anyone` alone let it be made */
     bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
@@ -66,9 +69,10 @@ struct birth {
     uint8_t subject[32];
     uint64_t consents; /* the policy's principals that are owners and agreed */
 };
-/* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}), flag {flag
- * is a profile, 32 subject}, u64 consents. For every type but raw_share then: flag exportable,
- * flag fault check, origin word, u32 versions, u32 minimum version, u64 wraps. */
+/* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}; plus 4: a
+ * received share), flag {flag is a profile, 32 subject}, u64 consents. For every type but raw_share
+ * then: flags exportable, fault check and replicated, origin word, u32 versions, u32 minimum
+ * version, u64 wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 /* ---- change.c: what an entry's body says --------------------------------------------------------
@@ -135,10 +139,13 @@ struct change {
     struct staged staged;  /* STAGE; PROMOTE and REVOKE: its id */
     struct logged_use use; /* USE, ROTATE */
     uint32_t min_version;  /* ROTATE */
+    uint8_t to_vault[32];  /* TRANSFER */
+    bool frozen;           /* RECEIVED, which has all that RETURNED has */
     struct pl_span sealed; /* from the MATERIAL entry, not in this one's body */
 };
 /* The entry that says that this happened; 0: none. */
 enum pl_entry_kind pl_change_kind(enum pl_op op);
+bool pl_entry_makes_key(enum pl_entry_kind kind);
 PL_CHECKED pl_err pl_change_write(struct pl_wr *w, struct change *ch);
 PL_CHECKED pl_err pl_change_read(struct change *ch, const struct pl_entry *entry);
 PL_CHECKED pl_err pl_material_write(struct pl_wr *w, uint8_t handle[static PL_HANDLE_BYTES],
@@ -198,6 +205,9 @@ struct record *pl_record_copy(const struct record *r, struct pl_span staged);
 struct record *pl_record_rotate(struct record *copy, const struct change *ch);
 /* KEY_TYPE_OP or KEY_NOT_EXPORTABLE if no policy can allow this operation on this key. */
 PL_CHECKED pl_err pl_record_fits(const struct record *r, enum pl_op op);
+/* Opens a share into the arena. */
+PL_CHECKED pl_err pl_record_share(struct pl_span *out, const struct pl_env *env,
+                                  const struct record *r);
 /* Is this the key that let it be made? */
 bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32]);
 void pl_record_get(struct record *r);
@@ -315,6 +325,7 @@ bool pl_tell_quota(const struct pl_turn *t, struct pl_wr *out); /* false: it was
 PL_CHECKED pl_err pl_uses_reserve(struct pl_vault *v, const struct change *ch);
 void pl_uses_apply(struct pl_vault *v, const struct change *ch, uint64_t index);
 void pl_uses_remove(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES]);
+bool pl_uses_are_valid(struct pl_span written); /* empty, or as pl_uses_write() writes them */
 void pl_uses_free(struct pl_vault *v);
 void pl_code_uses(struct coder *k, void *value);
 /* What is kept of this key, for another vault; nothing when nothing is. */
@@ -459,6 +470,17 @@ struct use_request {
     struct pl_arena *arena; /* NULL: nothing is held */
     size_t mark;
 };
+
+/* hand_over and replicate. The target is in act.params, and the policy for it in `document`. */
+struct transfer_request {
+    struct pl_span offer; /* borrows the body */
+    char owner_name[PL_POLICY_NAME + 1];
+    int64_t not_after_s; /* of the target's import key: */
+    uint8_t public_key[32];
+    /* As they were at the commit. `uses` also holds those that a create received. */
+    struct birth birth;
+    struct pl_wr uses;
+};
 void pl_release_uses(struct pl_turn *t);
 
 /* update.c: reads what the new policy changes, for a principal; act.params was filled before. Then
@@ -551,9 +573,14 @@ struct pl_turn {
     const struct pl_statement *grant; /* among the statements, that covers; NULL: none */
     struct pl_wr sealed;              /* new material */
     struct use_request use;
-    uint32_t version; /* export: which; rotate: the new minimum; 0: not given */
-    bool has_source;  /* create: change.spent[0] is an import or a ticket */
-    bool has_parent;  /* create: from a ticket of this key: */
+    struct transfer_request transfer;
+    bool received; /* create: from a parcel */
+    bool has_seed; /* rotate: */
+    uint8_t seed[VERSION_SEED_BYTES];
+    uint32_t next_version; /* rotate: the number that is expected; 0: any */
+    uint32_t version;      /* export: which; rotate: the new minimum; 0: not given */
+    bool has_source;       /* create: change.spent[0] is an import or a ticket */
+    bool has_parent;       /* create: from a ticket of this key: */
     uint8_t parent[PL_HANDLE_BYTES];
     uint8_t handle[PL_HANDLE_BYTES]; /* create: the new one */
     struct change change;

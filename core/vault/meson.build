@@ -3,5 +3,5 @@ lib_vault = static_library('pl_vault',
   'order.c', 'prepare.c', 'quota.c', 'record.c', 'refused.c', 'reissue.c', 'replay.c', 'route.c', 'snapshot.c', 'staged.c', 'state.c',
   'token.c', 'turn.c', 'update.c', 'versions.c', 'wait.c',
   'ops/create.c', 'ops/derive.c', 'ops/import.c', 'ops/mac.c', 'ops/random.c', 'ops/sign.c', 'ops/ticket.c', 'ops/use.c',
-  'ops/wrap.c',
+  'ops/parcel.c', 'ops/receive.c', 'ops/transfer.c', 'ops/wrap.c',
   include_directories: core_inc)

@@ -23,7 +23,7 @@ static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_
 {
     (void)t;
     PL_TRY(pl_api_read_create(m, in));
-    if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE)
+    if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE || m->has_parcel)
         return PL_OK;
     PL_REQUIRE(m->has_commitment && m->has_generation && m->has_share && m->has_tag, JSON_MISSING);
     PL_REQUIRE(!m->has_exportable && !m->has_fault_check && !m->has_import && !m->has_ticket,
@@ -90,8 +90,27 @@ static pl_err read_rotate(struct pl_turn *t, struct pl_api_create *m, struct pl_
     if (in->body.n == 0)
         return PL_OK;
     PL_TRY(pl_api_read_rotate(&r, in));
+    PL_REQUIRE(!r.has_min_version || !(r.has_seed || r.has_version), USE_MEMBER);
+    PL_REQUIRE(!r.has_seed || r.has_version, JSON_MISSING);
     t->version = (uint32_t)r.min_version;
+    t->next_version = (uint32_t)r.version;
+    t->has_seed = r.has_seed;
+    memcpy(t->seed, r.seed, sizeof(t->seed));
     m->statements = r.statements;
+    return PL_OK;
+}
+
+static pl_err read_transfer(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in)
+{
+    struct pl_api_transfer x;
+    PL_TRY(pl_api_read_transfer(&x, in));
+    PL_REQUIRE(x.has_owner == x.has_owner_name, JSON_MISSING);
+    t->transfer.offer = x.offer;
+    if (x.has_owner_name)
+        memcpy(t->transfer.owner_name, x.owner_name, strlen(x.owner_name) + 1);
+    memcpy(t->act.params.to_vault, x.vault_id, sizeof(x.vault_id));
+    memcpy(t->act.params.to_owner, x.owner, sizeof(x.owner));
+    m->statements = x.statements;
     return PL_OK;
 }
 
@@ -108,6 +127,7 @@ typedef pl_err read_fn(struct pl_turn *t, struct pl_api_create *m, struct pl_api
 #define READER_CREATION(reader) read_##reader
 #define READER_DOCUMENT(reader) read_##reader
 #define READER_VERSION(reader)  read_##reader
+#define READER_TARGET(reader)   read_##reader
 static read_fn *const readers[PL_OP_COUNT] = {
     [PL_OP_NONE] = read_plain,
 #define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
@@ -233,6 +253,8 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
     memcpy(t->act.params.policy_sha256, pl_policy_sha256(t->policy->policy), 32);
     memcpy(t->act.params.commitment, m->commitment, 32);
     memcpy(t->act.params.tag, m->tag, 32);
+    if (m->has_parcel)
+        return pl_prepare_received_key(t, env, m);
     return ch->birth.type == PL_KEY_RAW_SHARE ? seal_share(t, env, m->share)
                                               : pl_prepare_typed_key(t, env, m);
 }
@@ -420,7 +442,9 @@ static pl_err digest_request(struct pl_turn *t, const struct pl_env *env)
     struct pl_span key = t->call.idempotency_key;
     const struct pl_span request[] = {PL_ARR(t->call.staged), t->call.body};
     PL_TRY(pl_hmac(env->crypto, t->change.request, PL_ARR(env->keys->request), request, 2));
-    if (key.n == 0 || !t->peer.has_key || !pl_op_row(t->call.op)->changes)
+    /* A transfer is simply done again: its parcel is not kept. */
+    const struct pl_op_row *row = pl_op_row(t->call.op);
+    if (key.n == 0 || !t->peer.has_key || !row->changes || row->gives == PL_GIVES_MATERIAL)
         return PL_OK;
     PL_REQUIRE(key.n <= PL_IDEMPOTENCY_KEY_MAX, IDEMPOTENCY_KEY);
     const struct pl_span parts[] = {
@@ -477,7 +501,8 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
     return t->call.op == PL_OP_CREATE ? prepare_birth(t, env, m) : PL_OK;
 }
 
-/* Chooses the key version, or makes one. Whether the operation fits the key is asked in commit. */
+/* Chooses the key version, makes one, or verifies a target. Whether the operation fits the key is
+ * asked in commit. */
 static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct birth *b = &t->record->birth;
@@ -485,6 +510,8 @@ static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
         return PL_OK;
     if (pl_op_is_use(t->call.op))
         return pl_prepare_uses(t, env);
+    if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
+        return pl_prepare_transfer(t, env);
     if (t->call.op == PL_OP_ROTATE)
         return pl_prepare_rotate(t, env);
     if (t->call.op != PL_OP_EXPORT || (b->type == PL_KEY_RAW_SHARE && !t->version))
@@ -577,6 +604,7 @@ bool pl_turn_timed(const struct pl_turn *t)
 {
     bool timed = t->statements || t->token.form || t->peer.certified || t->peer.claims;
     timed |= t->call.op == PL_OP_RESTORE || t->call.op == PL_OP_PROMOTE;
+    timed |= pl_op_row(t->call.op)->binds == PL_BINDS_TARGET; /* the target's evidence ends */
     timed |= (t->record && pl_policy_by_time(t->record->policy)) ||
              (t->next && pl_policy_by_time(t->next));
     for (size_t i = 0; i < t->listed; i++)

@@ -241,6 +241,14 @@ static pl_err read_uses(struct uses **out, struct pl_span in)
     return PL_OK;
 }
 
+bool pl_uses_are_valid(struct pl_span written)
+{
+    struct uses *u = NULL;
+    const bool valid = written.n == 0 || read_uses(&u, written) == PL_OK;
+    free(u);
+    return valid;
+}
+
 /* Refuses nothing for its number: what the log has was allowed, and replay may see it again over a
  * snapshot that holds what came later. */
 pl_err pl_uses_reserve(struct pl_vault *v, const struct change *ch)

@@ -19,8 +19,8 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
     r->created = ch->now;
     r->changed_s = ch->now.latest_s;
     r->ends_s = pl_ends_after(ch->now, PL_PREPARED_S);
-    if (ch->kind == PL_ENTRY_RETURNED) {
-        r->state = PL_STATE_FROZEN;
+    if (ch->kind != PL_ENTRY_CREATE) {
+        r->state = ch->kind == PL_ENTRY_RETURNED || ch->frozen ? PL_STATE_FROZEN : PL_STATE_ACTIVE;
         r->created = ch->created;
         r->ends_s = INT64_MAX;
     }
@@ -88,6 +88,8 @@ bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELI
 
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS])
 {
+    if (r->state == PL_STATE_HANDED_OVER)
+        return PL_STATE_FROZEN;
     return r->state == PL_STATE_ACTIVE && pl_record_stale(r, since) ? PL_STATE_FROZEN : r->state;
 }
 
@@ -165,4 +167,18 @@ pl_err pl_record_open(struct pl_crypto *c, uint8_t *out, const struct pl_vault_k
         e = pl_gcm_open(c, out, key, zero_iv, PL_ARR(r->handle), pl_span(r->sealed, r->sealed_n));
     pl_wipe(key, sizeof(key));
     return e;
+}
+
+pl_err pl_record_share(struct pl_span *out, const struct pl_env *env, const struct record *r)
+{
+    const struct version_seal at = {env->crypto, env->keys, r->handle};
+    struct key_version v = {.sealed = pl_span(r->sealed, r->sealed_n)};
+    if (r->birth.received_share)
+        PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), 1));
+    const size_t n = pl_version_secret_bytes(&v);
+    uint8_t *share = pl_arena_take(env->secrets, n);
+    PL_REQUIRE(share, NO_MEMORY);
+    *out = pl_span(share, n);
+    return r->birth.received_share ? pl_version_open(share, &at, &v)
+                                   : pl_record_open(env->crypto, share, env->keys, r);
 }

@@ -1,5 +1,6 @@
 /* Profiles that were proposed for a key and wait to be promoted: a list behind its sealed bytes,
  * the oldest first; a key without any keeps no byte for it. They give no access. */
+#include "policy/transfer.h"
 #include "vault/internal.h"
 
 #include <string.h>
@@ -160,6 +161,7 @@ static pl_err another_policy(struct pl_turn *t, const struct pl_env *env, const 
         PL_TRY(pl_policy_retire(&next, env->crypto, was, profile, &t->why));
     } else {
         PL_REQUIRE(s && pl_time_before(env->now, pl_staged_ends(s)) == PL_TRUE, STAGED_NONE);
+        t->facts.vault_profile = pl_staged_is_vault(s->document);
         const bool own = memcmp(s->caller, t->peer.spki_sha256, sizeof(s->caller)) == 0;
         t->facts.released =
             own ? pl_time_reached(env->now, pl_staged_released(t->record, s)) : PL_FALSE;

@@ -278,6 +278,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
         copy = pl_record_rotate(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
+    copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->ends_s = state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
     const bool same =

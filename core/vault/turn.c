@@ -78,7 +78,8 @@ uint32_t pl_turn_ahead(const struct pl_turn *t)
 
 bool pl_call_rereads(const struct pl_call *call)
 {
-    return call->explain || call->profiles || call->op == PL_OP_PROMOTE || call->op == PL_OP_RETIRE;
+    return call->explain || call->profiles || call->op == PL_OP_PROMOTE ||
+           call->op == PL_OP_RETIRE || pl_op_row(call->op)->binds == PL_BINDS_TARGET;
 }
 
 bool pl_turn_known(const struct pl_turn *t)
@@ -113,6 +114,7 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     pl_config_put(t->config);
     t->config = NULL;
     pl_wr_free(&t->sealed);
+    pl_wr_free(&t->transfer.uses);
     pl_release_uses(t);
     pl_wr_free(&t->document);
 }
@@ -149,6 +151,8 @@ static void explain_state(struct pl_turn *t)
     const bool stale = pl_record_stale(t->record, t->since);
     pl_wr_str(&why, "it is ");
     pl_wr_str(&why, pl_state_word(s));
+    if (t->record->state == PL_STATE_HANDED_OVER)
+        pl_wr_str(&why, " because it was handed over to another vault; use it there");
     if (s == PL_STATE_FROZEN && stale)
         pl_wr_str(&why, "; the vault's configuration says anew whom it believes, which owners "
                         "accept who unfreeze it");

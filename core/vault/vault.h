@@ -257,7 +257,10 @@ struct pl_env {
     struct pl_interval now;
     uint8_t entropy[PL_TURN_ENTROPY]; /* fresh for each turn; secret, so wipe it afterwards */
     bool unwitnessed;                 /* no witness will see it soon: it is told as pending */
-    uint64_t settled;                 /* entries that are durable and cosigned */
+    /* Verifies the evidence in another vault's certificate. NULL: no key can be sealed to one. */
+    pl_err (*vault_claims)(void *arg, struct pl_claims *out, struct pl_span certificate);
+    void *vault_claims_arg;
+    uint64_t settled; /* entries that are durable and cosigned */
 };
 
 struct pl_turn; /* one request on its way; about 32 KiB of plain heap, reusable */

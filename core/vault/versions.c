@@ -1,6 +1,6 @@
 #include "vault/versions.h"
 
-static const uint8_t zero_iv[PL_GCM_IV_BYTES];
+static const uint8_t zero_iv[PL_GCM_IV_BYTES], no_seed[VERSION_SEED_BYTES];
 
 bool pl_version_next(struct pl_rd *in, struct key_version *out)
 {
@@ -10,6 +10,7 @@ bool pl_version_next(struct pl_rd *in, struct key_version *out)
     out->number = pl_rd_be32(in);
     out->created_s = (int64_t)pl_rd_be64(in);
     out->salt = pl_rd_bytes(in, VERSION_SALT_BYTES).p;
+    out->seed = pl_rd_bytes(in, VERSION_SEED_BYTES).p;
     out->pub = pl_rd_bytes(in, pl_rd_u8(in));
     out->header = pl_span(from, (size_t)(in->p - from));
     out->sealed = pl_rd_vec(in, SEALED_MAX);
@@ -30,12 +31,15 @@ size_t pl_version_secret_bytes(const struct key_version *v)
 }
 
 static pl_err version_key(uint8_t out[static 32], const struct version_seal *at,
-                          const uint8_t *salt)
+                          const struct key_version *v)
 {
+    uint8_t number[4];
+    struct pl_wr w = pl_wr_fixed(number, sizeof(number));
+    pl_wr_be32(&w, v->number);
     const struct pl_span parts[] = {PL_LIT("pleiad version 1"),
-                                    pl_span(at->handle, PL_HANDLE_BYTES),
-                                    pl_span(salt, VERSION_SALT_BYTES)};
-    return pl_hmac(at->crypto, out, PL_ARR(at->keys->record), parts, 3);
+                                    pl_span(at->handle, PL_HANDLE_BYTES), PL_ARR(number),
+                                    pl_span(v->salt, VERSION_SALT_BYTES)};
+    return pl_hmac(at->crypto, out, PL_ARR(at->keys->record), parts, 4);
 }
 
 pl_err pl_version_seal(struct pl_wr *out, const struct version_seal *at,
@@ -46,13 +50,14 @@ pl_err pl_version_seal(struct pl_wr *out, const struct version_seal *at,
     pl_wr_be32(out, v->number);
     pl_wr_be64(out, (uint64_t)v->created_s);
     pl_wr_bytes(out, pl_span(v->salt, VERSION_SALT_BYTES));
+    pl_wr_bytes(out, pl_span(v->seed ? v->seed : no_seed, VERSION_SEED_BYTES));
     pl_wr_u8(out, (uint8_t)v->pub.n);
     pl_wr_bytes(out, v->pub);
     const size_t header_n = out->n - from;
     pl_wr_be32(out, (uint32_t)(secret.n + PL_GCM_TAG_BYTES));
     uint8_t *sealed = pl_wr_take(out, secret.n + PL_GCM_TAG_BYTES);
     PL_REQUIRE(sealed, NO_MEMORY);
-    pl_err e = version_key(key, at, v->salt);
+    pl_err e = version_key(key, at, v);
     if (e == PL_OK)
         e = pl_gcm_seal(at->crypto, sealed, key, zero_iv, pl_span(out->p + from, header_n), secret);
     pl_wipe(key, sizeof(key));
@@ -62,7 +67,7 @@ pl_err pl_version_seal(struct pl_wr *out, const struct version_seal *at,
 pl_err pl_version_open(uint8_t *out, const struct version_seal *at, const struct key_version *v)
 {
     uint8_t key[32];
-    pl_err e = version_key(key, at, v->salt);
+    pl_err e = version_key(key, at, v);
     if (e == PL_OK)
         e = pl_gcm_open(at->crypto, out, key, zero_iv, v->header, v->sealed);
     pl_wipe(key, sizeof(key));

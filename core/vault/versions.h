@@ -1,11 +1,15 @@
 /* The versions of a typed key, as a record's `sealed` bytes hold them: newest first, each
  *
- *     be32 number, be64 time of creation, 16 salt, u8 length and the public bytes,
+ *     be32 number, be64 time of creation, 16 salt, 16 seed, u8 length and the public bytes,
  *     be32 length and the secret under AES-256-GCM, with its tag
  *
- * The sealing key is HMAC(record key, label || handle || salt) and the nonce is zero. The salt is
- * random, so no key seals twice, not even when a rolled-back vault makes a version number again.
- * Everything before the secret's length is associated data.
+ * The sealing key is HMAC(record key, label || handle || number || salt) and the nonce is zero. The
+ * salt is random, so no key seals twice, not even when a rolled-back vault makes a version number
+ * again. Everything before the secret's length is associated data.
+ *
+ * A key that can be rotated ends with version 0, a secret that only its replicas share. A new
+ * version of a replicated key follows from that secret and the version's seed, which is otherwise
+ * zero. So every replica rotates by itself, and no material passes between them.
  */
 #ifndef PL_VAULT_VERSIONS_H
 #define PL_VAULT_VERSIONS_H
@@ -15,6 +19,9 @@
 enum {
     VERSIONS_MAX = 1024,
     VERSION_SALT_BYTES = 16,
+    VERSION_SEED_BYTES = 16,
+    REPLICA_SECRET = 0, /* its number */
+    REPLICA_SECRET_BYTES = 32,
     SEALED_MAX = 256 * 1024, /* the material of one record: a share, or all versions of a key */
 };
 
@@ -22,7 +29,7 @@ enum {
 struct key_version {
     uint32_t number;
     int64_t created_s;
-    const uint8_t *salt;
+    const uint8_t *salt, *seed; /* to seal, a NULL seed is zeros */
     struct pl_span pub, header, sealed;
 };
 

@@ -676,6 +676,8 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .self = &vd->self,
                              .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
                              .host_readable = pl_tee_self(vd->tee)->host_readable,
+                             .vault_claims = peers_vault_claims,
+                             .vault_claims_arg = w,
                              .secrets = &w->secrets};
     enlist(w, w);
     *out = w;

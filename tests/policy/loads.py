@@ -267,7 +267,7 @@ class Reader:
     def lifecycle(self, life):
         if not self.members(life, (), ("expires", "recoverable", "replicas", "sealed", "time", "unwitnessed_max", MIGRATE)): return
         if MIGRATE in life: self.releases(life[MIGRATE])
-        if life.get("replicas", 1) != 1: self.no("POLICY_BUILD")
+        if not 1 <= life.get("replicas", 1) <= 16: self.no("POLICY_VALUE")
         most = life.get("unwitnessed_max", 0)
         if isinstance(most, bool) or not isinstance(most, int): self.no("JSON_TYPE")
         elif not 0 <= most <= 1000: self.no("JSON_RANGE")
@@ -333,7 +333,7 @@ class Reader:
         never = {op for r in d["operations"] if "when" not in r for op in r.get("deny", [])}
         if "update_policy" in never: changeable = []
         if MIGRATE in d.get("lifecycle", {}): self.stoppable("lifecycle" in changeable)
-        if "staging" in d and "profiles" not in changeable: self.no("POLICY_UNUSABLE")
+        if "staging" in d and not {"profiles", "vault_profiles"} & set(changeable): self.no("POLICY_UNUSABLE")
         if sealed:
             if any(f in WIDENING for f in d.get("mutability", {})): self.no("POLICY_VALUE")
             return

@@ -30,6 +30,7 @@ unit_tests = {
   'vault': [],
   'approval': [],
   'typed': [],
+  'transfer': [],
   'vault_state': [],
   'vault_backup': [],
   'courier': [],

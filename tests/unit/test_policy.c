@@ -399,7 +399,7 @@ static const struct {
     {"{\"time\":{\"from\":\"2030-01-01T00:00:00Z\"}}", "{\"attested\":{\"profile\":\"p\"}}",
      "POLICY_VALUE", "/operations/1/when/attested", "withhold"},
     {"\"expires\":\"never\"", "\"expires\":\"soon\"", "TIME_FORMAT", "/lifecycle/expires", ""},
-    {"\"expires\":\"never\"", "\"replicas\":2", "POLICY_BUILD", "/lifecycle/replicas", "replicas"},
+    {"\"expires\":\"never\"", "\"replicas\":17", "POLICY_VALUE", "/lifecycle/replicas", "replicas"},
     {"\"lifecycle\"", "\"mutability\":{\"apps\":{\"by\":[]}},\"lifecycle\"", "POLICY_NAME",
      "/mutability/apps", "principals.apps"},
     {"\"lifecycle\"",

@@ -21,11 +21,14 @@ static const char *body_of(const char *route, const char *request)
         return strstr(route, "verify")   ? "{\"data\":\"\",\"signature\":\"\"}"
                : strstr(route, "derive") ? "{\"path\":\"m\"}"
                                          : "{\"data\":\"\"}";
-    static const char *const bodies[][2] = {{"update", "{\"policy\":{}}"},
-                                            {"batch", "{\"items\":[{\"data\":\"\"}]}"},
-                                            {"stage", "{\"document\":{}}"},
-                                            {"retire", "{\"profile\":\"v1\"}"},
-                                            {"explain", "{\"op\":\"export\"}"}};
+    static const char *const bodies[][2] = {
+        {"update", "{\"policy\":{}}"},
+        {"batch", "{\"items\":[{\"data\":\"\"}]}"},
+        {"transfer", "{\"offer\":{},\"vault_id\":"
+                     "\"0000000000000000000000000000000000000000000000000000000000000000\"}"},
+        {"stage", "{\"document\":{}}"},
+        {"retire", "{\"profile\":\"v1\"}"},
+        {"explain", "{\"op\":\"export\"}"}};
     for (size_t i = 0; i < sizeof(bodies) / sizeof(*bodies); i++)
         if (strcmp(bodies[i][0], request) == 0)
             return bodies[i][1];

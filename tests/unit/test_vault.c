@@ -642,7 +642,7 @@ TEST(routes)
         {"GET", "/v1/keysx", "NO_ROUTE"},
         {"GET", "/v1/keys/AAAA", "PATH_HANDLE"},
         {"GET", "/v1/keys/AAAAAAAAAAAAAAAAAAAAAB", "PATH_HANDLE"}, /* unused bits set */
-        {"POST", "/v1/keys/AAAAAAAAAAAAAAAAAAAAAA/replicate", "NO_ROUTE"},
+        {"POST", "/v1/keys/AAAAAAAAAAAAAAAAAAAAAA/receive", "NO_ROUTE"},
         {"GET", "/v1/keys/AAAAAAAAAAAAAAAAAAAAAA/export", "METHOD"},
         {"GET", "/v1/keys/AAAAAAAAAAAAAAAAAAAAAA/", "NO_ROUTE"},
         {"GET", "/v1/keys?page=", "PATH_QUERY"},

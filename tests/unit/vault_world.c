@@ -270,6 +270,13 @@ pl_err world_swapped(struct world *w, pl_err e)
     return e;
 }
 
+static pl_err given_claims(void *arg, struct pl_claims *out, struct pl_span certificate)
+{
+    (void)certificate;
+    *out = *(const struct pl_claims *)arg;
+    return PL_OK;
+}
+
 pl_err world_call(struct world *w, const struct pl_peer *peer, const char *method, const char *path,
                   const char *body, const char *idem)
 {
@@ -278,6 +285,8 @@ pl_err world_call(struct world *w, const struct pl_peer *peer, const char *metho
                          .keys = &w->keys,
                          .self = &w->self,
                          .secrets = &w->secrets,
+                         .vault_claims = w->other_vault ? given_claims : NULL,
+                         .vault_claims_arg = w->other_vault,
                          .settled = w->undoable ? 0 : w->entries,
                          .now = {w->now_s - 300, w->now_s + 300}};
     struct pl_call call = {.body = pl_span_str(body),

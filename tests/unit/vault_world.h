@@ -34,6 +34,7 @@ struct world {
     const char *if_match;           /* likewise */
     const struct pl_policy *next;   /* what signed acts make of `was`; NULL: nothing */
     const struct pl_policy *was;
+    struct pl_claims *other_vault; /* what any other vault's certificate proves; NULL: nothing */
     uint64_t seed;
     struct pl_turn *turn;
     struct pl_wr body; /* the last answer */

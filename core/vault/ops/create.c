@@ -13,25 +13,48 @@ static pl_err generate(struct pl_key_material *out, const struct pl_env *env, en
     return pl_type_generate(env->crypto, out, type, entropy);
 }
 
-static pl_err seal_version(struct pl_turn *t, const struct pl_env *env, uint32_t number,
-                           struct pl_span secret, struct pl_span pub)
+pl_err pl_seal_version(struct pl_turn *t, const struct pl_env *env, const struct key_version *v,
+                       struct pl_span secret)
 {
     uint8_t salt[VERSION_SALT_BYTES];
     const uint8_t *handle = t->call.has_handle ? t->call.handle : t->handle;
     const struct version_seal at = {env->crypto, env->keys, handle};
-    const struct key_version v = {.number = number,
-                                  .created_s = env->now.earliest_s > 0 ? env->now.earliest_s : 0,
-                                  .salt = salt,
-                                  .pub = pub};
+    struct key_version salted = *v;
+    salted.salt = salt;
     PL_TRY(pl_random_secret(salt, sizeof(salt), env, "version salt"));
-    t->sealed = pl_wr_heap(SEALED_MAX);
-    PL_TRY(pl_version_seal(&t->sealed, &at, &v, secret));
+    if (t->sealed.n == 0)
+        t->sealed = pl_wr_heap(SEALED_MAX);
+    return pl_version_seal(&t->sealed, &at, &salted, secret);
+}
+
+pl_err pl_seal_done(struct pl_turn *t, const struct pl_env *env)
+{
     t->change.sealed = pl_wr_span(&t->sealed);
     return pl_sha256_one(env->crypto, t->change.sealed_sha256, t->change.sealed);
 }
 
+static struct key_version new_version(const struct pl_env *env, uint32_t number, struct pl_span pub)
+{
+    const int64_t now_s = env->now.earliest_s;
+    return (struct key_version){.number = number, .created_s = now_s > 0 ? now_s : 0, .pub = pub};
+}
+
+static pl_err seal_first_version(struct pl_turn *t, const struct pl_env *env, struct pl_span secret,
+                                 struct pl_span pub)
+{
+    const struct key_version first = new_version(env, 1, pub), last = {.number = REPLICA_SECRET};
+    PL_TRY(pl_seal_version(t, env, &first, secret));
+    if (pl_op_fits(PL_OP_ROTATE, t->change.birth.type)) {
+        uint8_t *shared = pl_arena_take(env->secrets, REPLICA_SECRET_BYTES);
+        PL_REQUIRE(shared, NO_MEMORY);
+        PL_TRY(pl_random_secret(shared, REPLICA_SECRET_BYTES, env, "replica secret"));
+        PL_TRY(pl_seal_version(t, env, &last, pl_span(shared, REPLICA_SECRET_BYTES)));
+    }
+    return pl_seal_done(t, env);
+}
+
 /* The entry records it as spent, beside the request's statements. */
-static pl_err spend_source(struct pl_turn *t, const struct spent *source)
+pl_err pl_spend_source(struct pl_turn *t, const struct spent *source)
 {
     PL_REQUIRE(t->statements < PL_STATEMENTS_MAX, STATEMENT_COUNT);
     t->change.spent[t->change.spends++] = *source;
@@ -54,8 +77,8 @@ static pl_err from_ticket(struct pl_turn *t, const struct pl_env *env,
     b->typed.origin = child ? PL_API_ORIGIN_DERIVED : PL_API_ORIGIN_IMPORTED;
     t->has_parent = true;
     memcpy(t->parent, ticket.parent, sizeof(t->parent));
-    PL_TRY(spend_source(t, &ticket.spent));
-    return seal_version(t, env, 1, ticket.secret, ticket.pub);
+    PL_TRY(pl_spend_source(t, &ticket.spent));
+    return seal_first_version(t, env, ticket.secret, ticket.pub);
 }
 
 /* Blobs are bound to an id that follows from the first version, so that they still open after the
@@ -69,12 +92,12 @@ static pl_err from_material(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(key, NO_MEMORY);
     PL_TRY(m->has_import ? pl_import_open(key, &source, t, env, m) : generate(key, env, b->type));
     if (m->has_import)
-        PL_TRY(spend_source(t, &source));
+        PL_TRY(pl_spend_source(t, &source));
     b->typed.origin = m->has_import ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
     const struct pl_span parts[] = {PL_LIT("pleiad key id 1"), pl_span(key->secret, key->secret_n)};
     if (pl_type_functions(b->type)->wrap)
         PL_TRY(pl_sha256(env->crypto, b->key_id, parts, 2));
-    return seal_version(t, env, 1, parts[1], pl_span(key->pub, key->pub_n));
+    return seal_first_version(t, env, parts[1], pl_span(key->pub, key->pub_n));
 }
 
 pl_err pl_prepare_typed_key(struct pl_turn *t, const struct pl_env *env,
@@ -99,9 +122,9 @@ pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t)
     if (!t->has_source)
         return PL_OK;
     PL_REQUIRE(!pl_map_get(&v->spent, t->change.spent[0].sha256), IMPORT_USED);
-    if (!t->has_parent) { /* a policy can deny `import` and still allow `create` */
+    if (!t->has_parent) { /* a policy can deny `import` or `receive` and still allow `create` */
         struct pl_facts f = t->facts;
-        f.op = PL_OP_IMPORT;
+        f.op = t->received ? PL_OP_RECEIVE : PL_OP_IMPORT;
         PL_REQUIRE(pl_policy_evaluate(t->policy->policy, &f, NULL).verdict == PL_ALLOW, DENIED);
         return PL_OK;
     }
@@ -114,18 +137,52 @@ pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t)
     return PL_OK;
 }
 
-pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
+/* The same replica secret, version number and seed give the same key at every replica. */
+static pl_err generate_shared(struct pl_key_material *out, const struct pl_turn *t,
+                              const struct pl_env *env)
+{
+    const struct record *r = t->record;
+    const struct version_seal at = {env->crypto, env->keys, r->handle};
+    struct key_version v;
+    uint8_t info[32];
+    struct pl_wr w = pl_wr_fixed(info, sizeof(info));
+    uint8_t *shared = pl_arena_take(env->secrets, REPLICA_SECRET_BYTES);
+    uint8_t *entropy = pl_arena_take(env->secrets, PL_KEY_ENTROPY_BYTES);
+    PL_REQUIRE(shared && entropy, NO_MEMORY);
+    PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), REPLICA_SECRET));
+    PL_REQUIRE(pl_version_secret_bytes(&v) == REPLICA_SECRET_BYTES, BUG);
+    PL_TRY(pl_version_open(shared, &at, &v));
+    pl_wr_str(&w, "pleiad replica version 1");
+    pl_wr_be32(&w, t->change.use.version);
+    PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES,
+                   pl_span(shared, REPLICA_SECRET_BYTES), PL_ARR(t->seed), pl_wr_span(&w)));
+    return pl_type_generate(env->crypto, out, r->birth.type, entropy);
+}
+
+static pl_err add_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct birth *b = &t->record->birth;
-    t->change.min_version = t->version ? t->version : b->typed.min_version;
-    PL_REQUIRE(t->change.min_version <= b->typed.versions, KEY_VERSION);
-    if (t->version)
-        return PL_OK;
     struct pl_key_material *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
     PL_REQUIRE(key, NO_MEMORY);
-    PL_REQUIRE(b->typed.versions < VERSIONS_MAX, KEY_VERSIONS_FULL);
-    PL_TRY(generate(key, env, b->type));
     t->change.use.version = b->typed.versions + 1;
-    return seal_version(t, env, t->change.use.version, pl_span(key->secret, key->secret_n),
-                        pl_span(key->pub, key->pub_n));
+    if (b->typed.replicated && !t->has_seed)
+        PL_TRY(pl_random_secret(t->seed, sizeof(t->seed), env, "version seed"));
+    PL_TRY(b->typed.replicated ? generate_shared(key, t, env) : generate(key, env, b->type));
+    struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
+    v.seed = t->seed;
+    PL_TRY(pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n)));
+    return pl_seal_done(t, env);
+}
+
+pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct typed *typed = &t->record->birth.typed;
+    t->change.min_version = t->version ? t->version : typed->min_version;
+    PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
+    if (t->version)
+        return PL_OK;
+    PL_REQUIRE(typed->versions < VERSIONS_MAX, KEY_VERSIONS_FULL);
+    PL_REQUIRE(!t->next_version || t->next_version == typed->versions + 1, ROTATE_VERSION);
+    PL_REQUIRE(!t->has_seed || (typed->replicated && !pl_span_zero(PL_ARR(t->seed))), USE_MEMBER);
+    return add_version(t, env);
 }

@@ -8,7 +8,6 @@
 
 struct import_pair {
     uint8_t seed[PL_HPKE_SEED_BYTES], priv[PL_HPKE_PRIV_BYTES], pub[PL_HPKE_PUB_BYTES];
-    uint8_t raw[PL_KEY_SECRET_MAX];
 };
 
 /* *out lies in the arena. */
@@ -42,22 +41,31 @@ pl_err pl_import_key(struct pl_wr *out, const struct pl_env *env)
                           "pleiad-import-key-1", pl_wr_span(&text));
 }
 
+pl_err pl_import_private_key(const uint8_t **out, const struct pl_env *env, int64_t not_after_s)
+{
+    struct import_pair *k = NULL;
+    PL_REQUIRE(pl_time_before(env->now, not_after_s) == PL_TRUE, IMPORT_EXPIRED);
+    PL_TRY(derive_pair(&k, env, not_after_s));
+    *out = k->priv;
+    return PL_OK;
+}
+
 pl_err pl_import_open(struct pl_key_material *out, struct spent *out_spent, const struct pl_turn *t,
                       const struct pl_env *env, const struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = m->import, .scratch = env->secrets};
     struct pl_api_sealed_key sealed;
     struct pl_import_binding bound;
-    struct import_pair *k = NULL;
+    const uint8_t *priv = NULL;
     PL_TRY(pl_api_read_sealed_key(&sealed, &in));
-    PL_REQUIRE(pl_time_before(env->now, sealed.not_after) == PL_TRUE, IMPORT_EXPIRED);
-    PL_TRY(derive_pair(&k, env, sealed.not_after));
+    PL_TRY(pl_import_private_key(&priv, env, sealed.not_after));
     pl_import_bind(&bound, env->self->vault_id, &sealed, m, pl_policy_sha256(t->policy->policy));
     const struct pl_hpke_binding binding = {PL_ARR(bound.info), pl_span(bound.aad, bound.aad_n)};
     const size_t n = sealed.ciphertext.n - PL_HPKE_OVERHEAD;
-    PL_REQUIRE(n <= sizeof(k->raw), KEY_SIZE);
-    PL_TRY(pl_hpke_open(env->crypto, k->raw, k->priv, &binding, sealed.ciphertext));
-    PL_TRY(pl_type_import(env->crypto, out, t->change.birth.type, pl_span(k->raw, n)));
+    uint8_t *raw = pl_arena_take(env->secrets, n + 1);
+    PL_REQUIRE(raw, NO_MEMORY);
+    PL_TRY(pl_hpke_open(env->crypto, raw, priv, &binding, sealed.ciphertext));
+    PL_TRY(pl_type_import(env->crypto, out, t->change.birth.type, pl_span(raw, n)));
     const struct pl_span parts[] = {PL_LIT("pleiad import id 1"), PL_ARR(sealed.import_id)};
     out_spent->exp_s = sealed.not_after;
     return pl_sha256(env->crypto, out_spent->sha256, parts, 2);

@@ -18,6 +18,7 @@
 
 enum {
     WRAP_BYTES_MAX = 64 * 1024,
+    STORED_BLOB_MAX = WRAP_BYTES_MAX + 5 * 1024, /* with its overhead, context and key's handle */
     TICKET_S = 600,
     IMPORT_KEY_S = 7 * 86400,
     VERIFY_TRIES = 4096, /* key versions that one request may try when its items name none */
@@ -125,6 +126,9 @@ PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
 
 /* ---- import.c ------------------------------------------------------------------------------- */
 
+/* The private import key with this expiry, in the arena. IMPORT_EXPIRED. */
+PL_CHECKED pl_err pl_import_private_key(const uint8_t **out, const struct pl_env *env,
+                                        int64_t not_after_s);
 /* Opens m->import, for a key with the policy t->policy. *out_spent makes it single-use. */
 PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_spent,
                                  const struct pl_turn *t, const struct pl_env *env,
@@ -139,5 +143,25 @@ PL_CHECKED pl_err pl_prepare_typed_key(struct pl_turn *t, const struct pl_env *e
 PL_CHECKED pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t);
 /* For a principal. An error is for t->unfit. */
 PL_CHECKED pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env);
+
+/* Appends a version to t->sealed under a fresh salt; pl_seal_done() then names it in the entry. */
+PL_CHECKED pl_err pl_seal_version(struct pl_turn *t, const struct pl_env *env,
+                                  const struct key_version *v, struct pl_span secret);
+PL_CHECKED pl_err pl_seal_done(struct pl_turn *t, const struct pl_env *env);
+/* Makes the import, ticket or parcel of this create single-use. */
+PL_CHECKED pl_err pl_spend_source(struct pl_turn *t, const struct spent *source);
+
+/* ---- transfer.c, receive.c: from one vault to another --------------------------------------- */
+
+/* For a principal: verifies the target and writes the policy for it. An error is for t->unfit. */
+PL_CHECKED pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env);
+/* Under the mutex, before the entry is written and after it is applied. */
+PL_CHECKED pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t);
+void pl_commit_transfer(const struct pl_vault *v, struct pl_turn *t);
+PL_CHECKED pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env,
+                                     const struct permit *p, struct pl_wr *body);
+/* Opens m->parcel, and seals its key into t->sealed under the handle that it had. */
+PL_CHECKED pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
+                                          const struct pl_api_create *m);
 
 #endif

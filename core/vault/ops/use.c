@@ -10,6 +10,7 @@
 #define KIND_CREATION(name, reader)
 #define KIND_DOCUMENT(name, reader)
 #define KIND_VERSION(name, reader)
+#define KIND_TARGET(name, reader)
 static const struct use_kind *const kinds[PL_OP_COUNT] = {
 #define PL_OP(name, word, scope, usage, gives, changes, narrows, event, audit, ruled, binds,       \
               method, path, entry, reader, finisher)                                               \

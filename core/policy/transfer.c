@@ -1,0 +1,53 @@
+#include "policy/transfer.h"
+#include "policy/internal.h"
+
+#include <string.h>
+
+bool pl_staged_is_vault(struct pl_span document)
+{
+    return pl_span_is(pl_json_member(document, "app"), "\"" PL_STAGED_VAULT "\"");
+}
+
+pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_claims *claims,
+                               struct pl_interval now)
+{
+    pl_err result = PL_FAIL(TRANSFER_PROFILE);
+    for (unsigned i = 0; i < p->vault_profiles; i++) {
+        struct pl_profile profile;
+        pl_profile_unpack(&profile, p->packed + p->vault_profile[i].packed_at);
+        pl_err e = pl_profile_match(claims, &profile, now);
+        if (e == PL_OK)
+            return PL_OK;
+        result = pl_err_class(e) == PL_C_AGAIN ? e : result;
+    }
+    return result;
+}
+
+/* Overwrites the string `member` of `text` in its copy, which has the same layout. */
+static pl_err overwrite(uint8_t *copy, struct pl_span text, struct pl_span member, const char *with)
+{
+    const struct pl_span value = pl_span_str(with);
+    PL_REQUIRE(member.n == value.n + 2, POLICY_NAME);
+    memcpy(copy + (member.p - text.p) + 1, value.p, value.n);
+    return PL_OK;
+}
+
+pl_err pl_policy_relocate(struct pl_wr *out, const struct pl_policy *p,
+                          const uint8_t salt[static PL_SALT_BYTES], const char *owner,
+                          const uint8_t owner_sha256[static 32])
+{
+    char value[65];
+    const struct pl_span text = pl_policy_text(p);
+    uint8_t *copy = pl_wr_take(out, text.n);
+    PL_REQUIRE(copy, NO_MEMORY);
+    memcpy(copy, text.p, text.n);
+    pl_b64u(value, pl_span(salt, PL_SALT_BYTES));
+    PL_TRY(overwrite(copy, text, pl_json_member(text, "salt"), value));
+    if (!owner)
+        return PL_OK;
+    const struct pl_span owners = pl_json_member(pl_json_member(text, "principals"), "owner");
+    const struct pl_span who = pl_json_member(owners, owner);
+    PL_REQUIRE(pl_span_is(pl_json_member(who, "kind"), "\"key\""), POLICY_NAME);
+    pl_hex(value, pl_span(owner_sha256, 32));
+    return overwrite(copy, text, pl_json_member(who, "spki_sha256"), value);
+}

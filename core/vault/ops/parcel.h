@@ -1,0 +1,46 @@
+/* A key on its way from one vault to another:
+ *
+ *     be64 expiry of the target's import key, then sealed to that key with HPKE:
+ *     u8 1, 32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation,
+ *     flag frozen, vec its quota windows and passkey counters, then for each version
+ *     u32 number, i64 time of creation, 16 seed, vec its material
+ *
+ * HPKE's info names the target, and its associated data is the digest of the policy there.
+ */
+#ifndef PL_VAULT_OPS_PARCEL_H
+#define PL_VAULT_OPS_PARCEL_H
+
+#include "crypto/hpke.h"
+#include "vault/ops/ops.h"
+
+enum {
+    PARCEL_BYTES = 160 * 1024, /* with the policy, so that both fit one request */
+    PARCEL_HEAD_BYTES = 512,   /* the most that everything but windows and material takes */
+};
+
+struct parcel {
+    uint8_t id[32], handle[PL_HANDLE_BYTES];
+    struct birth birth;
+    struct pl_interval created;
+    bool frozen;
+    struct pl_span uses;
+};
+void pl_code_parcel(struct coder *k, struct parcel *p);
+
+struct parcel_version {
+    uint32_t number;
+    int64_t created_s;
+    uint8_t seed[VERSION_SEED_BYTES];
+    struct pl_span material;
+};
+void pl_code_parcel_version(struct coder *k, struct parcel_version *v);
+
+/* `hpke` points into the struct and to the digest. */
+struct parcel_binding {
+    struct pl_hpke_binding hpke;
+    uint8_t info[15 + 32];
+};
+void pl_parcel_bind(struct parcel_binding *out, const uint8_t target[static 32],
+                    const uint8_t policy_sha256[static 32]);
+
+#endif

@@ -1,0 +1,199 @@
+/* hand_over and replicate at the source vault: verifying the target, and sealing the parcel.
+ *
+ * The policy at the target has a salt that the source chooses. No statement that was signed before
+ * can name that policy, so none that was spent here is valid there.
+ */
+#include "policy/transfer.h"
+#include "vault/ops/parcel.h"
+
+#include <string.h>
+
+/* The evidence names the vault, the vault's identity signs its key list, and a key on that list
+ * signs the import key. */
+static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
+{
+    struct pl_api_in in = {.body = t->transfer.offer, .scratch = env->secrets};
+    struct pl_api_import_offer offer;
+    struct pl_api_import_key key;
+    struct pl_claims claims;
+    struct pl_vault_self target;
+    struct pl_pub signer;
+    const uint8_t *vault_id = t->act.params.to_vault;
+    PL_TRY(pl_api_read_import_offer(&offer, &in));
+    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
+    PL_TRY(env->vault_claims(env->vault_claims_arg, &claims, offer.certificate));
+    PL_REQUIRE(claims.has_pleiad && memcmp(claims.pleiad.vault_id, vault_id, 32) == 0 &&
+                   memcmp(vault_id, env->self->vault_id, 32) != 0,
+               TRANSFER_TARGET);
+    PL_TRY(pl_policy_accepts_vault(t->policy->policy, &claims, env->now));
+    PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
+    PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
+    const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
+    PL_REQUIRE(signer.type == attestation->type &&
+                   memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
+               TRANSFER_TARGET);
+    PL_TRY(pl_api_read_import_key(&key, &in));
+    PL_REQUIRE(memcmp(key.vault_id, vault_id, 32) == 0, TRANSFER_TARGET);
+    PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
+    t->transfer.not_after_s = key.not_after;
+    memcpy(t->transfer.public_key, key.public_key, sizeof(key.public_key));
+    return PL_OK;
+}
+
+/* An owner has another key at each vault. Only that owner can name the one for the target. */
+static pl_err choose_owner(const char **out, const struct pl_turn *t)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const uint64_t asking = t->facts.is & pl_policy_group(p, PL_GROUP_OWNER);
+    *out = NULL;
+    if (!t->transfer.owner_name[0])
+        return PL_OK;
+    for (size_t i = 0; i < pl_policy_principals(p); i++)
+        if (asking >> i & 1 && strcmp(pl_policy_principal(p, i)->name, t->transfer.owner_name) == 0)
+            *out = t->transfer.owner_name;
+    PL_REQUIRE(*out, TRANSFER_OWNER);
+    return PL_OK;
+}
+
+pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct pl_policy *p = t->policy->policy;
+    struct pl_policy *there = NULL;
+    uint8_t salt[PL_SALT_BYTES];
+    const char *owner = NULL;
+    PL_REQUIRE(t->call.op != PL_OP_REPLICATE || pl_policy_lifecycle(p)->replicas > 1,
+               TRANSFER_REPLICAS);
+    PL_TRY(choose_owner(&owner, t));
+    PL_TRY(verify_target(t, env));
+    PL_TRY(pl_random_secret(salt, sizeof(salt), env, "policy salt"));
+    t->document = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(pl_policy_relocate(&t->document, p, salt, owner, t->act.params.to_owner));
+    PL_TRY(pl_policy_load(&there, env->crypto, pl_wr_span(&t->document), &t->why));
+    pl_policy_free(there);
+    memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
+    return PL_OK;
+}
+
+pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
+{
+    const struct record *r = t->record;
+    struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
+    PL_REQUIRE(!pl_record_stale(r, t->since), STATE);
+    PL_TRY(pl_uses_write(&uses, v, r->handle));
+    const size_t parcel = PARCEL_HEAD_BYTES + uses.n + CHARGES_BYTES + r->sealed_n;
+    PL_REQUIRE(parcel + t->document.n <= PARCEL_BYTES, TRANSFER_SIZE);
+    return PL_OK;
+}
+
+/* The entry may have moved a passkey's counter. A failure here shows in finish. */
+void pl_commit_transfer(const struct pl_vault *v, struct pl_turn *t)
+{
+    t->transfer.birth = t->record->birth;
+    t->transfer.uses = pl_wr_heap(USES_BYTES);
+    (void)!pl_uses_write(&t->transfer.uses, v, t->record->handle);
+}
+
+/* ---- Under the permit ----------------------------------------------------------------------- */
+
+/* The form that pl_type_import() takes, so that the target validates it as it does any import. */
+static pl_err put_portable(struct pl_wr *out, const struct pl_env *env, const struct record *r,
+                           const struct key_version *v, struct pl_span secret)
+{
+    const struct pl_type_functions *f = pl_type_functions(r->birth.type);
+    if (!f->import || v->number == REPLICA_SECRET) {
+        pl_wr_bytes(out, v->pub);
+        pl_wr_bytes(out, secret);
+        return pl_wr_end(out);
+    }
+    if (secret.n == 0)
+        return pl_curve_spki(out, f->curve, v->pub);
+    struct pl_open_key *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
+    PL_REQUIRE(key, NO_MEMORY);
+    pl_type_open(key, env->crypto, r->birth.type, secret, v->pub);
+    pl_err e = pl_type_export(key, out);
+    pl_type_close(key);
+    return e;
+}
+
+static pl_err put_version(struct pl_wr *out, const struct pl_env *env, const struct record *r,
+                          const struct key_version *v)
+{
+    const struct version_seal at = {env->crypto, env->keys, r->handle};
+    const size_t n = pl_version_secret_bytes(v), room = n + PL_KEY_SECRET_MAX;
+    uint8_t *secret = pl_arena_take(env->secrets, n + 1);
+    uint8_t *portable = pl_arena_take(env->secrets, room);
+    PL_REQUIRE(secret && portable, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(portable, room);
+    PL_TRY(pl_version_open(secret, &at, v));
+    PL_TRY(put_portable(&w, env, r, v, pl_span(secret, n)));
+    struct parcel_version item = {v->number, v->created_s, {0}, pl_wr_span(&w)};
+    memcpy(item.seed, v->seed, sizeof(item.seed));
+    pl_code_parcel_version(&(struct coder){.w = out}, &item);
+    return pl_wr_end(out);
+}
+
+static pl_err put_material(struct pl_wr *out, const struct pl_env *env, const struct record *r)
+{
+    struct key_version v;
+    if (r->birth.type == PL_KEY_RAW_SHARE) {
+        struct parcel_version item = {.number = 1};
+        PL_TRY(pl_record_share(&item.material, env, r));
+        pl_code_parcel_version(&(struct coder){.w = out}, &item);
+        return pl_wr_end(out);
+    }
+    for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n)); pl_version_next(&in, &v);) {
+        const size_t mark = pl_arena_mark(env->secrets);
+        PL_TRY(put_version(out, env, r, &v));
+        pl_arena_release(env->secrets, mark);
+    }
+    return PL_OK;
+}
+
+/* Appends the parcel's plaintext. Every attempt to move one record has the same id, so that a
+ * target accepts one of them. */
+static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
+                         const struct record *r)
+{
+    uint8_t born[8];
+    struct pl_wr index = pl_wr_fixed(born, sizeof(born));
+    struct parcel head = {.birth = t->transfer.birth,
+                          .created = r->created,
+                          .frozen = r->state == PL_STATE_FROZEN,
+                          .uses = pl_wr_span(&t->transfer.uses)};
+    pl_wr_be64(&index, r->born);
+    const struct pl_span parts[] = {PL_LIT("pleiad parcel id 1"), PL_ARR(env->self->vault_id),
+                                    PL_ARR(r->handle), PL_ARR(born)};
+    PL_TRY(pl_sha256(env->crypto, head.id, parts, 4));
+    memcpy(head.handle, r->handle, sizeof(head.handle));
+    pl_code_parcel(&(struct coder){.w = out}, &head);
+    return put_material(out, env, r);
+}
+
+pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
+                          struct pl_wr *body)
+{
+    const struct record *r = p->record;
+    const size_t room = PARCEL_HEAD_BYTES + t->transfer.uses.n + r->sealed_n;
+    struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
+    struct parcel_binding bound;
+    uint8_t policy_sha256[32];
+    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_SEED_BYTES);
+    uint8_t *plain = pl_arena_take(env->secrets, room);
+    PL_REQUIRE(seed && plain, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(plain, room);
+    PL_TRY(pl_wr_end(&t->transfer.uses));
+    PL_TRY(put_parcel(&w, t, env, r));
+    PL_TRY(pl_random_secret(seed, PL_HPKE_SEED_BYTES, env, "parcel"));
+    PL_TRY(pl_sha256_one(env->crypto, policy_sha256, pl_wr_span(&t->document)));
+    pl_wr_be64(&parcel, (uint64_t)t->transfer.not_after_s);
+    uint8_t *sealed = pl_wr_take(&parcel, w.n + PL_HPKE_OVERHEAD);
+    PL_REQUIRE(sealed, NO_MEMORY);
+    pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
+    PL_TRY(pl_hpke_seal(env->crypto, sealed, t->transfer.public_key, seed, &bound.hpke,
+                        pl_wr_span(&w)));
+    return pl_api_write_transferred(
+        body, &(struct pl_api_transferred){.index = p->index,
+                                           .parcel = pl_wr_span(&parcel),
+                                           .policy = pl_wr_span(&t->document),
+                                           .type = pl_key_type_word(r->birth.type)});
+}

@@ -1,0 +1,372 @@
+/* Hand-over and replication between two vaults in memory. The target's evidence is a double: the
+ * test supplies the claims that a verifier would return. */
+#include "vault_world.h"
+#include "policy/transfer.h"
+#include "vault/ops/parcel.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ZEROS "0000000000000000000000000000000000000000000000000000000000000000"
+#define USES  ",{\"id\":\"use\",\"allow\":[\"mac\",\"sign\",\"rotate\"],\"to\":[\"owner/*\"]}"
+#define MUTABLE                                                                                    \
+    "],\"mutability\":{\"vault_profiles\":{\"by\":[\"owner/*\"]}},\"staging\":{\"by\":[\"owner/"   \
+    "*\"]}"
+#define REPLICAS ",\"lifecycle\":{\"replicas\":2}"
+#define TWICE                                                                                      \
+    ",\"quotas\":[{\"id\":\"q\",\"ops\":[\"export\"],\"max\":2,\"per\":\"1d\",\"by\":\"key\"}"
+#define NO_QUOTA ",\"quotas\":["
+
+static struct world source, target;
+static struct pl_peer owner, app;
+static struct pl_claims target_claims;
+static char key[64], text[256 * 1024], offer[8192], create_body[256 * 1024];
+static uint8_t scratch[512 * 1024];
+
+#define TEXT(...) (CHECK(snprintf(text, sizeof(text), __VA_ARGS__) > 0), text)
+
+static const char *hex(const uint8_t *digest)
+{
+    static char out[4][65];
+    static unsigned n;
+    char *at = out[n++ % 4];
+    pl_hex(at, pl_span(digest, 32));
+    return at;
+}
+
+static void read_answer(const struct world *w, enum pl_api_msg kind, void *out)
+{
+    struct pl_arena arena = pl_arena(scratch, sizeof(scratch));
+    CHECK_OK(pl_api_read(kind, out,
+                         &(struct pl_api_in){.body = pl_wr_span(&w->body), .scratch = &arena}));
+}
+
+static pl_err post(struct world *w, const struct pl_peer *who, const char *op, const char *body)
+{
+    return world_call(w, who, "POST", world_join(key, op), body, NULL);
+}
+
+/* The key list is the target's; `signer` signs the import key. */
+static void make_offer(const struct world *signer)
+{
+    struct pl_wr list PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
+    struct pl_wr import_key PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
+    struct pl_wr out = pl_wr_fixed(offer, sizeof(offer));
+    const struct pl_env env = {.crypto = target.c,
+                               .keys = &signer->keys,
+                               .self = &target.self,
+                               .secrets = &target.secrets,
+                               .now = {target.now_s, target.now_s}};
+    CHECK_OK(pl_key_list_make(target.c, &list, &target.self, &target.keys.identity));
+    CHECK_OK(pl_import_key(&import_key, &env));
+    CHECK_OK(pl_api_write_import_offer(&out, &(struct pl_api_import_offer){
+                                                 .certificate = PL_LIT("double"),
+                                                 .import_key = pl_wr_span(&import_key),
+                                                 .key_list = pl_wr_span(&list),
+                                             }));
+    pl_wr_u8(&out, 0);
+}
+
+static void start(const char *rules)
+{
+    uint8_t root[32];
+    world_open(&source);
+    world_make(&target);
+    memset(root, WORLD_ROOT + 1, sizeof(root));
+    CHECK_OK(pl_vault_keys(target.c, &target.keys, &target.self, root));
+    world_made_for(&target, &target.owner);
+    world_birth(&target);
+    source.rules = rules;
+    owner = world_peer(&source, &source.owner, NULL);
+    app = world_peer(&source, &source.app, &source.app_claims);
+    target_claims = source.changed_claims;
+    target_claims.has_pleiad = true;
+    memcpy(target_claims.pleiad.vault_id, target.self.vault_id, 32);
+    source.other_vault = &target_claims;
+    make_offer(&target);
+}
+
+static void stop(void)
+{
+    world_close(&target);
+    world_close(&source);
+}
+
+static void new_share(size_t n)
+{
+    CHECK(snprintf(key, sizeof(key), "%s", world_active(&source, 1, n)) > 0);
+}
+
+static void new_typed(const char *type)
+{
+    CHECK_OK(world_call(&source, &owner, "POST", "/v1/keys",
+                        TEXT("{\"policy\":%s,\"type\":\"%s\"}", world_policy(&source, 1), type),
+                        NULL));
+    CHECK(snprintf(key, sizeof(key), "%s", world_path(&source, "")) > 0);
+    CHECK_OK(post(&source, &owner, "/activate", NULL));
+}
+
+/* Stages the target's profile, and returns the path that promotes it. */
+static const char *stage_target(void)
+{
+    static char path[80];
+    char id[44];
+    struct pl_api_receipt m;
+    CHECK_OK(
+        post(&source, &owner, "/profiles",
+             TEXT("{\"document\":{\"app\":\"" PL_STAGED_VAULT "\",\"name\":\"next\",\"profile\":{"
+                  "\"config_root\":[\"" ZEROS "\"],\"measurements\":{\"mrenclave\":[\"%s\"]},"
+                  "\"platforms\":\"any\",\"tee\":\"sim-sgx\"},\"typ\":\"pleiad-staged-1\"}}",
+                  hex(pl_claims_measurement(&source.changed_claims).p))));
+    read_answer(&source, PL_API_receipt, &m);
+    pl_b64u(id, PL_ARR(m.id));
+    CHECK(snprintf(path, sizeof(path), "/profiles/%s/promote", id) > 0);
+    source.if_match = "1";
+    return path;
+}
+
+static void approve_target(void) { CHECK_OK(post(&source, &owner, stage_target(), NULL)); }
+
+/* On success, create_body is the request for the target. */
+static pl_err send_as(const struct pl_peer *who, const char *op, const char *more)
+{
+    struct pl_api_transferred m;
+    PL_TRY(
+        post(&source, who, op,
+             TEXT("{\"offer\":%s,\"vault_id\":\"%s\"%s}", offer, hex(target.self.vault_id), more)));
+    read_answer(&source, PL_API_transferred, &m);
+    struct pl_wr out = pl_wr_fixed(create_body, sizeof(create_body));
+    CHECK_OK(pl_api_write_create(
+        &out, &(struct pl_api_create){
+                  .has_parcel = true, .parcel = m.parcel, .policy = m.policy, .type = m.type}));
+    pl_wr_u8(&out, 0);
+    return PL_OK;
+}
+#define send(op) send_as(&owner, op, "")
+
+static pl_err receive(struct world *w)
+{
+    return world_call(w, &owner, "POST", "/v1/keys", create_body, NULL);
+}
+
+static struct pl_api_key described(struct world *w)
+{
+    struct pl_api_key m;
+    CHECK_OK(world_call(w, &owner, "GET", key, NULL, NULL));
+    read_answer(w, PL_API_key, &m);
+    return m;
+}
+
+/* Goes on with the state that a restart would load from the log, and then from a snapshot. */
+static void restart(struct world *w)
+{
+    struct pl_vault *replayed = world_replay(w), *loaded = NULL;
+    const struct pl_span state = world_state(replayed);
+    CHECK_OK(pl_vault_new(&loaded, &w->self, (const uint8_t[16]){1}));
+    CHECK_OK(pl_vault_load(loaded, w->c, state, true));
+    free((void *)(uintptr_t)state.p); // NOLINT(performance-no-int-to-ptr): the span owns it
+    pl_vault_free(replayed);
+    pl_vault_free(w->vault);
+    w->vault = loaded;
+}
+
+TEST(a_share_moves_with_its_quota_and_leaves_the_source_frozen)
+{
+    struct pl_api_released m;
+    start(MUTABLE TWICE);
+    new_share(PL_SHARE_MAX);
+    CHECK_OK(post(&source, &app, "/export", NULL));
+    approve_target();
+    CHECK_OK(send("/hand_over"));
+    restart(&source);
+    CHECK(described(&source).handed_over && strcmp(described(&source).state, "frozen") == 0);
+    CHECK_ERR(post(&source, &app, "/export", NULL), STATE);
+    CHECK_OK(send("/hand_over")); /* the first answer was lost */
+    CHECK_OK(receive(&target));
+    restart(&target);
+    CHECK(described(&target).origin == PL_API_ORIGIN_HANDED_OVER);
+    CHECK_OK(post(&target, &app, "/export", NULL));
+    read_answer(&target, PL_API_released, &m);
+    CHECK(m.share.n == PL_SHARE_MAX && m.share.p[0] == 1 && m.share.p[m.share.n - 1] == 1);
+    CHECK(m.commitment[0] == 1 && m.tag[31] == 1 && m.generation == 1);
+    CHECK_ERR(post(&target, &app, "/export", NULL), DENIED);
+    CHECK_ERR(receive(&target), KEY_EXISTS);
+    CHECK_OK(world_call(&target, &owner, "DELETE", key, NULL, NULL));
+    CHECK_OK(post(&target, &owner, "/destroy", NULL));
+    CHECK_ERR(receive(&target), IMPORT_USED);
+    CHECK_OK(post(&source, &owner, "/unfreeze", NULL));
+    CHECK_OK(post(&source, &app, "/export", NULL));
+    stop();
+}
+
+TEST(only_a_promoted_vault_gets_a_key)
+{
+    start(MUTABLE NO_QUOTA);
+    new_share(40);
+    CHECK_ERR(send("/hand_over"), TRANSFER_PROFILE);
+    const char *promote = stage_target();
+    CHECK_ERR(send("/hand_over"), TRANSFER_PROFILE);
+    CHECK_ERR(post(&source, &app, promote, NULL), DENIED);
+    CHECK_OK(post(&source, &owner, promote, NULL));
+    CHECK_ERR(send_as(&app, "/hand_over", ""), DENIED);
+    CHECK_ERR(send("/replicate"), KEY_TYPE_OP);
+    target_claims.pleiad.config_root[0] = 1;
+    CHECK_ERR(send("/hand_over"), TRANSFER_PROFILE);
+    target_claims.pleiad.config_root[0] = 0;
+    target_claims.pleiad.vault_id[0] ^= 1;
+    CHECK_ERR(send("/hand_over"), TRANSFER_TARGET);
+    target_claims.pleiad.vault_id[0] ^= 1;
+    make_offer(&source); /* a relay substitutes its own import key */
+    CHECK_ERR(send("/hand_over"), TRANSFER_TARGET);
+    make_offer(&target);
+    source.now_s += IMPORT_KEY_S + 600;
+    CHECK(send("/hand_over") != PL_OK);
+    CHECK(strcmp(described(&source).state, "active") == 0);
+    stop();
+}
+
+TEST(who_may_promote_an_application_may_not_promote_a_vault)
+{
+    start("],\"mutability\":{\"profiles\":{\"by\":[\"owner/*\"]}},\"staging\":{\"by\":[\"owner/"
+          "*\"]}" NO_QUOTA);
+    new_share(40);
+    CHECK_ERR(post(&source, &owner, stage_target(), NULL), DENIED);
+    CHECK_ERR(send("/hand_over"), DENIED);
+    stop();
+}
+
+TEST(a_parcel_is_valid_only_unaltered_at_its_target_and_with_the_owner)
+{
+    start(MUTABLE NO_QUOTA);
+    new_share(40);
+    approve_target();
+    CHECK_OK(send("/hand_over"));
+    CHECK_ERR(receive(&source), PARCEL);
+    CHECK_ERR(world_call(&target, &app, "POST", "/v1/keys", create_body, NULL), CREATE_DENIED);
+    char *const places[] = {create_body + 60, strstr(create_body, "\"salt\":\"") + 9};
+    for (size_t i = 0; i < 2; i++) {
+        const char was = *places[i];
+        *places[i] = was == 'A' ? 'B' : 'A';
+        CHECK_ERR(receive(&target), PARCEL);
+        *places[i] = was;
+    }
+    CHECK_OK(receive(&target));
+    stop();
+}
+
+TEST(a_frozen_key_arrives_frozen)
+{
+    start(MUTABLE NO_QUOTA);
+    new_share(40);
+    approve_target();
+    CHECK_OK(send("/hand_over"));
+    CHECK_OK(post(&source, &owner, "/freeze", NULL));
+    CHECK_OK(send("/hand_over"));
+    CHECK_OK(receive(&target));
+    restart(&target);
+    CHECK_ERR(post(&target, &app, "/export", NULL), STATE);
+    stop();
+}
+
+TEST(an_owner_replaces_only_their_own_key_and_statements_cover_the_target)
+{
+    char more[8192];
+    struct pl_api_policy policy;
+    start(MUTABLE NO_QUOTA);
+    new_share(40);
+    approve_target();
+    CHECK(snprintf(more, sizeof(more), ",\"owner\":\"%s\",\"owner_name\":\"app\"",
+                   hex(source.other_spki)) > 0);
+    CHECK_ERR(send_as(&owner, "/hand_over", more), TRANSFER_OWNER);
+
+    struct pl_act act = world_act(&source, key, PL_OP_HAND_OVER, 1);
+    CHECK_OK(world_call(&source, &owner, "GET", world_join(key, "/policy"), NULL, NULL));
+    read_answer(&source, PL_API_policy, &policy);
+    act.policy_version = policy.version;
+    memcpy(act.policy_sha256, policy.policy_sha256, 32);
+    memcpy(act.params.to_vault, target.self.vault_id, 32);
+    memcpy(act.params.to_owner, source.other_spki, 32);
+    const char *request = world_request(&source, &act, source.app_spki);
+    for (int right = 0; right < 2; right++) {
+        CHECK(snprintf(more, sizeof(more),
+                       ",\"owner\":\"%s\",\"owner_name\":\"me\",\"statements\":[%s]",
+                       hex(right ? source.other_spki : source.app_spki), request) > 0);
+        CHECK(pl_err_code(send_as(&app, "/hand_over", more)) ==
+              (right ? PL_E_OK : PL_E_STATEMENT_TARGET));
+    }
+    CHECK(strstr(create_body, hex(source.other_spki)) &&
+          !strstr(create_body, hex(source.owner_spki)));
+    CHECK(!strstr(create_body, "\"salt\":\"AQEBAQEBAQEBAQEBAQEBAQ\""));
+    stop();
+}
+
+TEST(every_type_keeps_its_versions)
+{
+    static const char *const types[] = {"ed25519",    "p256",        "secp256k1",
+                                        "bip32_seed", "hmac_sha256", "aes256_gcm"};
+    for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++) {
+        uint8_t secrets[2][2][PL_KEY_SECRET_MAX] = {0};
+        start(USES MUTABLE NO_QUOTA);
+        new_typed(types[i]);
+        CHECK_OK(post(&source, &owner, "/rotate", NULL));
+        approve_target();
+        CHECK_ERR(send("/replicate"), TRANSFER_REPLICAS);
+        CHECK_OK(send("/hand_over"));
+        CHECK_OK(receive(&target));
+        CHECK(!described(&target).exportable && described(&target).versions.n == 2);
+        for (int at = 0; at < 2; at++) {
+            struct world *w = at ? &target : &source;
+            const struct record *r =
+                pl_vault_find(w->vault, world_act(&source, key, PL_OP_SIGN, 1).handle);
+            for (uint32_t number = 1; number <= 2; number++) {
+                struct key_version v;
+                CHECK_OK(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), number));
+                CHECK_OK(pl_version_open(secrets[at][number - 1],
+                                         &(struct version_seal){w->c, &w->keys, r->handle}, &v));
+            }
+        }
+        CHECK_BYTES(PL_ARR(secrets[0]), PL_ARR(secrets[1]));
+        stop();
+    }
+}
+
+static void tag_of(uint8_t out[static 32], struct world *w)
+{
+    struct pl_api_used m;
+    CHECK_OK(post(w, &owner, "/mac", "{\"data\":\"\"}"));
+    read_answer(w, PL_API_used, &m);
+    memcpy(out, m.data.p, 32);
+}
+
+TEST(replicas_rotate_to_the_same_key)
+{
+    uint8_t first[32], here[32], there[32];
+    char seed[23];
+    struct pl_api_rotated m;
+    start(USES MUTABLE REPLICAS NO_QUOTA);
+    new_typed("hmac_sha256");
+    CHECK_ERR(
+        post(&source, &owner, "/rotate", "{\"seed\":\"AQEBAQEBAQEBAQEBAQEBAQ\",\"version\":2}"),
+        USE_MEMBER);
+    approve_target();
+    CHECK_OK(send("/replicate"));
+    CHECK_OK(receive(&target));
+    restart(&source);
+    restart(&target);
+    CHECK(described(&source).custody == PL_API_CUSTODY_REPLICATED);
+    CHECK(described(&target).custody == PL_API_CUSTODY_REPLICATED);
+    tag_of(first, &source);
+    CHECK_OK(post(&target, &owner, "/rotate", NULL));
+    read_answer(&target, PL_API_rotated, &m);
+    pl_b64u(seed, PL_ARR(m.seed));
+    CHECK_ERR(post(&source, &owner, "/rotate", TEXT("{\"seed\":\"%s\",\"version\":3}", seed)),
+              ROTATE_VERSION);
+    CHECK_OK(post(&source, &owner, "/rotate", TEXT("{\"seed\":\"%s\",\"version\":2}", seed)));
+    tag_of(here, &source);
+    tag_of(there, &target);
+    CHECK(memcmp(here, there, 32) == 0 && memcmp(here, first, 32) != 0);
+    stop();
+}
+
+TEST_MAIN()
