@@ -65,6 +65,8 @@ def quiet(command, **more):
 def configure(config, source=ROOT):
     """The build folder of a configuration; configured anew when that would differ."""
     cc, options = CONFIGS[config]
+    if os.environ.get('CHECK_WERROR'):  # set by ./check; in any other build a new compiler's warning is only a warning
+        options = [*options, '-Dwerror=true']
     out = os.path.join(source, 'build', config)
     stamp = os.path.join(out, 'configured-as')
     wanted = ' '.join([cc] + options)

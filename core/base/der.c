@@ -69,7 +69,7 @@ uint64_t pl_der_u64(struct pl_rd *r)
 int64_t pl_der_time(struct pl_rd *r)
 {
     uint8_t tag = 0;
-    char text[PL_TIME_LEN] = "0000-00-00T00:00:00Z";
+    char text[PL_TIME_LEN + 1] = "0000-00-00T00:00:00Z";
     static const uint8_t at[] = {0, 1, 2, 3, 5, 6, 8, 9, 11, 12, 14, 15, 17, 18};
     struct pl_span s = pl_der_any(r, &tag, NULL);
     size_t skip = tag == PL_DER_UTCTIME ? 2 : 0;
@@ -83,7 +83,7 @@ int64_t pl_der_time(struct pl_rd *r)
         text[0] = s.p[0] >= '5' ? '1' : '2';
         text[1] = s.p[0] >= '5' ? '9' : '0';
     }
-    if (pl_time_parse(&t, pl_span(text, sizeof(text))) != PL_OK)
+    if (pl_time_parse(&t, pl_span(text, PL_TIME_LEN)) != PL_OK)
         return (int64_t)bad(r).n;
     return t;
 }
