@@ -79,3 +79,5 @@ pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
     key.approvals = ask->alone ? 0 : key.approvals;
     return pl_recover_each(app, &key, &events, &all, report);
 }
+
+void pl_app_no_redial(struct pl_app *app) { app->no_redial = true; }

@@ -31,4 +31,7 @@ PL_CHECKED pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order 
                               const struct pl_ask *ask, struct pl_answer *answer,
                               struct pl_report *report);
 
+/* From now on a refused connection fails at once. For a caller that visits vaults one at a time. */
+void pl_app_no_redial(struct pl_app *app);
+
 #endif

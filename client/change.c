@@ -125,6 +125,10 @@ pl_err pl_change_next(struct pl_policy **out, struct pl_crypto *c, struct pl_act
     *out = NULL;
     PL_REQUIRE(next_of[act->op], APPROVAL_OP);
     pl_err e = next_of[act->op](out, c, &act->params, document, was, why);
+    struct pl_refusal ignored;
+    /* Retiring a profile may make a key unusable: that is how an owner locks out a bad build. */
+    if (e == PL_OK && (act->op == PL_OP_UPDATE_POLICY || act->op == PL_OP_PROMOTE))
+        e = pl_policy_check_new(*out, was, UINT64_MAX, why ? why : &ignored);
     if (e != PL_OK) {
         pl_policy_free(*out);
         *out = NULL;

@@ -43,13 +43,32 @@ static struct pl_vc *first_waiting(const struct pl_fan *f)
     return NULL;
 }
 
+/* Could a vault that refused its connection still change the outcome? */
+static bool worth_redialling(const struct pl_fan *f)
+{
+    size_t good = 0, open = 0;
+    for (size_t i = 0; i < f->n; i++) {
+        good += f->vc[i].state == PL_VC_DONE;
+        open += undecided(&f->vc[i]);
+    }
+    return good < f->need && good + open >= f->need;
+}
+
+static bool waits_in_vain(const struct pl_vc *vc)
+{
+    return vc->state == PL_VC_WAIT && vc->refused && !worth_redialling(vc->fan);
+}
+
 /* When a step has something to do although nothing came. */
 static int64_t next_ms(const struct pl_fan *f)
 {
     int64_t next = f->wake_ms && f->wake_ms < f->deadline_ms ? f->wake_ms : f->deadline_ms;
-    for (size_t i = 0; i < f->n; i++)
+    for (size_t i = 0; i < f->n; i++) {
+        if (waits_in_vain(&f->vc[i]))
+            return 0;
         if (f->vc[i].state == PL_VC_WAIT && f->vc[i].due_ms < next)
             next = f->vc[i].due_ms;
+    }
     return next;
 }
 
@@ -126,13 +145,15 @@ static void bind_one(struct pl_fan *f)
 static void go_on(struct pl_fan *f)
 {
     for (size_t i = 0; i < f->n; i++)
-        if (f->vc[i].state == PL_VC_WAIT && pl_now_ms() >= f->vc[i].due_ms)
+        if (waits_in_vain(&f->vc[i]))
+            pl_vc_fail(&f->vc[i], f->vc[i].wait_why);
+        else if (f->vc[i].state == PL_VC_WAIT && pl_now_ms() >= f->vc[i].due_ms)
             pl_vc_go_on(&f->vc[i]);
 }
 
 static void give_up(struct pl_vc *vc)
 {
-    pl_vc_fail(vc, vc->state == PL_VC_WAIT ? vc->wait_why : PL_FAIL(NET_DEADLINE));
+    pl_vc_fail(vc, vc->state == PL_VC_WAIT || vc->refused ? vc->wait_why : PL_FAIL(NET_DEADLINE));
 }
 
 void pl_fan_step(struct pl_fan *f)
@@ -170,6 +191,8 @@ void pl_fan_close(struct pl_fan *f)
         struct pl_vc *vc = &f->vc[i];
         if (pl_kept_put(vc))
             vc->link = NULL;
+        if (undecided(vc) && vc->refused)
+            pl_vc_fail(vc, vc->wait_why);
         if (undecided(vc)) /* nobody waits for it any more; no failure either */
             vc->state = PL_VC_DONE;
         if (vc->link)

@@ -27,6 +27,7 @@ enum {
     PL_RECOVER_MS = 5000,
     PL_SPLIT_MS = 15000,
     PL_HEDGE_MS = 1500, /* so long a silent candidate is waited for, where enough others answered */
+    PL_REDIAL_MS = 200, /* between attempts to connect to a server that refuses */
     PL_ANCHOR_PROFILES = 8,
     PL_DESCRIPTOR_MAX = 1400 * 1024, /* the file */
     PL_NAME_MAX = 128,
@@ -58,6 +59,7 @@ struct pl_app {
     pl_progress *progress; /* NULL: nobody watches */
     void *progress_arg;
     bool busy;
+    bool no_redial; /* the caller visits vaults in turn, and must not wait for one that is down */
     char detail[512];
 };
 
@@ -142,6 +144,7 @@ struct pl_vc {
     pl_err wait_why;      /* WAIT: what for */
     bool kept;            /* the link is of an earlier call */
     bool anew;            /* a second connection was made: there is no third for the same reason */
+    bool refused;         /* its last connection was refused, and it is being tried again */
     bool repeat;          /* what was asked is asked again as soon as it is bound */
     enum pl_vc_state state;
     struct pl_session_state session;
@@ -196,6 +199,9 @@ struct pl_fan {
     struct pl_vc *vc;
     int64_t start_ms, deadline_ms; /* monotonic */
     int64_t wake_ms;               /* a step has something to do then; 0: nothing */
+    /* How many good answers the caller needs. A vault that refuses the connection is tried again
+     * until the deadline, but only while that number has not been reached and still can be. */
+    size_t need;
 };
 PL_CHECKED pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, size_t n);
 void pl_fan_place(struct pl_fan *f, size_t i, const struct pl_place *p);

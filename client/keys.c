@@ -94,6 +94,7 @@ pl_err pl_each_open(struct pl_work *w, struct pl_app *app, size_t n,
     PL_TRY(pl_fan_open(&w->fan, app, n));
     w->fan.events = events;
     w->fan.user = w;
+    w->fan.need = 1;
     w->fan.deadline_ms = pl_now_ms() + deadline_ms;
     w->step = pl_step_each;
     return PL_OK;

@@ -280,6 +280,7 @@ static pl_err policy_at(struct pl_policy **out, struct pl_crypto *c, const struc
     PL_CLEANUP(pl_wr_free) struct pl_wr text = pl_wr_heap(PL_POLICY_BYTES);
     PL_TRY(pl_grant_policy(&text, o->policy, o->owner_name, v->salt, cert->owner_sha256));
     PL_TRY(pl_policy_load(out, c, pl_wr_span(&text), why));
+    PL_TRY(pl_policy_check_new(*out, NULL, pl_type_operations(o->type, true), why));
     PL_REQUIRE(o->auto_migrate || !pl_policy_lifecycle(*out)->release.by, POLICY_MIGRATES);
     memcpy(cert->policy_sha256, pl_policy_sha256(*out), 32);
     return PL_OK;

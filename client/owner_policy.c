@@ -1,16 +1,22 @@
 /* The policy of a key that is created without one. */
 #include "client/owner_grant.h"
 
-static const char *const uses[PL_KEY_TYPE_COUNT] = {
-    [PL_KEY_RAW_SHARE] = "\"export\"",
-    [PL_KEY_AES256_GCM] = "\"wrap\",\"unwrap\",\"rotate\"",
-    [PL_KEY_ED25519] = "\"sign\",\"verify\",\"rotate\"",
-    [PL_KEY_P256] = "\"sign\",\"verify\",\"rotate\"",
-    [PL_KEY_SECP256K1] = "\"sign\",\"verify\",\"rotate\"",
-    [PL_KEY_HMAC_SHA256] = "\"mac\",\"mac_verify\",\"rotate\"",
-    [PL_KEY_BIP32_SEED] = "\"sign\",\"verify\",\"derive\",\"rotate\"",
-    [PL_KEY_WRAPPED_BLOB] = "\"unwrap\"",
+#define OP(name) PL_OP_BIT(PL_OP_##name)
+static const uint64_t uses[PL_KEY_TYPE_COUNT] = {
+    [PL_KEY_RAW_SHARE] = OP(EXPORT),
+    [PL_KEY_AES256_GCM] = OP(WRAP) | OP(UNWRAP) | OP(ROTATE),
+    [PL_KEY_ED25519] = OP(SIGN) | OP(VERIFY) | OP(ROTATE),
+    [PL_KEY_P256] = OP(SIGN) | OP(VERIFY) | OP(ROTATE),
+    [PL_KEY_SECP256K1] = OP(SIGN) | OP(VERIFY) | OP(ROTATE),
+    [PL_KEY_HMAC_SHA256] = OP(MAC) | OP(MAC_VERIFY) | OP(ROTATE),
+    [PL_KEY_BIP32_SEED] = OP(SIGN) | OP(VERIFY) | OP(DERIVE) | OP(ROTATE),
+    [PL_KEY_WRAPPED_BLOB] = OP(UNWRAP),
 };
+
+uint64_t pl_type_operations(enum pl_key_type type, bool exportable)
+{
+    return uses[type] | (exportable ? OP(EXPORT) : 0);
+}
 
 /* The owner may change every part of it later. */
 static const char *const guards[] = {
@@ -39,8 +45,15 @@ pl_err pl_owner_policy(struct pl_wr *out, enum pl_key_type type, bool exportable
                    "\"principals\":{\"owner\":{\"me\":{\"kind\":\"key\",\"spki_sha256\":"
                    "\"0000000000000000000000000000000000000000000000000000000000000000\"}}},"
                    "\"operations\":[{\"id\":\"use\",\"to\":[\"owner/*\"],\"allow\":[");
-    pl_wr_str(out, uses[type]);
-    pl_wr_str(out, exportable && type != PL_KEY_RAW_SHARE ? ",\"export\"" : "");
+    const char *before = "\"";
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++) {
+        if (!(pl_type_operations(type, exportable) & PL_OP_BIT(op)))
+            continue;
+        pl_wr_str(out, before);
+        pl_wr_str(out, pl_op_row(op)->word);
+        pl_wr_str(out, "\"");
+        before = ",\"";
+    }
     pl_wr_str(out,
               "]},{\"id\":\"inspect\",\"to\":[\"owner/*\"],"
               "\"allow\":[\"describe\",\"list\",\"read_policy\",\"audit\"]}],\"mutability\":{");

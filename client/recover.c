@@ -116,6 +116,7 @@ pl_err pl_recover_open(struct recover *r, const struct pl_recover_order *o)
     r->linger_ms = o->linger_ms;
     r->vendors = o->vendors;
     r->need = r->need ? r->need : r->d.m.k;
+    r->w.fan.need = r->d.m.k;
     for (size_t i = 0; i < r->w.fan.n; i++) /* so that a report is whole whatever comes next */
         set_place(r, o, i);
     PL_TRY(check_descriptor(r, o));
@@ -373,6 +374,8 @@ static bool step(struct pl_work *w)
     pl_fan_step(&w->fan);
     try_combine(r);
     hurry(r);
+    if (!r->verdict && r->shares >= r->need) /* one is wrong, or they are of too few vendors */
+        w->fan.need = r->shares + 1;
     bool settled = pl_fan_settled(&w->fan);
     if (r->verdict && (!r->lingers || settled || r->verdict != PL_OK))
         pl_work_result(w, r->verdict);

@@ -247,15 +247,20 @@ static void on_response(struct pl_link *l, uint32_t stream, const struct pl_resp
 static void on_closed(struct pl_link *l, pl_err why)
 {
     struct registry *r = pl_link_user(l);
+    const int64_t again_ms = pl_now_ms() + PL_REDIAL_MS;
     r->link = NULL;
-    end(r, why == PL_OK ? PL_FAIL(NET_CLOSED) : why);
+    if (pl_err_code(why) == PL_E_NET_CONNECT && again_ms + PL_REDIAL_MS < r->w.fan.deadline_ms)
+        r->w.fan.wake_ms = again_ms;
+    else
+        end(r, why == PL_OK ? PL_FAIL(NET_CLOSED) : why);
 }
 
 static pl_err open_link(struct registry *r)
 {
     static const struct pl_link_events events = {on_established, on_response, on_closed};
     const struct pl_tls_config cfg = {.now = pl_app_tls_now}; /* no certificate: nobody asks */
-    PL_TRY(pl_tls_ctx_new(&r->tls, r->w.app->crypto, &cfg));
+    if (!r->tls)
+        PL_TRY(pl_tls_ctx_new(&r->tls, r->w.app->crypto, &cfg));
     int64_t left = r->w.fan.deadline_ms - pl_now_ms();
     const struct pl_link_config link = {.address = r->address,
                                         .tls = r->tls,
@@ -295,6 +300,12 @@ static pl_err check_order(struct registry *r, const struct pl_registry_order *o)
 static bool step(struct pl_work *w)
 {
     struct registry *r = (struct registry *)(void *)w;
+    if (w->fan.wake_ms && pl_now_ms() >= w->fan.wake_ms) { /* after a refused connection */
+        w->fan.wake_ms = 0;
+        pl_err e = open_link(r);
+        if (e != PL_OK)
+            end(r, e);
+    }
     pl_client_step(w->app->loop);
     if (!w->done && pl_now_ms() >= w->fan.deadline_ms)
         end(r, PL_FAIL(NET_DEADLINE));

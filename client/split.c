@@ -589,6 +589,7 @@ static pl_err find(struct split *s)
     PL_REQUIRE(n > 0, SPLIT_FEW);
     PL_TRY(pl_entropy(s->link_secret, sizeof(s->link_secret)));
     PL_TRY(pl_fan_open(&s->w.fan, s->w.app, n));
+    s->w.fan.need = s->o.min_vaults ? s->o.min_vaults : s->o.n;
     phase_deadline(s);
     for (size_t i = 0; i < n; i++) {
         const struct pl_span id = PL_ARR(place[i]->vault_id);

@@ -99,10 +99,20 @@ static bool unserved(struct pl_vc *vc, pl_err why)
     return most_ms >= UNSERVED_MS && start_anew(vc, pl_now_ms() + vc->pause_ms, why);
 }
 
+/* The vault may be starting. The fan decides whether it is still worth waiting for. */
+static bool redial(struct pl_vc *vc, pl_err why)
+{
+    const bool anew = vc->anew, wanted = vc->fan->need > 0 && !app_of(vc)->no_redial;
+    vc->refused = pl_err_code(why) == PL_E_NET_CONNECT && wanted &&
+                  start_anew(vc, pl_now_ms() + PL_REDIAL_MS, why);
+    vc->anew = anew; /* no session was used up */
+    return vc->refused;
+}
+
 /* What was kept may have ended at the vault while nobody looked: then another connection, once. */
 static void lost(struct pl_vc *vc, pl_err why)
 {
-    if (unserved(vc, why))
+    if (redial(vc, why) || unserved(vc, why))
         return;
     bool outlived = vc->kept && !vc->anew && repeatable(vc);
     bool late = pl_err_code(why) == PL_E_NET_DEADLINE;
@@ -324,6 +334,7 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 static pl_err on_established(struct pl_link *l)
 {
     struct pl_vc *vc = pl_link_user(l);
+    vc->refused = false;
     PL_TRY(judge(vc));
     vc->state = PL_VC_BIND;
     vc->moved_ms = pl_now_ms();

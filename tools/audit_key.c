@@ -2,6 +2,7 @@
  * anybody can be convinced. */
 #include "tools/audit_key.h"
 #include "attest/identity.h"
+#include "client/ask.h"
 #include "client/owner_grant.h"
 #include "ledger/ledger.h"
 #include "platform/platform.h"
@@ -283,6 +284,8 @@ static pl_err read_descriptor(struct audit_key *k)
                                          .name = tool_text(k->t, "name")};
     PL_TRY(pl_descriptor_verify(&k->info, k->j.app, &key));
     k->j.report.vaults = k->info.vaults;
+    if (k->info.vaults > 1)
+        pl_app_no_redial(k->j.app);
     for (size_t i = 0; i < k->info.vaults; i++) {
         k->vault[i].at = &k->info.vault[i];
         k->vault[i].seen = &k->j.report.vault[i];

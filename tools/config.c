@@ -166,6 +166,8 @@ static pl_err write_issuers(const struct making *m, struct pl_jw *j)
     PL_TRY(pl_json_end(&in));
     pl_jw_key(j, "issuers");
     pl_jw_raw(j, list);
+    pl_jw_key(j, "issuer_keys");
+    pl_jw_text(j, "rotating");
     return PL_OK;
 }
 
@@ -314,6 +316,21 @@ static pl_err remaining(const struct making *m)
     return tool_witnesses_count(ws, -1);
 }
 
+/* A change of pinned issuers freezes keys anyway. Unless the operator chose otherwise, it is made
+ * the last such change that a rotation of their keys causes. */
+static bool starts_rotation(const struct making *m)
+{
+    struct pl_wr is PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_CONFIG_BYTES);
+    struct pl_wr was PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_CONFIG_BYTES);
+    const struct pl_span old = member(m->old->text, "config");
+    const struct pl_span issuers = member(m->changes, "issuers");
+    if (!issuers.n || issuers.p[0] != '[' || member(m->changes, "issuer_keys").n ||
+        member(old, "issuer_keys").n)
+        return false;
+    return pl_jcs(&is, issuers) != PL_OK || pl_jcs(&was, member(old, "issuers")) != PL_OK ||
+           !pl_span_eq(pl_wr_span(&is), pl_wr_span(&was));
+}
+
 /* What it must say, and what the vaults said that were asked. */
 static pl_err write_own(const struct making *m, struct pl_wr *w)
 {
@@ -332,6 +349,10 @@ static pl_err write_own(const struct making *m, struct pl_wr *w)
         write_witnesses(&j, m->ws);
     if (tool_nth(m->t, "label", 0))
         write_labels(m->t, &j);
+    if (starts_rotation(m)) {
+        pl_jw_key(&j, "issuer_keys");
+        pl_jw_text(&j, "rotating");
+    }
     pl_jw_close(&j, '}');
     return pl_wr_end(w);
 }
@@ -365,6 +386,10 @@ static void tell_next(const struct tool *t, const struct pl_config *old,
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         if (memcmp(old->belief[i], next->belief[i], 32) != 0)
             tool_note(t, "%s will be frozen, until their owners unfreeze them", keys[i]);
+    if (next->issuer_keys_rotate && !old->issuer_keys_rotate)
+        tool_note(t,
+                  "from now on, the authority can add and drop an issuer's keys without freezing "
+                  "any key (\"issuer_keys\": \"rotating\")");
 }
 
 /* Of a document that may still lack signatures. */

@@ -88,6 +88,19 @@ static pl_err with_pin(fido_dev_t *device, fido_assert_t *a)
     return because(fido_dev_get_assert(device, a, pin));
 }
 
+/* Tries the built-in reader first, then the PIN, as CTAP 2.1 section 6.2.1 has clients do. */
+static pl_err with_reader(fido_dev_t *device, fido_assert_t *a)
+{
+    PL_TRY(because(fido_assert_set_uv(a, FIDO_OPT_TRUE)));
+    const int code = fido_dev_get_assert(device, a, NULL);
+    const bool wants_pin = code == FIDO_ERR_UV_BLOCKED || code == FIDO_ERR_UV_INVALID ||
+                           code == FIDO_ERR_PIN_REQUIRED || code == FIDO_ERR_UNAUTHORIZED_PERM;
+    if (!wants_pin || !fido_dev_has_pin(device))
+        return because(code);
+    PL_TRY(because(fido_assert_set_uv(a, FIDO_OPT_OMIT)));
+    return with_pin(device, a);
+}
+
 static pl_err sign_at(struct tool_fido2_tap *out, const char *path,
                       const struct tool_fido2_ask *ask)
 {
@@ -99,10 +112,7 @@ static pl_err sign_at(struct tool_fido2_tap *out, const char *path,
     PL_TRY(because(fido_assert_set_clientdata(a, out->client, out->client_n)));
     PL_TRY(because(fido_assert_set_rp(a, ask->rp_id)));
     PL_TRY(because(fido_assert_allow_cred(a, ask->credential_id.p, ask->credential_id.n)));
-    bool own = fido_dev_has_uv(device); /* a fingerprint, a PIN pad */
-    if (own)
-        PL_TRY(because(fido_assert_set_uv(a, FIDO_OPT_TRUE)));
-    PL_TRY(own ? because(fido_dev_get_assert(device, a, NULL)) : with_pin(device, a));
+    PL_TRY(fido_dev_has_uv(device) ? with_reader(device, a) : with_pin(device, a));
     return take(out, a);
 }
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ANSWER_MS = 20000, TRIES = 30, PLACE_MAX = 2048 };
+enum { ANSWER_MS = 20000, CONNECT_MS = 5000, TRIES = 30, PLACE_MAX = 2048 };
 
 /* ---- a server -------------------------------------------------------------------------------- */
 
@@ -24,12 +24,6 @@ struct log_files {
     struct pl_wr *into;
     int64_t until_ms;
 };
-
-static struct pl_interval now(void *arg)
-{
-    (void)arg;
-    return pl_clock_about(60);
-}
 
 static pl_err on_established(struct pl_link *link)
 {
@@ -70,7 +64,7 @@ static unsigned left_ms(const struct log_files *l)
     return left < 1 ? 1 : left < ANSWER_MS ? (unsigned)left : ANSWER_MS;
 }
 
-static pl_err connect_to(struct log_files *l)
+static pl_err connect_once(struct log_files *l)
 {
     static const struct pl_link_events events = {on_established, on_response, on_closed};
     const struct pl_link_config cfg = {
@@ -81,6 +75,19 @@ static pl_err connect_to(struct log_files *l)
     pl_client_run(l->client, is_open, l, left_ms(l));
     PL_REQUIRE(l->open || l->err != PL_OK, NET_DEADLINE);
     return l->err;
+}
+
+/* The server may be restarting. */
+static pl_err connect_to(struct log_files *l)
+{
+    const int64_t end_ms = pl_clock_mono_ms() + (left_ms(l) < CONNECT_MS ? left_ms(l) : CONNECT_MS);
+    const int pause_ms = 200;
+    pl_err e = connect_once(l);
+    while (pl_err_code(e) == PL_E_NET_CONNECT && pl_clock_mono_ms() + pause_ms < end_ms) {
+        (void)poll(NULL, 0, pause_ms);
+        e = connect_once(l);
+    }
+    return e;
 }
 
 static pl_err ask_once(struct log_files *l, const char *path)
@@ -130,10 +137,14 @@ static pl_err ask(struct log_files *l, const char *path)
 
 static pl_err open_url(struct log_files *l, struct pl_crypto *c, const char *at)
 {
-    const struct pl_tls_config cfg = {.now = now}; /* its certificate may be anybody's */
+    const struct pl_tls_config cfg = {.insecure_any_server =
+                                          true}; /* all that it serves is signed */
     size_t host = strcspn(at, "/"), n = strlen(at);
-    PL_REQUIRE(host > 0 && host < sizeof(l->address) && n - host < sizeof(l->prefix), REGISTRY_URL);
+    PL_REQUIRE(host > 0 && host + 4 < sizeof(l->address) && n - host < sizeof(l->prefix),
+               REGISTRY_URL);
     memcpy(l->address, at, host);
+    if (at[host - 1] == ']' || !memchr(at, ':', host))
+        memcpy(l->address + host, ":443", 5);
     n -= at[n - 1] == '/' && n > host;
     memcpy(l->prefix, at + host, n - host);
     PL_TRY(pl_tls_ctx_new(&l->tls, c, &cfg));

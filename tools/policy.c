@@ -66,6 +66,10 @@ static int check(struct tool *t)
     int code = tool_policy_file(t, t->args[0], &p);
     if (code >= 0)
         return code;
+    struct pl_refusal why;
+    if (pl_policy_check_new(p, NULL, UINT64_MAX, &why) != PL_OK)
+        tool_note(t, "warning: %s cannot be used for a key as it is: at %s: %s", t->args[0],
+                  why.pointer, why.text);
     pl_err e = print_check(t, p);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, "output", e);
 }

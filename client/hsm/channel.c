@@ -130,18 +130,6 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
         pl_queue_push(&ch->waiting, x);
 }
 
-/* The current replica has certainly not performed the request: try the next one. */
-static void fail_over(struct pl_channels *all, struct pl_exchange *x,
-                      const struct pl_report_vault *seen)
-{
-    if (x->at + 1 == x->replicas) {
-        fail_with(all, x, *seen);
-        return;
-    }
-    x->at++;
-    pl_channels_route(all, x);
-}
-
 /* Returns false when the deadline leaves no time for it. */
 static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl_err why)
 {
@@ -151,6 +139,24 @@ static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl
         return false;
     pl_queue_push(&all->delayed, x);
     return true;
+}
+
+/* The current replica has certainly not performed the request: try the next one. If the last one
+ * refuses the connection, start over after a pause, until the deadline. */
+static void fail_over(struct pl_channels *all, struct pl_exchange *x,
+                      const struct pl_report_vault *seen)
+{
+    if (x->at + 1 < x->replicas) {
+        x->at++;
+        pl_channels_route(all, x);
+        return;
+    }
+    const bool refused = pl_err_code(seen->why) == PL_E_NET_CONNECT;
+    const bool has_time = pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
+    if (refused && has_time && delay(all, x, PL_REDIAL_MS, seen->why))
+        x->at = 0;
+    else
+        fail_with(all, x, *seen);
 }
 
 /* ---- Responses ------------------------------------------------------------------------------- */

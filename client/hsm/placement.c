@@ -69,7 +69,11 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
         template = pl_wr_span(&fallback);
     }
     /* The template is loaded first because the loader says where a mistake is. */
-    const pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
+    pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
+    if (e == PL_OK)
+        e = pl_policy_check_new(
+            policy, NULL,
+            pl_type_operations(pl_key_type_of(pl_span_str(spec->type)), spec->exportable), &why);
     PL_TRY(
         pl_hsm_explain(e, "policy%s%s: %s", why.pointer[0] ? " at " : "", why.pointer, why.text));
     PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);

@@ -29,6 +29,20 @@ static pl_err ask_page(const struct pl_rounds *r, char out_path[static PL_WITNES
     return PL_OK;
 }
 
+/* The checkpoint at the size that the witness is thought to have, as growth from that same size. */
+static pl_err write_probe(struct pl_rounds *r, const struct pl_seat *s, struct pl_wr *body)
+{
+    static const struct pl_proof none;
+    uint8_t text[3 * PL_NOTE_LINE_MAX];
+    struct pl_wr note = pl_wr_fixed(text, sizeof(text));
+    struct pl_head head = {.size = s->size};
+    PL_TRY(prove(r, s->size)); /* the tiles must lead to the present checkpoint */
+    PL_TRY(pl_tree_root(r->c, &head.root, &r->tiles, head.size));
+    PL_TRY(r->sign(r->arg, &note, &head));
+    pl_witness_write(body, s->size, &none, pl_wr_span(&note));
+    return pl_wr_end(body);
+}
+
 pl_err pl_rounds_ask(struct pl_rounds *r, unsigned i, char out_path[static PL_WITNESS_PATH + 1],
                      struct pl_wr *body)
 {
@@ -38,11 +52,15 @@ pl_err pl_rounds_ask(struct pl_rounds *r, unsigned i, char out_path[static PL_WI
     s->err = PL_OK;
     PL_REQUIRE(s->asks++ < PL_ROUND_ASKS, WITNESS_SIZE);
     s->asked = r->head.size;
-    s->page |= !s->read || s->size > r->head.size;
+    s->page |= s->external ? !s->read && !s->page_tried : !s->read || s->size > r->head.size;
+    s->page_tried |= s->page;
     if (s->page)
         return ask_page(r, out_path);
-    PL_TRY(prove(r, s->size));
     memcpy(out_path, cosign, sizeof(cosign));
+    s->probing = !s->read;
+    if (s->probing)
+        return write_probe(r, s, body);
+    PL_TRY(prove(r, s->size));
     pl_witness_write(body, s->size, &r->proof, r->note);
     return pl_wr_end(body);
 }
@@ -108,9 +126,76 @@ static pl_err take_page(struct pl_rounds *r, struct pl_seat *s, struct pl_span p
     return PL_OK;
 }
 
+/* The page of an external witness is optional: any answer but a checkpoint means it has none. */
+static pl_err take_optional_page(struct pl_rounds *r, struct pl_seat *s, int status,
+                                 struct pl_span body)
+{
+    struct pl_note note;
+    if (status == 200 && pl_note_read(&note, body) == PL_OK)
+        PL_TRY(take_page(r, s, body));
+    PL_REQUIRE(!s->disputes, WITNESS_DISPUTE);
+    return PL_OK;
+}
+
+/* Its page is requested next, since that may hold signed evidence. */
+static pl_err dispute(struct pl_rounds *r, struct pl_seat *s, uint64_t size)
+{
+    s->disputes = s->page = true;
+    if (!r->seen) {
+        r->conflict = size > r->head.size ? PL_FAIL(LOG_ROLLED_BACK) : PL_FAIL(LOG_FORKED);
+        r->seen = size;
+    }
+    return PL_OK;
+}
+
+/* 409. An empty body, or the size that was sent, means another root at that size. */
+static pl_err take_size(struct pl_rounds *r, struct pl_seat *s, struct pl_span body)
+{
+    uint64_t size = s->size;
+    if (body.n)
+        PL_TRY(pl_witness_size_read(&size, body));
+    if (size == s->size || size > r->head.size)
+        return dispute(r, s, size);
+    s->size = size;
+    return PL_OK;
+}
+
+static pl_err take_external(struct pl_rounds *r, unsigned i, int status, struct pl_span body)
+{
+    struct pl_seat *s = &r->seat[i];
+    const bool page = s->page;
+    s->page = false;
+    if (page)
+        return take_optional_page(r, s, status, body);
+    s->disputes = false;
+    switch (status) {
+    case 200:
+        if (!s->probing)
+            return take_cosignature(r, i, body);
+        s->read = true;
+        s->asks = 0;
+        return PL_OK;
+    case 409:
+        return take_size(r, s, body);
+    case 422:
+        return dispute(r, s, s->size);
+    case 403:
+        return PL_FAIL(WITNESS_FORBIDDEN);
+    case 404:
+        return PL_FAIL(WITNESS_ORIGIN);
+    case 429:
+    case 503:
+        return PL_FAIL(WITNESS_BUSY);
+    default:
+        return PL_FAIL(WITNESS_ANSWER);
+    }
+}
+
 pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_span body)
 {
     struct pl_seat *s = &r->seat[i];
+    if (s->external)
+        return take_external(r, i, status, body);
     const bool page = s->page;
     s->page = status == 422 && !page;
     if (page && (status == 404 || status == 405)) {     /* it keeps none, or tells nobody */
@@ -130,7 +215,11 @@ pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_spa
     return PL_OK;
 }
 
-void pl_rounds_give_up(struct pl_rounds *r, unsigned i, pl_err why) { r->seat[i].err = why; }
+void pl_rounds_give_up(struct pl_rounds *r, unsigned i, pl_err why)
+{
+    r->seat[i].err = why;
+    r->seat[i].page &= !r->seat[i].external; /* a GET that fails must not block the POST */
+}
 
 /* An older copy has to find out before it shows anybody a head. Else it could win some witnesses
  * while the newest copy has the others, and neither would ever have a quorum. */
@@ -199,10 +288,14 @@ bool pl_rounds_settle(struct pl_rounds *r)
 
 bool pl_rounds_lost(const struct pl_rounds *r)
 {
-    unsigned n = 0;
-    for (unsigned i = 0; i < r->quorum->n; i++)
-        n += r->seat[i].conflict;
-    return n > r->quorum->n - r->quorum->w;
+    const unsigned spare = r->quorum->n - r->quorum->w;
+    unsigned proved = 0, claimed = 0;
+    for (unsigned i = 0; i < r->quorum->n; i++) {
+        proved += r->seat[i].conflict;
+        claimed += r->seat[i].conflict || r->seat[i].disputes;
+    }
+    /* Anybody on the network can forge a claim, so claims never stop a vault that is serving. */
+    return proved > spare || (!r->cosigned && claimed > spare && claimed > r->quorum->f);
 }
 
 bool pl_rounds_spoiled(const struct pl_rounds *r)

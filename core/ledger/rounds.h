@@ -12,6 +12,11 @@
  *
  * What a witness says is believed only where it is signed: a cosignature by its own key, and that
  * there is more of this log, or another history of it, by the log's key.
+ *
+ * An `external` witness need not serve what it keeps: tlog-witness requires only add-checkpoint. If
+ * it does not, it is probed instead. It is sent this log's checkpoint at the size that it claims to
+ * have, which moves it nowhere and which it cosigns only if the roots are equal. Its refusals are
+ * unsigned, so they end a start only when more witnesses refuse than may be faulty.
  */
 #ifndef PL_LEDGER_ROUNDS_H
 #define PL_LEDGER_ROUNDS_H
@@ -27,14 +32,17 @@ enum {
 /* One witness, and how far it is. */
 struct pl_seat {
     const struct pl_note_key *key;
+    bool external;  /* the caller's: it is not a vault of the same configuration */
     uint64_t size;  /* of the head that it cosigned last, as far as is known */
     uint64_t asked; /* of the head in the last question */
     unsigned asks;
     bool page;     /* the question that is on its way, or else the next one, is for what it keeps */
     bool read;     /* what it kept when this start began is in this log */
     bool conflict; /* it has another history, or more of this one, under the log's signature */
-    bool knows_no_more; /* it said so of a head of this start */
-    pl_err err;         /* why it was given up last; PL_OK: it was not */
+    bool page_tried, probing; /* external: its page was requested; a probe is on its way */
+    bool disputes;            /* external: it claims, unsigned, to have more or another history */
+    bool knows_no_more;       /* it said so of a head of this start */
+    pl_err err;               /* why it was given up last; PL_OK: it was not */
 };
 
 struct pl_rounds {
@@ -42,6 +50,9 @@ struct pl_rounds {
     struct pl_crypto *c;
     const struct pl_quorum *quorum;
     const struct pl_note_key *log; /* by whose name it goes */
+    /* Appends an earlier checkpoint of the log, signed. Needed for external witnesses only. */
+    pl_err (*sign)(void *arg, struct pl_wr *out, const struct pl_head *head);
+    void *arg;
     struct pl_seat seat[PL_WITNESSES_MAX];
     /* The round. */
     struct pl_head head;

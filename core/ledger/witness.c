@@ -32,7 +32,7 @@ static pl_err signed_by_log(const struct pl_witnessed *log, const struct pl_note
     for (size_t i = 0; i < log->keys_n; i++)
         if (by[i].valid)
             return PL_OK;
-    return PL_FAIL(NOTE_SIGNATURE);
+    return log->verified_line.n ? PL_OK : PL_FAIL(NOTE_SIGNATURE);
 }
 
 uint64_t pl_witness_stamp(uint64_t now_s, uint64_t last_s)
@@ -115,6 +115,7 @@ pl_err pl_witness_page(struct pl_wr *out, const struct pl_witnessed *kept,
     for (size_t i = 0; i < kept->keys_n; i++)
         if (by[i].valid)
             pl_note_put(out, &kept->keys[i], &by[i]);
+    pl_wr_bytes(out, kept->verified_line);
     pl_note_put(out, key, &own);
     return pl_wr_end(out);
 }

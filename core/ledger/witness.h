@@ -46,8 +46,11 @@ struct pl_witnessed {
     struct pl_span origin;
     const struct pl_note_key *keys; /* the log's; one of them must have signed */
     size_t keys_n;                  /* at most PL_LOG_KEYS_MAX (asserted) */
-    struct pl_head head;            /* cosigned last; zeroed: none yet */
-    uint64_t time_s;                /* when */
+    /* A signature line of the request that the caller has verified with a key of the log that is
+     * not Ed25519. It counts like a signature by one of `keys`. Usually empty. */
+    struct pl_span verified_line;
+    struct pl_head head; /* cosigned last; zeroed: none yet */
+    uint64_t time_s;     /* when */
 };
 
 /* What a witness signs as the time that its clock says, if the last was this: it goes back by no

@@ -232,6 +232,15 @@ static void read_issuers(struct pl_json *j, struct loading *l)
     pl_issuers_read(j, l->c, &l->cfg->issuers);
 }
 
+static void read_issuer_keys(struct pl_json *j, struct loading *l)
+{
+    struct pl_span word = {0};
+    pl_json_plain(j, &word);
+    l->cfg->issuer_keys_rotate = pl_span_is(word, "rotating");
+    if (!l->cfg->issuer_keys_rotate && !pl_span_is(word, "pinned"))
+        pl_json_refuse(j, PL_FAIL(CONFIG_VALUE));
+}
+
 /* As a policy may ask for them. */
 static void read_labels(struct pl_json *j, struct loading *l)
 {
@@ -268,6 +277,7 @@ static const struct {
     {"roots", read_roots, true, PL_BELIEF_MACHINES},
     {"limits", read_limits, true, PL_BELIEFS},
     {"issuers", read_issuers, true, PL_BELIEF_ISSUERS},
+    {"issuer_keys", read_issuer_keys, true, PL_BELIEFS},
     {"labels", read_labels, true, PL_BELIEF_LABELS},
 };
 enum { MEMBERS = sizeof(members) / sizeof(*members) };
@@ -432,6 +442,19 @@ static void say_witnesses(struct pl_wr *w, const struct pl_config *cfg)
     }
 }
 
+/* The issuers without their keys. The leading zero distinguishes this from the pinned form. */
+static void say_issuers(struct pl_wr *w, const struct pl_issuers *all)
+{
+    for (unsigned i = 0; i < all->n; i++) {
+        const struct pl_issuer *one = all->issuer[i];
+        pl_wr_u8(w, 0);
+        pl_wr_vec(w, pl_span_str(one->issuer));
+        pl_wr_vec(w, pl_span_str(one->audience));
+        pl_wr_vec(w, pl_span_str(one->roles_claim));
+        pl_wr_vec(w, pl_span_str(one->nonce_claim));
+    }
+}
+
 static pl_err digest_belief(struct pl_crypto *c, struct pl_config *cfg, struct pl_span canon,
                             enum pl_belief belief)
 {
@@ -450,6 +473,10 @@ static pl_err digest_belief(struct pl_crypto *c, struct pl_config *cfg, struct p
     PL_TRY(pl_json_end(&j));
     if (belief == PL_BELIEF_MACHINES)
         say_witnesses(&w, cfg);
+    if (belief == PL_BELIEF_ISSUERS && cfg->issuer_keys_rotate) {
+        w.n = 0;
+        say_issuers(&w, &cfg->issuers);
+    }
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(c, cfg->belief[belief], pl_wr_span(&w));
 }

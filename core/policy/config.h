@@ -12,7 +12,7 @@
  *                   {"key":"name+id+key","log":"name+id+key","url":"https://192.0.2.8:8443/witness"}]},
  *      "roots":[{"label":"dev","tee":"sgx","trust":"dev","cert":DER}],
  *      "limits":{"keys":1000000, "log_days":365, "reseal_days":90},
- *      "issuers":[{"issuer":URL, "audience":"...", "keys":[JWK]}],
+ *      "issuers":[{"issuer":URL, "audience":"...", "keys":[JWK]}], "issuer_keys":"rotating",
  *      "labels":["NAME=VALUE"],
  *      "draining":["name+id+key"],
  *      "retired":["name+id+key"],
@@ -32,6 +32,8 @@
  * base64url. It travels as
  * {"config":{...},"signatures":[{"spki":K,"signature":S}]}, S over "pleiad config 1\0" || canonical
  * config: by its own authority, and by that of the one that it replaces.
+ * issuer_keys: with `rotating`, the authority may add and drop an issuer's keys without freezing
+ * any key. With `pinned`, the default, that is a change of trust. So is switching between the two.
  * backups: of retired vaults; keys may be restored from a copy of the directory whose log has this
  * head, or grew from it (vault/vault.h). Whoever was an owner then decides what becomes of a key,
  * so it should be the newest that there is.
@@ -73,7 +75,7 @@ enum {
 
 struct pl_config_witness {
     struct pl_note_key key, log; /* log.kind is PL_NOTE_NONE where it is no vault */
-    struct pl_span at, path; /* of its url: address:port, and what "/add-checkpoint" is behind */
+    struct pl_span at, path;     /* of its url: host[:port], and what "/add-checkpoint" is behind */
 };
 
 struct pl_config_backup {
@@ -105,6 +107,7 @@ struct pl_config {
     uint64_t reseal_days;  /* 0: as its host says */
     struct pl_roots roots; /* the vendors' compiled in, then these */
     struct pl_issuers issuers;
+    bool issuer_keys_rotate;
     struct pl_span label[PL_CONFIG_LABELS]; /* in text */
     unsigned labels;
     unsigned gone; /* logs of vaults that end under it, or did */

@@ -5,19 +5,17 @@
 
 #include <string.h>
 
-/* An address with its port. No name: looking one up takes as long as whoever answers for it likes.
- */
-static bool numeric(struct pl_span endpoint)
+/* A host name or numeric address, with a port or without. */
+static bool is_authority(struct pl_span at)
 {
-    for (size_t i = 0; i < endpoint.n && endpoint.p[0] != '['; i++)
-        if (!memchr("0123456789.:", endpoint.p[i], 12))
-            return false;
-    return pl_endpoint_ok(endpoint);
+    uint8_t text[PL_CONFIG_URL_MAX + 4];
+    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
+    pl_wr_bytes(&w, at);
+    pl_wr_str(&w, ":443");
+    return pl_endpoint_ok(at) || pl_endpoint_ok(pl_wr_span(&w));
 }
 
-/* Where a witness is asked: "https://", address:port, and perhaps a path without a slash at its
- * end.
- */
+/* The submission prefix of a witness: "https://", host[:port], and optionally a path. */
 static bool read_url(struct pl_config_witness *w, struct pl_span url)
 {
     static const char scheme[] = "https://";
@@ -30,8 +28,8 @@ static bool read_url(struct pl_config_witness *w, struct pl_span url)
     const uint8_t *path = memchr(url.p + n, '/', url.n - n);
     size_t host = path ? (size_t)(path - url.p) : url.n;
     w->at = pl_span_sub(url, n, host - n);
-    w->path = pl_span_sub(url, host, url.n - host);
-    return numeric(w->at) && url.p[url.n - 1] != '/';
+    w->path = pl_span_sub(url, host, url.n - host - (url.p[url.n - 1] == '/'));
+    return is_authority(w->at);
 }
 
 /* One key must not count twice, nor must a log. */

@@ -74,9 +74,16 @@ static bool brings_key(struct pl_span member)
 /* Tokens that mean something else (logout, security events) say so here. */
 static void read_typ(struct pl_json *j)
 {
-    struct pl_span typ;
-    if (pl_json_plain(j, &typ) && !pl_span_is(typ, "JWT") && !pl_span_is(typ, "jwt") &&
-        !pl_span_is(typ, "at+jwt"))
+    static const char prefix[] = "application/"; /* optional: RFC 7515 4.1.9 */
+    char text[PL_ISSUER_TEXT + 1];
+    if (!pl_json_str(j, text, sizeof(text), 0, NULL))
+        return;
+    for (char *p = text; *p; p++)
+        if (*p >= 'A' && *p <= 'Z')
+            *p = (char)(*p - 'A' + 'a');
+    const size_t n = sizeof(prefix) - 1;
+    const char *typ = strncmp(text, prefix, n) == 0 ? text + n : text;
+    if (strcmp(typ, "jwt") != 0 && strcmp(typ, "at+jwt") != 0)
         pl_json_refuse(j, PL_FAIL(JWT_TYP));
 }
 
@@ -121,8 +128,10 @@ static pl_err find_issuer(const struct pl_issuers *pinned, const struct pl_issue
             pl_json_skip(&j);
     }
     PL_TRY(end_json(&j));
+    /* Google issues tokens both with and without the scheme. */
+    const char *name = strcmp(iss, "accounts.google.com") ? iss : "https://accounts.google.com";
     for (unsigned i = 0; i < pinned->n; i++)
-        if (strcmp(pinned->issuer[i]->issuer, iss) == 0)
+        if (strcmp(pinned->issuer[i]->issuer, name) == 0)
             *out = pinned->issuer[i];
     PL_REQUIRE(*out, JWT_ISSUER);
     return PL_OK;
@@ -237,19 +246,59 @@ static void take_azp(struct claims *k, struct pl_span s)
     k->by_other = !pl_span_is(s, k->by->audience);
 }
 
+/* Only a non-empty string names a role. Ignoring other values is safe: roles only grant. */
+static void read_role(struct claims *k)
+{
+    char text[2 * PL_ISSUER_TEXT];
+    size_t n = 0;
+    if (pl_json_peek(&k->j) != PL_JSON_STRING)
+        pl_json_skip(&k->j);
+    else if (pl_json_str(&k->j, text, sizeof(text), 0, &n) && n > 0)
+        take_role(k, pl_span(text, n));
+}
+
+static void read_roles(struct claims *k)
+{
+    if (pl_json_peek(&k->j) != PL_JSON_ARRAY)
+        read_role(k);
+    else
+        for (pl_json_array(&k->j); pl_json_item(&k->j);)
+            read_role(k);
+}
+
+/* A NumericDate (RFC 7519 2) may have a fraction, which is dropped. */
+static void read_date(struct claims *k, int64_t *out_s)
+{
+    struct pl_span raw;
+    uint64_t whole = 0;
+    if (!pl_json_raw(&k->j, &raw))
+        return;
+    const size_t minus = raw.p[0] == '-';
+    const uint8_t *dot = memchr(raw.p, '.', raw.n);
+    const size_t end = dot ? (size_t)(dot - raw.p) : raw.n;
+    if (memchr(raw.p, 'e', raw.n) || memchr(raw.p, 'E', raw.n) ||
+        pl_undecimal(&whole, pl_span_sub(raw, minus, end - minus)) != PL_OK || whole >> 53)
+        pl_json_refuse(&k->j, PL_FAIL(JWT_JSON));
+    else
+        *out_s = minus ? -(int64_t)whole : (int64_t)whole;
+}
+
 static void read_sub(struct claims *k) { one(k, take_sub); }
 static void read_aud(struct claims *k) { each(k, take_aud); }
 static void read_azp(struct claims *k) { one(k, take_azp); }
 static void read_amr(struct claims *k) { each(k, take_amr); }
-static void read_roles(struct claims *k) { each(k, take_role); }
-static void read_exp(struct claims *k) { pl_json_i53(&k->j, &k->exp_s); }
-static void read_nbf(struct claims *k) { pl_json_i53(&k->j, &k->nbf_s); }
-static void read_iat(struct claims *k) { pl_json_i53(&k->j, &k->iat_s); }
-static void read_auth_time(struct claims *k) { pl_json_i53(&k->j, &k->s->auth_time_s); }
+static void read_exp(struct claims *k) { read_date(k, &k->exp_s); }
+static void read_nbf(struct claims *k) { read_date(k, &k->nbf_s); }
+static void read_iat(struct claims *k) { read_date(k, &k->iat_s); }
+static void read_auth_time(struct claims *k) { read_date(k, &k->s->auth_time_s); }
 
 static void read_realm(struct claims *k)
 {
     struct pl_span key;
+    if (pl_json_peek(&k->j) != PL_JSON_OBJECT) {
+        pl_json_skip(&k->j);
+        return;
+    }
     for (pl_json_object(&k->j); pl_json_key(&k->j, &key);) {
         if (pl_span_is(key, "roles"))
             read_roles(k);
@@ -318,12 +367,24 @@ static pl_err read_claims(struct claims *k, struct pl_span text)
         read_claim(k, key);
     PL_TRY(end_json(&k->j));
     PL_REQUIRE(k->s->sub.n && k->exp_s != INT64_MIN && k->iat_s != INT64_MIN, JWT_CLAIM);
-    PL_REQUIRE(k->s->auth_time_s <= k->iat_s, JWT_EARLY); /* it would be fresh for ever */
+    /* Some issuers backdate iat. A sign-in never counts as later than iat, or it would stay fresh.
+     */
+    PL_REQUIRE(k->s->auth_time_s <= k->iat_s + PL_TOKEN_LEEWAY_S, JWT_EARLY);
+    if (k->s->auth_time_s > k->iat_s)
+        k->s->auth_time_s = k->iat_s;
     k->s->iat_s = k->iat_s;
     return PL_OK;
 }
 
 /* ---- What must hold ------------------------------------------------------------------------- */
+
+/* Narrows an interval towards its middle, by at most the leeway on each side. */
+static struct pl_interval best_estimate(struct pl_interval now)
+{
+    const uint64_t half = ((uint64_t)now.latest_s - (uint64_t)now.earliest_s) / 2;
+    const int64_t leeway_s = half < PL_TOKEN_LEEWAY_S ? (int64_t)half : PL_TOKEN_LEEWAY_S;
+    return (struct pl_interval){now.earliest_s + leeway_s, now.latest_s - leeway_s};
+}
 
 static pl_err check_time(const struct claims *k, struct pl_interval now)
 {
@@ -331,7 +392,7 @@ static pl_err check_time(const struct claims *k, struct pl_interval now)
     PL_REQUIRE(pl_time_reached(now, k->iat_s) != PL_FALSE, JWT_EARLY);
     enum pl_tri begun = k->nbf_s > k->iat_s ? pl_time_reached(now, k->nbf_s) : PL_TRUE;
     PL_REQUIRE(begun != PL_FALSE, JWT_EARLY);
-    enum pl_tri good = pl_time_before(now, k->exp_s - 1);
+    enum pl_tri good = pl_time_before(best_estimate(now), k->exp_s - 1);
     PL_REQUIRE(good != PL_FALSE, JWT_EXPIRED);
     PL_REQUIRE(begun == PL_TRUE && good == PL_TRUE, JWT_TIME);
     return PL_OK;

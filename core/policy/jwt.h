@@ -5,7 +5,7 @@
  * issuer. The algorithm is that key's own: RS256 (2048 to 4096 bits), ES256, EdDSA (Ed25519); the
  * header must name it and chooses nothing. Refused wherever they stand: other algorithms, `none`,
  * `crit`, keys or places of keys in the header, a member twice, padding, further parts, other `typ`
- * than JWT and at+jwt.
+ * than JWT and at+jwt (in any case, with or without "application/").
  *
  * A token alone is good for whoever received it. So it is bound, in one of two ways:
  *   to a statement: the claim `nonce`, or the one that the issuer's row names instead, is base64url
@@ -15,9 +15,11 @@
  * Otherwise it is bare, if it names no other holder (a `cnf` that is not this connection's
  * refuses): aud has the issuer's audience.
  *
- * Time: exp, iat are required. Good only while `now < exp` is certain; refused when iat is
- * certainly in the future; an nbf later than iat must certainly have come (one that is not says no
- * more than iat, which clocks that differ by minutes must not turn into a pause).
+ * Time: exp and iat are required. Issuers give tokens as little as five minutes, which is no more
+ * than a vault's uncertainty about the time, so exp is compared with the middle of `now`. Beyond
+ * PL_TOKEN_LEEWAY_S on either side, uncertainty counts against the token. It is refused when iat is
+ * certainly in the future. An nbf later than iat must certainly have passed; an earlier one is
+ * ignored.
  */
 #ifndef PL_POLICY_JWT_H
 #define PL_POLICY_JWT_H
@@ -25,9 +27,10 @@
 #include "policy/policy.h"
 
 enum {
-    PL_TOKEN_BYTES = 8 * 1024,
+    PL_TOKEN_BYTES = 14 * 1024,
+    PL_TOKEN_LEEWAY_S = 300, /* the most clock uncertainty that counts in favour of a token */
     PL_ISSUERS_MAX = 8,
-    PL_ISSUER_KEYS = 16,
+    PL_ISSUER_KEYS = 32,
     PL_ISSUER_TEXT = 255,                   /* issuer, audience, sub, a role, an amr */
     PL_ISSUER_WORD = 127,                   /* kid, names of claims */
     PL_TOKEN_TEXT = PL_TOKEN_BYTES * 3 / 4, /* a part decoded; a signer keeps less of it */
@@ -58,10 +61,11 @@ struct pl_issuers {
 
 /* The configuration's member `issuers`:
  *   [{"issuer":URL, "audience":A, "keys":[JWK...], "roles_claim":C, "nonce_claim":C}]
- * URL https, compared byte by byte with `iss`; JWK (RFC 7517) public keys for signatures: RSA, EC
- * P-256, OKP Ed25519; kid, use, alg, and what certificates add (x5c, x5t, key_ops: not looked at);
- * claims at the top level of a token, optional. Refuses j with CONFIG_VALUE, CONFIG_BUILD (kinds of
- * keys this build does not verify), KEY_FORMAT, JSON_*. What was read so far is in out. */
+ * URL is https and is compared byte by byte with `iss`. `keys` is a JWK Set (RFC 7517) or its
+ * array. RSA, P-256 and Ed25519 signature keys are kept. Other keys, keys that the set reserves for
+ * another issuer, and unknown members are ignored; private keys are refused, and so is a set
+ * without a usable key. The two claims are optional and are at the top level of a token. Refuses j
+ * with CONFIG_VALUE, CONFIG_BUILD, KEY_FORMAT or JSON_*. What was read so far is in out. */
 void pl_issuers_read(struct pl_json *j, struct pl_crypto *c, struct pl_issuers *out);
 void pl_issuers_free(struct pl_issuers *i); /* its content */
 

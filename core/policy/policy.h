@@ -43,7 +43,7 @@ enum {
     PL_POLICY_ROLES = 32,     /* conditions that name roles of an OIDC issuer */
     PL_POLICY_STEPS = 32,     /* conditions `step_up` */
     PL_POLICY_VAULTS = 32,    /* conditions `vault` */
-    PL_SIGNER_ROLES = 32,
+    PL_SIGNER_ROLES = 256,    /* Entra puts up to 200 groups into a token */
     PL_UNWITNESSED_MAX = 1000,
     PL_REPLICAS_MAX = 16,
     PL_SIGNER_AMR = 8,
@@ -67,6 +67,14 @@ struct pl_refusal {
 PL_CHECKED pl_err pl_policy_load(struct pl_policy **out, struct pl_crypto *c, struct pl_span text,
                                  struct pl_refusal *why);
 void pl_policy_free(struct pl_policy *p); /* NULL allowed */
+
+/* Checks a policy that is about to be stored for mistakes that the loader must accept, because
+ * stored policies may contain them. `ops` is the set of operations that the key's type has, or
+ * UINT64_MAX if that is not known. `was` is the policy being replaced, or NULL; a mistake that it
+ * already contains is not reported. POLICY_UNUSED: nothing refers to a profile. POLICY_PLACEHOLDER:
+ * a profile's measurement is all zeros. POLICY_UNUSABLE: nobody could ever use the key. */
+PL_CHECKED pl_err pl_policy_check_new(const struct pl_policy *p, const struct pl_policy *was,
+                                      uint64_t ops, struct pl_refusal *why);
 
 /* The canonical document (RFC 8785), and its identity: SHA-256 of it. Borrowed from p. */
 struct pl_span pl_policy_text(const struct pl_policy *p);

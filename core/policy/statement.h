@@ -62,11 +62,11 @@
 #include "policy/policy.h"
 
 enum {
-    PL_STATEMENTS_MAX = 16,        /* in one request */
-    PL_STATEMENT_BYTES = 8 * 1024, /* a carrier */
+    PL_STATEMENTS_MAX = 16,         /* in one request */
+    PL_STATEMENT_BYTES = 24 * 1024, /* a carrier */
     PL_STATEMENT_TARGETS = 32,
     PL_STATEMENT_DISPLAY = 4096, /* a change that takes more words is agreed to in parts */
-    PL_PROOF_BYTES = 3 * 1024,   /* of a passkey's proof, decoded; what a signer keeps of a token */
+    PL_PROOF_BYTES = 10 * 1024,  /* of a passkey's proof, decoded; what a signer keeps of a token */
     PL_PARAMS_SUMMARY = 512,
     PL_NONCE_BYTES = 16,
     PL_GRANT_ID_BYTES = 16,

@@ -222,6 +222,8 @@ static pl_err by_passkey(struct pl_crypto *c, struct pl_statement *out, const st
         PL_TRY(pl_unb64u(room, sizeof(out->proof) - at, &n, k->part[rows[i].part]));
         *rows[i].to = pl_span(room, n);
     }
+    struct pl_wr rest = pl_wr_fixed(out->proof + at, sizeof(out->proof) - at);
+    p.unescaped = &rest;
     return pl_webauthn_verify(c, &out->signer, &p, out->sha256);
 }
 

@@ -82,14 +82,28 @@ pl_err pl_cose_spki(struct pl_crypto *c, uint8_t out_sha256[static PL_SHA256_BYT
 
 /* ---- What the client saw (5.8.1) ------------------------------------------------------------ */
 
-static pl_err read_client(struct pl_signer *out, struct pl_span client, const uint8_t *challenge)
+static void read_origin(struct pl_json *j, struct pl_span *out, struct pl_wr *unescaped)
+{
+    char text[1024];
+    size_t n = 0;
+    if (!unescaped) {
+        pl_json_plain(j, out);
+    } else if (pl_json_str(j, text, sizeof(text), 0, &n)) {
+        const size_t at = unescaped->n;
+        pl_wr_bytes(unescaped, pl_span(text, n));
+        *out = pl_span(unescaped->p + at, unescaped->n - at);
+    }
+}
+
+static pl_err read_client(struct pl_signer *out, const struct pl_passkey_proof *proof,
+                          const uint8_t *challenge)
 {
     struct pl_json j;
     struct pl_span key, type = {0}, asked = {0};
     bool framed = false, top = false;
     char want[PL_B64U_LEN(PL_SHA256_BYTES) + 1];
     pl_b64u(want, pl_span(challenge, PL_SHA256_BYTES));
-    pl_json_init(&j, client);
+    pl_json_init(&j, proof->client_data);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
         top |= pl_span_is(key, "topOrigin");
         if (pl_span_is(key, "type"))
@@ -97,7 +111,7 @@ static pl_err read_client(struct pl_signer *out, struct pl_span client, const ui
         else if (pl_span_is(key, "challenge"))
             pl_json_plain(&j, &asked);
         else if (pl_span_is(key, "origin"))
-            pl_json_plain(&j, &out->origin);
+            read_origin(&j, &out->origin, proof->unescaped);
         else if (pl_span_is(key, "crossOrigin"))
             pl_json_bool(&j, &framed);
         else
@@ -156,7 +170,7 @@ pl_err pl_webauthn_verify(struct pl_crypto *c, struct pl_signer *out,
     *out = (struct pl_signer){0};
     PL_TRY(read_key(&key, proof->public_key));
     PL_TRY(check_signature(c, &key, proof));
-    PL_TRY(read_client(&s, proof->client_data, challenge));
+    PL_TRY(read_client(&s, proof, challenge));
     PL_TRY(read_data(&s, proof->authenticator_data));
     PL_TRY(pl_sha256_one(c, s.authenticator, pl_span(key.spki, key.n)));
     memcpy(s.issuer, s.authenticator, sizeof(s.issuer));

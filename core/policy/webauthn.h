@@ -7,7 +7,7 @@
  * says whether origin and rp_id, given out here, are the expected ones.
  *
  * Section 7.2, and what is stricter here:
- *   client data         type is webauthn.get, challenge as above, origin a string without escapes;
+ *   client data         type is webauthn.get, challenge as above, origin any JSON string;
  *                       crossOrigin absent or false, no topOrigin: an approval is never given
  *                       inside another site's frame. Unknown members are skipped (5.8.1), none may
  *                       stand twice. Token binding is ignored, as Level 3 has it.
@@ -31,6 +31,9 @@ enum { PL_PASSKEY_AUTH_DATA = 1024 }; /* longer authenticator data is refused */
 /* As received; borrowed. */
 struct pl_passkey_proof {
     struct pl_span authenticator_data, client_data, credential_id, public_key, signature;
+    /* A fixed writer that receives the origin if it contains JSON escapes, as Android's does. With
+     * NULL, such an origin is refused. */
+    struct pl_wr *unescaped;
 };
 
 /* Who signed: form PASSKEY, authenticator and issuer SHA-256 of the key's SPKI, rp_id_sha256,

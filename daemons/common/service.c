@@ -41,7 +41,7 @@ static pl_err make_ctx(struct pl_service *s, struct pl_crypto *c, const struct p
     n.valid.to_s = n.valid.from_s + PL_LEAF_LIFE_S - 1;
     PL_TRY(pl_ratls_make(c, &der, key, &n));
     const struct pl_tls_config cfg = {
-        .server = true, .leaf = pl_wr_span(&der), .key = key, .now = now};
+        .server = true, .leaf = pl_wr_span(&der), .key = key, .now = now, .http1 = s->http1};
     PL_TRY(pl_tls_ctx_new(out, c, &cfg));
     s->leaf_to_s = n.valid.to_s;
     return PL_OK;

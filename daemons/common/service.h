@@ -21,6 +21,7 @@ struct pl_service {
     const char *name;              /* in its certificate */
     const char *address, *metrics; /* metrics NULL: no such page */
     unsigned workers, rate;        /* requests a second from one address; twice as many at once */
+    bool http1;                    /* also serve HTTP/1.1 */
     const struct pl_handler *handler;
     /* In the main thread, every minute and at SIGHUP: reads again what may have changed. */
     void (*upkeep)(void *arg, struct pl_crypto *c);

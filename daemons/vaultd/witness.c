@@ -7,6 +7,8 @@
  * What they are asked and what their answers are worth is ledger/rounds.h; this carries it. */
 #include "vaultd.h"
 
+#include "attest/entry.h"
+
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +18,8 @@
 
 enum {
     LOOK_MS = 1000, /* how often there is a look at witnesses that were away */
-    SOON_MS = 100,  /* the same before the vault serves: they may have started at the same time */
+    RETRY_AFTER_MAX_S = 600,
+    SOON_MS = 100, /* the same before the vault serves: they may have started at the same time */
 };
 
 struct round;
@@ -32,6 +35,7 @@ struct seat {
     struct pl_link *link;   /* kept from one round to the next; NULL: none */
     bool open, busy, heard; /* heard: it answered something on this link */
     int64_t again_ms;       /* not called before */
+    int64_t pause_ms;       /* after its last refusal */
     enum pl_code told;      /* what the log says of it */
 };
 
@@ -83,6 +87,20 @@ static void give_up(struct seat *s, pl_err why)
     s->again_ms = pl_clock_mono_ms() + look_ms(s->round);
 }
 
+/* An external witness that refuses is asked less and less often, and not before its Retry-After.
+ * Vaults refuse each other briefly whenever they start together. */
+static void back_off(struct seat *s, const struct pl_response *a)
+{
+    const uint32_t asked_s =
+        a->retry_after_s < RETRY_AFTER_MAX_S ? a->retry_after_s : RETRY_AFTER_MAX_S;
+    if (s->w->log.kind)
+        return;
+    s->pause_ms = s->pause_ms ? 2 * s->pause_ms : SOON_MS;
+    s->pause_ms = s->pause_ms < LOOK_MS ? s->pause_ms : LOOK_MS;
+    const int64_t at_ms = pl_clock_mono_ms() + (asked_s ? 1000 * (int64_t)asked_s : s->pause_ms);
+    s->again_ms = at_ms > s->again_ms ? at_ms : s->again_ms;
+}
+
 static pl_err on_established(struct pl_link *l)
 {
     struct seat *s = pl_link_user(l);
@@ -100,6 +118,8 @@ static void on_response(struct pl_link *l, uint32_t stream, const struct pl_resp
     pl_err e = a ? pl_rounds_take(&s->round->of, number(s), a->status, a->body) : why;
     if (e != PL_OK)
         give_up(s, e);
+    if (a && (e != PL_OK || a->status == 429))
+        back_off(s, a);
     if (!a) /* the way there may be dead, and its end never heard of: the next time is by another */
         pl_link_close(l);
 }
@@ -224,8 +244,11 @@ static void tell_lost(const struct round *r)
     char what[96];
     const struct witnesses *ws = &r->vd->witnesses;
     uint64_t disk = atomic_load(&ws->size) ? pl_store_durable(r->vd->store) : ws->disk;
-    snprintf(what, sizeof(what), "witnesses saw size %llu, disk has %llu",
-             (unsigned long long)r->of.seen, (unsigned long long)disk);
+    bool proved = false;
+    for (unsigned i = 0; i < quorum(r)->n; i++)
+        proved |= r->of.seat[i].conflict;
+    snprintf(what, sizeof(what), "witnesses saw size %llu%s, disk has %llu",
+             (unsigned long long)r->of.seen, proved ? "" : " (unsigned)", (unsigned long long)disk);
     pl_event_error("rolled-back", what,
                    r->of.seen > disk ? PL_FAIL(LOG_ROLLED_BACK) : r->of.conflict);
 }
@@ -275,7 +298,8 @@ static void *run(void *arg)
 
 static void set_place(struct seat *s, unsigned i, const struct pl_config_witness *w)
 {
-    memcpy(s->place[i].address, w->at.p, w->at.n);
+    snprintf(s->place[i].address, sizeof(s->place[i].address), "%.*s%s", (int)w->at.n,
+             (const char *)w->at.p, pl_endpoint_ok(w->at) ? "" : ":443");
     memcpy(s->place[i].path, w->path.p, w->path.n);
 }
 
@@ -300,18 +324,28 @@ static void seats(struct round *r)
             continue;
         *s = (struct seat){.w = w, .round = r, .told = PL_E_BUG};
         r->of.seat[number(s)].key = &w->key;
+        r->of.seat[number(s)].external = !w->log.kind;
         set_places(s, r->vd->next);
         s++;
     }
 }
 
+static pl_err sign_earlier(void *arg, struct pl_wr *out, const struct pl_head *head)
+{
+    return heads_sign(arg, out, head);
+}
+
 static pl_err prepare(struct round *r)
 {
-    const struct pl_tls_config cfg = {.issued = true}; /* no time is known before they tell it */
+    /* Cosignatures authenticate the witnesses. A vault could not validate a certificate anyway:
+     * it does not know the time until they have answered. */
+    const struct pl_tls_config cfg = {.insecure_any_server = true};
     r->note = pl_wr_heap(HEAD_NOTE_BYTES);
     seats(r);
     PL_TRY(pl_crypto_new(&r->c));
     r->of.c = r->c;
+    r->of.sign = sign_earlier;
+    r->of.arg = r->vd;
     r->of.quorum = quorum(r);
     r->of.log = &r->vd->heads.key;
     PL_TRY(pl_client_new(&r->client, r->c));

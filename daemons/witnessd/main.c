@@ -5,7 +5,8 @@
 
 static struct pl_dopt opts[] = {
     {"dir", "DIR", "its key and what it cosigned last; made on the first start", NULL, true},
-    {"logs", "FILE", "whose heads it cosigns: verifier keys, name+id+key, one a line", NULL, true},
+    {"logs", "FILE", "whose heads it cosigns: one log per line, as name+id+key [ORIGIN]", NULL,
+     true},
     {"name", "NAME", "of its key, such as witness.example/w1; for the first start", NULL, false},
     {"listen", "HOST:PORT", "numeric address to serve on", "127.0.0.1:8445", false},
     {"rate", "N", "requests a second from one address", "1000", false},
@@ -79,6 +80,7 @@ static void write_metrics(void *arg, struct pl_wr *w)
 
 static struct pl_service service = {
     .name = "pleiad witness",
+    .http1 = true,
     .handler = &witnessd_handler,
     .upkeep = upkeep,
     .write_metrics = write_metrics,

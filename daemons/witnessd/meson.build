@@ -1,4 +1,4 @@
-lib_witnessd = static_library('pl_witnessd', 'heads.c', 'logs.c', 'self.c', 'serve.c',
+lib_witnessd = static_library('pl_witnessd', 'ecdsa.c', 'heads.c', 'logs.c', 'self.c', 'serve.c',
   include_directories: root_inc, dependencies: threads)
 witnessd_main = files('main.c')
 witnessd = executable('pleiad-witnessd', witnessd_main, include_directories: root_inc,

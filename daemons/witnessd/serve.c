@@ -10,10 +10,13 @@ struct call {
     struct witnessd *d;
     struct pl_crypto *c;
     const struct pl_request *r;
-    const char *type;  /* of the answer */
-    struct pl_wr body; /* the same */
-    uint64_t conflict; /* the size that a 409 names */
-    uint64_t now_ms;   /* when this turn of the thread began */
+    const char *type;                     /* of the answer */
+    struct pl_wr body;                    /* the same */
+    uint64_t conflict;                    /* the size that a 409 names */
+    uint64_t now_ms;                      /* when this turn of the thread began */
+    const struct witness_log_key *listed; /* its lines in the file of logs */
+    size_t listed_n;
+    struct pl_note_key ed25519[PL_LOG_KEYS_MAX];
     struct witness_turn *turn;
     bool mine; /* the turn */
 };
@@ -50,9 +53,21 @@ static pl_err read_kept(struct call *k, const char *id, struct pl_witnessed *log
 static bool find(struct call *k, struct pl_witnessed *log)
 {
     const struct witness_logs *all = k->d->logs;
-    log->keys_n = logs_find(all, log->origin, &log->keys);
-    k->turn = all->turn + (log->keys_n ? log->keys - all->key : 0);
-    return log->keys_n > 0;
+    k->listed_n = logs_find(all, log->origin, &k->listed);
+    k->turn = all->turn + (k->listed_n ? k->listed - all->key : 0);
+    return k->listed_n > 0;
+}
+
+/* Hands the log's Ed25519 keys to pl_witness_judge, and verifies its ECDSA signatures here. */
+static pl_err take_keys(struct call *k, struct pl_witnessed *log, const struct pl_note *note)
+{
+    log->keys = k->ed25519;
+    for (size_t i = 0; i < k->listed_n; i++)
+        if (k->listed[i].spki_n)
+            PL_TRY(ecdsa_verify(&log->verified_line, k->c, &k->listed[i], note));
+        else
+            k->ed25519[log->keys_n++] = k->listed[i].key;
+    return PL_OK;
 }
 
 /* What was read leaves only when it is durable: so not while somebody else writes. */
@@ -76,6 +91,10 @@ static pl_err judge(struct call *k, const char *id, const struct pl_witness_requ
     if (log->head.size != next->head.size || next->time_s - log->time_s >= WITNESS_AGAIN_S)
         return PL_OK;
     PL_TRY(heads_read(&k->d->heads, id, &file));
+    struct pl_note kept;
+    PL_TRY(pl_note_read(&kept, pl_wr_span(&file)));
+    if (!pl_span_eq(kept.text, r->note.text)) /* a cosignature covers extension lines too */
+        return PL_OK;
     PL_TRY(settle(k));
     pl_wr_bytes(&k->body, pl_witness_answer(pl_wr_span(&file)));
     return pl_wr_end(&k->body);
@@ -99,6 +118,7 @@ static pl_err cosign(struct call *k, const char *id, const struct pl_witness_req
                      struct pl_witnessed *log)
 {
     struct pl_witnessed next;
+    PL_TRY(take_keys(k, log, &r->note));
     pl_err e = judge(k, id, r, log, &next);
     if (e != PL_OK || k->body.n)
         return e;

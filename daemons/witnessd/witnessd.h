@@ -3,6 +3,7 @@
  *     main.c     options, upkeep
  *     self.c     who it is: name and key
  *     logs.c     whose heads it cosigns: a file of keys
+ *     ecdsa.c    logs that sign with ECDSA
  *     heads.c    what it cosigned last
  *     serve.c    requests
  *
@@ -53,21 +54,40 @@ struct witness_turn {
     uint64_t kept_ms; /* when the last head was on the disk; for whoever took it */
 };
 
-/* Whose heads count: keys in the order of their names, which are the origins of their logs. */
+/* One line of the file of logs. The spans point into the file's text. */
+struct witness_log_key {
+    struct pl_span origin;
+    struct pl_note_key key; /* of an ECDSA key only name and id are set */
+    size_t spki_n;          /* 0: Ed25519 */
+    uint8_t spki[160];      /* ECDSA (signed-note type 2) */
+};
+
+/* The logs that are cosigned: their keys, sorted by origin. */
 struct witness_logs {
     struct pl_wr text;
-    struct pl_note_key *key;
+    struct witness_log_key *key;
     struct witness_turn *turn; /* of the log whose first key stands in the same place */
     size_t n;
 };
-/* One "name+id+key" a line; blank lines and those that begin with '#' say nothing. WITNESS_LOGS:
- * *out_line is the first line that is not, or that names a fifth key of one log. */
+/* Each line is "name+id+key", optionally followed by blanks and the log's origin, which defaults to
+ * the key's name. Blank lines and lines that begin with '#' are ignored. WITNESS_LOGS: *out_line is
+ * the first invalid line, or 0 if a log has more than PL_LOG_KEYS_MAX keys. */
 PL_CHECKED pl_err logs_read(struct witness_logs **out, struct pl_crypto *c, const char *path,
                             unsigned *out_line);
 void logs_free(struct witness_logs *l); /* NULL allowed */
 /* The keys of the log with this origin: how many, and the first. */
 size_t logs_find(const struct witness_logs *l, struct pl_span origin,
-                 const struct pl_note_key **out);
+                 const struct witness_log_key **out);
+
+/* ---- ecdsa.c --------------------------------------------------------------------------------- */
+
+/* Reads a verifier key of signed-note type 2, as Rekor has. Borrows text. NOTE_KEY. */
+PL_CHECKED pl_err ecdsa_key_read(struct witness_log_key *out, struct pl_crypto *c,
+                                 struct pl_span text);
+/* Verifies the note's first line by this key and sets *out_line to it, with its newline. Without
+ * such a line, *out_line is unchanged. NOTE_SIGNATURE. */
+PL_CHECKED pl_err ecdsa_verify(struct pl_span *out_line, struct pl_crypto *c,
+                               const struct witness_log_key *key, const struct pl_note *note);
 
 /* ---- heads.c --------------------------------------------------------------------------------- */
 

@@ -6,7 +6,9 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -19,7 +21,8 @@ struct pl_link {
     struct pl_client *client;
     struct pl_link *prev, *next;
     enum link_state state;
-    struct pl_lookup *lookup; /* in that state */
+    struct pl_lookup *lookup; /* until it is connected */
+    char authority[272];
     const struct pl_link_events *events;
     void *user;
     uint64_t due_ms; /* to be open by then */
@@ -103,11 +106,21 @@ static pl_err on_verdict(struct net_wire *wire, bool *out_resumable)
 {
     (void)out_resumable;
     struct pl_link *l = (struct pl_link *)(void *)wire;
-    struct pl_h2_config h2 = {.pool = &l->client->pool, .events = &h2_events, .arg = l};
+    struct pl_h2_config h2 = {
+        .pool = &l->client->pool, .events = &h2_events, .arg = l, .authority = l->authority};
     PL_TRY(pl_h2_new(&wire->h2, &h2, pl_net_now_ms()));
     PL_TRY(l->events->on_established(l));
     l->state = LINK_OPEN;
     return PL_OK;
+}
+
+/* Front ends choose the certificate by SNI and the back end by the authority. */
+static pl_err name_server(struct pl_link *l, const char *address)
+{
+    const char *name = pl_lookup_name(l->lookup), *port = strrchr(address, ':');
+    const size_t n = strcmp(port, ":443") == 0 ? (size_t)(port - address) : strlen(address);
+    snprintf(l->authority, sizeof(l->authority), "%.*s", (int)n, address);
+    return name ? pl_tls_set_server_name(l->wire.tls, name) : PL_OK;
 }
 
 pl_err pl_link_open(struct pl_client *cl, struct pl_link **out, const struct pl_link_config *cfg)
@@ -123,7 +136,10 @@ pl_err pl_link_open(struct pl_client *cl, struct pl_link **out, const struct pl_
     pl_err e = pl_tls_new(&l->wire.tls, cfg->tls, cl->crypto, cfg->session);
     if (e == PL_OK)
         e = pl_lookup_new(&l->lookup, cfg->address);
+    if (e == PL_OK)
+        e = name_server(l, cfg->address);
     if (e != PL_OK) {
+        pl_lookup_free(l->lookup);
         pl_tls_free(l->wire.tls);
         free(l);
         return e;
@@ -175,21 +191,23 @@ pl_err pl_link_request(struct pl_link *l, uint32_t *out_stream, const struct pl_
 /* ---- Steps ------------------------------------------------------------------------------------
  */
 
-static pl_err step_lookup(struct pl_link *l)
+/* Starts to connect to the next address of the name that does not fail at once. */
+static pl_err connect_next(struct pl_link *l)
 {
     struct sockaddr_storage a;
     unsigned n;
     const int on = 1;
-    if (!pl_lookup_done(l->lookup))
-        return PL_OK;
-    PL_TRY(pl_lookup_take(l->lookup, &a, &n));
-    pl_lookup_free(l->lookup);
-    l->lookup = NULL;
-    l->wire.fd = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    PL_REQUIRE(l->wire.fd >= 0, NET_SYSTEM);
+    do {
+        if (l->wire.fd >= 0)
+            close(l->wire.fd);
+        l->wire.fd = -1;
+        PL_TRY(pl_lookup_take(l->lookup, &a, &n));
+        l->wire.fd = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        PL_REQUIRE(l->wire.fd >= 0 || errno == EAFNOSUPPORT, NET_SYSTEM);
+    } while (l->wire.fd < 0 ||
+             (connect(l->wire.fd, (const struct sockaddr *)(const void *)&a, n) != 0 &&
+              errno != EINPROGRESS && errno != EINTR));
     setsockopt(l->wire.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    if (connect(l->wire.fd, (const struct sockaddr *)(const void *)&a, n) != 0)
-        PL_REQUIRE(errno == EINPROGRESS || errno == EINTR, NET_CONNECT);
     l->state = LINK_CONNECTING;
     return PL_OK;
 }
@@ -201,8 +219,10 @@ static pl_err step_connect(struct pl_link *l, uint64_t now_ms)
     socklen_t n = sizeof(bad);
     if (poll(&p, 1, 0) <= 0)
         return PL_OK;
-    PL_REQUIRE(getsockopt(l->wire.fd, SOL_SOCKET, SO_ERROR, &bad, &n) == 0 && bad == 0,
-               NET_CONNECT);
+    if (getsockopt(l->wire.fd, SOL_SOCKET, SO_ERROR, &bad, &n) != 0 || bad != 0)
+        return connect_next(l);
+    pl_lookup_free(l->lookup);
+    l->lookup = NULL;
     l->state = LINK_HANDSHAKE;
     return pl_wire_start(&l->wire, l->client->scratch, now_ms);
 }
@@ -220,8 +240,8 @@ static pl_err step_data(struct pl_link *l, uint64_t now_ms)
 /* PL_OK: it goes on. */
 static pl_err step(struct pl_link *l, uint64_t now_ms)
 {
-    if (l->state == LINK_LOOKUP)
-        PL_TRY(step_lookup(l));
+    if (l->state == LINK_LOOKUP && pl_lookup_done(l->lookup))
+        PL_TRY(connect_next(l));
     if (l->state == LINK_CONNECTING)
         PL_TRY(step_connect(l, now_ms));
     if (l->state > LINK_CONNECTING)
@@ -260,8 +280,9 @@ size_t pl_client_poll(struct pl_client *cl, struct pollfd *fds, size_t cap, int 
     for (const struct pl_link *l = cl->first; l; l = l->next) {
         bool out = l->state == LINK_CONNECTING || wire_blocked(&l->wire);
         PL_ASSERT(n < cap);
-        fds[n++] = (struct pollfd){.fd = l->lookup ? pl_lookup_fd(l->lookup) : l->wire.fd,
-                                   .events = out ? POLLOUT : POLLIN};
+        fds[n++] =
+            (struct pollfd){.fd = l->state == LINK_LOOKUP ? pl_lookup_fd(l->lookup) : l->wire.fd,
+                            .events = out ? POLLOUT : POLLIN};
         if (next_ms(l) < first)
             first = next_ms(l);
     }

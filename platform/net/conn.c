@@ -96,6 +96,12 @@ static void conn_end(struct pl_conn *c, pl_err why)
 /* Events of this turn may still point to it: freed at the turn's end. */
 void pl_conn_bury(struct pl_worker *w)
 {
+    /* A connection can be marked for the next turn and then end in this one. */
+    for (struct pl_conn **at = &w->dirty; w->dead && *at;)
+        if ((*at)->dead)
+            *at = (*at)->next_dirty;
+        else
+            at = &(*at)->next_dirty;
     while (w->dead) {
         struct pl_conn *c = w->dead;
         w->dead = c->next_dead;
@@ -154,7 +160,9 @@ static pl_err on_verdict(struct net_wire *wire, bool *out_resumable)
     c->accepted = true;
     pl_net_peer_give(&c->worker->server->peers, &c->peer->hellos, 1);
     NET_COUNT(c->worker->server, handshakes);
-    return pl_h2_new(&wire->h2, &h2, c->worker->now_ms);
+    PL_TRY(pl_h2_new(&wire->h2, &h2, c->worker->now_ms));
+    return pl_tls_is_h2(wire->tls) ? PL_OK
+                                   : pl_h1_new(&wire->h1, wire->h2, h2.pool, c->worker->now_ms);
 }
 
 static struct pl_conn *conn_new(struct pl_worker *w, const struct net_accepted *a)

@@ -61,6 +61,7 @@ struct pl_h2_config {
     const struct pl_h2_events *events;
     void *arg;
     unsigned request_ms, response_ms, parked_ms; /* servers */
+    const char *authority;                       /* clients; borrowed. NULL: "pleiad" */
 };
 
 PL_CHECKED pl_err pl_h2_new(struct pl_h2 **out, const struct pl_h2_config *cfg, uint64_t now_ms);

@@ -14,13 +14,21 @@ struct target {
     char host[256], port[8];
 };
 
+enum { ADDRESSES_MAX = 8 };
+
+struct addresses {
+    struct sockaddr_storage address[ADDRESSES_MAX];
+    unsigned len[ADDRESSES_MAX], n;
+};
+
 struct pl_lookup {
     struct target target;
     int wakes; /* eventfd */
     atomic_bool done;
     pl_err why;
-    struct sockaddr_storage address;
-    unsigned len;
+    struct addresses found;
+    unsigned taken;
+    bool numeric;
     atomic_int owners; /* who asked, and the thread: the last frees it */
 };
 
@@ -46,24 +54,30 @@ static void free_info(struct addrinfo **a)
         freeaddrinfo(*a);
 }
 
-static pl_err ask(struct sockaddr_storage *out, unsigned *out_len, const struct target *t,
-                  int flags)
+static pl_err ask(struct addresses *out, const struct target *t, int flags)
 {
     struct addrinfo *found PL_CLEANUP(free_info) = NULL;
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags};
     PL_REQUIRE(getaddrinfo(t->host, t->port, &hints, &found) == 0, NET_ADDRESS);
-    PL_REQUIRE(found && found->ai_addrlen <= sizeof(*out), NET_ADDRESS);
     memset(out, 0, sizeof(*out));
-    memcpy(out, found->ai_addr, found->ai_addrlen);
-    *out_len = found->ai_addrlen;
+    for (const struct addrinfo *a = found; a && out->n < ADDRESSES_MAX; a = a->ai_next) {
+        PL_REQUIRE(a->ai_addrlen <= sizeof(*out->address), NET_ADDRESS);
+        memcpy(&out->address[out->n], a->ai_addr, a->ai_addrlen);
+        out->len[out->n++] = a->ai_addrlen;
+    }
+    PL_REQUIRE(out->n > 0, NET_ADDRESS);
     return PL_OK;
 }
 
 pl_err pl_net_resolve(struct sockaddr_storage *out, unsigned *out_len, const char *address)
 {
     struct target t;
+    struct addresses found;
     PL_REQUIRE(address && split(&t, address), NET_ADDRESS);
-    return ask(out, out_len, &t, 0);
+    PL_TRY(ask(&found, &t, 0));
+    *out = found.address[0];
+    *out_len = found.len[0];
+    return PL_OK;
 }
 
 /* ---- In a thread ---------------------------------------------------------------------------- */
@@ -85,7 +99,7 @@ static void finish(struct pl_lookup *l)
 static void *run(void *arg)
 {
     struct pl_lookup *l = arg;
-    l->why = ask(&l->address, &l->len, &l->target, 0);
+    l->why = ask(&l->found, &l->target, 0);
     finish(l);
     drop(l);
     return NULL;
@@ -114,7 +128,8 @@ pl_err pl_lookup_new(struct pl_lookup **out, const char *address)
         free(l);
         return good ? PL_FAIL(NET_SYSTEM) : PL_FAIL(NET_ADDRESS);
     }
-    l->why = ask(&l->address, &l->len, &l->target, AI_NUMERICHOST);
+    l->why = ask(&l->found, &l->target, AI_NUMERICHOST);
+    l->numeric = l->why == PL_OK;
     l->owners = l->why == PL_OK ? 1 : 2;
     if (l->why == PL_OK) {
         finish(l);
@@ -130,12 +145,16 @@ pl_err pl_lookup_new(struct pl_lookup **out, const char *address)
 int pl_lookup_fd(const struct pl_lookup *l) { return l->wakes; }
 bool pl_lookup_done(const struct pl_lookup *l) { return atomic_load(&l->done); }
 
-pl_err pl_lookup_take(const struct pl_lookup *l, struct sockaddr_storage *out, unsigned *out_len)
+const char *pl_lookup_name(const struct pl_lookup *l) { return l->numeric ? NULL : l->target.host; }
+
+pl_err pl_lookup_take(struct pl_lookup *l, struct sockaddr_storage *out, unsigned *out_len)
 {
     PL_ASSERT(pl_lookup_done(l));
-    *out = l->address;
-    *out_len = l->len;
-    return l->why;
+    PL_TRY(l->why);
+    PL_REQUIRE(l->taken < l->found.n, NET_CONNECT);
+    *out = l->found.address[l->taken];
+    *out_len = l->found.len[l->taken++];
+    return PL_OK;
 }
 
 void pl_lookup_free(struct pl_lookup *l)

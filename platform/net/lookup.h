@@ -18,8 +18,11 @@ struct pl_lookup;
 PL_CHECKED pl_err pl_lookup_new(struct pl_lookup **out, const char *address);
 int pl_lookup_fd(const struct pl_lookup *l); /* for poll: readable when it is done */
 bool pl_lookup_done(const struct pl_lookup *l);
-/* Once it is done: as pl_net_resolve. */
-PL_CHECKED pl_err pl_lookup_take(const struct pl_lookup *l, struct sockaddr_storage *out,
+/* The host, if it is a name and not a numeric address; else NULL. Borrowed from l. */
+const char *pl_lookup_name(const struct pl_lookup *l);
+/* Once it is done: the next address, in the resolver's order. NET_ADDRESS if there never was one,
+ * NET_CONNECT after the last. */
+PL_CHECKED pl_err pl_lookup_take(struct pl_lookup *l, struct sockaddr_storage *out,
                                  unsigned *out_len);
 void pl_lookup_free(struct pl_lookup *l); /* at any time; NULL allowed */
 

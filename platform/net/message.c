@@ -136,7 +136,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
     snprintf(length, sizeof(length), "%zu", r->body.n);
     put(&l, ":method", r->method, false);
     put(&l, ":scheme", PL_LIT("https"), false);
-    put(&l, ":authority", PL_LIT("pleiad"), false);
+    put(&l, ":authority", pl_span_str(h->cfg.authority ? h->cfg.authority : "pleiad"), false);
     put(&l, ":path", r->path, false);
     put_optional(&l, "content-type", r->content_type, false);
     put_optional(&l, "authorization", r->authorization, true);

@@ -17,7 +17,7 @@ enum {
     PL_NET_REQUEST_MAX = 256 * 1024,    /* body of a request; a longer one: 413 */
     PL_NET_RESPONSE_MAX = 1024 * 1024,  /* body of a response; clients refuse a longer one */
     PL_NET_HEADER_LIST_MAX = 16 * 1024, /* RFC 9113 6.5.2 count; more: 431 */
-    PL_NET_HEAD_MAX = 6 * 1024,         /* method, path and the accepted headers together */
+    PL_NET_HEAD_MAX = 6 * 1024,         /* method, path and accepted headers but a long token */
     PL_NET_STREAMS_MAX = 100,           /* open at a time, a connection */
     PL_NET_CONN_BODY_MAX = 2048 * 1024, /* bodies held for one connection, both directions */
     PL_NET_POOL_BYTES = 64 << 20,       /* bodies held by one worker for all its connections */

@@ -47,6 +47,7 @@ void pl_h2_stream_free(struct pl_h2 *h, struct h2_stream *s)
 {
     pl_h2_block_drop(h, &s->in);
     pl_h2_block_drop(h, &s->out);
+    pl_h2_block_drop(h, &s->token);
     if (s->next)
         s->next->prev = s->prev;
     if (s->prev)
@@ -144,10 +145,24 @@ static size_t body_max(const struct pl_h2 *h)
     return h->cfg.server ? PL_NET_REQUEST_MAX : PL_NET_RESPONSE_MAX;
 }
 
+/* Tokens with many groups exceed the arena. The limit on the header list still bounds them. */
+static pl_err keep_long_token(struct pl_h2 *h, struct h2_stream *s, struct pl_span v)
+{
+    size_t cap;
+    uint8_t *p = take(h, v.n, &cap);
+    PL_REQUIRE(p, NET_MEMORY);
+    memcpy(p, v.p, v.n);
+    s->token = (struct h2_block){.p = p, .n = v.n, .cap = cap, .own = true};
+    s->field[H2_AUTHORIZATION] = pl_span(p, v.n);
+    return PL_OK;
+}
+
 /* A kept header twice is ambiguous: whoever read the other one would see another request. */
 static pl_err keep_field(struct pl_h2 *h, struct h2_stream *s, enum h2_field f, struct pl_span v)
 {
     PL_REQUIRE(!s->field[f].p, NET_HTTP);
+    if (f == H2_AUTHORIZATION && v.n > PL_NET_HEAD_MAX / 2)
+        return keep_long_token(h, s, v);
     PL_REQUIRE(s->used + v.n <= PL_NET_HEAD_MAX, NET_HEADER_SIZE);
     s->field[f] = pl_h2_keep(s, v);
     PL_REQUIRE(s->field[f].p, NET_HEADER_SIZE);

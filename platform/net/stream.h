@@ -42,6 +42,7 @@ struct h2_stream {
     size_t list_bytes;        /* RFC 9113 6.5.2 */
     struct pl_span field[H2_FIELDS];
     struct h2_block in, out; /* bodies */
+    struct h2_block token;   /* an Authorization value that is too long for the arena */
     size_t sent;             /* of out */
     size_t used;             /* of bytes[] */
     uint8_t bytes[];         /* to the arena's end */

@@ -93,7 +93,8 @@ static pl_err pump_open(struct net_wire *w, struct net_scratch *s, struct pl_spa
         PL_REQUIRE(pl_tls_state(w->tls) == PL_TLS_OPEN, NET_CLOSED);
         if (n == 0)
             return PL_OK;
-        pl_err e = pl_h2_recv(w->h2, pl_span(s->plain, n), now_ms);
+        const struct pl_span plain = pl_span(s->plain, n);
+        pl_err e = w->h1 ? pl_h1_recv(w->h1, plain) : pl_h2_recv(w->h2, plain, now_ms);
         pl_wipe(s->plain, n);
         PL_TRY(e);
     }
@@ -146,7 +147,9 @@ pl_err pl_wire_flush(struct net_wire *w, struct net_scratch *s, uint64_t now_ms)
         return PL_OK;
     struct pl_wr staging = pl_wr_fixed(s->staging, sizeof(s->staging));
     struct pl_wr out = pl_wr_fixed(s->out, sizeof(s->out));
-    w->more = pl_h2_send(w->h2, &staging, now_ms) && staging.n > 0;
+    const bool more =
+        w->h1 ? pl_h1_send(w->h1, &staging, now_ms) : pl_h2_send(w->h2, &staging, now_ms);
+    w->more = more && staging.n > 0;
     pl_err e = pl_tls_write(w->tls, &out, pl_wr_span(&staging));
     pl_wipe(s->staging, staging.n);
     PL_TRY(e);
@@ -164,6 +167,8 @@ void pl_wire_end(struct net_wire *w, struct net_scratch *s, pl_err why, uint64_t
     (void)e; /* the connection ends either way */
     struct pl_h2 *h2 = w->h2;
     w->h2 = NULL;
+    pl_h1_free(w->h1);
+    w->h1 = NULL;
     pl_h2_free(h2, why);
     pl_tls_free(w->tls);
     w->tls = NULL;

@@ -3,7 +3,7 @@
 #ifndef PL_PLATFORM_NET_WIRE_H
 #define PL_PLATFORM_NET_WIRE_H
 
-#include "platform/net/h2.h"
+#include "platform/net/h1.h"
 
 enum {
     NET_IN_MAX = 64 * 1024,
@@ -20,6 +20,7 @@ struct net_wire {
     int fd;
     struct pl_tls *tls;
     struct pl_h2 *h2; /* from the verdict on */
+    struct pl_h1 *h1; /* in front of h2, for a client of HTTP/1.1; else NULL */
     uint8_t *unsent;  /* what the socket did not take; while it is there nothing is read */
     size_t unsent_n, unsent_at;
     uint64_t blocked_ms; /* since when */

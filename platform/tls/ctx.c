@@ -94,6 +94,18 @@ static bool set_client(SSL_CTX *s)
     return SSL_CTX_set_alpn_protos(s, alpn, sizeof(alpn)) == 0;
 }
 
+/* What servers with WebPKI certificates need in addition (RFC 8446 9.1). */
+static bool allow_web_algorithms(SSL_CTX *s)
+{
+    return SSL_CTX_set_ciphersuites(s, "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:"
+                                       "TLS_AES_128_GCM_SHA256") == 1 &&
+           SSL_CTX_set1_groups_list(s, "X25519:P-256:P-384") == 1 &&
+           SSL_CTX_set1_sigalgs_list(s, "ecdsa_secp256r1_sha256:ecdsa_secp384r1_sha384:"
+                                        "ecdsa_secp521r1_sha512:ed25519:rsa_pss_rsae_sha256:"
+                                        "rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:rsa_pkcs1_sha256:"
+                                        "rsa_pkcs1_sha384:rsa_pkcs1_sha512") == 1;
+}
+
 static pl_err setup(struct pl_tls_ctx *ctx, struct pl_crypto *c)
 {
     ctx->ssl = SSL_CTX_new(ctx->cfg.server ? TLS_server_method() : TLS_client_method());
@@ -101,6 +113,7 @@ static pl_err setup(struct pl_tls_ctx *ctx, struct pl_crypto *c)
     PL_REQUIRE(ctx->cfg.server ? set_server(ctx->ssl, ctx->cfg.ask_certificate)
                                : set_client(ctx->ssl),
                TLS_INIT);
+    PL_REQUIRE(!ctx->cfg.insecure_any_server || allow_web_algorithms(ctx->ssl), TLS_INIT);
     SSL_CTX_set_cert_verify_callback(ctx->ssl, pl_tls_verify_cb, NULL);
     SSL_CTX_set_msg_callback(ctx->ssl, pl_tls_message_cb);
     PL_TRY(pl_tls_bio_new(&ctx->bio));
@@ -115,6 +128,7 @@ pl_err pl_tls_ctx_new(struct pl_tls_ctx **out, struct pl_crypto *c, const struct
 {
     *out = NULL;
     PL_ASSERT(cfg->now || !cfg->server);
+    PL_ASSERT(!cfg->insecure_any_server || !(cfg->server || cfg->leaf.n));
     struct pl_tls_ctx *ctx = calloc(1, sizeof(*ctx));
     PL_REQUIRE(ctx, NO_MEMORY);
     ctx->cfg = *cfg;

@@ -127,6 +127,8 @@ int pl_tls_verify_cb(X509_STORE_CTX *x, void *arg)
     (void)arg;
     SSL *ssl = X509_STORE_CTX_get_ex_data(x, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct pl_tls *t = pl_tls_of(ssl);
+    if (t->ctx->cfg.insecure_any_server)
+        return 1;
     X509 *leaf = X509_STORE_CTX_get0_cert(x);
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_untrusted(x);
     bool alone = leaf && sk_X509_num(chain) == 1;
@@ -139,12 +141,13 @@ int pl_tls_verify_cb(X509_STORE_CTX *x, void *arg)
 int pl_tls_alpn_cb(SSL *ssl, const unsigned char **out, unsigned char *out_n,
                    const unsigned char *in, unsigned int in_n, void *arg)
 {
-    (void)ssl, (void)arg;
-    static const unsigned char h2[] = {2, 'h', '2'};
+    (void)arg;
+    static const unsigned char ours[] = "\x02h2\x08http/1.1";
+    const unsigned n = pl_tls_of(ssl)->ctx->cfg.http1 ? sizeof(ours) - 1 : 3;
     unsigned char *chosen;
-    if (SSL_select_next_proto(&chosen, out_n, h2, sizeof(h2), in, in_n) != OPENSSL_NPN_NEGOTIATED)
+    if (SSL_select_next_proto(&chosen, out_n, ours, n, in, in_n) != OPENSSL_NPN_NEGOTIATED)
         return SSL_TLSEXT_ERR_ALERT_FATAL;
-    *out = h2 + 1;
+    *out = chosen;
     return SSL_TLSEXT_ERR_OK;
 }
 
@@ -176,6 +179,15 @@ static bool may_resume(const struct pl_tls_ctx *ctx, const struct tls_memory *m)
            ctx->cfg.known(ctx->cfg.arg, m->peer.leaf_sha256);
 }
 
+static bool set_time_now(SSL_SESSION *s)
+{
+#if OPENSSL_VERSION_NUMBER >= 0x30300000L
+    return SSL_SESSION_set_time_ex(s, time(NULL)) != 0;
+#else
+    return SSL_SESSION_set_time(s, (long)time(NULL)) != 0;
+#endif
+}
+
 /* The memory travels inside the session, so that the one whose binder was checked is the one that
  * counts, whatever else was looked up on the way. */
 static SSL_SESSION *session_of(const SSL *ssl, const struct tls_slot *slot)
@@ -187,8 +199,7 @@ static SSL_SESSION *session_of(const SSL *ssl, const struct tls_slot *slot)
         SSL_SESSION_set1_id_context(s, scope, sizeof(scope) - 1) == 1 &&
         SSL_SESSION_set1_master_key(s, slot->psk, slot->psk_n) == 1 &&
         SSL_SESSION_set_cipher(s, slot->cipher) == 1 &&
-        SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION) == 1 &&
-        SSL_SESSION_set_time(s, (long)time(NULL)) != 0 &&
+        SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION) == 1 && set_time_now(s) &&
         SSL_SESSION_set_timeout(s, PL_TLS_RESUME_S) == 1 &&
         SSL_SESSION_set1_ticket_appdata(s, &slot->memory, sizeof(slot->memory)) == 1)
         return s;
@@ -217,8 +228,11 @@ static void screen(struct pl_tls *t, uint8_t *message, size_t n)
     if (n <= SSL3_HM_HEADER_LENGTH || message[0] != SSL3_MT_CERTIFICATE)
         return;
     uint8_t *body = message + SSL3_HM_HEADER_LENGTH;
-    t->err = pl_issued_screen(pl_span(body, n - SSL3_HM_HEADER_LENGTH),
-                              t->ctx->cfg.issued ? PL_TLS_CHAIN_MAX : 1);
+    const struct pl_tls_config *cfg = &t->ctx->cfg;
+    const size_t most = cfg->insecure_any_server ? PL_TLS_WEB_CHAIN_MAX
+                        : cfg->issued            ? PL_TLS_CHAIN_MAX
+                                                 : 1;
+    t->err = pl_issued_screen(pl_span(body, n - SSL3_HM_HEADER_LENGTH), most);
     if (t->err != PL_OK)
         body[0] = 0xff;
 }
@@ -267,11 +281,10 @@ static pl_err inherit(struct pl_tls *t)
 
 pl_err pl_tls_finish(struct pl_tls *t)
 {
-    const unsigned char *alpn;
-    unsigned n;
     PL_REQUIRE(SSL_version(t->ssl) == TLS1_3_VERSION, TLS_VERSION);
-    SSL_get0_alpn_selected(t->ssl, &alpn, &n);
-    PL_REQUIRE(pl_span_is(pl_span(alpn, n), "h2"), TLS_ALPN);
+    PL_REQUIRE(pl_tls_is_h2(t) || t->ctx->cfg.http1, TLS_ALPN);
+    if (t->ctx->cfg.insecure_any_server)
+        return PL_OK;
     if (SSL_session_reused(t->ssl))
         PL_TRY(inherit(t));
     else

@@ -146,6 +146,21 @@ void pl_tls_free(struct pl_tls *t)
     free(t);
 }
 
+pl_err pl_tls_set_server_name(struct pl_tls *t, const char *host)
+{
+    char *name = (char *)(uintptr_t)host; /* the macro casts away const; the name is copied */
+    PL_REQUIRE(SSL_set_tlsext_host_name(t->ssl, name) == 1, NET_ADDRESS);
+    return PL_OK;
+}
+
+bool pl_tls_is_h2(const struct pl_tls *t)
+{
+    const unsigned char *alpn;
+    unsigned n;
+    SSL_get0_alpn_selected(t->ssl, &alpn, &n);
+    return pl_span_is(pl_span(alpn, n), "h2");
+}
+
 enum pl_tls_state pl_tls_state(const struct pl_tls *t) { return t->state; }
 const struct pl_tls_peer *pl_tls_peer(const struct pl_tls *t) { return &t->peer; }
 
@@ -188,7 +203,9 @@ static pl_err known_reason(int reason)
 
 static pl_err library_error(struct pl_tls *t)
 {
-    unsigned long e = ERR_peek_error();
+    unsigned long e = ERR_get_error();
+    while (e && ERR_GET_LIB(e) != ERR_LIB_SSL) /* newer versions list a provider's error first */
+        e = ERR_get_error();
     pl_err known = ERR_GET_LIB(e) == ERR_LIB_SSL ? known_reason(ERR_GET_REASON(e)) : PL_OK;
     if (known != PL_OK)
         return known;

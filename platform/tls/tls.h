@@ -33,6 +33,7 @@ enum {
     PL_TLS_HELLO_LIST_MAX = 128,   /* bytes of a ClientHello's CA names and OCSP responders */
     PL_TLS_LEAF_MAX_S = 24 * 3600, /* longest validity of a leaf that signed itself */
     PL_TLS_CHAIN_MAX = 4,          /* certificates of one that did not */
+    PL_TLS_WEB_CHAIN_MAX = 8,      /* certificates with insecure_any_server */
     PL_TLS_RESUME_S = 600,         /* a session can be resumed this long after its handshake */
     PL_TLS_SESSIONS = 16384,       /* sessions a server remembers (about 4 MiB); oldest go first */
     PL_TLS_EXPORTER_BYTES = 32,
@@ -61,6 +62,11 @@ struct pl_tls_config {
     /* Server: ask for a certificate (optional for the peer). Clients always need the server's. */
     bool ask_certificate;
     bool issued; /* or one with a CA's chain behind it; a server never remembers it */
+    /* Client of an ordinary HTTPS server whose answers carry their own signatures. The usual
+     * algorithms of TLS 1.3 are offered and any certificate is accepted: the server is NOT
+     * authenticated, and pl_tls_peer is empty. Never send a secret over such a connection. */
+    bool insecure_any_server;
+    bool http1; /* server: also accept a client that offers http/1.1, or no ALPN at all */
     /* The present, for the dates of leaves and for resumption. Called from any thread that pumps.
      * Unknown is not good enough: such handshakes end with TLS_LEAF_TIME. Clients may leave it
      * NULL: then the dates of the server's leaf say nothing. */
@@ -113,6 +119,11 @@ PL_CHECKED pl_err pl_tls_new(struct pl_tls **out, struct pl_tls_ctx *ctx, struct
                              const struct pl_tls_session *session);
 /* Keeps the session resumable when the connection was open. NULL allowed. */
 void pl_tls_free(struct pl_tls *t);
+
+/* Client, before the handshake: sends this host name as SNI (RFC 6066 3). */
+PL_CHECKED pl_err pl_tls_set_server_name(struct pl_tls *t, const char *host);
+/* From VERDICT on: did the client choose HTTP/2? False only with pl_tls_config.http1. */
+bool pl_tls_is_h2(const struct pl_tls *t);
 
 enum pl_tls_state pl_tls_state(const struct pl_tls *t);
 const struct pl_tls_peer *pl_tls_peer(const struct pl_tls *t); /* meaningful from VERDICT on */

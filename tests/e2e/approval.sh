@@ -19,7 +19,7 @@ for who in alice bob eve; do
     mv "$who/owner.pem" "$who.pem"
 done
 spki() { openssl pkey -in "$1" -pubout -outform DER | sha256sum | cut -d' ' -f1; }
-python3 - "$examples/disk.json" "$(spki alice.pem)" "$(spki bob.pem)" << 'END'
+python3 - "$examples/../tests/e2e/disk.json" "$(spki alice.pem)" "$(spki bob.pem)" << 'END'
 import json, sys
 policy = json.load(open(sys.argv[1]))
 policy["principals"]["managers"] = {n: {"kind": "key", "spki_sha256": s} for n, s in zip(("alice", "bob"), sys.argv[2:])}

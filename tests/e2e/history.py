@@ -17,7 +17,7 @@ def set_up():
     pleiad("dev", "up", "--vaults", "3")
     pleiad("identity", "anchor", "--out", "anchor.json")
     for name in ("key", "other"):
-        pleiad("key", "split", "-n", "2", "-k", "2", "--policy", os.path.join(SOURCE, "examples", "disk.json"), "--name", name, *KEY, name, input=b"s3cret")
+        pleiad("key", "split", "-n", "2", "-k", "2", "--policy", os.path.join(SOURCE, "tests", "e2e", "disk.json"), "--name", name, *KEY, name, input=b"s3cret")
     pleiad("key", "describe", *KEY, "key")
     pleiad("key", "freeze", "--as", "owner", *KEY, "key")
 
@@ -93,7 +93,7 @@ def odd(name):
 
 
 def compares():
-    policy = json.load(open(os.path.join(SOURCE, "examples", "disk.json")))
+    policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     policy["operations"].append({"id": "mine", "allow": ["export", "describe"], "to": ["owner/*"]})
     json.dump(policy, open(path("own.json"), "w"))
     for name in "whole", "alone":
@@ -163,7 +163,7 @@ def asks_again():
     """The key's own policy answers as it did; one without the owner's rule does not let him have what he had."""
     same = asked("policy what-if own.json --as owner", "whole")
     ok("the same policy answers the same", same[0] == 0 and re.match("all [0-9]+ requests would be answered as they were", same[1]), same)
-    other = asked("policy what-if --json --as owner", "whole", os.path.join(SOURCE, "examples", "disk.json"))
+    other = asked("policy what-if --json --as owner", "whole", os.path.join(SOURCE, "tests", "e2e", "disk.json"))
     now = [(g["now"], g["op"], g["principals"]) for g in json.loads(other[1] or "[]")]
     ok("another policy says whom it would refuse", other[0] == 1 and now == [("deny", "export", "owner/me")], other)
 

@@ -34,7 +34,7 @@ def edits(value, at=""):
 def set_up():
     pleiad("dev", "up", "--vaults", "4")
     pleiad("identity", "anchor", "--out", "anchor.json")
-    policy = json.load(open(os.path.join(SOURCE, "examples", "disk.json")))
+    policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     people = {}
     for who in ("alice", "bob"):
         told = json.loads(pleiad("identity", "new", "--json", "--dir", who).stdout)

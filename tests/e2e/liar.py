@@ -611,7 +611,7 @@ def set_up():
     json.dump(profile, open(path("profile"), "w"))
     pleiad("identity", "anchor", "--profile", "profile", "--out", "anchor.json")
     asker = Client("asker")
-    policy = json.load(open(os.path.join(SOURCE, "examples", "disk.json")))
+    policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     policy["principals"]["clients"] = {"asker": {"kind": "key", "spki_sha256": asker.spki}}
     may = {"id": "hand", "allow": ["export", "describe", "list", "read_policy"], "to": ["clients/asker"]}
     json.dump(policy, open(path("narrow.json"), "w"))
@@ -622,7 +622,7 @@ def set_up():
     one = {"approvals": {"of": ["managers/*"], "at_least": 1, "fresh_for": "1h"}}
     policy["operations"][-1] = {"id": "with-alice", "allow": ["export"], "to": ["owner/*"], "when": one}
     json.dump(policy, open(path("two.json"), "w"))
-    gate = json.load(open(os.path.join(SOURCE, "examples", "disk.json")))
+    gate = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     gate["staging"] = {"by": ["owner/*"]}
     json.dump(gate, open(path("gate.json"), "w"))
     json.dump(json.loads(staged()[0])["profile"], open(path("v2.profile"), "w"))

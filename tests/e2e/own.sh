@@ -12,7 +12,7 @@ recover() { "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor "
 
 "$PLEIAD" dev up --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
-python3 - "$examples/disk.json" << 'END'
+python3 - "$examples/../tests/e2e/disk.json" << 'END'
 import json, sys
 policy = json.load(open(sys.argv[1]))
 policy["operations"].append({"id": "mine", "allow": ["export", "describe"], "to": ["owner/*"]})

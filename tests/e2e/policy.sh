@@ -24,7 +24,7 @@ show() { run 0 "$PLEIAD" policy show --json --anchor anchor.json --descriptor pa
 n=0
 for may in '"export", "describe"' '"describe"' '"export", "describe", "audit"'; do
     n=$((n + 1))
-    python3 - "$examples/disk.json" "$may" << 'END' > "own$n.json"
+    python3 - "$examples/../tests/e2e/disk.json" "$may" << 'END' > "own$n.json"
 import json, sys
 policy = json.load(open(sys.argv[1]))
 policy["operations"].append({"id": "mine", "allow": json.loads("[" + sys.argv[2] + "]"), "to": ["owner/*"]})

@@ -32,7 +32,7 @@ for v in v1 v2 v3; do
     mkdir $v; echo "release $v" > $v/release
     "$PLEIAD" sim measure --as billing --measured anchor.json --measured $v/release -- "$PLEIAD" > $v.profile
 done
-python3 - "$examples/disk.json" "$(openssl pkey -in ci.pem -pubout -outform DER | sha256sum | cut -d' ' -f1)" << 'END'
+python3 - "$examples/../tests/e2e/disk.json" "$(openssl pkey -in ci.pem -pubout -outform DER | sha256sum | cut -d' ' -f1)" << 'END'
 import json, sys
 policy = json.load(open(sys.argv[1]))
 policy["principals"]["platforms"] = {"ci": {"kind": "key", "spki_sha256": sys.argv[2]}}

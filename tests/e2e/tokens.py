@@ -52,7 +52,7 @@ def set_up(issuer, foreign):
     pleiad("dev", "up", "--vaults", "4", "--issuers", save("issuers.json", json.dumps([issuer.row(), foreign.row()])))
     pleiad("identity", "anchor", "--out", "anchor.json")
     asker, mallory = Client("asker"), Client("mallory")
-    policy = json.load(open(os.path.join(SOURCE, "examples", "disk.json")))
+    policy = json.load(open(os.path.join(SOURCE, "tests", "e2e", "disk.json")))
     person = lambda sub, **more: {"kind": "oidc", "issuer": ISS, "sub": sub, **more}
     policy["principals"]["managers"] = {"alice": person("alice")}
     policy["principals"]["auditors"] = {"carol": person("carol", bare_bearer=True)}

@@ -59,7 +59,8 @@ static void on_request(void *arg, uint32_t stream, const struct pl_request *r)
 {
     struct side *s = arg;
     FUZZ_CHECK(r->method.n > 0 && r->path.n > 0 && r->body.n <= PL_NET_REQUEST_MAX);
-    FUZZ_CHECK(r->method.n + r->path.n + r->authorization.n <= PL_NET_HEAD_MAX);
+    FUZZ_CHECK(r->method.n + r->path.n <= PL_NET_HEAD_MAX);
+    FUZZ_CHECK(r->authorization.n <= PL_NET_HEADER_LIST_MAX);
     FUZZ_CHECK(!place_of(s, stream) && !(s->flags & F_REFUSE));
     if (!(s->flags & F_PARK)) {
         answer(s, stream);

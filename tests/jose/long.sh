@@ -14,7 +14,7 @@ ok "jose is installed as pinned" run 0 npm ci --cache cache --no-audit --no-fund
 "$PLEIAD" dev up --vaults 3 > /dev/null
 "$PLEIAD" identity anchor --out anchor.json
 "$PLEIAD" identity new --dir alice > /dev/null
-python3 - "$here/../../examples/disk.json" << 'END'
+python3 - "$here/../e2e/disk.json" << 'END'
 import json, sys
 policy = json.load(open(sys.argv[1]))
 policy["operations"].append({"id": "mine", "allow": ["export", "read_policy"], "to": ["owner/*"]})

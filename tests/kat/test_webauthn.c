@@ -17,7 +17,7 @@ static struct vector open_vector(const struct webauthn_vector *v)
 {
     return (struct vector){test_hex(v->challenge),
                            {test_hex(v->authenticator_data), test_hex(v->client_data), PL_LIT("id"),
-                            test_hex(v->public_key), test_hex(v->signature)}};
+                            test_hex(v->public_key), test_hex(v->signature), NULL}};
 }
 
 static struct pl_crypto *crypto;

@@ -27,7 +27,7 @@ def save(name, text):
 
 
 def split(issuers, asker):
-    with open(os.path.join(SOURCE, 'examples', 'disk.json'), encoding='ascii') as f:
+    with open(os.path.join(SOURCE, 'tests', 'e2e', 'disk.json'), encoding='ascii') as f:
         policy = json.load(f)
     policy['principals']['managers'] = {i.host.split('.')[0]: {'kind': 'oidc', 'issuer': i.url, 'sub': 'alice'} for i in issuers}
     policy['principals']['clients'] = {'asker': {'kind': 'key', 'spki_sha256': asker.spki},

@@ -16,7 +16,7 @@ def pleiad(*arguments, stdin=None):
 
 
 def policy(person, origins):
-    with open(os.path.join(HERE, "..", "..", "examples", "disk.json"), encoding="utf-8") as f:
+    with open(os.path.join(HERE, "..", "e2e", "disk.json"), encoding="utf-8") as f:
         text = json.load(f)
     text["principals"]["managers"] = {"alice": {**person, "origins": origins}}
     text["operations"] += [

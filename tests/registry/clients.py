@@ -191,7 +191,7 @@ def honest():
                         os.path.join(authority, "root.pem")], capture_output=True, text=True)
     ok("examples/vaults.c finds them and asks each", r.returncode == 0 and r.stdout.count('"serving"') == len(ids), r)
     ran("status of all", 0, "vault", "status", prints="log entries, all durable")
-    ran("no registry there", 3, "vault", "list", "--registry", "127.0.0.1:1", says="NET_CONNECT")
+    ran("no registry there", 3, "vault", "list", "--registry", "127.0.0.1:1", "--deadline", "500", says="NET_CONNECT")
     ran("http is refused", 1, "vault", "list", "--registry", "http://" + url, says="REGISTRY_URL")
     ran("a vault is no registry", 1, "vault", "list", "--registry", vaults()[0][1], says="NO_ROUTE")
 
@@ -366,7 +366,7 @@ def story():
     run("identity", "anchor", "--out", p("anchor.json"))
     with open(p("keeper.profile"), "wb") as f:
         f.write(run("sim", "measure", "--as", "keeper", "--measured", p("anchor.json"), "--", PLEIAD).stdout)
-    run("grant", "issue", "--policy", os.path.join(EXAMPLES, "disk.json"), "--set",
+    run("grant", "issue", "--policy", os.path.join(EXAMPLES, "..", "tests", "e2e", "disk.json"), "--set",
         "profiles.billing-v1=@" + p("keeper.profile"), "--out", p("grant.json"))
     at = ["--anchor", p("anchor.json"), "--descriptor", p("backup.key")]
     r = app("key", "split", "--name", "needle-name", "-k", "2", "-n", "3", "--grant", p("grant.json"), *at,
@@ -412,13 +412,13 @@ def unlisted(url, p):
         shutil.copy(os.path.join(home, name), bare)
     at = ["--dir", bare, "--generate", "32", "-k", "2", "--anchor", p("anchor.json"), "--registry", url, "--report"]
     save(os.path.join(home, "vaults"), two)
-    run("grant", "issue", "--policy", os.path.join(EXAMPLES, "disk.json"), "--set",
+    run("grant", "issue", "--policy", os.path.join(EXAMPLES, "..", "tests", "e2e", "disk.json"), "--set",
         "profiles.billing-v1=@" + p("keeper.profile"), "--out", p("two.json"))
     save(os.path.join(home, "vaults"), three)
     r = app("key", "split", "--name", "a", "-n", "2", "--grant", p("two.json"), "--descriptor", p("a.key"), *at)
     ok("where there is no list the grant is the list", r.returncode == 0 and third[:8] not in r.stderr and
        r.stderr.count(b"verified, used") == 2, r.stderr)
-    own = ["key", "split", "--policy", os.path.join(EXAMPLES, "disk.json"), *at]
+    own = ["key", "split", "--policy", os.path.join(EXAMPLES, "..", "tests", "e2e", "disk.json"), *at]
     r = run(*own, "--name", "b", "-n", "2", "--descriptor", p("b.key"))
     ok("an owner without a list signs for nobody whom a registry shows", r.returncode and b"FILE_MISSING" in r.stderr and
        not os.path.exists(p("b.key")), r.stderr)

@@ -23,7 +23,7 @@ unit_tests = {
   'h2_hostile': [net_dep],
   'tls': [net_dep],
   'tls_dear': [net_dep],
-  'net': [net_dep],
+  'net': [net_dep, platform_dep],
   'channel': [net_dep, fixture_dep],
   'webauthn': [],
   'passkey': [],
@@ -76,7 +76,7 @@ registry = executable('test_registry', 'test_registry.c', c_args: test_args,
 test('registry', registry, suite: 'unit', protocol: 'tap')
 fido2 = executable('test_fido2', 'test_fido2.c', '../../tools/fido2.c', '../../tools/prompt.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs + [lib_platform], dependencies: crypto_deps + [libfido2],
-  link_args: '-Wl,--wrap=fido_dev_open')
+  link_args: '-Wl,--wrap=fido_dev_open,--wrap=fido_dev_get_assert,--wrap=tool_prompt')
 test('fido2', fido2, suite: 'unit', protocol: 'tap')
 test('advice', find_program('advice.py'), suite: 'unit', protocol: 'tap',
   args: meson.project_source_root())

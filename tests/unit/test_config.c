@@ -173,6 +173,16 @@ static const char *witnesses(unsigned n, unsigned f, unsigned w, bool again, con
     return text;
 }
 
+TEST(a_witness_may_have_a_host_name_and_no_port)
+{
+    struct pl_config *cfg;
+    setup();
+    const char *text = witnesses(1, 0, 1, false, "https://w.example/");
+    NEED(CHECK_OK(load_signed(&cfg, document(1, text), 1, NULL)));
+    CHECK(pl_span_is(cfg->witness[0].at, "w.example") && cfg->witness[0].path.n == 0);
+    pl_config_put(cfg);
+}
+
 TEST(witnesses_must_be_able_to_decide)
 {
     static const char good[] = "https://[2001:db8::1]:8445/a/b";
@@ -194,9 +204,10 @@ TEST(witnesses_must_be_able_to_decide)
         {2, 0, 2, true, good, PL_E_CONFIG_VALUE}, /* one witness under two names */
         {33, 0, 20, false, good, PL_E_CONFIG_VALUE},
         {1, 0, 1, false, "http://w.example:8445", PL_E_CONFIG_VALUE},
-        {1, 0, 1, false, "https://192.0.2.7", PL_E_CONFIG_VALUE},
-        {1, 0, 1, false, "https://w.example:8445", PL_E_CONFIG_VALUE},
-        {1, 0, 1, false, "https://192.0.2.7:8445/", PL_E_CONFIG_VALUE},
+        {1, 0, 1, false, "https://[2001:db8::1]:8445/a/b/", PL_E_OK},
+        {1, 0, 1, false, "https://w.example:84450", PL_E_CONFIG_VALUE},
+        {1, 0, 1, false, "https://user@w.example", PL_E_CONFIG_VALUE},
+        {1, 0, 1, false, "https:///a", PL_E_CONFIG_VALUE},
         {1, 0, 1, false, "https://192.0.2.7:8445/a?b", PL_E_CONFIG_VALUE},
     };
     setup();
@@ -431,6 +442,29 @@ TEST(whom_a_vault_believes_has_digests_of_its_own)
     CHECK(apart(with, other) == 1 << PL_BELIEF_ISSUERS);
     snprintf(with, sizeof(with), "%s,\"labels\":[\"site=a\"]", rest);
     CHECK(apart(rest, with) == 1 << PL_BELIEF_LABELS);
+}
+
+static unsigned apart_by_key(const char *mode)
+{
+    char with[16384], other[16384], *at;
+    snprintf(with, sizeof(with), "%s%s%s", rest, ISSUERS, mode);
+    snprintf(other, sizeof(other), "%s", with);
+    if (!CHECK((at = strstr(other, "11qYAY")) != NULL))
+        return ~0u;
+    *at = '2';
+    return apart(with, other);
+}
+
+TEST(only_rotating_issuer_keys_can_change_without_a_change_of_trust)
+{
+    char pinned[16384], rotating[16384];
+    setup();
+    CHECK(apart_by_key("") == 1 << PL_BELIEF_ISSUERS);
+    CHECK(apart_by_key(",\"issuer_keys\":\"pinned\"") == 1 << PL_BELIEF_ISSUERS);
+    CHECK(apart_by_key(",\"issuer_keys\":\"rotating\"") == 0);
+    snprintf(pinned, sizeof(pinned), "%s%s", rest, ISSUERS);
+    snprintf(rotating, sizeof(rotating), "%s%s,\"issuer_keys\":\"rotating\"", rest, ISSUERS);
+    CHECK(apart(pinned, rotating) == 1 << PL_BELIEF_ISSUERS);
 }
 
 TEST(whom_a_vault_believes_are_its_witnesses_and_not_where_they_are)

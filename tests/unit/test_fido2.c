@@ -89,6 +89,8 @@ static struct {
     struct passkey key;
     uint8_t refuses; /* CTAP's error, told when it is asked to sign; 0: it signs */
     bool reads;      /* fingerprints */
+    bool has_pin;
+    unsigned prompts; /* for the PIN */
     uint8_t cmd, request[2048];
     size_t n;
 } stick;
@@ -130,11 +132,13 @@ static void tell_info(struct pl_wr *w)
     pl_cbor_put_text(w, "FIDO_2_0");
     pl_wr_u8(w, 3);
     pl_cbor_put_bytes(w, pl_span((const uint8_t[16]){1}, 16));
-    pl_wr_bytes(w, PL_LIT("\x04\xa2"));
+    pl_wr_bytes(w, PL_LIT("\x04\xa3"));
     pl_cbor_put_text(w, "up");
     pl_wr_u8(w, 0xf5);
     pl_cbor_put_text(w, "uv");
     pl_wr_u8(w, stick.reads ? 0xf5 : 0xf4);
+    pl_cbor_put_text(w, "clientPin");
+    pl_wr_u8(w, stick.has_pin ? 0xf5 : 0xf4);
 }
 
 /* What it signs is for this relying party, and over the hash that it was given. */
@@ -193,6 +197,27 @@ int __wrap_fido_dev_open(fido_dev_t *d, const char *path)
     return __real_fido_dev_open(d, path);
 }
 
+/* The PIN protocol is libfido2's: a request with the right PIN is signed whatever the reader says.
+ */
+int __real_fido_dev_get_assert(fido_dev_t *d, fido_assert_t *a, const char *pin);
+int __wrap_fido_dev_get_assert(fido_dev_t *d, fido_assert_t *a, const char *pin);
+int __wrap_fido_dev_get_assert(fido_dev_t *d, fido_assert_t *a, const char *pin)
+{
+    if (pin && strcmp(pin, "1234") == 0)
+        stick.refuses = 0;
+    return __real_fido_dev_get_assert(d, a, NULL);
+}
+
+pl_err __wrap_tool_prompt(uint8_t *out, size_t cap, size_t *out_n, const char *ask, bool twice);
+pl_err __wrap_tool_prompt(uint8_t *out, size_t cap, size_t *out_n, const char *ask, bool twice)
+{
+    (void)cap, (void)ask, (void)twice;
+    stick.prompts++;
+    memcpy(out, "1234", 5);
+    *out_n = 4;
+    return PL_OK;
+}
+
 static pl_err ask_stick(struct tool_fido2_tap *tap, struct tool_fido2_ask *ask)
 {
     *ask = (struct tool_fido2_ask){.rp_id = "vault.example",
@@ -212,9 +237,9 @@ TEST(what_a_stick_signs_a_vault_believes)
     stick.reads = true;
     NEED(CHECK_OK(ask_stick(&tap, &ask)));
     struct pl_passkey_proof proof = {
-        pl_span(tap.data, tap.data_n), pl_span(tap.client, tap.client_n),
+        pl_span(tap.data, tap.data_n),   pl_span(tap.client, tap.client_n),
         PL_ARR(stick.key.credential_id), pl_span(stick.key.cose, stick.key.cose_n),
-        pl_span(tap.sig, tap.sig_n)};
+        pl_span(tap.sig, tap.sig_n),     NULL};
     CHECK_OK(pl_webauthn_verify(crypto, &who, &proof, ask.challenge));
     CHECK(who.sign_count == 9);
     ask.challenge[0] ^= 1;
@@ -241,6 +266,27 @@ TEST(what_a_stick_refuses_is_told_as_something_to_do)
     stick.refuses = 0;
     stick.reads = false; /* and it has no PIN */
     CHECK_ERR(ask_stick(&tap, &ask), FIDO2_VERIFY);
+}
+
+TEST(the_pin_is_asked_for_when_the_fingerprint_fails)
+{
+    static const uint8_t failures[] = {FIDO_ERR_UV_INVALID, FIDO_ERR_UV_BLOCKED,
+                                       FIDO_ERR_PIN_REQUIRED};
+    struct tool_fido2_tap tap;
+    struct tool_fido2_ask ask;
+    CHECK_OK(passkey_make(crypto, &stick.key, PL_SIG_ECDSA_SHA256, "vault.example", 4));
+    stick.reads = stick.has_pin = true;
+    for (unsigned i = 0; i < sizeof(failures); i++) {
+        stick.refuses = failures[i];
+        CHECK_OK(ask_stick(&tap, &ask));
+        CHECK(stick.prompts == i + 1 && tap.sig_n > 0);
+    }
+    CHECK_OK(ask_stick(&tap, &ask));
+    stick.refuses = FIDO_ERR_OPERATION_DENIED;
+    CHECK_ERR(ask_stick(&tap, &ask), FIDO2_TOUCH);
+    CHECK(stick.prompts == sizeof(failures));
+    stick.refuses = 0;
+    stick.has_pin = false;
 }
 
 TEST_MAIN()

@@ -78,7 +78,7 @@ TEST(an_accepted_header_over_its_room_is_answered_431)
     NEED(h2_raw_start());
     struct pl_wr w = pl_wr_heap(65536);
     request_head(&w, "GET");
-    header(&w, "authorization", PL_ARR(value));
+    header(&w, "if-match", PL_ARR(value));
     frame(T_HEADERS, END_HEADERS | END_STREAM, 1, pl_wr_span(&w));
     pl_wr_free(&w);
     CHECK_OK(feed());

@@ -243,10 +243,10 @@ static const struct {
 } forged[] = {
     {"nothing", BY_EC, NULL, NULL, NULL, NULL, PL_E_OK},
     {"expired", BY_EC, NULL, NULL, "2003600", "2000000", PL_E_JWT_EXPIRED},
-    {"may have expired", BY_EC, NULL, NULL, "2003600", "2000100", PL_E_JWT_TIME},
-    {"just good", BY_EC, NULL, NULL, "2003600", "2000101", PL_E_OK},
+    {"expired by the best estimate", BY_EC, NULL, NULL, "2003600", "2000050", PL_E_JWT_EXPIRED},
+    {"just good", BY_EC, NULL, NULL, "2003600", "2000051", PL_E_OK},
     {"signed in later than issued", BY_EC, NULL, NULL, "\"auth_time\":1999990",
-     "\"auth_time\":2000001", PL_E_JWT_EARLY},
+     "\"auth_time\":2000301", PL_E_JWT_EARLY},
     {"future", BY_EC, NULL, NULL, "\"iat\":2000000", "\"iat\":2000101", PL_E_JWT_EARLY},
     {"of this moment", BY_EC, NULL, NULL, "\"iat\":2000000", "\"iat\":2000100", PL_E_OK},
     {"nbf with iat", BY_EC, NULL, NULL, "\"iat\":2000000", "\"iat\":2000050,\"nbf\":2000050",
@@ -266,7 +266,8 @@ static const struct {
     {"no aud", BY_EC, NULL, NULL, "\"aud\":\"pleiad\",", "", PL_E_JWT_AUDIENCE},
     {"no nonce", BY_EC, NULL, NULL, "\"nonce\":\"" NONCE "\",", "", PL_E_JWT_NONCE},
     {"exp a text", BY_EC, NULL, NULL, "2003600", "\"2003600\"", PL_E_JWT_JSON},
-    {"exp a fraction", BY_EC, NULL, NULL, "2003600", "2003600.5", PL_E_JWT_JSON},
+    {"exp a fraction", BY_EC, NULL, NULL, "2003600", "2003600.5", PL_E_OK},
+    {"exp with an exponent", BY_EC, NULL, NULL, "2003600", "2003600.5e-9", PL_E_JWT_JSON},
     {"exp for ever", BY_EC, NULL, NULL, "2003600", "99999999999999999999", PL_E_JWT_JSON},
     {"wrong iss", BY_EC, NULL, NULL, "id.example", "id.example.net", PL_E_JWT_ISSUER},
     {"iss with a slash", BY_EC, NULL, NULL, "id.example", "id.example/", PL_E_JWT_ISSUER},
@@ -293,8 +294,6 @@ static const struct {
     {"claims a list", BY_EC, NULL, NULL, "{\"iss\"", "[{\"iss\"", PL_E_JWT_JSON},
     {"claims not UTF-8", BY_EC, NULL, NULL, "alice", "al\xff", PL_E_JWT_JSON},
     {"roles one", BY_EC, NULL, NULL, "[\"release\",\"look\"]", "\"release\"", PL_E_OK},
-    {"roles an object", BY_EC, NULL, NULL, "[\"release\",\"look\"]", "{\"release\":{}}",
-     PL_E_JWT_JSON},
     {"realm a list", BY_EC, NULL, NULL, "{\"more\"", "[{\"more\"", PL_E_JWT_JSON},
     {"alg none", BY_NOBODY, "ES256", "none", NULL, NULL, PL_E_JWT_ALG},
     {"alg None", BY_NOBODY, "ES256", "None", NULL, NULL, PL_E_JWT_ALG},
@@ -490,10 +489,43 @@ TEST(claims_that_an_issuer_calls_otherwise)
     CHECK_ERR(verify(&s, token_of(BY_EC, header, other)), JWT_NONCE);
 }
 
+TEST(a_token_gets_no_more_than_the_leeway_from_an_uncertain_clock)
+{
+    struct pl_signer s;
+    const struct pl_token_binding want = {.statement_sha256 = statement, .text = &text};
+    setup();
+    const struct pl_span token = token_of(BY_EC, EC_HEADER, CLAIMS);
+    struct pl_interval wide = {2000000, 2003599 + PL_TOKEN_LEEWAY_S};
+    text.n = 0;
+    CHECK_OK(pl_jwt_verify(c, &s, &pinned, token, &want, wide));
+    wide.latest_s++;
+    CHECK_ERR(pl_jwt_verify(c, &s, &pinned, token, &want, wide), JWT_TIME);
+}
+
+TEST(a_sign_in_never_counts_as_later_than_iat)
+{
+    struct pl_signer s;
+    setup();
+    CHECK_OK(verify(&s, token_of(BY_EC, EC_HEADER, changed(CLAIMS, "1999990", "2000300"))));
+    CHECK(s.auth_time_s == 2000000);
+}
+
+TEST(only_strings_are_roles)
+{
+    static const char *const values[] = {"null", "{\"release\":{}}", "[1,\"\",[\"release\"]]"};
+    struct pl_signer s;
+    setup();
+    for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++) {
+        const char *claims = changed(CLAIMS, "[\"release\",\"look\"]", values[i]);
+        CHECK_OK(verify(&s, token_of(BY_EC, EC_HEADER, claims)));
+        CHECK(s.roles == 2 && pl_span_is(s.role[0], "look") && pl_span_is(s.role[1], "admin"));
+    }
+}
+
 TEST(roles_and_amr_have_limits)
 {
     struct pl_signer s;
-    char list[1024] = "", longer[700];
+    char list[4096] = "", longer[700];
     setup();
     for (unsigned i = 0; i < PL_SIGNER_ROLES - 1; i++) /* and "admin" */
         snprintf(list + strlen(list), sizeof(list) - strlen(list), "%s\"r%u\"", i ? "," : "[", i);
@@ -545,13 +577,13 @@ TEST(issuers_that_do_not_load)
         {ISSUER(""), PL_E_CONFIG_VALUE, "/0"},
         {ISSUER(OKP(",\"kid\":\"k\"") "," OKP(",\"kid\":\"k\"")), PL_E_CONFIG_VALUE, "/0/keys/1"},
         {ISSUER(OKP(",\"kid\":\"\"")), PL_E_JSON_LENGTH, "/0/keys/0/kid"},
-        {ISSUER(OKP(",\"alg\":\"ES256\"")), PL_E_CONFIG_BUILD, "/0/keys/0"},
-        {ISSUER(OKP(",\"use\":\"enc\"")), PL_E_CONFIG_VALUE, "/0/keys/0"},
+        {ISSUER(OKP(",\"alg\":\"ES256\"")), PL_E_CONFIG_BUILD, "/0/keys"},
+        {ISSUER(OKP(",\"use\":\"enc\"")), PL_E_CONFIG_VALUE, "/0/keys"},
         {ISSUER(OKP(",\"y\":\"" Y "\"")), PL_E_KEY_FORMAT, "/0/keys/0"},
         {ISSUER(OKP(",\"d\":\"" X "\"")), PL_E_JSON_UNKNOWN, "/0/keys/0/d"},
         {ISSUER("{\"kty\":\"oct\",\"k\":\"" X "\"}"), PL_E_JSON_UNKNOWN, "/0/keys/0/k"},
-        {ISSUER("{\"kty\":\"oct\"}"), PL_E_CONFIG_BUILD, "/0/keys/0"},
-        {ISSUER("{\"kty\":\"EC\",\"crv\":\"P-384\"}"), PL_E_CONFIG_BUILD, "/0/keys/0"},
+        {ISSUER("{\"kty\":\"oct\"}"), PL_E_CONFIG_BUILD, "/0/keys"},
+        {ISSUER("{\"kty\":\"EC\",\"crv\":\"P-384\"}"), PL_E_CONFIG_BUILD, "/0/keys"},
         {ISSUER("{\"kty\":\"RSA\",\"n\":\"" X "\",\"e\":\"AQAB\"}"), PL_E_KEY_FORMAT, "/0/keys/0"},
         {ISSUER("{\"kty\":\"RSA\"}"), PL_E_KEY_FORMAT, "/0/keys/0"},
         {"[{\"audience\":\"b\",\"keys\":[" OKP("") "]}]", PL_E_CONFIG_VALUE, "/0"},
@@ -603,7 +635,7 @@ static const char *many(unsigned issuers, unsigned keys)
     return json;
 }
 
-TEST(eight_issuers_of_sixteen_keys)
+TEST(issuers_and_their_keys_have_limits)
 {
     struct pl_issuers is;
     setup();

@@ -72,6 +72,15 @@ TEST(a_passkey_signs_a_statement)
     }
 }
 
+TEST(an_origin_with_escaped_slashes_is_the_same_origin)
+{
+    static struct pl_statement s;
+    struct assertion a;
+    NEED(tap(&a, &key[0], "https:\\/\\/vault.example"));
+    CHECK_OK(pl_statement_verify(crypto, &s, pl_span_str(carrier(&a.proof, 5)), NULL));
+    CHECK(pl_span_is(s.signer.origin, "https://vault.example"));
+}
+
 /* One character of the statement, anywhere: another challenge, or no statement any more. */
 TEST(it_signs_no_other_statement)
 {

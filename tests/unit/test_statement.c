@@ -300,9 +300,15 @@ TEST(what_the_signer_saw_is_what_is_done)
 
 /* ---- Grants --------------------------------------------------------------------------------- */
 
+/* The example, with a measurement in place of its placeholder. */
 static struct pl_span template_text(void)
 {
-    return test_file(PL_SOURCE_ROOT "/examples/disk.json");
+    static char text[4096];
+    const struct pl_span file = test_file(PL_SOURCE_ROOT "/examples/disk.json");
+    PL_ASSERT(file.n < sizeof(text));
+    memcpy(text, file.p, file.n);
+    *strchr(strstr(text, "mrenclave"), '0') = '1';
+    return pl_span(text, file.n);
 }
 
 static struct pl_wr issue(struct pl_span policy, const uint8_t *requester, bool one_key)

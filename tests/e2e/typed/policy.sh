@@ -90,7 +90,7 @@ ok "until the quota is used up" refused 'quota "few" is used up' enclave ci mac 
 
 # ---- The owner under an approval, on secret input
 edit policy.json kek.json "p['operations'][0].update(allow=['wrap'], to=['owner/*'])"
-pleiad key create --type aes256_gcm --name kek --policy kek.json > /dev/null
+pleiad key create --type aes256_gcm --name kek --policy kek.json --set profiles.ci-v1=@ci.profile > /dev/null
 ok "the owner asks without a client key" run 0 pleiad approval request --op wrap --key kek --context a --out wrap.json app.tar.gz
 ok "the file does not hold the input" test "$(grep -c "$(basenc --base64url app.tar.gz | tr -d =)" wrap.json)" = 0
 approve ann wrap.json wrap-approved.json

@@ -1,0 +1,14 @@
+# Input as people and other systems bring it: policies with mistakes, foreign shares, identity providers, public witnesses.
+interop_env = vaultd_env + {'WITNESSD': witnessd.full_path(), 'SERVE_LOG': serve_log.full_path(),
+  'SOURCE': meson.project_source_root(), 'PYTHONPATH': meson.project_source_root() / 'tests/e2e'}
+foreach name, programs : {
+  'foreign_shares': [],
+  'policy_mistakes': [simd, vaultd_sim, registryd],
+  'late_vaults': [simd, vaultd_sim, registryd],
+  'identity_providers': [simd, vaultd_sim, registryd],
+  'foreign_logs': [witnessd],
+  'public_witnesses': [simd, vaultd_sim, client_kit, witnessd],
+}
+  test(name, find_program(name + '.py'), env: interop_env, depends: [pleiad] + programs, suite: 'e2e',
+    protocol: 'tap', timeout: 180)
+endforeach
