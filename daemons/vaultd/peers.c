@@ -77,7 +77,11 @@ static struct pl_verifier verifier(struct worker *w, struct client *cl)
 {
     pl_trust_free(cl->trust);
     cl->trust = pl_trust_hold(&w->vd->trust);
-    return pl_trust_verifier(cl->trust, w->env.crypto, &w->chains, vaultd_now(w->vd));
+    struct pl_verifier v =
+        pl_trust_verifier(cl->trust, w->env.crypto, &w->chains, vaultd_now(w->vd));
+    /* Each key's profiles decide whether expired collateral will do; by default they refuse it. */
+    v.grace_s = UINT32_MAX;
+    return v;
 }
 
 /* A vault asks callers for no profile here: which programs may do what is each key's policy. */

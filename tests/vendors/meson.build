@@ -12,3 +12,5 @@ endforeach
 test('simulated_tees', find_program('simulated.py'), suite: 'e2e', protocol: 'tap', timeout: 240,
   env: {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd_sim.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
   depends: [pleiad, simd, vaultd_sim, registryd])
+test('vendor_outage', find_program('outage.py'), suite: 'e2e', protocol: 'tap', timeout: 240,
+  env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, depends: [pleiad, simd, vaultd_sim, registryd])
