@@ -34,6 +34,12 @@ static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
     memcpy(d->mac, f.mac, sizeof(d->mac));
     in->body = f.descriptor;
     PL_TRY(pl_api_read_descriptor(&d->m, in));
+    d->origin = d->m.vaults.v;
+    PL_TRY(check_shape(&d->m, 2));
+    if (!f.has_vaults)
+        return PL_OK;
+    d->m.vaults.v = f.vaults.v;
+    d->m.vaults.n = f.vaults.n;
     return check_shape(&d->m, 2);
 }
 
@@ -55,6 +61,7 @@ static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
     d->m = (struct pl_api_descriptor){
         .k = 1, .n = m.vaults.n, .name = m.name, .vaults = {m.vaults.v, m.vaults.n}};
     memcpy(d->m.key_id, m.key_id, sizeof(m.key_id));
+    d->origin = d->m.vaults.v;
     return check_shape(&d->m, 1);
 }
 

@@ -236,6 +236,8 @@ void pl_work_result(struct pl_work *w, pl_err e);
 struct pl_descriptor {
     enum pl_key_type type;
     struct pl_api_descriptor m;
+    /* The vaults for which the shares were made; m.vaults says where they are now. */
+    const struct pl_api_descriptor_vault *origin;
     struct pl_span text; /* canonical, what the MAC covers */
     uint8_t mac[32];
     void *scratch; /* behind it all */

@@ -7,6 +7,7 @@ client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/c
   'hsm/create.c', 'hsm/engine.c', 'hsm/folder.c', 'hsm/format.c', 'hsm/hsm.c', 'hsm/key.c',
   'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
   'hsm/ssh.c', 'hsm/wire.c')
+client_sources += files('custody/hand_over.c', 'custody/transfer.c')
 subdir('import')
 lib_client = static_library('pl_client', client_sources, include_directories: root_inc,
   dependencies: pkcs11_header)
@@ -30,6 +31,7 @@ libpleiad_sim = shared_library('pleiad-sim', link_whole: client_whole + [lib_tee
   link_depends: client_exports, install: true)
 static_library('pleiad', link_whole: client_whole + [lib_tee_table], install: true)
 install_headers(meson.project_source_root() / 'include/pleiad/pleiad.h',
+  meson.project_source_root() / 'include/pleiad/custody.h',
   meson.project_source_root() / 'include/pleiad/key.h', subdir: 'pleiad')
 import('pkgconfig').generate(libpleiad, name: 'libpleiad', filebase: 'libpleiad',
   description: 'Keys split over vaults in trusted execution environments',

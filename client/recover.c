@@ -34,11 +34,12 @@ static pl_err check_vault(struct recover *r, size_t i)
     struct pl_crypto *c = r->w.app->crypto;
     const struct pl_api_descriptor_vault *v = &r->d.m.vaults.v[i];
     const struct pl_commit what = commit_of(r, v);
+    const struct pl_commit made = commit_of(r, &r->d.origin[i]);
     struct pl_owner_cert cert;
     PL_TRY(pl_anchor_cert(c, r->w.fan.anchor, &cert, v->certificate, &what, r->d.m.name));
     PL_REQUIRE(memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
     PL_TRY(r->d.type == PL_KEY_RAW_SHARE
-               ? pl_commitment(c, r->v[i].commitment, PL_ARR(r->d.m.link_secret), &what)
+               ? pl_commitment(c, r->v[i].commitment, PL_ARR(r->d.m.link_secret), &made)
                : pl_name_commitment(c, r->v[i].commitment, r->d.m.key_id));
     const struct pl_expected want = {.vault_id = v->vault_id,
                                      .handle = v->handle,
@@ -60,7 +61,7 @@ static pl_err check_descriptor(struct recover *r, const struct pl_recover_order 
     PL_REQUIRE(r->d.type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k, ANCHOR_FEW);
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
     for (size_t i = 0; i < m->vaults.n; i++)
-        memcpy(id[i], m->vaults.v[i].vault_id, PL_ID_BYTES);
+        memcpy(id[i], r->d.origin[i].vault_id, PL_ID_BYTES);
     return pl_members(r->w.app->crypto, r->members, (unsigned)m->k,
                       pl_span(id, m->vaults.n * PL_ID_BYTES));
 }
@@ -239,7 +240,7 @@ static pl_err take_share(struct recover *r, struct pl_vc *vc, const struct pl_ap
     PL_REQUIRE(pl_ct_eq(m->commitment, r->v[i].commitment, 32), ANCHOR_COMMITMENT);
     PL_TRY(check_platform(r, vc));
     struct pl_share share = {m->share.p[0], pl_span_sub(m->share, 1, m->share.n - 1)};
-    memcpy(place.vault_id, vc->place.vault_id, sizeof(place.vault_id));
+    memcpy(place.vault_id, r->d.origin[i].vault_id, sizeof(place.vault_id));
     memcpy(place.split_id, r->d.m.split_id, sizeof(place.split_id));
     PL_TRY(
         pl_share_tag_verify(r->w.app->crypto, PL_ARR(r->d.m.link_secret), &place, share, m->tag));

@@ -231,7 +231,9 @@ static int up(struct tool *t)
     if (want > TOOL_DEV_VAULTS_MAX)
         return tool_fail_with(t, d->h.dir, PL_FAIL(DEV_LIST), "a folder runs at most %d vaults",
                               (int)TOOL_DEV_VAULTS_MAX);
-    d->n = want;
+    d->n = want + (unsigned)tool_number(t, "add", 0);
+    if (d->n > TOOL_DEV_VAULTS_MAX)
+        return tool_usage(t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
     const int code = tool_dev_tees_choose(d);
     if (code)
         return code;
@@ -305,6 +307,12 @@ static const struct tool_opt up_opts[] = {
      .min = 1,
      .max = TOOL_DEV_VAULTS_MAX,
      .help = "how many vaults, each on a machine of its own (default 4)"},
+    {.name = "add",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = TOOL_DEV_VAULTS_MAX,
+     .help = "add this many vaults; --program gives them another build"},
     {.name = "tee",
      .arg = TOOL_TEXT,
      .meta = "LIST",

@@ -3,7 +3,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'atte
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'log_files.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'roots.c', 'seats.c', 'share.c', 'share_text.c',
   'sim.c', 'tee.c', 'tpm.c', 'tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
-tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/input.c', 'use/keys.c', 'use/session.c')
+tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c')
 subdir('collateral')
 tool_sources += files('secret/commands.c', 'secret/launch.c')
 tool_sources += files('import/attestation.c', 'import/commands.c', 'import/input.c', 'import/offline.c')

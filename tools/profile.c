@@ -2,6 +2,7 @@
  *
  * Each command brings every vault of the key to one state, by what stands there: a command that was
  * interrupted, wherever that was, is given again, and does what is left. */
+#include "policy/transfer.h"
 #include "tools/profile.h"
 
 #include <stdio.h>
@@ -221,7 +222,7 @@ static pl_err compose(struct tool *t, struct pl_wr *out)
     struct pl_jw w = pl_jw(&text);
     pl_jw_open(&w, '{');
     pl_jw_key(&w, "app");
-    pl_jw_text(&w, tool_text(t, "app"));
+    pl_jw_text(&w, tool_flag(t, "vault") ? PL_STAGED_VAULT : tool_text(t, "app"));
     write_claims(t, &w);
     pl_jw_key(&w, "name");
     pl_jw_text(&w, tool_text(t, "name"));
@@ -243,6 +244,8 @@ static int stage(struct tool *t)
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * PL_STAGED_BYTES);
     uint8_t id[32];
+    if (tool_flag(t, "vault") && tool_text(t, "app"))
+        return tool_usage(t, "give --app or --vault, not both");
     pl_err e = compose(t, &document);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
@@ -669,7 +672,11 @@ static const struct tool_opt stage_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "NAME",
      .help = "the member of principals.apps that it is for",
-     .required = true},
+     .required = true,
+     .unless = "vault"},
+    {.name = "vault",
+     .arg = TOOL_FLAG,
+     .help = "instead of --app: the profile is of vaults that the key may be handed over to"},
     {.name = "name",
      .arg = TOOL_TEXT,
      .meta = "NAME",

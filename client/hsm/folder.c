@@ -235,7 +235,8 @@ static pl_err add_profile(struct profiles *p, struct pl_app *app, const char *fo
     return PL_OK;
 }
 
-/* vaults.profile, and vaults-TEE.profile for each further TEE that the vaults run on. */
+/* vaults.profile, vaults-TEE.profile for each further TEE that the vaults run on, and
+ * vaults-next.profile for a second build. */
 static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char *folder)
 {
     PL_TRY(add_profile(out, app, folder, "/vaults.profile"));
@@ -246,7 +247,9 @@ static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char
         if (pl_file_there(path))
             PL_TRY(add_profile(out, app, folder, file));
     }
-    return PL_OK;
+    char next[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(next, folder, "/vaults-next.profile"));
+    return pl_file_there(next) ? add_profile(out, app, folder, "/vaults-next.profile") : PL_OK;
 }
 
 pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)

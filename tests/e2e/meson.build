@@ -74,3 +74,4 @@ test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [ple
   suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 subdir('typed')
 subdir('import')
+subdir('upgrade')

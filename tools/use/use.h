@@ -58,6 +58,8 @@ int tool_key_create(struct tool *t);
 int tool_key_public_half(struct tool *t);
 int tool_key_rotate(struct tool *t);
 int tool_key_export(struct tool *t);
+int tool_key_hand_over(struct tool *t);
+extern const struct tool_opt tool_key_hand_over_opts[];
 extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], tool_key_rotate_opts[],
     tool_key_export_opts[];
 

@@ -1,0 +1,206 @@
+#include "client/custody/transfer.h"
+#include "client/place.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A response, with the memory behind the message that was read from it. */
+struct reply {
+    struct pl_hsm_result *result;
+    struct pl_parsed parsed;
+    struct pl_pub signer;
+};
+
+static void reply_free(struct reply *r)
+{
+    pl_hsm_result_free(r->result);
+    pl_parsed_free(&r->parsed);
+}
+
+static struct pl_span reply_text(const struct reply *r)
+{
+    return pl_span(r->result->bytes, r->result->n);
+}
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+void pl_transfer_free(struct pl_transfer *t)
+{
+    pl_wr_free(&t->statement);
+    pl_wr_free(&t->certificate);
+}
+
+/* A POST if there is a body, and otherwise a GET. */
+static pl_err ask(struct reply *out, struct pl_hsm *hsm, const struct pl_place *place,
+                  const char *path, struct pl_span body)
+{
+    const struct pl_replica vault = {.place = *place};
+    struct pl_exchange x = {.replica = &vault,
+                            .replicas = 1,
+                            .method = body.n ? "POST" : "GET",
+                            .path = path,
+                            .body = body};
+    PL_TRY(pl_hsm_exchange(hsm, &x, &out->result));
+    out->signer = x.signer;
+    return PL_OK;
+}
+
+static pl_err ask_source(struct reply *out, const struct pl_transfer *t, const char *rest,
+                         struct pl_span body)
+{
+    struct pl_place place;
+    char path[96];
+    pl_place_of(&place, t->source);
+    for (size_t i = 0; i < t->hsm->places; i++)
+        if (memcmp(t->hsm->place[i].vault_id, place.vault_id, PL_ID_BYTES) == 0)
+            place = t->hsm->place[i];
+    pl_key_path(path, t->source->handle, rest);
+    return ask(out, t->hsm, &place, path, body);
+}
+
+/* ---- The target's entry ---------------------------------------------------------------------- */
+
+static pl_err certify(struct pl_transfer *t, struct pl_app *app, const struct pl_pub *vault_key)
+{
+    struct pl_api_descriptor_vault *v = &t->entry;
+    struct pl_owner_cert cert = {.is_key = true};
+    struct pl_span text;
+    struct pl_pub signer;
+    PL_REQUIRE(app->owner, TRANSFER_OWNER);
+    PL_TRY(pl_signed_read(app->crypto, &text, &signer, "pleiad-key-1", v->statement));
+    PL_REQUIRE(signer.type == vault_key->type &&
+                   memcmp(signer.raw, vault_key->raw, sizeof(signer.raw)) == 0,
+               ANCHOR_STATEMENT);
+    PL_TRY(pl_key_statement_peek(app->crypto, v->handle, v->policy_sha256, v->statement));
+    PL_REQUIRE(memcmp(v->handle, t->source->handle, sizeof(v->handle)) == 0, ANCHOR_STATEMENT);
+    memcpy(cert.id, t->key_id, sizeof(cert.id));
+    memcpy(cert.vault_id, v->vault_id, sizeof(cert.vault_id));
+    memcpy(cert.policy_sha256, v->policy_sha256, sizeof(cert.policy_sha256));
+    PL_TRY(pl_owner_sha256_at(cert.owner_sha256, app, v->vault_id));
+    PL_TRY(pl_owner_cert_sign(&t->certificate, app->crypto, &cert, app->owner));
+    v->certificate = pl_wr_span(&t->certificate);
+    return PL_OK;
+}
+
+static pl_err set_entry(struct pl_transfer *t, struct pl_span statement,
+                        const struct pl_pub *vault_key)
+{
+    pl_transfer_free(t);
+    t->statement = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES);
+    t->certificate = pl_wr_heap(PL_STATEMENT_BYTES);
+    PL_TRY(pl_jcs(&t->statement, statement));
+    t->endpoint = pl_span_str(t->target.endpoint);
+    t->entry = (struct pl_api_descriptor_vault){.endpoints = {&t->endpoint, 1},
+                                                .statement = pl_wr_span(&t->statement)};
+    memcpy(t->entry.vault_id, t->target.vault_id, PL_ID_BYTES);
+    struct pl_app *app = pl_hsm_lock(t->hsm);
+    return pl_hsm_unlock(t->hsm, certify(t, app, vault_key));
+}
+
+pl_err pl_transfer_find(bool *out_found, struct pl_transfer *t)
+{
+    struct reply r PL_CLEANUP(reply_free) = {0};
+    struct pl_api_key m;
+    char path[96];
+    *out_found = false;
+    pl_key_path(path, t->source->handle, "");
+    const pl_err e = ask(&r, t->hsm, &t->target, path, (struct pl_span){0});
+    if (pl_err_code(e) == PL_E_DENIED) { /* also the answer for a handle that is not there */
+        pl_hsm_enter();
+        return PL_OK;
+    }
+    PL_TRY(e);
+    PL_TRY(pl_parse(&r.parsed, PL_API_key, &m, reply_text(&r)));
+    PL_REQUIRE(strcmp(m.state, "active") == 0 || strcmp(m.state, "frozen") == 0, KEY_EXISTS);
+    PL_REQUIRE(!m.pending, KEYS_PENDING);
+    *out_found = true;
+    return set_entry(t, m.statement, &r.signer);
+}
+
+bool pl_transfer_source_is_active(const struct pl_transfer *t)
+{
+    struct reply r PL_CLEANUP(reply_free) = {0};
+    struct pl_api_key m;
+    const bool active = ask_source(&r, t, "", (struct pl_span){0}) == PL_OK &&
+                        pl_parse(&r.parsed, PL_API_key, &m, reply_text(&r)) == PL_OK &&
+                        strcmp(m.state, "active") == 0;
+    pl_hsm_enter();
+    return active;
+}
+
+/* ---- The transfer ---------------------------------------------------------------------------- */
+
+/* The caller's name among the policy's owners, and the caller's key at the target. */
+struct owner {
+    char name[PL_POLICY_NAME + 1];
+    uint8_t at_target[32];
+};
+
+static pl_err find_owner(struct owner *out, const struct pl_transfer *t, struct pl_app *app,
+                         struct pl_span text)
+{
+    struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
+    struct pl_refusal why = {0};
+    uint8_t at_source[32];
+    PL_REQUIRE(app->owner, TRANSFER_OWNER);
+    PL_TRY(pl_owner_sha256_at(at_source, app, t->source->vault_id));
+    PL_TRY(pl_policy_load(&policy, app->crypto, text, &why));
+    for (size_t i = 0; i < pl_policy_principals(policy); i++) {
+        const struct pl_principal *who = pl_policy_principal(policy, i);
+        if (who->group != PL_GROUP_OWNER || who->kind != PL_KIND_KEY ||
+            memcmp(who->spki_sha256, at_source, sizeof(at_source)) != 0)
+            continue;
+        snprintf(out->name, sizeof(out->name), "%s", who->name);
+        return pl_owner_sha256_at(out->at_target, app, t->target.vault_id);
+    }
+    return PL_FAIL(TRANSFER_OWNER);
+}
+
+static pl_err read_owner(struct owner *out, const struct pl_transfer *t)
+{
+    struct reply r PL_CLEANUP(reply_free) = {0};
+    struct pl_api_policy m;
+    PL_TRY(ask_source(&r, t, "/policy", (struct pl_span){0}));
+    PL_TRY(pl_parse(&r.parsed, PL_API_policy, &m, reply_text(&r)));
+    struct pl_app *app = pl_hsm_lock(t->hsm);
+    return pl_hsm_unlock(t->hsm, find_owner(out, t, app, m.policy));
+}
+
+static pl_err seal(struct reply *out, struct pl_transfer *t)
+{
+    struct reply offer PL_CLEANUP(reply_free) = {0};
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct owner owner = {0};
+    PL_TRY(read_owner(&owner, t));
+    PL_TRY(ask(&offer, t->hsm, &t->target, "/v1/import-key", (struct pl_span){0}));
+    struct pl_api_transfer m = {.offer = reply_text(&offer),
+                                .has_owner = true,
+                                .has_owner_name = true,
+                                .owner_name = owner.name,
+                                .has_statements = t->statements.n > 0,
+                                .statements = t->statements};
+    memcpy(m.owner, owner.at_target, sizeof(m.owner));
+    memcpy(m.vault_id, t->target.vault_id, sizeof(m.vault_id));
+    PL_TRY(pl_api_write_transfer(&body, &m));
+    const pl_err e = ask_source(out, t, t->op == PL_OP_REPLICATE ? "/replicate" : "/hand_over",
+                                pl_wr_span(&body));
+    t->sent = e == PL_OK || pl_err_class(e) != PL_C_DENIED;
+    return e;
+}
+
+pl_err pl_transfer_run(struct pl_transfer *t)
+{
+    struct reply sealed PL_CLEANUP(reply_free) = {0};
+    struct reply received PL_CLEANUP(reply_free) = {0};
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct pl_api_transferred parcel;
+    struct pl_api_created created;
+    PL_TRY(seal(&sealed, t));
+    PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));
+    const struct pl_api_create m = {
+        .has_parcel = true, .parcel = parcel.parcel, .policy = parcel.policy, .type = parcel.type};
+    PL_TRY(pl_api_write_create(&body, &m));
+    PL_TRY(ask(&received, t->hsm, &t->target, "/v1/keys", pl_wr_span(&body)));
+    PL_TRY(pl_parse(&received.parsed, PL_API_created, &created, reply_text(&received)));
+    return set_entry(t, created.statement, &received.signer);
+}

@@ -1,0 +1,35 @@
+/* Moving or copying one key from one vault to another, as its owner. The client carries a parcel
+ * that only the target can open. Nothing here writes a file. */
+#ifndef PL_CLIENT_CUSTODY_TRANSFER_H
+#define PL_CLIENT_CUSTODY_TRANSFER_H
+
+#include "client/hsm/hsm.h"
+
+struct pl_transfer {
+    /* Set by the caller. */
+    struct pl_hsm *hsm;
+    enum pl_op op;                                /* PL_OP_HAND_OVER or PL_OP_REPLICATE */
+    const uint8_t *key_id;                        /* 32 bytes */
+    const struct pl_api_descriptor_vault *source; /* of a verified descriptor */
+    struct pl_place target;
+    struct pl_spans statements; /* requests and approvals for the source; may be empty */
+
+    /* The target's entry for the descriptor. It borrows from this struct. Verify the descriptor
+     * that contains it before storing it. */
+    struct pl_api_descriptor_vault entry;
+    bool sent; /* the source may have acted on a request */
+    struct pl_wr statement, certificate;
+    struct pl_span endpoint;
+};
+void pl_transfer_free(struct pl_transfer *t);
+
+/* Has the source seal the key, creates it at the target and sets `entry`. KEY_EXISTS when the
+ * target holds the key already. */
+PL_CHECKED pl_err pl_transfer_run(struct pl_transfer *t);
+/* Asks the target whether it holds the key, and sets `entry` if so. KEY_EXISTS when the key there
+ * is neither active nor frozen. */
+PL_CHECKED pl_err pl_transfer_find(bool *out_found, struct pl_transfer *t);
+/* False also when the source does not answer. */
+bool pl_transfer_source_is_active(const struct pl_transfer *t);
+
+#endif
