@@ -10,11 +10,11 @@ pleiad() { "$PLEIAD" "$@"; }
 vault() { python3 -c "import json; print(json.load(open('dev.json'))['vaults'][$1 - 1]['$2'])"; }
 move() { run "$1" pleiad key hand-over --from "${id[$2]}" --to "${id[$3]}" "${@:4}"; }
 refused() { ! pleiad key hand-over --from "${id[$2]}" --to "${id[$3]}" "${@:4}" > out 2> err && says "$1"; }
-field() { python3 -c "import json; print(json.load(open('out'))['$1'])"; }
+shown() { grep -oE "$1[0-9a-f]{$2,}" out | grep -oE '[0-9a-f]+$' | head -1; }
 approve() {
     run 0 pleiad profile stage --key "$1" --vault --name v2 .pleiad/vaults-next.profile &&
-        run 0 pleiad profile review --key "$1" --json v2 &&
-        run 0 pleiad profile promote --key "$1" --yes --seen "$(field seen)" "$(field id)"
+        run 0 pleiad profile review --key "$1" v2 &&
+        run 0 pleiad profile promote --key "$1" --yes --seen "$(shown 'seen ' 8)" "$(shown '' 64)"
 }
 signs() { run 0 pleiad sign --key release secret && cmp -s out signature; }
 recovers() { run 0 pleiad key recover --key db && cmp -s out secret; }
