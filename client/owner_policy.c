@@ -54,10 +54,9 @@ pl_err pl_owner_policy(struct pl_wr *out, enum pl_key_type type, bool exportable
         pl_wr_str(out, "\"");
         before = ",\"";
     }
-    pl_wr_str(out,
-              "]},{\"id\":\"inspect\",\"to\":[\"owner/*\"],"
-              "\"allow\":[\"describe\",\"list\",\"read_policy\",\"audit\"]}],"
-              "\"staging\":{\"by\":[\"owner/*\"]},\"mutability\":{");
+    pl_wr_str(out, "]},{\"id\":\"inspect\",\"to\":[\"owner/*\"],"
+                   "\"allow\":[\"describe\",\"list\",\"read_policy\",\"audit\"]}],"
+                   "\"staging\":{\"by\":[\"owner/*\"]},\"mutability\":{");
     for (size_t i = 0; i < sizeof(guards) / sizeof(*guards); i++) {
         pl_wr_str(out, i ? ",\"" : "\"");
         pl_wr_str(out, guards[i]);

@@ -297,10 +297,14 @@ def said(name, text):
     return False
 
 
+def files_in(folder):
+    return {f: read(folder, f) for f in os.listdir(folder) if os.path.isfile(os.path.join(folder, f))}
+
+
 def put_collateral(folder, files):
     """What was there before."""
     os.makedirs(folder, exist_ok=True)
-    before = {f: read(folder, f) for f in os.listdir(folder)}
+    before = files_in(folder)
     for f in before:
         os.unlink(os.path.join(folder, f))
     for f, content in files.items():
@@ -331,7 +335,7 @@ def collateral():
     machine = subprocess.Popen([SIMD, "--dir", os.path.join(home, "machine-3"), "--authority",
                                 os.path.join(home, "authority"), "--revoked"], stderr=subprocess.DEVNULL)
     end = time.monotonic() + WAIT_S
-    older = {f: read(folder, f) for f in os.listdir(folder)}
+    older = files_in(folder)
     crl = older["pck_crl.der"]
     while read(folder, "pck_crl.der") == crl and time.monotonic() < end:
         time.sleep(0.02)

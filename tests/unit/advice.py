@@ -10,7 +10,7 @@ add append ask be bring build buy change check choose close compare configure co
 decide delete do draw export fetch find finish format free get give go guard have install keep leave let look
 make measure move name nest open plug prove put raise read register repeat replace report reset restart
 restore resume run save say see send set sign slow sort split stage start stop take try type update use wait write
-create encrypt import list prepare remove request rotate upgrade verify
+create encrypt extend follow grant import list prepare remove request rotate upgrade verify
 """.split())
 # Success; and what strangers are told, whatever the reason: principals get advice of their own.
 BARE = {"OK", "DENIED"}

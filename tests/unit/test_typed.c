@@ -333,7 +333,7 @@ static const char *approval_of(const char *key, enum pl_op op, const char *membe
     } else {
         CHECK_OK(pl_params_of_version(w.c, &act.params, op, 1));
     }
-    return world_signed(&w, PL_TYP_APPROVAL, &act, w.app_spki, &w.owner);
+    return world_signed(&w, PL_TYP_APPROVAL, &act, w.app_spki, &w.other);
 }
 
 static pl_err post_approved(const char *key, enum pl_op op, const char *members,
@@ -346,12 +346,23 @@ static pl_err post_approved(const char *key, enum pl_op op, const char *members,
 
 #define APP_WITH_APPROVAL                                                                          \
     ",{\"id\":\"use\",\"allow\":[" USES "],\"to\":[\"apps/app\"],\"when\":{\"approvals\":{"        \
-    "\"at_least\":1,\"of\":[\"owner/me\"]}}}"
+    "\"at_least\":1,\"fresh_for\":\"1h\",\"of\":[\"managers/m\"]}}}"
+
+static void start_with_manager(void)
+{
+    static char managers[256];
+    char hex[65];
+    start(APP_WITH_APPROVAL);
+    pl_hex(hex, PL_ARR(w.other_spki));
+    CHECK(snprintf(managers, sizeof(managers),
+                   ",\"managers\":{\"m\":{\"kind\":\"key\",\"spki_sha256\":\"%s\"}}", hex) > 0);
+    w.principals = managers;
+}
 
 TEST(an_approval_covers_the_parameters_of_every_operation)
 {
     uint64_t tested = 0, binding = 0;
-    start(APP_WITH_APPROVAL);
+    start_with_manager();
     for (size_t i = 0; i < sizeof(bound) / sizeof(*bound); i++) {
         const enum pl_op op = bound[i].op;
         const char *key = new_key(bound[i].type, ",\"exportable\":true");
@@ -376,7 +387,7 @@ TEST(an_approval_covers_the_parameters_of_every_operation)
 TEST(an_approver_reads_the_digest_and_approves_no_other_batch)
 {
     uint8_t digest[32];
-    start(APP_WITH_APPROVAL);
+    start_with_manager();
     const char *key = new_key("ed25519", "");
     const char *approval = approval_of(key, PL_OP_SIGN, "\"data\":\"YQ\"");
     CHECK(strstr(approval, "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb"));
