@@ -11,6 +11,23 @@
 enum { OUTPUT_MAX = 64 << 20, TIMEOUT_MAX_S = 2000000 };
 static const char program[] = "pleiad-locksmith-oneshot";
 
+/* A shell evaluates, rejects or overwrites what is assigned to these, so they cannot be printed. */
+static pl_err check_exportable(const char *name)
+{
+    static const char *const special[] = {"BASHOPTS",     "BASHPID",   "DIRSTACK",  "EPOCHREALTIME",
+                                          "EPOCHSECONDS", "EUID",      "FUNCNAME",  "GROUPS",
+                                          "HISTCMD",      "LINENO",    "MAILCHECK", "OPTIND",
+                                          "PIPESTATUS",   "PPID",      "PS4",       "RANDOM",
+                                          "SECONDS",      "SHELLOPTS", "SHLVL",     "SRANDOM",
+                                          "UID",          "_"};
+    bool reserved = strncmp(name, "BASH_", 5) == 0;
+    for (size_t i = 0; i < sizeof(special) / sizeof(*special); i++)
+        reserved |= strcmp(name, special[i]) == 0;
+    PL_LS_REQUIRE(!reserved, VARIABLE_NAME,
+                  "shells treat %s specially; rename it, or give the command after --", name);
+    return PL_OK;
+}
+
 static pl_err run(const struct pl_ls_start *start, char *const *command)
 {
     struct pl_ls_variables list PL_CLEANUP(pl_ls_variables_free) = {0};
@@ -19,6 +36,8 @@ static pl_err run(const struct pl_ls_start *start, char *const *command)
     PL_TRY(pl_ls_start_load(&list, start));
     if (command)
         return pl_ls_start_exec(&list, command);
+    for (size_t i = 0; i < list.n; i++)
+        PL_TRY(check_exportable(list.at[i].name));
     pl_ls_env_export(&text, &list);
     PL_TRY(pl_wr_end(&text));
     return pl_fd_write(STDOUT_FILENO, pl_wr_span(&text));

@@ -151,6 +151,8 @@ pl_err pl_pgp_dearmor(struct pl_wr *out, struct pl_span in)
         struct pl_span line = pl_ls_trim(pl_ls_line(&in));
         line_number++;
         (void)pl_ls_skip(&line, "\xef\xbb\xbf"); /* left by concatenating files */
+        PL_LS_REQUIRE(!line.n || !memchr(line.p, 0, line.n), PGP_FORMAT,
+                      "line %zu holds binary data; export every key with --armor", line_number);
         if (pl_ls_skip(&line, "-----BEGIN PGP "))
             PL_TRY(decode_block(out, &in, &line_number));
         else

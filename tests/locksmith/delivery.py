@@ -68,6 +68,8 @@ def bad_folders(enclave, home):
         ok(f'{what} stops the start, and nothing is exported',
            done.out == 'stopped\n' and name in done.err and word in done.err, done.out, done.err)
     fails('the exit status says so too', enclave.oneshot('bad'), 'z.asc')
+    w.write('special/RANDOM.asc', encrypted(b'1'))
+    fails('a name that shells evaluate is not printed', enclave.oneshot('special'), 'VARIABLE_NAME', 'RANDOM')
     fails('exec runs nothing',
           secret('exec', '--socket', enclave.socket, '--secrets', 'bad', '--', 'touch', 'executed'))
 

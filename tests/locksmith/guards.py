@@ -13,6 +13,8 @@ from world import Holder, Locksmith, fails, ok, rejected, secret, succeeds
 
 
 def certificates(alice, bob):
+    w.write('mixed.asc', alice.cert().encode() + bob.gpg('--export').stdout)
+    fails('a binary key among armored ones is not dropped', secret('new', 'mixed.asc', '--threshold', '2'), '--armor')
     revoked = Holder('Revoked')
     revoked.gpg('--import', data=w.read(f'{revoked.home}/openpgp-revocs.d/{revoked.fingerprint}.rev')
                 .replace(':-----', '-----').encode())

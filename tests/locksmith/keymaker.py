@@ -89,6 +89,12 @@ def test():
                                                 {'pcrs': pcrs, 'expires_at_unix_seconds': 2**33}]}))
     succeeds('the second set of a PCR policy verifies the proof',
              secret('inspect', '--keymaker-profile', 'policy.json', '--simulated'), 'proof       verified')
+    succeeds('a local bundle', secret(*new, '--out', 'local/.caution/secrets/bundle.json'))
+    os.chdir('local')
+    pinned = {'KEYMAKER_PCR_POLICY_JSON': '../policy.json'}
+    fails('a pinned keymaker refuses a bundle without a proof', secret('inspect', env=pinned), 'BUNDLE_PROOF')
+    succeeds('unless it is named', secret('inspect', '--bundle', '.caution/secrets/bundle.json', env=pinned))
+    os.chdir('..')
     succeeds('without a profile the proof is reported as unchecked', secret('inspect'), 'not verified')
     succeeds('secret add', secret('add', 'token', *trusted, data=b'value'))
     enclave = Locksmith(bundle=V1)

@@ -40,6 +40,10 @@ pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct 
         PL_LS_REQUIRE(!tool_text(t, "keymaker-profile"), BUNDLE_PROOF,
                       "%s is a %s bundle, which has no proof", path,
                       pl_ls_format_name((*out)->format));
+        PL_LS_REQUIRE(!profile || tool_text(t, "bundle"), BUNDLE_PROOF,
+                      "%s is a %s bundle, which has no proof, but %s pins a keymaker; if you trust "
+                      "it anyway, name it with --bundle",
+                      path, pl_ls_format_name((*out)->format), profile);
         return PL_OK;
     }
     if (!profile) {
