@@ -187,6 +187,8 @@ static pl_err check_requirements(const struct attestation *a,
         return unmet("its origin is ", pl_api_origin_word(a->statement.origin));
     if (o->require_generated && a->statement.exportable)
         return unmet("it is exportable", "");
+    if (o->require_generated && a->statement.custody != PL_API_CUSTODY_IN_VAULT)
+        return unmet("it has replicas in other vaults", "");
     return o->public_key.n ? require_public_key(a, o->public_key) : PL_OK;
 }
 

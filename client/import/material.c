@@ -131,6 +131,14 @@ static pl_err read_binary(struct pl_import_key *key, struct pl_span file, struct
     return pl_material_store(key, file, "raw bytes");
 }
 
+/* 32 hex digits are more likely a 128-bit key than the bytes of a 256-bit one. */
+static pl_err read_raw_text(struct pl_import_key *key, struct pl_span file)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    PL_REQUIRE(!pl_decode_hex(&raw, file), IMPORT_AMBIGUOUS);
+    return pl_material_store(key, file, "raw bytes");
+}
+
 static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
                      struct pl_span passphrase)
 {
@@ -146,7 +154,7 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
     if (key->type == PL_KEY_BIP32_SEED)
         return read_seed_text(key, pl_trimmed(text));
     if (file.n == PL_SCALAR_BYTES && pl_trimmed(text).n == file.n)
-        return pl_material_store(key, file, "raw bytes");
+        return read_raw_text(key, file);
     return read_fixed_text(key, pl_trimmed(text));
 }
 

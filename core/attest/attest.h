@@ -442,8 +442,9 @@ void pl_profile_init(struct pl_profile *p);
 bool pl_profile_add(struct pl_profile *p, enum pl_claim claim, struct pl_span value);
 bool pl_profile_lists(const struct pl_profile *p, enum pl_claim claim); /* as a measurement */
 /* Whether its measurements identify a program of this TEE. SGX needs mrenclave or a signer, TDX
- * mrtd or td_digest, SNP its measurement, Nitro pcr0, pcr2 or pcr8, a TPM pcr_digest or any PCR.
- * Azure needs pcr_digest, or a PCR together with the launch measurement of the paravisor. */
+ * mrtd or td_digest, SNP its measurement, Nitro pcr0, pcr8, or pcr1 with pcr2, a TPM pcr_digest or
+ * any PCR but 16 and 23. Azure needs pcr_digest, or a PCR together with the launch measurement of
+ * the paravisor. */
 bool pl_profile_names_program(const struct pl_profile *p, enum pl_tee tee);
 /* The same without the room that its lists do not use: for policies, of which a vault holds many.
  * In memory only; the form is this build's. */

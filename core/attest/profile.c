@@ -88,10 +88,11 @@ bool pl_profile_lists(const struct pl_profile *p, enum pl_claim claim)
     return false;
 }
 
+/* Any software can reset PCRs 16 and 23, so they identify nothing. */
 static bool lists_a_pcr(const struct pl_profile *p)
 {
     for (unsigned i = 0; i < PL_CLAIM_PCRS; i++)
-        if (pl_profile_lists(p, (enum pl_claim)(PL_CLAIM_PCR0 + i)))
+        if (i != 16 && i != 23 && pl_profile_lists(p, (enum pl_claim)(PL_CLAIM_PCR0 + i)))
             return true;
     return false;
 }
@@ -105,7 +106,10 @@ bool pl_profile_names_program(const struct pl_profile *p, enum pl_tee tee)
     const bool enough[PL_TEE_COUNT] = {
         [PL_TEE_SGX] = p->signers > 0,
         [PL_TEE_TDX] = td,
-        [PL_TEE_NITRO] = pl_profile_lists(p, PL_CLAIM_PCR2) || pl_profile_lists(p, PL_CLAIM_PCR8),
+        /* PCR2 covers the application, and PCR1 the kernel that runs it. */
+        [PL_TEE_NITRO] =
+            (pl_profile_lists(p, PL_CLAIM_PCR1) && pl_profile_lists(p, PL_CLAIM_PCR2)) ||
+            pl_profile_lists(p, PL_CLAIM_PCR8),
         [PL_TEE_TPM] = lists_a_pcr(p),
         [PL_TEE_AZURE_SNP] = lists_a_pcr(p) && pl_profile_lists(p, PL_CLAIM_MEASUREMENT),
         [PL_TEE_AZURE_TDX] = lists_a_pcr(p) && td,

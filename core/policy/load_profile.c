@@ -169,7 +169,7 @@ static const char *measurement_names(unsigned tees)
         [PL_TEE_SGX] = "mrenclave or signer",
         [PL_TEE_TDX] = "mrtd, with rtmr0 to rtmr3",
         [PL_TEE_SNP] = "measurement",
-        [PL_TEE_NITRO] = "pcr0, pcr2 or pcr8",
+        [PL_TEE_NITRO] = "pcr0, pcr8, or pcr1 with pcr2",
         [PL_TEE_TPM] = "pcr_digest, or pcr0 to pcr23",
         [PL_TEE_AZURE_SNP] = "pcr_digest, or measurement with pcr0 to pcr23",
         [PL_TEE_AZURE_TDX] = "pcr_digest, or mrtd with pcr0 to pcr23",

@@ -279,6 +279,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
+    if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
+        copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
     copy->ends_s = state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
     const bool same =

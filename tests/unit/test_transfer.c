@@ -314,6 +314,7 @@ TEST(every_type_keeps_its_versions)
         CHECK_ERR(send("/replicate"), TRANSFER_REPLICAS);
         CHECK_OK(send("/hand_over"));
         CHECK_OK(receive(&target));
+        CHECK(described(&source).origin == PL_API_ORIGIN_HANDED_OVER);
         CHECK(!described(&target).exportable && described(&target).versions.n == 2);
         for (int at = 0; at < 2; at++) {
             struct world *w = at ? &target : &source;

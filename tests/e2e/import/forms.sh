@@ -62,6 +62,7 @@ ok "hex" same_bytes raw aes256_gcm key.hex
 base64 raw > key.b64
 ok "base64" same_bytes raw aes256_gcm key.b64
 ok "not hex of 16 bytes" no_import 'it has 16 bytes' aes256_gcm <(hex raw | head -c 32; echo)
+ok "nor without a line ending" no_import IMPORT_AMBIGUOUS aes256_gcm <(hex raw | head -c 32)
 ok "not a scalar out of range" no_import KEY_VALUE p256 <(head -c 32 /dev/zero)
 ok "not an empty file" no_import 'it is empty' aes256_gcm /dev/null
 ok "not an endless one" no_import FILE_SIZE aes256_gcm < /dev/zero
