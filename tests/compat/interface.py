@@ -53,7 +53,9 @@ def options(command, text):
             yield subject + " maximum", high
         for choices in re.findall(r" \(((?!pleiad)[\w,-]+)\)(?:;|$)", rest if " " in command else ""):
             yield from ((f"{subject} choice {choice}", "yes") for choice in choices.split(","))
-    yield command + " needs", " ".join(sorted(required))
+    # A released command line satisfies a newer required option with the option that replaces it.
+    instead = {new: old for old, new in re.findall(r"(--[\w-]+) [^ ]+ +instead of (--[\w-]+):", text)}
+    yield command + " needs", " ".join(sorted(instead.get(name, name) for name in required))
 
 
 def flags(build):

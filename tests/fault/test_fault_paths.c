@@ -126,7 +126,8 @@ TEST(keys_sign_seal_and_verify)
         NEED(CHECK_OK(pl_gcm_seal(crypto, k.sealed, aes_key, iv, PL_LIT("aad"), PL_ARR(plain))));
         CHECK(fault_every(ALL, sign_and_seal, &k, NULL) > 20);
         CHECK(each_call_refused(verify_wrong, &k) > 0);
-        CHECK(each_call_refused(verify_wrong_spki, &k) > 1);
+        /* Ed25519 is one call into libsodium. */
+        CHECK(each_call_refused(verify_wrong_spki, &k) > (t == PL_PUB_P256 ? 1U : 0U));
         CHECK(each_call_refused(open_wrong, &k) > 3);
     }
 }

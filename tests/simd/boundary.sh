@@ -37,11 +37,11 @@ ok "nor under the other's name" inside 1 "$work/pleiad-vaultd-sim" "${start[@]}"
 ok "nor as a copy" inside 1 "$work/vault" "${start[@]}"
 ok "it left nothing behind" test ! -e "$work/v"
 ok "an app of the production library does not find one" inside 1 "$HARDWARE_APP"
-ok "it says so" says '^TEE_NONE none'
+ok "it says so" says '^TEE_NONE gramine, tdx, snp, nitro, tpm'
 ok "its version says which is which" run 0 "$VAULTD_SIM" --version
-ok "simulated" prints '\(TEE: sim\)'
+ok "simulated" prints '\(TEE: sim, '
 ok "and not" run 0 "$VAULTD" --version
-ok "hardware, of which this build knows none" prints '\(TEE: none\)'
+ok "hardware alone" prints '\(TEE: gramine, tdx, snp, nitro, tpm\)'
 
 cat > "$work/openssl.cnf" << END
 openssl_conf = init
