@@ -10,6 +10,7 @@
  *
  * Servers print their port and end with their standard input. */
 #include "bench/floor.h"
+#include "bench/typed.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -41,6 +42,8 @@ struct conn {
     char path[PATH_BYTES];
     uint8_t body[256];
     size_t body_n;
+    char result[192]; /* of an operation on a typed key; a connection has one at a time */
+    size_t result_n;
 };
 
 struct waiting {
@@ -117,6 +120,29 @@ static bool decoded(struct conn *c)
     return pl_json_end(&j) == PL_OK;
 }
 
+/* Performs /v1/keys/HANDLE/OP with the words of bench/typed.h; false for any other request. */
+static bool operated(struct conn *c)
+{
+    const enum typed_op op = typed_op_of(strrchr(c->path, '/') + 1);
+    uint8_t data[TYPED_DATA_BYTES], result[TYPED_RESULT_MAX];
+    struct pl_wr out = pl_wr_fixed(c->result, sizeof(c->result));
+    struct pl_jw w = pl_jw(&out);
+    struct pl_json j;
+    struct pl_span name;
+    if (op >= TYPED_CREATE)
+        return false;
+    pl_json_init(&j, pl_span(c->body, c->body_n));
+    kit_need(pl_json_object(&j) && pl_json_key(&j, &name) && pl_span_is(name, "data") &&
+                 pl_json_b64u_exact(&j, data, sizeof(data)) && !pl_json_key(&j, &name),
+             "a request without 32 bytes of data");
+    pl_jw_open(&w, '{');
+    pl_jw_key(&w, "data");
+    pl_jw_b64u(&w, pl_span(result, typed_bare(op, result, data)));
+    pl_jw_close(&w, '}');
+    c->result_n = out.n;
+    return pl_json_end(&j) == PL_OK;
+}
+
 static int on_frame(nghttp2_session *ng, const nghttp2_frame *f, void *arg)
 {
     struct conn *c = arg;
@@ -124,7 +150,7 @@ static int on_frame(nghttp2_session *ng, const nghttp2_frame *f, void *arg)
     if (!(f->hd.flags & NGHTTP2_FLAG_END_STREAM) ||
         (f->hd.type != NGHTTP2_DATA && f->hd.type != NGHTTP2_HEADERS))
         return 0;
-    kit_need(decoded(c), "a request that this program does not know");
+    kit_need(decoded(c) || operated(c), "a request that this program does not know");
     c->body_n = 0;
     struct waiting *w = c->w->spare;
     if (w)
@@ -147,10 +173,13 @@ static const char answer[] =
 static ssize_t read_answer(nghttp2_session *ng, int32_t id, uint8_t *buf, size_t n, uint32_t *flags,
                            nghttp2_data_source *source, void *arg)
 {
-    (void)ng, (void)id, (void)n, (void)source, (void)arg;
-    memcpy(buf, answer, sizeof(answer) - 1);
+    const struct conn *c = arg;
+    const struct pl_span text =
+        c->result_n ? pl_span(c->result, c->result_n) : pl_span(answer, sizeof(answer) - 1);
+    (void)ng, (void)id, (void)n, (void)source;
+    memcpy(buf, text.p, text.n);
     *flags |= NGHTTP2_DATA_FLAG_EOF;
-    return sizeof(answer) - 1;
+    return (ssize_t)text.n;
 }
 
 #define NV(name, value)                                                                            \
@@ -171,7 +200,7 @@ static void answer_durable(struct worker *w)
         if (!w->first)
             w->last = &w->first;
         if (!p->c->dead) {
-            nghttp2_submit_response(p->c->ng, p->stream, head, 3, &body);
+            nghttp2_submit_response(p->c->ng, p->stream, head, p->c->result_n ? 2 : 3, &body);
             mark(p->c);
         }
         p->next = w->spare;

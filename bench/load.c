@@ -308,14 +308,17 @@ static void config(char **a)
     MUST(pl_unpem(der, sizeof(der), &n, &in, "CERTIFICATE"));
     pl_b64u(spki, pl_span(k.spki, k.spki_n));
     pl_b64u(cert, pl_span(der, n));
+    char creator[128] = "\"anyone\""; /* with a fourth argument */
+    if (!a[3])
+        snprintf(creator, sizeof(creator), "\"key\",\"spki_sha256\":\"%s\"", owner);
     snprintf(text, sizeof(text),
              "{\"authority\":{\"at_least\":1,\"keys\":[\"%s\"]},\"create\":{\"allow\":[{\"kind\":"
-             "\"key\",\"spki_sha256\":\"%s\"}],\"keys_per_owner\":1000000},\"limits\":{\"keys\":"
+             "%s}],\"keys_of_anyone\":1000000,\"keys_per_owner\":1000000},\"limits\":{\"keys\":"
              "1000000},\"name\":"
              "\"bench\",\"pleiad_config\":1,\"roots\":[{\"cert\":\"%s\",\"label\":\"dev\",\"tee\":"
              "\"sgx\",\"trust\":\"dev\"}],\"serial\":1,\"time\":\"host\",\"witnesses\":{\"f\":0,"
              "\"list\":[]}}",
-             spki, owner, cert);
+             spki, creator, cert);
     MUST(pl_config_sign(k.c, &out, pl_span_str(text), &k.key, 1));
     MUST(pl_file_write(a[2], pl_wr_span(&out), 0600, PL_FILE_NEW));
     kit_close(&k);
@@ -365,7 +368,7 @@ int main(int argc, char **argv)
         idle(&r, a);
     } else if (strcmp(r.mode, "key") == 0 && argc == 3) {
         key(a[0]);
-    } else if (strcmp(r.mode, "config") == 0 && argc == 5) {
+    } else if (strcmp(r.mode, "config") == 0 && (argc == 5 || argc == 6)) {
         config(a);
     } else {
         return usage();

@@ -2,7 +2,7 @@
  * already. P14: a passkey's assertion verified; libfido2 beside, whose part is the authenticator's
  * data and the signature alone; one P-256 signature by the library is the floor.
  *
- *     bench_policy P13|P14 */
+ *     bench_policy policy|passkey */
 #include "bench/bench.h"
 #include "bench/kit.h"
 #include "policy/policy.h"
@@ -157,13 +157,13 @@ int main(int argc, char **argv)
     const struct bench_contender assertion[] = {{"pleiad", verify, NULL},
                                                 {"libfido2", peer, NULL},
                                                 {"floor: 1 P-256 signature", kit_verify, &one}};
-    if (strcmp(argv[1], "P13") == 0) {
+    if (strcmp(argv[1], "policy") == 0) {
         open_policy();
         find_facts(NULL);
-        bench_run("P13", "20 rules, 3 approvals", 0, decision, 2);
+        bench_run("policy", "20 rules, 3 approvals", 0, decision, 2);
     } else {
         open_passkey();
-        bench_run("P14", "passkey assertion, ES256", 0, assertion, 3);
+        bench_run("passkey", "passkey assertion, ES256", 0, assertion, 3);
     }
     return 0;
 }

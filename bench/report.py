@@ -1,17 +1,61 @@
-"""Tables and plots of what was measured. The numbers are kept in results.tsv, so that a run of some rows leaves
-the others as they were; what people say about them is in notes.md."""
+"""Writes docs/BENCHMARKS.md. The figures are kept in results.tsv, so that a run of some rows leaves the
+others as they were. The page's prose is in methods.md, under the name of each row."""
 import collections
-import datetime
-import html
 import os
 import platform
+import statistics
 import subprocess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TSV, MARKDOWN, NOTES, PLOTS = (os.path.join(HERE, n) for n in ('results.tsv', 'RESULTS.md', 'notes.md', 'plots'))
+TSV, MARKDOWN, NOTES = (os.path.join(HERE, n) for n in ('results.tsv', '../docs/BENCHMARKS.md', 'methods.md'))
 PACKAGES = ('libssl3', 'libsodium23', 'libnghttp2-14', 'libgfshare2', 'libgfshare-bin', 'ssss', 'clevis', 'tang')
-COLOURS = ('#2b6cb0', '#a0aec0', '#d69e2e', '#718096')
-BAR, GAP, LEFT, WIDTH, TEXT = 20, 6, 290, 420, 12
+UNITS = {'1/cpu-s': 'per CPU-second', '1/s': 'per second', 'us': 'µs', 't': ''}
+# Labels that the measuring programs print, in the manual's terms.
+LABELS = {
+    'the same without simulated hardware': 'recover, less the simulator',
+    'pleiad, who it is found too': 'pleiad, with matching the caller',
+    'pleiad, turned by hand': 'pleiad, without the thread',
+    'nothing in it': 'empty',
+    'shares made, for a cpu-second of the vault': 'shares created',
+    'shares made, for a second': 'shares created',
+    'releases per cpu-second': 'releases',
+    "nothing but one's own requests": 'no attack',
+    'one who looks at his keys all the time': 'a flood of metadata reads',
+    'hellos that boast': 'oversized ClientHello lengths',
+    'handshakes that are hung up': 'abandoned handshakes',
+    'strangers who ask for evidence': 'a flood of evidence requests',
+    'strangers who sign for nothing': 'a flood of useless signatures',
+    'readers who do not read': 'unread responses',
+    'short answers that a stranger does not read': 'unread short responses',
+    'one who asks for what he is refused': 'a flood of refused requests',
+    'one who asks again for what he was told': 'a flood of repeated requests',
+    'a crowded site beside hoarders': 'a shared address beside connection hoarders',
+    'a full house': 'every connection slot taken',
+    'long answers that wait for a slow disk': 'long responses behind a slow disk',
+    ': it': ': the probed key',
+    ': one that is missing': ': a missing key',
+    'neither is there': 'control with two missing keys',
+    'a key like others': 'an ordinary key',
+    'a public read right behind it': 'a public read that follows it',
+}
+
+
+class Row:
+    """One table of the page. A contender's name starts with `pleiad` or `floor`, or else names a peer."""
+
+    def __init__(self, key: str, title: str, commands: list[str], targets: str = '') -> None:
+        self.key, self.title, self.commands, self.targets = key, title, commands, targets
+        self.values = []
+
+    def put(self, workload: str, contender: str, unit: str, samples: list[float]) -> None:
+        s = sorted(samples)
+        self.values.append((workload, contender, unit, statistics.median(s), s[0], s[-1]))
+
+    def put_lines(self, text):
+        """What bench_shamir and its like print."""
+        for line in text.splitlines():
+            _, workload, contender, unit, *numbers = line.split('\t')
+            self.values.append((workload, contender, unit, *map(float, numbers)))
 
 
 def number(x):
@@ -43,8 +87,7 @@ def save(rows):
 
 
 def facts_of(row, compiler):
-    facts = {'title': [row.title], 'command': row.commands, 'machine': machine(compiler),
-             'day': [f'{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}, load average {os.getloadavg()[1]:.1f}']}
+    facts = {'title': [row.title], 'command': row.commands, 'machine': machine(compiler)}
     if row.targets:
         facts['target'] = [row.targets]
     return facts
@@ -57,44 +100,42 @@ def grouped(values):
     return groups
 
 
+def label(text):
+    for printed, shown in LABELS.items():
+        text = text.replace(printed, shown)
+    return text
+
+
+def figure(value):
+    median, least, most = value[3:]
+    return number(median) + (f' ({number(least)}–{number(most)})' if least != most else '')
+
+
+def comparison(ours, others):
+    """Two cells: the other contenders' figures, and the ratio of ours to each."""
+    names = [v[1].removeprefix('floor').lstrip(': ') for v in others]
+    return ['<br>'.join(f'{name}: {figure(v)}' if name else figure(v) for name, v in zip(names, others)),
+            '<br>'.join(f'{ours[3] / v[3]:.2g}' if ours[3] < v[3] / 10 else f'{ours[3] / v[3]:.2f}' for v in others)]
+
+
 def table(values):
-    """Ratios are of the first contender of a workload, ours, to each other one."""
-    lines = ['| workload | contender | unit | median | least | most | the first to it |', '|---|---|---|--:|--:|--:|--:|']
+    """A line for each variant of ours. Columns without any figure are left out."""
+    lines = [['Workload', 'Unit', 'Pleiad', 'Peer', 'Ratio to peer', 'Floor', 'Ratio to floor']]
     for (workload, unit), group in grouped(values).items():
-        for _, contender, _, median, least, most in group:
-            ratio = '' if contender == group[0][1] or not median else f'{group[0][3] / median:.2f}'
-            lines.append(f'| {workload} | {contender} | {unit} | {number(median)} | {number(least)} | {number(most)} | {ratio} |')
-    return '\n'.join(lines)
-
-
-def svg(title, values):
-    """Bars of the medians, a line from the least to the most; each workload has its own scale."""
-    out, y = [], 30
-    for (workload, unit), group in grouped(values).items():
-        y += TEXT + GAP
-        more = ', more is better' if unit in ('GB/s', '1/cpu-s', '1/s') else ''
-        out.append(f'<text x="8" y="{y}" font-weight="bold">{html.escape(workload)} ({html.escape(unit)}{more})</text>')
-        y += GAP
-        scale = WIDTH / max(max(v[5] for v in group), 1e-9)
-        names = []
-        for _, contender, _, median, least, most in group:
-            names.append(contender)
-            colour = COLOURS[min(len(names) - 1, len(COLOURS) - 1)]
-            middle = y + BAR / 2
-            out.append(f'<text x="{LEFT - 8}" y="{middle + 4}" text-anchor="end">{html.escape(contender)}</text>')
-            out.append(f'<rect x="{LEFT}" y="{y}" width="{median * scale:.1f}" height="{BAR}" fill="{colour}"/>')
-            out.append(f'<path d="M{LEFT + least * scale:.1f} {middle}H{LEFT + most * scale:.1f}" stroke="#1a202c"/>')
-            out.append(f'<text x="{LEFT + WIDTH + 8}" y="{middle + 4}">{number(median)}</text>')
-            y += BAR + GAP
-        y += GAP
-    size = f'width="{LEFT + WIDTH + 90}" height="{y + 8}"'
-    return (f'<svg xmlns="http://www.w3.org/2000/svg" {size} font-family="sans-serif" font-size="{TEXT}">\n'
-            f'<rect width="100%" height="100%" fill="#fff"/>\n<text x="8" y="18" font-size="14">{html.escape(title)}</text>\n'
-            + '\n'.join(out) + '\n</svg>\n')
+        floors = [v for v in group if v[1].startswith('floor')]
+        ours = [v for v in group if v[1].startswith('pleiad')] or [v for v in group if v not in floors]
+        peers = [v for v in group if v not in ours + floors]
+        for v in ours:
+            variant = label(v[1]).removeprefix('pleiad').lstrip(',: ')
+            lines.append([label(workload) + (f', {variant}' if variant else ''), UNITS.get(unit, unit), figure(v),
+                          *comparison(v, peers), *comparison(v, floors)])
+    used = [i for i in range(len(lines[0])) if any(line[i] for line in lines[1:])]
+    lines.insert(1, ['---', '---'] + ['--:'] * 5)
+    return '\n'.join('| ' + ' | '.join(line[i] for i in used) + ' |' for line in lines)
 
 
 def notes():
-    """{row: text} of notes.md, a heading a row."""
+    """{row: text} of methods.md, a heading a row."""
     found, key = {}, None
     for line in open(NOTES) if os.path.exists(NOTES) else []:
         if line.startswith('## '):
@@ -111,40 +152,24 @@ def machine(compiler):
     return lines + [', '.join(shown.stdout.split('\n')[:-1])]
 
 
-def machines(rows):
-    """Each machine, and the rows that it measured: a run of some rows may be on another than the rest."""
-    keys = {}
-    for key, (facts, _) in rows.items():
-        keys.setdefault(tuple(facts['machine']), []).append(key)
-    return [f'The machine of {", ".join(of)}:\n\n' + '\n'.join('* ' + line for line in lines) for lines, of in keys.items()]
-
-
-def section(key, facts, values, said):
-    parts = [f'## {key}: {facts["title"][0]}', table(values), f'![{key}](plots/{key}.svg)']
-    if 'target' in facts:
-        parts.append(f'Target: {facts["target"][0]}.')
-    if said:
-        parts.append(said)
-    parts.append('Run on ' + facts['day'][0] + ':\n\n```\n' + '\n'.join(facts['command']) + '\n```')
-    return '\n\n'.join(parts)
+def section(key, facts, values, method, hardware):
+    target = f'Target: {facts["target"][0]}.' if 'target' in facts else ''
+    how = f'`bench/run {key}` on machine {hardware} runs ' + ', '.join(f'`{c}`' for c in facts['command']) + '.'
+    return '\n\n'.join(part for part in (f'## {facts["title"][0]}', table(values), method, target, how) if part)
 
 
 def write(measured, order, compiler):
-    """Adds what was measured to what was there, and writes everything anew."""
-    rows, said = load(), notes()
+    """Adds what was measured to the kept figures, and writes the page."""
+    rows, methods = load(), notes()
     for row in measured:
         rows[row.key] = facts_of(row, compiler), row.values
-    rows = {key: rows[key] for key in sorted(rows, key=order.index)}
+    rows = {key: rows[key] for key in order if key in rows}
     save(rows)
-    os.makedirs(PLOTS, exist_ok=True)
-    text = ['# Measured', 'Written by `bench/run`; numbers are worth comparing within a table only. Each '
-            'is the median of five rounds (P3 and P17: three; `hostile`, `strangers` and the empty vault of P18: one; P12 to P14 those of their programs) in which the contenders took turns, with the least and the most of them. '
-            '"cpu-s" is a second of processor time of all threads of the server.', *machines(rows)]
-    if 'All' in said:
-        text.append(said['All'])
-    for key, (facts, values) in rows.items():
-        with open(os.path.join(PLOTS, key + '.svg'), 'w') as f:
-            f.write(svg(f'{key}: {facts["title"][0].split(":")[0]}', values))
-        text.append(section(key, facts, values, said.get(key)))
+    machines = list(dict.fromkeys(tuple(facts['machine']) for facts, _ in rows.values()))
+    text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
+            methods['introduction']]
+    text += [section(key, facts, values, methods.get(key), machines.index(tuple(facts['machine'])) + 1)
+             for key, (facts, values) in rows.items()]
+    text += ['## Hardware', '\n'.join(f'{i}. ' + '; '.join(lines) for i, lines in enumerate(machines, 1))]
     with open(MARKDOWN, 'w') as f:
         f.write('\n\n'.join(text) + '\n')

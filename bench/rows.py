@@ -9,6 +9,8 @@ import subprocess
 import time
 
 import locksmith as quorum
+import typed
+from report import Row
 from world import Silent, memory_kib, tell
 
 SERVER_CPU, LOAD_CPU = 0, 1
@@ -19,24 +21,6 @@ FULL_S = 300  # for a vault with a million shares to start, or to end
 MEASURING, ALONE = ' is only started and measured', ' is only started'
 OPTIONS_OF_P1 = {'': ('home', []), ', a quote takes 10 ms': ('home', ['--quote-ms', '10']),
                  ', the vaults cosign each other\'s logs': ('seen', [])}
-
-
-class Row:
-    """One table: rows of (workload, contender, unit, median, least, most), and what was run."""
-
-    def __init__(self, key, title, commands, targets):
-        self.key, self.title, self.commands, self.targets = key, title, commands, targets
-        self.values = []
-
-    def put(self, workload, contender, unit, samples):
-        s = sorted(samples)
-        self.values.append((workload, contender, unit, statistics.median(s), s[0], s[-1]))
-
-    def put_lines(self, text):
-        """What bench_shamir and its like print."""
-        for line in text.splitlines():
-            _, workload, contender, unit, *numbers = line.split('\t')
-            self.values.append((workload, contender, unit, *map(float, numbers)))
 
 
 class Bench:
@@ -264,15 +248,10 @@ def after_sim(args):
 
 
 def p1(b):
-    row = Row('P1', 'Cold start: a new process recovers a key from 2 of 3 vaults, attested both ways and bound to the '
-              'session, and prints it', [
-                  'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json '
-                  '--descriptor cold.key',
-                  'floor: pleiad sim run --as floor -- bench_floor_cold get COLLATERAL ROOT HOST:PORT...',
-                  'only started and measured: the same without a descriptor; pleiad sim run --as floor -- '
-                  'bench_floor_cold measured; only started: these without pleiad sim run',
-                  'peer: clevis decrypt < tang.jwe (sss, 2 of 3 tang servers under socat)'],
-              'at most 22 ms without what simulated hardware adds, 1.5 times the floor program, an eighth of clevis')
+    row = Row('cold-start', 'A new process recovers a secret from 2 of 3 vaults', [
+        'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
+        'pleiad sim run --as floor -- bench_floor_cold get COLLATERAL ROOT HOST:PORT...',
+        'clevis decrypt < tang.jwe'])
     tang = b.tang()
     for name, (home, options) in OPTIONS_OF_P1.items():
         procs, floors, get = b.cold_world(options, home)
@@ -284,9 +263,10 @@ def p1(b):
                       'floor' + ALONE: lambda: b.timed(after_sim(measured), fails=True)}
         if tang and not options:
             contenders['clevis, 3 tang'] = b.clevis
-        got = b.samples(f'P1 recover{name}', contenders)
+        got = b.samples(f'{row.key} recover{name}', contenders)
         for who, ms in got.items():
-            row.put('recover' + name, who, 'ms', ms)
+            if ALONE not in who:
+                row.put('recover' + name, who, 'ms', ms)
         for who in [w for w in got if ALONE not in w]:
             none = [0] * len(got[who])
             net = [ms - sim + real for ms, sim, real in
@@ -299,7 +279,9 @@ def p1(b):
 
 
 def p2(b):
-    row = Row('P2', 'The same while one of the three vaults accepts and stays silent', ['as P1'], 'no added latency')
+    row = Row('one-silent-vault', 'Recovery while one of three vaults is silent', [
+        'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
+        'clevis decrypt < tang.jwe'])
     procs, floors, _ = b.cold_world([])
     tang = b.tang()
     contenders = {'pleiad': lambda: b.timed(b.recover())}
@@ -327,8 +309,9 @@ def patience(b):
 
 
 def p3(b):
-    row = Row('P3', f'The same while two stay silent: a named error at the deadline ({DEADLINE_MS} ms)',
-              ['as P1; clevis is given up after 20 s'], 'an error that names both vaults, at the deadline')
+    row = Row('two-silent-vaults', 'Time to an error while two of three vaults are silent', [
+        'pleiad sim run --as cold --measured anchor.json -- pleiad key recover --anchor anchor.json --descriptor cold.key',
+        'clevis decrypt < tang.jwe'])
     procs, floors, _ = b.cold_world([])
     tang = b.tang()
     silent = b.silence(procs, 2) + b.silent_tang(tang, 2)
@@ -351,14 +334,11 @@ def p3(b):
 def p5(b):
     vault, address = b.serving()
     known = 'known:' + b.w.path('owner.pem')
-    row = Row('P5', 'A share released over a new full mutual handshake each time, 4 callers', [
-        'bench_load fresh known:owner.pem ADDRESS handles 4 MS PID    (a certificate whose evidence the vault has '
-        'judged before; no session)',
-        'bench_load fresh new ADDRESS handles 4 MS PID    (a new certificate each time, evidence over the session)',
-        'floor: bench_floor shake; bench_load shake owner.pem ADDRESS 4 MS PID    (OpenSSL alone, no request)'],
-        'known: 80 % of the bare handshakes; new: 50 %')
+    row = Row('share-handshakes', 'Share release with a new TLS handshake each time', [
+        'bench_load fresh known:owner.pem|new ADDRESS handles 4 MS PID',
+        'bench_load shake owner.pem ADDRESS 4 MS PID'])
     f, port = b.w.floor('bench_floor', 'shake', b.w.dir, '1', cpu=b.cpu(SERVER_CPU))
-    got = b.samples('P5', {
+    got = b.samples(row.key, {
         'known': lambda: b.per_cpu(b.load(known, 'fresh', address, vault.pid, 4)),
         'new': lambda: b.per_cpu(b.load('new', 'fresh', address, vault.pid, 4)),
         'bare': lambda: b.per_cpu(b.load(b.w.path('owner.pem'), 'shake', f'127.0.0.1:{port}', f.pid, 4))})
@@ -371,10 +351,8 @@ def p5(b):
 
 def p6(b):
     vault, address = b.serving()
-    row = Row('P6', 'Shares released over 64 connections that stay, one request at a time each, durable', [
-        'bench_load keep new ADDRESS handles 64 MS PID',
-        'floor: bench_floor h2 (nghttp2, strict decoding, a durable frame); the same load'],
-        '40,000 per cpu-second where the floor program reaches 55,700: 0.72 of it')
+    row = Row('share-release', 'Share release on 64 connections', [
+        'bench_load keep new ADDRESS handles 64 MS PID'])
     f, port = b.w.floor('bench_floor', 'h2', b.w.dir, '1', cpu=b.cpu(SERVER_CPU))
     b.turns(row, 'releases per cpu-second', '1/cpu-s', {
         'pleiad': lambda: b.per_cpu(b.load('new', 'keep', address, vault.pid, 64)),
@@ -385,12 +363,8 @@ def p6(b):
 
 def p10(b):
     vault, address = b.serving()
-    row = Row('P10', 'One client, one request at a time, durable. Keys that sign do not exist yet: it is the release '
-              'of a share', [
-                  'bench_load keep new ADDRESS handles 1 MS PID',
-                  'floor: bench_floor h2, the same load; bench_floor echo, bench_floor ping ADDRESS MS (TLS and a '
-                  'durable write of 4 KiB, nothing else)'],
-              'p50 at most 450 us where the floor program takes 317 us')
+    row = Row('share-latency', 'One client, one share release at a time', [
+        'bench_load keep new ADDRESS handles 1 MS PID', 'bench_floor ping ADDRESS MS'])
     f, port = b.w.floor('bench_floor', 'h2', b.w.dir, '1', cpu=b.cpu(SERVER_CPU))
     e, ping = b.w.floor('bench_floor', 'echo', b.w.dir, '1', cpu=b.cpu(SERVER_CPU))
     pid, seen = b.cosigned()
@@ -409,11 +383,10 @@ def p10(b):
 
 
 def p11(b):
-    row = Row('P11', 'Shamir, on one core', [
-        'bench_shamir', 'pleiad share split -k 3 -n 5; ssss-split -x -t 3 -n 5 -s 256; gfsplit -n 3 -m 5'],
-        '0.4 GB/s, constant time; 32 bytes in at most 3 us')
+    row = Row('shamir', "Shamir's secret sharing", [
+        'bench_shamir', 'pleiad share split -k 3 -n 5', 'ssss-split -x -t 3 -n 5 -s 256', 'gfsplit -n 3 -m 5'])
     if not b.quick:
-        tell('  P11 bench_shamir')
+        tell('  bench_shamir')
         row.put_lines(b.w.run(['bench_shamir'], cpu=b.cpu(SERVER_CPU)))
     with open(b.w.path('secret'), 'wb') as f:
         f.write(bytes(range(32)))
@@ -428,9 +401,8 @@ def p11(b):
 
 
 def p12(b):
-    row = Row('P12', 'Evidence verified', [
-        'pleiad sim run --as load -- bench_quote COLLATERAL ROOT', 'bench_verifiers ../shared/vectors'],
-        'SGX at most 600 us; each at most 1.5 times its signatures')
+    row = Row('evidence', 'Verifying evidence', [
+        'pleiad sim run --as load -- bench_quote COLLATERAL ROOT', 'bench_verifiers VECTORS'])
     b.w.authority()
     if not os.path.exists(b.w.path('callers')):
         b.w.machine('callers')
@@ -443,15 +415,16 @@ def p12(b):
 
 
 def p13(b):
-    row = Row('P13', 'A decision of the policy', ['bench_policy P13'], 'at most 5 us, nothing allocated')
-    row.put_lines(b.w.run(['bench_policy', 'P13'], cpu=b.cpu(SERVER_CPU)))
+    row = Row('policy', 'Evaluating a policy', [
+        'bench_policy policy'])
+    row.put_lines(b.w.run(['bench_policy', 'policy'], cpu=b.cpu(SERVER_CPU)))
     return row
 
 
 def p14(b):
-    row = Row('P14', 'A passkey\'s assertion verified', [
-        'bench_policy P14', 'peer: fido_assert_verify of libfido2'], 'at most 110 us')
-    row.put_lines(b.w.run(['bench_policy', 'P14'], cpu=b.cpu(SERVER_CPU)))
+    row = Row('passkey', "Verifying a passkey's assertion", [
+        'bench_policy passkey'])
+    row.put_lines(b.w.run(['bench_policy', 'passkey'], cpu=b.cpu(SERVER_CPU)))
     return row
 
 
@@ -489,11 +462,8 @@ def shuffled(path):
 
 def scale(b):
     sizes = [b.keys * 10, b.keys]
-    row = Row('scale', f'One vault with {sizes[0]:,} shares, beside one with {sizes[1]:,}', [
-        'pleiad-vaultd-sim --workers 1, from its start to its first connection; VmRSS after it, and after the load',
-        'bench_load keep new ADDRESS handles 16 MS PID: sixteen attested callers, each with one release at a time, '
-        'over all shares in no order',
-        'bench_load keep new ADDRESS handles 1 MS PID'], '')
+    row = Row('scale', 'A vault with a million shares', [
+        'pleiad-vaultd-sim --workers 1', 'bench_load keep new ADDRESS handles 16|1 MS PID'])
     b.serving()
     options = ['--config', b.w.path('config.json'), '--workers', '1']
     for n in sizes:
@@ -523,8 +493,8 @@ def scale(b):
 
 
 def p15(b):
-    row = Row('P15', f'Start with {b.keys:,} shares', [
-        'pleiad-vaultd-sim, from its start to its first connection'], 'at most 1 s with 100,000')
+    row = Row('vault-start', 'Starting a vault', [
+        'pleiad-vaultd-sim --workers 1', 'bench_floor scan FILE...'])
     options = big_vault(b)
 
     def start():
@@ -543,9 +513,8 @@ def p15(b):
 
 def p16(b):
     entries = 1000 if b.quick else 1000000
-    row = Row('P16', f'A log of {entries:,} entries checked', [
-        'make_log FOLDER ENTRIES; pleiad audit verify --policy FOLDER/policy FOLDER',
-        'floor: openssl dgst -sha256 over as many blocks as its tree takes'], 'at most 2 s with 1,000,000')
+    row = Row('log-verification', 'Verifying an audit log', [
+        'pleiad audit verify --policy FOLDER/policy FOLDER', 'openssl dgst -sha256 BLOCKS'])
     b.w.run(['make_log', 'log', str(entries)])
     with open(b.w.path('blocks'), 'wb') as f:
         f.truncate(3 * 64 * entries)  # one for a leaf, two for a node
@@ -558,14 +527,12 @@ def p16(b):
 def p17(b):
     vault, address = b.serving()
     pid, seen = b.cosigned()
-    row = Row('P17', 'Shares made over 64 connections that stay, durable. Keys that sign do not exist yet', [
-        'bench_load birth owner.pem ADDRESS policy.json 64 MS PID',
-        'the same, of a vault whose log three others cosign, all on this machine'],
-        'without witnesses 12,000 per cpu-second; with them 2,000 a second, p50 at most 8 ms')
+    row = Row('share-creation', 'Share creation on 64 connections', [
+        'bench_load birth owner.pem ADDRESS policy.json 64 MS PID'])
     owner, policy = b.w.path('owner.pem'), 'policy.json'
     rounds, ms = b.rounds, b.ms
     b.rounds, b.ms = min(rounds, 3), 300  # `pleiad dev` lets anybody make 10,000 keys
-    got = b.samples('P17', {
+    got = b.samples(row.key, {
         'pleiad': lambda: b.load(owner, 'birth', address, vault.pid, 64, handles=policy),
         'pleiad, three other vaults cosign its log': lambda: b.load(owner, 'birth', seen, pid, 64, False, policy)})
     for who, runs in got.items():
@@ -578,9 +545,8 @@ def p17(b):
 
 
 def p18(b):
-    row = Row('P18', 'Memory that is resident', [
-        'VmRSS of pleiad-vaultd-sim after its start; the growth by 1,000 connections that are open and silent, each '
-        'one\'s part', 'floor: bench_floor h2'], '12 MiB idle, 200 MiB with 100,000 shares, 64 KiB a connection')
+    row = Row('share-memory', 'Memory of a vault with shares', [
+        'bench_load idle owner.pem ADDRESS 1000'])
     options = big_vault(b)
     conns = 100 if b.quick else 1000
     row.put('nothing in it', 'pleiad', 'MiB', [b.counts['fresh'] / 1024])
@@ -617,9 +583,8 @@ def p18(b):
 
 
 def p19(b):
-    row = Row('P19', 'Two workers against one: the load of P6, nothing pinned', [
-        'pleiad-vaultd-sim --workers 1, --workers 2; bench_load keep new ADDRESS handles 64 MS PID',
-        'floor: bench_floor h2 FOLDER 1, FOLDER 2'], 'per cpu-second, two workers reach 0.9 of one')
+    row = Row('workers', 'Share release with one and two workers', [
+        'pleiad-vaultd-sim --workers 1|2', 'bench_load keep new ADDRESS handles 64 MS PID'])
     b.serving()
     contenders, ends = {}, []
     for n, workers in (2, '2 workers'), (1, '1 worker'):
@@ -631,8 +596,8 @@ def p19(b):
             b.load('new', 'keep', f'127.0.0.1:{p}', v.pid, 64, False, f'handles-{n}'))
         contenders[f'floor, {workers}'] = lambda f=f, p=fport, n=n: b.per_cpu(
             b.load(b.w.path('owner.pem'), 'keep', f'127.0.0.1:{p}', f.pid, 64, False, f'handles-{n}'))
-    for name, got in b.samples('P19', contenders).items():
-        row.put(f'releases per cpu-second: {name.split(",")[0]}', name, '1/cpu-s', got)
+    for name, got in b.samples(row.key, contenders).items():
+        row.put(name.split(', ')[1], name.split(', ')[0], '1/cpu-s', got)
     for end in ends:
         end()
     return row
@@ -648,8 +613,8 @@ def script(b, name, *args):
 
 
 def hostile(b):
-    row = Row('hostile', 'An honest client beside hostile peers, at one vault whose hardware takes 50 ms for a quote', [
-        'tests/siege/hostile.py --long'], 'answered within 10 s, whatever others do; the test fails else')
+    row = Row('hostile-peers', 'Latency of an honest client under attack', [
+        'tests/siege/hostile.py --long'])
     told = script(b, 'tests/siege/long.sh', 'hostile.py --long')
     for who, n, ms in re.findall(r'^# (.*): (\d+) honest requests, p99 ([\d.]+) ms', told, re.M):
         row.put('p99 of an honest request', f'{who} ({int(n):,} requests)', 'ms', [float(ms)])
@@ -658,8 +623,8 @@ def hostile(b):
 
 def strangers(b):
     n = 100000
-    row = Row('strangers', f'{n:,} refusals of a key that is there and of one that is not, mixed at random', [
-        f'bench/strangers {n} build/bench'], 'nobody can tell them apart: |t| below 4.5')
+    row = Row('refusal-timing', 'Whether a refusal reveals that a key exists', [
+        'bench/strangers 100000 build/bench'])
     kinds = {'none': 'neither is there', 'alike': 'a key like others', 'large': 'a key with a large policy'}
     told = script(b, 'bench/strangers', str(n), b.w.build)
     for key, what, missing, there, t in re.findall(
@@ -671,18 +636,39 @@ def strangers(b):
 
 
 def log(b):
-    row = Row('log', 'Durable writes alone', ['bench_log FOLDER'], '')
+    row = Row('durable-writes', 'Durable writes', [
+        'bench_log FOLDER'])
     row.put_lines(b.w.run(['bench_log', b.w.dir]))
     return row
 
 
 def locksmith(b):
-    return quorum.measure(b, Row('locksmith', 'From the last shard to decrypted secrets, on simulated Nitro hardware', [
-        'pleiad secret send --yes, while pleiad-locksmith-oneshot waits', 'gpg --decrypt NAME.asc'],
-        'faster than one gpg call for each secret'))
+    return quorum.measure(b, Row('locksmith', 'The locksmith, from the last shard to decrypted secrets', [
+        'pleiad secret send --yes', 'gpg --decrypt NAME.asc']))
 
 
-ROWS = {f.__name__.upper() if f.__name__[0] == 'p' else f.__name__: f for f in
-        (p1, p2, p3, p5, p6, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19, scale, hostile, strangers, log,
-         locksmith)}
-NOT_QUICK = {'P3', 'hostile', 'strangers', 'log'}
+# In the order of the page.
+ROWS = {
+    **typed.ROWS,
+    'cold-start': p1,
+    'one-silent-vault': p2,
+    'two-silent-vaults': p3,
+    'share-handshakes': p5,
+    'share-release': p6,
+    'share-latency': p10,
+    'shamir': p11,
+    'evidence': p12,
+    'policy': p13,
+    'passkey': p14,
+    'vault-start': p15,
+    'log-verification': p16,
+    'share-creation': p17,
+    'share-memory': p18,
+    'workers': p19,
+    'scale': scale,
+    'hostile-peers': hostile,
+    'refusal-timing': strangers,
+    'durable-writes': log,
+    'locksmith': locksmith,
+}
+NOT_QUICK = {'two-silent-vaults', 'hostile-peers', 'refusal-timing', 'durable-writes'}

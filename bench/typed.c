@@ -1,0 +1,166 @@
+/* Loads a server with operations on typed keys, and prints one line of JSON.
+ *
+ *     bench_typed sdk     FOLDER  OP BATCH CONNECTIONS MS PID   a vault, through <pleiad/key.h>
+ *     bench_typed floor   ADDRESS OP BATCH CONNECTIONS MS PID   bench_floor h2; BATCH is 1
+ *     bench_typed transit ADDRESS OP BATCH CONNECTIONS MS PID   Vault's Transit engine
+ *     bench_typed bare OP MS                                    the library alone, in this process
+ *     bench_typed fill FOLDER KEYS [POLICY]                     creates keys, and prints nothing
+ *
+ * OP is ed25519, p256, wrap, mac or create. PID is the server, whose processor time is read around
+ * the MS milliseconds that are counted. Any failed request ends the program with an error. */
+#include "bench/typed.h"
+#include "bench/load.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { LATENCIES = 1 << 20, WARM_MS = 200, PATIENCE_MS = 60000, NS_PER_MS = 1000000 };
+
+static atomic_uint connected, requests;
+static atomic_bool counting;
+static _Atomic uint32_t latency_us[LATENCIES];
+
+void typed_connected(void) { connected++; }
+
+void typed_count(int64_t began_ns)
+{
+    if (counting)
+        latency_us[requests++ % LATENCIES] = (uint32_t)((pl_clock_mono_ns() - began_ns) / 1000);
+}
+
+void typed_thread(void *(*run)(void *), void *arg)
+{
+    pthread_t thread;
+    kit_need(pthread_create(&thread, NULL, run, arg) == 0, "thread");
+}
+
+/* ---- The floor program's client -------------------------------------------------------------- */
+
+static char floor_path[64];
+
+static void ask_floor(struct caller *c)
+{
+    caller_ask(c, floor_path, PL_LIT("{\"data\":\"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\"}"));
+}
+
+static void on_floor_open(void *arg, struct caller *c)
+{
+    (void)arg;
+    typed_connected();
+    ask_floor(c);
+}
+
+static void on_floor_answer(void *arg, struct caller *c, const struct pl_response *r)
+{
+    (void)arg;
+    kit_need(r->status == 200, "the floor program's response");
+    typed_count((int64_t)c->asked_ns);
+    ask_floor(c);
+}
+
+static void *turn_floor(void *arg)
+{
+    for (;;)
+        load_turn(arg, 1000);
+    return NULL;
+}
+
+static void start_floor(const struct typed_load *load)
+{
+    static struct load l;
+    static const struct load_events events = {on_floor_open, on_floor_answer, NULL};
+    snprintf(floor_path, sizeof(floor_path), "/v1/keys/AAAAAAAAAAAAAAAAAAAAAA/%s",
+             typed_op_word(load->op));
+    load_open(&l, "floor-client.pem", load->target, load->connections, &events);
+    typed_thread(turn_floor, &l);
+}
+
+/* ---- Measuring ------------------------------------------------------------------------------- */
+
+static void pause_ms(unsigned ms)
+{
+    nanosleep(&(struct timespec){ms / 1000, (long)(ms % 1000) * NS_PER_MS}, NULL);
+}
+
+static int ascending(const void *a, const void *b)
+{
+    const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static void measure(const struct typed_load *load, unsigned ms, int pid)
+{
+    static uint32_t sorted[LATENCIES];
+    for (unsigned waited = 0; connected < load->connections; waited += 10) {
+        kit_need(waited < PATIENCE_MS, "the connections did not open");
+        pause_ms(10);
+    }
+    pause_ms(WARM_MS);
+    const uint64_t cpu_before_ns = kit_cpu_ns(pid);
+    const int64_t began_ns = pl_clock_mono_ns();
+    counting = true;
+    pause_ms(ms);
+    counting = false;
+    const double seconds = (double)(pl_clock_mono_ns() - began_ns) / 1e9;
+    const double cpu_seconds = (double)(kit_cpu_ns(pid) - cpu_before_ns) / 1e9;
+    const size_t total = requests, n = total < LATENCIES ? total : LATENCIES;
+    kit_need(n > 0, "no request completed");
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = latency_us[i];
+    qsort(sorted, n, sizeof(*sorted), ascending);
+    printf("{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u}\n",
+           total * load->batch, seconds, cpu_seconds, sorted[n / 2]);
+}
+
+static void measure_bare(enum typed_op op, unsigned ms)
+{
+    uint8_t data[TYPED_DATA_BYTES] = {0}, out[TYPED_RESULT_MAX];
+    size_t n = 0;
+    typed_bare(op, out, data);
+    const uint64_t cpu_before_ns = kit_cpu_ns(getpid());
+    for (const int64_t end_ms = pl_clock_mono_ms() + ms; pl_clock_mono_ms() < end_ms;)
+        for (unsigned i = 0; i < 256; i++, n++)
+            typed_bare(op, out, data);
+    printf("{\"operations\":%zu,\"cpu_seconds\":%.4f}\n", n,
+           (double)(kit_cpu_ns(getpid()) - cpu_before_ns) / 1e9);
+}
+
+static bool run_load(char **argv)
+{
+    static const struct {
+        const char *word;
+        void (*start)(const struct typed_load *load);
+    } drivers[] = {
+        {"sdk", typed_start_sdk}, {"floor", start_floor}, {"transit", typed_start_transit}};
+    static struct typed_load load;
+    load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
+                               kit_number(argv[5])};
+    if (load.op == TYPED_OPS || !load.batch || load.connections > TYPED_CONNECTIONS_MAX)
+        return false;
+    for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
+        if (strcmp(argv[1], drivers[i].word) == 0) {
+            drivers[i].start(&load);
+            measure(&load, kit_number(argv[6]), (int)kit_number(argv[7]));
+            return true;
+        }
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 4 && strcmp(argv[1], "bare") == 0 && typed_op_of(argv[2]) < TYPED_CREATE) {
+        measure_bare(typed_op_of(argv[2]), kit_number(argv[3]));
+    } else if ((argc == 4 || argc == 5) && strcmp(argv[1], "fill") == 0) {
+        typed_fill(argv[2], kit_number(argv[3]), argv[4]);
+    } else if (argc != 8 || !run_load(argv)) {
+        fputs("usage: bench_typed sdk|floor|transit|bare|fill ...: see bench/typed.c\n", stderr);
+        return 2;
+    }
+    fflush(stdout);
+    _exit(0); /* the load's threads still use the libraries */
+}

@@ -1,0 +1,39 @@
+/* What the load generators of bench_typed share, and the cryptography of the floor program. */
+#ifndef PL_BENCH_TYPED_H
+#define PL_BENCH_TYPED_H
+
+#include "bench/kit.h"
+
+enum { TYPED_DATA_BYTES = 32, TYPED_RESULT_MAX = 80, TYPED_CONNECTIONS_MAX = 256 };
+
+enum typed_op { TYPED_ED25519, TYPED_P256, TYPED_WRAP, TYPED_MAC, TYPED_CREATE, TYPED_OPS };
+const char *typed_op_word(enum typed_op op);
+enum typed_op typed_op_of(const char *word); /* TYPED_OPS when there is none */
+
+/* The operation by the cryptographic library alone, with a key that stays open. Returns the length
+ * of the result. One thread only. */
+size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
+                  const uint8_t data[static TYPED_DATA_BYTES]);
+
+/* Each connection has one request in flight. */
+struct typed_load {
+    const char *target; /* a constellation's folder, or an address */
+    enum typed_op op;
+    unsigned batch; /* operations in a request; 1 uses the route for a single one */
+    unsigned connections;
+};
+
+/* Each starts the load in threads of its own, which run until the process ends. */
+void typed_start_sdk(const struct typed_load *load);
+void typed_start_transit(const struct typed_load *load);
+/* Creates so many Ed25519 keys through the SDK: under one grant with this policy, as
+ * FOLDER/client.pem, or if that is NULL as the owner, with the default policy. */
+void typed_fill(const char *folder, unsigned keys, const char *policy_file);
+
+/* Counts a successful request that began at this time of pl_clock_mono_ns(). Any thread. */
+void typed_count(int64_t began_ns);
+/* Says that one more connection has had its first response. */
+void typed_connected(void);
+void typed_thread(void *(*run)(void *), void *arg);
+
+#endif

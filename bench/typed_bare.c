@@ -1,0 +1,85 @@
+/* The operations of typed keys by libsodium and OpenSSL alone. */
+#include "bench/typed.h"
+
+#include <openssl/ec.h>
+#include <openssl/evp.h>
+#include <sodium.h>
+#include <string.h>
+
+static const char *const words[TYPED_OPS] = {"ed25519", "p256", "wrap", "mac", "create"};
+
+const char *typed_op_word(enum typed_op op) { return words[op]; }
+
+enum typed_op typed_op_of(const char *word)
+{
+    unsigned op = 0;
+    while (op < TYPED_OPS && strcmp(word, words[op]) != 0)
+        op++;
+    return (enum typed_op)op;
+}
+
+static struct {
+    uint8_t ed25519[crypto_sign_SECRETKEYBYTES];
+    EVP_PKEY_CTX *p256;
+    EVP_CIPHER_CTX *gcm;
+    EVP_MAC_CTX *hmac;
+    uint64_t iv;
+} keys;
+
+static void open_keys(void)
+{
+    uint8_t secret[32], pub[crypto_sign_PUBLICKEYBYTES];
+    char digest[] = "SHA256";
+    const OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string("digest", digest, 0),
+                                 OSSL_PARAM_END};
+    MUST(pl_entropy(secret, sizeof(secret)));
+    keys.p256 = EVP_PKEY_CTX_new(EVP_EC_gen("P-256"), NULL);
+    keys.gcm = EVP_CIPHER_CTX_new();
+    keys.hmac = EVP_MAC_CTX_new(EVP_MAC_fetch(NULL, "HMAC", NULL));
+    kit_need(sodium_init() >= 0 && crypto_sign_seed_keypair(pub, keys.ed25519, secret) == 0 &&
+                 EVP_PKEY_sign_init(keys.p256) == 1 &&
+                 EVP_EncryptInit_ex2(keys.gcm, EVP_aes_256_gcm(), secret, NULL, NULL) == 1 &&
+                 EVP_MAC_init(keys.hmac, secret, sizeof(secret), params) == 1,
+             "keys");
+}
+
+static size_t wrap(uint8_t *out, const uint8_t *data)
+{
+    enum { IV = 12, TAG = 16 };
+    int n;
+    memset(out, 0, IV);
+    keys.iv++;
+    memcpy(out, &keys.iv, sizeof(keys.iv));
+    kit_need(EVP_EncryptInit_ex2(keys.gcm, NULL, NULL, out, NULL) == 1 &&
+                 EVP_EncryptUpdate(keys.gcm, out + IV, &n, data, TYPED_DATA_BYTES) == 1 &&
+                 EVP_EncryptFinal_ex(keys.gcm, out + IV + n, &n) == 1 &&
+                 EVP_CIPHER_CTX_ctrl(keys.gcm, EVP_CTRL_AEAD_GET_TAG, TAG,
+                                     out + IV + TYPED_DATA_BYTES) == 1,
+             "AES-GCM");
+    return IV + TYPED_DATA_BYTES + TAG;
+}
+
+size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
+                  const uint8_t data[static TYPED_DATA_BYTES])
+{
+    uint8_t digest[crypto_hash_sha256_BYTES];
+    size_t n = TYPED_RESULT_MAX;
+    if (!keys.p256)
+        open_keys();
+    if (op == TYPED_WRAP)
+        return wrap(out, data);
+    if (op == TYPED_ED25519) {
+        crypto_sign_detached(out, NULL, data, TYPED_DATA_BYTES, keys.ed25519);
+        return crypto_sign_BYTES;
+    }
+    if (op == TYPED_P256) {
+        crypto_hash_sha256(digest, data, TYPED_DATA_BYTES);
+        kit_need(EVP_PKEY_sign(keys.p256, out, &n, digest, sizeof(digest)) == 1, "ECDSA");
+        return n;
+    }
+    kit_need(op == TYPED_MAC && EVP_MAC_init(keys.hmac, NULL, 0, NULL) == 1 &&
+                 EVP_MAC_update(keys.hmac, data, TYPED_DATA_BYTES) == 1 &&
+                 EVP_MAC_final(keys.hmac, out, &n, n) == 1,
+             "HMAC");
+    return n;
+}

@@ -1,0 +1,185 @@
+/* The load on a vault, through the public SDK: one pl_hsm for each connection. */
+#include "bench/typed.h"
+#include "pleiad/key.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { FILLERS = 32, FILE_MAX = 1 << 20 };
+
+struct client {
+    const struct typed_load *load;
+    struct pl_hsm *hsm;
+    struct pl_hsm_key *key;
+    int64_t began_ns;
+    bool connected;
+};
+
+static struct client clients[TYPED_CONNECTIONS_MAX];
+static struct pl_hsm_call calls[PL_HSM_BATCH_MAX];
+static struct pl_bytes grant;
+static atomic_uint keys_begun, keys_wanted, threads_done;
+
+/* Gives each connection a loopback address of its own, as clients on separate hosts would have, so
+ * that the vault's limit for one address is not what is measured. The SDK is linked statically, and
+ * therefore calls this function. */
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
+int connect(int fd, __CONST_SOCKADDR_ARG to, socklen_t n)
+{
+    static atomic_uint next;
+    const struct sockaddr *address = to.__sockaddr__;
+    struct sockaddr_in from = {.sin_family = AF_INET};
+    from.sin_addr.s_addr =
+        htonl(0x7f030000U | (1 + (unsigned)getpid() % 250) << 8 | (1 + next++ % 250));
+    if (address->sa_family == AF_INET) /* EINVAL: the caller chose an address itself */
+        kit_need(bind(fd, (const struct sockaddr *)&from, sizeof(from)) == 0 || errno == EINVAL,
+                 "bind");
+    return (int)syscall(SYS_connect, fd, address, n);
+}
+
+static void require(pl_err e, const char *detail)
+{
+    if (pl_ok(e))
+        return;
+    fprintf(stderr, "bench_typed: %s: %s\n", pl_error_name(e), detail);
+    _exit(1);
+}
+
+static void finished(struct client *c)
+{
+    if (!c->connected)
+        typed_connected();
+    c->connected = true;
+    typed_count(c->began_ns);
+}
+
+/* ---- Operations ------------------------------------------------------------------------------ */
+
+static pl_hsm_done on_result;
+
+static void start(struct client *c)
+{
+    c->began_ns = pl_clock_mono_ns();
+    const pl_err e = c->load->batch > 1
+                         ? pl_hsm_batch_start(c->key, calls, c->load->batch, on_result, c)
+                         : pl_hsm_start(c->key, calls, on_result, c);
+    require(e, pl_hsm_detail());
+}
+
+static void on_result(void *arg, struct pl_hsm_result *r)
+{
+    require(pl_hsm_result_error(r), pl_hsm_result_detail(r));
+    for (size_t i = 0; i < pl_hsm_result_count(r); i++)
+        require(pl_hsm_result_error(pl_hsm_result_item(r, i)), "an item of a batch");
+    pl_hsm_result_free(r);
+    finished(arg);
+    start(arg);
+}
+
+/* ---- Creation -------------------------------------------------------------------------------- */
+
+/* The descriptors go to the working directory, and are removed at once. */
+static void *create_keys(void *arg)
+{
+    struct client *c = arg;
+    for (unsigned i; (i = keys_begun++) < keys_wanted;) {
+        struct pl_hsm_key *key = NULL;
+        char name[64];
+        snprintf(name, sizeof(name), "key-%d-%u", (int)getpid(), i);
+        c->began_ns = pl_clock_mono_ns();
+        const pl_err e = pl_hsm_key_create(
+            &key, c->hsm,
+            &PL_HSM_KEY_SPEC(.name = name, .type = "ed25519", .descriptor = name, .grant = grant));
+        require(e, pl_hsm_detail());
+        pl_hsm_key_close(key);
+        unlink(name);
+        finished(c);
+    }
+    threads_done++;
+    return NULL;
+}
+
+static void open_clients(const struct pl_hsm_config *config, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        const pl_err e = pl_hsm_open(&clients[i].hsm, config);
+        require(e, pl_hsm_detail());
+    }
+}
+
+void typed_start_sdk(const struct typed_load *load)
+{
+    static const enum pl_hsm_op ops[TYPED_OPS] = {PL_HSM_SIGN, PL_HSM_SIGN, PL_HSM_WRAP,
+                                                  PL_HSM_MAC};
+    static const uint8_t data[TYPED_DATA_BYTES];
+    for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
+        calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};
+    keys_wanted = UINT32_MAX;
+    open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true, .connections = 1),
+                 load->connections);
+    for (struct client *c = clients; c < clients + load->connections; c++) {
+        c->load = load;
+        if (load->op == TYPED_CREATE) {
+            typed_thread(create_keys, c);
+            continue;
+        }
+        const pl_err e = pl_hsm_key_open(&c->key, c->hsm, typed_op_word(load->op));
+        require(e, pl_hsm_detail());
+        start(c);
+    }
+}
+
+/* Issues the owner's grant for the client key, at the folder's first vault. */
+static void make_grant(const struct pl_app_config *client, const char *policy_file, unsigned keys)
+{
+    struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    struct pl_wr instance_hex PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    uint8_t instance[PL_ID_BYTES];
+    struct pl_place vault;
+    struct pl_app *app;
+    char *text;
+    size_t vaults;
+    MUST(pl_file_read(&policy, policy_file, FILE_MAX));
+    MUST(pl_file_read(&instance_hex, "folder/instance", FILE_MAX));
+    MUST(pl_unhex(instance, sizeof(instance),
+                  pl_span_sub(pl_wr_span(&instance_hex), 0, 2 * sizeof(instance))));
+    MUST(pl_places_file(&vault, 1, &vaults, "folder/vaults"));
+    MUST(pl_app_open(&app, client));
+    const struct pl_grant_spec spec = {.name = "bench",
+                                       .owner_name = "me",
+                                       .policy = policy.p,
+                                       .policy_bytes = policy.n,
+                                       .instance_id = instance,
+                                       .requester = pl_app_key_sha256(app),
+                                       .count = keys,
+                                       .vault_id = (const uint8_t(*)[PL_ID_BYTES])vault.vault_id,
+                                       .vaults = 1,
+                                       .owner_key = "folder/owner.pem"};
+    MUST(pl_hsm_grant_make(&text, app, &spec, "ed25519"));
+    pl_app_close(app);
+    grant = (struct pl_bytes){text, strlen(text)};
+}
+
+void typed_fill(const char *folder, unsigned keys, const char *policy_file)
+{
+    const struct pl_app_config client = {.no_tee = true, .client_key = "folder/client.pem"};
+    kit_need(symlink(folder, "folder") == 0, "a link to the folder");
+    if (policy_file)
+        make_grant(&client, policy_file, keys);
+    keys_wanted = keys;
+    open_clients(&PL_HSM_CONFIG(.folder = folder, .as_owner = !policy_file,
+                                .app = policy_file ? &client : NULL, .connections = 1),
+                 FILLERS);
+    for (unsigned i = 0; i < FILLERS; i++)
+        typed_thread(create_keys, &clients[i]);
+    while (threads_done < FILLERS)
+        nanosleep(&(struct timespec){0, 10000000}, NULL);
+}
