@@ -8,7 +8,7 @@ test('policy_changes', find_program('changes.py'), suite: 'policy', protocol: 't
   args: [policy_driver, '300'])
 test('policy_sequence', find_program('sequence.py'), suite: 'policy', protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples/full.json', '3'])
-test('policy_lockout', find_program('lockout.py'), suite: 'policy', protocol: 'tap', timeout: 120,
+test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
 test('policy_words', find_program('snapshots.py'), suite: 'policy', protocol: 'tap',
   args: [pleiad, meson.project_source_root()])

@@ -262,7 +262,7 @@ TEST(a_handle_outlives_a_restart_of_its_vault)
     struct pl_hsm_result *r PL_CLEANUP(result_end) = NULL;
     NEED(CHECK_OK(begin(&f, "ed25519", "restart")));
     NEED(CHECK(dev("down")));
-    CHECK_ERR(pl_hsm_sign(f.key, "x", 1, NULL, NULL), NET_CONNECT);
+    CHECK_ERR(pl_hsm_sign(f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 2000), NULL), NET_CONNECT);
     NEED(CHECK(dev("up")));
     CHECK_OK(pl_hsm_sign(f.key, "x", 1, NULL, &r));
     CHECK(signs(&f, r, PL_LIT("x")));
