@@ -6,6 +6,8 @@ compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.ful
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
 test('compat_stored', find_program('stored.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
+test('compat_typed', find_program('typed.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
+  protocol: 'tap', timeout: 240)
 test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),

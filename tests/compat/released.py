@@ -35,10 +35,10 @@ def secret(name):
     return f"the secret of {name}".encode()
 
 
-def unpack(directory):
+def unpack(directory, archive=ARCHIVE):
     """Unpacks the fixture and returns its manifest."""
     os.makedirs(directory, exist_ok=True)
-    subprocess.run(["tar", "--no-same-owner", "--warning=no-timestamp", "-xpf", ARCHIVE, "-C", directory], check=True)
+    subprocess.run(["tar", "--no-same-owner", "--warning=no-timestamp", "-xpf", archive, "-C", directory], check=True)
     with open(os.path.join(directory, "manifest.json")) as f:
         return json.load(f)
 
@@ -112,9 +112,9 @@ class Commands:
 class Folder(Commands):
     """The unpacked fixture."""
 
-    def __init__(self, directory, pleiad):
+    def __init__(self, directory, pleiad, archive=ARCHIVE):
         super().__init__(directory, pleiad)
-        self.manifest = unpack(directory)
+        self.manifest = unpack(directory, archive)
         self.address = "127." + ".".join(str(random.SystemRandom().randint(1, 254)) for _ in range(3))
         self.env.update(LD_PRELOAD=os.environ["COMPAT_PRELOAD"], COMPAT_ADDRESS=self.address,
                         ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
