@@ -20,8 +20,7 @@ bool pl_collateral_is_older(const struct pl_collateral *c, const struct pl_colla
     return (c->numbers.tcb_eval < than->numbers.tcb_eval &&
             c->tcb_info.from_s <= than->tcb_info.from_s) ||
            (c->numbers.qe_eval < than->numbers.qe_eval &&
-            c->qe_identity.from_s <= than->qe_identity.from_s) ||
-           c->pck_crl.from_s < than->pck_crl.from_s;
+            c->qe_identity.from_s <= than->qe_identity.from_s);
 }
 
 bool pl_collateral_crl_verifies(struct pl_crypto *c, const struct pl_collateral *coll,
