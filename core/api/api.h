@@ -117,6 +117,31 @@ enum pl_api_msg {
     PL_API_COUNT
 };
 
+/* Sets of a message's members have one bit for each row of api.def. Positions change when a row is
+ * added, so they are never stored or hashed. */
+/* clang-format off */
+#define PL_MSG(name, text) enum {
+#define PL_FIELD(msg, need, kind, name, min, max, count, of, text) PL_API_##msg##_AT_##name,
+#define PL_MSG_END(name) PL_API_##name##_MEMBERS };
+#include "api/api.def"
+/* clang-format on */
+#define PL_API_BIT(msg, name) (UINT64_C(1) << PL_API_##msg##_AT_##name)
+#define PL_API_ALL(msg)       ((UINT64_C(1) << PL_API_##msg##_MEMBERS) - 1)
+
+/* The set of members that are present in `m`. */
+uint64_t pl_api_members(enum pl_api_msg kind, const void *m);
+
+/* One member of a message. It borrows from the message. */
+struct pl_api_member {
+    const char *name;
+    enum { PL_API_IS_ARRAY = 0, PL_API_IS_BYTES, PL_API_IS_TEXT, PL_API_IS_NUMBER } form;
+    struct pl_span bytes; /* HEX, BYTES, B64U and RAW */
+    const char *text;     /* STR, ENUM, CONST and BOOL */
+    uint64_t number;      /* U53 and TIME */
+};
+/* The first member of a set that is not empty. */
+struct pl_api_member pl_api_first_member(enum pl_api_msg kind, const void *m, uint64_t set);
+
 /* ---- Reading and writing ----------------------------------------------------------------------
  */
 

@@ -2,6 +2,38 @@
 
 #include <string.h>
 
+/* Statements cover every member of `use` and `create` in api.def. Those of the first release have
+ * a fixed layout. Any other is added to the digest and the summary only when it is present, so a
+ * new member needs no change here and alters no digest of a request without it. */
+#define USE(name)    PL_API_BIT(use, name)
+#define CREATE(name) PL_API_BIT(create, name)
+static const uint64_t use_layout = USE(context) | USE(data) | USE(digest) | USE(iv) | USE(keep) |
+                                   USE(path) | USE(raw) | USE(scheme) | USE(signature) |
+                                   USE(version);
+static const uint64_t use_envelopes = USE(kek_statements) | USE(statements);
+static const uint64_t create_layout = CREATE(commitment) | CREATE(exportable) |
+                                      CREATE(fault_check) | CREATE(generation) | CREATE(import) |
+                                      CREATE(parcel) | CREATE(policy) | CREATE(share) |
+                                      CREATE(tag) | CREATE(ticket) | CREATE(type);
+
+/* The other requests have no such extension, so a new member stops the build until it is listed
+ * here: as covered by struct pl_params, or as one that cannot widen what was approved. */
+#define ACCOUNT_FOR(msg, covered, exempt)                                                          \
+    _Static_assert(PL_API_ALL(msg) == ((covered) | (exempt) | PL_API_BIT(msg, statements)),        \
+                   "say how statements cover the new member of " #msg)
+ACCOUNT_FOR(batch, PL_API_BIT(batch, items), 0);
+ACCOUNT_FOR(update, PL_API_BIT(update, policy), 0);
+ACCOUNT_FOR(stage, PL_API_BIT(stage, document), 0);
+ACCOUNT_FOR(retire, PL_API_BIT(retire, profile), 0);
+/* These exempt members are preconditions: they can only make the request fail. */
+ACCOUNT_FOR(operation, 0, PL_API_BIT(operation, prepared));
+ACCOUNT_FOR(export, PL_API_BIT(export, version), PL_API_BIT(export, prepared));
+ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
+            PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, version));
+/* The offer must be that of vault_id, and the named owner must make or sign the request. */
+ACCOUNT_FOR(transfer, PL_API_BIT(transfer, owner) | PL_API_BIT(transfer, vault_id),
+            PL_API_BIT(transfer, offer) | PL_API_BIT(transfer, owner_name));
+
 static struct pl_wr summary_of(struct pl_params *p)
 {
     memset(p->summary, 0, sizeof(p->summary));
@@ -38,8 +70,55 @@ pl_err pl_use_input_sha256(struct pl_crypto *c, uint8_t out[static 32],
     return PL_OK;
 }
 
+/* The label is longer than a digest, so this cannot be mistaken for a step of chain_layout(). */
+pl_err pl_params_chain_members(struct pl_crypto *c, uint8_t chain[static 32], enum pl_api_msg kind,
+                               const void *m, uint64_t members)
+{
+    for (; members; members &= members - 1) {
+        const struct pl_api_member v = pl_api_first_member(kind, m, members);
+        uint8_t before[32], number[8];
+        struct pl_wr w = pl_wr_fixed(number, sizeof(number));
+        PL_REQUIRE(v.form != PL_API_IS_ARRAY, STATEMENT_PARAMS);
+        pl_wr_be64(&w, v.number);
+        memcpy(before, chain, sizeof(before));
+        const struct pl_span value = v.form == PL_API_IS_BYTES  ? v.bytes
+                                     : v.form == PL_API_IS_TEXT ? pl_span_str(v.text)
+                                                                : PL_ARR(number);
+        const struct pl_span parts[] = {PL_LIT("pleiad further member of a request 1"),
+                                        PL_ARR(before), pl_span(v.name, strlen(v.name) + 1), value};
+        PL_TRY(pl_sha256(c, chain, parts, 4));
+    }
+    return PL_OK;
+}
+
+pl_err pl_params_say_members(struct pl_crypto *c, struct pl_wr *w, enum pl_api_msg kind,
+                             const void *m, uint64_t members)
+{
+    for (; members; members &= members - 1) {
+        const struct pl_api_member v = pl_api_first_member(kind, m, members);
+        uint8_t digest[32];
+        say_word(w, ", ", v.name);
+        if (v.form == PL_API_IS_TEXT) {
+            say_word(w, " ", v.text);
+        } else if (v.form == PL_API_IS_NUMBER) {
+            pl_wr_u8(w, ' ');
+            pl_wr_decimal(w, v.number);
+        } else {
+            PL_TRY(pl_sha256_one(c, digest, v.bytes));
+            say_digest(w, " with SHA-256 ", digest);
+        }
+    }
+    return PL_OK;
+}
+
+static uint64_t further_members(const struct pl_api_use *u)
+{
+    return pl_api_members(PL_API_use, u) & ~(use_layout | use_envelopes);
+}
+
 /* chain = SHA-256(chain || head || members). The head has each member's presence and length. */
-static pl_err chain_item(struct pl_crypto *c, uint8_t chain[static 32], const struct pl_api_use *u)
+static pl_err chain_layout(struct pl_crypto *c, uint8_t chain[static 32],
+                           const struct pl_api_use *u)
 {
     enum { MEMBERS = 7 };
     uint8_t before[32], head[5 * MEMBERS + 10];
@@ -79,7 +158,7 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
     }
     if (u->has_keep)
         say_word(w, ", kept as a new key of type ", u->keep);
-    return PL_OK;
+    return pl_params_say_members(c, w, PL_API_use, u, further_members(u));
 }
 
 pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out, const struct pl_api_use *items,
@@ -87,8 +166,11 @@ pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out, const struct
 {
     struct pl_wr w = summary_of(out);
     PL_TRY(pl_sha256_one(c, out->document_sha256, PL_LIT("pleiad use 1")));
-    for (size_t i = 0; i < n; i++)
-        PL_TRY(chain_item(c, out->document_sha256, &items[i]));
+    for (size_t i = 0; i < n; i++) {
+        PL_TRY(chain_layout(c, out->document_sha256, &items[i]));
+        PL_TRY(pl_params_chain_members(c, out->document_sha256, PL_API_use, &items[i],
+                                       further_members(&items[i])));
+    }
     if (n == 1) {
         PL_TRY(say_item(c, &w, items));
     } else {
@@ -111,24 +193,35 @@ pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *out, enum pl_
     return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
 }
 
-pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
-                           const struct pl_api_create *m)
+static pl_err say_source(struct pl_crypto *c, struct pl_wr *w, const struct pl_api_create *m)
 {
     uint8_t source[32];
-    struct pl_wr w = summary_of(out);
     if (m->has_parcel) {
         PL_TRY(pl_sha256_one(c, source, m->parcel));
-        say_digest(&w, "received from another vault in parcel ", source);
-        return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
+        say_digest(w, "received from another vault in parcel ", source);
+        return PL_OK;
     }
     PL_TRY(pl_sha256_one(c, source, m->has_import ? m->import : m->ticket));
     if (m->has_import || m->has_ticket)
-        say_digest(&w, m->has_import ? "imported from sealed key " : "made from ticket ", source);
+        say_digest(w, m->has_import ? "imported from sealed key " : "made from ticket ", source);
     else
-        pl_wr_str(&w, "generated in the vault");
-    pl_wr_str(&w, m->exportable ? ", exportable" : ", not exportable");
-    pl_wr_str(&w, m->fault_check ? ", with fault check" : "");
-    return pl_sha256_one(c, out->document_sha256, pl_wr_span(&w));
+        pl_wr_str(w, "generated in the vault");
+    pl_wr_str(w, m->exportable ? ", exportable" : ", not exportable");
+    pl_wr_str(w, m->fault_check ? ", with fault check" : "");
+    return PL_OK;
+}
+
+pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
+                           const struct pl_api_create *m)
+{
+    const uint64_t further =
+        pl_api_members(PL_API_create, m) & ~(create_layout | CREATE(statements));
+    struct pl_wr w = summary_of(out);
+    PL_TRY(say_source(c, &w, m));
+    PL_TRY(pl_sha256_one(c, out->document_sha256, pl_wr_span(&w)));
+    PL_TRY(pl_params_chain_members(c, out->document_sha256, PL_API_create, m, further));
+    PL_TRY(pl_params_say_members(c, &w, PL_API_create, m, further));
+    return pl_wr_end(&w);
 }
 
 void pl_import_bind(struct pl_import_binding *out, const uint8_t vault_id[static 32],

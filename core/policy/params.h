@@ -10,8 +10,8 @@
 #include "api/api.h"
 #include "policy/statement.h"
 
-/* For sign, verify, wrap, unwrap, mac, mac_verify and derive: n items, one for a single request.
- * Covers every member but the statements. */
+/* For a use of a typed key: n items, one for a single request. Covers every member that api.def
+ * lists but the statements. */
 PL_CHECKED pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out,
                                    const struct pl_api_use *items, size_t n);
 /* For export with `version` and rotate with `min_version`. Without that member, these operations
@@ -22,6 +22,15 @@ PL_CHECKED pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *ou
  * comes from. The caller sets type, commitment and policy_sha256. Grants do not need it. */
 PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
                                       const struct pl_api_create *m);
+
+/* How those functions cover the members that have no fixed layout. For each member in the set,
+ *   chain = SHA-256("pleiad further member of a request 1" || chain || name || 0 || value)
+ * where a number is be64, and a boolean or enumeration is its word. STATEMENT_PARAMS for arrays. */
+PL_CHECKED pl_err pl_params_chain_members(struct pl_crypto *c, uint8_t chain[static 32],
+                                          enum pl_api_msg kind, const void *m, uint64_t members);
+/* Appends ", NAME VALUE" for each. Bytes may be secret, so their SHA-256 is shown. */
+PL_CHECKED pl_err pl_params_say_members(struct pl_crypto *c, struct pl_wr *w, enum pl_api_msg kind,
+                                        const void *m, uint64_t members);
 
 /* What a use works on: its digest if it has one, and otherwise the SHA-256 of its data. */
 PL_CHECKED pl_err pl_use_input_sha256(struct pl_crypto *c, uint8_t out[static 32],

@@ -26,8 +26,11 @@ static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_
     if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE || m->has_parcel)
         return PL_OK;
     PL_REQUIRE(m->has_commitment && m->has_generation && m->has_share && m->has_tag, JSON_MISSING);
-    PL_REQUIRE(!m->has_exportable && !m->has_fault_check && !m->has_import && !m->has_ticket,
-               USE_MEMBER);
+    const uint64_t of_share = PL_API_BIT(create, commitment) | PL_API_BIT(create, generation) |
+                              PL_API_BIT(create, policy) | PL_API_BIT(create, share) |
+                              PL_API_BIT(create, statements) | PL_API_BIT(create, tag) |
+                              PL_API_BIT(create, type);
+    PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~of_share), USE_MEMBER);
     return PL_OK;
 }
 

@@ -13,10 +13,16 @@ struct pl_interval pl_known_now(struct pl_interval proved)
                : PL_TIME_UNKNOWN;
 }
 
+static bool may_run_ahead(enum pl_op op)
+{
+    const struct pl_op_row *row = pl_op_row(op);
+    return row->gives == PL_GIVES_RESULT && !row->changes;
+}
+
 pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away)
 {
     const struct pl_op_row *row = pl_op_row(op);
-    const bool look = row->event == PL_EVENT_LOOK || pl_op_is_use(op);
+    const bool look = may_run_ahead(op);
     *out = (struct pl_wait){.witnessed = !look && !away,
                             .pending = !look && away,
                             .looks = look,
@@ -36,8 +42,8 @@ bool pl_wait_timed(const struct pl_turn *t)
 
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)
 {
-    const bool look = pl_op_row(t->call.op)->event == PL_EVENT_LOOK && !t->call.explain;
-    return away && (look || pl_op_is_use(t->call.op)) && t->change.spends > 0 && pl_turn_known(t);
+    const bool look = may_run_ahead(t->call.op) && !t->call.explain;
+    return away && look && t->change.spends > 0 && pl_turn_known(t);
 }
 
 struct pl_wait pl_wait_hold(const struct pl_known *k)

@@ -45,9 +45,9 @@ struct pl_wait {
     struct pl_interval now; /* as when it was decided; latest_s INT64_MAX: that was no assumption */
 };
 
-/* Whoever only looks, or uses a typed key, need not wait for witnesses. All else is answered when a
- * quorum has seen that it was done. While there is none, what only takes away is done;
- * WITNESSES_AWAY for the rest. */
+/* An operation that gives a RESULT in key/op.def and changes nothing need not wait for witnesses.
+ * All else, including a use that gives MATERIAL, is answered when a quorum has seen that it was
+ * done. While there is none, what only takes away is done; WITNESSES_AWAY for the rest. */
 PL_CHECKED pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away);
 
 /* Where the latest that it can be is only assumed: must it be proved first? */

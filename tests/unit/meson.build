@@ -30,6 +30,7 @@ unit_tests = {
   'passkey': [],
   'vault': [],
   'approval': [],
+  'params': [],
   'typed': [],
   'transfer': [],
   'vault_state': [],

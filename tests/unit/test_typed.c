@@ -286,6 +286,18 @@ TEST(uses_run_ahead_of_witnesses_as_far_as_the_policy_allows)
     world_close(&w);
 }
 
+TEST(only_a_result_leaves_ahead_of_witnesses)
+{
+    for (enum pl_op op = 1; op < PL_OP_COUNT; op++) {
+        const bool result = pl_op_row(op)->gives == PL_GIVES_RESULT;
+        struct pl_wait on;
+        CHECK_OK(pl_wait_begin(&on, op, false));
+        CHECK(on.witnessed == !result && on.looks == result);
+        if (pl_op_row(op)->gives == PL_GIVES_MATERIAL)
+            CHECK_ERR(pl_wait_begin(&on, op, true), WITNESSES_AWAY);
+    }
+}
+
 /* ---- Approvals ------------------------------------------------------------------------------ */
 
 #define SIG "\"signature\":\"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\""

@@ -36,20 +36,20 @@ PL_CHECKED pl_err pl_random_public(uint8_t *out, size_t n, const struct pl_env *
 
 /* ---- use.c: what all uses have in common ---------------------------------------------------- */
 
-/* The members of the message `use`. */
+/* The members of the message `use`. One that no use_kind takes is refused. */
 enum use_member {
-    USE_CONTEXT = 1 << 0,
-    USE_DATA = 1 << 1,
-    USE_DIGEST = 1 << 2,
-    USE_IV = 1 << 3,
-    USE_KEEP = 1 << 4,
-    USE_KEK_STATEMENTS = 1 << 5,
-    USE_PATH = 1 << 6,
-    USE_RAW = 1 << 7,
-    USE_SCHEME = 1 << 8,
-    USE_SIGNATURE = 1 << 9,
-    USE_STATEMENTS = 1 << 10,
-    USE_VERSION = 1 << 11,
+    USE_CONTEXT = PL_API_BIT(use, context),
+    USE_DATA = PL_API_BIT(use, data),
+    USE_DIGEST = PL_API_BIT(use, digest),
+    USE_IV = PL_API_BIT(use, iv),
+    USE_KEEP = PL_API_BIT(use, keep),
+    USE_KEK_STATEMENTS = PL_API_BIT(use, kek_statements),
+    USE_PATH = PL_API_BIT(use, path),
+    USE_RAW = PL_API_BIT(use, raw),
+    USE_SCHEME = PL_API_BIT(use, scheme),
+    USE_SIGNATURE = PL_API_BIT(use, signature),
+    USE_STATEMENTS = PL_API_BIT(use, statements),
+    USE_VERSION = PL_API_BIT(use, version),
 };
 
 /* A key while a permit is being used. */

@@ -21,22 +21,6 @@ static const struct use_kind *const kinds[PL_OP_COUNT] = {
 
 /* ---- Reading -------------------------------------------------------------------------------- */
 
-/* In the order of enum use_member. */
-static const char *const member_names[] = {"context", "data",           "digest",     "iv",
-                                           "keep",    "kek_statements", "path",       "raw",
-                                           "scheme",  "signature",      "statements", "version"};
-
-static unsigned members_of(const struct pl_api_use *u)
-{
-    const bool has[] = {u->has_context, u->has_data,           u->has_digest,     u->has_iv,
-                        u->has_keep,    u->has_kek_statements, u->has_path,       u->has_raw,
-                        u->has_scheme,  u->has_signature,      u->has_statements, u->has_version};
-    unsigned set = 0;
-    for (unsigned i = 0; i < sizeof(has) / sizeof(*has); i++)
-        set |= (unsigned)has[i] << i;
-    return set;
-}
-
 static void point_at(const struct pl_turn *t, char *pointer, size_t item, unsigned members)
 {
     struct pl_wr w = pl_wr_fixed(pointer, PL_JSON_POINTER_MAX - 1);
@@ -46,7 +30,7 @@ static void point_at(const struct pl_turn *t, char *pointer, size_t item, unsign
     }
     if (members) {
         pl_wr_u8(&w, '/');
-        pl_wr_str(&w, member_names[__builtin_ctz(members)]);
+        pl_wr_str(&w, pl_api_first_member(PL_API_use, &t->use.item[item], members).name);
     }
     pointer[w.n] = 0;
 }
@@ -57,7 +41,8 @@ static pl_err check_item(const struct pl_turn *t, size_t i, char *pointer)
     const struct pl_api_use *item = &t->use.item[i];
     const unsigned single = USE_KEEP | USE_KEK_STATEMENTS | USE_STATEMENTS;
     const unsigned takes = t->call.batch ? kind->takes & ~single : kind->takes | USE_STATEMENTS;
-    const unsigned has = members_of(item), extra = has & ~takes, missing = kind->needs & ~has;
+    const unsigned has = (unsigned)pl_api_members(PL_API_use, item);
+    const unsigned extra = has & ~takes, missing = kind->needs & ~has;
     pl_err e = extra         ? PL_FAIL(USE_MEMBER)
                : missing     ? PL_FAIL(JSON_MISSING)
                : kind->check ? kind->check(item)
