@@ -338,7 +338,7 @@ static const struct tool_opt up_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "I",
      .repeats = true,
-     .help = "drop vault I and add an empty one"},
+     .help = "destroy vault I and its machine, and add an empty vault as its successor"},
     {.name = "successor",
      .arg = TOOL_TEXT,
      .meta = "I=J",

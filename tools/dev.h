@@ -32,14 +32,15 @@ struct dev {
     unsigned n;
     unsigned port; /* the last that was tried for an address; 0: none yet */
     struct tool_vault v[TOOL_VAULTS_MAX];
-    bool dropped[TOOL_VAULTS_MAX + 1];       /* vault i has left the constellation */
-    unsigned successor[TOOL_VAULTS_MAX + 1]; /* of vault i, by --successor; 0: none */
-    bool members_change;                     /* this command adds or drops a vault */
-    char registry[128];                      /* host:port; "" until it first ran */
-    char operator_id[65];                    /* tool_operator */
-    char failed[PATH_MAX];                   /* what an error is about: a log, a file, a program */
-    char reason[1024];    /* with DEV_START: why the program failed, from its log */
-    char reason_code[64]; /* the error code in that reason, or "" */
+    bool dropped[TOOL_VAULTS_MAX + 1];         /* vault i has left the constellation */
+    unsigned successor[TOOL_VAULTS_MAX + 1];   /* of vault i, by --successor; 0: none */
+    unsigned replaced_by[TOOL_VAULTS_MAX + 1]; /* of vault i, by any --replace so far; 0: none */
+    bool members_change;                       /* this command adds or drops a vault */
+    char registry[128];                        /* host:port; "" until it first ran */
+    char operator_id[65];                      /* tool_operator */
+    char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
+    char reason[1024];     /* with DEV_START: why the program failed, from its log */
+    char reason_code[64];  /* the error code in that reason, or "" */
     struct tool_dev_build build[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i */
     struct tool_dev_build genuine[PL_SIM_TEES];   /* pleiad-vaultd-sim, on each TEE in use */
     enum pl_sim_tee tee[TOOL_DEV_VAULTS_MAX + 1]; /* of vault i; 0: that of vault 1 */
@@ -85,6 +86,7 @@ PL_CHECKED pl_err tool_dev_members_write(struct dev *d);
 unsigned tool_dev_members(const struct dev *d); /* vaults that are not dropped */
 /* Applies --drop, --replace and --successor. Returns 0, or the exit code of a usage error. */
 int tool_dev_members_choose(struct dev *d);
+/* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
 /* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. */
 PL_CHECKED pl_err tool_dev_sign_list(struct dev *d);

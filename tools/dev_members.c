@@ -1,10 +1,12 @@
-/* Which vaults a development folder still has. A dropped vault keeps its number and its directory.
- * The file `dropped` has a line "NUMBER VAULT_ID" for each, and `vaults` lists the others in order.
- */
+/* Which vaults a development folder still has. A dropped vault keeps its number, and its directory
+ * unless it was replaced. The file `dropped` has a line "NUMBER VAULT_ID [REPLACED_BY]" for each,
+ * and `vaults` lists the others in order. */
 #include "platform/platform.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/dev.h"
 
+#include <errno.h>
+#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,6 +26,9 @@ static pl_err read_dropped(struct dev *d, const char *path)
         d->dropped[i] = true;
         d->n = d->n > i ? d->n : (unsigned)i;
         line += 1 + ID_DIGITS;
+        const unsigned long next = *line == ' ' ? strtoul(line, &line, 10) : 0;
+        PL_REQUIRE(next == 0 || (next > i && next <= TOOL_DEV_VAULTS_MAX), DEV_LIST);
+        d->replaced_by[i] = (unsigned)next;
     }
     return PL_OK;
 }
@@ -50,6 +55,8 @@ pl_err tool_dev_members_read(struct dev *d)
         d->v[i - 1] = listed[k];
         d->n = d->n > i ? d->n : i;
     }
+    for (unsigned i = 1; i <= d->n; i++) /* an interrupted command may not have listed it */
+        d->n = d->n > d->replaced_by[i] ? d->n : d->replaced_by[i];
     return PL_OK;
 }
 
@@ -68,7 +75,10 @@ pl_err tool_dev_members_write(struct dev *d)
     char path[PATH_MAX], line[128];
     size_t n = 0;
     for (unsigned i = 1; i <= d->n; i++) {
-        snprintf(line, sizeof(line), "%u %s\n", i, d->v[i - 1].id);
+        if (d->replaced_by[i])
+            snprintf(line, sizeof(line), "%u %s %u\n", i, d->v[i - 1].id, d->replaced_by[i]);
+        else
+            snprintf(line, sizeof(line), "%u %s\n", i, d->v[i - 1].id);
         if (d->dropped[i])
             pl_wr_str(&text, line);
         else
@@ -121,7 +131,8 @@ int tool_dev_members_choose(struct dev *d)
             const unsigned i = take_number(d, &rest);
             if (!i || *rest)
                 return tool_usage(d->t, "--%s %s: there is no such vault", options[o], value);
-            added += o == 1 && !d->dropped[i];
+            if (o == 1 && !d->dropped[i])
+                d->replaced_by[i] = d->n + ++added;
             d->dropped[i] = true;
         }
     const int code = choose_successors(d);
@@ -135,18 +146,47 @@ int tool_dev_members_choose(struct dev *d)
     return code;
 }
 
+static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+    (void)st, (void)kind, (void)at;
+    return remove(path);
+}
+
+static pl_err remove_folder(struct dev *d, const char *kind, unsigned i)
+{
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "%s-%u", kind, i);
+    if (nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0 || errno == ENOENT)
+        return PL_OK;
+    return tool_dev_about(d, path, pl_file_err(errno));
+}
+
 pl_err tool_dev_stop_dropped(struct dev *d)
 {
     unsigned stopped = 0;
-    for (unsigned i = 1; i <= d->n; i++)
-        if (d->dropped[i]) {
-            PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
-            PL_TRY(tool_dev_stop(d, TOOL_DEV_MACHINE, i, &stopped));
-        }
+    for (unsigned i = 1; i <= d->n; i++) {
+        if (!d->dropped[i])
+            continue;
+        PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
+        PL_TRY(tool_dev_stop(d, TOOL_DEV_MACHINE, i, &stopped));
+        if (!d->replaced_by[i])
+            continue;
+        PL_TRY(remove_folder(d, "vault", i));
+        PL_TRY(remove_folder(d, "machine", i));
+    }
     return PL_OK;
 }
 
 /* ---- the vault list ---- */
+
+/* A replacement is stated at every `up`, in case the command that made it was interrupted. */
+static unsigned successor_of(const struct dev *d, unsigned i)
+{
+    unsigned next = d->replaced_by[i];
+    while (next && d->dropped[next])
+        next = d->replaced_by[next];
+    return d->successor[i] ? d->successor[i] : next;
+}
 
 pl_err tool_dev_sign_list(struct dev *d)
 {
@@ -154,10 +194,10 @@ pl_err tool_dev_sign_list(struct dev *d)
     struct pl_succession succession[TOOL_DEV_VAULTS_MAX];
     struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.succession = succession);
     for (unsigned i = 1; i <= d->n; i++)
-        if (d->successor[i]) {
+        if (successor_of(d, i)) {
             struct pl_succession *s = &succession[spec.successions++];
             PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
-            PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(d->v[d->successor[i] - 1].id)));
+            PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(d->v[successor_of(d, i) - 1].id)));
         }
     pl_err e = tool_caller(&app, &d->h, true, (struct pl_app_config){0});
     if (e == PL_OK)

@@ -274,7 +274,8 @@ pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_
         return PL_OK;
     }
     for (size_t i = 0; i < key->replicas; i++)
-        vault[i] = (struct pl_replica){.place = key->replica[i].place};
+        vault[i] = (struct pl_replica){.place = key->replica[i].place,
+                                       .successor = key->replica[i].successor};
     struct pl_exchange x = {
         .replica = vault, .replicas = key->replicas, .method = "GET", .path = "/v1/status"};
     PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));

@@ -126,11 +126,12 @@ static void mark_down(struct pl_channel *ch, int64_t backoff_ms)
 }
 
 /* The first replica that has not failed this exchange and, if `up`, is not down; else x->replicas.
- */
+ * Successors come last. */
 static size_t next_replica(struct pl_channels *all, const struct pl_exchange *x, bool up)
 {
-    for (size_t i = 0; i < x->replicas; i++) {
-        if (x->failed >> i & 1)
+    for (size_t n = 0; n < 2 * x->replicas; n++) {
+        const size_t i = n < x->replicas ? n : n - x->replicas;
+        if (x->failed >> i & 1 || x->replica[i].successor != (n >= x->replicas))
             continue;
         struct pl_channel *ch = up ? channel_of(all, &x->replica[i].place) : NULL;
         if (!ch || !ch->down)
@@ -199,7 +200,7 @@ static void fail_over(struct pl_channels *all, struct pl_exchange *x,
     const bool refused = pl_err_code(seen->why) == PL_E_NET_CONNECT && !x->no_redial;
     const bool has_time = pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
     if (refused && has_time && delay(all, x, PL_REDIAL_MS, seen->why))
-        x->failed = 0;
+        x->failed = x->absent;
     else
         fail_with(all, x, *seen);
 }
@@ -234,7 +235,11 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     const enum pl_code code = pl_err_code(seen->why);
     const bool locked = pl_err_class(seen->why) == PL_C_LOCKED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN && x->repeatable;
-    if (x->replicas > 1 && code == PL_E_KEY_VERSION) { /* it may have missed a rotation */
+    if (code == PL_E_DENIED && x->replica[x->at].successor &&
+        (size_t)__builtin_popcountll(x->absent) + 1 < x->replicas) {
+        x->absent |= UINT64_C(1) << x->at;
+        x->failed = x->absent; /* the outcome is that of the other replicas */
+    } else if (x->replicas > 1 && code == PL_E_KEY_VERSION) { /* it may have missed a rotation */
         x->refusal = seen->why;
         x->refused_at = x->at;
     } else if (!locked && !unknown && !is_handed_over(seen)) {

@@ -12,6 +12,7 @@ struct pl_replica {
     struct pl_place place;
     char prefix[64];      /* of request paths: /v1/keys/HANDLE, or empty */
     struct pl_pub signer; /* the attestation key that the vault must have; PL_PUB_NONE: any */
+    bool successor;       /* of the vault that the descriptor names; it may not have the key yet */
 };
 
 /* One request and its response. The submitter fills the first part, zeroes the rest, and keeps the
@@ -32,6 +33,7 @@ struct pl_exchange {
     struct pl_exchange *next;
     size_t at;       /* the replica in use */
     uint64_t failed; /* the replicas that could not perform it, one bit each */
+    uint64_t absent; /* of those, the successors that denied it */
     pl_err refusal;  /* of a replica that lacks the key version; NULL: none */
     size_t refused_at;
     unsigned repeats;     /* after lost responses and expired sessions */

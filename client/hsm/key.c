@@ -64,7 +64,8 @@ bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struc
         if (memcmp(hsm->place[i].vault_id, out->place.vault_id, PL_ID_BYTES) == 0)
             out->place = hsm->place[i];
     pl_key_prefix(out->prefix, d->m.vaults.v[at].handle, successor);
-    return successor != NULL;
+    out->successor = successor != NULL;
+    return out->successor;
 }
 
 static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,

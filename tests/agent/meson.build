@@ -4,3 +4,8 @@ foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
     timeout: 240)
 endforeach
+foreach name, args : {'agent_maintenance': [], 'agent_maintenance_witnessed': ['--witnesses']}
+  test(name, find_program('maintenance.py'), args: args,
+    env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
+    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'], protocol: 'tap', timeout: 240)
+endforeach

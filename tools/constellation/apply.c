@@ -70,19 +70,22 @@ static pl_err commit(struct constellation *c)
 
 /* ---- The vault list -------------------------------------------------------------------------- */
 
-/* In `transition` the vaults that join are left out, because they do not serve yet. */
-static pl_err update_list(const struct constellation *c, bool transition, struct pl_report *report)
+/* In `transition` the vaults that join are left out, because they do not serve yet, and those that
+ * they succeed are still listed. */
+static pl_err update_list(struct constellation *c, bool transition, struct pl_report *report)
 {
     struct pl_place place[PL_VAULTS_MAX];
     struct pl_succession succession[PL_VAULTS_MAX];
     struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.place = place, .succession = succession);
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        if (*m->successor) {
+        const struct member *next = *m->successor ? record_find(&c->r, m->successor) : NULL;
+        const bool awaits_successor = transition && next && next->joins;
+        if (next && !awaits_successor) {
             struct pl_succession *s = &succession[spec.successions++];
             PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(m->id)));
             PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(m->successor)));
         }
-        if (m->leaves || (transition && m->joins))
+        if ((m->leaves && !awaits_successor) || (transition && m->joins))
             continue;
         struct pl_place *p = &place[spec.places++];
         PL_TRY(pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(m->id)));

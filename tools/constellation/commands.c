@@ -98,6 +98,22 @@ static bool is_argument(const struct tool *t, const struct member *m)
     return false;
 }
 
+/* The new vault at the address of `old`, or else the first one that succeeds no other; or NULL. */
+static const char *successor_for(const struct record *r, const struct member *old)
+{
+    const char *first = NULL;
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        bool taken = !m->joins;
+        if (m->joins && strcmp(m->endpoint, old->endpoint) == 0)
+            return m->id;
+        for (const struct member *other = r->member; other < m; other++)
+            taken |=
+                strcmp(other->successor, m->id) == 0 || strcmp(other->endpoint, m->endpoint) == 0;
+        first = first || taken ? first : m->id;
+    }
+    return first;
+}
+
 /* A host that was rebuilt is both added and replaced. When that command is repeated, its address
  * already names the new vault, which must stay. */
 static int replace(struct constellation *c, const char *name, bool resumed)
@@ -107,7 +123,7 @@ static int replace(struct constellation *c, const char *name, bool resumed)
         return resumed || !c->pending ? -1 : unknown_member(c->t, name);
     if (is_argument(c->t, m) && member_health(c, m).error == PL_OK)
         return m->joins ? unknown_member(c->t, name) : -1;
-    return plan_removal(c, m, NULL);
+    return m->leaves ? -1 : plan_removal(c, m, successor_for(&c->r, m));
 }
 
 static int add(struct tool *t)

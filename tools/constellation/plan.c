@@ -236,7 +236,7 @@ static int check_keys(struct constellation *c)
 static int check_member(struct constellation *c, const struct member *m)
 {
     const struct member *successor = *m->successor ? record_find(&c->r, m->successor) : NULL;
-    if (successor && (successor->leaves || successor->joins))
+    if (successor && successor->leaves)
         return refuse(c, successor->endpoint, "a successor must be a vault that stays");
     if (m->leaves)
         return -1;

@@ -165,6 +165,8 @@ def replace(operator, four):
     for name in "a rebuilt host replaces its vault", "which is not undone by a repetition":
         changes(name, members, "add", rebuilt.address, "--replace", rebuilt.address)
     usable("no key is frozen")
+    successors = c.json("vault-list", "show")["statement"]["successors"]
+    ok("the new vault is the successor", successors == [{"from": four[0].id, "to": rebuilt.id}], successors)
 
     for host in members:  # as a host can, to replay an older list
         for stored in glob.glob(host.dir + "/vault/vault-list.*"):
