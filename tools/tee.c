@@ -245,6 +245,8 @@ static int write_profile(struct tool *t, const struct machine *m)
         tool_note(t, "this TEE runs in debug mode, which the profile does not accept");
     if (m->self->host_readable)
         tool_note(t, "this profile accepts machines whose host can read their memory");
+    if (m->self->host_readable && pl_tee_check_sealing(m->tee) != PL_OK)
+        tool_note(t, "this profile may be useless: %s", pl_tee_detail());
     return tool_deliver(t, (const char *)w.p);
 }
 

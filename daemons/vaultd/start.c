@@ -98,7 +98,7 @@ static pl_err with_seal_key(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, 
 {
     size_t mark = pl_arena_mark(&vd->secrets);
     uint8_t *key = pl_arena_take(&vd->secrets, PL_TEE_SEAL_KEY_BYTES);
-    pl_err e = key ? pl_tee_seal_key(vd->tee, key, seal_label) : PL_FAIL(NO_MEMORY);
+    pl_err e = key ? pl_tee_seal_key(vd->tee, key, seal_label, vd->sealer) : PL_FAIL(NO_MEMORY);
     if (e == PL_OK)
         e = use(vd, key);
     pl_arena_release(&vd->secrets, mark);
@@ -142,14 +142,14 @@ static pl_err first_root(struct vaultd *vd, const uint8_t *seal_key)
     PL_TRY(pl_entropy(vd->root->key, PL_ROOT_KEY_BYTES));
     PL_TRY(pl_entropy(vd->root->log[0].secret, PL_ROOT_KEY_BYTES));
     PL_TRY(pl_entropy(salt, sizeof(salt)));
-    PL_TRY(pl_store_root_make(vd->dir, vd->root, seal_key, salt, pl_tee_self(vd->tee)->tee));
+    PL_TRY(pl_store_root_make(vd->dir, vd->root, seal_key, salt, vd->sealer));
     pl_event(PL_LOG_INFO, "first-start", "dir", vd->opt.dir, NULL);
     return PL_OK;
 }
 
 static pl_err load_root(struct vaultd *vd, const uint8_t *seal_key)
 {
-    return pl_store_root_load(vd->dir, vd->root, vd->sealer, seal_key);
+    return pl_store_root_load(vd->dir, vd->root, NULL, seal_key);
 }
 
 static unsigned reseal_days(struct vaultd *vd)
@@ -169,7 +169,7 @@ static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
     struct pl_store_renewal how = {.seal_key = seal_key,
                                    .salt = salt,
                                    .fresh = fresh,
-                                   .sealer = pl_tee_self(vd->tee)->tee,
+                                   .sealer = vd->sealer,
                                    .now_s = vaultd_clock_s(),
                                    .every_s = (int64_t)reseal_days(vd) * 86400,
                                    .first_epoch = vd->first_epoch,
@@ -185,12 +185,12 @@ static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
 }
 
 /* From the first durable entry on, a root without a log is one whose log was lost. */
-static pl_err begin_life(struct vaultd *vd, const uint8_t *seal_key)
+static pl_err reseal_root(struct vaultd *vd, const uint8_t *seal_key)
 {
     uint8_t salt[PL_EPOCH_SALT_BYTES];
     PL_TRY(pl_entropy(salt, sizeof(salt)));
     vd->root->lives = 1;
-    return pl_store_root_reseal(vd->dir, vd->root, seal_key, salt, pl_tee_self(vd->tee)->tee);
+    return pl_store_root_reseal(vd->dir, vd->root, seal_key, salt, vd->sealer);
 }
 
 /* with_seal_key, where nobody else tells what failed. */
@@ -213,6 +213,18 @@ static void warn_about_directory(const char *dir)
                  NULL);
 }
 
+/* An existing vault only warns, because its keys can be handed over only while it runs. */
+static pl_err check_sealing(const struct vaultd *vd, bool is_new)
+{
+    const pl_err e = pl_tee_check_sealing(vd->tee);
+    const bool accepted = vd->opt.insecure_sealing && pl_err_code(e) == PL_E_TEE_WEAK_SEALING;
+    if (e != PL_OK && is_new && !accepted)
+        return fail_tee("sealing", NULL, e);
+    if (e != PL_OK)
+        pl_event(PL_LOG_WARN, "unsafe-sealing", "text", pl_tee_detail(), NULL);
+    return PL_OK;
+}
+
 static pl_err open_root(struct vaultd *vd)
 {
     enum pl_store_found found;
@@ -224,9 +236,30 @@ static pl_err open_root(struct vaultd *vd)
         return fail_at("directory", &place, e);
     if (!vd->copy)
         warn_about_directory(vd->opt.dir);
-    if (found == PL_FOUND_NOTHING)
-        PL_TRY(first_operator(vd));
-    return with_root(vd, found == PL_FOUND_NOTHING ? first_root : load_root);
+    if (found == PL_FOUND_VAULT) {
+        pl_store_root_sealer(vd->dir, vd->sealer);
+        PL_TRY(with_root(vd, load_root));
+        return vd->copy ? PL_OK : check_sealing(vd, false);
+    }
+    PL_TRY(first_operator(vd));
+    PL_TRY(check_sealing(vd, true));
+    pl_tee_sealer(vd->tee, vd->sealer, "");
+    return with_root(vd, first_root);
+}
+
+/* Marks the root as having a log, and moves it to the TEE's newest key after a firmware update. */
+static pl_err update_root(struct vaultd *vd)
+{
+    char newest[PL_TEE_SEALER_SIZE];
+    pl_tee_sealer(vd->tee, newest, vd->sealer);
+    const bool moves = strcmp(newest, vd->sealer) != 0;
+    if (vd->root->lives && !moves)
+        return PL_OK;
+    snprintf(vd->sealer, sizeof(vd->sealer), "%s", newest);
+    PL_TRY(with_root(vd, reseal_root));
+    if (moves)
+        pl_event(PL_LOG_INFO, "sealing-key-changed", "sealer", newest, NULL);
+    return PL_OK;
 }
 
 static pl_err on_chunk(void *ctx, struct pl_span chunk, bool last)
@@ -463,8 +496,7 @@ pl_err vaultd_start(struct vaultd *vd)
         return fail("boot", "log and newest snapshot", e);
     PL_TRY(pl_store_wait(vd->store, pl_store_appended(vd->store)));
     delivery_forget_config(vd);
-    if (!vd->root->lives)
-        PL_TRY(with_root(vd, begin_life));
+    PL_TRY(update_root(vd));
     PL_TRY(heads_start(vd));
     return load_trust(vd);
 }

@@ -62,6 +62,7 @@ struct options {
     unsigned workers;
     uint64_t snapshot_every; /* log entries */
     unsigned reseal_days;
+    bool insecure_sealing;
     bool system; /* runs under a service manager, which restarts it */
 };
 
@@ -163,7 +164,7 @@ struct vaultd {
     uint64_t epoch;
     struct pl_config *config; /* counted, NULL while unborn */
     struct pl_config *next;   /* it waits for the witnesses of the other: nobody is served */
-    char sealer[PL_SEALER_BYTES + 1]; /* who sealed its root; empty: not known, or this start */
+    char sealer[PL_SEALER_BYTES + 1]; /* names the key that seals its root (pl_tee_sealer) */
     uint64_t first_epoch, next_epoch; /* that this start read, and begins */
     bool resealed;                    /* it drew new keys for log and snapshots */
     bool copy;  /* of another vault's directory: to be read once, not to be changed or served */

@@ -146,8 +146,9 @@ static pl_err sim_evidence_fields(void *dev, struct pl_wr *out, const struct pl_
     return call(s, PL_SIM_DOCUMENT, pl_wr_span(&w), out, timeout_ms);
 }
 
-static pl_err sim_seal_key(void *dev, uint8_t *out, struct pl_span label)
+static pl_err sim_seal_key(void *dev, uint8_t *out, struct pl_span label, const char *sealer)
 {
+    (void)sealer;
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
     struct pl_wr w = pl_wr_fixed(key, sizeof(key));
     pl_err e = call(dev, PL_SIM_SEAL_KEY, label, &w, PL_SIM_ANSWER_MS);

@@ -310,6 +310,12 @@ static pl_err read_root(struct pl_store_dir *d, uint8_t out[static PL_ROOT_BLOB_
     return e;
 }
 
+void pl_store_root_sealer(struct pl_store_dir *d, char out[static PL_SEALER_BYTES + 1])
+{
+    uint8_t blob[PL_ROOT_BLOB_BYTES] = {0};
+    pl_root_sealer(out, pl_span(blob, read_root(d, blob) == PL_OK ? sizeof(blob) : 0));
+}
+
 pl_err pl_store_root_load(struct pl_store_dir *d, struct pl_vault_root *out_root, char *out_sealer,
                           const uint8_t seal_key[static PL_AES_KEY_BYTES])
 {

@@ -74,6 +74,8 @@ PL_CHECKED pl_err pl_store_root_make(struct pl_store_dir *d, const struct pl_vau
 PL_CHECKED pl_err pl_store_root_load(struct pl_store_dir *d, struct pl_vault_root *out_root,
                                      char *out_sealer,
                                      const uint8_t seal_key[static PL_AES_KEY_BYTES]);
+/* The sealer's name alone, for choosing the seal key; "" if the file is unreadable. */
+void pl_store_root_sealer(struct pl_store_dir *d, char out[static PL_SEALER_BYTES + 1]);
 /* Replaces the blob by one under another seal key (reseal): beside, synced, renamed. */
 PL_CHECKED pl_err pl_store_root_reseal(struct pl_store_dir *d, const struct pl_vault_root *root,
                                        const uint8_t seal_key[static PL_AES_KEY_BYTES],

@@ -71,10 +71,10 @@ static pl_err gramine_evidence(void *dev, struct pl_wr *out, const uint8_t *repo
     return e;
 }
 
-static pl_err gramine_seal_key(void *dev, uint8_t *out, struct pl_span label)
+static pl_err gramine_seal_key(void *dev, uint8_t *out, struct pl_span label, const char *sealer)
 {
     uint8_t key[KEY_BYTES];
-    (void)dev;
+    (void)dev, (void)sealer;
     pl_err e = pl_tee_read_exact(key, sizeof(key), FILES "keys/_sgx_mrenclave");
     if (e == PL_OK)
         e = pl_tee_derive(out, PL_ARR(key), label);

@@ -31,6 +31,12 @@ PL_CHECKED pl_err pl_tee_attach_runtime_log(struct pl_wr *out);
 /* Derives the PL_TEE_SEAL_KEY_BYTES of a label's sealing key from a device's secret. */
 PL_CHECKED pl_err pl_tee_derive(uint8_t *out, struct pl_span secret, struct pl_span label);
 
+/* The name of the public cloud whose firmware booted this VM, as the host reports it; else NULL. */
+const char *pl_tee_cloud(void);
+/* Whether the root file system and this program are in memory or on dm-verity, so that the
+ * measurement of a boot can cover them. */
+bool pl_tee_system_is_verified(void);
+
 /* Reads the files that PLEIAD_MEASURED lists into `out` and computes their digest. The caller
  * must compare it with what the TEE measured, unless out->n is 0. */
 PL_CHECKED pl_err pl_tee_files_listed(struct pl_tee_files *out,

@@ -121,12 +121,27 @@ pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *out,
 }
 
 pl_err pl_tee_seal_key(struct pl_tee_device *t, uint8_t out[static PL_TEE_SEAL_KEY_BYTES],
-                       struct pl_span label)
+                       struct pl_span label, const char *sealer)
 {
     PL_ASSERT(label.n >= 1 && label.n <= PL_TEE_LABEL_MAX);
     detail[0] = '\0';
     PL_REQUIRE(t->ops->seal_key, TEE_NO_SEALING);
-    return t->ops->seal_key(t->dev, out, label);
+    return t->ops->seal_key(t->dev, out, label, sealer);
+}
+
+void pl_tee_sealer(const struct pl_tee_device *t, char out[static PL_TEE_SEALER_SIZE],
+                   const char *previous)
+{
+    if (t->ops->sealer)
+        t->ops->sealer(t->dev, out, previous);
+    else
+        (void)snprintf(out, PL_TEE_SEALER_SIZE, "%s", t->self.tee);
+}
+
+pl_err pl_tee_check_sealing(struct pl_tee_device *t)
+{
+    detail[0] = '\0';
+    return t->ops->check_sealing ? t->ops->check_sealing(t->dev) : PL_OK;
 }
 
 pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *out)

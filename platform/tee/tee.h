@@ -24,6 +24,7 @@ enum {
     PL_TEE_REPORT_DATA_BYTES = 64,
     PL_TEE_SEAL_KEY_BYTES = 32,
     PL_TEE_LABEL_MAX = 64,           /* of a sealing key */
+    PL_TEE_SEALER_SIZE = 17,         /* of a sealer's name, with its NUL */
     PL_TEE_EVIDENCE_MAX = 64 * 1024, /* as on the wire (20-api: evidence) */
     PL_TEE_MEASUREMENTS_MAX = 17,    /* a TPM's digest and 16 PCRs */
     PL_TEE_DIGEST_BYTES = 32,        /* of a set of measured files */
@@ -115,9 +116,21 @@ PL_CHECKED pl_err pl_tee_evidence_fields(struct pl_tee_device *t, struct pl_wr *
 
 /* A key that this device gives to this measurement alone, one per label (1 to PL_TEE_LABEL_MAX
  * bytes): another machine, another measurement or another label has another key. The caller wipes
- * it. TEE_NO_SEALING where the hardware has none. */
+ * it. `sealer` is a name from pl_tee_sealer, now or in an earlier run, and need not be trusted. It
+ * selects among the device's keys; only SEV-SNP has several, one for each firmware version.
+ * TEE_NO_SEALING where the hardware has none, TEE_DOWNGRADED if that version is newer. */
 PL_CHECKED pl_err pl_tee_seal_key(struct pl_tee_device *t,
-                                  uint8_t out[static PL_TEE_SEAL_KEY_BYTES], struct pl_span label);
+                                  uint8_t out[static PL_TEE_SEAL_KEY_BYTES], struct pl_span label,
+                                  const char *sealer);
+/* The name of the key to seal with. Store it in clear beside the sealed data. `previous` is the
+ * name under which that data was just opened, or "" for new data. If the two differ, seal the data
+ * again: the new key is never a weaker one. */
+void pl_tee_sealer(const struct pl_tee_device *t, char out[static PL_TEE_SEALER_SIZE],
+                   const char *previous);
+/* Whether data sealed now is safe, as far as this machine can tell. It catches mistakes, not a host
+ * that lies. Returns TEE_WEAK_SEALING if others could derive the key, and TEE_UNREPEATABLE if a
+ * later boot may not derive it. */
+PL_CHECKED pl_err pl_tee_check_sealing(struct pl_tee_device *t);
 
 /* The files that are part of this process's measurement, as they were when it was measured: read
  * these bytes, never the path again. An empty set where there are none. Free it. */
@@ -149,8 +162,12 @@ struct pl_tee_backend {
     void (*close)(void *dev);
     pl_err (*evidence)(void *dev, struct pl_wr *out, const uint8_t *report_data,
                        unsigned timeout_ms);
-    pl_err (*seal_key)(void *dev, uint8_t *out, struct pl_span label); /* NULL: no sealing */
-    pl_err (*measured)(void *dev, struct pl_tee_files *out);           /* NULL: none */
+    /* NULL: no sealing. */
+    pl_err (*seal_key)(void *dev, uint8_t *out, struct pl_span label, const char *sealer);
+    /* NULL: there is one key, which is named after the TEE. */
+    void (*sealer)(const void *dev, char *out, const char *previous);
+    pl_err (*check_sealing)(void *dev);                      /* NULL: nothing to check */
+    pl_err (*measured)(void *dev, struct pl_tee_files *out); /* NULL: none */
     /* NULL where evidence has no separate fields. Their lengths have been checked. */
     pl_err (*evidence_fields)(void *dev, struct pl_wr *out, const struct pl_tee_fields *fields,
                               unsigned timeout_ms);

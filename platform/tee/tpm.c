@@ -15,6 +15,7 @@
 
 #define CERTIFICATE_VARIABLE "PLEIAD_TPM_CERTIFICATE"
 #define DEFAULT_CERTIFICATE  "/etc/pleiad/tpm.pem"
+#define DEFAULT_ANCHOR       "/etc/pleiad/anchor.json" /* which `pleiad luks unlock` measures */
 /* Firmware, option ROMs, boot loader, Secure Boot state, and what GRUB or systemd-stub loaded. */
 #define DEFAULT_PCRS      "0,2,4,7,8,9,11,12"
 #define DEFAULT_INPUT_PCR "13"
@@ -394,8 +395,9 @@ static pl_err hmac_label(struct tpm *t, uint8_t *out, ESYS_TR key, ESYS_TR sessi
 }
 
 /* The PCRs are read last because that overwrites the decrypted response in tpm2-tss's buffer. */
-static pl_err tpm_seal_key(void *dev, uint8_t *out, struct pl_span label)
+static pl_err tpm_seal_key(void *dev, uint8_t *out, struct pl_span label, const char *sealer)
 {
+    (void)sealer;
     struct tpm *t = dev;
     ESYS_TR session = ESYS_TR_NONE;
     ESYS_TR key = ESYS_TR_NONE;
@@ -459,6 +461,47 @@ static pl_err tpm_measured(void *dev, struct pl_tee_files *out)
     return PL_OK;
 }
 
+static bool measured_a_boot(const struct tpm *t)
+{
+    for (size_t i = 0; i < t->opened.n; i++)
+        if (t->opened.value[i] != input_value(t).p && !pl_span_zero(PL_ARR(t->opened.value[i])))
+            return true;
+    return false;
+}
+
+/* A boot by passphrase leaves a random value in the input PCR. Nothing marks it as random, so only
+ * a value that known files explain counts as repeatable. */
+static bool input_is_repeatable(struct tpm *t)
+{
+    struct pl_tee_files files PL_CLEANUP(pl_tee_files_free) = {
+        .mem = pl_wr_heap(PL_TEE_FILES_BYTES_MAX)};
+    uint8_t digest[PL_TEE_DIGEST_BYTES];
+    bool held = false;
+    if (pl_span_zero(input_value(t)))
+        return true;
+    if (pl_tee_files_listed(&files, digest) != PL_OK)
+        return false;
+    if (files.n == 0 && pl_tee_files_add(&files, DEFAULT_ANCHOR) != PL_OK)
+        return false;
+    return pl_tee_files_digest(&files, digest) == PL_OK && holds_input(t, &held, digest) == PL_OK &&
+           held;
+}
+
+static pl_err tpm_check_sealing(void *dev)
+{
+    struct tpm *t = dev;
+    if (!measured_a_boot(t))
+        return pl_tee_explain(PL_FAIL(TEE_WEAK_SEALING),
+                              "the PCRs are all zero, so they fit any system that this machine "
+                              "boots; enable measured boot in its firmware");
+    if (!input_is_repeatable(t))
+        return pl_tee_explain(PL_FAIL(TEE_UNREPEATABLE),
+                              "PCR %u has an unknown value, as after a boot by passphrase; if "
+                              "every boot measures files into it, list them in PLEIAD_MEASURED",
+                              t->input_pcr);
+    return PL_OK;
+}
+
 const struct pl_tee_backend pl_backend_tpm = {
     .name = "tpm",
     .if_absent = DEFAULT_CERTIFICATE " is missing: enrol this machine",
@@ -466,6 +509,7 @@ const struct pl_tee_backend pl_backend_tpm = {
     .close = tpm_close,
     .evidence = tpm_evidence,
     .seal_key = tpm_seal_key,
+    .check_sealing = tpm_check_sealing,
     .measured = tpm_measured,
 };
 

@@ -53,6 +53,7 @@ class Vault:
         self.name, self.port, self.operator = f"vault{number}", 8440 + number, operator
         self.address = f"{self.name}.test:{self.port}"
         self.machine, _ = enrolled_tpm(self.name)
+        sh("tpm2_pcrextend", "-T", self.machine.env["PLEIAD_TPM"], "11:sha256=" + "11" * 32)
         self.start()
 
     def start(self):

@@ -68,9 +68,10 @@ def constellation():
     operator = json.loads(desk.must("constellation", "init", "--json"))["operator"]
     vaults = {"vault1": "10.9.0.1:8441", "vault2": "10.9.0.1:8442"}
     for name, address in vaults.items():
-        enrol_tpm(name)[0].spawn(path(name + ".log"), "sh", "-c", 'while "$@"; [ $? = 75 ]; do :; done', "sh", VAULTD,
-                                 "--dir", path(name, "data"), "--listen", address, "--workers", "1",
-                                 "--operator", operator)
+        machine = enrol_tpm(name)[0]
+        sh("tpm2_pcrextend", "-T", machine.env["PLEIAD_TPM"], "11:sha256=" + "11" * 32)
+        machine.spawn(path(name + ".log"), "sh", "-c", 'while "$@"; [ $? = 75 ]; do :; done', "sh", VAULTD,
+                      "--dir", path(name, "data"), "--listen", address, "--workers", "1", "--operator", operator)
     until(lambda: all('"ready"' in read(name + ".log") for name in vaults))
     desk.must("constellation", "add", "--yes", "--force", *vaults.values())
 

@@ -13,8 +13,10 @@
 
 pl_err __real_pl_process_harden(void);
 pl_err __wrap_pl_process_harden(void);
-pl_err __real_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label);
-pl_err __wrap_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label);
+pl_err __real_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label,
+                              const char *sealer);
+pl_err __wrap_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label,
+                              const char *sealer);
 pl_err __real_pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out,
                             struct pl_vault_self *out_self, const uint8_t *root);
 pl_err __wrap_pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out,
@@ -27,9 +29,10 @@ pl_err __wrap_pl_process_harden(void)
     return prctl(PR_SET_DUMPABLE, 1UL, 0UL, 0UL, 0UL) == 0 ? PL_OK : PL_FAIL(HARDEN);
 }
 
-pl_err __wrap_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label)
+pl_err __wrap_pl_tee_seal_key(struct pl_tee_device *t, uint8_t *out, struct pl_span label,
+                              const char *sealer)
 {
-    pl_err e = __real_pl_tee_seal_key(t, out, label);
+    pl_err e = __real_pl_tee_seal_key(t, out, label, sealer);
     tell_keep();
     if (e == PL_OK)
         tell(out, PL_TEE_SEAL_KEY_BYTES);

@@ -35,7 +35,7 @@ static pl_err evidence(const char *path)
 static pl_err seal(const char *label)
 {
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
-    PL_TRY(pl_tee_seal_key(tee, key, pl_span_str(label)));
+    PL_TRY(pl_tee_seal_key(tee, key, pl_span_str(label), ""));
     print_hex(PL_ARR(key));
     return PL_OK;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <linux/sev-guest.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -11,6 +12,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define REPORTS "/sys/kernel/config/tsm/report"
@@ -28,6 +30,7 @@ WRAPPED(int, close, int fd);
 WRAPPED(ssize_t, read, int fd, void *out, size_t n);
 WRAPPED(ssize_t, write, int fd, const void *in, size_t n);
 WRAPPED(int, ioctl, int fd, unsigned long request, void *argument);
+WRAPPED(int, statfs64, const char *path, struct statfs *out);
 
 struct device device;
 
@@ -97,9 +100,12 @@ static void put_snp_report(struct pl_wr *w)
 {
     pl_wr_zeros(w, 1184);
     w->p[0] = 2;
-    w->p[0x0a] = device.debug ? 0x0b : 0x03;
+    w->p[0x0a] = (device.debug ? 0x0b : 0x03) | (device.migratable ? 0x04 : 0);
     w->p[0x30] = (uint8_t)privilege_level;
     w->p[0x34] = 1;
+    w->p[0x48] = device.vlek ? 4 : 0;
+    memcpy(w->p + 0x1e0, device.tcb, sizeof(device.tcb));
+    memcpy(w->p + 0x1f0, device.tcb, sizeof(device.tcb));
     memcpy(w->p + 0x50, device.report_data, 64);
     put_repeated(w, 0x90, device.measurement, 48);
     memcpy(w->p + 0xc0, device.launch_data, 32);
@@ -215,18 +221,33 @@ static int td_report(uint8_t *request)
     return 0;
 }
 
-/* The key depends on a field only if the request selects it. */
+static uint32_t key_status(const struct snp_derived_key_req *request)
+{
+    const uint8_t *tcb = (const uint8_t *)&request->tcb_version;
+    bool invalid = request->vmpl < device.vmpl || (device.no_key_sel && request->root_key_select);
+    for (size_t i = 0; i < sizeof(device.tcb); i++)
+        invalid |= request->guest_field_select & 0x20 && tcb[i] > device.tcb[i];
+    return invalid ? 0x16 : device.key_status;
+}
+
+/* As in AMD's firmware: the root is a loaded VLEK unless the VCEK is asked for, and the VCEK is
+ * that of the committed TCB version unless another is selected. Other fields count only if
+ * selected. */
 static int derived_key(const struct snp_guest_request_ioctl *call)
 {
     const struct snp_derived_key_req *request = pointer(call->req_data);
     uint8_t *response = pointer(call->resp_data);
-    const uint32_t status = request->vmpl < device.vmpl ? 0x16 : device.key_status;
+    const uint32_t status = key_status(request);
+    const bool provider = device.vlek && request->root_key_select != 2;
+    const bool versioned = request->guest_field_select & 0x20;
     if (call->msg_version == 0)
         return EINVAL;
     memcpy(response, &status, sizeof(status));
-    response[0x20] = device.chip;
+    response[0x20] = provider ? 0xff : device.chip;
     response[0x21] = request->guest_field_select & 1 ? device.debug : 0;
     response[0x22] = request->guest_field_select & 8 ? device.measurement : 0;
+    response[0x23] = versioned;
+    memcpy(response + 0x28, versioned ? (const void *)&request->tcb_version : device.tcb, 8);
     return 0;
 }
 
@@ -297,12 +318,31 @@ int __wrap_rmdir(const char *path)
     return 0;
 }
 
+static int open_text(const char *text)
+{
+    const int fd = memfd_create("attribute", MFD_CLOEXEC);
+    PL_ASSERT(fd >= 0 && pwrite(fd, text, strlen(text), 0) == (ssize_t)strlen(text));
+    return fd;
+}
+
+int __wrap_statfs64(const char *path, struct statfs *out)
+{
+    if (strcmp(path, "/") != 0 && strcmp(path, "/proc/self/exe") != 0)
+        return __real_statfs64(path, out);
+    *out = (struct statfs){.f_type = device.disk ? EXT4_SUPER_MAGIC : RAMFS_MAGIC};
+    return 0;
+}
+
 int __wrap_open64(const char *path, int flags, ...)
 {
     va_list arguments;
     va_start(arguments, flags);
     const int mode = flags & O_CREAT ? va_arg(arguments, int) : 0;
     va_end(arguments);
+    if (strcmp(path, "/sys/class/dmi/id/sys_vendor") == 0)
+        return open_text(device.vendor ? device.vendor : "QEMU\n");
+    if (starts(path, "/sys/dev/block/"))
+        return device.disk && *device.disk ? open_text(device.disk) : result(ENOENT);
     return owner_of(path) ? open_device(path) : __real_open64(path, flags, mode);
 }
 

@@ -15,6 +15,12 @@ struct device {
     uint8_t launch_data[48];   /* MRCONFIGID or HOST_DATA */
     bool debug;
     unsigned vmpl;
+    uint8_t tcb[8];     /* SEV-SNP's committed TCB version, which is also that of the launch */
+    bool vlek;          /* the host has loaded one */
+    bool no_key_sel;    /* firmware from before VLEKs, in which that field is reserved */
+    bool migratable;    /* the guest's policy allows a migration agent */
+    const char *vendor; /* in DMI; NULL: QEMU */
+    const char *disk;   /* the device mapper's UUID of the system's disk; NULL: it runs in memory */
     struct pl_span evidence;     /* returned in place of the double's own, if not empty */
     struct pl_span certificates; /* auxblob */
 

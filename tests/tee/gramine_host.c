@@ -153,7 +153,7 @@ static bool attestation_file(struct pl_wr *w, const char *name)
     else if (strcmp(name, "report") == 0)
         put_report(w);
     else if (strcmp(name, "keys/_sgx_mrenclave") == 0 &&
-             pl_tee_seal_key(simulator, bytes, PL_LIT("mrenclave")) == PL_OK)
+             pl_tee_seal_key(simulator, bytes, PL_LIT("mrenclave"), "") == PL_OK)
         pl_wr_bytes(w, pl_span(bytes, 16));
     return w->n > 0 || strcmp(name, "target_info") == 0 || strcmp(name, "user_report_data") == 0;
 }

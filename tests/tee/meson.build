@@ -1,7 +1,7 @@
 # The hardware back ends: against doubles of their devices, under a filter that answers as Gramine
 # does, and on real TPM software (swtpm).
 device_wraps = []
-foreach call : ['access', 'close', 'faccessat', 'ioctl', 'mkdir', 'open64', 'read', 'rmdir', 'write']
+foreach call : ['access', 'close', 'faccessat', 'ioctl', 'mkdir', 'open64', 'read', 'rmdir', 'statfs64', 'write']
   device_wraps += '-Wl,--wrap=' + call
 endforeach
 lib_devices = static_library('pl_devices', 'devices.c', include_directories: test_inc)

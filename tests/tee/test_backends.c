@@ -49,6 +49,14 @@ static pl_err start(enum device_kind kind)
     return reopen(NULL);
 }
 
+/* The name of the key for new data. */
+static const char *sealer(void)
+{
+    static char name[PL_TEE_SEALER_SIZE];
+    pl_tee_sealer(tee, name, "");
+    return name;
+}
+
 static void fail_on(const char *path, int error, unsigned times)
 {
     device.failing = path;
@@ -107,7 +115,7 @@ TEST(each_machine_is_detected_and_describes_itself)
         CHECK(strcmp(self->measurement[0].name, rows[i].main) == 0);
         CHECK(measures(rows[i].measurement, 0x11, rows[i].n) && self->seals == rows[i].seals);
         if (!self->seals)
-            CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root")), TEE_NO_SEALING);
+            CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root"), sealer()), TEE_NO_SEALING);
         device.debug = true;
         NEED(CHECK_OK(reopen(NULL)));
         CHECK(pl_tee_self(tee)->debug);
@@ -119,7 +127,8 @@ TEST(each_machine_is_detected_and_describes_itself)
 static bool seals_like(const uint8_t *expected, const char *label)
 {
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
-    return CHECK_OK(reopen(NULL)) && CHECK_OK(pl_tee_seal_key(tee, key, pl_span_str(label))) &&
+    return CHECK_OK(reopen(NULL)) &&
+           CHECK_OK(pl_tee_seal_key(tee, key, pl_span_str(label), sealer())) &&
            memcmp(key, expected, sizeof(key)) == 0;
 }
 
@@ -129,7 +138,7 @@ TEST(a_sealing_key_belongs_to_chip_measurement_and_label)
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
     for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
         NEED(CHECK_OK(start(kinds[i])));
-        NEED(CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"))));
+        NEED(CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), sealer())));
         CHECK(seals_like(key, "root") && !seals_like(key, "other"));
         device.chip = 2;
         CHECK(!seals_like(key, "root"));
@@ -142,7 +151,7 @@ TEST(a_sealing_key_belongs_to_chip_measurement_and_label)
     device.debug = true; /* SEV-SNP does not measure the policy */
     CHECK(!seals_like(key, "root"));
     device.key_status = 0x16;
-    CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root")), TEE_DEVICE);
+    CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root"), sealer()), TEE_DEVICE);
     CHECK_DETAIL("0x16");
 }
 
@@ -153,6 +162,82 @@ TEST(the_derivation_of_a_sealing_key_stays_the_same)
     NEED(CHECK_OK(start(DEVICE_GRAMINE)));
     CHECK(seals_like(test_hex("7e0fd9e6ffe1722e907dd30ed5f29a0a3bb5d6ba21faa829473d06d1d7614f38").p,
                      "root"));
+}
+
+static bool unseals(const uint8_t *expected, const char *name)
+{
+    uint8_t key[PL_TEE_SEAL_KEY_BYTES];
+    return CHECK_OK(reopen(NULL)) && CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), name)) &&
+           memcmp(key, expected, sizeof(key)) == 0;
+}
+
+static bool moves_to(const char *previous, const char *expected)
+{
+    char name[PL_TEE_SEALER_SIZE];
+    pl_tee_sealer(tee, name, previous);
+    return strcmp(name, expected) == 0;
+}
+
+TEST(an_snp_key_survives_an_update_but_no_downgrade)
+{
+    static const char first[] = "snp:AwAAAAAACHM", updated[] = "snp:AwAAAAAAGHM";
+    uint8_t key[PL_TEE_SEAL_KEY_BYTES];
+    device = (struct device){
+        .kind = DEVICE_SNP, .chip = 1, .tcb = {3, [6] = 8, 115}, .no_key_sel = true};
+    NEED(CHECK_OK(reopen(NULL)));
+    CHECK(moves_to("", first) && moves_to("snp", first) && moves_to(first, first));
+    NEED(CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), first)));
+    device.tcb[6] = 24;
+    device.no_key_sel = false;
+    CHECK(unseals(key, first) && moves_to(first, updated) && !unseals(key, updated));
+    set("PLEIAD_SNP_MIN_TCB", "0300000000001800");
+    CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), updated));
+    CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root"), first), TEE_WEAK_SEALING);
+    set("PLEIAD_SNP_MIN_TCB", "24");
+    CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root"), updated), TEE_SETUP);
+    CHECK(unsetenv("PLEIAD_SNP_MIN_TCB") == 0);
+    device.tcb[0] = 4; /* one newer component does not make up for an older one */
+    device.tcb[6] = 23;
+    NEED(CHECK_OK(reopen(NULL)));
+    CHECK_ERR(pl_tee_seal_key(tee, key, PL_LIT("root"), updated), TEE_DOWNGRADED);
+    CHECK_DETAIL("0300000000001873");
+}
+
+TEST(a_vlek_never_replaces_the_chips_key)
+{
+    static const char name[] = "snp:AAAAAAAAAAA";
+    uint8_t key[PL_TEE_SEAL_KEY_BYTES];
+    uint8_t later[PL_TEE_SEAL_KEY_BYTES];
+    NEED(CHECK_OK(start(DEVICE_SNP)));
+    NEED(CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), name)));
+    device.vlek = true; /* after the report was read */
+    CHECK_OK(pl_tee_seal_key(tee, later, PL_LIT("root"), name));
+    CHECK_BYTES(PL_ARR(later), PL_ARR(key));
+    CHECK(unseals(key, name) && moves_to(name, name) && moves_to("snp", "snp"));
+}
+
+TEST(snp_reports_a_key_that_others_could_derive)
+{
+    static const struct {
+        struct device host;
+        const char *cause;
+    } rows[] = {{{.vendor = "Supermicro\n"}, NULL},
+                {{.disk = "CRYPT-VERITY-0123-root\n"}, NULL},
+                {{.vlek = true}, "VLEK"},
+                {{.vendor = "Google\n"}, "Google measures"},
+                {{.vendor = "Amazon EC2\n"}, "Amazon EC2 measures"},
+                {{.migratable = true}, "migration agent"},
+                {{.disk = ""}, "the host can edit"},
+                {{.disk = "CRYPT-LUKS2-0123-root\n"}, "the host can edit"}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        device = rows[i].host;
+        device.kind = DEVICE_SNP;
+        NEED(CHECK_OK(reopen(NULL)));
+        if (rows[i].cause && CHECK_ERR(pl_tee_check_sealing(tee), TEE_WEAK_SEALING))
+            CHECK_DETAIL(rows[i].cause);
+        if (!rows[i].cause)
+            CHECK_OK(pl_tee_check_sealing(tee));
+    }
 }
 
 TEST(gramine_quotes_and_reports_its_failures)
@@ -228,7 +313,7 @@ TEST(snp_runs_below_a_paravisor)
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
     device = (struct device){.kind = DEVICE_SNP, .chip = 1, .vmpl = 2};
     NEED(CHECK_OK(reopen(NULL)));
-    CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root")));
+    CHECK_OK(pl_tee_seal_key(tee, key, PL_LIT("root"), sealer()));
 }
 
 TEST(snp_takes_certificates_from_the_host_or_a_file)

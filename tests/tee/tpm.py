@@ -33,7 +33,8 @@ class Tpm(Machine):
                                   "--tpmstate", "dir=" + path(self.name), "--flags", "not-need-init,startup-clear",
                                   "--server", f"type=unixio,path={at}", "--ctrl", f"type=unixio,path={at}.ctrl")
         until(lambda: listens(at) and listens(at + ".ctrl"))
-        self.tool("pcrextend", "11:sha256=" + hashlib.sha256(self.image.encode()).hexdigest())
+        if self.image:
+            self.tool("pcrextend", "11:sha256=" + hashlib.sha256(self.image.encode()).hexdigest())
 
     def reboot(self):
         stop(self.process)
@@ -178,6 +179,26 @@ def stored_machine():
     vault.start().refuses("and the sealing key: the root opens, and only the log is missing", "STORE_LOG_MISSING")
 
 
+def unsafe_boots():
+    machine = Tpm("unsafe", None)
+    machine.enrol()
+    vault, operator = Vault(machine, "unsafe-vault"), ["--operator", "11" * 32]
+    vault.start(*operator).refuses("no vault is created on PCRs of zeros", "measured boot.*TEE_WEAK_SEALING")
+    machine.must("tpm", "measure", "anchor.json")
+    vault.start(*operator).refuses("measured input does not make up for them", "TEE_WEAK_SEALING")
+    machine.tool("pcrextend", UPDATE)
+    vault.start(*operator).refuses("nor is one created on input that it cannot explain", "PCR 13.*TEE_UNREPEATABLE")
+    vault.machine = machine.but(PLEIAD_MEASURED="anchor.json")
+    ok("with PLEIAD_MEASURED it is", vault.start(*operator).ready() and not vault.event("unsafe-sealing"),
+       read(vault.log))
+    stop(vault.process)
+    machine.tool("pcrextend", "13:sha256=" + os.urandom(32).hex())
+    Vault(vault.machine, "passphrase-vault").start("--insecure-sealing", *operator).refuses(
+        "after a boot by passphrase it never is", "passphrase.*TEE_UNREPEATABLE")
+    done = vault.machine.but(PLEIAD_MEASURED="").pleiad("tee", "profile")
+    ok("and a profile drafted then comes with a warning", done.returncode == 0 and "passphrase" in done.stderr, done)
+
+
 def test():
     machines = [Tpm(f"tpm{i}", "vault image" if i < 3 else "application image") for i in range(4)]
     enrolment(machines)
@@ -200,6 +221,7 @@ def test():
     application_refusals(machines[3], app)
     vault_refusals(vaults, app)
     stored_machine()
+    unsafe_boots()
 
 
 play(test, stop_all)

@@ -1,12 +1,58 @@
 #!/usr/bin/python3
 """How a vault starts, or refuses to, on doubles of the TDX, Nitro and SEV-SNP devices."""
 import os
+import tarfile
 import tempfile
 
 from fleet import Machine, Vault, desk, read, stop, stop_all
 from scene import ok, path, play
 
 OPERATOR = ["--operator", "11" * 32]
+RELEASED_ID = "ad9232e89b1a3fb500d9efcba0bdc8e7b69c164477bfb89e5a4cfcc06d2790d9"
+
+STORED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "stored")
+
+
+def starts_as(vault, machine, *options):
+    """The vault's id after a start on this machine, or None."""
+    vault.machine = machine
+    ready = vault.start(*options).ready()
+    stop(vault.process)
+    return ready and ready["vault_id"]
+
+
+def stored_vault(name, archive):
+    """The directory of a vault that an earlier build ran on the SEV-SNP double."""
+    vault = Vault(None, name)
+    os.mkdir(vault.dir, 0o700)
+    with tarfile.open(os.path.join(STORED, archive)) as files:
+        files.extractall(vault.dir)
+    return vault
+
+
+def firmware_updates(snp):
+    vault = stored_vault("released", "snp-5eb86461.tar.gz")
+    ok("a root that release 0.1.0 sealed opens, and moves to a versioned key",
+       starts_as(vault, snp) == RELEASED_ID and vault.event("sealing-key-changed"), read(vault.log))
+    ok("once", starts_as(vault, snp) == RELEASED_ID and not vault.event("sealing-key-changed"), read(vault.log))
+    ok("it then survives a microcode update",
+       starts_as(vault, snp.but(DOUBLE_MICROCODE="9")) == RELEASED_ID and vault.event("sealing-key-changed"),
+       read(vault.log))
+    vault.machine = snp
+    vault.start().refuses("after which the old microcode does not open it", "0000000000000009.*TEE_DOWNGRADED")
+    ok("but the new one still does", starts_as(vault, snp.but(DOUBLE_MICROCODE="9")) == RELEASED_ID, read(vault.log))
+
+
+def weak_keys(snp):
+    vault = Vault(snp.but(DOUBLE_VLEK="1"), "weak")
+    vault.start(*OPERATOR).refuses("no vault is created under a provider's key", "VLEK.*TEE_WEAK_SEALING")
+    vault.machine = packaged = snp.but(DOUBLE_DISK="")
+    vault.start(*OPERATOR).refuses("or on a disk that the host can edit", "dm-verity.*TEE_WEAK_SEALING")
+    ok("nothing was sealed", os.listdir(vault.dir) == [])
+    created = starts_as(vault, packaged, "--insecure-sealing", *OPERATOR)
+    ok("--insecure-sealing creates one with a warning", created and vault.event("unsafe-sealing"), read(vault.log))
+    ok("an existing vault starts with that warning",
+       starts_as(vault, packaged) == created and vault.event("unsafe-sealing"), read(vault.log))
 
 
 def test():
@@ -27,6 +73,8 @@ def test():
     stop(vault.process)
     vault.machine = snp.but(DOUBLE="snp-other")
     vault.start().refuses("but not under another measurement", "ROOT_SEAL")
+    firmware_updates(snp)
+    weak_keys(snp)
 
     in_memory = desk.run("stat", "-f", "-c", "%T", path()).stdout.strip() in ("tmpfs", "ramfs")
     ok("a directory on a disk gets no warning", bool(vault.event("ram-disk")) == in_memory)

@@ -88,7 +88,7 @@ TEST(what_a_device_lacks_is_said)
     uint8_t key[PL_TEE_SEAL_KEY_BYTES];
     struct pl_tee_files f;
     NEED(CHECK_OK(pl_tee_open(&t, "double")));
-    CHECK_ERR(pl_tee_seal_key(t, key, PL_LIT("root")), TEE_NO_SEALING);
+    CHECK_ERR(pl_tee_seal_key(t, key, PL_LIT("root"), ""), TEE_NO_SEALING);
     CHECK_OK(pl_tee_measured(t, &f));
     CHECK(f.n == 0 && pl_tee_file(&f, "anchor.json").p == NULL);
     pl_tee_files_free(&f);
