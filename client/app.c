@@ -133,9 +133,10 @@ static pl_err make_leaf(struct pl_app *app, struct pl_tls_ctx **out, const struc
     return pl_tls_ctx_new(out, app->crypto, &cfg);
 }
 
-pl_err pl_leaf_new(struct pl_app *app, const uint8_t *vault_id, struct pl_tls_ctx **out)
+pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
+                   struct pl_tls_ctx **out)
 {
-    if (pl_uses_client_key(app))
+    if (by_client_key)
         return make_leaf(app, out, app->key);
     struct pl_priv *key = &app->key[1];
     pl_err e = app->owner && vault_id ? pl_owner_derive(app->crypto, key, app->owner, vault_id)

@@ -12,6 +12,7 @@ pl_err pl_fan_open(struct pl_fan *f, struct pl_app *app, size_t n)
 {
     PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
     f->app = app;
+    f->by_client_key = app->own_key && !app->owner_connects;
     pl_client_step(app->loop); /* kept ones that vaults closed are gone after this */
     f->vc = calloc(n, sizeof(*f->vc));
     PL_REQUIRE(f->vc, NO_MEMORY);

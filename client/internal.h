@@ -66,16 +66,11 @@ struct pl_app {
     void *give_up_arg;
     char *list_source[PL_LIST_SOURCES]; /* where to look for a vault list */
     size_t list_sources;
+    struct pl_hsm *locked_in; /* whose pl_hsm_lock() has returned this app; NULL: none */
     bool busy;
     bool no_redial; /* the caller visits vaults in turn, and must not wait for one that is down */
     char detail[512];
 };
-
-/* Whether new connections are made with own_key. */
-static inline bool pl_uses_client_key(const struct pl_app *app)
-{
-    return app->own_key && !app->owner_connects;
-}
 
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);
@@ -85,7 +80,8 @@ struct pl_interval pl_app_tls_now(void *unused); /* the same, as channels ask fo
 void pl_app_say(struct pl_app *app, const char *what, const char *more);
 /* Key and certificate of one connection to this vault; NULL: to one that is not known yet, which
  * learns nothing of the owner. */
-PL_CHECKED pl_err pl_leaf_new(struct pl_app *app, const uint8_t *vault_id, struct pl_tls_ctx **out);
+PL_CHECKED pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
+                              struct pl_tls_ctx **out);
 /* The first P-256 or Ed25519 private key of a PEM file (PKCS#8). out is secret. */
 PL_CHECKED pl_err pl_key_file(struct pl_app *app, struct pl_priv *out, const char *path);
 /* ---- tokens ---- */
@@ -209,6 +205,7 @@ struct pl_fan_events {
 struct pl_fan {
     struct pl_app *app;
     const struct pl_anchor *anchor; /* NULL: show only, nothing is asked */
+    bool by_client_key;             /* connections are made with app->own_key */
     const struct pl_fan_events *events;
     void *user;
     struct pl_report *report;

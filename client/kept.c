@@ -69,7 +69,7 @@ bool pl_kept_put(struct pl_vc *vc)
                           .session = vc->session,
                           .self = vc->self,
                           .born_ms = vc->born_ms,
-                          .by_client_key = pl_uses_client_key(vc->fan->app),
+                          .by_client_key = vc->fan->by_client_key,
                           .until_ms = pl_now_ms() + PL_KEPT_MS};
     pl_link_hand_over(k->link, &idle, k);
     k->app->kept = k;
@@ -85,8 +85,7 @@ static bool same_place(const struct pl_place *a, const struct pl_place *b)
 bool pl_kept_take(struct pl_vc *vc, const struct pl_link_events *events)
 {
     struct pl_kept *k = vc->fan->anchor ? vc->fan->app->kept : NULL;
-    const bool by_client_key = pl_uses_client_key(vc->fan->app);
-    while (k && !(same_place(&k->place, &vc->place) && k->by_client_key == by_client_key))
+    while (k && !(same_place(&k->place, &vc->place) && k->by_client_key == vc->fan->by_client_key))
         k = k->next;
     if (!k || pl_now_ms() >= k->until_ms || pl_now_ms() >= k->born_ms + PL_KEPT_LIFE_MS)
         return false;

@@ -374,7 +374,8 @@ static bool handshake_waits(const void *user)
 static pl_err connect_to(struct pl_vc *vc)
 {
     struct pl_tls_ctx *tls;
-    PL_TRY(pl_leaf_new(app_of(vc), vc->fan->anchor ? vc->place.vault_id : NULL, &tls));
+    PL_TRY(pl_leaf_new(app_of(vc), vc->fan->by_client_key,
+                       vc->fan->anchor ? vc->place.vault_id : NULL, &tls));
     const struct pl_link_config cfg = {.address = vc->place.endpoint,
                                        .tls = tls,
                                        .events = &events,

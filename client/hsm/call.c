@@ -1,7 +1,6 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/replicas/replicas.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +15,7 @@ struct call {
 };
 
 struct waiter {
+    struct pl_engine *engine;
     sem_t ready;
     struct pl_hsm_result *result;
 };
@@ -30,6 +30,7 @@ static void wake_waiter(void *arg, struct pl_hsm_result *result)
 static pl_err waiter_init(struct waiter *w, const struct pl_hsm *hsm)
 {
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    w->engine = hsm->engine;
     PL_REQUIRE(sem_init(&w->ready, 0, 0) == 0, NET_SYSTEM);
     return PL_OK;
 }
@@ -37,8 +38,9 @@ static pl_err waiter_init(struct waiter *w, const struct pl_hsm *hsm)
 /* Waits for the result if the call has started. */
 static struct pl_hsm_result *waiter_finish(struct waiter *w, pl_err started)
 {
-    while (started == PL_OK && sem_wait(&w->ready) != 0)
-        continue; /* interrupted by a signal */
+    while (started == PL_OK && !pl_engine_wait(w->engine, &w->ready, 60000))
+        continue;
+    pl_engine_rest(w->engine);
     sem_destroy(&w->ready);
     return started == PL_OK ? w->result : pl_result_failed(started, pl_hsm_detail());
 }

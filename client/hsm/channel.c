@@ -2,6 +2,7 @@
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +23,7 @@ struct connection {
     struct pl_channel *channel;
     struct pl_link *link;
     struct pl_session_state session;
-    struct pl_pub signer;
+    struct pl_vault_self self;
     int64_t opened_ms, used_ms;
     int64_t heard_ms; /* its last response, or the first request after it was idle */
     bool retired;     /* it takes no more requests, and closes after its last response */
@@ -44,6 +45,7 @@ struct pl_channel {
     struct pl_channel *next;
     struct pl_channels *all;
     struct pl_place place;
+    enum pl_connect_as as;
     struct pl_queue waiting;
     struct connection *first;
     struct attempt *attempt;
@@ -96,6 +98,9 @@ static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_
     memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
     memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
     pl_vault_detail(detail, &seen);
+    seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
+    if (x->seen)
+        *x->seen = seen;
     all->pending--;
     x->done(x, seen.why, NULL, detail);
 }
@@ -105,14 +110,17 @@ static void fail(struct pl_channels *all, struct pl_exchange *x, pl_err why)
     fail_with(all, x, (struct pl_report_vault){.why = why});
 }
 
-static struct pl_channel *channel_of(struct pl_channels *all, const struct pl_place *place)
+static struct pl_channel *channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i)
 {
+    const struct pl_place *place = &x->replica[i].place;
+    const bool two_keys = all->app->own_key && all->app->owner;
+    const enum pl_connect_as as = x->as == PL_AS_OWNER && !two_keys ? PL_AS_CALLER : x->as;
     struct pl_channel *ch = all->first;
-    while (ch && (memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
+    while (ch && (ch->as != as || memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
                   strcmp(ch->place.endpoint, place->endpoint) != 0))
         ch = ch->next;
     if (!ch && (ch = calloc(1, sizeof(*ch)))) {
-        *ch = (struct pl_channel){.next = all->first, .all = all, .place = *place};
+        *ch = (struct pl_channel){.next = all->first, .all = all, .place = *place, .as = as};
         all->first = ch;
     }
     return ch;
@@ -133,7 +141,7 @@ static size_t next_replica(struct pl_channels *all, const struct pl_exchange *x,
         const size_t i = n < x->replicas ? n : n - x->replicas;
         if (x->failed >> i & 1 || x->replica[i].successor != (n >= x->replicas))
             continue;
-        struct pl_channel *ch = up ? channel_of(all, &x->replica[i].place) : NULL;
+        struct pl_channel *ch = up ? channel_of(all, x, i) : NULL;
         if (!ch || !ch->down)
             return i;
         ch->probe = true;
@@ -149,7 +157,7 @@ static bool has_alternative(struct pl_channels *all, const struct pl_exchange *x
     if (next_replica(all, x, true) < x->replicas)
         return true;
     for (size_t i = 0; i < x->replicas; i++) {
-        struct pl_channel *ch = channel_of(all, &x->replica[i].place);
+        struct pl_channel *ch = channel_of(all, x, i);
         if (ch && ch->backoff_until_ms > ch->failed_ms + BACKOFF_MS)
             ch->backoff_until_ms = ch->failed_ms + BACKOFF_MS;
     }
@@ -162,7 +170,7 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
         const size_t up = next_replica(all, x, true);
         x->at = up < x->replicas ? up : next_replica(all, x, false);
     }
-    struct pl_channel *ch = channel_of(all, &x->replica[x->at].place);
+    struct pl_channel *ch = channel_of(all, x, x->at);
     if (all->stopping)
         fail(all, x, PL_FAIL(NET_CANCELLED));
     else if (!ch)
@@ -295,6 +303,7 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
         return;
     }
     struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
+    x->status = r->status;
     if (r->status >= 200 && r->status < 300) {
         all->pending--;
         x->done(x, PL_OK, &in, "");
@@ -304,15 +313,20 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     pl_arena_release(&all->scratch, 0);
 }
 
-static void on_closed(struct pl_link *l, pl_err why)
+static void forget(struct connection *c)
 {
-    struct connection *c = pl_link_user(l), **at = &c->channel->first;
-    (void)why;
+    struct connection **at = &c->channel->first;
     PL_ASSERT(c->streams == 0); /* each has had its on_response */
     while (*at != c)
         at = &(*at)->next;
     *at = c->next;
     free(c);
+}
+
+static void on_closed(struct pl_link *l, pl_err why)
+{
+    (void)why;
+    forget(pl_link_user(l));
 }
 
 /* ---- Connecting ------------------------------------------------------------------------------ */
@@ -331,8 +345,9 @@ static void on_bound(struct pl_vc *vc)
     c->channel = ch;
     c->link = vc->link;
     c->session = vc->session;
-    c->signer = vc->self.use[PL_USE_ATTESTATION];
-    c->opened_ms = c->used_ms = pl_now_ms();
+    c->self = vc->self;
+    c->opened_ms = vc->born_ms;
+    c->used_ms = pl_now_ms();
     ch->first = c;
     ch->down = false;
     pl_link_hand_over(c->link, &events, c);
@@ -360,12 +375,22 @@ static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *
         fail_over(ch->all, x, seen);
 }
 
+static bool by_client_key(const struct pl_channel *ch)
+{
+    return ch->all->app->own_key && ch->as != PL_AS_OWNER;
+}
+
+static const struct pl_anchor *anchor_of(const struct pl_channel *ch)
+{
+    return ch->as == PL_AS_OBSERVER ? NULL : ch->all->anchor;
+}
+
 static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
 {
     static const struct pl_fan_events events = {.ready = on_bound};
     struct attempt *a = calloc(1, sizeof(*a));
     if (a)
-        a->fan = (struct pl_fan){.anchor = ch->all->anchor,
+        a->fan = (struct pl_fan){.anchor = anchor_of(ch),
                                  .events = &events,
                                  .user = ch,
                                  .report = &a->report,
@@ -375,6 +400,7 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
         return;
     }
+    a->fan.by_client_key = by_client_key(ch);
     a->begun_ms = pl_now_ms();
     ch->attempt = a;
     pl_fan_place(&a->fan, 0, &ch->place);
@@ -416,11 +442,24 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     const struct pl_replica *replica = &x->replica[x->at];
     uint8_t text[128];
     struct pl_wr path = pl_wr_fixed(text, sizeof(text));
-    PL_REQUIRE(now_ms < x->deadline_ms, NET_DEADLINE);
+    PL_REQUIRE(now_ms < x->deadline_ms && !x->cancelled, NET_DEADLINE);
+    x->step = PL_STEP_SESSION;
+    if (x->self)
+        *x->self = c->self;
+    x->signer = c->self.use[PL_USE_ATTESTATION];
+    if (x->claims)
+        *x->claims = *pl_session_leaf_claims(&c->session);
     PL_REQUIRE(replica->signer.type == PL_PUB_NONE ||
-                   (replica->signer.type == c->signer.type &&
-                    memcmp(replica->signer.raw, c->signer.raw, sizeof(c->signer.raw)) == 0),
+                   (replica->signer.type == x->signer.type &&
+                    memcmp(replica->signer.raw, x->signer.raw, sizeof(x->signer.raw)) == 0),
                ANCHOR_STATEMENT);
+    c->used_ms = now_ms;
+    c->retired = c->channel->as == PL_AS_OBSERVER; /* the next one is to see fresh evidence */
+    if (!x->method) {
+        c->channel->all->pending--;
+        x->done(x, PL_OK, &(struct pl_api_in){0}, "");
+        return PL_OK;
+    }
     pl_wr_str(&path, replica->prefix);
     pl_wr_str(&path, x->path);
     PL_TRY(pl_wr_end(&path));
@@ -431,7 +470,9 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         .idempotency_key =
             x->idempotency_key[0] ? pl_span_str(x->idempotency_key) : (struct pl_span){0},
         .if_match = x->if_match ? pl_span_str(x->if_match) : (struct pl_span){0},
-        .authorization = pl_token_for(c->channel->all->app, replica->place.vault_id),
+        .authorization = anchor_of(c->channel)
+                             ? pl_token_for(c->channel->all->app, replica->place.vault_id)
+                             : (struct pl_span){0},
         .body = x->body,
     };
     PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,
@@ -440,8 +481,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         c->heard_ms = now_ms;
     c->stream[c->streams++].exchange = x;
     c->body_bytes += x->body.n;
-    c->used_ms = now_ms;
-    x->signer = c->signer;
+    x->step = PL_STEP_REQUEST;
     return PL_OK;
 }
 
@@ -488,7 +528,7 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 {
     struct pl_queue waiting = take_all(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
-        if (now_ms >= x->deadline_ms)
+        if (now_ms >= x->deadline_ms || x->cancelled)
             fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
         else if (ch->down && has_alternative(ch->all, x))
             pl_channels_route(ch->all, x);
@@ -532,16 +572,32 @@ static void detect_silence(struct pl_channel *ch, int64_t now_ms)
             abandon(c);
 }
 
+/* Late responses are dropped. The connection is retired, as it is after a timeout. */
+static void drop_cancelled(struct connection *c)
+{
+    for (size_t i = 0; i < c->streams; i++) {
+        struct pl_exchange *x = c->stream[i].exchange;
+        if (!x || !x->cancelled)
+            continue;
+        c->stream[i].exchange = NULL;
+        c->body_bytes -= x->body.n;
+        c->retired = true;
+        fail(c->channel->all, x, PL_FAIL(NET_DEADLINE));
+    }
+}
+
 static void tick(struct pl_channels *all, int64_t now_ms)
 {
     struct pl_queue delayed = take_all(&all->delayed);
     all->next_tick_ms = now_ms + TICK_MS;
     for (struct pl_exchange *x; (x = pl_queue_pop(&delayed));)
-        if (now_ms < x->due_ms)
+        if (now_ms < x->due_ms && !x->cancelled)
             pl_queue_push(&all->delayed, x);
         else
             pl_channels_route(all, x);
     for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
+        for (struct connection *c = ch->first; c; c = c->next)
+            drop_cancelled(c);
         detect_silence(ch, now_ms);
         review_waiting(ch, now_ms);
     }
@@ -549,7 +605,9 @@ static void tick(struct pl_channels *all, int64_t now_ms)
 
 static bool is_stale(const struct connection *c, int64_t now_ms)
 {
-    const struct pl_anchor *anchor = c->channel->all->anchor;
+    const struct pl_anchor *anchor = anchor_of(c->channel);
+    if (!anchor)
+        return now_ms - c->used_ms >= AUDIT_MS;
     const struct pl_session_profiles any = {anchor->profile, anchor->profiles};
     return now_ms - c->used_ms >= PL_KEPT_MS || now_ms - c->opened_ms >= PL_KEPT_LIFE_MS ||
            pl_session_match(pl_session_claims(&c->session), any, pl_app_now(), NULL) != PL_OK;
@@ -571,7 +629,7 @@ void pl_channels_advance(struct pl_channels *all)
     const int64_t now_ms = pl_now_ms();
     if (now_ms >= all->next_audit_ms)
         audit(all, now_ms);
-    if (now_ms >= all->next_tick_ms)
+    if (atomic_exchange(&all->cancelled, false) || now_ms >= all->next_tick_ms)
         tick(all, now_ms);
     for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
         if (ch->attempt)
@@ -619,6 +677,30 @@ static void close_channel(struct pl_channel *ch)
     }
     for (struct pl_exchange *x; (x = pl_queue_pop(&ch->waiting));)
         fail(ch->all, x, PL_FAIL(NET_CANCELLED));
+}
+
+static bool hand_to_app(struct connection *c)
+{
+    const struct pl_channel *ch = c->channel;
+    struct pl_fan fan = {
+        .app = ch->all->app, .anchor = anchor_of(ch), .by_client_key = by_client_key(ch)};
+    return !c->retired && c->streams == 0 &&
+           pl_kept_put(&(struct pl_vc){.fan = &fan,
+                                       .place = ch->place,
+                                       .link = c->link,
+                                       .born_ms = c->opened_ms,
+                                       .state = PL_VC_DONE,
+                                       .session = c->session,
+                                       .self = c->self});
+}
+
+void pl_channels_rest(struct pl_channels *all)
+{
+    for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
+        if (ch->first && hand_to_app(ch->first))
+            forget(ch->first);
+        close_channel(ch);
+    }
 }
 
 void pl_channels_close(struct pl_channels *all)

@@ -20,6 +20,7 @@ struct pl_channels {
     struct pl_queue delayed; /* until their due_ms */
     struct pl_arena scratch; /* for reading one response */
     _Atomic size_t pending;  /* submitted and not completed */
+    _Atomic bool cancelled;  /* some exchange is, since the last advance */
     int64_t next_tick_ms, next_audit_ms;
     bool stopping;
 };
@@ -30,6 +31,8 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x);
 void pl_channels_advance(struct pl_channels *all);
 /* How long the thread may sleep if no socket becomes ready; -1: indefinitely. */
 int pl_channels_timeout_ms(const struct pl_channels *all);
+/* Hands the idle connections to the app and closes the others. Nothing may be pending. */
+void pl_channels_rest(struct pl_channels *all);
 /* Closes every connection and completes every exchange with NET_CANCELLED. */
 void pl_channels_close(struct pl_channels *all);
 

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { SCRATCH_BYTES = 2 * PL_NET_RESPONSE_MAX };
@@ -14,7 +15,7 @@ enum { SCRATCH_BYTES = 2 * PL_NET_RESPONSE_MAX };
 struct pl_engine {
     struct pl_channels channels;
     pthread_t thread;
-    int wake_fd;
+    int wake_fd; /* -1: there is no thread */
     struct pollfd *fds;
     size_t fds_cap;
     bool resubmitted; /* a callback has queued more since the inbox was emptied */
@@ -31,7 +32,8 @@ bool pl_engine_is_current(const struct pl_engine *engine) { return current == en
 
 static void wake(const struct pl_engine *engine)
 {
-    eventfd_write(engine->wake_fd, 1); /* fails only when the counter is full, which wakes too */
+    if (engine->wake_fd >= 0) /* it fails only when the counter is full, which wakes too */
+        eventfd_write(engine->wake_fd, 1);
 }
 
 pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
@@ -41,6 +43,8 @@ pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
     pl_err e = PL_OK;
     if (engine->stop)
         e = PL_FAIL(NET_CANCELLED);
+    else if (engine->wake_fd < 0 && engine->channels.app->busy)
+        e = PL_FAIL(WORK_BUSY);
     else if (engine->channels.pending >= PL_HSM_PENDING_MAX)
         e = PL_FAIL(CALL_QUEUE);
     const bool must_wake = e == PL_OK && !inside && !engine->woken;
@@ -55,6 +59,13 @@ pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
     if (must_wake)
         wake(engine);
     return e;
+}
+
+void pl_engine_cancel(struct pl_engine *engine, struct pl_exchange *x)
+{
+    x->cancelled = true;
+    engine->channels.cancelled = true;
+    wake(engine);
 }
 
 /* Routes what was submitted. Returns false once the engine is to stop. */
@@ -87,7 +98,7 @@ static bool reserve_fds(struct pl_engine *engine, size_t n)
     return true;
 }
 
-static void wait_for_work(struct pl_engine *engine)
+static void wait_for_work(struct pl_engine *engine, int most_ms)
 {
     struct pl_client *loop = engine->channels.app->loop;
     int timeout_ms;
@@ -100,6 +111,8 @@ static void wait_for_work(struct pl_engine *engine)
     const int own_ms = engine->resubmitted ? 0 : pl_channels_timeout_ms(&engine->channels);
     if (own_ms >= 0 && (timeout_ms < 0 || own_ms < timeout_ms))
         timeout_ms = own_ms;
+    if (most_ms >= 0 && (timeout_ms < 0 || most_ms < timeout_ms))
+        timeout_ms = most_ms;
     if (timeout_ms == 0)
         return;
     engine->fds[n] = (struct pollfd){.fd = engine->wake_fd, .events = POLLIN};
@@ -115,17 +128,49 @@ static void *run(void *arg)
         pl_client_step(engine->channels.app->loop);
         if (!admit(engine))
             break;
-        wait_for_work(engine);
+        wait_for_work(engine, -1);
     }
     pl_channels_close(&engine->channels);
     return NULL;
+}
+
+static bool run_until(struct pl_engine *engine, sem_t *ready, int64_t until_ms)
+{
+    for (;;) {
+        admit(engine);
+        pl_client_step(engine->channels.app->loop);
+        admit(engine);
+        if (sem_trywait(ready) == 0)
+            return true;
+        const int64_t left_ms = until_ms - pl_now_ms();
+        if (left_ms <= 0)
+            return false;
+        wait_for_work(engine, (int)left_ms);
+    }
+}
+
+bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms)
+{
+    struct timespec until;
+    if (engine->wake_fd < 0)
+        return run_until(engine, ready, pl_now_ms() + timeout_ms);
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    const int64_t ns = until.tv_nsec + INT64_C(1000000) * timeout_ms;
+    until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
+    return sem_clockwait(ready, CLOCK_MONOTONIC, &until) == 0;
+}
+
+void pl_engine_rest(struct pl_engine *engine)
+{
+    if (engine->wake_fd < 0 && engine->channels.pending == 0)
+        pl_channels_rest(&engine->channels);
 }
 
 /* The thread blocks all signals: they belong to the application's threads. */
 static pl_err start_thread(struct pl_engine *engine)
 {
     sigset_t all, before;
-    PL_REQUIRE(engine->channels.scratch.base, NO_MEMORY);
+    engine->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     PL_REQUIRE(engine->wake_fd >= 0, NET_SYSTEM);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -145,25 +190,36 @@ static void engine_free(struct pl_engine *engine)
     free(engine);
 }
 
+pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app, const struct pl_anchor *anchor)
+{
+    struct pl_engine *engine = calloc(1, sizeof(*engine));
+    void *scratch = malloc(SCRATCH_BYTES);
+    *out = NULL;
+    if (!engine || !scratch) {
+        free(engine);
+        free(scratch);
+        return PL_FAIL(NO_MEMORY);
+    }
+    engine->channels.app = app;
+    engine->channels.anchor = anchor;
+    engine->channels.connections = 1;
+    engine->channels.scratch = pl_arena(scratch, SCRATCH_BYTES);
+    engine->wake_fd = -1;
+    pthread_mutex_init(&engine->lock, NULL);
+    *out = engine;
+    return PL_OK;
+}
+
 pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app, const struct pl_anchor *anchor,
                        unsigned connections)
 {
-    *out = NULL;
-    struct pl_engine *engine = calloc(1, sizeof(*engine));
-    PL_REQUIRE(engine, NO_MEMORY);
-    void *scratch = calloc(1, SCRATCH_BYTES);
-    engine->channels.app = app;
-    engine->channels.anchor = anchor;
-    engine->channels.connections = connections;
-    if (scratch)
-        engine->channels.scratch = pl_arena(scratch, SCRATCH_BYTES);
-    engine->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_mutex_init(&engine->lock, NULL);
-    pl_err e = start_thread(engine);
-    if (e == PL_OK)
-        *out = engine;
-    else
-        engine_free(engine);
+    PL_TRY(pl_engine_borrow(out, app, anchor));
+    (*out)->channels.connections = connections;
+    const pl_err e = start_thread(*out);
+    if (e != PL_OK) {
+        engine_free(*out);
+        *out = NULL;
+    }
     return e;
 }
 
@@ -176,6 +232,11 @@ void pl_engine_stop(struct pl_engine *engine)
     engine->stop = true;
     pthread_mutex_unlock(&engine->lock);
     wake(engine);
-    pthread_join(engine->thread, NULL);
+    if (engine->wake_fd >= 0) {
+        pthread_join(engine->thread, NULL);
+    } else {
+        admit(engine);
+        pl_channels_close(&engine->channels);
+    }
     engine_free(engine);
 }

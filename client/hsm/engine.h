@@ -5,6 +5,8 @@
 
 #include "client/internal.h"
 
+#include <semaphore.h>
+
 enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
 
 /* A vault that can answer a request. */
@@ -15,18 +17,33 @@ struct pl_replica {
     bool successor;       /* of the vault that the descriptor names; it may not have the key yet */
 };
 
+/* Who a connection is made as. */
+enum pl_connect_as {
+    PL_AS_CALLER = 0, /* with the client key if there is one, else with the owner's */
+    PL_AS_OWNER,      /* with the owner's key if there is one */
+    /* To look at whatever vault is at the endpoint. Its evidence is verified, but no anchor
+     * applies, so it is shown no token and no owner's key. */
+    PL_AS_OBSERVER,
+};
+
 /* One request and its response. The submitter fills the first part, zeroes the rest, and keeps the
  * struct and what it points to alive until `done` is called. */
 struct pl_exchange {
     const struct pl_replica *replica; /* in order of preference */
     size_t replicas;
-    const char *method, *path; /* the path follows the replica's prefix */
+    enum pl_connect_as as;
+    const char *method; /* NULL: it succeeds once there is a connection */
+    const char *path;   /* follows the replica's prefix */
     struct pl_span body;
     char idempotency_key[33]; /* empty: none */
     bool repeatable;          /* it may be sent again when its response was lost */
     bool no_redial;           /* fail at once when the last replica refuses the connection */
     const char *if_match;     /* NULL: none */
     int64_t deadline_ms;      /* on the clock of pl_now_ms() */
+    /* Each of these is filled in before `done` is called, unless it is NULL. */
+    struct pl_report_vault *seen; /* if it fails */
+    struct pl_claims *claims;     /* if a vault was reached */
+    struct pl_vault_self *self;   /* likewise: its keys */
     /* Runs in the I/O thread. On success `in` holds the response, else `detail` names the vault. */
     void (*done)(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail);
 
@@ -36,9 +53,12 @@ struct pl_exchange {
     uint64_t absent; /* of those, the successors that denied it */
     pl_err refusal;  /* of a replica that lacks the key version; NULL: none */
     size_t refused_at;
-    unsigned repeats;     /* after lost responses and expired sessions */
-    int64_t due_ms;       /* while it is delayed */
-    pl_err delay_reason;  /* the error to report if the deadline passes first */
+    unsigned repeats;    /* after lost responses and expired sessions */
+    int64_t due_ms;      /* while it is delayed */
+    pl_err delay_reason; /* the error to report if the deadline passes first */
+    enum pl_step step;   /* how far it has come */
+    int status;          /* of the last response; 0: none */
+    _Atomic bool cancelled;
     struct pl_pub signer; /* the attestation key of the vault that it was sent to */
 };
 
@@ -50,11 +70,22 @@ struct pl_engine;
 /* Starts the thread, which is the only user of `app` until pl_engine_stop(). */
 PL_CHECKED pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app,
                                   const struct pl_anchor *anchor, unsigned connections);
+/* An engine without a thread, which runs only within pl_engine_wait(). `anchor` may be NULL if it
+ * only observes. */
+PL_CHECKED pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app,
+                                   const struct pl_anchor *anchor);
 /* Completes what is pending with NET_CANCELLED and frees the engine. NULL is allowed. */
 void pl_engine_stop(struct pl_engine *engine);
 /* Queues an exchange, from any thread. `done` is called if and only if this succeeds. CALL_QUEUE,
  * NET_CANCELLED. */
 PL_CHECKED pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x);
+/* Makes a submitted exchange fail with NET_DEADLINE soon, unless it completes first. */
+void pl_engine_cancel(struct pl_engine *engine, struct pl_exchange *x);
+/* Waits until a callback has posted `ready`, and decrements it. False after timeout_ms. */
+bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms);
+/* Ends a wait. An engine without a thread hands its connections to the app, which keeps them for
+ * its next call of any kind. */
+void pl_engine_rest(struct pl_engine *engine);
 /* Whether the caller is a completion callback of this engine. */
 bool pl_engine_is_current(const struct pl_engine *engine);
 

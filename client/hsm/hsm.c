@@ -15,6 +15,7 @@ struct pl_app *pl_hsm_lock(struct pl_hsm *hsm)
 {
     pthread_mutex_lock(&hsm->lock);
     pl_app_say(hsm->app, "", "");
+    hsm->app->locked_in = hsm;
     return hsm->app;
 }
 
@@ -22,6 +23,7 @@ pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e)
 {
     if (hsm->app->detail[0])
         pl_hsm_explain(e, "%s", hsm->app->detail);
+    hsm->app->locked_in = NULL;
     pthread_mutex_unlock(&hsm->lock);
     return e;
 }
@@ -143,6 +145,29 @@ pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config)
     return e;
 }
 
+pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app, const struct pl_anchor *anchor,
+                     const struct pl_place *place, size_t places)
+{
+    *out = NULL;
+    PL_REQUIRE(!app->busy, WORK_BUSY);
+    PL_REQUIRE(places <= PL_VAULTS_MAX, PLACE_FORM);
+    struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
+    PL_REQUIRE(hsm, NO_MEMORY);
+    pthread_mutex_init(&hsm->lock, NULL);
+    hsm->borrowed = true;
+    hsm->app = app;
+    hsm->anchor = (struct pl_anchor *)(uintptr_t)anchor; /* it is only read */
+    hsm->deadline_ms = PL_RECOVER_MS;
+    for (; hsm->places < places; hsm->places++)
+        hsm->place[hsm->places] = place[hsm->places];
+    const pl_err e = pl_engine_borrow(&hsm->engine, app, anchor);
+    if (e == PL_OK)
+        *out = hsm;
+    else
+        pl_hsm_close(hsm);
+    return e;
+}
+
 void pl_hsm_close(struct pl_hsm *hsm)
 {
     if (!hsm)
@@ -151,8 +176,10 @@ void pl_hsm_close(struct pl_hsm *hsm)
     if (hsm->io_app)
         hsm->io_app->tee = NULL;
     pl_app_close(hsm->io_app);
-    pl_anchor_free(hsm->anchor);
-    pl_app_close(hsm->app);
+    if (!hsm->borrowed) {
+        pl_anchor_free(hsm->anchor);
+        pl_app_close(hsm->app);
+    }
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);
     free(hsm);

@@ -22,6 +22,7 @@ struct pl_hsm {
     size_t places;
     unsigned deadline_ms;
     bool anchor_measured;
+    bool borrowed; /* `app` and `anchor` are the caller's, and there is no `io_app` */
 };
 
 struct pl_known_version {
@@ -50,6 +51,7 @@ struct pl_hsm_key {
 struct pl_hsm_result {
     pl_err error;
     uint32_t version;
+    int status; /* HTTP, of an answer in a round; 0: there was no response */
     struct pl_hsm_result **item;
     size_t items;
     size_t n; /* of `bytes`, which hold the detail when there is an error */
@@ -79,7 +81,13 @@ static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p,
 
 /* ---- hsm.c, folder.c ------------------------------------------------------------------------- */
 
-/* Takes the lock and returns the app. */
+/* A pl_hsm around the caller's app and anchor, which outlive it, for one thread and blocking calls.
+ * It starts no thread. Between calls, the app may be used directly and has all the connections.
+ * WORK_BUSY. */
+PL_CHECKED pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app,
+                                const struct pl_anchor *anchor, const struct pl_place *place,
+                                size_t places);
+/* Takes the lock and returns the app. A round on that app releases the lock while it waits. */
 struct pl_app *pl_hsm_lock(struct pl_hsm *hsm);
 /* Releases the lock and returns `e`, with the app's detail as the thread's if there is one. */
 pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ROUNDS = 3 };
-
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 struct pl_short_id pl_short_id(const struct pl_place *place)
@@ -13,48 +11,6 @@ struct pl_short_id pl_short_id(const struct pl_place *place)
     struct pl_short_id id;
     pl_hex(id.text, pl_span(place->vault_id, sizeof(id.text) / 2));
     return id;
-}
-
-unsigned pl_round_ms(const struct pl_hsm *hsm, unsigned deadline_ms)
-{
-    return (deadline_ms ? deadline_ms : hsm->deadline_ms) / ROUNDS + 1;
-}
-
-pl_err pl_round_run(struct pl_round *r, struct pl_hsm *hsm)
-{
-    struct pl_exchange x[PL_VAULTS_MAX] = {0};
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
-        if (r->vaults >> i & 1)
-            x[i] = (struct pl_exchange){.replica = &r->replica[i],
-                                        .replicas = 1,
-                                        .method = r->method,
-                                        .path = r->path,
-                                        .body = r->body,
-                                        .no_redial = true,
-                                        .deadline_ms = pl_now_ms() + r->deadline_ms};
-    return pl_hsm_exchange_all(hsm, x, PL_VAULTS_MAX, r->answer);
-}
-
-pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_place *place, size_t n)
-{
-    struct pl_replica *vault = calloc(PL_VAULTS_MAX, sizeof(*vault));
-    PL_REQUIRE(vault, NO_MEMORY);
-    for (size_t i = 0; i < n; i++)
-        vault[i].place = place[i];
-    r->replica = vault;
-    r->method = "GET";
-    const pl_err e = pl_round_run(r, hsm);
-    r->replica = NULL;
-    free(vault);
-    return e;
-}
-
-void pl_round_free(struct pl_round *r)
-{
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
-        pl_hsm_result_free(r->answer[i]);
-        r->answer[i] = NULL;
-    }
 }
 
 /* ---- Asking ---------------------------------------------------------------------------------- */

@@ -2,26 +2,7 @@
 #ifndef PL_CLIENT_REPLICAS_SURVEY_H
 #define PL_CLIENT_REPLICAS_SURVEY_H
 
-#include "client/hsm/hsm.h"
-
-/* One request to several vaults at once. Bit i of `vaults` selects replica[i]. */
-struct pl_round {
-    const struct pl_replica *replica;
-    uint64_t vaults;
-    const char *method, *path;
-    struct pl_span body;
-    unsigned deadline_ms;
-    struct pl_hsm_result *answer[PL_VAULTS_MAX]; /* NULL for a vault that is not selected */
-};
-/* Waits for every answer. A vault that refuses the connection fails at once. */
-PL_CHECKED pl_err pl_round_run(struct pl_round *r, struct pl_hsm *hsm);
-/* The same for a GET of r->path at places, without the prefix of a key. */
-PL_CHECKED pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_place *place,
-                               size_t n);
-void pl_round_free(struct pl_round *r);
-static inline uint64_t pl_first_vaults(size_t n) { return n < 64 ? (UINT64_C(1) << n) - 1 : ~0ull; }
-/* The time for one round of a call that has several. deadline_ms 0: that of the pl_hsm. */
-unsigned pl_round_ms(const struct pl_hsm *hsm, unsigned deadline_ms);
+#include "client/hsm/round.h"
 
 struct pl_observed {
     pl_err error; /* of describing the key; `key` is valid if this is PL_OK */
