@@ -43,12 +43,19 @@ static pl_err ask(struct pl_transfer_reply *out, struct pl_hsm *hsm, const struc
     return send_to(out, hsm, place, x);
 }
 
+static struct pl_place source_place(const struct pl_transfer *t)
+{
+    struct pl_place place;
+    pl_place_of(&place, t->source);
+    return pl_newest_place(place, t->hsm->place, t->hsm->places);
+}
+
 /* A vault keeps a limited number of idempotency keys for each caller. These requests do no harm
  * when they are repeated, so they take one only to avoid spending approvals. */
 static pl_err ask_source(struct pl_transfer_reply *out, const struct pl_transfer *t, enum pl_op op,
                          struct pl_span body)
 {
-    struct pl_place place;
+    const struct pl_place place = source_place(t);
     char rest[32] = "", path[96];
     struct pl_exchange x = {
         .method = "POST", .path = path, .body = body, .repeatable = t->statements.n == 0};
@@ -59,8 +66,6 @@ static pl_err ask_source(struct pl_transfer_reply *out, const struct pl_transfer
     if (op != PL_OP_DELETE && op != PL_OP_DESCRIBE)
         snprintf(rest, sizeof(rest), "/%s",
                  op == PL_OP_READ_POLICY ? "policy" : pl_op_row(op)->word);
-    pl_place_of(&place, t->source);
-    place = pl_newest_place(place, t->hsm->place, t->hsm->places);
     pl_key_path(path, t->source->handle, rest);
     return send_to(out, t->hsm, &place, x);
 }
@@ -193,7 +198,7 @@ pl_err pl_transfer_find(bool *out_found, struct pl_transfer *t)
     return set_entry(t, m.statement, &r.signer);
 }
 
-/* ---- The transfer ---------------------------------------------------------------------------- */
+/* ---- The owner ------------------------------------------------------------------------------- */
 
 /* The caller's name among the policy's owners, and the caller's key at the target. */
 struct owner {
@@ -233,10 +238,105 @@ static pl_err read_owner(struct owner *out, const struct pl_transfer *t)
     return pl_hsm_unlock(t->hsm, find_owner(out, t, app, m.policy));
 }
 
+/* ---- The source's count of replicas ---------------------------------------------------------- */
+
+enum { COUNTED_MAX = 16 }; /* holders that a vault reports */
+
+struct ids {
+    uint8_t id[PL_TRANSFER_IDS + COUNTED_MAX][PL_ID_BYTES];
+    struct pl_span span[PL_TRANSFER_IDS + COUNTED_MAX];
+    size_t n;
+};
+
+static void add_id(struct ids *to, const uint8_t *id)
+{
+    memcpy(to->id[to->n], id, PL_ID_BYTES);
+    to->span[to->n] = pl_span(to->id[to->n], PL_ID_BYTES);
+    to->n++;
+}
+
+static bool has_id(const struct ids *in, struct pl_span id)
+{
+    for (size_t i = 0; i < in->n; i++)
+        if (pl_span_eq(in->span[i], id))
+            return true;
+    return false;
+}
+
+/* A listed vault that does not answer may still serve the key, so only the caller can give it up.
+ */
+static bool is_gone(const struct pl_transfer *t, const uint8_t *id)
+{
+    struct pl_transfer at = {.hsm = t->hsm, .source = t->source};
+    enum pl_copy copy;
+    for (size_t i = 0; i < t->hsm->places; i++) {
+        at.target = t->hsm->place[i];
+        if (memcmp(at.target.vault_id, id, PL_ID_BYTES) == 0)
+            return pl_transfer_target_copy(&copy, &at) == PL_OK && copy != PL_COPY_ACTIVE;
+    }
+    return true;
+}
+
+/* A source does not hear of transfers between other vaults, nor of a parcel that never arrived. */
+static pl_err add_outdated(struct ids *gone, const struct ids *holders, const struct pl_transfer *t)
+{
+    struct pl_transfer_reply r PL_CLEANUP(pl_transfer_reply_free) = {0};
+    const struct pl_place source = source_place(t);
+    struct pl_api_key m;
+    char path[96];
+    pl_key_path(path, t->source->handle, "?copies");
+    PL_TRY(ask(&r, t->hsm, &source, path, (struct pl_span){0}));
+    PL_TRY(pl_parse(&r.parsed, PL_API_key, &m, reply_text(&r)));
+    for (size_t i = 0; i < m.holders.n && i < COUNTED_MAX; i++) {
+        const struct pl_span id = m.holders.v[i];
+        if (!has_id(holders, id) && !has_id(gone, id) && is_gone(t, id.p))
+            add_id(gone, id.p);
+    }
+    return PL_OK;
+}
+
+static pl_err send_transfer(struct pl_transfer_reply *out, struct pl_transfer *t,
+                            struct pl_api_transfer m, const struct ids *gone,
+                            const struct ids *holders)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    m.has_replaces = gone->n > 0;
+    m.replaces = (struct pl_spans){gone->span, gone->n};
+    m.has_holders = holders->n > 0;
+    m.holders = (struct pl_spans){holders->span, holders->n};
+    PL_TRY(pl_api_write_transfer(&body, &m));
+    pl_hsm_enter();
+    const pl_err e = ask_source(out, t, t->op, pl_wr_span(&body));
+    t->sent = e == PL_OK || pl_err_class(e) != PL_C_DENIED;
+    return e;
+}
+
+static pl_err send_counted(struct pl_transfer_reply *out, struct pl_transfer *t,
+                           const struct pl_api_transfer *m)
+{
+    struct ids gone = {.n = 0}, holders = {.n = 0};
+    PL_ASSERT(t->replaces_n <= PL_TRANSFER_IDS && t->holders_n <= PL_TRANSFER_IDS);
+    for (size_t i = 0; i < t->replaces_n; i++)
+        add_id(&gone, t->replaces[i]);
+    for (size_t i = 0; i < t->holders_n; i++)
+        add_id(&holders, t->holders[i]);
+    const pl_err e = send_transfer(out, t, *m, &gone, &holders);
+    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && gone.n + holders.n > 0)
+        gone.n = holders.n = 0; /* the source is of a release that keeps no count */
+    else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && holders.n > 0)
+        PL_TRY(add_outdated(&gone, &holders, t));
+    else
+        return e;
+    pl_transfer_reply_free(out);
+    *out = (struct pl_transfer_reply){0};
+    return send_transfer(out, t, *m, &gone, &holders);
+}
+
+/* ---- Sealing and receiving ------------------------------------------------------------------- */
+
 static pl_err seal(struct pl_transfer_reply *out, struct pl_transfer *t)
 {
     struct pl_transfer_reply offer PL_CLEANUP(pl_transfer_reply_free) = {0};
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct owner owner = {0};
     PL_TRY(read_owner(&owner, t));
     PL_TRY(ask(&offer, t->hsm, &t->target, "/v1/import-key", (struct pl_span){0}));
@@ -248,10 +348,7 @@ static pl_err seal(struct pl_transfer_reply *out, struct pl_transfer *t)
                                 .statements = t->statements};
     memcpy(m.owner, owner.at_target, sizeof(m.owner));
     memcpy(m.vault_id, t->target.vault_id, sizeof(m.vault_id));
-    PL_TRY(pl_api_write_transfer(&body, &m));
-    const pl_err e = ask_source(out, t, t->op, pl_wr_span(&body));
-    t->sent = e == PL_OK || pl_err_class(e) != PL_C_DENIED;
-    return e;
+    return send_counted(out, t, &m);
 }
 
 pl_err pl_transfer_run(struct pl_transfer *t)

@@ -5,6 +5,8 @@
 
 #include "client/hsm/hsm.h"
 
+enum { PL_TRANSFER_IDS = 48 };
+
 struct pl_transfer {
     /* Set by the caller. */
     struct pl_hsm *hsm;
@@ -13,6 +15,12 @@ struct pl_transfer {
     const struct pl_api_descriptor_vault *source; /* of a verified descriptor */
     struct pl_place target;
     struct pl_spans statements; /* requests and approvals for the source; may be empty */
+    /* Optional, for the source's count of replicas: former holders that the owner declares gone,
+     * and the present ones. If `holders` is set and the source refuses with REPLICA_LIMIT, any
+     * other vault that it counts is declared gone if it is no longer listed or has no active copy.
+     */
+    const uint8_t (*replaces)[PL_ID_BYTES], (*holders)[PL_ID_BYTES];
+    size_t replaces_n, holders_n; /* at most PL_TRANSFER_IDS each */
 
     /* The target's entry for the descriptor. It borrows from this struct. Verify the descriptor
      * that contains it before storing it. */

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { TEXT_SIZE = 1024, JSON_MAX = 1 << 20 };
+enum { TEXT_SIZE = 1024, USE_SIZE = 256, JSON_MAX = 1 << 20 };
 
 static bool is_text(bool told, const char *text, struct pl_span said)
 {
@@ -58,10 +58,29 @@ pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],
     return PL_OK;
 }
 
-static void write_text(char out[static TEXT_SIZE], const struct pl_api_key_log_entry *m,
-                       bool counted)
+static void write_vault(struct pl_wr *w, const char *before, const uint8_t *id)
 {
-    char error[128] = "", back[576] = "", use[160] = "", input[65] = "";
+    char hex[9];
+    pl_hex(hex, pl_span(id, 4));
+    pl_wr_str(w, before);
+    pl_wr_str(w, hex);
+}
+
+static void write_transfer(char out[static USE_SIZE], const struct pl_entry_said *s)
+{
+    struct pl_wr w = pl_wr_fixed(out, USE_SIZE - 1);
+    pl_wr_str(&w, ": ");
+    pl_wr_str(&w, s->op);
+    write_vault(&w, " to ", s->target);
+    for (size_t at = 0; at < s->gone.n; at += sizeof(s->target))
+        write_vault(&w, at ? ", " : "; an owner declared the replica gone at ", s->gone.p + at);
+    out[w.n] = '\0';
+}
+
+static void write_text(char out[static TEXT_SIZE], const struct pl_api_key_log_entry *m,
+                       const struct pl_entry_said *said, bool counted)
+{
+    char error[128] = "", back[576] = "", use[USE_SIZE] = "", input[65] = "";
     const char *text = pl_entry_text(kind_of(m));
     if (counted) {
         (void)snprintf(out, TEXT_SIZE, "%s: %" PRIu64 " from %s, the last %s", text, m->times,
@@ -77,6 +96,8 @@ static void write_text(char out[static TEXT_SIZE], const struct pl_api_key_log_e
     if (m->has_version && !m->has_error)
         (void)snprintf(use, sizeof(use), ": %s, version %" PRIu64 "%s%s", m->op, m->version,
                        *input ? ", input " : "", input);
+    if (said->has_target)
+        write_transfer(use, said);
     (void)snprintf(out, TEXT_SIZE, "%s%s%s%s", text, use, error, back);
 }
 
@@ -107,8 +128,8 @@ pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
     PL_TRY(read_payload(&said, handle, m));
     write_reason(reason, &said);
     PL_TRY(pl_api_write_key_log_entry(&json, m));
-    write_text(text, m, m->has_times);
-    write_text(summary, m, false);
+    write_text(text, m, &said, m->has_times);
+    write_text(summary, m, &said, false);
     const struct pl_audit_entry entry = {
         .vault = vault,
         .index = m->index,

@@ -252,6 +252,25 @@ static bool is_refusal(pl_err e)
     return c == PL_C_DENIED || c == PL_C_INVALID || c == PL_C_CONFLICT || c == PL_C_LIMIT;
 }
 
+/* Fills ids[0] with the vault that is replaced, and the others with the replicas that stay. */
+static void name_holders(struct pl_transfer *t, uint8_t (*ids)[PL_ID_BYTES],
+                         const struct replication *r)
+{
+    t->replaces = (const uint8_t(*)[PL_ID_BYTES])ids;
+    t->holders = t->replaces + 1;
+    for (size_t i = 0; i < r->key->replicas + r->hsm->places; i++) {
+        const bool holds = i < r->key->replicas;
+        const uint8_t *id = holds ? r->key->replica[i].place.vault_id
+                                  : r->hsm->place[i - r->key->replicas].vault_id;
+        if (id_matches(id, r->order.replace)) {
+            memcpy(ids[0], id, PL_ID_BYTES);
+            t->replaces_n = 1;
+        } else if (holds && t->holders_n < PL_TRANSFER_IDS) {
+            memcpy(ids[++t->holders_n], id, PL_ID_BYTES);
+        }
+    }
+}
+
 /* Afterwards the journal has a target only if that vault may hold a copy. */
 static pl_err copy_to(struct replication *r, const struct pl_place *target)
 {
@@ -264,7 +283,9 @@ static pl_err copy_to(struct replication *r, const struct pl_place *target)
         .target = *target,
         .statements = {r->approvals.carrier, r->approvals.n}};
     const bool resumed = pl_replica_journal_has_target(&r->journal);
+    uint8_t ids[1 + PL_TRANSFER_IDS][PL_ID_BYTES];
     bool found;
+    name_holders(&t, ids, r);
     PL_TRY(pl_transfer_find(&found, &t));
     if (found && !resumed)
         return pl_hsm_explain(PL_FAIL(KEY_EXISTS), "vault %s has a copy that may be outdated",

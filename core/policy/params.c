@@ -30,9 +30,11 @@ ACCOUNT_FOR(operation, 0, PL_API_BIT(operation, prepared));
 ACCOUNT_FOR(export, PL_API_BIT(export, version), PL_API_BIT(export, prepared));
 ACCOUNT_FOR(rotate, PL_API_BIT(rotate, min_version),
             PL_API_BIT(rotate, seed) | PL_API_BIT(rotate, version));
-/* The offer must be that of vault_id, and the named owner must make or sign the request. */
+/* The offer must be that of vault_id, and the named owner must make or sign the request. `holders`
+ * and `replaces` change the count of replicas, but not where this one goes. */
 ACCOUNT_FOR(transfer, PL_API_BIT(transfer, owner) | PL_API_BIT(transfer, vault_id),
-            PL_API_BIT(transfer, offer) | PL_API_BIT(transfer, owner_name));
+            PL_API_BIT(transfer, offer) | PL_API_BIT(transfer, owner_name) |
+                PL_API_BIT(transfer, holders) | PL_API_BIT(transfer, replaces));
 
 static struct pl_wr summary_of(struct pl_params *p)
 {

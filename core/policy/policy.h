@@ -138,7 +138,7 @@ enum pl_policy_time { PL_POLICY_TIME_ANY = 0, PL_POLICY_TIME_HOST, PL_POLICY_TIM
 struct pl_lifecycle {
     int64_t expires_s; /* INT64_MAX: never */
     bool recoverable;  /* may be in backups */
-    uint32_t replicas; /* vaults that are meant to hold a typed key; 1 forbids replicate */
+    uint32_t replicas; /* vaults that may hold a typed key; 1 forbids replicate */
     bool sealed;       /* nobody changes this policy */
     /* WITNESSED: a vault whose time is its host's clock must refuse to create the key. */
     enum pl_policy_time time;

@@ -94,6 +94,7 @@ static pl_err take(struct pl_vault *v, struct pl_crypto *c, const struct pl_log 
                         .has_handle = true,
                         .birth = k->birth,
                         .created = k->created,
+                        .copies = pl_record_copies(k),
                         .policy = pl_policy_text(k->policy->policy)};
     memcpy(ch.handle, k->handle, sizeof(ch.handle));
     uint8_t *out = pl_wr_take(&sealed, k->sealed_n);

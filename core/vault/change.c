@@ -16,8 +16,8 @@
  *                 {16 of its key's hash, i64 2^63 - 1, u32 its counter}
  *     then by kind, nothing else:
  *     CREATE            birth (code.c), vec policy, 32 SHA-256 of the sealed material
- *     RETURNED          the same; i64 earliest, i64 latest of its creation, vec of its quotas and
- *                       passkeys (quota.c)
+ *     RETURNED          the same; i64 earliest, i64 latest of its creation, annex (code.c) with
+ *                       its copies, quotas and passkeys
  *     UPDATE_POLICY     vec the new policy, u64 its principals that are owners and agreed
  *     PROMOTE, RETIRE   the same; PROMOTE: 32 id of the staged profile
  *     STAGE             it (staged.c)
@@ -25,13 +25,11 @@
  *     USE               u32 key version, flag {32 digest of the input}
  *     ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32 SHA-256 of the
  *                       sealed version
- *     TRANSFER          32 id of the vault that the key was sealed to
- *     RECEIVED          as RETURNED; flag frozen
- *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED), or the
- *                       causes of a denial (policy/denial.h), which older builds write as zero
- *     LIST              u64 keys listed
- *     SNAPSHOT          u64 entries whose effect it has
- *     LAPSE             vec handles
+ *     TRANSFER          32 id of the vault that the key was sealed to; unless both are empty, vec
+ * ids of holders that were declared gone, vec ids of further holders RECEIVED          as RETURNED;
+ * flag frozen REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED),
+ * or the causes of a denial (policy/denial.h), which older builds write as zero LIST u64 keys
+ * listed SNAPSHOT          u64 entries whose effect it has LAPSE             vec handles
  *     CONFIG_CHANGE     vec the signed document that will be in force
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
@@ -114,7 +112,7 @@ static void code_new_key(struct coder *k, struct change *ch)
     if (ch->kind == PL_ENTRY_CREATE)
         return;
     pl_code_interval(k, &ch->created);
-    pl_code_vec(k, &ch->uses, USES_BYTES);
+    pl_code_annex(k, &ch->copies, &ch->uses);
     if (ch->kind == PL_ENTRY_RECEIVED)
         pl_code_flag(k, &ch->frozen);
 }
@@ -124,12 +122,22 @@ bool pl_entry_makes_key(enum pl_entry_kind kind)
     return kind == PL_ENTRY_CREATE || kind == PL_ENTRY_RETURNED || kind == PL_ENTRY_RECEIVED;
 }
 
+static void code_transfer(struct coder *k, struct change *ch)
+{
+    pl_code_bytes(k, ch->to_vault, sizeof(ch->to_vault));
+    if (k->w ? ch->gone.n + ch->named.n == 0 : pl_rd_left(&k->r) == 0)
+        return;
+    pl_code_ids(k, &ch->gone, HOLDERS_MAX + 1);
+    pl_code_ids(k, &ch->named, HOLDERS_MAX);
+    pl_code_need(k, ch->gone.n + ch->named.n > 0);
+}
+
 static void code_kind(struct coder *k, struct change *ch)
 {
     if (pl_entry_makes_key(ch->kind))
         code_new_key(k, ch);
     if (ch->kind == PL_ENTRY_TRANSFER)
-        pl_code_bytes(k, ch->to_vault, sizeof(ch->to_vault));
+        code_transfer(k, ch);
     if (ch->kind == PL_ENTRY_UPDATE_POLICY || ch->kind == PL_ENTRY_PROMOTE ||
         ch->kind == PL_ENTRY_RETIRE) {
         pl_code_vec(k, &ch->policy, PL_POLICY_BYTES);

@@ -148,6 +148,50 @@ void pl_code_birth(struct coder *k, struct birth *b)
         code_typed(k, &b->typed);
 }
 
+void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max)
+{
+    pl_code_vec(k, ids, max * HOLDER_BYTES);
+    pl_code_need(k, ids->n % HOLDER_BYTES == 0);
+}
+
+bool pl_copies_known(const struct copies *c) { return c->holders.n > 0; }
+
+void pl_code_copies(struct coder *k, struct copies *c)
+{
+    pl_code_ids(k, &c->holders, HOLDERS_MAX);
+    pl_code_need(k, pl_copies_known(c));
+}
+
+enum { ANNEX_COPIES = 1, ANNEX_HEAD_BYTES = 16 + HOLDERS_MAX * HOLDER_BYTES };
+
+static void write_annex(struct pl_wr *w, struct copies *c, struct pl_span uses)
+{
+    uint8_t bytes[ANNEX_HEAD_BYTES];
+    struct pl_wr head = pl_wr_fixed(bytes, sizeof(bytes));
+    if (pl_copies_known(c)) {
+        pl_wr_u8(&head, ANNEX_COPIES);
+        pl_code_copies(&(struct coder){.w = &head}, c);
+    }
+    pl_wr_be32(w, (uint32_t)(head.n + uses.n));
+    pl_wr_bytes(w, pl_wr_span(&head));
+    pl_wr_bytes(w, uses);
+}
+
+void pl_code_annex(struct coder *k, struct copies *c, struct pl_span *uses)
+{
+    if (k->w) {
+        write_annex(k->w, c, *uses);
+        return;
+    }
+    *uses = pl_rd_vec(&k->r, ANNEX_HEAD_BYTES + USES_BYTES);
+    if (uses->n == 0 || uses->p[0] != ANNEX_COPIES)
+        return;
+    struct coder rest = {.r = pl_rd(pl_span_sub(*uses, 1, uses->n - 1))};
+    pl_code_copies(&rest, c);
+    *uses = pl_rd_bytes(&rest.r, pl_rd_left(&rest.r));
+    pl_code_need(k, !rest.r.bad);
+}
+
 /* 32 id, i64 earliest, i64 latest, 32 caller, vec proposer, vec document */
 void pl_code_staged(struct coder *k, struct staged *s)
 {

@@ -426,7 +426,8 @@ static bool catch_up(struct pl_turn *t, struct record *is)
     struct record *was = t->record;
     if (was && is && was->state == PL_STATE_FROZEN && is->state == PL_STATE_FROZEN &&
         was->policy_version == is->policy_version && was->accepted == is->accepted &&
-        was->staged_n == is->staged_n) {
+        was->staged_n == is->staged_n &&
+        pl_span_eq(pl_record_holders(was), pl_record_holders(is))) {
         pl_record_get(is);
         pl_record_put(was);
         t->record = is;

@@ -288,6 +288,11 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     memcpy(m.commitment, r->birth.commitment, sizeof(m.commitment));
     memcpy(m.handle, r->handle, sizeof(m.handle));
     memcpy(m.policy_sha256, pl_policy_sha256(r->policy->policy), 32);
+    struct pl_span holders[HOLDERS_MAX];
+    m.has_holders = t->call.copies;
+    m.holders.v = holders;
+    for (size_t at = 0; at < r->holders_n; at += HOLDER_BYTES)
+        holders[m.holders.n++] = pl_span_sub(pl_record_holders(r), at, HOLDER_BYTES);
     return is_typed(r) ? write_typed_key(body, &m, r) : pl_api_write_key(body, &m);
 }
 

@@ -55,6 +55,11 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         .has_input = ch.use.has_input,
     };
     memcpy(out->input, ch.use.input, sizeof(out->input));
+    if (ch.kind == PL_ENTRY_TRANSFER) {
+        out->has_target = true;
+        memcpy(out->target, ch.to_vault, sizeof(out->target));
+        out->gone = ch.gone;
+    }
     if (counted)
         pl_source_text(out->source, ch.source);
     return true;

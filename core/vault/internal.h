@@ -75,6 +75,21 @@ struct birth {
  * version, u64 wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
+enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
+/* What a vault knows of copies of a key outside its record. */
+struct copies {
+    struct pl_span holders; /* the ids of the other vaults that hold a replica */
+};
+bool pl_copies_known(const struct copies *c);
+/* vec holders */
+void pl_code_copies(struct coder *k, struct copies *c);
+/* A vec of vault ids. */
+void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max);
+/* What comes with a key from another vault, as one vec: if any copies are known, the byte 1 and
+ * those; then its quota windows, which are empty or begin with a zero. Auditors of the first
+ * release skip the vec, so they can still read the entry. */
+void pl_code_annex(struct coder *k, struct copies *c, struct pl_span *uses);
+
 /* ---- change.c: what an entry's body says --------------------------------------------------------
  */
 
@@ -137,12 +152,14 @@ struct change {
     struct pl_span policy;
     struct pl_interval created; /* RETURNED; and, as quota.c writes them, its quotas and passkeys */
     struct pl_span uses;
-    struct staged staged;  /* STAGE; PROMOTE and REVOKE: its id */
-    struct logged_use use; /* USE, ROTATE */
-    uint32_t min_version;  /* ROTATE */
-    uint8_t to_vault[32];  /* TRANSFER */
-    bool frozen;           /* RECEIVED, which has all that RETURNED has */
-    struct pl_span sealed; /* from the MATERIAL entry, not in this one's body */
+    struct staged staged;       /* STAGE; PROMOTE and REVOKE: its id */
+    struct logged_use use;      /* USE, ROTATE */
+    uint32_t min_version;       /* ROTATE */
+    uint8_t to_vault[32];       /* TRANSFER */
+    struct pl_span gone, named; /* TRANSFER: ids of holders that it removes, and that it adds */
+    struct copies copies;       /* RETURNED */
+    bool frozen;                /* RECEIVED, which has all that RETURNED has */
+    struct pl_span sealed;      /* from the MATERIAL entry, not in this one's body */
 };
 /* The entry that says that this happened; 0: none. */
 enum pl_entry_kind pl_change_kind(enum pl_op op);
@@ -192,17 +209,21 @@ struct record {
     uint64_t last;     /* index of the last change */
     uint64_t accepted; /* of the last one by which its owners accepted whom the vault believes; 0:
                         * it came from a backup, and they did not yet */
-    uint32_t sealed_n, staged_n;
-    uint8_t sealed[]; /* ciphertext and tag; then what is staged */
+    uint32_t sealed_n, staged_n, holders_n;
+    uint8_t sealed[]; /* ciphertext and tag; then what is staged; then the holders */
 };
 /* For replay: the vault's own, counted, or a fresh one of this text. */
 PL_CHECKED pl_err pl_vault_policy_of(struct pl_vault *v, struct policy_ref **out,
                                      struct pl_crypto *c, struct pl_span text);
 /* A fresh record from a CREATE or RETURNED; takes over one reference of policy. NULL: no memory. */
 struct record *pl_record_new(const struct change *ch, struct policy_ref *policy, uint64_t index);
-/* A copy with one further version, without references, and with this list of what is staged. NULL:
- * no memory. */
-struct record *pl_record_copy(const struct record *r, struct pl_span staged);
+/* A copy with one further version, without references, and with these lists of what is staged and
+ * of holders. NULL: no memory. */
+struct record *pl_record_copy(const struct record *r, struct pl_span staged,
+                              struct pl_span holders);
+struct copies pl_record_copies(const struct record *r);
+/* For a record that is being built, behind its sealed and staged bytes; the caller made room. */
+void pl_record_set_copies(struct record *r, const struct copies *c);
 /* Applies a ROTATE to a fresh copy, which it takes over. NULL: no memory. */
 struct record *pl_record_rotate(struct record *copy, const struct change *ch);
 /* KEY_TYPE_OP or KEY_NOT_EXPORTABLE if no policy can allow this operation on this key. */
@@ -237,6 +258,20 @@ PL_CHECKED pl_err pl_record_seal(struct pl_crypto *c, uint8_t *out,
                                  const uint8_t handle[static PL_HANDLE_BYTES], struct pl_span in);
 PL_CHECKED pl_err pl_record_open(struct pl_crypto *c, uint8_t *out,
                                  const struct pl_vault_keys *keys, const struct record *r);
+
+/* ---- holders.c ------------------------------------------------------------------------------ */
+
+struct holders {
+    size_t n;
+    uint8_t id[HOLDERS_MAX][HOLDER_BYTES];
+};
+struct pl_span pl_record_holders(const struct record *r);
+struct pl_span pl_holders_span(const struct holders *h);
+bool pl_holders_have(struct pl_span ids, const uint8_t id[static HOLDER_BYTES]);
+void pl_holders_add(struct holders *h, const uint8_t id[static HOLDER_BYTES]);
+void pl_holders_add_all(struct holders *h, struct pl_span ids, struct pl_span except);
+/* The holders of this record after this change. */
+void pl_holders_next(struct holders *out, const struct record *r, const struct change *ch);
 
 /* ---- staged.c -----------------------------------------------------------------------------------
  */
@@ -479,7 +514,11 @@ struct use_request {
 struct transfer_request {
     struct pl_span offer; /* borrows the body */
     char owner_name[PL_POLICY_NAME + 1];
-    int64_t not_after_s; /* of the target's import key: */
+    struct pl_spans replaces, holders;           /* of the request; valid during prepare */
+    uint8_t gone[HOLDERS_MAX + 1][HOLDER_BYTES]; /* storage of change.gone */
+    struct holders named;                        /* and of change.named */
+    struct holders there;                        /* those that the target starts with */
+    int64_t not_after_s;                         /* of the target's import key: */
     uint8_t public_key[32];
     /* As they were at the commit. `uses` also holds those that a create received. */
     struct birth birth;

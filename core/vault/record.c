@@ -6,7 +6,7 @@
 struct record *pl_record_new(const struct change *ch, struct policy_ref *policy, uint64_t index)
 {
     size_t n = ch->sealed.n;
-    struct record *r = calloc(1, sizeof(*r) + n);
+    struct record *r = calloc(1, sizeof(*r) + n + ch->copies.holders.n);
     if (!r)
         return NULL;
     r->refs = 1;
@@ -27,18 +27,34 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
     pl_record_date(r, ch, index);
     r->sealed_n = (uint32_t)n;
     memcpy(r->sealed, ch->sealed.p, n);
+    pl_record_set_copies(r, &ch->copies);
     return r;
 }
 
-struct record *pl_record_copy(const struct record *r, struct pl_span staged)
+struct copies pl_record_copies(const struct record *r)
 {
-    struct record *copy = malloc(sizeof(*copy) + r->sealed_n + staged.n);
+    return (struct copies){.holders = pl_record_holders(r)};
+}
+
+static void set_holders(struct record *r, struct pl_span holders)
+{
+    if (holders.n)
+        memcpy(r->sealed + r->sealed_n + r->staged_n, holders.p, holders.n);
+    r->holders_n = (uint32_t)holders.n;
+}
+
+void pl_record_set_copies(struct record *r, const struct copies *c) { set_holders(r, c->holders); }
+
+struct record *pl_record_copy(const struct record *r, struct pl_span staged, struct pl_span holders)
+{
+    struct record *copy = malloc(sizeof(*copy) + r->sealed_n + staged.n + holders.n);
     if (!copy)
         return NULL;
     memcpy(copy, r, sizeof(*copy) + r->sealed_n);
     if (staged.n)
         memcpy(copy->sealed + r->sealed_n, staged.p, staged.n);
     copy->staged_n = (uint32_t)staged.n;
+    set_holders(copy, holders);
     copy->refs = 1;
     copy->version++;
     copy->policy->refs++;
@@ -47,7 +63,8 @@ struct record *pl_record_copy(const struct record *r, struct pl_span staged)
 
 struct record *pl_record_rotate(struct record *copy, const struct change *ch)
 {
-    const size_t added = ch->use.version ? ch->sealed.n : 0, kept = copy->sealed_n + copy->staged_n;
+    const size_t added = ch->use.version ? ch->sealed.n : 0;
+    const size_t kept = (size_t)copy->sealed_n + copy->staged_n + copy->holders_n;
     copy->birth.typed.min_version = ch->min_version;
     if (added == 0)
         return copy;

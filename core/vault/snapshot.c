@@ -278,6 +278,9 @@ static bool next_record(struct pl_frozen *f)
     code_record(&k, r);
     pl_wr_vec(&f->item, pl_span(r->sealed, r->sealed_n));
     pl_wr_vec(&f->item, pl_span(r->sealed + r->sealed_n, r->staged_n));
+    struct copies copies = pl_record_copies(r);
+    if (pl_copies_known(&copies))
+        pl_code_copies(&k, &copies);
     end_item(&f->item, from);
     return true;
 }
@@ -317,12 +320,16 @@ static pl_err place_record(struct pl_vault *v, struct record *r, struct coder *k
     code_record(k, r);
     struct pl_span sealed = pl_rd_vec(&k->r, SEALED_MAX);
     struct pl_span staged = pl_rd_vec(&k->r, STAGED_BYTES);
+    struct copies copies = {0};
+    if (pl_rd_left(&k->r) > 0)
+        pl_code_copies(k, &copies);
     PL_REQUIRE(sealed.n > PL_GCM_TAG_BYTES && pl_rd_end(&k->r) == PL_OK, SNAPSHOT_STATE);
     memcpy(r->sealed, sealed.p, sealed.n);
     r->sealed_n = (uint32_t)sealed.n;
     if (staged.n)
         memcpy(r->sealed + sealed.n, staged.p, staged.n);
     r->staged_n = (uint32_t)staged.n;
+    pl_record_set_copies(r, &copies);
     struct record *later;
     bool follows = r->born < v->applied && pl_order_from(&v->order, &later, 1, r->born) == 0;
     PL_REQUIRE(follows && !pl_vault_find(v, r->handle), SNAPSHOT_STATE);

@@ -273,7 +273,9 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_TRY(pl_record_next(&next, r, v->since, ch->op));
     struct pl_wr staged PL_CLEANUP(pl_wr_free) = pl_wr_heap(STAGED_BYTES);
     PL_TRY(pl_staged_next(&staged, r, ch));
-    struct record *copy = pl_record_copy(r, pl_wr_span(&staged));
+    struct holders holders;
+    pl_holders_next(&holders, r, ch);
+    struct record *copy = pl_record_copy(r, pl_wr_span(&staged), pl_holders_span(&holders));
     if (copy && ch->kind == PL_ENTRY_ROTATE)
         copy = pl_record_rotate(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);

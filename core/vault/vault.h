@@ -226,6 +226,7 @@ struct pl_call {
     struct pl_span if_match;        /* the version that a change of the policy is meant for */
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool profiles;                  /* read_policy: what is staged instead */
+    bool copies;                    /* describe: the client reads the members about other copies */
     uint8_t staged[32];             /* promote, revoke: which */
     bool batch;                     /* the body holds several uses */
     bool has_via;                   /* set by pl_turn_follow_up() alone: the wrapped_blob */
@@ -353,6 +354,9 @@ struct pl_entry_said {
     uint32_t version;            /* of the typed key that was used or made; 0: none */
     bool has_input;
     uint8_t input[32]; /* sign: the digest, or the SHA-256 of the message */
+    bool has_target;
+    uint8_t target[32];  /* a transfer: the vault that it went to */
+    struct pl_span gone; /* and the ids, of 32 bytes each, of the holders that it declared gone */
 };
 /* When it happened; false: it does not say until when. */
 bool pl_entry_when(struct pl_interval *out, const struct pl_entry *entry);

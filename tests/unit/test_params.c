@@ -35,7 +35,7 @@ union message {
     struct pl_api_create create;
 };
 
-/* Computed by the code of release 0.1.0. */
+/* Computed by the code of commit 5eb86461. */
 static const struct {
     enum pl_api_msg kind;
     const char *json, *digest;

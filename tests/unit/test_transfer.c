@@ -68,23 +68,29 @@ static void make_offer(const struct world *signer)
     pl_wr_u8(&out, 0);
 }
 
-static void start(const char *rules)
+/* Each number is another vault. */
+static void open_target(int number)
 {
     uint8_t root[32];
-    world_open(&source);
     world_make(&target);
-    memset(root, WORLD_ROOT + 1, sizeof(root));
+    memset(root, WORLD_ROOT + number, sizeof(root));
     CHECK_OK(pl_vault_keys(target.c, &target.keys, &target.self, root));
     world_made_for(&target, &target.owner);
     world_birth(&target);
-    source.rules = rules;
-    owner = world_peer(&source, &source.owner, NULL);
-    app = world_peer(&source, &source.app, &source.app_claims);
     target_claims = source.changed_claims;
     target_claims.has_pleiad = true;
     memcpy(target_claims.pleiad.vault_id, target.self.vault_id, 32);
     source.other_vault = &target_claims;
     make_offer(&target);
+}
+
+static void start(const char *rules)
+{
+    world_open(&source);
+    source.rules = rules;
+    owner = world_peer(&source, &source.owner, NULL);
+    app = world_peer(&source, &source.app, &source.app_claims);
+    open_target(1);
 }
 
 static void stop(void)
@@ -390,6 +396,124 @@ TEST(replicas_rotate_to_the_same_key)
     tag_of(here, &source);
     tag_of(there, &target);
     CHECK(memcmp(here, there, 32) == 0 && memcmp(here, first, 32) != 0);
+    stop();
+}
+
+/* ---- lifecycle.replicas --------------------------------------------------------------------- */
+
+static char ids[8][65]; /* of the source, and of each target by its number */
+
+static void aim_at(int number)
+{
+    world_close(&target);
+    open_target(number);
+    pl_hex(ids[number], PL_ARR(target.self.vault_id));
+}
+
+static void start_replicas(const char *rules)
+{
+    start(rules);
+    new_typed("hmac_sha256");
+    approve_target();
+    pl_hex(ids[0], PL_ARR(source.self.vault_id));
+    for (int number = 7; number > 0; number--)
+        aim_at(number);
+}
+
+/* A JSON array of the vaults with these numbers, such as "02". */
+static const char *id_list(const char *numbers)
+{
+    static char lists[4][1024];
+    static unsigned n;
+    struct pl_wr w = pl_wr_fixed(lists[n++ % 4], sizeof(*lists));
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '[');
+    for (; *numbers; numbers++)
+        pl_jw_text(&j, ids[*numbers - '0']);
+    pl_jw_close(&j, ']');
+    pl_wr_u8(&w, 0);
+    return (const char *)w.p;
+}
+
+static pl_err send_to(int number, const char *op, const char *replaces, const char *holders)
+{
+    char more[4096];
+    CHECK(snprintf(more, sizeof(more), ",\"holders\":%s,\"replaces\":%s", id_list(holders),
+                   id_list(replaces)) > 0);
+    aim_at(number);
+    return send_as(&owner, op, more);
+}
+
+static bool counts(struct world *w, const char *numbers)
+{
+    restart(w);
+    CHECK(!described(w).has_holders);
+    CHECK_OK(world_call(w, &owner, "GET", world_join(key, "?copies"), NULL, NULL));
+    return pl_span_is(pl_json_member(pl_wr_span(&w->body), "holders"), id_list(numbers));
+}
+
+TEST(a_replica_beyond_the_limit_is_refused_and_a_repeated_one_is_free)
+{
+    start_replicas(USES MUTABLE REPLICAS NO_QUOTA);
+    CHECK_OK(send("/replicate"));
+    CHECK_OK(send("/replicate"));
+    CHECK_OK(receive(&target));
+    CHECK_OK(post(&source, &owner, "/rotate", NULL));
+    CHECK(counts(&source, "1") && counts(&target, "0"));
+    CHECK_ERR(send_to(2, "/replicate", "", ""), REPLICA_LIMIT);
+    CHECK(memmem(source.told.detail, strlen(source.told.detail), ids[1], 8));
+    CHECK_ERR(send_to(2, "/replicate", "234", ""), REPLICA_LIMIT);
+    /* A repeated transfer must not make room for a later one by naming its target. */
+    CHECK_OK(send_to(1, "/replicate", "", "2"));
+    CHECK_ERR(send_to(2, "/replicate", "", "2"), REPLICA_LIMIT);
+    CHECK(counts(&source, "1"));
+    stop();
+}
+
+TEST(a_declaration_frees_a_place_and_is_logged)
+{
+    struct pl_entry_said said;
+    start_replicas(USES MUTABLE REPLICAS NO_QUOTA);
+    CHECK_OK(send("/replicate"));
+    CHECK_OK(send_to(2, "/replicate", "117", "1"));
+    const size_t at = source.entries - 1;
+    CHECK(pl_entry_about(&said,
+                         &(struct pl_entry){at, source.entry[at].kind, source.entry[at].body},
+                         world_act(&source, key, PL_OP_SIGN, 1).handle));
+    NEED(CHECK(said.gone.n == 32 && said.has_target));
+    CHECK(strcmp(hex(said.gone.p), ids[1]) == 0 && strcmp(hex(said.target), ids[2]) == 0);
+    CHECK(counts(&source, "2"));
+    CHECK_ERR(send_to(3, "/replicate", "1", ""), REPLICA_LIMIT);
+    CHECK_OK(send_to(3, "/replicate", "0", "")); /* the source itself is replaced */
+    CHECK_OK(receive(&target));
+    CHECK(counts(&target, "2"));
+    CHECK_ERR(send_to(4, "/replicate", "0", ""), REPLICA_LIMIT);
+    stop();
+}
+
+TEST(only_an_owner_declares_a_replica_gone)
+{
+    char more[128];
+    start_replicas(USES "],\"mutability\":{\"vault_profiles\":{\"by\":[\"owner/*\",\"apps/app\"]}},"
+                        "\"staging\":{\"by\":[\"owner/*\"]}" REPLICAS NO_QUOTA);
+    CHECK_OK(send_as(&app, "/replicate", ""));
+    aim_at(2);
+    CHECK(snprintf(more, sizeof(more), ",\"replaces\":%s", id_list("1")) > 0);
+    CHECK_ERR(send_as(&app, "/replicate", more), REPLICA_DECLARATION);
+    CHECK_OK(send_as(&owner, "/replicate", more));
+    stop();
+}
+
+TEST(named_holders_count_and_a_hand_over_takes_the_place_of_its_source)
+{
+    start_replicas(USES MUTABLE ",\"lifecycle\":{\"replicas\":3}" NO_QUOTA);
+    CHECK_ERR(send_to(1, "/replicate", "", "23"), REPLICA_LIMIT);
+    CHECK_OK(send_to(1, "/replicate", "", "0122"));
+    CHECK_OK(receive(&target));
+    CHECK(counts(&source, "21") && counts(&target, "20"));
+    CHECK_OK(send_to(4, "/hand_over", "", "567"));
+    CHECK_OK(receive(&target));
+    CHECK(counts(&target, "21"));
     stop();
 }
 

@@ -10,7 +10,7 @@ void pl_code_parcel(struct coder *k, struct parcel *p)
     pl_code_birth(k, &p->birth);
     pl_code_interval(k, &p->created);
     pl_code_flag(k, &p->frozen);
-    pl_code_vec(k, &p->uses, USES_BYTES);
+    pl_code_annex(k, &p->copies, &p->uses);
 }
 
 void pl_code_parcel_version(struct coder *k, struct parcel_version *v)

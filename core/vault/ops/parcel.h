@@ -2,7 +2,7 @@
  *
  *     be64 expiry of the target's import key, then sealed to that key with HPKE:
  *     u8 1, 32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation,
- *     flag frozen, vec its quota windows and passkey counters, then for each version
+ *     flag frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version
  *     u32 number, i64 time of creation, 16 seed, vec its material
  *
  * HPKE's info names the target, and its associated data is the digest of the policy there.
@@ -15,7 +15,7 @@
 
 enum {
     PARCEL_BYTES = 160 * 1024, /* with the policy, so that both fit one request */
-    PARCEL_HEAD_BYTES = 512,   /* the most that everything but windows and material takes */
+    PARCEL_HEAD_BYTES = 512, /* the most that everything but holders, windows and material takes */
 };
 
 struct parcel {
@@ -23,6 +23,7 @@ struct parcel {
     struct birth birth;
     struct pl_interval created;
     bool frozen;
+    struct copies copies;
     struct pl_span uses;
 };
 void pl_code_parcel(struct coder *k, struct parcel *p);

@@ -73,7 +73,7 @@ static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct 
 }
 
 /* Who let the key be created, and who consents, is decided again at this vault. */
-static void adopt(struct pl_turn *t, const struct parcel *p)
+static void adopt(struct pl_turn *t, const struct parcel *p, const uint8_t *self)
 {
     struct birth *b = &t->change.birth;
     *b = (struct birth){.type = p->birth.type,
@@ -86,6 +86,8 @@ static void adopt(struct pl_turn *t, const struct parcel *p)
     memcpy(t->handle, p->handle, sizeof(t->handle));
     t->change.created = p->created;
     t->change.frozen = p->frozen;
+    pl_holders_add_all(&t->transfer.there, p->copies.holders, pl_span(self, HOLDER_BYTES));
+    t->change.copies.holders = pl_holders_span(&t->transfer.there);
     t->received = true;
 }
 
@@ -103,7 +105,7 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(!k.r.bad && p.birth.type == t->change.birth.type, PARCEL);
     PL_REQUIRE(p.birth.generation <= PL_U53_MAX && p.birth.typed.wraps <= WRAPS_MAX, PARCEL);
     PL_REQUIRE(pl_uses_are_valid(p.uses), PARCEL);
-    adopt(t, &p);
+    adopt(t, &p, env->self->vault_id);
     t->transfer.uses = pl_wr_heap(USES_BYTES);
     pl_wr_bytes(&t->transfer.uses, p.uses);
     PL_TRY(pl_wr_end(&t->transfer.uses));

@@ -61,8 +61,8 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     struct pl_policy *there = NULL;
     uint8_t salt[PL_SALT_BYTES];
     const char *owner = NULL;
-    PL_REQUIRE(t->call.op != PL_OP_REPLICATE || pl_policy_lifecycle(p)->replicas > 1,
-               TRANSFER_REPLICAS);
+    memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
+    PL_TRY(pl_prepare_holders(t, env->self->vault_id));
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(verify_target(t, env));
     PL_TRY(pl_random_secret(salt, sizeof(salt), env, "policy salt"));
@@ -70,8 +70,12 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_policy_relocate(&t->document, p, salt, owner, t->act.params.to_owner));
     PL_TRY(pl_policy_load(&there, env->crypto, pl_wr_span(&t->document), &t->why));
     pl_policy_free(there);
-    memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
     return PL_OK;
+}
+
+static size_t head_bytes(const struct pl_turn *t)
+{
+    return PARCEL_HEAD_BYTES + pl_holders_span(&t->transfer.there).n;
 }
 
 pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
@@ -80,7 +84,7 @@ pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
     PL_REQUIRE(!pl_record_stale(r, t->since), STATE);
     PL_TRY(pl_uses_write(&uses, v, r->handle));
-    const size_t parcel = PARCEL_HEAD_BYTES + uses.n + CHARGES_BYTES + r->sealed_n;
+    const size_t parcel = head_bytes(t) + uses.n + CHARGES_BYTES + r->sealed_n;
     PL_REQUIRE(parcel + t->document.n <= PARCEL_BYTES, TRANSFER_SIZE);
     return PL_OK;
 }
@@ -159,6 +163,7 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
     struct parcel head = {.birth = t->transfer.birth,
                           .created = r->created,
                           .frozen = r->state == PL_STATE_FROZEN,
+                          .copies = {.holders = pl_holders_span(&t->transfer.there)},
                           .uses = pl_wr_span(&t->transfer.uses)};
     pl_wr_be64(&index, r->born);
     const struct pl_span parts[] = {PL_LIT("pleiad parcel id 1"), PL_ARR(env->self->vault_id),
@@ -173,7 +178,7 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
                           struct pl_wr *body)
 {
     const struct record *r = p->record;
-    const size_t room = PARCEL_HEAD_BYTES + t->transfer.uses.n + r->sealed_n;
+    const size_t room = head_bytes(t) + t->transfer.uses.n + r->sealed_n;
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
     struct parcel_binding bound;
     uint8_t policy_sha256[32];

@@ -10,3 +10,5 @@ test('replicas_failover', bash, args: files('failover.sh'),
   suite: ['e2e', 'threads'], protocol: 'tap', timeout: 180)
 test('replicas_last_copy', bash, args: files('last_copy.sh'), env: e2e_env, depends: typed_programs,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
+test('replicas_limit', bash, args: files('limit.sh'), env: e2e_env, depends: typed_programs,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 180)
