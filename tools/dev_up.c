@@ -235,14 +235,17 @@ static pl_err gather_witnesses(struct dev *d, struct tool_witnesses *ws,
     return tool_witnesses_count(ws, -1);
 }
 
+/* The owner of development vaults creates keys as `anyone`, and gets a listed owner's limit. */
+#define DEV_CREATE "\"create\":{\"allow\":[{\"kind\":\"anyone\"}],\"keys_of_anyone\":200000}"
+
 static pl_err first_config(struct dev *d, const char *path)
 {
     static struct tool_witnesses ws;
-    struct tool_config_files files = {0};
+    struct tool_config_files files = {.defaults = PL_LIT("{" DEV_CREATE "}")};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     bool changed;
     if (tool_flag(d->t, "witnesses")) {
-        files.defaults = PL_LIT("{\"vault_witnesses\":\"rotating\"}");
+        files.defaults = PL_LIT("{" DEV_CREATE ",\"vault_witnesses\":\"rotating\"}");
         PL_TRY(gather_witnesses(d, &ws, NULL, &changed));
     }
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));

@@ -546,7 +546,8 @@ pl_err pl_config_load(struct pl_config **out, struct pl_crypto *c, struct pl_spa
     cfg->refs = 1;
     cfg->roots = *pl_roots_builtin();
     cfg->keys_max = PL_CONFIG_KEYS_MAX;
-    cfg->keys_per_owner = cfg->anyone_keys = PL_CONFIG_OWNER_KEYS;
+    cfg->keys_per_owner = PL_CONFIG_OWNER_KEYS;
+    cfg->anyone_keys = PL_CONFIG_ANYONE_KEYS;
     struct loading *l = calloc(1, sizeof(*l));
     if (l)
         *l = (struct loading){.c = c, .cfg = cfg};

@@ -6,7 +6,7 @@
  *     {"pleiad_config":1, "serial":1, "name":"...", "replaces":ROOT,
  *      "authority":{"at_least":1,"keys":[SPKI...]},
  *      "create":{"allow":[{"kind":"key","spki_sha256":HEX}, {"kind":"anyone"}],
- *                "keys_per_owner":10000, "keys_of_anyone":10000},
+ *                "keys_per_owner":200000, "keys_of_anyone":10000},
  *      "time":"witnessed",
  *      "witnesses":{"f":1,"w":3,"list":[{"key":"name+id+key","url":"https://192.0.2.7:8445"},
  *                   {"key":"name+id+key","log":"name+id+key","url":"https://192.0.2.8:8443/witness"}]},
@@ -62,7 +62,8 @@ enum {
     PL_CONFIG_LOG_DAYS = 36500,
     /* Keys of one owner, and keys that `anyone` alone let be made, where the document says nothing
      */
-    PL_CONFIG_OWNER_KEYS = 10000,
+    PL_CONFIG_OWNER_KEYS = 200000,
+    PL_CONFIG_ANYONE_KEYS = 10000,
     PL_CONFIG_LABELS = 16,
     PL_CONFIG_URL_MAX = 512,
 };

@@ -154,6 +154,7 @@ void pl_vault_status(const struct pl_vault *v, struct pl_vault_status *out)
         .keys = v->keys,
         .prepared = v->prepared,
         .deleted = v->deleted,
+        .remembered = v->idem.n,
         .turns = v->turns,
         .refused = v->refused,
         .strangers = v->strangers,

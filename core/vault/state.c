@@ -197,15 +197,16 @@ static void remove_record(struct pl_vault *v, struct record *r)
 static void remember_request(struct pl_vault *v, const struct change *ch, uint64_t index)
 {
     struct idem_value *i = pl_map_put(&v->idem, ch->idem);
-    if (i->ends_s == 0) {
-        uint64_t *n = pl_map_put(&v->callers, ch->caller);
-        ++*n;
-    }
+    uint64_t *n = pl_map_put(&v->callers, ch->caller);
+    if (i->ends_s != 0 && i->index == index && index > 0) /* replayed: the snapshot has it */
+        return;
+    *n += i->ends_s == 0;
     memcpy(i->request, ch->request, sizeof(i->request));
     memcpy(i->caller, ch->caller, sizeof(i->caller));
     memcpy(i->handle, ch->handle, sizeof(i->handle));
     i->index = index;
-    i->ends_s = pl_ends_after(ch->now, PL_IDEMPOTENCY_S);
+    i->ends_s =
+        pl_ends_after(ch->now, *n > PL_IDEMPOTENCY_BUSY ? PL_IDEMPOTENCY_BUSY_S : PL_IDEMPOTENCY_S);
 }
 
 static void spend(struct pl_vault *v, const struct change *ch, uint64_t index)

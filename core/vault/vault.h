@@ -28,7 +28,11 @@ enum {
     PL_SHARE_MAX = 66 * 1024, /* x || y: a secret of 64 KiB, its check and padding fit */
     PL_IDEMPOTENCY_KEY_MAX = 64,
     PL_IDEMPOTENCY_S = 86400,
-    PL_IDEMPOTENCY_PER_CALLER = 30000, /* an owner can make all keys that he may have in a day */
+    /* While a caller has this many remembered, new ones are kept for PL_IDEMPOTENCY_BUSY_S only.
+     * That covers every retry, and bulk work does not occupy memory for a day. */
+    PL_IDEMPOTENCY_BUSY = 30000,
+    PL_IDEMPOTENCY_BUSY_S = 3600,
+    PL_IDEMPOTENCY_PER_CALLER = 1250000, /* 100,000 creations and a million changes in that hour */
     PL_LIST_PAGE = 256,
     PL_VAULT_KEYS_MAX = 1000000,
     PL_STAGED_S = 30 * 86400, /* a proposed profile can be promoted for so long */
@@ -173,6 +177,7 @@ struct pl_vault_status {
     enum pl_time_source time;
     uint64_t boots; /* the epoch in evidence */
     uint64_t keys, prepared, deleted;
+    uint64_t remembered;                /* requests with an idempotency key */
     uint64_t turns, refused, strangers; /* since this process started */
     struct pl_archived archived;
     struct pl_backup backup;

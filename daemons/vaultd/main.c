@@ -32,6 +32,12 @@ static struct pl_dopt opts[] = {
     {"insecure-sealing", NULL, "create a vault even if others could derive its sealing key", NULL,
      false},
     {"workers", "N", "the number of server threads", "2", false},
+    {"allowed-rate", "N", "uses and changes that policies allow, a second from one address",
+     "200000", false},
+    {"rate", "N", "all other requests, a second from one address", "10000", false},
+    {"work-rate", "UNITS",
+     "processor time for refusals, metadata and evidence, in 0.2 ms a second from one address",
+     "512", false},
     {"snapshot-every", "ENTRIES", "log entries from one snapshot to the next, for each 50,000 keys",
      "10000", false},
     {"reseal-every", "DAYS", "at startup, rotate the log and snapshot keys if they are this old",
@@ -76,6 +82,9 @@ static bool read_options(struct options *o)
         .system = pl_daemon_opt(opts, "system") != NULL,
         .insecure_sealing = pl_daemon_opt(opts, "insecure-sealing") != NULL,
         .workers = (unsigned)pl_daemon_number(opts, "workers", 1, WORKERS_MAX, &ok),
+        .allowed_rate = (unsigned)pl_daemon_number(opts, "allowed-rate", 10, RATE_MAX, &ok),
+        .rate = (unsigned)pl_daemon_number(opts, "rate", 100, RATE_MAX, &ok),
+        .work_rate = (unsigned)pl_daemon_number(opts, "work-rate", 64, RATE_MAX, &ok),
         .snapshot_every = pl_daemon_number(opts, "snapshot-every", 16, 1000000000, &ok),
         .reseal_days = (unsigned)pl_daemon_number(opts, "reseal-every", 1, 36500, &ok),
     };
@@ -90,8 +99,11 @@ static pl_err serve(struct vaultd *vd)
         .tls = vd->leaf.ctx,
         .handler = &vaultd_handler,
         .arg = vd,
-        .requests_per_s = REQUESTS_PER_S,
-        .requests_burst = REQUESTS_PER_S / 5,
+        .requests_per_s = vd->opt.rate,
+        .requests_burst = vd->opt.rate / 5,
+        .pace_ms = PACE_MS,
+        .allowed_per_s = vd->opt.allowed_rate,
+        .work_per_s = vd->opt.work_rate,
     };
     pl_err e = pl_server_start(&vd->server, &cfg);
     if (e != PL_OK) {

@@ -86,7 +86,8 @@ static bool snapshot_due(struct vaultd *vd)
     pthread_mutex_lock(&vd->mutex);
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
-    return durable >= s.snapshot + every * (1 + s.keys / SNAPSHOT_KEYS) ||
+    return durable >= s.snapshot + every * (1 + s.keys / SNAPSHOT_KEYS +
+                                            s.remembered / SNAPSHOT_REMEMBERED) ||
            pl_clock_mono_ms() >= vd->snapshot_at_ms;
 }
 
@@ -212,6 +213,8 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
         {"pleiad_handshake_failures_total", "counter", "TLS handshakes that failed",
          n.handshake_failures},
         {"pleiad_limited_total", "counter", "requests refused by a limit", n.limited},
+        {"pleiad_paced_total", "counter", "times that a connection waited for a rate limit",
+         n.paced},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         pl_metric(w, rows[i].name, rows[i].kind, rows[i].help, rows[i].v);

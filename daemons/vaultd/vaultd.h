@@ -46,14 +46,18 @@ enum {
     LAPSE_MS = 10000,
     REFUSALS_MS = 60000,
     TRUST_MS = 600000,
-    REQUESTS_PER_S = 10000, /* of one address, a fifth of that at once */
+    REQUESTS_PER_S = 10000, /* of one address by default, a fifth of that at once */
+    ALLOWED_PER_S = 200000, /* the same for uses and changes that a policy allowed */
+    RATE_MAX = 10000000,
+    PACE_MS = 1000, /* an address is slowed down until it is this far ahead of its rates */
     LOG_KEY_TEXT = PL_ORIGIN_LEN + 64,
     HISTORY_QUEUE = 16, /* requests that wait for the log to be read; more: 429 */
     HEAD_NOTE_BYTES = 1024 + PL_WITNESSES_MAX * PL_NOTE_LINE_MAX,
-    WITNESS_REST_S = 60,    /* from one public head to the next, where vaults are witnesses */
-    SNAPSHOT_EVERY = 10000, /* entries, unless an option says otherwise */
-    SNAPSHOT_KEYS = 50000,  /* and as many more for so many keys */
-    SNAPSHOT_MS = 86400000, /* but no later, when the log has grown by SNAPSHOT_EVERY */
+    WITNESS_REST_S = 60,          /* from one public head to the next, where vaults are witnesses */
+    SNAPSHOT_EVERY = 10000,       /* entries, unless an option says otherwise */
+    SNAPSHOT_KEYS = 50000,        /* and as many more for so many keys, */
+    SNAPSHOT_REMEMBERED = 100000, /* or idempotency keys */
+    SNAPSHOT_MS = 86400000,       /* but no later, when the log has grown by SNAPSHOT_EVERY */
 };
 
 struct options {
@@ -63,7 +67,8 @@ struct options {
     uint64_t snapshot_every; /* log entries */
     unsigned reseal_days;
     bool insecure_sealing;
-    bool system; /* runs under a service manager, which restarts it */
+    unsigned rate, allowed_rate, work_rate; /* a second, for one address */
+    bool system;                            /* runs under a service manager, which restarts it */
 };
 
 /* The certificate that new connections use. */

@@ -42,7 +42,8 @@ static void settle(struct pl_conn *c)
 {
     enum net_list to = NET_HANDSHAKING;
     if (c->wire.h2) {
-        bool busy = pl_h2_open_streams(c->wire.h2) > 0 || wire_blocked(&c->wire) || c->closing;
+        bool busy = pl_h2_open_streams(c->wire.h2) > 0 || wire_blocked(&c->wire) || c->closing ||
+                    c->resume_ms;
         bool known = pl_tls_peer(c->wire.tls)->present;
         to = busy ? NET_ACTIVE : known ? NET_IDLE_KNOWN : NET_IDLE_STRANGER;
     }
@@ -109,13 +110,29 @@ void pl_conn_bury(struct pl_worker *w)
     }
 }
 
+static uint64_t allowed_debt_ms(const struct pl_conn *c)
+{
+    struct pl_server *s = c->worker->server;
+    const unsigned per_s = s->cfg.allowed_per_s;
+    return per_s ? pl_net_peer_debt_ms(&s->peers, &c->peer->allowed, per_s / 5, per_s,
+                                       c->worker->now_ms)
+                 : 0;
+}
+
+static bool take_request(struct pl_conn *c)
+{
+    struct pl_server *s = c->worker->server;
+    const unsigned ahead = (unsigned)((uint64_t)s->cfg.requests_per_s * s->cfg.pace_ms / 1000);
+    return allowed_debt_ms(c) <= s->cfg.pace_ms &&
+           pl_net_peer_take(&s->peers, &c->peer->requests, 1, s->cfg.requests_burst + ahead,
+                            s->cfg.requests_per_s, c->worker->now_ms);
+}
+
 static pl_err on_admit(void *arg)
 {
     struct pl_conn *c = arg;
     struct pl_server *s = c->worker->server;
-    if (s->cfg.requests_per_s == 0 ||
-        pl_net_peer_take(&s->peers, &c->peer->requests, 1, s->cfg.requests_burst,
-                         s->cfg.requests_per_s, c->worker->now_ms))
+    if (s->cfg.requests_per_s == 0 || take_request(c))
         return PL_OK;
     NET_COUNT(s, limited);
     bool told =
@@ -236,10 +253,50 @@ void pl_conn_mark(struct pl_conn *c)
     c->worker->dirty = c;
 }
 
+static void resume_at(struct pl_worker *w, uint64_t at_ms)
+{
+    if (w->resume_ms == 0 || at_ms < w->resume_ms)
+        w->resume_ms = at_ms;
+}
+
+/* After requests were served: stops reading until their address is within its rates again. Each
+ * connection waits for the debt that it found, so those of one address take turns. */
+static void pace(struct pl_conn *c)
+{
+    struct pl_worker *w = c->worker;
+    const struct pl_server_config *cfg = &w->server->cfg;
+    if (cfg->pace_ms == 0 || cfg->requests_per_s == 0)
+        return;
+    const uint64_t allowed_ms = allowed_debt_ms(c);
+    uint64_t wait_ms = pl_net_peer_debt_ms(&w->server->peers, &c->peer->requests,
+                                           cfg->requests_burst, cfg->requests_per_s, w->now_ms);
+    wait_ms = allowed_ms > wait_ms ? allowed_ms : wait_ms;
+    if (wait_ms == 0)
+        return;
+    NET_COUNT(w->server, paced);
+    c->resume_ms = w->now_ms + (wait_ms < cfg->pace_ms ? wait_ms : cfg->pace_ms);
+    resume_at(w, c->resume_ms);
+}
+
+static void resume_due(struct pl_worker *w)
+{
+    if (w->resume_ms == 0 || w->now_ms < w->resume_ms)
+        return;
+    w->resume_ms = 0;
+    for (struct pl_conn *c = w->lists[NET_ACTIVE].first; c; c = c->next) {
+        if (c->resume_ms > w->now_ms) {
+            resume_at(w, c->resume_ms);
+        } else if (c->resume_ms) {
+            c->resume_ms = 0;
+            pl_conn_mark(c);
+        }
+    }
+}
+
 /* While output waits nothing is read: a peer that does not read cannot make us hold more. */
 static void watch(struct pl_conn *c)
 {
-    uint32_t want = wire_blocked(&c->wire) ? EPOLLOUT : EPOLLIN;
+    uint32_t want = wire_blocked(&c->wire) ? EPOLLOUT : c->resume_ms ? 0 : EPOLLIN;
     if (want == c->watch)
         return;
     struct epoll_event ev = {.events = want, .data.ptr = c};
@@ -274,6 +331,8 @@ static void flush(struct pl_conn *c)
     }
     if (c->wire.more && !wire_blocked(&c->wire))
         pl_conn_mark(c);
+    if (c->worked)
+        pace(c);
     settle(c);
     watch(c);
 }
@@ -360,6 +419,7 @@ void pl_conn_relieve(struct pl_worker *w)
 
 void pl_conn_expire(struct pl_worker *w)
 {
+    resume_due(w);
     expire_list(w, NET_HANDSHAKING);
     expire_list(w, NET_IDLE_STRANGER);
     expire_list(w, NET_IDLE_KNOWN);
@@ -372,6 +432,8 @@ void pl_conn_expire(struct pl_worker *w)
 uint64_t pl_conn_next_ms(const struct pl_worker *w)
 {
     uint64_t next = w->lists[NET_ACTIVE].first ? w->tick_ms + NET_TICK_MS : UINT64_MAX;
+    if (w->resume_ms && w->resume_ms < next)
+        next = w->resume_ms;
     for (enum net_list l = 0; l < NET_ACTIVE; l++) {
         const struct pl_conn *c = w->lists[l].first;
         if (c && c->since_ms + patience(w, l) < next)
@@ -427,14 +489,27 @@ pl_err pl_conn_begin_session(struct pl_conn *c, struct pl_session_state *out)
 
 bool pl_conn_budget(struct pl_conn *c, unsigned cost)
 {
-    return pl_net_peer_take(&c->worker->server->peers, &c->peer->work, cost, NET_WORK_BURST,
-                            NET_WORK_PER_S, c->worker->now_ms);
+    struct pl_server *s = c->worker->server;
+    return pl_net_peer_take(&s->peers, &c->peer->work, cost,
+                            NET_WORK_BURST / NET_WORK_PER_S * s->cfg.work_per_s, s->cfg.work_per_s,
+                            c->worker->now_ms);
+}
+
+void pl_conn_allowed(struct pl_conn *c)
+{
+    struct pl_server *s = c->worker->server;
+    if (s->cfg.allowed_per_s == 0)
+        return;
+    pl_net_peer_give(&s->peers, &c->peer->requests, 1);
+    pl_net_peer_take(&s->peers, &c->peer->allowed, 1, UINT32_MAX, s->cfg.allowed_per_s,
+                     c->worker->now_ms);
 }
 
 void pl_address_charge(struct pl_worker *w, unsigned address, unsigned cost)
 {
     struct net_peers *p = &w->server->peers;
-    pl_net_peer_take(p, &p->slot[address].work, cost, UINT32_MAX, NET_WORK_PER_S, w->now_ms);
+    pl_net_peer_take(p, &p->slot[address].work, cost, UINT32_MAX, w->server->cfg.work_per_s,
+                     w->now_ms);
 }
 
 void pl_conn_close(struct pl_conn *c)

@@ -93,6 +93,15 @@ struct pl_server_config {
     /* Requests a second and burst for one peer, over all of its connections; 0: no limit.
      * Past it: 429 with Retry-After. */
     unsigned requests_per_s, requests_burst;
+    /* Slows a peer down before it is refused: requests past the rate are served, and their
+     * connection is not read until the rate has caught up. 429 is sent only to a peer that is
+     * further ahead than this. 0: refuse at once. */
+    unsigned pace_ms;
+    /* The rate of requests that the handler passes to pl_conn_allowed, with a burst of a fifth of
+     * it. 0: they stay under requests_per_s. */
+    unsigned allowed_per_s;
+    /* For pl_conn_budget, with a burst of four times as much; 0: 512. */
+    unsigned work_per_s;
     /* Bodies held by one worker for all its connections, bytes; 0: 64 MiB. Past it: 429. */
     size_t body_bytes;
 };
@@ -112,6 +121,7 @@ void pl_server_stop(struct pl_server *s, unsigned grace_ms);
 
 struct pl_server_stats {
     uint64_t accepted, refused, handshakes, handshake_failures, requests, limited;
+    uint64_t paced; /* times that a connection was made to wait for its rate */
     uint32_t connections;
 };
 void pl_server_stats(const struct pl_server *s, struct pl_server_stats *out); /* any thread */
@@ -137,13 +147,15 @@ void pl_conn_set_user(struct pl_conn *c, void *user); /* yours; freed by you in 
 void *pl_conn_user(const struct pl_conn *c);
 /* Below PL_NET_PEERS: another for each address, while it has connections. */
 unsigned pl_conn_address(const struct pl_conn *c);
-/* Takes `cost` from the peer address's budget of expensive work, over all of its connections: 2048
- * at once, 512 more a second. One is PL_WORK_NS of a processor. 0 asks if anything is left. False:
+/* Takes `cost` from the peer address's budget of expensive work, over all of its connections: see
+ * work_per_s. One is PL_WORK_NS of a processor. 0 asks if anything is left. False:
  * refuse with 429. */
 enum { PL_WORK_NS = 200000, PL_WORK_EVIDENCE = 32 /* to verify new evidence, or a quote */ };
 bool pl_conn_budget(struct pl_conn *c, unsigned cost);
 /* For work that is done: also as a debt, also when its caller hung up. address: pl_conn_address. */
 void pl_address_charge(struct pl_worker *w, unsigned address, unsigned cost);
+/* The current request was authorised: it counts against allowed_per_s, not requests_per_s. */
+void pl_conn_allowed(struct pl_conn *c);
 /* Finish what is open, take nothing new. */
 void pl_conn_close(struct pl_conn *c);
 

@@ -101,12 +101,26 @@ void pl_net_peer_leave(struct net_peers *p, struct net_peer *peer, uint64_t now_
     pthread_mutex_unlock(&p->lock);
 }
 
+static uint64_t spent_milli(const struct net_bucket *b, unsigned per_s, uint64_t now_ms)
+{
+    const uint64_t back = now_ms > b->at_ms ? (now_ms - b->at_ms) * per_s : 0;
+    return back >= b->milli ? 0 : b->milli - back;
+}
+
+uint64_t pl_net_peer_debt_ms(struct net_peers *p, const struct net_bucket *b, unsigned burst,
+                             unsigned per_s, uint64_t now_ms)
+{
+    pthread_mutex_lock(&p->lock);
+    const uint64_t spent = spent_milli(b, per_s, now_ms), free_milli = (uint64_t)burst * 1000;
+    pthread_mutex_unlock(&p->lock);
+    return spent > free_milli ? (spent - free_milli + per_s - 1) / per_s : 0;
+}
+
 bool pl_net_peer_take(struct net_peers *p, struct net_bucket *b, unsigned cost, unsigned burst,
                       unsigned per_s, uint64_t now_ms)
 {
     pthread_mutex_lock(&p->lock);
-    uint64_t back = now_ms > b->at_ms ? (now_ms - b->at_ms) * per_s : 0;
-    uint64_t spent = back >= b->milli ? 0 : b->milli - back;
+    uint64_t spent = spent_milli(b, per_s, now_ms);
     bool ok = spent < (uint64_t)burst * 1000;
     b->milli = ok ? spent + (uint64_t)cost * 1000 : spent;
     b->at_ms = now_ms > b->at_ms ? now_ms : b->at_ms;

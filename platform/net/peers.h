@@ -30,7 +30,7 @@ struct net_peer {
     uint8_t key[16];
     uint32_t refs;
     uint64_t seen_ms;
-    struct net_bucket work, requests, refused, hellos;
+    struct net_bucket work, requests, allowed, refused, hellos;
 };
 
 struct net_peers {
@@ -52,5 +52,8 @@ void pl_net_peer_leave(struct net_peers *p, struct net_peer *peer, uint64_t now_
 bool pl_net_peer_take(struct net_peers *p, struct net_bucket *b, unsigned cost, unsigned burst,
                       unsigned per_s, uint64_t now_ms);
 void pl_net_peer_give(struct net_peers *p, struct net_bucket *b, unsigned cost); /* it comes back */
+/* Milliseconds until the bucket is no longer overdrawn. per_s is not 0. */
+uint64_t pl_net_peer_debt_ms(struct net_peers *p, const struct net_bucket *b, unsigned burst,
+                             unsigned per_s, uint64_t now_ms);
 
 #endif

@@ -44,6 +44,7 @@ static void defaults(struct pl_server_config *c)
     c->response_ms = c->response_ms ? c->response_ms : PL_NET_RESPONSE_MS;
     c->parked_ms = c->parked_ms ? c->parked_ms : PL_NET_PARKED_MS;
     c->requests_burst = c->requests_burst ? c->requests_burst : c->requests_per_s;
+    c->work_per_s = c->work_per_s ? c->work_per_s : NET_WORK_PER_S;
     c->body_bytes = c->body_bytes ? c->body_bytes : PL_NET_POOL_BYTES;
 }
 
@@ -247,6 +248,7 @@ void pl_server_stats(const struct pl_server *s, struct pl_server_stats *out)
         .handshake_failures = __atomic_load_n(&c->handshake_failures, __ATOMIC_RELAXED),
         .requests = __atomic_load_n(&c->requests, __ATOMIC_RELAXED),
         .limited = __atomic_load_n(&c->limited, __ATOMIC_RELAXED),
+        .paced = __atomic_load_n(&c->paced, __ATOMIC_RELAXED),
         .connections = __atomic_load_n(&c->connections, __ATOMIC_RELAXED),
     };
 }

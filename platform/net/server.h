@@ -18,7 +18,7 @@ enum net_list {
     NET_HANDSHAKING = 0, /* since accept */
     NET_IDLE_STRANGER,   /* no certificate: first to go when room is needed */
     NET_IDLE_KNOWN,
-    NET_ACTIVE, /* has streams or unsent bytes */
+    NET_ACTIVE, /* has streams or unsent bytes, or waits for its rate */
     NET_LISTS
 };
 
@@ -31,6 +31,7 @@ struct pl_conn {
     struct pl_conn *next_dirty, *next_dead;
     enum net_list list;
     uint64_t since_ms, weight; /* weight: pl_conn_relieve */
+    uint64_t resume_ms;        /* it is past its rate, and not read until then; 0: it is read */
     uint32_t watch;            /* epoll events asked for */
     bool accepted;             /* by on_established */
     bool worked;               /* a request since it was put into its list */
@@ -53,6 +54,7 @@ struct pl_worker {
     void *arg;
     struct pl_crypto *crypto;
     uint64_t now_ms, timer_ms, tick_ms;
+    uint64_t resume_ms; /* the earliest of its connections; 0: none */
     struct pl_h2_pool pool;
     struct net_scratch *scratch;
     struct net_links {
@@ -76,7 +78,7 @@ struct pl_worker {
 };
 
 struct net_counts { /* atomic, relaxed */
-    uint64_t accepted, refused, handshakes, handshake_failures, requests, limited;
+    uint64_t accepted, refused, handshakes, handshake_failures, requests, limited, paced;
     uint32_t connections;
 };
 

@@ -25,6 +25,7 @@ unit_tests = {
   'tls': [net_dep],
   'tls_dear': [net_dep],
   'net': [net_dep, platform_dep],
+  'net_rate': [net_dep, platform_dep],
   'channel': [net_dep, fixture_dep],
   'webauthn': [],
   'passkey': [],

@@ -282,6 +282,10 @@ _Static_assert((int)PL_LIMIT_HELLOS_BURST == (int)NET_HELLOS_BURST &&
                    (int)PL_LIMIT_HELLOS_PER_S == (int)NET_HELLOS_PER_S &&
                    (int)PL_LIMIT_REFUSED_PER_S == NET_REFUSED_PER_S * REQUESTS_PER_S,
                "and so many handshakes may be left");
+_Static_assert((int)PL_LIMIT_ALLOWED_PER_S == (int)ALLOWED_PER_S &&
+                   (int)PL_LIMIT_PACE_MS == (int)PACE_MS &&
+                   (int)PL_LIMIT_IDEMPOTENCY_BUSY == (int)PL_IDEMPOTENCY_BUSY,
+               "busy callers");
 _Static_assert((int)PL_LIMIT_LEAF_BYTES == (int)PL_RATLS_MAX, "and are as long");
 
 TEST(limits_are_those_of_the_code)
@@ -343,7 +347,7 @@ TEST(limits_are_those_of_the_code)
         {"TOKEN_BYTES", PL_LIMIT_TOKEN_BYTES, PL_TOKEN_BYTES},
         {"TOKEN_ROLES", PL_LIMIT_TOKEN_ROLES, PL_SIGNER_ROLES},
         {"OWNER_KEYS", PL_LIMIT_OWNER_KEYS, PL_CONFIG_OWNER_KEYS},
-        {"ANYONE_KEYS", PL_LIMIT_ANYONE_KEYS, PL_CONFIG_OWNER_KEYS},
+        {"ANYONE_KEYS", PL_LIMIT_ANYONE_KEYS, PL_CONFIG_ANYONE_KEYS},
         {"SHARE_BYTES", PL_LIMIT_SHARE_BYTES, PL_SHARE_MAX},
         {"STATEMENTS", PL_LIMIT_STATEMENTS, PL_STATEMENTS_MAX},
         {"STATEMENT_BYTES", PL_LIMIT_STATEMENT_BYTES, PL_STATEMENT_BYTES},

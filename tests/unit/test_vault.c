@@ -277,6 +277,37 @@ TEST(a_repeated_request_is_answered_not_done_again)
     world_close(&w);
 }
 
+static uint64_t keys_after_creating(const struct pl_peer *peer, const char *idempotency_key)
+{
+    struct pl_vault_status s;
+    const char *body = world_create_body(&w, 5, 40, NULL);
+    CHECK_OK(world_call(&w, peer, "POST", "/v1/keys", body, idempotency_key));
+    CHECK_OK(world_call(&w, peer, "POST", world_path(&w, "/activate"), "{}", NULL));
+    pl_vault_status(w.vault, &s);
+    return s.keys;
+}
+
+TEST(a_busy_callers_requests_are_remembered_for_an_hour)
+{
+    world_open(&w);
+    struct pl_peer owner = world_peer(&w, &w.owner, NULL);
+    CHECK(keys_after_creating(&owner, "early") == 1);
+    uint64_t *remembered = pl_map_get(&w.vault->callers, owner.spki_sha256);
+    NEED(CHECK(remembered && *remembered == 1));
+    *remembered = PL_IDEMPOTENCY_BUSY;
+    CHECK(keys_after_creating(&owner, "busy") == 2);
+    w.now_s += PL_IDEMPOTENCY_BUSY_S;
+    CHECK(keys_after_creating(&owner, "busy") == 2);
+    w.now_s += PL_IDEMPOTENCY_BUSY_S;
+    CHECK(keys_after_creating(&owner, "early") == 2);
+    CHECK(keys_after_creating(&owner, "busy") == 3);
+    *(uint64_t *)pl_map_get(&w.vault->callers, owner.spki_sha256) = PL_IDEMPOTENCY_PER_CALLER;
+    CHECK_ERR(world_call(&w, &owner, "POST", "/v1/keys", world_create_body(&w, 5, 40, NULL), "new"),
+              IDEMPOTENCY_FULL);
+    CHECK(keys_after_creating(&owner, "early") == 3);
+    world_close(&w);
+}
+
 TEST(replay_and_snapshot_give_the_same_state)
 {
     world_open(&w);
