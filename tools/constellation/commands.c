@@ -67,7 +67,9 @@ static int init(struct tool *t)
 /* Opens the folder, and finishes an interrupted change. */
 static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 {
-    const int code = constellation_open(out, t);
+    int code = constellation_open(out, t);
+    if (code < 0)
+        code = tcb_choose(*out); /* first: a new rating may be what holds up that change */
     *out_resumed = code < 0 && (*out)->pending;
     if (!*out_resumed)
         return code;
@@ -77,8 +79,10 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 
 static int finish(struct constellation *c, const char *with)
 {
-    int code = c->pending ? plan_configuration(c, with) : -1;
+    int code = tcb_check(c);
     if (code < 0 && c->pending)
+        code = plan_configuration(c, with);
+    if (code < 0 && (c->pending || (tool_takes(c->t, "tcb") && tool_nth(c->t, "tcb", 0))))
         code = apply(c);
     return code < 0 ? status_print(c) : code;
 }
@@ -189,8 +193,10 @@ static int set(struct tool *t)
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     bool resumed;
     const bool pin = tool_flag(t, "pin-witnesses");
-    if (!pin && !tool_text(t, "with") && !tool_nth(t, "allow", 0) && !tool_nth(t, "disallow", 0))
-        return tool_usage(t, "give --with, --allow, --disallow or --pin-witnesses");
+    const bool configures =
+        pin || tool_text(t, "with") || tool_nth(t, "allow", 0) || tool_nth(t, "disallow", 0);
+    if (!configures && !tool_nth(t, "tcb", 0))
+        return tool_usage(t, "give --with, --allow, --disallow, --pin-witnesses or --tcb");
     int code = begin(&c, t, &resumed);
     if (code < 0)
         code = change_creators(c, "allow", true);
@@ -199,7 +205,7 @@ static int set(struct tool *t)
     if (code >= 0)
         return code;
     c->r.pin_witnesses |= pin;
-    c->pending = true;
+    c->pending = configures;
     return finish(c, tool_text(t, "with"));
 }
 
@@ -241,6 +247,11 @@ static int status(struct tool *t)
         .name = "pin-witnesses", .arg = TOOL_FLAG,                                                 \
         .help = "freeze all keys whenever a vault is added or removed, until their owners agree"   \
     }
+#define TCB_OPT                                                                                    \
+    {                                                                                              \
+        .name = "tcb", .arg = TOOL_TEXT, .meta = "STATUS", .repeats = true,                        \
+        .help = "accept vaults with this Intel TCB status too; replaces the earlier choice"        \
+    }
 #define FORCE_OPT                                                                                  \
     {                                                                                              \
         .name = "force", .arg = TOOL_FLAG,                                                         \
@@ -269,6 +280,7 @@ static const struct tool_opt add_opts[] = {
      .meta = "VAULT",
      .repeats = true,
      .help = "remove this vault, named by address or id, in the same change"},
+    TCB_OPT,
     YES_OPT,
     FORCE_OPT,
     WAIT_OPT,
@@ -301,6 +313,7 @@ static const struct tool_opt set_opts[] = {
      .meta = "HEX",
      .repeats = true,
      .help = "undo an earlier --allow"},
+    TCB_OPT,
     PIN_OPT,
     YES_OPT,
     WAIT_OPT,

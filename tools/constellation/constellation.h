@@ -33,6 +33,7 @@ struct member {
 struct record {
     char name[64];
     bool pin_witnesses;
+    unsigned tcb; /* PL_TCB_BIT of each status that is accepted beyond PL_TCB_FLOOR */
     char creator[CREATORS_MAX][HEX_SIZE]; /* further keys that may create keys */
     size_t creators;
     struct member member[2 * MEMBERS_MAX];
@@ -71,7 +72,7 @@ bool endpoint_of(char out[static 128], const char *address);
 /* What a member says now. */
 struct health {
     pl_err error; /* PL_OK if this very vault answered */
-    char root[HEX_SIZE], state[16];
+    char root[HEX_SIZE], state[16], tcb[48];
 };
 struct health member_health(const struct constellation *c, const struct member *m);
 bool health_serves(const struct health *h);
@@ -82,6 +83,17 @@ bool health_serves(const struct health *h);
  * `transition` it accepts the previous configuration too. With h NULL it only checks. */
 PL_CHECKED pl_err profiles_write(const struct record *r, const struct tool_home *h,
                                  bool transition);
+
+/* ---- tcb.c ---- */
+
+bool tcb_accepted(const struct record *r, const char *status);
+/* The member "tcb" of the record and of Intel profiles. It is left out for the default statuses. */
+PL_CHECKED pl_err tcb_read(struct record *r, struct pl_span list);
+void tcb_put(struct pl_jw *j, const struct record *r);
+/* Replaces the accepted statuses by those of --tcb, if the command has any. */
+int tcb_choose(struct constellation *c);
+/* Refuses unless every vault that stays and answers has an accepted status now. */
+int tcb_check(const struct constellation *c);
 
 /* ---- plan.c: these change only c->r ---- */
 

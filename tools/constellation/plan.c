@@ -1,5 +1,4 @@
 /* Planning a change: every check that can refuse it comes before anything is written or sent. */
-#include "attest/attest.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "policy/config.h"
@@ -62,13 +61,8 @@ static pl_err inspect(struct member *m, struct pl_app *app)
 
 static pl_err check_newcomer(const struct member *m, const char *operator_id)
 {
-    const struct fact tcb = fact(m, "tcb");
     PL_REQUIRE(pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"),
                PROFILE_DEBUG);
-    PL_REQUIRE(strcmp(tcb.text, pl_tcb_text(PL_TCB_UP_TO_DATE)) == 0 ||
-                   strcmp(tcb.text, pl_tcb_text(PL_TCB_SW_HARDENING)) == 0 ||
-                   strcmp(tcb.text, pl_tcb_text(PL_TCB_NOT_RATED)) == 0,
-               PROFILE_TCB);
     PL_REQUIRE(strcmp(fact(m, "operator").text, operator_id) == 0, CONFIG_OPERATOR);
     return PL_OK;
 }

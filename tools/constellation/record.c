@@ -84,6 +84,7 @@ static pl_err read_record(struct record *r, const char *path)
     PL_REQUIRE(strcmp(found, typ) == 0 && *r->name, JSON_MISSING);
     r->pin_witnesses = is_true(text, "pin_witnesses");
     PL_TRY(read_lists(r, text));
+    PL_TRY(tcb_read(r, pl_json_member(text, "tcb")));
     return config.n ? record_set_config(r, config) : PL_OK;
 }
 
@@ -164,6 +165,7 @@ pl_err record_write(const struct record *r, const struct tool_home *h, const cha
     pl_jw_key(&j, "name");
     pl_jw_text(&j, r->name);
     put_flag(&j, "pin_witnesses", r->pin_witnesses);
+    tcb_put(&j, r);
     pl_jw_key(&j, "creators");
     pl_jw_open(&j, '[');
     for (size_t i = 0; i < r->creators; i++)
@@ -238,6 +240,7 @@ struct health member_health(const struct constellation *c, const struct member *
     if (strcmp(id, m->id) != 0)
         return (struct health){.error = PL_FAIL(VAULT_OTHER)};
     tool_json_text(h.root, sizeof(h.root), evidence, "config_root");
+    tool_json_text(h.tcb, sizeof(h.tcb), evidence, "tcb");
     tool_json_text(h.state, sizeof(h.state), pl_json_member(pl_span_str(json), "status"), "state");
     return h;
 }

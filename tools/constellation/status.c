@@ -25,6 +25,8 @@ static const char *state_of(const struct record *r, const struct health *h)
         return "unreachable";
     if (strcmp(h->root, r->root) != 0)
         return "outdated";
+    if (!tcb_accepted(r, h->tcb))
+        return "unaccepted";
     return health_serves(h) ? "serving" : "locked";
 }
 
@@ -41,6 +43,10 @@ static void gather(struct summary *s, const struct constellation *c)
                             .error = h.error == PL_OK ? "" : pl_error_name(h.error)};
         tool_json_text(row->tee, sizeof(row->tee), evidence, "tee");
         tool_json_text(row->measurement, sizeof(row->measurement), evidence, "main_measurement");
+        if (strcmp(row->state, "unaccepted") == 0)
+            tool_note(c->t,
+                      "%s is rated %s, so clients refuse it; see --tcb in pleiad-constellation(1)",
+                      m->endpoint, h.tcb);
         s->serving += strcmp(row->state, "serving") == 0;
     }
     const size_t needed = c->r.witnesses_needed + 1;

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """`pleiad constellation` on simulated SGX and SEV-SNP hosts: refusals, interruptions, and changes of members.
 
-With --long it also changes settings and removes vaults.
+With --long it also changes settings and removes vaults. With --ratings it tests TCB statuses instead.
 """
 import glob
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -25,17 +26,29 @@ hosts = []
 class Host:
     """A simulated machine whose vault is restarted after exit status 75, as its unit does."""
 
-    def __init__(self, operator, tee="sgx", address=None):
+    def __init__(self, operator, tee="sgx", address=None, tcb="UpToDate"):
         self.dir, self.operator, self.tee = c.path(f"host{len(hosts)}"), operator, tee
         self.address, self.log = address or f"127.0.0.1:{free_port()}", self.dir + ".log"
         self.restarts, self.lock = True, threading.Lock()
         os.mkdir(self.dir, 0o700)
-        self.machine = self.spawn(SIMD, "--dir", self.dir, "--authority", c.path("home", "authority"))
+        self.power_on(tcb)
         hosts.append(self)
-        until(lambda: os.path.exists(self.dir + "/simd.sock"))
         self.start()
         until(lambda: self.event("ready"))
         self.id = self.event("ready")["vault_id"]
+
+    def power_on(self, tcb):
+        self.machine = self.spawn(SIMD, "--dir", self.dir, "--authority", c.path("home", "authority"),
+                                  "--tcb-status", tcb)
+        until(lambda: os.path.exists(self.dir + "/simd.sock"))
+
+    def rate(self, tcb):
+        """Restarts the vault on the same machine, which now has another TCB status."""
+        self.stop()
+        self.machine.terminate()
+        self.machine.wait()
+        self.power_on(tcb)
+        self.revive()
 
     def spawn(self, *argv):
         with open(self.log, "a") as log:
@@ -222,7 +235,42 @@ def remove(operator, members):
     ok("pinning the witnesses freezes the keys", done.returncode != 0 and b"frozen" in done.stderr.lower(), done)
 
 
+def states():
+    return [v["state"] for v in json.loads(c.run("constellation", "status", "--json").stdout)["vaults"]]
+
+
+def ratings():
+    """A TCB recovery makes every host out of date, and a key moves to a patched one."""
+    operator = c.json("constellation", "init")["operator"]
+    subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
+    bios = "ConfigurationAndSWHardeningNeeded"
+    old = [Host(operator, tcb=bios), Host(operator)]
+    first = ["add", *[h.address for h in old], "--yes", "--force"]
+    refused("a host with BIOS settings that Intel warns of", "--tcb " + bios, *first)
+    refused("the status Revoked", "other than Revoked", *first, "--tcb", "Revoked")
+    changes("it joins with --tcb", old, *first, "--tcb", bios)
+    c.must("key", "split", "--name", "db", "-k", "2", "-n", "2", stdin=SECRET)
+    for host in old:
+        host.rate("OutOfDate")
+    ok("status reports hosts that became out of date", until(lambda: states() == ["unaccepted"] * 2), states())
+    ok("and clients refuse them", b"PROFILE_TCB" in c.run("key", "recover", "--key", "db").stderr)
+    new = Host(operator)
+    refused("a change that leaves them unusable", "--tcb OutOfDate", "add", new.address, "--force")
+    changes("set --tcb accepts them", old, "set", "--tcb", "OutOfDate")
+    usable("so that the key is usable")
+    changes("a patched host joins, and the choice stays", old + [new], "add", new.address, "--force")
+    c.must("profile", "stage", "--key", "db", "--vault", "--name", "patched", c.path("home", "vaults.profile"))
+    review = c.run("profile", "review", "--key", "db", "patched").stdout.decode()
+    c.must("profile", "promote", "--key", "db", *re.search("--yes .*", review)[0].split())
+    done = c.run("key", "hand-over", "--key", "db", "--from", old[0].id, "--to", new.id)
+    ok("an out-of-date vault hands its share over", done.returncode == 0, done.stderr)
+    usable("and the key is still usable")
+    refused("the default while a member is out of date", "--tcb OutOfDate", "set", "--tcb", "UpToDate")
+
+
 def test():
+    if "--ratings" in sys.argv:
+        return ratings()
     operator, four = set_up()
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
     members = replace(operator, four)

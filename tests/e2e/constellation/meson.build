@@ -4,6 +4,8 @@ test('vault_list', find_program('vault_list.py'), depends: typed_programs, suite
 members_env = e2e_env + {'VAULTD_SIM': vaultd_sim.full_path(), 'SIMD': simd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 test('constellation', find_program('members.py'), depends: typed_programs, suite: ['e2e', 'plain'],
   env: members_env, protocol: 'tap', timeout: 300)
+test('constellation_ratings', find_program('members.py'), args: '--ratings', depends: typed_programs,
+  suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
 test('constellation_long', find_program('members.py'), args: '--long', depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('deployment_guide', find_program('guide.py'), depends: [pleiad, vaultd], suite: ['e2e', 'plain', 'long'],
