@@ -145,6 +145,11 @@ static int write_evidence(struct tool *t, const struct machine *m)
     if (hex.n > 2 * sizeof(data) || (hex.n && pl_unhex(data, hex.n / 2, hex) != PL_OK))
         return tool_usage(t, "--report-data takes at most %zu bytes in hex", sizeof(data));
     pl_err e = pl_tee_evidence(m->tee, &w, data, EVIDENCE_TIMEOUT_MS);
+    if (pl_err_code(e) == PL_E_SNP_CERTIFICATES) {
+        tool_note(t, "this machine has no VCEK; `pleiad collateral fetch --evidence %s` gets it",
+                  path);
+        e = pl_tee_snp_report(&w, data);
+    }
     if (e != PL_OK)
         return tool_tee_fail(t, m->self->tee, e);
     e = pl_file_write(path, pl_wr_span(&w), 0644, PL_FILE_REPLACE);

@@ -5,6 +5,7 @@
 #include "attest/snp/snp.h"
 #include "platform/platform.h"
 
+#include <limits.h>
 #include <linux/sev-guest.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,23 +99,62 @@ static pl_err snp_open(void **out_dev, struct pl_tee_self *self)
     return PL_OK;
 }
 
-/* The file is read each time, because a firmware update replaces the VCEK. */
+/* Reads the VCEK that `pleiad collateral fetch` stored for this chip and TCB version. A version 2
+ * report does not name its product, so each is tried. */
+static pl_err read_fetched_vcek(struct pl_wr *out, struct pl_span report)
+{
+    static const char *const products[] = {"Milan", "Genoa", "Turin"};
+    const char *dir = pl_tee_setting("PLEIAD_SNP_COLLATERAL", "/etc/pleiad/collateral");
+    struct pl_crypto *c = NULL;
+    PL_TRY(pl_crypto_new(&c));
+    pl_err e = PL_FAIL(FILE_MISSING);
+    for (size_t i = 0; i < sizeof(products) / sizeof(*products) && e != PL_OK; i++) {
+        const char *product = products[i];
+        char kds_path[PL_SNP_KDS_PATH_MAX];
+        char folder[PL_SNP_FOLDER_MAX];
+        char path[PATH_MAX];
+        if (pl_snp_kds_path(kds_path, report, &product) == PL_OK &&
+            pl_snp_vcek_folder(c, folder, kds_path, product) == PL_OK &&
+            snprintf(path, sizeof(path), "%s/%s/vcek.pem", dir, folder) < PATH_MAX)
+            e = pl_file_read(out, path, PL_TEE_EVIDENCE_MAX);
+    }
+    pl_crypto_free(c);
+    return e;
+}
+
+/* The files are read each time, because a firmware update replaces the VCEK. A fetched one comes
+ * before the configured file, since it is known to be for this TCB version. */
 static pl_err snp_evidence(void *dev, struct pl_wr *out, const uint8_t *report_data,
                            unsigned timeout_ms)
 {
     const char *path = pl_tee_setting("PLEIAD_SNP_CERTIFICATES", "/etc/pleiad/snp.pem");
     struct pl_wr table PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
+    struct pl_wr fetched PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_TEE_EVIDENCE_MAX);
     uint8_t report[REPORT_BYTES];
     (void)dev;
     PL_TRY(get_report(report, &table, report_data, timeout_ms));
     PL_TRY(pl_tee_attach_runtime_log(out));
+    const bool has_fetched = read_fetched_vcek(&fetched, PL_ARR(report)) == PL_OK;
     pl_err e = pl_file_read(&file, path, PL_TEE_EVIDENCE_MAX);
-    const struct pl_span certificates = pl_wr_span(&file);
+    const struct pl_span files[] = {pl_span(fetched.p, has_fetched ? fetched.n : 0),
+                                    pl_wr_span(&file)};
     if (e == PL_OK || pl_err_code(e) == PL_E_FILE_MISSING)
-        e = pl_snp_evidence(out, PL_ARR(report), pl_wr_span(&table), &certificates,
-                            certificates.n ? 1 : 0);
+        e = pl_snp_evidence(out, PL_ARR(report), pl_wr_span(&table), files, 2);
+    if (pl_err_code(e) == PL_E_SNP_CERTIFICATES)
+        return pl_tee_explain(
+            e, "run `systemctl start pleiad-collateral`, or put the certificates into %s", path);
     return e == PL_OK ? e : pl_tee_explain(e, "%s", path);
+}
+
+pl_err pl_tee_snp_report(struct pl_wr *out,
+                         const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES])
+{
+    uint8_t report[REPORT_BYTES];
+    PL_TRY(get_report(report, NULL, report_data, OPEN_TIMEOUT_MS));
+    PL_TRY(pl_tee_attach_runtime_log(out));
+    pl_wr_bytes(out, PL_ARR(report));
+    return pl_wr_end(out);
 }
 
 /* ---- sealing ---- */

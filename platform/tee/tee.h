@@ -136,6 +136,10 @@ PL_CHECKED pl_err pl_tee_check_sealing(struct pl_tee_device *t);
  * these bytes, never the path again. An empty set where there are none. Free it. */
 PL_CHECKED pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *out);
 
+/* Appends SEV-SNP evidence without certificates, from which a missing VCEK can be fetched. */
+PL_CHECKED pl_err pl_tee_snp_report(struct pl_wr *out,
+                                    const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES]);
+
 /* --- TPM enrolment; neither call needs a certificate or an open device --- */
 
 /* Appends the TPM's attestation key as a DER SubjectPublicKeyInfo. */

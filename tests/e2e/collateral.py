@@ -203,9 +203,47 @@ def amd(work):
     Service.asked.clear()
     got = fetch(store, "--roots", work / "roots")
     check(got[0] == 0 and len(Service.asked) == 2, "renews chain and CRL", got)
+    own = work / "own"
+    own.mkdir()
+    shutil.copyfile(report, own / "machine.evidence")
+    got = fetch(own, *args[2:])
+    check(got[0] == 0 and (own / "snp-Genoa-140d5ad4162427f1/vcek.pem").exists(),
+          "renewing fetches the machine's own VCEK to where its back end looks", (got, list(own.iterdir())))
     (store / "snp-Genoa/crl.der").unlink()
     got = verify(report, store, want["verification_time"])
     check(got.get("accepted"), "the bare report verifies with the folder", got)
+
+
+def vlek(work):
+    """After amd(), whose root and CRL it uses."""
+    source = vectors / "snp/milan-v3-vlek-trustee"
+    shutil.copyfile(vectors / "snp/roots/ark_milan.pem", work / "roots/milan.pem")
+    Service.routes.update({"/vcek/v1/Milan/cert_chain": ((vectors / "snp/milan-v3-oak/chain.pem").read_bytes(), {}),
+                           "/vlek/v1/Milan/cert_chain": ((source / "chain.pem").read_bytes(), {}),
+                           "/vcek/v1/Milan/crl": Service.routes["/vcek/v1/Genoa/crl"]})
+    got = fetch(work / "vlek", "--evidence", source / "report.bin", "--roots", work / "roots")
+    check(got[0] == 0 and (work / "vlek/snp-Milan/asvk.pem").exists(), "a VLEK's report fetches its chain", got)
+
+
+def running_vault(work):
+    home = ["--dir", work / "home"]
+    run("dev", "up", "--vaults", 1, *home)
+    try:
+        address = (work / "home/vaults").read_text().split("@")[1].split()[0]
+        served = shutil.copytree(work / "home/authority/collateral", work / "served")
+        (served / "expected.json").write_text("{}")
+        (served / "pck_crl_issuer_chain.pem").write_bytes(
+            b"".join((work / "home/authority" / name).read_bytes() for name in ("ca.pem", "root.pem")))
+        serve_intel(served, "sgx")
+        (work / "dev-roots").mkdir()
+        shutil.copy(work / "home/authority/root.pem", work / "dev-roots")
+        got = fetch(work / "for-vault", "--vault", address, "--roots", work / "dev-roots")
+        check(got[0] == 0 and [p.read_bytes() for p in (work / "for-vault").glob("sgx-*/tcb_info.json")] ==
+              [(served / "tcb_info.json").read_bytes()], "fetch for a running vault", got)
+    finally:
+        run("dev", "down", *home)
+    got = fetch(work / "for-vault", "--vault", address, "--roots", work / "dev-roots")
+    check(got[0] == 3 and address in got[2], "a vault that is down is named", got)
 
 
 if not vectors.is_dir():
@@ -217,5 +255,7 @@ with tempfile.TemporaryDirectory() as directory:
     intel(Path(directory))
     rollback(Path(directory))
     amd(Path(directory))
+    vlek(Path(directory))
+    running_vault(Path(directory))
 print(f"1..{checks}")
 sys.exit(failures > 0)

@@ -6,7 +6,7 @@ foreach name, script : {'cli': 'cli.sh', 'share_cli': 'share.sh'}
   test(name, bash, args: files(script), env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap')
 endforeach
 test('collateral_cli', find_program('collateral.py'), args: meson.project_source_root() / '..' / 'shared',
-  env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap', timeout: 120)
+  env: e2e_env, depends: [pleiad, simd, vaultd_sim, registryd], suite: 'e2e', protocol: 'tap', timeout: 120)
 test('attest_cli', find_program('attest.py'), args: meson.project_source_root() / '..' / 'shared',
   env: e2e_env, depends: pleiad, suite: 'e2e', protocol: 'tap', timeout: 120)
 foreach name, script : {'approval_files': 'approval.sh', 'dev': 'dev.sh', 'examples': 'examples.sh', 'key': 'key.sh',

@@ -2,6 +2,7 @@
 #include "test.h"
 #include "attest/runtime.h"
 #include "attest/snp/snp.h"
+#include "attest/path.h"
 #include "platform/platform.h"
 #include "platform/tee/tee.h"
 #include "tee/devices.h"
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CHECK_DETAIL(text) CHECK(strstr(pl_tee_detail(), text) != NULL)
@@ -340,6 +342,33 @@ TEST(snp_takes_certificates_from_the_host_or_a_file)
     CHECK_BYTES(pl_wr_span(&out), pl_wr_span(&first));
 }
 
+TEST(snp_gives_a_bare_report_and_finds_the_vcek_fetched_for_it)
+{
+    NEED_VECTORS();
+    /* tests/e2e/collateral.py expects `collateral fetch` to write the same folder. */
+    static const char fetched[] = "snp-Genoa-140d5ad4162427f1";
+    struct pl_span report PL_CLEANUP(free_span) =
+        test_file(test_shared("vectors/snp/genoa-v5-oak/report.bin"));
+    struct pl_span vcek PL_CLEANUP(free_span) =
+        test_file(test_shared("vectors/snp/genoa-v5-oak/vcek.pem"));
+    struct pl_span stale PL_CLEANUP(free_span) =
+        test_file(test_shared("vectors/snp/genoa-v3-veraison/vcek.pem"));
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 << 16);
+    char path[128];
+    device = (struct device){.kind = DEVICE_SNP, .evidence = report};
+    NEED(CHECK_OK(reopen(NULL)));
+    CHECK_OK(pl_tee_snp_report(&out, report_data));
+    CHECK_BYTES(pl_wr_span(&out), report);
+    (void)snprintf(path, sizeof(path), "%s/vcek.pem", fetched);
+    CHECK(mkdir(fetched, 0700) == 0);
+    CHECK_OK(pl_file_write(path, vcek, 0600, PL_FILE_NEW));
+    CHECK_OK(pl_file_write("snp.pem", stale, 0600, PL_FILE_NEW));
+    CHECK_OK(evidence(100));
+    CHECK_OK(pl_certs_der(&der, vcek));
+    CHECK(memmem(out.p, out.n, der.p, der.n) != NULL);
+    CHECK(unlink("snp.pem") == 0 && unlink(path) == 0 && rmdir(fetched) == 0);
+}
+
 TEST(nitro_sends_the_documented_request)
 {
     static const uint8_t long_key[PL_TEE_PUBLIC_KEY_MAX + 1];
@@ -432,6 +461,7 @@ int main(int argc, char **argv)
     if (!mkdtemp(folder) || chdir(folder) != 0)
         return 1;
     set("PLEIAD_SNP_CERTIFICATES", "snp.pem");
+    set("PLEIAD_SNP_COLLATERAL", ".");
     set("PLEIAD_RUNTIME_LOG", "runtime.log");
     const int status = test_main(argc, argv);
     close_tee();

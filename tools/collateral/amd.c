@@ -37,16 +37,14 @@ static pl_err get_crl(struct collateral_job *j, struct pl_wr *out, const char *p
     return PL_OK;
 }
 
-/* A VCEK is right when the report verifies with it. It is specific to one chip at one TCB, so its
- * folder is named by a hash of the request. */
+/* A VCEK is right when the report verifies with it. */
 static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char *product,
                          struct pl_span report, struct pl_span chain)
 {
     struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CERT_MAX);
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
     struct pl_claims claims;
-    uint8_t digest[PL_SHA256_BYTES];
-    char id[17], name[64], folder[PATH_MAX];
+    char name[PL_SNP_FOLDER_MAX], folder[PATH_MAX];
     PL_TRY(collateral_get(j, kds, path, (struct http_request){.body = &der}));
     pl_wr_pem(&pem, pl_wr_span(&der), "CERTIFICATE");
     PL_TRY(pl_wr_end(&pem));
@@ -60,9 +58,7 @@ static pl_err fetch_vcek(struct collateral_job *j, const char *path, const char 
                                   .endorsement = both,
                                   .endorsements = 2};
     PL_TRY(pl_evidence_verify(&v, &claims, report, pl_report_data_unchecked()));
-    PL_TRY(pl_sha256_one(j->crypto, digest, pl_span_str(path)));
-    pl_hex(id, pl_span(digest, 8));
-    snprintf(name, sizeof(name), "snp-%s-%s", product, id);
+    PL_TRY(pl_snp_vcek_folder(j->crypto, name, path, product));
     PL_TRY(collateral_path(folder, j->dir, name));
     return collateral_store(j, folder, &file, 1);
 }
@@ -72,17 +68,20 @@ pl_err collateral_fetch_amd(struct collateral_job *j, const char *product, struc
     struct pl_wr chain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
     struct pl_wr vlek_chain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PCK_CHAIN_MAX);
     struct pl_wr crl PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CRL_MAX);
-    const bool vlek = tool_flag(j->t, "vlek");
+    /* AMD does not publish VLEKs; the provider supplies them with the report. */
+    const bool has_vcek = report.n > 0 && !pl_snp_signed_by_vlek(report);
+    const bool vlek = tool_flag(j->t, "vlek") || (report.n > 0 && !has_vcek);
     char vcek_path[PL_SNP_KDS_PATH_MAX], name[32], folder[PATH_MAX];
-    if (report.n > 0)
-        PL_TRY(pl_snp_kds_path(vcek_path, report, &product));
+    const pl_err e = report.n > 0 ? pl_snp_kds_path(vcek_path, report, &product) : PL_OK;
+    if (has_vcek || pl_err_code(e) != PL_E_SNP_CERTIFICATES)
+        PL_TRY(e);
     snprintf(name, sizeof(name), "snp-%s", product);
     PL_TRY(collateral_path(folder, j->dir, name));
     PL_TRY(get_chain(j, &chain, "vcek", product));
     if (vlek)
         PL_TRY(get_chain(j, &vlek_chain, "vlek", product));
     PL_TRY(get_crl(j, &crl, product, folder));
-    if (report.n > 0)
+    if (has_vcek)
         PL_TRY(fetch_vcek(j, vcek_path, product, report, pl_wr_span(&chain)));
     const struct collateral_file files[] = {{"chain.pem", pl_wr_span(&chain)},
                                             {"crl.der", pl_wr_span(&crl)},

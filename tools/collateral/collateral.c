@@ -5,6 +5,7 @@
 #include "attest/tpm/tpm.h"
 #include "platform/platform.h"
 #include "tools/attest.h"
+#include "tools/constellation/constellation.h"
 #include "platform/input/input.h"
 
 #include <ctype.h>
@@ -14,7 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FMSPC_DIGITS = 12, DAY_S = 24 * 3600 };
+#define OWN_EVIDENCE "machine.evidence" /* in the folder; see pleiad-collateral.service */
+
+enum { FMSPC_DIGITS = 12, DAY_S = 24 * 3600, TIMEOUT_S = 30, FILE_BYTES = 2 * PL_EVIDENCE_MAX };
 
 /* ---- The folder and the service ---- */
 
@@ -160,18 +163,15 @@ static pl_err hardware_evidence(struct collateral_job *j, struct pl_span *out, s
     return PL_OK;
 }
 
-static int fetch_for_evidence(struct collateral_job *j, const char *path)
+/* `origin` is the path or address that `file` came from. */
+static int fetch_for(struct collateral_job *j, const char *origin, struct pl_wr *file)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_collateral_info want;
     struct pl_span evidence = {0};
-    snprintf(j->failed, sizeof(j->failed), "%s", path);
-    pl_err e = pl_input_read_bytes(&file, path, (size_t)2 * PL_EVIDENCE_MAX);
-    pl_input_binary(&file);
-    if (e == PL_OK)
-        e = hardware_evidence(j, &evidence, &file);
+    snprintf(j->failed, sizeof(j->failed), "%s", origin);
+    pl_err e = hardware_evidence(j, &evidence, file);
     if (e != PL_OK)
-        return tool_fail(j->t, path, e);
+        return tool_fail(j->t, origin, e);
     const enum pl_tee tee = pl_evidence_tee(evidence);
     if (tee == PL_TEE_SNP && evidence.n >= PL_SNP_REPORT_BYTES)
         return outcome(j, collateral_fetch_amd(j, tool_text(j->t, "product"),
@@ -180,6 +180,24 @@ static int fetch_for_evidence(struct collateral_job *j, const char *path)
         return tool_usage(j->t, "%s evidence has no collateral to fetch", pl_tee_text(tee));
     e = pl_collateral_wanted(&want, evidence);
     return outcome(j, e == PL_OK ? collateral_fetch_intel(j, &want) : e);
+}
+
+static int fetch_for_evidence(struct collateral_job *j, const char *path)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    const pl_err e = pl_input_read_bytes(&file, path, FILE_BYTES);
+    return e == PL_OK ? fetch_for(j, path, &file) : tool_fail(j->t, path, e);
+}
+
+static int fetch_for_vault(struct collateral_job *j, const char *address)
+{
+    struct pl_wr certificate PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    char endpoint[128];
+    if (!endpoint_of(endpoint, address))
+        return tool_usage(j->t, "%s is not an address; give HOST or HOST:PORT", address);
+    const pl_err e = collateral_vault_certificate(
+        j, &certificate, endpoint, 1000 * (unsigned)tool_number(j->t, "timeout", TIMEOUT_S));
+    return e == PL_OK ? fetch_for(j, endpoint, &certificate) : tool_fail(j->t, endpoint, e);
 }
 
 static int fetch_family(struct collateral_job *j, const char *fmspc)
@@ -220,10 +238,14 @@ static int renew_all(struct collateral_job *j)
             code =
                 worse(code, outcome(j, collateral_fetch_amd(j, amd_products[i], pl_span(NULL, 0))));
     }
+    if (!tool_text(j->t, "tee") && collateral_path(folder, j->dir, OWN_EVIDENCE) == PL_OK &&
+        tool_exists(folder))
+        code = worse(code, fetch_for_evidence(j, folder));
     if (code < 0)
-        return tool_usage(
-            j->t, "%s has nothing to renew; name a platform with --evidence, --fmspc or --product",
-            j->dir);
+        return tool_usage(j->t,
+                          "%s has nothing to renew; name a platform with --vault, --evidence, "
+                          "--fmspc or --product",
+                          j->dir);
     return code;
 }
 
@@ -233,11 +255,20 @@ static int fetch(struct collateral_job *j)
                *product = tool_text(j->t, "product");
     if (fmspc && (evidence || product))
         return tool_usage(j->t, "--fmspc excludes --evidence and --product");
+    if (tool_nth(j->t, "vault", 0) && (fmspc || evidence))
+        return tool_usage(j->t, "--vault excludes --evidence and --fmspc");
+    int code = -1;
+    for (unsigned i = 0; tool_nth(j->t, "vault", i); i++)
+        code = worse(code, fetch_for_vault(j, tool_nth(j->t, "vault", i)));
+    if (code >= 0)
+        return code;
     if (evidence)
         return fetch_for_evidence(j, evidence);
     if (fmspc)
         return fetch_family(j, fmspc);
-    return product ? outcome(j, collateral_fetch_amd(j, product, pl_span(NULL, 0))) : renew_all(j);
+    if (!product)
+        return renew_all(j);
+    return outcome(j, collateral_fetch_amd(j, product, pl_span(NULL, 0)));
 }
 
 static int run_fetch(struct tool *t)
@@ -246,7 +277,7 @@ static int run_fetch(struct tool *t)
     const char *url = tool_text(t, "url");
     const struct http_options options = {.ca_file = tool_text(t, "tls-ca"),
                                          .retries = (unsigned)tool_number(t, "retries", 4),
-                                         .timeout_s = (long)tool_number(t, "timeout", 30)};
+                                         .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
     if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         return tool_usage(t, "--url starts with https:// or http://");
     int code = job_begin(&j, t, true);
@@ -287,6 +318,11 @@ static int run_status(struct tool *t)
         TOOL_HOME_OPT
 
 static const struct tool_opt fetch_opts[] = {
+    {.name = "vault",
+     .arg = TOOL_TEXT,
+     .meta = "ADDRESS",
+     .repeats = true,
+     .help = "fetch what the evidence of this running vault needs"},
     {.name = "evidence",
      .arg = TOOL_FILE,
      .meta = "FILE",

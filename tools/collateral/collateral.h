@@ -43,6 +43,10 @@ PL_CHECKED pl_err collateral_fetch_intel(struct collateral_job *j,
 PL_CHECKED pl_err collateral_fetch_amd(struct collateral_job *j, const char *product,
                                        struct pl_span report);
 
+/* Appends the DER certificate that the vault at host:port presents, without verifying it. */
+PL_CHECKED pl_err collateral_vault_certificate(struct collateral_job *j, struct pl_wr *out,
+                                               const char *endpoint, unsigned timeout_ms);
+
 /* Prints what j->stored holds. TOOL_REFUSED when something is not valid for margin_s more seconds.
  */
 int collateral_status(struct collateral_job *j, int64_t margin_s);

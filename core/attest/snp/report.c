@@ -92,6 +92,7 @@ pl_err pl_snp_kds_path(char out[static PL_SNP_KDS_PATH_MAX], struct pl_span repo
     const struct pl_snp_product *p =
         parsed.product ? parsed.product : pl_snp_product_named(pl_span_str(*product));
     PL_REQUIRE(p, SNP_PRODUCT);
+    *product = p->name;
     const struct pl_span id = pl_span(report.p + PL_SNP_CHIP_ID, p->chip_id_bytes);
     PL_REQUIRE(!parsed.vlek && !pl_span_zero(id), SNP_CERTIFICATES);
     pl_hex(chip_id, id);
@@ -108,6 +109,27 @@ pl_err pl_snp_kds_path(char out[static PL_SNP_KDS_PATH_MAX], struct pl_span repo
         pl_wr_decimal(&w, report.p[PL_SNP_REPORTED_TCB + i]);
     }
     pl_wr_u8(&w, 0);
-    *product = p->name;
     return pl_wr_end(&w);
+}
+
+/* A VCEK is specific to one chip at one TCB version, so its folder is named by a hash of both. */
+pl_err pl_snp_vcek_folder(struct pl_crypto *c, char out[static PL_SNP_FOLDER_MAX],
+                          const char *kds_path, const char *product)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    char id[17];
+    PL_TRY(pl_sha256_one(c, digest, pl_span_str(kds_path)));
+    pl_hex(id, pl_span(digest, sizeof(id) / 2));
+    struct pl_wr w = pl_wr_fixed(out, PL_SNP_FOLDER_MAX);
+    pl_wr_str(&w, "snp-");
+    pl_wr_str(&w, product);
+    pl_wr_u8(&w, '-');
+    pl_wr_bytes(&w, PL_ARR(id));
+    return pl_wr_end(&w);
+}
+
+bool pl_snp_signed_by_vlek(struct pl_span report)
+{
+    struct pl_snp_report parsed;
+    return pl_snp_report_parse(&parsed, report) == PL_OK && parsed.vlek;
 }

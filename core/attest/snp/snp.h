@@ -6,7 +6,7 @@
 
 #include "attest/attest.h"
 
-enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256 };
+enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256, PL_SNP_FOLDER_MAX = 64 };
 
 /* Appends the evidence for a report. `table` is the host's certificate table and may be empty.
  * `files` are n files of certificates, PEM or DER, in any order; they supply what the table lacks.
@@ -18,8 +18,13 @@ PL_CHECKED pl_err pl_snp_evidence(struct pl_wr *out, struct pl_span report, stru
 /* The path at which AMD's key distribution service has the report's VCEK, such as
  * "/vcek/v1/Milan/<chip id>?blSPL=...". *product is "Milan", "Genoa" or "Turin". It is read only
  * for a version 2 report, which does not name its processor, and is otherwise set. SNP_PRODUCT;
- * SNP_CERTIFICATES when a VLEK signed the report or its chip id is masked. */
+ * SNP_CERTIFICATES, with *product set, when a VLEK signed the report or its chip id is masked. */
 PL_CHECKED pl_err pl_snp_kds_path(char out[static PL_SNP_KDS_PATH_MAX], struct pl_span report,
                                   const char **product);
+/* The name of the folder in a collateral folder that holds the VCEK at this path. */
+PL_CHECKED pl_err pl_snp_vcek_folder(struct pl_crypto *c, char out[static PL_SNP_FOLDER_MAX],
+                                     const char *kds_path, const char *product);
+/* Whether this is a well-formed report that a VLEK signed. */
+bool pl_snp_signed_by_vlek(struct pl_span report);
 
 #endif
