@@ -44,6 +44,9 @@ foreach unit : listed['systemd/user'] # may have the name of a system unit
     rename: name, install_dir: 'lib/systemd/user')
 endforeach
 install_subdir('systemd/pleiad-vaultd.service.d', install_dir: data_dir / 'systemd', strip_directory: true)
+if get_option('agent')
+  install_subdir('systemd/pleiad-agent.service.d', install_dir: data_dir / 'agent', strip_directory: true)
+endif
 install_data(listed['sysusers'], install_dir: 'lib/sysusers.d')
 install_data(listed['tmpfiles'], install_dir: 'lib/tmpfiles.d')
 if get_option('luks')
@@ -52,7 +55,7 @@ if get_option('luks')
 endif
 install_subdir('gramine', install_dir: data_dir)
 install_subdir('prometheus', install_dir: data_dir)
-install_data('pleiad-service', install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')
+install_data('pleiad-service', 'pleiad-hold', install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')
 
 # Completion is printed by the program that was just built.
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none' and not get_option('fuzz')

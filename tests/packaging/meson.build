@@ -4,3 +4,5 @@ test('services', find_program('services.py'), depends: [pleiad, simd, vaultd_sim
                   'VAULTD': vaultd_sim.full_path(), 'SIMD': simd.full_path(),
                   'REGISTRYD': registryd.full_path(), 'WITNESSD': witnessd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('hold', find_program('hold.py'), suite: ['e2e', 'plain'], protocol: 'tap',
+  env: tee_env + {'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee'})
