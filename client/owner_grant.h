@@ -77,8 +77,6 @@ PL_CHECKED pl_err pl_grant_policy(struct pl_wr *out, struct pl_span template,
 /* Appends the default template for a key of this type: its owner, "me", may do and change
  * everything, and nobody else anything. */
 PL_CHECKED pl_err pl_owner_policy(struct pl_wr *out, enum pl_key_type type, bool exportable);
-/* The operations that are specific to a key of this type, as a set of PL_OP_BIT. */
-uint64_t pl_type_operations(enum pl_key_type type, bool exportable);
 
 /* ---- Making one (owner) --------------------------------------------------------------------- */
 

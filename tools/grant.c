@@ -4,6 +4,7 @@
 #include "policy/statement.h"
 #include "tools/client.h"
 #include "tools/policy_set.h"
+#include "tools/use/use.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -142,7 +143,7 @@ static const struct tool_opt issue_opts[] = {
     {.name = "type",
      .arg = TOOL_CHOICE,
      .meta = "TYPE",
-     .choices = "raw_share,ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed",
+     .choices = TOOL_TYPES(granted),
      .help = "the type of the keys; the default is raw_share, for `key split`"},
     {.name = "count",
      .arg = TOOL_NUMBER,

@@ -4,7 +4,8 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'atte
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'roots.c', 'seats.c', 'share.c', 'share_text.c',
   'sim.c', 'tee.c', 'tpm.c', 'tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
 tool_sources += files('approval_show.c', 'audit_verify_key.c')
-tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c')
+tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
+  'use/types.c')
 tool_sources += files('fido2_library.c', 'luks_bind.c', 'luks_key.c', 'luks_list.c', 'luks_passphrase.c')
 tool_sources += files('policy_new.c', 'public_key.c')
 subdir('collateral')

@@ -9,8 +9,6 @@
 
 #include <pthread.h>
 
-enum { PL_POINT_BYTES = 64, PL_HSM_SIGNATURE_BYTES = 64 };
-
 struct pl_hsm {
     pthread_mutex_t lock;  /* guards `app`; never held while waiting for the engine */
     struct pl_app *app;    /* for the callers' threads */
@@ -27,7 +25,7 @@ struct pl_hsm {
 
 struct pl_known_version {
     uint32_t version;
-    uint8_t point[PL_POINT_BYTES]; /* Ed25519: the first 32 */
+    uint8_t pub[PL_KEY_PUBLIC_MAX]; /* as many bytes as the type's row says */
 };
 
 struct pl_hsm_key {
@@ -102,14 +100,17 @@ PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *fir
  * that the descriptor names. */
 bool pl_hsm_locate(struct pl_replica *out, const struct pl_hsm *hsm, const struct pl_descriptor *d,
                    size_t at);
-enum pl_curve pl_hsm_curve(const struct pl_hsm_key *key); /* NONE for a symmetric key */
+static inline const struct pl_type_row *pl_hsm_row(const struct pl_hsm_key *key)
+{
+    return pl_type_row(key->type);
+}
 /* Records the public key of a version. Without memory it is forgotten, and asked for again. */
-void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span point);
+void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
 /* Finds the public key with out->version, or the newest when that is 0. Asks the vault if needed.
  */
 PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
                                       unsigned deadline_ms);
-/* Finds the version with out->point. Asks the vault if needed. SIGNATURE_SIGNER. */
+/* Finds the version with out->pub. Asks the vault if needed. SIGNATURE_SIGNER. */
 PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out,
                                     unsigned deadline_ms);
 /* The key as the functions of pleiad.h take it. */
@@ -134,6 +135,11 @@ void pl_encoded_free(struct pl_encoded *e);
 enum pl_op pl_encoded_op(const struct pl_encoded *e);
 /* DESCRIPTOR_KIND unless keys of this type have the operation. */
 PL_CHECKED pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op);
+/* The size of the hash that these options sign; 0 if the key signs whole messages. */
+size_t pl_hsm_digest_bytes(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
+/* DIGEST_SIZE, explained, unless a digest of n bytes fits. */
+PL_CHECKED pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, const struct pl_hsm_options *o,
+                                      size_t n);
 /* Sets the method, path and repeatability of `x`, and writes the body. */
 PL_CHECKED pl_err pl_encoded_request(struct pl_exchange *x, struct pl_wr *body,
                                      const struct pl_encoded *e, struct pl_spans statements);

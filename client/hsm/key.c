@@ -29,17 +29,6 @@ const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *out_n)
     return key->descriptor.p;
 }
 
-enum pl_curve pl_hsm_curve(const struct pl_hsm_key *key)
-{
-    static const enum pl_curve curves[PL_KEY_TYPE_COUNT] = {
-        [PL_KEY_ED25519] = PL_CURVE_ED25519,
-        [PL_KEY_P256] = PL_CURVE_P256,
-        [PL_KEY_SECP256K1] = PL_CURVE_SECP256K1,
-        [PL_KEY_BIP32_SEED] = PL_CURVE_SECP256K1,
-    };
-    return curves[key->type];
-}
-
 struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
 {
     return (struct pl_recover_order){
@@ -168,17 +157,19 @@ static const struct pl_known_version *lookup(const struct pl_hsm_key *key,
 {
     for (size_t i = 0; i < key->known_n; i++) {
         const struct pl_known_version *k = &key->known[i];
-        if (by_point ? memcmp(k->point, want->point, PL_POINT_BYTES) == 0
+        if (by_point ? memcmp(k->pub, want->pub, pl_hsm_row(key)->public_n) == 0
                      : k->version == want->version)
             return k;
     }
     return NULL;
 }
 
-void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span point)
+void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
 {
     struct pl_known_version seen = {.version = version};
-    memcpy(seen.point, point.p, point.n < PL_POINT_BYTES ? point.n : PL_POINT_BYTES);
+    if (pub.n != pl_hsm_row(key)->public_n)
+        return;
+    memcpy(seen.pub, pub.p, pub.n);
     pthread_mutex_lock(&key->lock);
     struct pl_known_version *more =
         lookup(key, &seen, false) ? NULL : reallocarray(key->known, key->known_n + 1, sizeof(seen));

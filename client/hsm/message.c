@@ -20,25 +20,26 @@ struct pl_hsm_message {
     struct pl_hash *hash; /* NULL: the message is kept in `input` */
     struct pl_wr input;
     struct pl_wr data; /* what the vault is sent; for a JWS to verify, at first its own input */
-    uint8_t signature[PL_HSM_SIGNATURE_BYTES];
+    uint8_t signature[PL_SIGNATURE_MAX];
+    size_t signature_n;
     struct pl_sshsig ssh;
     uint8_t ssh_buffer[PL_SSHSIG_MAX];
 };
 
 static bool is_ecdsa(const struct pl_hsm_message *m)
 {
-    return pl_hsm_curve(m->key) != PL_CURVE_ED25519 && !m->options.bip340;
+    return pl_type_is_ecdsa(pl_hsm_row(m->key)) && !m->options.bip340;
+}
+
+/* The size of the hash that is sent in place of a bare message; 0 if the vault needs all of it. */
+static size_t digest_bytes(const struct pl_hsm_message *m)
+{
+    return m->options.bip340 ? 0 : pl_hsm_digest_bytes(m->key, &m->options);
 }
 
 /* ---- JWS ------------------------------------------------------------------------------------- */
 
-static const char *jws_algorithm(const struct pl_hsm_message *m)
-{
-    const enum pl_curve curve = pl_hsm_curve(m->key);
-    if (curve == PL_CURVE_ED25519)
-        return "\"EdDSA\"";
-    return curve == PL_CURVE_P256 ? "\"ES256\"" : "\"ES256K\"";
-}
+static const char *jws_algorithm(const struct pl_hsm_message *m) { return pl_hsm_row(m->key)->jws; }
 
 static pl_err check_jws_header(const struct pl_hsm_message *m, struct pl_span encoded)
 {
@@ -47,9 +48,10 @@ static pl_err check_jws_header(const struct pl_hsm_message *m, struct pl_span en
     PL_REQUIRE(pl_unb64u(text, sizeof(text), &n, encoded) == PL_OK, SIGNATURE_FORM);
     const struct pl_span header = pl_span(text, n), alg = pl_json_member(header, "alg");
     PL_REQUIRE(alg.n && !pl_json_member(header, "crit").n, SIGNATURE_FORM);
-    if (pl_span_is(alg, jws_algorithm(m)))
+    if (alg.n > 2 && alg.p[0] == '"' &&
+        pl_span_is(pl_span_sub(alg, 1, alg.n - 2), jws_algorithm(m)))
         return PL_OK;
-    return pl_hsm_explain(PL_FAIL(SIGNATURE_SIGNER), "its alg is not %s", jws_algorithm(m));
+    return pl_hsm_explain(PL_FAIL(SIGNATURE_SIGNER), "its alg is not \"%s\"", jws_algorithm(m));
 }
 
 /* Keeps HEADER.PAYLOAD in m->data. */
@@ -62,8 +64,7 @@ static pl_err read_jws(struct pl_hsm_message *m, struct pl_span text)
     const size_t signed_n = (size_t)(last - text.p);
     const struct pl_span signature = pl_span(last + 1, text.n - signed_n - 1);
     PL_TRY(check_jws_header(m, pl_span(text.p, (size_t)(first - text.p))));
-    PL_REQUIRE(pl_unb64u_exact(m->signature, sizeof(m->signature), signature) == PL_OK,
-               SIGNATURE_FORM);
+    PL_REQUIRE(pl_unb64u_exact(m->signature, m->signature_n, signature) == PL_OK, SIGNATURE_FORM);
     pl_wr_bytes(&m->data, pl_span(text.p, signed_n));
     PL_REQUIRE(!m->data.bad, INPUT_SIZE);
     return PL_OK;
@@ -74,9 +75,9 @@ static pl_err end_jws(struct pl_hsm_message *m)
 {
     struct pl_wr part PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_HSM_DATA_MAX);
     if (!m->verify) {
-        pl_wr_str(&part, "{\"alg\":");
+        pl_wr_str(&part, "{\"alg\":\"");
         pl_wr_str(&part, jws_algorithm(m));
-        pl_wr_u8(&part, '}');
+        pl_wr_str(&part, "\"}");
         pl_wr_b64u(&m->data, pl_wr_span(&part));
         pl_wr_u8(&m->data, '.');
         PL_TRY(pl_wr_end(&part));
@@ -104,29 +105,31 @@ static pl_err begin_ssh(struct pl_hsm_message *m, const char *name_space, struct
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the namespace has 1 to %d bytes",
                               PL_SSH_NAMESPACE_MAX);
     if (m->verify) {
-        PL_TRY(pl_sshsig_read(&m->ssh, m->ssh_buffer, pl_hsm_curve(m->key), signature));
+        PL_TRY(pl_sshsig_read(&m->ssh, m->ssh_buffer, pl_hsm_row(m->key), signature));
         if (!pl_span_eq(m->ssh.name_space, wanted))
             return pl_hsm_explain(PL_FAIL(SIGNATURE_NAMESPACE), "%.*s", (int)m->ssh.name_space.n,
                                   (const char *)m->ssh.name_space.p);
-        memcpy(m->signature, m->ssh.signature, sizeof(m->signature));
+        memcpy(m->signature, m->ssh.signature, m->signature_n);
     } else {
         memcpy(m->ssh_buffer, wanted.p, wanted.n);
         m->ssh.name_space = pl_span(m->ssh_buffer, wanted.n);
     }
-    return pl_hash_new(&m->hash, m->ssh.sha512);
+    return pl_sha2_new(&m->hash, m->ssh.sha512 ? PL_SHA512_BYTES : PL_SHA256_BYTES);
 }
 
 static pl_err begin_bare(struct pl_hsm_message *m, struct pl_span signature)
 {
     if (m->verify && m->format == PL_HSM_DER) {
-        PL_REQUIRE(pl_ecdsa_from_der(m->signature, signature) == PL_OK, SIGNATURE_FORM);
+        PL_REQUIRE(pl_ecdsa_from_der(m->signature, m->signature_n, signature) == PL_OK,
+                   SIGNATURE_FORM);
     } else if (m->verify) {
-        if (signature.n != sizeof(m->signature))
-            return pl_hsm_explain(PL_FAIL(SIGNATURE_FORM), "it has %zu bytes, and a raw one has 64",
-                                  signature.n);
+        if (signature.n != m->signature_n)
+            return pl_hsm_explain(PL_FAIL(SIGNATURE_FORM),
+                                  "it has %zu bytes, and a raw one has %zu", signature.n,
+                                  m->signature_n);
         memcpy(m->signature, signature.p, signature.n);
     }
-    return is_ecdsa(m) && !m->options.digest ? pl_hash_new(&m->hash, false) : PL_OK;
+    return digest_bytes(m) && !m->options.digest ? pl_sha2_new(&m->hash, digest_bytes(m)) : PL_OK;
 }
 
 static pl_err check_format(const struct pl_hsm_message *m, const char *name_space)
@@ -141,7 +144,7 @@ static pl_err check_format(const struct pl_hsm_message *m, const char *name_spac
     if (m->options.bip340 && m->format != PL_HSM_RAW)
         return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "a BIP-340 signature is always raw");
     if ((m->format == PL_HSM_DER && !is_ecdsa(m)) ||
-        (m->format == PL_HSM_SSH && !pl_ssh_algorithm(pl_hsm_curve(m->key))))
+        (m->format == PL_HSM_SSH && !pl_hsm_row(m->key)->ssh))
         return pl_hsm_no_format(m->key);
     return PL_OK;
 }
@@ -152,6 +155,7 @@ static pl_err begin(struct pl_hsm_message *m, const char *name_space, struct pl_
     PL_TRY(pl_hsm_copy_sized(&m->options, sizeof(m->options), options));
     PL_TRY(pl_hsm_check_op(m->key, m->verify ? PL_HSM_VERIFY : PL_HSM_SIGN));
     PL_TRY(check_format(m, name_space));
+    m->signature_n = pl_hsm_row(m->key)->signature_n;
     if (m->format == PL_HSM_SSH)
         return begin_ssh(m, name_space, pl_without_bom(signature));
     if (m->format == PL_HSM_JOSE)
@@ -199,7 +203,8 @@ static pl_err append(struct pl_hsm_message *m, struct pl_span data)
 {
     if (m->hash)
         return pl_hash_update(m->hash, data);
-    PL_REQUIRE(!m->options.digest || m->input.n + data.n <= PL_SHA256_BYTES, DIGEST_SIZE);
+    if (m->options.digest && m->input.n + data.n > PL_SHA512_BYTES)
+        return pl_hsm_check_digest(m->key, &m->options, SIZE_MAX);
     if (data.n > m->input.max - m->input.n)
         return pl_hsm_explain(PL_FAIL(INPUT_SIZE),
                               "at most %zu bytes in this format; the ssh format and ECDSA take any "
@@ -222,7 +227,7 @@ pl_err pl_hsm_message_update(struct pl_hsm_message *m, const void *data, size_t 
 static pl_err choose_ssh_version(struct pl_hsm_message *m)
 {
     struct pl_known_version signer;
-    memcpy(signer.point, m->ssh.point, sizeof(signer.point));
+    memcpy(signer.pub, m->ssh.pub, sizeof(signer.pub));
     PL_TRY(pl_hsm_find_point(m->key, &signer, m->options.deadline_ms));
     if (m->options.version && m->options.version != signer.version)
         return pl_hsm_explain(PL_FAIL(SIGNATURE_SIGNER), "it was made by version %u",
@@ -246,7 +251,7 @@ static pl_err end_input(struct pl_hsm_message *m)
         return m->verify ? choose_ssh_version(m) : PL_OK;
     }
     m->options.digest = true;
-    pl_wr_bytes(&m->data, pl_span(hash, PL_SHA256_BYTES));
+    pl_wr_bytes(&m->data, pl_span(hash, digest_bytes(m)));
     return PL_OK;
 }
 
@@ -261,7 +266,7 @@ pl_err pl_hsm_message_call(struct pl_hsm_message *m, struct pl_hsm_call *out)
     PL_REQUIRE(!m->data.bad, INPUT_SIZE);
     *out = (struct pl_hsm_call){.op = m->verify ? PL_HSM_VERIFY : PL_HSM_SIGN,
                                 .data = {m->data.p, m->data.n},
-                                .proof = {m->signature, m->verify ? sizeof(m->signature) : 0},
+                                .proof = {m->signature, m->verify ? m->signature_n : 0},
                                 .options = &m->options};
     return PL_OK;
 }
@@ -277,15 +282,15 @@ static pl_err write_signature(struct pl_wr *w, struct pl_hsm_message *m,
         const pl_err e = pl_hsm_find_version(m->key, &signer, m->options.deadline_ms);
         PL_TRY(pl_hsm_explain(e, "%s; the ssh format needs `describe` once the key was rotated",
                               pl_hsm_detail()));
-        memcpy(m->ssh.point, signer.point, sizeof(m->ssh.point));
-        memcpy(m->ssh.signature, raw.p, sizeof(m->ssh.signature));
-        pl_sshsig_write(w, pl_hsm_curve(m->key), &m->ssh);
+        memcpy(m->ssh.pub, signer.pub, sizeof(m->ssh.pub));
+        memcpy(m->ssh.signature, raw.p, raw.n);
+        pl_sshsig_write(w, pl_hsm_row(m->key), &m->ssh);
     } else if (m->format == PL_HSM_JOSE) {
         pl_wr_bytes(w, pl_wr_span(&m->data));
         pl_wr_u8(w, '.');
         pl_wr_b64u(w, raw);
     } else if (m->format == PL_HSM_DER) {
-        pl_ecdsa_to_der(w, raw.p);
+        pl_ecdsa_to_der(w, raw);
     } else {
         pl_wr_bytes(w, raw);
     }

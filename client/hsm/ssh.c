@@ -2,37 +2,30 @@
 
 #include <string.h>
 
-enum { SCALAR = 32, SSHSIG_VERSION = 1, BLOB_MAX = 256 };
+enum { SSHSIG_VERSION = 1, BLOB_MAX = 576 };
 
 #define MAGIC PL_LIT("SSHSIG")
 static const char label[] = "SSH SIGNATURE";
 
-const char *pl_ssh_algorithm(enum pl_curve curve)
-{
-    if (curve == PL_CURVE_ED25519)
-        return "ssh-ed25519";
-    return curve == PL_CURVE_P256 ? "ecdsa-sha2-nistp256" : NULL;
-}
+/* RFC 5656 section 6.2: the algorithm's name ends with that of the curve. */
+static const char *curve_name(const struct pl_type_row *row) { return strrchr(row->ssh, '-') + 1; }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
 
-void pl_ssh_write_key(struct pl_wr *w, enum pl_curve curve, const uint8_t *point)
+void pl_ssh_write_key(struct pl_wr *w, const struct pl_type_row *row, const uint8_t *pub)
 {
-    pl_wr_vec(w, pl_span_str(pl_ssh_algorithm(curve)));
-    if (curve == PL_CURVE_ED25519) {
-        pl_wr_vec(w, pl_span(point, PL_ED25519_PUB_BYTES));
-        return;
-    }
-    pl_wr_vec(w, PL_LIT("nistp256"));
-    pl_wr_be32(w, 1 + PL_P256_PUB_BYTES);
-    pl_wr_u8(w, 0x04);
-    pl_wr_bytes(w, pl_span(point, PL_P256_PUB_BYTES));
+    uint8_t mem[BLOB_MAX];
+    struct pl_wr raw = pl_wr_fixed(mem, sizeof(mem));
+    pl_wr_vec(w, pl_span_str(row->ssh));
+    if (row->family == PL_FAMILY_EC)
+        pl_wr_vec(w, pl_span_str(curve_name(row)));
+    pl_public_to_raw(&raw, row, pub);
+    pl_wr_vec(w, pl_wr_span(&raw));
 }
 
 /* RFC 4251 section 5: no leading zero bytes, except one before a high bit. */
-static void write_mpint(struct pl_wr *w, const uint8_t *scalar)
+static void write_mpint(struct pl_wr *w, const uint8_t *scalar, size_t n)
 {
-    size_t n = SCALAR;
     for (; n && *scalar == 0; n--)
         scalar++;
     const size_t pad = n && *scalar >= 0x80;
@@ -41,17 +34,19 @@ static void write_mpint(struct pl_wr *w, const uint8_t *scalar)
     pl_wr_bytes(w, pl_span(scalar, n));
 }
 
-void pl_ssh_write_signature(struct pl_wr *w, enum pl_curve curve, const uint8_t *signature)
+void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row,
+                            const uint8_t *signature)
 {
     uint8_t mem[BLOB_MAX];
     struct pl_wr value = pl_wr_fixed(mem, sizeof(mem));
-    if (curve == PL_CURVE_ED25519) {
-        pl_wr_bytes(&value, pl_span(signature, PL_ED25519_SIG_BYTES));
+    const size_t half = row->signature_n / 2;
+    if (row->family == PL_FAMILY_EC) {
+        write_mpint(&value, signature, half);
+        write_mpint(&value, signature + half, half);
     } else {
-        write_mpint(&value, signature);
-        write_mpint(&value, signature + SCALAR);
+        pl_wr_bytes(&value, pl_span(signature, row->signature_n));
     }
-    pl_wr_vec(w, pl_span_str(pl_ssh_algorithm(curve)));
+    pl_wr_vec(w, pl_span_str(row->ssh));
     pl_wr_vec(w, pl_wr_span(&value));
 }
 
@@ -74,14 +69,14 @@ void pl_sshsig_write_signed(struct pl_wr *w, const struct pl_sshsig *s, const ui
     pl_wr_vec(w, pl_span(hash, hash_bytes(s)));
 }
 
-void pl_sshsig_write(struct pl_wr *w, enum pl_curve curve, const struct pl_sshsig *s)
+void pl_sshsig_write(struct pl_wr *w, const struct pl_type_row *row, const struct pl_sshsig *s)
 {
     uint8_t key_mem[BLOB_MAX], signature_mem[BLOB_MAX], mem[PL_SSHSIG_MAX];
     struct pl_wr key = pl_wr_fixed(key_mem, sizeof(key_mem));
     struct pl_wr signature = pl_wr_fixed(signature_mem, sizeof(signature_mem));
     struct pl_wr blob = pl_wr_fixed(mem, sizeof(mem));
-    pl_ssh_write_key(&key, curve, s->point);
-    pl_ssh_write_signature(&signature, curve, s->signature);
+    pl_ssh_write_key(&key, row, s->pub);
+    pl_ssh_write_signature(&signature, row, s->signature);
     pl_wr_bytes(&blob, MAGIC);
     pl_wr_be32(&blob, SSHSIG_VERSION);
     pl_wr_vec(&blob, pl_wr_span(&key));
@@ -113,42 +108,42 @@ bool pl_sshsig_read_signed(struct pl_sshsig *out, struct pl_span *out_hash, stru
     return pl_rd_end(&r) == PL_OK && out_hash->n == hash_bytes(out);
 }
 
-static pl_err read_key(uint8_t *out, enum pl_curve curve, struct pl_span blob)
+static pl_err read_key(uint8_t *out, const struct pl_type_row *row, struct pl_span blob)
 {
     struct pl_rd r = pl_rd(blob);
-    const bool ecdsa = curve != PL_CURVE_ED25519;
-    PL_REQUIRE(pl_span_is(read_string(&r), pl_ssh_algorithm(curve)), SIGNATURE_SIGNER);
-    PL_REQUIRE(!ecdsa || pl_span_is(read_string(&r), "nistp256"), SIGNATURE_FORM);
-    struct pl_rd point = pl_rd(read_string(&r));
-    PL_REQUIRE(!ecdsa || pl_rd_u8(&point) == 0x04, SIGNATURE_FORM);
-    pl_rd_copy(&point, out, ecdsa ? PL_P256_PUB_BYTES : PL_ED25519_PUB_BYTES);
-    PL_REQUIRE(pl_rd_end(&point) == PL_OK && pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
+    const bool ecdsa = row->family == PL_FAMILY_EC;
+    PL_REQUIRE(pl_span_is(read_string(&r), row->ssh), SIGNATURE_SIGNER);
+    PL_REQUIRE(!ecdsa || pl_span_is(read_string(&r), curve_name(row)), SIGNATURE_FORM);
+    PL_REQUIRE(pl_public_from_raw(out, row, read_string(&r)) && pl_rd_end(&r) == PL_OK,
+               SIGNATURE_FORM);
     return PL_OK;
 }
 
 /* `out` is zeroed. */
-static bool read_mpint(uint8_t *out, struct pl_rd *r)
+static bool read_mpint(uint8_t *out, size_t n, struct pl_rd *r)
 {
     struct pl_span v = read_string(r);
     if (v.n == 0 || v.p[0] >= 0x80)
         return false;
     if (v.p[0] == 0)
         v = pl_span_sub(v, 1, v.n - 1);
-    if (v.n > SCALAR)
+    if (v.n > n)
         return false;
-    memcpy(out + SCALAR - v.n, v.p, v.n);
+    memcpy(out + n - v.n, v.p, v.n);
     return true;
 }
 
-static pl_err read_signature(uint8_t *out, enum pl_curve curve, struct pl_span blob)
+static pl_err read_signature(uint8_t *out, const struct pl_type_row *row, struct pl_span blob)
 {
     struct pl_rd r = pl_rd(blob);
-    PL_REQUIRE(pl_span_is(read_string(&r), pl_ssh_algorithm(curve)), SIGNATURE_FORM);
+    PL_REQUIRE(pl_span_is(read_string(&r), row->ssh), SIGNATURE_FORM);
     struct pl_rd value = pl_rd(read_string(&r));
-    if (curve == PL_CURVE_ED25519)
-        pl_rd_copy(&value, out, PL_ED25519_SIG_BYTES);
+    const size_t half = row->signature_n / 2;
+    if (row->family == PL_FAMILY_EC)
+        PL_REQUIRE(read_mpint(out, half, &value) && read_mpint(out + half, half, &value),
+                   SIGNATURE_FORM);
     else
-        PL_REQUIRE(read_mpint(out, &value) && read_mpint(out + SCALAR, &value), SIGNATURE_FORM);
+        pl_rd_copy(&value, out, row->signature_n);
     PL_REQUIRE(pl_rd_end(&value) == PL_OK && pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
     return PL_OK;
 }
@@ -174,7 +169,7 @@ static pl_err unarmor(struct pl_span *out, uint8_t buffer[static PL_SSHSIG_MAX],
 }
 
 pl_err pl_sshsig_read(struct pl_sshsig *out, uint8_t buffer[static PL_SSHSIG_MAX],
-                      enum pl_curve curve, struct pl_span text)
+                      const struct pl_type_row *row, struct pl_span text)
 {
     struct pl_span blob;
     *out = (struct pl_sshsig){0};
@@ -186,6 +181,6 @@ pl_err pl_sshsig_read(struct pl_sshsig *out, uint8_t buffer[static PL_SSHSIG_MAX
     PL_REQUIRE(read_scope(out, &r), SIGNATURE_FORM);
     const struct pl_span signature = read_string(&r);
     PL_REQUIRE(pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
-    PL_TRY(read_key(out->point, curve, key));
-    return read_signature(out->signature, curve, signature);
+    PL_TRY(read_key(out->pub, row, key));
+    return read_signature(out->signature, row, signature);
 }

@@ -4,29 +4,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_TEXT_MAX = 193, PROOF_MAX = 256, VERSION_MAX = 1024 };
+enum { PATH_TEXT_MAX = 193, VERSION_MAX = 1024 };
 
-#define TYPE(name) (1u << PL_KEY_##name)
-#define SIGNING    (TYPE(ED25519) | TYPE(P256) | TYPE(SECP256K1) | TYPE(BIP32_SEED))
-#define USE(op, types, path)                                                                       \
+#define USE(op, path)                                                                              \
     {                                                                                              \
-        PL_OP_##op, (types), "/" path, "/batch/" path                                              \
+        PL_OP_##op, "/" path, "/batch/" path                                                       \
     }
 static const struct operation {
     enum pl_op op;
-    unsigned types;                /* the vault decides; this only gives a better message sooner */
     const char *path, *batch_path; /* the second is NULL unless it is a use of the key */
 } operations[] = {
-    [PL_HSM_SIGN] = USE(SIGN, SIGNING, "sign"),
-    [PL_HSM_VERIFY] = USE(VERIFY, SIGNING, "verify"),
-    [PL_HSM_WRAP] = USE(WRAP, TYPE(AES256_GCM), "wrap"),
-    [PL_HSM_UNWRAP] = USE(UNWRAP, TYPE(AES256_GCM) | TYPE(WRAPPED_BLOB), "unwrap"),
-    [PL_HSM_MAC] = USE(MAC, TYPE(HMAC_SHA256), "mac"),
-    [PL_HSM_MAC_VERIFY] = USE(MAC_VERIFY, TYPE(HMAC_SHA256), "mac_verify"),
-    [PL_HSM_DERIVE] = USE(DERIVE, TYPE(BIP32_SEED), "derive"),
-    [PL_HSM_ROTATE] = {PL_OP_ROTATE, ~TYPE(WRAPPED_BLOB), "/rotate", NULL},
-    [PL_HSM_EXPORT] = {PL_OP_EXPORT, ~0u, "/export", NULL},
-    [PL_HSM_DESCRIBE] = {PL_OP_DESCRIBE, ~0u, "", NULL},
+    [PL_HSM_SIGN] = USE(SIGN, "sign"),
+    [PL_HSM_VERIFY] = USE(VERIFY, "verify"),
+    [PL_HSM_WRAP] = USE(WRAP, "wrap"),
+    [PL_HSM_UNWRAP] = USE(UNWRAP, "unwrap"),
+    [PL_HSM_MAC] = USE(MAC, "mac"),
+    [PL_HSM_MAC_VERIFY] = USE(MAC_VERIFY, "mac_verify"),
+    [PL_HSM_DERIVE] = USE(DERIVE, "derive"),
+    [PL_HSM_ROTATE] = {PL_OP_ROTATE, "/rotate", NULL},
+    [PL_HSM_EXPORT] = {PL_OP_EXPORT, "/export", NULL},
+    [PL_HSM_DESCRIBE] = {PL_OP_DESCRIBE, "", NULL},
 };
 
 enum pl_op pl_encoded_op(const struct pl_encoded *e) { return operations[e->op].op; }
@@ -40,7 +37,8 @@ pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op)
     if (op < PL_HSM_SIGN || op > PL_HSM_DESCRIBE)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "unknown operation");
     const struct pl_op_row *row = pl_op_row(operations[op].op);
-    if (operations[op].types & (1u << key->type))
+    /* The vault decides; this only gives a better message sooner. */
+    if (op == PL_HSM_EXPORT || pl_op_fits(operations[op].op, key->type))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a key of type %s cannot %s",
                           pl_key_type_word(key->type), row->word);
@@ -53,15 +51,30 @@ static pl_err check_size(const char *what, size_t n, size_t max)
     return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "the %s may have at most %zu bytes", what, max);
 }
 
-static pl_err check_call(const struct pl_hsm_call *call, const struct pl_hsm_options *o)
+size_t pl_hsm_digest_bytes(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
+{
+    (void)o;
+    return pl_hsm_row(key)->digest_n;
+}
+
+pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, const struct pl_hsm_options *o, size_t n)
+{
+    const size_t signs = pl_hsm_digest_bytes(key, o), wanted = signs ? signs : PL_SHA256_BYTES;
+    if (n == wanted)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(DIGEST_SIZE), "it must have %zu bytes", wanted);
+}
+
+static pl_err check_call(const struct pl_hsm_key *key, const struct pl_hsm_call *call,
+                         const struct pl_hsm_options *o)
 {
     const bool wrap = call->op == PL_HSM_WRAP;
     PL_TRY(check_size(wrap ? "plaintext" : "input", call->data.n,
                       wrap ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX));
     PL_TRY(check_size("context", o->context.n, PL_HSM_CONTEXT_MAX));
-    if (call->proof.n > PROOF_MAX)
+    if (call->proof.n > PL_SIGNATURE_MAX)
         return call->op == PL_HSM_VERIFY ? PL_FAIL(SIGNATURE_SIZE) : PL_FAIL(MAC_SIZE);
-    PL_REQUIRE(!o->digest || call->data.n == PL_SHA256_BYTES, DIGEST_SIZE);
+    PL_TRY(o->digest ? pl_hsm_check_digest(key, o, call->data.n) : PL_OK);
     PL_REQUIRE(o->version <= VERSION_MAX && o->min_version <= VERSION_MAX, KEY_VERSION);
     PL_REQUIRE(o->path || call->op != PL_HSM_DERIVE, KEY_PATH);
     PL_REQUIRE(!o->path || (*o->path && strlen(o->path) <= PATH_TEXT_MAX), KEY_PATH);
@@ -73,7 +86,7 @@ static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
 {
     const struct pl_span data = pl_span_of(call->data);
     const bool takes_data = call->op != PL_HSM_DERIVE && key->type != PL_KEY_WRAPPED_BLOB;
-    PL_TRY(check_call(call, o));
+    PL_TRY(check_call(key, call, o));
     *m = (struct pl_api_use){
         .has_context = o->context.n > 0,
         .context = pl_span_of(o->context),
@@ -197,7 +210,8 @@ static struct pl_hsm_result *verdict(enum pl_hsm_op op, const struct pl_api_used
     return r;
 }
 
-static struct pl_hsm_result *decode_item(enum pl_hsm_op op, const struct pl_api_used *m)
+static struct pl_hsm_result *decode_item(const struct pl_hsm_key *key, enum pl_hsm_op op,
+                                         const struct pl_api_used *m)
 {
     const uint32_t version = (uint32_t)m->version;
     if (m->has_error)
@@ -208,20 +222,21 @@ static struct pl_hsm_result *decode_item(enum pl_hsm_op op, const struct pl_api_
         return pl_result_new(m->ticket, version);
     if (op == PL_HSM_DERIVE)
         return m->has_xpub ? pl_result_new(pl_span_str(m->xpub), version) : malformed();
-    if (!m->has_data || (op == PL_HSM_SIGN && m->data.n != PL_HSM_SIGNATURE_BYTES) ||
+    if (!m->has_data || (op == PL_HSM_SIGN && m->data.n != pl_hsm_row(key)->signature_n) ||
         (op == PL_HSM_MAC && m->data.n != PL_SHA256_BYTES))
         return malformed();
     return m->has_iv ? with_iv(m) : pl_result_new(m->data, version);
 }
 
-static struct pl_hsm_result *decode_batch(enum pl_hsm_op op, size_t items, struct pl_api_in *in)
+static struct pl_hsm_result *decode_batch(const struct pl_hsm_key *key, enum pl_hsm_op op,
+                                          size_t items, struct pl_api_in *in)
 {
     struct pl_api_batch_used m;
     if (pl_api_read_batch_used(&m, in) != PL_OK || m.items.n != items)
         return malformed();
     struct pl_hsm_result *list = pl_result_list(items);
     for (size_t i = 0; i < list->items; i++)
-        list->item[i] = decode_item(op, &m.items.v[i]);
+        list->item[i] = decode_item(key, op, &m.items.v[i]);
     return list;
 }
 
@@ -243,11 +258,11 @@ struct pl_hsm_result *pl_decode(struct pl_hsm_key *key, enum pl_hsm_op op, size_
     struct pl_api_rotated rotated;
     struct pl_api_used used;
     if (batch_items)
-        return decode_batch(op, batch_items, in);
+        return decode_batch(key, op, batch_items, in);
     if (op == PL_HSM_DESCRIBE)
         return decode_description(key, in);
     if (op != PL_HSM_ROTATE)
-        return pl_api_read_used(&used, in) == PL_OK ? decode_item(op, &used) : malformed();
+        return pl_api_read_used(&used, in) == PL_OK ? decode_item(key, op, &used) : malformed();
     if (pl_api_read_rotated(&rotated, in) != PL_OK)
         return malformed();
     return pl_result_new((struct pl_span){0}, (uint32_t)rotated.version);

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { REPORT_MAX = 1024 * 1024, SPKI_BYTES = 128, PEM_BYTES = 512 };
+enum { REPORT_MAX = 1024 * 1024, PEM_BYTES = 1024 };
 
 /* ---- Making one ------------------------------------------------------------------------------ */
 
@@ -153,11 +153,11 @@ static pl_err verify_name(const struct attestation *a, struct pl_crypto *c,
 
 static pl_err write_spki(struct attestation *a)
 {
-    const struct pl_hsm_key typed = {.type = pl_key_type_of(pl_span_str(a->statement.type))};
-    a->spki = pl_wr_heap(SPKI_BYTES);
+    const struct pl_type_row *row = pl_type_row(pl_key_type_of(pl_span_str(a->statement.type)));
+    a->spki = pl_wr_heap(PL_KEY_SPKI_MAX);
     if (!a->statement.has_public_key)
         return PL_OK;
-    return pl_curve_spki(&a->spki, pl_hsm_curve(&typed), a->statement.public_key);
+    return pl_public_to_spki(&a->spki, row, a->statement.public_key);
 }
 
 static pl_err unmet(const char *what, const char *word)

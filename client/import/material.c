@@ -3,16 +3,17 @@
 
 #include <string.h>
 
-enum { SEED_MIN = 16, SEED_MAX = 64, DER_SEQUENCE = 0x30, AMBIGUOUS_BYTES = 16 };
+enum { SEED_MAX = 64, DER_SEQUENCE = 0x30, DER_MIN = 32, AMBIGUOUS_BYTES = 16 };
 
 pl_err pl_material_new(struct pl_import_key **out, const char *type)
 {
     const enum pl_key_type t = pl_key_type_of(pl_span_str(type));
     struct pl_locked locked;
-    PL_REQUIRE(t != PL_KEY_NONE && t != PL_KEY_RAW_SHARE && t != PL_KEY_WRAPPED_BLOB, KEY_TYPE);
+    PL_REQUIRE(pl_op_fits(PL_OP_IMPORT, t), KEY_TYPE);
     PL_TRY(pl_locked_map(&locked, sizeof(**out)));
     *out = (struct pl_import_key *)(void *)locked.base;
-    **out = (struct pl_import_key){.locked = locked, .type = t, .source = ""};
+    **out =
+        (struct pl_import_key){.locked = locked, .type = t, .row = pl_type_row(t), .source = ""};
     return PL_OK;
 }
 
@@ -28,18 +29,16 @@ void pl_material_cleanup(struct pl_import_key **key) { pl_import_key_free(*key);
 
 const char *pl_import_key_source(const struct pl_import_key *key) { return key->source; }
 
-static bool size_fits(enum pl_key_type type, size_t n)
+static bool size_fits(const struct pl_type_row *row, size_t n)
 {
-    if (type == PL_KEY_HMAC_SHA256)
-        return n >= 1 && n <= PL_KEY_SECRET_MAX;
-    if (type == PL_KEY_BIP32_SEED)
-        return (n >= SEED_MIN && n <= SEED_MAX) || n == PL_XPRV_BYTES;
-    return n == PL_SCALAR_BYTES;
+    if (row->type == PL_KEY_BIP32_SEED && n > SEED_MAX)
+        return n == PL_XPRV_BYTES;
+    return n >= row->raw_min && n <= row->raw_max;
 }
 
 pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw, const char *source)
 {
-    if (!size_fits(key->type, raw.n))
+    if (!size_fits(key->row, raw.n))
         return pl_hsm_explain(PL_FAIL(KEY_SIZE), "read as %s, it has %zu bytes", source, raw.n);
     memcpy(key->raw, raw.p, raw.n);
     key->n = raw.n;
@@ -54,6 +53,48 @@ pl_err pl_material_expect(struct pl_import_key *key, const char *found)
     if (key->typed)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(IMPORT_KEY_TYPE), "it is %s, not %s", found, wanted);
+}
+
+static bool is_on_curve(const struct pl_type_row *row, struct pl_span name, struct pl_span oid)
+{
+    return row->curve && row->type != PL_KEY_BIP32_SEED &&
+           (pl_span_is(name, row->curve) || pl_span_eq(oid, pl_type_oid(row)));
+}
+
+pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name, struct pl_span oid,
+                                const char *otherwise)
+{
+    if (is_on_curve(key->row, name, oid))
+        return pl_material_expect(key, key->row->word);
+    for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++)
+        if (is_on_curve(pl_type_row(t), name, oid))
+            return pl_material_expect(key, pl_key_type_word(t));
+    return pl_material_expect(key, otherwise);
+}
+
+pl_err pl_material_store_scalar(struct pl_import_key *key, struct pl_span scalar,
+                                const char *source)
+{
+    const size_t n = key->row->raw_max;
+    while (scalar.n > n && scalar.p[0] == 0)
+        scalar = pl_span_sub(scalar, 1, scalar.n - 1);
+    if (scalar.n == 0 || scalar.n > n)
+        return pl_hsm_explain(PL_FAIL(KEY_SIZE), "read as %s, it has %zu bytes", source, scalar.n);
+    memset(key->raw, 0, n);
+    memcpy(key->raw + n - scalar.n, scalar.p, scalar.n);
+    key->n = n;
+    key->source = source;
+    return PL_OK;
+}
+
+pl_err pl_material_store_public(struct pl_import_key *key, struct pl_span pub)
+{
+    struct pl_wr spki = pl_wr_fixed(key->raw, sizeof(key->raw));
+    PL_TRY(pl_public_to_spki(&spki, key->row, pub));
+    key->n = spki.n;
+    key->is_public = true;
+    key->source = "a public key, which can only verify";
+    return PL_OK;
 }
 
 /* ---- Detecting the form ---------------------------------------------------------------------- */
@@ -114,16 +155,18 @@ static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
     struct pl_wr base64 PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
     if (pl_decode_hex(&hex, text))
         return pl_material_store(key, pl_wr_span(&hex), "hex");
-    if (pl_decode_base64(&base64, text) && base64.n == PL_SCALAR_BYTES)
+    if (pl_decode_base64(&base64, text) && base64.n == key->row->raw_max)
         return pl_material_store(key, pl_wr_span(&base64), "base64");
     if (starts_with(text, "ssh-") || starts_with(text, "ecdsa-sha2-"))
         return unreadable("it is an OpenSSH public key; give the file without .pub");
-    return unreadable("it is text, but neither PEM nor 32 bytes in hex or base64");
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
+                          "it is text, but neither PEM nor %zu bytes in hex or base64",
+                          key->row->raw_max);
 }
 
 static pl_err read_binary(struct pl_import_key *key, struct pl_span file, struct pl_span passphrase)
 {
-    if (file.p[0] == DER_SEQUENCE && file.n > PL_SCALAR_BYTES) {
+    if (file.p[0] == DER_SEQUENCE && file.n > DER_MIN) {
         const pl_err e = pl_pkix_read(key, file, passphrase);
         if (pl_err_code(e) != PL_E_IMPORT_KEY_FILE)
             return e;
@@ -149,7 +192,7 @@ static bool unwrap(struct pl_wr *out, struct pl_span text)
             return false;
     }
     const struct pl_span bytes = pl_wr_span(out);
-    return bytes.n > PL_SCALAR_BYTES &&
+    return bytes.n > DER_MIN &&
            (pl_input_is_der(bytes) || pl_text_from(bytes, "-----BEGIN ").n > 0);
 }
 
@@ -180,7 +223,7 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
         return read_hmac_text(key, text);
     if (key->type == PL_KEY_BIP32_SEED)
         return read_seed_text(key, pl_trimmed(text));
-    if (file.n == PL_SCALAR_BYTES && pl_trimmed(text).n == file.n)
+    if (file.n == key->row->raw_max && pl_trimmed(text).n == file.n)
         return read_raw_text(key, file);
     return read_other_text(key, pl_trimmed(text), passphrase);
 }

@@ -7,14 +7,16 @@
 #include "platform/input/input.h"
 #include "pleiad/import.h"
 
-enum { PL_SCALAR_BYTES = 32, PL_XPRV_BYTES = 78 };
+enum { PL_XPRV_BYTES = 78 };
 
 /* Lies in the locked memory that it describes. */
 struct pl_import_key {
     struct pl_locked locked;
     enum pl_key_type type;
+    const struct pl_type_row *row;
     const char *source;
     bool typed; /* the file itself says which type of key it is */
+    bool is_public;
     size_t n;
     uint8_t raw[PL_KEY_SECRET_MAX]; /* as pl_type_import() takes it */
 };
@@ -29,6 +31,15 @@ PL_CHECKED pl_err pl_material_store(struct pl_import_key *key, struct pl_span ra
                                     const char *source);
 /* IMPORT_KEY_TYPE, explained, unless `found` is the word for the key's type. */
 PL_CHECKED pl_err pl_material_expect(struct pl_import_key *key, const char *found);
+/* The same for a key that a file says is on the curve with this JOSE name or DER identifier; one of
+ * the two is empty. `otherwise` describes a curve that no type has. */
+PL_CHECKED pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name,
+                                           struct pl_span oid, const char *otherwise);
+/* Stores a big-endian scalar, which may lack leading zeros or have more of them. */
+PL_CHECKED pl_err pl_material_store_scalar(struct pl_import_key *key, struct pl_span scalar,
+                                           const char *source);
+/* Stores public bytes, as a key that only verifies. */
+PL_CHECKED pl_err pl_material_store_public(struct pl_import_key *key, struct pl_span pub);
 
 /* ---- text.c ---------------------------------------------------------------------------------- */
 

@@ -1,4 +1,4 @@
-/* OpenSSH's private key file (PROTOCOL.key in its sources), for Ed25519 and P-256. */
+/* OpenSSH's private key file (PROTOCOL.key in its sources). */
 #include "client/import/material.h"
 
 #include <string.h>
@@ -12,29 +12,20 @@ static pl_err damaged(void)
 
 static pl_err read_ed25519(struct pl_import_key *key, struct pl_rd *r)
 {
-    PL_TRY(pl_material_expect(key, "ed25519"));
     const struct pl_span point = pl_rd_vec(r, FIELD_MAX), pair = pl_rd_vec(r, FIELD_MAX);
-    if (pair.n != (size_t)2 * PL_SCALAR_BYTES ||
-        !pl_span_eq(point, pl_span_sub(pair, PL_SCALAR_BYTES, PL_SCALAR_BYTES)))
+    if (pair.n != (size_t)2 * PL_ED25519_SEED_BYTES ||
+        !pl_span_eq(point, pl_span_sub(pair, PL_ED25519_SEED_BYTES, PL_ED25519_SEED_BYTES)))
         return damaged();
-    return pl_material_store(key, pl_span(pair.p, PL_SCALAR_BYTES), "an OpenSSH private key");
+    return pl_material_store(key, pl_span(pair.p, PL_ED25519_SEED_BYTES), "an OpenSSH private key");
 }
 
-static pl_err read_p256(struct pl_import_key *key, struct pl_rd *r)
+static pl_err read_ecdsa(struct pl_import_key *key, struct pl_rd *r)
 {
-    uint8_t scalar[PL_SCALAR_BYTES] = {0};
-    PL_TRY(pl_material_expect(key, "p256"));
     (void)pl_rd_vec(r, FIELD_MAX); /* the curve's name */
     (void)pl_rd_vec(r, FIELD_MAX); /* the point */
-    struct pl_span mpint = pl_rd_vec(r, FIELD_MAX);
-    if (mpint.n && mpint.p[0] == 0)
-        mpint = pl_span_sub(mpint, 1, mpint.n - 1);
-    if (mpint.n == 0 || mpint.n > sizeof(scalar))
-        return damaged();
-    memcpy(scalar + sizeof(scalar) - mpint.n, mpint.p, mpint.n);
-    const pl_err e = pl_material_store(key, PL_ARR(scalar), "an OpenSSH private key");
-    pl_wipe(scalar, sizeof(scalar));
-    return e;
+    const pl_err e =
+        pl_material_store_scalar(key, pl_rd_vec(r, FIELD_MAX), "an OpenSSH private key");
+    return e == PL_OK ? e : damaged();
 }
 
 static pl_err read_private_section(struct pl_import_key *key, struct pl_span section)
@@ -44,10 +35,13 @@ static pl_err read_private_section(struct pl_import_key *key, struct pl_span sec
     const struct pl_span algorithm = pl_rd_vec(&r, FIELD_MAX);
     if (check != check_again || algorithm.n == 0)
         return damaged();
-    if (pl_span_is(algorithm, "ssh-ed25519"))
-        return read_ed25519(key, &r);
-    if (pl_span_is(algorithm, "ecdsa-sha2-nistp256"))
-        return read_p256(key, &r);
+    for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++) {
+        const struct pl_type_row *row = pl_type_row(t);
+        if (!row->ssh || !pl_span_is(algorithm, row->ssh))
+            continue;
+        PL_TRY(pl_material_expect_curve(key, pl_span_str(row->curve), PL_LIT(""), row->word));
+        return row->family == PL_FAMILY_EC ? read_ecdsa(key, &r) : read_ed25519(key, &r);
+    }
     return pl_material_expect(key,
                               pl_span_is(algorithm, "ssh-rsa") ? "RSA" : "an unsupported type");
 }

@@ -71,22 +71,25 @@ static EVP_PKEY *decode_der(struct pl_span der, bool is_private, struct passphra
 static pl_err expect_type(struct pl_import_key *key, const EVP_PKEY *pkey)
 {
     char group[64];
-    if (EVP_PKEY_is_a(pkey, "ED25519"))
-        return pl_material_expect(key, "ed25519");
-    if (EVP_PKEY_is_a(pkey, "EC") && EVP_PKEY_get_group_name(pkey, group, sizeof(group), NULL))
-        return pl_material_expect(key, strcmp(group, "prime256v1") == 0 ? "p256" : group);
-    const char *name = EVP_PKEY_get0_type_name(pkey);
-    return pl_material_expect(key, name ? name : "an unsupported type");
+    uint8_t oid[32], *at = oid;
+    const bool named =
+        EVP_PKEY_is_a(pkey, "EC") && EVP_PKEY_get_group_name(pkey, group, sizeof(group), NULL);
+    const char *name = named ? group : EVP_PKEY_get0_type_name(pkey);
+    const ASN1_OBJECT *id = OBJ_nid2obj(named ? OBJ_txt2nid(group) : EVP_PKEY_get_base_id(pkey));
+    if (i2d_ASN1_OBJECT(id, NULL) <= (int)sizeof(oid))
+        i2d_ASN1_OBJECT(id, &at);
+    return pl_material_expect_curve(key, PL_LIT(""), pl_span(oid, (size_t)(at - oid)),
+                                    name ? name : "an unsupported type");
 }
 
 static bool take_private(struct pl_import_key *key, const EVP_PKEY *pkey)
 {
     BIGNUM *scalar = NULL;
-    key->n = PL_SCALAR_BYTES;
-    if (key->type == PL_KEY_ED25519)
+    key->n = key->row->raw_max;
+    if (key->row->family == PL_FAMILY_OKP)
         return EVP_PKEY_get_raw_private_key(pkey, key->raw, &key->n) == 1;
     const bool ok = EVP_PKEY_get_bn_param(pkey, OSSL_PKEY_PARAM_PRIV_KEY, &scalar) == 1 &&
-                    BN_bn2binpad(scalar, key->raw, PL_SCALAR_BYTES) == PL_SCALAR_BYTES;
+                    BN_bn2binpad(scalar, key->raw, (int)key->n) > 0;
     BN_clear_free(scalar);
     return ok;
 }
@@ -95,7 +98,7 @@ static bool take_private(struct pl_import_key *key, const EVP_PKEY *pkey)
 static bool take_public(struct pl_import_key *key, EVP_PKEY *pkey)
 {
     uint8_t *at = key->raw;
-    if (key->type != PL_KEY_ED25519 &&
+    if (key->row->family == PL_FAMILY_EC &&
         !(EVP_PKEY_set_utf8_string_param(pkey, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
                                          "uncompressed") &&
           EVP_PKEY_set_utf8_string_param(pkey, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve")))
@@ -122,6 +125,7 @@ static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct pa
     key->source = pem ? "a PEM private key" : "a DER private key";
     if (take_private(key, pkey))
         return PL_OK;
+    key->is_public = true;
     key->source = "a public key, which can only verify";
     PL_REQUIRE(take_public(key, pkey), IMPORT_KEY_FILE);
     return PL_OK;

@@ -103,7 +103,7 @@ static pl_err log_in(const struct pl_token *t, CK_FLAGS flags, struct pl_span pi
 
 static bool is_asymmetric(enum pl_key_type type)
 {
-    return type == PL_KEY_ED25519 || type == PL_KEY_P256 || type == PL_KEY_SECP256K1;
+    return pl_type_row(type)->family != PL_FAMILY_NONE && type != PL_KEY_BIP32_SEED;
 }
 
 /* An attribute of a template, which borrows from the URI's own text. */
@@ -151,16 +151,11 @@ static struct pl_span read_attribute(void *mem, size_t cap, const struct pl_toke
 }
 
 /* CKA_EC_PARAMS is the DER of an object identifier, or for Edwards curves also of a name. */
-static const char *curve_of(struct pl_span params)
+static pl_err expect_curve(struct pl_import_key *key, struct pl_span params)
 {
-    if (pl_span_eq(params, PL_LIT("\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07")))
-        return "p256";
-    if (pl_span_eq(params, PL_LIT("\x06\x05\x2b\x81\x04\x00\x0a")))
-        return "secp256k1";
-    if (pl_span_eq(params, PL_LIT("\x06\x03\x2b\x65\x70")) ||
-        pl_span_eq(params, PL_LIT("\023\014edwards25519")))
-        return "ed25519";
-    return "on an unsupported curve";
+    const bool edwards = pl_span_eq(params, PL_LIT("\023\014edwards25519"));
+    return pl_material_expect_curve(key, pl_span_str(edwards ? "Ed25519" : ""), params,
+                                    "on an unsupported curve");
 }
 
 static pl_err check_type(struct pl_import_key *key, const struct pl_token *t,
@@ -170,8 +165,7 @@ static pl_err check_type(struct pl_import_key *key, const struct pl_token *t,
     uint8_t params[64];
     (void)read_attribute(&type, sizeof(type), t, object, CKA_KEY_TYPE);
     if (type == CKK_EC || type == CKK_EC_EDWARDS)
-        return pl_material_expect(
-            key, curve_of(read_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS)));
+        return expect_curve(key, read_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS));
     if (type == CKK_GENERIC_SECRET)
         return PL_OK;
     if (type == CKK_AES || type == CKK_SHA256_HMAC)
@@ -188,7 +182,7 @@ static pl_err take_wrapped(struct pl_import_key *key, const struct pl_token *t,
     if (!is_asymmetric(key->type))
         return pl_material_store(key, pl_wr_span(&plain), source);
     PL_TRY(pl_pkix_read(key, pl_wr_span(&plain), (struct pl_span){0}));
-    PL_REQUIRE(key->n == PL_SCALAR_BYTES, IMPORT_KEY_FILE);
+    PL_REQUIRE(!key->is_public, IMPORT_KEY_FILE);
     key->source = source;
     return PL_OK;
 }
@@ -197,12 +191,12 @@ static pl_err take_wrapped(struct pl_import_key *key, const struct pl_token *t,
 static pl_err take_in_clear(struct pl_import_key *key, const struct pl_token *t,
                             CK_OBJECT_HANDLE object)
 {
-    uint8_t mem[PL_SCALAR_BYTES + VALUE_MAX] = {0};
-    struct pl_span value = read_attribute(mem + PL_SCALAR_BYTES, VALUE_MAX, t, object, CKA_VALUE);
+    static const char source[] = "a key that the token revealed in clear";
+    uint8_t mem[VALUE_MAX] = {0};
+    const struct pl_span value = read_attribute(mem, sizeof(mem), t, object, CKA_VALUE);
     PL_REQUIRE(value.n, IMPORT_UNEXTRACTABLE);
-    if ((key->type == PL_KEY_P256 || key->type == PL_KEY_SECP256K1) && value.n < PL_SCALAR_BYTES)
-        value = pl_span(mem + value.n, PL_SCALAR_BYTES);
-    const pl_err e = pl_material_store(key, value, "a key that the token revealed in clear");
+    const bool scalar = is_asymmetric(key->type) && key->row->family == PL_FAMILY_EC;
+    const pl_err e = (scalar ? pl_material_store_scalar : pl_material_store)(key, value, source);
     pl_wipe(mem, sizeof(mem));
     return e;
 }

@@ -183,13 +183,8 @@ static bool may_ask(const struct pl_observed *o, const char *op)
 /* The type's main operation, unless the caller is allowed only its second one. */
 static const char *choose_operation(const struct drill *d)
 {
-    static const char *const operations[PL_KEY_TYPE_COUNT][2] = {
-        [PL_KEY_RAW_SHARE] = {"export", "export"}, [PL_KEY_AES256_GCM] = {"unwrap", "wrap"},
-        [PL_KEY_ED25519] = {"sign", "sign"},       [PL_KEY_P256] = {"sign", "sign"},
-        [PL_KEY_SECP256K1] = {"sign", "sign"},     [PL_KEY_HMAC_SHA256] = {"mac", "mac_verify"},
-        [PL_KEY_BIP32_SEED] = {"sign", "derive"},  [PL_KEY_WRAPPED_BLOB] = {"unwrap", "unwrap"},
-    };
-    const char *const *op = operations[d->d.type];
+    const enum pl_op *drill = pl_type_row(d->d.type)->drill;
+    const char *const op[] = {pl_op_row(drill[0])->word, pl_op_row(drill[1])->word};
     for (size_t choice = 0; choice < 2; choice++)
         for (size_t i = 0; i < d->survey.n; i++)
             if (may_ask(&d->survey.at[i], op[choice]))

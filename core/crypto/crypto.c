@@ -67,6 +67,7 @@ void pl_crypto_free(struct pl_crypto *c)
     EVP_CIPHER_CTX_free(c->cipher);
     EVP_MD_CTX_free(c->md);
     EC_GROUP_free(c->group);
+    EC_GROUP_free(c->p384);
     EVP_MAC_free(c->hmac);
     EVP_CIPHER_free(c->gcm);
     EVP_CIPHER_free(c->block);
@@ -120,6 +121,14 @@ pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
 pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span in)
 {
     return digest(c, c->sha256, out, &in, 1);
+}
+
+pl_err pl_sha2(struct pl_crypto *c, uint8_t *out, size_t bytes, struct pl_span in)
+{
+    PL_ASSERT(bytes == PL_SHA256_BYTES || bytes == PL_SHA384_BYTES || bytes == PL_SHA512_BYTES);
+    if (bytes == PL_SHA256_BYTES)
+        return digest(c, c->sha256, out, &in, 1);
+    return digest(c, bytes == PL_SHA384_BYTES ? c->sha384 : c->sha512, out, &in, 1);
 }
 
 static pl_err hmac(struct pl_crypto *c, uint8_t *out, struct pl_span key,

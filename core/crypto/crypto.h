@@ -57,10 +57,11 @@ PL_CHECKED pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA25
 PL_CHECKED pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
                                    const struct pl_span *parts, size_t n);
 
-/* SHA-256 or SHA-512 of data that arrives in pieces. pl_hash_final() writes 32 or 64 bytes, once.
- */
+/* The SHA-2 hash that has `bytes` bytes: 32, 48 or 64. */
+PL_CHECKED pl_err pl_sha2(struct pl_crypto *c, uint8_t *out, size_t bytes, struct pl_span in);
+/* The same for data that arrives in pieces. Call pl_hash_final() once. */
 struct pl_hash;
-PL_CHECKED pl_err pl_hash_new(struct pl_hash **out, bool sha512);
+PL_CHECKED pl_err pl_sha2_new(struct pl_hash **out, size_t bytes);
 PL_CHECKED pl_err pl_hash_update(struct pl_hash *h, struct pl_span data);
 PL_CHECKED pl_err pl_hash_final(struct pl_hash *h, uint8_t out[static PL_SHA512_BYTES]);
 void pl_hash_free(struct pl_hash *h); /* NULL allowed */
@@ -126,9 +127,30 @@ PL_CHECKED pl_err pl_p256_keep_verified(struct pl_crypto *c);
 PL_CHECKED pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_span der);
 void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES]);
 
-/* P-384 with SHA-384, to sign as simulated hardware does. The private key is its seed. Verify with
- * pl_spki_verify. The SubjectPublicKeyInfo is the prefix and X || Y; a signature is r || s. */
-enum { PL_P384_SEED_BYTES = 64, PL_P384_SPKI_BYTES = 120, PL_P384_SIG_BYTES = 96 };
+/* P-384, in the forms that P-256 has. KEY_VALUE for a scalar out of range or a point that is not on
+ * the curve, SIGNATURE when a signature does not verify. */
+enum {
+    PL_P384_PRIV_BYTES = 48,
+    PL_P384_PUB_BYTES = 96,
+    PL_P384_SIG_BYTES = 96,
+    PL_P384_SEED_BYTES = 64,
+    PL_P384_SPKI_BYTES = 120,
+};
+PL_CHECKED pl_err pl_p384_private(struct pl_crypto *c, uint8_t out[static PL_P384_PRIV_BYTES],
+                                  const uint8_t seed[static PL_P384_SEED_BYTES]);
+PL_CHECKED pl_err pl_p384_public(struct pl_crypto *c, uint8_t out[static PL_P384_PUB_BYTES],
+                                 const uint8_t priv[static PL_P384_PRIV_BYTES]);
+PL_CHECKED pl_err pl_p384_check_point(struct pl_crypto *c,
+                                      const uint8_t pub[static PL_P384_PUB_BYTES]);
+PL_CHECKED pl_err pl_p384_sign_digest(struct pl_crypto *c, uint8_t out[static PL_P384_SIG_BYTES],
+                                      const uint8_t priv[static PL_P384_PRIV_BYTES],
+                                      const uint8_t digest[static PL_SHA384_BYTES]);
+PL_CHECKED pl_err pl_p384_verify(struct pl_crypto *c, const uint8_t pub[static PL_P384_PUB_BYTES],
+                                 const uint8_t digest[static PL_SHA384_BYTES],
+                                 const uint8_t sig[static PL_P384_SIG_BYTES]);
+
+/* For simulated hardware, whose private key is its seed. The SubjectPublicKeyInfo is the prefix and
+ * X || Y. */
 #define PL_P384_SPKI_PREFIX                                                                        \
     "\x30\x76\x30\x10\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x22\x03\x62\x00" \
     "\x04"
@@ -162,24 +184,11 @@ size_t pl_pub_to_spki(uint8_t out[static PL_SPKI_MAX], const struct pl_pub *pub)
 PL_CHECKED pl_err pl_pub_verify(struct pl_crypto *c, const struct pl_pub *pub,
                                 struct pl_span message, const uint8_t sig[static 64]);
 
-/* The public bytes of a typed key: 32 for Ed25519, X || Y (64) for the other curves. */
-enum pl_curve { PL_CURVE_NONE = 0, PL_CURVE_ED25519, PL_CURVE_P256, PL_CURVE_SECP256K1 };
-/* Appends the DER SubjectPublicKeyInfo, at most PL_SPKI_MAX bytes. Bytes after the point, such as a
- * BIP-32 chain code, are ignored. KEY_SIZE when `pub` is too short or the curve is NONE. */
-PL_CHECKED pl_err pl_curve_spki(struct pl_wr *out, enum pl_curve curve, struct pl_span pub);
-/* The reverse: returns the curve and borrows the public bytes from `spki`, without validating the
- * point. NONE unless it is exactly one of the three encodings, with an uncompressed point. */
-enum pl_curve pl_curve_from_spki(struct pl_span *out_pub, struct pl_span spki);
-/* ECDSA signatures of P-256 and secp256k1: r || s to and from strict DER (error: DER). */
-enum { PL_ECDSA_DER_MAX = 72 };
-PL_CHECKED static inline pl_err pl_ecdsa_from_der(uint8_t out[static 64], struct pl_span der)
-{
-    return pl_p256_sig_from_der(out, der);
-}
-static inline void pl_ecdsa_to_der(struct pl_wr *w, const uint8_t sig[static 64])
-{
-    pl_p256_sig_to_der(w, sig);
-}
+/* ECDSA signatures on any curve up to P-384: r || s of n bytes, to and from strict DER (error:
+ * DER). */
+enum { PL_ECDSA_DER_MAX = 104 };
+PL_CHECKED pl_err pl_ecdsa_from_der(uint8_t *out, size_t n, struct pl_span der);
+void pl_ecdsa_to_der(struct pl_wr *w, struct pl_span sig);
 
 /* Signatures by keys that are not Pleiad's own: certificates of TEE vendors and other projects. */
 enum pl_sig_alg {

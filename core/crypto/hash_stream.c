@@ -1,4 +1,4 @@
-/* SHA-256 and SHA-512 of data that arrives in pieces. */
+/* SHA-2 of data that arrives in pieces. */
 #include "crypto/internal.h"
 
 #include <stdlib.h>
@@ -7,12 +7,15 @@ struct pl_hash {
     EVP_MD_CTX *md;
 };
 
-pl_err pl_hash_new(struct pl_hash **out, bool sha512)
+pl_err pl_sha2_new(struct pl_hash **out, size_t bytes)
 {
+    const char *name = bytes == PL_SHA256_BYTES   ? "SHA256"
+                       : bytes == PL_SHA384_BYTES ? "SHA384"
+                                                  : "SHA512";
     struct pl_hash *h = malloc(sizeof(*h));
     *out = NULL;
     PL_REQUIRE(h, NO_MEMORY);
-    EVP_MD *algorithm = EVP_MD_fetch(NULL, sha512 ? "SHA512" : "SHA256", NULL);
+    EVP_MD *algorithm = EVP_MD_fetch(NULL, name, NULL);
     h->md = EVP_MD_CTX_new();
     const bool ready = algorithm && h->md && EVP_DigestInit_ex2(h->md, algorithm, NULL) == 1;
     EVP_MD_free(algorithm);

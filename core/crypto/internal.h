@@ -23,7 +23,7 @@ struct pl_crypto {
     EVP_MD *sha256, *sha384, *sha512;
     EVP_CIPHER *gcm, *block;
     EVP_MAC *hmac;
-    EC_GROUP *group;
+    EC_GROUP *group, *p384; /* P-256, and P-384 once it has been used */
     EVP_MD_CTX *md;
     EVP_CIPHER_CTX *cipher;
     EVP_MAC_CTX *mac;
@@ -43,5 +43,7 @@ struct pl_crypto {
     void (*secp256k1_free)(struct secp256k1_context_struct *);
     bool secp256k1_blinded;
 };
+
+const EC_GROUP *pl_p384_group(struct pl_crypto *c); /* NULL without memory */
 
 #endif

@@ -188,26 +188,36 @@ pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_
     return PL_OK;
 }
 
-pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_span der)
+pl_err pl_ecdsa_from_der(uint8_t *out, size_t n, struct pl_span der)
 {
     struct pl_rd whole = pl_rd(der);
     struct pl_rd seq = pl_rd(pl_der(&whole, PL_DER_SEQ));
     struct pl_span r = pl_der_uint(&seq), s = pl_der_uint(&seq);
     PL_REQUIRE(pl_rd_end(&whole) == PL_OK && pl_rd_end(&seq) == PL_OK, DER);
-    PL_REQUIRE(r.n <= 32 && s.n <= 32, DER);
-    memset(out, 0, PL_P256_SIG_BYTES);
-    memcpy(out + 32 - r.n, r.p, r.n);
-    memcpy(out + 64 - s.n, s.p, s.n);
+    PL_REQUIRE(r.n <= n / 2 && s.n <= n / 2, DER);
+    memset(out, 0, n);
+    memcpy(out + n / 2 - r.n, r.p, r.n);
+    memcpy(out + n - s.n, s.p, s.n);
     return PL_OK;
 }
 
-void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES])
+void pl_ecdsa_to_der(struct pl_wr *w, struct pl_span sig)
 {
     uint8_t room[PL_ECDSA_DER_MAX + 16]; /* an open element takes more than its final size */
     struct pl_wr der = pl_wr_fixed(room, sizeof(room));
     size_t o = pl_der_open(&der, PL_DER_SEQ);
-    pl_der_put_uint(&der, pl_span(sig, 32));
-    pl_der_put_uint(&der, pl_span(sig + 32, 32));
+    pl_der_put_uint(&der, pl_span_sub(sig, 0, sig.n / 2));
+    pl_der_put_uint(&der, pl_span_sub(sig, sig.n / 2, sig.n / 2));
     pl_der_close(&der, o);
     pl_wr_bytes(w, pl_wr_span(&der));
+}
+
+pl_err pl_p256_sig_from_der(uint8_t out[static PL_P256_SIG_BYTES], struct pl_span der)
+{
+    return pl_ecdsa_from_der(out, PL_P256_SIG_BYTES, der);
+}
+
+void pl_p256_sig_to_der(struct pl_wr *w, const uint8_t sig[static PL_P256_SIG_BYTES])
+{
+    pl_ecdsa_to_der(w, pl_span(sig, PL_P256_SIG_BYTES));
 }

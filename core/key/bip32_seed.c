@@ -239,5 +239,4 @@ const struct pl_type_functions pl_functions_BIP32_SEED = {
     .verify = verify,
     .derive = derive,
     .xpub = xpub,
-    .curve = PL_CURVE_SECP256K1,
 };

@@ -9,7 +9,7 @@ static pl_err import(struct pl_crypto *c, struct pl_key_material *out, struct pl
 {
     (void)c;
     if (raw.n != PL_ED25519_SEED_BYTES) {
-        PL_TRY(pl_material_from_spki(out, PL_CURVE_ED25519, raw));
+        PL_TRY(pl_material_from_spki(out, raw));
         PL_REQUIRE(pl_ed25519_on_curve(out->pub), KEY_VALUE);
         return PL_OK;
     }
@@ -52,5 +52,4 @@ const struct pl_type_functions pl_functions_ED25519 = {
     .export = export_seed,
     .sign = sign,
     .verify = verify,
-    .curve = PL_CURVE_ED25519,
 };

@@ -4,7 +4,7 @@
 static pl_err import(struct pl_crypto *c, struct pl_key_material *out, struct pl_span raw)
 {
     (void)c;
-    PL_REQUIRE(raw.n >= 1 && raw.n <= PL_KEY_SECRET_MAX, KEY_SIZE);
+    PL_REQUIRE(raw.n >= out->row->raw_min && raw.n <= out->row->raw_max, KEY_SIZE);
     pl_material_set(out, raw, pl_span(NULL, 0));
     return PL_OK;
 }

@@ -20,12 +20,14 @@
 void pl_material_set(struct pl_key_material *out, struct pl_span secret, struct pl_span pub);
 /* Makes a key that only verifies, without validating its point. KEY_SIZE unless `raw` is a
  * SubjectPublicKeyInfo, KEY_VALUE if that names another curve. */
-PL_CHECKED pl_err pl_material_from_spki(struct pl_key_material *out, enum pl_curve curve,
-                                        struct pl_span raw);
+PL_CHECKED pl_err pl_material_from_spki(struct pl_key_material *out, struct pl_span raw);
 /* The export function of types whose secret is what they import. */
 PL_CHECKED pl_err pl_export_secret(struct pl_open_key *k, struct pl_wr *out);
-/* What ECDSA signs: the given digest, or SHA-256 of the message. */
-PL_CHECKED pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
+/* The given digest, or the SHA-2 hash of the message; either has n bytes. */
+PL_CHECKED pl_err pl_signed_digest(struct pl_crypto *c, uint8_t *out, size_t n,
+                                   const struct pl_sign_input *in);
+/* The same, after SIGN_SCHEME for a scheme other than plain ECDSA. */
+PL_CHECKED pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t *out, size_t n,
                                   const struct pl_sign_input *in);
 
 /* Both schemes of secp256k1, which bip32_seed applies to its children. */

@@ -2,20 +2,35 @@
 
 /* ---- Types ---------------------------------------------------------------------------------- */
 
-static const struct {
-    const char *word;
-    bool built;
-} types[PL_KEY_TYPE_COUNT] = {
-    [PL_KEY_NONE] = {"none", false},
-#define PL_KEY_TYPE(name, word_, built_) [PL_KEY_##name] = {word_, built_},
+#define OP(name) PL_OP_BIT(PL_OP_##name)
+static const struct pl_type_row types[PL_KEY_TYPE_COUNT] = {
+    [PL_KEY_NONE] = {.word = "none"},
+#define PL_KEY_TYPE(name, word_, kind_, ...)                                                       \
+    [PL_KEY_##name] = {.type = PL_KEY_##name, .word = word_, .kind = PL_TYPE_##kind_, __VA_ARGS__},
 #include "key/type.def"
 #undef PL_KEY_TYPE
 };
 
-const char *pl_key_type_word(enum pl_key_type t)
+const struct pl_type_row *pl_type_row(enum pl_key_type type)
 {
-    return types[(unsigned)t < PL_KEY_TYPE_COUNT ? t : PL_KEY_NONE].word;
+    return &types[(unsigned)type < PL_KEY_TYPE_COUNT ? type : PL_KEY_NONE];
 }
+
+const struct pl_type_row *pl_type_row_of_agent(unsigned number)
+{
+    for (unsigned t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++)
+        if (types[t].agent == number)
+            return &types[t];
+    return &types[PL_KEY_NONE];
+}
+
+uint64_t pl_type_operations(enum pl_key_type type, bool exportable)
+{
+    const struct pl_type_row *row = pl_type_row(type);
+    return row->uses | (row->kind == PL_TYPE_KEY ? OP(ROTATE) : 0) | (exportable ? OP(EXPORT) : 0);
+}
+
+const char *pl_key_type_word(enum pl_key_type t) { return pl_type_row(t)->word; }
 
 enum pl_key_type pl_key_type_of(struct pl_span word)
 {
@@ -28,11 +43,8 @@ enum pl_key_type pl_key_type_of(struct pl_span word)
 
 pl_err pl_key_type_parse(enum pl_key_type *out, struct pl_span word)
 {
-    *out = PL_KEY_NONE;
-    enum pl_key_type t = pl_key_type_of(word);
-    PL_REQUIRE(t != PL_KEY_NONE, KEY_TYPE);
-    PL_REQUIRE(types[t].built, KEY_TYPE_BUILD);
-    *out = t;
+    *out = pl_key_type_of(word);
+    PL_REQUIRE(*out != PL_KEY_NONE, KEY_TYPE);
     return PL_OK;
 }
 
@@ -61,6 +73,16 @@ enum pl_op pl_op_of(struct pl_span word)
             return (enum pl_op)op;
     }
     return PL_OP_NONE;
+}
+
+bool pl_op_fits(enum pl_op op, enum pl_key_type type)
+{
+    const struct pl_type_row *row = pl_type_row(type);
+    const enum pl_scope scope = pl_op_row(op)->scope;
+    if (scope == PL_SCOPE_ALL)
+        return row->kind != PL_TYPE_NONE;
+    const bool any_key = scope == PL_SCOPE_KEYS || op == PL_OP_EXPORT;
+    return pl_type_has(row, op) || (any_key && row->kind == PL_TYPE_KEY);
 }
 
 bool pl_op_is_use(enum pl_op op) { return pl_op_row(op)->binds == PL_BINDS_USE; }

@@ -12,7 +12,7 @@
 
 enum pl_key_type {
     PL_KEY_NONE = 0,
-#define PL_KEY_TYPE(name, word, built) PL_KEY_##name,
+#define PL_KEY_TYPE(name, ...) PL_KEY_##name,
 #include "key/type.def"
 #undef PL_KEY_TYPE
     PL_KEY_TYPE_COUNT
@@ -20,8 +20,7 @@ enum pl_key_type {
 
 const char *pl_key_type_word(enum pl_key_type t);     /* "raw_share"; "none" otherwise */
 enum pl_key_type pl_key_type_of(struct pl_span word); /* NONE when there is no such type */
-/* The type of this name: KEY_TYPE when there is none, KEY_TYPE_BUILD when it is not in this
- * build. *out is NONE on error. */
+/* The type of this name, or KEY_TYPE. *out is NONE on error. */
 PL_CHECKED pl_err pl_key_type_parse(enum pl_key_type *out, struct pl_span word);
 
 /* ---- Operations ----------------------------------------------------------------------------- */
@@ -54,7 +53,7 @@ enum pl_scope {
     PL_SCOPE_NONE = 0,
     PL_SCOPE_ALL,
     PL_SCOPE_KEYS,  /* those that a vault can generate: neither shares nor stored blobs */
-    PL_SCOPE_USAGE, /* those that have a function for its usage, in key/type.h */
+    PL_SCOPE_USAGE, /* those whose row lists it; `export` also fits those that a vault generates */
 };
 
 /* The parameters that a signed request or approval covers: see struct pl_params. */
@@ -132,6 +131,76 @@ bool pl_op_fits(enum pl_op op, enum pl_key_type type);
 /* True for sign, verify, wrap, unwrap, mac, mac_verify and derive: the key is used inside the vault
  * and nothing but the log and its counters changes. */
 bool pl_op_is_use(enum pl_op op);
+
+/* ---- The rows of key/type.def --------------------------------------------------------------- */
+
+/* The largest values that a row may have. */
+enum { PL_KEY_SECRET_MAX = 2400, PL_KEY_PUBLIC_MAX = 516, PL_SIGNATURE_MAX = 512 };
+
+enum pl_type_kind { PL_TYPE_NONE = 0, PL_TYPE_SHARE, PL_TYPE_KEY, PL_TYPE_BLOB };
+
+/* The form of a type's public bytes, which decides how they are encoded for other programs. */
+enum pl_family {
+    PL_FAMILY_NONE = 0, /* it has no public key */
+    PL_FAMILY_OKP,      /* an octet string (RFC 8410, RFC 8037) */
+    PL_FAMILY_EC,       /* X || Y (RFC 5480); a signature is r || s */
+};
+
+struct pl_type_row {
+    enum pl_key_type type;
+    const char *word;
+    enum pl_type_kind kind;
+    uint64_t uses; /* PL_OP_BIT of each operation that uses the key */
+    /* The use that a drill checks: the first, unless the caller is allowed only the second. */
+    enum pl_op drill[2];
+    size_t raw_min, raw_max; /* bytes of a private key, as it is imported and exported */
+    size_t public_n, signature_n;
+    size_t digest_n; /* of the SHA-2 hash that it signs by default; 0: it signs the whole message */
+    enum pl_family family;
+    const char *curve; /* as JOSE names it */
+    const char *oid;   /* of the curve, as one DER element */
+    /* Its names in other protocols; NULL or 0 where it has none. */
+    const char *jws, *ssh, *transit;
+    uint8_t agent; /* its number in the agent's protocol, which is never reassigned */
+};
+
+/* Every value answers; out of range is the row of NONE. */
+const struct pl_type_row *pl_type_row(enum pl_key_type type);
+/* The row with this number in the agent's protocol, or that of NONE. */
+const struct pl_type_row *pl_type_row_of_agent(unsigned number);
+/* The operations that the owner of a new key may perform by default, besides reading metadata. */
+uint64_t pl_type_operations(enum pl_key_type type, bool exportable);
+
+static inline bool pl_type_has(const struct pl_type_row *row, enum pl_op op)
+{
+    return (unsigned)op < PL_OP_COUNT && (row->uses & PL_OP_BIT(op));
+}
+static inline bool pl_type_is_ecdsa(const struct pl_type_row *row)
+{
+    return row->family == PL_FAMILY_EC && pl_type_has(row, PL_OP_SIGN);
+}
+
+/* ---- Public keys (public.c) ----------------------------------------------------------------- */
+
+/* The public bytes of a key version are what a vault shows of it: row->public_n bytes. The readers
+ * below check the encoding, but not that a point is on its curve. */
+enum { PL_KEY_SPKI_MAX = 576 }; /* room for a writer of either encoding */
+
+struct pl_span pl_type_oid(const struct pl_type_row *row); /* empty without a curve */
+/* Appends the key as a certificate's BIT STRING holds it, such as 0x04 || X || Y. */
+void pl_public_to_raw(struct pl_wr *out, const struct pl_type_row *row, const uint8_t *pub);
+/* The reverse. False unless `raw` is that encoding of a key of this type. */
+bool pl_public_from_raw(uint8_t *out_pub, const struct pl_type_row *row, struct pl_span raw);
+/* Appends the DER SubjectPublicKeyInfo for a key that pl_public_to_raw() has encoded. */
+void pl_public_raw_to_spki(struct pl_wr *out, const struct pl_type_row *row, struct pl_span raw);
+/* Appends the DER SubjectPublicKeyInfo. Bytes after the key, such as a BIP-32 chain code, are
+ * ignored. KEY_SIZE when `pub` is too short or the type has no public key. */
+PL_CHECKED pl_err pl_public_to_spki(struct pl_wr *out, const struct pl_type_row *row,
+                                    struct pl_span pub);
+/* The reverse. KEY_SIZE unless `spki` is a SubjectPublicKeyInfo, and KEY_VALUE unless it is the one
+ * encoding of a key of this type. */
+PL_CHECKED pl_err pl_public_from_spki(uint8_t *out_pub, const struct pl_type_row *row,
+                                      struct pl_span spki);
 
 /* ---- States --------------------------------------------------------------------------------- */
 

@@ -6,7 +6,7 @@ static pl_err import(struct pl_crypto *c, struct pl_key_material *out, struct pl
 {
     uint8_t pub[PL_P256_PUB_BYTES];
     if (raw.n != PL_P256_PRIV_BYTES) {
-        PL_TRY(pl_material_from_spki(out, PL_CURVE_P256, raw));
+        PL_TRY(pl_material_from_spki(out, raw));
         PL_REQUIRE(pl_p256_on_curve(c, out->pub), KEY_VALUE);
         return PL_OK;
     }
@@ -24,17 +24,11 @@ static pl_err generate(struct pl_crypto *c, struct pl_key_material *out, const u
     return pl_p256_make(c, out->secret, out->pub, entropy);
 }
 
-static pl_err digest_of(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in)
-{
-    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT || in->scheme == PL_SCHEME_ECDSA, SIGN_SCHEME);
-    return pl_ecdsa_digest(k->crypto, out, in);
-}
-
 static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in)
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_ASSERT(k->secret.n == PL_P256_PRIV_BYTES);
-    PL_TRY(digest_of(k, digest, in));
+    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
     if (!k->p256)
         PL_TRY(pl_p256_signer_new(k->crypto, &k->p256, k->secret.p));
     return pl_p256_signer_sign(k->p256, out, digest);
@@ -44,7 +38,7 @@ static pl_err verify(struct pl_open_key *k, const struct pl_sign_input *in, cons
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_ASSERT(k->pub.n == PL_P256_PUB_BYTES);
-    PL_TRY(digest_of(k, digest, in));
+    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
     return pl_p256_verify(k->crypto, k->pub.p, digest, sig);
 }
 
@@ -57,5 +51,4 @@ const struct pl_type_functions pl_functions_P256 = {
     .sign = sign,
     .verify = verify,
     .close = close_signer,
-    .curve = PL_CURVE_P256,
 };

@@ -2,4 +2,4 @@
  * returns it as stored, so the type computes nothing. */
 #include "key/internal.h"
 
-const struct pl_type_functions pl_functions_RAW_SHARE = {.curve = PL_CURVE_NONE};
+const struct pl_type_functions pl_functions_RAW_SHARE = {0};

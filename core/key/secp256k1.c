@@ -5,7 +5,7 @@ static pl_err import(struct pl_crypto *c, struct pl_key_material *out, struct pl
 {
     uint8_t pub[PL_SECP256K1_PUB_BYTES];
     if (raw.n != PL_SECP256K1_PRIV_BYTES) {
-        PL_TRY(pl_material_from_spki(out, PL_CURVE_SECP256K1, raw));
+        PL_TRY(pl_material_from_spki(out, raw));
         PL_REQUIRE(pl_secp256k1_on_curve(out->pub), KEY_VALUE);
         return PL_OK;
     }
@@ -20,18 +20,12 @@ static pl_err generate(struct pl_crypto *c, struct pl_key_material *out, const u
     return import(c, out, pl_span(entropy, PL_SECP256K1_PRIV_BYTES));
 }
 
-static pl_err digest_of(struct pl_crypto *c, uint8_t *out, const struct pl_sign_input *in)
-{
-    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT || in->scheme == PL_SCHEME_ECDSA, SIGN_SCHEME);
-    return pl_ecdsa_digest(c, out, in);
-}
-
 pl_err pl_secp256k1_sign_input(struct pl_crypto *c, uint8_t *out, const uint8_t *priv,
                                struct pl_bip340_cache *cache, const struct pl_sign_input *in)
 {
     if (in->scheme != PL_SCHEME_BIP340) {
         uint8_t digest[PL_SHA256_BYTES];
-        PL_TRY(digest_of(c, digest, in));
+        PL_TRY(pl_ecdsa_digest(c, digest, sizeof(digest), in));
         return pl_secp256k1_sign(c, out, priv, digest, in->entropy);
     }
     if (!cache->ready) {
@@ -47,7 +41,7 @@ pl_err pl_secp256k1_verify_input(struct pl_crypto *c, const uint8_t *pub,
     uint8_t digest[PL_SHA256_BYTES];
     if (in->scheme == PL_SCHEME_BIP340)
         return pl_bip340_verify(pub, in->data, sig);
-    PL_TRY(digest_of(c, digest, in));
+    PL_TRY(pl_ecdsa_digest(c, digest, sizeof(digest), in));
     return pl_secp256k1_verify(pub, digest, sig);
 }
 
@@ -70,5 +64,4 @@ const struct pl_type_functions pl_functions_SECP256K1 = {
     .export = pl_export_secret,
     .sign = sign,
     .verify = verify,
-    .curve = PL_CURVE_SECP256K1,
 };

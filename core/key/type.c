@@ -29,14 +29,11 @@ void pl_material_set(struct pl_key_material *out, struct pl_span secret, struct 
     out->pub_n = pub.n;
 }
 
-pl_err pl_material_from_spki(struct pl_key_material *out, enum pl_curve curve, struct pl_span raw)
+pl_err pl_material_from_spki(struct pl_key_material *out, struct pl_span raw)
 {
-    struct pl_span pub;
-    const enum pl_curve found = pl_curve_from_spki(&pub, raw);
-    PL_REQUIRE(found != PL_CURVE_NONE, KEY_SIZE);
-    PL_REQUIRE(found == curve, KEY_VALUE);
-    pl_material_set(out, pl_span(NULL, 0), pub);
-    return PL_OK;
+    out->secret_n = 0;
+    out->pub_n = out->row->public_n;
+    return pl_public_from_spki(out->pub, out->row, raw);
 }
 
 pl_err pl_export_secret(struct pl_open_key *k, struct pl_wr *out)
@@ -45,14 +42,19 @@ pl_err pl_export_secret(struct pl_open_key *k, struct pl_wr *out)
     return pl_wr_end(out);
 }
 
-pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
-                       const struct pl_sign_input *in)
+pl_err pl_signed_digest(struct pl_crypto *c, uint8_t *out, size_t n, const struct pl_sign_input *in)
 {
     if (!in->is_digest)
-        return pl_sha256_one(c, out, in->data);
-    PL_ASSERT(in->data.n == PL_SHA256_BYTES);
-    memcpy(out, in->data.p, PL_SHA256_BYTES);
+        return pl_sha2(c, out, n, in->data);
+    PL_REQUIRE(in->data.n == n, DIGEST_SIZE);
+    memcpy(out, in->data.p, n);
     return PL_OK;
+}
+
+pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t *out, size_t n, const struct pl_sign_input *in)
+{
+    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT || in->scheme == PL_SCHEME_ECDSA, SIGN_SCHEME);
+    return pl_signed_digest(c, out, n, in);
 }
 
 /* ---- New key versions ----------------------------------------------------------------------- */
@@ -71,6 +73,7 @@ pl_err pl_type_generate(struct pl_crypto *c, struct pl_key_material *out, enum p
     const struct pl_type_functions *f = pl_type_functions(type);
     pl_wipe(out, sizeof(*out));
     PL_REQUIRE(f->generate, KEY_TYPE_OP);
+    out->row = pl_type_row(type);
     return finish_material(out, f->generate(c, out, entropy));
 }
 
@@ -80,6 +83,7 @@ pl_err pl_type_import(struct pl_crypto *c, struct pl_key_material *out, enum pl_
     const struct pl_type_functions *f = pl_type_functions(type);
     pl_wipe(out, sizeof(*out));
     PL_REQUIRE(f->import, KEY_TYPE_OP);
+    out->row = pl_type_row(type);
     return finish_material(out, f->import(c, out, raw));
 }
 
@@ -88,8 +92,11 @@ pl_err pl_type_import(struct pl_crypto *c, struct pl_key_material *out, enum pl_
 void pl_type_open(struct pl_open_key *k, struct pl_crypto *c, enum pl_key_type type,
                   struct pl_span secret, struct pl_span pub)
 {
-    *k = (struct pl_open_key){
-        .functions = pl_type_functions(type), .crypto = c, .secret = secret, .pub = pub};
+    *k = (struct pl_open_key){.row = pl_type_row(type),
+                              .functions = pl_type_functions(type),
+                              .crypto = c,
+                              .secret = secret,
+                              .pub = pub};
 }
 
 void pl_type_close(struct pl_open_key *k)
@@ -116,12 +123,12 @@ pl_err pl_type_export(struct pl_open_key *k, struct pl_wr *out)
 static pl_err check_input(const struct pl_open_key *k, const struct pl_sign_input *in)
 {
     PL_REQUIRE(in->path.n == 0 || k->functions->derive, KEY_PATH);
-    PL_REQUIRE(!in->is_digest || in->data.n == PL_SHA256_BYTES, DIGEST_SIZE);
+    PL_REQUIRE(!in->is_digest || k->row->digest_n, SIGN_SCHEME);
+    PL_REQUIRE(!in->is_digest || in->data.n == k->row->digest_n, DIGEST_SIZE);
     return PL_OK;
 }
 
-pl_err pl_type_sign(struct pl_open_key *k, uint8_t out[static PL_SIGNATURE_BYTES],
-                    const struct pl_sign_input *in)
+pl_err pl_type_sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in)
 {
     PL_TRY(check_private(k, k->functions->sign != NULL));
     PL_TRY(check_input(k, in));
@@ -129,7 +136,7 @@ pl_err pl_type_sign(struct pl_open_key *k, uint8_t out[static PL_SIGNATURE_BYTES
     if (e == PL_OK && in->fault_check && k->functions->verify(k, in, out) != PL_OK)
         e = PL_FAIL(CRYPTO_FAILED);
     if (e != PL_OK)
-        pl_wipe(out, PL_SIGNATURE_BYTES); /* a faulty signature can reveal the key */
+        pl_wipe(out, k->row->signature_n); /* a faulty signature can reveal the key */
     return e;
 }
 
@@ -137,7 +144,7 @@ pl_err pl_type_verify(struct pl_open_key *k, const struct pl_sign_input *in, str
 {
     PL_REQUIRE(k->functions->verify, KEY_TYPE_OP);
     PL_TRY(check_input(k, in));
-    PL_REQUIRE(sig.n == PL_SIGNATURE_BYTES, SIGNATURE_SIZE);
+    PL_REQUIRE(sig.n == k->row->signature_n, SIGNATURE_SIZE);
     return k->functions->verify(k, in, sig.p);
 }
 
@@ -187,6 +194,7 @@ pl_err pl_type_derive(struct pl_open_key *k, struct pl_key_material *out, struct
 {
     pl_wipe(out, sizeof(*out));
     PL_TRY(check_private(k, k->functions->derive != NULL));
+    out->row = pl_type_row(as);
     return finish_material(out, k->functions->derive(k, out, path, as));
 }
 

@@ -6,13 +6,14 @@
  *   aes256_gcm   key (32)                -                         32 bytes
  *   ed25519      seed || public (64)     RFC 8032 point (32)       the 32-byte seed
  *   p256         scalar (32)             X || Y (64)               the 32-byte big-endian scalar
+ *   p384         scalar (48)             X || Y (96)               the 48-byte big-endian scalar
  *   secp256k1    scalar (32)             X || Y (64)               the 32-byte big-endian scalar
  *   hmac_sha256  key (1 to 256)          -                         1 to 256 bytes
  *   bip32_seed   scalar || node (73)     X || Y || node (105)      a seed of 16 to 64 bytes, or a
  *                                                                  serialized xprv (78 bytes)
  *
  * A BIP-32 node is chain code (32), depth (1), parent fingerprint (4) and child number (4), so the
- * public bytes of a bip32_seed reveal as much as its xpub. For ed25519, p256 and secp256k1,
+ * public bytes of a bip32_seed reveal as much as its xpub. For the other signing types,
  * pl_type_import() also takes a DER SubjectPublicKeyInfo: the secret is then empty and the key only
  * verifies. raw_share and wrapped_blob have no functions: the vault stores their bytes as given.
  *
@@ -27,11 +28,8 @@
 #include "key/key.h"
 
 enum {
-    PL_KEY_SECRET_MAX = 256,
-    PL_KEY_PUBLIC_MAX = 128,
     PL_KEY_ENTROPY_BYTES = 64, /* for pl_type_generate(); must not be used for anything else */
     PL_KEY_ID_BYTES = 32,
-    PL_SIGNATURE_BYTES = 64, /* r || s, or as RFC 8032 and BIP-340 define it */
     PL_SIGN_ENTROPY_BYTES = 32,
     PL_MAC_BYTES = 32,
     PL_MAC_BYTES_MIN = 16,
@@ -44,6 +42,7 @@ enum {
 
 /* A new key version. Keep it in locked memory and wipe it after use. */
 struct pl_key_material {
+    const struct pl_type_row *row; /* set before the type's generate() or import() is called */
     uint8_t secret[PL_KEY_SECRET_MAX], pub[PL_KEY_PUBLIC_MAX];
     size_t secret_n, pub_n;
 };
@@ -51,6 +50,7 @@ struct pl_key_material {
 /* A key version that is open for any number of operations. Keep it in locked memory: it caches
  * values derived from the secret. Its fields are private to core/key. */
 struct pl_open_key {
+    const struct pl_type_row *row;
     const struct pl_type_functions *functions;
     struct pl_crypto *crypto;
     struct pl_span secret, pub;
@@ -59,13 +59,13 @@ struct pl_open_key {
 };
 
 enum pl_scheme {
-    PL_SCHEME_DEFAULT = 0, /* Ed25519 for ed25519; ECDSA with SHA-256 for the others */
-    PL_SCHEME_ECDSA,       /* p256, secp256k1, bip32_seed */
+    PL_SCHEME_DEFAULT = 0, /* Ed25519 for ed25519; ECDSA with the type's hash for the others */
+    PL_SCHEME_ECDSA,       /* p256, p384, secp256k1, bip32_seed */
     PL_SCHEME_BIP340,      /* secp256k1, bip32_seed; signs `data` as it is, digest or not */
 };
 
 struct pl_sign_input {
-    struct pl_span data; /* the message, or its 32-byte digest */
+    struct pl_span data; /* the message, or its digest */
     bool is_digest;      /* ed25519 refuses a digest */
     enum pl_scheme scheme;
     struct pl_span path; /* bip32_seed only, such as m/44'/0'/0'/0/1; empty means m */
@@ -104,7 +104,6 @@ struct pl_type_functions {
                      enum pl_key_type as);
     pl_err (*xpub)(struct pl_open_key *k, char *out, struct pl_span path);
     void (*close)(struct pl_open_key *k); /* releases what a library holds, if anything */
-    enum pl_curve curve; /* of the first public bytes, for pl_curve_spki(); NONE if symmetric */
 };
 
 /* Never NULL: an unknown type has no functions. */
@@ -130,15 +129,15 @@ void pl_type_open(struct pl_open_key *k, struct pl_crypto *c, enum pl_key_type t
  * function that called the operations, or from one of its callers. A zeroed *k is allowed. */
 void pl_type_close(struct pl_open_key *k);
 
-/* Appends what pl_type_import() takes to make this version again: at most PL_KEY_SECRET_MAX bytes.
+/* Appends what pl_type_import() takes to make this version again: at most row->raw_max bytes.
  * A bip32_seed gives its serialized xprv, since the seed is not kept. */
 PL_CHECKED pl_err pl_type_export(struct pl_open_key *k, struct pl_wr *out);
 
-/* Errors of both: SIGN_SCHEME, DIGEST_SIZE, KEY_PATH (malformed, or given to another type).
+/* A signature has row->signature_n bytes: r || s, or as RFC 8032 and BIP-340 define it.
+ * Errors of both: SIGN_SCHEME, DIGEST_SIZE, KEY_PATH (malformed, or given to another type).
  * secp256k1 ECDSA signatures have a low S, and verification accepts no others. Verification
  * returns SIGNATURE_SIZE or SIGNATURE, and needs the secret only for a hardened path. */
-PL_CHECKED pl_err pl_type_sign(struct pl_open_key *k, uint8_t out[static PL_SIGNATURE_BYTES],
-                               const struct pl_sign_input *in);
+PL_CHECKED pl_err pl_type_sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in);
 PL_CHECKED pl_err pl_type_verify(struct pl_open_key *k, const struct pl_sign_input *in,
                                  struct pl_span sig);
 

@@ -2,4 +2,4 @@
  * that key's functions, so the type computes nothing. */
 #include "key/internal.h"
 
-const struct pl_type_functions pl_functions_WRAPPED_BLOB = {.curve = PL_CURVE_NONE};
+const struct pl_type_functions pl_functions_WRAPPED_BLOB = {0};

@@ -42,12 +42,18 @@ static struct pl_wr summary_of(struct pl_params *p)
     return pl_wr_fixed(p->summary, sizeof(p->summary) - 1);
 }
 
-static void say_digest(struct pl_wr *w, const char *before, const uint8_t digest[static 32])
+static void say_hex(struct pl_wr *w, const char *before, struct pl_span digest)
 {
-    char hex[65];
-    pl_hex(hex, pl_span(digest, 32));
+    char hex[2 * PL_SHA512_BYTES + 1];
+    PL_ASSERT(digest.n <= PL_SHA512_BYTES);
+    pl_hex(hex, digest);
     pl_wr_str(w, before);
     pl_wr_str(w, hex);
+}
+
+static void say_digest(struct pl_wr *w, const char *before, const uint8_t digest[static 32])
+{
+    say_hex(w, before, pl_span(digest, 32));
 }
 
 /* A path or a type name. Other characters could imitate the surrounding sentence. */
@@ -67,7 +73,8 @@ pl_err pl_use_input_sha256(struct pl_crypto *c, uint8_t out[static 32],
 {
     if (!item->has_digest)
         return pl_sha256_one(c, out, item->data);
-    PL_REQUIRE(item->digest.n == 32, JSON_LENGTH);
+    if (item->digest.n != 32)
+        return pl_sha256_one(c, out, item->digest);
     memcpy(out, item->digest.p, 32);
     return PL_OK;
 }
@@ -146,8 +153,10 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
 {
     uint8_t input[32];
     PL_TRY(pl_use_input_sha256(c, input, u));
-    if (u->has_data || u->has_digest)
-        say_digest(w, u->has_digest ? "the digest " : "data with SHA-256 ", input);
+    if (u->has_digest)
+        say_hex(w, "the digest ", u->digest);
+    else if (u->has_data)
+        say_digest(w, "data with SHA-256 ", input);
     else
         pl_wr_str(w, "no data");
     if (u->has_path)

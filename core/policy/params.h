@@ -32,7 +32,8 @@ PL_CHECKED pl_err pl_params_chain_members(struct pl_crypto *c, uint8_t chain[sta
 PL_CHECKED pl_err pl_params_say_members(struct pl_crypto *c, struct pl_wr *w, enum pl_api_msg kind,
                                         const void *m, uint64_t members);
 
-/* What a use works on: its digest if it has one, and otherwise the SHA-256 of its data. */
+/* What a use works on: its digest if that has 32 bytes, and otherwise the SHA-256 of its digest or
+ * data. */
 PL_CHECKED pl_err pl_use_input_sha256(struct pl_crypto *c, uint8_t out[static 32],
                                       const struct pl_api_use *item);
 

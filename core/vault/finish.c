@@ -28,9 +28,10 @@ static void find_owners(struct owners *o, const struct pl_policy *p)
 static bool is_typed(const struct record *r) { return r->birth.type != PL_KEY_RAW_SHARE; }
 
 /* The chain code of a bip32_seed is left out: it is for those who may derive. */
-static struct pl_span public_key_of(const struct key_version *v)
+static struct pl_span public_key_of(const struct record *r, const struct key_version *v)
 {
-    return pl_span(v->pub.p, v->pub.n < PL_P256_PUB_BYTES ? v->pub.n : PL_P256_PUB_BYTES);
+    const size_t shown = pl_type_row(r->birth.type)->public_n;
+    return shown ? pl_span_sub(v->pub, 0, shown) : v->pub;
 }
 
 static enum pl_api_custody custody_of(const struct typed *typed)
@@ -67,7 +68,7 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     m->policy_version = r->policy_version;
     m->version = v.number;
     m->has_public_key = v.pub.n > 0;
-    m->public_key = public_key_of(&v);
+    m->public_key = public_key_of(r, &v);
     return PL_OK;
 }
 
@@ -239,7 +240,7 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
          n < typed->versions && pl_version_next(&in, &v); n++) {
         items[n] = (struct pl_api_key_version){.created = v.created_s,
                                                .has_public_key = v.pub.n > 0,
-                                               .public_key = public_key_of(&v),
+                                               .public_key = public_key_of(r, &v),
                                                .version = v.number};
         items[n].has_seed = copy_seed(items[n].seed, &v);
     }

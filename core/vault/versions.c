@@ -1,5 +1,7 @@
 #include "vault/versions.h"
 
+enum { LONG_LENGTH = 255 };
+
 static const uint8_t zero_iv[PL_GCM_IV_BYTES], no_seed[VERSION_SEED_BYTES];
 
 bool pl_version_next(struct pl_rd *in, struct key_version *out)
@@ -11,7 +13,8 @@ bool pl_version_next(struct pl_rd *in, struct key_version *out)
     out->created_s = (int64_t)pl_rd_be64(in);
     out->salt = pl_rd_bytes(in, VERSION_SALT_BYTES).p;
     out->seed = pl_rd_bytes(in, VERSION_SEED_BYTES).p;
-    out->pub = pl_rd_bytes(in, pl_rd_u8(in));
+    const size_t pub_n = pl_rd_u8(in);
+    out->pub = pl_rd_bytes(in, pub_n == LONG_LENGTH ? pl_rd_be16(in) : pub_n);
     out->header = pl_span(from, (size_t)(in->p - from));
     out->sealed = pl_rd_vec(in, SEALED_MAX);
     return !in->bad && out->sealed.n >= PL_GCM_TAG_BYTES;
@@ -51,7 +54,10 @@ pl_err pl_version_seal(struct pl_wr *out, const struct version_seal *at,
     pl_wr_be64(out, (uint64_t)v->created_s);
     pl_wr_bytes(out, pl_span(v->salt, VERSION_SALT_BYTES));
     pl_wr_bytes(out, pl_span(v->seed ? v->seed : no_seed, VERSION_SEED_BYTES));
-    pl_wr_u8(out, (uint8_t)v->pub.n);
+    PL_ASSERT(v->pub.n <= UINT16_MAX);
+    pl_wr_u8(out, v->pub.n < LONG_LENGTH ? (uint8_t)v->pub.n : LONG_LENGTH);
+    if (v->pub.n >= LONG_LENGTH)
+        pl_wr_be16(out, (uint16_t)v->pub.n);
     pl_wr_bytes(out, v->pub);
     const size_t header_n = out->n - from;
     pl_wr_be32(out, (uint32_t)(secret.n + PL_GCM_TAG_BYTES));

@@ -1,7 +1,9 @@
 /* The versions of a typed key, as a record's `sealed` bytes hold them: newest first, each
  *
- *     be32 number, be64 time of creation, 16 salt, 16 seed, u8 length and the public bytes,
- *     be32 length and the secret under AES-256-GCM, with its tag
+ *     be32 number, be64 time of creation, 16 salt, 16 seed, the length of the public bytes and
+ * those, be32 length and the secret under AES-256-GCM, with its tag
+ *
+ * The length of the public bytes is one byte if it is below 255, and else 255 and a be16.
  *
  * The sealing key is HMAC(record key, label || handle || number || salt) and the nonce is zero. The
  * salt is random, so no key seals twice, not even when a rolled-back vault makes a version number

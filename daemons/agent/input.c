@@ -4,24 +4,23 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-enum { DIGEST_MIN = 20, DIGEST_MAX = 64 };
+enum { DIGEST_MIN = 20 };
 
-pl_err agent_ecdsa_digest(uint8_t out[static AGENT_DIGEST_BYTES], struct pl_span digest)
+pl_err agent_ecdsa_digest(uint8_t *out, size_t out_n, struct pl_span digest)
 {
-    const size_t n = digest.n < AGENT_DIGEST_BYTES ? digest.n : AGENT_DIGEST_BYTES;
-    PL_REQUIRE(digest.n >= DIGEST_MIN && digest.n <= DIGEST_MAX, DIGEST_SIZE);
-    memset(out, 0, AGENT_DIGEST_BYTES);
-    memcpy(out + AGENT_DIGEST_BYTES - n, digest.p, n);
+    const size_t n = digest.n < out_n ? digest.n : out_n;
+    PL_REQUIRE(digest.n >= DIGEST_MIN && digest.n <= AGENT_DIGEST_MAX, DIGEST_SIZE);
+    memset(out, 0, out_n);
+    memcpy(out + out_n - n, digest.p, n);
     return PL_OK;
 }
 
-pl_err agent_ecdsa_hash(uint8_t out[static AGENT_DIGEST_BYTES], const char *algorithm,
-                        struct pl_span message)
+pl_err agent_ecdsa_hash(uint8_t *out, size_t out_n, const char *algorithm, struct pl_span message)
 {
     uint8_t digest[EVP_MAX_MD_SIZE];
     size_t n = 0;
     PL_REQUIRE(EVP_Q_digest(NULL, algorithm, NULL, message.p, message.n, digest, &n), NO_MEMORY);
-    return agent_ecdsa_digest(out, pl_span(digest, n));
+    return agent_ecdsa_digest(out, out_n, pl_span(digest, n));
 }
 
 pl_err agent_name_read(char out[static PL_HSM_NAME_MAX + 1], struct pl_span name)

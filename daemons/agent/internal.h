@@ -6,6 +6,7 @@
 #include "daemons/agent/agent.h"
 #include "daemons/common/daemon.h"
 #include "integrations/agent_protocol/agent_protocol.h"
+#include "key/key.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
 
@@ -18,7 +19,7 @@ enum {
     AGENT_USER_WAITING_MAX = 128, /* of those, how many may wait for approvals */
     AGENT_STACK_BYTES = 1 << 20,
     AGENT_TOKEN_MAX = 256,
-    AGENT_DIGEST_BYTES = 32,
+    AGENT_DIGEST_MAX = 64,
 };
 
 enum agent_socket { AGENT_NATIVE, AGENT_SSH, AGENT_TRANSIT, AGENT_TCP, AGENT_SOCKETS };
@@ -140,17 +141,9 @@ void agent_session_stop(void); /* also after a start that failed */
 
 /* ---- keys.c ---------------------------------------------------------------------------------- */
 
-struct agent_type {
-    enum pl_agent_type number;
-    const char *name, *transit_name;
-    const char *curve; /* as Transit names it; NULL for a symmetric key */
-    bool ecdsa, ssh;
-};
-extern const struct agent_type agent_types[]; /* ended by a row of zeros */
-
 struct agent_key {
     struct pl_hsm_key *handle;
-    const struct agent_type *type;
+    const struct pl_type_row *type;
     const char *name;
     struct agent_session *session;
     _Atomic unsigned references;
@@ -180,7 +173,7 @@ PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
 /* DENIED unless the client may manage the key with this name. */
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
 PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_client *c,
-                                   const char *name, const struct agent_type *type,
+                                   const char *name, const struct pl_type_row *type,
                                    bool exportable);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
@@ -209,11 +202,11 @@ PL_CHECKED pl_err agent_call(struct pl_hsm_result **out, struct agent_client *c,
 
 /* ---- input.c --------------------------------------------------------------------------------- */
 
-/* Converts a digest of 20 to 64 bytes to the 256-bit value that ECDSA signs (FIPS 186-5 section
- * 6.4.1). DIGEST_SIZE. */
-PL_CHECKED pl_err agent_ecdsa_digest(uint8_t out[static AGENT_DIGEST_BYTES], struct pl_span digest);
+/* Converts a digest of 20 to 64 bytes to the value of out_n bytes that ECDSA signs (FIPS 186-5
+ * section 6.4.1). DIGEST_SIZE. */
+PL_CHECKED pl_err agent_ecdsa_digest(uint8_t *out, size_t out_n, struct pl_span digest);
 /* Hashes a message with the algorithm of this OpenSSL name, and converts the digest likewise. */
-PL_CHECKED pl_err agent_ecdsa_hash(uint8_t out[static AGENT_DIGEST_BYTES], const char *algorithm,
+PL_CHECKED pl_err agent_ecdsa_hash(uint8_t *out, size_t out_n, const char *algorithm,
                                    struct pl_span message);
 /* Copies a key's name. NAME_FORM. */
 PL_CHECKED pl_err agent_name_read(char out[static PL_HSM_NAME_MAX + 1], struct pl_span name);

@@ -15,15 +15,6 @@ enum {
     LIST_DEADLINE_MS = 2000 /* how long it waits for new ones */
 };
 
-const struct agent_type agent_types[] = {
-    {PL_AGENT_ED25519, "ed25519", "ed25519", "ed25519", .ssh = true},
-    {PL_AGENT_P256, "p256", "ecdsa-p256", "P-256", .ecdsa = true, .ssh = true},
-    {PL_AGENT_SECP256K1, "secp256k1", "ecdsa-secp256k1", "secp256k1", .ecdsa = true},
-    {PL_AGENT_AES256_GCM, "aes256_gcm", "aes256-gcm96", .curve = NULL},
-    {PL_AGENT_HMAC_SHA256, "hmac_sha256", "hmac", .curve = NULL},
-    {0},
-};
-
 struct cached_key {
     char name[PL_HSM_NAME_MAX + 1]; /* first: the tree compares it */
     struct agent_key *key;          /* NULL for a type that the agent does not serve */
@@ -112,13 +103,12 @@ static pl_err load(struct agent_key **out, const char *name)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key *handle = NULL;
-    const struct agent_type *type = agent_types;
     const pl_err e = pl_hsm_key_open(&handle, session->hsm, name);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? PL_OK : agent_sdk(e);
-    while (type->name && strcmp(type->name, pl_hsm_key_type(handle)) != 0)
-        type++;
-    const bool served = type->name && strcmp(pl_hsm_key_name(handle), name) == 0;
+    const struct pl_type_row *type =
+        pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(handle))));
+    const bool served = type->agent && strcmp(pl_hsm_key_name(handle), name) == 0;
     *out = served ? malloc(sizeof(**out)) : NULL;
     if (!*out) {
         pl_hsm_key_close(handle);
@@ -282,7 +272,7 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
 }
 
 pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,
-                        const struct agent_type *type, bool exportable)
+                        const struct pl_type_row *type, bool exportable)
 {
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     static pthread_mutex_t creating = PTHREAD_MUTEX_INITIALIZER;
@@ -292,14 +282,14 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     *out = NULL;
     PL_TRY(agent_key_check_manager(c, name));
     spec.name = name;
-    spec.type = type->name;
+    spec.type = type->word;
     spec.exportable = exportable;
     pthread_mutex_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
     pthread_mutex_unlock(&creating);
     pl_hsm_key_close(handle);
     PL_TRY(e);
-    pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->name, "uid", pl_num(c->user),
+    pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->word, "uid", pl_num(c->user),
              NULL);
     /* A key that had this name a moment ago may still be remembered. */
     recall(out, name, &(struct stat){0});

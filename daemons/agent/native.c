@@ -1,8 +1,6 @@
 /* The server side of integrations/agent_protocol/agent_protocol.h. */
 #include "daemons/agent/internal.h"
 
-enum { SIGNATURE_BYTES = 64 };
-
 struct exchange {
     struct agent_client *client;
     struct pl_agent_request request;
@@ -19,8 +17,8 @@ static pl_err write_key(struct exchange *x, struct agent_key *key)
     struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
     struct pl_wr id PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_AGENT_ID_MAX);
     struct pl_agent_key entry = {
-        .type = (uint8_t)key->type->number, .version = key->newest, .name = pl_span_str(key->name)};
-    if (key->type->curve) {
+        .type = key->type->agent, .version = key->newest, .name = pl_span_str(key->name)};
+    if (key->type->public_n) {
         PL_TRY(agent_key_public(&point, key, entry.version, PL_HSM_RAW));
         entry.public_key = agent_result_span(point);
     }
@@ -36,19 +34,19 @@ static pl_err write_key(struct exchange *x, struct agent_key *key)
 static pl_err list(struct exchange *x)
 {
     struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
+    const uint32_t known = x->request.version ? x->request.version : PL_AGENT_HMAC_SHA256;
     PL_TRY(agent_keys_list(&keys, x->client, *x->name ? x->name : "*"));
     for (size_t i = 0; i < keys.n; i++) /* a key that cannot be listed hides no other */
-        agent_log_failure(x->client, "list", keys.key[i]->name, write_key(x, keys.key[i]));
+        if (keys.key[i]->type->agent <= known)
+            agent_log_failure(x->client, "list", keys.key[i]->name, write_key(x, keys.key[i]));
     return PL_OK;
 }
 
 static pl_err create(struct exchange *x)
 {
     const struct pl_agent_request *r = &x->request;
-    const struct agent_type *type = agent_types;
-    while (type->name && !(r->data.n == 1 && r->data.p[0] == type->number))
-        type++;
-    PL_REQUIRE(type->name, KEY_TYPE);
+    const struct pl_type_row *type = pl_type_row_of_agent(r->data.n == 1 ? r->data.p[0] : 0);
+    PL_REQUIRE(type->agent, KEY_TYPE);
     PL_REQUIRE(r->extra.n <= PL_AGENT_ID_MAX, INPUT_SIZE);
     PL_TRY(agent_key_create(&x->key, x->client, x->name, type, r->flags & PL_AGENT_EXPORTABLE));
     PL_TRY(agent_id_store(x->client->agent, x->key, r->extra));
@@ -63,12 +61,12 @@ static pl_err use_version(struct exchange *x, uint32_t version)
     struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
     struct pl_hsm_options options = PL_HSM_OPTIONS(.version = version, .plain_gcm = gcm);
     struct pl_hsm_call call = {.op = x->op, .data = agent_bytes(r->data), .options = &options};
-    uint8_t digest[AGENT_DIGEST_BYTES];
+    uint8_t digest[AGENT_DIGEST_MAX];
     *(gcm ? &options.context : &call.proof) = agent_bytes(r->extra);
     if (r->flags & PL_AGENT_DIGEST) {
-        PL_REQUIRE(x->key->type->ecdsa, DESCRIPTOR_KIND);
-        PL_TRY(agent_ecdsa_digest(digest, r->data));
-        call.data = agent_bytes(PL_ARR(digest));
+        PL_REQUIRE(pl_type_is_ecdsa(x->key->type), DESCRIPTOR_KIND);
+        PL_TRY(agent_ecdsa_digest(digest, x->key->type->digest_n, r->data));
+        call.data = (struct pl_bytes){digest, x->key->type->digest_n};
         options.digest = true;
     }
     PL_TRY(agent_call(&result, x->client, x->key, &call, 1));
@@ -87,7 +85,7 @@ static pl_err use_pair(struct exchange *x)
 {
     struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
     struct pl_span *extra = &x->request.extra;
-    const size_t proof_n = x->op == PL_HSM_VERIFY ? SIGNATURE_BYTES : 0;
+    const size_t proof_n = x->op == PL_HSM_VERIFY ? x->key->type->signature_n : 0;
     if (extra->n <= proof_n)
         return use(x);
     const struct pl_span expected = pl_span_sub(*extra, proof_n, extra->n - proof_n);

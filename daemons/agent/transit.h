@@ -4,7 +4,7 @@
 
 #include "daemons/agent/internal.h"
 
-enum { TRANSIT_BODY_MAX = 1 << 20, TRANSIT_ITEMS_MAX = 4096, TRANSIT_SIGNATURE_BYTES = 64 };
+enum { TRANSIT_BODY_MAX = 1 << 20, TRANSIT_ITEMS_MAX = 4096 };
 
 enum transit_op {
     TRANSIT_UNKNOWN,
@@ -70,7 +70,7 @@ struct transit_items {
  * *out in any case. */
 PL_CHECKED pl_err transit_items_read(struct transit_items *out,
                                      const struct transit_request *request,
-                                     const struct agent_type *type);
+                                     const struct pl_type_row *type);
 /* Records an item's failure with the thread's detail. */
 void transit_item_fail(struct transit_item *item, pl_err e);
 void transit_items_free(struct transit_items *items);

@@ -27,13 +27,14 @@ static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t vers
     int64_t created_s = 0;
     json_t *entry;
     PL_TRY(pl_time_parse(&created_s, pl_span_str(created)));
-    if (key->type->curve) {
-        PL_TRY(agent_key_public(&public_key, key, version,
-                                key->type->ecdsa ? PL_HSM_PEM : PL_HSM_RAW));
-        json_t *text = key->type->ecdsa ? json_string(pl_hsm_result_bytes(public_key, NULL))
-                                        : transit_encode(agent_result_span(public_key), 0, false);
-        entry = json_pack("{ss ss ss so}", "certificate_chain", "", "creation_time", created,
-                          "name", key->type->curve, "public_key", text);
+    const bool ecdsa = pl_type_is_ecdsa(key->type), pem = key->type->family != PL_FAMILY_OKP;
+    if (key->type->public_n) {
+        PL_TRY(agent_key_public(&public_key, key, version, pem ? PL_HSM_PEM : PL_HSM_RAW));
+        json_t *text = pem ? json_string(pl_hsm_result_bytes(public_key, NULL))
+                           : transit_encode(agent_result_span(public_key), 0, false);
+        entry =
+            json_pack("{ss ss ss so}", "certificate_chain", "", "creation_time", created, "name",
+                      ecdsa ? key->type->curve : key->type->transit, "public_key", text);
     } else {
         entry = json_integer(created_s);
     }
@@ -45,7 +46,7 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
 {
     json_auto_t *description = NULL;
     json_auto_t *versions = json_object();
-    const bool cipher = key->type->number == PL_AGENT_AES256_GCM;
+    const bool cipher = key->type->type == PL_KEY_AES256_GCM;
     PL_TRY(agent_key_describe(&description, key));
     const json_t *listed = json_object_get(description, "versions");
     const json_int_t oldest = json_integer_value(json_object_get(description, "min_version"));
@@ -57,15 +58,15 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
             PL_TRY(add_version(versions, key, (uint32_t)version,
                                json_string_value(json_object_get(entry, "created"))));
     }
-    x->data = json_pack(
-        "{ss ss sO sI sI si si si sb sb sb sb sb sb sb sb sb}", "name", key->name, "type",
-        key->type->transit_name, "keys", versions, "latest_version", (json_int_t)key->newest,
-        "min_decryption_version", oldest ? oldest : 1, "min_available_version", 0,
-        "min_encryption_version", 0, "auto_rotate_period", 0, "allow_plaintext_backup", false,
-        "deletion_allowed", false, "derived", false, "exportable", (int)key->exportable,
-        "imported_key", origin && strcmp(origin, "imported") == 0, "supports_decryption", cipher,
-        "supports_derivation", false, "supports_encryption", cipher, "supports_signing",
-        key->type->curve != NULL);
+    x->data =
+        json_pack("{ss ss sO sI sI si si si sb sb sb sb sb sb sb sb sb}", "name", key->name, "type",
+                  key->type->transit, "keys", versions, "latest_version", (json_int_t)key->newest,
+                  "min_decryption_version", oldest ? oldest : 1, "min_available_version", 0,
+                  "min_encryption_version", 0, "auto_rotate_period", 0, "allow_plaintext_backup",
+                  false, "deletion_allowed", false, "derived", false, "exportable",
+                  (int)key->exportable, "imported_key", origin && strcmp(origin, "imported") == 0,
+                  "supports_decryption", cipher, "supports_derivation", false,
+                  "supports_encryption", cipher, "supports_signing", key->type->public_n > 0);
     return PL_OK;
 }
 
@@ -101,22 +102,31 @@ static pl_err refuse_settings(const json_t *body)
     return PL_OK;
 }
 
-static pl_err read_type(const struct agent_type **out, const struct transit_request *request)
+static pl_err find_type(const struct pl_type_row **out, const char *wanted)
 {
-    const struct agent_type *type = agent_types;
+    char text[AGENT_DETAIL_SIZE] = "";
+    struct pl_wr known = pl_wr_fixed(text, sizeof(text) - 1);
+    for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++) {
+        *out = pl_type_row(t);
+        if (!(*out)->transit)
+            continue;
+        if (strcmp((*out)->transit, wanted) == 0)
+            return PL_OK;
+        pl_wr_str(&known, known.n ? ", " : "");
+        pl_wr_str(&known, (*out)->transit);
+    }
+    return agent_explain(PL_FAIL(CALL_ARGUMENT), "unknown key type %.32s; use one of %s", wanted,
+                         text);
+}
+
+static pl_err read_type(const struct pl_type_row **out, const struct transit_request *request)
+{
     const char *wanted = "aes256-gcm96";
     uint32_t bytes = 0;
     PL_TRY(transit_text(&wanted, request->body, "type"));
     PL_TRY(transit_number(&bytes, request->body, "key_size"));
-    while (type->name && strcmp(type->transit_name, wanted) != 0)
-        type++;
-    if (!type->name)
-        return agent_explain(PL_FAIL(CALL_ARGUMENT),
-                             "unknown key type %.32s; use aes256-gcm96, ed25519, ecdsa-p256, "
-                             "ecdsa-secp256k1 or hmac",
-                             wanted);
-    *out = type;
-    if (request->op == TRANSIT_ENCRYPT && type->number != PL_AGENT_AES256_GCM)
+    PL_TRY(find_type(out, wanted));
+    if (request->op == TRANSIT_ENCRYPT && !pl_type_has(*out, PL_OP_WRAP))
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "key type %s does not support encrypt",
                              wanted);
     if (bytes && bytes != KEY_BYTES)
@@ -126,7 +136,7 @@ static pl_err read_type(const struct agent_type **out, const struct transit_requ
 
 pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
 {
-    const struct agent_type *type = NULL;
+    const struct pl_type_row *type = NULL;
     bool exportable = false;
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
     PL_TRY(refuse_settings(x->request.body));
@@ -144,7 +154,7 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
 static pl_err describe_changed(struct transit_exchange *x, struct agent_key *key)
 {
     if (describe(x, key) != PL_OK)
-        x->data = json_pack("{ss ss}", "name", key->name, "type", key->type->transit_name);
+        x->data = json_pack("{ss ss}", "name", key->name, "type", key->type->transit);
     return PL_OK;
 }
 

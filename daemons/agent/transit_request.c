@@ -214,7 +214,7 @@ static const struct hash {
 /* What all items of a request share. */
 struct settings {
     enum transit_op op;
-    const struct agent_type *type;
+    const struct pl_type_row *type;
     const struct hash *hash;
     bool prehashed, jws;
     uint32_t key_version;
@@ -223,34 +223,33 @@ struct settings {
 static pl_err read_hash(struct settings *s, const struct transit_request *request)
 {
     const char *name = hashes[0].name;
-    if (!s->type->curve) /* Vault ignores this field for signatures */
+    if (!s->type->public_n) /* Vault ignores this field for signatures */
         PL_TRY(transit_text(&name, request->body, "algorithm"));
     PL_TRY(transit_text(&name, request->body, "hash_algorithm"));
     name = *request->argument ? request->argument : name;
     s->hash = hashes;
-    if (s->type->number == PL_AGENT_ED25519 && s->prehashed) /* that would be Ed25519ph */
+    if (s->type->type == PL_KEY_ED25519 && s->prehashed) /* that would be Ed25519ph */
         return INVALID("only pure Ed25519 signatures are supported; prehashed must be false");
-    if (s->type->number == PL_AGENT_ED25519 && strcmp(name, "none") == 0)
+    if (s->type->type == PL_KEY_ED25519 && strcmp(name, "none") == 0)
         return PL_OK;
-    for (size_t i = 0; i < (s->type->ecdsa ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
+    for (size_t i = 0; i < (pl_type_is_ecdsa(s->type) ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
         if (strcmp(name, hashes[i].name) == 0) {
             s->hash = &hashes[i];
             return PL_OK;
         }
-    return INVALID("unsupported hash algorithm %.32s for a key of type %s", name,
-                   s->type->transit_name);
+    return INVALID("unsupported hash algorithm %.32s for a key of type %s", name, s->type->transit);
 }
 
-static pl_err check_type(const struct transit_request *request, const struct agent_type *type)
+static pl_err check_type(const struct transit_request *request, const struct pl_type_row *type)
 {
-    const bool hmac = type->number == PL_AGENT_HMAC_SHA256;
-    const bool fits = request->op == TRANSIT_SIGN     ? type->curve != NULL
-                      : request->op == TRANSIT_VERIFY ? type->curve || hmac
+    const bool hmac = type->type == PL_KEY_HMAC_SHA256;
+    const bool fits = request->op == TRANSIT_SIGN     ? type->public_n > 0
+                      : request->op == TRANSIT_VERIFY ? type->public_n || hmac
                       : request->op == TRANSIT_HMAC   ? hmac
-                                                      : type->number == PL_AGENT_AES256_GCM;
+                                                      : type->type == PL_KEY_AES256_GCM;
     if (fits)
         return PL_OK;
-    return INVALID("key type %s does not support %s", type->transit_name, request->operation);
+    return INVALID("key type %s does not support %s", type->transit, request->operation);
 }
 
 static pl_err read_settings(struct settings *s, const struct transit_request *request)
@@ -258,11 +257,11 @@ static pl_err read_settings(struct settings *s, const struct transit_request *re
     const char *marshaling = "asn1";
     PL_TRY(check_type(request, s->type));
     PL_TRY(transit_number(&s->key_version, request->body, "key_version"));
-    if (s->type->number == PL_AGENT_AES256_GCM)
+    if (s->type->type == PL_KEY_AES256_GCM)
         return PL_OK;
     PL_TRY(transit_flag(&s->prehashed, request->body, "prehashed"));
     PL_TRY(transit_text(&marshaling, request->body, "marshaling_algorithm"));
-    s->jws = s->type->curve && strcmp(marshaling, "jws") == 0;
+    s->jws = s->type->public_n && strcmp(marshaling, "jws") == 0;
     if (!s->jws && strcmp(marshaling, "asn1") != 0)
         return INVALID("invalid marshaling type %.32s", marshaling);
     return read_hash(s, request);
@@ -303,37 +302,40 @@ static pl_err read_cipher_item(struct transit_item *item, const struct settings 
     return read_versioned(&item->data, &item->version, input, "ciphertext", false);
 }
 
-/* The vault hashes a message with SHA-256 itself, which lets approvers see the message. */
+/* The vault hashes a message with the type's own hash, which lets approvers see the message. */
 static pl_err digest_input(struct transit_item *item, const struct settings *s)
 {
     const struct pl_span input = pl_wr_span(&item->data);
-    uint8_t digest[AGENT_DIGEST_BYTES];
-    if (!s->type->ecdsa || (!s->prehashed && s->hash == hashes && input.n <= PL_HSM_DATA_MAX))
+    uint8_t digest[AGENT_DIGEST_MAX];
+    const size_t n = s->type->digest_n;
+    const bool own_hash =
+        s->hash->bytes == n && strncmp(s->hash->name, "sha2-", strlen("sha2-")) == 0;
+    if (!pl_type_is_ecdsa(s->type) || (!s->prehashed && own_hash && input.n <= PL_HSM_DATA_MAX))
         return PL_OK;
-    if (s->prehashed && agent_ecdsa_digest(digest, input) != PL_OK)
+    if (s->prehashed && agent_ecdsa_digest(digest, n, input) != PL_OK)
         return INVALID("a prehashed input must be a digest, which has %zu bytes for %s",
                        s->hash->bytes, s->hash->name);
     if (!s->prehashed)
-        PL_TRY(agent_ecdsa_hash(digest, s->hash->openssl_name, input));
+        PL_TRY(agent_ecdsa_hash(digest, n, s->hash->openssl_name, input));
     pl_wr_free(&item->data);
-    item->data = pl_wr_heap(sizeof(digest));
-    pl_wr_bytes(&item->data, PL_ARR(digest));
+    item->data = pl_wr_heap(n);
+    pl_wr_bytes(&item->data, pl_span(digest, n));
     item->digest = true;
     return pl_wr_end(&item->data);
 }
 
 static pl_err read_proof(struct transit_item *item, const struct settings *s, const json_t *input)
 {
-    const char *field = s->type->curve ? "signature" : "hmac";
-    uint8_t raw[TRANSIT_SIGNATURE_BYTES];
+    const char *field = s->type->public_n ? "signature" : "hmac";
+    uint8_t raw[PL_SIGNATURE_MAX];
     PL_TRY(read_versioned(&item->proof, &item->version, input, field, s->jws));
-    if (s->type->ecdsa && !s->jws) {
-        if (pl_ecdsa_from_der(raw, pl_wr_span(&item->proof)) != PL_OK)
+    if (pl_type_is_ecdsa(s->type) && !s->jws) {
+        if (pl_ecdsa_from_der(raw, s->type->signature_n, pl_wr_span(&item->proof)) != PL_OK)
             return INVALID("supplied signature is invalid");
         item->proof.n = 0;
-        pl_wr_bytes(&item->proof, PL_ARR(raw));
+        pl_wr_bytes(&item->proof, pl_span(raw, s->type->signature_n));
     }
-    PL_REQUIRE(item->proof.n == (s->type->curve ? TRANSIT_SIGNATURE_BYTES : TAG_BYTES), SIGNATURE);
+    PL_REQUIRE(item->proof.n == (s->type->public_n ? s->type->signature_n : TAG_BYTES), SIGNATURE);
     return PL_OK;
 }
 
@@ -350,7 +352,7 @@ static pl_err read_message_item(struct transit_item *item, const struct settings
 static pl_err read_item(struct transit_item *item, const struct settings *s, const json_t *input)
 {
     const size_t max = s->op == TRANSIT_ENCRYPT ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX;
-    const bool cipher = s->type->number == PL_AGENT_AES256_GCM;
+    const bool cipher = s->type->type == PL_KEY_AES256_GCM;
     item->version = s->key_version;
     PL_TRY(transit_number(&item->version, input, "key_version"));
     PL_REQUIRE(item->version <= KEY_VERSION_MAX, KEY_VERSION);
@@ -371,7 +373,7 @@ void transit_item_fail(struct transit_item *item, pl_err e)
 }
 
 pl_err transit_items_read(struct transit_items *out, const struct transit_request *request,
-                          const struct agent_type *type)
+                          const struct pl_type_row *type)
 {
     struct settings s = {.op = request->op, .type = type};
     const json_t *list = s.op == TRANSIT_DATAKEY ? NULL : field_of(request->body, "batch_input");

@@ -43,7 +43,7 @@ static pl_err take_signature(const struct pass *p, struct transit_item *item,
 {
     struct pl_hsm_result *der PL_CLEANUP(agent_result_free) = NULL;
     const struct pl_span raw = agent_result_span(result);
-    if (p->key->type->ecdsa && !p->items->jws)
+    if (pl_type_is_ecdsa(p->key->type) && !p->items->jws)
         PL_TRY(pl_hsm_signature_encode(p->key->handle, PL_HSM_DER, agent_bytes(raw), &der));
     item->output = versioned("signature", der ? agent_result_span(der) : raw,
                              pl_hsm_result_version(result), p->items->jws);
@@ -181,7 +181,7 @@ static pl_err perform(struct transit_exchange *x, struct agent_key *key,
     const enum transit_op op = x->request.op;
     if (op == TRANSIT_DATAKEY)
         return make_datakey(x, key, items);
-    const bool tag = op == TRANSIT_VERIFY && !key->type->curve;
+    const bool tag = op == TRANSIT_VERIFY && !key->type->public_n;
     PL_TRY(run(x, key, items, tag ? PL_HSM_MAC_VERIFY : first[op]));
     return op == TRANSIT_REWRAP ? run(x, key, items, PL_HSM_WRAP) : PL_OK;
 }

@@ -167,7 +167,7 @@ PL_API const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *o
 struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
-    /* "ed25519", "p256", "secp256k1", "aes256_gcm", "hmac_sha256" or "bip32_seed". */
+    /* "ed25519", "p256", "p384", "secp256k1", "aes256_gcm", "hmac_sha256" or "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
      * Empty: the owner may do everything, and nobody else anything. */
@@ -201,8 +201,8 @@ PL_API_CHECKED pl_err pl_hsm_grant_make(char **out_json, struct pl_app *app,
 /* ---- Operations ------------------------------------------------------------------------------ */
 
 enum pl_hsm_op {
-    PL_HSM_SIGN = 1,   /* data -> 64 bytes: r || s, or as RFC 8032 and BIP-340 define them */
-    PL_HSM_VERIFY,     /* data, proof (a 64-byte signature) -> nothing */
+    PL_HSM_SIGN = 1,   /* data -> r || s, or as RFC 8032 and BIP-340 define a signature */
+    PL_HSM_VERIFY,     /* data, proof (a signature) -> nothing */
     PL_HSM_WRAP,       /* data -> a blob that names its key version */
     PL_HSM_UNWRAP,     /* data (a blob) -> the plaintext */
     PL_HSM_MAC,        /* data -> 32 bytes */
@@ -216,7 +216,7 @@ enum pl_hsm_op {
 struct pl_hsm_options {
     size_t size;
     uint32_t version;        /* the key version to use; default: the newest */
-    bool digest;             /* sign and verify with ECDSA: data is a 32-byte digest */
+    bool digest;             /* sign and verify with ECDSA: data is the digest */
     bool bip340;             /* sign and verify with secp256k1: Schnorr instead of ECDSA */
     const char *path;        /* bip32_seed: a derivation path, such as m/44'/0'/0' */
     struct pl_bytes context; /* wrap and unwrap: authenticated, and not stored in the blob */
@@ -281,13 +281,14 @@ PL_API_CHECKED pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl
 /* The functions below are pl_hsm_run() and pl_hsm_start() for one operation each. `options` may be
  * NULL. */
 
-/* Signs a message, or with options.digest its digest. The result is the 64-byte signature. */
+/* Signs a message, or with options.digest its digest. The result is the raw signature, which has
+ * 64 bytes, or 96 for p384. */
 PL_API_CHECKED pl_err pl_hsm_sign(struct pl_hsm_key *key, const void *message, size_t n,
                                   const struct pl_hsm_options *options, struct pl_hsm_result **out);
 PL_API_CHECKED pl_err pl_hsm_sign_start(struct pl_hsm_key *key, const void *message, size_t n,
                                         const struct pl_hsm_options *options, pl_hsm_done *done,
                                         void *arg);
-/* Has the vault verify a 64-byte signature. SIGNATURE when it does not match. */
+/* Has the vault verify a raw signature. SIGNATURE when it does not match. */
 PL_API_CHECKED pl_err pl_hsm_verify(struct pl_hsm_key *key, struct pl_bytes message,
                                     struct pl_bytes signature,
                                     const struct pl_hsm_options *options);
@@ -369,7 +370,7 @@ PL_API_CHECKED pl_err pl_hsm_approval_request(struct pl_hsm_key *key,
 /* ---- Formats --------------------------------------------------------------------------------- */
 
 enum pl_hsm_format {
-    PL_HSM_RAW = 0,  /* key: the Ed25519 point, or 0x04 || X || Y. Signature: 64 bytes */
+    PL_HSM_RAW = 0,  /* key: the Ed25519 point, or 0x04 || X || Y. Signature: as it is signed */
     PL_HSM_DER,      /* key: SubjectPublicKeyInfo (RFC 5280). Signature: ECDSA-Sig-Value */
     PL_HSM_PEM,      /* key only: PUBLIC KEY (RFC 7468) */
     PL_HSM_SSH,      /* key: a line of authorized_keys. Signature: OpenSSH's armored SSHSIG */
@@ -384,7 +385,7 @@ PL_API_CHECKED pl_err pl_hsm_public_key(struct pl_hsm_key *key, enum pl_hsm_form
                                         const struct pl_hsm_options *options,
                                         struct pl_hsm_result **out);
 
-/* Converts a 64-byte signature of this key to PL_HSM_RAW, PL_HSM_DER or PL_HSM_SSH_WIRE. */
+/* Converts a raw signature of this key to PL_HSM_RAW, PL_HSM_DER or PL_HSM_SSH_WIRE. */
 PL_API_CHECKED pl_err pl_hsm_signature_encode(const struct pl_hsm_key *key,
                                               enum pl_hsm_format format, struct pl_bytes signature,
                                               struct pl_hsm_result **out);

@@ -16,7 +16,7 @@
 #ifndef PL_INTEGRATIONS_AGENT_PROTOCOL_H
 #define PL_INTEGRATIONS_AGENT_PROTOCOL_H
 
-#include "base/span.h"
+#include "key/key.h"
 
 #define PL_AGENT_VARIABLE "PLEIAD_AGENT"
 /* The socket of the system-wide unit, for programs whose environment lacks the variable. */
@@ -31,18 +31,19 @@ enum {
 };
 
 enum pl_agent_op {
-    /* Lists the keys that this user may use, or only `name` if it is not empty.
+    /* Lists the keys that this user may use, or only `name` if it is not empty. version: the
+     * highest type number that the client knows, where 0 means 5; other keys are left out.
      * -> a sequence of struct pl_agent_key, ordered by name. */
     PL_AGENT_LIST = 1,
-    /* Creates the key `name`. data: one byte, enum pl_agent_type. extra: its id, or empty.
+    /* Creates the key `name`. data: one byte, the type's number. extra: its id, or empty.
      * -> one struct pl_agent_key. */
     PL_AGENT_CREATE,
     /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST an ECDSA digest of 20 to 64
-     * bytes. ECDSA hashes a message with SHA-256. extra: empty, or the public key that the client
-     * expects; PL_AGENT_NO_KEY if the name now stands for another key.
-     * -> 64 bytes: r || s, or as in RFC 8032. */
+     * bytes. ECDSA hashes a message with the type's hash. extra: empty, or the public key that the
+     * client expects; PL_AGENT_NO_KEY if the name now stands for another key.
+     * -> the signature: r || s, or as in RFC 8032. */
     PL_AGENT_SIGN,
-    /* data: as for signing. extra: the 64-byte signature, and then as for signing.
+    /* data: as for signing. extra: the signature, and then as for signing.
      * -> nothing, or PL_AGENT_MISMATCH. */
     PL_AGENT_VERIFY,
     /* AES-256-GCM, always with the newest version. data: at most 64 KiB. extra: at most 4 KiB of
@@ -83,6 +84,7 @@ enum pl_agent_status {
     PL_AGENT_FAILED,
 };
 
+/* Types have the numbers in the member `agent` of core/key/type.def. These are the first ones. */
 enum pl_agent_type {
     PL_AGENT_ED25519 = 1,
     PL_AGENT_P256,
@@ -114,7 +116,7 @@ struct pl_agent_key {
     uint8_t type, flags;
     uint32_t version;          /* the newest; sign with it to match `public_key` */
     struct pl_span name, id;   /* id: as given at its creation, and otherwise empty */
-    struct pl_span public_key; /* 32 bytes, or 0x04 || X || Y; empty for a symmetric key */
+    struct pl_span public_key; /* as pl_public_to_raw() writes it; empty for a symmetric key */
 };
 
 /* The writers append a whole frame. The readers take a frame without its length, and their results
@@ -183,7 +185,7 @@ static inline bool pl_agent_key_read(struct pl_agent_key *out, struct pl_rd *r)
     out->version = pl_rd_be32(r);
     out->name = pl_rd_vec(r, PL_AGENT_NAME_MAX);
     out->id = pl_rd_vec(r, PL_AGENT_ID_MAX);
-    out->public_key = pl_rd_vec(r, 65);
+    out->public_key = pl_rd_vec(r, PL_KEY_SPKI_MAX);
     return !r->bad;
 }
 

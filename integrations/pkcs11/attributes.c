@@ -14,53 +14,27 @@ enum {
     HIDDEN = PRIVATE | SECRET,
     KEY = PAIR | SECRET,
     ANY = KEY | CERTIFICATE,
-    SCRATCH_BYTES = 256, /* of the longest value that is computed */
+    SCRATCH_BYTES = PL_KEY_SPKI_MAX, /* of the longest value that is computed */
     SECRET_BYTES = 32,
 };
 
 /* ---- Curves ---------------------------------------------------------------------------------- */
 
-#define DER(s)                                                                                     \
-    {                                                                                              \
-        (const uint8_t *)(s), sizeof(s) - 1                                                        \
-    }
-
-/* The first entry of a type is the one that is reported. */
-static const struct {
-    enum pl_agent_type type;
-    struct pl_span parameters;
-} curves[] = {
-    {PL_AGENT_P256, DER("\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07")},
-    {PL_AGENT_SECP256K1, DER("\x06\x05\x2b\x81\x04\x00\x0a")},
-    {PL_AGENT_ED25519, DER("\x06\x03\x2b\x65\x70")},
-    {PL_AGENT_ED25519, DER("\023\014edwards25519")},
-    {PL_AGENT_ED25519, DER("\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01")}, /* OpenSC 0.23 */
-};
-
-enum pl_agent_type p11_curve_of(struct pl_span parameters)
+bool p11_names_curve(struct pl_span parameters, const struct pl_type_row *row)
 {
-    for (size_t i = 0; i < P11_COUNT(curves); i++)
-        if (pl_span_eq(curves[i].parameters, parameters))
-            return curves[i].type;
-    return 0;
+    const struct pl_span name = PL_LIT("\023\014edwards25519");
+    const struct pl_span opensc_0_23 = PL_LIT("\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01");
+    if (pl_span_eq(parameters, name) || pl_span_eq(parameters, opensc_0_23))
+        return row->type == PL_KEY_ED25519;
+    return row->oid && pl_span_eq(parameters, pl_type_oid(row));
 }
 
-static struct pl_span parameters_of(enum pl_agent_type type)
+CK_KEY_TYPE p11_key_type_of(unsigned type)
 {
-    for (size_t i = 0; i < P11_COUNT(curves); i++)
-        if (curves[i].type == type)
-            return curves[i].parameters;
-    return pl_span(NULL, 0);
-}
-
-CK_KEY_TYPE p11_key_type_of(enum pl_agent_type type)
-{
-    static const CK_KEY_TYPE types[] = {[PL_AGENT_ED25519] = CKK_EC_EDWARDS,
-                                        [PL_AGENT_P256] = CKK_EC,
-                                        [PL_AGENT_SECP256K1] = CKK_EC,
-                                        [PL_AGENT_AES256_GCM] = CKK_AES,
-                                        [PL_AGENT_HMAC_SHA256] = CKK_GENERIC_SECRET};
-    return types[type];
+    const struct pl_type_row *row = pl_type_row_of_agent(type);
+    if (row->family == PL_FAMILY_NONE)
+        return row->type == PL_KEY_AES256_GCM ? CKK_AES : CKK_GENERIC_SECRET;
+    return row->family == PL_FAMILY_EC ? CKK_EC : CKK_EC_EDWARDS;
 }
 
 /* ---- Values ---------------------------------------------------------------------------------- */
@@ -86,24 +60,8 @@ static struct pl_span label(struct pl_wr *w, const struct p11_object *o)
 static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
 {
     for (const struct p11_mechanism *m = p11_mechanisms; m->flags; m++)
-        if ((m->key_types & P11_BIT(o->key.type)) && (m->flags & (CKF_SIGN | CKF_ENCRYPT)))
+        if (p11_mechanism_takes(m, o->key.type) && (m->flags & (CKF_SIGN | CKF_ENCRYPT)))
             number(w, m->type);
-    return pl_wr_span(w);
-}
-
-/* A SubjectPublicKeyInfo, as in RFC 5480 and RFC 8410. */
-static struct pl_span public_key_info(struct pl_wr *w, const struct pl_agent_key *key)
-{
-    const size_t info = pl_der_open(w, PL_DER_SEQ), algorithm = pl_der_open(w, PL_DER_SEQ);
-    if (key->type != PL_AGENT_ED25519)
-        pl_der_put(w, PL_DER_OID, PL_LIT("\x2a\x86\x48\xce\x3d\x02\x01"));
-    pl_wr_bytes(w, parameters_of(key->type));
-    pl_der_close(w, algorithm);
-    const size_t bits = pl_der_open(w, PL_DER_BITS);
-    pl_wr_u8(w, 0);
-    pl_wr_bytes(w, key->public_key);
-    pl_der_close(w, bits);
-    pl_der_close(w, info);
     return pl_wr_span(w);
 }
 
@@ -185,9 +143,11 @@ static const struct attribute {
 
 static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum source source)
 {
+    const struct pl_type_row *row = pl_type_row_of_agent(o->key.type);
     const bool flags[FLAGS] = {[YES] = true,
-                               [IF_SIGNS] = o->key.type != PL_AGENT_AES256_GCM,
-                               [IF_ENCRYPTS] = o->key.type == PL_AGENT_AES256_GCM,
+                               [IF_SIGNS] =
+                                   pl_type_has(row, PL_OP_SIGN) || pl_type_has(row, PL_OP_MAC),
+                               [IF_ENCRYPTS] = pl_type_has(row, PL_OP_WRAP),
                                [IF_EXPORTABLE] = o->key.flags & PL_AGENT_KEY_EXPORTABLE,
                                [IF_CERTIFICATE] = o->kind == CKO_CERTIFICATE};
     pl_wr_u8(w, flags[source] ? CK_TRUE : CK_FALSE);
@@ -196,7 +156,8 @@ static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum sou
 
 static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum source source)
 {
-    const struct pl_span stored[SENSITIVE] = {[CURVE] = parameters_of(o->key.type),
+    const struct pl_type_row *row = pl_type_row_of_agent(o->key.type);
+    const struct pl_span stored[SENSITIVE] = {[CURVE] = pl_type_oid(row),
                                               [CONTENTS] = o->certificate.der,
                                               [SERIAL] = o->certificate.serial,
                                               [ISSUER] = o->certificate.issuer,
@@ -217,7 +178,8 @@ static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum 
     case MECHANISMS:
         return mechanisms(w, o);
     case KEY_INFO:
-        return public_key_info(w, &o->key);
+        pl_public_raw_to_spki(w, row, o->key.public_key);
+        return pl_wr_span(w);
     case POINT:
         pl_der_put(w, PL_DER_OCTETS, o->key.public_key);
         return pl_wr_span(w);

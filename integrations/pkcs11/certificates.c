@@ -102,7 +102,8 @@ static CK_RV store(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, const struct p11_cert
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     struct pl_agent_key key;
     *out = CK_INVALID_HANDLE;
-    P11_TRY(p11_call(&reply, &(struct pl_agent_request){.op = PL_AGENT_LIST}));
+    P11_TRY(p11_call(
+        &reply, &(struct pl_agent_request){.op = PL_AGENT_LIST, .version = p11_newest_type()}));
     for (struct pl_rd r = pl_rd(reply.response.data); p11_key_next(&key, &r, slot);)
         if (pl_span_eq(key.public_key, c->public_key))
             return attach(out, &key, c);

@@ -56,7 +56,7 @@ static CK_RV create(struct pl_agent_key *out, struct p11_reply *reply, uint8_t t
     return pl_agent_key_read(out, &r) && out->type == type ? CKR_OK : CKR_DEVICE_ERROR;
 }
 
-static bool describes(struct p11_template t, CK_OBJECT_CLASS kind, enum pl_agent_type type)
+static bool describes(struct p11_template t, CK_OBJECT_CLASS kind, unsigned type)
 {
     const bool key_type =
         p11_template_allows(t, CKA_KEY_TYPE, p11_key_type_of(type)) ||
@@ -74,12 +74,22 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIB
     P11_SESSION(s, handle);
     P11_REQUIRE(out, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE, &t));
-    const uint8_t type = (uint8_t)__builtin_ctz(m->key_types);
+    const uint8_t type = m->key_type == CKK_AES ? PL_AGENT_AES256_GCM : PL_AGENT_HMAC_SHA256;
     P11_REQUIRE(describes(t.main, CKO_SECRET_KEY, type), CKR_TEMPLATE_INCONSISTENT);
     if (!p11_template_allows(t.main, CKA_VALUE_LEN, SECRET_BYTES))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "secret keys have %d bytes", SECRET_BYTES);
     P11_TRY(create(&object.key, &reply, type, &t));
     return p11_object_add(out, &object);
+}
+
+static CK_RV choose_curve(unsigned *out, const struct p11_mechanism *m, const struct templates *t)
+{
+    const struct pl_span curve = either(t, CKA_EC_PARAMS);
+    P11_REQUIRE(curve.n, CKR_TEMPLATE_INCOMPLETE);
+    for (*out = 1; *out <= p11_newest_type(); ++*out)
+        if (p11_mechanism_takes(m, *out) && p11_names_curve(curve, pl_type_row_of_agent(*out)))
+            return CKR_OK;
+    return p11_refuse(CKR_CURVE_NOT_SUPPORTED, "the curves are listed in pleiad-pkcs11(7)");
 }
 
 CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
@@ -91,13 +101,11 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     const struct p11_mechanism *m = NULL;
     struct pl_agent_key key = {0};
+    unsigned type = 0;
     P11_SESSION(s, handle);
     P11_REQUIRE(out_public && out_private, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE_KEY_PAIR, &t));
-    P11_REQUIRE(either(&t, CKA_EC_PARAMS).n, CKR_TEMPLATE_INCOMPLETE);
-    const enum pl_agent_type type = p11_curve_of(either(&t, CKA_EC_PARAMS));
-    if (!(m->key_types & P11_BIT(type)))
-        return p11_refuse(CKR_CURVE_NOT_SUPPORTED, "the curves are P-256, secp256k1 and Ed25519");
+    P11_TRY(choose_curve(&type, m, &t));
     P11_REQUIRE(describes(t.main, CKO_PRIVATE_KEY, type) &&
                     describes(t.public_key, CKO_PUBLIC_KEY, type),
                 CKR_TEMPLATE_INCONSISTENT);

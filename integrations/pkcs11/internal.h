@@ -66,14 +66,19 @@ enum p11_hash { P11_UNHASHED, P11_SHA256, P11_SHA384, P11_SHA512 };
 struct p11_mechanism {
     CK_MECHANISM_TYPE type;
     CK_FLAGS flags;
-    unsigned key_types; /* P11_BIT of each enum pl_agent_type */
+    CK_KEY_TYPE key_type;
     enum p11_hash hash;
-    CK_ULONG key_size; /* in the unit that the standard gives this mechanism */
+    CK_ULONG key_size; /* of a secret key or of Ed25519, in the unit that the standard gives this
+                          mechanism */
 };
 
 extern const struct p11_mechanism p11_mechanisms[]; /* ends with an entry without flags */
 
-CK_SLOT_ID p11_slot_of(enum pl_agent_type type);
+CK_SLOT_ID p11_slot_of(unsigned type);
+/* Whether the mechanism works with keys of the type that has this number. */
+bool p11_mechanism_takes(const struct p11_mechanism *m, unsigned type);
+/* The highest number of a type, for the `version` of a listing. */
+uint32_t p11_newest_type(void);
 /* Finds a mechanism that the slot offers for `use`, a flag such as CKF_SIGN. */
 CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
                          const CK_MECHANISM *wanted, CK_FLAGS use);
@@ -120,9 +125,9 @@ bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID sl
 
 /* ---- attributes.c ---------------------------------------------------------------------------- */
 
-/* The key type that a CKA_EC_PARAMS value names, or 0. */
-enum pl_agent_type p11_curve_of(struct pl_span parameters);
-CK_KEY_TYPE p11_key_type_of(enum pl_agent_type type);
+/* Whether a CKA_EC_PARAMS value names the curve of this type. */
+bool p11_names_curve(struct pl_span parameters, const struct pl_type_row *row);
+CK_KEY_TYPE p11_key_type_of(unsigned type);
 
 struct p11_template {
     const CK_ATTRIBUTE *at;

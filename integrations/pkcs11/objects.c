@@ -112,8 +112,7 @@ void p11_objects_free(void)
 bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID slot)
 {
     while (pl_agent_key_read(out, listing))
-        if (out->type >= PL_AGENT_ED25519 && out->type <= PL_AGENT_HMAC_SHA256 &&
-            p11_slot_of(out->type) == slot)
+        if (pl_type_row_of_agent(out->type)->agent && p11_slot_of(out->type) == slot)
             return true;
     return false;
 }
@@ -152,7 +151,8 @@ CK_RV C_FindObjectsInit(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *attributes, CK_U
     P11_SESSION(s, handle);
     P11_REQUIRE(!s->searching, CKR_OPERATION_ACTIVE);
     P11_TRY(p11_template_check(t));
-    P11_TRY(p11_call(&reply, &(struct pl_agent_request){.op = PL_AGENT_LIST}));
+    P11_TRY(p11_call(
+        &reply, &(struct pl_agent_request){.op = PL_AGENT_LIST, .version = p11_newest_type()}));
     pl_wr_free(&s->found);
     s->found = pl_wr_heap(FOUND_MAX);
     s->returned = 0;

@@ -13,7 +13,6 @@
 #include <string.h>
 
 enum {
-    SIGNATURE_BYTES = 64,
     DIGEST_MIN = 20,
     MAC_MIN = 16,
     MAC_BYTES = 32,
@@ -100,7 +99,8 @@ static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
 
 static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
 {
-    CK_ULONG bytes = op->key->type == PL_AGENT_HMAC_SHA256 ? MAC_BYTES : SIGNATURE_BYTES;
+    const struct pl_type_row *row = pl_type_row_of_agent(op->key->type);
+    CK_ULONG bytes = row->signature_n ? row->signature_n : MAC_BYTES;
     if (m->mechanism == CKM_SHA256_HMAC_GENERAL) {
         P11_REQUIRE(m->pParameter && m->ulParameterLen == sizeof(bytes),
                     CKR_MECHANISM_PARAM_INVALID);
@@ -137,7 +137,7 @@ static CK_RV start(CK_SESSION_HANDLE handle, enum p11_use use, const CK_MECHANIS
     P11_TRY(p11_mechanism_find(&m, s->slot, mechanism, flags[use]));
     const struct p11_object *o = p11_object_get(s, key_handle);
     P11_REQUIRE(o && o->kind != CKO_CERTIFICATE, CKR_KEY_HANDLE_INVALID);
-    P11_REQUIRE(m->key_types & P11_BIT(o->key.type), CKR_KEY_TYPE_INCONSISTENT);
+    P11_REQUIRE(p11_mechanism_takes(m, o->key.type), CKR_KEY_TYPE_INCONSISTENT);
     P11_REQUIRE(o->kind != (use == P11_SIGN ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY),
                 CKR_KEY_FUNCTION_NOT_PERMITTED);
     struct p11_operation *op = malloc(sizeof(*op));
@@ -193,15 +193,15 @@ static struct pl_span digest_or_input(struct p11_operation *op,
         return pl_wr_span(&op->input);
     case P11_SHA256:
         SHA256_Final(digest, &op->hash.sha256);
-        break;
+        return pl_span(digest, SHA256_DIGEST_LENGTH);
     case P11_SHA384:
         SHA384_Final(digest, &op->hash.sha512);
-        break;
+        return pl_span(digest, SHA384_DIGEST_LENGTH);
     case P11_SHA512:
         SHA512_Final(digest, &op->hash.sha512);
         break;
     }
-    return pl_span(digest, SHA256_DIGEST_LENGTH); /* ECDSA uses the leftmost 256 bits */
+    return pl_span(digest, SHA512_DIGEST_LENGTH);
 }
 
 /* An error ends the operation. */

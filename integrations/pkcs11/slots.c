@@ -1,25 +1,23 @@
 /* The slots, their tokens and their mechanisms. A token is present while the agent serves us. */
 #include "integrations/pkcs11/internal.h"
 
-#define ECDSA_KEYS (P11_BIT(PL_AGENT_P256) | P11_BIT(PL_AGENT_SECP256K1))
-#define CURVES     (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS)
-#define SIGNS      (CKF_SIGN | CKF_VERIFY)
+#define CURVES (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS)
+#define SIGNS  (CKF_SIGN | CKF_VERIFY)
 
 const struct p11_mechanism p11_mechanisms[] = {
-    {CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR | CURVES, ECDSA_KEYS, P11_UNHASHED, 256},
-    {CKM_ECDSA, SIGNS | CURVES, ECDSA_KEYS, P11_UNHASHED, 256},
-    {CKM_ECDSA_SHA256, SIGNS | CURVES, ECDSA_KEYS, P11_SHA256, 256},
-    {CKM_ECDSA_SHA384, SIGNS | CURVES, ECDSA_KEYS, P11_SHA384, 256},
-    {CKM_ECDSA_SHA512, SIGNS | CURVES, ECDSA_KEYS, P11_SHA512, 256},
-    {CKM_EC_EDWARDS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, P11_BIT(PL_AGENT_ED25519), P11_UNHASHED,
-     255},
+    {CKM_EC_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR | CURVES, CKK_EC, P11_UNHASHED, 0},
+    {CKM_ECDSA, SIGNS | CURVES, CKK_EC, P11_UNHASHED, 0},
+    {CKM_ECDSA_SHA256, SIGNS | CURVES, CKK_EC, P11_SHA256, 0},
+    {CKM_ECDSA_SHA384, SIGNS | CURVES, CKK_EC, P11_SHA384, 0},
+    {CKM_ECDSA_SHA512, SIGNS | CURVES, CKK_EC, P11_SHA512, 0},
+    {CKM_EC_EDWARDS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
     /* GnuTLS 3.7 generates keys with the signing mechanism. */
-    {CKM_EDDSA, SIGNS | CKF_GENERATE_KEY_PAIR, P11_BIT(PL_AGENT_ED25519), P11_UNHASHED, 255},
-    {CKM_AES_KEY_GEN, CKF_GENERATE, P11_BIT(PL_AGENT_AES256_GCM), P11_UNHASHED, 32},
-    {CKM_AES_GCM, CKF_ENCRYPT | CKF_DECRYPT, P11_BIT(PL_AGENT_AES256_GCM), P11_UNHASHED, 32},
-    {CKM_GENERIC_SECRET_KEY_GEN, CKF_GENERATE, P11_BIT(PL_AGENT_HMAC_SHA256), P11_UNHASHED, 256},
-    {CKM_SHA256_HMAC, SIGNS, P11_BIT(PL_AGENT_HMAC_SHA256), P11_UNHASHED, 32},
-    {CKM_SHA256_HMAC_GENERAL, SIGNS, P11_BIT(PL_AGENT_HMAC_SHA256), P11_UNHASHED, 32},
+    {CKM_EDDSA, SIGNS | CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
+    {CKM_AES_KEY_GEN, CKF_GENERATE, CKK_AES, P11_UNHASHED, 32},
+    {CKM_AES_GCM, CKF_ENCRYPT | CKF_DECRYPT, CKK_AES, P11_UNHASHED, 32},
+    {CKM_GENERIC_SECRET_KEY_GEN, CKF_GENERATE, CKK_GENERIC_SECRET, P11_UNHASHED, 256},
+    {CKM_SHA256_HMAC, SIGNS, CKK_GENERIC_SECRET, P11_UNHASHED, 32},
+    {CKM_SHA256_HMAC_GENERAL, SIGNS, CKK_GENERIC_SECRET, P11_UNHASHED, 32},
     {0},
 };
 
@@ -30,14 +28,40 @@ static const struct {
     [P11_SLOT_ED25519] = {"Pleiad agent, Ed25519 keys", "pleiad-ed25519", "1"},
 };
 
-CK_SLOT_ID p11_slot_of(enum pl_agent_type type)
+CK_SLOT_ID p11_slot_of(unsigned type)
 {
     return type == PL_AGENT_ED25519 ? P11_SLOT_ED25519 : P11_SLOT_MAIN;
 }
 
+uint32_t p11_newest_type(void)
+{
+    uint32_t number = 0;
+    while (pl_type_row_of_agent(number + 1)->agent)
+        number++;
+    return number;
+}
+
+bool p11_mechanism_takes(const struct p11_mechanism *m, unsigned type)
+{
+    return m->key_type == p11_key_type_of(type);
+}
+
 static bool offers(CK_SLOT_ID slot, const struct p11_mechanism *m)
 {
-    return slot == p11_slot_of((enum pl_agent_type)__builtin_ctz(m->key_types));
+    return slot == (m->key_type == CKK_EC_EDWARDS ? P11_SLOT_ED25519 : P11_SLOT_MAIN);
+}
+
+static void find_key_sizes(CK_MECHANISM_INFO *info, const struct p11_mechanism *m)
+{
+    for (unsigned type = p11_newest_type(); type > 0; type--) {
+        const CK_ULONG bits = 8 * pl_type_row_of_agent(type)->raw_max;
+        if (!p11_mechanism_takes(m, type))
+            continue;
+        if (!info->ulMinKeySize || bits < info->ulMinKeySize)
+            info->ulMinKeySize = bits;
+        if (bits > info->ulMaxKeySize)
+            info->ulMaxKeySize = bits;
+    }
 }
 
 CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
@@ -128,5 +152,7 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     P11_TRY(check_slot(slot, info));
     P11_TRY(p11_mechanism_find(&m, slot, &(CK_MECHANISM){.mechanism = type}, ~(CK_FLAGS)0));
     *info = (CK_MECHANISM_INFO){m->key_size, m->key_size, m->flags | CKF_HW};
+    if (!m->key_size)
+        find_key_sizes(info, m);
     return CKR_OK;
 }

@@ -16,13 +16,13 @@ static void native(struct pl_span in)
     struct pl_agent_key key;
     struct pl_rd r = pl_rd(in);
     char name[PL_HSM_NAME_MAX + 1];
-    uint8_t digest[AGENT_DIGEST_BYTES];
+    uint8_t digest[PL_SHA384_BYTES];
     if (pl_agent_request_read(&asked, in) == PL_OK) {
         pl_agent_request_write(&request, &asked);
         FUZZ_CHECK(pl_span_eq(pl_span_sub(pl_wr_span(&request), 4, in.n), in));
         if (agent_name_read(name, asked.name) == PL_OK)
             FUZZ_CHECK(strlen(name) == asked.name.n && !strchr(name, '/'));
-        if (agent_ecdsa_digest(digest, asked.data) == PL_OK)
+        if (agent_ecdsa_digest(digest, sizeof(digest), asked.data) == PL_OK)
             FUZZ_CHECK(memchr(digest, asked.data.p[0], sizeof(digest)));
     }
     if (pl_agent_response_read(&answered, in) == PL_OK) {

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-static void check_item(const struct transit_item *item, const struct transit_request *request)
+static void check_item(const struct transit_item *item, const struct transit_request *request,
+                       const struct pl_type_row *type)
 {
     if (item->error != PL_OK) {
         FUZZ_CHECK(json_is_string(json_object_get(item->output, "error")) ||
@@ -13,12 +14,13 @@ static void check_item(const struct transit_item *item, const struct transit_req
         return;
     }
     FUZZ_CHECK(item->data.n <= PL_HSM_DATA_MAX && item->context.n <= PL_HSM_CONTEXT_MAX);
-    FUZZ_CHECK(!item->digest || item->data.n == AGENT_DIGEST_BYTES);
-    FUZZ_CHECK(request->op != TRANSIT_VERIFY ||
-               (item->version > 0 && (item->proof.n == 32 || item->proof.n == 64)));
+    FUZZ_CHECK(!item->digest || (item->data.n >= 32 && item->data.n <= AGENT_DIGEST_MAX));
+    FUZZ_CHECK(
+        request->op != TRANSIT_VERIFY ||
+        (item->version > 0 && item->proof.n == (type->signature_n ? type->signature_n : 32)));
 }
 
-static void read_items(const struct transit_request *request, const struct agent_type *type)
+static void read_items(const struct transit_request *request, const struct pl_type_row *type)
 {
     struct transit_items items PL_CLEANUP(transit_items_free) = {0};
     const pl_err e = transit_items_read(&items, request, type);
@@ -30,7 +32,7 @@ static void read_items(const struct transit_request *request, const struct agent
     }
     FUZZ_CHECK(items.n > 0 && items.n <= TRANSIT_ITEMS_MAX && (items.batch || items.n == 1));
     for (size_t i = 0; i < items.n; i++)
-        check_item(&items.item[i], request);
+        check_item(&items.item[i], request, type);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -49,8 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(!strchr(request.name, '/') && request.name[0] != '.');
     if (transit_body_read(&request, pl_span(end + 1, size - n - 1)) == PL_OK &&
         request.op >= TRANSIT_ENCRYPT)
-        for (const struct agent_type *type = agent_types; type->name; type++)
-            read_items(&request, type);
+        for (unsigned number = 1; pl_type_row_of_agent(number)->agent; number++)
+            read_items(&request, pl_type_row_of_agent(number));
     json_decref(request.body);
     return 0;
 }

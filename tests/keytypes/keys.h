@@ -5,6 +5,8 @@
 #include "key/type.h"
 #include "tests/test.h"
 
+enum { SIGNATURE_BYTES = 64 }; /* of the types on 256-bit curves */
+
 struct test_key {
     struct pl_key_material material;
     struct pl_open_key open;

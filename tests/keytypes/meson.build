@@ -25,3 +25,10 @@ if is_variable('siege_search')
   test('keytypes_no_key_in_clear', python, args: files('no_key_in_clear.py'), depends: keytypes_programs + [siege_search],
     env: keytypes_env + {'SEARCH': siege_search.full_path()}, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
 endif
+
+# With other people's programs, which cannot load a sanitized PKCS#11 module.
+keytypes_with_programs = {
+  'env': {'PLEIAD': pleiad.full_path(), 'MODULE': pkcs11_module.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
+  'depends': [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module], 'protocol': 'tap', 'timeout': 600}
+test('keytypes_programs', find_program('programs.py'), args: ['p384'], suite: ['e2e', 'plain'],
+  kwargs: keytypes_with_programs)

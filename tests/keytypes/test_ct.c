@@ -69,7 +69,7 @@ TEST(wrap_and_unwrap)
 TEST(ed25519_signing)
 {
     TEST_KEY(key);
-    uint8_t sig[PL_SIGNATURE_BYTES];
+    uint8_t sig[SIGNATURE_BYTES];
     CT_BEGIN();
     NEED(CHECK_OK(secret_key(&key, PL_KEY_ED25519)));
     CHECK_OK(pl_type_sign(&key.open, sig, &(struct pl_sign_input){.data = PL_LIT("message")}));
@@ -82,7 +82,7 @@ TEST(bip32_derivation_signing_and_export)
     TEST_KEY(key);
     struct pl_key_material child, again;
     struct pl_sign_input in = {PL_LIT("message"), .path = PL_LIT("m/44'/0/1'"), .entropy = entropy};
-    uint8_t sig[PL_SIGNATURE_BYTES], xprv[PL_KEY_SECRET_MAX];
+    uint8_t sig[SIGNATURE_BYTES], xprv[PL_KEY_SECRET_MAX];
     struct pl_wr w = pl_wr_fixed(xprv, sizeof(xprv));
     char xpub[PL_XPUB_SIZE];
     CT_BEGIN();

@@ -80,11 +80,11 @@ static void use(struct pl_open_key *k)
     const struct pl_blob_binding binding = {.key_id = zeros};
     const struct pl_type_functions *f = k->functions;
     struct pl_sign_input in = {PL_LIT("message"), .path = pl_span("m/1'/2", f->derive ? 6 : 0)};
-    uint8_t out[128];
+    uint8_t out[PL_SIGNATURE_MAX];
     if (f->sign)
         CHECK_OK(pl_type_sign(k, out, &in));
     in.scheme = PL_SCHEME_BIP340;
-    if (f->curve == PL_CURVE_SECP256K1)
+    if (k->row->type == PL_KEY_SECP256K1 || f->derive)
         CHECK_OK(pl_type_sign(k, out, &in));
     if (f->mac)
         CHECK_OK(pl_type_mac(k, out, in.data));

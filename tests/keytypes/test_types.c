@@ -4,7 +4,10 @@
 
 #include <string.h>
 
-#define P256_ORDER      "ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551"
+#define P256_ORDER "ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551"
+#define P384_ORDER                                                                                 \
+    "ffffffffffffffffffffffffffffffffffffffffffffffffc7634d81f4372ddf"                             \
+    "581a0db248b0a77aecec196accc52973"
 #define SECP256K1_ORDER "fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141"
 
 static const uint8_t zeros[PL_KEY_SECRET_MAX + 1];
@@ -52,13 +55,16 @@ TEST(import_checks_sizes_and_ranges)
     CHECK_ERR(import_key(&key, PL_KEY_SECP256K1, test_hex(SECP256K1_ORDER)), KEY_VALUE);
     CHECK(key.material.secret_n == 0);
     CHECK_OK(import_key(&key, PL_KEY_HMAC_SHA256, pl_span(zeros, 1)));
-    CHECK_OK(import_key(&key, PL_KEY_HMAC_SHA256, pl_span(zeros, PL_KEY_SECRET_MAX)));
+    CHECK_OK(import_key(&key, PL_KEY_HMAC_SHA256, pl_span(zeros, 256)));
+    CHECK_ERR(import_key(&key, PL_KEY_HMAC_SHA256, pl_span(zeros, 257)), KEY_SIZE);
+    CHECK_ERR(import_key(&key, PL_KEY_P384, pl_span(zeros, 48)), KEY_VALUE);
+    CHECK_ERR(import_key(&key, PL_KEY_P384, test_hex(P384_ORDER)), KEY_VALUE);
 }
 
 TEST(a_type_does_only_its_own_operations)
 {
     TEST_KEY(key);
-    uint8_t out[PL_SIGNATURE_BYTES];
+    uint8_t out[SIGNATURE_BYTES];
     char xpub[PL_XPUB_SIZE];
     const struct pl_sign_input in = {.data = PL_LIT("message")};
     const struct pl_blob_binding binding = {.key_id = zeros};
@@ -75,15 +81,16 @@ static void check_signature(enum pl_key_type type, struct pl_sign_input in)
 {
     TEST_KEY(key);
     TEST_KEY(verifier);
-    uint8_t sig[PL_SIGNATURE_BYTES];
+    uint8_t sig[PL_SIGNATURE_MAX];
+    const struct pl_span signature = pl_span(sig, pl_type_row(type)->signature_n);
     NEED(CHECK_OK(generate_key(&key, type, 3)));
     pl_type_open(&verifier.open, crypto(), type, pl_span(NULL, 0), public_of(&key));
     CHECK_ERR(pl_type_sign(&verifier.open, sig, &in), KEY_PUBLIC_ONLY);
     CHECK_OK(pl_type_sign(&key.open, sig, &in));
-    CHECK_OK(pl_type_verify(&verifier.open, &in, PL_ARR(sig)));
+    CHECK_OK(pl_type_verify(&verifier.open, &in, signature));
     CHECK_ERR(pl_type_verify(&verifier.open, &in, pl_span(sig, 63)), SIGNATURE_SIZE);
     sig[40] ^= 1;
-    CHECK_ERR(pl_type_verify(&verifier.open, &in, PL_ARR(sig)), SIGNATURE);
+    CHECK_ERR(pl_type_verify(&verifier.open, &in, signature), SIGNATURE);
 
     /* A public key that does not match stands in for a fault. */
     NEED(CHECK_OK(generate_key(&verifier, type, 4)));
@@ -93,15 +100,17 @@ static void check_signature(enum pl_key_type type, struct pl_sign_input in)
     in.path = pl_span(NULL, 0);
     CHECK_OK(pl_type_sign(&verifier.open, sig, &in));
     CHECK_ERR(pl_type_sign(&key.open, sig, &in), CRYPTO_FAILED);
-    CHECK(pl_span_zero(PL_ARR(sig)));
+    CHECK(pl_span_zero(signature));
 }
 
 TEST(signatures_verify_with_the_public_bytes)
 {
     struct pl_sign_input in = {.data = PL_LIT("message"), .entropy = zeros};
-    for (size_t i = 0; i < SIGNING; i++) {
-        check_signature(signing[i], in);
-        check_signature(signing[i], (struct pl_sign_input){0});
+    for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
+        if (!pl_op_fits(PL_OP_SIGN, type))
+            continue;
+        check_signature(type, in);
+        check_signature(type, (struct pl_sign_input){0});
     }
     in.scheme = PL_SCHEME_BIP340;
     check_signature(PL_KEY_SECP256K1, in);
@@ -113,15 +122,15 @@ TEST(ecdsa_signs_a_digest_like_its_message)
 {
     for (size_t i = 1; i < SIGNING; i++) {
         TEST_KEY(key);
-        uint8_t digest[PL_SHA256_BYTES], sig[PL_SIGNATURE_BYTES], back[64], der[PL_ECDSA_DER_MAX];
+        uint8_t digest[PL_SHA256_BYTES], sig[SIGNATURE_BYTES], back[64], der[PL_ECDSA_DER_MAX];
         struct pl_wr w = pl_wr_fixed(der, sizeof(der));
         const struct pl_sign_input message = {.data = PL_LIT("message")};
         struct pl_sign_input in = {PL_ARR(digest), .is_digest = true, .scheme = PL_SCHEME_ECDSA};
         NEED(CHECK_OK(generate_key(&key, signing[i], 5)));
         CHECK_OK(pl_sha256_one(crypto(), digest, message.data));
         CHECK_OK(pl_type_sign(&key.open, sig, &in));
-        pl_ecdsa_to_der(&w, sig);
-        CHECK_OK(pl_ecdsa_from_der(back, pl_wr_span(&w)));
+        pl_ecdsa_to_der(&w, PL_ARR(sig));
+        CHECK_OK(pl_ecdsa_from_der(back, sizeof(back), pl_wr_span(&w)));
         CHECK_OK(pl_type_verify(&key.open, &message, PL_ARR(back)));
         in.data.n--;
         CHECK_ERR(pl_type_sign(&key.open, sig, &in), DIGEST_SIZE);
@@ -132,7 +141,7 @@ TEST(ecdsa_signs_a_digest_like_its_message)
 TEST(secp256k1_hedges_and_keeps_s_low)
 {
     TEST_KEY(key);
-    uint8_t entropy[PL_SIGN_ENTROPY_BYTES], sig[PL_SIGNATURE_BYTES], previous[64] = {0};
+    uint8_t entropy[PL_SIGN_ENTROPY_BYTES], sig[SIGNATURE_BYTES], previous[64] = {0};
     const struct pl_sign_input in = {.data = PL_LIT("message"), .entropy = entropy};
     NEED(CHECK_OK(generate_key(&key, PL_KEY_SECP256K1, 6)));
     for (uint64_t i = 0; i < 32; i++) {
@@ -163,7 +172,7 @@ TEST(schemes_and_paths_must_fit_the_type)
     };
     for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
         TEST_KEY(key);
-        uint8_t sig[PL_SIGNATURE_BYTES];
+        uint8_t sig[SIGNATURE_BYTES];
         struct pl_sign_input in = {pl_span(zeros, 32), .is_digest = refused[i].is_digest,
                                    .scheme = refused[i].scheme};
         NEED(CHECK_OK(generate_key(&key, refused[i].type, 7)));
@@ -176,21 +185,50 @@ TEST(schemes_and_paths_must_fit_the_type)
 
 TEST(a_public_key_imports_as_a_key_that_only_verifies)
 {
-    for (size_t i = 0; i < 3; i++) {
+    for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
         TEST_KEY(key);
         TEST_KEY(verifier);
-        uint8_t spki[PL_SPKI_MAX];
+        uint8_t spki[PL_KEY_SPKI_MAX];
         struct pl_wr w = pl_wr_fixed(spki, sizeof(spki));
-        const enum pl_curve curve = pl_type_functions(signing[i])->curve;
-        NEED(CHECK_OK(generate_key(&key, signing[i], 8)));
-        CHECK_ERR(pl_curve_spki(&w, curve, pl_span(zeros, 31)), KEY_SIZE);
-        CHECK_OK(pl_curve_spki(&w, curve, public_of(&key)));
-        CHECK_OK(import_key(&verifier, signing[i], pl_wr_span(&w)));
+        const struct pl_type_row *row = pl_type_row(type);
+        if (!pl_type_has(row, PL_OP_VERIFY) || type == PL_KEY_BIP32_SEED)
+            continue;
+        NEED(CHECK_OK(generate_key(&key, type, 8)));
+        CHECK_ERR(pl_public_to_spki(&w, row, pl_span(zeros, row->public_n - 1)), KEY_SIZE);
+        CHECK_OK(pl_public_to_spki(&w, row, public_of(&key)));
+        CHECK_OK(import_key(&verifier, type, pl_wr_span(&w)));
         CHECK_BYTES(public_of(&verifier), public_of(&key));
         CHECK_ERR(pl_type_export(&verifier.open, &w), KEY_PUBLIC_ONLY);
-        CHECK_ERR(import_key(&verifier, signing[(i + 1) % 3], pl_wr_span(&w)), KEY_VALUE);
+        CHECK_ERR(import_key(&verifier, type == PL_KEY_P256 ? PL_KEY_SECP256K1 : PL_KEY_P256,
+                             pl_wr_span(&w)),
+                  KEY_VALUE);
         memset(spki + w.n - 32, 0, 32);
-        CHECK_ERR(import_key(&verifier, signing[i], pl_wr_span(&w)), KEY_VALUE);
+        CHECK_ERR(import_key(&verifier, type, pl_wr_span(&w)), KEY_VALUE);
+    }
+}
+
+TEST(each_row_describes_its_functions)
+{
+    for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
+        TEST_KEY(key);
+        const struct pl_type_row *row = pl_type_row(type);
+        const struct pl_type_functions *f = pl_type_functions(type);
+        CHECK((row->kind == PL_TYPE_KEY) == (f->generate && f->import && f->export));
+        CHECK(!type || (pl_type_has(row, row->drill[0]) && pl_type_has(row, row->drill[1])));
+        if (row->kind != PL_TYPE_KEY)
+            continue;
+        CHECK(pl_type_has(row, PL_OP_SIGN) == (f->sign && f->verify && row->signature_n));
+        CHECK(pl_type_has(row, PL_OP_WRAP) == (f->wrap && f->unwrap));
+        CHECK(pl_type_has(row, PL_OP_MAC) == (f->mac && f->mac_verify));
+        CHECK(pl_type_has(row, PL_OP_DERIVE) == (f->derive && f->xpub));
+        CHECK(row->raw_max <= PL_KEY_SECRET_MAX && row->signature_n <= PL_SIGNATURE_MAX);
+        CHECK((row->family != PL_FAMILY_NONE) == (row->public_n > 0));
+        /* The agent's numbers are distinct and have no gap. */
+        CHECK(!row->agent || pl_type_row_of_agent(row->agent) == row);
+        CHECK(row->agent <= 1 || pl_type_row_of_agent(row->agent - 1u)->agent);
+        NEED(CHECK_OK(generate_key(&key, type, 9)));
+        CHECK(key.material.secret_n <= 2 * row->raw_max);
+        CHECK(key.material.pub_n == row->public_n || type == PL_KEY_BIP32_SEED);
     }
 }
 
@@ -201,7 +239,7 @@ TEST(a_path_signs_as_its_child)
     NEED(CHECK_OK(generate_key(&master, PL_KEY_BIP32_SEED, 9)));
     for (size_t i = 0; i < 8; i++) {
         TEST_KEY(child);
-        uint8_t sig[PL_SIGNATURE_BYTES];
+        uint8_t sig[SIGNATURE_BYTES];
         struct pl_sign_input in = {PL_LIT("message"), .path = pl_span_str(paths[i % 4]),
                                    .scheme = i < 4 ? PL_SCHEME_ECDSA : PL_SCHEME_BIP340};
         CHECK_OK(pl_type_sign(&master.open, sig, &in));

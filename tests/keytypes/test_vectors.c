@@ -57,7 +57,7 @@ enum { INDEX, SECRET, PUBLIC, AUX, MESSAGE, SIGNATURE, RESULT, COLUMNS };
 static void check_bip340(const char *const *row)
 {
     TEST_KEY(key);
-    uint8_t sig[PL_SIGNATURE_BYTES];
+    uint8_t sig[SIGNATURE_BYTES];
     struct pl_sign_input in = {.data = test_hex(row[MESSAGE]), .scheme = PL_SCHEME_BIP340};
     memcpy(key.material.pub, test_hex(row[PUBLIC]).p, 32); /* BIP-340 ignores Y */
     key.material.pub_n = 64;
@@ -149,3 +149,97 @@ TEST(bip32)
 }
 
 TEST_MAIN()
+
+/* RFC 6979 appendix A.2.6, with SHA-384 and the message "sample". */
+TEST(p384)
+{
+    TEST_KEY(key);
+    NEED(CHECK_OK(
+        import_key(&key, PL_KEY_P384,
+                   test_hex("6b9d3dad2e1b8c1c05b19875b6659f4de23c3b667bf297ba9aa47740787137d8"
+                            "96d5724e4c70a825f872c9ea60d2edf5"))));
+    CHECK_BYTES(public_of(&key),
+                test_hex("ec3a4e415b4e19a4568618029f427fa5da9a8bc4ae92e02e06aae5286b300c64"
+                         "def8f0ea9055866064a254515480bc138015d9b72d7d57244ea8ef9ac0c62189"
+                         "6708a59367f9dfb9f54ca84b3f1c9db1288b231c3ae0d4fe7344fd2533264720"));
+    const struct pl_span signature =
+        test_hex("94edbb92a5ecb8aad4736e56c691916b3f88140666ce9fa73d64c4ea95ad133c"
+                 "81a648152e44acf96e36dd1e80fabe4699ef4aeb15f178cea1fe40db2603138f"
+                 "130e740a19624526203b6351d0a3a94fa329c145786e679e7b82c71a38628ac8");
+    CHECK_OK(
+        pl_type_verify(&key.open, &(struct pl_sign_input){.data = PL_LIT("sample")}, signature));
+    CHECK_ERR(pl_type_verify(&key.open, &(struct pl_sign_input){.data = PL_LIT("test")}, signature),
+              SIGNATURE);
+}
+
+/* ---- Wycheproof ------------------------------------------------------------------------------ */
+
+struct suite {
+    const char *file;
+    enum pl_key_type type;
+    enum pl_scheme scheme;
+    bool (*accepts)(const struct suite *s, const json_t *group, const json_t *test);
+};
+
+static bool verifies(const struct suite *s, const json_t *group, const json_t *test)
+{
+    TEST_KEY(key);
+    uint8_t raw[PL_SIGNATURE_MAX];
+    const struct pl_type_row *row = pl_type_row(s->type);
+    const struct pl_sign_input in = {.data = hex_field(test, "msg"), .scheme = s->scheme};
+    if (json_string_length(json_object_get(test, "sig")) > 4 * PL_SIGNATURE_MAX)
+        return false;
+    struct pl_span signature = hex_field(test, "sig");
+    if (import_key(&key, s->type, hex_field(group, "publicKeyDer")) != PL_OK)
+        return false;
+    if (pl_type_is_ecdsa(row)) {
+        if (pl_ecdsa_from_der(raw, row->signature_n, signature) != PL_OK)
+            return false;
+        signature = pl_span(raw, row->signature_n);
+    }
+    return pl_type_verify(&key.open, &in, signature) == PL_OK;
+}
+
+static size_t run_suite(const struct suite *s, const json_t *file)
+{
+    const json_t *group, *test;
+    size_t i, j, run = 0;
+    json_array_foreach(json_object_get(file, "testGroups"), i, group)
+    {
+        json_array_foreach(json_object_get(group, "tests"), j, test)
+        {
+            const char *result = json_string_value(json_object_get(test, "result"));
+            const bool accepted = s->accepts(s, group, test);
+            run++;
+            if (!CHECK(strcmp(result, accepted ? "invalid" : "valid") != 0))
+                printf("# %s, test %d\n", s->file,
+                       (int)json_integer_value(json_object_get(test, "tcId")));
+        }
+    }
+    return run;
+}
+
+/* Runs those of the files that the folder has. */
+TEST(wycheproof)
+{
+    static const struct suite suites[] = {
+        {"ed25519", PL_KEY_ED25519, PL_SCHEME_DEFAULT, verifies},
+        {"ecdsa_secp256r1_sha256", PL_KEY_P256, PL_SCHEME_DEFAULT, verifies},
+        {"ecdsa_secp256k1_sha256_bitcoin", PL_KEY_SECP256K1, PL_SCHEME_DEFAULT, verifies},
+        {"ecdsa_secp384r1_sha384", PL_KEY_P384, PL_SCHEME_DEFAULT, verifies},
+    };
+    size_t files = 0;
+    for (size_t i = 0; i < sizeof(suites) / sizeof(*suites); i++) {
+        char name[128];
+        snprintf(name, sizeof(name), "vectors/wycheproof/%s_test.json", suites[i].file);
+        const char *path = test_shared(name);
+        json_t *file = path ? json_load_file(path, JSON_ALLOW_NUL, NULL) : NULL;
+        const size_t run = run_suite(&suites[i], file);
+        printf("# %s: %zu tests\n", suites[i].file, run);
+        CHECK(!path || run > 0);
+        files += path != NULL;
+        json_decref(file);
+    }
+    if (!files)
+        test_skip("no ../shared/vectors");
+}

@@ -1,6 +1,6 @@
 # The PKCS#11 module through its interface and under Debian's programs; see run.py.
 pkcs11_api = executable('test_pkcs11_api', 'api.c', include_directories: test_inc,
-  c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_base],
+  c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_key, lib_base],
   dependencies: [pkcs11_header, openssl, threads])
 foreach part, suites : {'api': [], 'programs': ['plain']}
   test('pkcs11_' + part, find_program('run.py'), args: part,

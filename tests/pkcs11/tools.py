@@ -45,7 +45,7 @@ def pkcs11_tool():
         must(*PKCS11_TOOL, '--keygen', '--key-type', kind, '--label', name)
     labels = re.findall(r'label: +(\S+)', must(*PKCS11_TOOL, '--list-objects'))
     ok('the first token lists every other key', labels == ['aes', 'ca', 'ca', 'coin', 'coin', 'mac'], labels)
-    refused = run(*PKCS11_TOOL, '--keypairgen', '--key-type', 'EC:secp384r1', '--label', 'large',
+    refused = run(*PKCS11_TOOL, '--keypairgen', '--key-type', 'EC:secp521r1', '--label', 'large',
                   env={'PLEIAD_PKCS11_DEBUG': '1'})
     ok('another curve is refused with a reason', refused.returncode and 'the curves are' in refused.stderr,
        refused.stderr)

@@ -182,9 +182,8 @@ static void operations(void)
 
 static void types(void)
 {
-    head("Key type | Description | Available", 3);
-#define PL_KEY_TYPE(name, word, built)                                                             \
-    printf("| `%s` | %s | %s |\n", word, says("type", word), (built) ? "yes" : "no");
+    head("Key type | Description", 2);
+#define PL_KEY_TYPE(name, word, ...) printf("| `%s` | %s |\n", word, says("type", word));
 #include "key/type.def"
 #undef PL_KEY_TYPE
 }

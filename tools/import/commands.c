@@ -121,7 +121,7 @@ static int load(struct tool *t)
 /* clang-format off */
 #define TYPE_OPT \
     {.name = "type", .arg = TOOL_CHOICE, .meta = "TYPE", .required = true, \
-     .choices = "ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed", \
+     .choices = TOOL_TYPES(imported), \
      .help = "the type of the key"}
 #define OFFER_OPT \
     {.name = "offer", .arg = TOOL_FILE, .meta = "FILE", .required = true, \

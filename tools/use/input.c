@@ -1,4 +1,5 @@
 /* From options and input to a call. */
+#include "key/key.h"
 #include "platform/platform.h"
 #include "tools/use/use.h"
 #include "platform/input/input.h"
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { RAW_SIGNATURE_BYTES = 64 };
 enum { CHUNK_BYTES = 64 * 1024, SIGNATURE_FILE_MAX = 256 * 1024, TAG_BYTES_MIN = 16 };
 
 enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise)
@@ -91,11 +91,11 @@ static int read_input(struct tool *t, struct tool_use *u)
 
 /* ---- The call -------------------------------------------------------------------------------- */
 
-static void normalise_signature(struct pl_wr *file, enum pl_hsm_format format)
+static void normalise_signature(struct pl_wr *file, enum pl_hsm_format format, size_t raw_n)
 {
     if (format == PL_HSM_SSH || format == PL_HSM_JOSE)
         pl_input_text(file);
-    else if (format == PL_HSM_DER || file->n != RAW_SIGNATURE_BYTES)
+    else if (format == PL_HSM_DER || file->n != raw_n)
         pl_input_binary(file);
 }
 
@@ -111,7 +111,8 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
     pl_err e = signature_path ? pl_file_read(&text, signature_path, SIGNATURE_FILE_MAX) : PL_OK;
     if (e != PL_OK)
         return tool_fail(t, signature_path, e);
-    normalise_signature(&text, format);
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(pl_hsm_key_type(u->key)));
+    normalise_signature(&text, format, pl_type_row(type)->signature_n);
     const struct pl_bytes signature = {text.p, text.n};
     e = pl_hsm_message_new(&u->message, u->key, format, name_space,
                            signature_path ? &signature : NULL, &u->options);

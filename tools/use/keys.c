@@ -142,7 +142,7 @@ const struct tool_opt tool_key_create_opts[] = {
     {.name = "type",
      .arg = TOOL_CHOICE,
      .meta = "TYPE",
-     .choices = "ed25519,p256,secp256k1,aes256_gcm,hmac_sha256,bip32_seed,wrapped_blob",
+     .choices = TOOL_TYPES(created),
      .help = "the type of the key",
      .required = true},
     TOOL_KEY_SPEC_OPTS,

@@ -56,6 +56,10 @@ int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester
 /* Describes a new key from --type and TOOL_KEY_SPEC_OPTS. `text` holds its policy or grant. */
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text);
 
+/* The choices of --type for each command. */
+extern const char tool_types_created[], tool_types_imported[], tool_types_granted[];
+#define TOOL_TYPES(which) (tool_types_##which + 1)
+
 /* Verbs of `pleiad key`. */
 int tool_key_create(struct tool *t);
 int tool_key_public_half(struct tool *t);
@@ -116,7 +120,7 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
      .help = "the signature's format; the default is raw"}, \
     {.name = "namespace", .arg = TOOL_TEXT, .meta = "TEXT", \
      .help = "with the ssh format: what the signature is for (default: file)"}, \
-    {.name = "digest", .arg = TOOL_FLAG, .help = "ECDSA: the input is a 32-byte digest"}, \
+    {.name = "digest", .arg = TOOL_FLAG, .help = "the input is the digest of the message"}, \
     {.name = "scheme", .arg = TOOL_CHOICE, .meta = "SCHEME", .choices = "ecdsa,bip340", \
      .help = "for secp256k1 and BIP-32 keys; the default is ecdsa"}, \
     TOOL_PATH_OPT(false), TOOL_KEY_VERSION_OPT

@@ -183,6 +183,7 @@ static pl_err add_version(struct pl_turn *t, const struct pl_env *env)
     struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
     v.seed = t->seed;
     PL_TRY(pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n)));
+    PL_REQUIRE(t->record->sealed_n + t->sealed.n <= SEALED_MAX, KEY_VERSIONS_FULL);
     return pl_seal_done(t, env);
 }
 

@@ -33,7 +33,7 @@ static pl_err add_child_public_key(struct use_run *u, struct pl_span path, struc
 static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
     struct pl_sign_input in = input_of(item);
-    uint8_t *signature = pl_use_output(u, &out->data, PL_SIGNATURE_BYTES);
+    uint8_t *signature = pl_use_output(u, &out->data, u->key->row->signature_n);
     PL_REQUIRE(signature, NO_MEMORY);
     in.entropy = u->env->entropy + PL_HANDLE_BYTES;
     in.fault_check = u->record->birth.typed.fault_check;

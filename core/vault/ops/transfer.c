@@ -110,7 +110,7 @@ static pl_err put_portable(struct pl_wr *out, const struct pl_env *env, const st
         return pl_wr_end(out);
     }
     if (secret.n == 0)
-        return pl_curve_spki(out, f->curve, v->pub);
+        return pl_public_to_spki(out, pl_type_row(r->birth.type), v->pub);
     struct pl_open_key *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
     PL_REQUIRE(key, NO_MEMORY);
     pl_type_open(key, env->crypto, r->birth.type, secret, v->pub);

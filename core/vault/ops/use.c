@@ -130,12 +130,19 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
 
 /* ---- Running -------------------------------------------------------------------------------- */
 
+/* A stored secret is at most twice as long as its imported form. Taking no more than that keeps the
+ * wiping of the arena cheap for small keys. */
+static size_t secret_room(const struct record *r)
+{
+    return 2 * pl_type_row(r->birth.type)->raw_max + 1;
+}
+
 static pl_err begin_run(struct use_run *u, const struct pl_turn *t, const struct pl_env *env,
                         const struct permit *p)
 {
     *u = (struct use_run){.turn = t, .env = env, .record = p->record};
     u->key = (void *)pl_arena_take(env->secrets, sizeof(*u->key));
-    u->secret = pl_arena_take(env->secrets, PL_KEY_SECRET_MAX);
+    u->secret = pl_arena_take(env->secrets, secret_room(p->record));
     PL_REQUIRE(u->key && u->secret, NO_MEMORY);
     return PL_OK;
 }
@@ -157,7 +164,7 @@ static pl_err open_version(struct use_run *u, uint32_t number)
     close_version(u);
     PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), number));
     const size_t n = pl_version_secret_bytes(&v);
-    PL_REQUIRE(n <= PL_KEY_SECRET_MAX, BUG);
+    PL_REQUIRE(n <= secret_room(r), BUG);
     PL_TRY(pl_version_open(u->secret, &at, &v));
     pl_type_open(u->key, u->env->crypto, r->birth.type, pl_span(u->secret, n), v.pub);
     u->version = number;
