@@ -1,7 +1,7 @@
 /* Asking for approvals: what each vault of a key has in force, made into one statement. */
 #include "client/approval.h"
 #include "client/lifecycle/signing_key.h"
-#include "client/recover.h"
+#include "client/internal.h"
 #include "client/update.h"
 
 #include <stdlib.h>
@@ -94,28 +94,6 @@ pl_err pl_approval_renew(char **out_json, struct pl_app *app, const void *like, 
 
 /* ---- using them ---- */
 
-pl_err pl_recover_approvals(struct recover *r, const struct pl_recover_order *o)
-{
-    PL_REQUIRE(o->approvals <= PL_STATEMENTS_MAX, STATEMENT_COUNT);
-    r->file = o->approvals ? calloc(o->approvals, sizeof(*r->file)) : NULL;
-    PL_REQUIRE(r->file || !o->approvals, NO_MEMORY);
-    for (; r->files < o->approvals; r->files++) {
-        const struct pl_bytes *b = &o->approval[r->files];
-        pl_err e = pl_approval_read(&r->file[r->files], r->w.app->crypto, pl_span(b->p, b->n));
-        if (e != PL_OK)
-            pl_approval_free(&r->file[r->files]);
-        PL_TRY(e);
-    }
-    return PL_OK;
-}
-
-void pl_recover_approvals_end(struct recover *r)
-{
-    for (size_t i = 0; i < r->files; i++)
-        pl_approval_free(&r->file[i]);
-    free(r->file);
-}
-
 /* The owner's own request at this vault, where his key is another at each: the connection's is the
  * one that the approvals name. */
 static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
@@ -151,30 +129,5 @@ pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_
     for (size_t i = 0; i < f->vaults; i++)
         if (memcmp(f->at[i].act.vault_id, vault_id, 32) == 0)
             return sign_request(out, c, app, &f->at[i], &f->statement);
-    return PL_OK;
-}
-
-static pl_err own_request(struct pl_jw *j, const struct pl_vc *vc)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    const struct recover *r = vc->fan->user;
-    PL_TRY(pl_owner_request(&w, r->w.app->crypto, r->w.app, r->file, vc->place.vault_id));
-    if (w.n)
-        pl_jw_raw(j, pl_wr_span(&w));
-    return PL_OK;
-}
-
-pl_err pl_recover_statements(struct pl_jw *j, const struct pl_vc *vc)
-{
-    const struct recover *r = vc->fan->user;
-    pl_jw_key(j, "statements");
-    pl_jw_open(j, '[');
-    for (size_t i = 0; i < r->files; i++)
-        for (size_t k = 0; k < r->file[i].approvals; k++)
-            if (r->file[i].by[k].proof == PL_OK) /* else a vault refuses them all */
-                pl_jw_raw(j, r->file[i].by[k].carrier);
-    if (r->files && r->w.app->owner && r->w.app->own_key)
-        PL_TRY(own_request(j, vc));
-    pl_jw_close(j, ']');
     return PL_OK;
 }

@@ -1,79 +1,323 @@
+/* What is checked before a vault is contacted: the descriptor's key is the anchor's, `bound` is the
+ * caller's, the owner's root certified this vault for this key, and the vault's statement names
+ * that owner key alone and the commitment that follows from key id, split id, generation and
+ * `bound`. */
 #include "client/ask.h"
-#include "client/recover.h"
+#include "client/hsm/round.h"
 #include "client/update.h"
+#include "client/vault_list/list.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct asked {
+static struct pl_commit commit_of(const struct pl_api_descriptor *m,
+                                  const uint8_t members[static 32],
+                                  const struct pl_api_descriptor_vault *v)
+{
+    struct pl_commit what = {.generation = m->generation};
+    memcpy(what.members, members, sizeof(what.members));
+    memcpy(what.vault_id, v->vault_id, sizeof(what.vault_id));
+    memcpy(what.key_id, m->key_id, sizeof(what.key_id));
+    memcpy(what.split_id, m->split_id, sizeof(what.split_id));
+    memcpy(what.bound, m->bound, sizeof(what.bound));
+    return what;
+}
+
+static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
+                          const struct pl_anchor *anchor, const uint8_t members[static 32],
+                          size_t i)
+{
+    const struct pl_api_descriptor *m = &k->d.m;
+    const struct pl_api_descriptor_vault *v = &m->vaults.v[i];
+    const struct pl_commit what = commit_of(m, members, v);
+    const struct pl_commit made = commit_of(m, members, &k->d.origin[i]);
+    struct pl_owner_cert cert;
+    PL_TRY(pl_anchor_cert(c, anchor, &cert, v->certificate, &what, m->name));
+    PL_REQUIRE(memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
+    PL_TRY(k->d.type == PL_KEY_RAW_SHARE
+               ? pl_commitment(c, k->commitment[i], PL_ARR(m->link_secret), &made)
+               : pl_name_commitment(c, k->commitment[i], m->key_id));
+    const struct pl_expected want = {.vault_id = v->vault_id,
+                                     .handle = v->handle,
+                                     .policy_sha256 = v->policy_sha256,
+                                     .owner_sha256 = cert.owner_sha256,
+                                     .commitment = k->commitment[i],
+                                     .generation = m->generation,
+                                     .type = k->d.type};
+    return pl_key_statement_check(c, &k->replica[i].signer, v->statement, &want);
+}
+
+static pl_err check_descriptor(uint8_t out_members[static 32], const struct pl_descriptor *d,
+                               struct pl_crypto *c, const struct pl_recover_order *o,
+                               bool any_bound)
+{
+    static const uint8_t zeros[32];
+    const struct pl_api_descriptor *m = &d->m;
+    uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
+    PL_TRY(pl_anchor_key(c, o->anchor, m->name, m->key_id));
+    PL_REQUIRE(!o->name || strcmp(o->name, m->name) == 0, ANCHOR_KEY);
+    PL_REQUIRE((any_bound && !o->bound) || pl_ct_eq(m->bound, o->bound ? o->bound : zeros, 32),
+               ANCHOR_BOUND);
+    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || m->k >= o->anchor->k, ANCHOR_FEW);
+    for (size_t i = 0; i < m->vaults.n; i++)
+        memcpy(id[i], d->origin[i].vault_id, PL_ID_BYTES);
+    return pl_members(c, out_members, (unsigned)m->k, pl_span(id, m->vaults.n * PL_ID_BYTES));
+}
+
+/* The order's endpoints are newer than those of the descriptor. */
+static void locate(struct pl_replica *out, const struct pl_descriptor *d,
+                   const struct pl_recover_order *o, size_t i)
+{
+    const struct pl_api_listed_vault *successor = pl_anchor_locate(&out->place, o->anchor, d, i);
+    for (size_t j = 0; j < o->places; j++)
+        if (memcmp(o->place[j].vault_id, out->place.vault_id, PL_ID_BYTES) == 0)
+            out->place = o->place[j];
+    pl_key_prefix(out->prefix, d->m.vaults.v[i].handle, successor);
+    out->successor = successor != NULL;
+}
+
+pl_err pl_key_vaults_read(struct pl_key_vaults *out, struct pl_app *app,
+                          const struct pl_recover_order *o)
+{
+    PL_REQUIRE(o->anchor, ANCHOR_FORM);
+    PL_TRY(pl_descriptor_read(&out->d, app, pl_span(o->descriptor, o->descriptor_bytes)));
+    PL_REQUIRE(o->approvals <= PL_STATEMENTS_MAX, STATEMENT_COUNT);
+    out->file = o->approvals ? calloc(o->approvals, sizeof(*out->file)) : NULL;
+    PL_REQUIRE(out->file || !o->approvals, NO_MEMORY);
+    for (size_t i = 0; i < o->approvals; i++)
+        PL_TRY(pl_approval_read(&out->file[out->files++], app->crypto, pl_span_of(o->approval[i])));
+    return PL_OK;
+}
+
+pl_err pl_key_vaults_check(struct pl_key_vaults *k, struct pl_app *app,
+                           const struct pl_recover_order *o, bool any_bound, size_t need,
+                           struct pl_report *report)
+{
+    uint8_t members[32];
+    size_t good = 0;
+    pl_err first = NULL;
+    report->vaults = k->d.m.vaults.n;
+    for (size_t i = 0; i < report->vaults; i++) {
+        locate(&k->replica[i], &k->d, o, i);
+        report->vault[i] = pl_report_row(&k->replica[i].place);
+    }
+    PL_TRY(check_descriptor(members, &k->d, app->crypto, o, any_bound));
+    for (size_t i = 0; i < report->vaults; i++) {
+        const pl_err e = check_vault(k, app->crypto, o->anchor, members, i);
+        good += e == PL_OK;
+        report->vault[i].why = e == PL_OK ? NULL : e;
+        first = first ? first : report->vault[i].why;
+    }
+    return good >= need ? PL_OK : first ? first : PL_FAIL(RECOVER_FEW);
+}
+
+static pl_err verify(struct pl_descriptor_info *out, struct pl_key_vaults *k, struct pl_app *app,
+                     const struct pl_recover_order *o)
+{
+    uint8_t members[32];
+    PL_TRY(pl_descriptor_read(&k->d, app, pl_span(o->descriptor, o->descriptor_bytes)));
+    PL_TRY(check_descriptor(members, &k->d, app->crypto, o, true));
+    for (size_t i = 0; i < out->vaults; i++) {
+        PL_TRY(check_vault(k, app->crypto, o->anchor, members, i));
+        PL_TRY(pl_pub_sha256(app->crypto, out->vault[i].signer_sha256, &k->replica[i].signer));
+    }
+    return PL_OK;
+}
+
+pl_err pl_descriptor_verify(struct pl_descriptor_info *out, struct pl_app *app,
+                            const struct pl_recover_order *o)
+{
+    memset(out, 0, sizeof(*out));
+    PL_REQUIRE(o->anchor, ANCHOR_FORM);
+    PL_TRY(pl_descriptor_info(out, app, o->descriptor, o->descriptor_bytes));
+    PL_REQUIRE(!app->busy, WORK_BUSY);
+    struct pl_key_vaults *k = calloc(1, sizeof(*k));
+    PL_REQUIRE(k, NO_MEMORY);
+    pl_app_say(app, "", "");
+    const pl_err e = verify(out, k, app, o);
+    pl_key_vaults_free(k);
+    free(k);
+    return e;
+}
+
+void pl_key_vaults_free(struct pl_key_vaults *k)
+{
+    for (size_t i = 0; i < k->files; i++)
+        pl_approval_free(&k->file[i]);
+    free(k->file);
+    pl_descriptor_free(&k->d);
+}
+
+pl_err pl_key_vaults_body(struct pl_wr *out, const struct pl_key_vaults *k, struct pl_app *app,
+                          size_t i, const struct pl_member *member)
+{
+    struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    *out = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct pl_jw j = pl_jw(out);
+    if (k->files && app->owner && app->own_key)
+        PL_TRY(pl_owner_request(&own, app->crypto, app, k->file, k->replica[i].place.vault_id));
+    pl_jw_open(&j, '{');
+    for (size_t m = 0; member && m < PL_MEMBERS && member[m].name; m++) {
+        pl_jw_key(&j, member[m].name);
+        pl_jw_raw(&j, member[m].value);
+    }
+    if (k->files) {
+        pl_jw_key(&j, "statements");
+        pl_jw_open(&j, '[');
+        for (const struct pl_approval_file *f = k->file; f < k->file + k->files; f++)
+            for (size_t by = 0; by < f->approvals; by++)
+                if (f->by[by].proof == PL_OK) /* else a vault refuses them all */
+                    pl_jw_raw(&j, f->by[by].carrier);
+        if (own.n)
+            pl_jw_raw(&j, pl_wr_span(&own));
+        pl_jw_close(&j, ']');
+    }
+    pl_jw_close(&j, '}');
+    return pl_wr_end(out);
+}
+
+/* ---- Asking ---------------------------------------------------------------------------------- */
+
+struct asking {
+    struct pl_key_vaults key;
+    struct pl_app *app;
     const struct pl_ask *ask;
     struct pl_answer *answer;
+    struct pl_round_request request[PL_VAULTS_MAX];
+    struct {
+        struct pl_wr body;
+        char version[24];
+        pl_err unfit; /* why it gets no request, unless it cannot even be reached */
+    } at[PL_VAULTS_MAX];
 };
 
-static const struct asked *asked_of(const struct pl_vc *vc)
+static void asking_free(struct asking **a)
 {
-    const struct recover *r = vc->fan->user;
-    return r->asked;
-}
-
-/* For the policy that was seen there: a change since then is noticed by the vault. */
-static pl_err mean(struct pl_vc *vc, const struct pl_update_seat *s,
-                   struct pl_member member[static PL_MEMBERS])
-{
-    PL_REQUIRE(s->version, NET_DEADLINE); /* it comes too late for this time */
-    for (size_t i = 0; i < PL_MEMBERS && member[i].name; i++)
-        if (!member[i].value.n) {
-            PL_TRY(s->why);
-            member[i].value = pl_policy_text(s->next);
-        }
-    return pl_recover_match(vc, s->version);
-}
-
-static void ready(struct pl_vc *vc)
-{
-    const struct pl_ask *a = asked_of(vc)->ask;
-    size_t i = (size_t)(vc - vc->fan->vc);
-    struct pl_member member[PL_MEMBERS];
-    memcpy(member, a->member, sizeof(member));
-    pl_err e = PL_OK;
-    if (a->passed_over && a->passed_over[i]) {
-        pl_vc_done(vc);
+    if (!*a)
         return;
-    }
-    if (a->meant)
-        e = mean(vc, &a->meant->at[i], member);
-    if (e == PL_OK)
-        pl_recover_with(vc, a->method, a->rest, member);
-    else
-        pl_vc_fail(vc, e);
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+        pl_wr_free(&(*a)->at[i].body);
+    pl_key_vaults_free(&(*a)->key);
+    free(*a);
 }
 
-static pl_err check_receipt(struct pl_vc *vc, struct pl_api_in *in)
+/* With `meant`, the vault notices a change since its policy was read. */
+static pl_err prepare(struct asking *a, size_t i)
 {
-    const struct pl_ask *a = asked_of(vc)->ask;
+    const struct pl_update_seat *s = a->ask->meant ? &a->ask->meant->at[i] : NULL;
+    struct pl_member member[PL_MEMBERS];
+    memcpy(member, a->ask->member, sizeof(member));
+    for (size_t m = 0; s && m < PL_MEMBERS && member[m].name; m++) {
+        if (member[m].value.n)
+            continue;
+        if (!s->next)
+            return s->why ? s->why : PL_FAIL(NET_DEADLINE);
+        member[m].value = pl_policy_text(s->next);
+    }
+    if (s) {
+        PL_REQUIRE(s->version, NET_DEADLINE); /* it did not answer when the policies were read */
+        snprintf(a->at[i].version, sizeof(a->at[i].version), "%" PRIu64, s->version);
+        a->request[i].if_match = a->at[i].version;
+    }
+    if (a->key.files || *a->ask->rest)
+        PL_TRY(pl_key_vaults_body(&a->at[i].body, &a->key, a->app, i, member));
+    a->request[i].body = pl_wr_span(&a->at[i].body);
+    return PL_OK;
+}
+
+pl_err pl_reply_receipt(struct pl_api_receipt *out, struct pl_reply *reply)
+{
+    PL_TRY(pl_api_read_receipt(out, &reply->in));
+    PL_REQUIRE(memcmp(out->handle, reply->key->d.m.vaults.v[reply->i].handle, 16) == 0,
+               VAULT_ANSWER);
+    if (out->pending)
+        reply->row->why = PL_FAIL(KEYS_PENDING);
+    return PL_OK;
+}
+
+static pl_err check_receipt(struct pl_reply *reply)
+{
+    const uint8_t *id = reply->ask->id;
     struct pl_api_receipt m;
-    PL_TRY(pl_recover_receipt(vc, in, &m));
-    PL_REQUIRE(m.has_id == (a->id != NULL), VAULT_ANSWER);
-    PL_REQUIRE(!a->id || memcmp(m.id, a->id, 32) == 0, VAULT_ANSWER);
+    PL_TRY(pl_reply_receipt(&m, reply));
+    PL_REQUIRE(m.has_id == (id != NULL) && (!id || memcmp(m.id, id, 32) == 0), VAULT_ANSWER);
     PL_REQUIRE(strcmp(m.state, "active") == 0 || strcmp(m.state, "frozen") == 0, VAULT_ANSWER);
     return PL_OK;
 }
 
-static pl_err take(struct pl_vc *vc, struct pl_api_in *in)
+static pl_err take(const struct asking *a, struct pl_reply *reply, int status)
 {
-    const struct asked *all = asked_of(vc);
-    struct pl_answer *out = &all->answer[vc - vc->fan->vc];
-    if (all->ask->receipt)
-        PL_TRY(check_receipt(vc, in));
-    return pl_answer_keep(out, vc->status, in->body);
+    if (a->request[reply->i].only_connect)
+        return a->at[reply->i].unfit;
+    if (a->ask->receipt)
+        PL_TRY(check_receipt(reply));
+    if (a->ask->take)
+        PL_TRY(a->ask->take(reply));
+    return a->answer ? pl_answer_keep(&a->answer[reply->i], status, reply->in.body) : PL_OK;
 }
 
-static void answered(struct pl_vc *vc, struct pl_span body) { pl_vc_take(vc, body, take); }
+static bool answered(struct pl_round *r, size_t i)
+{
+    const struct asking *a = r->user;
+    const struct pl_hsm_result *answer = r->answer[i];
+    struct pl_arena *scratch = &a->app->secrets;
+    struct pl_reply reply = {a->ask,
+                             a->app,
+                             &a->key,
+                             i,
+                             &r->report->vault[i],
+                             {.body = pl_span(answer->bytes, answer->n), .scratch = scratch}};
+    const size_t mark = pl_arena_mark(scratch);
+    if (answer->error == PL_OK)
+        pl_round_reject(r, i, take(a, &reply, answer->status));
+    pl_arena_release(scratch, mark);
+    return false;
+}
 
 pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
                    const struct pl_ask *ask, struct pl_answer *answer, struct pl_report *report)
 {
-    static const struct pl_fan_events events = {ready, answered, NULL};
-    struct asked all = {ask, answer};
-    return pl_recover_each(app, order, &events, &all, report);
+    struct asking *a PL_CLEANUP(asking_free) = calloc(1, sizeof(*a));
+    memset(report, 0, sizeof(*report));
+    PL_REQUIRE(a, NO_MEMORY);
+    PL_REQUIRE(!app->busy, WORK_BUSY);
+    pl_app_say(app, "", "");
+    a->app = app;
+    a->ask = ask;
+    a->answer = answer;
+    PL_TRY(pl_key_vaults_read(&a->key, app, order));
+    const size_t k = a->key.d.m.k;
+    PL_TRY(pl_key_vaults_check(&a->key, app, order, true, ask->threshold ? k : 1, report));
+    /* Approvals are spent by the first request, so one with approvals is not repeated. */
+    const bool idempotent = strcmp(ask->method, "GET") == 0 || (ask->meant && !a->key.files);
+    struct pl_round r PL_CLEANUP(pl_round_free) = {
+        .replica = a->key.replica,
+        .method = ask->method,
+        .path = ask->rest,
+        .each = a->request,
+        .deadline_ms = order->deadline_ms ? order->deadline_ms : PL_RECOVER_MS,
+        .once = !idempotent,
+        .need = k,
+        .answered = answered,
+        .user = a,
+        .report = report};
+    for (size_t i = 0; i < report->vaults; i++) {
+        const bool passed_over = ask->passed_over && ask->passed_over[i];
+        if (a->key.replica[i].successor) /* the statement is its predecessor's */
+            a->key.replica[i].signer.type = PL_PUB_NONE;
+        a->at[i].unfit = passed_over ? PL_OK : prepare(a, i);
+        a->request[i].only_connect = passed_over || a->at[i].unfit != PL_OK;
+        r.vaults |= (uint64_t)!report->vault[i].why << i;
+    }
+    PL_TRY(pl_round_run_as(&r, app, order->anchor));
+    return pl_answered(report) == report->vaults ? PL_OK : PL_FAIL(KEYS_SOME);
+}
+
+pl_err pl_one_answered(pl_err e, const struct pl_report *report)
+{
+    if (pl_err_code(e) != PL_E_KEYS_SOME)
+        return e;
+    return pl_answered(report) ? PL_OK : PL_FAIL(RECOVER_FEW);
 }

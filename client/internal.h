@@ -90,6 +90,8 @@ PL_CHECKED pl_err pl_tokens_read(struct pl_app *app, const char *path);
 /* What `Authorization` says to this vault; empty: nothing. */
 struct pl_span pl_token_for(const struct pl_app *app, const uint8_t vault_id[static 32]);
 
+struct pl_report_vault pl_report_row(const struct pl_place *place); /* before any contact */
+size_t pl_answered(const struct pl_report *r); /* the vaults that answered without an error */
 /* A copy, in the place of what is there. */
 PL_CHECKED pl_err pl_answer_keep(struct pl_answer *out, int status, struct pl_span body);
 /* Reads a problem document: returns its error, and copies its request id and detail to `seen`. */
@@ -166,8 +168,7 @@ struct pl_vc {
     struct pl_vault_self self;
     unsigned tries, pause_ms; /* before the last connection, for want of room at the vault */
     struct pl_wr body;        /* of a request that may be repeated; wiped */
-    char method[8], path[128], idem[33], if_match[16];
-    int status;
+    char method[8], path[128], idem[33];
 };
 /* Asks on a bound connection (READY or DONE, asserted): nothing secret can be sent before. The body
  * is copied. */
@@ -199,8 +200,6 @@ void pl_link_abandon(struct pl_link *l); /* closes it; nobody is told */
 struct pl_fan_events {
     void (*ready)(struct pl_vc *vc);                       /* the session is bound both ways */
     void (*answer)(struct pl_vc *vc, struct pl_span body); /* 2xx; call pl_vc_done or _fail */
-    /* A problem; true: something else was asked instead. NULL: the vault fails. */
-    bool (*refused)(struct pl_vc *vc, pl_err why);
 };
 struct pl_fan {
     struct pl_app *app;

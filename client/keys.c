@@ -1,248 +1,133 @@
 /* One question to each vault of a descriptor, or to one vault. */
 #include "attest/entry.h"
-#include "client/recover.h"
+#include "client/ask.h"
+#include "client/hsm/round.h"
 #include "ledger/note.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- about one key: the descriptor's vaults, checked as for recover ---- */
+/* ---- about one key ---- */
 
-static void ready_status(struct pl_vc *vc) { pl_recover_ask(vc, "GET", ""); }
-static void ready_delete(struct pl_vc *vc) { pl_recover_ask(vc, "DELETE", ""); }
-static void ready_freeze(struct pl_vc *vc) { pl_recover_ask(vc, "POST", "/freeze"); }
-static void ready_unfreeze(struct pl_vc *vc) { pl_recover_ask(vc, "POST", "/unfreeze"); }
-static void ready_restore(struct pl_vc *vc) { pl_recover_ask(vc, "POST", "/restore"); }
-static void ready_destroy(struct pl_vc *vc) { pl_recover_ask(vc, "POST", "/destroy"); }
-
-static pl_err take_key(struct pl_vc *vc, struct pl_api_in *in)
+static pl_err take_key(struct pl_reply *reply)
 {
-    struct recover *r = vc->fan->user;
+    const struct pl_descriptor *d = &reply->key->d;
     struct pl_api_key m;
-    size_t i = (size_t)(vc - vc->fan->vc);
-    PL_TRY(pl_api_read_key(&m, in));
-    PL_REQUIRE(memcmp(m.handle, r->d.m.vaults.v[i].handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
-    PL_REQUIRE(m.has_commitment && pl_ct_eq(m.commitment, r->v[i].commitment, 32),
-               ANCHOR_COMMITMENT);
-    PL_REQUIRE(r->d.type != PL_KEY_RAW_SHARE ||
-                   (m.has_generation && m.generation == r->d.m.generation),
-               ANCHOR_COMMITMENT);
-    snprintf(vc->seen->state, sizeof(vc->seen->state), "%s", m.state);
-    vc->seen->policy_version = m.policy_version;
-    vc->seen->pending = m.pending;
-    return PL_OK;
-}
-
-/* Is this what a key is once it was done, or had been done before? */
-static bool is_done(const struct pl_vc *vc, const char *state)
-{
-    const char *end = strrchr(vc->path, '/');
-    if (strcmp(vc->method, "DELETE") == 0) /* what was never activated is gone at once */
-        return strcmp(state, "deleted") == 0 || strcmp(state, "destroyed") == 0;
-    bool ice =
-        strcmp(end, "/freeze") == 0 || strcmp(end, "/restore") == 0; /* it comes back frozen */
-    bool end_of_it = strcmp(end, "/destroy") == 0;
-    return strcmp(state, ice ? "frozen" : end_of_it ? "destroyed" : "active") == 0;
-}
-
-pl_err pl_recover_receipt(struct pl_vc *vc, struct pl_api_in *in, struct pl_api_receipt *out)
-{
-    const struct recover *r = vc->fan->user;
-    PL_TRY(pl_api_read_receipt(out, in));
-    PL_REQUIRE(memcmp(out->handle, r->d.m.vaults.v[vc - vc->fan->vc].handle, 16) == 0,
+    PL_TRY(pl_api_read_key(&m, &reply->in));
+    PL_REQUIRE(memcmp(m.handle, d->m.vaults.v[reply->i].handle, sizeof(m.handle)) == 0,
                VAULT_ANSWER);
-    if (out->pending) /* an answer, but nothing to rely on */
-        vc->seen->why = PL_FAIL(KEYS_PENDING);
+    PL_REQUIRE(m.has_commitment && pl_ct_eq(m.commitment, reply->key->commitment[reply->i], 32),
+               ANCHOR_COMMITMENT);
+    PL_REQUIRE(d->type != PL_KEY_RAW_SHARE || (m.has_generation && m.generation == d->m.generation),
+               ANCHOR_COMMITMENT);
+    snprintf(reply->row->state, sizeof(reply->row->state), "%s", m.state);
+    reply->row->policy_version = m.policy_version;
+    reply->row->pending = m.pending;
     return PL_OK;
-}
-
-static pl_err take_receipt(struct pl_vc *vc, struct pl_api_in *in)
-{
-    struct pl_api_receipt m;
-    PL_TRY(pl_recover_receipt(vc, in, &m));
-    PL_REQUIRE(is_done(vc, m.state), VAULT_ANSWER);
-    snprintf(vc->seen->state, sizeof(vc->seen->state), "%s", m.state);
-    return PL_OK;
-}
-
-static void answer_status(struct pl_vc *vc, struct pl_span body) { pl_vc_take(vc, body, take_key); }
-static void answer_done(struct pl_vc *vc, struct pl_span body)
-{
-    pl_vc_take(vc, body, take_receipt);
-}
-
-static const struct pl_fan_events events_status = {ready_status, answer_status, NULL};
-static const struct pl_fan_events events_delete = {ready_delete, answer_done, NULL};
-static const struct pl_fan_events events_freeze = {ready_freeze, answer_done, NULL};
-static const struct pl_fan_events events_unfreeze = {ready_unfreeze, answer_done, NULL};
-static const struct pl_fan_events events_restore = {ready_restore, answer_done, NULL};
-static const struct pl_fan_events events_destroy = {ready_destroy, answer_done, NULL};
-
-bool pl_step_each(struct pl_work *w)
-{
-    pl_fan_step(&w->fan);
-    if (pl_fan_settled(&w->fan))
-        pl_work_result(w, PL_OK);
-    return w->done;
-}
-
-pl_err pl_each_open(struct pl_work *w, struct pl_app *app, size_t n,
-                    const struct pl_fan_events *events, unsigned deadline_ms)
-{
-    PL_TRY(pl_work_begin(w, app));
-    PL_TRY(pl_fan_open(&w->fan, app, n));
-    w->fan.events = events;
-    w->fan.user = w;
-    w->fan.need = 1;
-    w->fan.deadline_ms = pl_now_ms() + deadline_ms;
-    w->step = pl_step_each;
-    return PL_OK;
-}
-
-size_t pl_answered(const struct pl_report *r)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < r->vaults; i++)
-        n += r->vault[i].step == PL_STEP_VERIFIED && !r->vault[i].why;
-    return n;
-}
-
-pl_err pl_recover_each(struct pl_app *app, const struct pl_recover_order *order,
-                       const struct pl_fan_events *events, void *asked, struct pl_report *report)
-{
-    struct recover *r;
-    memset(report, 0, sizeof(*report));
-    PL_TRY(pl_recover_new(&r, app));
-    r->w.fan.events = events;
-    r->w.step = pl_step_each;
-    r->need = 1;
-    r->any_bound = order->bound == NULL;
-    r->asked = asked;
-    pl_err e = pl_recover_open(r, order);
-    if (e == PL_OK) {
-        pl_work_run(&r->w);
-        e = pl_answered(&r->w.report) == r->w.report.vaults ? PL_OK : PL_FAIL(KEYS_SOME);
-    }
-    *report = r->w.report;
-    r->w.end(&r->w);
-    return e;
-}
-
-pl_err pl_one_answered(pl_err e, const struct pl_report *report)
-{
-    if (pl_err_code(e) != PL_E_KEYS_SOME)
-        return e;
-    return pl_answered(report) ? PL_OK : PL_FAIL(RECOVER_FEW);
 }
 
 pl_err pl_keys_status(struct pl_app *app, const struct pl_recover_order *order,
                       struct pl_report *report)
 {
+    static const struct pl_ask ask = {.method = "GET", .rest = "", .take = take_key};
     struct pl_report mine, *r = report ? report : &mine;
-    return pl_one_answered(pl_recover_each(app, order, &events_status, NULL, r), r);
+    return pl_one_answered(pl_ask_each(app, order, &ask, NULL, r), r);
 }
 
-static pl_err act(struct pl_app *app, const struct pl_recover_order *order,
-                  const struct pl_fan_events *events, struct pl_report *report)
+/* Deleting a key that was never activated destroys it. */
+static pl_err take_receipt(struct pl_reply *reply)
+{
+    const char *const *wanted = reply->ask->user;
+    struct pl_api_receipt m;
+    PL_TRY(pl_reply_receipt(&m, reply));
+    PL_REQUIRE(strcmp(m.state, *wanted) == 0 ||
+                   (strcmp(*wanted, "deleted") == 0 && strcmp(m.state, "destroyed") == 0),
+               VAULT_ANSWER);
+    snprintf(reply->row->state, sizeof(reply->row->state), "%s", m.state);
+    return PL_OK;
+}
+
+static pl_err act(struct pl_app *app, const struct pl_recover_order *order, const char *rest,
+                  const char *state, struct pl_report *report)
 {
     struct pl_report mine;
-    return pl_recover_each(app, order, events, NULL, report ? report : &mine);
+    const struct pl_ask ask = {
+        .method = *rest ? "POST" : "DELETE", .rest = rest, .take = take_receipt, .user = &state};
+    return pl_ask_each(app, order, &ask, NULL, report ? report : &mine);
 }
 
 pl_err pl_keys_delete(struct pl_app *app, const struct pl_recover_order *order,
                       struct pl_report *report)
 {
-    return act(app, order, &events_delete, report);
+    return act(app, order, "", "deleted", report);
 }
 
 pl_err pl_keys_freeze(struct pl_app *app, const struct pl_recover_order *order,
                       struct pl_report *report)
 {
-    return act(app, order, &events_freeze, report);
+    return act(app, order, "/freeze", "frozen", report);
 }
 
 pl_err pl_keys_unfreeze(struct pl_app *app, const struct pl_recover_order *order,
                         struct pl_report *report)
 {
-    return act(app, order, &events_unfreeze, report);
+    return act(app, order, "/unfreeze", "active", report);
 }
 
 pl_err pl_keys_restore(struct pl_app *app, const struct pl_recover_order *order,
                        struct pl_report *report)
 {
-    return act(app, order, &events_restore, report);
+    return act(app, order, "/restore", "frozen", report);
 }
 
 pl_err pl_keys_destroy(struct pl_app *app, const struct pl_recover_order *order,
                        struct pl_report *report)
 {
-    return act(app, order, &events_destroy, report);
+    return act(app, order, "/destroy", "destroyed", report);
 }
 
 /* ---- one vault ---- */
 
-struct single {
-    struct pl_work w; /* first */
-    const struct pl_call_order *order;
-    struct pl_answer answer;
-};
-
-static void ready_call(struct pl_vc *vc)
+/* Runs the round at one place, and returns that vault's error. */
+static pl_err ask_one(struct pl_round *r, struct pl_app *app, const struct pl_anchor *anchor,
+                      const struct pl_place *place)
 {
-    const struct single *s = vc->fan->user;
-    const struct pl_call_order *o = s->order;
-    snprintf(vc->idem, sizeof(vc->idem), "%s", o->idempotency_key ? o->idempotency_key : "");
-    snprintf(vc->if_match, sizeof(vc->if_match), "%s", o->if_match ? o->if_match : "");
-    pl_vc_ask(vc, o->method, o->path, pl_span(o->body, o->body_bytes));
-}
-
-static void answer_call(struct pl_vc *vc, struct pl_span body)
-{
-    struct single *s = vc->fan->user;
-    pl_err e = pl_answer_keep(&s->answer, vc->status, body);
-    if (e == PL_OK)
-        pl_vc_done(vc);
-    else
-        pl_vc_fail(vc, e);
-}
-
-static const struct pl_fan_events events_call = {ready_call, answer_call, NULL};
-
-static pl_err open_single(struct single *s, struct pl_app *app, const struct pl_place *place,
-                          const struct pl_fan_events *events, unsigned deadline_ms)
-{
-    PL_TRY(pl_each_open(&s->w, app, 1, events, deadline_ms ? deadline_ms : PL_RECOVER_MS));
-    pl_fan_place(&s->w.fan, 0, place);
-    pl_fan_connect(&s->w.fan, 0);
-    pl_work_run(&s->w);
-    pl_err e = s->w.fan.vc[0].seen->why;
-    return e ? e : PL_OK;
+    const struct pl_replica vault = {.place = *place};
+    pl_app_say(app, "", "");
+    r->replica = &vault;
+    r->vaults = r->need = 1;
+    r->deadline_ms = r->deadline_ms ? r->deadline_ms : PL_RECOVER_MS;
+    const pl_err e = pl_round_run_as(r, app, anchor);
+    r->replica = NULL;
+    return e == PL_OK ? r->answer[0]->error : e;
 }
 
 pl_err pl_vault_call(struct pl_app *app, const struct pl_call_order *order, struct pl_answer *out,
                      struct pl_report_vault *seen)
 {
+    struct pl_report report = {0};
     *out = (struct pl_answer){0};
     PL_REQUIRE(order->anchor, ANCHOR_FORM);
     PL_REQUIRE(strlen(order->path) < 96 && strlen(order->method) < 8, NO_ROUTE);
     PL_REQUIRE(!order->idempotency_key || strlen(order->idempotency_key) <= 32, IDEMPOTENCY_KEY);
     PL_REQUIRE(!order->if_match || strlen(order->if_match) < 16, IF_MATCH);
-    struct single *s = calloc(1, sizeof(*s));
-    PL_REQUIRE(s, NO_MEMORY);
-    s->order = order;
-    s->w.fan.anchor = order->anchor;
-    pl_err e = open_single(s, app, order->place, &events_call, order->deadline_ms);
+    const bool has_key = order->idempotency_key && *order->idempotency_key;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {
+        .method = order->method,
+        .path = order->path,
+        .if_match = order->if_match && *order->if_match ? order->if_match : NULL,
+        .body = pl_span(order->body, order->body_bytes),
+        .deadline_ms = order->deadline_ms,
+        .once = !has_key && strcmp(order->method, "GET") != 0,
+        .idempotency_key = order->idempotency_key,
+        .report = &report};
+    const pl_err e = ask_one(&r, app, order->anchor, order->place);
     if (seen)
-        *seen = s->w.report.vault[0];
-    out->status = s->w.fan.n ? s->w.fan.vc[0].status : 0;
-    pl_work_close(&s->w);
-    if (e == PL_OK)
-        *out = s->answer;
-    else
-        pl_answer_free(&s->answer);
-    free(s);
-    return e;
+        *seen = report.vault[0];
+    out->status = r.answer[0] ? r.answer[0]->status : 0;
+    PL_TRY(e);
+    return pl_answer_keep(out, out->status, pl_span(r.answer[0]->bytes, r.answer[0]->n));
 }
 
 /* ---- show, status: without an anchor a vault is verified, and nothing is accepted ---- */
@@ -286,7 +171,7 @@ static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
 }
 
 /* As its witnesses, and those whose witness it is, write them. */
-static void show_keys(struct pl_jw *j, const struct pl_vc *vc)
+static void show_keys(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_vault_self *self)
 {
     static const struct {
         const char *name;
@@ -295,12 +180,12 @@ static void show_keys(struct pl_jw *j, const struct pl_vc *vc)
     } rows[] = {{"log_key", PL_USE_LOG, PL_NOTE_SIGN},
                 {"witness_key", PL_USE_WITNESS, PL_NOTE_COSIGN}};
     char origin[PL_ORIGIN_LEN + 1], text[PL_ORIGIN_LEN + 64];
-    pl_vault_origin(origin, vc->place.vault_id);
+    pl_vault_origin(origin, self->vault_id);
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct pl_wr w = pl_wr_fixed(text, sizeof(text) - 1);
         struct pl_note_key key;
-        if (pl_note_key(vc->fan->app->crypto, &key, rows[i].kind, pl_span_str(origin),
-                        vc->self.use[rows[i].use].raw) == PL_OK)
+        if (pl_note_key(crypto, &key, rows[i].kind, pl_span_str(origin),
+                        self->use[rows[i].use].raw) == PL_OK)
             pl_note_key_write(&w, &key);
         text[w.n] = 0;
         pl_jw_key(j, rows[i].name);
@@ -309,9 +194,9 @@ static void show_keys(struct pl_jw *j, const struct pl_vc *vc)
 }
 
 /* From the silicon's root down to the connection. */
-static void show_claims(struct pl_jw *j, const struct pl_vc *vc)
+static void show_claims(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_claims *c,
+                        const struct pl_vault_self *self)
 {
-    const struct pl_claims *c = pl_session_leaf_claims(&vc->session);
     pl_jw_open(j, '{');
     pl_jw_key(j, "tee");
     pl_jw_text(j, c->name);
@@ -336,41 +221,17 @@ static void show_claims(struct pl_jw *j, const struct pl_vc *vc)
     pl_jw_key(j, "not_after");
     pl_jw_time(j, c->pleiad.not_after_s);
     pl_jw_key(j, "operator");
-    pl_jw_hex(j, PL_ARR(vc->self.operator_id));
-    show_keys(j, vc);
+    pl_jw_hex(j, PL_ARR(self->operator_id));
+    show_keys(j, crypto, self);
     pl_jw_close(j, '}');
 }
 
-static void keep_text(struct pl_vc *vc, struct pl_wr *w)
-{
-    struct single *s = vc->fan->user;
-    pl_wr_u8(w, 0);
-    s->answer.body = pl_wr_end(w) == PL_OK ? strdup((const char *)w->p) : NULL;
-    if (s->answer.body)
-        pl_vc_done(vc);
-    else
-        pl_vc_fail(vc, PL_FAIL(NO_MEMORY));
-}
-
-static void ready_show(struct pl_vc *vc)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    struct pl_jw j = pl_jw(&w);
-    show_claims(&j, vc);
-    keep_text(vc, &w);
-}
-
-static void ready_health(struct pl_vc *vc)
-{
-    pl_vc_ask(vc, "GET", "/v1/status", (struct pl_span){0});
-}
-
 /* Health is unsigned; where it says what the evidence says too, it must say the same. */
-static pl_err check_health(struct pl_vc *vc, struct pl_api_in *in)
+static pl_err check_health(const struct pl_claims *c, struct pl_span body)
 {
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_status m;
-    const struct pl_claims *c = pl_session_leaf_claims(&vc->session);
-    PL_TRY(pl_api_read_status(&m, in));
+    PL_TRY(pl_parse(&parsed, PL_API_status, &m, body));
     PL_REQUIRE(memcmp(m.vault_id, c->pleiad.vault_id, 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(memcmp(m.config_root, c->pleiad.config_root, 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(strcmp(m.tee, pl_claims_own_name(c)) == 0 && m.epoch == c->pleiad.epoch,
@@ -380,67 +241,60 @@ static pl_err check_health(struct pl_vc *vc, struct pl_api_in *in)
     return PL_OK;
 }
 
-static void answer_health(struct pl_vc *vc, struct pl_span body)
+static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsigned deadline_ms,
+                   char **out_json)
 {
-    struct pl_app *app = vc->fan->app;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_jw j = pl_jw(&w);
-    struct pl_api_in in = {.body = body, .scratch = &app->secrets};
-    size_t mark = pl_arena_mark(&app->secrets);
-    pl_err e = check_health(vc, &in);
-    pl_arena_release(&app->secrets, mark);
-    if (e != PL_OK) {
-        pl_vc_fail(vc, e);
-        return;
-    }
-    pl_jw_open(&j, '{');
-    pl_jw_key(&j, "evidence");
-    show_claims(&j, vc);
-    pl_jw_key(&j, "status");
-    pl_jw_raw(&j, body);
-    pl_jw_close(&j, '}');
-    keep_text(vc, &w);
-}
-
-static const struct pl_fan_events events_show = {ready_show, answer_call, NULL};
-static const struct pl_fan_events events_health = {ready_health, answer_health, NULL};
-
-static pl_err show(struct pl_app *app, const char *endpoint, const struct pl_fan_events *events,
-                   unsigned deadline_ms, char **out_json)
-{
     struct pl_place place = {0};
+    struct pl_claims claims;
+    struct pl_vault_self self;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.method = health ? "GET" : NULL,
+                                                   .path = "/v1/status",
+                                                   .deadline_ms = deadline_ms,
+                                                   .as = PL_AS_OBSERVER,
+                                                   .claims = &claims,
+                                                   .self = &self};
     *out_json = NULL;
     PL_REQUIRE(strlen(endpoint) < sizeof(place.endpoint), PLACE_FORM);
     memcpy(place.endpoint, endpoint, strlen(endpoint) + 1);
-    struct single *s = calloc(1, sizeof(*s));
-    PL_REQUIRE(s, NO_MEMORY);
-    pl_err e = open_single(s, app, &place, events, deadline_ms);
-    pl_work_close(&s->w);
-    *out_json = e == PL_OK ? s->answer.body : NULL;
-    if (e != PL_OK)
-        free(s->answer.body);
-    free(s);
-    return e;
+    PL_TRY(ask_one(&r, app, NULL, &place));
+    const struct pl_span status = pl_span(r.answer[0]->bytes, r.answer[0]->n);
+    if (health) {
+        PL_TRY(check_health(&claims, status));
+        pl_jw_open(&j, '{');
+        pl_jw_key(&j, "evidence");
+    }
+    show_claims(&j, app->crypto, &claims, &self);
+    if (health) {
+        pl_jw_key(&j, "status");
+        pl_jw_raw(&j, status);
+        pl_jw_close(&j, '}');
+    }
+    PL_TRY(pl_wr_end(&w));
+    *out_json = strndup((const char *)w.p, w.n);
+    PL_REQUIRE(*out_json, NO_MEMORY);
+    return PL_OK;
 }
 
 pl_err pl_vault_show(struct pl_app *app, const char *endpoint, char **out_json)
 {
-    return show(app, endpoint, &events_show, 0, out_json);
+    return show(app, endpoint, false, 0, out_json);
 }
 
 pl_err pl_vault_health(struct pl_app *app, const char *endpoint, char **out_json)
 {
-    return show(app, endpoint, &events_health, 0, out_json);
+    return show(app, endpoint, true, 0, out_json);
 }
 
 pl_err pl_vault_show_within(struct pl_app *app, const char *endpoint, unsigned deadline_ms,
                             char **out_json)
 {
-    return show(app, endpoint, &events_show, deadline_ms, out_json);
+    return show(app, endpoint, false, deadline_ms, out_json);
 }
 
 pl_err pl_vault_health_within(struct pl_app *app, const char *endpoint, unsigned deadline_ms,
                               char **out_json)
 {
-    return show(app, endpoint, &events_health, deadline_ms, out_json);
+    return show(app, endpoint, true, deadline_ms, out_json);
 }

@@ -1,6 +1,5 @@
 /* What vaults hold for this caller: listed page after page, and described. */
-#include "client/place.h"
-#include "client/recover.h"
+#include "client/hsm/round.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,21 +16,23 @@ enum {
 struct shelf {
     struct pl_key_info *key;
     size_t n, cap, pages;
-    size_t asked; /* which is being described */
+    uint64_t page; /* which is being read */
+    bool listed;
+    size_t asked; /* which key is being described */
+    char path[96];
 };
 
 struct list {
-    struct pl_work w; /* first */
     const struct pl_list_order *o;
+    struct pl_crypto *crypto;
+    struct pl_replica vault[PL_VAULTS_MAX];
+    struct pl_round_request request[PL_VAULTS_MAX];
+    struct pl_vault_self self[PL_VAULTS_MAX];
     struct shelf v[PL_VAULTS_MAX];
-    bool more; /* the vault whose answer is read has another page */
-    uint64_t page;
+    struct pl_report report;
     size_t total;
     int64_t until_ms; /* 0: no vault is over yet */
 };
-
-static struct list *list_of(const struct pl_vc *vc) { return vc->fan->user; }
-static struct shelf *shelf_of(const struct pl_vc *vc) { return &list_of(vc)->v[vc - vc->fan->vc]; }
 
 static pl_err add(struct list *l, struct shelf *v, struct pl_key_info **out)
 {
@@ -49,90 +50,36 @@ static pl_err add(struct list *l, struct shelf *v, struct pl_key_info **out)
     return PL_OK;
 }
 
-/* ---- asking ---- */
-
-/* How long one page or key may take. */
-static unsigned patience_ms(const struct list *l)
-{
-    return l->o->deadline_ms ? l->o->deadline_ms : PL_RECOVER_MS;
-}
-
-/* Whoever answers gets more time, before he is asked again. */
-static void give_time(struct pl_vc *vc)
-{
-    struct list *l = list_of(vc);
-    vc->moved_ms = pl_now_ms();
-    vc->fan->deadline_ms = vc->moved_ms + patience_ms(l);
-    if (l->until_ms && l->until_ms < vc->fan->deadline_ms)
-        vc->fan->deadline_ms = l->until_ms;
-}
-
-static void ask_page(struct pl_vc *vc, uint64_t page)
-{
-    char path[96];
-    snprintf(path, sizeof(path), page ? "/v1/keys?page=%" PRIu64 : "/v1/keys", page);
-    pl_vc_ask(vc, "GET", path, (struct pl_span){0});
-}
-
-/* The next that is not described yet; false when all are. */
-static bool ask_key(struct pl_vc *vc)
-{
-    const struct shelf *v = shelf_of(vc);
-    char path[96];
-    if (v->asked == v->n)
-        return false;
-    pl_key_path(path, v->key[v->asked].handle, "");
-    pl_vc_ask(vc, "GET", path, (struct pl_span){0});
-    return true;
-}
-
 /* Is this the vault that signed for the handle? */
-static pl_err is_signer(const struct pl_vc *vc)
+static pl_err check_signer(const struct list *l, size_t i)
 {
-    const struct pl_descriptor_info *only = list_of(vc)->o->only;
     uint8_t sha256[32];
-    PL_TRY(pl_pub_sha256(vc->fan->app->crypto, sha256, &vc->self.use[PL_USE_ATTESTATION]));
-    PL_REQUIRE(memcmp(sha256, only->vault[vc - vc->fan->vc].signer_sha256, 32) == 0,
-               ANCHOR_STATEMENT);
+    PL_TRY(pl_pub_sha256(l->crypto, sha256, &l->self[i].use[PL_USE_ATTESTATION]));
+    PL_REQUIRE(memcmp(sha256, l->o->only->vault[i].signer_sha256, 32) == 0, ANCHOR_STATEMENT);
     return PL_OK;
 }
 
-static void on_ready(struct pl_vc *vc)
+static pl_err take_page(struct list *l, size_t at, struct pl_span body)
 {
-    give_time(vc);
-    if (!list_of(vc)->o->only) {
-        ask_page(vc, 0);
-        return;
-    }
-    pl_err e = is_signer(vc);
-    if (e != PL_OK)
-        pl_vc_fail(vc, e);
-    else if (!ask_key(vc))
-        pl_vc_done(vc);
-}
-
-/* ---- answers ---- */
-
-static pl_err take_page(struct pl_vc *vc, struct pl_api_in *in)
-{
-    struct list *l = list_of(vc);
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct shelf *v = &l->v[at];
     struct pl_api_key_page m;
     struct pl_key_info *k;
-    PL_TRY(pl_api_read_key_page(&m, in));
+    PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, body));
     for (size_t i = 0; i < m.keys.n; i++) {
         const struct pl_api_key_item *item = &m.keys.v[i];
-        PL_TRY(add(l, shelf_of(vc), &k));
-        memcpy(k->vault_id, vc->place.vault_id, sizeof(k->vault_id));
+        PL_TRY(add(l, v, &k));
+        memcpy(k->vault_id, l->vault[at].place.vault_id, sizeof(k->vault_id));
         memcpy(k->handle, item->handle, sizeof(k->handle));
         snprintf(k->type, sizeof(k->type), "%s", item->type);
         snprintf(k->state, sizeof(k->state), "%s", item->state);
         k->policy_version = item->policy_version;
         k->pending = item->pending;
     }
-    PL_REQUIRE(!m.has_next || m.next > l->page, VAULT_ANSWER); /* pages end */
-    PL_REQUIRE(shelf_of(vc)->pages++ < PAGES_MAX, LIST_LONG); /* and there may be nothing on them */
-    l->more = m.has_next;
-    l->page = m.has_next ? m.next : 0;
+    PL_REQUIRE(!m.has_next || m.next > v->page, VAULT_ANSWER); /* pages end */
+    PL_REQUIRE(v->pages++ < PAGES_MAX, LIST_LONG);             /* and they may be empty */
+    v->listed = !m.has_next;
+    v->page = m.next;
     return PL_OK;
 }
 
@@ -144,12 +91,11 @@ static void join_allowed(struct pl_key_info *k, const struct pl_spans *allowed)
                                (const char *)allowed->v[i].p);
 }
 
-static pl_err take_key(struct pl_vc *vc, struct pl_api_in *in)
+static pl_err take_key(struct pl_key_info *k, struct pl_span body)
 {
-    struct shelf *v = shelf_of(vc);
-    struct pl_key_info *k = &v->key[v->asked];
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key m;
-    PL_TRY(pl_api_read_key(&m, in));
+    PL_TRY(pl_parse(&parsed, PL_API_key, &m, body));
     PL_REQUIRE(memcmp(m.handle, k->handle, sizeof(m.handle)) == 0, VAULT_ANSWER);
     snprintf(k->type, sizeof(k->type), "%s", m.type);
     snprintf(k->state, sizeof(k->state), "%s", m.state);
@@ -169,81 +115,80 @@ static pl_err take_key(struct pl_vc *vc, struct pl_api_in *in)
     return PL_OK;
 }
 
-/* A vault that never comes to an end would keep what the others said: once one of them is over, the
- * rest has sixty times the deadline. Of the others nobody waits for who says nothing. */
-static bool step(struct pl_work *w)
+static pl_err take(struct list *l, size_t i, const struct pl_hsm_result *answer)
 {
-    struct list *l = w->fan.user;
-    const int64_t patience = patience_ms(l);
-    if (pl_step_each(w))
-        return true;
-    const int64_t now = pl_now_ms();
-    for (size_t i = 0; i < w->fan.n; i++) {
-        struct pl_vc *vc = &w->fan.vc[i];
-        const int64_t since = vc->due_ms > vc->moved_ms ? vc->due_ms : vc->moved_ms;
-        if ((vc->state == PL_VC_DONE || vc->state == PL_VC_FAILED) && !l->until_ms)
-            l->until_ms = now + STALE * patience;
-        if (vc->state != PL_VC_DONE && vc->state != PL_VC_BIND && now - since > patience)
-            pl_vc_fail(vc, PL_FAIL(NET_DEADLINE));
-    }
-    return false;
+    struct shelf *v = &l->v[i];
+    const struct pl_span body = pl_span(answer->bytes, answer->n);
+    if (l->request[i].only_connect)
+        return check_signer(l, i);
+    return v->listed ? take_key(&v->key[v->asked++], body) : take_page(l, i, body);
 }
 
-static void on_answer(struct pl_vc *vc, struct pl_span body)
+/* Returns false when there is nothing more to ask this vault. */
+static bool next_request(struct list *l, size_t i)
 {
-    struct list *l = list_of(vc);
-    bool page = strncmp(vc->path, "/v1/keys/", 9) != 0;
-    l->page = page && vc->path[8] ? strtoull(vc->path + 14, NULL, 10) : 0;
-    l->more = false;
-    pl_vc_take(vc, body, page ? take_page : take_key);
-    if (vc->state != PL_VC_DONE)
-        return;
-    shelf_of(vc)->asked += !page;
-    give_time(vc);
-    if (l->more)
-        ask_page(vc, l->page);
-    else if (l->o->only || l->o->describe)
-        ask_key(vc);
-}
-
-/* Listed is not described: a policy may allow the one alone. It stays in the list as it is. */
-static bool on_refused(struct pl_vc *vc, pl_err why)
-{
-    (void)why;
-    if (vc->status == 429 || list_of(vc)->o->only || strncmp(vc->path, "/v1/keys/", 9) != 0)
+    struct shelf *v = &l->v[i];
+    if (!v->listed)
+        snprintf(v->path, sizeof(v->path), "/v1/keys?page=%" PRIu64, v->page);
+    else if ((l->o->only || l->o->describe) && v->asked < v->n)
+        pl_key_path(v->path, v->key[v->asked].handle, "");
+    else
         return false;
-    shelf_of(vc)->asked++;
-    give_time(vc);
-    if (!ask_key(vc))
-        pl_vc_done(vc);
+    l->request[i] = (struct pl_round_request){.path = v->path};
     return true;
 }
 
-static const struct pl_fan_events events = {on_ready, on_answer, on_refused};
-
-/* ---- all of it ---- */
+/* A vault that never comes to an end would withhold what the others said: once one of them is over,
+ * the rest have sixty times the deadline. */
+static bool answered(struct pl_round *r, size_t i)
+{
+    struct list *l = r->user;
+    const struct pl_hsm_result *answer = r->answer[i];
+    const bool refused = answer->status >= 400 && answer->status != 429;
+    if (answer->error == PL_OK) {
+        pl_round_reject(r, i, take(l, i, answer));
+    } else if (refused && l->v[i].listed && !l->o->only) { /* a policy may allow listing alone */
+        pl_round_accept(r, i);
+        l->v[i].asked++;
+    }
+    const bool more = !r->report->vault[i].why && next_request(l, i);
+    if (!more && !l->until_ms)
+        l->until_ms = pl_now_ms() + STALE * (int64_t)r->deadline_ms;
+    r->stop = l->until_ms && pl_now_ms() >= l->until_ms;
+    return more;
+}
 
 static pl_err open_list(struct list *l, struct pl_app *app, const struct pl_list_order *o)
 {
     struct pl_key_info *k;
-    size_t n = o->only ? o->only->vaults : o->places;
+    const size_t n = o->only ? o->only->vaults : o->places;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = l->vault,
+                                                   .vaults = pl_first_vaults(n),
+                                                   .method = "GET",
+                                                   .path = "/v1/keys",
+                                                   .each = l->request,
+                                                   .deadline_ms = o->deadline_ms ? o->deadline_ms
+                                                                                 : PL_RECOVER_MS,
+                                                   .need = 1,
+                                                   .answered = answered,
+                                                   .user = l,
+                                                   .report = &l->report,
+                                                   .self = l->self};
     PL_REQUIRE(o->anchor, ANCHOR_FORM);
-    PL_TRY(pl_each_open(&l->w, app, n, &events, patience_ms(l)));
-    l->w.fan.anchor = o->anchor;
-    l->w.step = step;
+    PL_REQUIRE(n > 0 && n <= PL_VAULTS_MAX, DESCRIPTOR_FORM);
+    pl_app_say(app, "", "");
+    l->crypto = app->crypto;
     for (size_t i = 0; i < n; i++) {
-        const struct pl_place *p = o->only ? &o->only->vault[i].place : &o->place[i];
-        pl_fan_place(&l->w.fan, i, p);
+        l->vault[i].place = o->only ? o->only->vault[i].place : o->place[i];
         if (!o->only)
             continue;
+        l->request[i].only_connect = l->v[i].listed = true;
         PL_TRY(add(l, &l->v[i], &k));
-        memcpy(k->vault_id, p->vault_id, sizeof(k->vault_id));
+        memcpy(k->vault_id, l->vault[i].place.vault_id, sizeof(k->vault_id));
         memcpy(k->handle, o->only->vault[i].handle, sizeof(k->handle));
     }
-    for (size_t i = 0; i < n; i++)
-        pl_fan_connect(&l->w.fan, i);
-    pl_work_run(&l->w);
-    bool some = pl_answered(&l->w.report) > 0 || (!o->only && l->total > 0);
+    PL_TRY(pl_round_run_as(&r, app, o->anchor));
+    const bool some = pl_answered(&l->report) > 0 || (!o->only && l->total > 0);
     return some ? PL_OK : PL_FAIL(RECOVER_FEW);
 }
 
@@ -252,7 +197,7 @@ static pl_err gather(const struct list *l, struct pl_key_info **out, size_t *out
     size_t n = 0;
     *out = l->total ? calloc(l->total, sizeof(**out)) : NULL;
     PL_REQUIRE(*out || !l->total, NO_MEMORY);
-    for (size_t i = 0; i < l->w.fan.n; i++)
+    for (size_t i = 0; i < l->report.vaults; i++)
         for (size_t k = 0; k < l->v[i].n; k++)
             if (!l->o->only || l->v[i].key[k].described)
                 (*out)[n++] = l->v[i].key[k];
@@ -274,8 +219,7 @@ pl_err pl_keys_list(struct pl_app *app, const struct pl_list_order *order, struc
     if (e == PL_OK)
         e = gather(l, out, out_n);
     if (report)
-        *report = l->w.report;
-    pl_work_close(&l->w);
+        *report = l->report;
     for (size_t i = 0; i < PL_VAULTS_MAX; i++)
         free(l->v[i].key);
     free(l);

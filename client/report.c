@@ -7,6 +7,22 @@
 
 enum { LIST_BYTES = 64 * 1024 };
 
+struct pl_report_vault pl_report_row(const struct pl_place *place)
+{
+    struct pl_report_vault row = {0};
+    memcpy(row.vault_id, place->vault_id, sizeof(row.vault_id));
+    memcpy(row.endpoint, place->endpoint, sizeof(row.endpoint));
+    return row;
+}
+
+size_t pl_answered(const struct pl_report *r)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < r->vaults; i++)
+        n += r->vault[i].step == PL_STEP_VERIFIED && !r->vault[i].why;
+    return n;
+}
+
 /* What else is to say of a failure: the vault's words; or, where it has none for a stranger, the
  * number that its owner can ask about. */
 static void say_detail(char out[384], const struct pl_report_vault *v)

@@ -1,7 +1,9 @@
 /* After an interruption: a whole PATH.new leads on, a journal without it leads back; so do keys
  * that lapsed meanwhile, and whoever asks for it (`anew`). */
-#include "client/recover.h"
+#include "client/ask.h"
+#include "client/hsm/round.h"
 #include "client/split.h"
+#include "client/vault_list/list.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,22 +14,16 @@
 
 /* ---- on: activate, rename ---- */
 
-/* Whoever made a key may say so twice: it may be active already. */
-static void ask_activate(struct pl_vc *vc) { pl_recover_ask(vc, "POST", "/activate"); }
-
-static pl_err take(struct pl_vc *vc, struct pl_api_in *in)
+/* Whoever made a key may activate it twice. */
+static pl_err take(struct pl_reply *reply)
 {
     struct pl_api_receipt m;
-    PL_TRY(pl_recover_receipt(vc, in, &m));
-    snprintf(vc->seen->state, sizeof(vc->seen->state), "%s", m.state);
+    PL_TRY(pl_reply_receipt(&m, reply));
+    snprintf(reply->row->state, sizeof(reply->row->state), "%s", m.state);
     PL_REQUIRE(strcmp(m.state, "active") == 0 && !m.pending, VAULT_ANSWER);
-    vc->seen->used = true;
+    reply->row->used = true;
     return PL_OK;
 }
-
-static void on_answer(struct pl_vc *vc, struct pl_span body) { pl_vc_take(vc, body, take); }
-
-static const struct pl_fan_events events_on = {ask_activate, on_answer, NULL};
 
 static struct pl_recover_order order_of(const struct pl_split_order *o, struct pl_span text)
 {
@@ -44,19 +40,15 @@ static struct pl_recover_order order_of(const struct pl_split_order *o, struct p
 static pl_err activate(struct pl_app *app, const struct pl_split_order *o, struct pl_span text,
                        unsigned *out_k, struct pl_report *report)
 {
-    struct recover *r;
+    static const struct pl_ask ask = {
+        .method = "POST", .rest = "/activate", .threshold = true, .take = take};
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_recover_order order = order_of(o, text);
-    PL_TRY(pl_recover_new(&r, app));
-    r->w.fan.events = &events_on;
-    r->w.step = pl_step_each;
-    r->any_bound = o->bound == NULL;
-    pl_err e = pl_recover_open(r, &order);
-    if (e == PL_OK)
-        pl_work_run(&r->w);
-    *out_k = (unsigned)r->d.m.k;
-    *report = r->w.report;
-    r->w.end(&r->w);
-    return e;
+    PL_TRY(pl_descriptor_read(&d, app, text));
+    PL_REQUIRE(d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND);
+    *out_k = (unsigned)d.m.k;
+    const pl_err e = pl_ask_each(app, &order, &ask, NULL, report);
+    return pl_err_code(e) == PL_E_KEYS_SOME ? PL_OK : e;
 }
 
 /* Vaults that know no such key: it lapsed there, or was dropped. */
@@ -90,44 +82,31 @@ static pl_err go_on(struct pl_app *app, const struct pl_split_order *o,
 /* ---- back: drop what was prepared ---- */
 
 struct undo {
-    struct pl_work w; /* first */
     struct pl_journal journal;
-    size_t from[PL_VAULTS_MAX];
+    struct pl_replica vault[PL_VAULTS_MAX];
 };
 
-static void ask_delete(struct pl_vc *vc)
+static pl_err drop(struct undo *u, struct pl_app *app, const struct pl_split_order *o,
+                   struct pl_report *report)
 {
-    const struct undo *u = vc->fan->user;
-    char path[96];
-    pl_key_path(path, u->journal.vault[u->from[vc - vc->fan->vc]].handle, "");
-    pl_vc_ask(vc, "DELETE", path, PL_LIT("{\"prepared\":true}"));
-}
-
-static void on_deleted(struct pl_vc *vc, struct pl_span body)
-{
-    (void)body;
-    pl_vc_done(vc);
-}
-
-static const struct pl_fan_events events_back = {ask_delete, on_deleted, NULL};
-
-static pl_err drop(struct undo *u, struct pl_app *app, const struct pl_split_order *o)
-{
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = u->vault,
+                                                   .method = "DELETE",
+                                                   .path = "",
+                                                   .body = PL_LIT("{\"prepared\":true}"),
+                                                   .deadline_ms = o->deadline_ms ? o->deadline_ms
+                                                                                 : PL_SPLIT_MS,
+                                                   .once = true,
+                                                   .need = 1,
+                                                   .report = report};
     size_t n = 0;
-    for (size_t i = 0; i < u->journal.n; i++)
-        if (u->journal.vault[i].prepared)
-            u->from[n++] = i;
-    if (n == 0)
-        return PL_OK;
-    PL_TRY(
-        pl_each_open(&u->w, app, n, &events_back, o->deadline_ms ? o->deadline_ms : PL_SPLIT_MS));
-    u->w.fan.anchor = o->anchor;
-    for (size_t i = 0; i < n; i++) {
-        pl_fan_place(&u->w.fan, i, &u->journal.vault[u->from[i]].place);
-        pl_fan_connect(&u->w.fan, i);
+    for (size_t i = 0; i < u->journal.n; i++) {
+        if (!u->journal.vault[i].prepared)
+            continue;
+        u->vault[n].place = u->journal.vault[i].place;
+        pl_key_prefix(u->vault[n++].prefix, u->journal.vault[i].handle, NULL);
     }
-    pl_work_run(&u->w);
-    return PL_OK;
+    r.vaults = pl_first_vaults(n);
+    return pl_round_run_as(&r, app, o->anchor);
 }
 
 /* Where it does not answer now, a prepared key lapses by itself within the hour. One that is active
@@ -138,10 +117,9 @@ static pl_err go_back(struct pl_app *app, const struct pl_split_order *o,
     struct undo *u = calloc(1, sizeof(*u));
     PL_REQUIRE(u, NO_MEMORY);
     pl_err e = pl_journal_read(&u->journal, f->journal);
+    memset(report, 0, sizeof(*report));
     if (e == PL_OK)
-        e = drop(u, app, o);
-    *report = u->w.report;
-    pl_work_close(&u->w);
+        e = drop(u, app, o, report);
     free(u);
     PL_TRY(e);
     if (unlink(f->fresh) != 0 && errno != ENOENT)

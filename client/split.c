@@ -344,7 +344,7 @@ static void on_ready(struct pl_vc *vc)
     vc->seen->step = PL_STEP_SESSION;
 }
 
-static const struct pl_fan_events events = {on_ready, on_answer, NULL};
+static const struct pl_fan_events events = {on_ready, on_answer};
 
 /* ---- the descriptor ---- */
 

@@ -1,5 +1,5 @@
 #include "client/update.h"
-#include "client/recover.h"
+#include "client/ask.h"
 #include "client/split.h"
 #include "policy/change.h"
 
@@ -20,36 +20,26 @@ void pl_update_free(struct pl_update *u)
     *u = (struct pl_update){0};
 }
 
-static struct pl_update_seat *seat_of(const struct pl_vc *vc)
+static struct pl_update_seat *seat_of(const struct pl_reply *reply)
 {
-    const struct recover *r = vc->fan->user;
-    struct pl_update *u = r->asked;
-    return &u->at[vc - vc->fan->vc];
+    return &((struct pl_update *)reply->ask->user)->at[reply->i];
 }
 
 /* ---- what stands ---- */
 
-static void ready_read(struct pl_vc *vc) { pl_recover_ask(vc, "GET", "/policy"); }
-
-static pl_err take_policy(struct pl_vc *vc, struct pl_api_in *in)
+static pl_err take_policy(struct pl_reply *reply)
 {
-    struct pl_update_seat *s = seat_of(vc);
+    struct pl_update_seat *s = seat_of(reply);
     struct pl_api_policy m;
-    PL_TRY(pl_api_read_policy(&m, in));
+    PL_TRY(pl_api_read_policy(&m, &reply->in));
     pl_policy_free(s->was);
-    PL_TRY(pl_policy_load(&s->was, vc->fan->app->crypto, m.policy, NULL));
+    PL_TRY(pl_policy_load(&s->was, reply->app->crypto, m.policy, NULL));
     PL_REQUIRE(memcmp(pl_policy_sha256(s->was), m.policy_sha256, 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(m.version > 0, VAULT_ANSWER);
     s->version = m.version;
     s->pending = m.pending;
     return PL_OK;
 }
-
-static void answer_read(struct pl_vc *vc, struct pl_span body)
-{
-    pl_vc_take(vc, body, take_policy);
-}
-static const struct pl_fan_events events_read = {ready_read, answer_read, NULL};
 
 pl_err pl_update_begin(struct pl_update *u, struct pl_app *app, const struct pl_recover_order *key)
 {
@@ -76,8 +66,8 @@ pl_err pl_update_read(struct pl_update *u, struct pl_app *app, const struct pl_r
     report = report ? report : &own;
     order.approvals = 0; /* they are of the change, not of looking */
     PL_TRY(pl_update_begin(u, app, key));
-    pl_err e = pl_recover_each(app, &order, &events_read, u, report);
-    return pl_one_answered(e, report);
+    const struct pl_ask ask = {.method = "GET", .rest = "/policy", .take = take_policy, .user = u};
+    return pl_one_answered(pl_ask_each(app, &order, &ask, NULL, report), report);
 }
 
 /* ---- what it becomes ---- */
@@ -183,39 +173,11 @@ pl_err pl_update_pass(struct pl_update *u, const bool over[static PL_VAULTS_MAX]
 
 /* ---- the change ---- */
 
-static pl_err ask_change(struct pl_vc *vc, const struct pl_update_seat *s)
+static pl_err take_changed(struct pl_reply *reply)
 {
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    struct pl_jw j = pl_jw(&body);
-    PL_TRY(pl_recover_match(vc, s->version));
-    pl_jw_open(&j, '{');
-    pl_jw_key(&j, "policy");
-    pl_jw_raw(&j, pl_policy_text(s->next));
-    PL_TRY(pl_recover_statements(&j, vc));
-    pl_jw_close(&j, '}');
-    PL_TRY(pl_wr_end(&body));
-    pl_recover_send(vc, "PUT", "/policy", pl_wr_span(&body));
-    return PL_OK;
-}
-
-static void ready_change(struct pl_vc *vc)
-{
-    struct pl_update_seat *s = seat_of(vc);
-    pl_err e = !s->next && s->why ? s->why
-               : !s->next         ? PL_FAIL(NET_DEADLINE) /* it comes too late for this time */
-               : pl_update_due(s) ? ask_change(vc, s)
-                                  : pl_update_rests(s);
-    if (e != PL_OK)
-        pl_vc_fail(vc, e);
-    else if (!pl_update_due(s))
-        pl_vc_done(vc);
-}
-
-static pl_err take_changed(struct pl_vc *vc, struct pl_api_in *in)
-{
-    struct pl_update_seat *s = seat_of(vc);
+    struct pl_update_seat *s = seat_of(reply);
     struct pl_api_updated m;
-    PL_TRY(pl_api_read_updated(&m, in));
+    PL_TRY(pl_api_read_updated(&m, &reply->in));
     PL_REQUIRE(memcmp(m.handle, s->handle, 16) == 0, VAULT_ANSWER);
     PL_REQUIRE(memcmp(m.policy_sha256, pl_policy_sha256(s->next), 32) == 0, VAULT_ANSWER);
     PL_REQUIRE(m.version == s->version + 1, VAULT_ANSWER);
@@ -225,19 +187,26 @@ static pl_err take_changed(struct pl_vc *vc, struct pl_api_in *in)
     return PL_OK;
 }
 
-static void answer_change(struct pl_vc *vc, struct pl_span body)
-{
-    pl_vc_take(vc, body, take_changed);
-}
-static const struct pl_fan_events events_change = {ready_change, answer_change, NULL};
-
 pl_err pl_update_run(struct pl_update *u, struct pl_app *app, const struct pl_recover_order *key,
                      struct pl_report *report)
 {
-    PL_TRY(pl_recover_each(app, key, &events_change, u, report));
+    bool has_it[PL_VAULTS_MAX] = {false};
+    const struct pl_ask ask = {.method = "PUT",
+                               .rest = "/policy",
+                               .member = {{.name = "policy"}},
+                               .meant = u,
+                               .passed_over = has_it,
+                               .take = take_changed,
+                               .user = u};
     for (size_t i = 0; i < u->vaults; i++)
-        PL_REQUIRE(u->at[i].next && !pl_update_due(&u->at[i]) && !u->at[i].pending, KEYS_SOME);
-    return PL_OK;
+        has_it[i] = u->at[i].next && !pl_update_due(&u->at[i]);
+    pl_err e = pl_ask_each(app, key, &ask, NULL, report);
+    for (size_t i = 0; i < report->vaults; i++)
+        if (u->at[i].pending && report->vault[i].step == PL_STEP_VERIFIED) {
+            report->vault[i].why = pl_update_rests(&u->at[i]);
+            e = PL_FAIL(KEYS_SOME);
+        }
+    return e;
 }
 
 /* ---- the journal ---- */

@@ -231,7 +231,6 @@ static pl_err send(struct pl_vc *vc)
         .path = pl_span_str(vc->path),
         .content_type = vc->body.n ? PL_LIT("application/json") : (struct pl_span){0},
         .idempotency_key = vc->idem[0] ? pl_span_str(vc->idem) : (struct pl_span){0},
-        .if_match = vc->if_match[0] ? pl_span_str(vc->if_match) : (struct pl_span){0},
         .authorization =
             vc->fan->anchor ? pl_token_for(app_of(vc), vc->place.vault_id) : (struct pl_span){0},
         .body = pl_wr_span(&vc->body),
@@ -308,7 +307,6 @@ static bool again(struct pl_vc *vc, pl_err e)
 
 static void on_answer(struct pl_vc *vc, const struct pl_response *r)
 {
-    vc->status = r->status;
     bool good = r->status >= 200 && r->status < 300;
     if (vc->state == PL_VC_BINDING) {
         pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
@@ -325,9 +323,7 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     pl_err e = read_body(vc, r->body, take_problem);
     if (again(vc, e) || busy(vc, r, e) || expired(vc, e))
         return;
-    vc->state = PL_VC_READY;
-    if (!vc->fan->events->refused || !vc->fan->events->refused(vc, e))
-        pl_vc_fail(vc, e);
+    pl_vc_fail(vc, e);
 }
 
 /* ---- the link ---- */

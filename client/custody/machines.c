@@ -1,45 +1,22 @@
 /* Two shares on one machine count as one, so a hand-over must not put them there. */
 #include "client/custody/hand_over.h"
-#include "client/recover.h"
+#include "client/hsm/round.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-struct probe {
-    struct pl_work w; /* first */
-    struct pl_machine *machine;
-};
-
-static void on_ready(struct pl_vc *vc)
-{
-    struct pl_machine *machine = ((struct probe *)vc->fan->user)->machine;
-    const struct pl_claims *claims = pl_session_leaf_claims(&vc->session);
-    machine->id_n = claims->platform_id_n;
-    memcpy(machine->id, claims->platform_id, claims->platform_id_n);
-    pl_vc_done(vc);
-}
 
 static pl_err probe(struct pl_machine *out, struct pl_hsm *hsm, const struct pl_place *place)
 {
-    static const struct pl_fan_events events = {.ready = on_ready};
-    struct probe *p = calloc(1, sizeof(*p));
-    PL_REQUIRE(p, NO_MEMORY);
-    p->machine = out;
-    pl_err e = pl_each_open(&p->w, hsm->app, 1, &events, hsm->deadline_ms);
-    if (e == PL_OK) {
-        p->w.fan.anchor = hsm->anchor;
-        p->w.fan.need = 0; /* a vault that is down is not waited for */
-        pl_fan_place(&p->w.fan, 0, place);
-        pl_fan_connect(&p->w.fan, 0);
-        pl_work_run(&p->w);
-        e = p->w.report.vault[0].why ? p->w.report.vault[0].why : PL_OK;
-    }
-    pl_work_close(&p->w);
-    free(p);
-    return e;
+    struct pl_claims claims;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {
+        .replica = &(struct pl_replica){.place = *place}, .vaults = 1, .claims = &claims};
+    PL_TRY(pl_round_run(&r, hsm));
+    PL_TRY(r.answer[0]->error);
+    out->id_n = claims.platform_id_n;
+    memcpy(out->id, claims.platform_id, claims.platform_id_n);
+    return PL_OK;
 }
 
-/* Each vault is asked once for all keys. The caller holds hsm's lock. */
+/* Each vault is asked once for all keys. */
 static struct pl_machine machine_of(struct pl_mover *mover, const struct pl_place *place)
 {
     struct pl_machine found = {0};
@@ -90,6 +67,5 @@ pl_err pl_move_check_machines(const struct pl_move *m)
 {
     if (m->stored.d.type != PL_KEY_RAW_SHARE)
         return PL_OK;
-    pl_hsm_lock(m->mover->hsm);
-    return pl_hsm_unlock(m->mover->hsm, check(m));
+    return check(m);
 }

@@ -69,7 +69,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .self = r->self ? &r->self[i] : NULL,
                                 .claims = r->claims ? &r->claims[i] : NULL,
                                 .done = on_done};
-    PL_REQUIRE(!caller_gives_up(run, i, 0), NET_DEADLINE);
+    PL_REQUIRE(!r->stop && !caller_gives_up(run, i, 0), NET_DEADLINE);
     if (r->idempotency_key)
         snprintf(c->x.idempotency_key, sizeof(c->x.idempotency_key), "%s", r->idempotency_key);
     else if (r->method && strcmp(r->method, "GET") != 0 && !r->repeatable && !r->once)
@@ -80,16 +80,14 @@ static pl_err submit(struct run *run, size_t i)
 static void send_request(struct run *run, size_t i)
 {
     struct call *c = &run->call[i];
-    const struct pl_place *place = &run->r->replica[i].place;
     const unsigned ms = run->r->deadline_ms ? run->r->deadline_ms : run->hsm->deadline_ms;
     char detail[PL_DETAIL_SIZE];
     pl_hsm_result_free(c->result);
     *c = (struct call){.completed = &run->completed,
                        .state = SENT,
-                       .seen.step = PL_STEP_CONNECT,
+                       .seen = pl_report_row(&run->r->replica[i].place),
                        .deadline_ms = c->state == REFUSED ? c->deadline_ms : pl_now_ms() + ms};
-    memcpy(c->seen.vault_id, place->vault_id, sizeof(c->seen.vault_id));
-    memcpy(c->seen.endpoint, place->endpoint, sizeof(c->seen.endpoint));
+    c->seen.step = PL_STEP_CONNECT;
     if (run->r->report)
         run->r->report->vault[i] = c->seen;
     const pl_err e = submit(run, i);
@@ -116,6 +114,8 @@ static void conclude(struct run *run, size_t i)
     c->result = NULL;
     if (r->answered && r->answered(r, i))
         send_request(run, i);
+    else if (r->report) /* `answered` may have changed the row */
+        c->state = r->report->vault[i].step == PL_STEP_VERIFIED ? ANSWERED : FAILED;
 }
 
 static bool worth_redialling(const struct run *run, const struct call *refused)
@@ -129,23 +129,30 @@ static bool worth_redialling(const struct run *run, const struct call *refused)
            refused->redial_ms + PL_REDIAL_MS < refused->deadline_ms;
 }
 
+static void watch_request(struct run *run, size_t i, bool unwanted)
+{
+    struct call *c = &run->call[i];
+    if (!c->done) {
+        if (unwanted && !c->x.cancelled)
+            pl_engine_cancel(run->hsm->engine, &c->x);
+    } else if (pl_err_code(c->result->error) == PL_E_NET_CONNECT) {
+        c->state = REFUSED;
+        c->redial_ms = pl_now_ms() + PL_REDIAL_MS;
+    } else {
+        conclude(run, i);
+    }
+}
+
 /* Returns whether the vault's outcome is still open. */
 static bool advance(struct run *run, size_t i)
 {
     struct call *c = &run->call[i];
-    const int64_t now_ms = pl_now_ms();
+    const int64_t now_ms = pl_now_ms(), waited_ms = now_ms - run->start_ms;
     if (c->state != SENT && c->state != REFUSED)
         return false;
-    const bool unwanted =
-        run->r->stop || (now_ms > run->start_ms && caller_gives_up(run, i, now_ms - run->start_ms));
-    if (c->state == SENT && c->done && pl_err_code(c->result->error) == PL_E_NET_CONNECT) {
-        c->state = REFUSED;
-        c->redial_ms = now_ms + PL_REDIAL_MS;
-    } else if (c->state == SENT && c->done) {
-        conclude(run, i);
-    } else if (c->state == SENT && unwanted && !c->x.cancelled) {
-        pl_engine_cancel(run->hsm->engine, &c->x);
-    }
+    const bool unwanted = run->r->stop || (waited_ms > 0 && caller_gives_up(run, i, waited_ms));
+    if (c->state == SENT)
+        watch_request(run, i, unwanted);
     if (c->state == REFUSED && (unwanted || !worth_redialling(run, c)))
         conclude(run, i);
     else if (c->state == REFUSED && now_ms >= c->redial_ms)
@@ -236,6 +243,21 @@ pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_a
     const pl_err e = pl_round_run(r, borrowed);
     pl_hsm_close(borrowed);
     return e;
+}
+
+void pl_round_reject(struct pl_round *r, size_t i, pl_err why)
+{
+    if (why == PL_OK)
+        return;
+    r->report->vault[i].why = why;
+    r->report->vault[i].step =
+        r->each && r->each[i].only_connect ? PL_STEP_SESSION : PL_STEP_REQUEST;
+}
+
+void pl_round_accept(struct pl_round *r, size_t i)
+{
+    r->report->vault[i].why = NULL;
+    r->report->vault[i].step = PL_STEP_VERIFIED;
 }
 
 void pl_round_free(struct pl_round *r)

@@ -52,6 +52,10 @@ PL_CHECKED pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const str
  * runs on that pl_hsm, whose lock is released while it waits; otherwise on a borrowed one. */
 PL_CHECKED pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app,
                                   const struct pl_anchor *anchor);
+/* For `answered`: records in row i that the answer is unacceptable, unless `why` is success. */
+void pl_round_reject(struct pl_round *r, size_t i, pl_err why);
+/* Likewise: records that the vault's refusal is as good as an answer. */
+void pl_round_accept(struct pl_round *r, size_t i);
 void pl_round_free(struct pl_round *r);
 
 static inline uint64_t pl_first_vaults(size_t n) { return n < 64 ? (UINT64_C(1) << n) - 1 : ~0ull; }

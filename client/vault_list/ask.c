@@ -1,5 +1,5 @@
 #include "client/vault_list/ask.h"
-#include "client/recover.h"
+#include "client/hsm/round.h"
 
 #include <stdlib.h>
 
@@ -12,16 +12,10 @@ void pl_broadcast_free(struct pl_broadcast **b)
     free(*b);
 }
 
-static void on_ready(struct pl_vc *vc)
-{
-    const struct pl_broadcast *b = vc->fan->user;
-    pl_vc_ask(vc, b->method, b->path, b->body);
-}
-
 static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    PL_TRY(pl_vault_list_read(&list, b->w.app->crypto, b->owner, body));
+    PL_TRY(pl_vault_list_read(&list, b->app->crypto, b->owner, body));
     if (list->m.serial <= b->serial)
         return PL_OK;
     pl_vault_list_free(&b->newer);
@@ -31,51 +25,40 @@ static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
     return PL_OK;
 }
 
-static void on_answer(struct pl_vc *vc, struct pl_span body)
+static bool answered(struct pl_round *r, size_t i)
 {
-    struct pl_broadcast *b = vc->fan->user;
-    const pl_err e = b->owner ? take_list(b, body) : PL_OK;
-    if (e == PL_OK)
-        pl_vc_done(vc);
-    else
-        pl_vc_fail(vc, e);
-}
-
-/* A vault that has no list, or whose build stores none, knows no newer one. */
-static bool on_refused(struct pl_vc *vc, pl_err why)
-{
-    const struct pl_broadcast *b = vc->fan->user;
-    const enum pl_code code = pl_err_code(why);
-    if (!b->owner || (code != PL_E_VAULT_LIST_NONE && code != PL_E_NO_ROUTE))
-        return false;
-    pl_vc_done(vc);
-    return true;
-}
-
-static bool step(struct pl_work *w)
-{
-    const struct pl_broadcast *b = w->fan.user;
-    pl_fan_step(&w->fan);
-    if (b->newer || pl_fan_settled(&w->fan) || (b->enough && pl_answered(&w->report) >= b->enough))
-        pl_work_result(w, PL_OK);
-    return w->done;
+    struct pl_broadcast *b = r->user;
+    const struct pl_hsm_result *answer = r->answer[i];
+    const enum pl_code code = pl_err_code(answer->error);
+    if (b->owner && answer->error == PL_OK)
+        pl_round_reject(r, i, take_list(b, pl_span(answer->bytes, answer->n)));
+    /* A vault that has no list, or whose build stores none, knows no newer one. */
+    if (b->owner && (code == PL_E_VAULT_LIST_NONE || code == PL_E_NO_ROUTE))
+        pl_round_accept(r, i);
+    r->stop = b->newer || (b->enough && pl_answered(&b->report) >= b->enough);
+    return false;
 }
 
 pl_err pl_broadcast_run(struct pl_broadcast *b, struct pl_app *app)
 {
-    static const struct pl_fan_events events = {on_ready, on_answer, on_refused};
-    const pl_err e = pl_each_open(&b->w, app, b->places, &events,
-                                  b->deadline_ms ? b->deadline_ms : PL_RECOVER_MS);
-    if (e == PL_OK) {
-        b->w.step = step;
-        b->w.fan.anchor = b->anchor;
-        b->w.fan.need = !b->redial ? 0 : b->enough ? b->enough : 1;
-        for (size_t i = 0; i < b->places; i++)
-            pl_fan_place(&b->w.fan, i, &b->place[i]);
-        for (size_t i = 0; i < b->places; i++)
-            pl_fan_connect(&b->w.fan, i);
-        pl_work_run(&b->w);
-    }
-    pl_work_close(&b->w);
-    return e;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = b->vault,
+                                                   .vaults = pl_first_vaults(b->places),
+                                                   .method = b->method,
+                                                   .path = b->path,
+                                                   .body = b->body,
+                                                   .deadline_ms = b->deadline_ms ? b->deadline_ms
+                                                                                 : PL_RECOVER_MS,
+                                                   .as = b->anchor ? PL_AS_CALLER : PL_AS_OBSERVER,
+                                                   .repeatable = true,
+                                                   .need = !b->redial  ? 0
+                                                           : b->enough ? b->enough
+                                                                       : 1,
+                                                   .answered = answered,
+                                                   .user = b,
+                                                   .report = &b->report};
+    PL_REQUIRE(b->places > 0, DESCRIPTOR_FORM);
+    b->app = app;
+    for (size_t i = 0; i < b->places; i++)
+        b->vault[i].place = b->place[i];
+    return pl_round_run_as(&r, app, b->anchor);
 }

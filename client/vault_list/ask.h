@@ -2,10 +2,10 @@
 #ifndef PL_CLIENT_VAULT_LIST_ASK_H
 #define PL_CLIENT_VAULT_LIST_ASK_H
 
+#include "client/hsm/engine.h"
 #include "client/vault_list/list.h"
 
 struct pl_broadcast {
-    struct pl_work w; /* first; w.report has the outcome at each vault */
     const char *method, *path;
     struct pl_span body;
     const struct pl_anchor *anchor; /* NULL: any vault whose evidence verifies */
@@ -19,6 +19,10 @@ struct pl_broadcast {
     const struct pl_pub *owner;
     uint64_t serial;
     struct pl_vault_list *newer;
+
+    struct pl_report report; /* the outcome at each vault */
+    struct pl_app *app;
+    struct pl_replica vault[PL_VAULTS_MAX];
 };
 
 /* A zeroed request, or NULL. */

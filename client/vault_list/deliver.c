@@ -1,5 +1,4 @@
 /* Sending a vault list or a configuration to vaults. */
-#include "client/recover.h"
 #include "client/vault_list/ask.h"
 
 #include <stdio.h>
@@ -30,8 +29,8 @@ pl_err pl_vault_list_publish(struct pl_app *app, const char *text, unsigned dead
     b->deadline_ms = deadline_ms;
     PL_TRY(pl_broadcast_run(b, app));
     if (report)
-        *report = b->w.report;
-    PL_REQUIRE(b->places - pl_answered(&b->w.report) < list->m.quorum, VAULT_LIST_UNCONFIRMED);
+        *report = b->report;
+    PL_REQUIRE(b->places - pl_answered(&b->report) < list->m.quorum, VAULT_LIST_UNCONFIRMED);
     return PL_OK;
 }
 
@@ -47,6 +46,6 @@ pl_err pl_vault_deliver_config(struct pl_app *app, const char *endpoint, const v
     b->path = "/v1/config";
     b->body = pl_span(config, bytes);
     PL_TRY(pl_broadcast_run(b, app));
-    const pl_err e = b->w.report.vault[0].why;
+    const pl_err e = b->report.vault[0].why;
     return e ? e : PL_OK;
 }

@@ -2,7 +2,6 @@
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
 #include "client/vault_list/ask.h"
-#include "client/recover.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,11 +130,11 @@ static pl_err confirm(struct search *s)
     b->places = pl_anchor_places(s->anchor, b->place);
     b->enough = m->quorum;
     PL_TRY(request_list(s, b));
-    const size_t confirmed = pl_answered(&b->w.report);
+    const size_t confirmed = pl_answered(&b->report);
     s->why = confirmed >= m->quorum && !b->newer ? PL_OK : PL_FAIL(VAULT_LIST_UNCONFIRMED);
     snprintf(lead, sizeof(lead), "list %llu has %zu of %zu confirmations",
              (unsigned long long)m->serial, confirmed, b->enough);
-    explain_failure(s, &b->w.report, lead);
+    explain_failure(s, &b->report, lead);
     return consider(s, &b->newer);
 }
 
@@ -150,7 +149,7 @@ static pl_err discover(struct search *s)
     b->places = s->addresses;
     PL_TRY(request_list(s, b));
     if (pl_err_code(s->why) == PL_E_VAULT_LIST_NONE)
-        explain_failure(s, &b->w.report, "no vault gave one");
+        explain_failure(s, &b->report, "no vault gave one");
     return consider(s, &b->newer);
 }
 

@@ -17,7 +17,7 @@ static void open_work(void)
 {
     const struct pl_app_config cfg = {.no_tee = true};
     NEED(CHECK_OK(pl_app_open(&app, &cfg)));
-    NEED(CHECK_OK(pl_recover_new(&r, app)));
+    NEED(CHECK_OK(new_recover(&r, app)));
     NEED(CHECK_OK(pl_fan_open(&r->w.fan, app, N)));
     for (size_t i = 0; i < N; i++) {
         struct pl_place place = {.endpoint = "nowhere:1"};
@@ -25,9 +25,9 @@ static void open_work(void)
         pl_fan_place(&r->w.fan, i, &place);
         r->w.fan.vc[i].session.leaf.tee = PL_TEE_SGX; /* as if its evidence had been judged */
     }
-    r->need = r->d.m.k = K;
-    r->d.m.n = N;
-    r->d.text = PL_LIT("{}");
+    r->need = r->key.d.m.k = K;
+    r->key.d.m.n = N;
+    r->key.d.text = PL_LIT("{}");
     r->linger_ms = 10000;
     r->w.fan.deadline_ms = pl_now_ms() + 20000;
 }
@@ -45,8 +45,8 @@ static void make_shares(void)
     size_t need = pl_split_random_bytes(&split, SECRET);
     NEED(CHECK_OK(
         pl_share_split(app->crypto, y, &split, PL_ARR(secret), pl_span(random, need), &a)));
-    NEED(CHECK_OK(
-        pl_descriptor_mac(app->crypto, r->d.mac, pl_span(random, PL_MAC_KEY_BYTES), r->d.text)));
+    NEED(CHECK_OK(pl_descriptor_mac(app->crypto, r->key.d.mac, pl_span(random, PL_MAC_KEY_BYTES),
+                                    r->key.d.text)));
 }
 
 /* One more vault answered. Who lies knows the descriptor, so that its tag is right. */
