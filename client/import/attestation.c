@@ -26,6 +26,19 @@ static pl_err get(struct response *r, struct pl_hsm *hsm, const struct pl_replic
     return pl_parse(&r->parsed, kind, out_message, pl_span(r->body->bytes, r->body->n));
 }
 
+/* An older vault knows no such query. */
+static pl_err describe(struct response *r, struct pl_hsm *hsm, const struct pl_replica *vault,
+                       struct pl_api_key *out)
+{
+    const pl_err e = get(r, hsm, vault, "?copies", PL_API_key, out);
+    if (pl_err_code(e) != PL_E_PATH_QUERY)
+        return e;
+    free_response(r);
+    *r = (struct response){0};
+    pl_hsm_enter();
+    return get(r, hsm, vault, "", PL_API_key, out);
+}
+
 static pl_err attest_at(struct pl_hsm_result **out, struct pl_hsm_key *key,
                         const struct pl_descriptor *d, size_t i)
 {
@@ -38,7 +51,7 @@ static pl_err attest_at(struct pl_hsm_result **out, struct pl_hsm_key *key,
     struct pl_api_key state;
     struct pl_api_policy policy;
     struct pl_api_attestation evidence;
-    PL_TRY(get(&described, key->hsm, replica, "", PL_API_key, &state));
+    PL_TRY(describe(&described, key->hsm, replica, &state));
     PL_TRY(get(&policy_read, key->hsm, replica, "/policy", PL_API_policy, &policy));
     PL_TRY(get(&attested, key->hsm, &vault, "/v1/attestation", PL_API_attestation, &evidence));
     PL_REQUIRE(!state.pending && memcmp(state.policy_sha256, policy.policy_sha256, 32) == 0,
@@ -180,6 +193,19 @@ static pl_err require_public_key(const struct attestation *a, struct pl_bytes fi
     return PL_OK;
 }
 
+static bool can_derive(const struct pl_api_key_statement *s)
+{
+    return pl_key_type_of(pl_span_str(s->type)) == PL_KEY_BIP32_SEED;
+}
+
+/* A vault does not hear of children that are kept from another copy of the key. */
+static enum pl_api_so children_kept(const struct pl_api_key_statement *s)
+{
+    const bool only_copy =
+        s->custody == PL_API_CUSTODY_IN_VAULT && s->origin != PL_API_ORIGIN_HANDED_OVER;
+    return s->children_kept ? PL_API_SO_YES : only_copy ? PL_API_SO_NO : PL_API_SO_UNKNOWN;
+}
+
 static pl_err check_requirements(const struct attestation *a,
                                  const struct pl_attestation_options *o)
 {
@@ -187,8 +213,11 @@ static pl_err check_requirements(const struct attestation *a,
         return unmet("its origin is ", pl_api_origin_word(a->statement.origin));
     if (o->require_generated && a->statement.exportable)
         return unmet("it is exportable", "");
+    if (o->require_generated && a->statement.children_kept)
+        return unmet("a key that was derived from it was kept as a key of its own", "");
     if (o->require_generated && a->statement.custody != PL_API_CUSTODY_IN_VAULT)
-        return unmet("it has replicas in other vaults", "");
+        return unmet("it has replicas in other vaults",
+                     can_derive(&a->statement) ? ", or kept children" : "");
     return o->public_key.n ? require_public_key(a, o->public_key) : PL_OK;
 }
 
@@ -207,6 +236,10 @@ static void report_key(struct pl_jw *j, const struct attestation *a)
     pl_jw_bool(j, s->exportable);
     pl_jw_key(j, "custody");
     pl_jw_text(j, pl_api_custody_word(s->custody));
+    if (can_derive(s)) {
+        pl_jw_key(j, "children_kept");
+        pl_jw_text(j, pl_api_so_word(children_kept(s)));
+    }
     pl_jw_key(j, "handle");
     pl_jw_b64u(j, PL_ARR(s->handle));
     pl_jw_key(j, "policy_version");

@@ -331,6 +331,10 @@ static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
         const uint64_t readers = pl_policy_readers(e->p);
         return value_of((e->is & readers) != 0, (e->f->maybe & readers) != 0);
     }
+    if (e->f->op == PL_OP_KEEP) {
+        *out = PL_BASIS_NOTHING;
+        return pl_keep_implied(e->p, e->f);
+    }
     if (ruled == PL_RULED_PROFILES)
         return promotion_value(e, out);
     if (ruled == PL_RULED_CHANGED)

@@ -230,6 +230,21 @@ static void tell_basis(struct story *s)
             tell_guard(s, (enum pl_guard)g, wanted);
 }
 
+static void tell_implied_keep(struct story *s)
+{
+    const char *evaded = pl_keep_evades(s->p, s->f);
+    struct pl_reason r = {.effect = PL_EFFECT_ALLOWS, .value = s->t->basis};
+    struct pl_wr w = page(s);
+    if (evaded)
+        pl_say(&w, "no rule allows keep, and a kept child of this key would evade %s", evaded);
+    else
+        pl_wr_str(&w, "no rule allows keep, so whoever may derive may keep");
+    if (r.value != PL_TRUE)
+        r.next = evaded ? "use the child by its path, or have `keep` added to a rule"
+                        : "meet the rules for derive";
+    add_line(s, &w, r);
+}
+
 /* ---- All of it ------------------------------------------------------------------------------ */
 
 uint64_t pl_policy_view(const struct pl_policy *p, const struct pl_facts *f)
@@ -276,7 +291,9 @@ void pl_policy_explain(const struct pl_policy *p, const struct pl_facts *f,
         if ((p->quota[i].ops & PL_OP_BIT(f->op)) != 0)
             tell_quota(&s, i);
     tell_allows(&s, true);
-    if (!s.enough)
+    if (!s.enough && f->op == PL_OP_KEEP && !pl_policy_grants_keep(p))
+        tell_implied_keep(&s);
+    else if (!s.enough)
         tell_basis(&s);
     tell_allows(&s, false);
 }

@@ -142,6 +142,16 @@ uint64_t pl_guards_need(const struct pl_policy *p);
 /* These, and release keys: who may read the policy whatever its rules say. */
 uint64_t pl_policy_readers(const struct pl_policy *p);
 
+/* ---- keep.c --------------------------------------------------------------------------------- */
+
+bool pl_policy_grants_keep(const struct pl_policy *p); /* by an allow rule */
+/* The limit that a child kept by this caller would evade, such as "its quotas"; NULL: none. */
+const char *pl_keep_evades(const struct pl_policy *p, const struct pl_facts *f);
+/* Whether the right to derive includes `keep`. */
+enum pl_tri pl_keep_implied(const struct pl_policy *p, const struct pl_facts *f);
+/* The first rule for `keep` lifts quotas and the limit on replicas, so it needs their guards. */
+uint32_t pl_keep_guards(const struct pl_policy *was, const struct pl_policy *is);
+
 /* ---- Loading -------------------------------------------------------------------------------- */
 
 enum pl_field {

@@ -25,11 +25,15 @@
  *     USE               u32 key version, flag {32 digest of the input}
  *     ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32 SHA-256 of the
  *                       sealed version
- *     TRANSFER          32 id of the vault that the key was sealed to; unless both are empty, vec
- * ids of holders that were declared gone, vec ids of further holders RECEIVED          as RETURNED;
- * flag frozen REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED),
- * or the causes of a denial (policy/denial.h), which older builds write as zero LIST u64 keys
- * listed SNAPSHOT          u64 entries whose effect it has LAPSE             vec handles
+ *     TRANSFER          32 id of the vault that the key was sealed to; unless both are empty,
+ *                       vec ids of holders that were declared gone, vec ids of further holders
+ *     RECEIVED          as RETURNED; flag frozen
+ *     KEEP              16 handle of the child, whose CREATE follows
+ *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED), or the
+ *                       causes of a denial (policy/denial.h), which older builds write as zero
+ *     LIST              u64 keys listed
+ *     SNAPSHOT          u64 entries whose effect it has
+ *     LAPSE             vec handles
  *     CONFIG_CHANGE     vec the signed document that will be in force
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
@@ -207,6 +211,8 @@ static void code_change(struct coder *k, struct change *ch)
     pl_code_need(k, ch->charges.n % CHARGE_BYTES == 0);
     if (ch->kind == PL_ENTRY_COSIGNED)
         code_page(k, ch);
+    else if (ch->kind == PL_ENTRY_KEEP)
+        pl_code_bytes(k, ch->child, sizeof(ch->child));
     else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE)
         code_use(k, ch);
     else

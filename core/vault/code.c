@@ -154,11 +154,12 @@ void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max)
     pl_code_need(k, ids->n % HOLDER_BYTES == 0);
 }
 
-bool pl_copies_known(const struct copies *c) { return c->holders.n > 0; }
+bool pl_copies_known(const struct copies *c) { return c->holders.n > 0 || c->kept; }
 
 void pl_code_copies(struct coder *k, struct copies *c)
 {
     pl_code_ids(k, &c->holders, HOLDERS_MAX);
+    pl_code_flag(k, &c->kept);
     pl_code_need(k, pl_copies_known(c));
 }
 

@@ -159,6 +159,8 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_update(v, t));
     if (t->answered)
         return PL_OK;
+    if (t->keeps)
+        PL_TRY(pl_check_keep(t));
     PL_TRY(t->unfit);
     if (t->call.op == PL_OP_WRAP)
         PL_TRY(check_wraps(t));
@@ -349,6 +351,8 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     struct record *fresh = NULL;
     if (t->call.op == PL_OP_AUDIT)
         pl_tell_unplaced(t->record, log, t->change.now);
+    if (t->has_parent && t->change.birth.typed.origin == PL_API_ORIGIN_DERIVED)
+        PL_TRY(pl_mark_parent(v, t, log));
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);

@@ -46,7 +46,16 @@ static bool copy_seed(uint8_t out[static VERSION_SEED_BYTES], const struct key_v
     return !pl_span_zero(pl_span(out, VERSION_SEED_BYTES));
 }
 
-static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r)
+/* A client that did not ask about copies would refuse `children_kept`. It is told that the key is
+ * replicated, so that no statement about such a key says that this record is the only copy. */
+static void state_custody(struct pl_api_key_statement *m, const struct record *r, bool copies)
+{
+    m->has_custody = true;
+    m->custody = r->kept && !copies ? PL_API_CUSTODY_REPLICATED : custody_of(&r->birth.typed);
+    m->has_children_kept = m->children_kept = r->kept && copies;
+}
+
+static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r, bool copies)
 {
     const struct typed *typed = &r->birth.typed;
     struct key_version v;
@@ -56,8 +65,8 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     m->created_earliest = r->created.earliest_s;
     m->has_created_latest = r->created.latest_s < INT64_MAX;
     m->created_latest = r->created.latest_s;
-    m->has_custody = m->has_exportable = m->has_fault_check = m->has_index = true;
-    m->custody = custody_of(typed);
+    state_custody(m, r, copies);
+    m->has_exportable = m->has_fault_check = m->has_index = true;
     m->exportable = typed->exportable;
     m->fault_check = typed->fault_check;
     m->index = r->born;
@@ -73,7 +82,8 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
 }
 
 /* What the vault says of a key it made, signed with its attestation key. */
-static pl_err sign_key(const struct pl_env *env, struct pl_wr *out, const struct record *r)
+static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct pl_wr *out,
+                       const struct record *r)
 {
     struct owners owners;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
@@ -84,7 +94,7 @@ static pl_err sign_key(const struct pl_env *env, struct pl_wr *out, const struct
         .type = pl_key_type_word(r->birth.type),
     };
     if (is_typed(r))
-        PL_TRY(state_typed(&m, r));
+        PL_TRY(state_typed(&m, r, t->call.copies));
     find_owners(&owners, r->policy->policy);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
@@ -115,7 +125,7 @@ static pl_err finish_create(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    PL_TRY(sign_key(env, &carrier, p->record));
+    PL_TRY(sign_key(t, env, &carrier, p->record));
     struct pl_api_created m = {
         .index = p->index,
         .state = state_word(t, p->record),
@@ -163,9 +173,8 @@ static pl_err write_staged(struct pl_wr *body, const struct record *r, struct pl
 static pl_err finish_update(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
-    (void)t;
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    PL_TRY(sign_key(env, &carrier, p->record));
+    PL_TRY(sign_key(t, env, &carrier, p->record));
     struct pl_api_updated m = {
         .index = p->index, .statement = pl_wr_span(&carrier), .version = p->record->policy_version};
     memcpy(m.handle, p->record->handle, sizeof(m.handle));
@@ -176,10 +185,9 @@ static pl_err finish_update(const struct pl_turn *t, const struct pl_env *env,
 static pl_err finish_rotate(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
-    (void)t;
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     PL_REQUIRE(p->record, IDEMPOTENCY_GONE);
-    PL_TRY(sign_key(env, &carrier, p->record));
+    PL_TRY(sign_key(t, env, &carrier, p->record));
     struct pl_api_rotated m = {.index = p->index,
                                .min_version = p->record->birth.typed.min_version,
                                .statement = pl_wr_span(&carrier),
@@ -263,7 +271,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     const struct record *r = p->record;
     struct pl_span ops[PL_OP_COUNT];
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
-    PL_TRY(sign_key(env, &carrier, r));
+    PL_TRY(sign_key(t, env, &carrier, r));
     struct pl_api_key m = {
         .allowed = {ops, allowed(t, ops)},
         .has_commitment = true,

@@ -79,9 +79,10 @@ enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
 /* What a vault knows of copies of a key outside its record. */
 struct copies {
     struct pl_span holders; /* the ids of the other vaults that hold a replica */
+    bool kept;              /* a key that was derived from it became a key of its own */
 };
 bool pl_copies_known(const struct copies *c);
-/* vec holders */
+/* vec holders; the byte 1 if a child was kept, and otherwise 0 */
 void pl_code_copies(struct coder *k, struct copies *c);
 /* A vec of vault ids. */
 void pl_code_ids(struct coder *k, struct pl_span *ids, size_t max);
@@ -152,14 +153,15 @@ struct change {
     struct pl_span policy;
     struct pl_interval created; /* RETURNED; and, as quota.c writes them, its quotas and passkeys */
     struct pl_span uses;
-    struct staged staged;       /* STAGE; PROMOTE and REVOKE: its id */
-    struct logged_use use;      /* USE, ROTATE */
-    uint32_t min_version;       /* ROTATE */
-    uint8_t to_vault[32];       /* TRANSFER */
-    struct pl_span gone, named; /* TRANSFER: ids of holders that it removes, and that it adds */
-    struct copies copies;       /* RETURNED */
-    bool frozen;                /* RECEIVED, which has all that RETURNED has */
-    struct pl_span sealed;      /* from the MATERIAL entry, not in this one's body */
+    struct staged staged;           /* STAGE; PROMOTE and REVOKE: its id */
+    struct logged_use use;          /* USE, ROTATE */
+    uint32_t min_version;           /* ROTATE */
+    uint8_t to_vault[32];           /* TRANSFER */
+    struct pl_span gone, named;     /* TRANSFER: ids of holders that it removes, and that it adds */
+    uint8_t child[PL_HANDLE_BYTES]; /* KEEP */
+    struct copies copies;           /* RETURNED */
+    bool frozen;                    /* RECEIVED, which has all that RETURNED has */
+    struct pl_span sealed;          /* from the MATERIAL entry, not in this one's body */
 };
 /* The entry that says that this happened; 0: none. */
 enum pl_entry_kind pl_change_kind(enum pl_op op);
@@ -196,6 +198,7 @@ struct record {
     uint32_t minute;       /* of the vault, in which unplaced.told counts */
     uint8_t handle[PL_HANDLE_BYTES];
     enum pl_state state;
+    bool kept;               /* see struct copies; it is never cleared */
     uint64_t version;        /* of the record: grows with every change */
     uint64_t policy_version; /* 1 at birth */
     int64_t changed_s; /* by then anything had last been done but proposing and promoting builds,
@@ -624,6 +627,7 @@ struct pl_turn {
     uint32_t next_version; /* rotate: the number that is expected; 0: any */
     uint32_t version;      /* export: which; rotate: the new minimum; 0: not given */
     bool has_source;       /* create: change.spent[0] is an import or a ticket */
+    bool keeps;            /* derive: it asks for a ticket, so `keep` is decided too */
     bool has_parent;       /* create: from a ticket of this key: */
     uint8_t parent[PL_HANDLE_BYTES];
     uint8_t handle[PL_HANDLE_BYTES]; /* create: the new one */

@@ -76,10 +76,11 @@ static bool is_twin(const struct pl_policy *p, size_t i)
 pl_err pl_prepare_quotas(struct pl_turn *t, struct pl_crypto *c)
 {
     const struct pl_policy *p = t->policy->policy;
+    const uint64_t ops = PL_OP_BIT(t->asked) | (t->keeps ? PL_OP_BIT(PL_OP_KEEP) : 0);
     for (size_t i = 0; i < pl_policy_quotas(p); i++) {
         const struct pl_quota *q = pl_policy_quota(p, i);
         uint64_t who = q->by_principal ? pl_facts_is(&t->facts) : 1;
-        for (who = q->ops & PL_OP_BIT(t->asked) ? who : 0; who; who &= who - 1) {
+        for (who = q->ops & ops ? who : 0; who; who &= who - 1) {
             PL_REQUIRE(t->counted < COUNTED_MAX, QUOTA_NAMES);
             struct counted *n = &t->proofs->counted[t->counted++];
             *n = (struct counted){.quota = (uint8_t)i, .twin = is_twin(p, i)};

@@ -33,7 +33,7 @@ struct record *pl_record_new(const struct change *ch, struct policy_ref *policy,
 
 struct copies pl_record_copies(const struct record *r)
 {
-    return (struct copies){.holders = pl_record_holders(r)};
+    return (struct copies){.holders = pl_record_holders(r), .kept = r->kept};
 }
 
 static void set_holders(struct record *r, struct pl_span holders)
@@ -43,7 +43,11 @@ static void set_holders(struct record *r, struct pl_span holders)
     r->holders_n = (uint32_t)holders.n;
 }
 
-void pl_record_set_copies(struct record *r, const struct copies *c) { set_holders(r, c->holders); }
+void pl_record_set_copies(struct record *r, const struct copies *c)
+{
+    set_holders(r, c->holders);
+    r->kept = c->kept;
+}
 
 struct record *pl_record_copy(const struct record *r, struct pl_span staged, struct pl_span holders)
 {

@@ -282,13 +282,14 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
+    copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
         copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
     copy->ends_s = state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
     const bool same =
         r->state == PL_STATE_FROZEN && (ch->op == PL_OP_FREEZE || ch->op == PL_OP_REVOKE);
-    if (ch->op != PL_OP_STAGE && ch->op != PL_OP_PROMOTE && !same)
+    if (ch->op != PL_OP_STAGE && ch->op != PL_OP_PROMOTE && ch->op != PL_OP_KEEP && !same)
         copy->changed_s = ch->now.latest_s;
     if (policy)
         change_policy(copy, policy, ch);

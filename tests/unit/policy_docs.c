@@ -148,6 +148,7 @@ static bool reached(enum pl_op op)
 #include "api/route.def"
 #undef PL_ROUTE
     };
+    op = op == PL_OP_KEEP ? PL_OP_DERIVE : op; /* a member of that request asks for it */
     for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
         char path[128];
         struct pl_call call = {0};

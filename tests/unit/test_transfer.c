@@ -399,6 +399,20 @@ TEST(replicas_rotate_to_the_same_key)
     stop();
 }
 
+TEST(a_parcel_says_that_a_child_was_kept)
+{
+    start(USES MUTABLE NO_QUOTA);
+    new_typed("bip32_seed");
+    approve_target();
+    const struct pl_act act = world_act(&source, key, PL_OP_SIGN, 1);
+    pl_vault_find(source.vault, act.handle)->kept = true;
+    CHECK_OK(send("/hand_over"));
+    CHECK_OK(receive(&target));
+    restart(&target);
+    CHECK(pl_vault_find(target.vault, act.handle)->kept);
+    stop();
+}
+
 /* ---- lifecycle.replicas --------------------------------------------------------------------- */
 
 static char ids[8][65]; /* of the source, and of each target by its number */

@@ -535,6 +535,126 @@ TEST(a_child_inherits_policy_and_flags)
     world_close(&w);
 }
 
+#define KEEP_RULE     ",{\"id\":\"keep\",\"allow\":[\"keep\"],\"to\":[\"owner/*\"]}"
+#define ONE_A_DAY(op) "{\"id\":\"q\",\"ops\":[\"" op "\"],\"max\":1,\"per\":\"1d\",\"by\":\"key\"}"
+#define QUOTA(op)     "],\"quotas\":[" ONE_A_DAY(op)
+#define FIELDS(text)  "]," text ",\"quotas\":["
+#define GUARD(field)  "\"mutability\":{\"" field "\":{\"by\":[\"owner/*\"]}}"
+#define TWO_REPLICAS  "\"lifecycle\":{\"replicas\":2}"
+#define SEALED        FIELDS("\"lifecycle\":{\"sealed\":true},\"mutability\":{}")
+#define FIXED_QUOTA   FIELDS(GUARD("operations")) ONE_A_DAY("sign")
+static const char keep_root[] = "{\"keep\":\"bip32_seed\",\"path\":\"m\"}";
+
+TEST(derive_includes_keep_only_where_that_evades_nothing)
+{
+    static const struct {
+        const char *rules, *refusal;
+    } policies[] = {
+        {OWNER_USES, NULL},
+        {OWNER_USES FIELDS(GUARD("profiles")), NULL},
+        {OWNER_USES FIELDS(TWO_REPLICAS), NULL},
+        {OWNER_USES KEEP_RULE SEALED, NULL},
+        {OWNER_USES KEEP_RULE QUOTA("sign"), NULL},
+        {OWNER_USES SEALED, "its seal"},
+        {OWNER_USES QUOTA("sign"), "its quotas"},
+        {OWNER_USES FIELDS(TWO_REPLICAS "," GUARD("profiles")), "its limit on replicas"},
+        {OWNER_USES FIELDS("\"mutability\":{\"profiles\":{\"by\":[\"owner/*\"]},"
+                           "\"narrow\":{\"by\":[\"owner/*\",\"apps/app\"]}}"),
+         "may freeze"},
+        {OWNER_USES ",{\"id\":\"no\",\"deny\":[\"keep\"],\"to\":[\"*\"]}", "nobody may keep"},
+        {OWNER_USES ",{\"id\":\"app\",\"allow\":[\"keep\"],\"to\":[\"apps/app\"]}", "may keep"},
+    };
+    for (size_t i = 0; i < sizeof(policies) / sizeof(*policies); i++) {
+        start(policies[i].rules);
+        const char *key = new_key("bip32_seed", ""), *refusal = policies[i].refusal;
+        CHECK(pl_err_code(post(key, "/derive", keep_root)) == (refusal ? PL_E_DENIED : PL_E_OK));
+        CHECK(!refusal || strstr(w.told.detail, refusal));
+        CHECK_OK(post(key, "/derive", "{\"path\":\"m\"}"));
+        world_close(&w);
+    }
+}
+
+TEST(keep_needs_derive_and_has_its_own_quota)
+{
+    start(KEEP_RULE);
+    CHECK_ERR(post(new_key("bip32_seed", ""), "/derive", keep_root), DENIED);
+    w.rules = OWNER_USES KEEP_RULE QUOTA("keep");
+    const char *key = new_key("bip32_seed", "");
+    CHECK_OK(post(key, "/derive", "{\"path\":\"m\"}"));
+    CHECK_OK(post(key, "/derive", keep_root));
+    CHECK_ERR(post(key, "/derive", keep_root), DENIED);
+    CHECK_OK(post(key, "/derive", "{\"path\":\"m\"}"));
+    world_close(&w);
+}
+
+TEST(where_approvals_are_required_only_an_approved_derive_keeps)
+{
+    static const char members[] = "\"keep\":\"secp256k1\",\"path\":\"m/0\"";
+    start_with_manager();
+    w.rules = OWNER_USES ",{\"id\":\"app\",\"allow\":[\"derive\"],\"to\":[\"apps/app\"],"
+                         "\"when\":{\"approvals\":{\"at_least\":1,\"fresh_for\":\"1h\","
+                         "\"of\":[\"managers/m\"]}}}";
+    const char *key = new_key("bip32_seed", "");
+    CHECK_ERR(post(key, "/derive", keep_root), DENIED);
+    CHECK(strstr(w.told.detail, "its approvals"));
+    CHECK_OK(post_approved(key, PL_OP_DERIVE, members, approval_of(key, PL_OP_DERIVE, members)));
+    world_close(&w);
+}
+
+TEST(a_rule_for_keep_cannot_be_added_past_an_unchangeable_quota)
+{
+    for (int changeable = 0; changeable < 2; changeable++) {
+        start(changeable ? OWNER_USES QUOTA("sign") : OWNER_USES FIXED_QUOTA);
+        const char *key = new_key("bip32_seed", "");
+        w.rules =
+            changeable ? OWNER_USES KEEP_RULE QUOTA("sign") : OWNER_USES KEEP_RULE FIXED_QUOTA;
+        w.if_match = "1";
+        const pl_err e = world_call(&w, &owner, "PUT", world_join(key, "/policy"),
+                                    TEXT("{\"policy\":%s}", world_policy(&w, 1)), NULL);
+        CHECK(pl_err_code(e) == (changeable ? PL_E_OK : PL_E_DENIED));
+        world_close(&w);
+    }
+}
+
+static bool states(struct pl_vault *v, const char *key, const char *query, const char *member)
+{
+    CHECK_OK(world_on(&w, v, &owner, "GET", world_join(key, query), NULL, NULL));
+    const struct pl_span statement = pl_json_member(pl_wr_span(&w.body), "statement");
+    return memmem(statement.p, statement.n, member, strlen(member)) != NULL;
+}
+
+TEST(a_kept_child_marks_its_parent_permanently)
+{
+    struct pl_entry_said said;
+    start(OWNER_USES);
+    const char *parent = new_key("bip32_seed", "");
+    CHECK_OK(post(parent, "/derive", keep_root));
+    const char *ticket = ticket_member();
+    CHECK_ERR(create("secp256k1", ticket), TICKET);
+    CHECK(!states(w.vault, parent, "?copies", "children_kept"));
+    const size_t at = w.entries;
+    new_key("bip32_seed", ticket);
+    NEED(CHECK(pl_entry_about(&said, &(struct pl_entry){at, w.entry[at].kind, w.entry[at].body},
+                              record_of(parent)->handle)));
+    CHECK(strcmp(said.kind, "KEEP") == 0 && strcmp(said.op, "keep") == 0);
+    CHECK_OK(post(parent, "/rotate", NULL));
+
+    struct pl_vault *replayed = world_replay(&w), *loaded = NULL;
+    const struct pl_span state = world_state(w.vault);
+    CHECK_OK(pl_vault_new(&loaded, &w.self, (const uint8_t[16]){1}));
+    CHECK_OK(pl_vault_load(loaded, w.c, state, true));
+    struct pl_vault *const vaults[] = {w.vault, replayed, loaded};
+    for (size_t i = 0; i < 3; i++) {
+        CHECK(states(vaults[i], parent, "?copies", "\"children_kept\":true"));
+        CHECK(states(vaults[i], parent, "", "\"custody\":\"replicated\""));
+        CHECK(!states(vaults[i], parent, "", "children_kept"));
+    }
+    pl_vault_free(replayed);
+    pl_vault_free(loaded);
+    free((void *)(uintptr_t)state.p); // NOLINT(performance-no-int-to-ptr): the span owns it
+    world_close(&w);
+}
+
 TEST(a_stored_blob_needs_its_own_policy_and_that_of_its_key)
 {
     start(OWNER_USES);

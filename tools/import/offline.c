@@ -95,10 +95,17 @@ static void put_row(FILE *f, const char *label, struct pl_span value)
         put_value(f, value);
 }
 
-static const char *mobility_text(struct pl_span mobility)
+static const char *mobility_text(struct pl_span report)
 {
+    const struct pl_span mobility = pl_json_member(report, "mobility");
+    const struct pl_span kept = pl_json_member(report, "children_kept");
+    if (pl_span_is(kept, "\"yes\""))
+        return "YES: a derived key was kept, and this policy does not govern it";
     if (is_true(mobility, "other_vaults"))
         return "YES: the policy lets the key move to the vaults of its vault profiles";
+    if (pl_span_is(pl_json_member(report, "custody"), "\"replicated\"") ||
+        pl_span_is(kept, "\"unknown\""))
+        return "not under this policy, but other copies may have other policies";
     return is_true(mobility, "policy_sealed") ? "no, and the policy cannot be changed"
                                               : "not under this policy, which is not sealed";
 }
@@ -124,6 +131,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
         {"Origin", "origin", false},
         {"Exportable", "exportable", false},
         {"Custody", "custody", false},
+        {"Children kept", "children_kept", false},
         {"Created by", "created_latest", false},
         {"Offer valid until", "not_after", false},
         {"Holds a sealed key", "sealed", false},
@@ -149,7 +157,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         put_row(f, rows[i].label,
                 pl_json_member(rows[i].of_vault ? vault : report, rows[i].member));
-    fprintf(f, "%-21s%s\n", "Can move", mobility_text(mobility));
+    fprintf(f, "%-21s%s\n", "Can move", mobility_text(report));
     put_row(f, "In vault backups", pl_json_member(mobility, "backups"));
     put_section(f, "Public key", pl_json_member(report, "public_key"));
     put_section(f, "Policy", pl_json_member(report, "policy_text"));

@@ -1,5 +1,54 @@
-/* derive: the extended public key of a BIP-32 child, and on request a ticket for the child. */
+/* derive: the extended public key of a BIP-32 child, and on request a ticket for the child.
+ *
+ * A kept child signs for its path, and may be or reveal its parent. So the ticket needs the right
+ * to `keep`, and the create that redeems it marks the parent permanently.
+ */
 #include "vault/ops/ops.h"
+
+#include <string.h>
+
+pl_err pl_check_keep(struct pl_turn *t)
+{
+    const struct pl_decision derive = t->decision;
+    t->facts.op = PL_OP_KEEP;
+    t->decision = pl_policy_evaluate(t->policy->policy, &t->facts, &t->trace);
+    PL_REQUIRE(t->decision.verdict == PL_ALLOW, DENIED);
+    if (!t->decision.rule)
+        t->decision = derive;
+    t->decision.charged |= derive.charged;
+    return PL_OK;
+}
+
+pl_err pl_mark_parent(struct pl_vault *v, const struct pl_turn *t, const struct pl_log *log)
+{
+    const struct change *create = &t->change;
+    struct pl_wr entry PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
+    struct record *marked;
+    struct change ch = {.kind = PL_ENTRY_KEEP,
+                        .op = PL_OP_KEEP,
+                        .now = create->now,
+                        .has_key = create->has_key,
+                        .attested = create->attested,
+                        .principals = create->principals,
+                        .approvers = create->approvers,
+                        .has_handle = true};
+    memcpy(ch.caller, create->caller, sizeof(ch.caller));
+    memcpy(ch.claims, create->claims, sizeof(ch.claims));
+    memcpy(ch.handle, t->parent, sizeof(ch.handle));
+    memcpy(ch.child, t->handle, sizeof(ch.child));
+    PL_TRY(pl_change_write(&entry, &ch));
+    PL_TRY(log->room(log->ctx, 1, entry.n));
+    PL_TRY(pl_vault_next_record(v, &marked, &ch, 0, NULL));
+    const pl_err e = pl_vault_reserve(v, &ch, marked);
+    if (e != PL_OK) {
+        pl_record_put(marked);
+        return e;
+    }
+    const uint64_t index = log->append(log->ctx, ch.kind, pl_wr_span(&entry));
+    pl_record_date(marked, &ch, index);
+    pl_vault_apply(v, &ch, index, marked);
+    return PL_OK;
+}
 
 static pl_err keep_child(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {

@@ -106,6 +106,14 @@ PL_CHECKED pl_err pl_use_any_version(
 PL_CHECKED pl_err pl_finish_stored_blob(const struct pl_turn *t, const struct pl_env *env,
                                         const struct record *r, struct pl_wr *body);
 
+/* ---- derive.c: both run under the mutex ----------------------------------------------------- */
+
+/* After `derive` was allowed: decides `keep`, and leaves a denial in the turn. */
+PL_CHECKED pl_err pl_check_keep(struct pl_turn *t);
+/* Before the create of a derived key is logged: logs and marks that at its parent. */
+PL_CHECKED pl_err pl_mark_parent(struct pl_vault *v, const struct pl_turn *t,
+                                 const struct pl_log *log);
+
 /* ---- ticket.c: material that one request computes and a later create stores ------------------ */
 
 struct ticket {

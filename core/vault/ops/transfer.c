@@ -163,7 +163,7 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
     struct parcel head = {.birth = t->transfer.birth,
                           .created = r->created,
                           .frozen = r->state == PL_STATE_FROZEN,
-                          .copies = {.holders = pl_holders_span(&t->transfer.there)},
+                          .copies = {pl_holders_span(&t->transfer.there), r->kept},
                           .uses = pl_wr_span(&t->transfer.uses)};
     pl_wr_be64(&index, r->born);
     const struct pl_span parts[] = {PL_LIT("pleiad parcel id 1"), PL_ARR(env->self->vault_id),

@@ -78,6 +78,7 @@ pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements, struct p
     PL_TRY(read_items(t, out_statements, in));
     for (size_t i = 0; i < t->use.items; i++)
         PL_TRY(check_item(t, i, in->pointer));
+    t->keeps = t->call.op == PL_OP_DERIVE && t->use.item->has_keep;
     t->use.state = (void *)pl_arena_take(in->scratch, t->use.items * sizeof(*t->use.state));
     PL_REQUIRE(t->use.state, NO_MEMORY);
     return PL_OK;

@@ -1,6 +1,6 @@
 # Imports and key attestations, against real vaults on loopback.
 import_programs = [pleiad, simd, vaultd_sim, registryd]
-foreach name : ['forms', 'offline']
+foreach name : ['forms', 'kept', 'offline']
   test('import_' + name, bash, args: files(name + '.sh'), env: e2e_env, depends: import_programs,
     suite: 'e2e', protocol: 'tap', timeout: 180)
 endforeach
