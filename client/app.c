@@ -302,6 +302,7 @@ void pl_app_close(struct pl_app *app)
     pl_locked_unmap(&app->locked);
     for (size_t i = 0; i < app->list_sources; i++)
         free(app->list_source[i]);
+    free(app->list_folder);
     free(app->owner_file);
     free(app->collateral);
     free(app);

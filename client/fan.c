@@ -167,10 +167,8 @@ static void give_up(struct pl_vc *vc)
 
 static bool caller_gives_up(const struct pl_vc *vc)
 {
-    const struct pl_app *app = vc->fan->app;
     const int64_t waited_ms = pl_now_ms() - vc->fan->start_ms;
-    return app->give_up && waited_ms > 0 &&
-           app->give_up(app->give_up_arg, &vc->place, (unsigned)waited_ms);
+    return waited_ms > 0 && pl_gives_up(vc->fan->app, &vc->place, (unsigned)waited_ms);
 }
 
 void pl_fan_step(struct pl_fan *f)

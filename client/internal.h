@@ -67,10 +67,23 @@ struct pl_app {
     char *list_source[PL_LIST_SOURCES]; /* where to look for a vault list */
     size_t list_sources;
     struct pl_hsm *locked_in; /* whose pl_hsm_lock() has returned this app; NULL: none */
+    char *list_folder;        /* where the newest one is saved; NULL: nowhere */
+    /* The anchor that a pl_hsm is reading again; NULL: none. Meanwhile `closing` replaces give_up.
+     */
+    const struct pl_anchor *refreshing;
+    _Atomic bool closing;
     bool busy;
     bool no_redial; /* the caller visits vaults in turn, and must not wait for one that is down */
     char detail[512];
 };
+
+static inline bool pl_gives_up(const struct pl_app *app, const struct pl_place *vault,
+                               unsigned waited_ms)
+{
+    if (app->refreshing)
+        return app->closing;
+    return app->give_up && app->give_up(app->give_up_arg, vault, waited_ms);
+}
 
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);

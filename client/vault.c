@@ -406,7 +406,7 @@ void pl_fan_connect(struct pl_fan *f, size_t i)
 {
     struct pl_vc *vc = &f->vc[i];
     vc->state = PL_VC_CONNECTING;
-    if (f->app->give_up && f->app->give_up(f->app->give_up_arg, &vc->place, 0)) {
+    if (pl_gives_up(f->app, &vc->place, 0)) {
         pl_vc_fail(vc, PL_FAIL(NET_DEADLINE));
         return;
     }

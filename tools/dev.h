@@ -88,8 +88,9 @@ unsigned tool_dev_members(const struct dev *d); /* vaults that are not dropped *
 int tool_dev_members_choose(struct dev *d);
 /* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
-/* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. */
-PL_CHECKED pl_err tool_dev_sign_list(struct dev *d);
+/* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. Only a
+ * `final` list names the successors. */
+PL_CHECKED pl_err tool_dev_sign_list(struct dev *d, bool final);
 
 /* ---- dev_tees.c ---- */
 

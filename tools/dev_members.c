@@ -188,13 +188,13 @@ static unsigned successor_of(const struct dev *d, unsigned i)
     return d->successor[i] ? d->successor[i] : next;
 }
 
-pl_err tool_dev_sign_list(struct dev *d)
+pl_err tool_dev_sign_list(struct dev *d, bool final)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     struct pl_succession succession[TOOL_DEV_VAULTS_MAX];
     struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.succession = succession);
     for (unsigned i = 1; i <= d->n; i++)
-        if (successor_of(d, i)) {
+        if (final && successor_of(d, i)) {
             struct pl_succession *s = &succession[spec.successions++];
             PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
             PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(d->v[successor_of(d, i) - 1].id)));

@@ -201,6 +201,101 @@ static pl_err run_vault(struct dev *d, unsigned i, bool configured)
     return tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
 }
 
+/* ---- what the vaults must be ---- */
+
+/* What the profiles pin, besides the program. */
+struct pins {
+    uint8_t root[2][32]; /* of the configuration, and of the one before while vaults change over */
+    size_t roots;
+    uint8_t authority_key[1][32];
+};
+
+static void pin_list(struct pl_jw *j, const char *name, const uint8_t (*digest)[32], size_t n)
+{
+    pl_jw_key(j, name);
+    pl_jw_open(j, '[');
+    for (size_t i = 0; i < n; i++)
+        pl_jw_hex(j, pl_span(digest[i], 32));
+    pl_jw_close(j, ']');
+}
+
+/* The profile that `sim measure` prints, with the configuration and the root of evidence pinned:
+ * whoever can point an app to another development authority gains nothing by it. */
+static pl_err pin(struct pl_wr *out, struct pl_span measured, const struct pins *pins)
+{
+    struct pl_json in;
+    struct pl_span name, value;
+    struct pl_jw j = pl_jw(out);
+    pl_json_init(&in, measured);
+    pl_jw_open(&j, '{');
+    for (pl_json_object(&in); pl_json_key(&in, &name);) {
+        char text[64];
+        snprintf(text, sizeof(text), "%.*s", (int)name.n, (const char *)name.p);
+        pl_jw_key(&j, text);
+        pl_jw_raw(&j, pl_json_raw(&in, &value) ? value : pl_span_str("null"));
+    }
+    PL_TRY(pl_json_end(&in));
+    pin_list(&j, "config_root", pins->root, pins->roots);
+    pin_list(&j, "roots", pins->authority_key, 1);
+    pl_jw_close(&j, '}');
+    pl_wr_u8(out, '\n');
+    return pl_wr_end(out);
+}
+
+static pl_err read_pins(struct dev *d, struct pins *out, struct pl_span config)
+{
+    pl_err e = PL_FAIL(AUTHORITY);
+    struct pl_config *cfg = NULL;
+    PL_TRY(pl_config_load(&cfg, d->c, config, NULL));
+    memcpy(out->root[0], cfg->root, sizeof(cfg->root));
+    memcpy(out->root[1], cfg->replaces, sizeof(cfg->root));
+    for (size_t i = 0; i < cfg->roots.n; i++)
+        if (cfg->roots.root[i].trust == PL_TRUST_DEV)
+            e = pl_sha256_one(d->c, out->authority_key[0], cfg->roots.root[i].spki);
+    pl_config_put(cfg);
+    return e;
+}
+
+static pl_err profile(struct dev *d, const struct tool_dev_build *build, const char *name,
+                      const struct pins *pins)
+{
+    char path[PATH_MAX];
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_MAX);
+    tool_path(path, &d->h, "%s", name);
+    PL_TRY(tool_dev_about(d, path, pin(&text, pl_span_str(build->profile), pins)));
+    return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
+}
+
+/* vaults.profile is for the TEE of vault 1, and vaults-TEE.profile for each other one. In
+ * `transition` they accept the previous configuration too. */
+static pl_err profiles_for(struct dev *d, struct pl_span config, bool transition)
+{
+    char name[32];
+    struct pins pins = {.roots = transition ? 2 : 1};
+    PL_TRY(tool_dev_about(d, "configuration", read_pins(d, &pins, config)));
+    PL_TRY(profile(d, &d->genuine[d->tee[0]], "vaults.profile", &pins));
+    for (unsigned tee = 0; tee < PL_SIM_TEES; tee++) {
+        snprintf(name, sizeof(name), "vaults-%s.profile", pl_sim_tees[tee].format);
+        if (tee != d->tee[0] && *d->genuine[tee].profile)
+            PL_TRY(profile(d, &d->genuine[tee], name, &pins));
+    }
+    for (unsigned i = 1; i <= d->n; i++) {
+        snprintf(name, sizeof(name), "vault-%u.profile", i);
+        if (d->build[i].chosen)
+            PL_TRY(profile(d, &d->build[i], name, &pins));
+    }
+    return PL_OK;
+}
+
+static pl_err profiles(struct dev *d)
+{
+    char path[PATH_MAX];
+    struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
+    tool_path(path, &d->h, "config.json");
+    PL_TRY(tool_dev_about(d, path, tool_read(&config, path, PL_CONFIG_BYTES)));
+    return profiles_for(d, pl_wr_span(&config), false);
+}
+
 /* ---- the configuration ---- */
 
 /* A new vault starts once without one, and shows the keys that it will have as a witness. */
@@ -266,6 +361,9 @@ static pl_err next_config(struct dev *d, const char *path, const struct pl_confi
     if (!changed)
         return PL_OK;
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
+    /* Applications accept the new configuration before they can meet it. */
+    PL_TRY(profiles_for(d, pl_wr_span(&text), true));
+    PL_TRY(tool_dev_sign_list(d, false));
     for (unsigned i = 1; i <= d->n; i++)
         if (!d->dropped[i])
             PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
@@ -290,86 +388,7 @@ static pl_err config(struct dev *d)
     return e;
 }
 
-/* ---- what the vaults must be ---- */
-
-static void pin_one(struct pl_jw *j, const char *name, const uint8_t digest[static 32])
-{
-    pl_jw_key(j, name);
-    pl_jw_open(j, '[');
-    pl_jw_hex(j, pl_span(digest, 32));
-    pl_jw_close(j, ']');
-}
-
-/* The profile that `sim measure` prints, with the configuration and the root of evidence pinned:
- * whoever can point an app to another development authority gains nothing by it. */
-static pl_err pin(struct pl_wr *out, struct pl_span measured, const uint8_t root[static 32],
-                  const uint8_t authority_key[static 32])
-{
-    struct pl_json in;
-    struct pl_span name, value;
-    struct pl_jw j = pl_jw(out);
-    pl_json_init(&in, measured);
-    pl_jw_open(&j, '{');
-    for (pl_json_object(&in); pl_json_key(&in, &name);) {
-        char text[64];
-        snprintf(text, sizeof(text), "%.*s", (int)name.n, (const char *)name.p);
-        pl_jw_key(&j, text);
-        pl_jw_raw(&j, pl_json_raw(&in, &value) ? value : pl_span_str("null"));
-    }
-    PL_TRY(pl_json_end(&in));
-    pin_one(&j, "config_root", root);
-    pin_one(&j, "roots", authority_key);
-    pl_jw_close(&j, '}');
-    pl_wr_u8(out, '\n');
-    return pl_wr_end(out);
-}
-
-/* The configuration's root, and the key of the authority that it names. */
-static pl_err config_pins(struct dev *d, uint8_t out[static 32], uint8_t authority_key[static 32])
-{
-    char path[PATH_MAX];
-    pl_err e = PL_FAIL(AUTHORITY);
-    struct pl_config *cfg = NULL;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    tool_path(path, &d->h, "config.json");
-    PL_TRY(tool_dev_about(d, path, tool_read(&text, path, PL_CONFIG_BYTES)));
-    PL_TRY(tool_dev_about(d, path, pl_config_load(&cfg, d->c, pl_wr_span(&text), NULL)));
-    memcpy(out, cfg->root, sizeof(cfg->root));
-    for (size_t i = 0; i < cfg->roots.n; i++)
-        if (cfg->roots.root[i].trust == PL_TRUST_DEV)
-            e = pl_sha256_one(d->c, authority_key, cfg->roots.root[i].spki);
-    pl_config_put(cfg);
-    return tool_dev_about(d, path, e);
-}
-
-static pl_err profile(struct dev *d, const struct tool_dev_build *build, const char *name)
-{
-    char path[PATH_MAX];
-    uint8_t root[32], authority_key[32];
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_MAX);
-    tool_path(path, &d->h, "%s", name);
-    PL_TRY(config_pins(d, root, authority_key));
-    PL_TRY(tool_dev_about(d, path, pin(&text, pl_span_str(build->profile), root, authority_key)));
-    return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
-}
-
-/* vaults.profile is for the TEE of vault 1, and vaults-TEE.profile for each other one. */
-static pl_err profiles(struct dev *d)
-{
-    char name[32];
-    PL_TRY(profile(d, &d->genuine[d->tee[0]], "vaults.profile"));
-    for (unsigned tee = 0; tee < PL_SIM_TEES; tee++) {
-        snprintf(name, sizeof(name), "vaults-%s.profile", pl_sim_tees[tee].format);
-        if (tee != d->tee[0] && *d->genuine[tee].profile)
-            PL_TRY(profile(d, &d->genuine[tee], name));
-    }
-    for (unsigned i = 1; i <= d->n; i++) {
-        snprintf(name, sizeof(name), "vault-%u.profile", i);
-        if (d->build[i].chosen)
-            PL_TRY(profile(d, &d->build[i], name));
-    }
-    return PL_OK;
-}
+/* ---- the programs ---- */
 
 static pl_err measure_programs(struct dev *d)
 {
@@ -473,9 +492,9 @@ static pl_err start_all(struct dev *d)
     PL_TRY(config(d));
     PL_TRY(vaults(d));
     PL_TRY(tool_dev_members_write(d));
-    PL_TRY(profiles(d));
     PL_TRY(all_listed(d));
-    PL_TRY(tool_dev_sign_list(d));
+    PL_TRY(profiles(d));
+    PL_TRY(tool_dev_sign_list(d, true));
     return tool_dev_stop_dropped(d);
 }
 

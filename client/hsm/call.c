@@ -7,11 +7,21 @@
 struct call {
     struct pl_exchange exchange; /* first */
     struct pl_hsm_key *key;
+    struct pl_hsm_key *located; /* whose replicas the exchange has */
     enum pl_hsm_op op;
-    size_t batch_items;
+    bool batch;
+    uint32_t newest; /* the version that had been seen when the call began */
     struct pl_wr body;
+    struct pl_hsm_result *result; /* so far */
+    bool withheld;                /* it has something made with an old version */
     pl_hsm_done *done;
     void *arg;
+    size_t items; /* that are in `body` */
+    struct item {
+        uint16_t index; /* in the caller's batch */
+        bool versioned; /* it names the version to use */
+        bool again;     /* another replica may do better */
+    } item[];
 };
 
 struct waiter {
@@ -58,8 +68,111 @@ pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
 static void call_free(struct call *c)
 {
     pl_hsm_key_close(c->key);
+    pl_hsm_result_free(c->result);
     pl_wr_free(&c->body);
     free(c);
+}
+
+static bool follow_key(struct pl_exchange *x, bool now)
+{
+    struct call *c = (struct call *)(void *)x;
+    const struct pl_hsm_key *before = c->located;
+    c->located = pl_hsm_key_follow(c->key, now);
+    x->replica = c->located->replica;
+    x->replicas = c->located->replicas;
+    x->avoid = c->located->lagging;
+    return c->located != before;
+}
+
+/* Whether the replica chose a version that is not the newest known one. */
+static bool is_outdated(const struct call *c, const struct item *item,
+                        const struct pl_hsm_result *r)
+{
+    return !item->versioned && r->version && r->version < c->newest;
+}
+
+/* Leaves only those items in a batch's request that are to be sent again. */
+static pl_err narrow_batch(struct call *c)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct pl_jw out = pl_jw(&body);
+    struct pl_json in;
+    struct pl_span text;
+    size_t kept = 0;
+    pl_json_init(&in, pl_json_member(pl_wr_span(&c->body), "items"));
+    pl_json_array(&in);
+    pl_jw_open(&out, '{');
+    pl_jw_key(&out, "items");
+    pl_jw_open(&out, '[');
+    for (size_t i = 0; pl_json_item(&in) && pl_json_raw(&in, &text); i++)
+        if (c->item[i].again) {
+            pl_jw_raw(&out, text);
+            c->item[kept++] = c->item[i];
+        }
+    pl_jw_close(&out, ']');
+    pl_jw_close(&out, '}');
+    PL_TRY(pl_wr_end(&body));
+    c->items = kept;
+    c->body.n = 0;
+    pl_wr_bytes(&c->body, pl_wr_span(&body)); /* it is no longer than before */
+    c->exchange.body = pl_wr_span(&c->body);
+    return PL_OK;
+}
+
+/* Takes `r` over. A later replica's answers to a batch replace the earlier ones. */
+static void merge(struct call *c, struct pl_hsm_result *r)
+{
+    if (!c->result || !r->items) {
+        pl_hsm_result_free(c->result);
+        c->result = r;
+        return;
+    }
+    for (size_t i = 0; i < r->items; i++) {
+        struct pl_hsm_result **slot = &c->result->item[c->item[i].index], *earlier = *slot;
+        *slot = r->item[i];
+        r->item[i] = earlier;
+    }
+    pl_hsm_result_free(r);
+}
+
+static void mark_replica(struct call *c, bool lags)
+{
+    const uint64_t replica = UINT64_C(1) << c->exchange.at;
+    if (lags)
+        c->located->lagging |= replica;
+    else
+        c->located->lagging &= ~replica;
+}
+
+static bool makes(enum pl_hsm_op op)
+{
+    return op != PL_HSM_DESCRIBE && op != PL_HSM_VERIFY && op != PL_HSM_MAC_VERIFY;
+}
+
+/* What an outdated replica has made is never delivered. What it only says about the key or about a
+ * signature stands if no other replica is up. */
+static pl_err judge_response(struct pl_exchange *x, struct pl_api_in *in)
+{
+    struct call *c = (struct call *)(void *)x;
+    struct pl_hsm_result *r = pl_decode(c->key, c->op, c->batch ? c->items : 0, in);
+    bool outdated = false, again = false, current = false;
+    for (size_t i = 0; i < (c->batch ? r->items : 1); i++) {
+        const struct pl_hsm_result *one = c->batch ? r->item[i] : r;
+        const bool old = is_outdated(c, &c->item[i], one);
+        c->item[i].again = old || pl_err_code(one->error) == PL_E_KEY_VERSION;
+        outdated |= old;
+        again |= c->item[i].again;
+        current |= one->version >= c->newest;
+        pl_hsm_key_saw_version(c->key, one->version);
+    }
+    if (x->follow && (outdated || current))
+        mark_replica(c, outdated);
+    merge(c, r);
+    again = again && x->replicas > 1;
+    c->withheld = outdated && makes(c->op);
+    if (again && c->batch)
+        PL_TRY(narrow_batch(c));
+    return c->withheld ? PL_FAIL(REPLICA_LAGS) : again ? PL_FAIL(KEY_VERSION) : PL_OK;
 }
 
 static void on_call_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
@@ -67,8 +180,11 @@ static void on_call_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, 
     struct call *c = (struct call *)(void *)x;
     pl_hsm_done *const done = c->done;
     void *const arg = c->arg;
-    struct pl_hsm_result *result =
-        e == PL_OK ? pl_decode(c->key, c->op, c->batch_items, in) : pl_result_failed(e, detail);
+    (void)in;
+    if (e != PL_OK && (!c->result || c->withheld))
+        merge(c, pl_result_failed(e, detail));
+    struct pl_hsm_result *result = c->result;
+    c->result = NULL;
     call_free(c);
     done(arg, result);
 }
@@ -78,12 +194,16 @@ static pl_err submit(struct call *c, const struct pl_encoded *e)
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {.vault = e->vault};
     struct pl_exchange *x = &c->exchange;
     const struct pl_hsm *hsm = c->key->hsm;
-    PL_TRY(pl_statements_read(&s, c->key, &e->options));
+    const bool stays = e->options.approvals || e->op == PL_HSM_ROTATE; /* where it is sent */
+    c->located = stays ? pl_hsm_key_follow(c->key, true) : c->key;
+    PL_TRY(pl_statements_read(&s, c->located, &e->options));
     PL_TRY(pl_encoded_request(x, &c->body, e, (struct pl_spans){s.carrier, s.n}));
-    x->replica = s.vault ? s.vault : c->key->replica;
-    x->replicas = s.vault ? 1 : c->key->replicas;
+    x->replica = s.vault ? s.vault : c->located->replica;
+    x->replicas = s.vault ? 1 : c->located->replicas;
+    x->follow = s.vault || stays ? NULL : follow_key;
     x->deadline_ms =
         pl_now_ms() + (e->options.deadline_ms ? e->options.deadline_ms : hsm->deadline_ms);
+    x->judge = judge_response;
     x->done = on_call_done;
     return pl_engine_submit(hsm->engine, x);
 }
@@ -92,14 +212,20 @@ static pl_err start_encoded(struct pl_hsm_key *key, const struct pl_encoded *e, 
                             void *arg)
 {
     PL_REQUIRE(done, CALL_ARGUMENT);
-    struct call *c = malloc(sizeof(*c));
+    struct call *c = malloc(sizeof(*c) + e->items * sizeof(*c->item));
     PL_REQUIRE(c, NO_MEMORY);
     *c = (struct call){.key = key,
                        .op = e->op,
-                       .batch_items = e->batch ? e->items : 0,
+                       .batch = e->batch,
+                       .newest = pl_hsm_key_newest_version(key),
                        .body = pl_wr_heap(PL_NET_REQUEST_MAX),
                        .done = done,
-                       .arg = arg};
+                       .arg = arg,
+                       .items = e->items};
+    for (size_t i = 0; i < e->items; i++)
+        c->item[i] = (struct item){.index = (uint16_t)i,
+                                   .versioned = e->item[i].has_version || e->op == PL_HSM_UNWRAP ||
+                                                e->op == PL_HSM_ROTATE};
     key->references++;
     const pl_err submitted = submit(c, e);
     if (submitted != PL_OK)
@@ -128,9 +254,21 @@ static pl_err start(struct pl_hsm_key *key, const struct pl_hsm_call *calls, siz
     struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
-    if (e.op == PL_HSM_ROTATE && key->replicas > 1)
+    if (e.op == PL_HSM_ROTATE && pl_hsm_key_follow(key, true)->replicas > 1)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "rotate replicas with a blocking call");
     return start_encoded(key, &e, done, arg);
+}
+
+static pl_err rotate(struct pl_hsm_key *key, const struct pl_encoded *e, struct pl_hsm_result **out)
+{
+    struct pl_hsm_result *r = NULL;
+    pl_hsm_refresh(key->hsm);
+    struct pl_hsm_key *newest = pl_hsm_key_follow(key, true);
+    if (newest->replicas == 1)
+        return pl_hsm_run_encoded(key, e, out);
+    PL_TRY(pl_replicas_rotate(newest, &e->options, &r));
+    pl_hsm_key_saw_version(key, r->version);
+    return pl_result_deliver(out, r);
 }
 
 static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
@@ -141,9 +279,7 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
-    if (e.op == PL_HSM_ROTATE && key->replicas > 1)
-        return pl_replicas_rotate(key, &e.options, out);
-    return pl_hsm_run_encoded(key, &e, out);
+    return e.op == PL_HSM_ROTATE ? rotate(key, &e, out) : pl_hsm_run_encoded(key, &e, out);
 }
 
 pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call, pl_hsm_done *done,
@@ -278,8 +414,11 @@ pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_
     for (size_t i = 0; i < key->replicas; i++)
         vault[i] = (struct pl_replica){.place = key->replica[i].place,
                                        .successor = key->replica[i].successor};
-    struct pl_exchange x = {
-        .replica = vault, .replicas = key->replicas, .method = "GET", .path = "/v1/status"};
+    struct pl_exchange x = {.replica = vault,
+                            .replicas = key->replicas,
+                            .avoid = key->lagging,
+                            .method = "GET",
+                            .path = "/v1/status"};
     PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));
     *out = &key->replica[x.at];
     return PL_OK;

@@ -1,6 +1,7 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
+#include "client/vault_list/list.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@ enum {
     BUSY_STREAMS = 48,        /* another connection is opened when each has this many requests */
     BODY_BYTES = PL_NET_CONN_BODY_MAX / 4, /* of requests in flight on one connection */
     REPEATS_MAX = 3,
+    LIST_AGE_MS = 3600 * 1000, /* after which the vault list is read again in any case */
 };
 
 struct connection {
@@ -134,12 +136,13 @@ static void mark_down(struct pl_channel *ch, int64_t backoff_ms)
 }
 
 /* The first replica that has not failed this exchange and, if `up`, is not down; else x->replicas.
- * Successors come last. */
+ * Successors and those to be avoided come last. */
 static size_t next_replica(struct pl_channels *all, const struct pl_exchange *x, bool up)
 {
     for (size_t n = 0; n < 2 * x->replicas; n++) {
         const size_t i = n < x->replicas ? n : n - x->replicas;
-        if (x->failed >> i & 1 || x->replica[i].successor != (n >= x->replicas))
+        const bool last = x->replica[i].successor || x->avoid >> i & 1;
+        if (x->failed >> i & 1 || last != (n >= x->replicas))
             continue;
         struct pl_channel *ch = up ? channel_of(all, x, i) : NULL;
         if (!ch || !ch->down)
@@ -164,8 +167,19 @@ static bool has_alternative(struct pl_channels *all, const struct pl_exchange *x
     return false;
 }
 
+/* Starts over if the key has moved to other replicas. */
+static bool follow(struct pl_exchange *x, bool now)
+{
+    if (!x->follow || !x->follow(x, now))
+        return false;
+    x->at = x->failed = x->absent = 0;
+    x->refusal = NULL;
+    return true;
+}
+
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
 {
+    follow(x, false);
     if (x->replicas > 1) {
         const size_t up = next_replica(all, x, true);
         x->at = up < x->replicas ? up : next_replica(all, x, false);
@@ -190,27 +204,62 @@ static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl
     return true;
 }
 
-/* The current replica has certainly not performed the request: try the next one. If the last one
- * refuses the connection, start over after a pause, until the deadline. */
+/* The error code is that of any frozen key, so only the vault's explanation shows this. */
+static bool is_handed_over(const struct pl_report_vault *seen)
+{
+    return pl_err_code(seen->why) == PL_E_STATE && strstr(seen->detail, "handed over");
+}
+
+/* Whether a newer vault list could explain the failure. */
+static bool is_unexpected(const struct pl_report_vault *seen)
+{
+    const enum pl_code code = pl_err_code(seen->why);
+    return strncmp(pl_code_name(code), "PROFILE_", 8) == 0 || code == PL_E_VAULT_OTHER ||
+           code == PL_E_VAULT_UNLISTED || is_handed_over(seen);
+}
+
+static bool is_restarting(const struct pl_report_vault *seen)
+{
+    const enum pl_code code = pl_err_code(seen->why);
+    return code == PL_E_NET_CONNECT || code == PL_E_NET_CLOSED || code == PL_E_WITNESSES_AWAITED;
+}
+
+/* After every replica has failed: is there reason to expect more from another round? An unexpected
+ * vault is final only in a round that began after the list was read again. */
+static bool deserves_another_round(struct pl_hsm *hsm, struct pl_exchange *x)
+{
+    const bool doubts = x->unexpected && !x->list_checked && pl_hsm_can_refresh(hsm);
+    if (x->no_redial || !(doubts || x->restarting))
+        return false;
+    if (doubts && !x->doubted_ms)
+        x->doubted_ms = pl_now_ms();
+    x->list_checked = doubts && hsm->refreshed_ms >= x->doubted_ms;
+    if (x->list_checked)
+        x->doubted_ms = 0;
+    else
+        pl_hsm_refresh_start(hsm, doubts);
+    x->unexpected = x->restarting = false;
+    return pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
+}
+
+/* The current replica has certainly not performed the request: try the next one. After the last
+ * one, start over after a pause if that may help, until the deadline. */
 static void fail_over(struct pl_channels *all, struct pl_exchange *x,
                       const struct pl_report_vault *seen)
 {
     x->failed |= UINT64_C(1) << x->at;
-    if (next_replica(all, x, x->refusal != NULL) < x->replicas) {
+    x->restarting |= is_restarting(seen);
+    x->unexpected |= is_unexpected(seen);
+    if (next_replica(all, x, x->refusal != NULL) < x->replicas || follow(x, true)) {
         pl_channels_route(all, x);
-        return;
-    }
-    if (x->refusal) {
+    } else if (x->refusal) {
         x->at = x->refused_at;
         fail(all, x, x->refusal);
-        return;
-    }
-    const bool refused = pl_err_code(seen->why) == PL_E_NET_CONNECT && !x->no_redial;
-    const bool has_time = pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
-    if (refused && has_time && delay(all, x, PL_REDIAL_MS, seen->why))
+    } else if (deserves_another_round(all->hsm, x) && delay(all, x, PL_REDIAL_MS, seen->why)) {
         x->failed = x->absent;
-    else
+    } else {
         fail_with(all, x, *seen);
+    }
 }
 
 /* ---- Responses ------------------------------------------------------------------------------- */
@@ -230,12 +279,6 @@ static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
         fail(all, x, why);
 }
 
-/* The error code is that of any frozen key, so only the vault's explanation shows this. */
-static bool is_handed_over(const struct pl_report_vault *seen)
-{
-    return pl_err_code(seen->why) == PL_E_STATE && strstr(seen->detail, "handed over");
-}
-
 /* Another replica is tried only if the cause lies with this vault and not with the request. */
 static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
                        const struct pl_report_vault *seen)
@@ -243,20 +286,25 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     const enum pl_code code = pl_err_code(seen->why);
     const bool locked = pl_err_class(seen->why) == PL_C_LOCKED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN && x->repeatable;
-    if (code == PL_E_DENIED && x->replica[x->at].successor &&
-        (size_t)__builtin_popcountll(x->absent) + 1 < x->replicas) {
+    const bool absent =
+        code == PL_E_REPLICA_LAGS || (code == PL_E_DENIED && x->replica[x->at].successor);
+    if (absent && (size_t)__builtin_popcountll(x->absent) + 1 < x->replicas) {
         x->absent |= UINT64_C(1) << x->at;
         x->failed = x->absent; /* the outcome is that of the other replicas */
+        pl_channels_route(ch->all, x);
     } else if (x->replicas > 1 && code == PL_E_KEY_VERSION) { /* it may have missed a rotation */
         x->refusal = seen->why;
         x->refused_at = x->at;
-    } else if (!locked && !unknown && !is_handed_over(seen)) {
+        fail_over(ch->all, x, seen);
+    } else if (locked || unknown || is_handed_over(seen)) {
+        if (x->replicas > 1)
+            mark_down(ch, SILENT_BACKOFF_MS);
+        fail_over(ch->all, x, seen);
+    } else if (follow(x, true)) { /* this copy may just have been retired */
+        pl_channels_route(ch->all, x);
+    } else {
         fail_with(ch->all, x, *seen);
-        return;
-    } else if (x->replicas > 1) {
-        mark_down(ch, SILENT_BACKOFF_MS);
     }
-    fail_over(ch->all, x, seen);
 }
 
 static void on_problem(struct connection *c, struct pl_exchange *x, const struct pl_response *r,
@@ -304,11 +352,15 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     }
     struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
     x->status = r->status;
-    if (r->status >= 200 && r->status < 300) {
+    const bool good = r->status >= 200 && r->status < 300;
+    const pl_err verdict = good && x->judge ? x->judge(x, &in) : PL_OK;
+    if (!good) {
+        on_problem(c, x, r, &in);
+    } else if (verdict != PL_OK) {
+        on_refusal(c->channel, x, &(struct pl_report_vault){.why = verdict});
+    } else {
         all->pending--;
         x->done(x, PL_OK, &in, "");
-    } else {
-        on_problem(c, x, r, &in);
     }
     pl_arena_release(&all->scratch, 0);
 }
@@ -373,6 +425,7 @@ static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *
     struct pl_queue waiting = take_all(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
         fail_over(ch->all, x, seen);
+    pl_hsm_refresh_start(ch->all->hsm, false); /* it may have been replaced */
 }
 
 static bool by_client_key(const struct pl_channel *ch)
@@ -382,7 +435,7 @@ static bool by_client_key(const struct pl_channel *ch)
 
 static const struct pl_anchor *anchor_of(const struct pl_channel *ch)
 {
-    return ch->as == PL_AS_OBSERVER ? NULL : ch->all->anchor;
+    return ch->as == PL_AS_OBSERVER ? NULL : ch->all->hsm->anchor;
 }
 
 static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
@@ -609,7 +662,8 @@ static bool is_stale(const struct connection *c, int64_t now_ms)
     if (!anchor)
         return now_ms - c->used_ms >= AUDIT_MS;
     const struct pl_session_profiles any = {anchor->profile, anchor->profiles};
-    return now_ms - c->used_ms >= PL_KEPT_MS || now_ms - c->opened_ms >= PL_KEPT_LIFE_MS ||
+    return (anchor->follows && !pl_vault_list_find(anchor->list, c->channel->place.vault_id)) ||
+           now_ms - c->used_ms >= PL_KEPT_MS || now_ms - c->opened_ms >= PL_KEPT_LIFE_MS ||
            pl_session_match(pl_session_claims(&c->session), any, pl_app_now(), NULL) != PL_OK;
 }
 
@@ -619,6 +673,8 @@ static void audit(struct pl_channels *all, int64_t now_ms)
     const struct pl_trust_set *before = all->app->trust;
     all->next_audit_ms = now_ms + AUDIT_MS;
     pl_app_renew(all->app);
+    if (now_ms - all->hsm->refreshed_ms >= LIST_AGE_MS)
+        pl_hsm_refresh_start(all->hsm, false);
     for (struct pl_channel *ch = all->first; ch; ch = ch->next)
         for (struct connection *c = ch->first; c; c = c->next)
             c->retired = c->retired || all->app->trust != before || is_stale(c, now_ms);

@@ -3,7 +3,7 @@
 #ifndef PL_CLIENT_HSM_CHANNEL_H
 #define PL_CLIENT_HSM_CHANNEL_H
 
-#include "client/hsm/engine.h"
+#include "client/hsm/hsm.h"
 
 struct pl_queue {
     struct pl_exchange *first, *last;
@@ -14,7 +14,7 @@ struct pl_exchange *pl_queue_pop(struct pl_queue *q); /* NULL when it is empty *
 /* All channels of an engine. */
 struct pl_channels {
     struct pl_app *app;
-    const struct pl_anchor *anchor;
+    struct pl_hsm *hsm;
     unsigned connections; /* of one channel, at most */
     struct pl_channel *first;
     struct pl_queue delayed; /* until their due_ms */

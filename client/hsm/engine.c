@@ -1,6 +1,5 @@
 /* The I/O thread and the queue through which other threads reach it. */
 #include "client/hsm/channel.h"
-#include "pleiad/key.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -190,7 +189,7 @@ static void engine_free(struct pl_engine *engine)
     free(engine);
 }
 
-pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app, const struct pl_anchor *anchor)
+pl_err pl_engine_borrow(struct pl_engine **out, struct pl_hsm *hsm)
 {
     struct pl_engine *engine = calloc(1, sizeof(*engine));
     void *scratch = malloc(SCRATCH_BYTES);
@@ -200,8 +199,8 @@ pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app, const struct
         free(scratch);
         return PL_FAIL(NO_MEMORY);
     }
-    engine->channels.app = app;
-    engine->channels.anchor = anchor;
+    engine->channels.app = hsm->borrowed ? hsm->app : hsm->io_app;
+    engine->channels.hsm = hsm;
     engine->channels.connections = 1;
     engine->channels.scratch = pl_arena(scratch, SCRATCH_BYTES);
     engine->wake_fd = -1;
@@ -210,10 +209,9 @@ pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app, const struct
     return PL_OK;
 }
 
-pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app, const struct pl_anchor *anchor,
-                       unsigned connections)
+pl_err pl_engine_start(struct pl_engine **out, struct pl_hsm *hsm, unsigned connections)
 {
-    PL_TRY(pl_engine_borrow(out, app, anchor));
+    PL_TRY(pl_engine_borrow(out, hsm));
     (*out)->channels.connections = connections;
     const pl_err e = start_thread(*out);
     if (e != PL_OK) {

@@ -46,12 +46,23 @@ struct pl_exchange {
     struct pl_vault_self *self;   /* likewise: its keys */
     /* Runs in the I/O thread. On success `in` holds the response, else `detail` names the vault. */
     void (*done)(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail);
+    /* These two run there too, and may be NULL. `follow` may replace the replicas before each
+     * attempt, and then returns true; with `now` it must not rely on an earlier check. */
+    bool (*follow)(struct pl_exchange *x, bool now);
+    /* Judges a successful response before `done`. With REPLICA_LAGS the request goes on to other
+     * replicas until its deadline, and with KEY_VERSION to those that are up. */
+    pl_err (*judge)(struct pl_exchange *x, struct pl_api_in *in);
+    uint64_t avoid; /* the replicas to ask last, one bit each */
 
     struct pl_exchange *next;
-    size_t at;       /* the replica in use */
-    uint64_t failed; /* the replicas that could not perform it, one bit each */
-    uint64_t absent; /* of those, the successors that denied it */
-    pl_err refusal;  /* of a replica that lacks the key version; NULL: none */
+    size_t at;          /* the replica in use */
+    uint64_t failed;    /* the replicas that could not perform it in this round */
+    uint64_t absent;    /* of those, the ones that lack the key or a version that is known */
+    bool restarting;    /* one of them seemed to be restarting */
+    bool unexpected;    /* one of them was not what the vault list says */
+    int64_t doubted_ms; /* when that was first so; 0: never */
+    bool list_checked;  /* this round began after a later refresh of the list */
+    pl_err refusal;     /* of a replica that lacks the key version; NULL: none */
     size_t refused_at;
     unsigned repeats;    /* after lost responses and expired sessions */
     int64_t due_ms;      /* while it is delayed */
@@ -66,14 +77,13 @@ struct pl_exchange {
 void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen);
 
 struct pl_engine;
+struct pl_hsm;
 
-/* Starts the thread, which is the only user of `app` until pl_engine_stop(). */
-PL_CHECKED pl_err pl_engine_start(struct pl_engine **out, struct pl_app *app,
-                                  const struct pl_anchor *anchor, unsigned connections);
-/* An engine without a thread, which runs only within pl_engine_wait(). `anchor` may be NULL if it
- * only observes. */
-PL_CHECKED pl_err pl_engine_borrow(struct pl_engine **out, struct pl_app *app,
-                                   const struct pl_anchor *anchor);
+/* Starts the thread, which is the only user of hsm->io_app until pl_engine_stop(). */
+PL_CHECKED pl_err pl_engine_start(struct pl_engine **out, struct pl_hsm *hsm, unsigned connections);
+/* An engine without a thread, on hsm->app, which runs only within pl_engine_wait(). The anchor may
+ * be NULL if it only observes. */
+PL_CHECKED pl_err pl_engine_borrow(struct pl_engine **out, struct pl_hsm *hsm);
 /* Completes what is pending with NET_CANCELLED and frees the engine. NULL is allowed. */
 void pl_engine_stop(struct pl_engine *engine);
 /* Queues an exchange, from any thread. `done` is called if and only if this succeeds. CALL_QUEUE,

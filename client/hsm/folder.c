@@ -204,6 +204,8 @@ pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg, c
     free(roots);
     if (e == PL_OK)
         e = pl_app_add_vault_list_source(*out, list);
+    if (e == PL_OK)
+        (*out)->list_folder = realpath(folder, NULL);
     if (e != PL_OK) {
         pl_app_close(*out);
         *out = NULL;
@@ -241,6 +243,10 @@ static pl_err owner_public_key(struct pl_pub *out, struct pl_app *app, const cha
 {
     char path[PL_HSM_PATH_SIZE], exported[PL_HSM_PATH_SIZE];
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
+    if (app->refreshing) { /* the key's file may need a passphrase */
+        *out = app->refreshing->owner;
+        return PL_OK;
+    }
     if (app->owner && !app->owner_file) /* from pl_app_set_owner() */
         return pl_any_public(app->crypto, out, app->owner);
     PL_TRY(pl_hsm_join(path, folder, "/owner.pem"));

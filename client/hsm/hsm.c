@@ -1,9 +1,9 @@
 /* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
 #include "client/hsm/hsm.h"
-#include "client/split.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
 
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +15,7 @@ struct pl_app *pl_hsm_lock(struct pl_hsm *hsm)
 {
     pthread_mutex_lock(&hsm->lock);
     pl_app_say(hsm->app, "", "");
+    hsm->lock_depth++;
     hsm->app->locked_in = hsm;
     return hsm->app;
 }
@@ -23,7 +24,8 @@ pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e)
 {
     if (hsm->app->detail[0])
         pl_hsm_explain(e, "%s", hsm->app->detail);
-    hsm->app->locked_in = NULL;
+    if (--hsm->lock_depth == 0)
+        hsm->app->locked_in = NULL;
     pthread_mutex_unlock(&hsm->lock);
     return e;
 }
@@ -70,48 +72,46 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     return pl_app_set_owner(hsm->io_app, config->owner);
 }
 
-static pl_err read_anchor(struct pl_hsm *hsm, const char *path, bool must_be_measured)
+static pl_err read_anchor_text(struct pl_hsm *hsm, const char *path, bool must_be_measured)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
-    const void *measured;
-    size_t n;
-    hsm->anchor_measured = pl_app_measured(hsm->app, name, &measured, &n);
-    if (hsm->anchor_measured || must_be_measured)
-        return pl_anchor_measured(&hsm->anchor, hsm->app, name);
-    PL_TRY(pl_file_read(&text, path, ANCHOR_BYTES));
-    const struct pl_span json = pl_without_bom(pl_wr_span(&text));
-    return pl_anchor_read(&hsm->anchor, hsm->app, json.p, json.n);
+    const struct pl_span measured = pl_tee_file(&hsm->app->measured, name);
+    hsm->anchor_text = pl_wr_heap(ANCHOR_BYTES);
+    hsm->anchor_measured = measured.p != NULL;
+    if (!measured.p && must_be_measured)
+        return pl_hsm_explain(PL_FAIL(FILE_MISSING), "%s: not in this process's measured input",
+                              name);
+    if (!measured.p)
+        return pl_file_read(&hsm->anchor_text, path, ANCHOR_BYTES);
+    PL_REQUIRE(measured.n <= ANCHOR_BYTES, ANCHOR_FORM);
+    pl_wr_bytes(&hsm->anchor_text, measured);
+    return pl_wr_end(&hsm->anchor_text);
 }
 
-static pl_err open_anchor(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+/* Without a folder, the newest vault list is saved beside the anchor. */
+static pl_err open_anchor_file(struct pl_hsm *hsm, const struct pl_hsm_config *config)
 {
-    const char *detail = hsm->app->detail;
+    char path[PL_HSM_PATH_SIZE];
+    hsm->has_anchor_file = true;
+    PL_TRY(read_anchor_text(hsm, config->anchor, config->measured_anchor));
+    if (!hsm->folder && pl_hsm_join(path, config->anchor, "") == PL_OK)
+        hsm->app->list_folder = realpath(dirname(path), NULL);
+    return pl_hsm_read_view(hsm);
+}
+
+static pl_err open_view(struct pl_hsm *hsm, const struct pl_hsm_config *config)
+{
+    PL_REQUIRE(config->places <= PL_VAULTS_MAX, PLACE_FORM);
+    for (; hsm->given_places < config->places; hsm->given_places++)
+        hsm->given_place[hsm->given_places] = config->place[hsm->given_places];
     if (config->anchor) {
-        const pl_err e = read_anchor(hsm, config->anchor, config->measured_anchor);
-        return pl_hsm_explain(e, "%s%s%s", config->anchor, *detail ? ": " : "", detail);
+        const pl_err e = open_anchor_file(hsm, config);
+        return pl_hsm_explain(e, "%s%s%s", config->anchor, *pl_hsm_detail() ? ": " : "",
+                              pl_hsm_detail());
     }
     if (!hsm->folder || config->measured_anchor)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no anchor is given");
-    const pl_err e = pl_hsm_folder_anchor(&hsm->anchor, hsm->app, hsm->folder);
-    return pl_hsm_explain(e, "%s", detail);
-}
-
-static pl_err read_places(struct pl_hsm *hsm, const struct pl_hsm_config *config)
-{
-    char path[PL_HSM_PATH_SIZE];
-    PL_REQUIRE(config->places <= PL_VAULTS_MAX, PLACE_FORM);
-    for (; hsm->places < config->places; hsm->places++)
-        hsm->place[hsm->places] = config->place[hsm->places];
-    if (hsm->places == 0 && hsm->anchor->follows)
-        hsm->places = pl_anchor_places(hsm->anchor, hsm->place);
-    if (hsm->places || !hsm->folder)
-        return PL_OK;
-    PL_TRY(pl_hsm_join(path, hsm->folder, "/vaults"));
-    if (!pl_file_there(path))
-        return PL_OK;
-    return pl_hsm_explain(pl_places_file(hsm->place, PL_VAULTS_MAX, &hsm->places, path), "%s",
-                          path);
+    return pl_hsm_read_view(hsm);
 }
 
 static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
@@ -124,9 +124,8 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
         PL_TRY(pl_hsm_explain(open_folder(hsm, config.folder), "%s", config.folder));
     hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
     PL_TRY(open_apps(hsm, &config));
-    PL_TRY(open_anchor(hsm, &config));
-    PL_TRY(read_places(hsm, &config));
-    return pl_engine_start(&hsm->engine, hsm->io_app, hsm->anchor,
+    PL_TRY(open_view(hsm, &config));
+    return pl_engine_start(&hsm->engine, hsm,
                            config.connections ? config.connections : CONNECTIONS);
 }
 
@@ -136,7 +135,7 @@ pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config)
     pl_hsm_enter();
     struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
     PL_REQUIRE(hsm, NO_MEMORY);
-    pthread_mutex_init(&hsm->lock, NULL);
+    hsm->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
     const pl_err e = open_hsm(hsm, config);
     if (e == PL_OK)
         *out = hsm;
@@ -153,14 +152,15 @@ pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app, const struct pl_an
     PL_REQUIRE(places <= PL_VAULTS_MAX, PLACE_FORM);
     struct pl_hsm *hsm = calloc(1, sizeof(*hsm));
     PL_REQUIRE(hsm, NO_MEMORY);
-    pthread_mutex_init(&hsm->lock, NULL);
+    hsm->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
     hsm->borrowed = true;
     hsm->app = app;
     hsm->anchor = (struct pl_anchor *)(uintptr_t)anchor; /* it is only read */
     hsm->deadline_ms = PL_RECOVER_MS;
+    hsm->place = hsm->given_place;
     for (; hsm->places < places; hsm->places++)
         hsm->place[hsm->places] = place[hsm->places];
-    const pl_err e = pl_engine_borrow(&hsm->engine, app, anchor);
+    const pl_err e = pl_engine_borrow(&hsm->engine, hsm);
     if (e == PL_OK)
         *out = hsm;
     else
@@ -173,16 +173,18 @@ void pl_hsm_close(struct pl_hsm *hsm)
     if (!hsm)
         return;
     pl_engine_stop(hsm->engine);
+    pl_hsm_views_free(hsm);
     if (hsm->io_app)
         hsm->io_app->tee = NULL;
     pl_app_close(hsm->io_app);
-    if (!hsm->borrowed) {
-        pl_anchor_free(hsm->anchor);
+    pl_wr_free(&hsm->anchor_text);
+    if (!hsm->borrowed)
         pl_app_close(hsm->app);
-    }
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);
     free(hsm);
 }
 
 bool pl_hsm_anchor_measured(const struct pl_hsm *hsm) { return hsm->anchor_measured; }
+
+bool pl_hsm_attested(const struct pl_hsm *hsm) { return pl_app_attested(hsm->app); }

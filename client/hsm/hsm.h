@@ -8,19 +8,35 @@
 #include "pleiad/key.h"
 
 #include <pthread.h>
+#include <sys/stat.h>
 
 struct pl_hsm {
-    pthread_mutex_t lock;  /* guards `app`; never held while waiting for the engine */
+    pthread_mutex_t lock; /* guards `app`; recursive; never held while waiting for the engine */
+    unsigned lock_depth;
     struct pl_app *app;    /* for the callers' threads */
     struct pl_app *io_app; /* for the engine; it borrows the TEE of `app` */
     struct pl_engine *engine;
-    struct pl_anchor *anchor;
     char *folder; /* absolute; NULL: none */
-    struct pl_place place[PL_VAULTS_MAX];
-    size_t places;
     unsigned deadline_ms;
     bool anchor_measured;
     bool borrowed; /* `app` and `anchor` are the caller's, and there is no `io_app` */
+
+    /* The newest view of the vaults. A refresh may replace it at any time unless `lock` is held.
+     * Older ones stay valid until the pl_hsm is closed; each has PL_VAULTS_MAX places of memory. */
+    struct pl_anchor *_Atomic anchor;
+    struct pl_place *_Atomic place;
+    _Atomic size_t places;
+
+    /* For view.c. */
+    struct pl_view *view;
+    bool has_anchor_file;
+    struct pl_wr anchor_text;
+    struct pl_place given_place[PL_VAULTS_MAX];
+    size_t given_places;
+    _Atomic int64_t attempted_ms, refreshed_ms; /* when the last refresh, and good one, began */
+    pthread_t refresher;
+    bool has_refresher;
+    _Atomic bool refresher_busy;
 };
 
 struct pl_known_version {
@@ -30,6 +46,7 @@ struct pl_known_version {
 
 struct pl_hsm_key {
     struct pl_hsm *hsm;
+    struct pl_hsm_key *opened;   /* the caller's handle: this one, or the one that it follows */
     _Atomic unsigned references; /* the caller's, and one for each call in flight */
     char name[PL_HSM_NAME_MAX + 1];
     enum pl_key_type type;
@@ -38,8 +55,17 @@ struct pl_hsm_key {
     struct pl_wr descriptor;
     struct pl_replica *replica;
     size_t replicas;
+    uint8_t handle[16];               /* the same at every replica */
+    const struct pl_anchor *anchor;   /* with which the replicas were located */
+    _Atomic uint64_t lagging;         /* the replicas whose last answer had an old version */
+    _Atomic uint32_t newest_version;  /* that this handle has seen; 0: none */
+    struct pl_hsm_key *_Atomic newer; /* see pl_hsm_key_follow(); NULL: this one is the newest */
+    struct pl_hsm_key *older;         /* the others that `newer` has been */
 
-    pthread_mutex_t lock; /* guards the public keys seen so far */
+    pthread_mutex_t lock; /* guards the members below */
+    char *path;           /* of the descriptor; NULL: it was given as bytes */
+    struct stat file;
+    int64_t recheck_ms;
     struct pl_known_version *known;
     size_t known_n;
 };
@@ -94,6 +120,17 @@ PL_CHECKED pl_err pl_hsm_check_name(const char *name);
 PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
                               const char *second);
 
+/* ---- view.c ---------------------------------------------------------------------------------- */
+
+/* Reads the anchor and the vaults, and makes them the view if they differ from it. */
+PL_CHECKED pl_err pl_hsm_read_view(struct pl_hsm *hsm);
+bool pl_hsm_can_refresh(const struct pl_hsm *hsm); /* false if the anchor pins its vaults */
+/* Reads them again unless that was done recently. Blocks, and clears the thread's detail. */
+void pl_hsm_refresh(struct pl_hsm *hsm);
+/* The same for the I/O thread, without blocking. `urgent`: a call is waiting for it. */
+void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
+void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */
+
 /* ---- key.c ----------------------------------------------------------------------------------- */
 
 /* Sets the current place and path of a descriptor's entry. True if that is a successor of the vault
@@ -104,6 +141,11 @@ static inline const struct pl_type_row *pl_hsm_row(const struct pl_hsm_key *key)
 {
     return pl_type_row(key->type);
 }
+/* The key as its descriptor's file and the view have it now; that may be `key` itself. It is valid
+ * until `key` is closed. Without `now`, the file is checked at most ten times a second. */
+struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *key, bool now);
+/* Names the descriptor's file of a key that was loaded from bytes, before anything else uses it. */
+void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path);
 /* Records the public key of a version. Without memory it is forgotten, and asked for again. */
 void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
 /* Finds the public key with out->version, or the newest when that is 0. Asks the vault if needed.
@@ -113,7 +155,7 @@ PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_ve
 /* Finds the version with out->pub. Asks the vault if needed. SIGNATURE_SIGNER. */
 PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out,
                                     unsigned deadline_ms);
-/* The key as the functions of pleiad.h take it. */
+/* The key as it is now, for the functions of pleiad.h. */
 struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
 void pl_hsm_key_cleanup(struct pl_hsm_key **key); /* for PL_CLEANUP */
 

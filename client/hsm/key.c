@@ -2,19 +2,33 @@
 #include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+enum { RECHECK_MS = 100 };
+
+static void key_free(struct pl_hsm_key *key)
+{
+    pthread_mutex_destroy(&key->lock);
+    pl_wr_free(&key->descriptor);
+    free(key->path);
+    free(key->replica);
+    free(key->known);
+    free(key);
+}
 
 void pl_hsm_key_close(struct pl_hsm_key *key)
 {
     if (!key || --key->references > 0)
         return;
-    pthread_mutex_destroy(&key->lock);
-    pl_wr_free(&key->descriptor);
-    free(key->replica);
-    free(key->known);
-    free(key);
+    for (struct pl_hsm_key *k = key->newer, *older; k; k = older) {
+        older = k->older;
+        key_free(k);
+    }
+    key_free(key);
 }
 
 void pl_hsm_key_cleanup(struct pl_hsm_key **key) { pl_hsm_key_close(*key); }
@@ -29,7 +43,21 @@ const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *out_n)
     return key->descriptor.p;
 }
 
-struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
+uint32_t pl_hsm_key_newest_version(const struct pl_hsm_key *key)
+{
+    return key->opened->newest_version;
+}
+
+void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version)
+{
+    _Atomic uint32_t *newest = &key->opened->newest_version;
+    uint32_t known = *newest;
+    while (known < version && !atomic_compare_exchange_weak(newest, &known, version))
+        continue;
+}
+
+static struct pl_recover_order order_of(const struct pl_hsm_key *key,
+                                        const struct pl_hsm_options *o)
 {
     return (struct pl_recover_order){
         .descriptor = key->descriptor.p,
@@ -41,6 +69,12 @@ struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct 
         .approval = o->approval,
         .approvals = o->approvals,
     };
+}
+
+struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
+{
+    pl_hsm_refresh(key->hsm);
+    return order_of(pl_hsm_key_follow(key, true), o);
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */
@@ -79,7 +113,7 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
 
 static pl_err verify_descriptor(struct pl_hsm_key *key, struct pl_app *app, const char *name)
 {
-    struct pl_recover_order order = pl_hsm_order(key, &PL_HSM_OPTIONS());
+    struct pl_recover_order order = order_of(key, &PL_HSM_OPTIONS());
     struct pl_descriptor_info *info = malloc(sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     order.name = name;
@@ -98,6 +132,7 @@ static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
     PL_TRY(verify_descriptor(key, app, name));
     snprintf(key->name, sizeof(key->name), "%s", d.m.name);
     key->type = d.type;
+    memcpy(key->handle, d.m.vaults.v->handle, sizeof(key->handle));
     PL_TRY(pl_name_commitment(app->crypto, key->commitment, d.m.key_id));
     key->replica = calloc(d.m.vaults.n, sizeof(*key->replica));
     PL_REQUIRE(key->replica, NO_MEMORY);
@@ -106,26 +141,45 @@ static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
     return PL_OK;
 }
 
+/* The I/O thread has an app of its own, and never waits for the lock. */
+static pl_err key_new(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl_span descriptor,
+                      const char *name)
+{
+    PL_REQUIRE(descriptor.n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
+    struct pl_hsm_key *key = calloc(1, sizeof(*key));
+    PL_REQUIRE(key, NO_MEMORY);
+    key->hsm = hsm;
+    key->opened = key;
+    key->anchor = hsm->anchor;
+    key->references = 1;
+    key->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    pthread_mutex_init(&key->lock, NULL);
+    pl_wr_bytes(&key->descriptor, descriptor);
+    const pl_err e = pl_engine_is_current(hsm->engine)
+                         ? load(key, hsm->io_app, name)
+                         : pl_hsm_unlock(hsm, load(key, pl_hsm_lock(hsm), name));
+    if (e == PL_OK)
+        *out = key;
+    else
+        key_free(key);
+    return e;
+}
+
 pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hsm, const void *descriptor,
                        size_t n, const char *name)
 {
     *out = NULL;
     pl_hsm_enter();
-    PL_REQUIRE(n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
-    struct pl_hsm_key *key = calloc(1, sizeof(*key));
-    PL_REQUIRE(key, NO_MEMORY);
-    key->hsm = hsm;
-    key->references = 1;
-    key->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    pthread_mutex_init(&key->lock, NULL);
-    pl_wr_bytes(&key->descriptor, pl_span(descriptor, n));
-    struct pl_app *app = pl_hsm_lock(hsm);
-    const pl_err e = pl_hsm_unlock(hsm, load(key, app, name));
-    if (e == PL_OK)
-        *out = key;
-    else
-        pl_hsm_key_close(key);
-    return e;
+    return key_new(out, hsm, pl_span(descriptor, n), name);
+}
+
+void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path)
+{
+    char here[PL_HSM_PATH_SIZE] = "";
+    if (key->path || (*path != '/' && !getcwd(here, sizeof(here))) ||
+        asprintf(&key->path, "%s%s%s", here, *here ? "/" : "", path) >= 0)
+        return;
+    key->path = NULL;
 }
 
 pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
@@ -138,6 +192,8 @@ pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *
     pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_hsm_key_load(out, hsm, text.p, text.n, named ? name_or_path : NULL);
+    if (e == PL_OK)
+        pl_hsm_key_watch(*out, path);
     return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
                  : e;
 }
@@ -147,6 +203,58 @@ const char *pl_hsm_descriptor_type(const void *descriptor, size_t n)
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const pl_err e = pl_descriptor_read(&d, NULL, pl_span(descriptor, n));
     return e == PL_OK ? pl_key_type_word(d.type) : NULL;
+}
+
+/* ---- Following ------------------------------------------------------------------------------- */
+
+static bool file_has_changed(struct pl_hsm_key *key, bool now)
+{
+    struct stat file;
+    const int64_t now_ms = pl_now_ms();
+    pthread_mutex_lock(&key->lock);
+    const bool due = key->path && (now || now_ms >= key->recheck_ms);
+    const bool changed = due && stat(key->path, &file) == 0 && S_ISREG(file.st_mode) &&
+                         (file.st_ino != key->file.st_ino || file.st_size != key->file.st_size ||
+                          memcmp(&file.st_ctim, &key->file.st_ctim, sizeof(file.st_ctim)) != 0);
+    if (due)
+        key->recheck_ms = now_ms + RECHECK_MS;
+    if (changed)
+        key->file = file;
+    pthread_mutex_unlock(&key->lock);
+    return changed;
+}
+
+/* A file that is damaged, or that describes another key of the same name, is ignored. */
+static struct pl_hsm_key *reload(const struct pl_hsm_key *key, struct pl_span descriptor)
+{
+    struct pl_hsm_key *k = NULL;
+    if (key_new(&k, key->hsm, descriptor, key->name) == PL_OK &&
+        memcmp(k->handle, key->handle, sizeof(k->handle)) == 0)
+        return k;
+    pl_hsm_key_close(k);
+    return NULL;
+}
+
+struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *any, bool now)
+{
+    struct pl_hsm_key *key = any->opened;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *older = key->newer, *current = older ? older : key, *next = NULL;
+    if (file_has_changed(key, now) && pl_file_read(&text, key->path, PL_DESCRIPTOR_MAX) == PL_OK &&
+        !pl_span_eq(pl_wr_span(&text), pl_wr_span(&current->descriptor)))
+        next = reload(key, pl_wr_span(&text));
+    if (!next && current->anchor != key->hsm->anchor)
+        next = reload(key, pl_wr_span(&current->descriptor));
+    if (!next)
+        return current;
+    next->opened = key;
+    pthread_mutex_lock(&key->lock);
+    if (key->newer != older) /* another thread was first, perhaps with an older file */
+        key->file = (struct stat){0};
+    next->older = key->newer;
+    key->newer = next;
+    pthread_mutex_unlock(&key->lock);
+    return next;
 }
 
 /* ---- Public keys ----------------------------------------------------------------------------- */

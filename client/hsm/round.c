@@ -46,6 +46,8 @@ static void on_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const
 static bool caller_gives_up(const struct run *run, size_t i, int64_t waited_ms)
 {
     const struct pl_app *app = run->hsm->app; /* these members are constant */
+    if (run->hsm->borrowed)                   /* perhaps by a refresh */
+        return pl_gives_up(app, &run->r->replica[i].place, (unsigned)waited_ms);
     return app->give_up &&
            app->give_up(app->give_up_arg, &run->r->replica[i].place, (unsigned)waited_ms);
 }

@@ -18,9 +18,11 @@ struct search {
     struct pl_place address[PL_VAULTS_MAX]; /* without vault ids */
     size_t addresses;
     char path[96];
-    bool redial;      /* nothing else has helped, so the vaults may be starting */
-    pl_err why;       /* there is no current list so far */
-    char detail[400]; /* of `why` */
+    char saved[SOURCE_SIZE]; /* the file for the newest list; "": none */
+    uint64_t stored;         /* the highest serial in any of the app's files */
+    bool redial;             /* nothing else has helped, so the vaults may be starting */
+    pl_err why;              /* there is no current list so far */
+    char detail[400];        /* of `why` */
 };
 
 pl_err pl_app_add_vault_list_source(struct pl_app *app, const char *source)
@@ -73,9 +75,25 @@ static pl_err add_source(struct search *s, const char *source)
     return consider(s, &list);
 }
 
+/* The saved list is a cache, so a damaged one is no error. It is named after its owner, because one
+ * folder may serve the anchors of several. */
+static pl_err read_saved(struct search *s)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    char owner[17];
+    if (!s->app->list_folder)
+        return PL_OK;
+    pl_hex(owner, pl_span(s->anchor->owner_sha256, 8));
+    snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%s.seen", s->app->list_folder, owner);
+    (void)!pl_vault_list_load(&list, s->app, &s->anchor->owner, s->saved);
+    return consider(s, &list);
+}
+
 static pl_err read_sources(struct search *s, const struct pl_api_list_anchor *m)
 {
+    struct pl_vault_list *known PL_CLEANUP(pl_vault_list_free) = NULL;
     char source[SOURCE_SIZE];
+    PL_TRY(read_saved(s));
     PL_TRY(add_source(s, system_file));
     for (size_t i = 0; i < s->app->list_sources; i++)
         PL_TRY(add_source(s, s->app->list_source[i]));
@@ -88,7 +106,11 @@ static pl_err read_sources(struct search *s, const struct pl_api_list_anchor *m)
     }
     for (size_t i = 0; i < m->sources.n; i++)
         add_address(s, m->sources.v[i]);
-    return PL_OK;
+    s->stored = known_serial(s);
+    if (s->app->refreshing)
+        PL_TRY(pl_vault_list_read(&known, s->app->crypto, &s->anchor->owner,
+                                  pl_wr_span(&s->app->refreshing->list->text)));
+    return consider(s, &known);
 }
 
 static pl_err request_list(struct search *s, struct pl_broadcast *b)
@@ -164,10 +186,12 @@ static pl_err search(struct search *s, const struct pl_api_list_anchor *m)
             break;
         if (known_serial(s) == serial)
             PL_TRY(discover(s));
-        if (known_serial(s) == serial && s->redial)
+        if (known_serial(s) == serial && (s->redial || s->app->refreshing))
             break;
         s->redial = known_serial(s) == serial;
     }
+    if (s->why == PL_OK && *s->saved && known_serial(s) > s->stored) /* it may be read-only */
+        (void)!pl_file_write(s->saved, pl_wr_span(&s->anchor->list->text), 0644, PL_FILE_REPLACE);
     pl_app_say(s->app, s->why == PL_OK ? "" : s->detail, "");
     return s->why;
 }

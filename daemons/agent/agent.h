@@ -23,6 +23,7 @@ struct agent_config {
     const char *socket_dir;
     struct pl_hsm_config hsm;       /* with a folder */
     struct pl_hsm_key_spec new_key; /* for keys that clients create, without name and type */
+    const char *grant_file;         /* for new_key, read at every reload; NULL: none */
     struct agent_rule rule[AGENT_RULES_MAX];
     size_t rules;
     const char *ssh_keys;           /* patterns, as in a rule */

@@ -126,6 +126,8 @@ void agent_path(char out[static PATH_MAX], const struct agent *agent, const char
 
 struct agent_session {
     struct pl_hsm *hsm;
+    struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
+    struct pl_wr grant;
     _Atomic unsigned references;
 };
 
@@ -177,8 +179,9 @@ PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_cl
                                    bool exportable);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
-/* Drops the open keys; those in use stay open until they are put. */
-void agent_keys_forget(void);
+/* Drops the open keys; those in use stay open until they are put. Without `all`, the newest
+ * version that each has seen is kept for its next handle. */
+void agent_keys_forget(bool all);
 
 static inline void agent_result_free(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 

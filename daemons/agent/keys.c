@@ -20,6 +20,8 @@ struct cached_key {
     struct agent_key *key;          /* NULL for a type that the agent does not serve */
     struct stat file;
     int64_t recheck_ms;
+    bool closed;             /* by a reload */
+    uint32_t newest_version; /* that its handle had seen by then */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the tree and its entries */
@@ -43,13 +45,25 @@ static void free_entry(void *entry)
     free(entry);
 }
 
-void agent_keys_forget(void)
+static void close_entry(const void *node, VISIT visit, int depth)
+{
+    struct cached_key *entry = *(struct cached_key *const *)node;
+    (void)visit, (void)depth;
+    if (entry->key)
+        entry->newest_version = pl_hsm_key_newest_version(entry->key->handle);
+    entry->closed = true;
+    agent_key_put(&entry->key);
+}
+
+void agent_keys_forget(bool all)
 {
     pthread_mutex_lock(&lock);
-    void *old = tree;
-    tree = NULL;
+    twalk(tree, close_entry);
+    if (all) {
+        tdestroy(tree, free_entry);
+        tree = NULL;
+    }
     pthread_mutex_unlock(&lock);
-    tdestroy(old, free_entry);
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */
@@ -69,7 +83,7 @@ static bool recall(struct agent_key **out, const char *name, const struct stat *
     struct cached_key *entry = node ? *node : NULL;
     if (entry && file)
         entry->recheck_ms = same_file(file, &entry->file) ? now_ms + RECHECK_MS : 0;
-    const bool found = entry && now_ms < entry->recheck_ms &&
+    const bool found = entry && !entry->closed && now_ms < entry->recheck_ms &&
                        (!entry->key || agent_session_is_current(entry->key->session));
     *out = found ? entry->key : NULL;
     if (*out)
@@ -93,6 +107,8 @@ static void remember(const char *name, struct agent_key *key, const struct stat 
     struct cached_key *surplus = node ? *node : entry;
     if (node)
         *node = entry;
+    if (key && same_file(file, &surplus->file))
+        pl_hsm_key_saw_version(key->handle, surplus->newest_version);
     pthread_mutex_unlock(&lock);
     if (!node || surplus != entry)
         free_entry(surplus);
@@ -277,7 +293,7 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     static pthread_mutex_t creating = PTHREAD_MUTEX_INITIALIZER;
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    struct pl_hsm_key_spec spec = c->agent->config->new_key;
+    struct pl_hsm_key_spec spec = session->new_key;
     struct pl_hsm_key *handle = NULL;
     *out = NULL;
     PL_TRY(agent_key_check_manager(c, name));

@@ -1,15 +1,17 @@
-/* The agent's handle on the constellation. A pl_hsm keeps the vault list, addresses and anchor that
- * it was opened with, so a thread replaces it: on request, when no vault answered, and every hour.
- * Calls in flight finish on the old handle, and it stays in use if a new one cannot be opened. */
+/* The agent's handle on the constellation. A pl_hsm follows the vault list by itself, but keeps its
+ * anchor, roots and credentials, so a thread replaces it: on request, when no vault answered, and
+ * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
+ * opened. */
 #include "daemons/agent/internal.h"
 
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
-enum { RELOAD_S = 3600, RETRY_MS = 30000 };
+enum { RELOAD_S = 3600, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a replacement */
 static struct agent_session *_Atomic current;
@@ -31,6 +33,7 @@ void agent_session_put(struct agent_session **session)
 {
     if (*session && --(*session)->references == 0) {
         pl_hsm_close((*session)->hsm);
+        pl_wr_free(&(*session)->grant);
         free(*session);
     }
     *session = NULL;
@@ -44,24 +47,60 @@ static void replace(struct agent_session *session)
     struct agent_session *old = current;
     current = session;
     pthread_mutex_unlock(&lock);
-    agent_keys_forget();
+    agent_keys_forget(session == NULL);
     agent_session_put(&old);
+}
+
+/* A reload must not turn an attested agent, or a measured anchor, into anything less. */
+static pl_err open_hsm(struct pl_hsm **out, struct pl_hsm_config config)
+{
+    struct pl_app_config app = *config.app;
+    const struct agent_session *before = current; /* only this thread replaces it */
+    if (before) {
+        app.must_attest |= pl_hsm_attested(before->hsm);
+        config.measured_anchor |= pl_hsm_anchor_measured(before->hsm);
+    }
+    config.app = &app;
+    return agent_sdk(pl_hsm_open(out, &config));
+}
+
+static pl_err read_grant(struct pl_wr *out, const char *path)
+{
+    PL_TRY(agent_explain(pl_input_read_document(out, path, GRANT_MAX), "%s", path));
+    return out->n ? PL_OK : agent_explain(PL_FAIL(TRUNCATED), "%s: the file is empty", path);
+}
+
+/* A grant that cannot be read again does not hold up the rest of a reload. */
+static pl_err read_new_key(struct agent_session *session, const struct agent_config *config)
+{
+    const struct agent_session *before = current;
+    session->new_key = config->new_key;
+    if (!config->grant_file)
+        return PL_OK;
+    pl_err e = read_grant(&session->grant, config->grant_file);
+    if (e != PL_OK && before) {
+        pl_event_error("grant-kept", agent_detail(), e);
+        pl_wr_free(&session->grant);
+        session->grant = pl_wr_heap(GRANT_MAX);
+        pl_wr_bytes(&session->grant, pl_wr_span(&before->grant));
+        e = pl_wr_end(&session->grant);
+    }
+    session->new_key.grant = agent_bytes(pl_wr_span(&session->grant));
+    return e;
 }
 
 static pl_err open_session(const struct agent_config *config)
 {
-    struct pl_hsm *hsm = NULL;
-    PL_TRY(agent_sdk(pl_hsm_open(&hsm, &config->hsm)));
-    struct agent_session *session = malloc(sizeof(*session));
-    if (!session) {
-        pl_hsm_close(hsm);
-        return PL_FAIL(NO_MEMORY);
-    }
-    *session = (struct agent_session){hsm, 1};
-    if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(hsm))
+    struct agent_session *session PL_CLEANUP(agent_session_put) = calloc(1, sizeof(*session));
+    PL_REQUIRE(session, NO_MEMORY);
+    session->references = 1;
+    PL_TRY(read_new_key(session, config));
+    PL_TRY(open_hsm(&session->hsm, config->hsm));
+    if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
         pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
                  "it is not measured input of this process, and is trusted as a file", NULL);
     replace(session);
+    session = NULL;
     return PL_OK;
 }
 
@@ -95,7 +134,8 @@ void agent_session_reload(void) { sem_post(&wake); }
 
 void agent_session_note(pl_err e)
 {
-    if (agent_status(e) != PL_AGENT_UNAVAILABLE && pl_err_code(e) != PL_E_STATE)
+    if (agent_status(e) != PL_AGENT_UNAVAILABLE && pl_err_code(e) != PL_E_STATE &&
+        strncmp(pl_error_name(e), "PROFILE_", 8) != 0)
         return;
     const int64_t now_ms = pl_clock_mono_ms();
     int64_t after_ms = retry_after_ms;

@@ -13,6 +13,10 @@
  * one I/O thread, which keeps attested connections to the vaults, multiplexes calls over them and
  * runs completion callbacks. A pl_hsm must not be used in a forked child.
  *
+ * Maintenance. When a vault is gone, or has an unknown build or configuration, a pl_hsm obtains the
+ * vault list or reads its folder again in a short-lived thread, at most twice a second, and repeats
+ * the calls that no replica could serve. An anchor that pins its vaults never changes.
+ *
  * Errors. Outputs are NULL or zero on error. pl_error_name() and pl_error_text() describe the
  * error; pl_hsm_detail() adds the file, vault or reason.
  *
@@ -114,6 +118,8 @@ PL_API_CHECKED pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_confi
 PL_API void pl_hsm_close(struct pl_hsm *hsm);
 /* Whether the anchor was measured input of this process. */
 PL_API bool pl_hsm_anchor_measured(const struct pl_hsm *hsm);
+/* Whether it proves to vaults that it runs in a TEE. */
+PL_API bool pl_hsm_attested(const struct pl_hsm *hsm);
 
 /* ---- The constellation's folder; these functions contact no vault ---------------------------- */
 
@@ -147,8 +153,9 @@ PL_API const char *pl_hsm_descriptor_type(const void *descriptor, size_t n);
 struct pl_hsm_key;
 
 /* Opens a key by its name in the folder, or else by the path of its descriptor, and verifies the
- * descriptor against the anchor. No vault is contacted. Errors: NAME_UNKNOWN, DESCRIPTOR_KIND for a
- * split key, DESCRIPTOR_FORM, ANCHOR_*. */
+ * descriptor against the anchor. No vault is contacted. Calls follow the key when that file is
+ * rewritten with other replicas. Errors: NAME_UNKNOWN, DESCRIPTOR_KIND for a split key,
+ * DESCRIPTOR_FORM, ANCHOR_*. */
 PL_API_CHECKED pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                       const char *name_or_path);
 /* Opens a key from the bytes of its descriptor. A descriptor is untrusted input: pass the name that
@@ -163,6 +170,12 @@ PL_API const char *pl_hsm_key_name(const struct pl_hsm_key *key);
 PL_API const char *pl_hsm_key_type(const struct pl_hsm_key *key);
 /* The key's descriptor, which holds no secret, valid until the key is closed. */
 PL_API const void *pl_hsm_key_descriptor(const struct pl_hsm_key *key, size_t *out_n);
+/* The newest version that this handle has seen in a result, or has been told of; 0: none. A call
+ * that names no version never signs, wraps or computes a MAC with an older one: it goes to another
+ * replica, and fails with REPLICA_LAGS if all of them lag. */
+PL_API uint32_t pl_hsm_key_newest_version(const struct pl_hsm_key *key);
+/* Raises that version. Pass only one that the key certainly has. */
+PL_API void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version);
 
 struct pl_hsm_key_spec {
     size_t size;

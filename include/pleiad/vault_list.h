@@ -11,7 +11,8 @@
  *  3. Without such a list, they ask every known address for one and repeat step 2.
  *
  * Their additional errors are VAULT_LIST_NONE, VAULT_LIST_FORM, VAULT_LIST_OLD and
- * VAULT_LIST_UNCONFIRMED. An anchor keeps its list; read it again to obtain a newer one.
+ * VAULT_LIST_UNCONFIRMED. An anchor keeps its list; read it again to obtain a newer one. An app
+ * with a folder saves the newest list there if it can, and a pl_hsm without one beside its anchor.
  *
  * The conventions of pleiad/pleiad.h apply. */
 #ifndef PLEIAD_VAULT_LIST_H

@@ -3,18 +3,23 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-struct sim {
-    int fd;
-    bool owed; /* the answer of a call that timed out has yet to come */
+/* A process is measured once, and cannot be read afterwards. So it has one connection to its
+ * machine, which stays open and which every device shares. */
+static struct sim {
+    pthread_mutex_t lock; /* one call at a time */
+    int fd;               /* -1: none */
+    bool owed;            /* the answer of a call that timed out has yet to come */
     bool spent;
     enum pl_sim_tee tee;
-};
+    struct pl_tee_self self;
+} machine = {.lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
 
 /* The descriptor that was inherited, if it is a socket of this kind at all. */
 static int inherited(void)
@@ -33,8 +38,8 @@ static int inherited(void)
     return (int)fd;
 }
 
-static pl_err call(struct sim *s, enum pl_sim_op op, struct pl_span body, struct pl_wr *out,
-                   unsigned timeout_ms)
+static pl_err call_locked(struct sim *s, enum pl_sim_op op, struct pl_span body, struct pl_wr *out,
+                          unsigned timeout_ms)
 {
     PL_REQUIRE(!s->spent, TEE_DEVICE);
     if (s->owed) {
@@ -49,12 +54,16 @@ static pl_err call(struct sim *s, enum pl_sim_op op, struct pl_span body, struct
     return e;
 }
 
-static void sim_close(void *dev)
+static pl_err call(struct sim *s, enum pl_sim_op op, struct pl_span body, struct pl_wr *out,
+                   unsigned timeout_ms)
 {
-    struct sim *s = dev;
-    close(s->fd);
-    free(s);
+    pthread_mutex_lock(&s->lock);
+    const pl_err e = call_locked(s, op, body, out, timeout_ms);
+    pthread_mutex_unlock(&s->lock);
+    return e;
 }
+
+static void sim_close(void *dev) { (void)dev; }
 
 /* simd reads this process's maps and memory to measure it: where Yama allows that to nobody, allow
  * it to simd for the moment. Elsewhere the call fails, and nothing is missing. */
@@ -109,21 +118,26 @@ static pl_err hello(struct sim *s, struct pl_tee_self *self)
     return pl_rd_end(&r);
 }
 
+static pl_err connect_machine(struct sim *s)
+{
+    s->fd = inherited();
+    PL_REQUIRE(s->fd >= 0, TEE_NONE);
+    const pl_err e = fcntl(s->fd, F_SETFD, FD_CLOEXEC) == 0 && unsetenv(PL_SIM_FD_ENV) == 0
+                         ? hello(s, &s->self)
+                         : PL_FAIL(TEE_DEVICE);
+    if (e != PL_OK) {
+        close(s->fd);
+        s->fd = -1;
+    }
+    return e;
+}
+
 static pl_err sim_open(void **out_dev, struct pl_tee_self *self)
 {
-    int fd = inherited();
-    PL_REQUIRE(fd >= 0, TEE_NONE);
-    struct sim *s = calloc(1, sizeof(*s));
-    PL_REQUIRE(s, NO_MEMORY);
-    s->fd = fd;
-    pl_err e = fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 && unsetenv(PL_SIM_FD_ENV) == 0
-                   ? hello(s, self)
-                   : PL_FAIL(TEE_DEVICE);
-    if (e != PL_OK) {
-        sim_close(s);
-        return e;
-    }
-    *out_dev = s;
+    if (machine.fd < 0)
+        PL_TRY(connect_machine(&machine));
+    *self = machine.self;
+    *out_dev = &machine;
     return PL_OK;
 }
 

@@ -1,10 +1,46 @@
 #!/usr/bin/python3
-"""Applications keep working while vaults are replaced. The arguments go to the first `pleiad dev up`."""
+"""Applications keep working while vaults are replaced. With --long, every vault is replaced in turn."""
 import json
 import os
+import shutil
 import sys
+import threading
+import time
 
-from world import PLEIAD, end, ok, play, pleiad, read, run, write
+from world import PLEIAD, Agent, b64, end, ok, play, pleiad, read, run, until, write
+
+HELLO = b64(b'hello')
+
+
+class Application(threading.Thread):
+    """Encrypts, decrypts and signs through an agent, and keeps every failure."""
+
+    def __init__(self, agent):
+        super().__init__(daemon=True)
+        self.agent, self.rounds, self.failures, self.ending = agent, 0, [], False
+        self.start()
+
+    def call(self, route, **body):
+        status, data = self.agent.put(route, **body)
+        if status != 200:
+            self.failures.append((route, status, data))
+        return data
+
+    def run(self):
+        while not self.ending:
+            self.call('decrypt/data', ciphertext=self.call('encrypt/data', plaintext=HELLO).get('ciphertext'))
+            self.call('sign/signer', input=HELLO)
+            self.rounds += 1
+            time.sleep(0.01)
+
+    def goes_on(self):
+        before = self.rounds
+        return until(lambda: self.rounds > before + 2) and not self.failures
+
+    def end(self):
+        self.ending = True
+        self.join()
+        return self.agent.stop()
 
 
 def numbers():
@@ -30,21 +66,56 @@ def replace(lost):
     return new
 
 
-def test():
-    pleiad('dev', 'up', *sys.argv[1:])
-    pleiad('key', 'create', '--type', 'ed25519', '--name', 'signer', '--replicas', '3')
-    pleiad('key', 'split', '--name', 'db', '-k', '2', '-n', '4', input='secret')
-    sign = ['sign', '--key', 'signer', '--format', 'jws', write('message', 'hello')]
+def repair():
+    for name in 'data', 'signer':
+        for lost in set(holders(name)) - set(numbers()):
+            pleiad('key', 'replicate', '--key', name, '--replace', successors()[lost], '--update-policy')
+
+
+def application_folder():
+    """It has the anchor and the descriptors, and nothing that names a later vault."""
+    os.mkdir('app', 0o700)
+    for name in 'authority', 'keys', 'owner.pem':
+        os.symlink(os.path.abspath('.pleiad/' + name), 'app/' + name)
+    shutil.copy('.pleiad/anchor.json', '.')
+    return ['--dir', 'app', '--anchor', 'anchor.json', '--as', 'owner']
+
+
+def without_repair(sign):
     signature = pleiad(*sign)
     lost = holders('signer')[0]
-    newest = replace(replace(lost))
-    ok('the successor of a successor stands for the first vault', successors()[lost] == newest)
+    new = replace(lost)
+    if '--long' in sys.argv:
+        ok('the successor of a successor stands for the first vault', replace(new) == successors()[lost])
     ok('the other replicas sign', pleiad(*sign) == signature)
     ok('the other shares recover', pleiad('key', 'recover', '--key', 'db') == 'secret')
-    run(PLEIAD, 'key', 'freeze', '--key', 'signer')
-    ok('the other replicas are frozen', 'STATE' in run(PLEIAD, *sign).stderr)
-    run(PLEIAD, 'key', 'unfreeze', '--key', 'signer')
-    ok('and unfrozen', pleiad(*sign) == signature)
+    run(PLEIAD, 'key', 'freeze', '--key', 'third')
+    ok('the other replicas are frozen', 'STATE' in run(PLEIAD, 'mac', '--key', 'third', 'message').stderr)
+    run(PLEIAD, 'key', 'unfreeze', '--key', 'third')
+    ok('and unfrozen', pleiad('mac', '--key', 'third', '--json', 'message'))
+
+
+def test():
+    pleiad('dev', 'up', *set(sys.argv) & {'--witnesses'})
+    first = set(numbers())
+    for name, kind in ('signer', 'ed25519'), ('data', 'aes256_gcm'):
+        pleiad('key', 'create', '--type', kind, '--name', name, '--replicas', '3')
+    pleiad('key', 'create', '--type', 'hmac_sha256', '--name', 'third', '--replicas', '4')
+    pleiad('key', 'split', '--name', 'db', '-k', '2', '-n', '4', input='secret')
+    sign = ['sign', '--key', 'signer', '--format', 'jws', write('message', 'hello')]
+    following = application_folder()
+    applications = {"the owner's agent": Application(Agent('owner')),
+                    'an agent that follows the list': Application(Agent('follower', *following))}
+    without_repair(sign)
+    repair()
+    for lost in first & set(numbers()) if '--long' in sys.argv else []:
+        replace(lost)
+        repair()
+        pleiad(*sign, *following)
+    for name, application in applications.items():
+        ok(f'{name} fails no call', application.goes_on(), application.failures[:3])
+        ok('and ends cleanly', application.end(), read(application.agent.log))
+    ok('the first anchor still works', run(PLEIAD, *sign, *following).returncode == 0)
 
 
 play(test, end)

@@ -4,8 +4,13 @@ foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
     timeout: 240)
 endforeach
-foreach name, args : {'agent_maintenance': [], 'agent_maintenance_witnessed': ['--witnesses']}
-  test(name, find_program('maintenance.py'), args: args,
+foreach name, more : {
+  'agent_maintenance': [['--witnesses'], []],
+  'agent_maintenance_long': [['--long'], ['long']],
+  'agent_maintenance_witnessed_long': [['--long', '--witnesses'], ['long']],
+}
+  test(name, find_program('maintenance.py'), args: more[0],
     env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'], protocol: 'tap', timeout: 240)
+    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
+    timeout: 240)
 endforeach

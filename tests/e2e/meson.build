@@ -71,7 +71,7 @@ test('tamper', find_program('tamper.py'), env: vaultd_env, depends: [pleiad, sim
 test('backup', find_program('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: 'story', protocol: 'tap', timeout: 180)
 test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  suite: 'story', protocol: 'tap', timeout: 180)
 subdir('typed')
 subdir('replicas')
 subdir('import')

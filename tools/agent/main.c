@@ -70,20 +70,19 @@ static int read_access(const struct tool *t, struct agent_config *config)
 static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
 {
     const char *policy = tool_text(t, "policy"), *grant = tool_text(t, "grant");
-    const char *path = policy ? policy : grant;
     if (policy && grant)
         return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
     if (grant && spec->replicas > 1)
         return tool_usage(t,
                           "only the owner creates replicas: --replicas does not go with --grant");
-    if (!path)
+    if (!policy)
         return -1;
-    const pl_err e = tool_document_read(text, path, DOCUMENT_MAX);
+    const pl_err e = tool_document_read(text, policy, DOCUMENT_MAX);
     if (e != PL_OK)
-        return tool_fail(t, path, e);
+        return tool_fail(t, policy, e);
     if (text->n == 0) /* the SDK would take it for the default policy */
-        return tool_fail_with(t, path, PL_FAIL(TRUNCATED), "the file is empty");
-    *(policy ? &spec->policy : &spec->grant) = (struct pl_bytes){text->p, text->n};
+        return tool_fail_with(t, policy, PL_FAIL(TRUNCATED), "the file is empty");
+    spec->policy = (struct pl_bytes){text->p, text->n};
     return -1;
 }
 
@@ -121,6 +120,7 @@ int tool_agent_run(struct tool *t)
                              .as_owner = acts_as_owner(t), .app = &app,
                              .deadline_ms = (unsigned)tool_number(t, "deadline", 0)),
         .new_key = PL_HSM_KEY_SPEC(.replicas = tool_number(t, "replicas", 0)),
+        .grant_file = tool_text(t, "grant"),
         .ssh_keys = tool_text(t, "ssh-keys") ? tool_text(t, "ssh-keys") : "*",
         .listen = tool_text(t, "listen"),
         .token_file = tool_text(t, "listen-token"),

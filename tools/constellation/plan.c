@@ -225,6 +225,28 @@ static int check_keys(struct constellation *c)
     return code;
 }
 
+/* An application that has saved no list finds the vaults only at the addresses in its anchor. */
+static void warn_of_anchors(struct constellation *c)
+{
+    struct pl_wr anchor PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX], source[128];
+    size_t staying = 0, leaving = 0;
+    struct pl_json j;
+    tool_path(path, &c->h, "anchor.json");
+    if (!tool_exists(path) || tool_read(&anchor, path, DESCRIPTOR_BYTES) != PL_OK)
+        return;
+    pl_json_init(&j, pl_json_member(pl_wr_span(&anchor), "sources"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, source, sizeof(source), 0, NULL);)
+        for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+            *(m->leaves ? &leaving : &staying) += strcasecmp(m->endpoint, source) == 0;
+    if (leaving && !staying)
+        tool_note(c->t,
+                  "this removes the last address that %s names. An application that has not saved "
+                  "a recent vault list then needs a vault's address in PLEIAD_VAULT_LIST, or a new "
+                  "anchor from pleiad vault-list anchor",
+                  path);
+}
+
 /* ---- The result ------------------------------------------------------------------------------ */
 
 static int check_member(struct constellation *c, const struct member *m)
@@ -288,7 +310,10 @@ static int check_members(struct constellation *c)
     int code = check_counts(c);
     for (size_t i = 0; code < 0 && i < c->r.members; i++)
         code = check_member(c, &c->r.member[i]);
-    return code < 0 && record_staying(&c->r) < c->r.members ? check_keys(c) : code;
+    if (code >= 0 || record_staying(&c->r) == c->r.members)
+        return code;
+    warn_of_anchors(c);
+    return check_keys(c);
 }
 
 static void put_creator(struct pl_jw *j, const char *hash)

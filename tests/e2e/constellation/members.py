@@ -219,6 +219,11 @@ def remove(operator, members):
     fifth.revive()
     changes("it catches up when it is back", members + [fifth], "resume")
     refused("an unconfirmed removal", "--yes", "remove", members[1].id[:8])
+    for sources in members[:2], members[1:2]:
+        options = [word for host in sources for word in ("--source", host.address)]
+        c.write("home/anchor.json", c.must("vault-list", "anchor", *options).stdout)
+        warned = b"last address" in c.run("constellation", "remove", members[1].id[:8]).stderr
+        ok(f"it warns only if an anchor's last address goes, of {len(sources)}", warned == (len(sources) == 1))
     removal = ["remove", members[1].id[:8], "--yes"]
     c.run("constellation", *removal, "--wait", "0")
     unfinished = c.read("home/constellation.next.json")

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """An application with one anchor and its first descriptors outlives the upgrade of all its vaults."""
+import glob
 import json
 import os
 import shutil
@@ -34,6 +35,12 @@ def show(anchor="anchor.json"):
 
 def serial(done):
     return done.returncode == 0 and json.loads(done.stdout)["statement"]["serial"]
+
+
+def forget():
+    """Removes the list that the application has saved."""
+    for saved in glob.glob(c.path("app", "vault-list.*.seen")):
+        os.remove(saved)
 
 
 def vaults():
@@ -93,14 +100,18 @@ def upgrade():
     c.must("key", "hand-over", "--all", "--from", v[2]["vault_id"], "--to", v[4]["vault_id"])
     c.must("dev", "up", "--drop", "1", "--successor", "2=4")
     ok("dropped vaults are gone, and the others keep their numbers", list(vaults()) == [3, 4])
+    works("with every first vault gone, it goes on with the list that it saved")
+    forget()
     c.env["PLEIAD_VAULT_LIST"] = v[4]["endpoint"]
-    works("with every first vault gone, one unmeasured address is enough")
+    works("without that, one unmeasured address is enough")
+    forget()
     c.env["PLEIAD_VAULT_LIST"] = "old.json"
     works("and so is an older list that names a current vault")
     del c.env["PLEIAD_VAULT_LIST"]
 
 
 def refusals():
+    forget()
     v = vaults()
     text = c.read("home/vault-list.json")
     c.write("app/vault-list.json", b"\xef\xbb\xbf" + json.dumps(json.loads(text), indent=2).encode() + b"\r\n")

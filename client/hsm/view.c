@@ -1,0 +1,148 @@
+/* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
+ * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
+#include "client/hsm/hsm.h"
+#include "client/split.h"
+#include "client/vault_list/list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The shortest times between two refreshes: for a call that would fail otherwise, and else for a
+ * list that comes from the folder or from the vaults. */
+enum { URGENT_MS = 500, FOLDER_MS = 1000, NETWORK_MS = 10000 };
+
+struct pl_view {
+    struct pl_view *older;
+    struct pl_anchor *anchor;
+    struct pl_place place[PL_VAULTS_MAX];
+    size_t places;
+};
+
+static void view_free(struct pl_view **v)
+{
+    for (struct pl_view *older; *v; *v = older) {
+        older = (*v)->older;
+        pl_anchor_free((*v)->anchor);
+        free(*v);
+    }
+}
+
+static pl_err read_places(struct pl_view *v, const struct pl_hsm *hsm)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (hsm->given_places) {
+        v->places = hsm->given_places;
+        memcpy(v->place, hsm->given_place, sizeof(v->place));
+        return PL_OK;
+    }
+    if (v->anchor->follows)
+        v->places = pl_anchor_places(v->anchor, v->place);
+    if (v->places || !hsm->folder)
+        return PL_OK;
+    PL_TRY(pl_hsm_join(path, hsm->folder, "/vaults"));
+    if (!pl_file_there(path))
+        return PL_OK;
+    return pl_hsm_explain(pl_places_file(v->place, PL_VAULTS_MAX, &v->places, path), "%s", path);
+}
+
+static uint64_t serial_of(const struct pl_anchor *a) { return a->list ? a->list->m.serial : 0; }
+
+static bool same_view(const struct pl_view *a, const struct pl_view *b)
+{
+    return serial_of(a->anchor) == serial_of(b->anchor) &&
+           memcmp(a->anchor->profile_sha256, b->anchor->profile_sha256,
+                  sizeof(a->anchor->profile_sha256)) == 0 &&
+           memcmp(a->place, b->place, sizeof(a->place)) == 0;
+}
+
+pl_err pl_hsm_read_view(struct pl_hsm *hsm)
+{
+    struct pl_view *v PL_CLEANUP(view_free) = calloc(1, sizeof(*v));
+    const struct pl_span text = pl_wr_span(&hsm->anchor_text);
+    const int64_t began_ms = pl_now_ms();
+    hsm->attempted_ms = began_ms;
+    PL_REQUIRE(v, NO_MEMORY);
+    const pl_err e = hsm->has_anchor_file ? pl_anchor_read(&v->anchor, hsm->app, text.p, text.n)
+                                          : pl_hsm_folder_anchor(&v->anchor, hsm->app, hsm->folder);
+    PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
+    PL_TRY(read_places(v, hsm));
+    if (!hsm->view || !same_view(v, hsm->view)) {
+        v->older = hsm->view;
+        hsm->view = v;
+        hsm->place = v->place;
+        hsm->places = v->places;
+        hsm->anchor = v->anchor; /* last: keys are located again when it changes */
+        v = NULL;
+    }
+    hsm->refreshed_ms = began_ms;
+    return PL_OK;
+}
+
+bool pl_hsm_can_refresh(const struct pl_hsm *hsm)
+{
+    return !hsm->borrowed && (!hsm->has_anchor_file || hsm->anchor->follows);
+}
+
+static bool is_due(const struct pl_hsm *hsm, bool urgent)
+{
+    return pl_hsm_can_refresh(hsm) &&
+           pl_now_ms() - hsm->attempted_ms >= (urgent                 ? URGENT_MS
+                                               : hsm->anchor->follows ? NETWORK_MS
+                                                                      : FOLDER_MS);
+}
+
+/* If it fails, the present view stays in use. */
+static void refresh(struct pl_hsm *hsm)
+{
+    struct pl_app *app = pl_hsm_lock(hsm);
+    app->refreshing = hsm->anchor;
+    app->locked_in =
+        NULL; /* its rounds keep the lock, and work also after the engine has stopped */
+    (void)!pl_hsm_read_view(hsm);
+    app->locked_in = hsm;
+    app->refreshing = NULL;
+    pl_hsm_unlock(hsm, PL_OK);
+}
+
+void pl_hsm_refresh(struct pl_hsm *hsm)
+{
+    if (!pl_engine_is_current(hsm->engine) && is_due(hsm, false))
+        refresh(hsm);
+    pl_hsm_enter();
+}
+
+static void *refresh_in_background(void *arg)
+{
+    struct pl_hsm *hsm = arg;
+    refresh(hsm);
+    hsm->refresher_busy = false;
+    return NULL;
+}
+
+static void join_refresher(struct pl_hsm *hsm)
+{
+    if (hsm->has_refresher)
+        pthread_join(hsm->refresher, NULL);
+    hsm->has_refresher = false;
+}
+
+/* Asking the vaults can take seconds, during which the I/O thread must serve other calls. The new
+ * thread inherits its mask of signals. */
+void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent)
+{
+    if (hsm->refresher_busy || !is_due(hsm, urgent))
+        return;
+    join_refresher(hsm);
+    hsm->refresher_busy = true;
+    hsm->has_refresher = pthread_create(&hsm->refresher, NULL, refresh_in_background, hsm) == 0;
+    if (!hsm->has_refresher)
+        hsm->refresher_busy = false;
+}
+
+void pl_hsm_views_free(struct pl_hsm *hsm)
+{
+    if (hsm->has_refresher)
+        hsm->app->closing = true;
+    join_refresher(hsm);
+    view_free(&hsm->view);
+}
