@@ -40,7 +40,7 @@ class Browser:
         self.send('/api/session')
         while 'taken' not in (overview := json.loads(self.send('/api/overview'))):
             time.sleep(POLL_S)
-        if overview['counts']['ok'] != keys:
+        if overview['counts']['ok'] + overview['counts']['at_risk'] != keys:
             raise RuntimeError(f'the overview of {keys} keys counts {overview["counts"]}')
 
 

@@ -12,6 +12,7 @@ struct shown {
     struct pl_key_info *key;
     size_t n;
     struct tool_key_rows rows;
+    const char *name;        /* of the key of --descriptor */
     struct pl_answer answer; /* about one typed key, from the vault of key[0] */
     struct pl_api_key typed; /* borrows from the answer and from `scratch` */
     void *scratch;
@@ -59,14 +60,16 @@ static void describe_json(struct pl_jw *j, const struct pl_key_info *k)
 
 static void name_json(struct pl_jw *j, const struct shown *s, size_t i)
 {
-    const struct tool_key_row *row = tool_key_rows_find(&s->rows, i);
+    const struct pl_key_health *row = tool_key_rows_find(&s->rows, i);
     if (row && !s->key[i].described) {
         pl_jw_key(j, "custody");
-        pl_jw_text(j, tool_key_row_custody(row));
+        pl_jw_text(j, row->custody);
     }
     if (row) {
+        pl_jw_key(j, "health");
+        pl_jw_text(j, tool_key_health_word(row));
         pl_jw_key(j, "margin");
-        pl_jw_i64(j, tool_key_row_margin(row));
+        pl_jw_i64(j, row->margin);
         pl_jw_key(j, "name");
         pl_jw_text(j, row->name);
     }
@@ -148,7 +151,8 @@ static pl_err print_described(const struct tool *t, const struct shown *s)
     struct tool_table tab = tool_table(11, heads);
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_key_info *k = &s->key[i];
-        const char *name = tool_key_rows_name(&s->rows, i);
+        const struct pl_key_health *row = tool_key_rows_find(&s->rows, i);
+        const char *name = row ? row->name : s->name;
         char when[PL_TIME_LEN + 1] = "", policy[65] = "";
         if (k->described)
             time_text(when, (k->created_earliest_s + k->created_latest_s) / 2);
@@ -202,34 +206,37 @@ static pl_err read_versions(struct shown *s, struct tool_job *j, const struct pl
     return pl_api_read_key(&s->typed, &in);
 }
 
-static pl_err look(struct tool *t, struct tool_job *j, bool describe)
+static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool describe)
 {
     static struct pl_place places[TOOL_IDS_MAX];
     static struct pl_descriptor_info info;
-    struct shown s PL_CLEANUP(shown_end) = {0};
     struct pl_list_order o = {.anchor = j->anchor,
                               .describe = describe,
                               .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
     if (tool_text(t, "descriptor")) {
         PL_TRY(only(t, j, &info));
         o.only = &info;
+        s->name = info.name;
     } else {
         o.place = places;
         PL_TRY(tool_places_all(t, j->app, &j->h, places, &o.places));
     }
-    PL_TRY(pl_keys_list(j->app, &o, &s.key, &s.n, &j->report));
-    PL_TRY(tool_key_rows(&s.rows, t, s.key, s.n, tool_text(t, "descriptor")));
-    if (describe && o.only && s.n && strcmp(s.key->type, "raw_share") != 0)
-        PL_TRY(read_versions(&s, j, &info));
+    PL_TRY(pl_keys_list(j->app, &o, &s->key, &s->n, &j->report));
+    if (!describe || t->json || !o.only)
+        PL_TRY(tool_key_rows_examine(&s->rows, t, j, &o));
+    PL_TRY(tool_key_rows(&s->rows, t, s->key, s->n));
+    if (describe && o.only && s->n && strcmp(s->key->type, "raw_share") != 0)
+        PL_TRY(read_versions(s, j, &info));
     if (t->json)
-        return print_json(t, &s);
-    return describe ? print_described(t, &s) : tool_key_rows_print(t, &s.rows);
+        return print_json(t, s);
+    return describe ? print_described(t, s) : tool_key_rows_print(t, &s->rows);
 }
 
 /* Vaults that do not answer are named, and the exit code says so; the others' keys are shown. */
 static int run(struct tool *t, bool describe)
 {
     struct tool_job j PL_CLEANUP(tool_job_end) = {0};
+    struct shown s PL_CLEANUP(shown_end) = {0};
     char line[PL_REPORT_LINE];
     bool whole = true;
     j.identity = tool_text(t, "identity");
@@ -237,7 +244,7 @@ static int run(struct tool *t, bool describe)
     int code = tool_job_begin(t, &j, tool_job_who(t, TOOL_OWNER));
     if (code >= 0)
         return code;
-    pl_err e = look(t, &j, describe);
+    pl_err e = look(t, &j, &s, describe);
     for (size_t i = 0; e == PL_OK && i < j.report.vaults; i++) {
         const struct pl_report_vault *v = &j.report.vault[i];
         if (!v->why || pl_ok(v->why))

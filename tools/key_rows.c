@@ -3,36 +3,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-
 void tool_key_rows_free(struct tool_key_rows *r)
 {
+    pl_health_free(r->health);
     free(r->row_of);
     free(r->sorted);
     free(r->row);
 }
 
-const struct tool_key_row *tool_key_rows_find(const struct tool_key_rows *r, size_t item)
+const struct pl_key_health *tool_key_rows_find(const struct tool_key_rows *r, size_t item)
 {
-    return r->row_of[item] ? &r->row[r->row_of[item] - 1] : NULL;
+    return r->row_of && r->row_of[item] ? r->row[r->row_of[item] - 1].key : NULL;
 }
 
-const char *tool_key_rows_name(const struct tool_key_rows *r, size_t item)
+const char *tool_key_health_word(const struct pl_key_health *k)
 {
-    const struct tool_key_row *row = tool_key_rows_find(r, item);
-    return row ? row->name : NULL;
-}
-
-const char *tool_key_row_custody(const struct tool_key_row *row)
-{
-    if (strcmp(row->type, "raw_share") == 0)
-        return "split";
-    return row->vaults > 1 ? "replicated" : "in_vault";
-}
-
-int tool_key_row_margin(const struct tool_key_row *row)
-{
-    return (int)row->active - (int)row->needed;
+    if (k->status == PL_HEALTH_OK)
+        return k->at_risk ? "at_risk" : "ok";
+    return k->status == PL_HEALTH_DEGRADED ? "degraded" : "unavailable";
 }
 
 static int compare(const struct pl_key_info *k, const uint8_t *handle, const uint8_t *vault_id)
@@ -49,11 +37,11 @@ static int by_handle(const void *a, const void *b, void *rows)
 }
 
 /* Returns r->items when no vault has listed it. */
-static size_t find(const struct tool_key_rows *r, const struct pl_descriptor_place *at)
+static size_t find(const struct tool_key_rows *r, const struct pl_holder_health *at)
 {
     for (size_t low = 0, high = r->items; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        const int order = compare(&r->item[r->sorted[middle]], at->handle, at->place.vault_id);
+        const int order = compare(&r->item[r->sorted[middle]], at->handle, at->place->vault_id);
         if (order == 0)
             return r->sorted[middle];
         if (order < 0)
@@ -64,94 +52,91 @@ static size_t find(const struct tool_key_rows *r, const struct pl_descriptor_pla
     return r->items;
 }
 
-static pl_err add_row(struct tool_key_rows *r, const char *path, const char *name)
+static void add_row(struct tool_key_rows *r, const struct pl_key_health *key)
 {
-    static struct pl_descriptor_info info;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
-    PL_TRY(pl_descriptor_info(&info, NULL, text.p, text.n));
-    PL_REQUIRE(!name || strcmp(name, info.name) == 0, ANCHOR_KEY);
-    const char *type = pl_hsm_descriptor_type(text.p, text.n);
-    PL_REQUIRE(type, NO_MEMORY);
     struct tool_key_row *row = &r->row[r->rows++];
-    *row = (struct tool_key_row){.type = type, .vaults = info.vaults, .needed = info.k};
-    memcpy(row->name, info.name, sizeof(row->name));
-    for (size_t v = 0; v < info.vaults; v++) {
-        const size_t i = find(r, &info.vault[v]);
+    row->key = key;
+    for (size_t v = 0; v < key->holders; v++) {
+        const size_t i = find(r, pl_health_holder(key, v));
         if (i == r->items)
             continue;
         r->row_of[i] = r->rows;
         row->first = row->first ? row->first : &r->item[i];
         row->listed++;
-        row->active += strcmp(r->item[i].state, "active") == 0;
         row->mixed |= strcmp(row->first->state, r->item[i].state) != 0;
         row->pending |= r->item[i].pending;
     }
-    return PL_OK;
 }
 
-pl_err tool_key_rows(struct tool_key_rows *out, const struct tool *t,
-                     const struct pl_key_info *item, size_t items, const char *descriptor)
+pl_err tool_key_rows_examine(struct tool_key_rows *r, const struct tool *t,
+                             const struct tool_job *j, const struct pl_list_order *listed)
 {
-    struct pl_hsm_result *names PL_CLEANUP(free_result) = NULL;
-    *out = (struct tool_key_rows){.item = item, .items = items};
-    if (!descriptor)
-        PL_TRY(pl_hsm_folder_list(&names, tool_home_name(t)));
-    const size_t n = names ? pl_hsm_result_count(names) : 0;
-    out->row_of = calloc(items + 1, sizeof(*out->row_of));
-    out->sorted = calloc(items + 1, sizeof(*out->sorted));
-    out->row = calloc(n + 1, sizeof(*out->row));
-    PL_REQUIRE(out->row_of && out->sorted && out->row, NO_MEMORY);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    if (listed->only)
+        PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
+    return pl_keys_health(&r->health, j->app, listed, &j->report, tool_home_name(t),
+                          (struct pl_bytes){text.p, text.n});
+}
+
+pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t, const struct pl_key_info *item,
+                     size_t items)
+{
+    const size_t n = r->health ? pl_health_keys(r->health) : 0;
+    r->item = item;
+    r->items = items;
+    r->row_of = calloc(items + 1, sizeof(*r->row_of));
+    r->sorted = calloc(items + 1, sizeof(*r->sorted));
+    r->row = calloc(n + 1, sizeof(*r->row));
+    PL_REQUIRE(r->row_of && r->sorted && r->row, NO_MEMORY);
     for (size_t i = 0; i < items; i++)
-        out->sorted[i] = i;
-    qsort_r(out->sorted, items, sizeof(*out->sorted), by_handle, out);
+        r->sorted[i] = i;
+    qsort_r(r->sorted, items, sizeof(*r->sorted), by_handle, r);
     for (size_t i = 0; i < n; i++) {
-        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
-        char path[PL_HSM_PATH_SIZE];
-        bool named;
-        pl_err e = pl_hsm_folder_find(path, &named, tool_home_name(t), name);
-        if (e == PL_OK)
-            e = add_row(out, path, name);
-        if (e != PL_OK)
-            tool_note(t, "%s is skipped: %s [%s]", path, pl_error_text(e), pl_error_name(e));
+        const struct pl_key_health *key = pl_health_key(r->health, i);
+        if (key->holders)
+            add_row(r, key);
+        else
+            tool_note(t, "%s/keys/%s.key is skipped: %s", tool_home_name(t), key->name,
+                      key->warning);
     }
-    return descriptor ? add_row(out, descriptor, NULL) : PL_OK;
+    return PL_OK;
 }
 
 static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
 {
     const struct pl_key_info *k = row->first;
     char vault[2 * PL_ID_BYTES + 1];
-    tool_cell(tab, row->name);
-    tool_cell(tab, row->type);
+    tool_cell(tab, row->key->name);
+    tool_cell(tab, row->key->type);
     if (!k) {
         tool_cell(tab, "not listed");
         tool_cell(tab, "");
-        tool_cellf(tab, "0 of %zu", row->vaults);
+        tool_cellf(tab, "0 of %u", row->key->holders);
         return;
     }
     pl_hex(vault, PL_ARR(k->vault_id));
     tool_cellf(tab, "%s%s", row->mixed ? "mixed" : k->state, tool_pending(row->pending));
     tool_cellf(tab, "%llu", (unsigned long long)k->policy_version);
-    if (row->vaults == 1)
+    if (row->key->holders == 1)
         tool_cellf(tab, "%.8s", vault);
     else
-        tool_cellf(tab, "%zu of %zu", row->listed, row->vaults);
+        tool_cellf(tab, "%zu of %u", row->listed, row->key->holders);
 }
 
-static void custody_cells(struct tool_table *tab, const struct tool_key_row *row)
+static void custody_cells(struct tool_table *tab, const struct pl_key_health *k)
 {
-    const char *custody = tool_key_row_custody(row);
-    if (row->needed > 1)
-        tool_cellf(tab, "%s(%zu of %zu)", custody, row->needed, row->vaults);
-    else if (row->vaults > 1)
-        tool_cellf(tab, "%s(%zu)", custody, row->vaults);
+    if (k->needed > 1)
+        tool_cellf(tab, "%s(%u of %u)", k->custody, k->needed, k->holders);
+    else if (k->holders > 1)
+        tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else
-        tool_cell(tab, custody);
-    if (tool_key_row_margin(row) < 0)
+        tool_cell(tab, k->custody);
+    if (k->status == PL_HEALTH_UNAVAILABLE)
         tool_cell(tab, "unavailable");
+    else if (k->status == PL_HEALTH_DEGRADED)
+        tool_cellf(tab, "%d (degraded%s)", k->margin, k->at_risk ? ", at risk" : "");
     else
-        tool_cellf(tab, "%d", tool_key_row_margin(row));
+        tool_cellf(tab, "%d%s", k->margin, k->at_risk ? " (at risk)" : "");
 }
 
 static void unnamed_cells(struct tool_table *tab, const struct pl_key_info *k)
@@ -173,9 +158,12 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
     static const char *const heads[] = {"NAME",   "TYPE",    "STATE", "POLICY VERSION",
                                         "VAULTS", "CUSTODY", "MARGIN"};
     struct tool_table tab = tool_table(7, heads);
+    size_t unwell = 0, repairable = 0;
     for (size_t i = 0; i < r->rows; i++) {
         named_cells(&tab, &r->row[i]);
-        custody_cells(&tab, &r->row[i]);
+        custody_cells(&tab, r->row[i].key);
+        unwell += r->row[i].key->status != PL_HEALTH_OK;
+        repairable += r->row[i].key->repairable;
         PL_TRY(tool_table_flow(t, &tab));
     }
     for (size_t i = 0; i < r->items; i++) {
@@ -183,5 +171,9 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
             unnamed_cells(&tab, &r->item[i]);
         PL_TRY(tool_table_flow(t, &tab));
     }
-    return tool_table_print(t, &tab);
+    PL_TRY(tool_table_print(t, &tab));
+    if (unwell)
+        tool_note(t, "`pleiad drill --all` says why keys are degraded or unavailable%s",
+                  repairable ? "; `pleiad repair --all` restores what is missing" : "");
+    return PL_OK;
 }

@@ -347,8 +347,7 @@ static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, c
     wake_waiter(&c->waiter, e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail));
 }
 
-static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x,
-                        bool skip)
+static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x)
 {
     c->exchange = *x;
     c->exchange.at = 0;
@@ -359,14 +358,8 @@ static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_
     if (strcmp(x->method, "GET") != 0 && !x->repeatable)
         PL_TRY(pl_hsm_idempotency_key(&c->exchange));
     PL_TRY(waiter_init(&c->waiter, hsm));
-    c->started = skip ? PL_FAIL(NET_DEADLINE) : pl_engine_submit(hsm->engine, &c->exchange);
+    c->started = pl_engine_submit(hsm->engine, &c->exchange);
     return PL_OK;
-}
-
-static bool caller_skips(const struct pl_app *app, const struct pl_exchange *x)
-{
-    return app->give_up && x->replicas == 1 &&
-           app->give_up(app->give_up_arg, &x->replica->place, 0);
 }
 
 static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *x)
@@ -380,22 +373,8 @@ static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *
 pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
 {
     struct raw_call c;
-    PL_TRY(raw_start(&c, hsm, x, false));
+    PL_TRY(raw_start(&c, hsm, x));
     return pl_result_deliver(out, raw_finish(&c, x));
-}
-
-pl_err pl_hsm_exchange_all(struct pl_hsm *hsm, struct pl_exchange *x, size_t n,
-                           struct pl_hsm_result **out)
-{
-    struct raw_call *c = calloc(n + 1, sizeof(*c));
-    pl_err e = c ? PL_OK : PL_FAIL(NO_MEMORY);
-    for (size_t i = 0; e == PL_OK && i < n; i++)
-        if (x[i].replicas)
-            e = raw_start(&c[i], hsm, &x[i], caller_skips(hsm->app, &x[i]));
-    for (size_t i = 0; i < n; i++)
-        out[i] = c && c[i].started ? raw_finish(&c[i], &x[i]) : NULL;
-    free(c);
-    return e;
 }
 
 pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,

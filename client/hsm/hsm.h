@@ -223,10 +223,6 @@ PL_CHECKED pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_enc
  * x->at is then the replica that answered, and x->signer its attestation key. */
 PL_CHECKED pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x,
                                   struct pl_hsm_result **out);
-/* Sends those of n requests that have replicas at once, and waits for all. out[i] is then the body
- * of the response or the error, and NULL for a request without replicas. */
-PL_CHECKED pl_err pl_hsm_exchange_all(struct pl_hsm *hsm, struct pl_exchange *x, size_t n,
-                                      struct pl_hsm_result **out);
 /* The replica that a call would use now: the one that its approvals name, or else the first that
  * answers. `o` may be NULL. */
 PL_CHECKED pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,

@@ -3,12 +3,9 @@
 #include "client/replicas/health.h"
 #include "client/vault_list/list.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { EXPIRY_WARNING_S = 7 * 24 * 3600 };
 
 struct drill {
     struct pl_hsm *hsm;
@@ -17,8 +14,6 @@ struct drill {
     struct pl_replica *replica;
     uint8_t commitment[PL_VAULTS_MAX][32]; /* as the verified descriptor has them */
     struct pl_survey survey;
-    uint64_t witnessed; /* the vaults that have witnesses */
-    int witness_margin;
     struct pl_health *report;
     struct pl_health_entry *entry;
 };
@@ -44,7 +39,6 @@ static pl_err locate(struct drill *d, struct pl_crypto *c, size_t i)
     if (!moved)
         d->replica[i].signer = signer;
     memcpy(d->commitment[i], m.commitment, sizeof(m.commitment));
-    d->entry->holder[i].place = &d->replica[i].place;
     return PL_OK;
 }
 
@@ -87,86 +81,36 @@ static pl_err load(struct drill *d)
 
 /* ---- Custody --------------------------------------------------------------------------------- */
 
-static void warn(struct drill *d, const char *text)
-{
-    const char **all = &d->entry->key.warning;
-    if (!strstr(*all, text))
-        *all = pl_health_text(d->report, "%s%s%s", *all, **all ? "; " : "", text);
-}
-
-static void warn_of_expiry(struct drill *d, const char *what, int64_t expires_s)
-{
-    char when[PL_TIME_LEN + 1] = "", text[128];
-    if (expires_s - EXPIRY_WARNING_S > pl_app_now().latest_s)
-        return;
-    pl_time_format(when, expires_s);
-    snprintf(text, sizeof(text), "%s expires at %s", what, when);
-    warn(d, text);
-}
-
-static void check_description(struct drill *d, size_t i)
+static void take_description(struct drill *d, size_t i)
 {
     const struct pl_observed *o = &d->survey.at[i];
-    struct pl_holder_health *v = &d->entry->holder[i];
+    struct pl_copy_health *c = &d->entry->copy[i];
+    struct pl_holder_health *v = &c->holder;
     if (o->error != PL_OK) {
         if (pl_err_code(o->error) != PL_E_DENIED) /* the caller may still be allowed to use it */
             pl_holder_fail(v, o->error, pl_health_text(d->report, "%s", o->detail));
+        if (!o->answered) /* so that it is not waited for again */
+            c->vault->error = o->error;
         return;
     }
     v->state = pl_health_text(d->report, "%s", o->key.state);
     v->version = pl_observed_version(o);
     v->policy_version = o->key.policy_version;
-    d->entry->handed_over |= (uint64_t)o->key.has_handed_over << i;
+    v->frozen_by = o->key.has_handed_over ? "hand_over" : "";
+    c->min_version = o->key.min_version;
+    c->has_policy = o->policy != NULL;
+    memcpy(c->policy, o->common, sizeof(c->policy));
+    c->expires_s = o->policy ? pl_policy_lifecycle(o->policy)->expires_s : 0;
     if (!o->key.has_commitment || memcmp(o->key.commitment, d->commitment[i], 32) != 0)
         pl_holder_fail(v, PL_FAIL(ANCHOR_COMMITMENT), "");
-    if (strcmp(v->state, "active") != 0)
-        pl_holder_fail(v, PL_FAIL(STATE), pl_health_text(d->report, "it is %s", v->state));
     if (o->key.pending)
-        warn(d, "a vault's operator can still undo the key's last change");
-    if (o->policy && pl_policy_expired(o->policy, pl_app_now()) != PL_FALSE)
-        pl_holder_fail(v, PL_FAIL(KEY_EXPIRED), "");
-    else if (o->policy)
-        warn_of_expiry(d, "the key", pl_policy_lifecycle(o->policy)->expires_s);
-}
-
-static void compare(struct drill *d, size_t i, size_t other)
-{
-    const struct pl_observed *a = &d->survey.at[i], *b = &d->survey.at[other];
-    struct pl_holder_health *v = &d->entry->holder[i];
-    const struct pl_short_id id = pl_short_id(&d->replica[other].place);
-    const char *what = pl_observed_disagreement(a, b);
-    char text[128];
-    if (other < i && pl_observed_differ(a, b))
-        pl_holder_fail(v, PL_FAIL(REPLICA_DIFFERS), pl_health_text(d->report, "vault %s", id.text));
-    if (v->version && v->version < pl_observed_version(b))
-        pl_holder_fail(v, PL_FAIL(REPLICA_LAGS), "it missed a rotation");
-    if (!what)
-        return;
-    snprintf(text, sizeof(text), "the key's %s differs between its vaults", what);
-    warn(d, text);
-}
-
-static pl_err check_vaults(struct drill *d)
-{
-    const size_t n = d->survey.n;
-    struct pl_place *place = pl_health_alloc(d->report, n * sizeof(*place));
-    struct pl_round r PL_CLEANUP(pl_round_free) = {.vaults = pl_survey_answered(&d->survey),
-                                                   .path = "/v1/status",
-                                                   .deadline_ms = d->survey.described.deadline_ms};
-    PL_REQUIRE(place, NO_MEMORY);
-    for (size_t i = 0; i < n; i++)
-        place[i] = d->replica[i].place;
-    PL_TRY(pl_round_get(&r, d->hsm, place, n));
-    for (size_t i = 0; i < n; i++) {
-        if (r.answer[i])
-            pl_holder_fail(&d->entry->holder[i], pl_vault_serves(r.answer[i]), "");
-        d->witnessed |= (uint64_t)pl_vault_has_witnesses(r.answer[i]) << i;
-    }
-    if (!d->witnessed)
-        return PL_OK;
-    const bool listed = d->hsm->places > 0;
-    return pl_witness_margin(&d->witness_margin, d->hsm, listed ? d->hsm->place : place,
-                             listed ? d->hsm->places : n, r.deadline_ms);
+        pl_health_warn(d->report, d->entry,
+                       "a vault's operator can still undo the key's last change");
+    for (size_t other = 0; other < i; other++)
+        if (pl_observed_differ(o, &d->survey.at[other]))
+            pl_holder_fail(
+                v, PL_FAIL(REPLICA_DIFFERS),
+                pl_health_text(d->report, "vault %s", pl_short_id(&d->replica[other].place).text));
 }
 
 /* ---- Access ---------------------------------------------------------------------------------- */
@@ -204,7 +148,7 @@ static pl_err decision(const struct pl_hsm_result *answer)
 static void judge_access(struct drill *d, size_t i, pl_err e)
 {
     const struct pl_observed *o = &d->survey.at[i];
-    struct pl_holder_health *v = &d->entry->holder[i];
+    struct pl_holder_health *v = &d->entry->copy[i].holder;
     v->permitted = e == PL_OK;
     if (pl_err_code(e) != PL_E_DENIED)
         pl_holder_fail(v, e, "");
@@ -241,41 +185,98 @@ static pl_err explain(uint64_t *out_older, struct drill *d, uint64_t vaults, boo
 
 static pl_err check_access(struct drill *d)
 {
-    uint64_t older = 0;
-    d->entry->key.operation = choose_operation(d);
-    PL_TRY(explain(&older, d, d->witnessed, true));
+    uint64_t ready = 0, witnessed = 0, older = 0;
+    for (size_t i = 0; i < d->survey.n; i++) {
+        pl_health_judge(d->report, d->entry, i);
+        ready |= (uint64_t)d->entry->copy[i].holder.ready << i;
+        witnessed |= (uint64_t)(d->entry->copy[i].vault->witnesses > 0) << i;
+    }
+    PL_TRY(explain(&older, d, ready & witnessed, true));
     if (older)
-        warn(d, "a vault's build is too old to prove that its witnesses are available");
-    return explain(&older, d, (pl_survey_answered(&d->survey) & ~d->witnessed) | older, false);
+        pl_health_warn(d->report, d->entry,
+                       "a vault's build is too old to prove that its witnesses are available");
+    return explain(&older, d, (ready & ~witnessed) | older, false);
+}
+
+/* ---- Key-encryption keys --------------------------------------------------------------------- */
+
+static void judge_kek(struct drill *d, size_t i, const struct pl_observed *kek,
+                      const struct pl_hsm_result *explained)
+{
+    struct pl_copy_health *c = &d->entry->copy[i];
+    const pl_err e = decision(explained);
+    const int64_t expires_s = kek->policy ? pl_policy_lifecycle(kek->policy)->expires_s : INT64_MAX;
+    if (!c->expires_s || expires_s < c->expires_s)
+        c->expires_s = expires_s;
+    if (kek->error == PL_OK)
+        c->kek_state = pl_health_text(d->report, "%s", kek->key.state);
+    pl_health_judge(d->report, d->entry, i);
+    c->holder.permitted &= e == PL_OK;
+    if (pl_err_code(explained->error) == PL_E_DENIED)
+        pl_holder_fail(&c->holder, e,
+                       "its key-encryption key is destroyed, or unknown to this caller");
+    else if (pl_err_code(e) != PL_E_DENIED || may_ask(kek, "unwrap") || d->order.require_access)
+        pl_holder_fail(&c->holder, e, "its key-encryption key would not unwrap it");
+}
+
+/* A wrapped_blob is opened by another key of the same vault, whose handle it shows in place of a
+ * public key. */
+static pl_err check_keks(struct drill *d)
+{
+    struct pl_replica *kek = pl_health_alloc(d->report, d->survey.n * sizeof(*kek));
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {0};
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = kek,
+                                                   .method = "POST",
+                                                   .path = "/policy/explain",
+                                                   .body = PL_LIT("{\"op\":\"unwrap\"}"),
+                                                   .deadline_ms = d->report->deadline_ms};
+    size_t holder[PL_VAULTS_MAX], n = 0;
+    PL_REQUIRE(kek, NO_MEMORY);
+    for (size_t i = 0; i < d->survey.n; i++) {
+        const struct pl_observed *o = &d->survey.at[i];
+        if (!d->entry->copy[i].holder.ready || !pl_observed_version(o) ||
+            o->key.versions.v[0].public_key.n != sizeof(o->key.handle))
+            continue;
+        kek[n] = d->replica[i];
+        pl_key_prefix(kek[n].prefix, o->key.versions.v[0].public_key.p, NULL);
+        holder[n++] = i;
+    }
+    if (n == 0)
+        return PL_OK;
+    r.vaults = pl_first_vaults(n);
+    PL_TRY(pl_survey_run(&s, d->hsm, kek, n, d->order.deadline_ms));
+    PL_TRY(pl_survey_policies(&s));
+    PL_TRY(pl_round_run(&r, d->hsm));
+    for (size_t i = 0; i < n; i++)
+        judge_kek(d, holder[i], &s.at[i], r.answer[i]);
+    return PL_OK;
 }
 
 static pl_err run(struct drill *d)
 {
+    struct pl_health *h = d->report;
     const size_t n = d->d.m.vaults.n;
-    const struct pl_vault_list *list = d->hsm->anchor->list;
     PL_TRY(pl_survey_run(&d->survey, d->hsm, d->replica, n, d->order.deadline_ms));
     PL_TRY(pl_survey_policies(&d->survey));
-    for (size_t i = 0; i < n; i++) {
-        check_description(d, i);
-        for (size_t other = 0; other < n; other++)
-            compare(d, i, other);
-    }
-    PL_TRY(check_vaults(d));
+    for (size_t i = 0; i < n; i++)
+        take_description(d, i);
+    PL_TRY(pl_health_check_vaults(h));
+    d->entry->key.operation = choose_operation(d);
     PL_TRY(check_access(d));
-    if (list && list->m.has_not_after)
-        warn_of_expiry(d, "the vault list", list->m.not_after);
-    pl_health_conclude(d->entry, d->witness_margin);
-    PL_REQUIRE(!d->report->no_memory, NO_MEMORY);
-    return PL_OK;
+    if (d->d.type == PL_KEY_WRAPPED_BLOB)
+        PL_TRY(check_keks(d));
+    if (h->witness_margin < 0) /* the witnesses of a holder that is still ready have cosigned */
+        h->witness_margin = 0;
+    return pl_health_conclude(h);
 }
 
 pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm, const struct pl_drill_order *order)
 {
-    struct drill d PL_CLEANUP(drill_free) = {.hsm = hsm, .witness_margin = INT_MAX};
+    struct drill d PL_CLEANUP(drill_free) = {.hsm = hsm};
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&d.order, sizeof(d.order), order));
-    PL_TRY(pl_health_new(&d.report, 1));
+    PL_TRY(pl_health_new(&d.report, hsm, 1, pl_round_ms(hsm, d.order.deadline_ms)));
     d.entry = d.report->entry;
     PL_TRY(load(&d));
     PL_TRY(run(&d));

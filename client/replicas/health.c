@@ -1,5 +1,6 @@
 #include "client/replicas/health.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -35,13 +36,16 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     return copy ? memcpy(copy, text, strlen(text) + 1) : "";
 }
 
-pl_err pl_health_new(struct pl_health **out, size_t keys)
+pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, size_t keys, unsigned deadline_ms)
 {
     struct pl_health *h = *out = calloc(1, sizeof(*h));
     PL_REQUIRE(h, NO_MEMORY);
     h->entry = pl_health_alloc(h, keys * sizeof(*h->entry));
     PL_REQUIRE(h->entry, NO_MEMORY);
     h->entries = keys;
+    h->hsm = hsm;
+    h->deadline_ms = deadline_ms;
+    h->witness_margin = INT_MAX;
     for (size_t i = 0; i < keys; i++)
         h->entry[i].key = (struct pl_key_health){
             .name = "", .type = "", .custody = "", .operation = "", .warning = "", .needed = 1};
@@ -64,10 +68,17 @@ pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e,
                        const struct pl_descriptor *d)
 {
     const size_t n = d->m.vaults.n;
-    e->holder = pl_health_alloc(h, n * sizeof(*e->holder));
-    PL_REQUIRE(e->holder, NO_MEMORY);
-    for (size_t i = 0; i < n; i++)
-        e->holder[i] = (struct pl_holder_health){.ready = true, .detail = "", .state = ""};
+    e->copy = pl_health_alloc(h, n * sizeof(*e->copy));
+    PL_REQUIRE(e->copy, NO_MEMORY);
+    for (size_t i = 0; i < n; i++) {
+        struct pl_copy_health *c = &e->copy[i];
+        struct pl_replica at = {0};
+        c->at_successor = pl_hsm_locate(&at, h->hsm, d, i);
+        PL_TRY(pl_health_vault(&c->vault, h, &at.place));
+        c->holder = (struct pl_holder_health){
+            .place = &c->vault->place, .ready = true, .detail = "", .state = "", .frozen_by = ""};
+        memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));
+    }
     e->key.name = pl_health_text(h, "%s", d->m.name);
     e->key.type = pl_key_type_word(d->type);
     e->key.custody = pl_api_custody_word(d->type == PL_KEY_RAW_SHARE ? PL_API_CUSTODY_SPLIT
@@ -87,47 +98,11 @@ void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *det
     holder->detail = detail;
 }
 
-/* Calls try the replicas in order and a refusal is final, so those after it are of no use. */
-static void follow_refusals(struct pl_health_entry *e)
+void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *text)
 {
-    pl_err refusal = PL_OK;
-    for (size_t i = 0; i < e->key.holders; i++) {
-        struct pl_holder_health *v = &e->holder[i];
-        pl_holder_fail(v, refusal,
-                       "calls do not reach it, because an earlier replica refuses them");
-        if (v->ready || (e->handed_over >> i & 1))
-            continue;
-        const enum pl_code code = pl_err_code(v->error);
-        if (code == PL_E_DENIED || code == PL_E_STATE || code == PL_E_KEY_EXPIRED)
-            refusal = v->error;
-    }
-}
-
-void pl_health_conclude(struct pl_health_entry *e, int witness_margin)
-{
-    struct pl_key_health *k = &e->key;
-    if (strcmp(k->custody, pl_api_custody_word(PL_API_CUSTODY_REPLICATED)) == 0)
-        follow_refusals(e);
-    for (size_t i = 0; i < k->holders; i++)
-        k->ready += e->holder[i].ready;
-    k->margin = (int)k->ready - (int)k->needed;
-    if (k->margin > witness_margin)
-        k->margin = witness_margin;
-    if (k->margin >= 0)
-        k->status = k->ready < k->holders || *k->warning ? PL_HEALTH_DEGRADED : PL_HEALTH_OK;
-}
-
-pl_err pl_vault_serves(const struct pl_hsm_result *status)
-{
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_status m;
-    PL_TRY(status->error);
-    PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(status->bytes, status->n)));
-    if (m.state == PL_API_VAULT_SERVING || m.state == PL_API_VAULT_DRAINING)
-        return PL_OK;
-    PL_REQUIRE(m.state != PL_API_VAULT_UNBORN, UNBORN);
-    PL_REQUIRE(m.state != PL_API_VAULT_ROLLED_BACK, LOG_ROLLED_BACK);
-    return m.has_witnesses ? PL_FAIL(WITNESSES_AWAY) : PL_FAIL(LOG_LOCKED);
+    const char *all = e->key.warning;
+    if (!strstr(all, text))
+        e->key.warning = pl_health_text(h, "%s%s%s", all, *all ? "; " : "", text);
 }
 
 /* ---- Reading a report ------------------------------------------------------------------------ */
@@ -142,7 +117,12 @@ const struct pl_key_health *pl_health_key(const struct pl_health *h, size_t i)
 const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key, size_t i)
 {
     const struct pl_health_entry *e = (const void *)key;
-    return i < key->holders ? &e->holder[i] : NULL;
+    return i < key->holders ? &e->copy[i].holder : NULL;
+}
+
+const struct pl_health_expiries *pl_health_expiries(const struct pl_health *h)
+{
+    return &h->expiries;
 }
 
 static void put_text(struct pl_jw *j, const char *name, const char *value)
@@ -157,17 +137,22 @@ static void put_number(struct pl_jw *j, const char *name, int64_t value)
     pl_jw_i64(j, value);
 }
 
+static void put_flag(struct pl_jw *j, const char *name, bool value)
+{
+    pl_jw_key(j, name);
+    pl_jw_bool(j, value);
+}
+
 static void put_holder(struct pl_jw *j, const struct pl_holder_health *v)
 {
     pl_jw_open(j, '{');
     put_text(j, "detail", v->detail);
     put_text(j, "endpoint", v->place->endpoint);
     put_text(j, "error", v->error ? pl_error_name(v->error) : "");
-    pl_jw_key(j, "permitted");
-    pl_jw_bool(j, v->permitted);
+    put_text(j, "frozen_by", v->frozen_by);
+    put_flag(j, "permitted", v->permitted);
     put_number(j, "policy_version", (int64_t)v->policy_version);
-    pl_jw_key(j, "ready");
-    pl_jw_bool(j, v->ready);
+    put_flag(j, "ready", v->ready);
     put_text(j, "state", v->state);
     pl_jw_key(j, "vault_id");
     pl_jw_hex(j, PL_ARR(v->place->vault_id));
@@ -184,12 +169,14 @@ pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *ke
     struct pl_jw j = pl_jw(&w);
     *out = NULL;
     pl_jw_open(&j, '{');
+    put_flag(&j, "at_risk", key->at_risk);
     put_text(&j, "custody", key->custody);
     put_number(&j, "margin", key->margin);
     put_text(&j, "name", key->name);
     put_number(&j, "needed", key->needed);
     put_text(&j, "operation", key->operation);
     put_number(&j, "ready", key->ready);
+    put_flag(&j, "repairable", key->repairable);
     put_text(&j, "status", status[key->status]);
     put_text(&j, "type", key->type);
     pl_jw_key(&j, "vaults");

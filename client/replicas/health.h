@@ -1,24 +1,62 @@
-/* Building the reports of pleiad/drill.h. */
+/* Building the reports of pleiad/drill.h. drill.c and inventory.c collect what the vaults say, in
+ * different ways; margin.c draws every conclusion from it. */
 #ifndef PL_CLIENT_REPLICAS_HEALTH_H
 #define PL_CLIENT_REPLICAS_HEALTH_H
 
 #include "client/replicas/survey.h"
 #include "pleiad/drill.h"
 
+enum { PL_HEALTH_VAULTS_MAX = 1024 };
+
+struct pl_health_vault {
+    struct pl_place place;
+    bool member; /* of the constellation */
+    bool answered;
+    pl_err error; /* why it does not serve */
+    const char *detail;
+    unsigned witnesses, witnesses_needed;
+    bool witnessed_by_peers;
+    char path[64]; /* of its next request; "": none */
+    unsigned requests;
+    /* inventory.c */
+    uint64_t page;
+    bool without_details;
+};
+
+/* A share or replica. What its vault has not said is 0, false or NULL. */
+struct pl_copy_health {
+    struct pl_holder_health holder;
+    struct pl_health_vault *vault;
+    bool at_successor; /* of the vault that the descriptor names */
+    uint64_t min_version;
+    int64_t expires_s;
+    const char *kek_state;
+    bool has_policy;
+    uint8_t policy[32]; /* pl_policy_common() */
+};
+
 struct pl_health_entry {
     struct pl_key_health key; /* first */
-    struct pl_holder_health *holder;
-    uint64_t handed_over; /* the holders that calls pass over, although they are frozen */
+    struct pl_copy_health *copy;
 };
 
 struct pl_health {
+    struct pl_hsm *hsm;   /* only while the report is made */
+    unsigned deadline_ms; /* of each request */
     struct pl_health_entry *entry;
     size_t entries;
+    struct pl_health_vault *vault[PL_HEALTH_VAULTS_MAX];
+    size_t vaults;
+    int witness_margin; /* how many more vaults may fail as witnesses; INT_MAX: any number */
+    struct pl_health_expiries expiries;
     struct pl_health_block *blocks; /* all memory of the report */
     bool no_memory;
 };
 
-PL_CHECKED pl_err pl_health_new(struct pl_health **out, size_t keys);
+/* ---- health.c -------------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, size_t keys,
+                                unsigned deadline_ms);
 void pl_health_cleanup(struct pl_health **h); /* for PL_CLEANUP */
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
@@ -30,16 +68,26 @@ PL_CHECKED pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e
                                   const struct pl_descriptor *d);
 /* The first reason stays. `detail` must live as long as the report. */
 void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *detail);
-/* Sets ready, margin and status from the holders, the warning and pl_witness_margin(). */
-void pl_health_conclude(struct pl_health_entry *e, int witness_margin);
-/* PL_OK if this answer to GET /v1/status says that the vault serves its keys. */
-PL_CHECKED pl_err pl_vault_serves(const struct pl_hsm_result *status);
+/* Adds a warning, unless the key has it already. */
+void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *text);
 
-/* witnesses.c */
-bool pl_vault_has_witnesses(const struct pl_hsm_result *status);
-/* How many more of these vaults may fail before the others lose their quorum of witnesses; INT_MAX
- * unless they witness each other. Every one of them is assumed to be a witness then. */
-PL_CHECKED pl_err pl_witness_margin(int *out, struct pl_hsm *hsm, const struct pl_place *place,
-                                    size_t n, unsigned deadline_ms);
+/* ---- vaults.c -------------------------------------------------------------------------------- */
+
+/* Finds a vault of the report, or adds it. */
+PL_CHECKED pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health *h,
+                                  const struct pl_place *place);
+/* GETs the path of every vault that has one and has not failed, all at once, and repeats that while
+ * `take` sets further paths. What `take` returns becomes the vault's error. */
+typedef pl_err pl_health_take(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r);
+PL_CHECKED pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg);
+/* Reads the status of the vaults, and sets witness_margin. */
+PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
+
+/* ---- margin.c -------------------------------------------------------------------------------- */
+
+/* Fails a copy whose vault, state, expiry or key-encryption key makes it unusable. */
+void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i);
+/* Judges and compares the copies of every key, and sets its margin and status. */
+PL_CHECKED pl_err pl_health_conclude(struct pl_health *h);
 
 #endif

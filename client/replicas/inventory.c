@@ -1,80 +1,18 @@
 /* The health of every key in the folder. The descriptors are read first and give a sorted table of
  * (vault, handle); each vault's list is then matched against it page by page. */
 #include "client/replicas/health.h"
+#include "pleiad/vault_list.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { VAULTS_MAX = 1024, PAGES_MAX = 4096 };
-
-struct vault {
-    struct pl_replica replica;
-    pl_err error;
-    const char *detail;
-    bool listed; /* its last page has been read */
-    uint64_t page;
-    char path[48];
-};
-
-struct holding {
-    size_t vault;
-    uint8_t handle[16];
-    struct pl_holder_health *holder;
-};
-
 struct inventory {
-    struct pl_hsm *hsm;
-    unsigned deadline_ms;
     struct pl_health *report;
-    struct vault *vault[VAULTS_MAX]; /* in the report's memory */
-    size_t vaults;
-    struct holding *holding;
-    size_t holdings, capacity;
-    bool witnessed; /* a vault has witnesses */
+    struct pl_copy_health **copy; /* sorted by_place, in the report's memory */
+    size_t copies;
 };
-
-static void inventory_free(struct inventory *v)
-{
-    pl_health_free(v->report);
-    free(v->holding);
-}
-
-/* ---- Descriptors ----------------------------------------------------------------------------- */
-
-static pl_err find_vault(size_t *out, struct inventory *v, const struct pl_place *place)
-{
-    for (*out = 0; *out < v->vaults; ++*out)
-        if (memcmp(v->vault[*out]->replica.place.vault_id, place->vault_id, PL_ID_BYTES) == 0)
-            return PL_OK;
-    PL_REQUIRE(v->vaults < VAULTS_MAX, LIST_LONG);
-    struct vault *added = pl_health_alloc(v->report, sizeof(*added));
-    PL_REQUIRE(added, NO_MEMORY);
-    *added = (struct vault){.replica = {.place = *place}, .error = PL_OK, .detail = ""};
-    v->vault[v->vaults++] = added;
-    return PL_OK;
-}
-
-static pl_err add_holding(struct inventory *v, const struct pl_descriptor *d, size_t i,
-                          struct pl_holder_health *holder)
-{
-    struct pl_replica replica = {0};
-    struct holding h = {.holder = holder};
-    if (v->holdings == v->capacity) {
-        struct holding *more = reallocarray(v->holding, 2 * v->capacity + 64, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        v->holding = more;
-        v->capacity = 2 * v->capacity + 64;
-    }
-    pl_hsm_locate(&replica, v->hsm, d, i);
-    PL_TRY(find_vault(&h.vault, v, &replica.place));
-    memcpy(h.handle, d->m.vaults.v[i].handle, sizeof(h.handle));
-    holder->place = &v->vault[h.vault]->replica.place;
-    v->holding[v->holdings++] = h;
-    return PL_OK;
-}
 
 static pl_err read_descriptor(struct pl_descriptor *out, const char *folder, const char *name)
 {
@@ -88,140 +26,158 @@ static pl_err read_descriptor(struct pl_descriptor *out, const char *folder, con
     return PL_OK;
 }
 
-static pl_err add_key(struct inventory *v, struct pl_health_entry *entry, const char *name)
+static pl_err add_key(struct pl_health *h, struct pl_health_entry *entry, const char *name)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const pl_err e = read_descriptor(&d, v->hsm->folder, name);
-    if (e != PL_OK) {
-        entry->key.name = pl_health_text(v->report, "%s", name);
-        entry->key.warning = pl_health_text(v->report, "its descriptor is unreadable: %s [%s]",
-                                            pl_error_text(e), pl_error_name(e));
-        return PL_OK;
-    }
-    PL_TRY(pl_health_begin(v->report, entry, &d));
-    for (size_t i = 0; i < d.m.vaults.n; i++)
-        PL_TRY(add_holding(v, &d, i, &entry->holder[i]));
+    const pl_err e = read_descriptor(&d, h->hsm->folder, name);
+    if (e == PL_OK)
+        return pl_health_begin(h, entry, &d);
+    entry->key.name = pl_health_text(h, "%s", name);
+    entry->key.warning = pl_health_text(h, "its descriptor is unreadable: %s [%s]",
+                                        pl_error_text(e), pl_error_name(e));
     return PL_OK;
 }
-
-/* ---- Lists ----------------------------------------------------------------------------------- */
 
 static int by_place(const void *one, const void *other)
 {
-    const struct holding *a = one, *b = other;
-    if (a->vault != b->vault)
-        return a->vault < b->vault ? -1 : 1;
-    return memcmp(a->handle, b->handle, sizeof(a->handle));
+    const struct pl_holder_health *a = &(*(struct pl_copy_health *const *)one)->holder;
+    const struct pl_holder_health *b = &(*(struct pl_copy_health *const *)other)->holder;
+    const int order = memcmp(a->handle, b->handle, sizeof(a->handle));
+    return order ? order : memcmp(a->place->vault_id, b->place->vault_id, PL_ID_BYTES);
 }
 
-static void match(struct inventory *v, size_t vault, const struct pl_api_key_item *item)
+static pl_err sort_copies(struct inventory *v)
 {
-    struct holding wanted = {.vault = vault};
-    memcpy(wanted.handle, item->handle, sizeof(wanted.handle));
-    const struct holding *h = bsearch(&wanted, v->holding, v->holdings, sizeof(wanted), by_place);
-    if (!h || *h->holder->state)
-        return;
-    const bool active = strcmp(item->state, "active") == 0;
-    h->holder->state = active ? "active" : pl_health_text(v->report, "%s", item->state);
-    h->holder->policy_version = item->policy_version;
-    if (!active)
-        pl_holder_fail(h->holder, PL_FAIL(STATE), "");
-}
-
-static pl_err take_page(struct inventory *v, size_t i, const struct pl_hsm_result *answer)
-{
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    struct pl_api_key_page m;
-    PL_TRY(answer->error);
-    PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, pl_span(answer->bytes, answer->n)));
-    PL_REQUIRE(!m.has_next || m.next > v->vault[i]->page, VAULT_ANSWER);
-    for (size_t k = 0; k < m.keys.n; k++)
-        match(v, i, &m.keys.v[k]);
-    v->vault[i]->listed = !m.has_next;
-    v->vault[i]->page = m.next;
+    struct pl_health *h = v->report;
+    size_t n = 0;
+    for (size_t i = 0; i < h->entries; i++)
+        n += h->entry[i].key.holders;
+    v->copy = pl_health_alloc(h, n * sizeof(struct pl_copy_health *));
+    PL_REQUIRE(v->copy, NO_MEMORY);
+    for (size_t i = 0; i < h->entries; i++)
+        for (size_t k = 0; k < h->entry[i].key.holders; k++)
+            v->copy[v->copies++] = &h->entry[i].copy[k];
+    qsort(v->copy, n, sizeof(struct pl_copy_health *), by_place);
     return PL_OK;
 }
 
-/* The first round asks for each vault's status, and every later one for its next page. */
-static pl_err run_round(bool *out_asked, struct inventory *v, bool first, struct pl_exchange *x,
-                        struct pl_hsm_result **answer)
+static const char *keep_word(struct pl_health *h, const char *word)
 {
-    *out_asked = false;
-    for (size_t i = 0; i < v->vaults; i++) {
-        struct vault *at = v->vault[i];
-        const bool asked = at->error == PL_OK && !at->listed;
-        snprintf(at->path, sizeof(at->path), "/v1/keys?page=%" PRIu64, at->page);
-        x[i] = (struct pl_exchange){.replica = &at->replica,
-                                    .replicas = asked,
-                                    .method = "GET",
-                                    .path = first      ? "/v1/status"
-                                            : at->page ? at->path
-                                                       : "/v1/keys",
-                                    .no_redial = true,
-                                    .deadline_ms = pl_now_ms() + v->deadline_ms};
-        *out_asked |= asked;
-    }
-    const pl_err e = pl_hsm_exchange_all(v->hsm, x, v->vaults, answer);
-    for (size_t i = 0; i < v->vaults; i++) {
-        if (!answer[i])
-            continue;
-        v->witnessed |= first && pl_vault_has_witnesses(answer[i]);
-        v->vault[i]->error = first ? pl_vault_serves(answer[i]) : take_page(v, i, answer[i]);
-        if (answer[i]->error != PL_OK)
-            v->vault[i]->detail = pl_health_text(v->report, "%s", pl_hsm_result_detail(answer[i]));
-        pl_hsm_result_free(answer[i]);
-    }
-    return e;
+    return strcmp(word, "active") == 0 ? "active" : pl_health_text(h, "%s", word);
 }
 
-static pl_err read_lists(struct inventory *v)
+static void match(struct inventory *v, const struct pl_health_vault *vault,
+                  const struct pl_api_key_item *item)
 {
-    struct pl_hsm_result *answer[VAULTS_MAX];
-    struct pl_exchange *x = calloc(v->vaults, sizeof(*x));
-    bool asked = true;
-    pl_err e = x ? PL_OK : PL_FAIL(NO_MEMORY);
-    qsort(v->holding, v->holdings, sizeof(*v->holding), by_place);
-    for (size_t round = 0; e == PL_OK && asked && round <= PAGES_MAX; round++)
-        e = run_round(&asked, v, round == 0, x, answer);
-    free(x);
-    return e;
+    struct pl_copy_health wanted = {.holder.place = &vault->place}, *c = &wanted;
+    memcpy(wanted.holder.handle, item->handle, sizeof(item->handle));
+    struct pl_copy_health **found =
+        bsearch(&c, v->copy, v->copies, sizeof(struct pl_copy_health *), by_place);
+    if (!found || *(*found)->holder.state)
+        return;
+    c = *found;
+    c->holder.state = keep_word(v->report, item->state);
+    c->holder.policy_version = item->policy_version;
+    c->holder.version = (uint32_t)item->version;
+    c->holder.frozen_by = item->has_frozen_by ? keep_word(v->report, item->frozen_by) : "";
+    c->min_version = item->min_version;
+    c->expires_s = item->expires;
+    c->kek_state = item->has_kek_state ? keep_word(v->report, item->kek_state) : NULL;
+    c->has_policy = item->has_policy_common;
+    memcpy(c->policy, item->policy_common, sizeof(c->policy));
 }
 
-static pl_err conclude(struct inventory *v)
+static void ask_page(struct pl_health_vault *vault)
 {
-    int witness_margin = INT_MAX;
-    if (v->witnessed)
-        PL_TRY(pl_witness_margin(&witness_margin, v->hsm, v->hsm->place, v->hsm->places,
-                                 v->deadline_ms));
-    for (size_t i = 0; i < v->holdings; i++) {
-        const struct holding *h = &v->holding[i];
-        const struct vault *at = v->vault[h->vault];
-        pl_holder_fail(h->holder, at->error, at->detail);
-        if (!*h->holder->state)
-            pl_holder_fail(h->holder, PL_FAIL(DENIED), "the vault does not list it to this caller");
+    (void)snprintf(vault->path, sizeof(vault->path), "/v1/keys?%spage=%" PRIu64,
+                   vault->without_details ? "" : "details=1&", vault->page);
+}
+
+static pl_err take_page(void *arg, struct pl_health_vault *vault, const struct pl_hsm_result *r)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_page m;
+    if (pl_err_code(r->error) == PL_E_PATH_QUERY && !vault->without_details) {
+        vault->without_details = true; /* it is of an older release */
+        ask_page(vault);
+        return PL_OK;
     }
-    for (size_t i = 0; i < v->report->entries; i++)
-        pl_health_conclude(&v->report->entry[i], witness_margin);
+    PL_TRY(r->error);
+    PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, pl_span(r->bytes, r->n)));
+    PL_REQUIRE(!m.has_next || m.next > vault->page, VAULT_ANSWER);
+    for (size_t k = 0; k < m.keys.n; k++)
+        match(arg, vault, &m.keys.v[k]);
+    vault->page = m.next;
+    if (m.has_next)
+        ask_page(vault);
+    return PL_OK;
+}
+
+static pl_err read_lists(struct pl_health *h)
+{
+    struct inventory v = {.report = h};
+    const size_t holding = h->vaults; /* witnesses that hold no key are added after these */
+    PL_TRY(sort_copies(&v));
+    PL_TRY(pl_health_check_vaults(h));
+    for (size_t i = 0; i < holding; i++)
+        ask_page(h->vault[i]);
+    PL_TRY(pl_health_ask(h, take_page, &v));
+    for (size_t i = 0; i < v.copies; i++)
+        if (!*v.copy[i]->holder.state && v.copy[i]->vault->error == PL_OK)
+            pl_holder_fail(&v.copy[i]->holder, PL_FAIL(DENIED),
+                           "the vault does not list it to this caller");
     return PL_OK;
 }
 
 pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms)
 {
-    struct inventory v PL_CLEANUP(inventory_free) = {
-        .hsm = hsm, .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
     struct pl_hsm_result *names PL_CLEANUP(pl_result_cleanup) = NULL;
     *out = NULL;
     if (!hsm->folder)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an inventory needs a folder");
     PL_TRY(pl_hsm_folder_list(&names, hsm->folder));
-    PL_TRY(pl_health_new(&v.report, names->items));
+    PL_TRY(pl_health_new(&h, hsm, names->items, deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)));
     for (size_t i = 0; i < names->items; i++)
-        PL_TRY(add_key(&v, &v.report->entry[i], pl_hsm_result_bytes(names->item[i], NULL)));
-    if (v.vaults)
-        PL_TRY(read_lists(&v));
-    PL_TRY(conclude(&v));
-    PL_REQUIRE(!v.report->no_memory, NO_MEMORY);
-    *out = v.report;
-    v.report = NULL;
+        PL_TRY(add_key(h, &h->entry[i], pl_hsm_result_bytes(names->item[i], NULL)));
+    PL_TRY(read_lists(h));
+    PL_TRY(pl_health_conclude(h));
+    *out = h;
+    h = NULL;
     return PL_OK;
+}
+
+static bool was_silent(void *report, const struct pl_place *vault, unsigned waited_ms)
+{
+    const struct pl_report *r = *(const struct pl_report **)report;
+    (void)waited_ms;
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
+        if (memcmp(v->vault_id, vault->vault_id, PL_ID_BYTES) == 0)
+            return v->why && pl_err_code(v->why) == PL_E_NET_DEADLINE;
+    return false;
+}
+
+pl_err pl_keys_health(struct pl_health **out, struct pl_app *app, const struct pl_list_order *order,
+                      const struct pl_report *report, const char *folder,
+                      struct pl_bytes descriptor)
+{
+    struct pl_hsm *hsm;
+    pl_give_up_callback *const give_up = app->give_up;
+    void *const give_up_arg = app->give_up_arg;
+    const unsigned request_ms = order->deadline_ms ? order->deadline_ms : PL_RECOVER_MS;
+    *out = NULL;
+    PL_TRY(pl_hsm_borrow(&hsm, app, order->anchor, order->place, order->places));
+    if (hsm->places == 0 && order->anchor->list)
+        hsm->places = pl_anchor_places(order->anchor, hsm->place);
+    hsm->folder = folder ? strdup(folder) : NULL;
+    hsm->deadline_ms = 3 * request_ms;
+    app->give_up = was_silent;
+    app->give_up_arg = &report;
+    const pl_err e = descriptor.n
+                         ? pl_hsm_drill(out, hsm, &PL_DRILL_ORDER(.descriptor = descriptor))
+                         : pl_hsm_inventory(out, hsm, request_ms);
+    app->give_up = give_up;
+    app->give_up_arg = give_up_arg;
+    pl_hsm_close(hsm);
+    return e;
 }

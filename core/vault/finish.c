@@ -337,6 +337,7 @@ static pl_err finish_list(const struct pl_turn *t, const struct pl_env *env, con
             .type = pl_key_type_word(r->birth.type),
         };
         memcpy(items[i].handle, r->handle, sizeof(items[i].handle));
+        PL_TRY(pl_list_details(&items[i], t, env, i));
     }
     struct pl_api_key_page m = {
         .keys = {items, t->listed}, .has_next = t->next_page != 0, .next = t->next_page};

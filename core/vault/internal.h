@@ -548,6 +548,8 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t);
 void pl_prepare_list(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
                                  uint64_t *out_wait);
+PL_CHECKED pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
+                                  const struct pl_env *env, size_t i);
 
 /* number.c: what pl_turn_number put into a number, for this key; NUMBER_UNKNOWN when it did not. */
 struct number {
@@ -639,6 +641,11 @@ struct pl_turn {
     bool answered;         /* idempotent: the answer comes from state, nothing is done again */
     size_t looked, listed; /* list: keys of this page, counted; those that may be shown */
     struct record *look[PL_LIST_PAGE], *list[PL_LIST_PAGE];
+    struct list_facts {
+        bool may_describe, may_read_policy;
+        enum pl_state kek_state; /* wrapped_blob */
+        int64_t expires_s;
+    } list_facts[PL_LIST_PAGE]; /* of `list`, if details are asked for */
     uint64_t next_page;
     struct pl_refusal why;
     char rule[64], principals[PRINCIPALS_TEXT], approvers[PRINCIPALS_TEXT], back[PRINCIPALS_TEXT],

@@ -1,15 +1,28 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
-#include "vault/internal.h"
+#include "policy/change.h"
+#include "vault/ops/ops.h"
 
-static bool may_list(const struct record *r, const struct pl_turn *t, const struct pl_env *env)
+static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
+{
+    f->op = op;
+    return pl_policy_evaluate(r->policy->policy, f, NULL).verdict == PL_ALLOW;
+}
+
+static void consider(struct pl_turn *t, const struct pl_env *env, struct record *r)
 {
     struct pl_facts f;
     struct pl_caller who = pl_turn_caller(t, env);
     if (r->state == PL_STATE_PREPARED || pl_record_lapsed(r, env->now))
-        return false;
+        return;
     pl_policy_facts(&f, r->policy->policy, &who);
-    f.op = PL_OP_LIST;
-    return pl_policy_evaluate(r->policy->policy, &f, NULL).verdict == PL_ALLOW;
+    if (!allows(r, &f, PL_OP_LIST))
+        return;
+    if (t->call.details)
+        t->list_facts[t->listed] =
+            (struct list_facts){.may_describe = allows(r, &f, PL_OP_DESCRIBE),
+                                .may_read_policy = allows(r, &f, PL_OP_READ_POLICY),
+                                .expires_s = pl_policy_lifecycle(r->policy->policy)->expires_s};
+    t->list[t->listed++] = r;
 }
 
 /* The next PL_LIST_PAGE keys, not the next that match: the time under the mutex is the same for
@@ -28,8 +41,19 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
 void pl_prepare_list(struct pl_turn *t, const struct pl_env *env)
 {
     for (size_t i = 0; i < t->looked; i++)
-        if (may_list(t->look[i], t, env))
-            t->list[t->listed++] = t->look[i];
+        consider(t, env, t->look[i]);
+}
+
+/* A wrapped_blob has the handle of its key-encryption key in place of a public key. */
+static void find_kek(struct list_facts *out, const struct pl_vault *v, const struct record *blob)
+{
+    struct key_version first;
+    const bool named = pl_version_find(&first, pl_span(blob->sealed, blob->sealed_n), 1) == PL_OK &&
+                       first.pub.n == PL_HANDLE_BYTES;
+    const struct record *kek = named ? pl_vault_find(v, first.pub.p) : NULL;
+    out->kek_state = kek ? pl_record_state(kek, v->since) : PL_STATE_DESTROYED;
+    if (kek && pl_policy_lifecycle(kek->policy->policy)->expires_s < out->expires_s)
+        out->expires_s = pl_policy_lifecycle(kek->policy->policy)->expires_s;
 }
 
 pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
@@ -42,6 +66,9 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         v->strangers++;
         return PL_OK;
     }
+    for (size_t i = 0; i < t->listed; i++)
+        if (t->list_facts[i].may_describe && t->list[i]->birth.type == PL_KEY_WRAPPED_BLOB)
+            find_kek(&t->list_facts[i], v, t->list[i]);
     ch->kind = PL_ENTRY_LIST;
     ch->count = t->listed;
     t->entry.n = 0;
@@ -50,4 +77,28 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     t->permit.index = log->append(log->ctx, ch->kind, pl_wr_span(&t->entry));
     *out_wait = t->permit.index + 1;
     return PL_OK;
+}
+
+pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
+                       const struct pl_env *env, size_t i)
+{
+    const struct record *r = t->list[i];
+    const struct list_facts *facts = &t->list_facts[i];
+    if (!facts->may_describe)
+        return PL_OK;
+    item->has_expires = facts->expires_s != INT64_MAX;
+    item->expires = facts->expires_s;
+    item->has_frozen_by = pl_record_state(r, t->since) == PL_STATE_FROZEN;
+    item->frozen_by = r->state == PL_STATE_HANDED_OVER ? "hand_over"
+                      : r->state == PL_STATE_ACTIVE    ? "configuration"
+                                                       : "request";
+    item->has_kek_state = r->birth.type == PL_KEY_WRAPPED_BLOB;
+    item->kek_state = pl_state_word(facts->kek_state);
+    item->has_version = item->has_min_version = r->birth.type != PL_KEY_RAW_SHARE;
+    item->version = r->birth.typed.versions;
+    item->min_version = r->birth.typed.min_version;
+    item->has_policy_common = facts->may_read_policy;
+    if (!facts->may_read_policy)
+        return PL_OK;
+    return pl_policy_common(env->crypto, item->policy_common, pl_policy_text(r->policy->policy));
 }

@@ -32,12 +32,13 @@ static bool take(struct pl_span *s, const char *prefix)
     return true;
 }
 
-/* "?page=N" or nothing. */
+/* "?page=N" or nothing; a list also takes "?details=1" and "?details=1&page=N". */
 static pl_err read_query(struct pl_call *out, struct pl_span q)
 {
+    out->details = out->op == PL_OP_LIST && take(&q, "?details=1");
     if (q.n == 0)
         return PL_OK;
-    PL_REQUIRE(take(&q, "?page=") && q.n > 0 && q.n <= 15, PATH_QUERY);
+    PL_REQUIRE(take(&q, out->details ? "&page=" : "?page=") && q.n > 0 && q.n <= 15, PATH_QUERY);
     for (size_t i = 0; i < q.n; i++) {
         PL_REQUIRE(q.p[i] >= '0' && q.p[i] <= '9', PATH_QUERY);
         out->page = out->page * 10 + (uint64_t)(q.p[i] - '0');

@@ -24,8 +24,12 @@ struct pl_holder_health {
     pl_err error;            /* why it is not ready; NULL when it is */
     const char *detail;      /* more about the error; may be "" */
     const char *state;       /* such as "active"; "" when it is not known */
-    uint32_t version;        /* drill of a typed key: its newest version here; otherwise 0 */
+    uint32_t version;        /* of a typed key: its newest version here; 0 when it is not known */
     uint64_t policy_version; /* counted by each vault on its own; 0 when it is not known */
+    uint8_t handle[16];      /* the vault's name for the key */
+    /* Why a frozen copy is frozen: "request", "hand_over", or "configuration" if it only waits for
+     * its owners to accept a change of the vault's configuration. "" when it is not known. */
+    const char *frozen_by;
 };
 
 struct pl_key_health {
@@ -38,6 +42,14 @@ struct pl_key_health {
     /* How many more vaults may fail; negative when too few are left. It is ready - needed, or less
      * if the vaults witness each other and would lose that quorum first. */
     int margin;
+    bool at_risk;    /* the margin is 0, as for a key with one copy, whatever the status says */
+    bool repairable; /* something is missing that `pleiad repair` restores */
+};
+
+/* When the things that every key depends on expire, in Unix time; 0: never. */
+struct pl_health_expiries {
+    int64_t vault_list_s;
+    int64_t collateral_s; /* the first of the caller's own collateral */
 };
 
 struct pl_health; /* a report on some keys */
@@ -47,6 +59,7 @@ PL_API size_t pl_health_keys(const struct pl_health *h);
 PL_API const struct pl_key_health *pl_health_key(const struct pl_health *h, size_t i);
 /* Holder i of a key, in the order of its descriptor; NULL when i is out of range. */
 PL_API const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key, size_t i);
+PL_API const struct pl_health_expiries *pl_health_expiries(const struct pl_health *h);
 /* One key with its holders as a JSON object; pleiad-drill(1) lists the members. */
 PL_API_CHECKED pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *key);
 /* Frees a report. NULL is allowed. */
@@ -73,12 +86,20 @@ PL_API_CHECKED pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm,
                                    const struct pl_drill_order *order);
 
 /* Reports on every key of the folder, by name, from the vaults' lists: one request to each vault
- * for its status, and one for every 256 keys. A holder is ready if its vault serves and lists the
- * key as active to this caller. Descriptors are not verified, and policies and versions are not
- * compared; pl_hsm_drill() does that. deadline_ms is for each request; 0: a third of that of the
- * pl_hsm. Blocks. Errors: CALL_ARGUMENT without a folder, FILE_*. */
+ * for its status, and one for every 256 keys. The margin is computed as by pl_hsm_drill(), but
+ * descriptors are not verified, and neither public keys nor the caller's access are checked. A
+ * vault of an older release lists only the state of its keys. deadline_ms is for each request; 0: a
+ * third of that of the pl_hsm. Blocks. Errors: CALL_ARGUMENT without a folder, FILE_*. */
 PL_API_CHECKED pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm,
                                        unsigned deadline_ms);
+
+/* For a program that has no pl_hsm and has called pl_keys_list() with `order`: pl_hsm_drill() of
+ * `descriptor` or, if that is empty, pl_hsm_inventory() of `folder`. Vaults that were silent
+ * according to `report` are not waited for again. */
+PL_API_CHECKED pl_err pl_keys_health(struct pl_health **out, struct pl_app *app,
+                                     const struct pl_list_order *order,
+                                     const struct pl_report *report, const char *folder,
+                                     struct pl_bytes descriptor);
 
 #ifdef __cplusplus
 }

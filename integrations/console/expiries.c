@@ -1,24 +1,12 @@
-/* When the owner's vault list and the vaults' registry entries expire. */
+/* When the vaults' registry entries expire. */
 #include "integrations/console/internal.h"
 #include "platform/input/input.h"
 
 #include <stdio.h>
 
-enum { REGISTRY_MS = 1000, LIST_MAX = 1 << 20, ADDRESS_MAX = 4096 };
+enum { REGISTRY_MS = 1000, ADDRESS_MAX = 4096 };
 
-static json_t *list_expiry(const char *folder)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/vault-list.json", folder);
-    if (pl_input_read(&text, path, LIST_MAX) != PL_OK)
-        return NULL;
-    json_auto_t *list = json_loadb((const char *)text.p, text.n, 0, NULL);
-    return json_incref(json_object_get(json_object_get(list, "statement"), "not_after"));
-}
-
-/* NULL if the folder names no registry, and false if that cannot be read. */
-static json_t *entry_expiries(struct pl_app *app, const char *folder)
+json_t *expiries_read(struct pl_app *app, const char *folder)
 {
     struct pl_wr address PL_CLEANUP(pl_wr_free) = {0};
     struct pl_registry_list list = {0};
@@ -35,10 +23,4 @@ static json_t *entry_expiries(struct pl_app *app, const char *folder)
     }
     pl_registry_free(&list);
     return entries;
-}
-
-json_t *expiries_read(struct pl_app *app, const char *folder)
-{
-    return json_pack("{so?,so?}", "vault_list", list_expiry(folder), "entries",
-                     entry_expiries(app, folder));
 }

@@ -184,7 +184,7 @@ void overview_stop(struct console *c);
 void overview_refresh(struct console *c); /* soon, since something has changed */
 handler overview_show;
 
-/* expiries.c: `vault_list` (a time) and `entries` (Unix times, by vault id); each may be null. */
+/* expiries.c: Unix times, by vault id. NULL without a registry, and false if it cannot be read. */
 json_t *expiries_read(struct pl_app *app, const char *folder);
 
 #endif

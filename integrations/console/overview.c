@@ -46,19 +46,18 @@ static json_t *read_vault(const struct handle *h, const struct pl_place *place)
 /* Lists the keys that need attention first, and counts the keys of each status. */
 static void add_keys(json_t *snapshot, const struct pl_health *health)
 {
-    static const char *const names[] = {[PL_HEALTH_UNAVAILABLE] = "unavailable",
-                                        [PL_HEALTH_DEGRADED] = "degraded",
-                                        [PL_HEALTH_OK] = "ok"};
+    static const char *const names[] = {"unavailable", "degraded", "at_risk", "ok"};
     json_t *keys = json_object_get(snapshot, "keys");
-    for (unsigned status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++) {
+    for (unsigned rank = 0; rank < sizeof(names) / sizeof(*names); rank++) {
         const size_t before = json_array_size(keys);
         for (size_t i = 0; health && i < pl_health_keys(health); i++) {
             struct pl_hsm_result *result = NULL;
             const struct pl_key_health *key = pl_health_key(health, i);
-            if (key->status == status && pl_health_json(&result, key) == PL_OK)
+            const bool safe = key->status == PL_HEALTH_OK && !key->at_risk;
+            if (key->status + safe == rank && pl_health_json(&result, key) == PL_OK)
                 json_array_append_new(keys, json_of(result));
         }
-        json_object_set_new(json_object_get(snapshot, "counts"), names[status],
+        json_object_set_new(json_object_get(snapshot, "counts"), names[rank],
                             json_integer((json_int_t)(json_array_size(keys) - before)));
     }
 }
@@ -68,8 +67,7 @@ static json_t *take_snapshot(struct console *c)
     struct handle *h PL_CLEANUP(handle_release) = NULL;
     struct pl_health *health = NULL;
     const struct pl_place *place;
-    json_t *snapshot = json_pack("{s[],s[],s{},so}", "vaults", "keys", "counts", "expiries",
-                                 expiries_read(c->app, c->config->hsm.folder));
+    json_t *snapshot = json_pack("{s[],s[],s{}}", "vaults", "keys", "counts");
     pl_err e = handle_take(&h, c, LANE_OVERVIEW);
     for (size_t i = 0; e == PL_OK && (place = pl_hsm_vault_at(h->hsm, i)); i++)
         json_array_append_new(json_object_get(snapshot, "vaults"), read_vault(h, place));
@@ -78,6 +76,12 @@ static json_t *take_snapshot(struct console *c)
     if (e != PL_OK)
         json_object_set_new(snapshot, "error", json_string(pl_error_text(e)));
     add_keys(snapshot, health);
+    const struct pl_health_expiries ends =
+        health ? *pl_health_expiries(health) : (struct pl_health_expiries){0};
+    json_object_set_new(snapshot, "expiries",
+                        json_pack("{sI,sI,so?}", "vault_list", (json_int_t)ends.vault_list_s,
+                                  "collateral", (json_int_t)ends.collateral_s, "entries",
+                                  expiries_read(c->app, c->config->hsm.folder)));
     pl_health_free(health);
     json_object_set_new(snapshot, "taken", json_integer(console_now()));
     return snapshot;

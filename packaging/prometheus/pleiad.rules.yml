@@ -58,3 +58,38 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its log. Fix the disk, then restart the vault."
+
+  # These need the file of `pleiad drill --all --metrics`, which pleiad-drill.timer writes for a textfile collector.
+  - name: pleiad-keys
+    rules:
+      - alert: PleiadKeysUnavailable
+        expr: pleiad_drill_keys{status="unavailable"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} keys cannot be used. Run pleiad drill --all."
+
+      - alert: PleiadKeysDegraded
+        expr: pleiad_drill_keys{status="degraded"} > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} keys are degraded. pleiad drill --all says why, and pleiad repair --all restores lost copies."
+
+      - alert: PleiadKeysAtRisk
+        expr: count by (instance) (pleiad_key_margin{status!="suspended"} == 0) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} keys would not survive the failure of one more vault. Run pleiad drill --all."
+
+      - alert: PleiadVaultListExpiring
+        expr: pleiad_vault_list_expiry_timestamp_seconds - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The vault list expires within 7 days, or has expired. Run pleiad vault-list sign."
+
+      - alert: PleiadDrillStale
+        expr: time() - pleiad_drill_timestamp_seconds > 1800
+        labels: {severity: warning}
+        annotations:
+          summary: "The drill on {{ $labels.instance }} has not completed for 30 minutes. Check pleiad-drill.service."

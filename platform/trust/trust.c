@@ -250,3 +250,26 @@ struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_cry
         .endorsements = t->endorsements,
     };
 }
+
+int64_t pl_trust_expiry(struct pl_trust_set *_Atomic *set)
+{
+    struct pl_trust_set *t = pl_trust_hold(set);
+    struct pl_crypto *c = NULL;
+    int64_t first_s = INT64_MAX;
+    for (size_t i = 0; i < t->n; i++) {
+        const int64_t to_s = pl_collateral_period(pl_trust_entry_collateral(t->in_force[i])).to_s;
+        first_s = to_s < first_s ? to_s : first_s;
+    }
+    /* AMD's certificates last for years, so its CRLs are what expires. */
+    for (size_t i = 0; i < t->endorsements; i++) {
+        struct pl_period valid;
+        if (strcmp(t->endorsement[i].name, "crl.der") == 0 && (c || pl_crypto_new(&c) == PL_OK) &&
+            pl_root_crl_period(c, &valid, &t->roots, PL_TEE_SNP, t->endorsement[i].bytes) ==
+                PL_OK &&
+            valid.to_s < first_s)
+            first_s = valid.to_s;
+    }
+    pl_crypto_free(c);
+    pl_trust_free(t);
+    return first_s;
+}

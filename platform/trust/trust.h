@@ -60,6 +60,8 @@ PL_CHECKED pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_cr
 /* A new reference to the current set. */
 struct pl_trust_set *pl_trust_hold(struct pl_trust_set *_Atomic *set);
 void pl_trust_free(struct pl_trust_set *t); /* drops a reference; NULL allowed */
+/* When the first of the collateral in force expires, in Unix time; INT64_MAX if there is none. */
+int64_t pl_trust_expiry(struct pl_trust_set *_Atomic *set);
 /* A verifier over it for one thread; cache may be NULL. */
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
                                      struct pl_chain_cache *cache, struct pl_interval now);

@@ -68,3 +68,43 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="PleiadLogLocked", alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_drill_keys{status="unavailable", job="node", instance="bad"}', values: 2+0x40}
+      - {series: 'pleiad_drill_keys{status="unavailable", job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadKeysUnavailable", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_drill_keys{status="degraded", job="node", instance="bad"}', values: 2+0x40}
+      - {series: 'pleiad_drill_keys{status="degraded", job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadKeysDegraded", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_key_margin{key="db", status="at_risk", job="node", instance="bad"}', values: 0+0x40}
+      - {series: 'pleiad_key_margin{key="db", status="at_risk", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadKeysAtRisk", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="bad"}', values: 86400+0x40}
+      - {series: 'pleiad_vault_list_expiry_timestamp_seconds{job="node", instance="good"}', values: 864000+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadVaultListExpiring", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_drill_timestamp_seconds{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_drill_timestamp_seconds{job="node", instance="good"}', values: 0+60x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadDrillStale", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

@@ -221,7 +221,7 @@ static void parameters(struct pl_jw *j, const struct route *r)
     pl_jw_key(j, "parameters");
     pl_jw_open(j, '[');
     static const char *const in_path[] = {"handle", "vault_id", "tile", "log", "owner"};
-    static const char *const in_query[] = {"tee", "measurement", "label", "page"};
+    static const char *const in_query[] = {"tee", "measurement", "label", "page", "details"};
     char mark[32];
     for (size_t i = 0; i < sizeof(in_path) / sizeof(*in_path); i++) {
         snprintf(mark, sizeof(mark), "{%s}", in_path[i]);

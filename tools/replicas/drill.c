@@ -1,9 +1,13 @@
 /* pleiad drill. */
 #include "pleiad/drill.h"
+#include "platform/platform.h"
 #include "pleiad/luks.h"
+#include "tools/key_rows.h"
 #include "tools/use/use.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 struct drill {
     struct tool_use use;
@@ -53,22 +57,47 @@ static pl_err examine(struct tool *t, struct drill *d)
 
 /* ---- Output ---------------------------------------------------------------------------------- */
 
-static void print_summary(const struct pl_key_health *k)
+static const char *reason_of(const struct pl_holder_health *v)
+{
+    return *v->detail && strncmp(v->detail, "vault ", 6) != 0 ? v->detail : pl_error_text(v->error);
+}
+
+/* The first holder that is not ready. */
+static void print_cause(const struct pl_key_health *k)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    for (size_t i = 0; i < k->holders; i++) {
+        const struct pl_holder_health *v = pl_health_holder(k, i);
+        if (v->ready)
+            continue;
+        pl_hex(id, PL_ARR(v->place->vault_id));
+        printf("; vault %.8s: ", id);
+        tool_put(stdout, reason_of(v));
+        return;
+    }
+}
+
+static void print_summary(const struct pl_key_health *k, bool with_cause)
 {
     static const char *const words[] = {[PL_HEALTH_UNAVAILABLE] = "UNAVAILABLE",
                                         [PL_HEALTH_DEGRADED] = "DEGRADED",
                                         [PL_HEALTH_OK] = "OK"};
-    printf("%s: ", words[k->status]);
+    printf("%s: ", k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK" : words[k->status]);
     tool_put(stdout, k->name);
     printf(": %u of %u vaults ready, %u needed", k->ready, k->holders, k->needed);
     if (k->margin > 0)
         printf("; %d more may fail", k->margin);
     else if (k->margin == 0)
-        fputs("; no more may fail", stdout);
+        fputs(k->holders == 1 ? "; no more may fail: this is its only copy" : "; no more may fail",
+              stdout);
     if (k->margin < (int)k->ready - (int)k->needed)
         fputs(", since the vaults witness each other", stdout);
     fputs(*k->warning ? "; " : "", stdout);
     tool_put(stdout, k->warning);
+    if (with_cause)
+        print_cause(k);
+    if (k->repairable)
+        fputs("; `pleiad repair` restores what is missing", stdout);
     putchar('\n');
 }
 
@@ -83,10 +112,7 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
         tool_cellf(&tab, "%.8s", id);
         tool_cell(&tab, v->place->endpoint);
         if (!v->ready)
-            tool_cellf(&tab, "%s [%s]",
-                       *v->detail && strncmp(v->detail, "vault ", 6) != 0 ? v->detail
-                                                                          : pl_error_text(v->error),
-                       pl_error_name(v->error));
+            tool_cellf(&tab, "%s [%s]", reason_of(v), pl_error_name(v->error));
         else if (v->permitted)
             tool_cellf(&tab, "ready; it would %s for this caller", k->operation);
         else
@@ -101,7 +127,7 @@ static pl_err print_key(const struct tool *t, const struct pl_key_health *k)
     struct pl_hsm_result *json;
     struct pl_span text;
     if (!t->json) {
-        print_summary(k);
+        print_summary(k, !tool_text(t, "key"));
         return tool_text(t, "key") ? print_holders(t, k) : PL_OK;
     }
     PL_TRY(pl_health_json(&json, k));
@@ -110,6 +136,75 @@ static pl_err print_key(const struct tool *t, const struct pl_key_health *k)
     pl_hsm_result_free(json);
     return e;
 }
+
+/* ---- Metrics --------------------------------------------------------------------------------- */
+
+/* A key that its owner has frozen or deleted is unavailable, but that is no reason for an alert. */
+static const char *metric_status(const struct pl_key_health *k)
+{
+    for (size_t i = 0; k->status == PL_HEALTH_UNAVAILABLE && i < k->holders; i++) {
+        const struct pl_holder_health *v = pl_health_holder(k, i);
+        if (strcmp(v->frozen_by, "request") == 0 || strcmp(v->state, "deleted") == 0)
+            return "suspended";
+    }
+    return tool_key_health_word(k);
+}
+
+static void put_gauge(FILE *f, const char *name, const char *help)
+{
+    (void)fprintf(f, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
+}
+
+static void put_time(FILE *f, const char *name, const char *help, int64_t at_s)
+{
+    if (!at_s)
+        return;
+    put_gauge(f, name, help);
+    (void)fprintf(f, "%s %lld\n", name, (long long)at_s);
+}
+
+/* The names of a folder's keys need no escaping in a label. */
+static void put_metrics(FILE *f, const struct pl_health *h)
+{
+    static const char *const words[] = {"ok", "at_risk", "degraded", "unavailable", "suspended"};
+    put_gauge(f, "pleiad_drill_keys", "keys of each status");
+    for (size_t w = 0; w < sizeof(words) / sizeof(*words); w++) {
+        size_t n = 0;
+        for (size_t i = 0; i < pl_health_keys(h); i++)
+            n += strcmp(metric_status(pl_health_key(h, i)), words[w]) == 0;
+        (void)fprintf(f, "pleiad_drill_keys{status=\"%s\"} %zu\n", words[w], n);
+    }
+    put_gauge(f, "pleiad_key_margin", "how many more of a key's vaults may fail");
+    for (size_t i = 0; i < pl_health_keys(h); i++) {
+        const struct pl_key_health *k = pl_health_key(h, i);
+        (void)fprintf(f, "pleiad_key_margin{key=\"%s\",status=\"%s\"} %d\n", k->name,
+                      metric_status(k), k->margin);
+    }
+    put_time(f, "pleiad_vault_list_expiry_timestamp_seconds", "when the vault list expires",
+             pl_health_expiries(h)->vault_list_s);
+    put_time(f, "pleiad_collateral_expiry_timestamp_seconds",
+             "when the first of the collateral in use expires",
+             pl_health_expiries(h)->collateral_s);
+    put_time(f, "pleiad_drill_timestamp_seconds", "when the drill ran", time(NULL));
+}
+
+/* The file is replaced at once, so that a collector never reads half of it. */
+static pl_err write_metrics(const char *path, const struct pl_health *h)
+{
+    char *text = NULL;
+    size_t n = 0;
+    FILE *f = open_memstream(&text, &n);
+    PL_REQUIRE(f, NO_MEMORY);
+    put_metrics(f, h);
+    const bool whole = !ferror(f);
+    const pl_err e = fclose(f) == 0 && whole
+                         ? pl_file_write(path, pl_span(text, n), 0644, PL_FILE_REPLACE)
+                         : PL_FAIL(NO_MEMORY);
+    free(text);
+    return e;
+}
+
+/* ---- The command ----------------------------------------------------------------------------- */
 
 static int exit_status(const struct tool *t, const struct pl_key_health *k)
 {
@@ -121,6 +216,19 @@ static int exit_status(const struct tool *t, const struct pl_key_health *k)
     return enough ? TOOL_DONE : TOOL_REFUSED;
 }
 
+static pl_err print_keys(int *worst, const struct tool *t, const struct pl_health *report)
+{
+    const char *name = tool_text(t, "name");
+    for (size_t i = 0; i < pl_health_keys(report); i++) {
+        const struct pl_key_health *k = pl_health_key(report, i);
+        const int status = exit_status(t, k);
+        *worst = status > *worst ? status : *worst;
+        PL_REQUIRE(!name || strcmp(name, k->name) == 0, ANCHOR_KEY);
+        PL_TRY(print_key(t, k));
+    }
+    return PL_OK;
+}
+
 /* An error proves nothing, so it has the status of an unavailable key and not of a degraded one. */
 static int drill(struct tool *t)
 {
@@ -130,17 +238,18 @@ static int drill(struct tool *t)
         return tool_usage(t, "give either --key or --all");
     if (!key && (tool_flag(t, "require-access") || tool_text(t, "name")))
         return tool_usage(t, "--require-access and --name go with --key");
+    if (key && tool_text(t, "metrics"))
+        return tool_usage(t, "--metrics goes with --all");
     const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
     if (tool_use_connect(t, &d.use, as_owner, tool_text(t, "identity")) >= 0)
         return TOOL_UNREACHABLE;
-    pl_err e = examine(t, &d);
     int worst = TOOL_DONE;
-    for (size_t i = 0; e == PL_OK && i < pl_health_keys(d.report); i++) {
-        const struct pl_key_health *k = pl_health_key(d.report, i);
-        const char *name = tool_text(t, "name");
-        const int status = exit_status(t, k);
-        worst = status > worst ? status : worst;
-        e = name && strcmp(name, k->name) != 0 ? PL_FAIL(ANCHOR_KEY) : print_key(t, k);
+    pl_err e = examine(t, &d);
+    if (e == PL_OK)
+        e = print_keys(&worst, t, d.report);
+    if (e == PL_OK && tool_text(t, "metrics")) {
+        key = tool_text(t, "metrics");
+        e = write_metrics(key, d.report);
     }
     if (e == PL_OK)
         return worst;
@@ -166,6 +275,10 @@ static const struct tool_opt drill_opts[] = {
     {.name = "require-access",
      .arg = TOOL_FLAG,
      .help = "count only vaults that would let this caller use the key"},
+    {.name = "metrics",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "with --all: also write the result to this file for Prometheus"},
     TOOL_CALLER_OPTS,
     {0},
 };

@@ -22,10 +22,12 @@ function health(view, key, vaults) {
       [el('a', { class: 'button', href: `#/audit/${key.name}` }, 'History'),
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
     key.warning && notice('warn', key.warning),
+    key.repairable && notice('warn', el('code', '', `pleiad repair --key ${key.name}`), ' restores what is missing.'),
+    key.at_risk && key.vaults.length === 1 && notice('warn', 'This key has one copy, and is lost with its vault. Add more with ',
+      el('code', '', 'pleiad key replicate'), '.'),
     el('section', 'card flush', table(['Vault', 'Address', 'State'], holders.map((holder) => [name(holder), holder.endpoint,
       holder.ready ? badge('good', 'Ready') : holder.state === 'frozen' ? badge('info', 'Frozen')
-        : badge('bad', holder.error.startsWith('NET_') ? 'Not answering'
-          : holder.state || (holder.error === 'DENIED' ? 'Not listed to this console' : holder.error))])))];
+        : holder.error.startsWith('NET_') ? badge('bad', 'Not answering') : [badge('bad', 'Not ready'), ' ', holder.detail || holder.error]])))];
 }
 
 /** @param {View} view @param {KeyDetail} key */

@@ -9,7 +9,7 @@ const DAY = 86400;
 function vaultState({ status, trusted, error }) {
   if (!status) return ['bad', error === 'NET_CONNECT' ? 'Down' : error.startsWith('NET_') ? 'Not answering' : 'Not verified'];
   if (!trusted) return ['bad', 'Not trusted'];
-  return status.state === 'serving' ? ['good', 'Serving'] : ['warn', status.state.replace('_', ' ')];
+  return status.state === 'serving' ? ['good', 'Serving'] : [status.state === 'draining' ? 'warn' : 'bad', status.state.replace('_', ' ')];
 }
 
 /** @param {number | string} time @param {number} warning seconds before the end */
@@ -34,9 +34,10 @@ function vaultCard(vault, index, entries) {
     el('div', 'between', el('h3', '', `Vault ${index + 1}`), badge(...vaultState(vault))),
     el('p', 'faint', el('code', '', short(vault.vault_id)), ' \u00b7 ', vault.endpoint),
     facts([
-      ['Error', vault.error && el('code', { title: vault.reason || '' }, vault.error)],
+      ['Error', vault.error && el('span', { title: vault.error }, vault.reason || vault.error)],
+      ['Locked', status && status.state === 'locked' && (status.witnesses ? 'Too few witnesses answer' : 'It cannot write its log')],
       ['TEE', evidence && evidence.tee],
-      ['TCB', evidence && evidence.tcb && el('span', evidence.tcb === 'UpToDate' ? '' : 'text-warn', evidence.tcb)],
+      ['TCB', evidence && evidence.tcb && evidence.tcb !== 'NotRated' && el('span', evidence.tcb === 'UpToDate' ? '' : 'text-warn', evidence.tcb)],
       ['Witnesses', witnesses(status)],
       ['Collateral', evidence && evidence.collateral_next_update && expiry(evidence.collateral_next_update, 7 * DAY)],
       ['Registry', entry ? expiry(entry, DAY) : entries && el('span', 'text-warn', 'no entry')],
@@ -61,17 +62,23 @@ function holders(key, vaults) {
 }
 
 /** @param {Snapshot} snapshot */
-function totals({ vaults, counts, expiries, error }) {
+function totals({ vaults, keys, counts, expiries, error }) {
   const serving = vaults.filter((vault) => vaultState(vault)[0] === 'good').length;
   /** @param {string} label @param {Child} value @param {string | false} tone */
   const total = (label, value, tone) => el('div', 'card total', el('p', 'faint', label), el('strong', tone || '', value));
   return [
     error && notice('bad', `The keys could not be listed: ${error}`),
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
-    expiries.vault_list && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),
+    vaults.length > 0 && serving === 0 && counts.unavailable > 0 && notice('bad', el('strong', '', 'No vault is serving, so no key can be used. '),
+      'Start the vaults that are down. Those that are locked for lack of witnesses resume by themselves.'),
+    keys.some((key) => key.repairable) && notice('warn', 'Some keys lack a copy or a change. ', el('code', '', 'pleiad repair --all'), ' restores it.'),
+    expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),
+    expiries.collateral > 0 && expiries.collateral - now() < 5 * DAY && notice('warn', 'This console\u2019s collateral ',
+      expiry(expiries.collateral, 5 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),
     expiries.entries === false && notice('warn', 'The registry does not answer, so its entries were not checked.'),
     el('div', 'totals', total('Vaults serving', `${serving} of ${vaults.length}`, serving < vaults.length && 'text-warn'),
-      total('Healthy keys', counts.ok.toLocaleString('en'), false), total('Degraded', counts.degraded, counts.degraded > 0 && 'text-warn'),
+      total('Healthy keys', counts.ok.toLocaleString('en'), false),
+      total('At risk', counts.at_risk, counts.at_risk > 0 && 'text-warn'), total('Degraded', counts.degraded, counts.degraded > 0 && 'text-warn'),
       total('Not usable', counts.unavailable, counts.unavailable > 0 && 'text-bad')),
     el('div', 'vaults', vaults.map((vault, i) => vaultCard(vault, i, expiries.entries)))];
 }

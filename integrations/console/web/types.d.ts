@@ -46,10 +46,10 @@ interface Policy {
 }
 interface KeyDetail { name: string; vaults: { error: string; policy?: Policy; staged?: Staged[] }[] }
 
-interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string }
+interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string; detail: string }
 interface KeyHealth {
   name: string; type: string; custody: string; status: string; warning: string;
-  needed: number; ready: number; margin: number; vaults: Holder[];
+  needed: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
 }
 interface Vault {
   vault_id: string; endpoint: string; error: string; reason?: string; trusted?: boolean;
@@ -58,8 +58,8 @@ interface Vault {
 }
 interface Snapshot {
   taken?: number; refreshing: boolean; error?: string; matches: number; page_size: number;
-  vaults: Vault[]; keys: KeyHealth[]; counts: { ok: number; degraded: number; unavailable: number };
-  expiries: { vault_list: string | null; entries: Record<string, number> | false | null };
+  vaults: Vault[]; keys: KeyHealth[]; counts: { ok: number; at_risk: number; degraded: number; unavailable: number };
+  expiries: { vault_list: number; collateral: number; entries: Record<string, number> | false | null };
 }
 
 interface LogEntry {

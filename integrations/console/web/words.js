@@ -56,7 +56,8 @@ export const isFrozen = (key) => key.vaults.some((holder) => holder.state === 'f
 /** @param {KeyHealth} key @returns {[Tone, string]} */
 export function keyState(key) {
   if (key.status === 'unavailable') return isFrozen(key) ? ['info', 'Frozen'] : ['bad', 'Unavailable'];
-  return key.status === 'ok' ? ['good', 'Healthy'] : ['warn', 'Degraded'];
+  if (key.status === 'degraded') return ['warn', 'Degraded'];
+  return key.at_risk ? ['warn', 'At risk'] : ['good', 'Healthy'];
 }
 
 /** @param {KeyHealth} key */

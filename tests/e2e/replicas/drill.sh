@@ -3,6 +3,7 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
 disk_policy=$(cd "$(dirname "$0")/.." && pwd)/disk.json
+source=$(cd "$(dirname "$0")/../../.." && pwd)
 unset PLEIAD_HOME
 cd "$work" || exit 99
 trap '"$PLEIAD" dev down > /dev/null 2>&1; rm -rf "$work"' EXIT
@@ -56,10 +57,18 @@ stop 1
 ok "with two down, the split key is unavailable" drill 3 '^UNAVAILABLE: db: 1 of 3' --key db
 pleiad dev up > /dev/null 2>&1
 ok "a replica that missed a rotation does not count" drill 1 'missed a rotation' --key hook
+ok "nor in the inventory" drill 1 '^DEGRADED: hook: 2 of 3.*missed a rotation.*pleiad repair' --all
+ok "nor in the list" shows 0 'hook .* 1 \(degraded\)' key list
 ok "replicating catches it up" run 0 pleiad key replicate --key hook
 ok "then it does" drill 0 '2 more may fail' --key hook
 
 ok "the vault list is to expire" run 0 pleiad vault-list sign --days 2
 ok "the status warns" eval 'run 0 pleiad key status --key db && says "vault list expires"'
 ok "and so does the drill" drill 1 'vault list expires' --key db
+ok "also of all keys" drill 1 '^DEGRADED: db.*vault list expires' --all --metrics keys.prom
+rules=$(sed -n '/name: pleiad-keys/,$p' "$source/packaging/prometheus/pleiad.rules.yml")
+while read -r metric; do
+    ok "which writes $metric for the alert rules" grep -q "^${metric}[{ ]" keys.prom
+done < <(grep -oE 'pleiad_[a-z_]+' <<< "$rules" | sort -u)
+ok "metrics that cannot be written are an error" run 3 pleiad drill --all --metrics missing/keys.prom
 finish
