@@ -95,13 +95,10 @@ static pl_err next_retired(struct pl_policy **out, struct pl_crypto *c, struct p
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     struct pl_api_in in = {.body = document, .scratch = &scratch};
     struct pl_api_retire m;
-    size_t i = 0, n = pl_policy_profiles(was);
     PL_TRY(pl_api_read_retire(&m, &in));
     PL_TRY(pl_sha256_one(c, params->document_sha256, pl_span_str(m.profile)));
-    while (i < n && strcmp(pl_policy_profile_name(was, i), m.profile) != 0)
-        i++;
-    return i < n ? pl_policy_retire(out, c, was, m.profile, why)
-                 : pl_policy_load(out, c, pl_policy_text(was), why);
+    return pl_policy_has_profile(was, m.profile) ? pl_policy_retire(out, c, was, m.profile, why)
+                                                 : pl_policy_load(out, c, pl_policy_text(was), why);
 }
 
 /* ---- the table ---- */

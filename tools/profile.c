@@ -246,14 +246,6 @@ static int promote(struct tool *t)
     return apply(t, p, false);
 }
 
-static bool has_profile(const struct pl_policy *p, const char *name)
-{
-    size_t i = 0;
-    while (i < pl_policy_profiles(p) && strcmp(pl_policy_profile_name(p, i), name) != 0)
-        i++;
-    return i < pl_policy_profiles(p);
-}
-
 /* Whoever objects to a build wants it nowhere: where it was promoted meanwhile it is retired, too.
  * But that it still waits may be one vault's word, of a build that the app runs by now. */
 static bool agrees_to_retire(struct tool *t, const struct tool_profiles *p)
@@ -273,7 +265,7 @@ static int revoke(struct tool *t)
     if (code < 0)
         return apply(t, p, agrees_to_retire(t, p));
     for (size_t i = 0; p && i < p->s.vaults; i++)
-        if (p->s.at[i].was && has_profile(p->s.at[i].was, t->args[0])) {
+        if (p->s.at[i].was && pl_policy_has_profile(p->s.at[i].was, t->args[0])) {
             tool_note(t, "it was already promoted; withdraw it with `pleiad profile retire %s`",
                       t->args[0]);
             break;
@@ -281,11 +273,46 @@ static int revoke(struct tool *t)
     return code;
 }
 
+static void put_names(struct pl_wr *w, const struct pl_policy *policy, const char *field)
+{
+    struct pl_json j;
+    struct pl_span name;
+    pl_json_init(&j, pl_json_member(pl_policy_text(policy), field));
+    for (pl_json_object(&j); pl_json_key(&j, &name); pl_json_skip(&j)) {
+        pl_wr_str(w, w->n ? ", " : "");
+        pl_wr_bytes(w, name);
+    }
+}
+
+/* It is no error, since the command may be repeated. */
+static void note_if_unknown(const struct tool *t, const struct tool_profiles *p)
+{
+    struct pl_wr names PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_policy *policy = NULL;
+    for (size_t i = 0; i < p->s.vaults; i++) {
+        if (p->s.at[i].was && pl_policy_has_profile(p->s.at[i].was, t->args[0]))
+            return;
+        policy = policy ? policy : p->s.at[i].was;
+    }
+    if (!policy)
+        return;
+    put_names(&names, policy, "profiles");
+    put_names(&names, policy, "vault_profiles");
+    const struct pl_span has = names.n ? pl_wr_span(&names) : PL_LIT("none");
+    tool_note(t,
+              "the key has no profile `%s` at any vault that answered, so nothing is retired; "
+              "it has %.*s",
+              t->args[0], (int)has.n, (const char *)has.p);
+}
+
 static int retire(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
     const int code = plan(t, &p, pl_admin_plan_retire, t->args[0]);
-    return code >= 0 ? code : apply(t, p, false);
+    if (code >= 0)
+        return code;
+    note_if_unknown(t, p);
+    return apply(t, p, false);
 }
 
 /* ---- list, review ---- */

@@ -325,7 +325,8 @@ static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
     *out = ruled == PL_RULED_BIRTH ? PL_BASIS_CONSENT : PL_BASIS_GUARD;
     if (ruled == PL_RULED_BIRTH)
         return by_value(e, owners, e->f->consent & owners);
-    if (e->f->op == PL_OP_RETIRE && pl_guard_of(e->p, PL_GUARD_PROFILES).by == 0)
+    const enum pl_guard adds = e->f->vault_profile ? PL_GUARD_VAULT_PROFILES : PL_GUARD_PROFILES;
+    if (e->f->op == PL_OP_RETIRE && pl_guard_of(e->p, adds).by == 0)
         return PL_FALSE; /* nobody could add it again */
     if (e->f->op == PL_OP_READ_POLICY) {
         const uint64_t readers = pl_policy_readers(e->p);

@@ -293,7 +293,7 @@ struct pl_facts {
     uint32_t profile_is, profile_maybe; /* profiles that the caller's claims satisfy */
     uint32_t changes;                   /* update_policy: guards of the fields that change */
     bool narrows;                       /* update_policy: it is certain that it only takes away */
-    bool vault_profile;                 /* promote: the document proposes a vault profile */
+    bool vault_profile;                 /* promote, retire: it is about a vault profile */
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but
                            * another build (pl_policy_next_build) */
     uint32_t role_is;     /* `role` conditions of an issuer that hold */

@@ -236,13 +236,30 @@ static void cut_from_principals(struct cut *c, struct pl_span principals)
             }
 }
 
+static struct pl_span find_profile(const struct pl_policy *p, const char *field, const char *name)
+{
+    const struct pl_span all = pl_json_member(pl_policy_text(p), field);
+    return all.n ? pl_json_member(all, name) : all;
+}
+
+bool pl_policy_has_profile(const struct pl_policy *p, const char *name)
+{
+    return find_profile(p, "profiles", name).n || find_profile(p, "vault_profiles", name).n;
+}
+
+bool pl_policy_retires_vault_profile(const struct pl_policy *was, const char *name)
+{
+    return !find_profile(was, "profiles", name).n && find_profile(was, "vault_profiles", name).n;
+}
+
 pl_err pl_policy_retire(struct pl_policy **out, struct pl_crypto *c, const struct pl_policy *was,
                         const char *name, struct pl_refusal *why)
 {
     struct pl_refusal ignored;
     struct pl_wr less PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     struct pl_span text = pl_policy_text(was);
-    struct pl_span gone = pl_json_member(pl_json_member(text, "profiles"), name);
+    const bool of_vaults = pl_policy_retires_vault_profile(was, name);
+    struct pl_span gone = find_profile(was, of_vaults ? "vault_profiles" : "profiles", name);
     struct cut w = {&less, text.p, name, who_keeps(was)};
     *out = NULL;
     why = why ? why : &ignored;

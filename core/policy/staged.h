@@ -24,8 +24,13 @@ bool pl_policy_next_build(const struct pl_policy *was, struct pl_span document);
 /* Whether the profile of a staged document has an all-zero measurement, which pl_policy_check_new()
  * refuses. False for a profile that does not load. */
 bool pl_staged_is_placeholder(struct pl_crypto *c, struct pl_span document);
-/* POLICY_NAME when there is no such profile, or a rule or a principal who keeps it names it. why
- * may be NULL. */
+/* Whether `name` is a member of `profiles` or of `vault_profiles`. */
+bool pl_policy_has_profile(const struct pl_policy *p, const char *name);
+/* Whether `name` is a member of `vault_profiles`. A member of `profiles` with that name comes
+ * first. */
+bool pl_policy_retires_vault_profile(const struct pl_policy *was, const char *name);
+/* Removes a profile of either kind. POLICY_NAME when there is no such profile, or a rule or a
+ * principal who keeps it names it. why may be NULL. */
 PL_CHECKED pl_err pl_policy_retire(struct pl_policy **out, struct pl_crypto *c,
                                    const struct pl_policy *was, const char *name,
                                    struct pl_refusal *why);

@@ -148,6 +148,7 @@ static pl_err another_policy(struct pl_turn *t, const struct pl_env *env, const 
     struct pl_policy *next;
     const struct pl_policy *was = t->policy->policy;
     if (t->asked == PL_OP_RETIRE) {
+        t->facts.vault_profile = pl_policy_retires_vault_profile(was, profile);
         PL_TRY(pl_policy_retire(&next, env->crypto, was, profile, &t->why));
     } else {
         PL_REQUIRE(s && pl_time_before(env->now, pl_staged_ends(s)) == PL_TRUE, STAGED_NONE);

@@ -88,7 +88,8 @@ PL_API_CHECKED pl_err pl_admin_plan_policy(struct pl_admin *admin,
 PL_API_CHECKED pl_err pl_admin_plan_promote(struct pl_admin *admin, const char *name_or_id);
 /* Plans to drop a staged profile; policies call this operation `revoke`. STAGED_NONE. */
 PL_API_CHECKED pl_err pl_admin_plan_drop(struct pl_admin *admin, const char *name_or_id);
-/* Plans to remove a promoted profile, which ends the access of that build. */
+/* Plans to remove a promoted profile, which ends the access of that build, or else the vault
+ * profile of that name. */
 PL_API_CHECKED pl_err pl_admin_plan_retire(struct pl_admin *admin, const char *name);
 
 /* Later versions may add members. */
