@@ -1,8 +1,11 @@
 /* Where a vault is: its place as text and in a descriptor. */
 #include "client/place.h"
+#include "platform/input/input.h"
 
 #include <stdio.h>
 #include <string.h>
+
+enum { LIST_BYTES = 64 * 1024 };
 
 void pl_place_of(struct pl_place *out, const struct pl_api_descriptor_vault *v)
 {
@@ -40,4 +43,41 @@ pl_err pl_place_parse(struct pl_place *out, const char *text)
                PLACE_FORM);
     memcpy(out->endpoint, at + 1, strlen(at + 1) + 1);
     return PL_OK;
+}
+
+const struct pl_place *pl_place_find(const struct pl_place *place, size_t n,
+                                     const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < n; i++)
+        if (memcmp(place[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return &place[i];
+    return NULL;
+}
+
+pl_err pl_places_read(struct pl_place *out, size_t cap, size_t *out_n, const char *path,
+                      bool strict)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_input_place at = {.line = 1, .column = 1};
+    *out_n = 0;
+    PL_TRY(pl_input_read(&w, path, LIST_BYTES));
+    for (char *rest = (char *)w.p, *line; (line = strsep(&rest, "\n")); at.line++) {
+        const size_t n = *out_n;
+        line += strspn(line, " \t");
+        line[pl_trimmed(pl_span_str(line)).n] = 0;
+        if (!*line || *line == '#')
+            continue;
+        const bool good = n < cap && pl_place_parse(&out[n], line) == PL_OK;
+        if (!good && !strict)
+            return pl_input_blame(PL_FAIL(PLACE_FORM), path, at, "");
+        if (strict && (!good || !strchr(line, ':') || pl_place_find(out, n, out[n].vault_id)))
+            return pl_input_blame(PL_FAIL(DEV_LIST), path, at, "");
+        ++*out_n;
+    }
+    return PL_OK;
+}
+
+pl_err pl_places_file(struct pl_place *out, size_t cap, size_t *out_n, const char *path)
+{
+    return pl_places_read(out, cap, out_n, path, false);
 }

@@ -5,6 +5,12 @@
 #include "client/internal.h"
 
 void pl_place_of(struct pl_place *out, const struct pl_api_descriptor_vault *v);
+/* The first with this id, or NULL. */
+const struct pl_place *pl_place_find(const struct pl_place *place, size_t n,
+                                     const uint8_t *vault_id);
+/* pl_places_file(). With `strict`, each vault needs a port and is listed once; DEV_LIST. */
+PL_CHECKED pl_err pl_places_read(struct pl_place *out, size_t cap, size_t *out_n, const char *path,
+                                 bool strict);
 /* Both verified. */
 bool pl_same_platform(const struct pl_vc *a, const struct pl_vc *b);
 bool pl_same_vendor(const struct pl_vc *a, const struct pl_vc *b);

@@ -1,11 +1,8 @@
-/* For people: what happened at a vault, and lists of vaults that people write. */
+/* For people: what happened at a vault. */
 #include "client/internal.h"
-#include "platform/input/input.h"
 
 #include <stdio.h>
 #include <string.h>
-
-enum { LIST_BYTES = 64 * 1024 };
 
 struct pl_report_vault pl_report_row(const struct pl_place *place)
 {
@@ -48,22 +45,4 @@ void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v)
     snprintf(out, PL_REPORT_LINE, "vault %02x%02x%02x%02x %s %u ms: %s%s%s%s%s", v->vault_id[0],
              v->vault_id[1], v->vault_id[2], v->vault_id[3], v->endpoint, v->ms, what, detail,
              bad ? " [" : "", bad ? pl_error_name(v->why) : "", bad ? "]" : "");
-}
-
-pl_err pl_places_file(struct pl_place *out, size_t cap, size_t *out_n, const char *path)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = {0};
-    *out_n = 0;
-    PL_TRY(pl_input_read(&w, path, LIST_BYTES));
-    char *rest, *line = strtok_r((char *)w.p, "\n", &rest);
-    for (size_t n = 0; line; line = strtok_r(NULL, "\n", &rest)) {
-        line += strspn(line, " \t");
-        line[pl_trimmed(pl_span_str(line)).n] = 0;
-        if (!*line || *line == '#')
-            continue;
-        PL_REQUIRE(n < cap, PLACE_FORM);
-        PL_TRY(pl_place_parse(&out[n], line));
-        *out_n = ++n;
-    }
-    return PL_OK;
 }

@@ -42,17 +42,6 @@ void tool_text_free(char **text)
     *text = NULL;
 }
 
-pl_err tool_places(const struct tool_home *h, struct pl_place *out, size_t *out_n)
-{
-    struct tool_vault v[TOOL_VAULTS_MAX];
-    PL_TRY(tool_vaults_read(h, v, TOOL_VAULTS_MAX, out_n));
-    for (size_t i = 0; i < *out_n; i++) {
-        PL_TRY(pl_unhex(out[i].vault_id, PL_ID_BYTES, pl_span_str(v[i].id)));
-        memcpy(out[i].endpoint, v[i].endpoint, sizeof(v[i].endpoint));
-    }
-    return PL_OK;
-}
-
 int tool_app_fail(const struct tool *t, struct pl_app *app, const char *what, pl_err e)
 {
     const char *detail = pl_app_detail(app);

@@ -15,8 +15,6 @@ PL_CHECKED pl_err tool_caller(struct pl_app **out, const struct tool_home *h, bo
                               struct pl_app_config who);
 void tool_app_close(struct pl_app **app);
 void tool_text_free(char **text);
-/* The home's list of vaults as places. */
-PL_CHECKED pl_err tool_places(const struct tool_home *h, struct pl_place *out, size_t *out_n);
 /* As tool_fail, with what the library says beside it. */
 int tool_app_fail(const struct tool *t, struct pl_app *app, const char *what, pl_err e);
 /* The home's instance id. */

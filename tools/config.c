@@ -107,7 +107,7 @@ static void write_witnesses(struct pl_jw *j, const struct tool_witnesses *ws)
     pl_jw_close(j, '}');
 }
 
-static pl_err write_root(struct pl_jw *j, const struct tool_root *r, const char *trust)
+static pl_err write_root(struct pl_jw *j, const struct pl_root_path *r, const char *trust)
 {
     struct pl_wr der PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(tool_root_read(&der, r->path));
@@ -146,11 +146,11 @@ static pl_err read_file(const struct making *m, struct pl_wr *out, const char *n
 /* The development authority's and the home's custom roots. The vendors' roots always count. */
 static pl_err write_roots(const struct making *m, struct pl_jw *j)
 {
-    struct tool_root dev = {.label = "dev", .tee = PL_TEE_SGX};
-    struct tool_roots custom;
+    struct pl_root_path dev = {.label = "dev", .tee = PL_TEE_SGX};
+    struct pl_root_paths custom = {0};
     tool_path(dev.path, m->h, "authority/root.pem");
     tool_path(m->failed, m->h, "roots");
-    PL_TRY(tool_roots_of_home(&custom, m->h));
+    PL_TRY(pl_root_paths_of_folder(&custom, m->h->dir));
     if (!tool_exists(dev.path) && custom.n == 0)
         return PL_OK;
     pl_jw_key(j, "roots");

@@ -235,6 +235,7 @@ static pl_err start(struct dev *d)
     PL_TRY(programs(d));
     PL_TRY(issuers(d));
     PL_TRY(of_birth(d));
+    PL_TRY(tool_dev_about(d, d->h.dir, tool_replicas_write(&d->h, d->t)));
     return tool_dev_up(d);
 }
 
@@ -256,6 +257,8 @@ static int up(struct tool *t)
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
     int code = tool_dev_members_choose(d);
+    if (code == 0 && tool_number(t, "replicas", 0) > tool_dev_members(d))
+        code = tool_usage(t, "--replicas exceeds the number of vaults, %u", tool_dev_members(d));
     if (code == 0)
         code = tool_dev_tees_choose(d);
     if (code)
@@ -344,6 +347,7 @@ static const struct tool_opt up_opts[] = {
      .meta = "I=J",
      .repeats = true,
      .help = "drop vault I, whose keys were handed over to vault J"},
+    TOOL_DEFAULT_REPLICAS_OPT,
     {.name = "tee",
      .arg = TOOL_TEXT,
      .meta = "LIST",

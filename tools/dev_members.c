@@ -35,16 +35,19 @@ static pl_err read_dropped(struct dev *d, const char *path)
 
 pl_err tool_dev_members_read(struct dev *d)
 {
-    struct tool_vault listed[TOOL_VAULTS_MAX];
+    struct pl_place listed[PL_VAULTS_MAX];
     char path[PATH_MAX];
     size_t n;
     unsigned number = 0;
+    tool_path(path, &d->h, "vaults"); /* its order gives the numbers */
+    PL_TRY(pl_places_file(listed, PL_VAULTS_MAX, &n, path));
     tool_path(path, &d->h, "dropped");
-    PL_TRY(tool_vaults_read(&d->h, listed, TOOL_VAULTS_MAX, &n));
     PL_TRY(tool_dev_about(d, path, read_dropped(d, path)));
     for (size_t k = 0; k < n; k++) {
+        struct tool_vault v;
+        PL_TRY(tool_vault_of(&v, &listed[k]));
         unsigned i = 1; /* `vaults` still names a dropped vault if that command was interrupted */
-        while (i <= d->n && !(d->dropped[i] && strcmp(d->v[i - 1].id, listed[k].id) == 0))
+        while (i <= d->n && !(d->dropped[i] && strcmp(d->v[i - 1].id, v.id) == 0))
             i++;
         if (i > d->n) {
             for (i = number + 1; i <= d->n && d->dropped[i];)
@@ -52,7 +55,7 @@ pl_err tool_dev_members_read(struct dev *d)
             number = i;
         }
         PL_REQUIRE(i <= TOOL_VAULTS_MAX, DEV_LIST);
-        d->v[i - 1] = listed[k];
+        d->v[i - 1] = v;
         d->n = d->n > i ? d->n : i;
     }
     for (unsigned i = 1; i <= d->n; i++) /* an interrupted command may not have listed it */

@@ -20,7 +20,7 @@ static pl_err order(struct tool *t, const struct tool_home *h, struct pl_app *ap
     uint8_t instance[32], id[PL_VAULTS_MAX][PL_ID_BYTES];
     struct pl_place place[PL_VAULTS_MAX];
     char key[PATH_MAX];
-    PL_TRY(tool_places(h, place, &spec->vaults));
+    PL_TRY(pl_hsm_folder_vaults(place, &spec->vaults, h->dir));
     PL_REQUIRE(spec->vaults, DEV_LIST);
     for (size_t i = 0; i < spec->vaults; i++)
         memcpy(id[i], place[i].vault_id, sizeof(id[i]));

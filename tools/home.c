@@ -151,46 +151,32 @@ pl_err tool_owner_ensure(const struct tool_home *h)
 
 /* ---- the list of vaults ---- */
 
-static pl_err read_line(struct tool_vault *v, struct pl_span line)
+pl_err tool_vault_of(struct tool_vault *out, const struct pl_place *place)
 {
-    uint8_t id[32];
-    PL_REQUIRE(line.n > 65 && line.n - 65 < sizeof(v->endpoint) && line.p[64] == '@', DEV_LIST);
-    PL_REQUIRE(pl_unhex(id, sizeof(id), pl_span_sub(line, 0, 64)) == PL_OK, DEV_LIST);
-    pl_hex(v->id, PL_ARR(id));
-    memcpy(v->endpoint, line.p + 65, line.n - 65);
-    v->endpoint[line.n - 65] = '\0';
-    PL_REQUIRE(strchr(v->endpoint, ':'), DEV_LIST);
+    pl_hex(out->id, PL_ARR(place->vault_id));
+    PL_REQUIRE(strlen(place->endpoint) < sizeof(out->endpoint), DEV_LIST);
+    memcpy(out->endpoint, place->endpoint, sizeof(out->endpoint));
     return PL_OK;
 }
 
-static pl_err add_vault(struct tool_vault *out, size_t cap, size_t *n, struct pl_span line)
-{
-    PL_REQUIRE(*n < cap, DEV_LIST);
-    PL_TRY(read_line(&out[*n], line));
-    for (size_t i = 0; i < *n; i++)
-        PL_REQUIRE(strcmp(out[i].id, out[*n].id) != 0, DEV_LIST);
-    ++*n;
-    return PL_OK;
-}
-
-pl_err tool_vaults_read(const struct tool_home *h, struct tool_vault *out, size_t cap,
+pl_err tool_vaults_read(const struct tool_home *h, struct tool_vault out[static TOOL_VAULTS_MAX],
                         size_t *out_n)
 {
-    char path[PATH_MAX];
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = {0};
-    *out_n = 0;
-    tool_path(path, h, "vaults");
-    PL_TRY(tool_read(&w, path, LIST_MAX));
-    struct pl_input_place place = {.line = 1, .column = 1};
-    for (struct pl_span s = pl_wr_span(&w); s.n; place.line++) {
-        const uint8_t *end = memchr(s.p, '\n', s.n);
-        size_t n = end ? (size_t)(end - s.p) : s.n;
-        const struct pl_span line = pl_trimmed(pl_span_sub(s, 0, n));
-        if (line.n && line.p[0] != '#')
-            PL_TRY(pl_input_blame(add_vault(out, cap, out_n, line), path, place, ""));
-        s = pl_span_sub(s, n + (end != NULL), s.n - n - (end != NULL));
-    }
+    struct pl_place place[PL_VAULTS_MAX];
+    PL_TRY(pl_hsm_folder_vaults(place, out_n, h->dir));
+    for (size_t i = 0; i < *out_n; i++)
+        PL_TRY(tool_vault_of(&out[i], &place[i]));
     return PL_OK;
+}
+
+pl_err tool_replicas_write(const struct tool_home *h, const struct tool *t)
+{
+    char path[PATH_MAX], text[24];
+    if (!tool_text(t, "replicas"))
+        return PL_OK;
+    tool_path(path, h, "replicas");
+    snprintf(text, sizeof(text), "%u\n", (unsigned)tool_number(t, "replicas", 1));
+    return pl_file_write(path, pl_span_str(text), 0600, PL_FILE_REPLACE);
 }
 
 pl_err tool_vaults_write(const struct tool_home *h, const struct tool_vault *v, size_t n)

@@ -8,6 +8,7 @@
  *     tees                  the vaults' TEEs, if chosen; vaults-TEE.profile for each but the first
  *     vaults                one line a vault: vault_id@host:port
  *     vault-list.json       the owner's signed list of those; anchor.json follows it
+ *     replicas              how many vaults hold each new typed key, if that is set
  *     registry              host:port of the development registry; registryd/ its database
  *     registry.seen         entries of these vaults as a registry showed them last
  *     keys/NAME.key         the descriptor of each named key
@@ -17,6 +18,7 @@
 #define PL_TOOLS_HOME_H
 
 #include "crypto/crypto.h"
+#include "pleiad/key.h"
 #include "tools/tool.h"
 
 #include <limits.h>
@@ -63,9 +65,19 @@ PL_CHECKED pl_err tool_key_public(struct pl_crypto *c, uint8_t *spki, size_t *ou
 /* Creates owner.pem and instance if they are missing. */
 PL_CHECKED pl_err tool_owner_ensure(const struct tool_home *h);
 
-/* The file `vaults`. Lines that are no vault are an error, DEV_LIST. */
-PL_CHECKED pl_err tool_vaults_read(const struct tool_home *h, struct tool_vault *out, size_t cap,
-                                   size_t *out_n);
+/* Stores the option --replicas, if it is given, as the folder's default. */
+PL_CHECKED pl_err tool_replicas_write(const struct tool_home *h, const struct tool *t);
+#define TOOL_DEFAULT_REPLICAS_OPT                                                                  \
+    {                                                                                              \
+        .name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
+        .help = "keep each new typed key in this many vaults, unless its creator says otherwise"   \
+    }
+
+PL_CHECKED pl_err tool_vault_of(struct tool_vault *out, const struct pl_place *place);
+/* pl_hsm_folder_vaults(), as text. */
+PL_CHECKED pl_err tool_vaults_read(const struct tool_home *h,
+                                   struct tool_vault out[static TOOL_VAULTS_MAX], size_t *out_n);
+/* Writes the file `vaults`. */
 PL_CHECKED pl_err tool_vaults_write(const struct tool_home *h, const struct tool_vault *v,
                                     size_t n);
 

@@ -1,6 +1,6 @@
 /* pleiad identity: the owner's root key, and the anchor that names it to apps. */
 #include "platform/platform.h"
-#include "platform/sim/sim.h"
+#include "pleiad/key.h"
 #include "tools/client.h"
 
 #include <stdio.h>
@@ -85,57 +85,18 @@ static void free_profiles(struct pl_wr (*w)[PROFILES_MAX])
         pl_wr_free(&(*w)[i]);
 }
 
-static int write_anchor(struct tool *t, const struct tool_home *h, struct pl_crypto *c,
-                        const char *const *profile, size_t profiles)
-{
-    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    char *json PL_CLEANUP(tool_text_free) = NULL;
-    uint8_t spki[PL_SPKI_MAX], instance[32];
-    size_t n;
-    pl_err e = owner_public(c, h, spki, &n);
-    if (e == PL_OK)
-        e = tool_instance(h, instance);
-    if (e == PL_OK)
-        e = tool_app(&app, h, false);
-    const struct pl_anchor_order order = {.owner_spki = spki,
-                                          .owner_spki_bytes = n,
-                                          .instance_id = instance,
-                                          .vault_profile = profile,
-                                          .vault_profiles = profiles,
-                                          .k = (unsigned)tool_number(t, "k", 0)};
-    if (e == PL_OK)
-        e = pl_anchor_make(&json, app, &order);
-    return e == PL_OK ? tool_deliver(t, json) : tool_app_fail(t, app, "anchor", e);
-}
-
-/* The n-th --profile, or without any the n-th of the folder's profiles; NULL after the last. */
-static const char *nth_profile(struct tool *t, const struct tool_home *h, size_t n,
-                               char path[static PATH_MAX])
-{
-    if (tool_nth(t, "profile", 0))
-        return tool_nth(t, "profile", (unsigned)n);
-    tool_path(path, h, "vaults.profile");
-    for (size_t tee = 0; n > 0 && tee < PL_SIM_TEES; tee++) {
-        tool_path(path, h, "vaults-%s.profile", pl_sim_tees[tee].format);
-        n -= tool_exists(path);
-    }
-    return n == 0 ? path : NULL;
-}
-
 static int anchor(struct tool *t)
 {
     struct tool_home h;
     struct pl_wr text[PROFILES_MAX] PL_CLEANUP(free_profiles) = {{0}};
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    char *json PL_CLEANUP(tool_text_free) = NULL;
     const char *profile[PROFILES_MAX], *name;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    char path[PATH_MAX];
-    size_t n = 0;
+    unsigned n = 0;
     pl_err e = tool_home(&h, t, false);
-    if (e == PL_OK)
-        e = pl_crypto_new(&c);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    for (; (name = nth_profile(t, &h, n, path)); n++) {
+    for (; (name = tool_nth(t, "profile", n)); n++) {
         if (n == PROFILES_MAX)
             return tool_usage(t, "at most %d times --profile", (int)PROFILES_MAX);
         e = tool_read(&text[n], name, PROFILE_MAX);
@@ -145,7 +106,12 @@ static int anchor(struct tool *t)
             text[n].p[--text[n].n] = '\0';
         profile[n] = (const char *)text[n].p;
     }
-    return write_anchor(t, &h, c, profile, n);
+    const struct pl_anchor_order terms = {
+        .vault_profile = profile, .vault_profiles = n, .k = (unsigned)tool_number(t, "k", 0)};
+    e = tool_app(&app, &h, false);
+    if (e == PL_OK)
+        e = pl_hsm_folder_anchor_make(&json, app, h.dir, &terms);
+    return e == PL_OK ? tool_deliver(t, json) : tool_app_fail(t, app, "anchor", e);
 }
 
 /* ---- certificate ---- */

@@ -18,13 +18,11 @@ void tool_ids_add(struct tool_ids *ids, const uint8_t id[static PL_ID_BYTES])
 /* The vaults of the home's list; none without one. */
 static pl_err add_mine(struct tool_ids *ids, const struct tool_home *h)
 {
-    char path[PATH_MAX];
-    struct pl_place place[TOOL_VAULTS_MAX];
+    struct pl_place place[PL_VAULTS_MAX];
     size_t n;
-    tool_path(path, h, "vaults");
-    if (!tool_exists(path))
-        return PL_OK;
-    PL_TRY(tool_places(h, place, &n));
+    const pl_err e = pl_hsm_folder_vaults(place, &n, h->dir);
+    if (pl_err_code(e) != PL_E_FILE_MISSING)
+        PL_TRY(e);
     for (size_t i = 0; i < n; i++)
         tool_ids_add(ids, place[i].vault_id);
     return PL_OK;
@@ -178,7 +176,7 @@ bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, st
 pl_err tool_places_now(struct tool *t, struct pl_app *app, const struct tool_home *h,
                        struct tool_ids *listed, struct pl_place *out, size_t *out_n)
 {
-    pl_err e = tool_places(h, out, out_n);
+    pl_err e = pl_hsm_folder_vaults(out, out_n, h->dir);
     if (!tool_text(t, "registry"))
         return e;
     *out_n = e == PL_OK ? *out_n : 0;
@@ -197,9 +195,11 @@ pl_err tool_places_all(struct tool *t, struct pl_app *app, const struct tool_hom
 void tool_places_newer(struct tool *t, struct pl_app *app, const struct tool_home *h,
                        struct tool_ids *listed, struct pl_place *out, size_t *out_n)
 {
+    char path[PATH_MAX]; /* not the folder's signed list: the anchor may have found a newer one */
     *out_n = 0;
+    tool_path(path, h, "vaults");
     pl_err e = tool_text(t, "registry") ? add_shown(t, app, h, listed, out, out_n)
-                                        : tool_places(h, out, out_n);
+                                        : pl_places_file(out, PL_VAULTS_MAX, out_n, path);
     if (e == PL_OK)
         return;
     *out_n = 0;

@@ -4,59 +4,7 @@
 #include "platform/trust/trust.h"
 #include "platform/input/input.h"
 
-#include <ctype.h>
-#include <dirent.h>
-#include <stdlib.h>
-#include <string.h>
-
 enum { ROOT_FILE_MAX = 64 * 1024 };
-
-static int pem_only(const struct dirent *e)
-{
-    const size_t n = strlen(e->d_name);
-    return n > 4 && e->d_name[0] != '.' && strcmp(e->d_name + n - 4, ".pem") == 0;
-}
-
-static pl_err add(struct tool_roots *roots, const char *dir, const char *name, enum pl_tee tee)
-{
-    PL_REQUIRE(roots->n < TOOL_ROOTS_MAX, ROOTS_FULL);
-    struct tool_root *r = &roots->root[roots->n++];
-    *r = (struct tool_root){.tee = tee};
-    for (size_t i = 0; i < strlen(name) - strlen(".pem") && i < PL_LABEL_MAX; i++) {
-        r->label[i] = (char)tolower((unsigned char)name[i]);
-        if (!strchr("abcdefghijklmnopqrstuvwxyz0123456789-._", r->label[i]))
-            r->label[i] = '-';
-    }
-    const int n = snprintf(r->path, sizeof(r->path), "%s/%s", dir, name);
-    PL_REQUIRE(n > 0 && (size_t)n < sizeof(r->path), FILE_KIND);
-    return PL_OK;
-}
-
-pl_err tool_roots_add(struct tool_roots *roots, const char *dir, enum pl_tee tee)
-{
-    struct dirent **list = NULL;
-    const int n = scandir(dir, &list, pem_only, alphasort);
-    pl_err e = n < 0 ? PL_FAIL(FILE_MISSING) : PL_OK;
-    for (int i = 0; i < n; i++) {
-        if (e == PL_OK)
-            e = add(roots, dir, list[i]->d_name, tee);
-        free(list[i]);
-    }
-    free((void *)list);
-    return e;
-}
-
-pl_err tool_roots_of_home(struct tool_roots *out, const struct tool_home *h)
-{
-    char dir[PATH_MAX];
-    out->n = 0;
-    for (unsigned t = PL_TEE_NONE + 1; t < PL_TEE_COUNT; t++) {
-        tool_path(dir, h, "roots/%s", pl_tee_text((enum pl_tee)t));
-        if (tool_exists(dir))
-            PL_TRY(tool_roots_add(out, dir, (enum pl_tee)t));
-    }
-    return PL_OK;
-}
 
 pl_err tool_root_read(struct pl_wr *out, const char *path)
 {
@@ -74,7 +22,7 @@ pl_err tool_root_read(struct pl_wr *out, const char *path)
 }
 
 static pl_err trust_file(const struct tool *t, struct pl_roots *roots, struct pl_wr *der,
-                         struct pl_crypto *c, const struct tool_root *r)
+                         struct pl_crypto *c, const struct pl_root_path *r)
 {
     pl_err e = tool_root_read(der, r->path);
     if (pl_err_code(e) == PL_E_X509_FORMAT) {
@@ -93,13 +41,13 @@ int tool_root_set_load(const struct tool *t, struct tool_root_set *out, struct p
                        enum pl_tee tee)
 {
     const char *dir = tool_text(t, "roots");
-    struct tool_roots files = {0};
+    struct pl_root_paths files = {0};
     *out = (struct tool_root_set){0};
     if (!dir) {
         out->roots = *pl_roots_builtin();
         return TOOL_DONE;
     }
-    pl_err e = tool_roots_add(&files, dir, tee);
+    pl_err e = pl_root_paths_add(&files, dir, tee);
     if (e != PL_OK)
         return tool_fail(t, dir, e);
     for (size_t i = 0; i < files.n; i++) {
@@ -112,6 +60,6 @@ int tool_root_set_load(const struct tool *t, struct tool_root_set *out, struct p
 
 void tool_root_set_free(struct tool_root_set *set)
 {
-    for (size_t i = 0; i < TOOL_ROOTS_MAX; i++)
+    for (size_t i = 0; i < PL_ROOTS_MAX; i++)
         pl_wr_free(&set->der[i]);
 }

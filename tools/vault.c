@@ -33,7 +33,7 @@ static int list_own(struct tool *t, const struct tool_home *h)
     static const char *const heads[] = {"VAULT", "ENDPOINT"};
     struct tool_vault v[TOOL_VAULTS_MAX];
     size_t n = 0;
-    pl_err e = tool_vaults_read(h, v, TOOL_VAULTS_MAX, &n);
+    pl_err e = tool_vaults_read(h, v, &n);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
     if (t->json) {
@@ -156,6 +156,36 @@ static int list(struct tool *t)
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
     return registry || file ? list_entries(t, &h) : list_own(t, &h);
+}
+
+/* ---- id ---- */
+
+static int id(struct tool *t)
+{
+    struct tool_vault v[TOOL_VAULTS_MAX];
+    struct tool_home h;
+    const char *address = t->args[0], *found = NULL;
+    const size_t length = strlen(address);
+    size_t n = 0, matches = 0;
+    pl_err e = tool_home(&h, t, false);
+    if (e == PL_OK)
+        e = tool_vaults_read(&h, v, &n);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    for (size_t i = 0; i < n; i++) {
+        const char *at = v[i].endpoint;
+        if (strncasecmp(at, address, length) != 0 ||
+            (at[length] && at + length != strrchr(at, ':')))
+            continue;
+        found = v[i].id;
+        matches++;
+    }
+    if (matches != 1)
+        return tool_usage(
+            t, "%zu of the folder's vaults are at %s; pleiad vault list shows their addresses",
+            matches, address);
+    printf(t->json ? "{\"vault_id\":\"%s\"}\n" : "%s\n", found);
+    return TOOL_DONE;
 }
 
 /* ---- verify, status ---- */
@@ -352,6 +382,7 @@ static int each(struct tool *t,
 static int verify(struct tool *t) { return each(t, verify_one); }
 static int status(struct tool *t) { return each(t, status_one); }
 
+static const struct tool_opt id_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt list_opts[] = {
     TOOL_HOME_OPT,
     TOOL_REGISTRY_OPT,
@@ -457,6 +488,14 @@ const struct tool_cmd tool_vault[] = {
      .opts = list_opts,
      .example = "pleiad vault list --registry https://127.0.0.1:8444",
      .run = list},
+    {.verb = "id",
+     .summary = "print the id of the folder's vault at an address, without contacting it",
+     .args = "HOST[:PORT]",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = id_opts,
+     .example = "pleiad vault id host2",
+     .run = id},
     {.verb = "verify",
      .summary = "connect to a vault, verify its evidence and print its claims",
      .args = "[ENDPOINT]",

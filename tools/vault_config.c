@@ -29,7 +29,7 @@ static int ask_all(struct tool *t, const struct tool_home *h, struct tool_witnes
     size_t n = t->n_args;
     if (n == 0 && next)
         return -1;
-    pl_err e = n ? PL_OK : tool_vaults_read(h, listed, TOOL_VAULTS_MAX, &n);
+    pl_err e = n ? PL_OK : tool_vaults_read(h, listed, &n);
     if (e == PL_OK)
         e = tool_app(&app, h, false);
     if (e != PL_OK)

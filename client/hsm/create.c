@@ -220,7 +220,11 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
-    return s.replicas > 1 ? pl_replicas_create(out, hsm, &s, generate) : generate(out, hsm, &s);
+    pl_hsm_refresh(hsm);
+    s.replicas = pl_hsm_replicas_for(hsm, &s);
+    PL_TRY(s.replicas > 1 ? pl_replicas_create(out, hsm, &s, generate) : generate(out, hsm, &s));
+    pl_hsm_key_watch(*out, s.descriptor);
+    return PL_OK;
 }
 
 /* ---- From another key ------------------------------------------------------------------------ */

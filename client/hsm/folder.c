@@ -1,11 +1,11 @@
 /* The constellation's folder: named keys in keys/NAME.key, and the owner's own anchor. */
 #include "client/hsm/hsm.h"
 #include "client/lifecycle/signing_key.h"
+#include "client/place.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "platform/input/input.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -114,52 +114,6 @@ pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder)
 
 /* ---- Trust ----------------------------------------------------------------------------------- */
 
-struct folder_roots {
-    size_t n;
-    struct pl_root_file file[PL_ROOTS_MAX];
-    struct {
-        char path[PL_HSM_PATH_SIZE], label[PL_LABEL_MAX + 1];
-    } text[PL_ROOTS_MAX];
-};
-
-static const char root_suffix[] = ".pem";
-
-static int is_root_file(const struct dirent *e)
-{
-    const char *dot = strrchr(e->d_name, '.');
-    return e->d_name[0] != '.' && dot && strcmp(dot, root_suffix) == 0;
-}
-
-/* "Test Root.pem" is labelled "test-root". */
-static pl_err add_root(struct folder_roots *roots, const char *dir, const char *name,
-                       const char *tee)
-{
-    PL_REQUIRE(roots->n < PL_ROOTS_MAX, ROOTS_FULL);
-    char *path = roots->text[roots->n].path, *label = roots->text[roots->n].label;
-    for (size_t i = 0; i < strlen(name) - strlen(root_suffix) && i < PL_LABEL_MAX; i++)
-        label[i] = (char)(strchr(ALPHANUMERIC "._", name[i]) ? tolower(name[i]) : '-');
-    roots->file[roots->n++] = (struct pl_root_file){path, label, tee, false};
-    return pl_hsm_join(path, dir, name);
-}
-
-/* Adds the operator's own roots for one TEE: roots/TEE/LABEL.pem. */
-static pl_err add_custom_roots(struct folder_roots *roots, const char *folder, const char *tee)
-{
-    char dir[PL_HSM_PATH_SIZE], below[64];
-    struct dirent **found = NULL;
-    (void)snprintf(below, sizeof(below), "/roots/%s/", tee);
-    PL_TRY(pl_hsm_join(dir, folder, below));
-    const int n = scandir(dir, &found, is_root_file, alphasort);
-    pl_err e = n < 0 && errno != ENOENT ? pl_file_err(errno) : PL_OK;
-    for (int i = 0; i < n; i++) {
-        if (e == PL_OK)
-            e = add_root(roots, dir, found[i]->d_name, tee);
-        free(found[i]);
-    }
-    free(found);
-    return e;
-}
-
 /* The packages create an empty folder for collateral, which vaults on TPMs do not need. */
 static bool is_missing_or_empty(const char *path)
 {
@@ -175,21 +129,20 @@ static bool is_missing_or_empty(const char *path)
 }
 
 static pl_err open_with_roots(struct pl_app **out, struct pl_app_config cfg, const char *folder,
-                              struct folder_roots *roots)
+                              struct pl_root_paths *custom)
 {
-    char development[PL_HSM_PATH_SIZE], custom[PL_HSM_PATH_SIZE], collateral[PL_HSM_PATH_SIZE];
+    char development[PL_HSM_PATH_SIZE], collateral[PL_HSM_PATH_SIZE];
+    struct pl_root_file file[PL_ROOTS_MAX + 1];
     PL_TRY(pl_hsm_join(development, folder, "/authority/root.pem"));
-    PL_TRY(pl_hsm_join(custom, folder, "/roots"));
     if (pl_file_there(development))
-        roots->file[roots->n++] = (struct pl_root_file){development, "dev", "sgx", true};
-    PL_TRY(pl_hsm_join(collateral, folder, roots->n ? "/authority/collateral" : "/collateral"));
-    if (!cfg.collateral && (roots->n || !is_missing_or_empty(collateral)))
+        file[cfg.roots++] = (struct pl_root_file){development, "dev", "sgx", true};
+    PL_TRY(pl_hsm_join(collateral, folder, cfg.roots ? "/authority/collateral" : "/collateral"));
+    if (!cfg.collateral && (cfg.roots || !is_missing_or_empty(collateral)))
         cfg.collateral = collateral;
-    const bool has_custom = pl_file_there(custom);
-    for (unsigned t = PL_TEE_NONE + 1; has_custom && t < PL_TEE_COUNT; t++)
-        PL_TRY(add_custom_roots(roots, folder, pl_tee_text((enum pl_tee)t)));
-    cfg.root = roots->file;
-    cfg.roots = roots->n;
+    PL_TRY(pl_root_paths_of_folder(custom, folder));
+    for (const struct pl_root_path *r = custom->root; r < custom->root + custom->n; r++)
+        file[cfg.roots++] = (struct pl_root_file){r->path, r->label, pl_tee_text(r->tee), false};
+    cfg.root = file;
     return pl_app_open(out, &cfg);
 }
 
@@ -198,7 +151,7 @@ pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg, c
     *out = NULL;
     char list[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(list, folder, "/" PL_VAULT_LIST_FILE));
-    struct folder_roots *roots = calloc(1, sizeof(*roots));
+    struct pl_root_paths *roots = calloc(1, sizeof(*roots));
     PL_REQUIRE(roots, NO_MEMORY);
     pl_err e = cfg->roots ? pl_app_open(out, cfg) : open_with_roots(out, *cfg, folder, roots);
     free(roots);
@@ -282,21 +235,37 @@ static pl_err add_profile(struct profiles *p, struct pl_app *app, const char *fo
     return PL_OK;
 }
 
-/* vaults.profile, vaults-TEE.profile for each further TEE that the vaults run on, and
- * vaults-next.profile for a second build. */
-static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char *folder)
+static bool has_file(const char *folder, const char *file)
 {
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(path, folder, file) == PL_OK && pl_file_there(path);
+}
+
+/* vaults.profile, vaults-TEE.profile for each further TEE that the vaults run on, and
+ * vaults-next.profile for a second build. They are what the next list will be signed with, so a
+ * build that the owner removes loses their trust at once. Without them, those of the list. */
+static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char *folder,
+                            const struct pl_vault_list *list)
+{
+    if (list && !has_file(folder, "/vaults.profile")) {
+        for (; out->n < list->m.vault_profiles.n; out->n++) {
+            struct pl_wr *w = &out->file[out->n];
+            *w = pl_wr_heap(PROFILE_BYTES + 1);
+            pl_wr_bytes(w, list->m.vault_profiles.v[out->n]);
+            pl_wr_u8(w, 0);
+            out->text[out->n] = w->bad ? "" : (const char *)w->p;
+        }
+        return PL_OK;
+    }
     PL_TRY(add_profile(out, app, folder, "/vaults.profile"));
     for (unsigned tee = PL_TEE_NONE + 1; tee < PL_TEE_COUNT; tee++) {
-        char file[64], path[PL_HSM_PATH_SIZE];
+        char file[64];
         snprintf(file, sizeof(file), "/vaults-%s.profile", pl_tee_text((enum pl_tee)tee));
-        PL_TRY(pl_hsm_join(path, folder, file));
-        if (pl_file_there(path))
+        if (has_file(folder, file))
             PL_TRY(add_profile(out, app, folder, file));
     }
-    char next[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(next, folder, "/vaults-next.profile"));
-    return pl_file_there(next) ? add_profile(out, app, folder, "/vaults-next.profile") : PL_OK;
+    static const char next[] = "/vaults-next.profile";
+    return has_file(folder, next) ? add_profile(out, app, folder, next) : PL_OK;
 }
 
 static pl_err read_list(struct pl_vault_list **out, struct pl_app *app, const struct pl_pub *owner,
@@ -304,37 +273,109 @@ static pl_err read_list(struct pl_vault_list **out, struct pl_app *app, const st
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));
-    return pl_vault_list_load(out, app, owner, path);
+    const pl_err e = pl_vault_list_load(out, app->crypto, owner, path);
+    if (e != PL_OK)
+        pl_app_say(app, path, "");
+    return e;
 }
 
-pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)
+/* Free *out_list in any case. */
+static pl_err make_anchor(char **out_json, struct pl_vault_list **out_list, struct pl_app *app,
+                          const char *folder, const struct pl_anchor_order *terms)
 {
     struct pl_wr instance PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     uint8_t spki[PL_SPKI_MAX], instance_id[PL_INSTANCE_ID_BYTES];
+    struct pl_anchor_order order = *terms;
     struct pl_pub owner;
-    char *json;
-    *out = NULL;
     PL_TRY(owner_public_key(&owner, app, folder));
     PL_TRY(read_text(&instance, app, folder, "/instance"));
     PL_TRY(pl_unhex(instance_id, sizeof(instance_id), pl_span(instance.p, instance.n - 1)));
-    PL_TRY(read_profiles(&profiles, app, folder));
-    const struct pl_anchor_order order = {.owner_spki = spki,
-                                          .owner_spki_bytes = pl_pub_to_spki(spki, &owner),
-                                          .instance_id = instance_id,
-                                          .vault_profile = profiles.text,
-                                          .vault_profiles = profiles.n};
-    PL_TRY(pl_anchor_make(&json, app, &order));
-    pl_err e = pl_anchor_read(out, app, json, strlen(json));
-    free(json);
-    /* The folder's files decide which vaults its owner trusts; the list adds only successors. */
-    if (e == PL_OK)
-        e = read_list(&(*out)->list, app, &owner, folder);
-    if (e != PL_OK) {
-        pl_anchor_free(*out);
-        *out = NULL;
+    order.owner_spki = spki;
+    order.owner_spki_bytes = pl_pub_to_spki(spki, &owner);
+    order.instance_id = instance_id;
+    order.key_id = NULL;
+    if (order.vault_profiles == 0) {
+        PL_TRY(read_list(out_list, app, &owner, folder));
+        PL_TRY(read_profiles(&profiles, app, folder, *out_list));
+        order.vault_profile = profiles.text;
+        order.vault_profiles = profiles.n;
     }
-    return e;
+    return pl_anchor_make(out_json, app, &order);
+}
+
+pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app, const char *folder,
+                                 const struct pl_anchor_order *terms)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    *out_json = NULL;
+    return make_anchor(out_json, &list, app, folder, terms);
+}
+
+pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    char *json;
+    *out = NULL;
+    PL_TRY(make_anchor(&json, &list, app, folder, &(struct pl_anchor_order){0}));
+    const pl_err e = pl_anchor_read(out, app, json, strlen(json));
+    free(json);
+    PL_TRY(e);
+    (*out)->list = list; /* for its successors */
+    list = NULL;
+    return PL_OK;
+}
+
+/* ---- The vaults ------------------------------------------------------------------------------ */
+
+static pl_err merge_list(struct pl_place *place, size_t *n, const struct pl_vault_list *list)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < *n; i++)
+        if (!pl_vault_list_successor(list, place[i].vault_id))
+            place[kept++] = place[i];
+    *n = kept;
+    for (size_t i = 0; i < list->m.vaults.n; i++)
+        if (!pl_place_find(place, *n, list->m.vaults.v[i].vault_id)) {
+            PL_REQUIRE(*n < PL_VAULTS_MAX, DEV_LIST);
+            pl_listed_place(&place[(*n)++], &list->m.vaults.v[i]);
+        }
+    return PL_OK;
+}
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, const char *folder)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    char path[PL_HSM_PATH_SIZE];
+    *out_n = 0;
+    pl_hsm_enter();
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));
+    PL_TRY(pl_hsm_explain(pl_vault_list_load(&list, c, NULL, path), "%s", path));
+    PL_TRY(pl_hsm_join(path, folder, "/vaults"));
+    if (!list || pl_file_there(path))
+        PL_TRY(pl_hsm_explain(pl_places_read(out, PL_VAULTS_MAX, out_n, path, true), "%s", path));
+    return list ? merge_list(out, out_n, list) : PL_OK;
+}
+
+pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
+    uint64_t n = 0;
+    *out = 0;
+    if (!folder || !has_file(folder, "/replicas"))
+        return PL_OK;
+    PL_TRY(pl_hsm_explain(read_text(&text, app, folder, "/replicas"), "%s/replicas", folder));
+    if (pl_undecimal(&n, pl_trimmed(pl_span(text.p, text.n - 1))) != PL_OK || n < 1 ||
+        n > PL_HSM_REPLICAS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "%s/replicas must hold a number from 1 to %d",
+                              folder, PL_HSM_REPLICAS_MAX);
+    pl_app_say(app, "", "");
+    *out = (unsigned)n;
+    return PL_OK;
 }
 
 /* ---- The vault list -------------------------------------------------------------------------- */
@@ -360,17 +401,20 @@ pl_err pl_vault_list_sign_folder(char **out_json, struct pl_app *app, const char
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     spec.size = sizeof(spec);
     PL_TRY(pl_hsm_join(path, folder, "/vaults"));
+    PL_TRY(read_list(&previous, app, NULL, folder));
     if (spec.places == 0) {
         pl_app_say(app, path, "");
-        PL_TRY(pl_places_file(place, PL_VAULTS_MAX, &spec.places, path));
+        if (previous && !pl_file_there(path))
+            PL_TRY(merge_list(place, &spec.places, previous));
+        else
+            PL_TRY(pl_places_file(place, PL_VAULTS_MAX, &spec.places, path));
         spec.place = place;
     }
     if (spec.vault_profiles == 0) {
-        PL_TRY(read_profiles(&profiles, app, folder));
+        PL_TRY(read_profiles(&profiles, app, folder, previous));
         spec.vault_profile = profiles.text;
         spec.vault_profiles = profiles.n;
     }
-    PL_TRY(read_list(&previous, app, NULL, folder));
     spec.previous = previous ? (const char *)previous->text.p : NULL;
     PL_TRY(pl_vault_list_sign(out_json, app, &spec));
     const pl_err e = store_list(app, folder, *out_json);

@@ -17,6 +17,7 @@ enum { FILE_MAX = 4 << 20, DEPTH_MAX = 4 };
 static const char *const public_paths[] = {
     "/instance",
     "/registry",
+    "/replicas",
     "/vaults",
     "/vault-list.json",
     "/keys",

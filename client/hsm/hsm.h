@@ -26,6 +26,7 @@ struct pl_hsm {
     struct pl_anchor *_Atomic anchor;
     struct pl_place *_Atomic place;
     _Atomic size_t places;
+    _Atomic unsigned default_replicas; /* of new typed keys, from the folder; 0: none */
 
     /* For view.c. */
     struct pl_view *view;
@@ -115,6 +116,8 @@ PL_CHECKED pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app,
 struct pl_app *pl_hsm_lock(struct pl_hsm *hsm);
 /* Releases the lock and returns `e`, with the app's detail as the thread's if there is one. */
 pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
+/* The number in the folder's file `replicas`; 0 without that file or without a folder. */
+PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder);
 PL_CHECKED pl_err pl_hsm_check_name(const char *name);
 /* FILE_KIND when the path does not fit. */
 PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
@@ -131,6 +134,9 @@ void pl_hsm_refresh(struct pl_hsm *hsm);
 void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
 void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */
 
+/* How many replicas a new key gets: spec->replicas, or the default if that applies to it. */
+size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+
 /* ---- key.c ----------------------------------------------------------------------------------- */
 
 /* Sets the current place and path of a descriptor's entry. True if that is a successor of the vault
@@ -144,7 +150,8 @@ static inline const struct pl_type_row *pl_hsm_row(const struct pl_hsm_key *key)
 /* The key as its descriptor's file and the view have it now; that may be `key` itself. It is valid
  * until `key` is closed. Without `now`, the file is checked at most ten times a second. */
 struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *key, bool now);
-/* Names the descriptor's file of a key that was loaded from bytes, before anything else uses it. */
+/* Names the descriptor's file of a key that was loaded from bytes, before anything else uses it.
+ * NULL: the folder's file for its name. */
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path);
 /* Records the public key of a version. Without memory it is forgotten, and asked for again. */
 void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);

@@ -175,7 +175,12 @@ pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hsm, const void *
 
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path)
 {
-    char here[PL_HSM_PATH_SIZE] = "";
+    char here[PL_HSM_PATH_SIZE] = "", named[PL_HSM_PATH_SIZE];
+    bool found = false;
+    if (!path &&
+        (pl_hsm_folder_find(named, &found, key->hsm->folder, key->name) != PL_OK || !found))
+        return;
+    path = path ? path : named;
     if (key->path || (*path != '/' && !getcwd(here, sizeof(here))) ||
         asprintf(&key->path, "%s%s%s", here, *here ? "/" : "", path) >= 0)
         return;

@@ -1,7 +1,6 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/hsm/hsm.h"
-#include "client/split.h"
 #include "client/vault_list/list.h"
 
 #include <stdlib.h>
@@ -29,7 +28,6 @@ static void view_free(struct pl_view **v)
 
 static pl_err read_places(struct pl_view *v, const struct pl_hsm *hsm)
 {
-    char path[PL_HSM_PATH_SIZE];
     if (hsm->given_places) {
         v->places = hsm->given_places;
         memcpy(v->place, hsm->given_place, sizeof(v->place));
@@ -39,17 +37,18 @@ static pl_err read_places(struct pl_view *v, const struct pl_hsm *hsm)
         v->places = pl_anchor_places(v->anchor, v->place);
     if (v->places || !hsm->folder)
         return PL_OK;
-    PL_TRY(pl_hsm_join(path, hsm->folder, "/vaults"));
-    if (!pl_file_there(path))
-        return PL_OK;
-    return pl_hsm_explain(pl_places_file(v->place, PL_VAULTS_MAX, &v->places, path), "%s", path);
+    const pl_err e = pl_hsm_folder_vaults(v->place, &v->places, hsm->folder);
+    if (pl_err_code(e) != PL_E_FILE_MISSING)
+        return e;
+    pl_hsm_enter(); /* existing keys need no list */
+    return PL_OK;
 }
 
 static uint64_t serial_of(const struct pl_anchor *a) { return a->list ? a->list->m.serial : 0; }
 
 static bool same_view(const struct pl_view *a, const struct pl_view *b)
 {
-    return serial_of(a->anchor) == serial_of(b->anchor) &&
+    return serial_of(a->anchor) == serial_of(b->anchor) && a->places == b->places &&
            memcmp(a->anchor->profile_sha256, b->anchor->profile_sha256,
                   sizeof(a->anchor->profile_sha256)) == 0 &&
            memcmp(a->place, b->place, sizeof(a->place)) == 0;
@@ -60,12 +59,15 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     struct pl_view *v PL_CLEANUP(view_free) = calloc(1, sizeof(*v));
     const struct pl_span text = pl_wr_span(&hsm->anchor_text);
     const int64_t began_ms = pl_now_ms();
+    unsigned replicas;
     hsm->attempted_ms = began_ms;
     PL_REQUIRE(v, NO_MEMORY);
     const pl_err e = hsm->has_anchor_file ? pl_anchor_read(&v->anchor, hsm->app, text.p, text.n)
                                           : pl_hsm_folder_anchor(&v->anchor, hsm->app, hsm->folder);
     PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
     PL_TRY(read_places(v, hsm));
+    PL_TRY(pl_hsm_folder_replicas(&replicas, hsm->app, hsm->folder));
+    hsm->default_replicas = replicas;
     if (!hsm->view || !same_view(v, hsm->view)) {
         v->older = hsm->view;
         hsm->view = v;
@@ -137,6 +139,22 @@ void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent)
     hsm->has_refresher = pthread_create(&hsm->refresher, NULL, refresh_in_background, hsm) == 0;
     if (!hsm->has_refresher)
         hsm->refresher_busy = false;
+}
+
+/* A caller's policy is never given more replicas than it states, since each counts its own quotas.
+ */
+size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const struct pl_span policy = pl_without_bom(pl_span_of(spec->policy));
+    const size_t wanted = hsm->default_replicas;
+    uint64_t allowed = 0;
+    if (spec->replicas || spec->vault || spec->grant.n || !hsm->app->owner)
+        return spec->replicas;
+    if (!policy.n)
+        return wanted;
+    (void)!pl_undecimal(&allowed, pl_json_member(pl_json_member(policy, "lifecycle"), "replicas"));
+    const bool movable = pl_json_member(pl_json_member(policy, "mutability"), "vault_profiles").n;
+    return movable && allowed >= wanted ? wanted : 0;
 }
 
 void pl_hsm_views_free(struct pl_hsm *hsm)

@@ -72,20 +72,16 @@ pl_err pl_vault_list_read(struct pl_vault_list **out, struct pl_crypto *c,
     return PL_OK;
 }
 
-pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_app *app,
+pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_crypto *c,
                           const struct pl_pub *owner, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     *out = NULL;
-    pl_err e = pl_file_read(&text, path, FILE_BYTES);
+    const pl_err e = pl_file_read(&text, path, FILE_BYTES);
     if (pl_err_code(e) == PL_E_FILE_MISSING)
         return PL_OK;
     pl_input_text(&text);
-    if (e == PL_OK)
-        e = pl_vault_list_read(out, app->crypto, owner, pl_wr_span(&text));
-    if (e != PL_OK)
-        pl_app_say(app, path, "");
-    return e;
+    return e == PL_OK ? pl_vault_list_read(out, c, owner, pl_wr_span(&text)) : e;
 }
 
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32])
@@ -116,8 +112,8 @@ size_t pl_anchor_places(const struct pl_anchor *anchor, struct pl_place out[PL_V
 
 /* ---- Successors ------------------------------------------------------------------------------ */
 
-static const struct pl_api_listed_vault *successor_of(const struct pl_vault_list *list,
-                                                      const uint8_t vault_id[static 32])
+const struct pl_api_listed_vault *pl_vault_list_successor(const struct pl_vault_list *list,
+                                                          const uint8_t vault_id[static 32])
 {
     for (size_t i = 0; list && i < list->m.successors.n; i++)
         if (memcmp(list->m.successors.v[i].from, vault_id, PL_ID_BYTES) == 0)
@@ -132,7 +128,7 @@ static bool is_taken(const struct pl_vault_list *list, const struct pl_descripto
     for (size_t j = 0; j < d->m.vaults.n; j++) {
         const uint8_t *id = d->m.vaults.v[j].vault_id;
         if (memcmp(id, successor->vault_id, PL_ID_BYTES) == 0 ||
-            (j < i && successor_of(list, id) == successor))
+            (j < i && pl_vault_list_successor(list, id) == successor))
             return true;
     }
     return false;
@@ -143,7 +139,8 @@ const struct pl_api_listed_vault *pl_anchor_locate(struct pl_place *out, const s
 {
     const struct pl_api_descriptor_vault *v = &d->m.vaults.v[i];
     const struct pl_api_listed_vault *listed = pl_vault_list_find(a->list, v->vault_id);
-    const struct pl_api_listed_vault *next = listed ? NULL : successor_of(a->list, v->vault_id);
+    const struct pl_api_listed_vault *next =
+        listed ? NULL : pl_vault_list_successor(a->list, v->vault_id);
     pl_place_of(out, v);
     if (listed && a->follows)
         pl_listed_place(out, listed);

@@ -21,12 +21,15 @@ struct pl_vault_list {
 PL_CHECKED pl_err pl_vault_list_read(struct pl_vault_list **out, struct pl_crypto *c,
                                      const struct pl_pub *owner, struct pl_span text);
 /* The same from a file. *out is NULL if there is no such file. */
-PL_CHECKED pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_app *app,
+PL_CHECKED pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_crypto *c,
                                      const struct pl_pub *owner, const char *path);
 void pl_vault_list_free(struct pl_vault_list **list);
 /* NULL if the vault is not listed, or if `list` is NULL. */
 const struct pl_api_listed_vault *pl_vault_list_find(const struct pl_vault_list *list,
                                                      const uint8_t vault_id[static 32]);
+/* The listed vault that succeeds this one, or NULL. */
+const struct pl_api_listed_vault *pl_vault_list_successor(const struct pl_vault_list *list,
+                                                          const uint8_t vault_id[static 32]);
 void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v);
 
 /* Makes an anchor follow a list, which it takes over even on error. */

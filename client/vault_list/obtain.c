@@ -67,7 +67,7 @@ static pl_err add_source(struct search *s, const char *source)
         add_address(s, pl_span_str(source));
         return PL_OK;
     }
-    const pl_err e = pl_vault_list_load(&list, s->app, &s->anchor->owner, source);
+    const pl_err e = pl_vault_list_load(&list, s->app->crypto, &s->anchor->owner, source);
     if (e != PL_OK) {
         s->why = e;
         snprintf(s->detail, sizeof(s->detail), "%.*s", (int)sizeof(s->detail) - 1, source);
@@ -85,7 +85,7 @@ static pl_err read_saved(struct search *s)
         return PL_OK;
     pl_hex(owner, pl_span(s->anchor->owner_sha256, 8));
     snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%s.seen", s->app->list_folder, owner);
-    (void)!pl_vault_list_load(&list, s->app, &s->anchor->owner, s->saved);
+    (void)!pl_vault_list_load(&list, s->app->crypto, &s->anchor->owner, s->saved);
     return consider(s, &list);
 }
 

@@ -139,6 +139,16 @@ PL_API_CHECKED pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app
 /* The anchor of the folder's owner, as `pleiad identity anchor` prints it. */
 PL_API_CHECKED pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app,
                                            const char *folder);
+/* That anchor as text, which is malloc'ed. Of `terms`, only k and the profiles are used; without
+ * profiles it has the folder's. */
+PL_API_CHECKED pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app,
+                                                const char *folder,
+                                                const struct pl_anchor_order *terms);
+/* The folder's vaults: those of its signed vault list. The file `vaults` overrides their addresses,
+ * and adds the vaults that are not signed yet, unless the list names a successor for them.
+ * FILE_MISSING with neither file, DEV_LIST, VAULT_LIST_FORM. */
+PL_API_CHECKED pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n,
+                                           const char *folder);
 /* Copies the public files of the pl_hsm's folder to the folder `to`: descriptors, vaults, profiles,
  * roots and collateral, and the owner's public key as owner.pub. A program without the owner's key
  * can use the copy as its `folder`. `to` must be missing, empty or an earlier copy, which is
@@ -192,7 +202,9 @@ struct pl_hsm_key_spec {
     bool exportable;        /* allow pl_hsm_export(); this cannot be changed later */
     bool fault_check;       /* the vault verifies each signature before it returns it */
     bool auto_migrate;      /* as in struct pl_grant_spec */
-    /* How many vaults are to hold the key; default 1. Only for the owner and pl_hsm_key_create().
+    /* How many vaults are to hold the key. Only for the owner and pl_hsm_key_create(). The default
+     * is the number in the folder's file `replicas`; it is 1 without that file, with `vault`, and
+     * with a policy that does not allow as many.
      * A policy without lifecycle.replicas gets this number, and one without vault_profiles gets
      * those of the anchor. See pleiad/replicas.h. */
     size_t replicas;

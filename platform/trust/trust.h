@@ -18,6 +18,8 @@
 
 #include "attest/attest.h"
 
+#include <limits.h>
+
 enum { PL_TRUST_FOLDERS = 64, PL_TRUST_ENDORSEMENTS = 1024 };
 
 struct pl_trust_entry; /* the verified files of one Intel folder */
@@ -81,5 +83,21 @@ void pl_collateral_normalise(struct pl_wr *file, const char *name);
 const char *pl_collateral_file_at_fault(pl_err e);
 /* A number that changes when a file that pl_trust_load reads is written, added or removed. */
 uint64_t pl_trust_mark(const char *dir);
+
+/* ---- Root certificates that an operator supplies as files ---- */
+
+struct pl_root_paths {
+    size_t n;
+    struct pl_root_path {
+        char path[PATH_MAX];
+        char label[PL_LABEL_MAX + 1]; /* "Test Root.pem" is labelled "test-root" */
+        enum pl_tee tee;
+    } root[PL_ROOTS_MAX];
+};
+
+/* Appends the *.pem files of a directory, by name, as roots of this TEE. FILE_*, ROOTS_FULL. */
+PL_CHECKED pl_err pl_root_paths_add(struct pl_root_paths *roots, const char *dir, enum pl_tee tee);
+/* Appends the custom roots of a constellation's folder, roots/TEE/LABEL.pem, if it has any. */
+PL_CHECKED pl_err pl_root_paths_of_folder(struct pl_root_paths *roots, const char *folder);
 
 #endif

@@ -95,17 +95,41 @@ def without_repair(sign):
     ok('and unfrozen', pleiad('mac', '--key', 'third', '--json', 'message'))
 
 
+def default_replicas():
+    def count(name, *options):
+        pleiad('key', 'create', '--type', 'ed25519', '--name', name, *options)
+        return len(holders(name))
+
+    def with_policy(name, **lifecycle):
+        policy = json.loads(pleiad('key', 'attest', '--key', 'signer'))['policy']
+        del policy['lifecycle']['replicas']
+        policy['lifecycle'].update(lifecycle)
+        return count(name, '--policy', write('policy.json', json.dumps(policy)))
+    ok("the folder's default applies", len(holders('signer')) == 3 == with_policy('more', replicas=4))
+    ok('but not to an explicit number or vault',
+       count('one', '--replicas', '1') == 1 == count('placed', '--vault', holders('signer')[0]))
+    ok('nor to a policy that allows fewer', with_policy('fewer', replicas=2) == 1 == with_policy('unstated'))
+    ok('it cannot exceed the vaults', 'exceeds' in run(PLEIAD, 'dev', 'up', '--replicas', '5').stderr)
+    write('.pleiad/replicas', 'three')
+    done = run(PLEIAD, 'key', 'create', '--type', 'ed25519', '--name', 'none')
+    ok('a damaged setting creates nothing', done.returncode and '/replicas must hold' in done.stderr, done.stderr)
+    write('.pleiad/replicas', '\ufeff 3\r\n')
+
+
 def test():
-    pleiad('dev', 'up', *set(sys.argv) & {'--witnesses'})
+    pleiad('dev', 'up', '--replicas', '3', *set(sys.argv) & {'--witnesses'})
     first = set(numbers())
     for name, kind in ('signer', 'ed25519'), ('data', 'aes256_gcm'):
-        pleiad('key', 'create', '--type', kind, '--name', name, '--replicas', '3')
+        pleiad('key', 'create', '--type', kind, '--name', name)
     pleiad('key', 'create', '--type', 'hmac_sha256', '--name', 'third', '--replicas', '4')
+    default_replicas()
     pleiad('key', 'split', '--name', 'db', '-k', '2', '-n', '4', input='secret')
     sign = ['sign', '--key', 'signer', '--format', 'jws', write('message', 'hello')]
     following = application_folder()
     applications = {"the owner's agent": Application(Agent('owner')),
                     'an agent that follows the list': Application(Agent('follower', *following))}
+    applications["the owner's agent"].call('encrypt/made', plaintext=HELLO)
+    ok('the agent creates keys with the default number of replicas', len(holders('made')) == 3)
     without_repair(sign)
     repair()
     for lost in first & set(numbers()) if '--long' in sys.argv else []:

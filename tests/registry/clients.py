@@ -416,9 +416,11 @@ def unlisted(url, p):
         shutil.copy(os.path.join(home, name), bare)
     at = ["--dir", bare, "--generate", "32", "-k", "2", "--anchor", p("anchor.json"), "--registry", url, "--report"]
     save(os.path.join(home, "vaults"), two)
+    run("vault-list", "sign", "--offline")
     run("grant", "issue", "--policy", os.path.join(EXAMPLES, "..", "tests", "e2e", "disk.json"), "--set",
         "profiles.billing-v1=@" + p("keeper.profile"), "--out", p("two.json"))
     save(os.path.join(home, "vaults"), three)
+    run("vault-list", "sign", "--offline")
     r = app("key", "split", "--name", "a", "-n", "2", "--grant", p("two.json"), "--descriptor", p("a.key"), *at)
     ok("where there is no list the grant is the list", r.returncode == 0 and third[:8] not in r.stderr and
        r.stderr.count(b"verified, used") == 2, r.stderr)

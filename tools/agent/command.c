@@ -58,7 +58,8 @@ static const struct tool_opt opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "instead, the owner's grant, for an agent that does not act as the owner"},
-    TOOL_REPLICAS_OPT("how many vaults hold each key that clients create (default 1)"),
+    TOOL_REPLICAS_OPT(
+        "vaults that hold each key that clients create (default: as the folder sets)"),
     TOOL_CALLER_OPTS,
     {0},
 };

@@ -17,6 +17,8 @@ static pl_err create_folder(const struct tool *t, const struct tool_home *h, con
     r->pin_witnesses = tool_flag(t, "pin-witnesses");
     pl_err e = tool_owner_ensure(h);
     if (e == PL_OK)
+        e = tool_replicas_write(h, t);
+    if (e == PL_OK)
         e = record_write(r, h, RECORD_FILE);
     free(r);
     return e;
@@ -188,6 +190,15 @@ static int change_creators(struct constellation *c, const char *option, bool all
     return -1;
 }
 
+/* The vaults are not involved. */
+static int set_replicas(const struct constellation *c)
+{
+    if (c->r.members && tool_number(c->t, "replicas", 0) > c->r.members)
+        return tool_usage(c->t, "--replicas exceeds the number of vaults, %zu", c->r.members);
+    const pl_err e = tool_replicas_write(&c->h, c->t);
+    return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
+}
+
 static int set(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
@@ -195,9 +206,14 @@ static int set(struct tool *t)
     const bool pin = tool_flag(t, "pin-witnesses");
     const bool configures =
         pin || tool_text(t, "with") || tool_nth(t, "allow", 0) || tool_nth(t, "disallow", 0);
-    if (!configures && !tool_nth(t, "tcb", 0))
-        return tool_usage(t, "give --with, --allow, --disallow, --pin-witnesses or --tcb");
+    if (!configures && !tool_nth(t, "tcb", 0) && !tool_text(t, "replicas"))
+        return tool_usage(t,
+                          "give --with, --allow, --disallow, --replicas, --pin-witnesses or --tcb");
     int code = begin(&c, t, &resumed);
+    if (code < 0)
+        code = set_replicas(c);
+    if (code < 0 && !configures && !tool_nth(t, "tcb", 0))
+        return TOOL_DONE;
     if (code < 0)
         code = change_creators(c, "allow", true);
     if (code < 0)
@@ -265,6 +281,7 @@ static const struct tool_opt init_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "NAME",
      .help = "the constellation's name (default: production)"},
+    TOOL_DEFAULT_REPLICAS_OPT,
     PIN_OPT,
     {0},
 };
@@ -314,6 +331,7 @@ static const struct tool_opt set_opts[] = {
      .repeats = true,
      .help = "undo an earlier --allow"},
     TCB_OPT,
+    TOOL_DEFAULT_REPLICAS_OPT,
     PIN_OPT,
     YES_OPT,
     WAIT_OPT,

@@ -51,7 +51,7 @@ pl_err tool_following_anchor(char **out_json, struct pl_app *app, const struct t
     PL_TRY(read_owner(spki, &order.owner_spki_bytes, h));
     PL_TRY(tool_instance(h, instance));
     if (a.sources == 0)
-        PL_TRY(tool_vaults_read(h, vault, TOOL_VAULTS_MAX, &vaults));
+        PL_TRY(tool_vaults_read(h, vault, &vaults));
     for (size_t i = 0; i < vaults && i < TOOL_SOURCES_MAX; i++)
         a.source[a.sources++] = vault[i].endpoint;
     return pl_anchor_make_following(out_json, app, &order, a.source, a.sources, a.min_serial);
@@ -172,7 +172,7 @@ pl_err tool_update_list(struct pl_app *app, const struct tool_home *h,
     return pl_vault_list_publish(app, list, deadline_ms, report);
 }
 
-/* A whole vault id, or the start of exactly one id in the folder's file `vaults`. */
+/* A whole vault id, or the start of exactly one id among the folder's vaults. */
 static bool find_id(uint8_t out[static PL_ID_BYTES], const struct tool_home *h, const char *text,
                     size_t digits)
 {
@@ -180,7 +180,7 @@ static bool find_id(uint8_t out[static PL_ID_BYTES], const struct tool_home *h, 
     size_t n, matches = 0;
     if (pl_unhex(out, PL_ID_BYTES, pl_span(text, digits)) == PL_OK)
         return true;
-    if (digits < ID_DIGITS_MIN || tool_vaults_read(h, vault, TOOL_VAULTS_MAX, &n) != PL_OK)
+    if (digits < ID_DIGITS_MIN || tool_vaults_read(h, vault, &n) != PL_OK)
         return false;
     for (size_t i = 0; i < n; i++)
         matches += strncasecmp(vault[i].id, text, digits) == 0 &&

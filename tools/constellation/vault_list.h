@@ -8,7 +8,7 @@
 enum { TOOL_SOURCES_MAX = 16 };
 
 struct tool_anchor_terms {
-    const char *source[TOOL_SOURCES_MAX]; /* none: the addresses in the folder's file `vaults` */
+    const char *source[TOOL_SOURCES_MAX]; /* none: the addresses of the folder's vaults */
     size_t sources;
     unsigned k;
     uint64_t min_serial;

@@ -146,7 +146,7 @@ const struct tool_opt tool_key_create_opts[] = {
      .help = "the type of the key",
      .required = true},
     TOOL_KEY_SPEC_OPTS,
-    TOOL_REPLICAS_OPT("keep it in this many vaults (default 1)"),
+    TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
     TOOL_GRANT_OPT(false),
     TOOL_NEW_DESCRIPTOR_OPT,
     {.name = "kek",

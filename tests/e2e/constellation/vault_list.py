@@ -77,6 +77,26 @@ def create_keys():
     ok("it creates a key in the listed vaults", done.returncode == 0, done.stderr)
 
 
+def listed(folder):
+    return [v["vault_id"] for v in c.json("vault", "list", "--dir", folder)]
+
+
+def one_reader():
+    everything = listed("home")
+    os.mkdir(c.path("copy"), 0o700)
+    for name in "authority", "owner.pem", "instance", "vault-list.json":
+        os.symlink(c.path("home", name), c.path("copy", name))
+    done = c.run("key", "create", "--dir", "copy", "--type", "ed25519", "--name", "k", "--vault", everything[3])
+    ok("the signed list alone gives a folder its vaults and profiles",
+       listed("copy") == everything and done.returncode == 0, done.stderr)
+    c.write("copy/vaults", everything[0].encode() + b"@moved:1\n")
+    ok("the file `vaults` changes an address, but removes no signed vault",
+       listed("copy") == everything and c.json("vault", "id", "moved", "--dir", "copy")["vault_id"] == everything[0])
+    refused("a host with several vaults names none", c.run("vault", "id", "127.0.0.1"), "4 of the folder's")
+    os.remove(c.path("copy", "vault-list.json"))
+    ok("a folder without a list has the vaults of that file", listed("copy") == everything[:1])
+
+
 def upgrade():
     with open(os.environ["VAULTD_SIM"], "rb") as f:
         c.write("second-build", f.read() + b"2\n")
@@ -86,13 +106,20 @@ def upgrade():
     shutil.copy(c.path("home", "vault-list.json"), c.path("old.json"))
     current = serial(c.run("vault-list", "sign", "--json"))
     ok("signing the same list again keeps its serial", serial(c.run("vault-list", "sign", "--json")) == current == 3)
+    c.write("pinned.json", c.must("identity", "anchor").stdout)
+    done = c.run("key", "create", "--type", "ed25519", "--name", "new", "--vault", vaults()[3]["vault_id"],
+                 "--anchor", "pinned.json")
+    ok("an anchor that is written again has the new build", done.returncode == 0, done.stderr)
+    one_reader()
     c.key = lambda name: ["--key", name]
     for name in "db", "signer":
         c.must("profile", "stage", "--key", name, "--vault", "--name", "next", "home/vaults-next.profile")
         c.promote(name, "next")
     v = vaults()
+    os.remove(c.path("home", "keys", "new.key"))
     c.must("key", "hand-over", "--all", "--from", v[1]["vault_id"], "--to", v[3]["vault_id"])
     c.must("vault-list", "sign", "--successor", v[1]["vault_id"][:8] + "=" + v[3]["vault_id"][:8])
+    ok("a vault with a successor is no longer the folder's", v[1]["vault_id"] not in listed("home"))
     works("its old descriptors lead to the successor of a vault")
     c.env["PLEIAD_VAULT_LIST"] = "old.json"
     ok("an older list in its file is superseded", serial(show()) == 4, show())
@@ -130,14 +157,14 @@ def refusals():
     refused("a successor must be listed", c.run("vault-list", "sign", "--successor", v[3]["vault_id"] + "=" + "0" * 64),
             "one of the listed")
 
-    listed = c.read("home/vaults")
-    c.write("home/vaults", listed.splitlines(True)[0])
+    lines = c.read("home/vaults")
+    c.write("home/vaults", lines.splitlines(True)[0])
     c.must("vault-list", "sign")
     c.write("app/vault-list.json", c.read("home/vault-list.json"))
     refused("a vault that left the list is not used", app("key", "recover", "--descriptor", "home/keys/db.key"),
             "VAULT_UNLISTED")
     c.write("home/vault-list.json", text)
-    c.write("home/vaults", listed)
+    c.write("home/vaults", lines)
     refused("a vault refuses an older list", c.run("vault-list", "sign"), "VAULT_LIST_OLD")
     c.write("home/vault-list.json", b"")
     c.env["PLEIAD_VAULT_LIST"] = v[3]["endpoint"]
