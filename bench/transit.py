@@ -19,7 +19,7 @@ CLONE_NEWNET = 0x40000000
 QUIET = ['SNOWFLAKE_DISABLE_PLATFORM_DETECTION=true', 'CHECKPOINT_DISABLE=1', 'AWS_EC2_METADATA_DISABLED=true',
          'SOPS_DISABLE_VERSION_CHECK=1']
 KEYS = {'ed25519': {'type': 'ed25519'}, 'p256': {'type': 'ecdsa-p256'}, 'wrap': {'type': 'aes256-gcm96'},
-        'mac': {'type': 'hmac', 'key_size': 32}}
+        'mac': {'type': 'hmac', 'key_size': 32}, 'rsa2048': {'type': 'rsa-2048'}, 'rsa3072': {'type': 'rsa-3072'}}
 POLICY = 'path "transit/*" { capabilities = ["create", "update"] }'
 WAIT_S = 60
 

@@ -9,9 +9,9 @@
  * 1 bench_typed bare OP MS                                    the library alone, in this process
  *     bench_typed fill FOLDER KEYS [POLICY]                     creates keys, and prints nothing
  *
- * OP is ed25519, p256, wrap, mac or create. PID is the server, whose processor time is read around
- * the MS milliseconds that are counted; PID+PID adds up several, and 0 is this process. Any failed
- * request ends the program with an error. */
+ * OP is ed25519, p256, rsa2048, rsa3072, wrap, mac or create. PID is the server, whose processor
+ * time is read around the MS milliseconds that are counted; PID+PID adds up several, and 0 is this
+ * process. Any failed request ends the program with an error. */
 #include "bench/typed.h"
 #include "bench/load.h"
 

@@ -6,7 +6,16 @@
 
 enum { TYPED_DATA_BYTES = 32, TYPED_RESULT_MAX = 80, TYPED_CONNECTIONS_MAX = 256 };
 
-enum typed_op { TYPED_ED25519, TYPED_P256, TYPED_WRAP, TYPED_MAC, TYPED_CREATE, TYPED_OPS };
+enum typed_op {
+    TYPED_ED25519,
+    TYPED_P256,
+    TYPED_WRAP,
+    TYPED_MAC,
+    TYPED_CREATE,
+    TYPED_RSA2048,
+    TYPED_RSA3072,
+    TYPED_OPS
+};
 const char *typed_op_word(enum typed_op op);
 enum typed_op typed_op_of(const char *word); /* TYPED_OPS when there is none */
 

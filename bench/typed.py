@@ -137,6 +137,21 @@ def batches(bench: Any) -> Row:
     return row
 
 
+def rsa(bench: Any) -> Row:
+    row = Row('typed-rsa', 'RSA signatures on 64 connections',
+              [f'bench_typed sdk|transit TARGET rsa2048|rsa3072 1 {CONNECTIONS} MS PID', 'openssl speed -mr TYPE'],
+              "0.8 of `openssl speed`, and more than Vault's rate")
+    with servers(bench) as s:
+        def speed(key_type: str) -> Callable[[], float]:
+            command = ['openssl', 'speed', '-mr', '-seconds', '1', key_type]
+            return lambda: float(s.w.run(command, cpu=bench.cpu(SERVER_CPU)).split('+F2:')[1].split(':')[2])
+        for key_type in 'rsa2048', 'rsa3072':
+            s.pleiad('key', 'create', '--type', key_type, '--name', key_type)
+            contenders = s.contenders(per_cpu_second, key_type, 1, CONNECTIONS)
+            bench.turns(row, f'RSA-{key_type[3:]} sign', '1/cpu-s', {**contenders, 'openssl speed': speed(key_type)})
+    return row
+
+
 def latency(bench: Any) -> Row:
     row = Row('typed-latency', 'One client, one signature at a time',
               ['bench_typed sdk|transit|floor TARGET ed25519 1 1 MS PID'], "1.25 times the floor's latency")
@@ -215,5 +230,5 @@ def many_keys(bench: Any) -> Row:
 
 
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-latency': latency,
-        'typed-creation': creation, 'typed-memory': memory, 'many-keys': many_keys,
+        'typed-rsa': rsa, 'typed-creation': creation, 'typed-memory': memory, 'many-keys': many_keys,
         'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

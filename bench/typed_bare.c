@@ -6,7 +6,8 @@
 #include <sodium.h>
 #include <string.h>
 
-static const char *const words[TYPED_OPS] = {"ed25519", "p256", "wrap", "mac", "create"};
+static const char *const words[TYPED_OPS] = {"ed25519", "p256",    "wrap",   "mac",
+                                             "create",  "rsa2048", "rsa3072"};
 
 const char *typed_op_word(enum typed_op op) { return words[op]; }
 

@@ -117,8 +117,9 @@ static void open_clients(const struct pl_hsm_config *config, unsigned n)
 
 void typed_start_sdk(const struct typed_load *load)
 {
-    static const enum pl_hsm_op ops[TYPED_OPS] = {PL_HSM_SIGN, PL_HSM_SIGN, PL_HSM_WRAP,
-                                                  PL_HSM_MAC};
+    static const enum pl_hsm_op ops[TYPED_OPS] = {
+        PL_HSM_SIGN, PL_HSM_SIGN, PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
+        PL_HSM_SIGN};
     static const uint8_t data[TYPED_DATA_BYTES];
     for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
         calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};

@@ -39,7 +39,8 @@ static void write_body(void)
 static void send_request(BIO *stream, char *buffer)
 {
     static const char *const paths[TYPED_OPS] = {"sign/ed25519", "sign/p256", "encrypt/wrap",
-                                                 "hmac/mac", "keys/"};
+                                                 "hmac/mac",     "keys/",     "sign/rsa2048",
+                                                 "sign/rsa3072"};
     static atomic_uint created;
     char name[64] = "";
     if (load->op == TYPED_CREATE)

@@ -414,7 +414,7 @@ static const struct tool_opt request_opts[] = {
                 "promote,retire,revoke,sign,verify,wrap,unwrap,mac,mac-verify,derive,rotate",
      .help = "the operation to approve (default export)"},
     TOOL_DOCUMENT_OPTS,
-    TOOL_SIGNING_OPTS,
+    TOOL_SIGNING_OPTS(TOOL_SIGNING_SCHEMES "," TOOL_OAEP_SCHEMES),
     TOOL_SIGNATURE_OPT(false),
     TOOL_CONTEXT_OPT,
     TOOL_TAG_OPT(false),

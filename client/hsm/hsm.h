@@ -184,10 +184,11 @@ void pl_encoded_free(struct pl_encoded *e);
 enum pl_op pl_encoded_op(const struct pl_encoded *e);
 /* DESCRIPTOR_KIND unless keys of this type have the operation. */
 PL_CHECKED pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op);
-/* The size of the hash that these options sign; 0 if the key signs whole messages. */
-size_t pl_hsm_digest_bytes(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
+/* The scheme that the options name, or DEFAULT. SIGN_SCHEME, explained, if it does not fit. */
+PL_CHECKED pl_err pl_hsm_scheme(enum pl_scheme *out, const struct pl_hsm_key *key,
+                                enum pl_hsm_op op, const struct pl_hsm_options *o);
 /* DIGEST_SIZE, explained, unless a digest of n bytes fits. */
-PL_CHECKED pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, const struct pl_hsm_options *o,
+PL_CHECKED pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, enum pl_scheme scheme,
                                       size_t n);
 /* Sets the method, path and repeatability of `x`, and writes the body. */
 PL_CHECKED pl_err pl_encoded_request(struct pl_exchange *x, struct pl_wr *body,
@@ -199,6 +200,10 @@ struct pl_hsm_result *pl_decode(struct pl_hsm_key *key, enum pl_hsm_op op, size_
 /* ---- format.c -------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_hsm_no_format(const struct pl_hsm_key *key); /* FORMAT_TYPE, explained */
+/* The thumbprint of a public key (RFC 7638), in base64url. */
+enum { PL_KEY_ID_SIZE = 44 };
+PL_CHECKED pl_err pl_hsm_key_id(char out[static PL_KEY_ID_SIZE], const struct pl_type_row *row,
+                                const uint8_t *pub);
 
 /* ---- manage.c -------------------------------------------------------------------------------- */
 

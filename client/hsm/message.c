@@ -15,6 +15,7 @@ struct pl_hsm_message {
     struct pl_hsm_key *key;
     enum pl_hsm_format format;
     struct pl_hsm_options options;
+    enum pl_scheme scheme; /* as options.scheme names it */
     bool verify, ended;
     pl_err error;         /* of a failed update: an incomplete message must not be signed */
     struct pl_hash *hash; /* NULL: the message is kept in `input` */
@@ -28,28 +29,72 @@ struct pl_hsm_message {
 
 static bool is_ecdsa(const struct pl_hsm_message *m)
 {
-    return pl_type_is_ecdsa(pl_hsm_row(m->key)) && !m->options.bip340;
+    return pl_type_is_ecdsa(pl_hsm_row(m->key)) && m->scheme != PL_SCHEME_BIP340;
+}
+
+static bool is_rsa(const struct pl_hsm_message *m)
+{
+    return pl_hsm_row(m->key)->family == PL_FAMILY_RSA;
+}
+
+static void set_scheme(struct pl_hsm_message *m, enum pl_scheme scheme)
+{
+    m->scheme = scheme;
+    m->options.scheme = scheme == PL_SCHEME_DEFAULT ? NULL : pl_scheme_row(scheme)->word;
 }
 
 /* The size of the hash that is sent in place of a bare message; 0 if the vault needs all of it. */
 static size_t digest_bytes(const struct pl_hsm_message *m)
 {
-    return m->options.bip340 ? 0 : pl_hsm_digest_bytes(m->key, &m->options);
+    return m->scheme == PL_SCHEME_BIP340 ? 0 : pl_digest_bytes(pl_hsm_row(m->key), m->scheme);
 }
 
 /* ---- JWS ------------------------------------------------------------------------------------- */
 
-static const char *jws_algorithm(const struct pl_hsm_message *m) { return pl_hsm_row(m->key)->jws; }
+static const char *jws_algorithm(const struct pl_hsm_message *m)
+{
+    const char *of_scheme = pl_scheme_row(m->scheme)->jws;
+    return of_scheme ? of_scheme : pl_hsm_row(m->key)->jws;
+}
 
-static pl_err check_jws_header(const struct pl_hsm_message *m, struct pl_span encoded)
+/* Unless the caller names a scheme, a token may use any of the six that an RSA key has. */
+static void adopt_jws_scheme(struct pl_hsm_message *m, struct pl_span name)
+{
+    for (enum pl_scheme s = PL_SCHEME_DEFAULT; s < PL_SCHEME_COUNT; s++)
+        if (is_rsa(m) && !m->options.scheme && pl_scheme_row(s)->jws &&
+            pl_span_is(name, pl_scheme_row(s)->jws))
+            set_scheme(m, s);
+}
+
+/* The version that "kid" names is then the one that signs. */
+static pl_err write_jws_header(struct pl_wr *w, struct pl_hsm_message *m)
+{
+    pl_wr_str(w, "{\"alg\":\"");
+    pl_wr_str(w, jws_algorithm(m));
+    if (m->options.key_id && !m->options.path) {
+        struct pl_known_version signer = {.version = m->options.version};
+        char kid[PL_KEY_ID_SIZE];
+        PL_TRY(pl_hsm_find_version(m->key, &signer, m->options.deadline_ms));
+        PL_TRY(pl_hsm_key_id(kid, pl_hsm_row(m->key), signer.pub));
+        m->options.version = signer.version;
+        pl_wr_str(w, "\",\"kid\":\"");
+        pl_wr_str(w, kid);
+    }
+    pl_wr_str(w, "\"}");
+    return PL_OK;
+}
+
+static pl_err check_jws_header(struct pl_hsm_message *m, struct pl_span encoded)
 {
     uint8_t text[JWS_HEADER_MAX];
     size_t n;
     PL_REQUIRE(pl_unb64u(text, sizeof(text), &n, encoded) == PL_OK, SIGNATURE_FORM);
     const struct pl_span header = pl_span(text, n), alg = pl_json_member(header, "alg");
     PL_REQUIRE(alg.n && !pl_json_member(header, "crit").n, SIGNATURE_FORM);
-    if (alg.n > 2 && alg.p[0] == '"' &&
-        pl_span_is(pl_span_sub(alg, 1, alg.n - 2), jws_algorithm(m)))
+    const struct pl_span name =
+        alg.n > 2 && alg.p[0] == '"' ? pl_span_sub(alg, 1, alg.n - 2) : PL_LIT("");
+    adopt_jws_scheme(m, name);
+    if (pl_span_is(name, jws_algorithm(m)))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(SIGNATURE_SIGNER), "its alg is not \"%s\"", jws_algorithm(m));
 }
@@ -75,9 +120,7 @@ static pl_err end_jws(struct pl_hsm_message *m)
 {
     struct pl_wr part PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_HSM_DATA_MAX);
     if (!m->verify) {
-        pl_wr_str(&part, "{\"alg\":\"");
-        pl_wr_str(&part, jws_algorithm(m));
-        pl_wr_str(&part, "\"}");
+        PL_TRY(write_jws_header(&part, m));
         pl_wr_b64u(&m->data, pl_wr_span(&part));
         pl_wr_u8(&m->data, '.');
         PL_TRY(pl_wr_end(&part));
@@ -110,7 +153,12 @@ static pl_err begin_ssh(struct pl_hsm_message *m, const char *name_space, struct
             return pl_hsm_explain(PL_FAIL(SIGNATURE_NAMESPACE), "%.*s", (int)m->ssh.name_space.n,
                                   (const char *)m->ssh.name_space.p);
         memcpy(m->signature, m->ssh.signature, m->signature_n);
+        if (is_rsa(m) && !m->options.scheme)
+            set_scheme(m, m->ssh.scheme);
     } else {
+        if (is_rsa(m) && !m->options.scheme) /* as ssh-keygen does */
+            set_scheme(m, PL_SCHEME_PKCS1_SHA512);
+        m->ssh.scheme = m->scheme;
         memcpy(m->ssh_buffer, wanted.p, wanted.n);
         m->ssh.name_space = pl_span(m->ssh_buffer, wanted.n);
     }
@@ -119,7 +167,7 @@ static pl_err begin_ssh(struct pl_hsm_message *m, const char *name_space, struct
 
 static pl_err begin_bare(struct pl_hsm_message *m, struct pl_span signature)
 {
-    if (m->verify && m->format == PL_HSM_DER) {
+    if (m->verify && m->format == PL_HSM_DER && is_ecdsa(m)) {
         PL_REQUIRE(pl_ecdsa_from_der(m->signature, m->signature_n, signature) == PL_OK,
                    SIGNATURE_FORM);
     } else if (m->verify) {
@@ -141,11 +189,21 @@ static pl_err check_format(const struct pl_hsm_message *m, const char *name_spac
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only SSH signatures have a namespace");
     if (m->options.digest && enveloped)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "this format needs the message itself");
-    if (m->options.bip340 && m->format != PL_HSM_RAW)
+    if (m->scheme == PL_SCHEME_BIP340 && m->format != PL_HSM_RAW)
         return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "a BIP-340 signature is always raw");
-    if ((m->format == PL_HSM_DER && !is_ecdsa(m)) ||
-        (m->format == PL_HSM_SSH && !pl_hsm_row(m->key)->ssh))
+    return PL_OK;
+}
+
+static pl_err check_scheme(const struct pl_hsm_message *m)
+{
+    const struct pl_type_row *row = pl_hsm_row(m->key);
+    if ((m->format == PL_HSM_DER && !is_ecdsa(m) && !is_rsa(m)) ||
+        (m->format == PL_HSM_SSH && !row->ssh))
         return pl_hsm_no_format(m->key);
+    if (m->scheme == PL_SCHEME_ECDSA_RECOVERABLE && m->format != PL_HSM_RAW)
+        return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "only a raw signature has a recovery id");
+    if (m->format == PL_HSM_SSH && !pl_ssh_algorithm(row, m->scheme))
+        return pl_hsm_explain(PL_FAIL(FORMAT_TYPE), "SSH has only pkcs1_sha256 and pkcs1_sha512");
     return PL_OK;
 }
 
@@ -154,8 +212,10 @@ static pl_err begin(struct pl_hsm_message *m, const char *name_space, struct pl_
 {
     PL_TRY(pl_hsm_copy_sized(&m->options, sizeof(m->options), options));
     PL_TRY(pl_hsm_check_op(m->key, m->verify ? PL_HSM_VERIFY : PL_HSM_SIGN));
+    PL_TRY(pl_hsm_scheme(&m->scheme, m->key, PL_HSM_SIGN, &m->options));
     PL_TRY(check_format(m, name_space));
-    m->signature_n = pl_hsm_row(m->key)->signature_n;
+    PL_TRY(check_scheme(m));
+    m->signature_n = pl_signature_bytes(pl_hsm_row(m->key), m->scheme);
     if (m->format == PL_HSM_SSH)
         return begin_ssh(m, name_space, pl_without_bom(signature));
     if (m->format == PL_HSM_JOSE)
@@ -204,7 +264,7 @@ static pl_err append(struct pl_hsm_message *m, struct pl_span data)
     if (m->hash)
         return pl_hash_update(m->hash, data);
     if (m->options.digest && m->input.n + data.n > PL_SHA512_BYTES)
-        return pl_hsm_check_digest(m->key, &m->options, SIZE_MAX);
+        return pl_hsm_check_digest(m->key, m->scheme, SIZE_MAX);
     if (data.n > m->input.max - m->input.n)
         return pl_hsm_explain(PL_FAIL(INPUT_SIZE),
                               "at most %zu bytes in this format; the ssh format and ECDSA take any "
@@ -289,12 +349,34 @@ static pl_err write_signature(struct pl_wr *w, struct pl_hsm_message *m,
         pl_wr_bytes(w, pl_wr_span(&m->data));
         pl_wr_u8(w, '.');
         pl_wr_b64u(w, raw);
-    } else if (m->format == PL_HSM_DER) {
+    } else if (m->format == PL_HSM_DER && is_ecdsa(m)) {
         pl_ecdsa_to_der(w, raw);
     } else {
         pl_wr_bytes(w, raw);
     }
     return PL_OK;
+}
+
+/* Whether s exceeds half the order of secp256k1, which a vault refuses (BIP-146). */
+static bool has_high_s(const struct pl_hsm_message *m)
+{
+    static const uint8_t half_order[] =
+        "\x7f\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
+        "\x5d\x57\x6e\x73\x57\xa4\x50\x1d\xdf\xe9\x2f\x46\x68\x1b\x20\xa0";
+    const size_t n = sizeof(half_order) - 1;
+    return is_ecdsa(m) && strcmp(pl_hsm_row(m->key)->curve, "secp256k1") == 0 &&
+           memcmp(m->signature + n, half_order, n) > 0;
+}
+
+static pl_err verify(struct pl_hsm_message *m, const struct pl_hsm_call *call,
+                     struct pl_hsm_result **out)
+{
+    const pl_err e = pl_hsm_verify_any(m->key, call, out);
+    if (pl_err_code(e) != PL_E_SIGNATURE || !has_high_s(m))
+        return e;
+    return pl_hsm_explain(e,
+                          "it has a high s, which secp256k1 keys never accept; if its signer "
+                          "does not normalise signatures, replace s by the curve's order minus s");
 }
 
 pl_err pl_hsm_message_finish(struct pl_hsm_message *m, struct pl_hsm_result **out)
@@ -306,7 +388,7 @@ pl_err pl_hsm_message_finish(struct pl_hsm_message *m, struct pl_hsm_result **ou
         *out = NULL;
     PL_TRY(pl_hsm_message_call(m, &call));
     if (m->verify)
-        return pl_hsm_verify_any(m->key, &call, out);
+        return verify(m, &call, out);
     PL_TRY(pl_hsm_run(m->key, &call, &r));
     PL_TRY(write_signature(&w, m, r));
     return pl_result_of(out, &w, r->version);

@@ -10,18 +10,14 @@ static const char label[] = "SSH SIGNATURE";
 /* RFC 5656 section 6.2: the algorithm's name ends with that of the curve. */
 static const char *curve_name(const struct pl_type_row *row) { return strrchr(row->ssh, '-') + 1; }
 
-/* ---- Writing --------------------------------------------------------------------------------- */
-
-void pl_ssh_write_key(struct pl_wr *w, const struct pl_type_row *row, const uint8_t *pub)
+const char *pl_ssh_algorithm(const struct pl_type_row *row, enum pl_scheme scheme)
 {
-    uint8_t mem[BLOB_MAX];
-    struct pl_wr raw = pl_wr_fixed(mem, sizeof(mem));
-    pl_wr_vec(w, pl_span_str(row->ssh));
-    if (row->family == PL_FAMILY_EC)
-        pl_wr_vec(w, pl_span_str(curve_name(row)));
-    pl_public_to_raw(&raw, row, pub);
-    pl_wr_vec(w, pl_wr_span(&raw));
+    if (row->family != PL_FAMILY_RSA)
+        return row->ssh;
+    return pl_scheme_row(pl_scheme_for(row, PL_OP_SIGN, scheme))->ssh;
 }
+
+/* ---- Writing --------------------------------------------------------------------------------- */
 
 /* RFC 4251 section 5: no leading zero bytes, except one before a high bit. */
 static void write_mpint(struct pl_wr *w, const uint8_t *scalar, size_t n)
@@ -34,7 +30,24 @@ static void write_mpint(struct pl_wr *w, const uint8_t *scalar, size_t n)
     pl_wr_bytes(w, pl_span(scalar, n));
 }
 
-void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row,
+void pl_ssh_write_key(struct pl_wr *w, const struct pl_type_row *row, const uint8_t *pub)
+{
+    uint8_t mem[BLOB_MAX];
+    struct pl_wr raw = pl_wr_fixed(mem, sizeof(mem));
+    pl_wr_vec(w, pl_span_str(row->ssh));
+    if (row->family == PL_FAMILY_RSA) {
+        const struct pl_rsa_public key = pl_public_to_rsa(row, pub);
+        write_mpint(w, key.e.p, key.e.n);
+        write_mpint(w, key.n.p, key.n.n);
+        return;
+    }
+    if (row->family == PL_FAMILY_EC)
+        pl_wr_vec(w, pl_span_str(curve_name(row)));
+    pl_public_to_raw(&raw, row, pub);
+    pl_wr_vec(w, pl_wr_span(&raw));
+}
+
+void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row, enum pl_scheme scheme,
                             const uint8_t *signature)
 {
     uint8_t mem[BLOB_MAX];
@@ -46,7 +59,7 @@ void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row,
     } else {
         pl_wr_bytes(&value, pl_span(signature, row->signature_n));
     }
-    pl_wr_vec(w, pl_span_str(row->ssh));
+    pl_wr_vec(w, pl_span_str(pl_ssh_algorithm(row, scheme)));
     pl_wr_vec(w, pl_wr_span(&value));
 }
 
@@ -76,7 +89,7 @@ void pl_sshsig_write(struct pl_wr *w, const struct pl_type_row *row, const struc
     struct pl_wr signature = pl_wr_fixed(signature_mem, sizeof(signature_mem));
     struct pl_wr blob = pl_wr_fixed(mem, sizeof(mem));
     pl_ssh_write_key(&key, row, s->pub);
-    pl_ssh_write_signature(&signature, row, s->signature);
+    pl_ssh_write_signature(&signature, row, s->scheme, s->signature);
     pl_wr_bytes(&blob, MAGIC);
     pl_wr_be32(&blob, SSHSIG_VERSION);
     pl_wr_vec(&blob, pl_wr_span(&key));
@@ -113,6 +126,12 @@ static pl_err read_key(uint8_t *out, const struct pl_type_row *row, struct pl_sp
     struct pl_rd r = pl_rd(blob);
     const bool ecdsa = row->family == PL_FAMILY_EC;
     PL_REQUIRE(pl_span_is(read_string(&r), row->ssh), SIGNATURE_SIGNER);
+    if (row->family == PL_FAMILY_RSA) {
+        const struct pl_span e = read_string(&r), n = read_string(&r);
+        PL_REQUIRE(pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
+        PL_REQUIRE(pl_public_from_rsa(out, row, (struct pl_rsa_public){n, e}), SIGNATURE_SIGNER);
+        return PL_OK;
+    }
     PL_REQUIRE(!ecdsa || pl_span_is(read_string(&r), curve_name(row)), SIGNATURE_FORM);
     PL_REQUIRE(pl_public_from_raw(out, row, read_string(&r)) && pl_rd_end(&r) == PL_OK,
                SIGNATURE_FORM);
@@ -133,10 +152,16 @@ static bool read_mpint(uint8_t *out, size_t n, struct pl_rd *r)
     return true;
 }
 
-static pl_err read_signature(uint8_t *out, const struct pl_type_row *row, struct pl_span blob)
+static pl_err read_signature(struct pl_sshsig *s, const struct pl_type_row *row,
+                             struct pl_span blob)
 {
     struct pl_rd r = pl_rd(blob);
-    PL_REQUIRE(pl_span_is(read_string(&r), row->ssh), SIGNATURE_FORM);
+    uint8_t *out = s->signature;
+    const struct pl_span algorithm = read_string(&r);
+    if (row->family == PL_FAMILY_RSA &&
+        pl_span_is(algorithm, pl_ssh_algorithm(row, PL_SCHEME_PKCS1_SHA512)))
+        s->scheme = PL_SCHEME_PKCS1_SHA512;
+    PL_REQUIRE(pl_span_is(algorithm, pl_ssh_algorithm(row, s->scheme)), SIGNATURE_FORM);
     struct pl_rd value = pl_rd(read_string(&r));
     const size_t half = row->signature_n / 2;
     if (row->family == PL_FAMILY_EC)
@@ -182,5 +207,5 @@ pl_err pl_sshsig_read(struct pl_sshsig *out, uint8_t buffer[static PL_SSHSIG_MAX
     const struct pl_span signature = read_string(&r);
     PL_REQUIRE(pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
     PL_TRY(read_key(out->pub, row, key));
-    return read_signature(out->signature, row, signature);
+    return read_signature(out, row, signature);
 }

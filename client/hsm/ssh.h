@@ -1,4 +1,4 @@
-/* OpenSSH's encodings: keys and signatures (RFC 8709, RFC 5656), and signed files
+/* OpenSSH's encodings: keys and signatures (RFC 8709, RFC 5656, RFC 8332), and signed files
  * (PROTOCOL.sshsig). The type has a name in SSH, and its row gives the sizes of the public bytes
  * and of a signature. */
 #ifndef PL_CLIENT_HSM_SSH_H
@@ -10,12 +10,15 @@
 enum { PL_SSH_NAMESPACE_MAX = 255, PL_SSHSIG_MAX = 2048 };
 
 void pl_ssh_write_key(struct pl_wr *w, const struct pl_type_row *row, const uint8_t *pub);
-void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row,
+/* The name of a signature in this scheme; NULL if SSH has none. */
+const char *pl_ssh_algorithm(const struct pl_type_row *row, enum pl_scheme scheme);
+void pl_ssh_write_signature(struct pl_wr *w, const struct pl_type_row *row, enum pl_scheme scheme,
                             const uint8_t *signature);
 
 struct pl_sshsig {
     struct pl_span name_space;
     bool sha512; /* the hash of the file; else SHA-256 */
+    enum pl_scheme scheme;
     uint8_t pub[PL_KEY_PUBLIC_MAX], signature[PL_SIGNATURE_MAX];
 };
 /* Appends the bytes that are signed for a file with this hash. */

@@ -51,30 +51,45 @@ static pl_err check_size(const char *what, size_t n, size_t max)
     return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "the %s may have at most %zu bytes", what, max);
 }
 
-size_t pl_hsm_digest_bytes(const struct pl_hsm_key *key, const struct pl_hsm_options *o)
+pl_err pl_hsm_scheme(enum pl_scheme *out, const struct pl_hsm_key *key, enum pl_hsm_op op,
+                     const struct pl_hsm_options *o)
 {
-    (void)o;
-    return pl_hsm_row(key)->digest_n;
+    *out = o->bip340 ? PL_SCHEME_BIP340 : pl_scheme_of(pl_span_str(o->scheme));
+    if (o->scheme &&
+        (*out == PL_SCHEME_DEFAULT || strcmp(o->scheme, pl_scheme_row(*out)->word) != 0))
+        return pl_hsm_explain(PL_FAIL(SIGN_SCHEME), "the scheme is unknown, or contradicts bip340");
+    if (!o->scheme || pl_scheme_for(pl_hsm_row(key), operations[op].op, *out) != PL_SCHEME_COUNT)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(SIGN_SCHEME), "a key of type %s cannot %s with %s",
+                          pl_hsm_key_type(key), pl_op_row(operations[op].op)->word, o->scheme);
 }
 
-pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, const struct pl_hsm_options *o, size_t n)
+pl_err pl_hsm_check_digest(const struct pl_hsm_key *key, enum pl_scheme scheme, size_t n)
 {
-    const size_t signs = pl_hsm_digest_bytes(key, o), wanted = signs ? signs : PL_SHA256_BYTES;
+    const size_t signs = pl_digest_bytes(pl_hsm_row(key), scheme),
+                 wanted = signs ? signs : PL_SHA256_BYTES;
     if (n == wanted)
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(DIGEST_SIZE), "it must have %zu bytes", wanted);
 }
 
+static size_t plaintext_max(const struct pl_type_row *row, enum pl_scheme scheme)
+{
+    if (row->family != PL_FAMILY_RSA)
+        return PL_HSM_WRAP_MAX;
+    return row->signature_n - 2 * pl_digest_bytes(row, scheme) - 2; /* RFC 8017 section 7.1.1 */
+}
+
 static pl_err check_call(const struct pl_hsm_key *key, const struct pl_hsm_call *call,
-                         const struct pl_hsm_options *o)
+                         const struct pl_hsm_options *o, enum pl_scheme scheme)
 {
     const bool wrap = call->op == PL_HSM_WRAP;
     PL_TRY(check_size(wrap ? "plaintext" : "input", call->data.n,
-                      wrap ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX));
+                      wrap ? plaintext_max(pl_hsm_row(key), scheme) : PL_HSM_DATA_MAX));
     PL_TRY(check_size("context", o->context.n, PL_HSM_CONTEXT_MAX));
     if (call->proof.n > PL_SIGNATURE_MAX)
         return call->op == PL_HSM_VERIFY ? PL_FAIL(SIGNATURE_SIZE) : PL_FAIL(MAC_SIZE);
-    PL_TRY(o->digest ? pl_hsm_check_digest(key, o, call->data.n) : PL_OK);
+    PL_TRY(o->digest ? pl_hsm_check_digest(key, scheme, call->data.n) : PL_OK);
     PL_REQUIRE(o->version <= VERSION_MAX && o->min_version <= VERSION_MAX, KEY_VERSION);
     PL_REQUIRE(o->path || call->op != PL_HSM_DERIVE, KEY_PATH);
     PL_REQUIRE(!o->path || (*o->path && strlen(o->path) <= PATH_TEXT_MAX), KEY_PATH);
@@ -86,7 +101,9 @@ static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
 {
     const struct pl_span data = pl_span_of(call->data);
     const bool takes_data = call->op != PL_HSM_DERIVE && key->type != PL_KEY_WRAPPED_BLOB;
-    PL_TRY(check_call(key, call, o));
+    enum pl_scheme scheme;
+    PL_TRY(pl_hsm_scheme(&scheme, key, call->op, o));
+    PL_TRY(check_call(key, call, o, scheme));
     *m = (struct pl_api_use){
         .has_context = o->context.n > 0,
         .context = pl_span_of(o->context),
@@ -94,8 +111,8 @@ static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
         .has_digest = o->digest,
         .has_path = o->path != NULL,
         .path = o->path,
-        .has_scheme = o->bip340,
-        .scheme = o->bip340 ? PL_API_SCHEME_BIP340 : PL_API_scheme_none,
+        .has_scheme = scheme != PL_SCHEME_DEFAULT,
+        .scheme = (enum pl_api_scheme)scheme,
         .has_signature = verifies(call->op),
         .signature = pl_span_of(call->proof),
         .has_version = o->version > 0,
@@ -210,6 +227,12 @@ static struct pl_hsm_result *verdict(enum pl_hsm_op op, const struct pl_api_used
     return r;
 }
 
+static bool is_signature(const struct pl_type_row *row, size_t n)
+{
+    const enum pl_scheme longest = pl_scheme_for(row, PL_OP_SIGN, PL_SCHEME_ECDSA_RECOVERABLE);
+    return n == row->signature_n || n == pl_signature_bytes(row, longest);
+}
+
 static struct pl_hsm_result *decode_item(const struct pl_hsm_key *key, enum pl_hsm_op op,
                                          const struct pl_api_used *m)
 {
@@ -222,7 +245,7 @@ static struct pl_hsm_result *decode_item(const struct pl_hsm_key *key, enum pl_h
         return pl_result_new(m->ticket, version);
     if (op == PL_HSM_DERIVE)
         return m->has_xpub ? pl_result_new(pl_span_str(m->xpub), version) : malformed();
-    if (!m->has_data || (op == PL_HSM_SIGN && m->data.n != pl_hsm_row(key)->signature_n) ||
+    if (!m->has_data || (op == PL_HSM_SIGN && !is_signature(pl_hsm_row(key), m->data.n)) ||
         (op == PL_HSM_MAC && m->data.n != PL_SHA256_BYTES))
         return malformed();
     return m->has_iv ? with_iv(m) : pl_result_new(m->data, version);

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SEALED_BYTES = 1024, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
+enum { SEALED_BYTES = 4096, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
 static const char consent_typ[] = "pleiad-import-consent-1";
 
 static void free_places(struct pl_place **p) { free(*p); }

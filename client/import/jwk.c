@@ -23,12 +23,30 @@ static pl_err read_public(struct pl_import_key *key, struct pl_span jwk)
     return pl_material_store_public(key, PL_ARR(pub));
 }
 
+static pl_err read_rsa(struct pl_import_key *key, struct pl_span jwk)
+{
+    static const char *const names[] = {"n", "e", "d", "p", "q"};
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    struct pl_span v[sizeof(names) / sizeof(*names)] = {0};
+    size_t at = 0;
+    PL_REQUIRE(pl_wr_take(&bytes, jwk.n), NO_MEMORY);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); at += v[i++].n) {
+        const struct pl_span text = pl_json_member(jwk, names[i]);
+        struct pl_wr number = pl_wr_fixed(bytes.p + at, bytes.n - at);
+        if (text.n && (text.n < 3 || !pl_decode_base64(&number, pl_span_sub(text, 1, text.n - 2))))
+            return damaged();
+        v[i] = pl_wr_span(&number);
+    }
+    return pl_material_store_rsa(key, &(struct pl_rsa_numbers){v[0], v[1], v[2], v[3], v[4]},
+                                 "a JSON Web Key");
+}
+
 pl_err pl_jwk_read(struct pl_import_key *key, struct pl_span jwk)
 {
     const struct pl_span crv = pl_json_member(jwk, "crv");
     struct pl_span curve = crv.n > 2 ? pl_span_sub(crv, 1, crv.n - 2) : PL_LIT("");
     if (pl_span_is(pl_json_member(jwk, "kty"), "\"RSA\""))
-        return pl_material_expect(key, "RSA");
+        return read_rsa(key, jwk);
     if (pl_span_is(curve, "P-256K")) /* its name in the drafts of RFC 8812 */
         curve = PL_LIT("secp256k1");
     PL_TRY(pl_material_expect_curve(key, curve, PL_LIT(""), "an unsupported type"));

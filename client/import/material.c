@@ -38,6 +38,12 @@ static bool size_fits(const struct pl_type_row *row, size_t n)
 
 pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw, const char *source)
 {
+    struct pl_rsa_numbers numbers;
+    if (key->row->family == PL_FAMILY_RSA)
+        return pl_rsa_numbers_read(&numbers, raw)
+                   ? pl_material_store_rsa(key, &numbers, source)
+                   : pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "read as %s, it is not an RSA key",
+                                    source);
     if (!size_fits(key->row, raw.n))
         return pl_hsm_explain(PL_FAIL(KEY_SIZE), "read as %s, it has %zu bytes", source, raw.n);
     memcpy(key->raw, raw.p, raw.n);
@@ -117,6 +123,14 @@ static bool starts_with(struct pl_span text, const char *word)
     return text.n >= strlen(word) && memcmp(text.p, word, strlen(word)) == 0;
 }
 
+static size_t count_of(struct pl_span text, const char *word)
+{
+    size_t n = 0;
+    for (; (text = pl_text_from(text, word)).n; n++)
+        text = pl_span_sub(text, 1, text.n - 1);
+    return n;
+}
+
 static pl_err read_encoded(struct pl_import_key *key, struct pl_span text, bool hex)
 {
     struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
@@ -159,6 +173,8 @@ static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
         return pl_material_store(key, pl_wr_span(&base64), "base64");
     if (starts_with(text, "ssh-") || starts_with(text, "ecdsa-sha2-"))
         return unreadable("it is an OpenSSH public key; give the file without .pub");
+    if (key->row->family == PL_FAMILY_RSA)
+        return unreadable("it is text, but neither PEM, a JSON Web Key nor DER in hex or base64");
     return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
                           "it is text, but neither PEM nor %zu bytes in hex or base64",
                           key->row->raw_max);
@@ -168,7 +184,8 @@ static pl_err read_binary(struct pl_import_key *key, struct pl_span file, struct
 {
     if (file.p[0] == DER_SEQUENCE && file.n > DER_MIN) {
         const pl_err e = pl_pkix_read(key, file, passphrase);
-        if (pl_err_code(e) != PL_E_IMPORT_KEY_FILE)
+        if (pl_err_code(e) != PL_E_IMPORT_KEY_FILE || key->row->family == PL_FAMILY_RSA ||
+            (pl_input_is_der(file) && !size_fits(key->row, file.n)))
             return e;
         pl_hsm_enter();
     }
@@ -200,6 +217,9 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
                               struct pl_span passphrase)
 {
     struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (pl_json_member(text, "keys").n)
+        return unreadable(
+            "it is a set of JSON Web Keys; give the one member of \"keys\" that you want");
     if (pl_json_member(text, "kty").n)
         return pl_jwk_read(key, text);
     if (!unwrap(&inner, text))
@@ -209,10 +229,32 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
                      : pl_pkix_read(key, pl_wr_span(&inner), passphrase);
 }
 
+/* Key files that are not read, and what to do about each. Any bytes would pass as an HMAC key. */
+static pl_err refuse_known_forms(struct pl_span file)
+{
+    static const struct {
+        const char *start, *why;
+    } forms[] = {
+        {"PuTTY-User-Key-File-",
+         "it is a PuTTY key; convert it with `puttygen FILE -O private-openssh`"},
+        {"-----BEGIN PGP ", "it is an OpenPGP key, which cannot be imported; create a new key"},
+        {"---- BEGIN SSH2 ", "it is in the format of RFC 4716; convert it with `ssh-keygen -i`"},
+        {"\xfe\xed\xfe\xed",
+         "it is a Java keystore; convert it with `keytool -importkeystore -deststoretype pkcs12`"},
+    };
+    for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++)
+        if (starts_with(file, forms[i].start))
+            return unreadable(forms[i].why);
+    return PL_OK;
+}
+
 static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
                      struct pl_span passphrase)
 {
     const struct pl_span openssh = pl_text_from(text, PL_OPENSSH_BEGIN);
+    PL_TRY(refuse_known_forms(pl_trimmed(text)));
+    if (count_of(text, "PRIVATE KEY-----") > 2)
+        return unreadable("it holds several private keys; give a file with only one of them");
     if (openssh.n)
         return pl_openssh_read(key, openssh);
     if (pl_text_from(text, "-----BEGIN ").n)

@@ -3,6 +3,7 @@
 #define PL_CLIENT_IMPORT_MATERIAL_H
 
 #include "client/hsm/hsm.h"
+#include "crypto/rsa.h"
 #include "key/type.h"
 #include "platform/input/input.h"
 #include "pleiad/import.h"
@@ -40,6 +41,13 @@ PL_CHECKED pl_err pl_material_store_scalar(struct pl_import_key *key, struct pl_
                                            const char *source);
 /* Stores public bytes, as a key that only verifies. */
 PL_CHECKED pl_err pl_material_store_public(struct pl_import_key *key, struct pl_span pub);
+
+/* ---- rsa.c ----------------------------------------------------------------------------------- */
+
+/* Stores an RSA key, which is a public one if `d` is empty. Errors are explained: IMPORT_KEY_TYPE
+ * for another size, and KEY_VALUE. */
+PL_CHECKED pl_err pl_material_store_rsa(struct pl_import_key *key,
+                                        const struct pl_rsa_numbers *numbers, const char *source);
 
 /* ---- text.c ---------------------------------------------------------------------------------- */
 

@@ -28,6 +28,20 @@ static pl_err read_ecdsa(struct pl_import_key *key, struct pl_rd *r)
     return e == PL_OK ? e : damaged();
 }
 
+static pl_err read_rsa(struct pl_import_key *key, struct pl_rd *r)
+{
+    struct pl_rsa_numbers numbers;
+    numbers.n = pl_rd_vec(r, FIELD_MAX);
+    numbers.e = pl_rd_vec(r, FIELD_MAX);
+    numbers.d = pl_rd_vec(r, FIELD_MAX);
+    (void)pl_rd_vec(r, FIELD_MAX); /* the inverse of q */
+    numbers.p = pl_rd_vec(r, FIELD_MAX);
+    numbers.q = pl_rd_vec(r, FIELD_MAX);
+    if (r->bad || numbers.d.n == 0)
+        return damaged();
+    return pl_material_store_rsa(key, &numbers, "an OpenSSH private key");
+}
+
 static pl_err read_private_section(struct pl_import_key *key, struct pl_span section)
 {
     struct pl_rd r = pl_rd(section);
@@ -39,11 +53,12 @@ static pl_err read_private_section(struct pl_import_key *key, struct pl_span sec
         const struct pl_type_row *row = pl_type_row(t);
         if (!row->ssh || !pl_span_is(algorithm, row->ssh))
             continue;
+        if (row->family == PL_FAMILY_RSA)
+            return read_rsa(key, &r);
         PL_TRY(pl_material_expect_curve(key, pl_span_str(row->curve), PL_LIT(""), row->word));
         return row->family == PL_FAMILY_EC ? read_ecdsa(key, &r) : read_ed25519(key, &r);
     }
-    return pl_material_expect(key,
-                              pl_span_is(algorithm, "ssh-rsa") ? "RSA" : "an unsupported type");
+    return pl_material_expect(key, "an unsupported type");
 }
 
 pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text)

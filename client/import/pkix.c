@@ -7,11 +7,13 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <string.h>
 
 struct passphrase {
     struct pl_span text;
     bool asked;
+    bool opened; /* a PKCS#12 file's MAC matches */
 };
 
 static void free_pkey(EVP_PKEY **p) { EVP_PKEY_free(*p); }
@@ -40,14 +42,22 @@ static EVP_PKEY *decode_pem(struct pl_span text, bool is_private, struct passphr
     return key;
 }
 
+/* An empty passphrase has two encodings. */
+static bool has_passphrase(PKCS12 *bag, const char *text)
+{
+    return PKCS12_verify_mac(bag, text, -1) == 1 ||
+           (!*text && PKCS12_verify_mac(bag, NULL, 0) == 1);
+}
+
 static EVP_PKEY *decode_pkcs12(struct pl_span der, struct passphrase *p)
 {
     char text[PEM_BUFSIZE + 1] = "";
     EVP_PKEY *key = NULL;
     PKCS12 *bag = d2i_PKCS12(NULL, &der.p, (long)der.n);
-    if (bag && !PKCS12_parse(bag, text, &key, NULL, NULL) &&
+    if (bag && !PKCS12_parse(bag, text, &key, NULL, NULL) && !has_passphrase(bag, "") &&
         give_passphrase(text, PEM_BUFSIZE, 0, p) > 0)
         (void)PKCS12_parse(bag, text, &key, NULL, NULL);
+    p->opened = bag && has_passphrase(bag, text);
     PKCS12_free(bag);
     pl_wipe(text, sizeof(text));
     return key;
@@ -58,7 +68,7 @@ static EVP_PKEY *decode_der(struct pl_span der, bool is_private, struct passphra
     EVP_PKEY *key = NULL;
     if (!is_private)
         return d2i_PUBKEY(NULL, &der.p, (long)der.n);
-    if ((key = decode_pkcs12(der, p)) || p->asked)
+    if ((key = decode_pkcs12(der, p)) || p->asked || p->opened)
         return key;
     OSSL_DECODER_CTX *ctx =
         OSSL_DECODER_CTX_new_for_pkey(&key, "DER", NULL, NULL, EVP_PKEY_KEYPAIR, NULL, NULL);
@@ -110,25 +120,109 @@ static bool take_public(struct pl_import_key *key, EVP_PKEY *pkey)
     return i2d_PUBKEY(pkey, &at) == n;
 }
 
+static pl_err take_rsa(struct pl_import_key *key, const EVP_PKEY *pkey, const char *source)
+{
+    static const char *const names[] = {OSSL_PKEY_PARAM_RSA_N, OSSL_PKEY_PARAM_RSA_E,
+                                        OSSL_PKEY_PARAM_RSA_D, OSSL_PKEY_PARAM_RSA_FACTOR1,
+                                        OSSL_PKEY_PARAM_RSA_FACTOR2};
+    enum { NUMBERS = sizeof(names) / sizeof(*names) };
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(NUMBERS * PL_IMPORT_KEY_FILE_MAX);
+    struct pl_span v[NUMBERS] = {0};
+    const size_t room = (size_t)EVP_PKEY_get_size(pkey);
+    PL_REQUIRE(pl_wr_take(&bytes, NUMBERS * room), NO_MEMORY);
+    for (size_t i = 0; i < NUMBERS; i++) {
+        BIGNUM *number = NULL;
+        if (EVP_PKEY_get_bn_param(pkey, names[i], &number) == 1 &&
+            BN_bn2binpad(number, bytes.p + i * room, (int)room) > 0)
+            v[i] = pl_span(bytes.p + i * room, room);
+        BN_clear_free(number);
+    }
+    return pl_material_store_rsa(key, &(struct pl_rsa_numbers){v[0], v[1], v[2], v[3], v[4]},
+                                 source);
+}
+
+static bool halves_match(EVP_PKEY *pkey)
+{
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, pkey, NULL);
+    const bool match = ctx && EVP_PKEY_pairwise_check(ctx) == 1;
+    EVP_PKEY_CTX_free(ctx);
+    return match;
+}
+
+static pl_err take(struct pl_import_key *key, EVP_PKEY *pkey, const char *source)
+{
+    if (EVP_PKEY_is_a(pkey, "RSA"))
+        return take_rsa(key, pkey, source);
+    PL_TRY(expect_type(key, pkey));
+    key->source = source;
+    if (take_private(key, pkey))
+        return halves_match(pkey)
+                   ? PL_OK
+                   : pl_hsm_explain(PL_FAIL(KEY_VALUE),
+                                    "the private key does not match the public key beside it");
+    key->is_public = true;
+    key->source = "a public key, which can only verify";
+    PL_REQUIRE(take_public(key, pkey), IMPORT_KEY_FILE);
+    return PL_OK;
+}
+
+static bool is_certificate(struct pl_span file)
+{
+    X509 *certificate = d2i_X509(NULL, &(const uint8_t *){file.p}, (long)file.n);
+    const bool found = certificate || pl_text_from(file, "-----BEGIN CERTIFICATE-----").n;
+    X509_free(certificate);
+    return found;
+}
+
+static pl_err explain_absence(struct pl_span file, const struct passphrase *p)
+{
+    const char *why = "no intact private or public key is in it";
+    PL_REQUIRE(!p->asked || p->opened, IMPORT_PASSPHRASE);
+    if (p->opened)
+        why = "the PKCS#12 file opens, but has no private key, or uses a cipher that this OpenSSL "
+              "lacks";
+    else if (!pl_text_from(file, "PRIVATE KEY-----").n && is_certificate(file))
+        why = "it is a certificate; give the private key, or the output of `openssl x509 -pubkey` "
+              "for a key that only verifies";
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "%s", why);
+}
+
 static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct passphrase *p)
 {
     const bool pem = pl_text_from(file, "-----BEGIN ").n > 0;
     EVP_PKEY *(*decode)(struct pl_span, bool, struct passphrase *) = pem ? decode_pem : decode_der;
     EVP_PKEY *pkey PL_CLEANUP(free_pkey) = decode(file, true, p);
-    PL_REQUIRE(pkey || !p->asked, IMPORT_PASSPHRASE);
     /* A damaged private key must not turn into the public key that follows it. */
-    if (!pkey && !pl_text_from(file, "PRIVATE KEY-----").n)
+    if (!pkey && !p->asked && !pl_text_from(file, "PRIVATE KEY-----").n)
         pkey = decode(file, false, p);
     if (!pkey)
-        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "no intact private or public key is in it");
-    PL_TRY(expect_type(key, pkey));
-    key->source = pem ? "a PEM private key" : "a DER private key";
-    if (take_private(key, pkey))
-        return PL_OK;
-    key->is_public = true;
-    key->source = "a public key, which can only verify";
-    PL_REQUIRE(take_public(key, pkey), IMPORT_KEY_FILE);
-    return PL_OK;
+        return explain_absence(file, p);
+    return take(key, pkey, pem ? "a PEM private key" : "a DER private key");
+}
+
+/* Older programs encrypt with RC2, RC4 or DES, which OpenSSL 3 keeps in its legacy provider. That
+ * is loaded into a library context of its own, which only this thread uses, and only for this call.
+ */
+static pl_err read_legacy_key(struct pl_import_key *key, struct pl_span file, struct passphrase *p,
+                              pl_err first)
+{
+    OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();
+    OSSL_PROVIDER *usual = library ? OSSL_PROVIDER_load(library, "default") : NULL;
+    OSSL_PROVIDER *legacy = usual ? OSSL_PROVIDER_load(library, "legacy") : NULL;
+    pl_err e = first;
+    if (legacy) {
+        OSSL_LIB_CTX *before = OSSL_LIB_CTX_set0_default(library);
+        pl_hsm_enter();
+        e = read_key(key, file, p);
+        OSSL_LIB_CTX_set0_default(before);
+        OSSL_PROVIDER_unload(legacy);
+    } else if (!p->opened) {
+        e = pl_hsm_explain(e, "or it uses an old cipher, and OpenSSL's legacy provider is missing");
+    }
+    if (usual)
+        OSSL_PROVIDER_unload(usual);
+    OSSL_LIB_CTX_free(library);
+    return e;
 }
 
 /* Keys that are pasted from a configuration file or a web page are often indented. */
@@ -148,7 +242,8 @@ static void unindent(struct pl_wr *out, struct pl_span text)
 /* Restores the line breaks of a key that was kept in a variable or a JSON string. */
 static void rewrap(struct pl_wr *text)
 {
-    static const char *const labels[] = {"PRIVATE KEY", "EC PRIVATE KEY", "ENCRYPTED PRIVATE KEY"};
+    static const char *const labels[] = {"PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY",
+                                         "ENCRYPTED PRIVATE KEY"};
     const struct pl_span first = pl_text_from(pl_wr_span(text), "PRIVATE KEY-----");
     if (!first.n)
         pl_input_pem(text, "PUBLIC KEY");
@@ -168,7 +263,10 @@ pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file, struct pl_sp
         file = pl_wr_span(&text);
     }
     ERR_set_mark();
-    const pl_err e = read_key(key, file, &p);
+    pl_err e = read_key(key, file, &p);
+    if (p.opened ? pl_err_code(e) == PL_E_IMPORT_KEY_FILE
+                 : pl_err_code(e) == PL_E_IMPORT_PASSPHRASE && passphrase.n)
+        e = read_legacy_key(key, file, &p, e);
     ERR_pop_to_mark();
     return e;
 }

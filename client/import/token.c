@@ -166,7 +166,7 @@ static pl_err check_type(struct pl_import_key *key, const struct pl_token *t,
     (void)read_attribute(&type, sizeof(type), t, object, CKA_KEY_TYPE);
     if (type == CKK_EC || type == CKK_EC_EDWARDS)
         return expect_curve(key, read_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS));
-    if (type == CKK_GENERIC_SECRET)
+    if (type == CKK_GENERIC_SECRET || (type == CKK_RSA && key->row->family == PL_FAMILY_RSA))
         return PL_OK;
     if (type == CKK_AES || type == CKK_SHA256_HMAC)
         return pl_material_expect(key, type == CKK_AES ? "aes256_gcm" : "hmac_sha256");
@@ -187,11 +187,30 @@ static pl_err take_wrapped(struct pl_import_key *key, const struct pl_token *t,
     return PL_OK;
 }
 
+static pl_err take_rsa_in_clear(struct pl_import_key *key, const struct pl_token *t,
+                                CK_OBJECT_HANDLE object, const char *source)
+{
+    static const CK_ATTRIBUTE_TYPE types[] = {CKA_MODULUS, CKA_PUBLIC_EXPONENT,
+                                              CKA_PRIVATE_EXPONENT, CKA_PRIME_1, CKA_PRIME_2};
+    enum { NUMBERS = sizeof(types) / sizeof(*types) };
+    uint8_t mem[NUMBERS][VALUE_MAX] = {0};
+    struct pl_span v[NUMBERS];
+    for (size_t i = 0; i < NUMBERS; i++)
+        v[i] = read_attribute(mem[i], VALUE_MAX, t, object, types[i]);
+    const struct pl_rsa_numbers numbers = {v[0], v[1], v[2], v[3], v[4]};
+    const pl_err e =
+        numbers.d.n ? pl_material_store_rsa(key, &numbers, source) : PL_FAIL(IMPORT_UNEXTRACTABLE);
+    pl_wipe(mem, sizeof(mem));
+    return e;
+}
+
 /* An ECDSA scalar is an integer, whose leading zeros a token may leave out. */
 static pl_err take_in_clear(struct pl_import_key *key, const struct pl_token *t,
                             CK_OBJECT_HANDLE object)
 {
     static const char source[] = "a key that the token revealed in clear";
+    if (key->row->family == PL_FAMILY_RSA)
+        return take_rsa_in_clear(key, t, object, source);
     uint8_t mem[VALUE_MAX] = {0};
     const struct pl_span value = read_attribute(mem, sizeof(mem), t, object, CKA_VALUE);
     PL_REQUIRE(value.n, IMPORT_UNEXTRACTABLE);

@@ -7,7 +7,7 @@
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
 
-enum { RSA_BITS = 3072, RSA_BYTES = RSA_BITS / 8, AES_BYTES = 32, WRAPPED_MAX = 2048 };
+enum { RSA_BITS = 3072, RSA_BYTES = RSA_BITS / 8, AES_BYTES = 32, WRAPPED_MAX = 4096 };
 enum { MECHANISM_AES_KEY_WRAP_KWP = 0x210b }; /* PKCS#11 3.0, which older headers lack */
 
 struct transport {

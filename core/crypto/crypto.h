@@ -65,6 +65,9 @@ PL_CHECKED pl_err pl_sha2_new(struct pl_hash **out, size_t bytes);
 PL_CHECKED pl_err pl_hash_update(struct pl_hash *h, struct pl_span data);
 PL_CHECKED pl_err pl_hash_final(struct pl_hash *h, uint8_t out[static PL_SHA512_BYTES]);
 void pl_hash_free(struct pl_hash *h); /* NULL allowed */
+/* pl_sha2() for a caller that has no context. */
+PL_CHECKED pl_err pl_sha2_once(uint8_t out[static PL_SHA512_BYTES], size_t bytes,
+                               struct pl_span in);
 
 /* HMAC-SHA-256 (RFC 2104) over the concatenation of n parts. */
 PL_CHECKED pl_err pl_hmac(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],

@@ -45,3 +45,13 @@ void pl_hash_free(struct pl_hash *h)
         EVP_MD_CTX_free(h->md);
     free(h);
 }
+
+static void free_hash(struct pl_hash **h) { pl_hash_free(*h); }
+
+pl_err pl_sha2_once(uint8_t out[static PL_SHA512_BYTES], size_t bytes, struct pl_span in)
+{
+    struct pl_hash *h PL_CLEANUP(free_hash) = NULL;
+    PL_TRY(pl_sha2_new(&h, bytes));
+    PL_TRY(pl_hash_update(h, in));
+    return pl_hash_final(h, out);
+}

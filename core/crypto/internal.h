@@ -10,6 +10,7 @@
 #include <openssl/bn.h>
 #include <openssl/ec.h>
 #include <openssl/ecdsa.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 
 enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 64 };

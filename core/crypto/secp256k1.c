@@ -4,6 +4,7 @@
 #include <openssl/ripemd.h>
 #include <secp256k1.h>
 #include <secp256k1_extrakeys.h>
+#include <secp256k1_recovery.h>
 #include <secp256k1_schnorrsig.h>
 #include <sodium.h>
 #include <string.h>
@@ -86,6 +87,40 @@ pl_err pl_secp256k1_verify(const uint8_t pub[static 64], const uint8_t digest[st
     PL_REQUIRE(read_point(&point, pub), KEY_VALUE);
     PL_REQUIRE(secp256k1_ecdsa_signature_parse_compact(context, &parsed, sig) == 1, SIGNATURE);
     PL_REQUIRE(secp256k1_ecdsa_verify(context, &parsed, digest, &point) == 1, SIGNATURE);
+    return PL_OK;
+}
+
+pl_err pl_secp256k1_sign_recoverable(struct pl_crypto *c, uint8_t out[static 65],
+                                     const uint8_t priv[static 32], const uint8_t digest[static 32],
+                                     const uint8_t *entropy)
+{
+    secp256k1_ecdsa_recoverable_signature sig;
+    int id = 0;
+    PL_TRY(start(c, entropy));
+    PL_REQUIRE(succeeded(secp256k1_ecdsa_sign_recoverable(c->secp256k1, &sig, digest, priv, NULL,
+                                                          entropy)),
+               KEY_VALUE);
+    (void)secp256k1_ecdsa_recoverable_signature_serialize_compact(c->secp256k1, out, &id, &sig);
+    out[64] = (uint8_t)id;
+    return PL_OK;
+}
+
+pl_err pl_secp256k1_verify_recoverable(const uint8_t pub[static 64],
+                                       const uint8_t digest[static 32],
+                                       const uint8_t sig[static 65])
+{
+    const secp256k1_context *context = secp256k1_context_static;
+    secp256k1_ecdsa_recoverable_signature parsed;
+    secp256k1_pubkey point;
+    uint8_t recovered[PL_SECP256K1_PUB_BYTES];
+    PL_TRY(pl_secp256k1_verify(pub, digest, sig));
+    PL_REQUIRE(sig[64] <= 3 &&
+                   secp256k1_ecdsa_recoverable_signature_parse_compact(context, &parsed, sig,
+                                                                       sig[64]) == 1 &&
+                   secp256k1_ecdsa_recover(context, &point, &parsed, digest) == 1,
+               SIGNATURE);
+    write_point(recovered, &point);
+    PL_REQUIRE(memcmp(recovered, pub, sizeof(recovered)) == 0, SIGNATURE);
     return PL_OK;
 }
 

@@ -27,6 +27,16 @@ PL_CHECKED pl_err pl_secp256k1_sign(struct pl_crypto *c, uint8_t out[static 64],
 PL_CHECKED pl_err pl_secp256k1_verify(const uint8_t pub[static 64], const uint8_t digest[static 32],
                                       const uint8_t sig[static 64]);
 
+/* The same, followed by the recovery id, 0 to 3, which selects the public key among those that fit
+ * the signature (SEC 1 section 4.1.6). */
+PL_CHECKED pl_err pl_secp256k1_sign_recoverable(struct pl_crypto *c, uint8_t out[static 65],
+                                                const uint8_t priv[static 32],
+                                                const uint8_t digest[static 32],
+                                                const uint8_t *entropy);
+PL_CHECKED pl_err pl_secp256k1_verify_recoverable(const uint8_t pub[static 64],
+                                                  const uint8_t digest[static 32],
+                                                  const uint8_t sig[static 65]);
+
 /* BIP-340 over a message of any length. The pair is secret; `aux` is 32 bytes, or NULL for zeros.
  */
 PL_CHECKED pl_err pl_bip340_pair(struct pl_crypto *c, uint8_t out[static PL_BIP340_PAIR_BYTES],

@@ -35,14 +35,12 @@ static pl_err export_seed(struct pl_open_key *k, struct pl_wr *out)
 static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in)
 {
     PL_ASSERT(k->secret.n == PL_ED25519_PAIR_BYTES);
-    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT && !in->is_digest, SIGN_SCHEME);
     return pl_ed25519_pair_sign(out, k->secret.p, in->data);
 }
 
 static pl_err verify(struct pl_open_key *k, const struct pl_sign_input *in, const uint8_t *sig)
 {
     PL_ASSERT(k->pub.n == PL_ED25519_PUB_BYTES);
-    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT && !in->is_digest, SIGN_SCHEME);
     return pl_ed25519_verify(k->pub.p, in->data, sig);
 }
 

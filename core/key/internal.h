@@ -26,11 +26,8 @@ PL_CHECKED pl_err pl_export_secret(struct pl_open_key *k, struct pl_wr *out);
 /* The given digest, or the SHA-2 hash of the message; either has n bytes. */
 PL_CHECKED pl_err pl_signed_digest(struct pl_crypto *c, uint8_t *out, size_t n,
                                    const struct pl_sign_input *in);
-/* The same, after SIGN_SCHEME for a scheme other than plain ECDSA. */
-PL_CHECKED pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t *out, size_t n,
-                                  const struct pl_sign_input *in);
 
-/* Both schemes of secp256k1, which bip32_seed applies to its children. */
+/* The schemes of secp256k1, which bip32_seed applies to its children. */
 struct pl_bip340_cache {
     uint8_t ready, pair[PL_BIP340_PAIR_BYTES];
 };

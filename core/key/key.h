@@ -136,6 +136,7 @@ bool pl_op_is_use(enum pl_op op);
 
 /* The largest values that a row may have. */
 enum { PL_KEY_SECRET_MAX = 2400, PL_KEY_PUBLIC_MAX = 516, PL_SIGNATURE_MAX = 512 };
+enum { PL_RSA_EXPONENT_BYTES = 4 };
 
 enum pl_type_kind { PL_TYPE_NONE = 0, PL_TYPE_SHARE, PL_TYPE_KEY, PL_TYPE_BLOB };
 
@@ -144,6 +145,7 @@ enum pl_family {
     PL_FAMILY_NONE = 0, /* it has no public key */
     PL_FAMILY_OKP,      /* an octet string (RFC 8410, RFC 8037) */
     PL_FAMILY_EC,       /* X || Y (RFC 5480); a signature is r || s */
+    PL_FAMILY_RSA,      /* the modulus, and the exponent in PL_RSA_EXPONENT_BYTES (RFC 8017) */
 };
 
 struct pl_type_row {
@@ -156,6 +158,9 @@ struct pl_type_row {
     size_t raw_min, raw_max; /* bytes of a private key, as it is imported and exported */
     size_t public_n, signature_n;
     size_t digest_n; /* of the SHA-2 hash that it signs by default; 0: it signs the whole message */
+    /* Generating a key takes seconds and using it milliseconds, so the vault generates it in
+     * another thread, and PL_LIMIT_SLOW_VERSIONS and PL_LIMIT_SLOW_BATCH apply. */
+    bool slow;
     enum pl_family family;
     const char *curve; /* as JOSE names it */
     const char *oid;   /* of the curve, as one DER element */
@@ -180,14 +185,64 @@ static inline bool pl_type_is_ecdsa(const struct pl_type_row *row)
     return row->family == PL_FAMILY_EC && pl_type_has(row, PL_OP_SIGN);
 }
 
+/* ---- Schemes (scheme.c) --------------------------------------------------------------------- */
+
+/* The numbers are those of the enumeration `scheme` in api/api.def. Approvals and the agent's
+ * protocol contain them, so they never change. */
+enum pl_scheme {
+    PL_SCHEME_DEFAULT = 0, /* Ed25519; ECDSA with the type's hash; PKCS1_SHA256 or OAEP_SHA256 */
+    PL_SCHEME_ECDSA,
+    PL_SCHEME_BIP340,            /* secp256k1: signs the data as it is, digest or not */
+    PL_SCHEME_ECDSA_RECOVERABLE, /* secp256k1: r || s || the recovery id, 0 to 3 */
+    PL_SCHEME_PKCS1_SHA256,
+    PL_SCHEME_PKCS1_SHA384,
+    PL_SCHEME_PKCS1_SHA512,
+    PL_SCHEME_PSS_SHA256,
+    PL_SCHEME_PSS_SHA384,
+    PL_SCHEME_PSS_SHA512,
+    PL_SCHEME_OAEP_SHA1,
+    PL_SCHEME_OAEP_SHA256,
+    PL_SCHEME_OAEP_SHA384,
+    PL_SCHEME_OAEP_SHA512,
+    PL_SCHEME_COUNT
+};
+
+enum pl_padding { PL_PADDING_NONE = 0, PL_PADDING_PKCS1, PL_PADDING_PSS, PL_PADDING_OAEP };
+
+struct pl_scheme_row {
+    const char *word;
+    enum pl_padding padding; /* NONE unless it is for RSA */
+    size_t digest_n;         /* of its hash; 0: the type's */
+    const char *jws, *ssh;   /* NULL: the type's, or for RSA none */
+};
+
+const struct pl_scheme_row *pl_scheme_row(enum pl_scheme scheme); /* DEFAULT's when out of range */
+enum pl_scheme pl_scheme_of(struct pl_span word);                 /* DEFAULT when there is none */
+enum pl_scheme pl_scheme_of_rsa(enum pl_padding padding, size_t digest_n); /* likewise */
+/* The scheme that this operation uses when `given` is asked for; COUNT if the type lacks it. */
+enum pl_scheme pl_scheme_for(const struct pl_type_row *row, enum pl_op op, enum pl_scheme given);
+/* The size of the hash that is signed; 0 when the whole message is. */
+size_t pl_digest_bytes(const struct pl_type_row *row, enum pl_scheme scheme);
+size_t pl_signature_bytes(const struct pl_type_row *row, enum pl_scheme scheme);
+
 /* ---- Public keys (public.c) ----------------------------------------------------------------- */
 
 /* The public bytes of a key version are what a vault shows of it: row->public_n bytes. The readers
  * below check the encoding, but not that a point is on its curve. */
 enum { PL_KEY_SPKI_MAX = 576 }; /* room for a writer of either encoding */
 
+/* The two numbers of an RSA key's public bytes, without leading zeros. */
+struct pl_rsa_public {
+    struct pl_span n, e;
+};
+struct pl_rsa_public pl_public_to_rsa(const struct pl_type_row *row, const uint8_t *pub);
+/* The reverse, which skips leading zeros. False unless n is odd and has exactly the type's size,
+ * and e is odd and in [65537, 2^32). */
+bool pl_public_from_rsa(uint8_t *out_pub, const struct pl_type_row *row, struct pl_rsa_public key);
+
 struct pl_span pl_type_oid(const struct pl_type_row *row); /* empty without a curve */
-/* Appends the key as a certificate's BIT STRING holds it, such as 0x04 || X || Y. */
+/* Appends the key as a certificate's BIT STRING holds it, such as 0x04 || X || Y or an
+ * RSAPublicKey. */
 void pl_public_to_raw(struct pl_wr *out, const struct pl_type_row *row, const uint8_t *pub);
 /* The reverse. False unless `raw` is that encoding of a key of this type. */
 bool pl_public_from_raw(uint8_t *out_pub, const struct pl_type_row *row, struct pl_span raw);

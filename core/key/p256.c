@@ -28,7 +28,7 @@ static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_inp
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_ASSERT(k->secret.n == PL_P256_PRIV_BYTES);
-    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
+    PL_TRY(pl_signed_digest(k->crypto, digest, sizeof(digest), in));
     if (!k->p256)
         PL_TRY(pl_p256_signer_new(k->crypto, &k->p256, k->secret.p));
     return pl_p256_signer_sign(k->p256, out, digest);
@@ -38,7 +38,7 @@ static pl_err verify(struct pl_open_key *k, const struct pl_sign_input *in, cons
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_ASSERT(k->pub.n == PL_P256_PUB_BYTES);
-    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
+    PL_TRY(pl_signed_digest(k->crypto, digest, sizeof(digest), in));
     return pl_p256_verify(k->crypto, k->pub.p, digest, sig);
 }
 

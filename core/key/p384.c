@@ -25,7 +25,7 @@ static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_inp
 {
     uint8_t digest[PL_SHA384_BYTES];
     PL_ASSERT(k->secret.n == PL_P384_PRIV_BYTES);
-    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
+    PL_TRY(pl_signed_digest(k->crypto, digest, sizeof(digest), in));
     return pl_p384_sign_digest(k->crypto, out, k->secret.p, digest);
 }
 
@@ -33,7 +33,7 @@ static pl_err verify(struct pl_open_key *k, const struct pl_sign_input *in, cons
 {
     uint8_t digest[PL_SHA384_BYTES];
     PL_ASSERT(k->pub.n == PL_P384_PUB_BYTES);
-    PL_TRY(pl_ecdsa_digest(k->crypto, digest, sizeof(digest), in));
+    PL_TRY(pl_signed_digest(k->crypto, digest, sizeof(digest), in));
     return pl_p384_verify(k->crypto, k->pub.p, digest, sig);
 }
 

@@ -25,8 +25,10 @@ pl_err pl_secp256k1_sign_input(struct pl_crypto *c, uint8_t *out, const uint8_t 
 {
     if (in->scheme != PL_SCHEME_BIP340) {
         uint8_t digest[PL_SHA256_BYTES];
-        PL_TRY(pl_ecdsa_digest(c, digest, sizeof(digest), in));
-        return pl_secp256k1_sign(c, out, priv, digest, in->entropy);
+        PL_TRY(pl_signed_digest(c, digest, sizeof(digest), in));
+        return in->scheme == PL_SCHEME_ECDSA_RECOVERABLE
+                   ? pl_secp256k1_sign_recoverable(c, out, priv, digest, in->entropy)
+                   : pl_secp256k1_sign(c, out, priv, digest, in->entropy);
     }
     if (!cache->ready) {
         PL_TRY(pl_bip340_pair(c, cache->pair, priv));
@@ -41,8 +43,10 @@ pl_err pl_secp256k1_verify_input(struct pl_crypto *c, const uint8_t *pub,
     uint8_t digest[PL_SHA256_BYTES];
     if (in->scheme == PL_SCHEME_BIP340)
         return pl_bip340_verify(pub, in->data, sig);
-    PL_TRY(pl_ecdsa_digest(c, digest, sizeof(digest), in));
-    return pl_secp256k1_verify(pub, digest, sig);
+    PL_TRY(pl_signed_digest(c, digest, sizeof(digest), in));
+    return in->scheme == PL_SCHEME_ECDSA_RECOVERABLE
+               ? pl_secp256k1_verify_recoverable(pub, digest, sig)
+               : pl_secp256k1_verify(pub, digest, sig);
 }
 
 static pl_err sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_input *in)

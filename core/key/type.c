@@ -51,12 +51,6 @@ pl_err pl_signed_digest(struct pl_crypto *c, uint8_t *out, size_t n, const struc
     return PL_OK;
 }
 
-pl_err pl_ecdsa_digest(struct pl_crypto *c, uint8_t *out, size_t n, const struct pl_sign_input *in)
-{
-    PL_REQUIRE(in->scheme == PL_SCHEME_DEFAULT || in->scheme == PL_SCHEME_ECDSA, SIGN_SCHEME);
-    return pl_signed_digest(c, out, n, in);
-}
-
 /* ---- New key versions ----------------------------------------------------------------------- */
 
 static pl_err finish_material(struct pl_key_material *out, pl_err e)
@@ -124,7 +118,8 @@ static pl_err check_input(const struct pl_open_key *k, const struct pl_sign_inpu
 {
     PL_REQUIRE(in->path.n == 0 || k->functions->derive, KEY_PATH);
     PL_REQUIRE(!in->is_digest || k->row->digest_n, SIGN_SCHEME);
-    PL_REQUIRE(!in->is_digest || in->data.n == k->row->digest_n, DIGEST_SIZE);
+    PL_REQUIRE(pl_scheme_for(k->row, PL_OP_SIGN, in->scheme) != PL_SCHEME_COUNT, SIGN_SCHEME);
+    PL_REQUIRE(!in->is_digest || in->data.n == pl_digest_bytes(k->row, in->scheme), DIGEST_SIZE);
     return PL_OK;
 }
 
@@ -136,7 +131,8 @@ pl_err pl_type_sign(struct pl_open_key *k, uint8_t *out, const struct pl_sign_in
     if (e == PL_OK && in->fault_check && k->functions->verify(k, in, out) != PL_OK)
         e = PL_FAIL(CRYPTO_FAILED);
     if (e != PL_OK)
-        pl_wipe(out, k->row->signature_n); /* a faulty signature can reveal the key */
+        pl_wipe(out,
+                pl_signature_bytes(k->row, in->scheme)); /* a faulty signature can reveal the key */
     return e;
 }
 
@@ -144,7 +140,7 @@ pl_err pl_type_verify(struct pl_open_key *k, const struct pl_sign_input *in, str
 {
     PL_REQUIRE(k->functions->verify, KEY_TYPE_OP);
     PL_TRY(check_input(k, in));
-    PL_REQUIRE(sig.n == k->row->signature_n, SIGNATURE_SIZE);
+    PL_REQUIRE(sig.n == pl_signature_bytes(k->row, in->scheme), SIGNATURE_SIZE);
     return k->functions->verify(k, in, sig.p);
 }
 
@@ -175,6 +171,20 @@ pl_err pl_type_unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv
 {
     PL_TRY(check_private(k, k->functions->unwrap_raw != NULL));
     return k->functions->unwrap_raw(k, out, iv, aad, sealed);
+}
+
+pl_err pl_type_encrypt(struct pl_open_key *k, struct pl_wr *out, const struct pl_encrypt_input *in)
+{
+    PL_REQUIRE(k->functions->encrypt, KEY_TYPE_OP);
+    PL_REQUIRE(pl_scheme_for(k->row, PL_OP_WRAP, in->scheme) != PL_SCHEME_COUNT, SIGN_SCHEME);
+    return k->functions->encrypt(k, out, in);
+}
+
+pl_err pl_type_decrypt(struct pl_open_key *k, struct pl_wr *out, const struct pl_encrypt_input *in)
+{
+    PL_TRY(check_private(k, k->functions->decrypt != NULL));
+    PL_REQUIRE(pl_scheme_for(k->row, PL_OP_UNWRAP, in->scheme) != PL_SCHEME_COUNT, SIGN_SCHEME);
+    return k->functions->decrypt(k, out, in);
 }
 
 pl_err pl_type_mac(struct pl_open_key *k, uint8_t out[static PL_MAC_BYTES], struct pl_span message)

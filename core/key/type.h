@@ -8,6 +8,7 @@
  *   p256         scalar (32)             X || Y (64)               the 32-byte big-endian scalar
  *   p384         scalar (48)             X || Y (96)               the 48-byte big-endian scalar
  *   secp256k1    scalar (32)             X || Y (64)               the 32-byte big-endian scalar
+ *   rsa*         RSAPrivateKey (DER)     n || e (4)                the RSAPrivateKey of RFC 8017
  *   hmac_sha256  key (1 to 256)          -                         1 to 256 bytes
  *   bip32_seed   scalar || node (73)     X || Y || node (105)      a seed of 16 to 64 bytes, or a
  *                                                                  serialized xprv (78 bytes)
@@ -55,13 +56,8 @@ struct pl_open_key {
     struct pl_crypto *crypto;
     struct pl_span secret, pub;
     struct pl_p256_signer *p256;
+    struct pl_rsa *rsa;
     _Alignas(16) uint8_t cache[512];
-};
-
-enum pl_scheme {
-    PL_SCHEME_DEFAULT = 0, /* Ed25519 for ed25519; ECDSA with the type's hash for the others */
-    PL_SCHEME_ECDSA,       /* p256, p384, secp256k1, bip32_seed */
-    PL_SCHEME_BIP340,      /* secp256k1, bip32_seed; signs `data` as it is, digest or not */
 };
 
 struct pl_sign_input {
@@ -82,6 +78,12 @@ struct pl_blob_binding {
     struct pl_span context;
 };
 
+/* For public-key encryption. */
+struct pl_encrypt_input {
+    struct pl_span data, label;
+    enum pl_scheme scheme;
+};
+
 /* The functions of one type; NULL where the type lacks the operation. Test them for NULL, but call
  * the pl_type_*() functions below, which have the same contracts and also clear the stack. */
 struct pl_type_functions {
@@ -98,6 +100,8 @@ struct pl_type_functions {
                        struct pl_span plain);
     pl_err (*unwrap_raw)(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
                          struct pl_span sealed);
+    pl_err (*encrypt)(struct pl_open_key *k, struct pl_wr *out, const struct pl_encrypt_input *in);
+    pl_err (*decrypt)(struct pl_open_key *k, struct pl_wr *out, const struct pl_encrypt_input *in);
     pl_err (*mac)(struct pl_open_key *k, uint8_t *out, struct pl_span message);
     pl_err (*mac_verify)(struct pl_open_key *k, struct pl_span message, struct pl_span tag);
     pl_err (*derive)(struct pl_open_key *k, struct pl_key_material *out, struct pl_span path,
@@ -111,6 +115,8 @@ const struct pl_type_functions *pl_type_functions(enum pl_key_type type);
 
 /* ---- New key versions ----------------------------------------------------------------------- */
 
+/* The key is a function of the entropy alone, and that function must never change: replicas rely on
+ * it. For a type whose row says `slow`, this takes seconds. */
 PL_CHECKED pl_err pl_type_generate(struct pl_crypto *c, struct pl_key_material *out,
                                    enum pl_key_type type,
                                    const uint8_t entropy[static PL_KEY_ENTROPY_BYTES]);
@@ -133,7 +139,7 @@ void pl_type_close(struct pl_open_key *k);
  * A bip32_seed gives its serialized xprv, since the seed is not kept. */
 PL_CHECKED pl_err pl_type_export(struct pl_open_key *k, struct pl_wr *out);
 
-/* A signature has row->signature_n bytes: r || s, or as RFC 8032 and BIP-340 define it.
+/* A signature has pl_signature_bytes(): r || s, or as RFC 8032, RFC 8017 and BIP-340 define it.
  * Errors of both: SIGN_SCHEME, DIGEST_SIZE, KEY_PATH (malformed, or given to another type).
  * secp256k1 ECDSA signatures have a low S, and verification accepts no others. Verification
  * returns SIGNATURE_SIZE or SIGNATURE, and needs the secret only for a hardened path. */
@@ -162,6 +168,14 @@ PL_CHECKED pl_err pl_type_wrap_raw(struct pl_open_key *k, uint8_t *out,
                                    struct pl_span plain);
 PL_CHECKED pl_err pl_type_unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv,
                                      struct pl_span aad, struct pl_span sealed);
+
+/* RSA-OAEP. Both need room for row->signature_n bytes, and return SIGN_SCHEME for another scheme.
+ * Encrypting needs no secret, and returns USE_TOO_LONG. Decrypting returns BLOB_FORMAT for a wrong
+ * length, and BLOB_CONTEXT for every other fault of the ciphertext. */
+PL_CHECKED pl_err pl_type_encrypt(struct pl_open_key *k, struct pl_wr *out,
+                                  const struct pl_encrypt_input *in);
+PL_CHECKED pl_err pl_type_decrypt(struct pl_open_key *k, struct pl_wr *out,
+                                  const struct pl_encrypt_input *in);
 
 PL_CHECKED pl_err pl_type_mac(struct pl_open_key *k, uint8_t out[static PL_MAC_BYTES],
                               struct pl_span message);

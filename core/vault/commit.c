@@ -453,6 +453,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
     if (e == PL_OK && !t->answered) {
+        PL_REQUIRE(!t->lacks_key, KEY_GENERATING);
         e = perform(v, t, log, 0, &index);
         if (pl_err_class(e) == PL_C_AGAIN || pl_err_class(e) == PL_C_LOCKED)
             return e; /* nobody refused it */

@@ -623,8 +623,9 @@ struct pl_turn {
     struct pl_wr sealed;              /* new material */
     struct use_request use;
     struct transfer_request transfer;
-    bool received; /* create: from a parcel */
-    bool has_seed; /* rotate: */
+    bool received;  /* create: from a parcel */
+    bool lacks_key; /* create, rotate: `sealed` holds no key; see struct pl_generation */
+    bool has_seed;  /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
     uint32_t next_version; /* rotate: the number that is expected; 0: any */
     uint32_t version;      /* export: which; rotate: the new minimum; 0: not given */

@@ -20,6 +20,7 @@
 #define PL_VAULT_VAULT_H
 
 #include "attest/identity.h"
+#include "key/type.h"
 #include "ledger/ledger.h"
 #include "policy/statement.h"
 #include "policy/config.h"
@@ -263,6 +264,16 @@ struct pl_peer {
 PL_CHECKED pl_err pl_peer_claims(struct pl_crypto *c, struct pl_peer *peer,
                                  const struct pl_claims *claims);
 
+/* A key of a slow type, which a worker must not generate itself. A turn that lacks one fills in
+ * env->order's type and entropy. If the request is allowed, pl_turn_commit() then changes nothing
+ * and returns KEY_GENERATING. The caller runs pl_type_generate() in another thread, and repeats the
+ * turn with the result as env->generated. A result serves one request. It is secret. */
+struct pl_generation {
+    enum pl_key_type type;
+    uint8_t entropy[PL_KEY_ENTROPY_BYTES];
+    struct pl_key_material key;
+};
+
 /* What a worker brings. */
 struct pl_env {
     struct pl_crypto *crypto;
@@ -277,7 +288,9 @@ struct pl_env {
     /* Verifies the evidence in another vault's certificate. NULL: no key can be sealed to one. */
     pl_err (*vault_claims)(void *arg, struct pl_claims *out, struct pl_span certificate);
     void *vault_claims_arg;
-    uint64_t settled; /* entries that are durable and cosigned */
+    uint64_t settled;            /* entries that are durable and cosigned */
+    struct pl_generation *order; /* in locked memory. NULL: the turn generates every key itself */
+    const struct pl_generation *generated; /* or NULL */
 };
 
 struct pl_turn; /* one request on its way; about 32 KiB of plain heap, reusable */

@@ -16,6 +16,7 @@
 #ifndef PL_VAULT_VERSIONS_H
 #define PL_VAULT_VERSIONS_H
 
+#include "api/api.h"
 #include "vault/vault.h"
 
 enum {
@@ -26,6 +27,12 @@ enum {
     REPLICA_SECRET_BYTES = 32,
     SEALED_MAX = 256 * 1024, /* the material of one record: a share, or all versions of a key */
 };
+
+/* Few enough for a slow type that all of them fit a record and a parcel. */
+static inline uint32_t pl_versions_max(enum pl_key_type type)
+{
+    return pl_type_row(type)->slow ? (uint32_t)PL_LIMIT_SLOW_VERSIONS : (uint32_t)VERSIONS_MAX;
+}
 
 /* Spans borrow the record. */
 struct key_version {

@@ -100,6 +100,7 @@ void agent_ssh_respond(struct agent_client *c, struct pl_span message, struct pl
 void agent_native_respond(struct agent_client *c, struct pl_span message, struct pl_wr *out);
 
 struct agent_ssh_request {
+    uint32_t flags; /* they choose the hash of an RSA signature */
     enum { AGENT_SSH_OTHER, AGENT_SSH_LIST, AGENT_SSH_SIGN } kind;
     struct pl_span key, data;
 };

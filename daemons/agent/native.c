@@ -57,17 +57,21 @@ static pl_err create(struct exchange *x)
 static pl_err use_version(struct exchange *x, uint32_t version)
 {
     const struct pl_agent_request *r = &x->request;
-    const bool gcm = x->op == PL_HSM_WRAP || x->op == PL_HSM_UNWRAP;
+    const bool cipher = x->op == PL_HSM_WRAP || x->op == PL_HSM_UNWRAP;
+    const bool rsa = x->key->type->family == PL_FAMILY_RSA;
+    const enum pl_scheme scheme = r->flags >> PL_AGENT_SCHEME_SHIFT;
     struct pl_hsm_result *result PL_CLEANUP(agent_result_free) = NULL;
-    struct pl_hsm_options options = PL_HSM_OPTIONS(.version = version, .plain_gcm = gcm);
+    struct pl_hsm_options options =
+        PL_HSM_OPTIONS(.version = version, .plain_gcm = cipher && !rsa,
+                       .scheme = scheme ? pl_scheme_row(scheme)->word : NULL);
     struct pl_hsm_call call = {.op = x->op, .data = agent_bytes(r->data), .options = &options};
     uint8_t digest[AGENT_DIGEST_MAX];
-    *(gcm ? &options.context : &call.proof) = agent_bytes(r->extra);
-    if (r->flags & PL_AGENT_DIGEST) {
+    *(cipher ? &options.context : &call.proof) = agent_bytes(r->extra);
+    options.digest = r->flags & PL_AGENT_DIGEST;
+    if (options.digest && !rsa) {
         PL_REQUIRE(pl_type_is_ecdsa(x->key->type), DESCRIPTOR_KIND);
         PL_TRY(agent_ecdsa_digest(digest, x->key->type->digest_n, r->data));
         call.data = (struct pl_bytes){digest, x->key->type->digest_n};
-        options.digest = true;
     }
     PL_TRY(agent_call(&result, x->client, x->key, &call, 1));
     pl_wr_bytes(&x->data, agent_result_span(result));
@@ -118,7 +122,8 @@ static pl_err decrypt(struct exchange *x)
 {
     json_auto_t *description = NULL;
     const pl_err first = use(x);
-    if (x->request.version || agent_status(first) != PL_AGENT_MISMATCH)
+    const bool vault_searches = x->key->type->family == PL_FAMILY_RSA;
+    if (x->request.version || vault_searches || agent_status(first) != PL_AGENT_MISMATCH)
         return first;
     const bool described = agent_key_describe(&description, x->key) == PL_OK;
     const pl_err e = (described ? try_downwards : try_upwards)(x, first);
@@ -155,10 +160,11 @@ static const struct operation {
     {"unknown", NULL, 0, 0, false},
     [PL_AGENT_LIST] = {"list", list, 0, 0, false},
     [PL_AGENT_CREATE] = {"create", create, 0, PL_AGENT_EXPORTABLE, false},
-    [PL_AGENT_SIGN] = {"sign", use_pair, PL_HSM_SIGN, PL_AGENT_DIGEST, true},
-    [PL_AGENT_VERIFY] = {"verify", use_pair, PL_HSM_VERIFY, PL_AGENT_DIGEST, true},
-    [PL_AGENT_ENCRYPT] = {"encrypt", use, PL_HSM_WRAP, 0, true},
-    [PL_AGENT_DECRYPT] = {"decrypt", decrypt, PL_HSM_UNWRAP, 0, true},
+    [PL_AGENT_SIGN] = {"sign", use_pair, PL_HSM_SIGN, PL_AGENT_DIGEST | PL_AGENT_SCHEME, true},
+    [PL_AGENT_VERIFY] = {"verify", use_pair, PL_HSM_VERIFY, PL_AGENT_DIGEST | PL_AGENT_SCHEME,
+                         true},
+    [PL_AGENT_ENCRYPT] = {"encrypt", use, PL_HSM_WRAP, PL_AGENT_SCHEME, true},
+    [PL_AGENT_DECRYPT] = {"decrypt", decrypt, PL_HSM_UNWRAP, PL_AGENT_SCHEME, true},
     [PL_AGENT_MAC] = {"mac", use, PL_HSM_MAC, 0, true},
     [PL_AGENT_MAC_VERIFY] = {"mac-verify", use, PL_HSM_MAC_VERIFY, 0, true},
     [PL_AGENT_CERTIFICATES] = {"certificates", certificates, 0, 0, true},

@@ -8,7 +8,10 @@ enum {
     IDENTITIES_ANSWER = 12,
     SIGN_REQUEST = 13,
     SIGN_RESPONSE = 14,
-    IDENTITIES_MAX = 1024, /* OpenSSH refuses an answer above 256 KiB */
+    RSA_SHA2_256 = 2,
+    RSA_SHA2_512 = 4,
+    IDENTITIES_MAX = 1024,
+    ANSWER_MAX = 255 * 1024, /* OpenSSH refuses an answer above 256 KiB */
 };
 
 pl_err agent_ssh_read(struct agent_ssh_request *out, struct pl_span message)
@@ -22,7 +25,7 @@ pl_err agent_ssh_read(struct agent_ssh_request *out, struct pl_span message)
         out->kind = AGENT_SSH_SIGN;
         out->key = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
         out->data = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
-        pl_rd_be32(&r); /* the flags concern RSA only */
+        out->flags = pl_rd_be32(&r);
     } else {
         return PL_OK;
     }
@@ -46,6 +49,8 @@ static pl_err list_identities(struct pl_wr *out, const struct agent_keys *keys)
         struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = blob_of(keys->key[i]);
         if (!blob)
             continue;
+        if (entries.n + agent_result_span(blob).n + PL_HSM_NAME_MAX > ANSWER_MAX)
+            break;
         pl_wr_vec(&entries, agent_result_span(blob));
         pl_wr_vec(&entries, pl_span_str(keys->key[i]->name));
         n++;
@@ -72,6 +77,28 @@ static pl_err sign_with(struct pl_wr *out, struct agent_client *c, struct agent_
     return PL_OK;
 }
 
+/* RFC 8332. Without a flag the client asks for SHA-1. */
+static pl_err sign_with_rsa(struct pl_wr *out, struct agent_client *c, struct agent_key *key,
+                            uint32_t version, const struct agent_ssh_request *request)
+{
+    struct pl_hsm_result *raw PL_CLEANUP(agent_result_free) = NULL;
+    const struct pl_scheme_row *scheme = pl_scheme_row(
+        request->flags & RSA_SHA2_256 ? PL_SCHEME_PKCS1_SHA256 : PL_SCHEME_PKCS1_SHA512);
+    const struct pl_hsm_call call = {
+        .op = PL_HSM_SIGN,
+        .data = agent_bytes(request->data),
+        .options = &PL_HSM_OPTIONS(.version = version, .scheme = scheme->word)};
+    if (!(request->flags & (RSA_SHA2_256 | RSA_SHA2_512)))
+        return agent_explain(PL_FAIL(SIGN_SCHEME), "ssh-rsa signs with SHA-1; use rsa-sha2-512");
+    PL_TRY(agent_call(&raw, c, key, &call, 1));
+    const struct pl_span name = pl_span_str(scheme->ssh), signature = agent_result_span(raw);
+    pl_wr_u8(out, SIGN_RESPONSE);
+    pl_wr_be32(out, (uint32_t)(2 * sizeof(uint32_t) + name.n + signature.n));
+    pl_wr_vec(out, name);
+    pl_wr_vec(out, signature);
+    return PL_OK;
+}
+
 static pl_err sign(struct pl_wr *out, const char **out_name, struct agent_client *c,
                    const struct agent_keys *keys, const struct agent_ssh_request *request)
 {
@@ -79,6 +106,8 @@ static pl_err sign(struct pl_wr *out, const char **out_name, struct agent_client
         struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = blob_of(keys->key[i]);
         if (blob && pl_span_eq(agent_result_span(blob), request->key)) {
             *out_name = keys->key[i]->name;
+            if (keys->key[i]->type->family == PL_FAMILY_RSA)
+                return sign_with_rsa(out, c, keys->key[i], pl_hsm_result_version(blob), request);
             return sign_with(out, c, keys->key[i], pl_hsm_result_version(blob), request->data);
         }
     }

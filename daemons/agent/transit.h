@@ -63,6 +63,7 @@ struct transit_items {
     struct transit_item *item;
     size_t n;
     bool batch, jws;
+    const char *scheme;      /* of an RSA signature; otherwise NULL */
     uint32_t partial_status; /* of a batch in which only some items fail */
 };
 

@@ -46,7 +46,7 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
 {
     json_auto_t *description = NULL;
     json_auto_t *versions = json_object();
-    const bool cipher = key->type->type == PL_KEY_AES256_GCM;
+    const bool cipher = pl_type_has(key->type, PL_OP_WRAP);
     PL_TRY(agent_key_describe(&description, key));
     const json_t *listed = json_object_get(description, "versions");
     const json_int_t oldest = json_integer_value(json_object_get(description, "min_version"));

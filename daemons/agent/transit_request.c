@@ -216,6 +216,7 @@ struct settings {
     enum transit_op op;
     const struct pl_type_row *type;
     const struct hash *hash;
+    enum pl_scheme scheme; /* of an RSA signature */
     bool prehashed, jws;
     uint32_t key_version;
 };
@@ -232,7 +233,7 @@ static pl_err read_hash(struct settings *s, const struct transit_request *reques
         return INVALID("only pure Ed25519 signatures are supported; prehashed must be false");
     if (s->type->type == PL_KEY_ED25519 && strcmp(name, "none") == 0)
         return PL_OK;
-    for (size_t i = 0; i < (pl_type_is_ecdsa(s->type) ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
+    for (size_t i = 0; i < (s->type->digest_n ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
         if (strcmp(name, hashes[i].name) == 0) {
             s->hash = &hashes[i];
             return PL_OK;
@@ -246,10 +247,55 @@ static pl_err check_type(const struct transit_request *request, const struct pl_
     const bool fits = request->op == TRANSIT_SIGN     ? type->public_n > 0
                       : request->op == TRANSIT_VERIFY ? type->public_n || hmac
                       : request->op == TRANSIT_HMAC   ? hmac
-                                                      : type->type == PL_KEY_AES256_GCM;
+                                                      : pl_type_has(type, PL_OP_WRAP);
     if (fits)
         return PL_OK;
     return INVALID("key type %s does not support %s", type->transit, request->operation);
+}
+
+static bool is_cipher(enum transit_op op)
+{
+    return op != TRANSIT_SIGN && op != TRANSIT_VERIFY && op != TRANSIT_HMAC;
+}
+
+static bool is_sha2(const struct hash *hash)
+{
+    return strncmp(hash->name, "sha2-", strlen("sha2-")) == 0;
+}
+
+static pl_err check_padding(const struct transit_request *request)
+{
+    static const char *const fields[] = {"padding_scheme", "decrypt_padding_scheme",
+                                         "encrypt_padding_scheme"};
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
+        const char *padding = "oaep";
+        PL_TRY(transit_text(&padding, request->body, fields[i]));
+        if (strcmp(padding, "oaep") != 0)
+            return INVALID("%s must be oaep", fields[i]);
+    }
+    return PL_OK;
+}
+
+static pl_err read_rsa_scheme(struct settings *s, const struct transit_request *request)
+{
+    const char *algorithm = "pss", *salt = "auto";
+    uint32_t salt_bytes = 0;
+    PL_TRY(transit_text(&algorithm, request->body, "signature_algorithm"));
+    const bool pss = strcmp(algorithm, "pss") == 0;
+    if (!pss && strcmp(algorithm, "pkcs1v15") != 0)
+        return INVALID("signature_algorithm must be pss or pkcs1v15");
+    s->scheme = pl_scheme_of_rsa(pss ? PL_PADDING_PSS : PL_PADDING_PKCS1, s->hash->bytes);
+    if (!is_sha2(s->hash) || s->scheme == PL_SCHEME_DEFAULT)
+        return INVALID("an RSA key takes sha2-256, sha2-384 or sha2-512");
+    if (!pss || s->op != TRANSIT_SIGN)
+        return PL_OK;
+    const bool named = transit_text(&salt, request->body, "salt_length") == PL_OK &&
+                       (strcmp(salt, "auto") == 0 || strcmp(salt, "hash") == 0);
+    if (!named && (transit_number(&salt_bytes, request->body, "salt_length") != PL_OK ||
+                   salt_bytes != s->hash->bytes))
+        return INVALID("salt_length must be auto, hash or the length of the hash");
+    agent_detail_clear();
+    return PL_OK;
 }
 
 static pl_err read_settings(struct settings *s, const struct transit_request *request)
@@ -257,14 +303,15 @@ static pl_err read_settings(struct settings *s, const struct transit_request *re
     const char *marshaling = "asn1";
     PL_TRY(check_type(request, s->type));
     PL_TRY(transit_number(&s->key_version, request->body, "key_version"));
-    if (s->type->type == PL_KEY_AES256_GCM)
-        return PL_OK;
+    if (is_cipher(s->op))
+        return s->type->family == PL_FAMILY_RSA ? check_padding(request) : PL_OK;
     PL_TRY(transit_flag(&s->prehashed, request->body, "prehashed"));
     PL_TRY(transit_text(&marshaling, request->body, "marshaling_algorithm"));
     s->jws = s->type->public_n && strcmp(marshaling, "jws") == 0;
     if (!s->jws && strcmp(marshaling, "asn1") != 0)
         return INVALID("invalid marshaling type %.32s", marshaling);
-    return read_hash(s, request);
+    PL_TRY(read_hash(s, request));
+    return s->type->family == PL_FAMILY_RSA ? read_rsa_scheme(s, request) : PL_OK;
 }
 
 /* Associated data alone becomes the blob's context unchanged, so that `pleiad unwrap --context` can
@@ -307,12 +354,12 @@ static pl_err digest_input(struct transit_item *item, const struct settings *s)
 {
     const struct pl_span input = pl_wr_span(&item->data);
     uint8_t digest[AGENT_DIGEST_MAX];
-    const size_t n = s->type->digest_n;
-    const bool own_hash =
-        s->hash->bytes == n && strncmp(s->hash->name, "sha2-", strlen("sha2-")) == 0;
-    if (!pl_type_is_ecdsa(s->type) || (!s->prehashed && own_hash && input.n <= PL_HSM_DATA_MAX))
+    const size_t n = pl_digest_bytes(s->type, s->scheme);
+    const bool own_hash = s->hash->bytes == n && is_sha2(s->hash);
+    const bool exact = s->type->family != PL_FAMILY_RSA || input.n == n;
+    if (!n || (!s->prehashed && own_hash && input.n <= PL_HSM_DATA_MAX))
         return PL_OK;
-    if (s->prehashed && agent_ecdsa_digest(digest, n, input) != PL_OK)
+    if (s->prehashed && (!exact || agent_ecdsa_digest(digest, n, input) != PL_OK))
         return INVALID("a prehashed input must be a digest, which has %zu bytes for %s",
                        s->hash->bytes, s->hash->name);
     if (!s->prehashed)
@@ -352,7 +399,7 @@ static pl_err read_message_item(struct transit_item *item, const struct settings
 static pl_err read_item(struct transit_item *item, const struct settings *s, const json_t *input)
 {
     const size_t max = s->op == TRANSIT_ENCRYPT ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX;
-    const bool cipher = s->type->type == PL_KEY_AES256_GCM;
+    const bool cipher = is_cipher(s->op);
     item->version = s->key_version;
     PL_TRY(transit_number(&item->version, input, "key_version"));
     PL_REQUIRE(item->version <= KEY_VERSION_MAX, KEY_VERSION);
@@ -384,6 +431,7 @@ pl_err transit_items_read(struct transit_items *out, const struct transit_reques
     if (n == 0 || n > TRANSIT_ITEMS_MAX)
         return INVALID("batch_input must be an array of 1 to %d items", TRANSIT_ITEMS_MAX);
     out->jws = s.jws;
+    out->scheme = s.scheme ? pl_scheme_row(s.scheme)->word : NULL;
     out->item = calloc(n, sizeof(*out->item));
     PL_REQUIRE(out->item, NO_MEMORY);
     while (out->n < n) {

@@ -1,4 +1,5 @@
 /* Transit's uses of a key: encrypt, decrypt, rewrap, datakey, sign, verify and hmac. */
+#include "api/api.h"
 #include "daemons/agent/transit.h"
 
 #include <stdlib.h>
@@ -116,17 +117,21 @@ static pl_err flush(struct pass *p)
 
 static pl_err run_chunks(struct pass *p)
 {
-    const bool cipher = p->op == PL_HSM_WRAP || p->op == PL_HSM_UNWRAP;
+    const size_t batch_max =
+        p->key->type->slow ? (size_t)PL_LIMIT_SLOW_BATCH : (size_t)PL_HSM_BATCH_MAX;
+    /* Only the newest version encrypts, and a blob names its own. */
+    const bool no_version =
+        p->op == PL_HSM_WRAP || (p->op == PL_HSM_UNWRAP && p->key->type->family != PL_FAMILY_RSA);
     for (size_t i = 0; i < p->items->n; i++) {
         struct transit_item *item = &p->items->item[i];
         const size_t bytes = item->data.n + item->proof.n + item->context.n + ITEM_OVERHEAD;
         if (item->error != PL_OK)
             continue;
-        if (p->n == PL_HSM_BATCH_MAX || p->bytes + bytes > CHUNK_BYTES)
+        if (p->n == batch_max || p->bytes + bytes > CHUNK_BYTES)
             PL_TRY(flush(p));
         p->options[p->n] =
-            PL_HSM_OPTIONS(.version = cipher ? 0 : item->version, .digest = item->digest,
-                           .context = {item->context.p, item->context.n});
+            PL_HSM_OPTIONS(.version = no_version ? 0 : item->version, .scheme = p->items->scheme,
+                           .digest = item->digest, .context = {item->context.p, item->context.n});
         p->call[p->n] = (struct pl_hsm_call){
             p->op, {item->data.p, item->data.n}, {item->proof.p, item->proof.n}, &p->options[p->n]};
         p->item[p->n++] = item;

@@ -178,28 +178,12 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job)
 
 /* ---- the thread ---- */
 
-static struct job *next_job(struct history *h)
-{
-    pthread_mutex_lock(&h->mutex);
-    while (!h->queue && !h->ending)
-        pthread_cond_wait(&h->cond, &h->mutex);
-    struct job *job = h->ending ? NULL : h->queue;
-    if (job) {
-        h->queue = job->next;
-        h->queued--;
-        job->next = NULL;
-    }
-    pthread_mutex_unlock(&h->mutex);
-    return job;
-}
-
 static void *run(void *arg)
 {
     struct vaultd *vd = arg;
-    struct history *h = &vd->history;
     struct pl_crypto *c = NULL;
     pl_err ready = pl_crypto_new(&c);
-    for (struct job *job; (job = next_job(h));) {
+    for (struct job *job; (job = job_queue_next(&vd->history));) {
         const int64_t began_ns = pl_clock_cpu_ns();
         pl_err e = ready == PL_OK ? answer(vd, c, job) : ready;
         job->work = (unsigned)((pl_clock_cpu_ns() - began_ns) / PL_WORK_NS);
@@ -211,37 +195,13 @@ static void *run(void *arg)
     return NULL;
 }
 
-pl_err history_start(struct vaultd *vd)
-{
-    struct history *h = &vd->history;
-    h->running = pthread_create(&h->thread, NULL, run, vd) == 0;
-    PL_REQUIRE(h->running, DAEMON_START);
-    return PL_OK;
-}
-
-void history_stop(struct vaultd *vd)
-{
-    struct history *h = &vd->history;
-    if (!h->running)
-        return;
-    pthread_mutex_lock(&h->mutex);
-    h->ending = true;
-    pthread_cond_signal(&h->cond);
-    pthread_mutex_unlock(&h->mutex);
-    pthread_join(h->thread, NULL);
-    jobs_free(h->queue);
-}
+pl_err history_start(struct vaultd *vd) { return job_queue_start(&vd->history, run, vd); }
 
 /* ---- for workers ---- */
 
 pl_err history_reserve(struct vaultd *vd)
 {
-    struct history *h = &vd->history;
-    pthread_mutex_lock(&h->mutex);
-    bool room = h->queued < HISTORY_QUEUE && !h->ending;
-    h->queued += room;
-    pthread_mutex_unlock(&h->mutex);
-    PL_REQUIRE(room, AUDIT_QUEUE_FULL);
+    PL_REQUIRE(job_queue_reserve(&vd->history, HISTORY_QUEUE), AUDIT_QUEUE_FULL);
     return PL_OK;
 }
 
@@ -255,16 +215,10 @@ void history_release(struct vaultd *vd)
 pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream, const struct pl_turn *t,
                      const struct pl_wait *on)
 {
-    struct history *h = &vd->history;
-    struct job *job = job_new(c, stream, PL_NET_RESPONSE_MAX), **end = &h->queue;
+    struct job *job = job_new(c, stream, PL_NET_RESPONSE_MAX);
     PL_REQUIRE(job, NO_MEMORY);
     job->on = *on;
     job->from = pl_turn_history(t, job->handle);
-    pthread_mutex_lock(&h->mutex);
-    while (*end)
-        end = &(*end)->next;
-    *end = job;
-    pthread_cond_signal(&h->cond);
-    pthread_mutex_unlock(&h->mutex);
+    job_queue_push(&vd->history, job);
     return PL_OK;
 }

@@ -37,6 +37,7 @@ void jobs_free(struct job *list)
     for (struct job *next; list; list = next) {
         next = list->next;
         pl_wr_free(&list->body);
+        pl_locked_unmap(&list->generation);
         free(list);
     }
 }
@@ -52,4 +53,60 @@ void jobs_done(struct vaultd *vd, struct job *list, pl_err e)
             ;
     }
     vaultd_wake_workers(vd);
+}
+
+/* ---- A queue with a thread of its own ---- */
+
+pl_err job_queue_start(struct job_queue *q, void *(*run)(void *), struct vaultd *vd)
+{
+    q->running = pthread_create(&q->thread, NULL, run, vd) == 0;
+    PL_REQUIRE(q->running, DAEMON_START);
+    return PL_OK;
+}
+
+void job_queue_stop(struct job_queue *q)
+{
+    if (!q->running)
+        return;
+    pthread_mutex_lock(&q->mutex);
+    q->ending = true;
+    pthread_cond_signal(&q->cond);
+    pthread_mutex_unlock(&q->mutex);
+    pthread_join(q->thread, NULL);
+    jobs_free(q->queue);
+}
+
+bool job_queue_reserve(struct job_queue *q, unsigned most)
+{
+    pthread_mutex_lock(&q->mutex);
+    const bool room = q->queued < most && !q->ending;
+    q->queued += room;
+    pthread_mutex_unlock(&q->mutex);
+    return room;
+}
+
+void job_queue_push(struct job_queue *q, struct job *job)
+{
+    struct job **end = &q->queue;
+    pthread_mutex_lock(&q->mutex);
+    while (*end)
+        end = &(*end)->next;
+    *end = job;
+    pthread_cond_signal(&q->cond);
+    pthread_mutex_unlock(&q->mutex);
+}
+
+struct job *job_queue_next(struct job_queue *q)
+{
+    pthread_mutex_lock(&q->mutex);
+    while (!q->queue && !q->ending)
+        pthread_cond_wait(&q->cond, &q->mutex);
+    struct job *job = q->ending ? NULL : q->queue;
+    if (job) {
+        q->queue = job->next;
+        q->queued--;
+        job->next = NULL;
+    }
+    pthread_mutex_unlock(&q->mutex);
+    return job;
 }

@@ -186,6 +186,7 @@ static pl_err open_up(struct vaultd *vd)
     PL_TRY(evidence_start(vd));
     use_leaf(vd);
     PL_TRY(history_start(vd));
+    PL_TRY(generator_start(vd));
     atomic_store(&vd->open, true);
     PL_TRY(advertise_start(vd));
     say_ready(vd);
@@ -270,7 +271,8 @@ static int run(struct vaultd *vd, int signals)
     witnesses_stop(vd);
     advertise_stop(vd);
     evidence_stop(vd);
-    history_stop(vd);
+    job_queue_stop(&vd->history);
+    job_queue_stop(&vd->generator);
     verdicts_free(vd);
     vaultd_stop(vd);
     return exit_status(vd, e);
@@ -302,5 +304,7 @@ int main(int argc, char **argv)
     pthread_mutex_init(&vd.heads.mutex, NULL);
     pthread_mutex_init(&vd.history.mutex, NULL);
     pthread_cond_init(&vd.history.cond, NULL);
+    pthread_mutex_init(&vd.generator.mutex, NULL);
+    pthread_cond_init(&vd.generator.cond, NULL);
     return run(&vd, signals);
 }

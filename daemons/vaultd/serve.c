@@ -102,7 +102,9 @@ static void park(struct worker *w, struct pl_conn *c, uint32_t stream, const str
     struct parked *p = room ? malloc(sizeof(*p)) : NULL;
     if (!p) {
         struct pl_wr body = what->body;
+        struct pl_locked generation = what->generation;
         pl_wr_free(&body);
+        pl_locked_unmap(&generation);
         answer_error(w, pl_conn_id_of(c), stream, PL_FAIL(OUTCOME_UNKNOWN));
         return;
     }
@@ -128,6 +130,7 @@ static void unpark(struct worker *w, struct parked_list *list)
     w->parked_bytes -= p->body.cap;
     w->parked_of[p->address] -= (uint32_t)p->body.cap;
     pl_wr_free(&p->body);
+    pl_locked_unmap(&p->generation);
     free(p);
 }
 
@@ -186,8 +189,19 @@ static void hold(struct worker *w, struct pl_conn *c, uint32_t stream)
                        .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
     if (write_problem(&p.body, told, NULL) != PL_OK)
         p.body.n = 0;
+    p.generation = w->generation;
+    w->generation = (struct pl_locked){0};
     witnesses_want(w->vd, p.on.size);
     park(w, c, stream, &p);
+}
+
+/* Takes over the key that was generated for the request, if there is one. */
+static void decide_again(struct worker *w, pl_conn_id conn, uint32_t stream,
+                         struct pl_locked generation)
+{
+    w->generation = generation;
+    pl_request_again(w->w, conn, stream);
+    pl_locked_unmap(&w->generation);
 }
 
 /* Never from within a request. */
@@ -195,12 +209,14 @@ static void decide_held(struct worker *w)
 {
     const struct pl_known k = vaultd_known(w->vd);
     struct pl_interval now;
-    for (const struct parked *p; (p = w->held.first) && pl_wait_proved(&p->on, &k, &now);) {
+    for (struct parked *p; (p = w->held.first) && pl_wait_proved(&p->on, &k, &now);) {
         const pl_conn_id conn = p->conn;
         const uint32_t stream = p->stream;
+        const struct pl_locked generation = p->generation;
+        p->generation = (struct pl_locked){0};
         unpark(w, &w->held);
         w->proved = &now;
-        pl_request_again(w->w, conn, stream);
+        decide_again(w, conn, stream, generation);
         w->proved = NULL;
     }
 }
@@ -217,6 +233,7 @@ static pl_err prepare_env(struct worker *w)
     const struct pl_known k = vaultd_known(w->vd);
     w->latest_s = assumed(w) ? w->env.now.latest_s : INT64_MAX;
     w->env.settled = pl_known_settled(&k);
+    w->env.generated = generation_in(&w->generation);
     if (w->chance_used == 0) /* for many turns at once */
         PL_TRY(pl_entropy(w->chance, sizeof(w->chance)));
     memcpy(w->env.entropy, chance, sizeof(w->env.entropy));
@@ -277,6 +294,10 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
     if (pl_err_code(*e) == PL_E_TIME_UNKNOWN) {
         hold(w, c, stream);
         return true;
+    }
+    if (pl_err_code(*e) == PL_E_KEY_GENERATING) {
+        *e = generator_queue(w->vd, c, stream, w->env.order);
+        return *e == PL_OK;
     }
     if (*e != PL_OK || call->op != PL_OP_AUDIT)
         return false;
@@ -404,6 +425,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     p.on.witnessed |= next->witnessed;
     next->due = e == PL_OK && pl_turn_follow_up(w->turn, &next->call);
     pl_wipe(w->env.entropy, sizeof(w->env.entropy));
+    pl_wipe(w->env.order->entropy, sizeof(w->env.order->entropy));
     pthread_mutex_lock(&w->vd->mutex);
     pl_turn_end(w->vd->vault, w->turn);
     pthread_mutex_unlock(&w->vd->mutex);
@@ -615,6 +637,11 @@ static void on_wake(struct pl_worker *pw)
     struct job *jobs = atomic_exchange(&w->vd->finished[pl_worker_index(pw)], NULL);
     for (struct job *j = jobs; j; j = j->next) {
         struct pl_conn *c = pl_conn_find(pw, j->conn);
+        if (c && j->err == PL_OK && j->generation.base) { /* only a wasted key is paid for */
+            decide_again(w, j->conn, j->stream, j->generation);
+            j->generation = (struct pl_locked){0};
+            continue;
+        }
         pl_address_charge(pw, j->address, j->work);
         if (c && j->err == PL_OK && j->on.witnessed)
             wait_for_witnesses(w, c, j);
@@ -694,6 +721,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .vault_claims = peers_vault_claims,
                              .vault_claims_arg = w,
                              .secrets = &w->secrets};
+    w->env.order = (void *)pl_arena_take(&w->secrets, sizeof(*w->env.order));
     enlist(w, w);
     *out = w;
     return PL_OK;

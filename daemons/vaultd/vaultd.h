@@ -41,7 +41,7 @@ enum {
     QUOTE_TIMEOUT_MS = 10000,
     VERDICTS = 1024,
     ROOT_ARENA_BYTES = 64 * 1024 + PL_SHARE_MAX,
-    WORKER_ARENA_BYTES = PL_TURN_SECRETS,
+    WORKER_ARENA_BYTES = PL_TURN_SECRETS + 4096, /* and a struct pl_generation */
     UPKEEP_MS = 1000,
     LAPSE_MS = 10000,
     REFUSALS_MS = 60000,
@@ -90,6 +90,7 @@ struct job {
     uint8_t handle[PL_HANDLE_BYTES];
     uint64_t from;
     struct pl_wait on;
+    struct pl_locked generation; /* a key, for generator.c */
     pl_err err;
     unsigned work;     /* that the caller's address pays when it is done */
     struct pl_wr body; /* the answer */
@@ -140,7 +141,7 @@ struct witnesses {
 };
 
 /* Requests for the log of a key, and who reads it. */
-struct history {
+struct job_queue {
     pthread_mutex_t mutex; /* over all of it */
     pthread_cond_t cond;
     struct job *queue;
@@ -189,7 +190,7 @@ struct vaultd {
     struct advert advert;
     struct heads heads;
     struct witnesses witnesses;
-    struct history history;
+    struct job_queue history, generator;
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];
@@ -270,6 +271,7 @@ void verdicts_free(struct vaultd *vd);
 
 /* serve.c: one worker's own. */
 struct parked {
+    struct pl_locked generation; /* of a held request that has its key already */
     pl_conn_id conn;
     unsigned address; /* pl_conn_address */
     uint32_t stream;
@@ -300,6 +302,7 @@ struct worker {
     size_t parked_bytes;              /* of their bodies */
     uint32_t parked_of[PL_NET_PEERS]; /* the same of each address */
     const struct pl_interval *proved; /* when the request came that is decided again; else NULL */
+    struct pl_locked generation;      /* the key for the request that is decided again; else zero */
     int64_t began_ns;                 /* the last turn, by pl_clock_cpu_ns */
     bool place;                       /* in history's queue, for this request */
     int64_t latest_s;                 /* assumed for the last turn; INT64_MAX: nothing was */
@@ -307,9 +310,25 @@ struct worker {
 extern const struct pl_handler vaultd_handler;
 struct pl_span vaultd_openapi(void); /* docs/openapi.json, as it was when this was built */
 
+/* jobs.c: a queue that one thread serves. A job needs a place before it is pushed. */
+PL_CHECKED pl_err job_queue_start(struct job_queue *q, void *(*run)(void *), struct vaultd *vd);
+void job_queue_stop(struct job_queue *q); /* waits for the job in progress, and frees the others */
+bool job_queue_reserve(struct job_queue *q, unsigned most);
+void job_queue_push(struct job_queue *q, struct job *job);
+struct job *job_queue_next(struct job_queue *q); /* waits; NULL when the queue is stopped */
+
+/* generator.c */
+PL_CHECKED pl_err generator_start(struct vaultd *vd);
+/* The request is decided again when its key is ready. KEY_GENERATING when the queue is full. */
+PL_CHECKED pl_err generator_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream,
+                                  const struct pl_generation *order);
+static inline struct pl_generation *generation_in(const struct pl_locked *memory)
+{
+    return (struct pl_generation *)(void *)memory->base;
+}
+
 /* history.c */
 PL_CHECKED pl_err history_start(struct vaultd *vd);
-void history_stop(struct vaultd *vd);
 /* A place for one more request, before it is decided: AUDIT_QUEUE_FULL. It is given back, or used.
  */
 PL_CHECKED pl_err history_reserve(struct vaultd *vd);

@@ -33,7 +33,7 @@ extern "C" {
 #endif
 
 enum {
-    PL_HSM_BATCH_MAX = 256,       /* operations in one batch */
+    PL_HSM_BATCH_MAX = 256,       /* operations in one batch; 32 for an RSA key */
     PL_HSM_DATA_MAX = 128 * 1024, /* bytes of one message or blob */
     PL_HSM_WRAP_MAX = 64 * 1024,  /* bytes of one plaintext */
     PL_HSM_CONTEXT_MAX = 4096,    /* bytes of a blob's context */
@@ -190,7 +190,8 @@ PL_API void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version);
 struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
-    /* "ed25519", "p256", "p384", "secp256k1", "aes256_gcm", "hmac_sha256" or "bip32_seed". */
+    /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "aes256_gcm",
+     * "hmac_sha256" or "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
      * Empty: the owner may do everything, and nobody else anything. */
@@ -241,7 +242,7 @@ enum pl_hsm_op {
 struct pl_hsm_options {
     size_t size;
     uint32_t version;        /* the key version to use; default: the newest */
-    bool digest;             /* sign and verify with ECDSA: data is the digest */
+    bool digest;             /* sign and verify with ECDSA or RSA: data is the digest */
     bool bip340;             /* sign and verify with secp256k1: Schnorr instead of ECDSA */
     const char *path;        /* bip32_seed: a derivation path, such as m/44'/0'/0' */
     struct pl_bytes context; /* wrap and unwrap: authenticated, and not stored in the blob */
@@ -253,6 +254,13 @@ struct pl_hsm_options {
     const struct pl_bytes *approval;
     size_t approvals;
     unsigned deadline_ms; /* default: that of the pl_hsm */
+    /* RSA signatures: "pkcs1_sha256", the default, or "pss_sha256", also with sha384 and sha512.
+     * RSA wrap and unwrap: "oaep_sha256", the default, also with sha1, sha384 and sha512; `context`
+     * is the label. secp256k1: "ecdsa_recoverable", which appends the recovery id, or "bip340". */
+    const char *scheme;
+    /* PL_HSM_JOSE: name the key version in "kid", by its thumbprint (RFC 7638). To sign this way
+     * needs the `describe` permission, unless the handle knows options.version already. */
+    bool key_id;
 };
 #define PL_HSM_OPTIONS(...)                                                                        \
     ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})
@@ -307,7 +315,7 @@ PL_API_CHECKED pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl
  * NULL. */
 
 /* Signs a message, or with options.digest its digest. The result is the raw signature, which has
- * 64 bytes, or 96 for p384. */
+ * 64 bytes, 96 for p384, or as many as an RSA modulus. */
 PL_API_CHECKED pl_err pl_hsm_sign(struct pl_hsm_key *key, const void *message, size_t n,
                                   const struct pl_hsm_options *options, struct pl_hsm_result **out);
 PL_API_CHECKED pl_err pl_hsm_sign_start(struct pl_hsm_key *key, const void *message, size_t n,
@@ -395,12 +403,13 @@ PL_API_CHECKED pl_err pl_hsm_approval_request(struct pl_hsm_key *key,
 /* ---- Formats --------------------------------------------------------------------------------- */
 
 enum pl_hsm_format {
-    PL_HSM_RAW = 0,  /* key: the Ed25519 point, or 0x04 || X || Y. Signature: as it is signed */
-    PL_HSM_DER,      /* key: SubjectPublicKeyInfo (RFC 5280). Signature: ECDSA-Sig-Value */
+    PL_HSM_RAW = 0,  /* key: the Ed25519 point, 0x04 || X || Y, or RSAPublicKey */
+    PL_HSM_DER,      /* key: SubjectPublicKeyInfo (RFC 5280). Signature: as in a certificate */
     PL_HSM_PEM,      /* key only: PUBLIC KEY (RFC 7468) */
     PL_HSM_SSH,      /* key: a line of authorized_keys. Signature: OpenSSH's armored SSHSIG */
     PL_HSM_SSH_WIRE, /* the key or signature blob of RFC 4253 section 6.6, as ssh-agent sends it */
     PL_HSM_JOSE,     /* key: JWK (RFC 7517). Signature: compact JWS (RFC 7515) with its payload */
+    PL_HSM_JWKS,     /* key only: a JWK set of every version that is not retired, each with "kid" */
 };
 
 /* The public key of options.version, by default the newest. Blocks, and needs the `describe`
@@ -416,9 +425,9 @@ PL_API_CHECKED pl_err pl_hsm_signature_encode(const struct pl_hsm_key *key,
                                               struct pl_hsm_result **out);
 
 /* A message that is fed in pieces and then signed or verified in one of the formats. With
- * PL_HSM_SSH, and with ECDSA in any format but PL_HSM_JOSE, it is hashed here, in constant memory,
- * and may have any size. Otherwise the vault needs all of it, up to PL_HSM_DATA_MAX bytes. One
- * thread at a time may use it. */
+ * PL_HSM_SSH, and with ECDSA or RSA in any format but PL_HSM_JOSE, it is hashed here, in constant
+ * memory, and may have any size. Otherwise the vault needs all of it, up to PL_HSM_DATA_MAX bytes.
+ * One thread at a time may use it. */
 struct pl_hsm_message;
 
 /* Begins a message. name_space: the SSHSIG namespace, such as "file"; NULL for the other formats.

@@ -38,7 +38,7 @@ enum pl_agent_op {
     /* Creates the key `name`. data: one byte, the type's number. extra: its id, or empty.
      * -> one struct pl_agent_key. */
     PL_AGENT_CREATE,
-    /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST an ECDSA digest of 20 to 64
+    /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST a digest, for ECDSA of 20 to 64
      * bytes. ECDSA hashes a message with the type's hash. extra: empty, or the public key that the
      * client expects; PL_AGENT_NO_KEY if the name now stands for another key.
      * -> the signature: r || s, or as in RFC 8032. */
@@ -69,7 +69,11 @@ enum pl_agent_op {
 enum pl_agent_flag {
     PL_AGENT_DIGEST = 1,     /* sign and verify */
     PL_AGENT_EXPORTABLE = 2, /* create */
+    /* Uses of an RSA key: the upper four bits are an enum pl_scheme. To encrypt and decrypt is then
+     * OAEP, and `extra` is its label. */
+    PL_AGENT_SCHEME = 0xf0,
 };
+enum { PL_AGENT_SCHEME_SHIFT = 4 };
 
 enum pl_agent_status {
     PL_AGENT_OK = 0,

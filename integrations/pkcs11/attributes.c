@@ -34,6 +34,8 @@ CK_KEY_TYPE p11_key_type_of(unsigned type)
     const struct pl_type_row *row = pl_type_row_of_agent(type);
     if (row->family == PL_FAMILY_NONE)
         return row->type == PL_KEY_AES256_GCM ? CKK_AES : CKK_GENERIC_SECRET;
+    if (row->family == PL_FAMILY_RSA)
+        return CKK_RSA;
     return row->family == PL_FAMILY_EC ? CKK_EC : CKK_EC_EDWARDS;
 }
 
@@ -83,6 +85,9 @@ enum source {
     KEY_LENGTH,
     CURVE,
     POINT,
+    MODULUS,
+    MODULUS_BITS,
+    EXPONENT,
     KEY_INFO,
     CONTENTS,
     SERIAL,
@@ -132,6 +137,9 @@ static const struct attribute {
     {CKA_VALUE_LEN, SECRET, KEY_LENGTH},
     {CKA_EC_PARAMS, PAIR, CURVE},
     {CKA_EC_POINT, PAIR, POINT},
+    {CKA_MODULUS, PAIR, MODULUS},
+    {CKA_MODULUS_BITS, PAIR, MODULUS_BITS},
+    {CKA_PUBLIC_EXPONENT, PAIR, EXPONENT},
     {CKA_PUBLIC_KEY_INFO, PAIR, KEY_INFO},
     {CKA_SUBJECT, PAIR | CERTIFICATE, SUBJECT},
     {CKA_CERTIFICATE_TYPE, CERTIFICATE, ZERO},     /* CKC_X_509 */
@@ -152,6 +160,28 @@ static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum sou
                                [IF_CERTIFICATE] = o->kind == CKO_CERTIFICATE};
     pl_wr_u8(w, flags[source] ? CK_TRUE : CK_FALSE);
     return pl_wr_span(w);
+}
+
+static struct pl_span rsa_number(struct pl_wr *w, struct pl_span public_key, enum source source)
+{
+    struct pl_rd all = pl_rd(public_key), numbers = pl_rd(pl_der(&all, PL_DER_SEQ));
+    const struct pl_span modulus = pl_der_uint(&numbers);
+    if (source == MODULUS_BITS)
+        return number(w, 8 * modulus.n);
+    return source == MODULUS ? modulus : pl_der_uint(&numbers);
+}
+
+static bool is_of_rsa(enum source source)
+{
+    return source == MODULUS || source == MODULUS_BITS || source == EXPONENT;
+}
+
+static bool applies(enum source source, const struct p11_object *o)
+{
+    const bool rsa = p11_key_type_of(o->key.type) == CKK_RSA;
+    if (is_of_rsa(source))
+        return rsa;
+    return !rsa || (source != CURVE && source != POINT);
 }
 
 static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum source source)
@@ -194,9 +224,10 @@ static CK_RV value_of(struct pl_span *out, uint8_t scratch[static SCRATCH_BYTES]
 {
     struct pl_wr w = pl_wr_fixed(scratch, SCRATCH_BYTES);
     for (const struct attribute *a = table; a < table + P11_COUNT(table); a++)
-        if (a->type == type && (a->classes & P11_BIT(o->kind))) {
+        if (a->type == type && (a->classes & P11_BIT(o->kind)) && applies(a->source, o)) {
             P11_REQUIRE(a->source != SENSITIVE, CKR_ATTRIBUTE_SENSITIVE);
-            *out = compute(&w, o, a->source);
+            *out = is_of_rsa(a->source) ? rsa_number(&w, o->key.public_key, a->source)
+                                        : compute(&w, o, a->source);
             return CKR_OK;
         }
     return CKR_ATTRIBUTE_TYPE_INVALID;

@@ -92,6 +92,23 @@ static CK_RV choose_curve(unsigned *out, const struct p11_mechanism *m, const st
     return p11_refuse(CKR_CURVE_NOT_SUPPORTED, "the curves are listed in pleiad-pkcs11(7)");
 }
 
+static CK_RV choose_modulus(unsigned *out, const struct p11_mechanism *m, const struct templates *t)
+{
+    struct pl_span exponent = either(t, CKA_PUBLIC_EXPONENT);
+    P11_REQUIRE(either(t, CKA_MODULUS_BITS).n, CKR_TEMPLATE_INCOMPLETE);
+    while (exponent.n > 1 && exponent.p[0] == 0)
+        exponent = pl_span_sub(exponent, 1, exponent.n - 1);
+    if (exponent.n && !pl_span_eq(exponent, PL_LIT("\x01\x00\x01")))
+        return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "the public exponent is 65537");
+    for (*out = 1; *out <= p11_newest_type(); ++*out) {
+        const CK_ULONG bits = 8 * pl_type_row_of_agent(*out)->signature_n;
+        if (p11_mechanism_takes(m, *out) &&
+            pl_span_eq(either(t, CKA_MODULUS_BITS), pl_span(&bits, sizeof(bits))))
+            return CKR_OK;
+    }
+    return p11_refuse(CKR_KEY_SIZE_RANGE, "RSA keys have 2048, 3072 or 4096 bits");
+}
+
 CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
                         CK_ATTRIBUTE *public_attributes, CK_ULONG public_n,
                         CK_ATTRIBUTE *private_attributes, CK_ULONG private_n,
@@ -105,7 +122,7 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
     P11_SESSION(s, handle);
     P11_REQUIRE(out_public && out_private, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE_KEY_PAIR, &t));
-    P11_TRY(choose_curve(&type, m, &t));
+    P11_TRY((m->key_type == CKK_RSA ? choose_modulus : choose_curve)(&type, m, &t));
     P11_REQUIRE(describes(t.main, CKO_PRIVATE_KEY, type) &&
                     describes(t.public_key, CKO_PUBLIC_KEY, type),
                 CKR_TEMPLATE_INCONSISTENT);

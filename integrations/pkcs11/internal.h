@@ -83,6 +83,15 @@ uint32_t p11_newest_type(void);
 CK_RV p11_mechanism_find(const struct p11_mechanism **out, CK_SLOT_ID slot,
                          const CK_MECHANISM *wanted, CK_FLAGS use);
 
+/* ---- rsa.c ----------------------------------------------------------------------------------- */
+
+/* Reads the parameter of an RSA mechanism. The scheme stays DEFAULT for CKM_RSA_PKCS. *out_label is
+ * that of OAEP, and borrows from the parameter. */
+CK_RV p11_rsa_scheme(enum pl_scheme *out, struct pl_span *out_label, const struct p11_mechanism *m,
+                     const CK_MECHANISM *given);
+/* Replaces the input of CKM_RSA_PKCS, a DigestInfo, by its digest, and finds its scheme. */
+CK_RV p11_rsa_digest_info(enum pl_scheme *out, struct pl_span *input);
+
 /* ---- certificates.c -------------------------------------------------------------------------- */
 
 /* Parts of an X.509 certificate: whole DER elements, and the bytes of the public key. */

@@ -29,8 +29,9 @@ struct p11_operation {
     const struct pl_agent_key *key;
     struct pl_wr input; /* for decryption, it starts with the IV */
     struct pl_wr associated;
-    uint8_t *iv_out;    /* the application's buffer; NULL if the IV precedes the ciphertext */
-    size_t proof_bytes; /* of a signature or MAC */
+    uint8_t *iv_out;       /* the application's buffer; NULL if the IV precedes the ciphertext */
+    enum pl_scheme scheme; /* of RSA */
+    size_t proof_bytes;    /* of a signature or MAC */
     union {
         SHA256_CTX sha256;
         SHA512_CTX sha512;
@@ -97,6 +98,16 @@ static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
     return op->associated.bad || op->input.bad ? CKR_HOST_MEMORY : CKR_OK;
 }
 
+static CK_RV start_rsa(struct p11_operation *op, const CK_MECHANISM *m)
+{
+    struct pl_span label = {0};
+    P11_TRY(p11_rsa_scheme(&op->scheme, &label, op->mechanism, m));
+    P11_REQUIRE(label.n <= ASSOCIATED_MAX, CKR_MECHANISM_PARAM_INVALID);
+    op->associated = pl_wr_heap(ASSOCIATED_MAX);
+    pl_wr_bytes(&op->associated, label);
+    return op->associated.bad ? CKR_HOST_MEMORY : CKR_OK;
+}
+
 static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
 {
     const struct pl_type_row *row = pl_type_row_of_agent(op->key->type);
@@ -106,6 +117,8 @@ static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
                     CKR_MECHANISM_PARAM_INVALID);
         memcpy(&bytes, m->pParameter, sizeof(bytes));
         P11_REQUIRE(bytes >= MAC_MIN && bytes <= MAC_BYTES, CKR_MECHANISM_PARAM_INVALID);
+    } else if (op->mechanism->key_type == CKK_RSA) {
+        P11_TRY(start_rsa(op, m));
     } else {
         P11_REQUIRE(m->ulParameterLen == 0, CKR_MECHANISM_PARAM_INVALID);
     }
@@ -138,7 +151,8 @@ static CK_RV start(CK_SESSION_HANDLE handle, enum p11_use use, const CK_MECHANIS
     const struct p11_object *o = p11_object_get(s, key_handle);
     P11_REQUIRE(o && o->kind != CKO_CERTIFICATE, CKR_KEY_HANDLE_INVALID);
     P11_REQUIRE(p11_mechanism_takes(m, o->key.type), CKR_KEY_TYPE_INCONSISTENT);
-    P11_REQUIRE(o->kind != (use == P11_SIGN ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY),
+    P11_REQUIRE(o->kind !=
+                    (use == P11_SIGN || use == P11_DECRYPT ? CKO_PUBLIC_KEY : CKO_PRIVATE_KEY),
                 CKR_KEY_FUNCTION_NOT_PERMITTED);
     struct p11_operation *op = malloc(sizeof(*op));
     P11_REQUIRE(op, CKR_HOST_MEMORY);
@@ -227,6 +241,28 @@ static CK_RV update_cipher(CK_SESSION_HANDLE handle, enum p11_use use, struct pl
 
 /* ---- Finishing ------------------------------------------------------------------------------- */
 
+/* Encrypting uses the newest version, so decrypting tries each. */
+static CK_RV perform_oaep(struct p11_reply *reply, const struct p11_operation *op)
+{
+    const struct pl_agent_request request = {
+        .op = op->use == P11_ENCRYPT ? PL_AGENT_ENCRYPT : PL_AGENT_DECRYPT,
+        .flags = (uint8_t)(op->scheme << PL_AGENT_SCHEME_SHIFT),
+        .name = op->key->name,
+        .data = pl_wr_span(&op->input),
+        .extra = pl_wr_span(&op->associated)};
+    const CK_RV rv = p11_call(reply, &request);
+    return rv == CKR_SIGNATURE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
+}
+
+static CK_RV describe_rsa_input(struct pl_agent_request *request, struct p11_operation *op)
+{
+    if (op->mechanism->type == CKM_RSA_PKCS)
+        P11_TRY(p11_rsa_digest_info(&op->scheme, &request->data));
+    P11_REQUIRE(request->data.n == pl_scheme_row(op->scheme)->digest_n, CKR_DATA_LEN_RANGE);
+    request->flags = (uint8_t)(PL_AGENT_DIGEST | op->scheme << PL_AGENT_SCHEME_SHIFT);
+    return CKR_OK;
+}
+
 /* A key pair is used in the version that its object shows, and a secret key in its newest. */
 static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct pl_span proof)
 {
@@ -241,22 +277,36 @@ static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct p
     pl_wr_bytes(&extra, op->use == P11_VERIFY ? proof : pl_wr_span(&op->associated));
     pl_wr_bytes(&extra, op->key->public_key);
     P11_REQUIRE(!extra.bad, CKR_HOST_MEMORY);
-    const struct pl_agent_request request = {.op = ops[op->use][secret],
-                                             .flags = ecdsa ? PL_AGENT_DIGEST : 0,
-                                             .version = secret ? 0 : op->key->version,
-                                             .name = op->key->name,
-                                             .data = digest_or_input(op, digest),
-                                             .extra = pl_wr_span(&extra)};
+    struct pl_agent_request request = {.op = ops[op->use][secret],
+                                       .flags = ecdsa ? PL_AGENT_DIGEST : 0,
+                                       .version = secret ? 0 : op->key->version,
+                                       .name = op->key->name,
+                                       .data = digest_or_input(op, digest),
+                                       .extra = pl_wr_span(&extra)};
+    if (op->mechanism->key_type == CKK_RSA)
+        P11_TRY(describe_rsa_input(&request, op));
     if (ecdsa && request.data.n < DIGEST_MIN)
         return p11_refuse(CKR_DATA_LEN_RANGE, "CKM_ECDSA takes a digest of 20 to 64 bytes");
     const CK_RV rv = p11_call(reply, &request);
     return rv == CKR_SIGNATURE_INVALID && op->use == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
 
+/* The length of a plaintext is not known beforehand, so this is the most that it can be. */
+static CK_RV oaep_length(size_t *out, const struct p11_operation *op, size_t input)
+{
+    const size_t plaintext_max = op->proof_bytes - 2 * pl_scheme_row(op->scheme)->digest_n - 2;
+    *out = op->use == P11_ENCRYPT ? op->proof_bytes : plaintext_max;
+    P11_REQUIRE(op->use == P11_ENCRYPT ? input <= plaintext_max : input == op->proof_bytes,
+                bad_length(op));
+    return CKR_OK;
+}
+
 static CK_RV output_length(size_t *out, const struct p11_operation *op, struct pl_span last)
 {
     P11_TRY(check_input(op, last));
     const size_t input = op->input.n + last.n;
+    if (op->mechanism->type == CKM_RSA_PKCS_OAEP)
+        return oaep_length(out, op, input);
     if (op->use == P11_SIGN) {
         *out = op->proof_bytes;
     } else if (op->use == P11_ENCRYPT) {
@@ -268,15 +318,18 @@ static CK_RV output_length(size_t *out, const struct p11_operation *op, struct p
     return CKR_OK;
 }
 
-static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out, size_t n)
+static CK_RV produce(struct p11_operation *op, struct pl_span last, CK_BYTE *out, CK_ULONG *n)
 {
+    const bool oaep = op->mechanism->type == CKM_RSA_PKCS_OAEP;
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     P11_TRY(absorb(op, last));
-    P11_TRY(perform(&reply, op, pl_span(NULL, 0)));
+    P11_TRY(oaep ? perform_oaep(&reply, op) : perform(&reply, op, pl_span(NULL, 0)));
+    if (oaep && reply.response.data.n < *n)
+        *n = reply.response.data.n;
     struct pl_rd r = pl_rd(reply.response.data);
     if (op->iv_out)
         pl_rd_copy(&r, op->iv_out, IV_BYTES);
-    pl_rd_copy(&r, out, n);
+    pl_rd_copy(&r, out, *n);
     return r.bad ? CKR_DEVICE_ERROR : CKR_OK;
 }
 
@@ -292,7 +345,7 @@ static CK_RV finish(CK_SESSION_HANDLE handle, enum p11_use use, struct pl_span l
         const bool fits = out && *out_bytes >= n;
         *out_bytes = n;
         P11_REQUIRE(fits, out ? CKR_BUFFER_TOO_SMALL : CKR_OK);
-        rv = produce(s->operations[use], last, out, n);
+        rv = produce(s->operations[use], last, out, out_bytes);
     }
     p11_operation_free(&s->operations[use]);
     return rv;

@@ -13,6 +13,16 @@ const struct p11_mechanism p11_mechanisms[] = {
     {CKM_EC_EDWARDS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
     /* GnuTLS 3.7 generates keys with the signing mechanism. */
     {CKM_EDDSA, SIGNS | CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
+    {CKM_RSA_PKCS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_RSA, P11_UNHASHED, 0},
+    {CKM_RSA_PKCS, SIGNS, CKK_RSA, P11_UNHASHED, 0},
+    {CKM_SHA256_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA256, 0},
+    {CKM_SHA384_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA384, 0},
+    {CKM_SHA512_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA512, 0},
+    {CKM_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_UNHASHED, 0},
+    {CKM_SHA256_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_SHA256, 0},
+    {CKM_SHA384_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_SHA384, 0},
+    {CKM_SHA512_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_SHA512, 0},
+    {CKM_RSA_PKCS_OAEP, CKF_ENCRYPT | CKF_DECRYPT, CKK_RSA, P11_UNHASHED, 0},
     {CKM_AES_KEY_GEN, CKF_GENERATE, CKK_AES, P11_UNHASHED, 32},
     {CKM_AES_GCM, CKF_ENCRYPT | CKF_DECRYPT, CKK_AES, P11_UNHASHED, 32},
     {CKM_GENERIC_SECRET_KEY_GEN, CKF_GENERATE, CKK_GENERIC_SECRET, P11_UNHASHED, 256},
@@ -54,7 +64,8 @@ static bool offers(CK_SLOT_ID slot, const struct p11_mechanism *m)
 static void find_key_sizes(CK_MECHANISM_INFO *info, const struct p11_mechanism *m)
 {
     for (unsigned type = p11_newest_type(); type > 0; type--) {
-        const CK_ULONG bits = 8 * pl_type_row_of_agent(type)->raw_max;
+        const struct pl_type_row *row = pl_type_row_of_agent(type);
+        const CK_ULONG bits = 8 * (row->family == PL_FAMILY_RSA ? row->signature_n : row->raw_max);
         if (!p11_mechanism_takes(m, type))
             continue;
         if (!info->ulMinKeySize || bits < info->ulMinKeySize)

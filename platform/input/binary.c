@@ -185,10 +185,15 @@ bool pl_input_is_der(struct pl_span bytes)
     return n > 0 && pl_span_zero(pl_trimmed(pl_input_after(bytes, n)));
 }
 
-void pl_input_binary(struct pl_wr *file)
+void pl_input_decoded(struct pl_wr *file)
 {
     for (unsigned i = 0; i < LAYERS_MAX && peel(file, true); i++)
         ;
+}
+
+void pl_input_binary(struct pl_wr *file)
+{
+    pl_input_decoded(file);
     if (file->n > 0 && pl_input_is_der(pl_wr_span(file)))
         file->n = sequence_bytes(pl_wr_span(file));
 }

@@ -67,6 +67,8 @@ bool pl_decode_base64(struct pl_wr *out, struct pl_span text);
  * bytes, or the evidence member of an SDK's JSON response, also nested. A terminator behind DER is
  * removed. Use it only for data whose own form is never text, such as DER and evidence. */
 void pl_input_binary(struct pl_wr *file);
+/* The same without removing anything from the decoded bytes, for a signature. */
+void pl_input_decoded(struct pl_wr *file);
 /* Whether the bytes are one whole DER sequence, apart from NULs or white space behind it. */
 bool pl_input_is_der(struct pl_span bytes);
 /* Rewrites the file as plain PEM blocks with this label. It takes DER in every form of

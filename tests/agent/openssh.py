@@ -27,7 +27,10 @@ def logins(agent):
     write('sshd_config', f'HostKey {path("host_key")}\nAuthorizedKeysFile {path("authorized")}\nStrictModes no\n'
           f'TrustedUserCAKeys {path("ssh-ed.pub")}\nKexAlgorithms curve25519-sha256\nPermitUserRC no\n'
           'AuthenticationMethods publickey\n')
-    for name in ('ssh-ed', 'ssh-ec'):
+    for name, kind in (('ssh-rsa', 'rsa2048'), ('ssh-p384', 'p384')):
+        pleiad('key', 'create', '--type', kind, '--name', name)
+        write(name + '.pub', pleiad('key', 'public', '--key', name, '--format', 'ssh'))
+    for name in ('ssh-ed', 'ssh-ec', 'ssh-rsa', 'ssh-p384'):
         write('authorized', read(name + '.pub'))
         done = log_in(agent)
         ok(f'ssh logs in with {name}', 'logged in' in done.stdout, done.stderr)

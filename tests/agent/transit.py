@@ -41,7 +41,7 @@ def keys(agent):
     write('outside.key', read('.pleiad/keys/orders.key'))
     ok("a descriptor's file is not a key", agent.get('keys/outside.key')[0] == 404)
     refused('nor is a path', agent.get('keys/..%2Foutside.key'), 'NAME_FORM')
-    refused('RSA is refused', agent.put('keys/rsa', type='rsa-2048'), 'unknown key type rsa-2048')
+    refused('P-521 is refused', agent.put('keys/large', type='ecdsa-p521'), 'unknown key type ecdsa-p521')
     refused('so is a derived key', agent.put('keys/derived', derived='true'), 'derived is not supported')
     refused('and another size', agent.put('keys/long', type='hmac', key_size=64), 'key_size must be 32')
     refused('and deletion', agent.http('DELETE', '/v1/transit/keys/orders'), 'unsupported operation', 405)

@@ -48,6 +48,12 @@ static inline pl_err import_key(struct test_key *k, enum pl_key_type type, struc
     return PL_OK;
 }
 
+/* These differ from rsa2048 only in their rows, and take seconds to generate. */
+static inline bool is_large_rsa(enum pl_key_type type)
+{
+    return type == PL_KEY_RSA3072 || type == PL_KEY_RSA4096;
+}
+
 static inline pl_err generate_key(struct test_key *k, enum pl_key_type type, uint64_t seed)
 {
     uint8_t entropy[PL_KEY_ENTROPY_BYTES];

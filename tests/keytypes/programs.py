@@ -7,6 +7,7 @@ import base64
 import json
 import os
 import pwd
+import struct
 import sys
 from collections import namedtuple
 
@@ -16,7 +17,8 @@ MODULE = os.path.abspath(os.environ['MODULE'])
 import jwt  # noqa: E402
 from cryptography.hazmat.primitives import serialization  # noqa: E402
 
-from world import PLEIAD, Agent, b64, end, must, ok, play, pleiad, read, run, write  # noqa: E402
+from world import (PLEIAD, Agent, b64, connect, end, must, ok, play, pleiad, read, receive_frame, run,  # noqa: E402
+                   vec, write)
 
 # The arguments of `openssl genpkey`, the default hash, the format that OpenSSL verifies, and the names in JOSE,
 # Transit and pkcs11-tool.
@@ -24,6 +26,8 @@ Type = namedtuple('Type', 'genpkey hash format jws transit pkcs11 mechanism')
 TYPES = {
     'p384': Type(('ec', 'ec_paramgen_curve:P-384'), 'sha384', 'der', 'ES384', 'ecdsa-p384', 'EC:secp384r1',
                  'ECDSA-SHA384'),
+    **{f'rsa{bits}': Type(('rsa', f'rsa_keygen_bits:{bits}'), 'sha256', 'raw', 'RS256', f'rsa-{bits}', f'rsa:{bits}',
+                          'SHA256-RSA-PKCS') for bits in (2048, 3072, 4096)},
 }
 PKCS11_TOOL = ('pkcs11-tool', '--module', MODULE)
 MESSAGE = b'A message to sign.\n'
@@ -112,6 +116,7 @@ def imports(kind, t):
     encoding, form, plain = serialization.Encoding, serialization.PrivateFormat, serialization.NoEncryption()
     forms = {'pkcs8': contents('outside.pem'), 'public': expected,
              'traditional': key.private_bytes(encoding.DER, form.TraditionalOpenSSL, plain),
+             'jwk': jwt.algorithms.get_default_algorithms()[t.jws].to_jwk(key),
              'openssh': key.private_bytes(encoding.PEM, form.OpenSSH, plain)}
     for name, data in forms.items():
         imported = f'{kind}-{name}'
@@ -176,6 +181,84 @@ def pkcs11(agent, kind, t):
        name.encode() not in agent.native(1)[2] and name.encode() in agent.native(1, version=255)[2])
 
 
+def rsa_signatures(agent, kind):
+    for bits in ('256', '384', '512'):
+        pss = ('-sigopt', 'rsa_padding_mode:pss', '-sigopt', 'rsa_pss_saltlen:digest')
+        for padding, options, jws in (('pkcs1', (), 'RS'), ('pss', pss, 'PS')):
+            sign = ('sign', '--key', kind, '--scheme', f'{padding}_sha{bits}')
+            token = write('token', pleiad(*sign, '--format', 'jws', write('claims', '{}')))
+            ok(f'{kind}: OpenSSL and PyJWT verify {padding} with SHA-{bits}',
+               openssl_verifies(kind, 'sha' + bits, to_file('rsa.sig', *sign, 'message'), *options)
+               and jwt.decode(read(token).strip(), read(public(kind)), algorithms=[jws + bits]) == {}
+               and pleiad('verify', '--key', kind, '--format', 'jws', '--signature', token, 'claims'))
+    refused('another scheme does not verify', 'SIGNATURE', 'verify', '--key', kind, '--signature', 'rsa.sig', 'message')
+    refused('an ECDSA scheme is refused', 'SIGN_SCHEME', 'sign', '--key', kind, '--scheme', 'bip340', 'message')
+    results = agent.put('sign/' + kind, batch_input=[{'input': b64(MESSAGE)}] * 40)[1]['batch_results']
+    write('rsa.sig', base64.b64decode(results[39]['signature'].split(':')[2]))
+    ok('Transit signs a long batch, with PSS by default', openssl_verifies(kind, 'sha256', 'rsa.sig', *pss))
+    token = (*PKCS11_TOOL, '--sign', '--id', '01' + kind.encode().hex(), '-i', 'message', '-o', 'rsa.sig', '-m')
+    must(*token, 'SHA384-RSA-PKCS-PSS')
+    ok('pkcs11-tool signs with PSS', openssl_verifies('token-' + kind, 'sha384', 'rsa.sig', *pss))
+    ok('but neither bare data nor SHA-1', all(run(*token, m).returncode for m in ('RSA-PKCS', 'RSA-X-509',
+                                                                                  'SHA1-RSA-PKCS')))
+    with connect(agent.env['SSH_AUTH_SOCK']) as s:
+        blob = base64.b64decode(pleiad('key', 'public', '--key', kind, '--format', 'ssh').split()[1])
+        answers = []
+        for flags in (0, 2, 4):
+            s.sendall(vec(b'\x0d' + vec(blob) + vec(MESSAGE) + flags.to_bytes(4, 'big')))
+            answers.append(receive_frame(s)[9:21])
+    ok('ssh-agent signs with the hash that is asked for, but not SHA-1',
+       answers == [b'', b'rsa-sha2-256', b'rsa-sha2-512'], answers)
+
+
+def encrypted(name, *options, version=()):
+    must('openssl', 'pkeyutl', '-encrypt', '-pubin', '-inkey', public(name, *version), '-in', 'message', '-out',
+         'sealed', *(word for option in options for word in ('-pkeyopt', option)))
+    return 'sealed'
+
+
+def rsa_decryption(agent, kind):
+    oaep, unwrap = 'rsa_padding_mode:oaep', ('unwrap', '--key', kind)
+    for digest in ('sha1', 'sha256', 'sha384', 'sha512'):
+        sealed = encrypted(kind, oaep, 'rsa_oaep_md:' + digest, 'rsa_oaep_label:6462')
+        ok(f"{kind}: OpenSSL's OAEP with {digest} and a label decrypts",
+           pleiad(*unwrap, '--scheme', 'oaep_' + digest, '--context', 'db', sealed) == MESSAGE.decode())
+    refused('but not with another label', 'BLOB_CONTEXT', *unwrap, '--scheme', 'oaep_sha512', sealed)
+    refused('PKCS#1 v1.5 does not', 'BLOB_CONTEXT', *unwrap, encrypted(kind, 'rsa_padding_mode:pkcs1'))
+    sealed = encrypted(kind, oaep, 'rsa_oaep_md:sha256', version=('--key-version', '1'))
+    ok('an older version is found', json.loads(pleiad(*unwrap, '--json', sealed))['version'] == 1)
+    ok('Transit decrypts it', agent.put('decrypt/' + kind, ciphertext='vault:v1:' + b64(contents(sealed)))[1]
+       == {'plaintext': b64(MESSAGE)})
+    ok('and refuses v1.5', agent.put('encrypt/' + kind, plaintext='', padding_scheme='pkcs1v15')[0] == 400)
+    pleiad('key', 'rotate', '--key', kind, '--min-version', '2')
+    refused('a retired version does not decrypt', 'BLOB_CONTEXT', *unwrap, sealed)
+    refused('a long plaintext is refused', 'at most', 'wrap', '--key', kind, write('long', bytes(600)))
+    ours = to_file('ours', 'wrap', '--key', kind + '-public', 'message')
+    ok('OpenSSL decrypts what a public key wrapped', MESSAGE.decode() == must(
+        'openssl', 'pkeyutl', '-decrypt', '-inkey', 'outside.pem', '-in', ours, '-pkeyopt', oaep, '-pkeyopt',
+        'rsa_oaep_md:sha256'))
+    must(*PKCS11_TOOL, '--decrypt', '--id', '01' + kind.encode().hex(), '-m', 'RSA-PKCS-OAEP', '--hash-algorithm',
+         'SHA256', '-i', encrypted('token-' + kind, oaep, 'rsa_oaep_md:sha256'), '-o', 'plain')
+    ok('pkcs11-tool decrypts', contents('plain') == MESSAGE)
+
+
+def efi_image():
+    """A PE32+ application with one section."""
+    coff = b'PE\0\0' + struct.pack('<HHIIIHH', 0x8664, 1, 0, 0, 0, 240, 0x22)
+    optional = struct.pack('<HBBIIIIIQIIHHHHHHIIIIHHQQQQII', 0x20b, 0, 0, 512, 0, 0, 4096, 4096, 0, 4096, 512,
+                           *[0] * 7, 8192, 512, 0, 10, *[0] * 6, 16) + bytes(128)
+    section = struct.pack('<8sIIIIIIHHI', b'.text', 1, 4096, 512, 512, 0, 0, 0, 0, 0x60000020)
+    headers = b'MZ'.ljust(60, b'\0') + struct.pack('<I', 64) + coff + optional + section
+    return headers.ljust(512, b'\0') + b'\xc3'.ljust(512, b'\0')
+
+
+def secure_boot(kind):
+    must('sbsign', '--engine', 'pkcs11', '--key', f'pkcs11:token=pleiad;object=token-{kind};type=private', '--cert',
+         kind + '.crt', '--output', 'signed.efi', write('app.efi', efi_image()))
+    done = run('sbverify', '--cert', kind + '.crt', 'signed.efi')
+    ok(f'{kind}: sbverify accepts what sbsign signed', 'verification OK' in done.stdout, done.stderr)
+
+
 def test():
     pleiad('dev', 'up', '--vaults', '2')
     write('message', MESSAGE)
@@ -190,6 +273,10 @@ def test():
         imports(kind, t)
         transit(agent, kind, t)
         pkcs11(agent, kind, t)
+        if kind.startswith('rsa'):
+            rsa_signatures(agent, kind)
+            rsa_decryption(agent, kind)
+            secure_boot(kind)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
 
 

@@ -98,11 +98,12 @@ TEST(closing_leaves_no_key)
 {
     for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
         const struct pl_type_functions *f = pl_type_functions(type);
-        if (!f->generate)
+        if (!f->generate || is_large_rsa(type))
             continue;
         start(type);
         NEED(CHECK_OK(pl_type_generate(crypto(), &own->key.material, type, own->entropy)));
-        look_for(own->key.material.secret);
+        /* In an RSAPrivateKey of 2048 bits, this offset is within the first prime. */
+        look_for(own->key.material.secret + (type == PL_KEY_RSA2048 ? 560 : 0));
         CHECK(search() == 0);
         open_key(&own->key, type);
         if (f->derive) {

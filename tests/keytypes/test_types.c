@@ -1,4 +1,5 @@
 /* Round trips of every key type, and each input that one refuses. */
+#include "api/api.h"
 #include "crypto/hpke.h"
 #include "keys.h"
 
@@ -23,6 +24,8 @@ TEST(an_export_imports_as_the_same_key)
         TEST_KEY(again);
         uint8_t raw[PL_KEY_SECRET_MAX];
         struct pl_wr w = pl_wr_fixed(raw, sizeof(raw));
+        if (is_large_rsa(type))
+            continue;
         if (!pl_type_functions(type)->generate) {
             CHECK_ERR(generate_key(&key, type, 1), KEY_TYPE_OP);
             CHECK_ERR(import_key(&key, type, pl_span(zeros, 32)), KEY_TYPE_OP);
@@ -107,7 +110,7 @@ TEST(signatures_verify_with_the_public_bytes)
 {
     struct pl_sign_input in = {.data = PL_LIT("message"), .entropy = zeros};
     for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
-        if (!pl_op_fits(PL_OP_SIGN, type))
+        if (!pl_op_fits(PL_OP_SIGN, type) || is_large_rsa(type))
             continue;
         check_signature(type, in);
         check_signature(type, (struct pl_sign_input){0});
@@ -166,9 +169,15 @@ TEST(schemes_and_paths_must_fit_the_type)
         enum pl_scheme scheme;
         bool is_digest;
     } refused[] = {
-        {PL_KEY_ED25519, PL_SCHEME_DEFAULT, true},       {PL_KEY_ED25519, PL_SCHEME_ECDSA, false},
-        {PL_KEY_ED25519, PL_SCHEME_BIP340, false},       {PL_KEY_P256, PL_SCHEME_BIP340, false},
-        {PL_KEY_SECP256K1, PL_SCHEME_BIP340 + 1, false},
+        {PL_KEY_ED25519, PL_SCHEME_DEFAULT, true},
+        {PL_KEY_ED25519, PL_SCHEME_ECDSA, false},
+        {PL_KEY_ED25519, PL_SCHEME_BIP340, false},
+        {PL_KEY_P256, PL_SCHEME_BIP340, false},
+        {PL_KEY_SECP256K1, PL_SCHEME_COUNT, false},
+        {PL_KEY_P256, PL_SCHEME_ECDSA_RECOVERABLE, false},
+        {PL_KEY_P384, PL_SCHEME_PSS_SHA384, false},
+        {PL_KEY_RSA2048, PL_SCHEME_ECDSA, false},
+        {PL_KEY_RSA2048, PL_SCHEME_OAEP_SHA256, false},
     };
     for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
         TEST_KEY(key);
@@ -191,7 +200,7 @@ TEST(a_public_key_imports_as_a_key_that_only_verifies)
         uint8_t spki[PL_KEY_SPKI_MAX];
         struct pl_wr w = pl_wr_fixed(spki, sizeof(spki));
         const struct pl_type_row *row = pl_type_row(type);
-        if (!pl_type_has(row, PL_OP_VERIFY) || type == PL_KEY_BIP32_SEED)
+        if (!pl_type_has(row, PL_OP_VERIFY) || type == PL_KEY_BIP32_SEED || is_large_rsa(type))
             continue;
         NEED(CHECK_OK(generate_key(&key, type, 8)));
         CHECK_ERR(pl_public_to_spki(&w, row, pl_span(zeros, row->public_n - 1)), KEY_SIZE);
@@ -218,7 +227,8 @@ TEST(each_row_describes_its_functions)
         if (row->kind != PL_TYPE_KEY)
             continue;
         CHECK(pl_type_has(row, PL_OP_SIGN) == (f->sign && f->verify && row->signature_n));
-        CHECK(pl_type_has(row, PL_OP_WRAP) == (f->wrap && f->unwrap));
+        CHECK(pl_type_has(row, PL_OP_WRAP) ==
+              ((f->wrap && f->unwrap) || (f->encrypt && f->decrypt)));
         CHECK(pl_type_has(row, PL_OP_MAC) == (f->mac && f->mac_verify));
         CHECK(pl_type_has(row, PL_OP_DERIVE) == (f->derive && f->xpub));
         CHECK(row->raw_max <= PL_KEY_SECRET_MAX && row->signature_n <= PL_SIGNATURE_MAX);
@@ -226,10 +236,57 @@ TEST(each_row_describes_its_functions)
         /* The agent's numbers are distinct and have no gap. */
         CHECK(!row->agent || pl_type_row_of_agent(row->agent) == row);
         CHECK(row->agent <= 1 || pl_type_row_of_agent(row->agent - 1u)->agent);
+        if (is_large_rsa(type))
+            continue;
         NEED(CHECK_OK(generate_key(&key, type, 9)));
         CHECK(key.material.secret_n <= 2 * row->raw_max);
         CHECK(key.material.pub_n == row->public_n || type == PL_KEY_BIP32_SEED);
     }
+}
+
+TEST(schemes_have_the_numbers_of_the_wire)
+{
+    CHECK((int)PL_SCHEME_COUNT == (int)PL_API_scheme_end);
+    for (enum pl_scheme s = PL_SCHEME_DEFAULT + 1; s < PL_SCHEME_COUNT; s++)
+        CHECK(strcmp(pl_scheme_row(s)->word, pl_api_scheme_word((enum pl_api_scheme)s)) == 0);
+}
+
+TEST(rsa_import_checks_every_number)
+{
+    TEST_KEY(key);
+    TEST_KEY(changed);
+    uint8_t der[PL_KEY_SECRET_MAX];
+    NEED(CHECK_OK(generate_key(&key, PL_KEY_RSA2048, 10)));
+    const size_t n = key.material.secret_n;
+    CHECK_ERR(import_key(&changed, PL_KEY_RSA3072, secret_of(&key)), KEY_VALUE);
+    for (size_t at = 20; at < n; at += 37) { /* refused, or repaired where it is redundant */
+        memcpy(der, key.material.secret, n);
+        der[at] ^= 2;
+        CHECK(import_key(&changed, PL_KEY_RSA2048, pl_span(der, n)) != PL_OK ||
+              pl_span_eq(secret_of(&changed), secret_of(&key)));
+    }
+}
+
+TEST(oaep_takes_what_fits_and_nothing_altered)
+{
+    TEST_KEY(key);
+    uint8_t sealed[256], plain[256];
+    struct pl_wr w = pl_wr_fixed(sealed, sizeof(sealed)), back = pl_wr_fixed(plain, sizeof(plain));
+    struct pl_encrypt_input in = {.data = pl_span(zeros, 191), .label = PL_LIT("label")};
+    NEED(CHECK_OK(generate_key(&key, PL_KEY_RSA2048, 10)));
+    CHECK_ERR(pl_type_encrypt(&key.open, &w, &in), USE_TOO_LONG);
+    in.data.n--;
+    CHECK_OK(pl_type_encrypt(&key.open, &w, &in));
+    in.data = pl_wr_span(&w);
+    CHECK_OK(pl_type_decrypt(&key.open, &back, &in));
+    CHECK_BYTES(pl_wr_span(&back), pl_span(zeros, 190));
+    in.scheme = PL_SCHEME_PKCS1_SHA256;
+    CHECK_ERR(pl_type_decrypt(&key.open, &back, &in), SIGN_SCHEME);
+    in.scheme = PL_SCHEME_OAEP_SHA256;
+    in.label.n--;
+    CHECK_ERR(pl_type_decrypt(&key.open, &back, &in), BLOB_CONTEXT);
+    in.data.n--;
+    CHECK_ERR(pl_type_decrypt(&key.open, &back, &in), BLOB_FORMAT);
 }
 
 TEST(a_path_signs_as_its_child)

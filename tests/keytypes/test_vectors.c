@@ -172,6 +172,26 @@ TEST(p384)
               SIGNATURE);
 }
 
+/* Replicas of different builds must derive the same key, so these values never change. They are the
+ * SHA-256 of the public bytes, from a separate implementation of the definition in crypto/rsa.h. */
+TEST(rsa_keys_follow_from_their_entropy)
+{
+    static const char *const expected[] = {
+        "bc01d8bcb3f1c5fb063a6ec9a6925d0ffaa11d3b288893c8dad3119375bd0692",
+        "34b892876763913854d1acfb941c0736402db6aea7b0c2ceb89f69c06a641b3c",
+        "bdc8c7b8a42c32d4ccec4a9dd3b2a1dddcdcbe99c5b8bf31e636196588289ea0",
+    };
+    uint8_t entropy[PL_KEY_ENTROPY_BYTES], digest[PL_SHA256_BYTES];
+    for (size_t i = 0; i < sizeof(entropy); i++)
+        entropy[i] = (uint8_t)i;
+    for (enum pl_key_type type = PL_KEY_RSA2048; type <= PL_KEY_RSA4096; type++) {
+        TEST_KEY(key);
+        NEED(CHECK_OK(pl_type_generate(crypto(), &key.material, type, entropy)));
+        CHECK_OK(pl_sha256_one(crypto(), digest, public_of(&key)));
+        CHECK_BYTES(PL_ARR(digest), test_hex(expected[type - PL_KEY_RSA2048]));
+    }
+}
+
 /* ---- Wycheproof ------------------------------------------------------------------------------ */
 
 struct suite {
@@ -200,6 +220,36 @@ static bool verifies(const struct suite *s, const json_t *group, const json_t *t
     return pl_type_verify(&key.open, &in, signature) == PL_OK;
 }
 
+/* The RSAPrivateKey or other key inside a PrivateKeyInfo. */
+static struct pl_span pkcs8_key(struct pl_span der)
+{
+    struct pl_rd all = pl_rd(der), info = pl_rd(pl_der(&all, PL_DER_SEQ));
+    (void)pl_der_u64(&info);
+    (void)pl_der(&info, PL_DER_SEQ);
+    return pl_der(&info, PL_DER_OCTETS);
+}
+
+static bool decrypts(const struct suite *s, const json_t *group, const json_t *test)
+{
+    TEST_KEY(key);
+    uint8_t mem[PL_SIGNATURE_MAX];
+    struct pl_wr plain = pl_wr_fixed(mem, sizeof(mem));
+    const struct pl_encrypt_input in = {hex_field(test, "ct"), hex_field(test, "label"), s->scheme};
+    return import_key(&key, s->type, pkcs8_key(hex_field(group, "privateKeyPkcs8"))) == PL_OK &&
+           pl_type_decrypt(&key.open, &plain, &in) == PL_OK &&
+           CHECK(pl_span_eq(pl_wr_span(&plain), hex_field(test, "msg")));
+}
+
+/* Where Pleiad differs on purpose: it refuses an RSA exponent of 3, and verifies PSS with a salt of
+ * any length. */
+static bool is_exempt(const json_t *group, const json_t *test)
+{
+    const char *e =
+        json_string_value(json_object_get(json_object_get(group, "publicKey"), "publicExponent"));
+    const char *comment = json_string_value(json_object_get(test, "comment"));
+    return (e && strcmp(e, "03") == 0) || (comment && strstr(comment, "s_len changed"));
+}
+
 static size_t run_suite(const struct suite *s, const json_t *file)
 {
     const json_t *group, *test;
@@ -209,6 +259,8 @@ static size_t run_suite(const struct suite *s, const json_t *file)
         json_array_foreach(json_object_get(group, "tests"), j, test)
         {
             const char *result = json_string_value(json_object_get(test, "result"));
+            if (is_exempt(group, test))
+                continue;
             const bool accepted = s->accepts(s, group, test);
             run++;
             if (!CHECK(strcmp(result, accepted ? "invalid" : "valid") != 0))
@@ -227,6 +279,16 @@ TEST(wycheproof)
         {"ecdsa_secp256r1_sha256", PL_KEY_P256, PL_SCHEME_DEFAULT, verifies},
         {"ecdsa_secp256k1_sha256_bitcoin", PL_KEY_SECP256K1, PL_SCHEME_DEFAULT, verifies},
         {"ecdsa_secp384r1_sha384", PL_KEY_P384, PL_SCHEME_DEFAULT, verifies},
+        {"rsa_signature_2048_sha256", PL_KEY_RSA2048, PL_SCHEME_DEFAULT, verifies},
+        {"rsa_signature_3072_sha384", PL_KEY_RSA3072, PL_SCHEME_PKCS1_SHA384, verifies},
+        {"rsa_signature_4096_sha512", PL_KEY_RSA4096, PL_SCHEME_PKCS1_SHA512, verifies},
+        {"rsa_pss_3072_sha256_mgf1_32", PL_KEY_RSA3072, PL_SCHEME_PSS_SHA256, verifies},
+        {"rsa_pss_2048_sha384_mgf1_48", PL_KEY_RSA2048, PL_SCHEME_PSS_SHA384, verifies},
+        {"rsa_pss_4096_sha512_mgf1_64", PL_KEY_RSA4096, PL_SCHEME_PSS_SHA512, verifies},
+        {"rsa_oaep_2048_sha1_mgf1sha1", PL_KEY_RSA2048, PL_SCHEME_OAEP_SHA1, decrypts},
+        {"rsa_oaep_4096_sha256_mgf1sha256", PL_KEY_RSA4096, PL_SCHEME_DEFAULT, decrypts},
+        {"rsa_oaep_2048_sha384_mgf1sha384", PL_KEY_RSA2048, PL_SCHEME_OAEP_SHA384, decrypts},
+        {"rsa_oaep_3072_sha512_mgf1sha512", PL_KEY_RSA3072, PL_SCHEME_OAEP_SHA512, decrypts},
     };
     size_t files = 0;
     for (size_t i = 0; i < sizeof(suites) / sizeof(*suites); i++) {

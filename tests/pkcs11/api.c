@@ -176,7 +176,8 @@ TEST(ecdsa)
     GIVES(C_Sign(s, message, 32, signature, &(CK_ULONG){64}), OPERATION_NOT_INITIALIZED);
     GIVES(C_SignInit(s, MECHANISM(ECDSA), pair[0]), KEY_FUNCTION_NOT_PERMITTED);
     GIVES(C_SignInit(s, MECHANISM(SHA256_HMAC), pair[1]), KEY_TYPE_INCONSISTENT);
-    GIVES(C_SignInit(s, MECHANISM(RSA_PKCS), pair[1]), MECHANISM_INVALID);
+    GIVES(C_SignInit(s, MECHANISM(RSA_X_509), pair[1]), MECHANISM_INVALID);
+    GIVES(C_SignInit(s, MECHANISM(RSA_PKCS), pair[1]), KEY_TYPE_INCONSISTENT);
 }
 
 TEST(a_handle_does_not_follow_its_name_to_another_key)

@@ -8,11 +8,11 @@ import ssl
 import subprocess
 
 from scene import free_port
-from tools import uri
-from world import WAIT_S, Agent, ok, path, pleiad, read, skip, until, work, write
+from tools import ENGINE, uri
+from world import WAIT_S, Agent, must, ok, path, pleiad, read, skip, until, work, write
 
 NGINX = shutil.which('nginx', path=os.environ['PATH'] + ':/usr/sbin')
-AGENT_OPTIONS = ('--allow', 'nobody=web')
+AGENT_OPTIONS = ('--allow', 'nobody=web*')
 OPENSSL_CONF = '''openssl_conf = init
 [init]
 engines = engines
@@ -28,16 +28,18 @@ def configure(port, text):
     write('nginx.conf', f'''daemon off; worker_processes 2; pid nginx.pid; error_log nginx.log info; events {{}}
         http {{ access_log off; {temporary}
             server {{ listen 127.0.0.1:{port} ssl; ssl_protocols TLSv1.2 TLSv1.3; return 200 "{text}";
-                ssl_certificate web.crt; ssl_certificate_key "engine:pkcs11:{uri("web")}"; }} }}''')
+                ssl_certificate web.crt; ssl_certificate_key "engine:pkcs11:{uri("web")}"; }}
+            server {{ listen 127.0.0.1:{port} ssl; server_name rsa.test;
+                ssl_certificate rsa.crt; ssl_certificate_key "engine:pkcs11:{uri("web-rsa")}"; }} }}''')
 
 
-def fetch(port, version=ssl.TLSVersion.TLSv1_3):
+def fetch(port, version=ssl.TLSVersion.TLSv1_3, host='localhost', root='ca.crt'):
     """The body, after a full handshake in which OpenSSL verified the signature; otherwise empty."""
-    context = ssl.create_default_context(cafile='ca.crt')
+    context = ssl.create_default_context(cafile=root)
     context.minimum_version = context.maximum_version = version
     try:
         with socket.create_connection(('127.0.0.1', port), WAIT_S) as plain, \
-                context.wrap_socket(plain, server_hostname='localhost') as s:
+                context.wrap_socket(plain, server_hostname=host) as s:
             s.sendall(b'GET / HTTP/1.0\r\n\r\n')
             return s.makefile().read().partition('\n\n')[2]
     except OSError:
@@ -52,6 +54,9 @@ def exercise(server, port, agent):
     until(lambda: server.poll() is not None or fetch(port))
     if not serves('nginx serves TLS 1.2 and 1.3', 'first'):
         return
+    bodies = [fetch(port, version, 'rsa.test', 'rsa.crt')
+              for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)]
+    ok('also with an RSA key, which TLS 1.3 uses with PSS', bodies == ['first'] * 2, bodies, read('nginx.log'))
     configure(port, 'second')
     server.send_signal(signal.SIGHUP)
     until(lambda: read('nginx.log').count('exited with code 0') == 2)
@@ -70,6 +75,9 @@ def exercise(server, port, agent):
 def test(agent):
     if not NGINX:
         return skip('nginx serves TLS', 'nginx is not installed')
+    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'web-rsa')
+    must('openssl', 'req', *ENGINE, '-keyform', 'engine', '-key', uri('web-rsa'), '-x509', '-subj', '/CN=rsa.test',
+         '-out', 'rsa.crt')
     port = free_port()
     os.chmod(work, 0o711)
     configure(port, 'first')

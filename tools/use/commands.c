@@ -29,7 +29,8 @@ static int check(struct tool *t, enum pl_hsm_op op, const char *what)
     const int code = begin(t, &u, op, TOOL_OUT_NOTHING);
     if (code >= 0)
         return code;
-    const pl_err e = pl_hsm_verify_any(u.key, &u.call, &u.result);
+    const pl_err e = u.message ? pl_hsm_message_finish(u.message, &u.result)
+                               : pl_hsm_verify_any(u.key, &u.call, &u.result);
     if (e != PL_OK)
         return tool_use_fail(t, u.subject, e);
     if (t->json)
@@ -115,11 +116,17 @@ int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester
 /* ---- The tables ------------------------------------------------------------------------------ */
 
 static const struct tool_opt sign_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_SIGNING_OPTS, TOOL_USE_OPTS, {0}};
-static const struct tool_opt verify_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_SIGNATURE_OPT(true), TOOL_SIGNING_OPTS, TOOL_USE_OPTS, {0}};
+    TOOL_KEY_OPT(true), TOOL_SIGNING_OPTS(TOOL_SIGNING_SCHEMES), TOOL_USE_OPTS, {0}};
+static const struct tool_opt verify_opts[] = {TOOL_KEY_OPT(true),
+                                              TOOL_SIGNATURE_OPT(true),
+                                              TOOL_SIGNING_OPTS(TOOL_SIGNING_SCHEMES),
+                                              TOOL_USE_OPTS,
+                                              {0}};
 static const struct tool_opt wrap_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_CONTEXT_OPT, TOOL_USE_OPTS, {0}};
+    TOOL_KEY_OPT(true), TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES), TOOL_USE_OPTS, {0}};
+static const struct tool_opt unwrap_opts[] = {
+    TOOL_KEY_OPT(true),   TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES),
+    TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS,    {0}};
 static const struct tool_opt mac_opts[] = {
     TOOL_KEY_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};
 static const struct tool_opt mac_verify_opts[] = {
@@ -160,7 +167,7 @@ const struct tool_cmd tool_wrap[] = {
     {0},
 };
 const struct tool_cmd tool_unwrap[] = {
-    {READS_FILE, .summary = "decrypt the blob in FILE or standard input", .opts = wrap_opts,
+    {READS_FILE, .summary = "decrypt the blob in FILE or standard input", .opts = unwrap_opts,
      .run = unwrap, .example = "pleiad unwrap --key kek --context db data.key.wrapped > data.key"},
     {0},
 };

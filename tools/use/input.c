@@ -16,8 +16,9 @@ enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format othe
     static const struct {
         const char *word;
         enum pl_hsm_format format;
-    } formats[] = {{"raw", PL_HSM_RAW}, {"der", PL_HSM_DER},  {"pem", PL_HSM_PEM},
-                   {"ssh", PL_HSM_SSH}, {"jws", PL_HSM_JOSE}, {"jwk", PL_HSM_JOSE}};
+    } formats[] = {{"raw", PL_HSM_RAW},  {"der", PL_HSM_DER},  {"pem", PL_HSM_PEM},
+                   {"ssh", PL_HSM_SSH},  {"jws", PL_HSM_JOSE}, {"jwk", PL_HSM_JOSE},
+                   {"jwks", PL_HSM_JWKS}};
     const char *word = tool_use_option(t, "format");
     for (size_t i = 0; word && i < sizeof(formats) / sizeof(*formats); i++)
         if (strcmp(word, formats[i].word) == 0)
@@ -37,7 +38,7 @@ static struct pl_hsm_options options_of(const struct tool *t, const struct tool_
     return PL_HSM_OPTIONS(.version = version_option(t, "key-version"),
                           .min_version = version_option(t, "min-version"),
                           .digest = tool_use_option(t, "digest") != NULL,
-                          .bip340 = scheme && strcmp(scheme, "bip340") == 0,
+                          .scheme = scheme && strcmp(scheme, "ecdsa") != 0 ? scheme : NULL,
                           .path = tool_use_option(t, "path"), .context = {context.p, context.n},
                           .approval = u->approvals.file, .approvals = u->approvals.n);
 }
@@ -95,8 +96,22 @@ static void normalise_signature(struct pl_wr *file, enum pl_hsm_format format, s
 {
     if (format == PL_HSM_SSH || format == PL_HSM_JOSE)
         pl_input_text(file);
-    else if (format == PL_HSM_DER || file->n != raw_n)
-        pl_input_binary(file);
+    else if (file->n != raw_n || pl_input_is_text(pl_wr_span(file)))
+        pl_input_decoded(file);
+}
+
+/* A token gets a "kid" if the caller may learn the public key of the version that signs. After any
+ * other failure, signing fails the same way and reports it. */
+static void name_signer(struct tool *t, struct tool_use *u)
+{
+    struct pl_hsm_result *key = NULL;
+    const pl_err e = pl_hsm_public_key(u->key, PL_HSM_RAW, &u->options, &key);
+    u->options.key_id = pl_err_code(e) != PL_E_DENIED;
+    if (e == PL_OK)
+        u->options.version = pl_hsm_result_version(key);
+    else if (!u->options.key_id)
+        tool_note(t, "the token has no kid, because the key's policy does not allow `describe`");
+    pl_hsm_result_free(key);
 }
 
 static int prepare_message(struct tool *t, struct tool_use *u, const char *signature_path)
@@ -112,7 +127,11 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
     if (e != PL_OK)
         return tool_fail(t, signature_path, e);
     const enum pl_key_type type = pl_key_type_of(pl_span_str(pl_hsm_key_type(u->key)));
-    normalise_signature(&text, format, pl_type_row(type)->signature_n);
+    normalise_signature(
+        &text, format,
+        pl_signature_bytes(pl_type_row(type), pl_scheme_of(pl_span_str(u->options.scheme))));
+    if (format == PL_HSM_JOSE && !signature_path && !u->options.path)
+        name_signer(t, u);
     const struct pl_bytes signature = {text.p, text.n};
     e = pl_hsm_message_new(&u->message, u->key, format, name_space,
                            signature_path ? &signature : NULL, &u->options);

@@ -93,8 +93,8 @@ int tool_key_public_half(struct tool *t)
     if (code >= 0)
         return code;
     const uint32_t version = (uint32_t)tool_number(t, "key-version", 0);
-    const pl_err e =
-        pl_hsm_public_key(u.key, format, &PL_HSM_OPTIONS(.version = version), &u.result);
+    const pl_err e = pl_hsm_public_key(
+        u.key, format, &PL_HSM_OPTIONS(.version = version, .key_id = true), &u.result);
     return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);
 }
 
@@ -166,7 +166,7 @@ const struct tool_opt tool_key_public_opts[] = {
     {.name = "format",
      .arg = TOOL_CHOICE,
      .meta = "FORMAT",
-     .choices = "pem,ssh,jwk,der,raw",
+     .choices = "pem,ssh,jwk,jwks,der,raw",
      .help = "the format; the default is pem"},
     TOOL_KEY_VERSION_OPT,
     TOOL_CALLER_OPTS,

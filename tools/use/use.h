@@ -115,14 +115,20 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
 #define TOOL_TAG_OPT(needed) \
     {.name = "tag", .arg = TOOL_TEXT, .meta = "HEX", .required = (needed), \
      .help = "the tag to verify: 32 to 64 hex digits"}
-#define TOOL_SIGNING_OPTS \
+#define TOOL_SIGNING_SCHEMES \
+    "ecdsa,ecdsa_recoverable,bip340,pkcs1_sha256,pkcs1_sha384,pkcs1_sha512,pss_sha256,pss_sha384," \
+    "pss_sha512"
+#define TOOL_OAEP_SCHEMES "oaep_sha1,oaep_sha256,oaep_sha384,oaep_sha512"
+#define TOOL_SCHEME_OPT(schemes) \
+    {.name = "scheme", .arg = TOOL_CHOICE, .meta = "SCHEME", .choices = (schemes), \
+     .help = "the default is ecdsa, or for RSA pkcs1_sha256 and oaep_sha256"}
+#define TOOL_SIGNING_OPTS(schemes) \
     {.name = "format", .arg = TOOL_CHOICE, .meta = "FORMAT", .choices = "raw,der,ssh,jws", \
      .help = "the signature's format; the default is raw"}, \
     {.name = "namespace", .arg = TOOL_TEXT, .meta = "TEXT", \
      .help = "with the ssh format: what the signature is for (default: file)"}, \
     {.name = "digest", .arg = TOOL_FLAG, .help = "the input is the digest of the message"}, \
-    {.name = "scheme", .arg = TOOL_CHOICE, .meta = "SCHEME", .choices = "ecdsa,bip340", \
-     .help = "for secp256k1 and BIP-32 keys; the default is ecdsa"}, \
+    TOOL_SCHEME_OPT(schemes), \
     TOOL_PATH_OPT(false), TOOL_KEY_VERSION_OPT
 /* clang-format on */
 

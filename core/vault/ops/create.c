@@ -5,12 +5,32 @@
 
 #include <string.h>
 
-static pl_err generate(struct pl_key_material *out, const struct pl_env *env, enum pl_key_type type)
+/* `exact`: the key must follow from this entropy, and not merely from some that is as good. */
+static pl_err make_key(struct pl_key_material *out, struct pl_turn *t, const struct pl_env *env,
+                       enum pl_key_type type, const uint8_t *entropy, bool exact)
+{
+    const struct pl_generation *done = env->generated;
+    if (!pl_type_row(type)->slow || !env->order)
+        return pl_type_generate(env->crypto, out, type, entropy);
+    if (done && done->type == type &&
+        (!exact || pl_ct_eq(done->entropy, entropy, PL_KEY_ENTROPY_BYTES))) {
+        *out = done->key;
+        return PL_OK;
+    }
+    out->secret_n = out->pub_n = 0;
+    env->order->type = type;
+    memcpy(env->order->entropy, entropy, PL_KEY_ENTROPY_BYTES);
+    t->lacks_key = true;
+    return PL_OK;
+}
+
+static pl_err generate(struct pl_key_material *out, struct pl_turn *t, const struct pl_env *env,
+                       enum pl_key_type type)
 {
     uint8_t *entropy = pl_arena_take(env->secrets, PL_KEY_ENTROPY_BYTES);
     PL_REQUIRE(entropy, NO_MEMORY);
     PL_TRY(pl_random_secret(entropy, PL_KEY_ENTROPY_BYTES, env, "key"));
-    return pl_type_generate(env->crypto, out, type, entropy);
+    return make_key(out, t, env, type, entropy, false);
 }
 
 pl_err pl_seal_version(struct pl_turn *t, const struct pl_env *env, const struct key_version *v,
@@ -90,7 +110,8 @@ static pl_err from_material(struct pl_turn *t, const struct pl_env *env,
     struct pl_key_material *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
     struct spent source;
     PL_REQUIRE(key, NO_MEMORY);
-    PL_TRY(m->has_import ? pl_import_open(key, &source, t, env, m) : generate(key, env, b->type));
+    PL_TRY(m->has_import ? pl_import_open(key, &source, t, env, m)
+                         : generate(key, t, env, b->type));
     if (m->has_import)
         PL_TRY(pl_spend_source(t, &source));
     b->typed.origin = m->has_import ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
@@ -138,7 +159,7 @@ pl_err pl_check_source(const struct pl_vault *v, const struct pl_turn *t)
 }
 
 /* The same replica secret, version number and seed give the same key at every replica. */
-static pl_err generate_shared(struct pl_key_material *out, const struct pl_turn *t,
+static pl_err generate_shared(struct pl_key_material *out, struct pl_turn *t,
                               const struct pl_env *env)
 {
     const struct record *r = t->record;
@@ -156,7 +177,7 @@ static pl_err generate_shared(struct pl_key_material *out, const struct pl_turn 
     pl_wr_be32(&w, t->change.use.version);
     PL_TRY(pl_hkdf(env->crypto, entropy, PL_KEY_ENTROPY_BYTES,
                    pl_span(shared, REPLICA_SECRET_BYTES), PL_ARR(t->seed), pl_wr_span(&w)));
-    return pl_type_generate(env->crypto, out, r->birth.type, entropy);
+    return make_key(out, t, env, r->birth.type, entropy, true);
 }
 
 /* The seed is the version's number. Nobody chooses it, so replicas that are rotated independently
@@ -179,7 +200,7 @@ static pl_err add_version(struct pl_turn *t, const struct pl_env *env)
     t->change.use.version = b->typed.versions + 1;
     if (b->typed.replicated)
         PL_TRY(set_seed(t));
-    PL_TRY(b->typed.replicated ? generate_shared(key, t, env) : generate(key, env, b->type));
+    PL_TRY(b->typed.replicated ? generate_shared(key, t, env) : generate(key, t, env, b->type));
     struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
     v.seed = t->seed;
     PL_TRY(pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n)));
@@ -194,7 +215,7 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
     if (t->version)
         return PL_OK;
-    PL_REQUIRE(typed->versions < VERSIONS_MAX, KEY_VERSIONS_FULL);
+    PL_REQUIRE(typed->versions < pl_versions_max(t->record->birth.type), KEY_VERSIONS_FULL);
     PL_REQUIRE(!t->next_version || t->next_version == typed->versions + 1, ROTATE_VERSION);
     PL_REQUIRE(!t->has_seed || typed->replicated, USE_MEMBER);
     return add_version(t, env);

@@ -22,6 +22,7 @@ enum {
     TICKET_S = 600,
     IMPORT_KEY_S = 7 * 86400,
     VERIFY_TRIES = 4096, /* key versions that one request may try when its items name none */
+    SLOW_TRY = VERIFY_TRIES / PL_LIMIT_SLOW_VERSIONS, /* what a try with a slow secret counts as */
 };
 #define WRAPS_MAX (UINT64_C(1) << 32) /* with random IVs under one key: SP 800-38D, section 8.3 */
 
@@ -62,6 +63,7 @@ struct use_run {
     uint32_t version; /* the one that is open; 0: none */
     size_t item;      /* position in the batch */
     unsigned tries;
+    struct pl_wr output; /* for a `check` of pl_use_any_version() that has one */
 };
 
 struct use_kind {
@@ -91,6 +93,11 @@ PL_CHECKED pl_err pl_finish_typed_export(const struct pl_turn *t, const struct p
                                          const struct permit *p, struct pl_wr *body);
 /* KEY_VERSION or KEY_VERSION_RETIRED unless this version can be used. */
 PL_CHECKED pl_err pl_check_key_version(const struct record *r, uint64_t version);
+
+static inline enum pl_scheme pl_use_scheme(const struct pl_api_use *item)
+{
+    return item->has_scheme ? (enum pl_scheme)item->scheme : PL_SCHEME_DEFAULT;
+}
 
 /* n bytes of the arena, until the item's result is written; *out_span covers them. */
 uint8_t *pl_use_output(struct use_run *u, struct pl_span *out_span, size_t n);

@@ -58,6 +58,7 @@ static pl_err seal_versions(struct pl_turn *t, const struct pl_env *env, struct 
     struct pl_key_material *key = (void *)pl_arena_take(env->secrets, sizeof(*key));
     PL_REQUIRE(key, NO_MEMORY);
     PL_REQUIRE(b->type == PL_KEY_RAW_SHARE || b->typed.versions == newest, PARCEL);
+    PL_REQUIRE(newest <= pl_versions_max(b->type), PARCEL);
     for (uint32_t number = newest + 1; number-- > oldest;) {
         struct parcel_version item = {0};
         struct pl_span secret;

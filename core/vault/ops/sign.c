@@ -13,9 +13,7 @@ static struct pl_sign_input input_of(const struct pl_api_use *item)
     return (struct pl_sign_input){
         .data = item->has_digest ? item->digest : item->data,
         .is_digest = item->has_digest,
-        .scheme = !item->has_scheme                      ? PL_SCHEME_DEFAULT
-                  : item->scheme == PL_API_SCHEME_BIP340 ? PL_SCHEME_BIP340
-                                                         : PL_SCHEME_ECDSA,
+        .scheme = pl_use_scheme(item),
         .path = pl_span_str(item->path),
     };
 }
@@ -33,7 +31,7 @@ static pl_err add_child_public_key(struct use_run *u, struct pl_span path, struc
 static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
     struct pl_sign_input in = input_of(item);
-    uint8_t *signature = pl_use_output(u, &out->data, u->key->row->signature_n);
+    uint8_t *signature = pl_use_output(u, &out->data, pl_signature_bytes(u->key->row, in.scheme));
     PL_REQUIRE(signature, NO_MEMORY);
     in.entropy = u->env->entropy + PL_HANDLE_BYTES;
     in.fault_check = u->record->birth.typed.fault_check;

@@ -118,6 +118,8 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
     const struct use_kind *kind = kinds[t->call.op];
     const bool stored = t->record->birth.type == PL_KEY_WRAPPED_BLOB;
     PL_REQUIRE(!stored || !(t->call.batch || t->call.has_via), KEY_TYPE_OP);
+    PL_REQUIRE(!pl_type_row(t->record->birth.type)->slow || t->use.items <= PL_LIMIT_SLOW_BATCH,
+               BATCH_SLOW);
     for (size_t i = 0; i < t->use.items; i++) {
         struct use_state *s = &t->use.state[i];
         s->error = choose_version(&s->logged.version, t, &t->use.item[i]);
@@ -186,7 +188,8 @@ pl_err pl_use_any_version(struct use_run *u, const struct pl_api_use *item, stru
     const uint32_t oldest = item->has_version ? u->version : u->record->birth.typed.min_version;
     pl_err e = check(u, item);
     while (pl_err_code(e) == mismatch && u->version > oldest) {
-        PL_REQUIRE(++u->tries <= VERIFY_TRIES, USE_TRIES);
+        u->tries += u->key->row->slow && u->turn->call.op != PL_OP_VERIFY ? SLOW_TRY : 1;
+        PL_REQUIRE(u->tries <= VERIFY_TRIES, USE_TRIES);
         PL_TRY(open_version(u, u->version - 1));
         e = check(u, item);
     }

@@ -16,9 +16,53 @@ static pl_err check_wrap(const struct pl_api_use *item)
     return PL_OK;
 }
 
+/* ---- RSA-OAEP, whose ciphertext is what other programs make and names no version ------------- */
+
+static pl_err begin_oaep(struct use_run *u, const struct pl_api_use *item)
+{
+    struct pl_span room;
+    uint8_t *p = pl_use_output(u, &room, u->key->row->signature_n);
+    PL_REQUIRE(!item->raw && !item->has_iv && !item->has_keep, USE_MEMBER);
+    PL_REQUIRE(p, NO_MEMORY);
+    u->output = pl_wr_fixed(p, room.n);
+    return PL_OK;
+}
+
+static pl_err wrap_oaep(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct pl_encrypt_input in = {item->data, item->context, pl_use_scheme(item)};
+    PL_TRY(begin_oaep(u, item));
+    PL_TRY(pl_type_encrypt(u->key, &u->output, &in));
+    out->has_data = true;
+    out->data = pl_wr_span(&u->output);
+    return PL_OK;
+}
+
+static pl_err try_oaep(struct use_run *u, const struct pl_api_use *item)
+{
+    const struct pl_encrypt_input in = {item->data, item->context, pl_use_scheme(item)};
+    return pl_type_decrypt(u->key, &u->output, &in);
+}
+
+static pl_err unwrap_oaep(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    PL_TRY(begin_oaep(u, item));
+    PL_TRY(pl_use_any_version(u, item, out, try_oaep, PL_E_BLOB_CONTEXT));
+    PL_REQUIRE(out->valid, BLOB_CONTEXT);
+    out->has_valid = false;
+    out->has_data = true;
+    out->data = pl_wr_span(&u->output);
+    return PL_OK;
+}
+
+/* ---- AES-GCM -------------------------------------------------------------------------------- */
+
 static pl_err wrap(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
     const struct pl_blob_binding binding = binding_of(u, item);
+    if (u->key->functions->encrypt)
+        return wrap_oaep(u, item, out);
+    PL_REQUIRE(!item->has_scheme, USE_MEMBER);
     const size_t n = item->data.n + (item->raw ? PL_GCM_TAG_BYTES : PL_BLOB_OVERHEAD);
     uint8_t *sealed = pl_use_output(u, &out->data, n);
     PL_REQUIRE(sealed, NO_MEMORY);
@@ -42,12 +86,13 @@ static pl_err check_unwrap(const struct pl_api_use *item)
 static pl_err unwrap_version(uint32_t *out, const struct record *r, const struct pl_api_use *item)
 {
     if (r->birth.type == PL_KEY_WRAPPED_BLOB) {
-        PL_REQUIRE(!item->has_data && !item->has_context && !item->has_iv && !item->has_keep,
+        PL_REQUIRE(!item->has_data && !item->has_context && !item->has_iv && !item->has_keep &&
+                       !item->has_scheme,
                    USE_MEMBER);
         return PL_OK;
     }
     PL_REQUIRE(!item->has_kek_statements, USE_MEMBER);
-    if (item->has_iv)
+    if (item->has_iv || pl_type_functions(r->birth.type)->decrypt)
         return PL_OK;
     PL_TRY(pl_blob_version(out, item->data));
     PL_REQUIRE(!item->has_version || item->version == *out, KEY_VERSION);
@@ -72,6 +117,9 @@ static pl_err unwrap(struct use_run *u, const struct pl_api_use *item, struct pl
 {
     const struct pl_blob_binding binding = binding_of(u, item);
     const size_t overhead = item->has_iv ? PL_GCM_TAG_BYTES : PL_BLOB_OVERHEAD;
+    if (u->key->functions->decrypt)
+        return unwrap_oaep(u, item, out);
+    PL_REQUIRE(!item->has_scheme, USE_MEMBER);
     PL_REQUIRE(item->data.n >= overhead, BLOB_FORMAT);
     uint8_t *plain = pl_use_output(u, &out->data, item->data.n - overhead);
     PL_REQUIRE(plain, NO_MEMORY);
@@ -120,14 +168,15 @@ bool pl_turn_follow_up(const struct pl_turn *t, struct pl_call *out)
 }
 
 const struct use_kind pl_use_wrap = {
-    .takes = USE_CONTEXT | USE_DATA | USE_RAW,
+    .takes = USE_CONTEXT | USE_DATA | USE_RAW | USE_SCHEME,
     .needs = USE_DATA,
     .check = check_wrap,
     .run = wrap,
 };
 
 const struct use_kind pl_use_unwrap = {
-    .takes = USE_CONTEXT | USE_DATA | USE_IV | USE_KEEP | USE_KEK_STATEMENTS | USE_VERSION,
+    .takes =
+        USE_CONTEXT | USE_DATA | USE_IV | USE_KEEP | USE_KEK_STATEMENTS | USE_SCHEME | USE_VERSION,
     .check = check_unwrap,
     .version = unwrap_version,
     .run = unwrap,

@@ -36,6 +36,14 @@ ok "import the Ed25519 key" run 0 pleiad key import --type ed25519 --name edward
 ok "SoftHSM2 cannot wrap it, and the note says so" says 'revealed in clear'
 ok "it is the same Ed25519 key" has_public edwards ed25519.pem
 
+for kind in 'rsa2048 rsa rsa_keygen_bits:2048' 'p384 ec ec_paramgen_curve:P-384'; do
+    read -r type algorithm option <<< "$kind"
+    openssl genpkey -quiet -algorithm "$algorithm" -pkeyopt "$option" -out "$type.pem"
+    token --write-object "$type.pem" --type privkey --label "$type" --sensitive --extractable
+    ok "import the $type key" run 0 pleiad key import --type "$type" --name "$type" "${from[@]}" "$uri;object=$type"
+    ok "it is the same $type key" has_public "$type" "$type.pem"
+done
+
 ok "not an unextractable key" no_import IMPORT_UNEXTRACTABLE aes256_gcm "$uri;object=fixed"
 ok "not another curve" no_import 'it is p256, not secp256k1' secp256k1 "$uri;object=signing"
 ok "not a missing key" no_import 'no keys' p256 "$uri;object=absent"

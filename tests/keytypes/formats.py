@@ -1,0 +1,143 @@
+#!/usr/bin/python3
+"""Key sets, recovery ids, the one encoding of a DER signature, and key files from other programs. TAP."""
+import base64
+import hashlib
+import json
+import os
+import sys
+
+sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
+
+import jwt  # noqa: E402
+from cryptography.hazmat.primitives.asymmetric import utils  # noqa: E402
+
+from programs import contents, public, refused, to_file  # noqa: E402
+from world import PLEIAD, end, must, ok, path, play, pleiad, read, run, write  # noqa: E402
+
+FIELD = 2**256 - 2**32 - 977
+ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141
+BASE = (0x79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798,
+        0x483ada7726a3c4655da4fbfc0e1108a8fd17b448a68554199c47d08ffb10d4b8)
+
+
+def key_sets():
+    for kind, algorithm in (('ed25519', 'EdDSA'), ('p256', 'ES256'), ('rsa2048', 'RS256')):
+        pleiad('key', 'create', '--type', kind, '--name', kind)
+        tokens = []
+        for _ in range(2):
+            tokens.append(pleiad('sign', '--key', kind, '--format', 'jws', input='{"sub":"u1"}').strip())
+            pleiad('key', 'rotate', '--key', kind)
+        write('jwks.json', pleiad('key', 'public', '--key', kind, '--format', 'jwks'))
+        client = jwt.PyJWKClient('file://' + path('jwks.json'))
+        ok(f'PyJWT finds the {kind} key of an old and a new token in the set', all(
+            jwt.decode(token, client.get_signing_key_from_jwt(token).key, algorithms=[algorithm]) for token in tokens))
+        key = json.loads(pleiad('key', 'public', '--key', kind, '--format', 'jwk'))
+        kid = key.pop('kid')
+        thumbprint = hashlib.sha256(json.dumps(key, sort_keys=True, separators=(',', ':')).encode()).digest()
+        ok('kid is the thumbprint', base64.urlsafe_b64decode(kid + '=') == thumbprint)
+    pleiad('key', 'rotate', '--key', 'p256', '--min-version', '2')
+    ok('a retired version leaves the set',
+       len(json.loads(pleiad('key', 'public', '--key', 'p256', '--format', 'jwks'))['keys']) == 2)
+    policy = json.loads(pleiad('key', 'attest', '--key', 'p256'))['policy']
+    for rule in policy['operations']:
+        rule['allow'] = [op for op in rule['allow'] if op != 'describe']
+    pleiad('key', 'create', '--type', 'p256', '--name', 'blind', '--policy', write('blind.json', json.dumps(policy)))
+    done = run(PLEIAD, 'sign', '--key', 'blind', '--format', 'jws', input='{}')
+    ok('a signer who may not describe the key gets a token without kid, and is told',
+       jwt.get_unverified_header(done.stdout.strip()) == {'alg': 'ES256'} and 'no kid' in done.stderr, done.stderr)
+
+
+def add(a, b):
+    if not a or not b:
+        return a or b
+    rise, distance = (3 * a[0] ** 2, 2 * a[1]) if a == b else (b[1] - a[1], b[0] - a[0])
+    slope = rise * pow(distance, -1, FIELD)
+    x = (slope * slope - a[0] - b[0]) % FIELD
+    return x, (slope * (a[0] - x) - a[1]) % FIELD
+
+
+def times(k, point):
+    return add(times(k // 2, add(point, point)), point if k % 2 else None) if k else None
+
+
+def recover(digest, signature):
+    """SEC 1 section 4.1.6."""
+    r, s, z = (int.from_bytes(part, 'big') for part in (signature[:32], signature[32:64], digest))
+    y = pow(r**3 + 7, (FIELD + 1) // 4, FIELD)
+    nonce, inverse = (r, y if y % 2 == signature[64] else FIELD - y), pow(r, -1, ORDER)
+    x, y = add(times(s * inverse % ORDER, nonce), times(-z * inverse % ORDER, BASE))
+    return b'\4' + x.to_bytes(32, 'big') + y.to_bytes(32, 'big')
+
+
+def secp256k1():
+    pleiad('key', 'create', '--type', 'secp256k1', '--name', 'coin', '--fault-check')
+    point = contents(to_file('point', 'key', 'public', '--key', 'coin', '--format', 'raw'))
+    options = ('--key', 'coin', '--scheme', 'ecdsa_recoverable', '--digest', write('digest', bytes(range(32))))
+    signatures = [contents(to_file('sig', 'sign', *options)) for _ in range(8)]
+    ok('the recovery id leads to the public key', all(recover(contents('digest'), s) == point for s in signatures))
+    ok('pleiad verifies it', pleiad('verify', '--signature', 'sig', *options))
+    other = write('other', signatures[0][:64] + bytes([signatures[0][64] ^ 1]))
+    refused('but not with the other id', 'SIGNATURE', 'verify', '--signature', other, *options)
+
+    der = contents(to_file('sig', 'sign', '--key', 'coin', '--format', 'der', 'digest'))
+    verify = ('verify', '--key', 'coin', '--format', 'der', 'digest', '--signature')
+    ok('DER verifies, also as text', all(pleiad(*verify, write('sig', form))
+                                         for form in (der, der.hex() + '\n', base64.b64encode(der) + b'\r\n')))
+    for name, form in (('zeros', der + b'\0\0'), ('a newline', der + b'\n'), ('zeros in hex', der.hex() + '00')):
+        refused(f'but not with {name} behind it', 'SIGNATURE_FORM', *verify, write('sig', form))
+    r, s = utils.decode_dss_signature(der)
+    refused('a high s is named', 'high s', *verify, write('sig', utils.encode_dss_signature(r, ORDER - s)))
+
+
+def key_files():
+    def imports(name, file):
+        done = run(PLEIAD, 'key', 'import', '--type', 'rsa2048', '--name', name, '--passphrase-file', 'pw', file)
+        ok(f'{name} imports', done.returncode == 0 and read(public(name)) == expected, done.stderr)
+
+    def named(title, words, file, kind='rsa2048', passphrase='pw'):
+        refused(title + ' is named', words, 'key', 'import', '--type', kind, '--name', 'no', '--passphrase-file',
+                passphrase, file)
+
+    def openssl(*args):
+        must('openssl', *args, '-out', 'made')
+        return 'made'
+
+    write('pw', 'correct horse\n', 0o600)
+    must('openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=x', '-keyout', 'k.pem', '-out',
+         'c.pem')
+    expected = must('openssl', 'pkey', '-in', 'k.pem', '-pubout')
+    pkcs12 = ('pkcs12', '-export', '-inkey', 'k.pem', '-in', 'c.pem')
+    legacy = ('-provider', 'legacy', '-provider', 'default', '-in', 'k.pem', '-passout', 'file:pw')
+    imports('pkcs12', openssl(*pkcs12, '-passout', 'file:pw'))
+    imports('pkcs12-rc2-empty-passphrase', openssl(*pkcs12, '-legacy', '-passout', 'pass:'))
+    imports('pkcs12-rc2', openssl(*pkcs12, '-legacy', '-passout', 'file:pw'))
+    named('a wrong passphrase', 'IMPORT_PASSPHRASE', 'made', passphrase=write('wrong', 'wrong\n', 0o600))
+    imports('pkcs8-des', openssl('pkcs8', '-topk8', '-v1', 'PBE-MD5-DES', *legacy))
+    imports('traditional-des', openssl('rsa', '-traditional', '-des', *legacy))
+    imports('rsa-public-key', openssl('rsa', '-in', 'k.pem', '-RSAPublicKey_out'))
+    imports('after-a-certificate', write('made', read('c.pem') + read('k.pem')))
+    imports('on-one-line', write('made', must('openssl', 'rsa', '-traditional', '-in', 'k.pem').replace('\n', '\\n')))
+    named('a PKCS#12 file without a key', 'has no private key',
+          openssl('pkcs12', '-export', '-nokeys', '-in', 'c.pem', '-passout', 'file:pw'))
+    named('a certificate', 'it is a certificate', 'c.pem')
+    named('one in DER', 'it is a certificate', openssl('x509', '-in', 'c.pem', '-outform', 'der'), 'p256')
+    named('a second private key', 'several private keys', write('two', read('k.pem') * 2))
+    named('another size', 'it is rsa2048, not rsa3072', 'k.pem', 'rsa3072')
+    named('a size that no type has', 'RSA with 1024 bits', openssl('genpkey', '-algorithm', 'rsa', '-pkeyopt',
+                                                                   'rsa_keygen_bits:1024'))
+    named('a small exponent', '65537', openssl('genpkey', '-algorithm', 'rsa', '-pkeyopt', 'rsa_keygen_pubexp:3'))
+    named('a third prime', 'more than two', openssl('genpkey', '-algorithm', 'rsa', '-pkeyopt', 'rsa_keygen_primes:3'))
+    named("PuTTY's format", 'puttygen', write('made', 'PuTTY-User-Key-File-3: ssh-rsa\n'), 'hmac_sha256')
+    named('a key set', 'set of JSON Web Keys', 'jwks.json')
+    a, b = (contents(openssl('ecparam', '-genkey', '-noout', '-name', 'P-256', '-outform', 'der')) for _ in 'ab')
+    named('a public half of another key', 'does not match', write('made', a[:-64] + b[-64:]), 'p256')
+
+
+def test():
+    pleiad('dev', 'up', '--vaults', '1')
+    key_sets()
+    secp256k1()
+    key_files()
+
+
+play(test, end)

@@ -1,0 +1,50 @@
+#!/usr/bin/python3
+"""RSA keys are generated beside the workers, survive a restart, and agree at a replica that catches up. TAP."""
+import json
+import os
+import signal
+import subprocess
+import sys
+
+sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
+
+from world import PLEIAD, end, ok, play, pleiad, read, run, start, until, write  # noqa: E402
+
+
+def at_each_replica(name):
+    descriptor = json.loads(read(f'.pleiad/keys/{name}.key'))
+    return [pleiad('key', 'public', '--key', write('alone.key', json.dumps({**descriptor, 'vaults': [vault]})),
+                   '--format', 'jwks') for vault in descriptor['vaults']]
+
+
+def test():
+    pleiad('dev', 'up', '--vaults', '2')
+    vaults = json.loads(pleiad('dev', 'status', '--json'))['vaults']
+    first = vaults[0]
+    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'rsa', '--replicas', '2')
+    creations = [start(PLEIAD, 'key', 'create', '--type', 'rsa2048', '--name', f'key{i}', '--vault', first['vault_id'],
+                       stdout=subprocess.DEVNULL) for i in range(4)]
+    ok('several keys are generated at once', [process.wait() for process in creations] == [0] * 4)
+    ok('and each is another', len({pleiad('key', 'public', '--key', f'key{i}') for i in range(4)}) == 4)
+
+    policy = json.loads(pleiad('key', 'attest', '--key', 'key0'))['policy']
+    policy['quotas'] = [{'id': 'daily', 'ops': ['rotate'], 'max': 1, 'per': '1d', 'by': 'key'}]
+    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'timed', '--policy', write('timed.json', json.dumps(policy)))
+    done = run(PLEIAD, 'key', 'rotate', '--key', 'timed')
+    ok('a rotation is decided twice, but counts once against a quota', 'version 2' in done.stdout, done.stderr)
+    done = run(PLEIAD, 'key', 'rotate', '--key', 'timed')
+    ok('the next one is denied', 'DENIED' in done.stderr, done.stderr)
+
+    second = json.loads(read('.pleiad/keys/rsa.key'))['vaults'][1]['vault_id']
+    os.kill(next(vault['vault_pid'] for vault in vaults if vault['vault_id'] == second), signal.SIGKILL)
+    done = run(PLEIAD, 'key', 'rotate', '--key', 'rsa')
+    ok('a rotation reports the replica that is down', 'REPLICA_LAGS' in done.stderr, done.stderr)
+    before = pleiad('key', 'public', '--key', 'rsa', '--format', 'jwks')
+    pleiad('dev', 'down')
+    pleiad('dev', 'up')
+    until(lambda: run(PLEIAD, 'key', 'rotate', '--key', 'rsa').returncode == 0)
+    ok('after a restart it catches up to the same key', at_each_replica('rsa') == [before] * 2
+       and len(json.loads(before)['keys']) == 2)
+
+
+play(test, end)
