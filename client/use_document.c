@@ -1,6 +1,5 @@
 #include "client/use_document.h"
 #include "client/hsm/ssh.h"
-#include "policy/params.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,13 +25,31 @@ static bool read_ssh(struct pl_sshsig *out, struct pl_span *out_hash, struct pl_
     return pl_sshsig_read_signed(out, out_hash, message) && is_printable(out->name_space);
 }
 
-pl_err pl_use_document_write(struct pl_wr *out, const struct pl_params *params,
-                             struct pl_span message)
+static pl_err write_lines(struct pl_jw *j, struct pl_crypto *c, const struct pl_api_use *items,
+                          size_t n)
 {
+    pl_jw_key(j, "items");
+    pl_jw_open(j, '[');
+    for (size_t i = 0; i < n; i++) {
+        char line[PL_BATCH_LINE];
+        PL_TRY(pl_batch_line(c, line, &items[i]));
+        pl_jw_text(j, line);
+    }
+    pl_jw_close(j, ']');
+    return PL_OK;
+}
+
+pl_err pl_use_document_write(struct pl_wr *out, struct pl_crypto *c, enum pl_op op,
+                             const struct pl_params *params, const struct pl_api_use *items,
+                             size_t n)
+{
+    const struct pl_span message = op == PL_OP_SIGN && n == 1 ? items->data : (struct pl_span){0};
     struct pl_sshsig ssh;
     struct pl_span hash;
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
+    if (n > 1)
+        PL_TRY(write_lines(&j, c, items, n));
     if (read_ssh(&ssh, &hash, message)) {
         pl_jw_key(&j, "message");
         pl_jw_b64u(&j, message);
@@ -95,6 +112,28 @@ static pl_err describe_message(char note[static PL_USE_NOTE_SIZE], struct pl_cry
     return PL_OK;
 }
 
+static pl_err check_lines(struct pl_crypto *c, const struct pl_params *params, struct pl_span lines)
+{
+    struct pl_params expected = *params;
+    struct pl_batch_list list = {.n = 0};
+    struct pl_json j;
+    char line[PL_BATCH_LINE];
+    pl_json_init(&j, lines);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, line, sizeof(line), 1, NULL);) {
+        PL_REQUIRE(is_printable(pl_span_str(line)), APPROVAL_FILE);
+        PL_TRY(pl_batch_list_add(c, &list, line));
+    }
+    PL_REQUIRE(pl_json_end(&j) == PL_OK, APPROVAL_FILE);
+    PL_TRY(pl_batch_summarize(&expected, &list));
+    PL_REQUIRE(strcmp(expected.summary, params->summary) == 0, APPROVAL_FILE);
+    return PL_OK;
+}
+
+bool pl_use_document_unlisted(const struct pl_params *params, struct pl_span document)
+{
+    return pl_params_are_batch(params) && pl_json_member(document, "items").n == 0;
+}
+
 pl_err pl_use_document_read(struct pl_params *out, char note[static PL_USE_NOTE_SIZE],
                             struct pl_crypto *c, struct pl_span document)
 {
@@ -102,13 +141,15 @@ pl_err pl_use_document_read(struct pl_params *out, char note[static PL_USE_NOTE_
     size_t message_n = 0;
     unsigned required = 0;
     struct pl_json j;
-    struct pl_span key;
+    struct pl_span key, lines = {0};
     note[0] = '\0';
     if (pl_json_member(document, "vault_id").n)
         return read_target(out, document);
     pl_json_init(&j, document);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        if (pl_span_is(key, "message"))
+        if (pl_span_is(key, "items"))
+            pl_json_raw(&j, &lines);
+        else if (pl_span_is(key, "message"))
             pl_json_b64u(&j, message, sizeof(message), &message_n);
         else if (pl_span_is(key, "parameters_sha256"))
             required += pl_json_hex_exact(&j, out->document_sha256, sizeof(out->document_sha256));
@@ -119,5 +160,7 @@ pl_err pl_use_document_read(struct pl_params *out, char note[static PL_USE_NOTE_
     }
     PL_REQUIRE(pl_json_end(&j) == PL_OK && required == 2, APPROVAL_FILE);
     PL_REQUIRE(is_printable(pl_span_str(out->summary)), APPROVAL_FILE);
+    if (lines.n)
+        PL_TRY(check_lines(c, out, lines));
     return message_n ? describe_message(note, c, out->summary, pl_span(message, message_n)) : PL_OK;
 }

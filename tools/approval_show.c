@@ -1,4 +1,5 @@
 #include "tools/approval_show.h"
+#include "policy/params.h"
 #include "tools/policy_diff.h"
 #include "tools/seats.h"
 
@@ -32,6 +33,20 @@ static void show_signature(FILE *out, const struct pl_approval_signature *s)
                       s->principal);
 }
 
+/* Opening the file has verified these lines. */
+static void show_items(FILE *out, struct pl_span document)
+{
+    const struct pl_span items = pl_json_member(document, "items");
+    char line[PL_BATCH_LINE];
+    struct pl_json j;
+    size_t n = 0;
+    if (items.n == 0)
+        return;
+    pl_json_init(&j, items);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, line, sizeof(line), 1, NULL);)
+        (void)fprintf(out, "item %-5zu %s\n", ++n, line);
+}
+
 void tool_approval_show(FILE *out, const struct pl_approval *a)
 {
     const struct pl_approval_info *info = pl_approval_about(a);
@@ -39,6 +54,8 @@ void tool_approval_show(FILE *out, const struct pl_approval *a)
     show_display(out, pl_span_str(info->display));
     if (info->signs[0])
         (void)fprintf(out, "signs      %s\n", info->signs);
+    if (pl_op_is_use(pl_op_of(pl_span_str(info->op))))
+        show_items(out, tool_span(info->document));
     if (strcmp(info->op, "revoke") == 0) /* the sentence names the proposal only by its digest */
         (void)fprintf(out, "proposal   %.*s\n", (int)info->document.n,
                       (const char *)info->document.p);

@@ -96,7 +96,6 @@ static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struc
 {
     struct pl_params params = {0};
     const enum pl_op op = pl_encoded_op(e);
-    const bool one_signature = e->op == PL_HSM_SIGN && e->items == 1;
     if (pl_op_is_use(op))
         PL_TRY(pl_params_of_use(c, &params, e->item, e->items));
     else if (e->op != PL_HSM_DESCRIBE)
@@ -104,7 +103,7 @@ static pl_err write_document(struct pl_wr *out, struct pl_crypto *c, const struc
             c, &params, op, e->op == PL_HSM_ROTATE ? e->options.min_version : e->options.version));
     if (!params.summary[0])
         return PL_OK;
-    return pl_use_document_write(out, &params, one_signature ? e->item->data : (struct pl_span){0});
+    return pl_use_document_write(out, c, op, &params, e->item, pl_op_is_use(op) ? e->items : 0);
 }
 
 /* The SPKI hash of the key with which this process connects to `vault`; NULL: to every vault. */
@@ -132,7 +131,7 @@ static pl_err describe_one(struct pl_wr *out, const struct pl_hsm_key *key,
 static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_key *key,
                       const struct pl_encoded *e, struct pl_approval_order order)
 {
-    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_USE_DOCUMENT_BYTES);
     struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_recover_order key_order =

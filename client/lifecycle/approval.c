@@ -176,7 +176,7 @@ const struct pl_approval_signature *pl_approval_signature_at(const struct pl_app
     return i < a->content->info.signatures ? &a->content->signature[i] : NULL;
 }
 
-pl_err pl_approval_current(const struct pl_approval *a)
+static pl_err check_time(const struct pl_approval *a)
 {
     int64_t now_s;
     PL_REQUIRE(pl_clock_wall(&now_s) == PL_OK && now_s <= a->content->info.expires_s,
@@ -185,11 +185,18 @@ pl_err pl_approval_current(const struct pl_approval *a)
     return PL_OK;
 }
 
+pl_err pl_approval_current(const struct pl_approval *a)
+{
+    const struct pl_approval_file *f = &a->content->file;
+    PL_REQUIRE(!pl_use_document_unlisted(&f->at[0].act.params, f->m.document), APPROVAL_UNLISTED);
+    return check_time(a);
+}
+
 const char *pl_approval_state(const struct pl_approval *a)
 {
     const struct pl_approval_file *f = &a->content->file;
     const char *state = f->approvals ? "unproved" : "asked";
-    const pl_err e = pl_approval_current(a);
+    const pl_err e = check_time(a);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_STATEMENT_EARLY ? "early" : "expired";
     for (size_t i = 0; i < f->approvals; i++) {

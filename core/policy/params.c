@@ -172,6 +172,60 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
     return pl_params_say_members(c, w, PL_API_use, u, further_members(u));
 }
 
+pl_err pl_batch_line(struct pl_crypto *c, char out[static PL_BATCH_LINE],
+                     const struct pl_api_use *item)
+{
+    struct pl_wr w = pl_wr_fixed(out, PL_BATCH_LINE);
+    PL_TRY(say_item(c, &w, item));
+    pl_wr_u8(&w, 0);
+    return pl_wr_end(&w);
+}
+
+pl_err pl_batch_list_add(struct pl_crypto *c, struct pl_batch_list *list, const char *line)
+{
+    const struct pl_batch_list before = *list;
+    const struct pl_span parts[] = {PL_LIT("pleiad batch list 1"), PL_ARR(before.sha256),
+                                    pl_span_str(line)};
+    list->n++;
+    return pl_sha256(c, list->sha256, parts, 3);
+}
+
+static const char batch_start[] = "a batch of ", list_start[] = ", list digest ";
+
+pl_err pl_batch_summarize(struct pl_params *p, const struct pl_batch_list *list)
+{
+    struct pl_wr w = summary_of(p);
+    pl_wr_str(&w, batch_start);
+    pl_wr_decimal(&w, list->n);
+    say_digest(&w, " items, parameter digest ", p->document_sha256);
+    say_digest(&w, list_start, list->sha256);
+    return pl_wr_end(&w);
+}
+
+bool pl_params_are_batch(const struct pl_params *p)
+{
+    return memcmp(p->summary, batch_start, sizeof(batch_start) - 1) == 0;
+}
+
+void pl_batch_drop_list(struct pl_params *p)
+{
+    const size_t n = strnlen(p->summary, sizeof(p->summary)), list = sizeof(list_start) - 1 + 64;
+    PL_ASSERT(pl_params_are_batch(p) && n > list);
+    memset(p->summary + n - list, 0, list);
+}
+
+static pl_err summarize_items(struct pl_crypto *c, struct pl_params *out,
+                              const struct pl_api_use *items, size_t n)
+{
+    struct pl_batch_list list = {.n = 0};
+    for (size_t i = 0; i < n; i++) {
+        char line[PL_BATCH_LINE];
+        PL_TRY(pl_batch_line(c, line, &items[i]));
+        PL_TRY(pl_batch_list_add(c, &list, line));
+    }
+    return pl_batch_summarize(out, &list);
+}
+
 pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out, const struct pl_api_use *items,
                         size_t n)
 {
@@ -182,13 +236,9 @@ pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out, const struct
         PL_TRY(pl_params_chain_members(c, out->document_sha256, PL_API_use, &items[i],
                                        further_members(&items[i])));
     }
-    if (n == 1) {
-        PL_TRY(say_item(c, &w, items));
-    } else {
-        pl_wr_str(&w, "a batch of ");
-        pl_wr_decimal(&w, n);
-        pl_wr_str(&w, " items");
-    }
+    if (n != 1)
+        return summarize_items(c, out, items, n);
+    PL_TRY(say_item(c, &w, items));
     say_digest(&w, ", parameter digest ", out->document_sha256);
     return pl_wr_end(&w);
 }

@@ -23,7 +23,25 @@ PL_CHECKED pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *ou
 PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
                                       const struct pl_api_create *m);
 
-/* How those functions cover the members that have no fixed layout. For each member in the set,
+/* The summary of a batch has no room for its items, and its parameter digest covers data that an
+ * approver does not get. So approvers read one line for each item, and the summary has the digest
+ * of that list, which the vault computes too. */
+enum { PL_BATCH_LINE = 768 };
+struct pl_batch_list { /* zeroed: empty */
+    size_t n;
+    uint8_t sha256[32]; /* for each line, SHA-256("pleiad batch list 1" || sha256 || line) */
+};
+PL_CHECKED pl_err pl_batch_line(struct pl_crypto *c, char out[static PL_BATCH_LINE],
+                                const struct pl_api_use *item);
+PL_CHECKED pl_err pl_batch_list_add(struct pl_crypto *c, struct pl_batch_list *list,
+                                    const char *line);
+/* Sets the summary from the list and p->document_sha256. */
+PL_CHECKED pl_err pl_batch_summarize(struct pl_params *p, const struct pl_batch_list *list);
+bool pl_params_are_batch(const struct pl_params *p);
+/* Turns such a summary into the one that older clients sign, which has no list digest. */
+void pl_batch_drop_list(struct pl_params *p);
+
+/* How the first functions cover the members that have no fixed layout. For each member in the set,
  *   chain = SHA-256("pleiad further member of a request 1" || chain || name || 0 || value)
  * where a number is be64, and a boolean or enumeration is its word. STATEMENT_PARAMS for arrays. */
 PL_CHECKED pl_err pl_params_chain_members(struct pl_crypto *c, uint8_t chain[static 32],

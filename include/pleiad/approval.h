@@ -62,11 +62,13 @@ PL_API void pl_approval_close(struct pl_approval *a);
 PL_API struct pl_bytes pl_approval_bytes(const struct pl_approval *a);
 
 struct pl_approval_info {
-    const char *key;          /* the key's name according to the requester; not verified */
-    const char *op;           /* such as "sign", "export" or "promote" */
-    const char *display;      /* the sentence that is signed */
-    const char *signs;        /* the digest or text that a typed key would sign; "" otherwise */
-    struct pl_bytes document; /* the operation's parameter, JSON; may be empty */
+    const char *key;     /* the key's name according to the requester; not verified */
+    const char *op;      /* such as "sign", "export" or "promote" */
+    const char *display; /* the sentence that is signed */
+    const char *signs;   /* the digest or text that a typed key would sign; "" otherwise */
+    /* The operation's parameter, JSON; may be empty. For a batch, its array `items` describes each
+     * item in a line that was verified against the statement. Show them all to the approver. */
+    struct pl_bytes document;
     struct pl_bytes statement;
     /* The SHA-256 of the statement, which identifies the request. It is the WebAuthn challenge. */
     uint8_t challenge[32];
@@ -102,7 +104,8 @@ PL_API const struct pl_approval_signature *pl_approval_signature_at(const struct
 /* By this machine's clock: "expired", "early" (dated in the future), "asked" (not signed yet),
  * "approved" (at least one valid signature), "claimed" (tokens only) or "unproved". Static. */
 PL_API const char *pl_approval_state(const struct pl_approval *a);
-/* STATEMENT_EXPIRED or STATEMENT_EARLY in the first two of those states. */
+/* STATEMENT_EXPIRED or STATEMENT_EARLY in the first two of those states. APPROVAL_UNLISTED for a
+ * batch whose items the file does not list. */
 PL_API_CHECKED pl_err pl_approval_current(const struct pl_approval *a);
 /* All of the above as JSON, with the policy's differences and the passkeys that it names;
  * libpleiad-admin(3) lists the members. Its strings come from other parties: show them as text. */

@@ -1,7 +1,9 @@
 """Operations that wait for approvals, as the owner and as an attested caller."""
+import hashlib
 import http.client
 import json
 import os
+import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -55,8 +57,16 @@ def two_managers(agent):
 
 
 def other_endings(agent, pool):
-    batch = pool.submit(agent.put, 'sign/tag', batch_input=[{'input': b64(b'a')}, {'input': b64(b'b')}])
+    inputs = [b'%d' % i for i in range(256)]
+    batch = pool.submit(agent.put, 'sign/tag', batch_input=[{'input': b64(data)} for data in inputs])
     request = waiting(agent)
+    sign = [PLEIAD, 'approval', 'sign', '--identity', 'cem/owner.pem', '--yes']
+    pleiad('identity', 'new', '--dir', 'cem')
+    shown = run(*sign, request).stderr
+    digests = [hashlib.sha256(data).hexdigest() for data in inputs]
+    ok('an approver sees every digest of a batch', re.findall(r'(?m)^item .* (\w{64})$', shown) == digests, shown)
+    forged = run(*sign, write('forged.json', read(request).replace(digests[-1], digests[0])))
+    ok('and is shown no other', 'APPROVAL_FILE' in forged.stderr and digests[0] not in forged.stderr, forged.stderr)
     approve(request, 'ann')
     approve(request, 'ben')
     ok('separate approvals release a batch', batch.result()[0] == 200, batch.result())

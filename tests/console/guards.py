@@ -144,6 +144,34 @@ def check_people(c):
     return admin
 
 
+def as_batch(request, signed, shown):
+    """The request as one for a batch, whose statement covers the lines `signed`. None: it has no list."""
+    file, chain, parameters = json.loads(request), bytes(32), 'ab' * 32
+    for line in signed or []:
+        chain = hashlib.sha256(b'pleiad batch list 1' + chain + line.encode()).digest()
+    summary = f'a batch of 2 items, parameter digest {parameters}' + (f', list digest {chain.hex()}' if signed else '')
+    statement = file['statement']
+    statement['display'] = statement['display'].replace(file['document']['summary'], summary)
+    covered = b'{"document_sha256":"%s","op":"sign"}' % parameters.encode()
+    statement['params_sha256'] = hashlib.sha256(covered).hexdigest()
+    file['document'] = {**({'items': shown} if shown else {}), 'parameters_sha256': parameters, 'summary': summary}
+    return json.dumps(file)
+
+
+def check_batches(c, request):
+    lines = ['the digest ' + digit * 64 for digit in '12']
+    for name, code, signed, shown in (('other items', 'APPROVAL_FILE', lines, lines[::-1]),
+                                      ('fewer items', 'APPROVAL_FILE', lines, lines[:1]),
+                                      ('items that are not signed', 'APPROVAL_FILE', None, lines),
+                                      ('its items removed', 'APPROVAL_UNLISTED', lines, None),
+                                      ('no list', 'APPROVAL_UNLISTED', None, None)):
+        c.refuses(f'a batch with {name} is refused', code, '/inbox', as_batch(request, signed, shown), c.token)
+    posted = c.send('/inbox', as_batch(request, lines, lines), c.token)[1]
+    shown = c.send(f'/api/requests/{posted["id"]}')[1]['summary']['document']
+    ok(shown['items'] == lines, 'the page gets every item of a batch', shown)
+    c.send(f'/inbox/{posted["id"]}', {'outcome': 'withdrawn', 'receipt': posted['receipt']}, c.token)
+
+
 def check_requesters(c, admin, request):
     c.refuses('posting needs the token', 'TOKEN', '/inbox', request)
     c.refuses('a session is no token', 'TOKEN', '/inbox', request, admin)
@@ -167,6 +195,7 @@ def check_requesters(c, admin, request):
                   {'outcome': 'withdrawn', **receipt}, c.token)
     c.send(f'/inbox/{invented["id"]}', {'outcome': 'withdrawn', 'receipt': invented['receipt']}, c.token)
     c.send(f'/api/requests/{renamed["id"]}/decline', {}, admin)
+    check_batches(c, request)
     c.refuses('a declined request cannot be posted again', 'APPROVAL_REFUSED', '/inbox', request, c.token)
     Path('wrong').write_text('x' * 43)
     wrong = pleiad(*ASK, '--to', c.url, '--to-token', 'wrong')

@@ -413,6 +413,39 @@ TEST(an_approver_reads_the_digest_and_approves_no_other_batch)
     world_close(&w);
 }
 
+TEST(the_list_that_an_approver_reads_is_that_of_the_batch)
+{
+    const struct pl_api_use items[] = {{.has_data = true, .data = PL_LIT("a")},
+                                       {.has_data = true, .data = PL_LIT("b")}};
+    enum { HONEST, OF_OLDER_CLIENT, FALSE_LIST };
+    start_with_manager();
+    const char *key = new_key("ed25519", "");
+    for (int kind = HONEST; kind <= FALSE_LIST; kind++) {
+        struct pl_act act = world_act(&w, key, PL_OP_SIGN, 1);
+        struct pl_batch_list list = {.n = 0};
+        char line[PL_BATCH_LINE];
+        CHECK_OK(pl_params_of_use(w.c, &act.params, items, 2));
+        for (size_t i = 0; i < 2; i++) {
+            CHECK_OK(pl_batch_line(w.c, line, &items[kind == FALSE_LIST ? 0 : i]));
+            CHECK_OK(pl_batch_list_add(w.c, &list, line));
+        }
+        CHECK_OK(pl_batch_summarize(&act.params, &list));
+        if (kind == OF_OLDER_CLIENT) {
+            char hex[65];
+            pl_hex(hex, PL_ARR(act.params.document_sha256));
+            CHECK(snprintf(act.params.summary, sizeof(act.params.summary),
+                           "a batch of 2 items, parameter digest %s", hex) > 0);
+        }
+        const char *approval = world_signed(&w, PL_TYP_APPROVAL, &act, w.app_spki, &w.other);
+        const pl_err e =
+            post_as(&app, key, "/batch/sign",
+                    TEXT("{\"items\":[{\"data\":\"YQ\"},{\"data\":\"Yg\"}],\"statements\":[%s]}",
+                         approval));
+        CHECK(pl_err_code(e) == (kind == FALSE_LIST ? PL_E_STATEMENT_DISPLAY : PL_E_OK));
+    }
+    world_close(&w);
+}
+
 TEST(a_signed_request_to_create_covers_the_export_flag)
 {
     start(OWNER_USES);

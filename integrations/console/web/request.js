@@ -26,8 +26,15 @@ const POLICY = { confirmed: 'Same as at the vaults', differs: 'Not the same as a
 function input({ document }) {
   const text = (document && document.summary) || '';
   const digest = text.match(/^the digest ([0-9a-f]{64}), parameter digest [0-9a-f]{64}$/);
-  return digest ? ['Digest', el('code', 'digest', digest[1])] : ['Input', text.replace(/, parameter digest [0-9a-f]{64}$/, '')];
+  return digest ? ['Digest', el('code', 'digest', digest[1])] : ['Input', text.replace(/, parameter digest [0-9a-f]{64}(, list digest [0-9a-f]{64})?$/, '')];
 }
+
+/**
+ * Every item of a batch. The console has verified these lines against the signed statement.
+ * @param {Summary} summary
+ */
+const batch = ({ document }) => document && document.items &&
+  card('Items', el('ol', 'items', document.items.map((line) => el('li', '', el('code', '', line)))));
 
 /** @param {InboxRecord} record */
 function details(record) {
@@ -125,7 +132,7 @@ export async function requestPage(view, id) {
     const waiting = record.state === 'waiting';
     fill(view.root, view.session && back('#/inbox', 'Inbox'), heading([requestTitle(record), ' ', badge(tone, word)]),
       !waiting && notice(tone, ENDINGS[record.state], ' ', record.note), verdict(record),
-      el('div', 'columns', el('div', 'stack', details(record), change(record)),
+      el('div', 'columns', el('div', 'stack', details(record), batch(summary), change(record)),
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && !record.own && el('p', 'faint', 'Approve only if the requester sees the same code.')),

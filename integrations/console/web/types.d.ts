@@ -17,7 +17,7 @@ interface Proposal { app?: string; name: string; profile: Profile; claims?: stri
 interface Difference { pointer: string; was: unknown; is: unknown; takes_away: boolean }
 interface Plan {
   op?: string;
-  document?: Proposal & { summary?: string };
+  document?: Proposal & { summary?: string; items?: string[] };
   current?: Record<string, Profile>;
   changes?: { vaults: string[]; differences: Difference[] }[];
 }
