@@ -18,7 +18,7 @@ def succession(agent, old, new):
            write('movable.json', json.dumps(policy)))
     tag, stale = agent.put('hmac/moved', input=HELLO), read('.pleiad/keys/moved.key')
     pleiad('key', 'hand-over', '--key', 'moved', '--from', old, '--to', new)
-    ok('a rewritten descriptor is read again', until(lambda: agent.put('hmac/moved', input=HELLO) == tag))
+    ok('an open key follows its rewritten descriptor at once', agent.put('hmac/moved', input=HELLO) == tag)
     write('.pleiad/keys/moved.key', stale)
     ok('a stale one leads to the old vault', until(lambda: agent.put('hmac/moved', input=HELLO)[0] != 200))
     pleiad('vault-list', 'sign', '--successor', f'{old}={new}')
