@@ -1,5 +1,5 @@
 /* For people: what happened at a vault. */
-#include "client/internal.h"
+#include "client/hsm/engine.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -45,4 +45,14 @@ void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v)
     snprintf(out, PL_REPORT_LINE, "vault %02x%02x%02x%02x %s %u ms: %s%s%s%s%s", v->vault_id[0],
              v->vault_id[1], v->vault_id[2], v->vault_id[3], v->endpoint, v->ms, what, detail,
              bad ? " [" : "", bad ? pl_error_name(v->why) : "", bad ? "]" : "");
+}
+
+void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen)
+{
+    char id[2 * 4 + 1];
+    const bool denied = pl_err_code(seen->why) == PL_E_DENIED && seen->request_id[0];
+    pl_hex(id, pl_span(seen->vault_id, 4));
+    snprintf(out, PL_DETAIL_SIZE, "vault %s %s%s%s%s%s", id, seen->endpoint,
+             seen->detail[0] ? ": " : "", seen->detail, denied ? "; request id " : "",
+             denied ? seen->request_id : "");
 }

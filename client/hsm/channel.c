@@ -1,10 +1,10 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
+#include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +29,7 @@ struct connection {
     int64_t opened_ms, used_ms;
     int64_t heard_ms; /* its last response, or the first request after it was idle */
     bool retired;     /* it takes no more requests, and closes after its last response */
+    bool suspected;   /* a round has waited long enough on it to have the vault probed */
     size_t streams, body_bytes;
     struct {
         uint32_t id;
@@ -48,6 +49,8 @@ struct pl_channel {
     struct pl_channels *all;
     struct pl_place place;
     enum pl_connect_as as;
+    struct pl_silence *silence; /* shared by the channels to one endpoint */
+    bool watches;               /* it connects again and again while that lasts */
     struct pl_queue waiting;
     struct connection *first;
     struct attempt *attempt;
@@ -55,24 +58,6 @@ struct pl_channel {
     bool down;  /* requests prefer other replicas, until a new connection is bound */
     bool probe; /* a request has avoided it: connect in the background */
 };
-
-void pl_queue_push(struct pl_queue *q, struct pl_exchange *x)
-{
-    x->next = NULL;
-    if (q->first)
-        q->last->next = x;
-    else
-        q->first = x;
-    q->last = x;
-}
-
-struct pl_exchange *pl_queue_pop(struct pl_queue *q)
-{
-    struct pl_exchange *x = q->first;
-    if (x)
-        q->first = x->next;
-    return x;
-}
 
 static struct pl_queue take_all(struct pl_queue *q)
 {
@@ -82,16 +67,6 @@ static struct pl_queue take_all(struct pl_queue *q)
 }
 
 /* ---- Completing and routing ------------------------------------------------------------------ */
-
-void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen)
-{
-    char id[2 * 4 + 1];
-    const bool denied = pl_err_code(seen->why) == PL_E_DENIED && seen->request_id[0];
-    pl_hex(id, pl_span(seen->vault_id, 4));
-    snprintf(out, PL_DETAIL_SIZE, "vault %s %s%s%s%s%s", id, seen->endpoint,
-             seen->detail[0] ? ": " : "", seen->detail, denied ? "; request id " : "",
-             denied ? seen->request_id : "");
-}
 
 static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_report_vault seen)
 {
@@ -121,8 +96,10 @@ static struct pl_channel *channel_of(struct pl_channels *all, const struct pl_ex
     while (ch && (ch->as != as || memcmp(ch->place.vault_id, place->vault_id, PL_ID_BYTES) != 0 ||
                   strcmp(ch->place.endpoint, place->endpoint) != 0))
         ch = ch->next;
-    if (!ch && (ch = calloc(1, sizeof(*ch)))) {
-        *ch = (struct pl_channel){.next = all->first, .all = all, .place = *place, .as = as};
+    struct pl_silence *silence = ch ? NULL : pl_silence_of(all->hsm, place);
+    if (silence && (ch = calloc(1, sizeof(*ch)))) {
+        *ch = (struct pl_channel){
+            .next = all->first, .all = all, .place = *place, .as = as, .silence = silence};
         all->first = ch;
     }
     return ch;
@@ -177,6 +154,13 @@ static bool follow(struct pl_exchange *x, bool now)
     return true;
 }
 
+static bool is_hopeless(struct pl_channel *ch, const struct pl_exchange *x)
+{
+    const bool hopeless = x->timeout_ms && pl_silence_too_long(ch->silence, x->timeout_ms);
+    ch->watches |= hopeless;
+    return hopeless;
+}
+
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
 {
     follow(x, false);
@@ -185,10 +169,14 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
         x->at = up < x->replicas ? up : next_replica(all, x, false);
     }
     struct pl_channel *ch = channel_of(all, x, x->at);
+    if (ch && x->timeout_ms)
+        pl_silence_watch(ch->silence, x->timeout_ms);
     if (all->stopping)
         fail(all, x, PL_FAIL(NET_CANCELLED));
     else if (!ch)
         fail(all, x, PL_FAIL(NO_MEMORY));
+    else if (is_hopeless(ch, x))
+        fail(all, x, PL_FAIL(NET_DEADLINE));
     else
         pl_queue_push(&ch->waiting, x);
 }
@@ -344,6 +332,9 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
     struct pl_channels *all = c->channel->all;
     struct pl_exchange *x = take_stream(c, id);
     c->heard_ms = pl_now_ms();
+    c->suspected = false;
+    if (r)
+        pl_silence_end(c->channel->silence);
     if (!x)
         return;
     if (!r) {
@@ -383,6 +374,14 @@ static void on_closed(struct pl_link *l, pl_err why)
 
 /* ---- Connecting ------------------------------------------------------------------------------ */
 
+static size_t usable_connections(const struct pl_channel *ch)
+{
+    size_t n = 0;
+    for (const struct connection *c = ch->first; c; c = c->next)
+        n += !c->retired;
+    return n;
+}
+
 static void on_bound(struct pl_vc *vc)
 {
     static const struct pl_link_events events = {.on_response = on_response,
@@ -400,19 +399,13 @@ static void on_bound(struct pl_vc *vc)
     c->self = vc->self;
     c->opened_ms = vc->born_ms;
     c->used_ms = pl_now_ms();
+    c->retired = usable_connections(ch) >= ch->all->connections; /* it was only a probe */
     ch->first = c;
     ch->down = false;
+    pl_silence_connected(ch->silence, ch->attempt->begun_ms, NULL);
     pl_link_hand_over(c->link, &events, c);
     vc->link = NULL;
     pl_vc_done(vc);
-}
-
-static size_t usable_connections(const struct pl_channel *ch)
-{
-    size_t n = 0;
-    for (const struct connection *c = ch->first; c; c = c->next)
-        n += !c->retired;
-    return n;
 }
 
 static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *seen)
@@ -473,6 +466,9 @@ static void step_attempt(struct pl_channel *ch)
     if (!pl_fan_settled(&ch->attempt->fan))
         return;
     const struct pl_report_vault seen = ch->attempt->report.vault[0];
+    if (seen.why)
+        pl_silence_connected(ch->silence, ch->attempt->begun_ms, seen.why);
+    ch->watches |= seen.why != NULL;
     end_attempt(ch);
     if (seen.why)
         connect_failed(ch, &seen);
@@ -554,6 +550,13 @@ static void send_waiting(struct pl_channel *ch, int64_t now_ms)
     }
 }
 
+static void probe_while_silent(struct pl_channel *ch, int64_t now_ms)
+{
+    ch->watches = ch->watches && !ch->all->hsm->borrowed && pl_silence_lasts(ch->silence);
+    if (ch->watches && !ch->attempt && !ch->waiting.first && now_ms >= ch->backoff_until_ms)
+        begin_attempt(ch, now_ms + ch->silence->probe_ms);
+}
+
 static void connect_if_needed(struct pl_channel *ch, int64_t now_ms)
 {
     const size_t usable = usable_connections(ch);
@@ -581,7 +584,7 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 {
     struct pl_queue waiting = take_all(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
-        if (now_ms >= x->deadline_ms || x->cancelled)
+        if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x))
             fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
         else if (ch->down && has_alternative(ch->all, x))
             pl_channels_route(ch->all, x);
@@ -618,6 +621,8 @@ static void abandon(struct connection *c)
 
 static void detect_silence(struct pl_channel *ch, int64_t now_ms)
 {
+    if (ch->attempt && !usable_connections(ch))
+        pl_silence_begin(ch->silence);
     if (ch->attempt && now_ms - ch->attempt->begun_ms >= SILENT_MS && !usable_connections(ch))
         ch->down = true;
     for (struct connection *c = ch->first; c; c = c->next)
@@ -625,12 +630,24 @@ static void detect_silence(struct pl_channel *ch, int64_t now_ms)
             abandon(c);
 }
 
+/* A request may be slow at a vault that is well, so only a probe can show that it is silent. */
+static void suspect(struct connection *c, const struct pl_exchange *x, int64_t now_ms)
+{
+    struct pl_channel *ch = c->channel;
+    if (!x || !x->timeout_ms || c->suspected || ch->all->hsm->borrowed ||
+        now_ms - c->heard_ms < pl_silence_limit_ms(ch->silence, x->timeout_ms) / 4)
+        return;
+    c->suspected = ch->watches = true;
+    pl_silence_begin(ch->silence);
+}
+
 /* Late responses are dropped. The connection is retired, as it is after a timeout. */
-static void drop_cancelled(struct connection *c)
+static void review_streams(struct connection *c, int64_t now_ms)
 {
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
-        if (!x || !x->cancelled)
+        suspect(c, x, now_ms);
+        if (!x || !(x->cancelled || is_hopeless(c->channel, x)))
             continue;
         c->stream[i].exchange = NULL;
         c->body_bytes -= x->body.n;
@@ -650,7 +667,7 @@ static void tick(struct pl_channels *all, int64_t now_ms)
             pl_channels_route(all, x);
     for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
         for (struct connection *c = ch->first; c; c = c->next)
-            drop_cancelled(c);
+            review_streams(c, now_ms);
         detect_silence(ch, now_ms);
         review_waiting(ch, now_ms);
     }
@@ -691,6 +708,7 @@ void pl_channels_advance(struct pl_channels *all)
         if (ch->attempt)
             step_attempt(ch);
         send_waiting(ch, now_ms);
+        probe_while_silent(ch, now_ms);
         connect_if_needed(ch, now_ms);
         for (struct connection *c = ch->first; c; c = c->next)
             if (c->retired && c->streams == 0)
@@ -712,10 +730,10 @@ int pl_channels_timeout_ms(const struct pl_channels *all)
     for (const struct pl_channel *ch = all->first; ch; ch = ch->next) {
         if (can_proceed(ch))
             return 0;
-        ticking = ticking || ch->attempt || ch->waiting.first;
+        ticking = ticking || ch->attempt || ch->waiting.first || ch->watches;
         connected = connected || ch->first;
         for (const struct connection *c = ch->first; c; c = c->next)
-            ticking = ticking || has_movable(c);
+            ticking = ticking || c->streams > 0;
     }
     if (ticking)
         return TICK_MS;
@@ -755,6 +773,8 @@ void pl_channels_rest(struct pl_channels *all)
     for (struct pl_channel *ch = all->first; ch; ch = ch->next) {
         if (ch->first && hand_to_app(ch->first))
             forget(ch->first);
+        if (!ch->silence->down) /* the wait was cut short */
+            pl_silence_end(ch->silence);
         close_channel(ch);
     }
 }

@@ -27,6 +27,24 @@ struct pl_engine {
 
 static _Thread_local const struct pl_engine *current;
 
+void pl_queue_push(struct pl_queue *q, struct pl_exchange *x)
+{
+    x->next = NULL;
+    if (q->first)
+        q->last->next = x;
+    else
+        q->first = x;
+    q->last = x;
+}
+
+struct pl_exchange *pl_queue_pop(struct pl_queue *q)
+{
+    struct pl_exchange *x = q->first;
+    if (x)
+        q->first = x->next;
+    return x;
+}
+
 bool pl_engine_is_current(const struct pl_engine *engine) { return current == engine; }
 
 static void wake(const struct pl_engine *engine)

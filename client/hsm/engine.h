@@ -40,6 +40,7 @@ struct pl_exchange {
     bool no_redial;           /* fail at once when the last replica refuses the connection */
     const char *if_match;     /* NULL: none */
     int64_t deadline_ms;      /* on the clock of pl_now_ms() */
+    unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
     /* Each of these is filled in before `done` is called, unless it is NULL. */
     struct pl_report_vault *seen; /* if it fails */
     struct pl_claims *claims;     /* if a vault was reached */

@@ -1,5 +1,5 @@
 /* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
-#include "client/hsm/hsm.h"
+#include "client/hsm/silence.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
 
@@ -123,6 +123,7 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
     if (config.folder)
         PL_TRY(pl_hsm_explain(open_folder(hsm, config.folder), "%s", config.folder));
     hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
+    hsm->patience_ms = config.patience_ms;
     PL_TRY(open_apps(hsm, &config));
     PL_TRY(open_view(hsm, &config));
     return pl_engine_start(&hsm->engine, hsm,
@@ -180,6 +181,7 @@ void pl_hsm_close(struct pl_hsm *hsm)
     pl_wr_free(&hsm->anchor_text);
     if (!hsm->borrowed)
         pl_app_close(hsm->app);
+    pl_silence_free(hsm);
     pthread_mutex_destroy(&hsm->lock);
     free(hsm->folder);
     free(hsm);

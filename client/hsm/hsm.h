@@ -17,7 +17,8 @@ struct pl_hsm {
     struct pl_app *io_app; /* for the engine; it borrows the TEE of `app` */
     struct pl_engine *engine;
     char *folder; /* absolute; NULL: none */
-    unsigned deadline_ms;
+    unsigned deadline_ms, patience_ms;
+    struct pl_silence *_Atomic silence; /* a list that only grows; see silence.h */
     bool anchor_measured;
     bool borrowed; /* `app` and `anchor` are the caller's, and there is no `io_app` */
 
@@ -127,6 +128,8 @@ PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *fir
 
 /* Reads the anchor and the vaults, and makes them the view if they differ from it. */
 PL_CHECKED pl_err pl_hsm_read_view(struct pl_hsm *hsm);
+/* Whether it is the anchor of this view or of an older one. Hold the lock. */
+bool pl_hsm_has_anchor(const struct pl_hsm *hsm, const struct pl_anchor *anchor);
 bool pl_hsm_can_refresh(const struct pl_hsm *hsm); /* false if the anchor pins its vaults */
 /* Reads them again unless that was done recently. Blocks, and clears the thread's detail. */
 void pl_hsm_refresh(struct pl_hsm *hsm);

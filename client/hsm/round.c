@@ -24,7 +24,8 @@ struct run {
     size_t n, in_flight;
     sem_t completed; /* posted once for each request in flight */
     int64_t start_ms;
-    bool locked; /* the caller holds the lock of `hsm` */
+    unsigned timeout_ms; /* of each request */
+    bool locked;         /* the caller holds the lock of `hsm` */
 };
 
 unsigned pl_round_ms(const struct pl_hsm *hsm, unsigned deadline_ms)
@@ -67,6 +68,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .repeatable = !r->once,
                                 .no_redial = true,
                                 .deadline_ms = c->deadline_ms,
+                                .timeout_ms = run->timeout_ms,
                                 .seen = &c->seen,
                                 .self = r->self ? &r->self[i] : NULL,
                                 .claims = r->claims ? &r->claims[i] : NULL,
@@ -82,13 +84,13 @@ static pl_err submit(struct run *run, size_t i)
 static void send_request(struct run *run, size_t i)
 {
     struct call *c = &run->call[i];
-    const unsigned ms = run->r->deadline_ms ? run->r->deadline_ms : run->hsm->deadline_ms;
     char detail[PL_DETAIL_SIZE];
     pl_hsm_result_free(c->result);
     *c = (struct call){.completed = &run->completed,
                        .state = SENT,
                        .seen = pl_report_row(&run->r->replica[i].place),
-                       .deadline_ms = c->state == REFUSED ? c->deadline_ms : pl_now_ms() + ms};
+                       .deadline_ms =
+                           c->state == REFUSED ? c->deadline_ms : pl_now_ms() + run->timeout_ms};
     c->seen.step = PL_STEP_CONNECT;
     if (run->r->report)
         run->r->report->vault[i] = c->seen;
@@ -195,7 +197,11 @@ static void wait_for_all(struct run *run)
 
 static pl_err run_round(struct pl_round *r, struct pl_hsm *hsm, bool locked)
 {
-    struct run run = {.r = r, .hsm = hsm, .start_ms = pl_now_ms(), .locked = locked};
+    struct run run = {.r = r,
+                      .hsm = hsm,
+                      .start_ms = pl_now_ms(),
+                      .timeout_ms = r->deadline_ms ? r->deadline_ms : hsm->deadline_ms,
+                      .locked = locked};
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     while (run.n < PL_VAULTS_MAX && r->vaults >> run.n)
         run.n++;
@@ -239,7 +245,7 @@ pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_a
         r->as = PL_AS_OWNER;
     if (app->no_redial)
         r->need = 0;
-    if (hsm && (anchor == hsm->anchor || r->as == PL_AS_OBSERVER))
+    if (hsm && (pl_hsm_has_anchor(hsm, anchor) || r->as == PL_AS_OBSERVER))
         return run_round(r, hsm, true);
     PL_TRY(pl_hsm_borrow(&borrowed, app, anchor, NULL, 0));
     const pl_err e = pl_round_run(r, borrowed);

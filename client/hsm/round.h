@@ -43,7 +43,8 @@ struct pl_round {
     struct pl_hsm_result *answer[PL_VAULTS_MAX]; /* NULL for a vault that is not selected */
 };
 
-/* Waits for every answer; the failure of a vault is no error. Do not hold the pl_hsm's lock. */
+/* Waits for every answer, but for a silent vault only once; see silence.h. The failure of a vault
+ * is no error. Do not hold the pl_hsm's lock. */
 PL_CHECKED pl_err pl_round_run(struct pl_round *r, struct pl_hsm *hsm);
 /* The same for a GET of r->path at places, without the prefix of a key. */
 PL_CHECKED pl_err pl_round_get(struct pl_round *r, struct pl_hsm *hsm, const struct pl_place *place,

@@ -80,6 +80,14 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     return PL_OK;
 }
 
+bool pl_hsm_has_anchor(const struct pl_hsm *hsm, const struct pl_anchor *anchor)
+{
+    const struct pl_view *v = hsm->view;
+    while (v && v->anchor != anchor)
+        v = v->older;
+    return v || anchor == hsm->anchor;
+}
+
 bool pl_hsm_can_refresh(const struct pl_hsm *hsm)
 {
     return !hsm->borrowed && (!hsm->has_anchor_file || hsm->anchor->follows);

@@ -51,6 +51,12 @@ pl_err pl_admin_enter(struct pl_admin *a)
     if (a->hsm) {
         PL_REQUIRE(!pl_engine_is_current(a->hsm->engine), CALL_BLOCKING);
         pl_hsm_lock(a->hsm);
+        a->key.anchor = a->hsm->anchor;
+        a->key.place = a->hsm->place;
+        a->key.places = a->hsm->places;
+    } else if (!a->app->locked_in && !a->app->busy) {
+        PL_TRY(pl_hsm_borrow(&a->borrowed, a->app, a->key.anchor, NULL, 0));
+        pl_hsm_lock(a->borrowed);
     }
     pl_app_say(a->app, "", "");
     a->app->owner_connects = a->app->owner != NULL;
@@ -110,6 +116,10 @@ pl_err pl_admin_leave(struct pl_admin *a, pl_err e)
     explain_first_vault(a, e);
     if (a->hsm)
         return pl_hsm_unlock(a->hsm, e);
+    if (a->borrowed)
+        pl_hsm_unlock(a->borrowed, e);
+    pl_hsm_close(a->borrowed);
+    a->borrowed = NULL;
     return a->app->detail[0] ? pl_hsm_explain(e, "%s", a->app->detail) : e;
 }
 

@@ -16,7 +16,8 @@ struct pl_staged_list {
 };
 
 struct pl_admin {
-    struct pl_hsm *hsm; /* NULL: attached to the caller's app */
+    struct pl_hsm *hsm;      /* NULL: attached to the caller's app */
+    struct pl_hsm *borrowed; /* then, during a call: it waits for a silent vault only once */
     struct pl_app *app;
     struct pl_recover_order key;
     struct pl_wr descriptor; /* behind `key`, unless the handle is attached */

@@ -52,6 +52,7 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
                                                        .method = "GET",
                                                        .each = each,
                                                        .deadline_ms = h->deadline_ms,
+                                                       .as = PL_AS_OWNER,
                                                        .answered = answered,
                                                        .user = &a};
         for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {

@@ -2,8 +2,8 @@
  *
  * A pl_admin is the handle that pleiad/policy.h, pleiad/approval.h and pleiad/audit.h work on. It
  * remembers what the vaults answered to its last call, also when that call failed. One thread at a
- * time may use it. Its calls block, and those of handles that share a pl_hsm run one at a time;
- * operations on typed keys continue meanwhile. The other conventions of pleiad/key.h apply.
+ * time may use it. Its calls block. Handles that share a pl_hsm work concurrently, except during
+ * pl_admin_recover(). The other conventions of pleiad/key.h apply.
  *
  * A call that reads succeeds if at least one vault answered, and otherwise fails with RECOVER_FEW.
  * A call that changes something fails with KEYS_SOME unless every vault has the change; what a
@@ -112,6 +112,11 @@ PL_API const struct pl_place *pl_hsm_vault_at(const struct pl_hsm *hsm, size_t i
  * a silent vault after five seconds with NET_DEADLINE. */
 PL_API_CHECKED pl_err pl_hsm_vault_status(struct pl_hsm *hsm, const struct pl_place *vault,
                                           struct pl_hsm_result **out);
+/* Lists the vaults that do not answer, without contacting any; each row has only `endpoint` and
+ * `why`. A silent vault (NET_DEADLINE) is waited for once. Later calls go on without it at once,
+ * and it is probed in the background until it answers, or for ten minutes after the last call. With
+ * `patience_ms`, vaults that refuse connections (NET_CONNECT) are listed and probed too. */
+PL_API void pl_hsm_unreachable(struct pl_hsm *hsm, struct pl_report *out);
 
 #ifdef __cplusplus
 }

@@ -100,11 +100,13 @@ struct pl_hsm_config {
     /* Authenticate as the owner with this key instead of the folder's; see pleiad/signer.h. It must
      * outlive the pl_hsm. */
     const struct pl_signing_key *owner;
-    /* For a program that knows which vaults are down; NULL: wait until the deadline. It applies to
-     * the calls of pleiad/admin.h, policy.h and audit.h. pl_hsm_inventory() asks it only before
-     * each request, and operations on typed keys, which fail over by themselves, do not ask it. */
+    /* For a program that knows which vaults are down; may be NULL. It applies to calls that ask
+     * several vaults, and not to operations on typed keys, which fail over by themselves. */
     pl_give_up_callback *give_up;
     void *give_up_arg;
+    /* Such calls go on without a vault that has been silent for this long, or for four times as
+     * long as it usually takes to connect. 0: for their deadline. See pl_hsm_unreachable(). */
+    unsigned patience_ms;
 };
 #define PL_HSM_CONFIG(...)                                                                         \
     ((struct pl_hsm_config){.size = sizeof(struct pl_hsm_config), __VA_ARGS__})

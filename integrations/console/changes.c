@@ -23,7 +23,7 @@ static json_t *change_of(const struct call *call)
 
 static pl_err open_and_plan(struct key *key, struct console *c, const json_t *change)
 {
-    PL_TRY(key_open_in(key, c, text_of(change, "key"), change_lane(change)));
+    PL_TRY(key_open_with(key, c, text_of(change, "key"), change_lock(c, change)));
     return change_plan(key, change);
 }
 
@@ -106,8 +106,8 @@ void change_continue(struct console *c, const char *id)
     json_t *change = json_object_get(record, "change");
     if (!change)
         return;
-    const pl_err e = key_open_in(&key, c, text_of(change, "key"), change_lane(change));
-    if (!is_waiting(c, id)) /* it may have been closed while this call waited for its lane */
+    const pl_err e = key_open_with(&key, c, text_of(change, "key"), change_lock(c, change));
+    if (!is_waiting(c, id)) /* it may have been closed while this call waited for the lock */
         return;
     if (e != PL_OK) {
         keep_waiting(c, id, json_sprintf("%s [%s]", pl_error_text(e), pl_error_name(e)));

@@ -25,7 +25,8 @@ PL_CHECKED pl_err policy_plan(struct pl_admin *admin, const json_t *policy,
 /* ---- plans.c: a change at the vaults --------------------------------------------------------- */
 
 bool change_is(const json_t *change, const char *action);
-enum lane change_lane(const json_t *change);
+bool changes_state(const json_t *change); /* freezing and unfreezing */
+pthread_mutex_t *change_lock(struct console *c, const json_t *change);
 /* Reads the vaults and plans the change. Freezing and unfreezing need no plan. */
 PL_CHECKED pl_err change_plan(struct key *key, const json_t *change);
 

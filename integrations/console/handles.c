@@ -1,6 +1,5 @@
-/* The console's pl_hsm handles. The administrative calls of one handle run one at a time, so each
- * kind of work has handles of its own. A handle keeps the vaults and the anchor that it was opened
- * with, and is therefore replaced when the folder changes. */
+/* The console's pl_hsm, which all threads share. It keeps the anchor and the roots that it was
+ * opened with, and is therefore replaced when the folder changes. */
 #include "integrations/console/vaults.h"
 #include "pleiad/signer.h"
 
@@ -8,18 +7,19 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-static const enum lane lane_of[] = {LANE_READ,   LANE_READ,  LANE_READ,
-                                    LANE_POLICY, LANE_STATE, LANE_OVERVIEW};
-enum { HANDLES = sizeof(lane_of) / sizeof(lane_of[0]) };
+enum { PATIENCE_MAX_MS = 5000 };
 
 struct handles {
     pthread_mutex_t lock;
-    pthread_cond_t released;
-    pthread_mutex_t opening; /* the source of passphrases serves one thread at a time */
     struct pl_signing_key *owner;
     char own_key[PATH_MAX];
-    struct handle handle[HANDLES];
+    struct handle *current;
+    uint64_t stamp; /* of the folder, when that was opened */
+    json_t *down;   /* as vaults_down() last found it */
+    _Atomic uint64_t changes;
 };
+
+static _Thread_local const json_t *only;
 
 static uint64_t add_stamp(uint64_t stamp, const char *path)
 {
@@ -30,7 +30,7 @@ static uint64_t add_stamp(uint64_t stamp, const char *path)
 }
 
 /* The folder's own time covers the files that are added, removed or replaced. */
-uint64_t folder_stamp(const struct console *c)
+static uint64_t folder_stamp(const struct console *c)
 {
     static const char *const names[] = {".", "vaults", "vault-list.json", "vaults.profile"};
     char path[PATH_MAX];
@@ -42,85 +42,111 @@ uint64_t folder_stamp(const struct console *c)
     return stamp;
 }
 
-static bool give_up(void *arg, const struct pl_place *vault, unsigned waited_ms)
+void vaults_only(const json_t *vaults) { only = vaults; }
+
+static bool is_left_out(void *unused, const struct pl_place *vault, unsigned waited_ms)
 {
-    const struct handle *h = arg;
     char id[2 * PL_ID_BYTES + 1];
+    (void)unused, (void)waited_ms;
     pl_hex(id, PL_ARR(vault->vault_id));
-    return (h->only && !json_object_get(h->only, id)) ||
-           silence_give_up(h->console, vault, waited_ms);
+    return only && !json_object_get(only, id);
 }
 
-/* An owner needs a client key only to present approvals, and must list keys without one. */
-static pl_err open_hsm(struct pl_hsm **out, struct handle *h, enum lane lane)
+struct pl_hsm_config hsm_config(const struct console *c)
 {
-    struct handles *all = h->console->handles;
-    struct pl_hsm_config config = h->console->config->hsm;
+    struct pl_hsm_config config = c->config->hsm;
+    const unsigned quarter_ms = config.deadline_ms / 4;
+    config.patience_ms = quarter_ms < PATIENCE_MAX_MS ? quarter_ms : PATIENCE_MAX_MS;
+    return config;
+}
+
+static pl_err open_hsm(struct pl_hsm **out, const struct console *c)
+{
+    struct pl_hsm_config config = hsm_config(c);
     struct pl_app_config app = *config.app;
-    if (config.as_owner && lane == LANE_OVERVIEW)
-        app.client_key = NULL;
-    else if (all->own_key[0])
-        app.client_key = all->own_key;
+    if (c->handles->own_key[0])
+        app.client_key = c->handles->own_key;
     app.no_tee = true;
     config.app = &app;
-    config.owner = all->owner;
-    config.give_up = give_up;
-    config.give_up_arg = h;
-    pthread_mutex_lock(&all->opening);
+    config.owner = c->handles->owner;
+    config.give_up = is_left_out;
     const pl_err e = pl_hsm_open(out, &config);
-    pthread_mutex_unlock(&all->opening);
     return console_explain(e, "%s", pl_hsm_detail());
-}
-
-/* If the folder has become unusable, the old handle stays in use. */
-static pl_err renew(struct handle *h, enum lane lane)
-{
-    struct pl_hsm *fresh = NULL;
-    const uint64_t stamp = folder_stamp(h->console);
-    if (h->hsm && h->stamp == stamp)
-        return PL_OK;
-    const pl_err e = open_hsm(&fresh, h, lane);
-    h->stamp = stamp;
-    if (e != PL_OK && h->hsm) {
-        pl_event_error("folder-unusable", console_detail(), e);
-        return PL_OK;
-    }
-    pl_hsm_close(h->hsm);
-    h->hsm = fresh;
-    return e;
-}
-
-static struct handle *find_free(struct handles *all, enum lane lane)
-{
-    for (size_t i = 0; i < HANDLES; i++)
-        if (lane_of[i] == lane && !all->handle[i].busy)
-            return &all->handle[i];
-    return NULL;
-}
-
-pl_err handle_take(struct handle **out, struct console *c, enum lane lane)
-{
-    struct handles *all = c->handles;
-    pthread_mutex_lock(&all->lock);
-    while (!(*out = find_free(all, lane)))
-        pthread_cond_wait(&all->released, &all->lock);
-    (*out)->busy = true;
-    pthread_mutex_unlock(&all->lock);
-    return renew(*out, lane);
 }
 
 void handle_release(struct handle **handle)
 {
-    struct handle *h = *handle;
-    if (!h)
-        return;
-    struct handles *all = h->console->handles;
-    pthread_mutex_lock(&all->lock);
-    h->only = NULL;
-    h->busy = false;
-    pthread_cond_broadcast(&all->released);
-    pthread_mutex_unlock(&all->lock);
+    if (*handle && --(*handle)->users == 0) {
+        pl_hsm_close((*handle)->hsm);
+        free(*handle);
+    }
     *handle = NULL;
+}
+
+static pl_err renew(const struct console *c)
+{
+    struct handle *fresh PL_CLEANUP(handle_release) = calloc(1, sizeof(*fresh));
+    PL_REQUIRE(fresh, NO_MEMORY);
+    fresh->users = 1;
+    PL_TRY(open_hsm(&fresh->hsm, c));
+    handle_release(&c->handles->current);
+    fresh->users++;
+    c->handles->current = fresh;
+    return PL_OK;
+}
+
+/* If the folder has become unusable, the old handle stays in use. */
+struct handle *handle_take(const struct console *c)
+{
+    struct handles *all = c->handles;
+    pthread_mutex_lock(&all->lock);
+    const uint64_t stamp = folder_stamp(c);
+    const pl_err e = stamp == all->stamp ? PL_OK : renew(c);
+    if (e != PL_OK)
+        pl_event_error("folder-unusable", console_detail(), e);
+    all->stamp = stamp;
+    struct handle *h = all->current;
+    h->users++;
+    pthread_mutex_unlock(&all->lock);
+    return h;
+}
+
+static void log_missing(json_t *these, const json_t *in, enum pl_level level, const char *event)
+{
+    const char *endpoint;
+    json_t *unused;
+    json_object_foreach(these, endpoint, unused)
+    {
+        if (!json_object_get(in, endpoint))
+            pl_event(level, event, "endpoint", endpoint, NULL);
+    }
+}
+
+json_t *vaults_down(const struct console *c)
+{
+    struct handles *all = c->handles;
+    struct pl_report report;
+    json_t *down = json_object();
+    pthread_mutex_lock(&all->lock);
+    pl_hsm_unreachable(all->current->hsm, &report);
+    for (size_t i = 0; i < report.vaults; i++)
+        json_object_set_new(down, report.vault[i].endpoint,
+                            json_string(pl_error_name(report.vault[i].why)));
+    if (!json_equal(down, all->down)) {
+        log_missing(down, all->down, PL_LOG_WARN, "vault-down");
+        log_missing(all->down, down, PL_LOG_INFO, "vault-back");
+        json_decref(all->down);
+        all->down = json_deep_copy(down);
+        all->changes++;
+    }
+    pthread_mutex_unlock(&all->lock);
+    return down;
+}
+
+uint64_t vaults_stamp(const struct console *c)
+{
+    json_decref(vaults_down(c));
+    return folder_stamp(c) + c->handles->changes;
 }
 
 /* The owner's key is read once, so that its passphrase need not be kept. */
@@ -139,15 +165,12 @@ static pl_err read_keys(struct console *c)
 pl_err handles_start(struct console *c)
 {
     struct handles *all = c->handles = calloc(1, sizeof(*all));
-    struct handle *first PL_CLEANUP(handle_release) = NULL;
     PL_REQUIRE(all, NO_MEMORY);
     pthread_mutex_init(&all->lock, NULL);
-    pthread_mutex_init(&all->opening, NULL);
-    pthread_cond_init(&all->released, NULL);
-    for (size_t i = 0; i < HANDLES; i++)
-        all->handle[i].console = c;
+    all->down = json_object();
     PL_TRY(read_keys(c));
-    return handle_take(&first, c, LANE_STATE);
+    all->stamp = folder_stamp(c);
+    return renew(c);
 }
 
 void handles_stop(struct console *c)
@@ -155,8 +178,8 @@ void handles_stop(struct console *c)
     struct handles *all = c->handles;
     if (!all)
         return;
-    for (size_t i = 0; i < HANDLES; i++)
-        pl_hsm_close(all->handle[i].hsm);
+    handle_release(&all->current);
+    json_decref(all->down);
     pl_signing_key_close(all->owner);
     free(all);
 }

@@ -28,10 +28,11 @@ struct console {
     struct pl_app *app;    /* for the overview's calls to the registry */
     struct pl_app *reader; /* parses descriptors for the inbox */
     struct handles *handles;
-    struct silence *silence;
     struct finisher *finisher;
     struct overview *overview;
     struct server *server;
+    /* Changes are made one at a time, but a freeze waits for no change of a policy. */
+    pthread_mutex_t policy_lock, state_lock;
     pthread_mutex_t inbox_lock;
     json_t *inbox;     /* the records of inbox.c, by id */
     json_t *decisions; /* those that data owners have begun, by name; see consent.c */

@@ -9,11 +9,13 @@ enum { HISTORY_MAX = 1000 }; /* entries of each vault */
 
 void approval_close(struct pl_approval **approval) { pl_approval_close(*approval); }
 
-pl_err key_open_in(struct key *out, struct console *c, const char *name, enum lane lane)
+pl_err key_open_with(struct key *out, struct console *c, const char *name, pthread_mutex_t *lock)
 {
     char path[PL_HSM_PATH_SIZE];
     bool named = false;
-    PL_TRY(handle_take(&out->handle, c, lane));
+    if (lock)
+        pthread_mutex_lock(lock);
+    *out = (struct key){.console = c, .handle = handle_take(c), .lock = lock};
     PL_REQUIRE(console_is_name(name, PL_HSM_NAME_MAX), NAME_UNKNOWN);
     PL_TRY(pl_hsm_folder_find(path, &named, c->config->hsm.folder, name));
     PL_REQUIRE(named, NAME_UNKNOWN);
@@ -22,16 +24,15 @@ pl_err key_open_in(struct key *out, struct console *c, const char *name, enum la
 
 pl_err key_open(struct key *out, struct console *c, const char *name)
 {
-    return key_open_in(out, c, name, LANE_READ);
+    return key_open_with(out, c, name, NULL);
 }
 
 void key_close(struct key *key)
 {
-    const struct pl_report *report = key->admin ? pl_admin_report(key->admin) : NULL;
-    for (size_t i = 0; report && i < report->vaults; i++)
-        silence_observe(key->handle->console, report->vault[i].endpoint, report->vault[i].why);
     pl_admin_close(key->admin);
     handle_release(&key->handle);
+    if (key->lock)
+        pthread_mutex_unlock(key->lock);
 }
 
 json_t *key_describe(const struct pl_admin *admin)

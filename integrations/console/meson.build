@@ -8,6 +8,6 @@ console_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: 
   dependency('libqrencode')]
 lib_console = static_library('pl_console', console_assets,
   'access.c', 'changes.c', 'check.c', 'consent.c', 'expiries.c', 'handles.c', 'http.c', 'inbox.c', 'keys.c', 'listen.c',
-  'overview.c', 'owners.c', 'passkeys.c', 'plans.c', 'policies.c', 'requests.c', 'run.c', 'silence.c', 'state.c',
+  'overview.c', 'owners.c', 'passkeys.c', 'plans.c', 'policies.c', 'requests.c', 'run.c', 'state.c',
   'summary.c', 'team.c', 'unfinished.c', 'util.c', include_directories: root_inc, dependencies: console_deps)
 console_dep = declare_dependency(link_with: [lib_console, lib_daemon], dependencies: console_deps + [client_sim_dep])

@@ -19,7 +19,7 @@ struct overview {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool wanted, busy, ending;
-    uint64_t basis;   /* of the snapshot; see basis_now() */
+    uint64_t basis;   /* of the snapshot; see vaults_stamp() */
     json_t *snapshot; /* taken, vaults, keys, counts, expiries and perhaps error */
 };
 
@@ -30,13 +30,9 @@ static json_t *read_vault(const struct handle *h, const struct pl_place *place)
     struct pl_hsm_result *result = NULL;
     char id[2 * PL_ID_BYTES + 1];
     const pl_err e = pl_hsm_vault_status(h->hsm, place, &result);
-    silence_observe(h->console, place->endpoint, e);
-    json_auto_t *down = silence_list(h->console);
     json_t *vault =
         e == PL_OK ? json_of(result)
                    : json_pack("{ss,ss}", "error", pl_error_name(e), "reason", pl_error_text(e));
-    if (e != PL_OK) /* a call that skips a vault does not learn that it refuses connections */
-        json_object_set(vault, "error", json_object_get(down, place->endpoint));
     pl_hex(id, PL_ARR(place->vault_id));
     json_object_set_new(vault, "vault_id", json_string(id));
     json_object_set_new(vault, "endpoint", json_string(place->endpoint));
@@ -64,15 +60,13 @@ static void add_keys(json_t *snapshot, const struct pl_health *health)
 
 static json_t *take_snapshot(struct console *c)
 {
-    struct handle *h PL_CLEANUP(handle_release) = NULL;
+    struct handle *h PL_CLEANUP(handle_release) = handle_take(c);
     struct pl_health *health = NULL;
     const struct pl_place *place;
     json_t *snapshot = json_pack("{s[],s[],s{}}", "vaults", "keys", "counts");
-    pl_err e = handle_take(&h, c, LANE_OVERVIEW);
-    for (size_t i = 0; e == PL_OK && (place = pl_hsm_vault_at(h->hsm, i)); i++)
+    for (size_t i = 0; (place = pl_hsm_vault_at(h->hsm, i)); i++)
         json_array_append_new(json_object_get(snapshot, "vaults"), read_vault(h, place));
-    if (e == PL_OK)
-        e = pl_hsm_inventory(&health, h->hsm, REQUEST_MS);
+    const pl_err e = pl_hsm_inventory(&health, h->hsm, REQUEST_MS);
     if (e != PL_OK)
         json_object_set_new(snapshot, "error", json_string(pl_error_text(e)));
     add_keys(snapshot, health);
@@ -87,9 +81,6 @@ static json_t *take_snapshot(struct console *c)
     return snapshot;
 }
 
-/* Changes when a vault stops answering, returns or is added, which outdates a snapshot. */
-static uint64_t basis_now(const struct console *c) { return folder_stamp(c) + silence_changes(c); }
-
 static void *watch(void *arg)
 {
     struct overview *o = arg;
@@ -101,7 +92,7 @@ static void *watch(void *arg)
         }
         o->wanted = false;
         o->busy = true;
-        o->basis = basis_now(o->console);
+        o->basis = vaults_stamp(o->console);
         pthread_mutex_unlock(&o->lock);
         json_t *snapshot = take_snapshot(o->console);
         pthread_mutex_lock(&o->lock);
@@ -199,7 +190,7 @@ struct reply overview_show(const struct call *call)
     struct overview *o = call->console->overview;
     pthread_mutex_lock(&o->lock);
     const int64_t age_s = console_now() - json_integer_value(json_object_get(o->snapshot, "taken"));
-    if (!o->busy && (age_s >= FRESH_S || o->basis != basis_now(call->console))) {
+    if (!o->busy && (age_s >= FRESH_S || o->basis != vaults_stamp(call->console))) {
         o->wanted = true;
         pthread_cond_signal(&o->wake);
     }

@@ -69,11 +69,18 @@ void own_key_close(struct own_key *key)
     pl_hsm_close(key->hsm);
 }
 
-/* Each call has its own connections, so that one person's silent vault delays nobody else. */
+static bool is_silent(void *console, const struct pl_place *vault, unsigned waited_ms)
+{
+    json_auto_t *down = vaults_down(console);
+    (void)waited_ms;
+    return json_object_get(down, vault->endpoint) != NULL;
+}
+
+/* A person's keys may have another anchor, and are read with another client key. */
 pl_err own_key_open(struct own_key *out, const struct call *call)
 {
     char descriptor[PATH_MAX], anchor[PATH_MAX], client_key[PATH_MAX];
-    struct pl_hsm_config config = call->console->config->hsm;
+    struct pl_hsm_config config = hsm_config(call->console);
     person_path(descriptor, call, call->subject, key_suffix);
     person_path(anchor, call, "anchor.json", "");
     client_key_path(client_key, call->console);
@@ -81,7 +88,7 @@ pl_err own_key_open(struct own_key *out, const struct call *call)
     const struct pl_app_config app = {.no_tee = true, .client_key = client_key};
     config.app = &app;
     config.as_owner = false;
-    config.give_up = silence_give_up;
+    config.give_up = is_silent;
     config.give_up_arg = call->console;
     if (access(anchor, F_OK) == 0)
         config.anchor = anchor;

@@ -11,14 +11,14 @@ bool change_is(const json_t *change, const char *action)
     return strcmp(text_of(change, "action"), action) == 0;
 }
 
-static bool changes_state(const json_t *change)
+bool changes_state(const json_t *change)
 {
     return change_is(change, "freeze") || change_is(change, "unfreeze");
 }
 
-enum lane change_lane(const json_t *change)
+pthread_mutex_t *change_lock(struct console *c, const json_t *change)
 {
-    return changes_state(change) ? LANE_STATE : LANE_POLICY;
+    return changes_state(change) ? &c->state_lock : &c->policy_lock;
 }
 
 static bool is_meant(const json_t *change, const struct pl_admin *admin, size_t i)
@@ -122,9 +122,9 @@ static pl_err plan_promotion(struct key *key, const json_t *change)
     pl_err e = pl_admin_plan_promote(key->admin, text_of(change, "profile"));
     if (pl_err_code(e) != PL_E_STAGED_NONE || !document)
         return e;
-    key->handle->only = json_object_get(change, "only");
+    vaults_only(json_object_get(change, "only"));
     e = stage(key->admin, document);
-    key->handle->only = NULL;
+    vaults_only(NULL);
     PL_TRY(e);
     PL_REQUIRE(any_staged(key->admin), POLICY_SAME);
     return pl_admin_plan_promote(key->admin, text_of(change, "profile"));
@@ -246,10 +246,10 @@ struct outcome change_apply(struct key *key, const json_t *change, pl_err planne
         return count(key->admin, change, arrived_earlier(change, planned) ? PL_OK : planned, false);
     /* The SDK removes the journal of a new policy only once every vault has confirmed it. */
     if (changes_state(change) || strcmp(pl_admin_planned(key->admin)->op, "update_policy") != 0)
-        key->handle->only = json_object_get(change, "only");
+        vaults_only(json_object_get(change, "only"));
     const pl_err e = changes_state(change) ? pl_admin_change(key->admin, state, &options)
                                            : pl_admin_apply(key->admin, &options);
-    key->handle->only = NULL;
+    vaults_only(NULL);
     return count(key->admin, change, e, e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME);
 }
 
@@ -260,13 +260,12 @@ struct reply change_ask(struct key *key, json_t *change)
     struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
     const char *op = changes_state(change) ? text_of(change, "action") : NULL;
     pl_err e = change_plan(key, change);
-    key->handle->only = op ? json_object_get(change, "only") : NULL;
+    vaults_only(op ? json_object_get(change, "only") : NULL);
     if (e == PL_OK)
         e = pl_admin_request(key->admin, &PL_REQUEST_SPEC(.op = op, .life_s = REQUEST_LIFE_S),
                              &request);
-    key->handle->only = NULL;
-    return e == PL_OK ? inbox_add(key->handle->console, request, "", change)
-                      : change_error(key, change, e);
+    vaults_only(NULL);
+    return e == PL_OK ? inbox_add(key->console, request, "", change) : change_error(key, change, e);
 }
 
 json_t *change_command(const json_t *change, bool begun)
@@ -287,8 +286,7 @@ struct reply change_error(const struct key *key, const json_t *change, pl_err e)
     if (pl_err_code(e) == PL_E_POLICY_SAME && *console_detail())
         return reply_refuse(409, "POLICY_SAME", "%s", console_detail());
     const struct reply r = key_error(key->admin, e);
-    if (key->handle->console->config->hsm.as_owner ||
-        strcmp(text_of(r.body, "code"), "DENIED") != 0)
+    if (key->console->config->hsm.as_owner || strcmp(text_of(r.body, "code"), "DENIED") != 0)
         return r;
     json_decref(r.body);
     json_auto_t *command = change_command(change, false);

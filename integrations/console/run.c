@@ -56,12 +56,6 @@ static pl_err check_exposure(const struct console *c)
     return console_explain(PL_FAIL(CONSOLE_OWNER), "%s", path);
 }
 
-static pl_err connect_vaults(struct console *c)
-{
-    PL_TRY(silence_start(c));
-    return handles_start(c);
-}
-
 static pl_err start(struct console *c)
 {
     PL_TRY(server_bind(c));
@@ -71,7 +65,7 @@ static pl_err start(struct console *c)
     PL_TRY(access_start(c));
     inbox_load(c);
     PL_TRY(owners_start(c));
-    PL_TRY(connect_vaults(c));
+    PL_TRY(handles_start(c));
     PL_TRY(
         pl_hsm_folder_app(&c->app, &(struct pl_app_config){.no_tee = true}, c->config->hsm.folder));
     PL_TRY(pl_app_open(&c->reader, &(struct pl_app_config){.no_tee = true}));
@@ -109,7 +103,7 @@ static pl_err run(struct console *c)
     const struct console_config *config = c->config;
     PL_TRY(state_open(c));
     if (config->export || config->add_auditor) {
-        PL_TRY(connect_vaults(c));
+        PL_TRY(handles_start(c));
         return config->export ? team_export(c) : team_add_auditor(c);
     }
     if (config->sign_out_all)
@@ -121,11 +115,13 @@ static pl_err run(struct console *c)
 
 pl_err console_run(const struct console_config *config, char out_detail[static CONSOLE_DETAIL_SIZE])
 {
-    struct console c = {.config = config, .inbox_lock = PTHREAD_MUTEX_INITIALIZER};
+    struct console c = {.config = config,
+                        .policy_lock = PTHREAD_MUTEX_INITIALIZER,
+                        .state_lock = PTHREAD_MUTEX_INITIALIZER,
+                        .inbox_lock = PTHREAD_MUTEX_INITIALIZER};
     json_object_seed(0);
     const pl_err e = run(&c);
     handles_stop(&c);
-    silence_stop(&c);
     snprintf(out_detail, CONSOLE_DETAIL_SIZE, "%s", console_detail());
     return e;
 }

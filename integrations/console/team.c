@@ -33,12 +33,11 @@ static pl_err print_json(json_t *json)
 
 pl_err team_export(struct console *c)
 {
-    struct handle *handle PL_CLEANUP(handle_release) = NULL;
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
     const char *folder = c->config->export;
     const struct console_config config = {.hsm = {.folder = folder}};
     struct console team = {.config = &config};
     char path[PATH_MAX];
-    PL_TRY(handle_take(&handle, c, LANE_STATE));
     const pl_err e = pl_hsm_folder_export(handle->hsm, folder);
     PL_TRY(console_explain(e, "%s", pl_hsm_detail()));
     PL_TRY(state_open(&team));
@@ -153,7 +152,7 @@ static json_t *add_to_key(struct console *c, const char *key_name, json_t *princ
     const struct pl_admin_vault *vault = NULL;
     json_auto_t *policy = NULL, *change = json_object();
     char seen[ID_SIZE] = "";
-    pl_err e = key_open_in(&key, c, key_name, LANE_POLICY);
+    pl_err e = key_open(&key, c, key_name);
     if (e != PL_OK)
         return json_sprintf("%s [%s]", pl_error_text(e), pl_error_name(e));
     e = pl_admin_read_policy(key.admin);

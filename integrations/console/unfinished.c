@@ -7,7 +7,7 @@
  *   state         waiting for a vault, approval (the request `asked` waits), or stopped
  *   tries, next   how often a vault answered without making it, and the Unix time of the next try
  *
- * A record is changed only by the holder of its change's lane. */
+ * A record is changed only by the holder of its change's lock. */
 #include "integrations/console/changes.h"
 
 #include <stdlib.h>
@@ -29,7 +29,7 @@ struct finisher {
 /* Freezing and unfreezing a key share one id, so that the later replaces the earlier. */
 static void id_of(char out[static ID_SIZE], const json_t *change)
 {
-    json_auto_t *text = change_lane(change) == LANE_STATE
+    json_auto_t *text = changes_state(change)
                             ? json_string(text_of(change, "key"))
                             : json_sprintf("%s %s %s %s %s", text_of(change, "key"),
                                            text_of(change, "action"), text_of(change, "profile"),
@@ -153,7 +153,7 @@ static json_t *promoted_document(const struct key *key, const json_t *change)
 json_t *unfinished_record(struct key *key, json_t *change, const struct outcome *o,
                           const json_t *request)
 {
-    struct console *c = key->handle->console;
+    struct console *c = key->console;
     char id[ID_SIZE];
     id_of(id, change);
     json_auto_t *old = record_read(c, kind, id), *rest = json_copy(change);
@@ -224,7 +224,7 @@ static void finish(struct console *c, const char *id, const json_t *seen, bool b
 {
     struct key key PL_CLEANUP(key_close) = {0};
     const json_t *change = json_object_get(seen, "change");
-    const pl_err e = key_open_in(&key, c, text_of(change, "key"), change_lane(change));
+    const pl_err e = key_open_with(&key, c, text_of(change, "key"), change_lock(c, change));
     json_auto_t *record = record_read(c, kind, id);
     if (!record || awaits_approval(c, record))
         return;
@@ -250,10 +250,11 @@ static bool is_due(struct console *c, const json_t *record)
         return !awaits_approval(c, record);
     if (!in_state(record, "waiting") || console_now() < number_of(record, "next"))
         return false;
+    json_auto_t *down = vaults_down(c);
     json_object_foreach(lagging_of(record), id, vault)
     {
         if (json_is_true(json_object_get(vault, "temporary")) || number_of(record, "tries") == 0)
-            due |= silence_answers(c, text_of(vault, "endpoint"));
+            due |= !json_object_get(down, text_of(vault, "endpoint"));
     }
     return due;
 }
@@ -328,8 +329,7 @@ static json_t *remedy_of(const json_t *record)
     const json_t *first = json_object_iter_value(json_object_iter(lagging_of(record)));
     if (strncmp(text_of(first, "error"), "CHANGE_", 7) != 0)
         return change_command(change, true);
-    return json_sprintf("pleiad %s --key %s",
-                        change_lane(change) == LANE_STATE ? "key status" : "policy show",
+    return json_sprintf("pleiad %s --key %s", changes_state(change) ? "key status" : "policy show",
                         text_of(change, "key"));
 }
 
@@ -344,7 +344,7 @@ static json_t *describe(const struct console *c, const char *id, const json_t *r
 
 struct reply trouble_show(const struct call *call)
 {
-    json_auto_t *records = record_list(call->console, kind), *silent = silence_list(call->console);
+    json_auto_t *records = record_list(call->console, kind), *silent = vaults_down(call->console);
     json_t *down = json_array(), *unfinished = json_array(), *value;
     const char *name;
     json_object_foreach(silent, name, value)
@@ -368,15 +368,13 @@ struct reply unfinished_retry(const struct call *call)
 
 struct reply unfinished_dismiss(const struct call *call)
 {
-    struct handle *lane PL_CLEANUP(handle_release) = NULL;
     json_auto_t *seen = record_read(call->console, kind, call->subject);
-    const pl_err e =
-        handle_take(&lane, call->console, change_lane(json_object_get(seen, "change")));
-    if (e != PL_OK)
-        return reply_error(e, console_detail());
+    pthread_mutex_t *lock = change_lock(call->console, json_object_get(seen, "change"));
+    pthread_mutex_lock(lock);
     json_auto_t *record = record_read(call->console, kind, call->subject);
     if (record)
         forget(call->console, call->subject, record,
                "An administrator dismissed it before it reached every vault.");
+    pthread_mutex_unlock(lock);
     return trouble_show(call);
 }

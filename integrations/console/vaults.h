@@ -4,55 +4,38 @@
 
 #include "integrations/console/internal.h"
 
-/* ---- silence.c: which vaults do not answer, by endpoint -------------------------------------- */
-
-PL_CHECKED pl_err silence_start(struct console *c);
-void silence_stop(struct console *c);
-/* A pl_give_up_callback, whose argument is the console. */
-bool silence_give_up(void *console, const struct pl_place *vault, unsigned waited_ms);
-/* Takes note of a call's error at a vault. NULL is allowed. */
-void silence_observe(const struct console *c, const char *endpoint, pl_err e);
-/* Whether the vault has answered a probe just now. If not, it starts one. */
-bool silence_answers(const struct console *c, const char *endpoint);
-json_t *silence_list(const struct console *c); /* the name of the error, by endpoint */
-/* Changes whenever a vault stops answering or returns. */
-uint64_t silence_changes(const struct console *c);
-
-/* ---- handles.c: the pl_hsm handles ----------------------------------------------------------- */
-
-/* Calls wait only for calls of the same lane. All lanes but LANE_READ have one handle, so holding
- * it also serves as a lock. */
-enum lane {
-    LANE_READ,
-    LANE_POLICY, /* changes of policies and staged builds */
-    LANE_STATE,  /* freezing and unfreezing */
-    LANE_OVERVIEW,
-};
+/* ---- handles.c: the pl_hsm ------------------------------------------------------------------- */
 
 struct handle {
     struct pl_hsm *hsm;
-    const json_t *only; /* an object whose names are the ids of the vaults to ask; NULL: all */
-    struct console *console;
-    uint64_t stamp;
-    bool busy;
+    _Atomic unsigned users;
 };
 
 PL_CHECKED pl_err handles_start(struct console *c);
 void handles_stop(struct console *c);
-/* Waits for a handle, and opens it again if the folder has changed. Release it also on error. */
-PL_CHECKED pl_err handle_take(struct handle **out, struct console *c, enum lane lane);
+struct pl_hsm_config hsm_config(const struct console *c); /* with the console's patience */
+/* Opens the pl_hsm again if the folder has changed. */
+struct handle *handle_take(const struct console *c);
 void handle_release(struct handle **handle);
-/* Changes whenever the folder's vaults or profiles do. */
-uint64_t folder_stamp(const struct console *c);
+/* Limits this thread's calls to the vaults whose ids are the object's names. NULL: all again. */
+void vaults_only(const json_t *vaults);
+/* The vaults that do not answer: the name of the error, by endpoint. */
+json_t *vaults_down(const struct console *c);
+/* Changes whenever that list does, or the folder's vaults or profiles. */
+uint64_t vaults_stamp(const struct console *c);
 
 /* ---- keys.c ---------------------------------------------------------------------------------- */
 
 struct key {
+    struct console *console;
     struct handle *handle;
     struct pl_admin *admin;
+    pthread_mutex_t *lock; /* held until the key is closed; NULL: none */
 };
-/* Opens a key of the folder, and never a path. Close it also on error. NAME_UNKNOWN. */
-PL_CHECKED pl_err key_open_in(struct key *out, struct console *c, const char *name, enum lane lane);
+/* Takes the lock, and opens a key of the folder, never a path. Close it also on error.
+ * NAME_UNKNOWN. */
+PL_CHECKED pl_err key_open_with(struct key *out, struct console *c, const char *name,
+                                pthread_mutex_t *lock);
 PL_CHECKED pl_err key_open(struct key *out, struct console *c, const char *name); /* for reading */
 void key_close(struct key *key);
 

@@ -80,10 +80,12 @@ ok "by name" says 'next.json'
 
 mkdir -m 700 card # the folder of an owner without a key file
 cp -r home/vaults home/vaults.profile home/authority home/instance card
+SECOND_VAULT=$(cut -d' ' -f1 home/run/vault-2.pid)
+export SECOND_VAULT
 sdk() { PLEIAD_HOME=card "$SDK_TEST" > sdk.tap 2>&1 && grep -q '^1\.\.[1-9]' sdk.tap || ! sed 's/^/# /' sdk.tap; }
 ok "the SDK's lifecycle" sdk
 
-kill -KILL "$(cut -d' ' -f1 home/run/vault-2.pid)"
+kill -KILL "$SECOND_VAULT"
 ok "a vault that is down fails the audit" run 3 "$PLEIAD" audit verify --key disk --deadline 1000
 ok "and the other is still verified" test "$(grep -c verified out)" = 1
 ok "--deadline ends the attempts to reach its log" run 3 "$PLEIAD" audit verify --policy other.policy \

@@ -6,6 +6,8 @@
 #include "pleiad/policy.h"
 #include "test.h"
 
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -318,6 +320,45 @@ TEST(a_vault_is_trusted_only_under_its_own_id)
     vault.vault_id[0] ^= 1;
     CHECK_OK(pl_hsm_vault_status(f.hsm, &vault, &f.json));
     CHECK(says(&f, "\"trusted\":false"));
+}
+
+static size_t count_errors(const struct pl_report *report, enum pl_code code)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < report->vaults; i++)
+        n += report->vault[i].why && pl_err_code(report->vault[i].why) == code;
+    return n;
+}
+
+/* The test would exceed its time limit if every call waited for its deadline. */
+TEST(a_silent_vault_is_waited_for_once_and_used_again_when_it_answers)
+{
+    struct fixture f PL_CLEANUP(fixture_end) = {0};
+    struct pl_report down;
+    const char *pid = getenv("SECOND_VAULT");
+    const pid_t vault = pid ? (pid_t)strtol(pid, NULL, 10) : 0;
+    NEED(CHECK(vault > 1) && CHECK_OK(begin_split(&f, "silent")));
+    pl_admin_close(f.admin);
+    pl_hsm_close(f.hsm);
+    f.admin = NULL;
+    NEED(CHECK_OK(pl_hsm_open(&f.hsm, &PL_HSM_CONFIG(.folder = getenv("PLEIAD_HOME"),
+                                                     .owner = f.owner.key, .deadline_ms = 3000))));
+    NEED(CHECK_OK(pl_admin_open(&f.admin, f.hsm, "./silent")));
+    CHECK_OK(pl_admin_status(f.admin));
+    NEED(CHECK(kill(vault, SIGSTOP) == 0));
+    size_t without = 0;
+    for (size_t i = 0; i < 300; i++)
+        without += pl_admin_status(f.admin) == PL_OK &&
+                   count_errors(pl_admin_report(f.admin), PL_E_NET_DEADLINE) == 1;
+    pl_hsm_unreachable(f.hsm, &down);
+    NEED(CHECK(kill(vault, SIGCONT) == 0));
+    CHECK(without == 300 && down.vaults == 1 && count_errors(&down, PL_E_NET_DEADLINE) == 1);
+    CHECK(strcmp(down.vault[0].endpoint, pl_hsm_vault_at(f.hsm, 1)->endpoint) == 0);
+    for (int waited_ms = 0; down.vaults && waited_ms < PATIENCE_MS; waited_ms += 10) {
+        poll(NULL, 0, 10);
+        pl_hsm_unreachable(f.hsm, &down);
+    }
+    CHECK_OK(pl_admin_change(f.admin, PL_HSM_FREEZE, NULL));
 }
 
 TEST_MAIN()

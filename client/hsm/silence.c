@@ -1,0 +1,118 @@
+#include "client/hsm/silence.h"
+#include "pleiad/admin.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    WATCH_MS = 600 * 1000,         /* after the last request or question */
+    BORROWED_WATCH_MS = 30 * 1000, /* without a thread there are no probes, so it must expire */
+    PROBE_MS = 10 * 1000,          /* at least */
+    UNREACHABLE_MS = 1000,         /* a connection that fails this late was not refused */
+    SLOWDOWN = 4,                  /* a vault may take this many times its usual time */
+};
+
+static int64_t larger(int64_t a, int64_t b) { return a > b ? a : b; }
+static int64_t smaller(int64_t a, int64_t b) { return a < b ? a : b; }
+
+struct pl_silence *pl_silence_of(struct pl_hsm *hsm, const struct pl_place *place)
+{
+    struct pl_silence *s = hsm->silence;
+    while (s && strcmp(s->endpoint, place->endpoint) != 0)
+        s = s->next;
+    if (!s && (s = malloc(sizeof(*s)))) {
+        *s = (struct pl_silence){.next = hsm->silence,
+                                 .hsm = hsm,
+                                 .patience_ms = hsm->patience_ms,
+                                 .probe_ms = PROBE_MS};
+        memcpy(s->endpoint, place->endpoint, sizeof(s->endpoint));
+        hsm->silence = s;
+    }
+    return s;
+}
+
+void pl_silence_free(struct pl_hsm *hsm)
+{
+    for (struct pl_silence *s = hsm->silence, *next; s; s = next) {
+        next = s->next;
+        free(s);
+    }
+}
+
+void pl_silence_begin(struct pl_silence *s)
+{
+    if (!s->since_ms && pl_now_ms() < s->until_ms)
+        s->since_ms = pl_now_ms();
+}
+
+void pl_silence_end(struct pl_silence *s)
+{
+    s->since_ms = 0;
+    if (s->down)
+        s->down = NULL;
+}
+
+bool pl_silence_lasts(struct pl_silence *s)
+{
+    if (pl_now_ms() >= s->until_ms)
+        pl_silence_end(s);
+    return s->since_ms || s->down;
+}
+
+void pl_silence_watch(struct pl_silence *s, unsigned timeout_ms)
+{
+    if (!pl_silence_lasts(s) || !s->hsm->borrowed)
+        s->until_ms = pl_now_ms() + timeout_ms + (s->hsm->borrowed ? BORROWED_WATCH_MS : WATCH_MS);
+    s->probe_ms = larger(s->probe_ms, timeout_ms);
+}
+
+int64_t pl_silence_limit_ms(const struct pl_silence *s, unsigned timeout_ms)
+{
+    return s->patience_ms ? smaller(s->patience_ms, timeout_ms) : timeout_ms;
+}
+
+bool pl_silence_too_long(struct pl_silence *s, unsigned timeout_ms)
+{
+    if (!s->since_ms || pl_now_ms() - s->since_ms < pl_silence_limit_ms(s, timeout_ms))
+        return false;
+    s->down = PL_FAIL(NET_DEADLINE);
+    return true;
+}
+
+/* A long wait may have been an outage and not the vault's usual time, so patience at most doubles.
+ */
+static void adjust_patience(struct pl_silence *s, int64_t begun_ms)
+{
+    if (begun_ms < s->measured_ms)
+        return;
+    s->measured_ms = pl_now_ms();
+    const int64_t allowed_ms = SLOWDOWN * (s->measured_ms - begun_ms);
+    s->patience_ms = larger(s->hsm->patience_ms, smaller(allowed_ms, 2 * s->patience_ms));
+}
+
+void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
+{
+    const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
+    const bool refused = code == PL_E_NET_CONNECT && pl_now_ms() - begun_ms < UNREACHABLE_MS;
+    if (!why)
+        adjust_patience(s, begun_ms);
+    if (refused || (code != PL_E_NET_DEADLINE && code != PL_E_NET_CONNECT)) {
+        s->since_ms = 0;
+        s->down = refused && s->hsm->patience_ms ? why : NULL;
+    } else if (s->since_ms) {
+        s->down = PL_FAIL(NET_DEADLINE);
+    }
+}
+
+void pl_hsm_unreachable(struct pl_hsm *hsm, struct pl_report *out)
+{
+    memset(out, 0, sizeof(*out));
+    for (struct pl_silence *s = hsm->silence; s && out->vaults < PL_VAULTS_MAX; s = s->next) {
+        const pl_err why = s->down;
+        if (!why)
+            continue;
+        s->until_ms = pl_now_ms() + WATCH_MS;
+        memcpy(out->vault[out->vaults].endpoint, s->endpoint, sizeof(s->endpoint));
+        out->vault[out->vaults++].why = why;
+    }
+}
