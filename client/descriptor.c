@@ -87,6 +87,21 @@ pl_err pl_descriptor_read(struct pl_descriptor *out, struct pl_app *app, struct 
     return e;
 }
 
+pl_err pl_descriptor_write(struct pl_wr *out, const struct pl_descriptor *d,
+                           const struct pl_api_descriptor_vault *vault, size_t n)
+{
+    struct pl_api_descriptor_file split = {
+        .descriptor = d->text, .has_vaults = true, .vaults = {vault, n}};
+    struct pl_api_key_descriptor typed = {
+        .name = d->m.name, .type = pl_key_type_word(d->type), .vaults = {vault, n}};
+    memcpy(split.mac, d->mac, sizeof(split.mac));
+    memcpy(typed.key_id, d->m.key_id, sizeof(typed.key_id));
+    PL_TRY(d->type == PL_KEY_RAW_SHARE ? pl_api_write_descriptor_file(out, &split)
+                                       : pl_api_write_key_descriptor(out, &typed));
+    pl_wr_u8(out, '\n');
+    return pl_wr_end(out);
+}
+
 static void show_vault(struct pl_descriptor_place *out, const struct pl_api_descriptor_vault *v)
 {
     memcpy(out->place.vault_id, v->vault_id, sizeof(out->place.vault_id));

@@ -290,6 +290,9 @@ struct pl_descriptor {
 PL_CHECKED pl_err pl_descriptor_read(struct pl_descriptor *out, struct pl_app *app,
                                      struct pl_span file);
 void pl_descriptor_free(struct pl_descriptor *d);
+/* Appends the file of a descriptor with other vaults. Those of a split keep their order. */
+PL_CHECKED pl_err pl_descriptor_write(struct pl_wr *out, const struct pl_descriptor *d,
+                                      const struct pl_api_descriptor_vault *vault, size_t n);
 PL_CHECKED pl_err pl_descriptor_mac(struct pl_crypto *c, uint8_t out[static 32],
                                     struct pl_span mac_key, struct pl_span text);
 

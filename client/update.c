@@ -1,4 +1,5 @@
 #include "client/update.h"
+#include "client/custody/wanted.h"
 #include "client/ask.h"
 #include "client/split.h"
 #include "policy/change.h"
@@ -213,55 +214,16 @@ pl_err pl_update_run(struct pl_update *u, struct pl_app *app, const struct pl_re
 
 enum { JOURNAL_BYTES = PL_DOCUMENT_BYTES + 32768, REPLACED_MAX = 16 };
 
-struct journal {
-    struct pl_wr text;
-    struct pl_api_change_journal m;
-    void *scratch;
-};
-static void journal_end(struct journal *j)
-{
-    free(j->scratch);
-    pl_wr_free(&j->text);
-}
-
-static pl_err journal_path(char out[static PL_SPLIT_PATH], const char *descriptor)
-{
-    int n = snprintf(out, PL_SPLIT_PATH, "%s.change", descriptor);
-    PL_REQUIRE(n > 7 && n < PL_SPLIT_PATH - 32, FILE_MISSING);
-    return PL_OK;
-}
-
-/* What the journal says of the key at this vault; NULL: nothing. */
 static const struct pl_api_change_vault *noted(const struct pl_api_change_journal *m,
                                                const struct pl_update_seat *s)
 {
-    for (const struct pl_api_change_vault *v = m->vaults.v; v < m->vaults.v + m->vaults.n; v++)
-        if (memcmp(v->vault_id, s->vault_id, 32) == 0 && memcmp(v->handle, s->handle, 16) == 0)
-            return v;
-    return NULL;
+    return pl_change_noted(m, s->vault_id, s->handle);
 }
 
-/* FILE_MISSING also where it is of another key, whose descriptor had this path. */
-static pl_err read_journal(struct journal *j, const struct pl_update *u, const char *path)
+bool pl_update_is_recorded(const struct pl_update *u, const struct pl_wanted *w)
 {
-    size_t room = pl_api_scratch(PL_API_change_journal) + 64;
-    j->text = pl_wr_heap(JOURNAL_BYTES);
-    PL_TRY(pl_file_read(&j->text, path, JOURNAL_BYTES));
-    j->scratch = malloc(room);
-    PL_REQUIRE(j->scratch, NO_MEMORY);
-    struct pl_arena scratch = pl_arena(j->scratch, room);
-    struct pl_api_in in = {.body = pl_wr_span(&j->text), .scratch = &scratch};
-    PL_REQUIRE(pl_api_read_change_journal(&j->m, &in) == PL_OK, JOURNAL_FORM);
     for (size_t i = 0; i < u->vaults; i++)
-        if (noted(&j->m, &u->at[i]))
-            return PL_OK;
-    return PL_FAIL(FILE_MISSING);
-}
-
-static bool is_replaced(const struct pl_api_change_journal *m, const uint8_t digest[static 32])
-{
-    for (size_t i = 0; i < m->replaced.n; i++)
-        if (memcmp(m->replaced.v[i].p, digest, 32) == 0)
+        if (noted(&w->change, &u->at[i]))
             return true;
     return false;
 }
@@ -280,12 +242,12 @@ static bool untouched(const struct pl_api_change_journal *m, const struct pl_upd
 
 /* What `old` knows of vaults that are silent now stays known; who was silent in an earlier change,
  * too, may have what that one replaced. */
-static pl_err write_journal(struct pl_wr *out, const struct pl_update *u,
+static pl_err write_journal(struct pl_wr *out, const struct pl_update *u, struct pl_span document,
                             const uint8_t *replaced_now, const struct pl_api_change_journal *old)
 {
     struct pl_api_change_vault v[PL_VAULTS_MAX];
     struct pl_span replaced[REPLACED_MAX + 1];
-    struct pl_api_change_journal m = {.document = u->document, .vaults = {v, 0}};
+    struct pl_api_change_journal m = {.document = document, .vaults = {v, 0}};
     size_t n = 0;
     for (size_t i = 0; i < old->replaced.n; i++)
         if (!replaced_now || memcmp(old->replaced.v[i].p, replaced_now, 32) != 0)
@@ -309,37 +271,24 @@ static pl_err write_journal(struct pl_wr *out, const struct pl_update *u,
     return pl_api_write_change_journal(out, &m);
 }
 
-static pl_err forget(const char *path)
-{
-    pl_file_drop_torn(path);
-    if (unlink(path) != 0)
-        return errno == ENOENT ? PL_OK : pl_file_err(errno);
-    return pl_folder_sync(path);
-}
-
 /* So many say what is replaced that one does not lie: fewer could name a policy that somebody will
  * set later. */
-pl_err pl_update_keep(const struct pl_update *u, struct pl_crypto *c, const char *descriptor,
-                      bool *out_kept)
+pl_err pl_update_keep(const struct pl_update *u, struct pl_span document, struct pl_wanted *w)
 {
-    char path[PL_SPLIT_PATH];
     struct common was;
-    struct journal old PL_CLEANUP(journal_end) = {.scratch = NULL};
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JOURNAL_BYTES);
-    PL_TRY(journal_path(path, descriptor));
-    if (read_journal(&old, u, path) != PL_OK) /* there is none, or one that says nothing */
-        old.m = (struct pl_api_change_journal){0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(JOURNAL_BYTES);
+    struct pl_api_change_journal old = {0};
+    if (pl_update_is_recorded(u, w))
+        old = w->change;
     const bool more =
-        old.m.vaults.n && pl_span_eq(old.m.document, u->document) && untouched(&old.m, u, true);
-    if (!more && !untouched(&old.m, u, false))
-        old.m.replaced.n = 0;
-    old.m.vaults.n = more ? old.m.vaults.n : 0;
-    PL_TRY(find_common(&was, u, c, false));
-    *out_kept = more || was.most >= u->k;
-    if (!*out_kept)
-        return forget(path);
-    PL_TRY(write_journal(&w, u, more ? NULL : was.digest[was.best], &old.m));
-    return pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE);
+        old.vaults.n && pl_span_eq(old.document, document) && untouched(&old, u, true);
+    if (!more && !untouched(&old, u, false))
+        old.replaced.n = 0;
+    old.vaults.n = more ? old.vaults.n : 0;
+    PL_TRY(find_common(&was, u, w->crypto, false));
+    if (more || was.most >= u->k)
+        PL_TRY(write_journal(&text, u, document, more ? NULL : was.digest[was.best], &old));
+    return pl_wanted_set_change(w, pl_wr_span(&text));
 }
 
 pl_err pl_update_lock(int *out_fd, const char *descriptor)
@@ -354,38 +303,15 @@ pl_err pl_update_lock(int *out_fd, const char *descriptor)
     return PL_OK;
 }
 
-pl_err pl_update_forget(const char *descriptor)
+pl_err pl_update_overtaken(struct pl_update *u, const struct pl_wanted *w)
 {
-    char path[PL_SPLIT_PATH];
-    PL_TRY(journal_path(path, descriptor));
-    return forget(path);
-}
-
-pl_err pl_update_kept(struct pl_wr *document, const struct pl_update *u, const char *descriptor)
-{
-    char path[PL_SPLIT_PATH];
-    struct journal j PL_CLEANUP(journal_end) = {.scratch = NULL};
-    PL_TRY(journal_path(path, descriptor));
-    PL_TRY(read_journal(&j, u, path));
-    *document = pl_wr_heap(PL_DOCUMENT_BYTES);
-    pl_wr_bytes(document, j.m.document);
-    return pl_wr_end(document);
-}
-
-pl_err pl_update_overtaken(struct pl_update *u, struct pl_crypto *c, const char *descriptor)
-{
-    char path[PL_SPLIT_PATH];
     bool over[PL_VAULTS_MAX] = {false};
     struct common was;
-    struct journal j PL_CLEANUP(journal_end) = {.scratch = NULL};
-    PL_TRY(journal_path(path, descriptor));
-    PL_TRY(read_journal(&j, u, path));
-    PL_TRY(find_common(&was, u, c, false));
+    PL_TRY(find_common(&was, u, w->crypto, false));
     for (size_t i = 0; i < u->vaults; i++) {
         const struct pl_update_seat *s = &u->at[i];
-        const struct pl_api_change_vault *v = noted(&j.m, s);
         over[i] = pl_update_due(s) &&
-                  (v ? v->policy_version != s->version : !is_replaced(&j.m, was.digest[i]));
+                  !pl_change_replaces(&w->change, noted(&w->change, s), s->version, was.digest[i]);
     }
     return pl_update_pass(u, over, PL_FAIL(CHANGE_OVERTAKEN));
 }

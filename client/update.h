@@ -62,26 +62,21 @@ PL_CHECKED pl_err pl_update_rests(const struct pl_update_seat *s);
 PL_CHECKED pl_err pl_update_run(struct pl_update *u, struct pl_app *app,
                                 const struct pl_recover_order *key, struct pl_report *report);
 
-/* ---- The journal: DESCRIPTOR.change, from before the first vault changes until the last has ----
+/* ---- The change in the key's wanted state, from before the first vault changes until the last has
  */
 
+struct pl_wanted;
 /* Held by whoever writes it, until the caller closes the descriptor's fd. DESCRIPTOR_BUSY. */
 PL_CHECKED pl_err pl_update_lock(int *out_fd, const char *descriptor);
-/* Replaces an earlier one, whole or not at all; of the same change what that knew stays: of vaults
- * that are silent now, and what is replaced. *out_kept false: too few vaults say what that is to
- * tell later whether somebody went on from there, and there is no journal. */
-PL_CHECKED pl_err pl_update_keep(const struct pl_update *u, struct pl_crypto *c,
-                                 const char *descriptor, bool *out_kept);
-PL_CHECKED pl_err pl_update_forget(const char *descriptor); /* it may not be there */
-/* The document of an unfinished change of this key; the caller frees it. FILE_MISSING: there is
- * none. */
-PL_CHECKED pl_err pl_update_kept(struct pl_wr *document, const struct pl_update *u,
-                                 const char *descriptor);
-/* After the plan of that document. Where a vault's policy is neither the one that was to be
- * replaced nor the new one, somebody may have gone on from there: such are left behind, or
- * CHANGE_OVERTAKEN.
- */
-PL_CHECKED pl_err pl_update_overtaken(struct pl_update *u, struct pl_crypto *c,
-                                      const char *descriptor);
+/* Whether *w has an unfinished change of this key. */
+bool pl_update_is_recorded(const struct pl_update *u, const struct pl_wanted *w);
+/* Puts the document of update_policy into *w, with the policies that it replaces. What an earlier
+ * record of the same change knows of vaults that are silent now stays. *w gets no change if too few
+ * vaults agree on their policy to tell later whether somebody has gone on from there. */
+PL_CHECKED pl_err pl_update_keep(const struct pl_update *u, struct pl_span document,
+                                 struct pl_wanted *w);
+/* After the plan of the recorded document. A vault whose policy is neither the replaced one nor the
+ * new one is left behind, or the result is CHANGE_OVERTAKEN. */
+PL_CHECKED pl_err pl_update_overtaken(struct pl_update *u, const struct pl_wanted *w);
 
 #endif

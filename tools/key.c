@@ -297,9 +297,6 @@ static pl_err print_states(struct tool *t, const struct pl_report *r)
     return tool_table_print(t, &tab);
 }
 
-typedef pl_err act_fn(struct pl_app *app, const struct pl_recover_order *order,
-                      struct pl_report *report);
-
 /* Which key it is, for whoever holds the disk may have put another descriptor there. */
 static pl_err name_key(struct tool *t, const struct job *j, const struct pl_recover_order *o)
 {
@@ -328,17 +325,35 @@ static void tell_unfinished(struct tool *t, const struct job *j, const struct pl
         tool_note(t, "cannot tell whether a policy change is unfinished: %s", pl_error_text(e));
 }
 
-static int finish_act(struct tool *t, const struct job *j, act_fn *act, pl_err e)
+static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
+
+/* The folder's vaults tell which former copies can still be reached. */
+static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_order o,
+                           enum pl_hsm_change change)
 {
-    const int code = tool_seats_done(t, &j->j, e);
-    if (act == pl_keys_destroy && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
-        tool_note(t, "a vault also denies this if it has already destroyed the key");
-    return code;
+    static struct pl_place places[TOOL_IDS_MAX];
+    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    o.place = places;
+    if (!tool_places_listed(t, j->j.anchor, places, &o.places) &&
+        (!j->j.h.dir[0] || pl_hsm_folder_vaults(places, &o.places, j->j.h.dir) != PL_OK))
+        o.places = 0;
+    PL_TRY(pl_admin_attach(&admin, j->j.app, &o, tool_text(t, "descriptor")));
+    const pl_err e =
+        pl_admin_change(admin, change,
+                        &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals,
+                                          .client_key = j->j.identity != NULL));
+    bool told = false;
+    j->j.report = *pl_admin_report(admin);
+    for (size_t i = 0; i < j->j.report.vaults; i++)
+        told |= j->j.report.vault[i].why != NULL;
+    if (!told && *pl_hsm_detail())
+        tool_note(t, "%s", pl_hsm_detail());
+    return e;
 }
 
-/* One act at each vault. Where only some did it their states are shown all the same. question: to
- * be agreed to before; may be NULL. */
-static int at_each(struct tool *t, act_fn *act, const char *question)
+/* One change at each vault, or with 0 none. Where only some made it their states are shown all the
+ * same. question: to be agreed to before; may be NULL. */
+static int at_each(struct tool *t, enum pl_hsm_change change, const char *question)
 {
     struct job j PL_CLEANUP(job_end) = {0};
     int code = begin_with_descriptor(t, &j);
@@ -348,31 +363,34 @@ static int at_each(struct tool *t, act_fn *act, const char *question)
     pl_err e = name_key(t, &j, &o);
     if (!question) /* a vault's part of the descriptor may be damaged: the others still obey */
         e = PL_OK;
-    if (act == pl_keys_status)
+    if (!change)
         tell_unfinished(t, &j, &o);
     if (e == PL_OK && question && !tool_agreed(t, question)) {
         tool_note(t, "nothing was changed");
         return TOOL_REFUSED;
     }
     if (e == PL_OK)
-        e = act(j.j.app, &o, &j.j.report);
+        e = change ? change_state(t, &j, o, change) : pl_keys_status(j.j.app, &o, &j.j.report);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
         pl_err out = print_states(t, &j.j.report);
         e = out == PL_OK ? e : out;
     }
-    if (act == pl_keys_status && j.j.report.vaults)
+    if (!change && j.j.report.vaults)
         tool_warn_of_expiry(t, &j.j, pl_wr_span(&j.descriptor));
-    return finish_act(t, &j, act, e);
+    code = tool_seats_done(t, &j.j, e);
+    if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
+        tool_note(t, "a vault also denies this if it has already destroyed the key");
+    return code;
 }
 
-static int status(struct tool *t) { return at_each(t, pl_keys_status, NULL); }
-static int delete (struct tool *t) { return at_each(t, pl_keys_delete, NULL); }
-static int freeze(struct tool *t) { return at_each(t, pl_keys_freeze, NULL); }
-static int unfreeze(struct tool *t) { return at_each(t, pl_keys_unfreeze, NULL); }
-static int restore(struct tool *t) { return at_each(t, pl_keys_restore, NULL); }
+static int status(struct tool *t) { return at_each(t, 0, NULL); }
+static int delete (struct tool *t) { return at_each(t, PL_HSM_DELETE, NULL); }
+static int freeze(struct tool *t) { return at_each(t, PL_HSM_FREEZE, NULL); }
+static int unfreeze(struct tool *t) { return at_each(t, PL_HSM_UNFREEZE, NULL); }
+static int restore(struct tool *t) { return at_each(t, PL_HSM_RESTORE, NULL); }
 static int destroy(struct tool *t)
 {
-    return at_each(t, pl_keys_destroy, "The key can never be recovered afterwards. Destroy it?");
+    return at_each(t, PL_HSM_DESTROY, "The key can never be recovered afterwards. Destroy it?");
 }
 
 /* ---- the table ---- */

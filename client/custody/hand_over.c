@@ -1,258 +1,271 @@
-/* A hand-over: write the journal, transfer the key, replace the descriptor, remove the journal.
- *
- * The journal names the two vaults. It distinguishes a key that an interrupted hand-over left at
- * the target from the outdated copy that an earlier hand-over froze there. */
-#include "client/custody/hand_over.h"
-#include "client/split.h"
+/* The commands that move a key or a share from one vault to another, and remove the old copy. */
+#include "client/custody/custody.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
-enum { ID_DIGITS = 2 * PL_ID_BYTES, JOURNAL_BYTES = 256 };
+/* What the keys of one call have in common. */
+struct mover {
+    struct pl_run run;
+    struct pl_hand_over_order o;
+    const struct pl_place *target; /* NULL only for PL_HAND_OVER_ABORT */
+    pl_hand_over_done *done;
+    void *arg;
+    pthread_mutex_t lock; /* guards calls of `done` */
+};
 
-void pl_move_free(struct pl_move *m)
+static void mover_free(struct mover *m) { pl_run_end(&m->run); }
+
+static pl_err mover_init(struct mover *m, struct pl_hsm *hsm,
+                         const struct pl_hand_over_order *order)
 {
-    for (size_t i = 0; i < m->approvals; i++)
-        pl_approval_free(&m->approval[i]);
-    free(m->approval);
-    pl_transfer_free(&m->transfer);
-    pl_stored_close(&m->stored);
-    pl_wr_free(&m->recorded);
-}
-
-pl_err pl_mover_init(struct pl_mover *out, struct pl_hsm *hsm,
-                     const struct pl_hand_over_order *order)
-{
-    const struct pl_hand_over_order *o = &out->o;
+    const struct pl_hand_over_order *o = &m->o;
+    pl_run_begin(&m->run, hsm);
     pl_hsm_enter();
-    out->hsm = hsm;
-    out->machines = 0;
-    PL_TRY(pl_hsm_copy_sized(&out->o, sizeof(out->o), order));
+    PL_TRY(pl_hsm_copy_sized(&m->o, sizeof(m->o), order));
     PL_REQUIRE((unsigned)o->action <= PL_HAND_OVER_DESTROY_SOURCE, CALL_ARGUMENT);
     if (!pl_is_id_prefix(o->from) || !pl_is_id_prefix(o->to))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a vault is named by 8 to 64 digits of its id");
-    out->target = pl_find_place(hsm->place, hsm->places, o->to);
-    if (!out->target && o->action != PL_HAND_OVER_ABORT)
+    m->target = pl_find_place(m->run.place, m->run.places, o->to);
+    if (!m->target && o->action != PL_HAND_OVER_ABORT)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "exactly one listed vault must have an id that starts with %s",
                               o->to);
-    if (out->target && pl_id_starts_with(out->target->vault_id, o->from))
+    if (m->target && pl_id_starts_with(m->target->vault_id, o->from))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the source and the target are the same");
     return PL_OK;
 }
 
-/* ---- The descriptor -------------------------------------------------------------------------- */
-
-static pl_err verify(const struct pl_move *m, struct pl_span text)
+static pl_err open_key(struct pl_custody *c, struct mover *m, const char *key,
+                       enum pl_custody_mode mode)
 {
     static const uint8_t unbound[32];
-    const struct pl_hand_over_order *o = &m->mover->o;
-    const uint8_t *bound = o->bound ? o->bound : unbound;
-    struct pl_hsm *hsm = m->mover->hsm;
-    const struct pl_recover_order order = {.descriptor = text.p,
-                                           .descriptor_bytes = text.n,
-                                           .anchor = hsm->anchor,
-                                           .bound = o->any_bound ? NULL : bound,
-                                           .name = m->name};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    struct pl_app *app = pl_hsm_lock(hsm);
-    const pl_err e = pl_hsm_unlock(hsm, pl_descriptor_verify(info, app, &order));
-    free(info);
-    return e;
-}
-
-pl_err pl_move_open(struct pl_move *m, struct pl_mover *mover, const char *name_or_path)
-{
-    bool named = false;
-    m->mover = mover;
-    m->recorded = pl_wr_heap(JOURNAL_BYTES);
-    m->transfer = (struct pl_transfer){.hsm = mover->hsm, .op = PL_OP_HAND_OVER};
-    if (mover->target)
-        m->transfer.target = *mover->target;
-    PL_TRY(mover->o.slot ? pl_hsm_join(m->path, name_or_path, "")
-                         : pl_hsm_folder_find(m->path, &named, mover->hsm->folder, name_or_path));
-    if (!mover->o.slot)
-        PL_TRY(pl_follow_link(m->path));
-    m->name = named ? name_or_path : NULL;
-    PL_TRY(pl_hsm_join(m->journal, m->path, ".hand-over"));
-    PL_TRY(pl_stored_open(&m->stored, m->path, mover->o.slot));
-    PL_TRY(verify(m, pl_wr_span(&m->stored.text)));
-    m->transfer.source = pl_stored_holder(&m->stored, mover->o.from);
-    m->transfer.key_id = m->stored.d.m.key_id;
-    if (!pl_file_there(m->journal))
-        return PL_OK;
-    return pl_hsm_explain(pl_file_read(&m->recorded, m->journal, JOURNAL_BYTES), "%s", m->journal);
-}
-
-static pl_err encode(struct pl_wr *out, const struct pl_descriptor *d,
-                     struct pl_api_descriptor_vault *vaults)
-{
-    const size_t n = d->m.vaults.n;
-    if (d->type == PL_KEY_RAW_SHARE) {
-        struct pl_api_descriptor_file f = {
-            .descriptor = d->text, .has_vaults = true, .vaults = {vaults, n}};
-        memcpy(f.mac, d->mac, sizeof(f.mac));
-        return pl_api_write_descriptor_file(out, &f);
-    }
-    struct pl_api_key_descriptor k = {
-        .name = d->m.name, .type = pl_key_type_word(d->type), .vaults = {vaults, n}};
-    memcpy(k.key_id, d->m.key_id, sizeof(k.key_id));
-    return pl_api_write_key_descriptor(out, &k);
-}
-
-static pl_err store(struct pl_move *m)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    struct pl_api_descriptor_vault vaults[PL_VAULTS_MAX];
-    const struct pl_descriptor *d = &m->stored.d;
-    for (size_t i = 0; i < d->m.vaults.n; i++) {
-        const struct pl_api_descriptor_vault *v = &d->m.vaults.v[i];
-        vaults[i] = v == m->transfer.source ? m->transfer.entry : *v;
-    }
-    PL_TRY(encode(&text, d, vaults));
-    pl_wr_u8(&text, '\n');
-    PL_TRY(pl_wr_end(&text));
-    PL_TRY(verify(m, pl_wr_span(&text)));
-    return pl_hsm_explain(pl_stored_replace(&m->stored, pl_wr_span(&text)), "%s", m->path);
-}
-
-/* ---- The journal: "SOURCE TARGET\n" ---------------------------------------------------------- */
-
-pl_err pl_move_remove_journal(const struct pl_move *m)
-{
-    if (m->recorded.n) /* this reads the whole directory, so only after an interruption */
-        pl_file_drop_torn(m->path);
-    return pl_hsm_explain(pl_remove_file(m->journal), "%s", m->journal);
-}
-
-bool pl_move_is_journalled(const struct pl_move *m)
-{
-    const char *text = (const char *)m->recorded.p, *from = m->mover->o.from, *to = m->mover->o.to;
-    return m->recorded.n == 2 * ID_DIGITS + 2 && strncasecmp(text, from, strlen(from)) == 0 &&
-           strncasecmp(text + ID_DIGITS + 1, to, strlen(to)) == 0;
-}
-
-static pl_err write_journal(const struct pl_move *m)
-{
-    char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES];
-    pl_hex(from, PL_ARR(m->transfer.source->vault_id));
-    pl_hex(to, PL_ARR(m->transfer.target.vault_id));
-    snprintf(text, sizeof(text), "%s %s\n", from, to);
-    return pl_hsm_explain(pl_file_write(m->journal, pl_span_str(text), 0600, PL_FILE_NEW), "%s",
-                          m->journal);
-}
-
-static pl_err refuse_other_journal(const struct pl_move *m)
-{
-    const char *text = (const char *)m->recorded.p;
-    if (m->recorded.n != 2 * ID_DIGITS + 2)
-        return pl_hsm_explain(PL_FAIL(JOURNAL_FORM), "%s", m->journal);
-    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                          "first repeat the hand-over --from %.8s --to %.8s, or --abort it", text,
-                          text + ID_DIGITS + 1);
-}
-
-/* ---- The move -------------------------------------------------------------------------------- */
-
-static pl_err start(struct pl_move *m)
-{
-    enum pl_copy source;
-    PL_TRY(pl_move_check_machines(m));
-    PL_TRY(pl_transfer_source_copy(&source, &m->transfer));
-    if (source == PL_COPY_NONE) /* an interrupted move could be neither finished nor aborted */
-        return pl_hsm_explain(PL_FAIL(DENIED), "the source does not let you describe the key");
-    if (source == PL_COPY_DELETED || source == PL_COPY_DESTROYED)
-        return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted");
-    /* Without a journal, this descriptor is an outdated copy; a second move would fork the key. */
-    if (source == PL_COPY_HANDED_OVER)
-        return pl_hsm_explain(PL_FAIL(STATE), "the source has handed the key over already; use the "
-                                              "newer descriptor, or unfreeze the key first");
-    PL_TRY(write_journal(m));
-    const pl_err e = pl_transfer_run(&m->transfer);
-    if (e != PL_OK && !m->transfer.sent)
-        PL_TRY(pl_move_remove_journal(m));
-    return e;
-}
-
-/* False also when the source does not answer. */
-static bool source_is_active(const struct pl_move *m)
-{
-    enum pl_copy source;
-    const bool active =
-        pl_transfer_source_copy(&source, &m->transfer) == PL_OK && source == PL_COPY_ACTIVE;
-    pl_hsm_enter();
-    return active;
-}
-
-static pl_err transfer(struct pl_move *m)
-{
-    const bool resumed = m->recorded.n > 0;
-    bool found;
-    PL_TRY(pl_transfer_find(&found, &m->transfer));
-    if (found && (!resumed || source_is_active(m)))
-        return pl_hsm_explain(PL_FAIL(KEY_EXISTS), "the target's copy may be outdated");
-    if (found)
-        return PL_OK;
-    return resumed ? pl_transfer_run(&m->transfer) : start(m);
-}
-
-static pl_err explain_unfinished(const struct pl_move *m, pl_err e)
-{
-    char detail[PL_DETAIL_SIZE];
-    if (e == PL_OK || !pl_file_there(m->journal))
-        return e;
-    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    return pl_hsm_explain(e,
-                          "%s%sthe source may have frozen the key: repeat the command, or --abort",
-                          detail, *detail ? "; " : "");
-}
-
-static pl_err move(enum pl_handed_over *out, struct pl_move *m)
-{
-    const bool at_target = pl_stored_holder(&m->stored, m->mover->o.to) != NULL;
-    const bool ours = pl_move_is_journalled(m);
-    if (!m->transfer.source) {
-        *out = at_target ? PL_HANDED_OVER_ALREADY : PL_HANDED_OVER_ABSENT;
-        if (!at_target || !ours)
-            return PL_OK;
-        PL_TRY(pl_stored_confirm(&m->stored));
-        return pl_move_remove_journal(m);
-    }
-    if (at_target)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
-    if (m->recorded.n && !ours)
-        return refuse_other_journal(m);
-    PL_TRY(explain_unfinished(m, transfer(m)));
-    PL_TRY(explain_unfinished(m, store(m)));
-    PL_TRY(pl_move_remove_journal(m));
-    *out = PL_HANDED_OVER_MOVED;
+    const struct pl_hand_over_order *o = &m->o;
+    const bool destroys = o->action == PL_HAND_OVER_DESTROY_SOURCE;
+    const struct pl_custody_order order = {
+        .key = key,
+        .slot = o->slot,
+        .bound = o->any_bound ? NULL
+                 : o->bound   ? o->bound
+                              : unbound,
+        .mode = mode,
+        .goals = destroys ? PL_GOAL_FORMERS : PL_GOAL_MOVE,
+        .insists = true,
+        .searches = o->action == PL_HAND_OVER_MOVE,
+        .target = o->to,
+        .as = PL_AS_OWNER,
+        .approval = o->approval,
+        .approvals = o->approvals,
+        .approved = o->action == PL_HAND_OVER_ABORT ? PL_DO_UNFREEZE : PL_DO_TRANSFER};
+    PL_TRY(pl_custody_open(c, &m->run, &order));
+    PL_REQUIRE(c->plan.owner, TRANSFER_OWNER);
+    c->plan.allow_unreachable = o->allow_unreachable;
     return PL_OK;
 }
 
-pl_err pl_mover_run(enum pl_handed_over *out, struct pl_mover *mover, const char *name_or_path)
+/* Whether the recorded hand-over is the one that the order names. */
+static bool is_recorded(const struct pl_custody *c, const struct pl_hand_over_order *o)
 {
-    static pl_err (*const actions[])(enum pl_handed_over *, struct pl_move *) = {
-        [PL_HAND_OVER_MOVE] = move,
-        [PL_HAND_OVER_ABORT] = pl_move_abort,
-        [PL_HAND_OVER_DESTROY_SOURCE] = pl_move_destroy_source};
-    struct pl_move m PL_CLEANUP(pl_move_free) = {0};
+    const struct pl_copy *source = pl_custody_holder(c, o->from);
+    return c->plan.moves && source && source->leaving &&
+           pl_id_starts_with(pl_plan_find(&c->plan, PL_ROLE_INCOMING)->vault_id, o->to);
+}
+
+static pl_err failure_of(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+    return pl_hsm_explain(seen->error, "%s", seen->detail);
+}
+
+/* ---- Moving ---------------------------------------------------------------------------------- */
+
+static pl_err refuse_other_transfer(const struct pl_custody *c)
+{
+    char from[9] = "", to[9];
+    pl_hex(to, pl_span(pl_plan_find(&c->plan, PL_ROLE_INCOMING)->vault_id, 4));
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->leaving)
+            pl_hex(from, pl_span(copy->vault_id, 4));
+    if (!c->plan.moves)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                              "a replica in vault %s is unfinished; first run `pleiad repair`", to);
+    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                          "first repeat the hand-over --from %s --to %s, or --abort it", from, to);
+}
+
+/* Whatever can be refused is refused before the hand-over is recorded. */
+static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy *target)
+{
+    struct pl_left left;
+    if (target->state == PL_COPY_UNKNOWN || source->state == PL_COPY_UNKNOWN)
+        return failure_of(c, target->state == PL_COPY_UNKNOWN ? target : source);
+    if (target->state != PL_COPY_ABSENT)
+        return pl_hsm_explain(PL_FAIL(KEY_EXISTS), "the target's copy may be outdated");
+    if (!pl_copy_exists(source)) /* an interrupted move could be neither finished nor aborted */
+        return pl_hsm_explain(PL_FAIL(DENIED), "the source does not let you describe the key");
+    if (source->state == PL_COPY_DELETED)
+        return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted");
+    /* This descriptor is an outdated copy, and a second move would fork the key. */
+    if (source->state == PL_COPY_HANDED_OVER)
+        return pl_hsm_explain(PL_FAIL(STATE), "the source has handed the key over already; use the "
+                                              "newer descriptor, or unfreeze the key first");
+    target->role = PL_ROLE_INCOMING;
+    c->plan.moves = true;
+    if (pl_custody_left(&left, c, PL_PART_TRANSFER) && left.obstacle)
+        return pl_hsm_explain(left.error, "%s", left.text);
+    return PL_OK;
+}
+
+static pl_err explain_unmoved(struct pl_custody *c, pl_err e)
+{
+    char detail[PL_DETAIL_SIZE];
+    const struct pl_failure *f = &c->failure[PL_DO_TRANSFER];
+    if (e == PL_OK && f->error)
+        e = pl_hsm_explain(f->error, "%s", f->detail);
+    if (e == PL_OK)
+        e = pl_custody_outcome(c, 1U << PL_PART_TRANSFER);
+    if (e == PL_OK)
+        return pl_hsm_explain(
+            PL_FAIL(KEY_EXISTS),
+            "the key has changed at the source since the target received it, so "
+            "it stays there; remove the target's copy with --destroy-source, with "
+            "--from and --to exchanged");
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    return !c->marked ? e
+                      : pl_hsm_explain(e,
+                                       "%s%sthe source may have frozen the key: repeat the "
+                                       "command, or --abort",
+                                       detail, *detail ? "; " : "");
+}
+
+/* The descriptor may have been stored just before an interruption. */
+static pl_err confirm(struct pl_custody *c)
+{
+    if (!c->marked || c->plan.moves)
+        return PL_OK;
+    PL_TRY(c->was_finished ? pl_stored_confirm(&c->stored) : PL_OK);
+    PL_TRY(pl_custody_record(c));
+    return pl_custody_remove_files(c, false);
+}
+
+static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
+{
+    struct pl_copy *source = pl_custody_holder(c, m->o.from), *target;
+    const bool at_target = pl_custody_holder(c, m->o.to), resumes = is_recorded(c, &m->o);
+    uint8_t handle[16];
+    if (!source) {
+        *out = at_target ? PL_HANDED_OVER_ALREADY : PL_HANDED_OVER_ABSENT;
+        return confirm(c);
+    }
+    if (at_target)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
+    if (!resumes && pl_plan_find(&c->plan, PL_ROLE_INCOMING))
+        return refuse_other_transfer(c);
+    PL_EACH_COPY(copy, &c->plan)
+        copy->leaving = copy == source;
+    memcpy(handle, source->handle, sizeof(handle));
+    PL_TRY(pl_custody_add(&target, c, m->target, handle));
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(resumes ? PL_OK : start(c, pl_custody_holder(c, m->o.from), target));
+    const pl_err e = pl_custody_settle(c);
+    if (e != PL_OK || target->role != PL_ROLE_HOLDER)
+        return explain_unmoved(c, e);
+    *out = PL_HANDED_OVER_MOVED;
+    return pl_custody_remove_files(c, false);
+}
+
+static pl_err abort_move(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
+{
+    if (c->marked && c->was_finished && pl_custody_holder(c, m->o.to))
+        return pl_hsm_explain(PL_FAIL(STATE), "the key has moved; repeat the hand-over to finish");
+    if (c->marked && !c->plan.moves) /* its source was replaced meanwhile, and stays frozen */
+        *out = PL_HANDED_OVER_ABORTED;
+    if (!is_recorded(c, &m->o))
+        return confirm(c);
+    c->plan.aborts = true;
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(pl_custody_settle(c));
+    PL_TRY(pl_custody_outcome(c, 1U << PL_PART_TRANSFER));
+    *out = PL_HANDED_OVER_ABORTED;
+    return PL_OK;
+}
+
+/* ---- Destroying the source ------------------------------------------------------------------- */
+
+/* Finds the copy that the source keeps, whether or not it is recorded; NULL if there is none. */
+static pl_err find_former(struct pl_copy **out, struct pl_custody *c, const struct mover *m)
+{
+    const struct pl_copy *held = pl_custody_holder(c, m->o.to);
+    const struct pl_place *from = pl_find_place(m->run.place, m->run.places, m->o.from);
+    uint8_t handle[16];
+    *out = NULL;
+    if (pl_custody_holder(c, m->o.from) || c->plan.moves)
+        return pl_hsm_explain(PL_FAIL(STATE), "the key's hand-over is not complete; run it first");
+    if (!from)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no vault %s is listed", m->o.from);
+    if (!held)
+        return PL_OK;
+    memcpy(handle, held->handle, sizeof(handle));
+    PL_TRY(pl_custody_add(out, c, from, handle));
+    PL_TRY(pl_custody_survey(c));
+    return (*out)->state == PL_COPY_UNKNOWN ? failure_of(c, *out) : PL_OK;
+}
+
+static pl_err destroy_source(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
+{
+    struct pl_copy *source;
+    PL_TRY(find_former(&source, c, m));
+    if (!source || !pl_copy_exists(source))
+        return source ? pl_custody_record(c) : PL_OK;
+    const struct pl_copy *target = pl_custody_holder(c, m->o.to);
+    if (target->state == PL_COPY_UNKNOWN)
+        return failure_of(c, target);
+    if (target->state != PL_COPY_ACTIVE)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is not active at the target, so the source's copy is kept");
+    if (source->differs || source->version > target->version)
+        return pl_hsm_explain(
+            PL_FAIL(REPLICA_DIFFERS),
+            "the source has a version that the target lacks, so its copy is kept");
+    PL_EACH_COPY(copy, &c->plan)
+        copy->spared = copy != source;
+    source->role = PL_ROLE_FORMER;
+    /* An approval covers one step. A copy that was in use can be restored for seven days. */
+    c->order.approved = source->state == PL_COPY_DELETED ? PL_DO_DESTROY : PL_DO_DELETE;
+    c->plan.destroys = source->state == PL_COPY_DELETED ||
+                       (source->state != PL_COPY_ACTIVE && !c->order.approvals);
+    PL_TRY(pl_custody_settle(c));
+    if (!pl_copy_is_live(source))
+        *out = pl_copy_exists(source) ? PL_HANDED_OVER_SOURCE_DELETED
+                                      : PL_HANDED_OVER_SOURCE_DESTROYED;
+    PL_TRY(pl_custody_outcome(c, 1U << PL_PART_FORMERS));
+    PL_REQUIRE(!source->pending, KEYS_PENDING);
+    return pl_custody_remove_files(c, false);
+}
+
+/* ---- The calls ------------------------------------------------------------------------------- */
+
+static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key)
+{
+    static pl_err (*const actions[])(enum pl_handed_over *, struct pl_custody *,
+                                     const struct mover *) = {[PL_HAND_OVER_MOVE] = move,
+                                                              [PL_HAND_OVER_ABORT] = abort_move,
+                                                              [PL_HAND_OVER_DESTROY_SOURCE] =
+                                                                  destroy_source};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     *out = PL_HANDED_OVER_ABSENT;
-    PL_TRY(pl_move_open(&m, mover, name_or_path));
-    PL_TRY(pl_move_read_approvals(&m));
-    return actions[mover->o.action](out, &m);
+    PL_TRY(open_key(&c, m, key, PL_CUSTODY_LOCKED));
+    return actions[m->o.action](out, &c, m);
 }
 
 pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,
                             const struct pl_hand_over_order *order)
 {
-    struct pl_mover mover;
+    struct mover m PL_CLEANUP(mover_free) = {0};
     *out = PL_HANDED_OVER_ABSENT;
-    PL_TRY(pl_mover_init(&mover, hsm, order));
-    return pl_mover_run(out, &mover, name_or_path);
+    PL_TRY(mover_init(&m, hsm, order));
+    return run_key(out, &m, name_or_path);
 }
 
 pl_err pl_hsm_hand_over(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,
@@ -260,4 +273,53 @@ pl_err pl_hsm_hand_over(enum pl_handed_over *out, struct pl_hsm *hsm, const char
 {
     return pl_hsm_hand_over_key(out, hsm, name_or_path,
                                 &PL_HAND_OVER_ORDER(.from = from, .to = to));
+}
+
+/* After these errors every further key would wait for its deadline, or be frozen for nothing. */
+static pl_err run_job(struct pl_each_key *each, const char *name)
+{
+    struct mover *m = each->arg;
+    enum pl_handed_over how;
+    const pl_err e = run_key(&how, m, name);
+    const enum pl_code code = pl_err_code(e);
+    pthread_mutex_lock(&m->lock);
+    m->done(m->arg, name, e, how, each->total);
+    pthread_mutex_unlock(&m->lock);
+    return code == PL_E_NET_CONNECT || code == PL_E_NET_DEADLINE || pl_refuses_all_keys(e) ? e
+                                                                                           : PL_OK;
+}
+
+pl_err pl_hsm_hand_over_all(struct pl_hsm *hsm, const struct pl_hand_over_order *order,
+                            pl_hand_over_done *done, void *arg)
+{
+    struct mover m PL_CLEANUP(mover_free) = {
+        .done = done, .arg = arg, .lock = PTHREAD_MUTEX_INITIALIZER};
+    PL_TRY(mover_init(&m, hsm, order));
+    PL_REQUIRE(done, CALL_ARGUMENT);
+    if (m.o.slot || m.o.approvals)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a slot or an approval is for one key");
+    return pl_each_key_run(
+        &(struct pl_each_key){.run = &m.run, .jobs = m.o.jobs, .job = run_job, .arg = &m});
+}
+
+pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                const char *name_or_path, const struct pl_hand_over_order *order)
+{
+    struct mover m PL_CLEANUP(mover_free) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    *out = NULL;
+    PL_TRY(mover_init(&m, hsm, order));
+    PL_TRY(open_key(&c, &m, name_or_path, PL_CUSTODY_READING));
+    struct pl_copy *source = pl_custody_holder(&c, m.o.from);
+    enum pl_op op = m.o.action == PL_HAND_OVER_ABORT ? PL_OP_UNFREEZE : PL_OP_HAND_OVER;
+    if (m.o.action == PL_HAND_OVER_DESTROY_SOURCE) {
+        PL_TRY(find_former(&source, &c, &m));
+        op = source && source->state == PL_COPY_DELETED ? PL_OP_DESTROY : PL_OP_DELETE;
+    } else if (source) {
+        PL_TRY(pl_custody_survey_pair(&c, source, source));
+    }
+    if (!source)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the source does not hold the key");
+    return pl_custody_request(out, &c, op, source,
+                              op == PL_OP_HAND_OVER ? m.target->vault_id : NULL, m.o.life_s);
 }

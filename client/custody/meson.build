@@ -1,3 +1,3 @@
-client_sources += files('hand_over.c', 'hand_over_all.c', 'hand_over_approval.c', 'hand_over_source.c',
-  'machines.c', 'reshare.c', 'reshare_grant.c', 'reshare_policy.c', 'reshare_retire.c', 'stored.c',
-  'transfer.c')
+client_sources += files('act.c', 'explain.c', 'files.c', 'hand_over.c', 'plan.c', 'policy.c', 'record.c',
+  'repair.c', 'replicate.c', 'reshare.c', 'reshare_grant.c', 'reshare_policy.c', 'rotate.c', 'run.c',
+  'state.c', 'stored.c', 'survey.c', 'transfer.c', 'wanted.c')

@@ -1,5 +1,5 @@
 /* A reshare: recover the secret, split it to DESCRIPTOR.next, record the old descriptor as retired,
- * replace it, and delete the old shares.
+ * and replace it. The custody loop then deletes the old shares.
  *
  * Nothing touches the old shares before the new descriptor is stored. After an interruption, a
  * complete set of new shares is used, and an incomplete or outdated one is retired in its turn. */
@@ -17,33 +17,23 @@ struct pl_recover_order pl_reshare_key(const struct pl_reshare *r, struct pl_spa
                                      .descriptor_bytes = descriptor.n,
                                      .anchor = r->o.anchor,
                                      .bound = r->bound,
-                                     .name = r->name,
+                                     .name = r->c->name,
                                      .place = r->o.place,
                                      .places = r->o.places,
                                      .deadline_ms = r->o.deadline_ms};
 }
 
-pl_err pl_reshare_verify(const struct pl_reshare *r, struct pl_span descriptor)
-{
-    const struct pl_recover_order key = pl_reshare_key(r, descriptor);
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    const pl_err e = pl_descriptor_verify(info, r->app, &key);
-    free(info);
-    return e;
-}
-
 /* Whether entry i names this vault, or has moved to it according to the vault list. */
 static bool entry_is(const struct pl_reshare *r, size_t i, const char *prefix)
 {
-    const struct pl_place now = pl_stored_place(&r->stored, r->o.anchor, i);
-    return pl_id_starts_with(r->stored.d.m.vaults.v[i].vault_id, prefix) ||
+    const struct pl_place now = pl_stored_place(&r->c->stored, r->o.anchor, i);
+    return pl_id_starts_with(r->c->stored.d.m.vaults.v[i].vault_id, prefix) ||
            pl_id_starts_with(now.vault_id, prefix);
 }
 
 static bool holds_share(const struct pl_reshare *r, const char *prefix)
 {
-    for (size_t i = 0; i < r->stored.d.m.vaults.n; i++)
+    for (size_t i = 0; i < r->c->stored.d.m.vaults.n; i++)
         if (entry_is(r, i, prefix))
             return true;
     return false;
@@ -51,7 +41,7 @@ static bool holds_share(const struct pl_reshare *r, const char *prefix)
 
 bool pl_reshare_replaces(const struct pl_reshare *r, const uint8_t vault_id[static PL_ID_BYTES])
 {
-    const struct pl_api_descriptor *m = &r->stored.d.m;
+    const struct pl_api_descriptor *m = &r->c->stored.d.m;
     bool replaced = false;
     for (size_t k = 0; k < r->o.replaced; k++) {
         replaced |= pl_id_starts_with(vault_id, r->o.replace[k]);
@@ -62,7 +52,7 @@ bool pl_reshare_replaces(const struct pl_reshare *r, const uint8_t vault_id[stat
     return replaced;
 }
 
-static struct pl_span present(const struct pl_reshare *r) { return pl_wr_span(&r->stored.text); }
+static struct pl_span present(const struct pl_reshare *r) { return pl_wr_span(&r->c->stored.text); }
 
 static pl_err refuse(const struct pl_reshare *r, pl_err e, const char *what, const char *why)
 {
@@ -73,7 +63,7 @@ static pl_err refuse(const struct pl_reshare *r, pl_err e, const char *what, con
 /* Whether the stored descriptor has the threshold and the vaults that the order asks for. */
 static bool satisfies_order(const struct pl_reshare *r)
 {
-    const struct pl_api_descriptor *m = &r->stored.d.m;
+    const struct pl_api_descriptor *m = &r->c->stored.d.m;
     bool good = (!r->o.k || r->o.k == m->k) && (!r->o.n || r->o.n == m->n);
     for (size_t i = 0; i < r->o.replaced; i++)
         good &= !holds_share(r, r->o.replace[i]);
@@ -82,40 +72,14 @@ static bool satisfies_order(const struct pl_reshare *r)
     return good;
 }
 
-/* ---- An unfinished hand-over ----------------------------------------------------------------- */
-
-static void hand_over_journal(char out[static PL_SPLIT_PATH], const struct pl_reshare *r)
-{
-    snprintf(out, PL_SPLIT_PATH, "%.4000s.hand-over", r->o.descriptor);
-}
-
-/* Its target may hold a share that no descriptor names. The owner settles that first, unless the
- * source is being given up too. The journal starts with the source's id. */
-static pl_err check_no_hand_over(const struct pl_reshare *r)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SPLIT_PATH);
-    char path[PL_SPLIT_PATH];
-    uint8_t source[PL_ID_BYTES];
-    hand_over_journal(path, r);
-    if (!pl_file_there(path))
-        return PL_OK;
-    if (pl_file_read(&text, path, PL_SPLIT_PATH) == PL_OK && text.n > 2 * sizeof(source) &&
-        pl_unhex(source, sizeof(source), pl_span(text.p, 2 * sizeof(source))) == PL_OK &&
-        pl_reshare_replaces(r, source))
-        return PL_OK;
-    return refuse(r, PL_FAIL(DESCRIPTOR_BUSY), path,
-                  "first repeat or abort this hand-over, or replace its source");
-}
-
 /* ---- Switching to the new shares ------------------------------------------------------------- */
 
-static pl_err forget_next(const struct pl_reshare *r)
+/* Records durably that the shares of this descriptor are to be deleted. */
+static pl_err retire_shares(const struct pl_reshare *r, struct pl_span descriptor)
 {
-    char journal[PL_SPLIT_PATH];
-    hand_over_journal(journal, r);
-    PL_TRY(pl_remove_file(journal));
-    pl_file_drop_torn(r->o.descriptor);
-    return pl_remove_file(r->next.final);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    PL_TRY(pl_descriptor_read(&d, r->app, descriptor));
+    return pl_custody_keep_descriptor(r->c, "retired", d.m.split_id, descriptor);
 }
 
 /* Gives up new shares, some of which may be active. */
@@ -123,20 +87,20 @@ static pl_err abandon(const struct pl_reshare *r, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
-    PL_TRY(pl_retired_add(r, pl_wr_span(&text)));
+    PL_TRY(retire_shares(r, pl_wr_span(&text)));
     PL_TRY(pl_remove_file(path));
     return pl_split_forget(&r->next);
 }
 
 static pl_err commit(struct pl_reshare *r, struct pl_span next)
 {
-    PL_TRY(pl_retired_add(r, present(r)));
-    const pl_err e = pl_stored_replace(&r->stored, next);
+    PL_TRY(retire_shares(r, present(r)));
+    const pl_err e = pl_stored_replace(&r->c->stored, next);
     if (pl_err_code(e) == PL_E_LUKS_SPACE) /* it will never fit, and would block a smaller one */
         PL_TRY(abandon(r, r->next.final));
     PL_TRY(e);
     r->outcome.changed = true;
-    return forget_next(r);
+    return pl_remove_file(r->next.final);
 }
 
 /* ---- After an interruption ------------------------------------------------------------------- */
@@ -179,10 +143,10 @@ static pl_err resume_commit(struct pl_reshare *r)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor next PL_CLEANUP(pl_descriptor_free) = {0};
-    const struct pl_api_descriptor *m = &r->stored.d.m;
+    const struct pl_api_descriptor *m = &r->c->stored.d.m;
     pl_err e = pl_file_read(&text, r->next.final, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
-        e = pl_reshare_verify(r, pl_wr_span(&text));
+        e = pl_custody_verify(r->c, pl_wr_span(&text));
     if (e != PL_OK)
         return refuse(r, e, r->next.final, "not a descriptor of this key; move it away");
     PL_TRY(pl_descriptor_read(&next, r->app, pl_wr_span(&text)));
@@ -193,15 +157,15 @@ static pl_err resume_commit(struct pl_reshare *r)
     r->outcome.resumed = r->outcome.changed = true;
     if (!stored)
         return commit(r, pl_wr_span(&text));
-    PL_TRY(pl_stored_confirm(&r->stored));
+    PL_TRY(pl_stored_confirm(&r->c->stored));
     return pl_remove_file(r->next.final);
 }
 
 static struct pl_split_order split_order(const struct pl_reshare *r)
 {
-    return (struct pl_split_order){.name = r->name,
-                                   .k = r->o.k ? r->o.k : (unsigned)r->stored.d.m.k,
-                                   .n = r->o.n ? r->o.n : (unsigned)r->stored.d.m.n,
+    return (struct pl_split_order){.name = r->c->name,
+                                   .k = r->o.k ? r->o.k : (unsigned)r->c->stored.d.m.k,
+                                   .n = r->o.n ? r->o.n : (unsigned)r->c->stored.d.m.n,
                                    .bound = r->bound,
                                    .descriptor = r->next.final,
                                    .anchor = r->o.anchor,
@@ -245,7 +209,7 @@ static void add_candidate(struct candidates *c, const struct pl_reshare *r, stru
 
 static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
 {
-    const struct pl_api_descriptor *m = &r->stored.d.m;
+    const struct pl_api_descriptor *m = &r->c->stored.d.m;
     const size_t listed = r->o.anchor->follows ? pl_anchor_places(r->o.anchor, c->listed) : 0;
     for (size_t i = 0; i < r->o.added; i++) {
         const struct pl_place *place = pl_find_place(r->o.place, r->o.places, r->o.add[i]);
@@ -256,9 +220,9 @@ static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
     }
     c->added = c->n;
     for (size_t i = 0; i < m->vaults.n; i++)
-        add_candidate(
-            c, r,
-            pl_newest_place(pl_stored_place(&r->stored, r->o.anchor, i), r->o.place, r->o.places));
+        add_candidate(c, r,
+                      pl_newest_place(pl_stored_place(&r->c->stored, r->o.anchor, i), r->o.place,
+                                      r->o.places));
     c->preferred = c->n;
     for (size_t i = 0; i < r->o.places && !r->o.added; i++)
         add_candidate(c, r, r->o.place[i]);
@@ -291,7 +255,21 @@ static pl_err check_plan(const struct pl_reshare *r, const struct pl_split_order
                       "fewer than n are listed; add a vault, or lower n");
     if (!order->grant && !r->app->owner)
         return refuse(r, PL_FAIL(SPLIT_GRANT), "", "only the owner can reshare without a grant");
-    return check_no_hand_over(r);
+    return PL_OK;
+}
+
+/* New shares must not undo a freeze, a deletion or a change of policy that some old ones lack. */
+static pl_err check_present(const struct pl_reshare *r)
+{
+    const struct pl_plan *p = &r->c->plan;
+    PL_EACH_COPY(copy, p) {
+        const bool closed = copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_DELETED;
+        if (copy->role == PL_ROLE_HOLDER && !pl_reshare_replaces(r, copy->vault_id) &&
+            (closed || (copy->state == PL_COPY_ACTIVE && !pl_plan_is_current(p, copy))))
+            return refuse(r, PL_FAIL(STATE), "",
+                          "a vault that is not replaced has the key frozen, deleted or outdated");
+    }
+    return PL_OK;
 }
 
 static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
@@ -305,12 +283,13 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     PL_TRY(check_plan(r, &order));
     PL_TRY(order.grant ? pl_reshare_check_grant(r, present(r))
                        : pl_agreed_policy_read(&policy, r, present(r), &r->report));
+    PL_TRY(check_present(r));
     PL_TRY(recover_secret(&secret, r));
     order.secret = &secret;
     order.policy = policy.text.p;
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
-    const struct pl_resplit resplit = {r->stored.d.m.generation + 1, c->added, c->preferred};
+    const struct pl_resplit resplit = {r->c->stored.d.m.generation + 1, c->added, c->preferred};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }
 
@@ -328,23 +307,128 @@ static pl_err replace_shares(struct pl_reshare *r)
     return commit(r, pl_wr_span(&text));
 }
 
-/* ---- The calls ------------------------------------------------------------------------------- */
+/* ---- The loop's action ----------------------------------------------------------------------- */
 
-static pl_err retire(struct pl_reshare *r)
+static pl_err begin(struct pl_reshare *r, struct pl_custody *c)
 {
-    if (!has_k_active(r, present(r), (unsigned)r->stored.d.m.k, &r->report))
+    char next[PL_HSM_PATH_SIZE];
+    r->c = c;
+    memcpy(r->bound, c->stored.d.m.bound, sizeof(r->bound));
+    PL_TRY(pl_hsm_join(next, c->path, ".next"));
+    return pl_split_paths(&r->next, next);
+}
+
+/* What the loop asks for: no share in a vault that is gone or unable to serve. */
+struct replacement {
+    struct pl_reshare r;
+    struct pl_place place[PL_VAULTS_MAX];
+    char id[PL_VAULTS_MAX][2 * PL_ID_BYTES + 1];
+    const char *replace[PL_VAULTS_MAX];
+};
+
+static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
+{
+    struct pl_reshare *r = &m->r;
+    bool lost = false;
+    r->o = PL_RESHARE_ORDER(.anchor = c->run->anchor, .place = m->place, .replace = m->replace);
+    PL_EACH_COPY(copy, &c->plan) {
+        if (copy->role != PL_ROLE_HOLDER || (pl_copy_stays(copy) && copy->eligible))
+            continue;
+        lost |= !pl_copy_stays(copy);
+        pl_hex(m->id[r->o.replaced], PL_ARR(copy->vault_id));
+        m->replace[r->o.replaced] = m->id[r->o.replaced];
+        r->o.replaced++;
+    }
+    for (size_t i = 0; i < c->run->places; i++)
+        if (!c->run->vault[i].refusal)
+            m->place[r->o.places++] = c->run->place[i];
+    PL_TRY(begin(r, c));
+    PL_TRY(resume(r));
+    return lost && !satisfies_order(r) ? replace_shares(r) : PL_OK;
+}
+
+pl_err pl_custody_reshare(struct pl_custody *c)
+{
+    struct replacement *m = calloc(1, sizeof(*m));
+    PL_REQUIRE(m, NO_MEMORY);
+    m->r.app = pl_hsm_lock(c->run->hsm);
+    pl_err e = pl_hsm_unlock(c->run->hsm, replace_lost(m, c));
+    /* The vault's own words say who may export the secret. */
+    for (size_t i = 0; e != PL_OK && i < m->r.report.vaults; i++) {
+        const struct pl_report_vault *v = &m->r.report.vault[i];
+        if (v->why && pl_is_refusal(v->why) && v->detail[0] && !pl_is_refusal(e))
+            e = pl_hsm_explain(v->why, "%s", v->detail);
+    }
+    free(m);
+    return e;
+}
+
+/* ---- The commands ---------------------------------------------------------------------------- */
+
+/* The target of a hand-over may hold a share, so the owner settles that first or gives up its
+ * source. The present shares then get the changes that they have missed. */
+static pl_err catch_up(struct pl_reshare *r)
+{
+    struct pl_plan *p = &r->c->plan;
+    PL_TRY(pl_custody_load(r->c));
+    PL_EACH_COPY(copy, p)
+        if (copy->leaving && p->moves && !pl_reshare_replaces(r, copy->vault_id))
+            return refuse(r, PL_FAIL(DESCRIPTOR_BUSY), r->c->path,
+                          "first repeat or abort its hand-over, or replace the source");
+    if (p->moves)
+        pl_plan_apply(p,
+                      (struct pl_action){PL_DO_ABANDON, .at = pl_plan_find(p, PL_ROLE_INCOMING)});
+    p->goals = p->owner ? PL_GOAL_POLICY : 0;
+    PL_TRY(pl_custody_survey(r->c));
+    return pl_custody_settle(r->c);
+}
+
+static void count_old_shares(struct pl_reshare *r)
+{
+    const struct pl_plan *p = &r->c->plan;
+    PL_EACH_COPY(copy, p) {
+        const struct pl_location *location = pl_location_of(r->c, copy);
+        if (copy->role != PL_ROLE_FORMER || copy->spared || (copy->gone && !location->threshold) ||
+            copy->deleted)
+            continue;
+        r->outcome.old_left++;
+        r->outcome.old_frozen +=
+            pl_copy_is_live(copy) && copy->state != PL_COPY_ACTIVE && !copy->pending;
+        unsigned open = 0;
+        PL_EACH_COPY(other, p)
+            open += other->role == PL_ROLE_FORMER && !other->deleted &&
+                    pl_location_of(r->c, other)->split == location->split &&
+                    (other->pending || other->state == PL_COPY_ACTIVE || !pl_copy_is_known(other));
+        r->outcome.old_recoverable |= location->threshold && open >= location->threshold;
+    }
+}
+
+static pl_err delete_old_shares(struct pl_reshare *r, bool assured)
+{
+    struct pl_custody *c = r->c;
+    if (!assured && !has_k_active(r, present(r), (unsigned)c->stored.d.m.k, &r->report))
         return refuse(r, PL_FAIL(RECOVER_FEW), "",
                       "old shares are deleted only while k of the present ones are active");
-    return pl_retired_delete(r);
+    PL_TRY(pl_custody_load(c));
+    c->plan.assured = true;
+    PL_EACH_COPY(copy, &c->plan)
+        copy->spared = !pl_plan_is_superseded(&c->plan, copy);
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(pl_custody_settle(c));
+    count_old_shares(r);
+    return pl_custody_remove_files(c, false);
 }
+
+static pl_err retire(struct pl_reshare *r) { return delete_old_shares(r, false); }
 
 static pl_err reshare(struct pl_reshare *r)
 {
     PL_TRY(resume(r));
     if (satisfies_order(r) && (r->outcome.resumed || r->o.replaced))
         return retire(r);
+    PL_TRY(catch_up(r));
     PL_TRY(replace_shares(r));
-    return pl_retired_delete(r);
+    return delete_old_shares(r, true);
 }
 
 static pl_err check_ids(const struct pl_reshare *r, const char *const *id, size_t n)
@@ -356,27 +440,37 @@ static pl_err check_ids(const struct pl_reshare *r, const char *const *id, size_
     return PL_OK;
 }
 
-static pl_err begin(struct pl_reshare *r, const struct pl_reshare_order *given)
+struct command {
+    struct pl_reshare r;
+    struct pl_hsm *hsm;
+    struct pl_run run;
+    struct pl_custody c;
+};
+
+static pl_err open_command(struct command *m, const struct pl_reshare_order *given)
 {
-    char next[PL_SPLIT_PATH];
+    static const uint8_t unbound[32];
+    struct pl_reshare *r = &m->r;
     PL_TRY(pl_hsm_copy_sized(&r->o, sizeof(r->o), given));
     PL_REQUIRE(r->o.anchor, ANCHOR_FORM);
     PL_REQUIRE(r->o.descriptor, CALL_ARGUMENT);
     PL_TRY(check_ids(r, r->o.replace, r->o.replaced));
     PL_TRY(check_ids(r, r->o.add, r->o.added));
-    PL_TRY(pl_hsm_join(r->path, r->o.descriptor, ""));
-    if (!r->o.slot)
-        PL_TRY(pl_follow_link(r->path));
-    r->o.descriptor = r->path;
-    snprintf(next, sizeof(next), "%.4080s.next", r->o.descriptor);
-    PL_TRY(pl_split_paths(&r->next, next));
-    PL_TRY(pl_stored_open(&r->stored, r->o.descriptor, r->o.slot));
-    PL_REQUIRE(r->stored.d.type == PL_KEY_RAW_SHARE, DESCRIPTOR_KIND);
-    snprintf(r->name, sizeof(r->name), "%s", r->stored.d.m.name);
-    PL_REQUIRE(!r->o.name || strcmp(r->o.name, r->name) == 0, ANCHOR_KEY);
-    if (r->o.bound)
-        memcpy(r->bound, r->o.bound, sizeof(r->bound));
-    return pl_reshare_verify(r, present(r));
+    PL_REQUIRE(r->o.slot || pl_file_there(r->o.descriptor), FILE_MISSING);
+    PL_TRY(pl_hsm_borrow(&m->hsm, r->app, r->o.anchor, r->o.place,
+                         r->o.places < PL_VAULTS_MAX ? r->o.places : PL_VAULTS_MAX));
+    pl_run_begin(&m->run, m->hsm);
+    const struct pl_custody_order order = {.key = r->o.descriptor,
+                                           .slot = r->o.slot,
+                                           .name = r->o.name,
+                                           .bound = r->o.bound ? r->o.bound : unbound,
+                                           .goals = PL_GOAL_FORMERS,
+                                           .insists = true,
+                                           .as = PL_AS_OWNER,
+                                           .deadline_ms = r->o.deadline_ms};
+    PL_TRY(pl_custody_open(&m->c, &m->run, &order));
+    PL_REQUIRE(m->c.plan.split, DESCRIPTOR_KIND);
+    return begin(r, &m->c);
 }
 
 static pl_err run(pl_err (*step)(struct pl_reshare *), struct pl_app *app,
@@ -384,22 +478,28 @@ static pl_err run(pl_err (*step)(struct pl_reshare *), struct pl_app *app,
                   struct pl_report *report)
 {
     PL_REQUIRE(out->size >= sizeof(out->size), CALL_ARGUMENT);
-    struct pl_reshare *r = calloc(1, sizeof(*r));
-    PL_REQUIRE(r, NO_MEMORY);
+    struct command *m = calloc(1, sizeof(*m));
+    PL_REQUIRE(m, NO_MEMORY);
+    struct pl_reshare *r = &m->r;
     r->app = app;
     pl_app_say(app, "", "");
-    pl_err e = begin(r, order);
+    pl_hsm_enter();
+    pl_err e = open_command(m, order);
     if (e == PL_OK)
         e = step(r);
+    if (e != PL_OK && !app->detail[0])
+        pl_app_say(app, pl_hsm_detail(), "");
     r->outcome.size = out->size;
-    r->outcome.generation = r->stored.d.m.generation;
-    r->outcome.k = (unsigned)r->stored.d.m.k;
-    r->outcome.n = (unsigned)r->stored.d.m.n;
+    r->outcome.generation = m->c.stored.d.m.generation;
+    r->outcome.k = (unsigned)m->c.stored.d.m.k;
+    r->outcome.n = (unsigned)m->c.stored.d.m.n;
     memcpy(out, &r->outcome, out->size < sizeof(*out) ? out->size : sizeof(*out));
     if (report)
         *report = r->report;
-    pl_stored_close(&r->stored);
-    free(r);
+    pl_custody_close(&m->c);
+    pl_run_end(&m->run);
+    pl_hsm_close(m->hsm);
+    free(m);
     return e;
 }
 

@@ -2,17 +2,15 @@
 #ifndef PL_CLIENT_CUSTODY_RESHARE_H
 #define PL_CLIENT_CUSTODY_RESHARE_H
 
-#include "client/custody/stored.h"
+#include "client/custody/custody.h"
 #include "client/split.h"
 
 struct pl_reshare {
     struct pl_app *app;
     struct pl_reshare_order o;
     struct pl_reshare_outcome outcome;
-    struct pl_stored stored;
-    struct pl_split_files next;  /* of the split that makes the new shares */
-    char path[PL_HSM_PATH_SIZE]; /* what o.descriptor points to */
-    char name[PL_NAME_MAX + 1];
+    struct pl_custody *c;
+    struct pl_split_files next; /* of the split that makes the new shares */
     uint8_t bound[32];
     struct pl_report report;  /* for the caller */
     struct pl_report ignored; /* of steps whose failure is no error */
@@ -20,8 +18,6 @@ struct pl_reshare {
 
 /* Names this key by one of its descriptors, without approvals. */
 struct pl_recover_order pl_reshare_key(const struct pl_reshare *r, struct pl_span descriptor);
-/* Checks that the descriptor is the owner's, and has this key's name and binding. */
-PL_CHECKED pl_err pl_reshare_verify(const struct pl_reshare *r, struct pl_span descriptor);
 /* Whether the order replaces this vault, or the successor that now holds its share. */
 bool pl_reshare_replaces(const struct pl_reshare *r, const uint8_t vault_id[static PL_ID_BYTES]);
 
@@ -42,13 +38,5 @@ void pl_agreed_policy_free(struct pl_agreed_policy *p);
 
 /* POLICY_VERSION unless the order's grant has the policy that these shares have now. */
 PL_CHECKED pl_err pl_reshare_check_grant(struct pl_reshare *r, struct pl_span descriptor);
-
-/* ---- reshare_retire.c ------------------------------------------------------------------------ */
-
-/* Records durably that the shares of this descriptor are to be deleted. */
-PL_CHECKED pl_err pl_retired_add(const struct pl_reshare *r, struct pl_span descriptor);
-/* Deletes or freezes the shares of every such record, and counts what is left in r->outcome. The
- * caller has established that the stored descriptor works. */
-PL_CHECKED pl_err pl_retired_delete(struct pl_reshare *r);
 
 #endif

@@ -76,9 +76,9 @@ static pl_err compare_digests(struct comparison *c, struct pl_reshare *r, struct
         PL_TRY(e);
     for (size_t i = 0; i < r->report.vaults; i++)
         PL_TRY(observe(c, r, i));
-    if (c->described == 0 && c->denied >= r->stored.d.m.k)
+    if (c->described == 0 && c->denied >= r->c->stored.d.m.k)
         return PL_OK;
-    PL_REQUIRE(c->described >= r->stored.d.m.k, RECOVER_FEW);
+    PL_REQUIRE(c->described >= r->c->stored.d.m.k, RECOVER_FEW);
     return c->matched > 0 && c->matched >= c->newest ? PL_OK : outdated(r);
 }
 

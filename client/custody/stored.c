@@ -68,18 +68,30 @@ static pl_err parse(struct pl_stored *s)
     return pl_descriptor_read(&s->d, NULL, pl_wr_span(&s->text));
 }
 
+static pl_err read_text(struct pl_stored *s, struct pl_span text)
+{
+    s->text = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_REQUIRE(!s->slot || (s->slot->save && s->slot->descriptor), CALL_ARGUMENT);
+    if (s->slot || !s->path)
+        pl_wr_bytes(&s->text,
+                    s->slot ? pl_span(s->slot->descriptor, s->slot->descriptor_bytes) : text);
+    else
+        PL_TRY(pl_file_read(&s->text, s->path, PL_DESCRIPTOR_MAX));
+    return parse(s);
+}
+
 pl_err pl_stored_open(struct pl_stored *s, const char *path, const struct pl_descriptor_slot *slot)
 {
-    *s = (struct pl_stored){.path = path, .slot = slot, .text = pl_wr_heap(PL_DESCRIPTOR_MAX)};
-    if (slot) {
-        PL_REQUIRE(slot->save && slot->descriptor, CALL_ARGUMENT);
-        PL_TRY(lock_slot(s));
-        pl_wr_bytes(&s->text, pl_span(slot->descriptor, slot->descriptor_bytes));
-        return parse(s);
-    }
-    PL_TRY(lock(s, s->path));
-    PL_TRY(pl_file_read(&s->text, path, PL_DESCRIPTOR_MAX));
-    return parse(s);
+    *s = (struct pl_stored){.path = path, .slot = slot};
+    PL_TRY(slot ? lock_slot(s) : lock(s, path));
+    return read_text(s, (struct pl_span){0});
+}
+
+pl_err pl_stored_read(struct pl_stored *s, const char *path, const struct pl_descriptor_slot *slot,
+                      struct pl_span text)
+{
+    *s = (struct pl_stored){.path = path, .slot = slot};
+    return read_text(s, text);
 }
 
 pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text)
@@ -106,15 +118,7 @@ void pl_stored_close(struct pl_stored *s)
     unlock(s);
     pl_wr_free(&s->text);
     pl_descriptor_free(&s->d);
-}
-
-const struct pl_api_descriptor_vault *pl_stored_holder(const struct pl_stored *s,
-                                                       const char *prefix)
-{
-    for (size_t i = 0; i < s->d.m.vaults.n; i++)
-        if (pl_id_starts_with(s->d.m.vaults.v[i].vault_id, prefix))
-            return &s->d.m.vaults.v[i];
-    return NULL;
+    *s = (struct pl_stored){0};
 }
 
 bool pl_is_id_prefix(const char *text)

@@ -20,14 +20,14 @@ PL_CHECKED pl_err pl_follow_link(char path[static PL_HSM_PATH_SIZE]);
 /* Locks and reads it. DESCRIPTOR_BUSY. Close a zeroed *s in any case. */
 PL_CHECKED pl_err pl_stored_open(struct pl_stored *s, const char *path,
                                  const struct pl_descriptor_slot *slot);
+/* Reads it without a lock, from the slot, or else from `path`, or else from `text`. */
+PL_CHECKED pl_err pl_stored_read(struct pl_stored *s, const char *path,
+                                 const struct pl_descriptor_slot *slot, struct pl_span text);
 /* Replaces it durably, and then `text` and `d`. Pointers into those become invalid. */
 PL_CHECKED pl_err pl_stored_replace(struct pl_stored *s, struct pl_span text);
 /* Repeats the save to a slot, which may have been interrupted between two of its own copies. */
 PL_CHECKED pl_err pl_stored_confirm(const struct pl_stored *s);
 void pl_stored_close(struct pl_stored *s);
-/* The descriptor's entry for the vault with this prefix; NULL if it has none. */
-const struct pl_api_descriptor_vault *pl_stored_holder(const struct pl_stored *s,
-                                                       const char *prefix);
 
 /* Whether the text is 8 to 64 hex digits. NULL is not. */
 bool pl_is_id_prefix(const char *text);

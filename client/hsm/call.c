@@ -1,5 +1,5 @@
 /* Calls in flight: starting them, and waiting for them. */
-#include "client/replicas/replicas.h"
+#include "client/custody/custody.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -259,18 +259,6 @@ static pl_err start(struct pl_hsm_key *key, const struct pl_hsm_call *calls, siz
     return start_encoded(key, &e, done, arg);
 }
 
-static pl_err rotate(struct pl_hsm_key *key, const struct pl_encoded *e, struct pl_hsm_result **out)
-{
-    struct pl_hsm_result *r = NULL;
-    pl_hsm_refresh(key->hsm);
-    struct pl_hsm_key *newest = pl_hsm_key_follow(key, true);
-    if (newest->replicas == 1)
-        return pl_hsm_run_encoded(key, e, out);
-    PL_TRY(pl_replicas_rotate(newest, &e->options, &r));
-    pl_hsm_key_saw_version(key, r->version);
-    return pl_result_deliver(out, r);
-}
-
 static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
                   struct pl_hsm_result **out)
 {
@@ -279,7 +267,11 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_encode(&e, key, calls, n, batch));
-    return e.op == PL_HSM_ROTATE ? rotate(key, &e, out) : pl_hsm_run_encoded(key, &e, out);
+    if (e.op == PL_HSM_ROTATE && pl_custody_rotates(key))
+        return pl_custody_rotate(key, &e.options, out);
+    if (e.op != PL_HSM_UNWRAP && makes(e.op))
+        PL_TRY(pl_custody_before_use(key));
+    return pl_hsm_run_encoded(key, &e, out);
 }
 
 pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call, pl_hsm_done *done,

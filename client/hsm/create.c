@@ -1,13 +1,13 @@
 /* Creating a typed key. The vault prepares it, DESCRIPTOR.pending is written, the key is activated,
- * and the file is renamed. A prepared key lapses by itself, so no active key lacks a descriptor. */
+ * the custody loop adds its replicas, and the file is renamed. A prepared key lapses by itself, so
+ * no active key lacks a descriptor, and nobody can open a key that is still getting its replicas.
+ */
 #include "client/hsm/create.h"
-#include "client/replicas/replicas.h"
+#include "client/custody/custody.h"
 #include "client/split.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct files {
     char final[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
@@ -49,38 +49,30 @@ static pl_err activate(struct pl_hsm_key *key)
     return PL_OK;
 }
 
-static pl_err commit(const struct files *f)
-{
-    return pl_hsm_explain(pl_file_move(f->pending, f->final), "%s", f->final);
-}
-
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
  * set aside rather than removed, since a refusal does not prove that the key is gone. */
-static pl_err resume(struct pl_hsm *hsm, const struct files *f, const char *name)
+pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    char lapsed[PL_HSM_PATH_SIZE];
-    pl_err e = pl_file_read(&text, f->pending, PL_DESCRIPTOR_MAX);
+    char pending[PL_HSM_PATH_SIZE], lapsed[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    pl_err e = pl_file_read(&text, pending, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_hsm_key_load(&key, hsm, text.p, text.n, name);
     if (e != PL_OK)
-        return pl_hsm_explain(e, "%s", f->pending);
-    e = activate(key);
+        return pl_hsm_explain(e, "%s", pending);
+    e = key->replicas > 1 ? PL_OK : activate(key);
     const enum pl_class refusal = pl_err_class(e);
-    const bool refused =
-        refusal == PL_C_DENIED || refusal == PL_C_NOT_FOUND || refusal == PL_C_CONFLICT;
-    if (e != PL_OK && !refused)
-        return e;
-    if (e == PL_OK) {
-        PL_TRY(commit(f));
-        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "its interrupted creation is now complete");
-    }
-    PL_TRY(pl_hsm_join(lapsed, f->final, ".lapsed"));
+    if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
+        return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
+    PL_TRY(pl_hsm_join(lapsed, path, ".lapsed"));
     PL_TRY(pl_hsm_explain(pl_file_write(lapsed, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
                           lapsed));
+    PL_TRY(pl_hsm_join(lapsed, path, ".wanted"));
+    PL_TRY(pl_hsm_explain(pl_remove_file(lapsed), "%s", lapsed));
     pl_hsm_enter();
-    return unlink(f->pending) == 0 ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", f->pending);
+    return pl_hsm_explain(pl_remove_file(pending), "%s", pending);
 }
 
 static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
@@ -92,7 +84,12 @@ static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
     if (type == PL_KEY_RAW_SHARE)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a raw_share is made by splitting");
     PL_TRY(find_files(&f, hsm, spec));
-    return pl_file_there(f.pending) ? resume(hsm, &f, spec->name) : PL_OK;
+    if (!pl_file_there(f.pending))
+        return PL_OK;
+    PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
+    if (pl_file_there(f.final))
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "its interrupted creation is now complete");
+    return PL_OK;
 }
 
 pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
@@ -160,11 +157,17 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     PL_TRY(find_files(&f, hsm, spec));
+    PL_TRY(spec->replicas > 1 ? pl_custody_announce(key, f.final, spec->replicas) : PL_OK);
     const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
     PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
     PL_TRY(pl_hsm_explain(written, "%s", f.pending));
     PL_TRY(activate(key));
-    PL_TRY(commit(&f));
+    if (spec->replicas > 1) {
+        PL_TRY(pl_custody_complete(hsm, f.final, spec->replicas, true));
+        return pl_hsm_key_open(out, hsm, f.final);
+    }
+    PL_TRY(pl_hsm_explain(pl_file_move(f.pending, f.final), "%s", f.final));
+    pl_hsm_key_watch(key, f.final);
     *out = key;
     key = NULL;
     return PL_OK;
@@ -211,6 +214,31 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return e;
 }
 
+/* The same call finishes a creation that was interrupted, or that could not make every replica. */
+static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                const struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct files f = {.final = ""};
+    if (spec->replicas > PL_HSM_REPLICAS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
+    if (!hsm->app->owner)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
+    if (hsm->places < spec->replicas)
+        return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "%zu vaults are listed; no key was created",
+                              (size_t)hsm->places);
+    const bool exists = find_files(&f, hsm, spec) != PL_OK && pl_file_there(f.final);
+    if (!exists && pl_file_there(f.pending))
+        PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
+    if (!pl_file_there(f.final))
+        return generate(out, hsm, spec);
+    if (pl_hsm_key_open(&key, hsm, f.final) != PL_OK || strcmp(key->name, spec->name) != 0 ||
+        key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", f.final);
+    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, false) : PL_OK);
+    return pl_hsm_key_open(out, hsm, f.final);
+}
+
 pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
@@ -222,7 +250,7 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
     pl_hsm_refresh(hsm);
     s.replicas = pl_hsm_replicas_for(hsm, &s);
-    PL_TRY(s.replicas > 1 ? pl_replicas_create(out, hsm, &s, generate) : generate(out, hsm, &s));
+    PL_TRY(s.replicas > 1 ? generate_replicas(out, hsm, &s) : generate(out, hsm, &s));
     pl_hsm_key_watch(*out, s.descriptor);
     return PL_OK;
 }

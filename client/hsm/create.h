@@ -25,6 +25,9 @@ void pl_placement_free(struct pl_placement *p);
  * creation of it. Returns the vaults in the order in which they are to be tried. */
 PL_CHECKED pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                     struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+/* Completes or discards the creation that has left PATH.pending. `path` exists afterwards if it is
+ * complete, and may do so after an error if the key lacks replicas. */
+PL_CHECKED pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name);
 /* Contacts no vault. Free *out in any case. */
 PL_CHECKED pl_err pl_hsm_place(struct pl_placement *out, struct pl_hsm *hsm,
                                const struct pl_hsm_key_spec *spec, const struct pl_place *place);

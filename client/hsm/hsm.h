@@ -57,12 +57,14 @@ struct pl_hsm_key {
     struct pl_wr descriptor;
     struct pl_replica *replica;
     size_t replicas;
-    uint8_t handle[16];               /* the same at every replica */
-    const struct pl_anchor *anchor;   /* with which the replicas were located */
-    _Atomic uint64_t lagging;         /* the replicas whose last answer had an old version */
-    _Atomic uint32_t newest_version;  /* that this handle has seen; 0: none */
-    struct pl_hsm_key *_Atomic newer; /* see pl_hsm_key_follow(); NULL: this one is the newest */
-    struct pl_hsm_key *older;         /* the others that `newer` has been */
+    uint8_t handle[16];                /* the same at every replica */
+    const struct pl_anchor *anchor;    /* with which the replicas were located */
+    _Atomic uint64_t lagging;          /* the replicas whose last answer had an old version */
+    _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
+    _Atomic bool incomplete;           /* its creation has not made all its replicas */
+    _Atomic int64_t complete_after_ms; /* when that is tried again */
+    struct pl_hsm_key *_Atomic newer;  /* see pl_hsm_key_follow(); NULL: this one is the newest */
+    struct pl_hsm_key *older;          /* the others that `newer` has been */
 
     pthread_mutex_t lock; /* guards the members below */
     char *path;           /* of the descriptor; NULL: it was given as bytes */
@@ -224,6 +226,10 @@ struct pl_statements {
 /* Free *out in any case. */
 PL_CHECKED pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *key,
                                      const struct pl_hsm_options *o);
+/* The same for any replicas. */
+PL_CHECKED pl_err pl_statements_for(struct pl_statements *out, const struct pl_hsm *hsm,
+                                    const struct pl_replica *replica, size_t n,
+                                    const struct pl_hsm_options *o);
 void pl_statements_free(struct pl_statements *s);
 
 /* ---- call.c ---------------------------------------------------------------------------------- */

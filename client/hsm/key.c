@@ -1,5 +1,5 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
-#include "client/hsm/hsm.h"
+#include "client/custody/custody.h"
 #include "client/vault_list/list.h"
 
 #include <stdatomic.h>
@@ -197,8 +197,10 @@ pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *
     pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_hsm_key_load(out, hsm, text.p, text.n, named ? name_or_path : NULL);
-    if (e == PL_OK)
+    if (e == PL_OK) {
         pl_hsm_key_watch(*out, path);
+        pl_custody_inform(*out);
+    }
     return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
                  : e;
 }

@@ -1,5 +1,6 @@
 /* Approvals and changes of state, through the functions that split keys use too. */
-#include "client/replicas/replicas.h"
+#include "client/custody/custody.h"
+#include "client/lifecycle/lifecycle.h"
 #include "client/use_document.h"
 #include "policy/params.h"
 
@@ -34,20 +35,26 @@ static pl_err add_file(struct pl_statements *s, struct pl_crypto *c, struct pl_s
 
 /* If the file names none of the key's vaults, the first one will say so. */
 static const struct pl_replica *named_replica(const struct pl_approval_file *f,
-                                              const struct pl_hsm_key *key)
+                                              const struct pl_replica *replica, size_t n)
 {
-    for (size_t i = 0; i < key->replicas; i++)
+    for (size_t i = 0; i < n; i++)
         for (size_t j = 0; j < f->vaults; j++)
-            if (memcmp(f->at[j].act.vault_id, key->replica[i].place.vault_id, PL_ID_BYTES) == 0)
-                return &key->replica[i];
-    return key->replica;
+            if (memcmp(f->at[j].act.vault_id, replica[i].place.vault_id, PL_ID_BYTES) == 0)
+                return &replica[i];
+    return replica;
 }
 
 pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *key,
                           const struct pl_hsm_options *o)
 {
+    return pl_statements_for(out, key->hsm, key->replica, key->replicas, o);
+}
+
+pl_err pl_statements_for(struct pl_statements *out, const struct pl_hsm *hsm,
+                         const struct pl_replica *replica, size_t n, const struct pl_hsm_options *o)
+{
     struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    const struct pl_app *app = key->hsm->app; /* only its constant keys are read */
+    const struct pl_app *app = hsm->app; /* only its constant keys are read */
     if (o->approvals == 0)
         return PL_OK;
     PL_REQUIRE(o->approvals <= PL_STATEMENTS_MAX, STATEMENT_COUNT);
@@ -57,7 +64,7 @@ pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *ke
     for (size_t i = 0; i < o->approvals; i++)
         PL_TRY(add_file(out, c, pl_span_of(o->approval[i])));
     if (!out->vault)
-        out->vault = named_replica(out->file, key);
+        out->vault = named_replica(out->file, replica, n);
     if (!app->owner || !app->own_key)
         return PL_OK;
     out->own = pl_wr_heap(PL_STATEMENT_BYTES);
@@ -125,7 +132,7 @@ static pl_err describe_one(struct pl_wr *out, const struct pl_hsm_key *key,
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     PL_TRY(pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)));
-    return pl_replicas_descriptor(out, &d, UINT64_C(1) << (vault - key->replica), NULL);
+    return pl_descriptor_write(out, &d, &d.m.vaults.v[vault - key->replica], 1);
 }
 
 static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_key *key,
@@ -164,6 +171,7 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     *out = NULL;
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_encode(&e, key, calls, n, n > 1));
     /* Each vault records on its own that an approval is spent, so a use is approved at one. */
     if (e.op != PL_HSM_ROTATE || key->replicas == 1)
@@ -175,23 +183,20 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
 
 /* ---- State ----------------------------------------------------------------------------------- */
 
+static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
+
 pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
                          const struct pl_hsm_options *options)
 {
-    static pl_err (*const act[])(struct pl_app *, const struct pl_recover_order *,
-                                 struct pl_report *) = {
-        [PL_HSM_FREEZE] = pl_keys_freeze,   [PL_HSM_UNFREEZE] = pl_keys_unfreeze,
-        [PL_HSM_DELETE] = pl_keys_delete,   [PL_HSM_RESTORE] = pl_keys_restore,
-        [PL_HSM_DESTROY] = pl_keys_destroy,
-    };
-    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
     struct pl_hsm_options o;
     pl_hsm_enter();
-    PL_REQUIRE(report, NO_MEMORY);
-    PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
     PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     const struct pl_recover_order order = pl_hsm_order(key, &o);
-    struct pl_app *app = pl_hsm_lock(key->hsm);
-    return first_failure(pl_hsm_unlock(key->hsm, act[change](app, &order, report)), report);
+    PL_TRY(pl_admin_open_as(&admin, key->hsm, &order, key->path));
+    const pl_err e = pl_admin_change(
+        admin, change,
+        &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals, .client_key = true));
+    return first_failure(e, pl_admin_report(admin));
 }

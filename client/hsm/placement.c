@@ -1,7 +1,7 @@
 /* Where a new key may go, and its policy and owner certificate there. */
 #include "client/hsm/create.h"
 #include "client/lifecycle/signing_key.h"
-#include "client/replicas/replicas.h"
+#include "client/custody/custody.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -82,7 +82,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);
     if (spec->replicas > 1) {
         PL_TRY(pl_policy_permits_replicas(pl_policy_text(policy), policy, spec->replicas));
-        PL_TRY(pl_policy_with_replicas(&replicated, template, anchor, spec->replicas));
+        PL_TRY(pl_policy_with_replicas(&replicated, template, anchor, spec->replicas, true));
         template = pl_wr_span(&replicated);
     }
     PL_TRY(pl_entropy(salt, sizeof(salt)));

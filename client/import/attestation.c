@@ -70,6 +70,7 @@ pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     *out = NULL;
+    key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)));
     pl_err e = PL_FAIL(BUG);
     for (size_t i = 0; e != PL_OK && i < key->replicas; i++) {

@@ -1,4 +1,5 @@
 /* The handle of pleiad/admin.h: opening it, its requests to the vaults, and the key's state. */
+#include "client/custody/custody.h"
 #include "client/lifecycle/lifecycle.h"
 #include "policy/change.h"
 
@@ -168,6 +169,12 @@ pl_err pl_admin_attach(struct pl_admin **out, struct pl_app *app,
     return open_admin(out, NULL, app, key, path);
 }
 
+pl_err pl_admin_open_as(struct pl_admin **out, struct pl_hsm *hsm,
+                        const struct pl_recover_order *key, const char *path)
+{
+    return open_admin(out, hsm, hsm->app, key, path);
+}
+
 static pl_err open_in(struct pl_admin **out, struct pl_hsm *hsm, struct pl_span descriptor,
                       const char *name, const char *path)
 {
@@ -276,8 +283,13 @@ pl_err pl_admin_status(struct pl_admin *admin)
     return pl_admin_leave(admin, pl_keys_status(admin->app, &order, &admin->report));
 }
 
-pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
-                       const struct pl_admin_options *options)
+struct change {
+    struct pl_admin *admin;
+    enum pl_hsm_change change;
+    struct pl_admin_options options;
+};
+
+static pl_err send_change(void *arg)
 {
     static pl_err (*const act[])(struct pl_app *, const struct pl_recover_order *,
                                  struct pl_report *) = {
@@ -285,13 +297,36 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
         [PL_HSM_DELETE] = pl_keys_delete,   [PL_HSM_RESTORE] = pl_keys_restore,
         [PL_HSM_DESTROY] = pl_keys_destroy,
     };
-    struct pl_admin_options o;
+    const struct change *c = arg;
+    PL_TRY(pl_admin_begin(c->admin));
+    const struct pl_recover_order order = pl_admin_order(c->admin, &c->options);
+    return pl_admin_leave(c->admin, act[c->change](c->admin->app, &order, &c->admin->report));
+}
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
+                       const struct pl_admin_options *options)
+{
+    struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
+    struct change c = {.admin = admin, .change = change};
+    const struct pl_recover_order *key = &admin->key;
     pl_hsm_enter();
     PL_REQUIRE(change >= PL_HSM_FREEZE && change <= PL_HSM_DESTROY, CALL_ARGUMENT);
-    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    PL_TRY(pl_hsm_copy_sized(&c.options, sizeof(c.options), options));
     PL_TRY(pl_admin_begin(admin));
-    const struct pl_recover_order order = pl_admin_order(admin, &o);
-    return pl_admin_leave(admin, act[change](admin->app, &order, &admin->report));
+    PL_TRY(pl_admin_leave(admin, PL_OK));
+    if (!admin->hsm)
+        PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
+                             key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
+    const struct pl_state_order order = {.key = key,
+                                         .path = admin->path,
+                                         .change = change,
+                                         .as = c.options.client_key ? PL_AS_CALLER : PL_AS_OWNER,
+                                         .send = send_change,
+                                         .arg = &c,
+                                         .report = &admin->report};
+    return pl_custody_change_state(borrowed ? borrowed : admin->hsm, &order);
 }
 
 pl_err pl_admin_recover(struct pl_admin *admin, const struct pl_admin_options *options,

@@ -43,6 +43,9 @@ static inline struct pl_bytes pl_bytes_of(struct pl_span s) { return (struct pl_
 
 /* ---- admin.c --------------------------------------------------------------------------------- */
 
+/* pl_admin_attach() for a key of a pl_hsm. */
+PL_CHECKED pl_err pl_admin_open_as(struct pl_admin **out, struct pl_hsm *hsm,
+                                   const struct pl_recover_order *key, const char *path);
 /* Starts a public function: takes the app, and connects as the owner if it has the owner's key.
  * Call pl_admin_leave() if this succeeds. CALL_BLOCKING. */
 PL_CHECKED pl_err pl_admin_enter(struct pl_admin *a);

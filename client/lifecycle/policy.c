@@ -1,11 +1,14 @@
 /* Reading and replacing a key's policy, and applying a plan.
  *
  * The request to each vault follows from the new document and the policy that the vault has, so an
- * interrupted change can be repeated. A journal beside the descriptor keeps the document. */
+ * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
+#include "client/custody/wanted.h"
 #include "client/lifecycle/lifecycle.h"
+#include "policy/change.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 pl_err pl_admin_read_policy(struct pl_admin *admin)
 {
@@ -13,16 +16,24 @@ pl_err pl_admin_read_policy(struct pl_admin *admin)
     return pl_admin_leave(admin, pl_admin_read(admin));
 }
 
+static pl_err read_wanted(struct pl_wanted *out, struct pl_admin *a)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
+    const pl_err e = pl_wanted_read(out, a->app->crypto, a->app, a->key.anchor, a->path,
+                                    pl_span(pl_wanted_id(&d), 16));
+    pl_app_say(a->app, e == PL_OK ? "" : pl_hsm_detail(), "");
+    return e;
+}
+
 static pl_err find_journal(struct pl_admin *a, bool *out)
 {
-    struct pl_wr document PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     struct pl_update u = {0};
-    if (!a->path)
-        return PL_OK;
     PL_TRY(pl_update_begin(&u, a->app, &a->key));
-    const pl_err e = pl_update_kept(&document, &u, a->path);
-    *out = e == PL_OK;
-    return pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : e;
+    PL_TRY(read_wanted(&w, a));
+    *out = pl_update_is_recorded(&u, &w);
+    return PL_OK;
 }
 
 pl_err pl_admin_unfinished(struct pl_admin *admin, bool *out)
@@ -32,32 +43,99 @@ pl_err pl_admin_unfinished(struct pl_admin *admin, bool *out)
     return pl_admin_leave(admin, find_journal(admin, out));
 }
 
+/* ---- Recording a change ---------------------------------------------------------------------- */
+
+/* The policy that the plan gives to at least k vaults; NULL if there is none. */
+static const struct pl_policy *result_of(uint8_t out[static 32], const struct pl_admin *a)
+{
+    uint8_t digest[PL_VAULTS_MAX][32];
+    for (size_t i = 0; i < a->update.vaults; i++) {
+        const struct pl_policy *next = a->update.at[i].next;
+        size_t agreeing = 1;
+        if (!next || pl_policy_common(a->app->crypto, digest[i], pl_policy_text(next)) != PL_OK)
+            continue;
+        for (size_t j = 0; j < i; j++)
+            agreeing += a->update.at[j].next && memcmp(digest[i], digest[j], 32) == 0;
+        memcpy(out, digest[i], 32);
+        if (agreeing >= a->update.k || a->update.op == PL_OP_UPDATE_POLICY)
+            return next;
+    }
+    return NULL;
+}
+
+static bool has_begun(const struct pl_update *u)
+{
+    for (size_t i = 0; i < u->vaults; i++)
+        if (u->at[i].next && !pl_update_due(&u->at[i]))
+            return true;
+    return false;
+}
+
+/* A promotion or a retirement is recorded as the policy that results from it. */
+static pl_err document_of(struct pl_wr *out, const struct pl_admin *a, const struct pl_policy *next)
+{
+    const uint64_t owners = pl_policy_group(next, PL_GROUP_OWNER);
+    if (a->update.op == PL_OP_UPDATE_POLICY)
+        pl_wr_bytes(out, pl_wr_span(&a->document));
+    else if (__builtin_popcountll(owners) == 1)
+        PL_TRY(pl_change_update(out,
+                                pl_policy_principal(next, (size_t)__builtin_ctzll(owners))->name,
+                                pl_policy_text(next)));
+    return pl_wr_end(out);
+}
+
+enum stage { BEFORE, UNFINISHED, FINISHED };
+
+/* A change that every vault has refused is kept for a person to resume, but not for a repair. */
+static pl_err record(struct pl_admin *a, enum stage stage)
+{
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
+    uint8_t digest[32];
+    const struct pl_policy *next = result_of(digest, a);
+    if (a->lock < 0 || !next)
+        return PL_OK;
+    PL_TRY(read_wanted(&w, a));
+    const bool refused = stage == UNFINISHED && !has_begun(&a->update);
+    if (stage != FINISHED && (!refused || a->update.op == PL_OP_UPDATE_POLICY))
+        PL_TRY(document_of(&document, a, next));
+    PL_TRY(document.n ? pl_update_keep(&a->update, pl_wr_span(&document), &w)
+                      : pl_wanted_set_change(&w, (struct pl_span){0}));
+    w.m.reviewed = w.m.has_change && !refused;
+    w.m.has_policy = !refused;
+    memcpy(w.m.policy, digest, sizeof(digest));
+    PL_TRY(pl_wanted_write(&w));
+    a->plan.resumable = w.m.has_change && pl_wanted_is_writable(&w);
+    return PL_OK;
+}
+
+/* If the progress cannot be recorded, the record from before still allows resuming. Retiring a
+ * build waits neither for the lock nor for a disk. */
+static pl_err apply_recorded(struct pl_admin *a, const struct pl_admin_options *o)
+{
+    const bool required = a->update.op == PL_OP_UPDATE_POLICY;
+    bool due = false;
+    for (size_t i = 0; i < a->update.vaults; i++)
+        due |= pl_update_due(&a->update.at[i]);
+    if (a->lock < 0 && a->path && pl_update_lock(&a->lock, a->path) != PL_OK && a->lock >= 0) {
+        close(a->lock);
+        a->lock = -1;
+    }
+    const pl_err before = due ? record(a, BEFORE) : PL_OK;
+    PL_TRY(required ? before : PL_OK);
+    pl_err e = a->apply(a, o);
+    e = e == PL_OK ? pl_admin_all_done(a) : e;
+    if (e == PL_OK || due || has_begun(&a->update))
+        (void)!record(a, e == PL_OK ? FINISHED : UNFINISHED);
+    return e;
+}
+
 /* ---- Applying a new policy ------------------------------------------------------------------- */
-
-static pl_err keep_journal(struct pl_admin *a)
-{
-    return a->path ? pl_update_keep(&a->update, a->app->crypto, a->path, &a->plan.resumable)
-                   : PL_OK;
-}
-
-static pl_err drop_journal(struct pl_admin *a)
-{
-    a->plan.resumable = false;
-    return a->path ? pl_update_forget(a->path) : PL_OK;
-}
 
 static pl_err change_vaults(struct pl_admin *a, const struct pl_admin_options *o)
 {
-    PL_TRY(keep_journal(a));
     const struct pl_recover_order order = pl_admin_order(a, o);
-    const pl_err e = pl_update_run(&a->update, a->app, &order, &a->report);
-    if (e == PL_OK)
-        return drop_journal(a);
-    /* If the progress cannot be recorded, the journal from before still allows resuming. */
-    const bool resumable = a->plan.resumable;
-    if (keep_journal(a) != PL_OK)
-        a->plan.resumable = resumable;
-    return e;
+    return pl_update_run(&a->update, a->app, &order, &a->report);
 }
 
 /* No vault that answered needs a request. */
@@ -71,10 +149,7 @@ static pl_err confirm_vaults(struct pl_admin *a)
         if (e != PL_OK)
             a->report.vault[i].why = e;
     }
-    if (all)
-        return drop_journal(a);
-    PL_TRY(keep_journal(a));
-    return PL_FAIL(KEYS_SOME);
+    return all ? PL_OK : PL_FAIL(KEYS_SOME);
 }
 
 static pl_err apply_policy(struct pl_admin *a, const struct pl_admin_options *o)
@@ -95,16 +170,16 @@ static pl_err apply_policy(struct pl_admin *a, const struct pl_admin_options *o)
 
 static pl_err plan_from_journal(struct pl_admin *a)
 {
-    const pl_err e =
-        a->path ? pl_update_kept(&a->document, &a->update, a->path) : PL_FAIL(FILE_MISSING);
-    if (pl_err_code(e) == PL_E_FILE_MISSING)
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
+    PL_TRY(read_wanted(&w, a));
+    if (!pl_update_is_recorded(&a->update, &w)) {
         pl_app_say(a->app, "", "no change of its policy is unfinished");
-    else if (e != PL_OK)
-        (void)snprintf(a->app->detail, sizeof(a->app->detail),
-                       "%s.change; or give the new policy again", a->path);
-    PL_TRY(e);
+        return PL_FAIL(FILE_MISSING);
+    }
+    pl_wr_bytes(&a->document, w.change.document);
+    PL_TRY(pl_wr_end(&a->document));
     PL_TRY(pl_admin_compute(a, PL_OP_UPDATE_POLICY));
-    return pl_update_overtaken(&a->update, a->app->crypto, a->path);
+    return pl_update_overtaken(&a->update, &w);
 }
 
 /* A policy that was edited from an older copy would restore what was removed since. */
@@ -187,7 +262,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     PL_TRY(pl_admin_enter(admin));
-    const pl_err e = admin->apply(admin, &o);
+    const pl_err e = apply_recorded(admin, &o);
     admin->apply = NULL;
-    return pl_admin_leave(admin, e == PL_OK ? pl_admin_all_done(admin) : e);
+    return pl_admin_leave(admin, e);
 }

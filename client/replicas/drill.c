@@ -172,7 +172,7 @@ static pl_err explain(uint64_t *out_older, struct drill *d, uint64_t vaults, boo
                                                    .method = "POST",
                                                    .path = "/policy/explain",
                                                    .body = pl_span_str(body),
-                                                   .deadline_ms = d->survey.described.deadline_ms};
+                                                   .deadline_ms = d->survey.deadline_ms};
     PL_TRY(pl_round_run(&r, d->hsm));
     for (size_t i = 0; i < d->survey.n; i++) {
         if (r.answer[i] && witnessed && pl_err_code(r.answer[i]->error) == PL_E_JSON_UNKNOWN)

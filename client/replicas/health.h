@@ -80,6 +80,8 @@ PL_CHECKED pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health
  * `take` sets further paths. What `take` returns becomes the vault's error. */
 typedef pl_err pl_health_take(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r);
 PL_CHECKED pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg);
+/* Reads an answer to GET /v1/status. Returns why the vault does not serve. */
+PL_CHECKED pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r);
 /* Reads the status of the vaults, and sets witness_margin. */
 PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
 

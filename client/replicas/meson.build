@@ -1,3 +1,2 @@
-# Replicas of typed keys, and drills: include/pleiad/replicas.h and drill.h.
-client_sources += files('approval.c', 'descriptor.c', 'drill.c', 'health.c', 'inventory.c', 'journal.c', 'margin.c',
-  'policy.c', 'replicate.c', 'rotate.c', 'survey.c', 'vaults.c')
+# The health of replicas and shares: include/pleiad/drill.h and inventory.h.
+client_sources += files('drill.c', 'health.c', 'inventory.c', 'margin.c', 'survey.c', 'vaults.c')

@@ -15,32 +15,54 @@ struct pl_short_id pl_short_id(const struct pl_place *place)
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
-static void observe(struct pl_observed *o, const struct pl_hsm_result *answer)
+/* What a round tells besides its answers. */
+struct heard {
+    struct pl_report report;
+    struct pl_vault_self self[];
+};
+
+static void free_heard(struct heard **h) { free(*h); }
+
+static void observe(struct pl_observed *o, struct pl_round *r, size_t i)
 {
-    o->error = answer->error;
-    o->detail = pl_hsm_result_detail(answer);
+    o->answer = r->answer[i];
+    r->answer[i] = NULL;
+    o->error = o->answer->error;
+    o->detail = pl_hsm_result_detail(o->answer);
     o->answered = o->error == PL_OK || pl_err_code(o->error) == PL_E_DENIED;
+    o->explained = r->report->vault[i].detail[0] != '\0';
+    o->signer = r->self[i].use[PL_USE_ATTESTATION];
     if (o->error == PL_OK)
-        o->error = pl_parse(&o->parsed, PL_API_key, &o->key, pl_span(answer->bytes, answer->n));
+        o->error =
+            pl_parse(&o->parsed, PL_API_key, &o->key, pl_span(o->answer->bytes, o->answer->n));
+}
+
+pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms)
+{
+    struct heard *h PL_CLEANUP(free_heard) = calloc(1, sizeof(*h) + n * sizeof(*h->self));
+    s->deadline_ms = pl_round_ms(s->hsm, deadline_ms);
+    s->at = calloc(n + 1, sizeof(*s->at));
+    PL_REQUIRE(h && s->at, NO_MEMORY);
+    s->n = n;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = s->replica,
+                                                   .vaults = pl_first_vaults(n),
+                                                   .method = "GET",
+                                                   .path = "",
+                                                   .deadline_ms = s->deadline_ms,
+                                                   .as = s->as,
+                                                   .report = &h->report,
+                                                   .self = h->self};
+    PL_TRY(pl_round_run(&r, s->hsm));
+    for (size_t i = 0; i < n; i++)
+        observe(&s->at[i], &r, i);
+    return PL_OK;
 }
 
 pl_err pl_survey_run(struct pl_survey *out, struct pl_hsm *hsm, const struct pl_replica *replica,
                      size_t n, unsigned deadline_ms)
 {
-    *out = (struct pl_survey){.hsm = hsm,
-                              .replica = replica,
-                              .described = {.replica = replica,
-                                            .vaults = pl_first_vaults(n),
-                                            .method = "GET",
-                                            .path = "",
-                                            .deadline_ms = pl_round_ms(hsm, deadline_ms)},
-                              .at = calloc(n, sizeof(*out->at))};
-    PL_REQUIRE(out->at, NO_MEMORY);
-    out->n = n;
-    PL_TRY(pl_round_run(&out->described, hsm));
-    for (size_t i = 0; i < n; i++)
-        observe(&out->at[i], out->described.answer[i]);
-    return PL_OK;
+    *out = (struct pl_survey){.hsm = hsm, .replica = replica};
+    return pl_survey_describe(out, n, deadline_ms);
 }
 
 uint64_t pl_survey_answered(const struct pl_survey *s)
@@ -64,12 +86,18 @@ static pl_err take_policy(struct pl_observed *o, struct pl_crypto *c,
 
 pl_err pl_survey_policies(struct pl_survey *s)
 {
+    return pl_survey_policies_of(s, pl_survey_answered(s));
+}
+
+pl_err pl_survey_policies_of(struct pl_survey *s, uint64_t vaults)
+{
     struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = s->replica,
-                                                   .vaults = pl_survey_answered(s),
+                                                   .vaults = vaults,
                                                    .method = "GET",
                                                    .path = "/policy",
-                                                   .deadline_ms = s->described.deadline_ms};
+                                                   .deadline_ms = s->deadline_ms,
+                                                   .as = s->as};
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(pl_round_run(&r, s->hsm));
     for (size_t i = 0; i < s->n; i++) {
@@ -83,13 +111,18 @@ pl_err pl_survey_policies(struct pl_survey *s)
     return PL_OK;
 }
 
+void pl_observed_free(struct pl_observed *o)
+{
+    pl_hsm_result_free(o->answer);
+    pl_parsed_free(&o->parsed);
+    pl_policy_free(o->policy);
+    *o = (struct pl_observed){0};
+}
+
 void pl_survey_free(struct pl_survey *s)
 {
-    for (size_t i = 0; i < s->n; i++) {
-        pl_parsed_free(&s->at[i].parsed);
-        pl_policy_free(s->at[i].policy);
-    }
-    pl_round_free(&s->described);
+    for (size_t i = 0; i < s->n; i++)
+        pl_observed_free(&s->at[i]);
     free(s->at);
     *s = (struct pl_survey){0};
 }
@@ -101,7 +134,8 @@ uint32_t pl_observed_version(const struct pl_observed *o)
     return o->error == PL_OK && o->key.versions.n ? (uint32_t)o->key.versions.v[0].version : 0;
 }
 
-/* A symmetric key has no public key, but equal seeds give equal versions. */
+/* A symmetric key has no public key. Equal seeds give equal versions, and a version without a seed
+ * keeps its time of creation when it is copied. */
 bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b)
 {
     if (a->error != PL_OK || b->error != PL_OK)
@@ -109,30 +143,9 @@ bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b
     for (size_t i = a->key.versions.n, j = b->key.versions.n; i > 0 && j > 0;) {
         const struct pl_api_key_version *x = &a->key.versions.v[--i], *y = &b->key.versions.v[--j];
         if (!pl_span_eq(x->public_key, y->public_key) || x->has_seed != y->has_seed ||
-            (x->has_seed && memcmp(x->seed, y->seed, sizeof(x->seed)) != 0))
+            (x->has_seed ? memcmp(x->seed, y->seed, sizeof(x->seed)) != 0
+                         : x->created != y->created))
             return true;
     }
     return false;
-}
-
-const char *pl_observed_disagreement(const struct pl_observed *a, const struct pl_observed *b)
-{
-    if (a->error != PL_OK || b->error != PL_OK)
-        return NULL;
-    if (strcmp(a->key.state, b->key.state) != 0)
-        return "state";
-    if (a->policy && b->policy && memcmp(a->common, b->common, sizeof(a->common)) != 0)
-        return "policy";
-    return a->key.min_version != b->key.min_version ? "minimum version" : NULL;
-}
-
-pl_err pl_survey_compare(const struct pl_survey *s, uint64_t vaults)
-{
-    for (size_t i = 0; i < s->n; i++)
-        for (size_t j = 0; j < i; j++)
-            if ((vaults >> i & vaults >> j & 1) && pl_observed_differ(&s->at[i], &s->at[j]))
-                return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS), "vaults %s and %s",
-                                      pl_short_id(&s->replica[j].place).text,
-                                      pl_short_id(&s->replica[i].place).text);
-    return PL_OK;
 }

@@ -7,7 +7,10 @@
 struct pl_observed {
     pl_err error; /* of describing the key; `key` is valid if this is PL_OK */
     const char *detail;
-    bool answered; /* also with a refusal */
+    bool answered;        /* also with a refusal */
+    bool explained;       /* the vault gave a reason for its refusal */
+    struct pl_pub signer; /* the vault's attestation key */
+    struct pl_hsm_result *answer;
     struct pl_api_key key;
     struct pl_parsed parsed;
     struct pl_policy *policy; /* NULL: not read */
@@ -19,14 +22,19 @@ struct pl_survey {
     struct pl_hsm *hsm;
     const struct pl_replica *replica;
     size_t n;
-    struct pl_round described;
+    enum pl_connect_as as;
+    unsigned deadline_ms; /* of one round */
     struct pl_observed *at;
 };
 /* Describes the key at each vault. Free *out in any case. */
 PL_CHECKED pl_err pl_survey_run(struct pl_survey *out, struct pl_hsm *hsm,
                                 const struct pl_replica *replica, size_t n, unsigned deadline_ms);
+/* The same for a survey whose hsm, replica and `as` are set. */
+PL_CHECKED pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms);
 /* Reads the policy at the vaults that answered, where the caller may. */
 PL_CHECKED pl_err pl_survey_policies(struct pl_survey *s);
+PL_CHECKED pl_err pl_survey_policies_of(struct pl_survey *s, uint64_t vaults);
+void pl_observed_free(struct pl_observed *o);
 void pl_survey_free(struct pl_survey *s);
 uint64_t pl_survey_answered(const struct pl_survey *s);
 
@@ -34,10 +42,6 @@ uint64_t pl_survey_answered(const struct pl_survey *s);
 uint32_t pl_observed_version(const struct pl_observed *o);
 /* Whether the two vaults hold different material for a version that both have. */
 bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b);
-/* What else they disagree about, apart from their newest version; NULL: nothing. */
-const char *pl_observed_disagreement(const struct pl_observed *a, const struct pl_observed *b);
-/* REPLICA_DIFFERS if any two of the selected vaults differ. */
-PL_CHECKED pl_err pl_survey_compare(const struct pl_survey *s, uint64_t vaults);
 
 /* The first 8 hex digits of a vault's id. */
 struct pl_short_id {

@@ -65,11 +65,10 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
     return PL_OK;
 }
 
-static pl_err take_status(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_status m;
-    (void)arg;
     PL_TRY(r->error);
     PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(r->bytes, r->n)));
     v->answered = true;
@@ -80,6 +79,12 @@ static pl_err take_status(void *arg, struct pl_health_vault *v, const struct pl_
     PL_REQUIRE(m.state != PL_API_VAULT_UNBORN, UNBORN);
     PL_REQUIRE(m.state != PL_API_VAULT_ROLLED_BACK, LOG_ROLLED_BACK);
     return m.has_witnesses ? PL_FAIL(WITNESSES_AWAY) : PL_FAIL(LOG_LOCKED);
+}
+
+static pl_err take_status(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    (void)arg;
+    return pl_vault_take_status(v, r);
 }
 
 static pl_err take_checkpoint(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)

@@ -67,9 +67,9 @@ def replace(lost):
 
 
 def repair():
-    for name in 'data', 'signer':
-        for lost in set(holders(name)) - set(numbers()):
-            pleiad('key', 'replicate', '--key', name, '--replace', successors()[lost], '--update-policy')
+    for command in 'repair', 'drill':
+        done = run(PLEIAD, command, '--all')
+        ok(f'{command} finds nothing left', done.returncode == 0, done.stdout + done.stderr)
 
 
 def application_folder():
@@ -98,7 +98,9 @@ def without_repair(sign):
 def default_replicas():
     def count(name, *options):
         pleiad('key', 'create', '--type', 'ed25519', '--name', name, *options)
-        return len(holders(name))
+        n = len(holders(name))
+        os.rename(f'.pleiad/keys/{name}.key', name + '.key')  # so that no repair looks for it
+        return n
 
     def with_policy(name, **lifecycle):
         policy = json.loads(pleiad('key', 'attest', '--key', 'signer'))['policy']

@@ -164,7 +164,7 @@ def check_finishing(a, vault):
     staged = [each['document']['name'] for vault in a.api('keys/disk')['vaults'] for each in vault['staged']]
     ok('v3' not in staged, 'the other build is dropped', staged)
     ok(all('bob' in vault['policy']['principals']['managers'] for vault in a.api('keys/people')['vaults'])
-       and not Path('home/keys/people.key.change').exists(), 'the passkey is added, and no journal is left')
+       and not a.unfinished(), 'the passkey is added, and nothing is unfinished')
 
 
 def check_undone(a, vault):

@@ -72,12 +72,12 @@ away STOP 1
 ok "with a vault silent the others change" run 3 set_to own1.json --yes --deadline 1500
 ok "and it is named" says 'vault [0-9a-f]{8} .*NET_'
 away CONT 1
-ok "a journal says what is left" test -s paper.key.change
+ok "a journal says what is left" test -s paper.key.wanted
 ok "key status names it" run 0 "$PLEIAD" key status --as owner --anchor anchor.json --descriptor paper.key
 ok "with the command that goes on" says 'pleiad policy set --resume'
 ok "which nobody follows unseen: others may have written it" run 2 "$PLEIAD" policy set --resume --yes --anchor anchor.json --descriptor paper.key
 ok "which does the rest" run 0 resume
-ok "and the journal is gone" test ! -e paper.key.change
+ok "and the journal is gone" test ! -e paper.key.wanted
 ok "there is nothing else to resume" run 1 resume
 ok "the file given again: nothing is left" run 0 set_to own1.json --yes
 ok "show again" show
@@ -103,7 +103,7 @@ if [ -n "$KILL_AT_LIB" ]; then
         doc=own$((at % 2 + 1)).json
         LD_PRELOAD=$KILL_AT_LIB KILL_AT=$at set_to $doc --yes > /dev/null 2>&1
         [ $? = 137 ] || break
-        if [ -e paper.key.change ]; then run 0 resume; else run 0 set_to $doc --yes; fi || all=bad
+        if [ -e paper.key.wanted ]; then run 0 resume; else run 0 set_to $doc --yes; fi || all=bad
         show
         json "all(v['policy']['operations'] == json.load(open('$work/$doc'))['operations'] for v in d)" || all=bad
         [ "$(echo paper.key?*)" = 'paper.key?*' ] || { echo "# left at change $at: $(echo paper.key?*)"; all=bad; }
@@ -116,10 +116,10 @@ if [ -n "$KILL_AT_LIB" ]; then
     while at=$((at + 1)) && [ $at -lt 20 ]; do
         LD_PRELOAD=$KILL_AT_LIB KILL_AT=$at set_to own3.json --yes > /dev/null 2>&1
         show
-        [ -e paper.key.change ] && json '{v["policy"]["operations"][-1]["allow"][-1] for v in d} == {"audit"}' && break
+        [ -e paper.key.wanted ] && json '{v["policy"]["operations"][-1]["allow"][-1] for v in d} == {"audit"}' && break
         run 0 set_to own1.json --yes
     done
-    ok "killed when all vaults had it" test -e paper.key.change
+    ok "killed when all vaults had it" test -e paper.key.wanted
     misses 2 own1.json
     ok "the change after it goes on" run 0 resume
 fi
@@ -138,14 +138,14 @@ ok "the first comes to its end" test $? = 0
 # A journal is of one key, whatever else gets its descriptor's path.
 misses 3 own3.json
 "$PLEIAD" key split -n 3 --anchor anchor.json --policy own1.json --name other --descriptor other.key < secret
-cp paper.key.change other.key.change
+cp paper.key.wanted other.key.wanted
 ok "another key has no unfinished change" run 1 typed "$PLEIAD" policy set --resume --anchor anchor.json --descriptor other.key
 ok "which is said" says 'no change of its policy is unfinished'
 run 0 "$PLEIAD" key status --as owner --anchor anchor.json --descriptor other.key
 ok "by key status, too" test -z "$(grep resume err)"
-echo '{}' > other.key.change
+echo '{}' > other.key.wanted
 ok "a journal that cannot be read is not none" run 1 typed "$PLEIAD" policy set --resume --anchor anchor.json --descriptor other.key
-ok "it is named" says 'other.key.change'
+ok "it is named" says 'other.key.wanted'
 run 0 "$PLEIAD" key status --as owner --anchor anchor.json --descriptor other.key
 ok "also by key status" says 'cannot tell'
 ok "--resume knows what it replaces" run 2 resume --seen "$(printf '%064d' 0)"
@@ -156,7 +156,7 @@ away STOP 1 2
 ok "one of three changes" run 3 set_to own1.json --yes --deadline 1500
 away CONT 1 2
 ok "nothing is promised" says 'run the same command again'
-ok "nor kept" test ! -e paper.key.change
+ok "nor kept" test ! -e paper.key.wanted
 ok "the same again reaches all" run 0 set_to own1.json --yes
 
 # Somebody goes on from a change that one vault missed: to resume would take his back.
@@ -172,7 +172,7 @@ away STOP 1 3
 ok "nor where only the one that missed it answers" run 1 resume --deadline 1500
 ok "for the same reason" says CHANGE_OVERTAKEN
 away CONT 1 3
-rm paper.key.change
+rm paper.key.wanted
 run 0 set_to own1.json --yes
 misses 2 own3.json
 away STOP 1
@@ -183,7 +183,7 @@ away STOP 2 3
 ok "what the silent one had was not forgotten" run 1 resume --deadline 1500
 ok "so that he is not overruled" says CHANGE_OVERTAKEN
 away CONT 2 3
-rm paper.key.change
+rm paper.key.wanted
 run 0 set_to own2.json --yes
 
 # Each change misses another vault: so few have one policy that nobody can tell later whose doing the others' is.

@@ -1,1 +1,1 @@
-tool_sources += files('disk.c', 'reshare.c')
+tool_sources += files('disk.c', 'repair.c', 'reshare.c')

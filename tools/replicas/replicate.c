@@ -58,10 +58,8 @@ int tool_key_replicate(struct tool *t)
     if (e != PL_OK)
         return tool_use_fail(t, key, e);
     if (order.replace)
-        tool_note(t,
-                  "vault %.8s keeps its copy, which no later change reaches; if it returns, "
-                  "delete that copy with the file DESCRIPTOR.removed-%.8s as --key",
-                  order.replace, order.replace);
+        tool_note(t, "vault %.8s keeps its copy until `pleiad repair` can delete it",
+                  order.replace);
     if (t->json) {
         e = print_json(t, u.key);
         return e == PL_OK ? TOOL_DONE : tool_fail(t, "standard output", e);

@@ -47,8 +47,9 @@ static int print_tally(const struct tally *tally)
         printf("%zu moved, %zu already at the target, %zu at neither vault, %zu failed\n", moved,
                already, absent, tally->failed);
     if (aborted)
-        tool_note(t, "the target may have received a copy; if it comes back, run --destroy-source "
-                     "with --from and --to exchanged");
+        tool_note(t,
+                  "the target may have received a copy; `pleiad repair` removes it, or names the "
+                  "command that does");
     return tally->code;
 }
 

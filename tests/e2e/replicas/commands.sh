@@ -27,7 +27,7 @@ ok "more replicas than vaults are refused" \
     fails 3 'no key was created' key create --type ed25519 --name release --replicas 4
 ok "a key is created in two vaults" \
     shows 0 'in vaults [0-9a-f]{8}, [0-9a-f]{8};' key create --type ed25519 --name release --replicas 2
-ok "no journal remains" test "$(ls .pleiad/keys)" = release.key
+ok "only its wanted state lies beside it" test "$(echo .pleiad/keys/*)" = '.pleiad/keys/release.key .pleiad/keys/release.key.wanted'
 ok "its name is taken" fails 1 NAME_TAKEN key create --type ed25519 --name release --replicas 2
 first=$(holder release 0) second=$(holder release 1)
 pleiad sign --key release message > signature
@@ -89,9 +89,8 @@ ok "a blob of the new version is unwrapped where it exists" shows 0 'a message' 
 ok "the same command catches up" shows 0 'version 2; an unfinished rotation' key rotate --key kek
 only kek 0
 ok "with the same key" shows 0 'a message' unwrap --key only.key blob
-ok "a replica that missed a freeze is not copied" fails 3 "state differs" key replicate --key release
-ok "the freeze is repeated" run 0 pleiad key freeze --key release
-ok "and has reached the first replica" fails 1 'it is frozen' sign --key release message
+ok "the next command finishes the freeze" run 0 pleiad key replicate --key release
+ok "which has reached the first replica" fails 1 'it is frozen' sign --key release message
 ok "the key is unfrozen" run 0 pleiad key unfreeze --key release
 
 # ---- A change of policy and a destruction reach a replica late

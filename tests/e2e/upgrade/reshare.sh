@@ -29,14 +29,14 @@ ok "the secret is the same" recovers db
 ok "the vaults are the same" eval "! holds db ${id[4]}"
 ok "the policy is the same" eval 'run 0 pleiad policy show --key db --json && prints marker'
 ok "the old descriptor gives nothing" fails 'it is deleted' pleiad key recover --key first.key
-ok "no file is left" no_file "$db.*"
+ok "only the wanted state is left" no_file "$db.[^w]*"
 ln -s $db link.key
 ok "through a link, the file itself is rewritten" eval 'run 0 reshare link.key -k 2 && recovers db && test -L link.key'
 cp $db second.key
 
 cp $db $db.retired-00000000
 ok "a record of the present shares deletes nothing" eval 'run 0 reshare db --retire && recovers db'
-cp first.key swapped.key && mv $db.retired-00000000 swapped.key.retired-00000000
+cp first.key swapped.key && cp $db swapped.key.retired-00000000
 ok "nothing is deleted for a descriptor that does not work" fails 'only while k' reshare swapped.key --retire
 
 stop_vault 3
@@ -47,11 +47,12 @@ ok "the same command makes no more shares" \
 ok "the dead vault comes back" run 0 pleiad dev up
 ok "its one share recovers nothing" fails RECOVER_FEW pleiad key recover --key second.key
 pleiad key destroy --yes --key second.key > /dev/null 2>&1 # the other two, as after seven days
-ok "the owner deletes it" eval "run 0 reshare db --retire && prints 'no old share' && no_file '$db.*'"
+ok "the owner deletes it" eval "run 0 reshare db --retire && prints 'no old share' && no_file '$db.[^w]*'"
 
 stop_vault 4
 edit_policy db "p['quotas'][0]['max'] = 50" > db.json
-run 3 pleiad policy set --yes --key db --deadline 2000 db.json
+cp $db elsewhere.key # so that the change is not recorded beside the key
+run 3 pleiad policy set --yes --key elsewhere.key --deadline 2000 db.json
 pleiad dev up > /dev/null
 ok "vaults that disagree on the policy stop a reshare" fails 'same policy' reshare db
 ok "unless the one that differs is replaced" run 0 reshare db --replace "${id[4]}" --to "${id[3]}"

@@ -1,7 +1,6 @@
 /* The two members of a policy that replication depends on. */
-#include "client/replicas/replicas.h"
+#include "client/custody/custody.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,8 +64,8 @@ static pl_err add_profile(struct pl_wr *policy, const struct pl_anchor *anchor, 
     return PL_OK;
 }
 
-static pl_err extend(struct pl_wr *out, struct pl_span policy, const struct pl_anchor *anchor,
-                     size_t replicas, bool keep_profiles)
+pl_err pl_policy_with_replicas(struct pl_wr *out, struct pl_span policy,
+                               const struct pl_anchor *anchor, size_t replicas, bool keep_profiles)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     PL_TRY(pl_jcs(&w, policy));
@@ -75,12 +74,6 @@ static pl_err extend(struct pl_wr *out, struct pl_span policy, const struct pl_a
     for (unsigned i = 0; !keep && i < anchor->profiles; i++)
         PL_TRY(add_profile(&w, anchor, i));
     return set_replicas(out, pl_wr_span(&w), replicas);
-}
-
-pl_err pl_policy_with_replicas(struct pl_wr *out, struct pl_span policy,
-                               const struct pl_anchor *anchor, size_t replicas)
-{
-    return extend(out, policy, anchor, replicas, true);
 }
 
 pl_err pl_policy_permits_replicas(struct pl_span text, const struct pl_policy *policy,
@@ -98,30 +91,97 @@ pl_err pl_policy_permits_replicas(struct pl_span text, const struct pl_policy *p
     return PL_OK;
 }
 
-static pl_err update_at(const struct pl_survey *s, size_t i, size_t replicas)
+/* ---- Following the constellation ------------------------------------------------------------- */
+
+static void free_profile(struct pl_profile **p) { free(*p); }
+
+/* Appends the JSON array of the configurations that the anchor lists. */
+static pl_err list_configurations(struct pl_wr *out, const struct pl_anchor *anchor)
 {
-    struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    const struct pl_span current = pl_policy_text(s->at[i].policy);
-    char version[24];
-    PL_TRY(extend(&next, current, s->hsm->anchor, replicas, false));
-    if (pl_span_eq(pl_wr_span(&next), current))
-        return PL_OK;
-    PL_TRY(pl_api_write_update(&body, &(struct pl_api_update){.policy = pl_wr_span(&next)}));
-    snprintf(version, sizeof(version), "%" PRIu64, s->at[i].policy_version);
-    struct pl_exchange x = {.replica = &s->replica[i],
-                            .replicas = 1,
-                            .method = "PUT",
-                            .path = "/policy",
-                            .if_match = version,
-                            .body = pl_wr_span(&body)};
-    return pl_hsm_exchange(s->hsm, &x, NULL);
+    struct pl_jw j = pl_jw(out);
+    char hex[65];
+    pl_jw_open(&j, '[');
+    for (const struct pl_profile *p = anchor->profile; p < anchor->profile + anchor->profiles; p++)
+        for (size_t i = 0; i < p->config_roots; i++) {
+            pl_hex(hex, PL_ARR(p->config_root[i]));
+            if (!memmem(out->p, out->n, hex, strlen(hex)))
+                pl_jw_text(&j, hex);
+        }
+    pl_jw_close(&j, ']');
+    return pl_wr_end(out);
 }
 
-pl_err pl_replicas_update_policy(const struct pl_survey *s, uint64_t vaults, size_t replicas)
+/* A build counts as gone only if every listed vault has shown another, and the anchor lacks it. */
+static pl_err is_gone(bool *out, struct pl_crypto *c, struct pl_span text, const struct pl_run *run)
 {
-    for (size_t i = 0; i < s->n; i++)
-        if ((vaults >> i & 1) && s->at[i].policy)
-            PL_TRY(update_at(s, i, replicas));
+    struct pl_profile *profile PL_CLEANUP(free_profile) = malloc(sizeof(*profile));
+    const struct pl_span build = pl_json_member(text, "measurements");
+    struct pl_refusal why;
+    PL_REQUIRE(profile, NO_MEMORY);
+    *out = pl_profile_load(profile, NULL, c, text, &why) == PL_OK && run->places > 0;
+    for (size_t i = 0; *out && i < run->places; i++) {
+        const enum pl_code code =
+            pl_err_code(pl_profile_match(&run->claims[i], profile, pl_app_now()));
+        *out = run->vault[i].answered &&
+               (code == PL_E_PROFILE_TEE || code == PL_E_PROFILE_MEASUREMENT);
+    }
+    for (unsigned i = 0; *out && i < run->anchor->profiles; i++) {
+        struct pl_wr listed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+        PL_TRY(pl_jcs(&listed, pl_span_str(run->anchor->profile_text[i])));
+        *out = !pl_span_eq(build, pl_json_member(pl_wr_span(&listed), "measurements"));
+    }
     return PL_OK;
+}
+
+struct following {
+    struct pl_crypto *crypto;
+    const struct pl_run *run;
+    struct pl_wr configurations, kept; /* `kept` is the members of the new object */
+    bool removed;
+};
+
+static void following_free(struct following *f)
+{
+    pl_wr_free(&f->configurations);
+    pl_wr_free(&f->kept);
+}
+
+static pl_err follow_profile(struct following *f, struct pl_span name, struct pl_span text)
+{
+    struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    bool gone;
+    if (pl_json_member(text, "config_root").n && f->configurations.n > strlen("[]"))
+        PL_TRY(set_member(&profile, text, "config_root", pl_wr_span(&f->configurations)));
+    else
+        PL_TRY(pl_jcs(&profile, text));
+    PL_TRY(is_gone(&gone, f->crypto, pl_wr_span(&profile), f->run));
+    if (gone || (f->kept.n && memmem(f->kept.p, f->kept.n, profile.p, profile.n))) {
+        f->removed = true;
+        return PL_OK;
+    }
+    pl_wr_str(&f->kept, f->kept.n ? ",\"" : "{\"");
+    pl_wr_bytes(&f->kept, name);
+    pl_wr_str(&f->kept, "\":");
+    pl_wr_bytes(&f->kept, pl_wr_span(&profile));
+    return pl_wr_end(&f->kept);
+}
+
+pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, struct pl_crypto *c,
+                               struct pl_span policy, const struct pl_run *run)
+{
+    struct following f PL_CLEANUP(following_free) = {
+        c, run, pl_wr_heap(PL_POLICY_BYTES), pl_wr_heap((size_t)2 * PL_POLICY_BYTES), false};
+    struct pl_json j;
+    struct pl_span name, text;
+    *out_removed = false;
+    PL_TRY(list_configurations(&f.configurations, run->anchor));
+    pl_json_init(&j, pl_json_member(policy, "vault_profiles"));
+    for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &text);)
+        PL_TRY(follow_profile(&f, name, text));
+    if (!f.kept.n)
+        return PL_OK;
+    pl_wr_u8(&f.kept, '}');
+    PL_TRY(pl_wr_end(&f.kept));
+    *out_removed = f.removed;
+    return set_member(out, policy, "vault_profiles", pl_wr_span(&f.kept));
 }

@@ -1,0 +1,335 @@
+/* The loop, and its actions. Each may be interrupted or repeated. */
+#include "client/change.h"
+#include "client/custody/custody.h"
+#include "policy/change.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+bool pl_is_refusal(pl_err e)
+{
+    const enum pl_class c = pl_err_class(e);
+    return c == PL_C_DENIED || c == PL_C_INVALID || c == PL_C_CONFLICT || c == PL_C_LIMIT;
+}
+
+bool pl_refuses_all_keys(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_VAULT_FULL || code == PL_E_OWNER_KEYS || code == PL_E_CREATE_DRAINING ||
+           code == PL_E_CREATE_DENIED || code == PL_E_IDEMPOTENCY_FULL ||
+           pl_err_class(e) == PL_C_LOCKED;
+}
+
+/* ---- Requests to one vault ------------------------------------------------------------------- */
+
+/* A request, and the memory behind its answer. */
+struct reply {
+    struct pl_round round;
+    struct pl_parsed memory;
+    struct pl_wr body;
+};
+
+static void reply_free(struct reply *r)
+{
+    pl_round_free(&r->round);
+    pl_parsed_free(&r->memory);
+    pl_wr_free(&r->body);
+}
+
+static pl_err exchange(void *out, enum pl_api_msg kind, struct reply *r, const struct pl_custody *c,
+                       const struct pl_copy *copy, const struct pl_statements *s)
+{
+    r->round.replica = &pl_location_of(c, copy)->replica;
+    r->round.vaults = 1;
+    r->round.body = pl_wr_span(&r->body);
+    r->round.as = s && s->n ? PL_AS_CALLER : c->order.as;
+    r->round.deadline_ms = c->order.deadline_ms;
+    PL_TRY(pl_wr_end(&r->body));
+    PL_TRY(pl_round_run(&r->round, c->run->hsm));
+    const struct pl_hsm_result *answer = r->round.answer[0];
+    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    return pl_parse(&r->memory, kind, out, pl_span(answer->bytes, answer->n));
+}
+
+/* These do no harm when they are repeated, so only approvals need an idempotency key. */
+static pl_err change_state(struct pl_custody *c, struct pl_action a)
+{
+    struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
+    struct reply r PL_CLEANUP(reply_free) = {.body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    struct pl_jw j = pl_jw(&r.body);
+    struct pl_api_receipt m;
+    char path[16];
+    PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "statements");
+    pl_jw_open(&j, '[');
+    for (size_t i = 0; i < s.n; i++)
+        pl_jw_raw(&j, s.carrier[i]);
+    pl_jw_close(&j, ']');
+    pl_jw_close(&j, '}');
+    snprintf(path, sizeof(path), "/%s", pl_action_word(a.kind));
+    r.round.method = a.kind == PL_DO_DELETE ? "DELETE" : "POST";
+    r.round.path = a.kind == PL_DO_DELETE ? "" : path;
+    r.round.repeatable = s.n == 0;
+    PL_TRY(exchange(&m, PL_API_receipt, &r, c, a.at, &s));
+    a.at->pending = m.pending;
+    return PL_OK;
+}
+
+pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c, struct pl_action a)
+{
+    struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
+    struct reply r PL_CLEANUP(reply_free) = {.round = {.method = "POST", .path = "/rotate"},
+                                             .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    struct pl_api_rotated rotated;
+    const bool adds = a.kind == PL_DO_ROTATE;
+    PL_TRY(pl_custody_statements(&s, c, a.at, a.kind));
+    const struct pl_api_rotate m = {.has_min_version = !adds,
+                                    .min_version = c->plan.min_version,
+                                    .has_statements = s.n > 0,
+                                    .statements = {s.carrier, s.n},
+                                    .has_version = adds && a.at->version,
+                                    .version = a.at->version + 1};
+    PL_TRY(pl_api_write_rotate(&r.body, &m));
+    PL_TRY(exchange(&rotated, PL_API_rotated, &r, c, a.at, &s));
+    *out_version = (uint32_t)rotated.version;
+    return PL_OK;
+}
+
+static pl_err change_versions(struct pl_custody *c, struct pl_action a)
+{
+    uint32_t version;
+    return pl_custody_send_rotation(&version, c, a);
+}
+
+/* ---- Policies -------------------------------------------------------------------------------- */
+
+static pl_err set_policy(struct pl_custody *c, struct pl_action a)
+{
+    struct pl_observed *seen = &pl_location_of(c, a.at)->seen;
+    struct pl_policy *next PL_CLEANUP(free_policy) = NULL;
+    struct pl_act act = {.op = PL_OP_UPDATE_POLICY};
+    struct pl_api_updated updated;
+    char version[24];
+    struct reply r PL_CLEANUP(reply_free) = {
+        .round = {.method = "PUT", .path = "/policy", .if_match = version},
+        .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
+    PL_TRY(pl_change_next(&next, c->crypto, &act, c->wanted.change.document, seen->policy, NULL));
+    PL_REQUIRE(memcmp(act.params.document_sha256, c->plan.policy, 32) == 0, CHANGE_OVERTAKEN);
+    snprintf(version, sizeof(version), "%" PRIu64, seen->policy_version);
+    PL_TRY(pl_api_write_update(&r.body, &(struct pl_api_update){.policy = pl_policy_text(next)}));
+    PL_TRY(exchange(&updated, PL_API_updated, &r, c, a.at, NULL));
+    pl_policy_free(seen->policy);
+    seen->policy = next;
+    seen->policy_version = updated.version;
+    next = NULL;
+    return PL_OK;
+}
+
+static pl_err want_policy(struct pl_custody *c, const struct pl_copy *first, struct pl_span policy)
+{
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_DOCUMENT_BYTES);
+    struct pl_api_change_vault noted[PL_VAULTS_MAX];
+    const struct pl_span replaced = PL_ARR(first->policy);
+    struct pl_api_change_journal m = {.replaced = {&replaced, 1}, .vaults = {noted, 0}};
+    const char *owner;
+    PL_TRY(pl_custody_owner_name(&owner, c, first));
+    PL_TRY(pl_change_update(&document, owner, policy));
+    m.document = pl_wr_span(&document);
+    PL_EACH_COPY(copy, &c->plan) {
+        const bool same = memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
+        copy->policy_due = copy->role == PL_ROLE_HOLDER && (same || !pl_copy_is_known(copy));
+        if (!copy->policy_due || !same)
+            continue;
+        struct pl_api_change_vault *v = &noted[m.vaults.n++];
+        v->policy_version = pl_location_of(c, copy)->seen.policy_version;
+        memcpy(v->handle, copy->handle, sizeof(v->handle));
+        memcpy(v->vault_id, pl_location_of(c, copy)->entry, sizeof(v->vault_id));
+    }
+    PL_TRY(pl_api_write_change_journal(&text, &m));
+    PL_TRY(pl_wanted_set_change(&c->wanted, pl_wr_span(&text)));
+    c->plan.changing = c->plan.reviewed = true;
+    return pl_policy_common(c->crypto, c->plan.policy, policy);
+}
+
+pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first, struct pl_span policy)
+{
+    const struct pl_action a = {PL_DO_SET_POLICY, .at = first};
+    uint8_t before[sizeof(c->plan.policy)];
+    memcpy(before, c->plan.policy, sizeof(before));
+    pl_err e = want_policy(c, first, policy);
+    if (e == PL_OK)
+        e = pl_custody_record(c);
+    const bool sent = e == PL_OK;
+    if (sent)
+        e = set_policy(c, a);
+    if (e == PL_OK) {
+        pl_plan_apply(&c->plan, a);
+    } else if (!sent || pl_is_refusal(e)) {
+        memcpy(c->plan.policy, before, sizeof(before));
+        c->plan.changing = false;
+        PL_EACH_COPY(copy, &c->plan)
+            copy->policy_due = false;
+    }
+    return e;
+}
+
+static pl_err update_profiles(struct pl_custody *c, struct pl_action a)
+{
+    return pl_custody_change_policy(c, a.at, pl_wr_span(&c->profiles));
+}
+
+/* ---- The descriptor -------------------------------------------------------------------------- */
+
+/* A share keeps its position, and so does a replica that is handed over. */
+static pl_err rewrite(struct pl_custody *c, const struct pl_copy *added,
+                      const struct pl_copy *removed)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_entry_memory memory PL_CLEANUP(pl_entry_memory_free) = {0};
+    struct pl_api_descriptor_vault vaults[PL_VAULTS_MAX + 1], entry;
+    const struct pl_descriptor *d = &c->stored.d;
+    size_t n = 0;
+    if (added)
+        PL_TRY(pl_transfer_entry(&entry, &memory, c, added));
+    for (size_t i = 0; i < d->m.vaults.n; i++) {
+        const struct pl_api_descriptor_vault *v = &d->m.vaults.v[i];
+        if (!removed || memcmp(v->vault_id, pl_location_of(c, removed)->entry, PL_ID_BYTES) != 0)
+            vaults[n++] = *v;
+        else if (added && c->plan.moves)
+            vaults[n++] = entry;
+    }
+    if (added && !c->plan.moves)
+        vaults[n++] = entry;
+    PL_TRY(pl_descriptor_write(&text, d, vaults, n));
+    PL_TRY(pl_custody_verify(c, pl_wr_span(&text)));
+    PL_TRY(pl_custody_record(c));
+    PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, pl_wr_span(&text)), "%s", c->file));
+    if (added)
+        memcpy(pl_location_of(c, added)->entry, added->vault_id, PL_ID_BYTES);
+    return PL_OK;
+}
+
+/* A person who names a replica to replace gets a descriptor of it. */
+static pl_err describe_removed(struct pl_custody *c, const struct pl_copy *removed)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    if (!removed || c->plan.moves || removed != pl_custody_holder(c, c->order.leaving))
+        return PL_OK;
+    const struct pl_api_descriptor_vault *v = c->stored.d.m.vaults.v;
+    while (memcmp(v->vault_id, pl_location_of(c, removed)->entry, PL_ID_BYTES) != 0)
+        v++;
+    PL_TRY(pl_descriptor_write(&text, &c->stored.d, v, 1));
+    return pl_custody_keep_descriptor(c, "removed", v->vault_id, pl_wr_span(&text));
+}
+
+static pl_err change_holders(struct pl_custody *c, struct pl_action a)
+{
+    const struct pl_copy *removed = a.kind == PL_DO_ADOPT ? a.other : a.at;
+    PL_TRY(describe_removed(c, removed));
+    return rewrite(c, a.kind == PL_DO_ADOPT ? a.at : NULL, removed);
+}
+
+/* ---- The loop -------------------------------------------------------------------------------- */
+
+/* A refusal explains more than a vault that does not answer. */
+static void fail(struct pl_custody *c, enum pl_action_kind kind, struct pl_copy *copy, pl_err e)
+{
+    struct pl_failure *f = &c->failure[kind];
+    copy->failed |= 1U << kind;
+    if (!f->error || (pl_is_refusal(e) && !pl_is_refusal(f->error))) {
+        f->error = e;
+        snprintf(f->detail, sizeof(f->detail), "%s", pl_hsm_detail());
+    }
+    if (!pl_is_refusal(e))
+        pl_custody_lose(c, copy, e, pl_hsm_detail());
+}
+
+static void tell(const struct pl_custody *c, struct pl_action a)
+{
+    if (c->order.acted && a.kind != PL_DO_CHOOSE && a.kind != PL_DO_ADOPT &&
+        (a.kind != PL_DO_ABANDON || a.at->state != PL_COPY_ABSENT))
+        c->order.acted(c->order.arg, a);
+}
+
+/* Both vaults are asked again: the copy is adopted only if it has what the source has now. */
+static pl_err transfer(struct pl_custody *c, struct pl_action a)
+{
+    struct pl_copy *blamed;
+    PL_TRY(pl_custody_record(c));
+    const pl_err e = pl_transfer(&blamed, c, a.other, a.at);
+    const size_t place = pl_run_find(c->run, a.at->vault_id);
+    if (e != PL_OK)
+        fail(c, a.kind, blamed, e);
+    if (blamed == a.at && pl_refuses_all_keys(e) && place < c->run->places)
+        c->run->vault[place].refusal = e;
+    a.at->state_due = a.other->state_due;
+    a.at->versions_due = a.other->versions_due;
+    PL_TRY(pl_custody_survey_pair(c, a.at, a.other));
+    if (e == PL_OK && !pl_copy_exists(a.at) && pl_copy_is_known(a.at))
+        fail(c, a.kind, a.at, pl_hsm_explain(PL_FAIL(VAULT_ANSWER), "the target denies the key"));
+    if (e == PL_OK) {
+        a.at->failed |= 1U << a.kind; /* a vault is tried once */
+        tell(c, a);
+    }
+    return PL_OK;
+}
+
+static pl_err reshare(struct pl_custody *c, struct pl_action a)
+{
+    struct pl_failure failure = {.error = pl_custody_reshare(c)};
+    snprintf(failure.detail, sizeof(failure.detail), "%s", pl_hsm_detail());
+    if (failure.error == PL_OK)
+        tell(c, a);
+    PL_TRY(pl_custody_load(c));
+    PL_TRY(pl_custody_survey(c));
+    c->plan.copy->failed |= 1U << a.kind;
+    if (failure.error != PL_OK)
+        c->failure[a.kind] = failure;
+    return PL_OK;
+}
+
+/* A file that cannot be written ends the loop, since nothing is done without a record. */
+static bool is_local(pl_err e)
+{
+    return strncmp(pl_error_name(e), "FILE_", 5) == 0 || pl_err_code(e) == PL_E_NO_MEMORY ||
+           (pl_err_code(e) == PL_E_DISK_FULL && strncmp(pl_hsm_detail(), "vault ", 6) != 0);
+}
+
+static pl_err perform(struct pl_custody *c, struct pl_action a)
+{
+    static pl_err (*const actions[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
+        [PL_DO_FREEZE] = change_state,    [PL_DO_UNFREEZE] = change_state,
+        [PL_DO_DELETE] = change_state,    [PL_DO_RESTORE] = change_state,
+        [PL_DO_DESTROY] = change_state,   [PL_DO_SET_POLICY] = set_policy,
+        [PL_DO_ROTATE] = change_versions, [PL_DO_SET_MIN_VERSION] = change_versions,
+        [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
+        [PL_DO_RELEASE] = change_holders};
+    const bool rewrites = actions[a.kind] == change_holders;
+    pl_hsm_enter();
+    if (!c->order.dry_run && (a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE))
+        return a.kind == PL_DO_TRANSFER ? transfer(c, a) : reshare(c, a);
+    const pl_err e = actions[a.kind] && !c->order.dry_run ? actions[a.kind](c, a) : PL_OK;
+    if (e == PL_OK) {
+        tell(c, a);
+        pl_plan_apply(&c->plan, a);
+        return a.kind == PL_DO_SET_POLICY && !c->order.dry_run ? pl_custody_assess(c) : PL_OK;
+    }
+    const bool forged = a.kind == PL_DO_ADOPT && strncmp(pl_error_name(e), "ANCHOR_", 7) == 0;
+    if ((rewrites && !forged) || is_local(e))
+        return e;
+    fail(c, a.kind, a.at, e);
+    return PL_OK;
+}
+
+pl_err pl_custody_settle(struct pl_custody *c)
+{
+    for (struct pl_action a; (a = pl_plan_next(&c->plan)).kind;)
+        PL_TRY(perform(c, a));
+    pl_hsm_enter();
+    return pl_custody_record(c);
+}

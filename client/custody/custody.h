@@ -1,0 +1,297 @@
+/* The custody loop. Every command that spans a key's vaults does the same:
+ *
+ *     pl_custody_open()      lock the descriptor, and read it and the wanted state
+ *     pl_custody_survey()    ask the vaults what they hold
+ *     ...                    change what is wanted, in c->plan
+ *     pl_custody_settle()    record that, and act until the plan has no action left
+ *     pl_custody_left()      say what is not as wanted, and why
+ *
+ * An interrupted command leaves only the wanted state, from which the next one goes on. */
+#ifndef PL_CLIENT_CUSTODY_CUSTODY_H
+#define PL_CLIENT_CUSTODY_CUSTODY_H
+
+#include "client/custody/plan.h"
+#include "client/custody/stored.h"
+#include "client/custody/wanted.h"
+#include "client/replicas/survey.h"
+
+enum { PL_KEY_VERSIONS_MAX = 1024 };
+
+/* ---- run.c: what the keys of one command share; any number of threads may use it ------------- */
+
+struct pl_run {
+    struct pl_hsm *hsm;
+    const struct pl_anchor *anchor; /* the view of the vaults when the run began */
+    const struct pl_place *place;
+    size_t places;
+
+    pthread_mutex_t lock; /* guards the members below while they are filled */
+    struct pl_run_vault {
+        _Atomic pl_err refusal; /* why it takes no new copy; NULL: it may */
+        bool answered;
+        char detail[PL_DETAIL_SIZE];
+    } * vault;                /* one for each place; NULL until pl_run_probe() */
+    struct pl_claims *claims; /* likewise */
+    bool scanned;
+    char **file; /* the folder's files that no fixed suffix of a descriptor names, sorted */
+    size_t files;
+};
+void pl_run_begin(struct pl_run *out, struct pl_hsm *hsm);
+void pl_run_end(struct pl_run *run);
+/* Asks every listed vault for its status, once. */
+PL_CHECKED pl_err pl_run_probe(struct pl_run *run);
+/* The index of a listed vault, or run->places. */
+size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
+/* Calls `found` for each DESCRIPTOR.removed-ID, DESCRIPTOR.retired-ID and temporary file. */
+typedef pl_err pl_run_file_fn(void *arg, const char *path, bool temporary);
+PL_CHECKED pl_err pl_run_files(struct pl_run *run, const char *descriptor, pl_run_file_fn *found,
+                               void *arg);
+
+/* After pl_each_key_run(): removes the folder's temporary files that no command is still writing.
+ */
+void pl_run_remove_temporary(const struct pl_run *run);
+
+/* A job for every key of the folder, on several threads and in constant memory. */
+struct pl_each_key {
+    struct pl_run *run;
+    unsigned jobs;     /* keys in progress at a time; 0: 32 */
+    bool with_pending; /* also the keys whose creation is unfinished */
+    /* An error keeps further keys from being started, and is returned. */
+    pl_err (*job)(struct pl_each_key *each, const char *name);
+    void *arg;
+    size_t total; /* set before the first job */
+};
+PL_CHECKED pl_err pl_each_key_run(struct pl_each_key *each);
+
+/* ---- record.c: one key ----------------------------------------------------------------------- */
+
+enum pl_custody_mode {
+    PL_CUSTODY_LOCKED = 0, /* DESCRIPTOR_BUSY while another command has the key */
+    PL_CUSTODY_PATIENT,    /* the same after some seconds; nothing is recorded without a file */
+    PL_CUSTODY_READING,    /* nothing is locked or recorded */
+};
+
+struct pl_custody_order {
+    const char *key; /* a name in the folder, or a path; with `slot` or `text` a path, or NULL */
+    const struct pl_descriptor_slot *slot;
+    struct pl_span text;  /* the descriptor that the caller has opened; may be empty */
+    const char *name;     /* that the key must have; NULL: any, or its name in the folder */
+    const uint8_t *bound; /* that it must be bound to; NULL: anything */
+    enum pl_custody_mode mode;
+    bool pending; /* the descriptor is still DESCRIPTOR.pending */
+    unsigned goals;
+    bool insists;
+    bool searches;                /* also look for copies that nothing records */
+    const char *target, *leaving; /* prefixes of vault ids; may be NULL */
+    enum pl_connect_as as;
+    const struct pl_bytes *approval;
+    size_t approvals;
+    enum pl_action_kind approved; /* what they are for */
+    unsigned deadline_ms;
+    /* Hears of each action that has succeeded, or with `dry_run` would be taken. May be NULL. */
+    void (*acted)(void *arg, struct pl_action a);
+    void *arg;
+    bool dry_run;
+};
+
+/* Where plan.copy[i] is, and what its vault has said. */
+struct pl_location {
+    struct pl_replica replica;
+    struct pl_observed seen;
+    uint8_t entry[PL_ID_BYTES]; /* the descriptor's vault that it stands for; zeros: none */
+    uint64_t split;             /* of an old share with a descriptor: the start of its split's id */
+    unsigned threshold;         /* and its k */
+    bool skipped;               /* it is not asked */
+    unsigned failed;            /* scratch space of pl_custody_left() */
+};
+
+struct pl_failure {
+    pl_err error; /* NULL: none */
+    char detail[PL_DETAIL_SIZE];
+};
+
+struct pl_custody {
+    struct pl_run *run;
+    struct pl_custody_order order;
+    char path[PL_HSM_PATH_SIZE], file[PL_HSM_PATH_SIZE]; /* `file` is where the descriptor is now */
+    char name[PL_NAME_MAX + 1];
+    struct pl_crypto *crypto;
+    struct pl_stored stored;
+    struct pl_wanted wanted;
+    bool records;      /* the caller is the owner, and holds the lock */
+    bool creating;     /* the key has never had all its replicas */
+    bool marked;       /* DESCRIPTOR.hand-over exists */
+    bool old_journal;  /* DESCRIPTOR.replicate exists */
+    bool was_finished; /* the descriptor already has the recorded transfer */
+    struct pl_plan plan;
+    struct pl_location *location;
+    size_t capacity;
+    struct pl_wr ids;                       /* of this split and of the earlier ones */
+    struct pl_wr kept;                      /* the paths that this command has written, with NULs */
+    struct pl_wr profiles;                  /* the policy after PL_DO_UPDATE_PROFILES */
+    struct pl_failure failure[PL_DO_KINDS]; /* the most telling one of each action */
+};
+
+/* Close a zeroed *c in any case. */
+PL_CHECKED pl_err pl_custody_open(struct pl_custody *c, struct pl_run *run,
+                                  const struct pl_custody_order *order);
+void pl_custody_close(struct pl_custody *c);
+/* Reads the copies again after c->stored has changed. Pointers to copies become invalid. */
+PL_CHECKED pl_err pl_custody_load(struct pl_custody *c);
+/* Finds or adds the copy of this handle at a vault. Pointers to other copies become invalid. */
+PL_CHECKED pl_err pl_custody_add(struct pl_copy **out, struct pl_custody *c,
+                                 const struct pl_place *place, const uint8_t handle[static 16]);
+/* Gives the plan the state that *m records, and the copies at which it is due. */
+void pl_custody_take_state(struct pl_custody *c, const struct pl_api_wanted *m);
+/* Stores the plan's wanted state, if the caller can and it has changed. */
+PL_CHECKED pl_err pl_custody_record(struct pl_custody *c);
+/* Checks a descriptor against the anchor, the key's name and its binding. */
+PL_CHECKED pl_err pl_custody_verify(const struct pl_custody *c, struct pl_span text);
+/* The holder that the descriptor names by this prefix of a vault id, or by that of its successor.
+ * NULL if there is none, or more than one. */
+struct pl_copy *pl_custody_holder(const struct pl_custody *c, const char *prefix);
+
+static inline struct pl_location *pl_location_of(const struct pl_custody *c,
+                                                 const struct pl_copy *copy)
+{
+    return &c->location[copy - c->plan.copy];
+}
+
+/* ---- files.c: the other files beside a descriptor -------------------------------------------- */
+
+/* Adds the copies of each DESCRIPTOR.removed-ID and DESCRIPTOR.retired-ID as former copies. */
+PL_CHECKED pl_err pl_custody_read_formers(struct pl_custody *c);
+/* Writes such a file, with which a person can reach copies that the descriptor no longer names. */
+PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, const char *kind,
+                                             const uint8_t id[static 4], struct pl_span text);
+/* Removes those whose copies are all deleted, or with `gone` in vaults that have left, and what
+ * interrupted writes have left. */
+PL_CHECKED pl_err pl_custody_remove_files(struct pl_custody *c, bool gone);
+/* Takes an unfinished transfer from DESCRIPTOR.hand-over or DESCRIPTOR.replicate into *m. */
+PL_CHECKED pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c);
+/* Makes DESCRIPTOR.hand-over exist exactly while *m has a hand-over. */
+PL_CHECKED pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m);
+
+/* ---- survey.c -------------------------------------------------------------------------------- */
+
+/* Asks the vaults about every copy, and gives the plan what it needs to know. */
+PL_CHECKED pl_err pl_custody_survey(struct pl_custody *c);
+/* The same for two copies. */
+PL_CHECKED pl_err pl_custody_survey_pair(struct pl_custody *c, struct pl_copy *a,
+                                         struct pl_copy *b);
+/* Judges the vaults again after the key's policy has changed. */
+PL_CHECKED pl_err pl_custody_assess(struct pl_custody *c);
+/* Records that a copy's vault has failed, and is not to be asked again. */
+void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const char *detail);
+
+/* ---- act.c ----------------------------------------------------------------------------------- */
+
+/* An action that a vault refuses or misses is no error; pl_custody_left() reports it. */
+PL_CHECKED pl_err pl_custody_settle(struct pl_custody *c);
+/* Records a new policy as wanted, and sets it at this holder. The loop gives it to the others. */
+PL_CHECKED pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first,
+                                           struct pl_span policy);
+/* Whether the vault has certainly not performed the request, and would refuse it again. */
+bool pl_is_refusal(pl_err e);
+/* Whether a vault that refuses a new copy with this error would refuse any. */
+bool pl_refuses_all_keys(pl_err e);
+/* Sends PL_DO_ROTATE or PL_DO_SET_MIN_VERSION, and returns the newest version at that vault. A copy
+ * whose version is 0 gets the next one, whichever that is. */
+PL_CHECKED pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c,
+                                           struct pl_action a);
+
+/* ---- transfer.c ------------------------------------------------------------------------------ */
+
+/* Has the source seal the key, and creates it at the target. *out_blamed is the one that failed. */
+PL_CHECKED pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c,
+                              struct pl_copy *source, struct pl_copy *target);
+/* The descriptor's entry for a copy that was surveyed. It borrows from `memory` and from `c`. */
+struct pl_entry_memory {
+    struct pl_wr statement, certificate;
+    struct pl_span endpoint;
+};
+void pl_entry_memory_free(struct pl_entry_memory *m);
+PL_CHECKED pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out,
+                                    struct pl_entry_memory *memory, const struct pl_custody *c,
+                                    const struct pl_copy *copy);
+/* The caller's name among the owners in a copy's policy. TRANSFER_OWNER, DENIED. */
+PL_CHECKED pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
+                                        const struct pl_copy *copy);
+/* The signed statements for an action at this copy; none unless the order has approvals for it. */
+PL_CHECKED pl_err pl_custody_statements(struct pl_statements *out, const struct pl_custody *c,
+                                        const struct pl_copy *copy, enum pl_action_kind kind);
+/* The unsigned approval file for `op` at one copy. `target` is that of a transfer, or NULL. */
+PL_CHECKED pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c,
+                                     enum pl_op op, const struct pl_copy *copy,
+                                     const uint8_t *target, int64_t life_s);
+
+/* ---- policy.c -------------------------------------------------------------------------------- */
+
+/* Appends a valid policy with lifecycle.replicas of at least `replicas`, and with the anchor's
+ * vault profiles; with `keep_profiles` only if it has none. */
+PL_CHECKED pl_err pl_policy_with_replicas(struct pl_wr *out, struct pl_span policy,
+                                          const struct pl_anchor *anchor, size_t replicas,
+                                          bool keep_profiles);
+/* Refuses the policy of a new key if its author has ruled out this many replicas. */
+PL_CHECKED pl_err pl_policy_permits_replicas(struct pl_span text, const struct pl_policy *policy,
+                                             size_t replicas);
+/* Appends the policy with vault profiles that name the anchor's configurations, and without those
+ * of builds that no listed vault runs. It accepts no build that it did not accept before. Appends
+ * nothing if no profile would remain. The run must have been probed. */
+PL_CHECKED pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, struct pl_crypto *c,
+                                          struct pl_span policy, const struct pl_run *run);
+
+/* ---- explain.c ------------------------------------------------------------------------------- */
+
+struct pl_left {
+    pl_err error;
+    enum pl_obstacle obstacle; /* PL_LEFT_NOTHING: an action has failed */
+    enum pl_action_kind failed;
+    const struct pl_copy *at;
+    char text[PL_DETAIL_SIZE]; /* the cause and the remedy; it calls the key KEY */
+};
+/* Whether something is left in this part of the plan. */
+bool pl_custody_left(struct pl_left *out, struct pl_custody *c, enum pl_plan_part part);
+/* The first thing that is left in the parts with these bits, as an error with its detail. */
+PL_CHECKED pl_err pl_custody_outcome(struct pl_custody *c, unsigned parts);
+/* Such as "freeze", and "freeze the copy in vault 01234567". */
+const char *pl_action_word(enum pl_action_kind kind);
+const char *pl_action_verb(enum pl_action_kind kind); /* what follows "cannot" */
+void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a);
+
+/* ---- The commands, for the rest of the library ----------------------------------------------- */
+
+/* state.c. `send` makes the change at the descriptor's vaults, and fills `report`. */
+struct pl_state_order {
+    const struct pl_recover_order *key;
+    const char *path; /* of the descriptor; NULL: none */
+    enum pl_hsm_change change;
+    enum pl_connect_as as;
+    pl_err (*send)(void *arg);
+    void *arg;
+    const struct pl_report *report;
+};
+PL_CHECKED pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *order);
+
+/* rotate.c. Whether pl_hsm_rotate() needs the loop for this key, and that call. */
+bool pl_custody_rotates(const struct pl_hsm_key *key);
+PL_CHECKED pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                                    struct pl_hsm_result **out);
+
+/* replicate.c. Records that a key which is being created at `path` is to have replicas. */
+PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, const char *path,
+                                      size_t copies);
+/* Adds the replicas that a new key lacks: `copies`, or with 0 as many as are recorded. With
+ * `pending` it then renames DESCRIPTOR.pending, also when some could not be made. NAME_TAKEN if the
+ * key has been complete before. */
+PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
+                                      bool pending);
+/* Gives a key that was opened from a file what its wanted state knows. */
+void pl_custody_inform(struct pl_hsm_key *key);
+/* Before a key makes something that depends on it: adds the replicas that its creation lacks. */
+PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
+
+/* reshare.c. Gives a split key new shares in place of those that do not stay or do not answer. */
+PL_CHECKED pl_err pl_custody_reshare(struct pl_custody *c);
+
+#endif

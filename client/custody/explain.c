@@ -1,0 +1,160 @@
+/* What the loop has done or left, in words. */
+#include "client/custody/custody.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct {
+    const char *word, *verb, *text;
+} actions[PL_DO_KINDS] = {
+    [PL_DO_NOTHING] = {"", "", ""},
+    [PL_DO_FREEZE] = {"freeze", "freeze a copy", "freeze the %scopy in vault %s"},
+    [PL_DO_UNFREEZE] = {"unfreeze", "unfreeze a copy", "unfreeze the %scopy in vault %s"},
+    [PL_DO_DELETE] = {"delete", "delete a copy", "delete the %scopy in vault %s"},
+    [PL_DO_RESTORE] = {"restore", "restore a copy", "restore the %scopy in vault %s"},
+    [PL_DO_DESTROY] = {"destroy", "destroy a copy", "destroy the %scopy in vault %s"},
+    [PL_DO_SET_POLICY] = {"set_policy", "change the policy",
+                          "give the %scopy in vault %s the current policy"},
+    [PL_DO_UPDATE_PROFILES] = {"update_profiles", "update the vault profiles",
+                               "bring the policy's vault profiles up to date"},
+    [PL_DO_ROTATE] = {"rotate", "add a version", "add a missing version to the %scopy in vault %s"},
+    [PL_DO_SET_MIN_VERSION] = {"set_min_version", "retire versions",
+                               "set the oldest version of the %scopy in vault %s"},
+    [PL_DO_CHOOSE] = {"transfer", "copy the key", "make a %scopy in vault %s"},
+    [PL_DO_TRANSFER] = {"transfer", "copy the key", "make a %scopy in vault %s"},
+    [PL_DO_ADOPT] = {"adopt", "accept the new copy",
+                     "name the %scopy in vault %s in the descriptor"},
+    [PL_DO_ABANDON] = {"abandon", "give up a transfer",
+                       "give up the unfinished %scopy in vault %s"},
+    [PL_DO_RELEASE] = {"release", "remove a holder",
+                       "take the %scopy in vault %s out of the descriptor"},
+    [PL_DO_RESHARE] = {"reshare", "reshare the secret",
+                       "split the secret again, with new shares in place of lost ones"},
+};
+
+/* Each text takes the vault's id once or twice. */
+static const struct {
+    enum pl_code code;
+    const char *text;
+} obstacles[PL_LEFT_KINDS] = {
+    [PL_LEFT_SILENT] = {PL_E_NET_DEADLINE, "vault %s does not answer; start it, or replace it with "
+                                           "`pleiad constellation add --replace`"},
+    [PL_LEFT_HIDDEN] = {PL_E_DENIED, "vault %s does not let this caller describe the key and read "
+                                     "its policy; the key's owner can allow that"},
+    [PL_LEFT_PENDING] = {PL_E_KEYS_PENDING, "the last change in vault %s is not yet durable and "
+                                            "witnessed; repeat the command"},
+    [PL_LEFT_MISSING] = {PL_E_REPLICA_DIFFERS,
+                         "vault %s no longer has the key; if it was not destroyed on purpose, run "
+                         "`pleiad key replicate` or `key reshare` with `--key KEY --replace %s`"},
+    [PL_LEFT_STATE] = {PL_E_REPLICA_LAGS,
+                       "the key's state differs in vault %s from the other vaults or the record; "
+                       "decide with `pleiad key freeze`, `unfreeze`, `delete` or `restore`"},
+    [PL_LEFT_POLICY] = {PL_E_REPLICA_LAGS,
+                        "the key's policy differs in vault %s from the other vaults or the record; "
+                        "compare with `pleiad policy show`, and decide with `pleiad policy set`"},
+    [PL_LEFT_MIN_VERSION] = {PL_E_REPLICA_LAGS, "the key's minimum version differs in vault %s; "
+                                                "decide with `pleiad key rotate --min-version`"},
+    [PL_LEFT_MATERIAL] = {PL_E_REPLICA_DIFFERS,
+                          "vault %s and another have different material for one version; replace "
+                          "the wrong one with `pleiad key replicate --replace`"},
+    [PL_LEFT_AHEAD] = {PL_E_REPLICA_LAGS,
+                       "only vault %s has the newest version; `pleiad key rotate "
+                       "--key KEY` gives it to the others"},
+    [PL_LEFT_BEHIND] = {PL_E_REPLICA_LAGS,
+                        "vault %s missed a rotation, and can catch up only while "
+                        "the key is active; unfreeze it"},
+    [PL_LEFT_UNREVIEWED] = {PL_E_KEYS_SOME,
+                            "a change of policy is unfinished; review and finish it "
+                            "with `pleiad policy set --key KEY --resume`"},
+    [PL_LEFT_NOT_OWNER] = {PL_E_DENIED,
+                           "copies are missing, and only the key's owner can make them"},
+    [PL_LEFT_INACTIVE] = {PL_E_STATE,
+                          "the key is frozen or deleted at vault %s, and only an active "
+                          "key is copied; unfreeze or restore it first"},
+    [PL_LEFT_LOST] = {PL_E_RECOVER_FEW, "too few copies remain, so the key is lost unless a vault "
+                                        "that held it returns"},
+    [PL_LEFT_LIMIT] = {PL_E_TRANSFER_REPLICAS,
+                       "the policy allows fewer replicas than are wanted; run "
+                       "`pleiad key replicate --key KEY --update-policy`"},
+    [PL_LEFT_NO_VAULT] = {PL_E_REPLICA_FEW, "no other vault can take a copy; start or add one"},
+    [PL_LEFT_NOT_ACCEPTED] = {PL_E_TRANSFER_PROFILE,
+                              "the policy does not accept the build of vault %s; its owner can run "
+                              "`pleiad profile stage --vault` and `pleiad profile promote`, or "
+                              "`pleiad key replicate --update-policy`"},
+    [PL_LEFT_MACHINE] = {PL_E_PLATFORM_TWICE,
+                         "vault %s holds another share on the target's machine; if that is an old "
+                         "copy, destroy it first with `pleiad key hand-over --destroy-source`"},
+    [PL_LEFT_MACHINE_HIDDEN] = {PL_E_NET_DEADLINE,
+                                "vault %s holds another share, and may be on the target's machine; "
+                                "start it, reshare without it, or give --allow-unreachable"},
+    [PL_LEFT_RECEIVED] = {PL_E_KEY_EXISTS,
+                          "the target has received the key; repeat the hand-over to finish"},
+    [PL_LEFT_FORMER] = {PL_E_STATE,
+                        "vault %s keeps a former copy, since too few holders confirm all that it "
+                        "contains; the owner can remove it with `pleiad key hand-over "
+                        "--destroy-source` or `pleiad key reshare --retire`"},
+    [PL_LEFT_STRAY] = {PL_E_KEY_EXISTS,
+                       "vault %s holds a copy that this descriptor does not name; use the newest "
+                       "descriptor, or run `pleiad key hand-over --from %s --destroy-source`"},
+};
+
+const char *pl_action_verb(enum pl_action_kind kind) { return actions[kind].verb; }
+
+const char *pl_action_word(enum pl_action_kind kind) { return actions[kind].word; }
+
+void pl_action_text(char out[static PL_DETAIL_SIZE], struct pl_action a)
+{
+    char id[9];
+    pl_hex(id, pl_span(a.at->vault_id, 4));
+    snprintf(out, PL_DETAIL_SIZE, actions[a.kind].text,
+             a.at->role == PL_ROLE_FORMER ? "former " : "", id);
+}
+
+static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, struct pl_action a)
+{
+    const pl_err seen = pl_location_of(c, a.at)->seen.error;
+    const bool silent = a.obstacle == PL_LEFT_SILENT || a.obstacle == PL_LEFT_MACHINE_HIDDEN;
+    char id[9];
+    pl_hex(id, pl_span(a.at->vault_id, 4));
+    out->error = silent && seen && seen != PL_OK ? seen : pl_told_err(obstacles[a.obstacle].code);
+    if (a.obstacle == PL_LEFT_SILENT && strncmp(pl_error_name(out->error), "NET_", 4) != 0)
+        snprintf(out->text, sizeof(out->text), "vault %s: %s", id, pl_error_text(out->error));
+    else
+        snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id);
+}
+
+static void explain_failure(struct pl_left *out, const struct pl_custody *c, struct pl_action a)
+{
+    out->failed = a.kind == PL_DO_CHOOSE ? PL_DO_TRANSFER : a.kind;
+    const struct pl_failure *f = &c->failure[out->failed];
+    out->error = f->error ? f->error : PL_FAIL(KEYS_SOME);
+    snprintf(out->text, sizeof(out->text), "%s", f->error ? f->detail : "");
+}
+
+/* What the plan would try again, if it did not know of the failures, is what they have left. */
+bool pl_custody_left(struct pl_left *out, struct pl_custody *c, enum pl_plan_part part)
+{
+    struct pl_plan *p = &c->plan;
+    PL_EACH_COPY(copy, p) {
+        pl_location_of(c, copy)->failed = copy->failed;
+        copy->failed = 0;
+    }
+    const struct pl_action a = pl_plan_part(p, part);
+    PL_EACH_COPY(copy, p)
+        copy->failed = pl_location_of(c, copy)->failed;
+    *out = (struct pl_left){.obstacle = a.obstacle, .at = a.at};
+    if (a.kind)
+        explain_failure(out, c, a);
+    else if (a.obstacle)
+        explain_obstacle(out, c, a);
+    return a.kind || a.obstacle;
+}
+
+pl_err pl_custody_outcome(struct pl_custody *c, unsigned parts)
+{
+    struct pl_left left;
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++)
+        if ((parts >> part & 1) && pl_custody_left(&left, c, part))
+            return pl_hsm_explain(left.error, "%s", left.text);
+    return PL_OK;
+}

@@ -1,0 +1,185 @@
+/* The files beside a descriptor, other than its wanted state:
+ *
+ *     DESCRIPTOR.removed-ID   a descriptor of a replica that a person has replaced
+ *     DESCRIPTOR.retired-ID   the descriptor of superseded shares. It proves itself, so an
+ *                             application, which cannot sign a wanted state, can leave one.
+ *     DESCRIPTOR.hand-over    "SOURCE TARGET\n" while a hand-over is unfinished, so that programs
+ *                             of earlier releases that share the folder start no other
+ *     DESCRIPTOR.replicate    "pleiad-replicate-1 C NN TARGET\n", which only those programs write:
+ *                             whether the key is being created, its number of replicas, and the
+ *                             vault that may hold a further one
+ */
+#include "client/custody/custody.h"
+#include "client/place.h"
+#include "client/split.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MAGIC "pleiad-replicate-1 "
+enum {
+    ID_DIGITS = 2 * PL_ID_BYTES,
+    MOVE_BYTES = 2 * ID_DIGITS + 2,
+    CREATING_AT = sizeof(MAGIC) - 1,
+    REPLICAS_AT = CREATING_AT + 2,
+    TARGET_AT = REPLICAS_AT + 3,
+    REPLICATE_BYTES = TARGET_AT + ID_DIGITS + 1,
+    JOURNAL_BYTES = 256,
+};
+
+/* ---- Descriptors of former copies ------------------------------------------------------------ */
+
+/* Leaves *d empty for a file that an earlier key of this name has left. */
+static pl_err read_descriptor(struct pl_descriptor *d, const struct pl_custody *c, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    const struct pl_descriptor *now = &c->stored.d;
+    pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
+    if (e == PL_OK)
+        e = pl_custody_verify(c, pl_wr_span(&text));
+    PL_TRY(pl_hsm_explain(e, "%s: this record of former copies is unusable; move it away", path));
+    PL_TRY(pl_descriptor_read(d, NULL, pl_wr_span(&text)));
+    const bool ours = c->plan.split ? d->m.generation <= now->m.generation + 1 &&
+                                          memcmp(d->m.bound, now->m.bound, 32) == 0
+                                    : memcmp(pl_wanted_id(d), pl_wanted_id(now), 16) == 0;
+    if (d->type != now->type || !ours)
+        pl_descriptor_free(d);
+    return PL_OK;
+}
+
+static pl_err add_formers(void *arg, const char *path, bool temporary)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_custody *c = arg;
+    PL_TRY(temporary ? PL_OK : read_descriptor(&d, c, path));
+    if (d.m.vaults.n && d.m.generation < c->stored.d.m.generation)
+        pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(&d), 16));
+    for (size_t i = 0; i < d.m.vaults.n; i++) {
+        struct pl_place place;
+        struct pl_copy *copy;
+        pl_place_of(&place, &d.m.vaults.v[i]);
+        PL_TRY(pl_custody_add(&copy, c, &place, d.m.vaults.v[i].handle));
+        if (copy->role == PL_ROLE_UNRECORDED && !copy->successor)
+            copy->role = PL_ROLE_FORMER;
+        memcpy(&pl_location_of(c, copy)->split, d.m.split_id, sizeof(uint64_t));
+        pl_location_of(c, copy)->threshold = (unsigned)d.m.k;
+    }
+    return PL_OK;
+}
+
+static pl_err each_file(struct pl_custody *c, pl_run_file_fn *found, void *arg)
+{
+    PL_TRY(pl_run_files(c->run, c->path, found, arg));
+    for (size_t i = 0; c->run->scanned && i < c->kept.n; i += strlen((char *)c->kept.p + i) + 1)
+        if (pl_file_there((char *)c->kept.p + i))
+            PL_TRY(found(arg, (char *)c->kept.p + i, false));
+    return PL_OK;
+}
+
+pl_err pl_custody_read_formers(struct pl_custody *c) { return each_file(c, add_formers, c); }
+
+pl_err pl_custody_keep_descriptor(struct pl_custody *c, const char *kind,
+                                  const uint8_t id[static 4], struct pl_span text)
+{
+    char digits[9], suffix[32], path[PL_HSM_PATH_SIZE];
+    pl_hex(digits, pl_span(id, 4));
+    snprintf(suffix, sizeof(suffix), ".%s-%s", kind, digits);
+    PL_TRY(pl_hsm_join(path, c->path, suffix));
+    if (!c->kept.max)
+        c->kept = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    pl_wr_bytes(&c->kept, pl_span(path, strlen(path) + 1));
+    PL_TRY(pl_wr_end(&c->kept));
+    return pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path);
+}
+
+struct removal {
+    struct pl_custody *c;
+    bool gone;
+};
+
+static bool is_settled(const struct removal *r, const struct pl_api_descriptor_vault *v)
+{
+    PL_EACH_COPY(copy, &r->c->plan)
+        if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 &&
+            memcmp(copy->handle, v->handle, sizeof(v->handle)) == 0)
+            return copy->role != PL_ROLE_FORMER || (r->gone && copy->gone && r->c->records) ||
+                   copy->deleted;
+    return false;
+}
+
+static pl_err remove_file(void *arg, const char *path, bool temporary)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct removal *r = arg;
+    PL_TRY(temporary ? PL_OK : read_descriptor(&d, r->c, path));
+    bool settled = temporary || d.m.vaults.n > 0;
+    for (size_t i = 0; i < d.m.vaults.n; i++)
+        settled &= is_settled(r, &d.m.vaults.v[i]);
+    return settled ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
+}
+
+pl_err pl_custody_remove_files(struct pl_custody *c, bool gone)
+{
+    return c->stored.locked ? each_file(c, remove_file, &(struct removal){c, gone}) : PL_OK;
+}
+
+/* ---- Transfers ------------------------------------------------------------------------------- */
+
+static pl_err parse_move(struct pl_api_wanted *m, struct pl_span text)
+{
+    PL_REQUIRE(text.n == MOVE_BYTES, JOURNAL_FORM);
+    PL_TRY(pl_unhex(m->leaving, PL_ID_BYTES, pl_span(text.p, ID_DIGITS)));
+    m->moves = m->has_leaving = m->has_incoming = true;
+    return pl_unhex(m->incoming, PL_ID_BYTES, pl_span_sub(text, ID_DIGITS + 1, ID_DIGITS));
+}
+
+static pl_err parse_replication(struct pl_api_wanted *m, struct pl_span text)
+{
+    char replicas[3] = "";
+    if (text.n == 0) /* it was only a lock */
+        return PL_OK;
+    PL_REQUIRE(text.n == REPLICATE_BYTES && memcmp(text.p, MAGIC, CREATING_AT) == 0, JOURNAL_FORM);
+    memcpy(replicas, text.p + REPLICAS_AT, 2);
+    m->creating = text.p[CREATING_AT] == '1';
+    m->copies = strtoul(replicas, NULL, 10);
+    PL_REQUIRE(m->copies <= PL_HSM_REPLICAS_MAX, JOURNAL_FORM);
+    PL_TRY(pl_unhex(m->incoming, PL_ID_BYTES, pl_span_sub(text, TARGET_AT, ID_DIGITS)));
+    m->has_incoming = !pl_span_zero(PL_ARR(m->incoming));
+    return PL_OK;
+}
+
+static pl_err read_journal(bool *out_exists, struct pl_api_wanted *m, const struct pl_custody *c,
+                           const char *suffix,
+                           pl_err (*parse)(struct pl_api_wanted *, struct pl_span))
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(JOURNAL_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, c->path, suffix));
+    pl_err e = pl_file_read(&text, path, JOURNAL_BYTES);
+    *out_exists = pl_err_code(e) != PL_E_FILE_MISSING;
+    if (e == PL_OK && !m->has_incoming && parse(m, pl_wr_span(&text)) != PL_OK)
+        e = PL_FAIL(JOURNAL_FORM);
+    return *out_exists ? pl_hsm_explain(e, "%s", path) : PL_OK;
+}
+
+pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c)
+{
+    PL_TRY(read_journal(&c->marked, m, c, ".hand-over", parse_move));
+    return read_journal(&c->old_journal, m, c, ".replicate", parse_replication);
+}
+
+pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m)
+{
+    char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES], path[PL_HSM_PATH_SIZE];
+    if (c->marked == m->moves)
+        return PL_OK;
+    PL_TRY(pl_hsm_join(path, c->path, ".hand-over"));
+    pl_hex(from, PL_ARR(m->leaving));
+    pl_hex(to, PL_ARR(m->incoming));
+    snprintf(text, sizeof(text), "%s %s\n", from, to);
+    const pl_err e = m->moves ? pl_file_write(path, pl_span_str(text), 0600, PL_FILE_REPLACE)
+                              : pl_remove_file(path);
+    c->marked ^= e == PL_OK;
+    return pl_hsm_explain(e, "%s", path);
+}

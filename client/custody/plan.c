@@ -1,0 +1,831 @@
+#include "client/custody/plan.h"
+#include "base/base.h"
+
+#include <string.h>
+
+static const struct pl_action nothing = {.kind = PL_DO_NOTHING};
+
+static bool has_failed(const struct pl_copy *c, enum pl_action_kind kind)
+{
+    return c->failed >> kind & 1;
+}
+
+/* The caller reports an action that has failed, so that is no obstacle. */
+static struct pl_action act(enum pl_action_kind kind, struct pl_copy *at, struct pl_copy *other)
+{
+    return has_failed(at, kind) ? nothing : (struct pl_action){kind, .at = at, .other = other};
+}
+
+static struct pl_action left(enum pl_obstacle obstacle, struct pl_copy *at)
+{
+    return (struct pl_action){.obstacle = obstacle, .at = at};
+}
+
+static struct pl_action unanswered(struct pl_copy *c)
+{
+    return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
+}
+
+static bool is_set(const uint8_t digest[static 32]) { return !pl_span_zero(pl_span(digest, 32)); }
+
+static bool differ(const uint8_t a[static 32], const uint8_t b[static 32])
+{
+    return is_set(a) && is_set(b) && memcmp(a, b, 32) != 0;
+}
+
+static bool equal(const uint8_t a[static 32], const uint8_t b[static 32])
+{
+    return is_set(a) && memcmp(a, b, 32) == 0;
+}
+
+static bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
+{
+    return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
+}
+
+static bool is_holder(const struct pl_copy *c) { return c->role == PL_ROLE_HOLDER; }
+static bool in_use(const struct pl_copy *c) { return is_holder(c) || c->role == PL_ROLE_INCOMING; }
+
+struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role)
+{
+    PL_EACH_COPY(c, p)
+        if (c->role == role)
+            return c;
+    return NULL;
+}
+
+unsigned pl_plan_staying(const struct pl_plan *p)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, p)
+        n += pl_copy_stays(c);
+    return n;
+}
+
+static unsigned count_holders(const struct pl_plan *p)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, p)
+        n += is_holder(c);
+    return n;
+}
+
+/* The holder that is leaving, or else one that is gone. */
+static struct pl_copy *departing(const struct pl_plan *p)
+{
+    struct pl_copy *found = NULL;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !pl_copy_stays(c) && (!found || (c->leaving && !found->leaving)))
+            found = c;
+    return found;
+}
+
+bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
+{
+    PL_EACH_COPY(h, p)
+        if (is_holder(h) && same_handle(h, c))
+            return false;
+    return true;
+}
+
+/* ---- State ----------------------------------------------------------------------------------- */
+
+static bool is_removal(enum pl_hsm_change change)
+{
+    return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
+}
+
+static bool narrows(enum pl_hsm_change change)
+{
+    return change == PL_HSM_FREEZE || is_removal(change);
+}
+
+static bool has_state(const struct pl_copy *c, enum pl_hsm_change change)
+{
+    if (change == PL_HSM_UNFREEZE)
+        return c->state == PL_COPY_ACTIVE || (c->state == PL_COPY_HANDED_OVER && c->leaving);
+    if (change == PL_HSM_RESTORE)
+        return c->state == PL_COPY_FROZEN;
+    const enum pl_copy_state most = change == PL_HSM_FREEZE   ? PL_COPY_FROZEN
+                                    : change == PL_HSM_DELETE ? PL_COPY_DELETED
+                                                              : PL_COPY_ABSENT;
+    return pl_copy_is_known(c) && c->state <= most;
+}
+
+bool pl_plan_state_begun(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !c->state_due)
+            return true;
+    return false;
+}
+
+/* Whether somebody has undone the recorded change since. One vault's word suffices against a change
+ * that gives access; against one that removes access, all that had it must agree. */
+static bool is_overtaken(const struct pl_plan *p)
+{
+    unsigned kept = 0, undone = 0;
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c) || c->state_due || !pl_copy_is_known(c))
+            continue;
+        kept += has_state(c, p->state);
+        undone += !has_state(c, p->state);
+    }
+    return undone && (!kept || !narrows(p->state));
+}
+
+/* A freeze is in force even if no vault has heard of it. */
+static bool state_in_force(const struct pl_plan *p)
+{
+    return p->state && !is_overtaken(p) && (p->state == PL_HSM_FREEZE || pl_plan_state_begun(p));
+}
+
+static bool is_being_removed(const struct pl_plan *p)
+{
+    return is_removal(p->state) && state_in_force(p);
+}
+
+static bool may_serve(const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
+}
+
+/* Deletes a copy, or freezes it if the caller may only do that. */
+static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
+{
+    if (c->state == PL_COPY_DELETED)
+        return destroy ? act(PL_DO_DESTROY, c, NULL) : nothing;
+    if (!pl_copy_is_live(c) && !may_serve(c))
+        return nothing;
+    if (!has_failed(c, PL_DO_DELETE))
+        return act(PL_DO_DELETE, c, NULL);
+    return may_serve(c) ? act(PL_DO_FREEZE, c, NULL) : nothing;
+}
+
+static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
+{
+    if (is_removal(p->state))
+        return c->state_due || !is_holder(c) ? remove_copy(c, p->state == PL_HSM_DESTROY) : nothing;
+    const bool open =
+        c->state == PL_COPY_HIDDEN
+            ? c->state_due
+            : c->state == PL_COPY_ACTIVE || (c->state == PL_COPY_HANDED_OVER && in_use(c));
+    return open && (p->state == PL_HSM_FREEZE || c->state_due) ? act(PL_DO_FREEZE, c, NULL)
+                                                               : nothing;
+}
+
+static struct pl_action plan_narrowing(const struct pl_plan *p)
+{
+    struct pl_action a = nothing;
+    if (p->state == PL_HSM_UNFREEZE || !state_in_force(p))
+        return nothing;
+    PL_EACH_COPY(c, p) {
+        /* A copy that nothing records may be in use under another descriptor. */
+        const struct pl_action here = c->role == PL_ROLE_UNRECORDED ? nothing : narrow_copy(p, c);
+        if (here.kind)
+            return here;
+        if (c->role == PL_ROLE_FORMER && !c->gone && !pl_copy_is_known(c) &&
+            (p->state == PL_HSM_DESTROY || (p->state == PL_HSM_DELETE && !c->deleted)))
+            a = unanswered(c);
+    }
+    return a;
+}
+
+/* A copy regains access only after it has the policy that the others have. */
+static struct pl_action plan_widening(const struct pl_plan *p)
+{
+    const enum pl_copy_state from = p->state == PL_HSM_RESTORE ? PL_COPY_DELETED : PL_COPY_FROZEN;
+    if (narrows(p->state) || !state_in_force(p))
+        return nothing;
+    PL_EACH_COPY(c, p) {
+        const bool due = c->state_due && c->state == from;
+        const enum pl_action_kind kind = (enum pl_action_kind)p->state;
+        if (due && !has_failed(c, kind) && (!c->policy_due || from == PL_COPY_DELETED))
+            return act(kind, c, NULL);
+    }
+    return nothing;
+}
+
+void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change)
+{
+    p->state = change;
+    PL_EACH_COPY(c, p)
+        c->state_due = in_use(c);
+}
+
+/* ---- Policy ---------------------------------------------------------------------------------- */
+
+/* A change that no vault has, although all answer, was refused or never sent. */
+static bool policy_in_force(const struct pl_plan *p)
+{
+    unsigned overtaken = 0;
+    bool begun = false;
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c))
+            continue;
+        begun |= !differ(c->policy, p->policy);
+        overtaken += !c->policy_due && !c->leaving && differ(c->policy, p->policy);
+    }
+    return p->changing && p->reviewed && begun && overtaken < p->needed;
+}
+
+static struct pl_action plan_policy(const struct pl_plan *p)
+{
+    if (!(p->goals & PL_GOAL_POLICY) || !p->changing || is_being_removed(p))
+        return nothing;
+    if (!policy_in_force(p))
+        return left(PL_LEFT_UNREVIEWED, p->copy);
+    PL_EACH_COPY(c, p) {
+        const bool changeable = c->state == PL_COPY_ACTIVE || c->state == PL_COPY_FROZEN;
+        if (c->policy_due && changeable && differ(c->policy, p->policy) &&
+            !has_failed(c, PL_DO_SET_POLICY))
+            return act(PL_DO_SET_POLICY, c, NULL);
+    }
+    return nothing;
+}
+
+/* ---- Versions -------------------------------------------------------------------------------- */
+
+static uint32_t confirmed_version(const struct pl_plan *p, unsigned witnesses)
+{
+    uint32_t newest = p->version;
+    PL_EACH_COPY(c, p) {
+        unsigned have = 0;
+        PL_EACH_COPY(h, p)
+            have += is_holder(h) && !h->differs && h->version >= c->version;
+        if (is_holder(c) && have >= witnesses && c->version > newest)
+            newest = c->version;
+    }
+    return newest;
+}
+
+static unsigned witnesses_needed(const struct pl_plan *p)
+{
+    return count_holders(p) == 1 ? 1 : p->needed > 2 ? p->needed : 2;
+}
+
+uint32_t pl_plan_newest(const struct pl_plan *p)
+{
+    return confirmed_version(p, p->insists ? 1 : witnesses_needed(p));
+}
+
+static bool min_version_in_force(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !c->versions_due && c->min_version && c->min_version != p->min_version)
+            return false;
+    return p->min_version != 0;
+}
+
+/* Without a shared secret a new version is random, so only the key's one holder may add it. */
+static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
+{
+    const bool may_rotate = c->derives || (c->versions_due && is_holder(c));
+    const bool retires =
+        c->versions_due && c->min_version != p->min_version && min_version_in_force(p);
+    if (c->version >= newest && !retires)
+        return nothing;
+    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate))
+        return pl_copy_stays(c) ? left(PL_LEFT_BEHIND, c) : nothing;
+    if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
+        return act(PL_DO_ROTATE, c, NULL);
+    return retires && c->version >= p->min_version ? act(PL_DO_SET_MIN_VERSION, c, NULL) : nothing;
+}
+
+static struct pl_action plan_versions(const struct pl_plan *p)
+{
+    const uint32_t newest = pl_plan_newest(p);
+    struct pl_action a = nothing;
+    if (!(p->goals & PL_GOAL_VERSIONS) || is_being_removed(p))
+        return nothing;
+    PL_EACH_COPY(c, p) {
+        if (!in_use(c) || !c->version || c->state == PL_COPY_DELETED)
+            continue;
+        const struct pl_action here = update_versions(p, c, newest);
+        if (here.kind)
+            return here;
+        if (here.obstacle)
+            a = here;
+        else if (pl_copy_stays(c) && c->version > newest)
+            a = left(PL_LEFT_AHEAD, c);
+    }
+    return a;
+}
+
+void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version)
+{
+    p->version = version;
+    p->min_version = min_version ? min_version : p->min_version;
+    PL_EACH_COPY(c, p)
+        c->versions_due = in_use(c);
+}
+
+/* ---- Agreement ------------------------------------------------------------------------------- */
+
+static enum pl_obstacle disagreement(const struct pl_copy *a, const struct pl_copy *b)
+{
+    if (a->differs)
+        return PL_LEFT_MATERIAL;
+    if (a->state != b->state)
+        return PL_LEFT_STATE;
+    if (differ(a->policy, b->policy))
+        return PL_LEFT_POLICY;
+    return a->min_version != b->min_version ? PL_LEFT_MIN_VERSION : PL_LEFT_NOTHING;
+}
+
+/* What the holders that stay disagree about, with each other or with the record. */
+static struct pl_action conflict(const struct pl_plan *p)
+{
+    struct pl_copy *first = NULL;
+    PL_EACH_COPY(c, p) {
+        if (!pl_copy_stays(c) || !pl_copy_is_known(c))
+            continue;
+        if (c->state == PL_COPY_ABSENT)
+            return left(PL_LEFT_MISSING, c);
+        first = first ? first : c;
+        if (disagreement(c, first))
+            return left(disagreement(c, first), c);
+    }
+    if (!first || p->insists)
+        return nothing;
+    if (narrows(p->state) && first->state == PL_COPY_ACTIVE &&
+        (p->state == PL_HSM_FREEZE || pl_plan_state_begun(p)))
+        return left(PL_LEFT_STATE, first);
+    return !p->changing && differ(first->policy, p->policy) ? left(PL_LEFT_POLICY, first) : nothing;
+}
+
+static struct pl_action plan_agreement(const struct pl_plan *p)
+{
+    const bool removed = is_being_removed(p);
+    const struct pl_action a = removed ? nothing : conflict(p);
+    if (a.obstacle)
+        return a;
+    PL_EACH_COPY(c, p) {
+        if (!pl_copy_stays(c))
+            continue;
+        if (!pl_copy_is_known(c) && (!removed || c->state_due))
+            return unanswered(c);
+        if (c->pending)
+            return left(PL_LEFT_PENDING, c);
+        if (removed && pl_copy_is_live(c))
+            return left(PL_LEFT_STATE, c);
+    }
+    return nothing;
+}
+
+/* ---- New replicas ---------------------------------------------------------------------------- */
+
+bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return !(c->state_due && state_in_force(p)) && !(c->policy_due && policy_in_force(p)) &&
+           !(c->versions_due && min_version_in_force(p)) && c->version >= pl_plan_newest(p) &&
+           !(narrows(p->state) && state_in_force(p) && !has_state(c, p->state));
+}
+
+/* A holder that is leaving is the source only if none of the others answers. */
+struct pl_copy *pl_plan_source(const struct pl_plan *p)
+{
+    struct pl_copy *best = NULL;
+    bool others = false;
+    PL_EACH_COPY(c, p) {
+        others |= pl_copy_stays(c) && pl_copy_is_known(c);
+        if (!is_holder(c) || c->state != PL_COPY_ACTIVE || !is_set(c->policy) ||
+            has_failed(c, PL_DO_TRANSFER) || !pl_plan_is_current(p, c))
+            continue;
+        if (!best || (best->leaving && !c->leaving) || (!c->leaving && c->version < best->version))
+            best = c;
+    }
+    return best && best->leaving && others ? NULL : best;
+}
+
+static bool can_receive(const struct pl_plan *p, const struct pl_copy *c)
+{
+    bool updatable = c->acceptable && !p->changing;
+    PL_EACH_COPY(h, p)
+        updatable &= !has_failed(h, PL_DO_UPDATE_PROFILES);
+    return c->eligible && (c->accepted || updatable) && !has_failed(c, PL_DO_TRANSFER);
+}
+
+static struct pl_copy *find_target(const struct pl_plan *p)
+{
+    struct pl_copy *best = NULL;
+    PL_EACH_COPY(c, p)
+        if (c->role == PL_ROLE_UNRECORDED && c->state == PL_COPY_ABSENT && can_receive(p, c) &&
+            (!best || (c->successor && !best->successor)))
+            best = c;
+    return best;
+}
+
+static struct pl_action without_source(const struct pl_plan *p)
+{
+    struct pl_action a = left(PL_LEFT_LOST, p->copy);
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c) || c->gone)
+            continue;
+        if (c->state == PL_COPY_ACTIVE)
+            return is_set(c->policy) ? nothing : left(PL_LEFT_HIDDEN, c);
+        a = pl_copy_exists(c) ? left(PL_LEFT_INACTIVE, c) : pl_copy_is_known(c) ? a : unanswered(c);
+    }
+    return a;
+}
+
+/* The holders that stay, and have everything that this former copy contains. */
+static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, p) {
+        if (!pl_copy_stays(c) || (c->state != PL_COPY_ACTIVE && c->state != PL_COPY_FROZEN) ||
+            c->pending || c->differs || c->version < former->version || former->differs)
+            continue;
+        n += p->insists && same_handle(c, former) ? p->needed : 1;
+    }
+    return n;
+}
+
+static bool is_redundant(const struct pl_plan *p, const struct pl_copy *former)
+{
+    return (p->goals & PL_GOAL_FORMERS) && !former->spared &&
+           (p->assured || survivors(p, former) >= p->needed + !p->insists);
+}
+
+/* A vault holds a key once, so a deleted former copy may be in the way. */
+static struct pl_action without_target(const struct pl_plan *p)
+{
+    struct pl_action a = left(PL_LEFT_NO_VAULT, p->copy);
+    PL_EACH_COPY(c, p) {
+        if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED && can_receive(p, c) &&
+            is_redundant(p, c) && !has_failed(c, PL_DO_DESTROY))
+            return act(PL_DO_DESTROY, c, NULL);
+        if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
+            c->state == PL_COPY_ABSENT)
+            a = left(PL_LEFT_NOT_ACCEPTED, c);
+    }
+    return a;
+}
+
+static struct pl_action add_replica(const struct pl_plan *p)
+{
+    struct pl_copy *source = pl_plan_source(p), *target = find_target(p);
+    if (!source)
+        return without_source(p);
+    if (p->copies > p->limit || p->limit < 2)
+        return left(PL_LEFT_LIMIT, source);
+    if (!target)
+        return without_target(p);
+    return target->accepted ? act(PL_DO_CHOOSE, target, NULL)
+                            : act(PL_DO_UPDATE_PROFILES, source, NULL);
+}
+
+/* The holder that is leaving may be the last one that has the key. */
+static struct pl_action release(const struct pl_plan *p, struct pl_copy *holder)
+{
+    struct pl_action a = left(PL_LEFT_LOST, holder);
+    PL_EACH_COPY(c, p) {
+        if (pl_copy_stays(c) && pl_copy_is_live(c))
+            return act(PL_DO_RELEASE, holder, NULL);
+        if (pl_copy_stays(c))
+            a = pl_copy_is_known(c) ? left(PL_LEFT_INACTIVE, c) : unanswered(c);
+    }
+    return a;
+}
+
+static struct pl_action replace_shares(const struct pl_plan *p)
+{
+    unsigned active = 0, possible = 0, places = 0;
+    struct pl_action a = nothing;
+    PL_EACH_COPY(c, p) {
+        places += c->eligible && (pl_copy_stays(c) || c->role == PL_ROLE_UNRECORDED);
+        if (!is_holder(c) || c->gone)
+            continue;
+        possible++;
+        active += c->state == PL_COPY_ACTIVE && pl_plan_is_current(p, c);
+        if (c->state != PL_COPY_ACTIVE)
+            a = pl_copy_is_known(c) ? left(PL_LEFT_INACTIVE, c) : unanswered(c);
+    }
+    if (active < p->needed)
+        return possible < p->needed ? left(PL_LEFT_LOST, p->copy) : a;
+    if (departing(p) && places < count_holders(p))
+        return left(PL_LEFT_NO_VAULT, p->copy);
+    return act(PL_DO_RESHARE, p->copy, NULL);
+}
+
+static struct pl_action tidy_profiles(const struct pl_plan *p)
+{
+    if (!p->profiles_gone || p->changing || !p->owner || !(p->goals & PL_GOAL_FORMERS))
+        return nothing;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && (c->state != PL_COPY_ACTIVE || has_failed(c, PL_DO_UPDATE_PROFILES)))
+            return nothing;
+    return act(PL_DO_UPDATE_PROFILES, pl_plan_find(p, PL_ROLE_HOLDER), NULL);
+}
+
+static struct pl_action plan_copies(const struct pl_plan *p)
+{
+    struct pl_copy *holder = departing(p);
+    const bool lacks = p->split ? holder || p->resharing : pl_plan_staying(p) < p->copies;
+    if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
+        pl_plan_find(p, PL_ROLE_INCOMING))
+        return nothing;
+    if (!lacks && !holder)
+        return tidy_profiles(p);
+    if (!p->owner)
+        return left(PL_LEFT_NOT_OWNER, holder ? holder : p->copy);
+    return p->split ? replace_shares(p) : lacks ? add_replica(p) : release(p, holder);
+}
+
+/* ---- Transfers ------------------------------------------------------------------------------- */
+
+/* Whether the target lacks something that the source has, or else that the record has. */
+static bool is_outdated(const struct pl_plan *p, const struct pl_copy *target,
+                        const struct pl_copy *source)
+{
+    if (target->differs || target->state == PL_COPY_DELETED || target->state == PL_COPY_HANDED_OVER)
+        return true;
+    if (!source || !pl_copy_exists(source))
+        return !pl_plan_is_current(p, target) ||
+               (!p->changing && differ(target->policy, p->policy));
+    return target->version < source->version || target->min_version != source->min_version ||
+           differ(target->policy, source->policy);
+}
+
+static struct pl_action adopt(const struct pl_plan *p, struct pl_copy *target,
+                              struct pl_copy *source, struct pl_copy *replaced)
+{
+    if (is_outdated(p, target, source))
+        return act(PL_DO_ABANDON, target, NULL);
+    if (source && source->state == PL_COPY_FROZEN && target->state == PL_COPY_ACTIVE)
+        return act(PL_DO_FREEZE, target, NULL);
+    if (source && pl_copy_exists(source) && !pl_copy_is_live(source))
+        return left(PL_LEFT_INACTIVE, source);
+    return target->pending ? left(PL_LEFT_PENDING, target) : act(PL_DO_ADOPT, target, replaced);
+}
+
+/* An operator could hide a share by stopping its vault, so silence is refused by default. */
+static struct pl_action check_machines(const struct pl_plan *p, const struct pl_copy *target)
+{
+    PL_EACH_COPY(c, p) {
+        if (!p->split || same_handle(c, target) || c->state == PL_COPY_ABSENT ||
+            pl_plan_is_superseded(p, c))
+            continue;
+        if (equal(c->machine, target->machine) || equal(c->vault_id, target->vault_id))
+            return left(PL_LEFT_MACHINE, c);
+        if (!is_set(c->machine) && !p->allow_unreachable && (is_holder(c) || !c->gone))
+            return left(PL_LEFT_MACHINE_HIDDEN, c);
+    }
+    return nothing;
+}
+
+static struct pl_action abort_move(struct pl_copy *target, struct pl_copy *source)
+{
+    if (!pl_copy_is_known(source))
+        return unanswered(source);
+    if (target->state == PL_COPY_ACTIVE && source->state != PL_COPY_ACTIVE)
+        return left(PL_LEFT_RECEIVED, target);
+    return source->state == PL_COPY_HANDED_OVER ? act(PL_DO_UNFREEZE, source, NULL)
+                                                : act(PL_DO_ABANDON, target, NULL);
+}
+
+static struct pl_action send_move(const struct pl_plan *p, struct pl_copy *target,
+                                  struct pl_copy *source)
+{
+    const bool failed = has_failed(source, PL_DO_TRANSFER) || has_failed(target, PL_DO_TRANSFER);
+    if (!pl_copy_is_known(source))
+        return source->gone ? act(PL_DO_ABANDON, target, NULL) : unanswered(source);
+    if (!pl_copy_is_live(source) || (failed && source->state != PL_COPY_HANDED_OVER))
+        return act(PL_DO_ABANDON, target, NULL);
+    if (failed)
+        return nothing;
+    const struct pl_action a = check_machines(p, target);
+    return a.obstacle ? a : act(PL_DO_TRANSFER, target, source);
+}
+
+/* A source that serves again has gone on, so whatever the target has is outdated. */
+static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *target)
+{
+    struct pl_copy *source = departing(p);
+    if (!source || !source->leaving ||
+        (source->state == PL_COPY_ACTIVE && target->state != PL_COPY_ABSENT))
+        return act(PL_DO_ABANDON, target, NULL);
+    if (!(p->goals & PL_GOAL_MOVE))
+        return nothing;
+    if (p->aborts)
+        return abort_move(target, source);
+    if (!pl_copy_is_known(target))
+        return unanswered(target);
+    if (target->state == PL_COPY_ABSENT)
+        return send_move(p, target, source);
+    if (source->state == PL_COPY_ABSENT)
+        return left(PL_LEFT_MISSING, source);
+    if (!pl_copy_is_known(source) && !source->gone && !p->insists)
+        return unanswered(source);
+    return adopt(p, target, source, source);
+}
+
+/* Any holder that answers, when all of them agree. */
+static struct pl_copy *reference(const struct pl_plan *p)
+{
+    struct pl_copy *found = NULL;
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && pl_copy_exists(c) &&
+            (!found || (!c->leaving && (found->leaving || c->version < found->version))))
+            found = c;
+    return found;
+}
+
+static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *target)
+{
+    struct pl_copy *source = pl_plan_source(p);
+    if (!(p->goals & PL_GOAL_COPIES) || conflict(p).obstacle)
+        return nothing;
+    if (pl_plan_staying(p) >= p->copies)
+        return act(PL_DO_ABANDON, target, NULL);
+    if (!pl_copy_is_known(target))
+        return target->gone || find_target(p) ? act(PL_DO_ABANDON, target, NULL)
+                                              : unanswered(target);
+    if (target->state != PL_COPY_ABSENT)
+        return adopt(p, target, reference(p), count_holders(p) >= p->copies ? departing(p) : NULL);
+    if (!source || !target->accepted || !can_receive(p, target))
+        return act(PL_DO_ABANDON, target, NULL);
+    return act(PL_DO_TRANSFER, target, source);
+}
+
+static struct pl_action plan_transfer(const struct pl_plan *p)
+{
+    struct pl_copy *target = pl_plan_find(p, PL_ROLE_INCOMING);
+    if (!target)
+        return nothing;
+    if (!p->owner)
+        return p->goals & PL_GOAL_MOVE ? left(PL_LEFT_NOT_OWNER, target) : nothing;
+    if (is_being_removed(p))
+        return act(PL_DO_ABANDON, target, NULL);
+    return p->moves ? plan_move(p, target) : plan_replica(p, target);
+}
+
+/* ---- Former copies --------------------------------------------------------------------------- */
+
+static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
+{
+    const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
+    if (c->deleted && !pl_copy_is_known(c))
+        return nothing;
+    if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
+        return remove_copy(c, p->destroys);
+    if (c->state == PL_COPY_ACTIVE && !has_failed(c, PL_DO_FREEZE) && survivors(p, c) >= p->needed)
+        return act(PL_DO_FREEZE, c, NULL);
+    if (!reported || c->state == PL_COPY_DELETED)
+        return nothing;
+    return pl_copy_is_known(c) ? left(PL_LEFT_FORMER, c) : unanswered(c);
+}
+
+static struct pl_action plan_formers(const struct pl_plan *p)
+{
+    struct pl_action a = nothing;
+    PL_EACH_COPY(c, p) {
+        const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !is_being_removed(p);
+        struct pl_action here = retires ? retire(p, c) : nothing;
+        if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c))
+            here = left(PL_LEFT_STRAY, c);
+        if (here.kind)
+            return here;
+        a = a.obstacle ? a : here;
+    }
+    return a;
+}
+
+/* ---- The whole ------------------------------------------------------------------------------- */
+
+struct pl_action pl_plan_part(const struct pl_plan *p, unsigned part)
+{
+    static struct pl_action (*const parts[PL_PLAN_PARTS])(const struct pl_plan *) = {
+        plan_narrowing, plan_policy, plan_widening, plan_versions,
+        plan_transfer,  plan_copies, plan_formers,  plan_agreement};
+    return parts[part](p);
+}
+
+struct pl_action pl_plan_next(const struct pl_plan *p)
+{
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
+        const struct pl_action a = pl_plan_part(p, part);
+        if (a.kind)
+            return a;
+    }
+    return nothing;
+}
+
+static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
+{
+    if (c->pending)
+        return;
+    c->state_due &= in_use(c) && !has_state(c, p->state);
+    c->policy_due &= in_use(c) && !(p->reviewed && equal(c->policy, p->policy));
+    c->versions_due &= in_use(c) && (c->version < p->version ||
+                                     (p->min_version && c->min_version != p->min_version));
+    /* A destroyed copy is forgotten. One that was handed over is no descriptor's holder. */
+    if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_ABSENT)
+        c->role = PL_ROLE_UNRECORDED;
+    if (c->role == PL_ROLE_UNRECORDED &&
+        (c->state == PL_COPY_HANDED_OVER || c->state == PL_COPY_DELETED))
+        c->role = PL_ROLE_FORMER;
+    if (pl_copy_is_known(c))
+        c->deleted = c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED;
+}
+
+/* A change is over once no holder lacks it. Somebody may also have changed the policy without a
+ * record, which counts if enough holders agree. */
+static void observe_policy(struct pl_plan *p)
+{
+    const struct pl_copy *first = NULL;
+    unsigned agreeing = 0, unknown = 0;
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c) || c->gone)
+            continue;
+        first = first || !is_set(c->policy) ? first : c;
+        if ((first && differ(c->policy, first->policy)) || (p->changing && c->policy_due))
+            return;
+        unknown += !is_set(c->policy) || c->pending;
+        agreeing += is_set(c->policy);
+    }
+    p->changing &= unknown > 0;
+    if (first && !p->changing && (agreeing >= witnesses_needed(p) || (p->insists && !unknown)))
+        memcpy(p->policy, first->policy, sizeof(p->policy));
+}
+
+void pl_plan_observe(struct pl_plan *p)
+{
+    bool versions_due = false;
+    PL_EACH_COPY(c, p) {
+        observe_copy(p, c);
+        versions_due |= c->versions_due;
+    }
+    p->min_version = versions_due ? p->min_version : 0;
+    p->version = confirmed_version(p, witnesses_needed(p));
+    observe_policy(p);
+}
+
+static void make_former(struct pl_copy *c)
+{
+    c->role = PL_ROLE_FORMER;
+    c->leaving = c->state_due = c->policy_due = c->versions_due = false;
+}
+
+static void apply_transfer(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *source)
+{
+    if (p->moves && source->state == PL_COPY_ACTIVE)
+        source->state = PL_COPY_HANDED_OVER;
+    source->derives |= !p->moves;
+    target->state = source->state == PL_COPY_FROZEN ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
+    target->derives = source->derives;
+    target->version = source->version;
+    target->min_version = source->min_version;
+    target->state_due = source->state_due;
+    target->policy_due = source->policy_due;
+    target->versions_due = source->versions_due;
+    memcpy(target->policy, source->policy, sizeof(target->policy));
+}
+
+static void apply_profiles(struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        c->accepted |= c->acceptable;
+    p->profiles_gone = false;
+}
+
+static void apply_reshare(struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !pl_copy_stays(c))
+            make_former(c);
+    p->resharing = false;
+}
+
+void pl_plan_apply(struct pl_plan *p, struct pl_action a)
+{
+    static const enum pl_copy_state states[PL_DO_KINDS] = {[PL_DO_FREEZE] = PL_COPY_FROZEN,
+                                                           [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
+                                                           [PL_DO_DELETE] = PL_COPY_DELETED,
+                                                           [PL_DO_RESTORE] = PL_COPY_FROZEN,
+                                                           [PL_DO_DESTROY] = PL_COPY_ABSENT};
+    struct pl_copy *c = a.at;
+    c->state = states[a.kind] ? states[a.kind] : c->state;
+    c->version += a.kind == PL_DO_ROTATE;
+    if (a.kind == PL_DO_SET_POLICY)
+        memcpy(c->policy, p->policy, sizeof(c->policy));
+    if (a.kind == PL_DO_SET_MIN_VERSION)
+        c->min_version = p->min_version;
+    if (a.kind == PL_DO_UPDATE_PROFILES)
+        apply_profiles(p);
+    if (a.kind == PL_DO_TRANSFER)
+        apply_transfer(p, c, a.other);
+    if (a.kind == PL_DO_RESHARE)
+        apply_reshare(p);
+    if (a.kind == PL_DO_CHOOSE || a.kind == PL_DO_ADOPT)
+        c->role = a.kind == PL_DO_CHOOSE ? PL_ROLE_INCOMING : PL_ROLE_HOLDER;
+    if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
+        make_former(c);
+    if (a.kind == PL_DO_ADOPT && a.other)
+        make_former(a.other);
+    if (a.kind == PL_DO_ABANDON && p->moves && departing(p))
+        departing(p)->leaving = false;
+    p->moves &= pl_plan_find(p, PL_ROLE_INCOMING) != NULL;
+    pl_plan_observe(p);
+}

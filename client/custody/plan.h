@@ -1,0 +1,202 @@
+/* The plan of the custody loop: from what is wanted of a key and what its vaults report, the next
+ * action, or the reason why no action is safe. These functions do no I/O.
+ *
+ * The plan keeps these invariants:
+ *
+ *  - A copy is made only from a holder that has every recorded change and agrees with the others.
+ *  - A change is finished only where it is recorded as due, and not if it was undone elsewhere.
+ *  - A deletion, policy or version is never inferred from one copy.
+ *  - A former copy is deleted only if its contents survive the loss of any one holder.
+ *  - No machine gets a second share of one generation.
+ */
+#ifndef PL_CLIENT_CUSTODY_PLAN_H
+#define PL_CLIENT_CUSTODY_PLAN_H
+
+#include "pleiad/key.h"
+
+enum pl_copy_role {
+    PL_ROLE_UNRECORDED = 0, /* nothing records a copy in this vault */
+    PL_ROLE_HOLDER,         /* the descriptor names it */
+    PL_ROLE_INCOMING,       /* the target of a transfer that is not finished */
+    PL_ROLE_FORMER,         /* no longer a holder, and its copy is not known to be destroyed */
+};
+
+enum pl_copy_state {
+    PL_COPY_UNKNOWN = 0, /* the vault does not answer */
+    PL_COPY_HIDDEN,      /* the caller may not describe the key */
+    PL_COPY_ABSENT,
+    PL_COPY_DELETED,
+    PL_COPY_FROZEN,
+    PL_COPY_HANDED_OVER, /* frozen by a hand-over only */
+    PL_COPY_ACTIVE,
+};
+
+enum pl_action_kind {
+    PL_DO_NOTHING = 0,
+    /* The changes of state have the values of enum pl_hsm_change. */
+    PL_DO_FREEZE = PL_HSM_FREEZE,
+    PL_DO_UNFREEZE = PL_HSM_UNFREEZE,
+    PL_DO_DELETE = PL_HSM_DELETE,
+    PL_DO_RESTORE = PL_HSM_RESTORE,
+    PL_DO_DESTROY = PL_HSM_DESTROY,
+    PL_DO_SET_POLICY,
+    PL_DO_UPDATE_PROFILES, /* begin the policy change that brings its vault profiles up to date */
+    PL_DO_ROTATE,          /* add one version */
+    PL_DO_SET_MIN_VERSION,
+    PL_DO_CHOOSE,   /* record the target of a new replica */
+    PL_DO_TRANSFER, /* replicate or hand over, from `other` */
+    PL_DO_ADOPT,    /* name the target in the descriptor, in place of `other` if there is one */
+    PL_DO_ABANDON,  /* give up the transfer */
+    PL_DO_RELEASE,  /* take a holder out of the descriptor */
+    PL_DO_RESHARE,
+    PL_DO_KINDS,
+};
+
+/* One handle at one vault. */
+struct pl_copy {
+    uint8_t vault_id[PL_ID_BYTES], handle[16];
+    uint8_t machine[32]; /* a digest of its platform id; zeros: not known */
+    enum pl_copy_role role;
+    bool leaving;    /* a holder that is to be replaced */
+    bool gone;       /* its vault has left the constellation and does not answer */
+    bool spared;     /* a former holder whose copy this command must not delete */
+    bool deleted;    /* a former holder that has confirmed its deletion */
+    bool successor;  /* its vault has taken the place of a holder's */
+    bool eligible;   /* its vault serves, and may be chosen for a new replica */
+    bool accepted;   /* the key's vault profiles accept its vault */
+    bool acceptable; /* they will after PL_DO_UPDATE_PROFILES */
+    bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
+    unsigned failed;                          /* bit k: action k has failed here in this run */
+
+    enum pl_copy_state state;
+    bool pending; /* the vault's operator can still undo the last change */
+    bool derives; /* new versions are derived from a secret that all replicas share */
+    bool differs; /* for some version, a holder that stays has other material */
+    uint32_t version, min_version;
+    uint8_t policy[32]; /* pl_policy_common(); zeros: not read */
+};
+
+/* What a run attends to besides the key's state. */
+enum pl_goal {
+    PL_GOAL_POLICY = 1,
+    PL_GOAL_VERSIONS = 2,
+    PL_GOAL_MOVE = 4, /* finishing a transfer */
+    PL_GOAL_COPIES = 8,
+    PL_GOAL_FORMERS = 16,
+    PL_GOAL_ALL = 31,
+};
+
+struct pl_plan {
+    /* What is wanted. Zero means that nothing is recorded. */
+    enum pl_hsm_change state; /* the last change of state */
+    uint8_t policy[32];
+    uint32_t version, min_version;
+    unsigned copies;
+    bool moves; /* the transfer is a hand-over from the holder that is leaving */
+
+    /* The key. */
+    unsigned needed; /* copies that give the key: k, or 1 */
+    unsigned limit;  /* lifecycle.replicas */
+    bool split;
+    bool resharing;     /* a reshare was interrupted */
+    bool changing;      /* a change of policy is unfinished */
+    bool reviewed;      /* it results in `policy`, so the owner has signed it */
+    bool profiles_gone; /* PL_DO_UPDATE_PROFILES would remove a profile */
+
+    /* The command. */
+    unsigned goals;
+    bool owner;
+    bool insists; /* a person has asked for exactly this, so one vault's word is enough */
+    bool assured; /* this command has just made and checked the present shares */
+    bool aborts, destroys, allow_unreachable;
+
+    struct pl_copy *copy;
+    size_t n;
+};
+
+enum pl_obstacle {
+    PL_LEFT_NOTHING = 0,
+    PL_LEFT_SILENT,
+    PL_LEFT_HIDDEN,
+    PL_LEFT_PENDING,
+    PL_LEFT_MISSING,        /* a holder denies having the key */
+    PL_LEFT_STATE,          /* holders disagree, or have undone the recorded change */
+    PL_LEFT_POLICY,         /* likewise */
+    PL_LEFT_MIN_VERSION,    /* likewise */
+    PL_LEFT_MATERIAL,       /* a version has other material here */
+    PL_LEFT_AHEAD,          /* only this holder has its newest version */
+    PL_LEFT_BEHIND,         /* it lacks a version, and cannot get it now */
+    PL_LEFT_UNREVIEWED,     /* an unfinished change of policy needs a person */
+    PL_LEFT_NOT_OWNER,      /* only the owner can go on */
+    PL_LEFT_INACTIVE,       /* copies are missing, and the key is frozen or deleted */
+    PL_LEFT_LOST,           /* too few copies remain */
+    PL_LEFT_LIMIT,          /* the policy allows fewer replicas than are wanted */
+    PL_LEFT_NO_VAULT,       /* no vault can take a further copy */
+    PL_LEFT_NOT_ACCEPTED,   /* the only ones that could are not accepted by the policy */
+    PL_LEFT_MACHINE,        /* this copy is another share on the target's machine */
+    PL_LEFT_MACHINE_HIDDEN, /* it may be */
+    PL_LEFT_RECEIVED,       /* the hand-over cannot be aborted any more */
+    PL_LEFT_FORMER,         /* too few holders have what this former copy contains */
+    PL_LEFT_STRAY,          /* a copy that nothing records */
+    PL_LEFT_KINDS,
+};
+
+struct pl_action {
+    enum pl_action_kind kind;
+    enum pl_obstacle obstacle; /* with PL_DO_NOTHING */
+    struct pl_copy *at, *other;
+};
+
+/* Records what the copies confirm: it clears their due changes, forgets former copies that are
+ * destroyed, and raises the wanted version and policy to what two holders agree on. Call it after
+ * each change of a copy. */
+void pl_plan_observe(struct pl_plan *p);
+/* The next action. An action whose bit is set in at->failed is never returned, so a caller that
+ * applies each action or marks it as failed reaches PL_DO_NOTHING. */
+struct pl_action pl_plan_next(const struct pl_plan *p);
+/* When no action is left: the obstacle in each part of the plan, if it has one. */
+enum pl_plan_part {
+    PL_PART_NARROWING = 0,
+    PL_PART_POLICY,
+    PL_PART_WIDENING,
+    PL_PART_VERSIONS,
+    PL_PART_TRANSFER,
+    PL_PART_COPIES,
+    PL_PART_FORMERS,
+    PL_PART_AGREEMENT,
+    PL_PLAN_PARTS,
+};
+struct pl_action pl_plan_part(const struct pl_plan *p, unsigned part);
+/* Gives the plan the effect of an action that has succeeded. */
+void pl_plan_apply(struct pl_plan *p, struct pl_action a);
+
+/* Makes this change the wanted state, and due at every copy that is or will be in use. */
+void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change);
+/* Likewise for the newest version and, unless it is 0, the oldest usable one. */
+void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version);
+/* Whether some holder has confirmed the wanted state. */
+bool pl_plan_state_begun(const struct pl_plan *p);
+/* The version that every replica is to have. */
+uint32_t pl_plan_newest(const struct pl_plan *p);
+/* Whether the copy has every recorded change. */
+bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c);
+/* The holder that a new replica would be copied from; NULL if there is none. */
+struct pl_copy *pl_plan_source(const struct pl_plan *p);
+/* The first copy with this role; NULL if there is none. */
+struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
+/* The number of holders that are neither leaving nor gone. */
+unsigned pl_plan_staying(const struct pl_plan *p);
+/* Whether the copy is a share of an earlier split. */
+bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c);
+
+static inline bool pl_copy_is_known(const struct pl_copy *c) { return c->state >= PL_COPY_ABSENT; }
+static inline bool pl_copy_exists(const struct pl_copy *c) { return c->state >= PL_COPY_DELETED; }
+static inline bool pl_copy_is_live(const struct pl_copy *c) { return c->state >= PL_COPY_FROZEN; }
+static inline bool pl_copy_stays(const struct pl_copy *c)
+{
+    return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
+}
+
+#define PL_EACH_COPY(c, p) for (struct pl_copy *c = (p)->copy; (c) < (p)->copy + (p)->n; (c)++)
+
+#endif

@@ -1,0 +1,460 @@
+/* From a descriptor and its wanted state to the copies of a plan, and back. */
+#include "client/custody/custody.h"
+#include "client/place.h"
+#include "client/split.h"
+#include "client/vault_list/list.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { FORMERS_MAX = 255, GONE_MAX = 32, PATIENCE_MS = 3000, RETRY_MS = 20 };
+
+static void forget_copies(struct pl_custody *c)
+{
+    for (size_t i = 0; i < c->plan.n; i++)
+        pl_observed_free(&c->location[i].seen);
+    c->plan.n = 0;
+    pl_wanted_free(&c->wanted);
+    pl_wr_free(&c->ids);
+    pl_wr_free(&c->profiles);
+}
+
+void pl_custody_close(struct pl_custody *c)
+{
+    forget_copies(c);
+    free(c->plan.copy);
+    free(c->location);
+    pl_stored_close(&c->stored);
+    pl_wr_free(&c->kept);
+    pl_crypto_free(c->crypto);
+    *c = (struct pl_custody){0};
+}
+
+pl_err pl_custody_verify(const struct pl_custody *c, struct pl_span text)
+{
+    const struct pl_recover_order order = {.descriptor = text.p,
+                                           .descriptor_bytes = text.n,
+                                           .anchor = c->run->anchor,
+                                           .bound = c->order.bound,
+                                           .name = c->order.name};
+    struct pl_descriptor_info *info = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    struct pl_app *app = pl_hsm_lock(c->run->hsm);
+    const pl_err e = pl_hsm_unlock(c->run->hsm, pl_descriptor_verify(info, app, &order));
+    free(info);
+    return e;
+}
+
+/* ---- Copies ---------------------------------------------------------------------------------- */
+
+static bool same_id(const uint8_t *a, const uint8_t *b) { return memcmp(a, b, PL_ID_BYTES) == 0; }
+
+static pl_err grow(struct pl_custody *c)
+{
+    const size_t capacity = 2 * c->capacity + 8;
+    struct pl_copy *copy = reallocarray(c->plan.copy, capacity, sizeof(*copy));
+    PL_REQUIRE(copy, NO_MEMORY);
+    c->plan.copy = copy;
+    struct pl_location *location = reallocarray(c->location, capacity, sizeof(*location));
+    PL_REQUIRE(location, NO_MEMORY);
+    c->location = location;
+    c->capacity = capacity;
+    return PL_OK;
+}
+
+pl_err pl_custody_add(struct pl_copy **out, struct pl_custody *c, const struct pl_place *place,
+                      const uint8_t handle[static 16])
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        *out = copy;
+        if (same_id(copy->vault_id, place->vault_id) && memcmp(copy->handle, handle, 16) == 0)
+            return PL_OK;
+    }
+    if (c->plan.n == c->capacity)
+        PL_TRY(grow(c));
+    struct pl_location *location = &c->location[c->plan.n];
+    *location = (struct pl_location){.replica.place =
+                                         pl_newest_place(*place, c->run->place, c->run->places),
+                                     .seen = {.error = PL_FAIL(NET_DEADLINE), .detail = ""}};
+    pl_key_prefix(location->replica.prefix, handle, NULL);
+    *out = &c->plan.copy[c->plan.n++];
+    **out = (struct pl_copy){0};
+    memcpy((*out)->vault_id, place->vault_id, PL_ID_BYTES);
+    memcpy((*out)->handle, handle, sizeof((*out)->handle));
+    return PL_OK;
+}
+
+struct pl_copy *pl_custody_holder(const struct pl_custody *c, const char *prefix)
+{
+    struct pl_copy *found = NULL;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (copy->role != PL_ROLE_HOLDER || !prefix ||
+            (!pl_id_starts_with(copy->vault_id, prefix) &&
+             !pl_id_starts_with(pl_location_of(c, copy)->entry, prefix)))
+            continue;
+        if (found)
+            return NULL;
+        found = copy;
+    }
+    return found;
+}
+
+/* A successor gets a copy of its own, and the survey finds out which of the two holds the key. */
+static pl_err add_holder(struct pl_custody *c, size_t i)
+{
+    const struct pl_api_descriptor_vault *v = &c->stored.d.m.vaults.v[i];
+    struct pl_place place, now;
+    struct pl_copy *copy;
+    struct pl_span statement;
+    const struct pl_api_listed_vault *next =
+        pl_anchor_locate(&now, c->run->anchor, &c->stored.d, i);
+    pl_place_of(&place, v);
+    PL_TRY(pl_custody_add(&copy, c, next ? &place : &now, v->handle));
+    copy->role = PL_ROLE_HOLDER;
+    memcpy(pl_location_of(c, copy)->entry, v->vault_id, PL_ID_BYTES);
+    PL_TRY(pl_signed_read(c->crypto, &statement, &pl_location_of(c, copy)->replica.signer,
+                          "pleiad-key-1", v->statement));
+    if (!next)
+        return PL_OK;
+    PL_TRY(pl_custody_add(&copy, c, &now, v->handle));
+    copy->successor = true;
+    memcpy(pl_location_of(c, copy)->entry, v->vault_id, PL_ID_BYTES);
+    pl_key_prefix(pl_location_of(c, copy)->replica.prefix, v->handle, next);
+    return PL_OK;
+}
+
+/* The descriptor decides: a former copy that it names is a holder. */
+static pl_err add_former(struct pl_custody *c, const struct pl_api_former_copy *f)
+{
+    struct pl_place place = {0};
+    struct pl_copy *copy;
+    memcpy(place.vault_id, f->vault_id, PL_ID_BYTES);
+    snprintf(place.endpoint, sizeof(place.endpoint), "%s", f->endpoint);
+    PL_TRY(pl_custody_add(&copy, c, &place, f->handle));
+    if (copy->role == PL_ROLE_UNRECORDED)
+        copy->role = PL_ROLE_FORMER;
+    copy->deleted = f->deleted && copy->role == PL_ROLE_FORMER;
+    memcpy(copy->machine, f->machine, sizeof(copy->machine));
+    return PL_OK;
+}
+
+static struct pl_copy *entry_of(const struct pl_custody *c, const uint8_t *vault_id)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_HOLDER && same_id(copy->vault_id, vault_id))
+            return copy;
+    return NULL;
+}
+
+/* The descriptor may have the transfer already, or have lost its source in another way. */
+static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
+{
+    struct pl_copy *source = m->has_leaving ? entry_of(c, m->leaving) : NULL, *copy;
+    const struct pl_copy *arrived = m->has_incoming ? entry_of(c, m->incoming) : NULL;
+    struct pl_place place = {0};
+    uint8_t handle[16];
+    if (source)
+        source->leaving = !m->moves || !arrived;
+    c->was_finished = arrived != NULL;
+    if (!m->has_incoming || (arrived && (source || !m->moves)) ||
+        (c->plan.split && !source && !arrived))
+        return PL_OK;
+    memcpy(handle, (source ? source : arrived ? arrived : c->plan.copy)->handle, sizeof(handle));
+    memcpy(place.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
+    c->plan.moves = m->moves && source;
+    PL_TRY(pl_custody_add(&copy, c, &place, handle));
+    copy->role = m->moves && !source ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
+    return PL_OK;
+}
+
+/* Asking a vault about a share that it never had would link the two. So a share is sought only
+ * where it was made, and at the target of a hand-over. */
+static pl_err add_candidates(struct pl_custody *c)
+{
+    static const uint8_t none[16];
+    const struct pl_descriptor *d = &c->stored.d;
+    const bool all = (c->order.goals & PL_GOAL_COPIES) || (c->order.searches && !c->plan.split);
+    struct pl_copy *copy;
+    for (size_t n = 0; n < c->run->places; n++) {
+        /* A handle is random, so this spreads new replicas over the vaults. */
+        const struct pl_place *place =
+            &c->run->place[(n + d->m.vaults.v->handle[0]) % c->run->places];
+        const bool target = c->order.target && pl_id_starts_with(place->vault_id, c->order.target);
+        if (all && !entry_of(c, place->vault_id))
+            PL_TRY(pl_custody_add(&copy, c, place, c->plan.split ? none : d->m.vaults.v->handle));
+        for (size_t i = 0; c->plan.split && c->order.searches && i < d->m.vaults.n; i++)
+            if (!same_id(d->origin[i].vault_id, d->m.vaults.v[i].vault_id) &&
+                (target || same_id(d->origin[i].vault_id, place->vault_id)))
+                PL_TRY(pl_custody_add(&copy, c, place, d->m.vaults.v[i].handle));
+    }
+    return PL_OK;
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+static enum pl_hsm_change change_of(const char *word)
+{
+    for (unsigned kind = PL_DO_FREEZE; word && kind <= PL_DO_DESTROY; kind++)
+        if (strcmp(word, pl_action_word((enum pl_action_kind)kind)) == 0)
+            return (enum pl_hsm_change)kind;
+    return 0;
+}
+
+static bool lists(struct pl_spans ids, const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < ids.n; i++)
+        if (same_id(ids.v[i].p, vault_id))
+            return true;
+    return false;
+}
+
+void pl_custody_take_state(struct pl_custody *c, const struct pl_api_wanted *m)
+{
+    c->plan.state = change_of(m->state);
+    PL_EACH_COPY(copy, &c->plan)
+        copy->state_due =
+            lists(m->state_due, copy->vault_id) && !pl_plan_is_superseded(&c->plan, copy);
+}
+
+static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
+{
+    struct pl_plan *p = &c->plan;
+    pl_custody_take_state(c, m);
+    p->version = (uint32_t)m->version;
+    p->min_version = (uint32_t)m->min_version;
+    p->reviewed = m->reviewed;
+    memcpy(p->policy, m->policy, sizeof(p->policy));
+    c->creating = m->creating;
+    /* Another program may have added replicas, and an interrupted command may be removing one. */
+    p->copies = pl_plan_staying(p) + p->moves;
+    if (m->copies > p->copies && !p->split)
+        p->copies = (unsigned)m->copies;
+    PL_EACH_COPY(copy, p) {
+        copy->versions_due = lists(m->versions_due, copy->vault_id);
+        p->changing |=
+            copy->role == PL_ROLE_HOLDER &&
+            (m->reviewed || pl_change_noted(&c->wanted.change, copy->vault_id, copy->handle));
+    }
+    PL_EACH_COPY(copy, p)
+        copy->policy_due = p->changing;
+}
+
+pl_err pl_custody_load(struct pl_custody *c)
+{
+    const struct pl_descriptor *d = &c->stored.d;
+    char next[PL_HSM_PATH_SIZE];
+    struct pl_split_files files;
+    forget_copies(c);
+    c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
+                               .split = d->type == PL_KEY_RAW_SHARE,
+                               .goals = c->order.goals,
+                               .insists = c->order.insists,
+                               .copy = c->plan.copy};
+    c->ids = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(d), 16));
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        PL_TRY(add_holder(c, i));
+    if (*c->path && !c->order.pending)
+        PL_TRY(pl_custody_read_formers(c));
+    PL_TRY(pl_wr_end(&c->ids));
+    PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,
+                          *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
+    c->plan.owner = c->wanted.owner != NULL;
+    c->records = c->plan.owner && c->stored.locked;
+    struct pl_api_wanted m = c->wanted.m;
+    if (*c->path)
+        PL_TRY(pl_custody_read_journals(&m, c));
+    for (size_t i = 0; i < m.formers.n; i++)
+        PL_TRY(add_former(c, &m.formers.v[i]));
+    PL_TRY(add_transfer(c, &m));
+    PL_TRY(add_candidates(c));
+    take_wanted(c, &m);
+    c->plan.resharing = c->plan.split && *c->path && pl_hsm_join(next, c->path, ".next") == PL_OK &&
+                        pl_split_paths(&files, next) == PL_OK &&
+                        (pl_file_there(next) || pl_file_there(files.journal));
+    return PL_OK;
+}
+
+/* ---- Opening --------------------------------------------------------------------------------- */
+
+/* A descriptor of former copies gets no record of its own. */
+static bool can_have_record(const char *path)
+{
+    struct stat st;
+    const char *last = strrchr(path, '.');
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+           (!last || (strncmp(last, ".removed-", 9) != 0 && strncmp(last, ".retired-", 9) != 0));
+}
+
+static pl_err find_file(struct pl_custody *c)
+{
+    const struct pl_custody_order *o = &c->order;
+    bool named = false;
+    if (o->slot || o->pending || o->text.n)
+        PL_TRY(o->key ? pl_hsm_join(c->path, o->key, "") : PL_OK);
+    else
+        PL_TRY(pl_hsm_folder_find(c->path, &named, c->run->hsm->folder, o->key));
+    c->order.name = named ? o->key : o->name;
+    const pl_err e = o->slot || !o->key ? PL_OK : pl_follow_link(c->path);
+    if (o->text.n && (e != PL_OK || !can_have_record(c->path)))
+        c->path[0] = '\0';
+    PL_TRY(o->text.n ? PL_OK : e);
+    return *c->path ? pl_hsm_join(c->file, c->path, o->pending ? ".pending" : "") : PL_OK;
+}
+
+static pl_err lock_file(struct pl_custody *c)
+{
+    const int64_t until_ms = pl_now_ms() + (c->order.mode == PL_CUSTODY_PATIENT ? PATIENCE_MS : 0);
+    for (;;) {
+        const pl_err e = pl_stored_open(&c->stored, c->file, c->order.slot);
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
+            return e;
+        pl_stored_close(&c->stored);
+        poll(NULL, 0, RETRY_MS);
+    }
+}
+
+/* The caller may have opened the descriptor before it was replaced, and even by another key. */
+static pl_err read_descriptor(struct pl_custody *c)
+{
+    struct pl_descriptor opened PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_custody_order *o = &c->order;
+    if (*c->path) {
+        const pl_err e = o->mode == PL_CUSTODY_READING
+                             ? pl_stored_read(&c->stored, c->file, o->slot, (struct pl_span){0})
+                             : lock_file(c);
+        if (!o->text.n || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
+            return pl_hsm_explain(e, "%s", c->file);
+        PL_TRY(pl_descriptor_read(&opened, NULL, o->text));
+        if (e == PL_OK && memcmp(pl_wanted_id(&opened), pl_wanted_id(&c->stored.d), 16) == 0)
+            return PL_OK;
+    }
+    pl_stored_close(&c->stored);
+    c->path[0] = '\0';
+    return pl_stored_read(&c->stored, NULL, NULL, o->text);
+}
+
+pl_err pl_custody_open(struct pl_custody *c, struct pl_run *run,
+                       const struct pl_custody_order *order)
+{
+    c->run = run;
+    c->order = *order;
+    PL_REQUIRE(!pl_engine_is_current(run->hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_crypto_new(&c->crypto));
+    PL_TRY(find_file(c));
+    PL_TRY(read_descriptor(c));
+    PL_TRY(pl_custody_verify(c, pl_wr_span(&c->stored.text)));
+    snprintf(c->name, sizeof(c->name), "%s", c->stored.d.m.name);
+    c->order.name = c->name;
+    return pl_custody_load(c);
+}
+
+/* ---- Recording ------------------------------------------------------------------------------- */
+
+struct lists {
+    struct pl_api_former_copy former[FORMERS_MAX];
+    struct pl_span state_due[PL_VAULTS_MAX + 1], versions_due[PL_VAULTS_MAX + 1];
+};
+
+static void free_lists(struct lists **l) { free(*l); }
+
+/* A holder that is about to be replaced is listed first, so that the descriptor can drop it. */
+static bool is_recorded_former(const struct pl_copy *copy)
+{
+    return copy->role == PL_ROLE_FORMER || (copy->role == PL_ROLE_HOLDER && !pl_copy_stays(copy));
+}
+
+/* Of the copies in vaults that have left, the latest are kept in case those vaults return. */
+static pl_err list_formers(struct pl_api_wanted *m, struct lists *l, const struct pl_custody *c)
+{
+    size_t gone = 0;
+    m->formers.v = l->former;
+    m->formers.n = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        gone += copy->role == PL_ROLE_FORMER && copy->gone;
+    for (size_t n = 0; n < 2 * c->plan.n; n++) {
+        const struct pl_copy *copy = &c->plan.copy[n % c->plan.n];
+        const struct pl_location *location = pl_location_of(c, copy);
+        const bool recent = !pl_span_zero(PL_ARR(location->entry));
+        if (!is_recorded_former(copy) || recent != (n >= c->plan.n))
+            continue;
+        if (copy->gone && !recent && gone > GONE_MAX && gone--)
+            continue;
+        /* No command destroys a key through its slot, so the record need not outlast a deletion. */
+        if (copy->deleted && c->order.slot && pl_plan_is_superseded(&c->plan, copy))
+            continue;
+        if (m->formers.n == FORMERS_MAX)
+            return pl_hsm_explain(PL_FAIL(LIST_LONG),
+                                  "the key has %d former copies; run `pleiad "
+                                  "repair`, or wait until deleted ones are destroyed",
+                                  FORMERS_MAX);
+        struct pl_api_former_copy *f = &l->former[m->formers.n++];
+        *f = (struct pl_api_former_copy){.deleted = copy->deleted,
+                                         .endpoint = location->replica.place.endpoint,
+                                         .has_machine = !pl_span_zero(PL_ARR(copy->machine))};
+        memcpy(f->handle, copy->handle, sizeof(f->handle));
+        memcpy(f->machine, copy->machine, sizeof(f->machine));
+        memcpy(f->vault_id, copy->vault_id, sizeof(f->vault_id));
+    }
+    return PL_OK;
+}
+
+static void list_copies(struct pl_api_wanted *m, struct lists *l, const struct pl_plan *p)
+{
+    m->state_due = (struct pl_spans){l->state_due, 0};
+    m->versions_due = (struct pl_spans){l->versions_due, 0};
+    m->has_incoming = m->has_leaving = false;
+    PL_EACH_COPY(copy, p) {
+        if (copy->state_due && m->state_due.n <= PL_VAULTS_MAX)
+            l->state_due[m->state_due.n++] = PL_ARR(copy->vault_id);
+        if (copy->versions_due && m->versions_due.n <= PL_VAULTS_MAX)
+            l->versions_due[m->versions_due.n++] = PL_ARR(copy->vault_id);
+        if (copy->role == PL_ROLE_INCOMING)
+            memcpy(m->incoming, copy->vault_id, PL_ID_BYTES);
+        if (copy->leaving)
+            memcpy(m->leaving, copy->vault_id, PL_ID_BYTES);
+        m->has_incoming |= copy->role == PL_ROLE_INCOMING;
+        m->has_leaving |= copy->leaving;
+    }
+}
+
+static pl_err write_record(struct pl_custody *c, struct lists *l)
+{
+    const struct pl_plan *p = &c->plan;
+    struct pl_api_wanted *m = &c->wanted.m;
+    char path[PL_HSM_PATH_SIZE];
+    c->creating &= pl_plan_staying(p) < p->copies;
+    m->copies = p->split ? 0 : p->copies;
+    m->creating = c->creating;
+    m->min_version = p->min_version;
+    m->moves = p->moves;
+    m->has_policy = !pl_span_zero(PL_ARR(p->policy));
+    m->has_state = p->state != 0;
+    m->state = pl_action_word((enum pl_action_kind)p->state);
+    m->reviewed = p->reviewed && p->changing;
+    m->version = p->version;
+    memcpy(m->policy, p->policy, sizeof(m->policy));
+    if (!p->changing)
+        PL_TRY(pl_wanted_set_change(&c->wanted, (struct pl_span){0}));
+    PL_TRY(list_formers(m, l, c));
+    list_copies(m, l, p);
+    PL_TRY(pl_custody_mark(c, m));
+    PL_TRY(pl_wanted_write(&c->wanted));
+    if (!c->old_journal)
+        return PL_OK;
+    c->old_journal = false;
+    PL_TRY(pl_hsm_join(path, c->path, ".replicate"));
+    return pl_hsm_explain(pl_remove_file(path), "%s", path);
+}
+
+pl_err pl_custody_record(struct pl_custody *c)
+{
+    if (!c->records)
+        return PL_OK;
+    struct lists *l PL_CLEANUP(free_lists) = malloc(sizeof(*l));
+    PL_REQUIRE(l, NO_MEMORY);
+    return write_record(c, l);
+}

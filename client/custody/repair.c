@@ -1,0 +1,155 @@
+/* Repair: the loop with every goal, and no new intent. */
+#include "pleiad/repair.h"
+#include "client/custody/custody.h"
+#include "client/hsm/create.h"
+#include "client/split.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct repair {
+    struct pl_run run;
+    struct pl_repair_order order;
+    pthread_mutex_t lock; /* guards `left`, and calls of order.report */
+    size_t left;          /* keys with something left */
+};
+
+struct job {
+    struct repair *repair;
+    struct pl_repair_event event;
+};
+
+static void repair_free(struct repair *r) { pl_run_end(&r->run); }
+
+static void report(struct job *j, enum pl_repair_news news, const char *action,
+                   const struct pl_copy *at, const char *text, pl_err e)
+{
+    struct repair *r = j->repair;
+    struct pl_repair_event *event = &j->event;
+    event->news = news;
+    event->action = action;
+    event->vault_id = at ? at->vault_id : NULL;
+    event->text = text;
+    event->error = e;
+    event->actions += news == PL_REPAIR_ACTION;
+    event->left += news == PL_REPAIR_LEFT;
+    pthread_mutex_lock(&r->lock);
+    r->left += news == PL_REPAIR_FINISHED && event->left;
+    if (r->order.report)
+        r->order.report(r->order.arg, event);
+    pthread_mutex_unlock(&r->lock);
+}
+
+static void on_action(void *arg, struct pl_action a)
+{
+    char text[PL_DETAIL_SIZE];
+    const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
+    pl_action_text(text, a);
+    report(arg, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
+}
+
+static void report_error(struct job *j, const char *what, const struct pl_left *left)
+{
+    char text[2 * PL_DETAIL_SIZE];
+    snprintf(text, sizeof(text), "%s%s%s%s", what, pl_error_text(left->error),
+             *left->text ? ": " : "", left->text);
+    report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
+}
+
+/* A vault that is silent is an obstacle in several parts of the plan. */
+static void report_left(struct job *j, struct pl_custody *c)
+{
+    struct pl_left left[PL_PLAN_PARTS];
+    char what[64];
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
+        bool fresh = pl_custody_left(&left[part], c, part);
+        for (unsigned earlier = 0; earlier < part; earlier++)
+            fresh &= !left[earlier].error || strcmp(left[earlier].text, left[part].text) != 0;
+        snprintf(what, sizeof(what), "cannot %s: ", pl_action_verb(left[part].failed));
+        if (fresh && left[part].failed)
+            report_error(j, what, &left[part]);
+        else if (fresh)
+            report(j, PL_REPAIR_LEFT, "", left[part].at, left[part].text, left[part].error);
+    }
+}
+
+static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
+{
+    struct pl_hsm *hsm = j->repair->run.hsm;
+    char path[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
+    bool named;
+    *out_exists = pl_hsm_folder_find(path, &named, hsm->folder, name) == PL_OK;
+    if (*out_exists && (named || j->repair->order.key))
+        return PL_OK;
+    PL_REQUIRE(hsm->folder && pl_hsm_folder_new_key(path, hsm->folder, name) == PL_OK,
+               NAME_UNKNOWN);
+    PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    PL_REQUIRE(pl_file_there(pending), NAME_UNKNOWN);
+    const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
+    *out_exists = pl_file_there(path);
+    PL_TRY(*out_exists ? PL_OK : e);
+    report(j, PL_REPAIR_ACTION, "create", NULL, "finish or discard an interrupted creation", NULL);
+    return PL_OK;
+}
+
+static pl_err repair_key(struct job *j, const char *key)
+{
+    static const uint8_t unbound[32];
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const bool dry_run = j->repair->order.dry_run;
+    const struct pl_custody_order order = {.key = key,
+                                           .bound = unbound,
+                                           .mode =
+                                               dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
+                                           .goals = PL_GOAL_ALL,
+                                           .searches = true,
+                                           .as = PL_AS_OWNER,
+                                           .acted = on_action,
+                                           .arg = j,
+                                           .dry_run = dry_run};
+    bool exists;
+    PL_TRY(finish_creation(&exists, j, key));
+    if (!exists)
+        return PL_OK;
+    const pl_err e = pl_custody_open(&c, &j->repair->run, &order);
+    if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
+        return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
+    PL_TRY(e);
+    PL_TRY(pl_custody_survey(&c));
+    PL_TRY(pl_custody_settle(&c));
+    PL_TRY(pl_custody_remove_files(&c, true));
+    report_left(j, &c);
+    return PL_OK;
+}
+
+static pl_err run_job(struct pl_each_key *each, const char *key)
+{
+    struct job j = {each->arg, {.key = key, .keys = each->total}};
+    struct pl_left failure = {.error = repair_key(&j, key)};
+    if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
+        return failure.error;
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    if (failure.error != PL_OK)
+        report_error(&j, "", &failure);
+    report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    return PL_OK;
+}
+
+pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
+{
+    struct repair r PL_CLEANUP(repair_free) = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    struct pl_each_key each = {.run = &r.run, .with_pending = true, .job = run_job, .arg = &r};
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    pl_run_begin(&r.run, hsm);
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    each.jobs = r.order.jobs;
+    each.total = r.order.key != NULL;
+    PL_TRY(r.order.key ? run_job(&each, r.order.key) : pl_each_key_run(&each));
+    if (!r.order.key && !r.order.dry_run)
+        pl_run_remove_temporary(&r.run);
+    pl_hsm_enter();
+    return r.left ? pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu of %zu keys are not as wanted", r.left,
+                                   each.total)
+                  : PL_OK;
+}

@@ -1,0 +1,175 @@
+/* Rotation of a key with replicas. Each vault derives the same version from a secret that only the
+ * replicas hold, so the loop only has to bring them all to the same number. */
+#include "client/custody/custody.h"
+#include "client/split.h"
+
+#include <stdio.h>
+#include <string.h>
+
+bool pl_custody_rotates(const struct pl_hsm_key *key)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_key_follow(key, true)->replicas > 1 ||
+           (key->path && key->hsm->app->owner && pl_hsm_join(path, key->path, ".wanted") == PL_OK &&
+            pl_file_there(path));
+}
+
+/* For a caller who may rotate the key but not describe it. The first vault tells the number. */
+static pl_err rotate_unseen(uint32_t *out_version, struct pl_custody *c, uint32_t min_version)
+{
+    const enum pl_action_kind kind = min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE;
+    pl_err e = PL_OK;
+    c->plan.min_version = min_version;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!pl_copy_stays(copy))
+            continue;
+        copy->version = *out_version ? *out_version - 1 : 0;
+        e = pl_custody_send_rotation(out_version, c, (struct pl_action){kind, .at = copy});
+        if (e != PL_OK && *out_version)
+            return pl_hsm_explain(
+                PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s [%s]",
+                (unsigned)*out_version, pl_short_id(&pl_location_of(c, copy)->replica.place).text,
+                pl_error_name(e));
+        PL_TRY(e);
+    }
+    return PL_OK;
+}
+
+static bool lags(const struct pl_plan *p, const struct pl_copy *copy)
+{
+    return pl_copy_stays(copy) &&
+           (copy->versions_due || (copy->version && copy->version < pl_plan_newest(p)));
+}
+
+/* The failure of a request, or else why a replica was not asked. */
+static pl_err first_cause(char detail[static PL_DETAIL_SIZE], const struct pl_custody *c,
+                          const struct pl_copy *copy)
+{
+    const struct pl_failure *f =
+        &c->failure[c->failure[c->order.approved].error ? c->order.approved : PL_DO_ROTATE];
+    const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+    if (f->error || seen->error != PL_OK) {
+        snprintf(detail, PL_DETAIL_SIZE, "%s", f->error ? f->detail : seen->detail);
+        return f->error ? f->error : seen->error;
+    }
+    snprintf(detail, PL_DETAIL_SIZE, "it is %s in vault %s", seen->key.state,
+             pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    return PL_FAIL(STATE);
+}
+
+/* *out_none: no replica has the change. */
+static pl_err outcome(bool *out_none, const struct pl_custody *c)
+{
+    char behind[PL_VAULTS_MAX * sizeof(", 01234567")] = "", detail[PL_DETAIL_SIZE];
+    const struct pl_copy *first = NULL;
+    size_t n = 0;
+    *out_none = true;
+    PL_EACH_COPY(copy, &c->plan) {
+        *out_none &= !pl_copy_stays(copy) || lags(&c->plan, copy);
+        if (!lags(&c->plan, copy))
+            continue;
+        first = first ? first : copy;
+        n += (size_t)snprintf(behind + n, sizeof(behind) - n, "%s%s", n ? ", " : "",
+                              pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    }
+    if (!first && !*out_none)
+        return PL_OK;
+    const pl_err e = first_cause(detail, c, first ? first : c->plan.copy);
+    if (*out_none)
+        return pl_hsm_explain(e, "%s", detail);
+    return pl_hsm_explain(PL_FAIL(REPLICA_LAGS), "the key is at version %u; behind: %s; %s [%s]",
+                          (unsigned)pl_plan_newest(&c->plan), behind, detail, pl_error_name(e));
+}
+
+static pl_err require_same_material(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_stays(copy) && copy->differs)
+            return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS), "vault %s and another",
+                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    return PL_OK;
+}
+
+/* Without a record, a retry could not tell that the last rotation has missed a silent replica. */
+static pl_err require_record(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (!c->records && pl_copy_stays(copy) && copy->state == PL_COPY_UNKNOWN)
+            return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
+                                  "no version was added, since only the owner can rotate while "
+                                  "vault %s does not answer",
+                                  pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    return PL_OK;
+}
+
+/* A change that no vault has made, and none can have made unseen, is withdrawn. */
+static pl_err withdraw(struct pl_custody *c, uint32_t version)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->failed && copy->state == PL_COPY_UNKNOWN)
+            return PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        copy->versions_due = false;
+    c->plan.version = version;
+    c->plan.min_version = 0;
+    return pl_custody_record(c);
+}
+
+static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t min_version)
+{
+    struct pl_plan *p = &c->plan;
+    const uint32_t newest = pl_plan_newest(p);
+    /* An interrupted rotation may have reached every replica. */
+    bool unfinished = c->wanted.m.versions_due.n > 0 && !c->wanted.m.min_version, none;
+    PL_EACH_COPY(copy, p)
+        unfinished |= lags(p, copy);
+    const bool adds = !unfinished && !min_version;
+    PL_TRY(require_same_material(c));
+    PL_TRY(adds ? require_record(c) : PL_OK);
+    PL_REQUIRE(!adds || newest < PL_KEY_VERSIONS_MAX, KEY_VERSIONS_FULL);
+    if (min_version > newest)
+        return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
+    pl_plan_want_versions(p, newest + adds, min_version);
+    pl_plan_observe(p);
+    PL_TRY(pl_custody_record(c));
+    PL_TRY(pl_custody_settle(c));
+    const pl_err e = outcome(&none, c);
+    if (none && !unfinished)
+        PL_TRY(withdraw(c, newest));
+    PL_TRY(e);
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(require_same_material(c));
+    const char *note = adds || min_version ? "" : PL_HSM_CAUGHT_UP;
+    return pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version));
+}
+
+pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
+                         struct pl_hsm_result **out)
+{
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const struct pl_custody_order order = {
+        .key = key->path,
+        .text = pl_wr_span(&pl_hsm_key_follow(key, false)->descriptor),
+        .mode = PL_CUSTODY_PATIENT,
+        .goals = PL_GOAL_VERSIONS,
+        .insists = true,
+        .approval = options->approval,
+        .approvals = options->approvals,
+        .approved = options->min_version ? PL_DO_SET_MIN_VERSION : PL_DO_ROTATE,
+        .deadline_ms = options->deadline_ms};
+    uint32_t version = 0;
+    bool seen = false;
+    pl_run_begin(&run, key->hsm);
+    PL_TRY(pl_custody_open(&c, &run, &order));
+    PL_TRY(pl_custody_survey(&c));
+    PL_EACH_COPY(copy, &c.plan)
+        seen |= copy->role == PL_ROLE_HOLDER && copy->version;
+    const pl_err e = seen ? rotate(out, &c, options->min_version)
+                          : rotate_unseen(&version, &c, options->min_version);
+    PL_EACH_COPY(copy, &c.plan)
+        if (seen && pl_copy_stays(copy) && copy->version == c.plan.version)
+            version = copy->version;
+    pl_hsm_key_saw_version(key, version);
+    return e != PL_OK || seen ? e : pl_result_deliver(out, pl_result_new(PL_LIT(""), version));
+}

@@ -1,0 +1,165 @@
+/* Freezing, unfreezing, deleting, restoring and destroying a key. The change goes to the
+ * descriptor's vaults without a survey, since the caller may not be allowed to describe the key.
+ * The loop then gives it to the other copies, now or in a later repair. */
+#include "client/custody/custody.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool removes(enum pl_hsm_change change)
+{
+    return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
+}
+
+/* Copies that nothing records are sought only for the descriptor that has the key's own name. */
+static bool has_own_name(const struct pl_state_order *o)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const char *slash = o->path ? strrchr(o->path, '/') : NULL, *file = slash ? slash + 1 : o->path;
+    const struct pl_span text = pl_span(o->key->descriptor, o->key->descriptor_bytes);
+    return file && pl_descriptor_read(&d, NULL, text) == PL_OK &&
+           strncmp(file, d.m.name, strlen(d.m.name)) == 0 &&
+           strcmp(file + strlen(d.m.name), ".key") == 0;
+}
+
+static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o,
+                       enum pl_custody_mode mode)
+{
+    const struct pl_custody_order order = {
+        .key = o->path,
+        .text = pl_span(o->key->descriptor, o->key->descriptor_bytes),
+        .name = o->key->name,
+        .mode = mode,
+        .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
+        .searches = removes(o->change) && has_own_name(o),
+        .as = o->as,
+        .deadline_ms = o->key->deadline_ms};
+    pl_custody_close(c);
+    return pl_custody_open(c, run, &order);
+}
+
+static bool has_live_holder(const struct pl_plan *p)
+{
+    PL_EACH_COPY(copy, p)
+        if (copy->role == PL_ROLE_HOLDER && pl_copy_is_live(copy))
+            return true;
+    return false;
+}
+
+/* Whether the change replaces the recorded one. A freeze never ends a deletion, and vaults refuse
+ * to destroy a key that is not deleted, so the loop must not do that either. */
+static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
+{
+    const bool deleted = removes(c->plan.state);
+    *out_wanted = change != PL_HSM_FREEZE || !deleted;
+    if (change == PL_HSM_UNFREEZE && deleted) { /* a copy that missed the deletion must not serve */
+        PL_TRY(pl_custody_survey(c));
+        return pl_custody_settle(c);
+    }
+    if (change == PL_HSM_DESTROY && !deleted) {
+        PL_TRY(pl_custody_survey(c));
+        *out_wanted = !has_live_holder(&c->plan);
+    }
+    return PL_OK;
+}
+
+/* Returns whether a vault has refused the change. */
+static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bool wanted)
+{
+    bool refused = false;
+    for (size_t i = 0; i < o->report->vaults; i++) {
+        const struct pl_report_vault *v = &o->report->vault[i];
+        refused |= v->why && pl_is_refusal(v->why);
+        PL_EACH_COPY(copy, &c->plan) {
+            const struct pl_location *location = pl_location_of(c, copy);
+            if (pl_span_zero(PL_ARR(location->entry)) ||
+                memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) != 0)
+                continue;
+            if (v->why && strncmp(pl_error_name(v->why), "NET_", 4) == 0)
+                pl_custody_lose(c, copy, v->why, v->detail);
+            copy->failed |= 1U << o->change;
+            copy->state_due &= !wanted || v->why;
+        }
+    }
+    return refused;
+}
+
+/* Whether the report has settled every copy. */
+static bool is_settled(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role != PL_ROLE_HOLDER || copy->state_due ||
+            (c->plan.goals && (copy->policy_due || copy->versions_due)))
+            return false;
+    return true;
+}
+
+/* Success leaves a detail if a copy is out of reach for good, or is not this descriptor's. */
+static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
+{
+    struct pl_left left;
+    if (!removes(change) && change != PL_HSM_FREEZE)
+        return PL_OK;
+    if (pl_custody_left(&left, c, PL_PART_NARROWING))
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s",
+                              pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
+                              left.text);
+    PL_EACH_COPY(copy, &c->plan)
+        if (removes(change) && copy->role == PL_ROLE_FORMER && copy->gone)
+            pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                           "vault %s has left the constellation with a copy; erase its disk",
+                           pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    if (pl_custody_left(&left, c, PL_PART_FORMERS) && left.obstacle == PL_LEFT_STRAY)
+        pl_hsm_explain(left.error, "%s", left.text);
+    return PL_OK;
+}
+
+static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
+                        const struct pl_api_wanted *before)
+{
+    const bool refused = take_report(c, o, wanted);
+    if (!is_settled(c))
+        PL_TRY(pl_custody_survey(c));
+    if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
+        PL_TRY(pl_custody_settle(c));
+        PL_TRY(pl_custody_remove_files(c, false));
+        return wanted ? outcome(c, o->change) : PL_OK;
+    }
+    /* No vault has made the change, so it is withdrawn. */
+    pl_custody_take_state(c, before);
+    return pl_custody_record(c);
+}
+
+pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
+{
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const bool freezes = o->change == PL_HSM_FREEZE;
+    char detail[PL_DETAIL_SIZE];
+    bool wanted = false;
+    pl_err sent = freezes ? o->send(o->arg) : PL_OK; /* it waits for no lock and no disk */
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    pl_run_begin(&run, hsm);
+    pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
+        e = open_key(&c, &run, o, PL_CUSTODY_READING);
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || (pl_err_code(e) == PL_E_JOURNAL_FORM && !freezes))
+        return e;
+    const struct pl_api_wanted before = c.wanted.m;
+    if (e == PL_OK)
+        e = decide(&wanted, &c, o->change);
+    if (e == PL_OK && wanted) {
+        pl_plan_want_state(&c.plan, o->change);
+        /* Without a record nothing is finished later, which is safe. */
+        c.records = freezes ? c.records : pl_custody_record(&c) == PL_OK && c.records;
+    }
+    if (!freezes) {
+        sent = o->send(o->arg);
+        snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    }
+    /* A damaged descriptor or a full disk does not undo what the vaults have done. */
+    e = e == PL_OK ? follow_up(&c, o, wanted, &before) : PL_OK;
+    if (sent != PL_OK)
+        return pl_hsm_explain(sent, "%s", detail);
+    return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
+}

@@ -1,0 +1,298 @@
+/* The survey: what each vault holds of a key, in the terms of the plan. */
+#include "client/custody/custody.h"
+#include "client/change.h"
+#include "policy/change.h"
+#include "policy/transfer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static bool is_listed(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return c->run->places == 0 || pl_run_find(c->run, copy->vault_id) < c->run->places;
+}
+
+static bool in_use(const struct pl_copy *copy)
+{
+    return copy->role == PL_ROLE_HOLDER || copy->role == PL_ROLE_INCOMING;
+}
+
+void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const char *detail)
+{
+    struct pl_location *location = pl_location_of(c, copy);
+    struct pl_hsm_result *failure = pl_result_failed(e, detail);
+    pl_observed_free(&location->seen);
+    location->seen = (struct pl_observed){
+        .error = e, .detail = pl_hsm_result_detail(failure), .answer = failure};
+    location->skipped = true;
+    copy->state = PL_COPY_UNKNOWN;
+    copy->gone = !is_listed(c, copy);
+    copy->version = copy->min_version = 0;
+    memset(copy->policy, 0, sizeof(copy->policy));
+}
+
+/* ---- Asking ---------------------------------------------------------------------------------- */
+
+/* A vault explains a refusal to the owner, unless it does not have the key. */
+static enum pl_copy_state state_of(const struct pl_observed *o, bool owner)
+{
+    static const char *const words[] = {[PL_COPY_ABSENT] = "destroyed",
+                                        [PL_COPY_DELETED] = "deleted",
+                                        [PL_COPY_FROZEN] = "frozen",
+                                        [PL_COPY_ACTIVE] = "active"};
+    const enum pl_code code = pl_err_code(o->error);
+    if (code == PL_E_DENIED || code == PL_E_STATE)
+        return owner && !o->explained && code == PL_E_DENIED ? PL_COPY_ABSENT : PL_COPY_HIDDEN;
+    for (unsigned i = 0; o->error == PL_OK && i < sizeof(words) / sizeof(*words); i++)
+        if (words[i] && strcmp(o->key.state, words[i]) == 0)
+            return i == PL_COPY_FROZEN && o->key.has_handed_over ? PL_COPY_HANDED_OVER : i;
+    return o->error == PL_OK ? PL_COPY_HIDDEN : PL_COPY_UNKNOWN;
+}
+
+static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed *fresh)
+{
+    struct pl_observed *o = &pl_location_of(c, copy)->seen;
+    pl_observed_free(o);
+    *o = *fresh;
+    *fresh = (struct pl_observed){0};
+    const bool described = o->error == PL_OK;
+    copy->state = state_of(o, c->plan.owner);
+    copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
+    copy->pending = described && o->key.pending;
+    copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
+    copy->version = pl_observed_version(o);
+    copy->min_version = described ? (uint32_t)o->key.min_version : 0;
+    memset(copy->policy, 0, sizeof(copy->policy));
+    if (described && o->policy)
+        memcpy(copy->policy, o->common, sizeof(copy->policy));
+}
+
+static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t n)
+{
+    struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {
+        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER};
+    uint64_t policies = 0;
+    PL_REQUIRE(replica, NO_MEMORY);
+    for (size_t i = 0; i < n; i++)
+        replica[i] = pl_location_of(c, copy[i])->replica;
+    PL_TRY(pl_survey_describe(&s, n, c->order.deadline_ms));
+    for (size_t i = 0; i < n; i++) {
+        const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists;
+        policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
+    }
+    PL_TRY(pl_survey_policies_of(&s, policies));
+    for (size_t i = 0; i < n; i++)
+        take(c, copy[i], &s.at[i]);
+    return PL_OK;
+}
+
+static pl_err ask(struct pl_custody *c,
+                  bool (*selects)(const struct pl_custody *, struct pl_copy *))
+{
+    struct pl_copy *some[PL_VAULTS_MAX];
+    size_t n = 0;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!pl_location_of(c, copy)->skipped && selects(c, copy))
+            some[n++] = copy;
+        if (n && (n == PL_VAULTS_MAX || copy + 1 == c->plan.copy + c->plan.n)) {
+            PL_TRY(ask_some(c, some, n));
+            n = 0;
+        }
+    }
+    return PL_OK;
+}
+
+/* ---- Successors ------------------------------------------------------------------------------ */
+
+/* The copy at the vault that the vault list names as this holder's successor, or NULL. */
+static struct pl_copy *successor_of(const struct pl_custody *c, const struct pl_copy *holder)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->successor && copy->role == PL_ROLE_UNRECORDED && holder->role == PL_ROLE_HOLDER &&
+            memcmp(pl_location_of(c, copy)->entry, holder->vault_id, PL_ID_BYTES) == 0)
+            return copy;
+    return NULL;
+}
+
+static bool is_succeeded(const struct pl_custody *c, struct pl_copy *copy)
+{
+    return successor_of(c, copy) != NULL;
+}
+
+static bool is_asked_first(const struct pl_custody *c, struct pl_copy *copy)
+{
+    return !is_succeeded(c, copy);
+}
+
+/* Calls go to the successor, so it stands for the holder unless it is known to have no copy. */
+static void follow_successors(struct pl_custody *c)
+{
+    bool describes = false;
+    PL_EACH_COPY(copy, &c->plan)
+        describes |= pl_copy_exists(copy);
+    PL_EACH_COPY(holder, &c->plan) {
+        struct pl_copy *next = successor_of(c, holder);
+        if (!next || holder->leaving || next->state == PL_COPY_ABSENT ||
+            (next->state == PL_COPY_HIDDEN && describes))
+            continue;
+        next->role = PL_ROLE_HOLDER;
+        next->state_due |= holder->state_due;
+        next->versions_due |= holder->versions_due;
+        holder->role = PL_ROLE_FORMER;
+        pl_custody_lose(c, holder, PL_FAIL(NET_CONNECT), "");
+    }
+}
+
+/* ---- Comparing ------------------------------------------------------------------------------- */
+
+static void compare_material(struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        copy->differs = false;
+        PL_EACH_COPY(holder, &c->plan)
+            copy->differs |= pl_copy_stays(holder) || (holder->leaving && c->plan.moves)
+                                 ? pl_observed_differ(&pl_location_of(c, copy)->seen,
+                                                      &pl_location_of(c, holder)->seen)
+                                 : false;
+    }
+}
+
+static pl_err compare_policies(struct pl_custody *c)
+{
+    const struct pl_api_change_journal *change = &c->wanted.change;
+    uint8_t result[32];
+    if (!c->plan.changing)
+        return PL_OK;
+    PL_TRY(pl_policy_common(c->crypto, result, pl_json_member(change->document, "policy")));
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_location *location = pl_location_of(c, copy);
+        const uint8_t *id = copy->role == PL_ROLE_HOLDER ? location->entry : copy->vault_id;
+        if (location->seen.policy)
+            copy->policy_due = memcmp(copy->policy, result, sizeof(result)) != 0 &&
+                               pl_change_replaces(change, pl_change_noted(change, id, copy->handle),
+                                                  location->seen.policy_version, copy->policy);
+    }
+    return PL_OK;
+}
+
+/* ---- The vaults ------------------------------------------------------------------------------ */
+
+static bool accepts(const struct pl_policy *p, const struct pl_claims *claims)
+{
+    return p && pl_policy_accepts_vault(p, claims, pl_app_now()) == PL_OK;
+}
+
+static bool may_be_chosen(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_custody_order *o = &c->order;
+    if (c->plan.split)
+        return copy->role == PL_ROLE_HOLDER || pl_span_zero(PL_ARR(copy->handle));
+    return (!o->target || pl_id_starts_with(copy->vault_id, o->target) ||
+            copy->role == PL_ROLE_INCOMING) &&
+           (!o->leaving || !pl_id_starts_with(copy->vault_id, o->leaving));
+}
+
+static const struct pl_policy *policy_of(const struct pl_custody *c)
+{
+    const struct pl_copy *source = pl_plan_source(&c->plan);
+    PL_EACH_COPY(copy, &c->plan)
+        if (!source && copy->role == PL_ROLE_HOLDER && pl_location_of(c, copy)->seen.policy)
+            source = copy;
+    return source ? pl_location_of(c, source)->seen.policy : NULL;
+}
+
+static bool can_change_profiles(const struct pl_policy *p)
+{
+    const struct pl_span text = pl_policy_text(p);
+    return !pl_policy_lifecycle(p)->sealed && pl_json_member(text, "vault_profiles").n &&
+           pl_json_member(pl_json_member(text, "mutability"), "vault_profiles").n;
+}
+
+pl_err pl_custody_assess(struct pl_custody *c)
+{
+    struct pl_policy *updated PL_CLEANUP(free_policy) = NULL;
+    const struct pl_policy *policy = policy_of(c);
+    const struct pl_run *run = c->run;
+    if (!(c->plan.goals & PL_GOAL_COPIES))
+        return PL_OK;
+    pl_wr_free(&c->profiles);
+    c->profiles = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    c->plan.profiles_gone = false;
+    c->plan.limit = policy ? pl_policy_lifecycle(policy)->replicas : 0;
+    if (policy && can_change_profiles(policy))
+        PL_TRY(pl_policy_follow_vaults(&c->profiles, &c->plan.profiles_gone, c->crypto,
+                                       pl_policy_text(policy), run));
+    if (c->profiles.n && !pl_span_eq(pl_wr_span(&c->profiles), pl_policy_text(policy)) &&
+        pl_policy_load(&updated, c->crypto, pl_wr_span(&c->profiles), NULL) != PL_OK)
+        c->plan.profiles_gone = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        const size_t i = pl_run_find(run, copy->vault_id);
+        copy->eligible = i < run->places && !run->vault[i].refusal && may_be_chosen(c, copy);
+        copy->accepted = copy->eligible && accepts(policy, &run->claims[i]);
+        copy->acceptable = copy->eligible && accepts(updated, &run->claims[i]);
+    }
+    return PL_OK;
+}
+
+/* Leaves out the vaults that have failed the probe, and the former copies in those that have left.
+ */
+static pl_err use_probe(struct pl_custody *c, struct pl_copy *copy)
+{
+    const struct pl_run *run = c->run;
+    const size_t i = pl_run_find(run, copy->vault_id);
+    const bool probed = (c->plan.goals & PL_GOAL_MOVE) && i < run->places;
+    if (probed && run->vault[i].answered)
+        PL_TRY(pl_sha256_one(c->crypto, copy->machine,
+                             pl_span(run->claims[i].platform_id, run->claims[i].platform_id_n)));
+    if (probed && !run->vault[i].answered) {
+        pl_custody_lose(c, copy, run->vault[i].refusal, run->vault[i].detail);
+    } else if (pl_span_zero(PL_ARR(copy->handle))) {
+        copy->state = PL_COPY_ABSENT;
+        pl_location_of(c, copy)->skipped = true;
+    } else if (!is_listed(c, copy) && copy->role != PL_ROLE_HOLDER &&
+               (!c->plan.insists || !(c->plan.goals & PL_GOAL_FORMERS) ||
+                !*pl_location_of(c, copy)->replica.place.endpoint)) {
+        pl_custody_lose(c, copy, PL_FAIL(NET_CONNECT), "");
+    }
+    return PL_OK;
+}
+
+static pl_err conclude(struct pl_custody *c)
+{
+    compare_material(c);
+    PL_TRY(compare_policies(c));
+    pl_plan_observe(&c->plan);
+    return PL_OK;
+}
+
+pl_err pl_custody_survey(struct pl_custody *c)
+{
+    if (c->plan.goals & PL_GOAL_MOVE)
+        PL_TRY(pl_run_probe(c->run));
+    PL_EACH_COPY(copy, &c->plan)
+        PL_TRY(use_probe(c, copy));
+    PL_TRY(ask(c, is_asked_first));
+    follow_successors(c);
+    PL_TRY(ask(c, is_succeeded));
+    PL_EACH_COPY(copy, &c->plan)
+        copy->leaving |= is_succeeded(c, copy) && !copy->gone && !c->plan.moves &&
+                         !c->plan.insists && (c->plan.goals & PL_GOAL_COPIES);
+    PL_TRY(conclude(c));
+    return pl_custody_assess(c);
+}
+
+pl_err pl_custody_survey_pair(struct pl_custody *c, struct pl_copy *a, struct pl_copy *b)
+{
+    struct pl_copy *pair[2];
+    size_t n = 0;
+    if (!pl_location_of(c, a)->skipped)
+        pair[n++] = a;
+    if (!pl_location_of(c, b)->skipped)
+        pair[n++] = b;
+    PL_TRY(ask_some(c, pair, n));
+    return conclude(c);
+}

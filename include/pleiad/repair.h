@@ -1,0 +1,60 @@
+/* libpleiad: bringing keys back to their wanted state. The conventions of pleiad/key.h apply.
+ *
+ * The owner's commands record what they intend in DESCRIPTOR.wanted before they act. A repair asks
+ * the vaults what they hold and does what is missing: it replaces copies whose vaults have left the
+ * constellation, catches up copies that missed a change, finishes interrupted commands, deletes
+ * former copies and removes vault profiles of builds that no vault runs. It has only its caller's
+ * rights, and leaves to a person whatever is not safe to decide. */
+#ifndef PLEIAD_REPAIR_H
+#define PLEIAD_REPAIR_H
+
+#include "key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum pl_repair_news {
+    PL_REPAIR_ACTION = 1, /* an action was taken, or in a dry run would be */
+    PL_REPAIR_LEFT,       /* something is still not as it is wanted */
+    PL_REPAIR_FINISHED,   /* the last event of a key */
+};
+
+/* It is valid during the callback. Later versions may add members. */
+struct pl_repair_event {
+    enum pl_repair_news news;
+    const char *key;
+    /* The action that was taken, or that failed, such as "transfer"; otherwise "". pleiad-repair(1)
+     * lists them. */
+    const char *action;
+    const uint8_t *vault_id; /* the vault concerned; may be NULL */
+    /* For people. PL_REPAIR_LEFT gives the cause and what to do; KEY stands for the key's name. */
+    const char *text;
+    pl_err error;     /* PL_REPAIR_LEFT: its cause; otherwise NULL */
+    unsigned actions; /* of this key so far */
+    unsigned left;    /* likewise */
+    size_t keys;      /* that the call covers */
+};
+
+struct pl_repair_order {
+    size_t size;
+    const char *key; /* a name in the folder, or the path of a descriptor; NULL: every key */
+    bool dry_run;    /* change nothing, and report the actions that would be tried */
+    unsigned jobs;   /* keys in progress at a time, up to 256; default 32 */
+    /* Calls come from several threads, one at a time, and must not use the pl_hsm. May be NULL. */
+    void (*report)(void *arg, const struct pl_repair_event *event);
+    void *arg;
+};
+#define PL_REPAIR_ORDER(...)                                                                       \
+    ((struct pl_repair_order){.size = sizeof(struct pl_repair_order), __VA_ARGS__})
+
+/* Repairs one key, or every key of the folder in constant memory. Blocks. It may be interrupted and
+ * repeated, and applications can use the keys meanwhile. Errors: KEYS_SOME if something is left of
+ * any key, NAME_UNKNOWN, CALL_ARGUMENT, and FILE_* of the folder. */
+PL_API_CHECKED pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,220 @@
+/* pleiad repair. */
+#include "pleiad/repair.h"
+#include "pleiad/luks.h"
+#include "tools/custody/custody.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { GROUPS_MAX = 256, NAMES_SHOWN = 5, JSON_BYTES = 16384 };
+
+/* Keys of which the same is said are shown together. */
+struct group {
+    enum pl_repair_news news;
+    char *text;
+    pl_err error;
+    size_t keys;
+    char name[NAMES_SHOWN][PL_HSM_NAME_MAX + 1];
+};
+
+struct tally {
+    struct tool *t;
+    size_t keys, repaired, left, reshared;
+    int code;
+    pl_err output; /* the first failure to write */
+    size_t groups;
+    struct group group[GROUPS_MAX];
+};
+
+static void free_tally(struct tally **tally)
+{
+    for (size_t i = 0; *tally && i < (*tally)->groups; i++)
+        free((*tally)->group[i].text);
+    free(*tally);
+}
+
+static pl_err print_json(const struct tool *t, const struct pl_repair_event *event)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "action");
+    pl_jw_text(&j, event->action);
+    pl_jw_key(&j, "error");
+    pl_jw_text(&j, event->error ? pl_error_name(event->error) : "");
+    pl_jw_key(&j, "key");
+    pl_jw_text(&j, event->key);
+    pl_jw_key(&j, "status");
+    pl_jw_text(&j, event->news == PL_REPAIR_LEFT ? "left"
+                   : tool_flag(t, "dry-run")     ? "planned"
+                                                 : "done");
+    pl_jw_key(&j, "text");
+    pl_jw_text(&j, event->text);
+    pl_jw_key(&j, "vault_id");
+    pl_jw_hex(&j, pl_span(event->vault_id, event->vault_id ? PL_ID_BYTES : 0));
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(t, pl_wr_span(&w));
+}
+
+/* With one key, its name takes the place of KEY in a remedy. */
+static void put_text(const struct group *g)
+{
+    static const char option[] = "--key KEY";
+    const char *key = g->keys == 1 ? strstr(g->text, option) : NULL;
+    char *before = key ? strndup(g->text, (size_t)(key - g->text) + strlen("--key ")) : NULL;
+    tool_put(stdout, before ? before : g->text);
+    if (before) {
+        tool_put(stdout, g->name[0]);
+        tool_put(stdout, key + strlen(option));
+    }
+    free(before);
+}
+
+static void print_group(const struct tool *t, const struct group *g)
+{
+    fputs(g->news == PL_REPAIR_LEFT ? "left: "
+          : tool_flag(t, "dry-run") ? "would: "
+                                    : "done: ",
+          stdout);
+    for (size_t i = 0; i < g->keys && i < NAMES_SHOWN; i++) {
+        fputs(i ? ", " : "", stdout);
+        tool_put(stdout, g->name[i]);
+    }
+    if (g->keys > NAMES_SHOWN)
+        printf(" and %zu more", g->keys - NAMES_SHOWN);
+    fputs(": ", stdout);
+    put_text(g);
+    if (g->error)
+        printf(" [%s]", pl_error_name(g->error));
+    putchar('\n');
+}
+
+static void print_groups(struct tally *tally)
+{
+    for (enum pl_repair_news news = PL_REPAIR_ACTION; news <= PL_REPAIR_LEFT; news++)
+        for (size_t i = 0; i < tally->groups; i++)
+            if (tally->group[i].news == news)
+                print_group(tally->t, &tally->group[i]);
+    while (tally->groups)
+        free(tally->group[--tally->groups].text);
+}
+
+static void collect(struct tally *tally, const struct pl_repair_event *event)
+{
+    /* A refusal ends with its request id, which differs for each key. */
+    const char *id = strstr(event->text, "; request id ");
+    const size_t n = id && event->keys > 1 ? (size_t)(id - event->text) : strlen(event->text);
+    struct group *g = tally->group;
+    while (g < tally->group + tally->groups && (g->news != event->news || strlen(g->text) != n ||
+                                                strncmp(g->text, event->text, n) != 0))
+        g++;
+    if (g == tally->group + GROUPS_MAX) {
+        tool_progress_end(tally->t);
+        print_groups(tally);
+        g = tally->group;
+    }
+    if (g == tally->group + tally->groups) {
+        *g = (struct group){event->news, strndup(event->text, n), event->error, .keys = 0};
+        tally->groups += g->text != NULL;
+        tally->output = g->text ? tally->output : PL_FAIL(NO_MEMORY);
+    }
+    if (g->keys &&
+        strcmp(g->name[(g->keys < NAMES_SHOWN ? g->keys : NAMES_SHOWN) - 1], event->key) == 0)
+        return;
+    if (g->keys < NAMES_SHOWN)
+        snprintf(g->name[g->keys], sizeof(*g->name), "%s", event->key);
+    g->keys++;
+}
+
+static void on_event(void *arg, const struct pl_repair_event *event)
+{
+    struct tally *tally = arg;
+    if (event->news == PL_REPAIR_FINISHED) {
+        tally->left += event->left > 0;
+        tally->repaired += event->actions > 0 && event->left == 0;
+        tally->keys++;
+        if (event->keys > 1)
+            tool_progress(tally->t, "keys", tally->keys, event->keys);
+        return;
+    }
+    /* Status 3 says that the same command may succeed later, so anything else prevails. */
+    const int code = event->error ? tool_exit_of(pl_err_code(event->error)) : TOOL_DONE;
+    const bool waits = code != TOOL_REFUSED &&
+                       pl_err_code(event->error ? event->error : PL_OK) != PL_E_REPLICA_LAGS;
+    if (event->error && tally->code != TOOL_REFUSED)
+        tally->code = waits ? TOOL_UNREACHABLE : TOOL_REFUSED;
+    tally->reshared += event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0;
+    if (!tally->t->json)
+        collect(tally, event);
+    else if (tally->output == PL_OK)
+        tally->output = print_json(tally->t, event);
+}
+
+static void print_summary(const struct tally *tally)
+{
+    const bool dry_run = tool_flag(tally->t, "dry-run");
+    if (!tally->t->json)
+        printf("%zu %s: %zu as wanted, %zu %s, %zu with something left\n", tally->keys,
+               tally->keys == 1 ? "key" : "keys", tally->keys - tally->repaired - tally->left,
+               tally->repaired, dry_run ? "to repair" : "repaired", tally->left);
+    if (tally->reshared)
+        tool_note(tally->t, "a reshared secret needs its new descriptor: replace the copies that "
+                            "applications keep outside this folder");
+}
+
+static int repair(struct tool *t)
+{
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    const char *key = tool_text(t, "key");
+    if (!key == !tool_flag(t, "all"))
+        return tool_usage(t, "give either --key or --all");
+    if (key && pl_luks_is_container(key))
+        return tool_usage(t, "this is a disk: use `pleiad luks reshare --replace`");
+    const int code =
+        tool_use_connect(t, &u, tool_job_who(t, TOOL_APP) == TOOL_OWNER, tool_text(t, "identity"));
+    if (code >= 0)
+        return code;
+    struct tally *tally PL_CLEANUP(free_tally) = calloc(1, sizeof(*tally));
+    if (!tally)
+        return tool_fail(t, key, PL_FAIL(NO_MEMORY));
+    tally->t = t;
+    tally->output = PL_OK;
+    const pl_err e =
+        pl_hsm_repair(u.hsm, &PL_REPAIR_ORDER(.key = key, .dry_run = tool_flag(t, "dry-run"),
+                                              .jobs = (unsigned)tool_number(t, "jobs", 0),
+                                              .report = on_event, .arg = tally));
+    tool_progress_end(t);
+    print_groups(tally);
+    if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)
+        return tool_use_fail(t, key, e);
+    print_summary(tally);
+    return tally->output == PL_OK ? tally->code : tool_fail(t, "standard output", tally->output);
+}
+
+static const struct tool_opt repair_opts[] = {
+    {.name = "key",
+     .arg = TOOL_TEXT,
+     .meta = "KEY",
+     .help = "a key's name in the folder, or its descriptor"},
+    {.name = "all", .arg = TOOL_FLAG, .help = "instead: every key in the folder"},
+    {.name = "dry-run", .arg = TOOL_FLAG, .help = "change nothing, and show what would be done"},
+    {.name = "jobs",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 256,
+     .help = "with --all: keys in progress at a time (default 32)"},
+    TOOL_CALLER_OPTS,
+    {0},
+};
+
+const struct tool_cmd tool_repair[] = {
+    {.verb = "",
+     .summary = "replace lost copies, catch up lagging ones and finish interrupted changes",
+     .args = "",
+     .opts = repair_opts,
+     .example = "pleiad repair --all",
+     .run = repair},
+    {0},
+};
