@@ -55,7 +55,7 @@ def test():
     vaults = f.manifest["vaults"]
     for when in "early", "late":
         for role in "source", "target":
-            done = f.run("key", "replicate", "--key", f"{when}-{role}.key", "--to", vaults[2])
+            done = f.run("key", "replicate", "--key", f"{when}-{role}.key", "--to", vaults[2], "--update-policy")
             ok(f"the {role} of {when}-pair counts the other replica", b"REPLICA_LIMIT" in done.stderr, done.stderr)
         log = f.must("audit", "read", "--key", f"{when}-replaced").stdout.decode()
         ok(f"the log of {when}-replaced has its declaration", f"gone at {vaults[1][:8]}" in log, log)
