@@ -4,7 +4,8 @@
  * whatever is written meanwhile lies behind what was read already, so the copy ends where some
  * write of the vault ended, or in the middle of one, as after a power cut. Logs come after the
  * snapshots, which so are never ahead of them. The sealed root is written last: without it a copy
- * is none. */
+ * is none. The vault soon replaces its newest files, so those are opened before anything is copied.
+ */
 #include "tools/config.h"
 #include "platform/platform.h"
 
@@ -19,7 +20,7 @@
 #include <unistd.h>
 
 #define ROOT "root.sealed"
-enum { BLOCK = 4096, NAMES_MAX = 65536, ROOT_MAX = 4096, TRIES = 10 };
+enum { BLOCK = 4096, NAMES_MAX = 1 << 21, ROOT_MAX = 4096, TRIES = 10, HELD = 256 };
 
 struct copying {
     struct tool *t;
@@ -27,6 +28,7 @@ struct copying {
     int in, out; /* the folders */
     char **name;
     size_t names;
+    int snapshot, held[HELD]; /* the snapshot, and the last files from the end; -1: not open */
     uint64_t bytes;
     char at[PATH_MAX]; /* what an error is about */
 };
@@ -52,6 +54,15 @@ static int in_order(const void *a, const void *b)
 {
     const char *x = *(char *const *)a, *y = *(char *const *)b;
     return rank(x) != rank(y) ? rank(x) - rank(y) : strcmp(x, y);
+}
+
+static void release_files(struct copying *k)
+{
+    for (size_t i = 0; i < HELD; i++)
+        if (k->held[i] >= 0)
+            close(k->held[i]);
+    if (k->snapshot >= 0)
+        close(k->snapshot);
 }
 
 static void forget(struct copying *k)
@@ -127,14 +138,35 @@ static pl_err copy_blocks(struct copying *k, const char *name, int in, int out)
     return fsync(out) == 0 ? PL_OK : fail(k, k->to, name);
 }
 
-static pl_err copy(struct copying *k, const char *name)
+/* A listing can miss a file that is renamed meanwhile, so a second one has to agree with it. */
+static pl_err hold_newest(struct copying *k)
 {
-    const int in = open_file(k, name);
+    struct copying again = {.from = k->from};
+    const size_t first = old_snapshots(k);
+    if (first < k->names)
+        k->snapshot = open_file(k, k->name[first]);
+    for (size_t i = 0; i < HELD && first + 1 + i < k->names; i++)
+        k->held[i] = open_file(k, k->name[k->names - 1 - i]);
+    bool same = list(&again) == PL_OK && again.names == k->names;
+    for (size_t i = 0; same && i < k->names; i++)
+        same = strcmp(again.name[i], k->name[i]) == 0;
+    forget(&again);
+    PL_REQUIRE(same, BACKUP_CHANGED);
+    return PL_OK;
+}
+
+static pl_err copy(struct copying *k, size_t i)
+{
+    const char *name = k->name[i];
+    const size_t from_end = k->names - 1 - i;
+    const int held = i == old_snapshots(k) ? k->snapshot : from_end < HELD ? k->held[from_end] : -1;
+    const int in = held >= 0 ? held : open_file(k, name);
     if (in < 0)
         return fail(k, k->from, name);
     const int out = openat(k->out, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     pl_err e = out < 0 ? fail(k, k->to, name) : copy_blocks(k, name, in, out);
-    close(in);
+    if (held < 0)
+        close(in);
     if (out >= 0)
         close(out);
     return e;
@@ -169,8 +201,9 @@ static pl_err copy_all(struct copying *k)
     char root[PATH_MAX];
     PL_TRY(read_root(k, &before));
     PL_TRY(list(k));
+    PL_TRY(hold_newest(k));
     for (size_t i = old_snapshots(k); i < k->names; i++) {
-        pl_err e = copy(k, k->name[i]);
+        pl_err e = copy(k, i);
         if (e != PL_OK)
             return pl_err_code(e) == PL_E_FILE_MISSING ? PL_FAIL(BACKUP_CHANGED) : e;
     }
@@ -184,7 +217,11 @@ static pl_err try_again(struct copying *k)
 {
     pl_err e = PL_OK;
     for (int i = 0; i < TRIES; i++) {
+        k->snapshot = -1;
+        for (size_t held = 0; held < HELD; held++)
+            k->held[held] = -1;
         e = copy_all(k);
+        release_files(k);
         if (e != PL_OK)
             remove_all(k);
         forget(k);

@@ -208,13 +208,11 @@ pl_err pl_frame_tail(struct pl_crypto *c, enum pl_tail *out, struct pl_span rest
     return PL_OK;
 }
 
-/* Well formed to the last byte: the entries, each of a known kind, then zeros. */
-static pl_err check_entries(struct pl_frame_reader *out, struct pl_span inside)
+pl_err pl_frame_check(const struct pl_frame_reader *frame)
 {
-    struct pl_rd r = pl_rd(inside);
-    uint64_t index = pl_rd_be64(&r);
-    uint32_t count = pl_rd_be32(&r);
-    *out = (struct pl_frame_reader){.rd = r, .index = index, .left = count};
+    struct pl_rd r = frame->rd;
+    const uint64_t index = frame->index;
+    const uint32_t count = frame->left;
     PL_REQUIRE(count > 0 && index < PL_INDEX_ANY - count, FRAME_ENTRIES);
     for (uint32_t i = 0; i < count && !r.bad; i++) {
         uint32_t n = pl_rd_be32(&r);
@@ -224,6 +222,14 @@ static pl_err check_entries(struct pl_frame_reader *out, struct pl_span inside)
     }
     PL_REQUIRE(!r.bad && pl_span_zero(pl_span(r.p, pl_rd_left(&r))), FRAME_ENTRIES);
     return PL_OK;
+}
+
+static pl_err check_entries(struct pl_frame_reader *out, struct pl_span inside)
+{
+    out->rd = pl_rd(inside);
+    out->index = pl_rd_be64(&out->rd);
+    out->left = pl_rd_be32(&out->rd);
+    return pl_frame_check(out);
 }
 
 static pl_err open_sealed(struct pl_crypto *c, const struct pl_epoch *e, uint8_t *mem, size_t n)

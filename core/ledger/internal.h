@@ -13,6 +13,10 @@ static inline void pl_put_be64(uint8_t out[static 8], uint64_t v)
         out[i] = (uint8_t)(v >> (56 - 8 * i));
 }
 
+/* FRAME_ENTRIES unless these are well formed to the last byte: entries of known kinds, then zeros
+ * (frame.c). */
+PL_CHECKED pl_err pl_frame_check(const struct pl_frame_reader *frame);
+
 /* Texts of lines (note.c). until: what stands before the first `end`, which is passed over; false
  * when there is none. skip_word: passes over this word at the front, if it stands there. */
 bool pl_until(struct pl_span *rest, struct pl_span *out, char end);

@@ -215,6 +215,7 @@ bool pl_frame_next(struct pl_frame_reader *r, struct pl_entry *out);
  * under which log and snapshots are sealed, of the epochs from `from` on, the newest first. An
  * older one is forgotten once no file needs it: from then on nobody reads what was destroyed
  * before, even who gets the seal key later. */
+enum { PL_LOG_SECRETS = 80 };
 struct pl_log_secret {
     uint64_t from; /* 0: none */
     int64_t made_s;
@@ -224,7 +225,7 @@ struct pl_vault_root {
     uint8_t key[PL_ROOT_KEY_BYTES];
     uint8_t operator_id[32]; /* struct pl_vault_self */
     uint64_t lives;          /* 1: an entry became durable once, so there has to be a log */
-    struct pl_log_secret log[2];
+    struct pl_log_secret log[PL_LOG_SECRETS];
 };
 /* That of this epoch; NULL when it was forgotten: the zeros in its place are everybody's key. */
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
@@ -232,11 +233,18 @@ const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
 /* magic 8 "PLROOT01" || sealer 16 || salt 32 || sealed 168: the key, operator, u64 lives, and for
  * each secret u64 from, i64 made, 32 || tag 16. Key = HKDF(seal key, salt), nonce 0 (the salt is
  * fresh each time), AAD = the first 56 bytes. `sealer` names what the seal key comes from (a TEE
- * back end, "peers", ...), padded with zeros: it is shown when the blob does not open. */
-enum { PL_ROOT_PLAIN_BYTES = 168, PL_ROOT_BLOB_BYTES = 240, PL_SEALER_BYTES = 16 };
+ * back end, "peers", ...), padded with zeros: it is shown when the blob does not open.
+ * That has room for two secrets. With more, the magic is "PLROOT02" and each adds 48 bytes. */
+enum {
+    PL_ROOT_BLOB_BYTES = 240,
+    PL_ROOT_SECRET_BYTES = 48,
+    PL_ROOT_BLOB_MAX = PL_ROOT_BLOB_BYTES + (PL_LOG_SECRETS - 2) * PL_ROOT_SECRET_BYTES,
+    PL_SEALER_BYTES = 16,
+};
 
-PL_CHECKED pl_err pl_root_seal(struct pl_crypto *c, uint8_t out[static PL_ROOT_BLOB_BYTES],
-                               const struct pl_vault_root *root,
+size_t pl_root_blob_bytes(const struct pl_vault_root *root);
+/* out holds pl_root_blob_bytes(root). */
+PL_CHECKED pl_err pl_root_seal(struct pl_crypto *c, uint8_t *out, const struct pl_vault_root *root,
                                const uint8_t seal_key[static PL_AES_KEY_BYTES],
                                const uint8_t salt[static PL_EPOCH_SALT_BYTES], const char *sealer);
 /* ROOT_FORMAT when it is no such blob, ROOT_SEAL when it does not open; out is wiped then. */

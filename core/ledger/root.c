@@ -1,7 +1,33 @@
 #include "ledger/internal.h"
 
-static const char magic[8] = {'P', 'L', 'R', 'O', 'O', 'T', '0', '1'};
-enum { CLEAR = sizeof(magic) + PL_SEALER_BYTES + PL_EPOCH_SALT_BYTES };
+static const char magic[2][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
+                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '2'}};
+enum {
+    CLEAR = sizeof(magic[0]) + PL_SEALER_BYTES + PL_EPOCH_SALT_BYTES,
+    PLAIN_MAX = PL_ROOT_BLOB_MAX - CLEAR - PL_GCM_TAG_BYTES,
+};
+
+static struct pl_span magic_of(size_t blob_bytes)
+{
+    return PL_ARR(magic[blob_bytes > PL_ROOT_BLOB_BYTES]);
+}
+
+/* The places for secrets in a blob of this size; 0: no blob has it. */
+static size_t places_in(size_t n)
+{
+    if (n < PL_ROOT_BLOB_BYTES || n > PL_ROOT_BLOB_MAX ||
+        (n - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES != 0)
+        return 0;
+    return 2 + (n - PL_ROOT_BLOB_BYTES) / PL_ROOT_SECRET_BYTES;
+}
+
+size_t pl_root_blob_bytes(const struct pl_vault_root *root)
+{
+    size_t n = PL_ROOT_BLOB_BYTES;
+    for (size_t i = 2; i < PL_LOG_SECRETS && root->log[i].from != 0; i++)
+        n += PL_ROOT_SECRET_BYTES;
+    return n;
+}
 
 /* The nonce is zero: the salt, and so the key, is fresh for every blob. */
 static const uint8_t nonce[PL_GCM_IV_BYTES];
@@ -16,53 +42,55 @@ static pl_err derive(struct pl_crypto *c, uint8_t out[static PL_AES_KEY_BYTES], 
 
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch)
 {
-    const struct pl_log_secret *s = &r->log[epoch < r->log[0].from];
-    return s->from != 0 && s->from <= epoch ? s->secret : NULL;
+    for (size_t i = 0; i < PL_LOG_SECRETS && r->log[i].from != 0; i++)
+        if (r->log[i].from <= epoch)
+            return r->log[i].secret;
+    return NULL;
 }
 
-static void write_plain(struct pl_wr *w, const struct pl_vault_root *r)
+static void write_plain(struct pl_wr *w, const struct pl_vault_root *r, size_t places)
 {
     pl_wr_bytes(w, PL_ARR(r->key));
     pl_wr_bytes(w, PL_ARR(r->operator_id));
     pl_wr_be64(w, r->lives);
-    for (unsigned i = 0; i < 2; i++) {
+    for (size_t i = 0; i < places; i++) {
         pl_wr_be64(w, r->log[i].from);
         pl_wr_be64(w, (uint64_t)r->log[i].made_s);
         pl_wr_bytes(w, PL_ARR(r->log[i].secret));
     }
 }
 
-static void read_plain(struct pl_vault_root *out, struct pl_span in)
+static void read_plain(struct pl_vault_root *out, struct pl_span in, size_t places)
 {
     struct pl_rd r = pl_rd(in);
     pl_rd_copy(&r, out->key, sizeof(out->key));
     pl_rd_copy(&r, out->operator_id, sizeof(out->operator_id));
     out->lives = pl_rd_be64(&r);
-    for (unsigned i = 0; i < 2; i++) {
+    for (size_t i = 0; i < places; i++) {
         out->log[i].from = pl_rd_be64(&r);
         out->log[i].made_s = (int64_t)pl_rd_be64(&r);
         pl_rd_copy(&r, out->log[i].secret, sizeof(out->log[i].secret));
     }
 }
 
-pl_err pl_root_seal(struct pl_crypto *c, uint8_t out[static PL_ROOT_BLOB_BYTES],
-                    const struct pl_vault_root *root,
+pl_err pl_root_seal(struct pl_crypto *c, uint8_t *out, const struct pl_vault_root *root,
                     const uint8_t seal_key[static PL_AES_KEY_BYTES],
                     const uint8_t salt[static PL_EPOCH_SALT_BYTES], const char *sealer)
 {
     struct pl_span name = pl_span_str(sealer);
     PL_ASSERT(name.n <= PL_SEALER_BYTES);
-    struct pl_wr w = pl_wr_fixed(out, PL_ROOT_BLOB_BYTES);
-    pl_wr_bytes(&w, PL_ARR(magic));
+    const size_t n = pl_root_blob_bytes(root);
+    struct pl_wr w = pl_wr_fixed(out, n);
+    pl_wr_bytes(&w, magic_of(n));
     pl_wr_bytes(&w, name);
     pl_wr_zeros(&w, PL_SEALER_BYTES - name.n);
     pl_wr_bytes(&w, pl_span(salt, PL_EPOCH_SALT_BYTES));
-    uint8_t key[PL_AES_KEY_BYTES], plain[PL_ROOT_PLAIN_BYTES];
+    uint8_t key[PL_AES_KEY_BYTES], plain[PLAIN_MAX];
     struct pl_wr p = pl_wr_fixed(plain, sizeof(plain));
-    write_plain(&p, root);
+    write_plain(&p, root, places_in(n));
     pl_err e = derive(c, key, out, seal_key);
     if (e == PL_OK)
-        e = pl_gcm_seal(c, out + CLEAR, key, nonce, pl_span(out, CLEAR), PL_ARR(plain));
+        e = pl_gcm_seal(c, out + CLEAR, key, nonce, pl_span(out, CLEAR), pl_wr_span(&p));
     pl_wipe(key, sizeof(key));
     pl_wipe(plain, sizeof(plain));
     return e;
@@ -72,15 +100,15 @@ pl_err pl_root_open(struct pl_crypto *c, struct pl_vault_root *out, struct pl_sp
                     const uint8_t seal_key[static PL_AES_KEY_BYTES])
 {
     pl_wipe(out, sizeof(*out));
-    PL_REQUIRE(blob.n == PL_ROOT_BLOB_BYTES, ROOT_FORMAT);
-    PL_REQUIRE(pl_span_eq(pl_span_sub(blob, 0, sizeof(magic)), PL_ARR(magic)), ROOT_FORMAT);
-    uint8_t key[PL_AES_KEY_BYTES], plain[PL_ROOT_PLAIN_BYTES];
+    PL_REQUIRE(places_in(blob.n) > 0, ROOT_FORMAT);
+    PL_REQUIRE(pl_span_eq(pl_span_sub(blob, 0, sizeof(magic[0])), magic_of(blob.n)), ROOT_FORMAT);
+    uint8_t key[PL_AES_KEY_BYTES], plain[PLAIN_MAX];
     pl_err e = derive(c, key, blob.p, seal_key);
     if (e == PL_OK)
         e = pl_gcm_open(c, plain, key, nonce, pl_span_sub(blob, 0, CLEAR),
                         pl_span_sub(blob, CLEAR, blob.n - CLEAR));
     if (e == PL_OK)
-        read_plain(out, PL_ARR(plain));
+        read_plain(out, pl_span(plain, blob.n - CLEAR - PL_GCM_TAG_BYTES), places_in(blob.n));
     pl_wipe(key, sizeof(key));
     pl_wipe(plain, sizeof(plain));
     PL_REQUIRE(pl_err_code(e) != PL_E_DECRYPT, ROOT_SEAL);
@@ -90,10 +118,10 @@ pl_err pl_root_open(struct pl_crypto *c, struct pl_vault_root *out, struct pl_sp
 void pl_root_sealer(char out[static PL_SEALER_BYTES + 1], struct pl_span blob)
 {
     memset(out, 0, PL_SEALER_BYTES + 1);
-    if (blob.n != PL_ROOT_BLOB_BYTES)
+    if (places_in(blob.n) == 0)
         return;
-    for (size_t i = 0; i < PL_SEALER_BYTES && blob.p[sizeof(magic) + i]; i++) {
-        uint8_t ch = blob.p[sizeof(magic) + i];
+    for (size_t i = 0; i < PL_SEALER_BYTES && blob.p[sizeof(magic[0]) + i]; i++) {
+        uint8_t ch = blob.p[sizeof(magic[0]) + i];
         if (ch <= ' ' || ch > '~') {
             memset(out, 0, PL_SEALER_BYTES + 1);
             return;

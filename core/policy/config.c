@@ -162,6 +162,8 @@ static void read_limits(struct pl_json *j, struct loading *l)
             pl_json_u53(j, PL_CONFIG_KEYS_MAX, &l->cfg->keys_max);
         else if (pl_span_is(key, "log_days"))
             pl_json_u53(j, PL_CONFIG_LOG_DAYS, &l->cfg->log_days);
+        else if (pl_span_is(key, "archive_days"))
+            pl_json_u53(j, PL_CONFIG_LOG_DAYS, &l->cfg->archive_days);
         else if (pl_span_is(key, "reseal_days"))
             pl_json_u53(j, PL_CONFIG_LOG_DAYS, &l->cfg->reseal_days);
         else

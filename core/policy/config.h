@@ -11,7 +11,7 @@
  *      "witnesses":{"f":1,"w":3,"list":[{"key":"name+id+key","url":"https://192.0.2.7:8445"},
  *                   {"key":"name+id+key","log":"name+id+key","url":"https://192.0.2.8:8443/witness"}]},
  *      "roots":[{"label":"dev","tee":"sgx","trust":"dev","cert":DER}],
- *      "limits":{"keys":1000000, "log_days":365, "reseal_days":90},
+ *      "limits":{"keys":1000000, "log_days":365, "archive_days":30, "reseal_days":90},
  *      "issuers":[{"issuer":URL, "audience":"...", "keys":[JWK]}], "issuer_keys":"rotating",
  *      "labels":["NAME=VALUE"],
  *      "draining":["name+id+key"],
@@ -32,6 +32,7 @@
  * base64url. It travels as
  * {"config":{...},"signatures":[{"spki":K,"signature":S}]}, S over "pleiad config 1\0" || canonical
  * config: by its own authority, and by that of the one that it replaces.
+ * archive_days: the vault removes what it archived after so many more days; absent: never.
  * issuer_keys: with `rotating`, the authority may add and drop an issuer's keys without freezing
  * any key. With `pinned`, the default, that is a change of trust. So is switching between the two.
  * vault_witnesses: with `rotating`, the authority may change which vaults witness each other, and
@@ -107,6 +108,7 @@ struct pl_config {
     uint8_t allow[PL_CONFIG_ALLOW_MAX][32]; /* SPKI hashes, ascending */
     uint64_t keys_max, keys_per_owner, anyone_keys;
     uint64_t log_days;     /* 0: all of it is kept */
+    uint64_t archive_days; /* 0: archived parts are never removed */
     uint64_t reseal_days;  /* 0: as its host says */
     struct pl_roots roots; /* the vendors' compiled in, then these */
     struct pl_issuers issuers;

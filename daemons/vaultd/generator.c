@@ -10,7 +10,7 @@ static void *run(void *arg)
     struct vaultd *vd = arg;
     struct pl_crypto *c = NULL;
     const pl_err ready = pl_crypto_new(&c);
-    for (struct job *job; (job = job_queue_next(&vd->generator));) {
+    for (struct job *job; job_queue_wait(&vd->generator, &job) && job;) {
         struct pl_generation *g = generation_in(&job->generation);
         const int64_t began_ns = pl_clock_cpu_ns();
         const pl_err e = ready == PL_OK ? pl_type_generate(c, &g->key, g->type, g->entropy) : ready;

@@ -1,5 +1,6 @@
 /* The history of a key: a thread reads the log, which may take a while, for one request at a time.
- * Each entry leaves with what proves it to anybody: its payload, its salt, and a receipt. */
+ * Each entry leaves with what proves it to anybody: its payload, its salt, and a receipt.
+ * Between requests, the thread does the work of storage.c. */
 #include "vaultd.h"
 
 #include "api/api.h"
@@ -138,7 +139,7 @@ static pl_err read_head(struct page *p)
     return PL_OK;
 }
 
-/* A segment of the log at most: `next` leads on, also from a page without entries. */
+/* One file of the log at most: `next` leads on, also from a page without entries. */
 static pl_err fill(struct page *p, struct job *job)
 {
     struct vaultd *vd = p->vd;
@@ -178,18 +179,27 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job)
 
 /* ---- the thread ---- */
 
+static void run_job(struct vaultd *vd, struct pl_crypto *c, struct job *job)
+{
+    const int64_t began_ns = pl_clock_cpu_ns();
+    const pl_err e = c ? answer(vd, c, job) : PL_FAIL(NO_MEMORY);
+    job->work = (unsigned)((pl_clock_cpu_ns() - began_ns) / PL_WORK_NS);
+    if (e != PL_OK)
+        pl_event_error("key-log", NULL, e);
+    jobs_done(vd, job, e);
+}
+
 static void *run(void *arg)
 {
     struct vaultd *vd = arg;
     struct pl_crypto *c = NULL;
-    pl_err ready = pl_crypto_new(&c);
-    for (struct job *job; (job = job_queue_next(&vd->history));) {
-        const int64_t began_ns = pl_clock_cpu_ns();
-        pl_err e = ready == PL_OK ? answer(vd, c, job) : ready;
-        job->work = (unsigned)((pl_clock_cpu_ns() - began_ns) / PL_WORK_NS);
-        if (e != PL_OK)
-            pl_event_error("key-log", NULL, e);
-        jobs_done(vd, job, e);
+    storage_start(vd);
+    for (struct job *job; job_queue_wait(&vd->history, &job);) {
+        const bool ready = c || pl_crypto_new(&c) == PL_OK;
+        if (job)
+            run_job(vd, c, job);
+        if (ready && storage_step(vd, c))
+            job_queue_wake(&vd->history);
     }
     pl_crypto_free(c);
     return NULL;

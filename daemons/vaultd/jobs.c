@@ -96,17 +96,27 @@ void job_queue_push(struct job_queue *q, struct job *job)
     pthread_mutex_unlock(&q->mutex);
 }
 
-struct job *job_queue_next(struct job_queue *q)
+void job_queue_wake(struct job_queue *q)
 {
     pthread_mutex_lock(&q->mutex);
-    while (!q->queue && !q->ending)
+    q->woken = true;
+    pthread_cond_signal(&q->cond);
+    pthread_mutex_unlock(&q->mutex);
+}
+
+bool job_queue_wait(struct job_queue *q, struct job **out)
+{
+    pthread_mutex_lock(&q->mutex);
+    while (!q->queue && !q->ending && !q->woken)
         pthread_cond_wait(&q->cond, &q->mutex);
-    struct job *job = q->ending ? NULL : q->queue;
+    const bool runs = !q->ending;
+    struct job *job = *out = runs ? q->queue : NULL;
+    q->woken = false;
     if (job) {
         q->queue = job->next;
         q->queued--;
         job->next = NULL;
     }
     pthread_mutex_unlock(&q->mutex);
-    return job;
+    return runs;
 }

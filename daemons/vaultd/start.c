@@ -73,12 +73,8 @@ static pl_err fail_tee(const char *event, const char *otherwise, pl_err e)
 /* The place of damage, as an operator can use it. */
 static pl_err fail_at(const char *event, const struct pl_store_place *place, pl_err e)
 {
-    char text[160];
-    snprintf(text, sizeof(text), "%s at byte %llu, epoch %llu, frame %llu%s%s",
-             place->file[0] ? place->file : "the directory", (unsigned long long)place->offset,
-             (unsigned long long)place->epoch, (unsigned long long)place->sequence,
-             place->os_error ? ": " : "", place->os_error ? strerrordesc_np(place->os_error) : "");
-    return fail(event, text, e);
+    vaultd_event_at(event, place, e);
+    return e;
 }
 
 static pl_err take_secrets(struct vaultd *vd)

@@ -71,7 +71,8 @@ static void *write_snapshot(void *arg)
     pthread_mutex_lock(&vd->mutex);
     pl_frozen_free(job.state);
     pthread_mutex_unlock(&vd->mutex);
-    vaultd_put_away(vd);
+    atomic_store(&vd->storage.snapshot_taken, true);
+    job_queue_wake(&vd->history);
     return NULL;
 }
 
@@ -146,6 +147,7 @@ void upkeep(struct vaultd *vd)
     if (!vd->config)
         return;
     snapshot(vd);
+    job_queue_wake(&vd->history);
     if (pl_clock_mono_ms() >= vd->refusals_at_ms)
         refusals(vd);
     if (pl_clock_mono_ms() < vd->lapse_at_ms)
@@ -196,6 +198,10 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
          witnesses_away(vd) || witnesses_cosigned(vd) == 0},
         {"pleiad_locked", "gauge", "1 when the log cannot be written",
          pl_store_state(vd->store) == PL_STORE_LOCKED},
+        {"pleiad_log_damaged", "gauge", "1 when the last scrub found a damaged log file",
+         atomic_load(&vd->storage.damaged)},
+        {"pleiad_log_packed_total", "counter", "log segments packed",
+         atomic_load(&vd->storage.packed)},
         {"pleiad_reseal_age_seconds", "gauge", "time since the log and snapshot keys were rotated",
          reseal_age(vd)},
         {"pleiad_epoch", "counter", "starts of this vault", vd->epoch},

@@ -6,6 +6,7 @@
  *     peers.c     who a connection is: verdicts on its evidence, the session
  *     serve.c     requests: public reads, turns of the vault, answers that wait for the log
  *     upkeep.c    what is done now and then: lapses, snapshots, metrics
+ *     storage.c   packing and scrubbing of the log's files; archive.c has their retention
  *     heads.c     the log as anybody may see it
  *     witness.c   who cosigns it, and that nothing is served before
  *     cosign.c    the other way round: it is a witness of other vaults
@@ -147,7 +148,19 @@ struct job_queue {
     struct job *queue;
     unsigned queued;
     bool running, ending;
+    bool woken; /* job_queue_wake */
     pthread_t thread;
+};
+
+/* The history thread's, except for what is atomic. */
+struct storage {
+    int64_t link_at_ms, pack_at_ms, scrub_at_ms, next_day_ms;
+    bool linked; /* as far back as the files allow */
+    bool extend; /* the newest pack is not too old to grow */
+    struct pl_store_scrub scrub;
+    uint64_t scrubbed, failures; /* bytes and files of this pass */
+    atomic_bool snapshot_taken, damaged;
+    atomic_uint_fast64_t packed;
 };
 
 struct vaultd {
@@ -191,6 +204,7 @@ struct vaultd {
     struct heads heads;
     struct witnesses witnesses;
     struct job_queue history, generator;
+    struct storage storage;
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];
@@ -315,7 +329,9 @@ PL_CHECKED pl_err job_queue_start(struct job_queue *q, void *(*run)(void *), str
 void job_queue_stop(struct job_queue *q); /* waits for the job in progress, and frees the others */
 bool job_queue_reserve(struct job_queue *q, unsigned most);
 void job_queue_push(struct job_queue *q, struct job *job);
-struct job *job_queue_next(struct job_queue *q); /* waits; NULL when the queue is stopped */
+/* Waits for a job or for job_queue_wake, after which *out may be NULL. False: it is stopped. */
+bool job_queue_wait(struct job_queue *q, struct job **out);
+void job_queue_wake(struct job_queue *q);
 
 /* generator.c */
 PL_CHECKED pl_err generator_start(struct vaultd *vd);
@@ -376,8 +392,17 @@ bool witnesses_away(const struct vaultd *vd);
 /* What answers wait for, with the disk's part. */
 struct pl_known vaultd_known(const struct vaultd *vd);
 
+/* storage.c */
+void storage_start(struct vaultd *vd);
+bool storage_step(struct vaultd *vd, struct pl_crypto *c); /* false: nothing is due */
+/* Logs an error with its place in the directory. */
+void vaultd_event_at(const char *event, const struct pl_store_place *place, pl_err e);
+
+/* archive.c */
+bool vaultd_has_retention(const struct vaultd *vd);
+void vaultd_put_away(struct vaultd *vd, struct pl_crypto *c);
+
 /* upkeep.c */
-void vaultd_put_away(struct vaultd *vd); /* archive.c */
 void upkeep(struct vaultd *vd);
 void upkeep_end(struct vaultd *vd);
 void vaultd_metrics(void *arg, struct pl_wr *w);

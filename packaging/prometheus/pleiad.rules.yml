@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no quorum of witnesses and releases nothing. Start the other vaults."
 
+      - alert: PleiadDiskTooSmall
+        expr: predict_linear(pleiad_disk_free_bytes[3d], 28 * 86400) < 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within four weeks. Enlarge it or lower limits.log_days."
+
       - alert: PleiadDiskFilling
         expr: >-
           pleiad_disk_free_bytes / pleiad_disk_size_bytes < 0.1
@@ -58,6 +65,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its log. Fix the disk, then restart the vault."
+
+      - alert: PleiadLogDamaged
+        expr: pleiad_log_damaged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A log file of {{ $labels.instance }} is damaged. The log-damaged event names it; restore it from a backup."
 
   # These need the file of `pleiad drill --all --metrics`, which pleiad-drill.timer writes for a textfile collector.
   - name: pleiad-keys

@@ -13,6 +13,15 @@ void pl_segment_name(char out[static NAME_BYTES], uint64_t epoch)
     snprintf(out, NAME_BYTES, "log.%016llx", (unsigned long long)epoch);
 }
 
+void pl_log_name(char out[static NAME_BYTES], const struct log_file *file)
+{
+    if (file->packed)
+        snprintf(out, NAME_BYTES, "log.%016llx-%016llx", (unsigned long long)file->first,
+                 (unsigned long long)file->last);
+    else
+        pl_segment_name(out, file->first);
+}
+
 void pl_snapshot_name(char out[static NAME_BYTES], uint64_t index)
 {
     snprintf(out, NAME_BYTES, "snapshot.%016llx", (unsigned long long)index);
@@ -42,10 +51,23 @@ static bool numbered(uint64_t *out, const char *name, const char *prefix)
     return strcmp(again, name) == 0;
 }
 
-static void add_segment(struct names *s, uint64_t epoch)
+bool pl_log_file(struct log_file *out, const char *name)
 {
-    s->first = s->segments == 0 || epoch < s->first ? epoch : s->first;
-    s->last = epoch > s->last ? epoch : s->last;
+    char first[NAME_BYTES];
+    const char *dash = strchr(name, '-');
+    snprintf(first, sizeof(first), "%.*s", (int)strcspn(name, "-"), name);
+    out->packed = dash != NULL;
+    if (!numbered(&out->first, first, "log."))
+        return false;
+    out->last = out->first;
+    if (dash && !numbered(&out->last, dash, "-"))
+        return false;
+    return out->first > 0 && out->first <= out->last && out->last < INT64_MAX;
+}
+
+static void add_segment(struct names *s, const struct log_file *file)
+{
+    s->last = file->last > s->last ? file->last : s->last;
     s->segments++;
 }
 
@@ -82,11 +104,12 @@ static bool tree_file(struct names *s, const char *name)
 static void each_name(void *to, const char *name)
 {
     struct names *s = to;
+    struct log_file file;
     uint64_t number;
     if (tree_file(s, name))
         return;
-    if (numbered(&number, name, "log."))
-        add_segment(s, number);
+    if (pl_log_file(&file, name))
+        add_segment(s, &file);
     else if (numbered(&number, name, "snapshot."))
         add_snapshot(s, number);
     else if (strcmp(name, ROOT_NAME) == 0)
@@ -94,7 +117,7 @@ static void each_name(void *to, const char *name)
     else if (strcmp(name, PL_LAST_HEAD) == 0)
         s->last_head = true;
     else if (strcmp(name, ROOT_NEW) != 0 && strcmp(name, "log.new") != 0 &&
-             strcmp(name, "snapshot.new") != 0)
+             strcmp(name, "snapshot.new") != 0 && strcmp(name, PACK_NEW) != 0)
         snprintf(s->other, sizeof(s->other), "%s", name);
 }
 
@@ -221,14 +244,14 @@ void pl_unmap_pages(uint8_t *p, size_t n, size_t used)
 
 /* ---- the sealed root ------------------------------------------------------------------------ */
 
-static pl_err write_root(struct pl_store_dir *d, const uint8_t blob[static PL_ROOT_BLOB_BYTES])
+static pl_err write_root(struct pl_store_dir *d, struct pl_span blob)
 {
     const struct pl_io *io = d->io;
     int fd = io->open(io->ctx, d->fd, ROOT_NEW, PL_IO_CREATE);
     if (fd < 0)
         return pl_io_failed(NULL, ROOT_NEW, fd);
-    ssize_t r = io->pwrite(io->ctx, fd, blob, PL_ROOT_BLOB_BYTES, 0);
-    if (r != PL_ROOT_BLOB_BYTES) {
+    ssize_t r = io->pwrite(io->ctx, fd, blob.p, blob.n, 0);
+    if (r != (ssize_t)blob.n) {
         io->close(io->ctx, fd);
         return pl_io_failed(NULL, ROOT_NEW, r);
     }
@@ -239,13 +262,13 @@ pl_err pl_store_root_reseal(struct pl_store_dir *d, const struct pl_vault_root *
                             const uint8_t seal_key[static PL_AES_KEY_BYTES],
                             const uint8_t salt[static PL_EPOCH_SALT_BYTES], const char *sealer)
 {
-    uint8_t blob[PL_ROOT_BLOB_BYTES];
+    uint8_t blob[PL_ROOT_BLOB_MAX];
     struct pl_crypto *c = NULL;
     PL_TRY(pl_crypto_new(&c));
     pl_err e = pl_root_seal(c, blob, root, seal_key, salt, sealer);
     pl_crypto_free(c);
     PL_TRY(e);
-    PL_TRY(write_root(d, blob));
+    PL_TRY(write_root(d, pl_span(blob, pl_root_blob_bytes(root))));
     d->found = PL_FOUND_VAULT;
     return PL_OK;
 }
@@ -258,18 +281,27 @@ pl_err pl_store_root_make(struct pl_store_dir *d, const struct pl_vault_root *ro
     return pl_store_root_reseal(d, root, seal_key, salt, sealer);
 }
 
-/* Epochs before log[0].from are those of segments that are there, and of the snapshots, which
- * follow one of these. */
+/* The secrets that the log's files need. Snapshots follow one of these files. */
+static size_t secrets_needed(const struct pl_vault_root *root, uint64_t first_epoch)
+{
+    size_t n = 1;
+    while (n < PL_LOG_SECRETS && root->log[n].from != 0 && first_epoch < root->log[n - 1].from)
+        n++;
+    return n;
+}
+
 pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
                            const struct pl_store_renewal *how)
 {
-    bool old = root->log[1].from != 0, gone = old && how->first_epoch >= root->log[0].from;
-    bool due = how->now_s - root->log[0].made_s >= how->every_s && (!old || gone);
+    const size_t needed = secrets_needed(root, how->first_epoch);
+    const bool gone = needed < PL_LOG_SECRETS && root->log[needed].from != 0;
+    const bool due = how->now_s - root->log[0].made_s >= how->every_s &&
+                     how->next_epoch > root->log[0].from && needed < PL_LOG_SECRETS;
     if (!gone && !due)
         return PL_OK;
-    pl_wipe(&root->log[1], sizeof(root->log[1]));
+    pl_wipe(root->log + needed, (PL_LOG_SECRETS - needed) * sizeof(*root->log));
     if (due) {
-        root->log[1] = root->log[0];
+        memmove(root->log + 1, root->log, needed * sizeof(*root->log));
         root->log[0] = (struct pl_log_secret){.from = how->next_epoch, .made_s = how->now_s};
         memcpy(root->log[0].secret, how->fresh, sizeof(root->log[0].secret));
     }
@@ -278,7 +310,7 @@ pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
 
 pl_err pl_store_root_erase(struct pl_store_dir *d)
 {
-    static const uint8_t nothing[PL_ROOT_BLOB_BYTES];
+    static const uint8_t nothing[PL_ROOT_BLOB_MAX];
     const struct pl_io *io = d->io;
     int r = io->rename(io->ctx, d->fd, ROOT_NAME, ROOT_NEW); /* from here on it is gone */
     if (r < 0)
@@ -296,40 +328,42 @@ pl_err pl_store_root_erase(struct pl_store_dir *d)
     return r < 0 ? pl_io_failed(NULL, ROOT_NEW, r) : pl_sync_names(d);
 }
 
-static pl_err read_root(struct pl_store_dir *d, uint8_t out[static PL_ROOT_BLOB_BYTES])
+static pl_err read_root(struct pl_store_dir *d, uint8_t out[static PL_ROOT_BLOB_MAX], size_t *out_n)
 {
     const struct pl_io *io = d->io;
     int fd = io->open(io->ctx, d->fd, ROOT_NAME, PL_IO_READ);
     if (fd < 0)
         return pl_io_failed(NULL, ROOT_NAME, fd);
     int64_t size = io->size(io->ctx, fd);
-    pl_err e = size == PL_ROOT_BLOB_BYTES ? pl_read_all(d, fd, out, PL_ROOT_BLOB_BYTES, 0)
-               : size < 0                 ? pl_io_failed(NULL, ROOT_NAME, size)
-                                          : PL_FAIL(ROOT_FORMAT);
+    *out_n = size > 0 && size <= PL_ROOT_BLOB_MAX ? (size_t)size : 0;
+    pl_err e = size < 0 ? pl_io_failed(NULL, ROOT_NAME, size) : pl_read_all(d, fd, out, *out_n, 0);
     io->close(io->ctx, fd);
     return e;
 }
 
 void pl_store_root_sealer(struct pl_store_dir *d, char out[static PL_SEALER_BYTES + 1])
 {
-    uint8_t blob[PL_ROOT_BLOB_BYTES] = {0};
-    pl_root_sealer(out, pl_span(blob, read_root(d, blob) == PL_OK ? sizeof(blob) : 0));
+    uint8_t blob[PL_ROOT_BLOB_MAX] = {0};
+    size_t n = 0;
+    const pl_err e = read_root(d, blob, &n);
+    pl_root_sealer(out, pl_span(blob, e == PL_OK ? n : 0));
 }
 
 pl_err pl_store_root_load(struct pl_store_dir *d, struct pl_vault_root *out_root, char *out_sealer,
                           const uint8_t seal_key[static PL_AES_KEY_BYTES])
 {
-    uint8_t blob[PL_ROOT_BLOB_BYTES] = {0};
+    uint8_t blob[PL_ROOT_BLOB_MAX] = {0};
+    size_t n = 0;
     char sealer[PL_SEALER_BYTES + 1];
     struct pl_crypto *c = NULL;
     pl_wipe(out_root, sizeof(*out_root));
-    pl_err e = read_root(d, blob);
-    pl_root_sealer(sealer, PL_ARR(blob));
+    pl_err e = read_root(d, blob, &n);
+    pl_root_sealer(sealer, pl_span(blob, n));
     if (out_sealer)
         memcpy(out_sealer, sealer, sizeof(sealer));
     PL_TRY(e);
     PL_TRY(pl_crypto_new(&c));
-    e = pl_root_open(c, out_root, PL_ARR(blob), seal_key);
+    e = pl_root_open(c, out_root, pl_span(blob, n), seal_key);
     pl_crypto_free(c);
     return e;
 }

@@ -2,6 +2,7 @@
 #ifndef PL_STORE_INTERNAL_H
 #define PL_STORE_INTERNAL_H
 
+#include "ledger/pack.h"
 #include "platform/store/store.h"
 
 #include <pthread.h>
@@ -12,14 +13,15 @@ enum {
     SEGMENT_BYTES = 16 << 20,
     SEGMENT_BYTES_MAX = 64 << 20,
     FILL_STEP_BYTES = 256 << 10, /* of zeros between two looks for work: below a millisecond */
-    NAME_BYTES = 32,
+    NAME_BYTES = PL_STORE_NAME,
 };
+#define PACK_NEW "pack.new"
 
 /* ---- dir.c ---------------------------------------------------------------------------------- */
 
 /* What a directory holds. */
 struct names {
-    uint64_t segments, first, last;     /* count, smallest and largest epoch */
+    uint64_t segments, last;            /* files of the log, and the largest epoch */
     uint64_t snapshots, newest, second; /* count, the two largest indexes */
     uint64_t oldest;
     unsigned tree; /* bit l: the file of tile level l is there */
@@ -33,6 +35,13 @@ struct pl_store_dir {
     enum pl_store_found found;
 };
 
+/* A file of the log: a segment, or a pack of these epochs. */
+struct log_file {
+    uint64_t first, last;
+    bool packed;
+};
+bool pl_log_file(struct log_file *out, const char *name); /* false: not the name of one */
+void pl_log_name(char out[static NAME_BYTES], const struct log_file *file);
 void pl_segment_name(char out[static NAME_BYTES], uint64_t epoch);
 void pl_snapshot_name(char out[static NAME_BYTES], uint64_t index);
 void pl_tree_name(char out[static NAME_BYTES], unsigned level);
@@ -48,12 +57,20 @@ PL_CHECKED pl_err pl_finish_file(struct pl_store_dir *d, int fd, const char *fro
 uint8_t *pl_map_pages(size_t n);
 void pl_unmap_pages(uint8_t *p, size_t n, size_t used);
 
+struct cursor_keys {
+    struct pl_epoch epoch;
+    uint8_t section[PL_AES_KEY_BYTES];
+};
+
 struct secrets {
     struct pl_epoch writer;
-    struct pl_epoch reader;
+    struct cursor_keys reader; /* replay.c */
     struct pl_snapshot_codec snapshot;
     struct pl_blanks blanks;
-    struct pl_epoch looking, history; /* read.c; history: at the frame where the last call ended */
+    /* Under `reading`: */
+    struct cursor_keys looking;
+    struct pl_epoch history; /* at the frame where the last pl_store_read ended */
+    uint8_t packing[PL_AES_KEY_BYTES];
 };
 
 /* ---- tree.c: the log's Merkle tree ----------------------------------------------------------- */
@@ -95,17 +112,92 @@ bool pl_tree_sync(struct tree *t);
 /* The next start makes the files anew, if the whole log is there. */
 void pl_tree_spoil(struct pl_store *s);
 
-/* ---- read.c --------------------------------------------------------------------------------- */
+/* ---- spans.c -------------------------------------------------------------------------------- */
 
-/* Which segment has which entries. */
-struct spans {
-    struct segment_span {
-        uint64_t epoch, first, end;
-        uint8_t salt[PL_EPOCH_SALT_BYTES]; /* drawn by the start that wrote it */
-    } * v;
-    size_t n, cap;
+/* A file, and its place in the chain of frames. */
+struct span {
+    struct log_file file;
+    uint64_t epoch;  /* the first one that is read from it: an earlier file has any before */
+    bool has_copies; /* other files hold some of its epochs, and nothing else */
+    /* The rest is unknown until the file is linked to the log: */
+    uint64_t first, end;               /* of its entries */
+    uint8_t before[PL_GCM_TAG_BYTES];  /* the tag that it follows */
+    uint8_t tag[PL_GCM_TAG_BYTES];     /* of its last durable frame */
+    uint8_t salt[PL_EPOCH_SALT_BYTES]; /* of a segment's epoch */
 };
+/* The log's files in order, without a gap. The last one may be growing. */
+struct spans {
+    struct span *v;
+    size_t n, cap;
+    size_t unverified; /* so many of the first are not linked yet; changes under `reading` */
+};
+/* From the directory's names. Files before a gap, and those that a pack covers, are left out. */
+PL_CHECKED pl_err pl_spans_list(struct spans *out, struct pl_store_dir *d);
+/* A segment, before its first frame. */
 PL_CHECKED pl_err pl_spans_add(struct spans *s, const struct pl_epoch *epoch, uint64_t first);
+void pl_spans_remove(struct spans *s, size_t at, size_t n);
+/* The first that has this epoch or a later one; s->n: none. */
+size_t pl_spans_find(const struct spans *s, uint64_t epoch);
+void pl_span_begin(struct span *span, const struct pl_epoch *epoch, uint64_t first);
+void pl_span_extend(struct span *span, const struct pl_epoch *epoch); /* after a frame */
+void pl_span_of_pack(struct span *span, const struct pl_pack *pack);
+
+/* ---- cursor.c ------------------------------------------------------------------------------- */
+
+/* What reading needs; all of it is borrowed. */
+struct source {
+    struct pl_store_dir *dir;
+    const struct pl_vault_root *root;
+    const uint8_t *vault_id;
+    struct pl_crypto *c;
+    struct cursor_keys *keys;     /* keys->epoch says where the cursor stands */
+    struct pl_store_place *place; /* is kept up to date, for errors */
+};
+
+struct cursor {
+    struct source source;
+    struct log_file file;
+    int fd;
+    uint64_t size;
+    struct pl_pack pack;              /* of a pack */
+    const struct pl_section *section; /* that is read; NULL in a segment */
+    uint64_t base, length, loaded;    /* the epoch's bytes in the file, and how many were read */
+    uint64_t at;                      /* of the next frame, for pl_cursor_seek */
+    uint8_t *window;
+    size_t taken, filled, touched; /* of the window */
+};
+
+/* Opens the file, under another name unless that is NULL, and a pack's table. Close the cursor also
+ * after an error. */
+PL_CHECKED pl_err pl_cursor_open(struct cursor *k, const struct source *source,
+                                 const struct log_file *file, const char *name);
+void pl_cursor_close(struct cursor *k);
+/* Goes before the first frame of an epoch. enter also checks that the file is the linked one;
+ * after begin, that is for the caller to establish. */
+PL_CHECKED pl_err pl_cursor_begin(struct cursor *k, uint64_t epoch);
+PL_CHECKED pl_err pl_cursor_enter(struct cursor *k, const struct span *span, uint64_t epoch);
+/* Returns to an earlier k->at of this epoch and file. The caller restores keys->epoch. */
+PL_CHECKED pl_err pl_cursor_seek(struct cursor *k, uint64_t at);
+/* Was the epoch's last frame read? That of a segment is the one with span->tag. */
+bool pl_cursor_done(const struct cursor *k, const struct span *span);
+/* The next frame, valid until the next call. */
+PL_CHECKED pl_err pl_cursor_next(struct cursor *k, struct pl_frame_reader *out);
+/* Behind the last frame: verifies that only zeros follow. */
+PL_CHECKED pl_err pl_cursor_padding(struct cursor *k);
+
+/* ---- read.c and verify.c: under `reading` ---------------------------------------------------- */
+
+struct source pl_store_source(struct pl_store *s, struct pl_crypto *c,
+                              struct pl_store_place *place);
+struct span pl_store_span(struct pl_store *s, size_t at);
+/* The first linked and closed file with this epoch or a later one; false: there is none. */
+bool pl_store_closed_span(struct pl_store *s, uint64_t epoch, size_t *out_at, struct span *out);
+/* Links the newest unverified file. out_bytes: how many that took to read. */
+PL_CHECKED pl_err pl_link_older(struct pl_store *s, const struct source *source,
+                                uint64_t *out_bytes);
+/* Verifies every byte of a closed file. name: as for pl_cursor_open. out_bytes: its size. */
+PL_CHECKED pl_err pl_verify_file(const struct source *source, const struct span *span,
+                                 const char *name, uint64_t *out_bytes);
 
 /* ---- replay.c -------------------------------------------------------------------------------
  */
@@ -134,7 +226,8 @@ struct segments {
     int next_fd;      /* -1: not begun, or ready */
     uint64_t next_at; /* bytes of zeros in it */
     bool next_ready;
-    uint8_t *zeros; /* FILL_STEP_BYTES */
+    bool ends_early; /* the current one is to end before it is full */
+    uint8_t *zeros;  /* FILL_STEP_BYTES */
 };
 
 PL_CHECKED pl_err pl_segments_init(struct segments *g, struct pl_store_dir *dir, size_t bytes);
@@ -164,7 +257,7 @@ struct pl_store {
     void *ctx;
     struct pl_store_dir *dir;
     struct secrets *secrets;
-    size_t frame_bytes;
+    size_t frame_bytes, segment_bytes;
     uint8_t vault_id[PL_VAULT_ID_BYTES];
 
     /* The log thread's alone. */
@@ -174,10 +267,15 @@ struct pl_store {
     struct tree tree;  /* but for its files */
     uint64_t reserved; /* no later start gives an index below to an entry, says this segment */
 
+    /* Under `reading`, which whoever reads or replaces the log's files holds. It is taken before
+     * the mutex. */
+    pthread_mutex_t reading;
+    uint64_t read_epoch; /* where secrets->history stands: the epoch, 0 for none, */
+    uint64_t read_at;    /* and the frame in it */
+    uint64_t pack_from;  /* no segment before this epoch is to be packed */
+    uint64_t growing;    /* the last epoch of a pack that may be extended; 0: none */
+
     /* Under the mutex. */
-    pthread_mutex_t reading; /* held by whoever reads the log's files; taken before the next */
-    uint64_t read_epoch;     /* where secrets->history stands: the segment, 0 for none, */
-    size_t read_at;          /* and the frame in it */
     pthread_mutex_t mutex;
     pthread_cond_t work, done;
     struct pl_frame open;  /* being filled; the other of the two is being written */
@@ -196,6 +294,7 @@ struct pl_store {
     enum pl_cut cut_wanted;
     uint64_t cut_size;        /* of the last public cut */
     struct pl_frontier shown; /* of the last cut */
+    bool end_wanted;          /* pl_store_end_segment */
     bool marked_known, stopping, running;
     enum beginning beginning;
     pthread_t thread;

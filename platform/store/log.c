@@ -103,6 +103,7 @@ pl_err pl_store_open(struct pl_store **out, struct pl_store_report *out_report,
     s->ctx = o->ctx;
     s->dir = o->dir;
     s->frame_bytes = frame;
+    s->segment_bytes = segment;
     s->error = PL_OK;
     memcpy(s->vault_id, o->vault_id, sizeof(s->vault_id));
     pl_err e = open_log(s, out_report, o, segment);
@@ -174,6 +175,13 @@ void pl_store_cut(struct pl_store *s, enum pl_cut kind)
     unlock(s);
 }
 
+void pl_store_end_segment(struct pl_store *s)
+{
+    lock(s);
+    s->end_wanted = true;
+    unlock(s);
+}
+
 /* ---- the log thread ------------------------------------------------------------------------- */
 
 struct turn {
@@ -183,9 +191,13 @@ struct turn {
     struct pl_frontier end_tree, at_mark; /* behind the frame's last entry, and there */
 };
 
+/* A segment ends early only once the next is ready, so that a full disk does not lock the log
+ * sooner. It is never left without a frame. */
 static bool segment_is_full(const struct pl_store *s, const struct pl_frame *f)
 {
-    return f->n + PL_GCM_TAG_BYTES > s->segments.bytes - s->segments.at;
+    const struct segments *g = &s->segments;
+    return (g->ends_early && g->next_ready && g->at > 0) ||
+           f->n + PL_GCM_TAG_BYTES > g->bytes - g->at;
 }
 
 /* How many blank leaves the next head ends with. One for witnesses needs none, unless it would be
@@ -224,6 +236,8 @@ static void swap(struct pl_store *s, struct turn *out)
 {
     *out = (struct turn){.cut = 0};
     lock(s);
+    s->segments.ends_early |= s->end_wanted;
+    s->end_wanted = false;
     if (pl_store_state(s) == PL_STORE_RUNNING) {
         out->cut = cut(s);
         out->f = s->open;
@@ -299,7 +313,7 @@ static void frame_written(struct pl_store *s, const struct turn *t)
     s->end = (struct pl_log_end){epoch->number, epoch->sequence - 1, epoch->index, {0}};
     memcpy(s->end.tag, epoch->tag, sizeof(s->end.tag));
     s->end_tree = t->end_tree;
-    s->spans.v[s->spans.n - 1].end = s->end.index;
+    pl_span_extend(&s->spans.v[s->spans.n - 1], epoch);
     s->since += (uint64_t)t->f.count * PL_STORE_BLANKS;
     s->frames_done++;
     settle_mark(s, t);

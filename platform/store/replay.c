@@ -14,8 +14,10 @@ struct reading {
     uint64_t until; /* of the BLANK entries */
     struct spans spans;
     struct names names;
+    struct span *span; /* that is read */
+    uint64_t from;     /* the first epoch to read */
     struct pl_log_end end;
-    bool end_known; /* false before the first frame of a log whose oldest segments were archived */
+    bool end_known; /* false before the first frame, unless that is the first of the log */
 
     struct pl_snapshot snapshot;
     uint8_t reach[PL_GCM_TAG_BYTES];
@@ -119,6 +121,13 @@ static pl_err read_segment(struct reading *r, uint64_t number)
     return e;
 }
 
+/* A pack keeps only the start of a frame's tag. */
+static bool is_frame(const struct reading *r, const uint8_t tag[static PL_GCM_TAG_BYTES])
+{
+    const size_t n = r->span->file.packed ? PL_PACKED_TAG_BYTES : PL_GCM_TAG_BYTES;
+    return pl_span_eq(pl_span(r->end.tag, n), pl_span(tag, n));
+}
+
 /* The frame that the snapshot names must be this one: same place, same tag, holding its entry. */
 static pl_err chain_snapshot(struct reading *r, const struct pl_frame_reader *frame)
 {
@@ -126,7 +135,7 @@ static pl_err chain_snapshot(struct reading *r, const struct pl_frame_reader *fr
     if (!r->has_snapshot || r->chained || r->end.index < at->index)
         return PL_OK;
     PL_REQUIRE(r->end.epoch == at->epoch && r->end.sequence == at->sequence &&
-                   pl_span_eq(PL_ARR(r->end.tag), PL_ARR(at->tag)) && frame->index < at->index,
+                   is_frame(r, at->tag) && frame->index < at->index,
                SNAPSHOT_CHAIN);
     r->chained = true;
     return PL_OK;
@@ -143,7 +152,7 @@ static pl_err grow_tree(struct reading *r, const struct pl_entry *entry)
         r->until = until > r->until ? until : r->until;
     }
     bool fresh = entry->index >= t->f.size;
-    PL_TRY(pl_tree_add(t, r->c, &r->secrets->reader, entry));
+    PL_TRY(pl_tree_add(t, r->c, &r->secrets->reader.epoch, entry));
     if (!fresh || !r->has_snapshot || t->f.size != r->snapshot.at.index)
         return PL_OK;
     PL_TRY(pl_frontier_root(r->c, &root, &t->f));
@@ -165,9 +174,20 @@ static pl_err give_entries(struct reading *r, struct pl_frame_reader *frame)
     return PL_OK;
 }
 
+static pl_err replay_frame(struct reading *r, struct pl_frame_reader *frame)
+{
+    const struct pl_epoch *epoch = &r->secrets->reader.epoch;
+    r->end = (struct pl_log_end){epoch->number, epoch->sequence - 1, epoch->index, {0}};
+    memcpy(r->end.tag, epoch->tag, sizeof(r->end.tag));
+    r->report->frames++;
+    r->reached |= is_frame(r, r->reach);
+    PL_TRY(chain_snapshot(r, frame));
+    return give_entries(r, frame);
+}
+
 static pl_err read_frame(struct reading *r, bool last_segment)
 {
-    struct pl_epoch *epoch = &r->secrets->reader;
+    struct pl_epoch *epoch = &r->secrets->reader.epoch;
     struct pl_frame_header h;
     struct pl_frame_reader frame;
     uint8_t *p = r->mem + r->at;
@@ -177,23 +197,19 @@ static pl_err read_frame(struct reading *r, bool last_segment)
         r->last_n = h.length;
         r->last_at = r->at;
     }
-    PL_TRY(pl_frame_open(r->c, epoch, &frame, p, h.length));
-    r->end = (struct pl_log_end){epoch->number, epoch->sequence - 1, epoch->index, {0}};
-    memcpy(r->end.tag, epoch->tag, sizeof(r->end.tag));
     if (r->at == 0)
-        PL_TRY(pl_spans_add(&r->spans, epoch, frame.index));
-    r->spans.v[r->spans.n - 1].end = r->end.index;
-    r->report->frames++;
-    r->reached |= pl_span_eq(PL_ARR(r->end.tag), PL_ARR(r->reach));
-    PL_TRY(chain_snapshot(r, &frame));
-    PL_TRY(give_entries(r, &frame));
+        pl_span_begin(r->span, epoch, 0);
+    PL_TRY(pl_frame_open(r->c, epoch, &frame, p, h.length));
+    if (r->at == 0)
+        r->span->first = frame.index;
+    pl_span_extend(r->span, epoch);
+    PL_TRY(replay_frame(r, &frame));
     r->at += h.length;
     return PL_OK;
 }
 
-/* The segment's epoch, from the salt in its first frame. When older segments were archived under a
- * snapshot, the first frame that is left says itself what it follows; the snapshot then has to
- * chain to it or to a later one. */
+/* The segment's epoch, from the salt in its first frame. The first frame that a start reads says
+ * itself what it follows; the snapshot then has to chain to it or to a later one. */
 static pl_err begin_epoch(struct reading *r, uint64_t number)
 {
     struct pl_frame_header h;
@@ -205,7 +221,7 @@ static pl_err begin_epoch(struct reading *r, uint64_t number)
     }
     struct pl_epoch_start start = {pl_root_secret(r->o->root, number), r->o->vault_id, h.salt,
                                    &r->end, number};
-    return pl_epoch_begin(r->c, &r->secrets->reader, &start);
+    return pl_epoch_begin(r->c, &r->secrets->reader.epoch, &start);
 }
 
 static pl_err segment_end(struct reading *r, enum pl_tail tail, bool last_segment)
@@ -220,7 +236,7 @@ static pl_err segment_end(struct reading *r, enum pl_tail tail, bool last_segmen
 
 static pl_err replay_segment(struct reading *r, uint64_t number)
 {
-    bool last_segment = number == r->names.last;
+    bool last_segment = r->span == &r->spans.v[r->spans.n - 1];
     struct pl_store_place *place = &r->report->place;
     PL_TRY(read_segment(r, number));
     for (uint64_t sequence = 0;; sequence++) {
@@ -239,21 +255,64 @@ static pl_err replay_segment(struct reading *r, uint64_t number)
     }
 }
 
+static pl_err replay_section(struct reading *r, struct cursor *k, uint64_t number)
+{
+    struct pl_frame_reader frame;
+    PL_TRY(pl_cursor_begin(k, number));
+    if (r->end_known) {
+        PL_REQUIRE(pl_span_eq(PL_ARR(k->section->before), PL_ARR(r->end.tag)), FRAME_CHAIN);
+        PL_REQUIRE(k->section->first >= r->end.index, FRAME_ORDER);
+    }
+    r->end_known = true;
+    while (!pl_cursor_done(k, r->span)) {
+        PL_TRY(pl_cursor_next(k, &frame));
+        PL_TRY(replay_frame(r, &frame));
+    }
+    return pl_cursor_padding(k);
+}
+
+static pl_err replay_pack(struct reading *r)
+{
+    const struct source source = {r->dir, r->o->root,          r->o->vault_id,
+                                  r->c,   &r->secrets->reader, &r->report->place};
+    struct cursor k;
+    pl_err e = pl_cursor_open(&k, &source, &r->span->file, NULL);
+    if (e == PL_OK)
+        pl_span_of_pack(r->span, &k.pack);
+    uint64_t number = r->from > r->span->epoch ? r->from : r->span->epoch;
+    for (; e == PL_OK && number <= r->span->file.last; number++)
+        e = replay_section(r, &k, number);
+    pl_cursor_close(&k);
+    return e;
+}
+
+/* The log begins with epoch 1, or where a snapshot makes the older ones unnecessary. */
+static pl_err check_beginning(struct reading *r)
+{
+    const uint64_t first = r->report->first_epoch = r->spans.n ? r->spans.v[0].epoch : 0;
+    struct pl_store_place *place = &r->report->place;
+    if (first <= 1)
+        return PL_OK;
+    *place = (struct pl_store_place){.epoch = first - 1};
+    pl_segment_name(place->file, first - 1);
+    PL_REQUIRE(r->has_snapshot && r->o->archived && first <= r->snapshot.at.epoch, STORE_SEGMENT);
+    place->epoch = first;
+    pl_log_name(place->file, &r->spans.v[0].file);
+    PL_REQUIRE(pl_root_secret(r->o->root, first), LOG_FORGOTTEN);
+    return PL_OK;
+}
+
 static pl_err replay_log(struct reading *r)
 {
-    struct pl_store_place *place = &r->report->place;
-    const struct names *s = &r->names;
-    r->end_known = s->first <= 1;
-    r->report->first_epoch = s->first;
-    for (uint64_t n = s->first; s->segments && n <= s->last; n++) {
-        *place = (struct pl_store_place){.epoch = n};
-        pl_segment_name(place->file, n);
-        /* From 1, or from where a snapshot makes the older ones unnecessary; without a gap. */
-        PL_REQUIRE(n > 1 || s->first == 1, STORE_SEGMENT);
-        PL_REQUIRE(s->first == 1 || (r->has_snapshot && r->o->archived), STORE_SEGMENT);
-        PL_TRY(replay_segment(r, n));
+    r->end_known = r->from <= 1 && r->report->first_epoch <= 1;
+    r->spans.unverified = pl_spans_find(&r->spans, r->from);
+    for (size_t i = r->spans.unverified; i < r->spans.n; i++) {
+        r->span = &r->spans.v[i];
+        PL_TRY(r->span->file.packed ? replay_pack(r) : replay_segment(r, r->span->epoch));
         r->report->segments++;
     }
+    if (r->span && r->span->end == 0) /* a last segment without a frame: its name is used again */
+        r->spans.n--;
     r->report->entries = r->end.index;
     PL_REQUIRE(!r->has_snapshot || r->chained, STORE_LOG_SHORT);
     PL_REQUIRE(!r->has_snapshot || r->reached, SNAPSHOT_CHAIN);
@@ -280,14 +339,15 @@ static int settle(struct reading *r, int fd)
 
 static pl_err settle_end(struct reading *r)
 {
-    static const char *const unfinished[] = {"log.new", "snapshot.new", "root.sealed.new"};
+    static const char *const unfinished[] = {"log.new", "snapshot.new", PACK_NEW,
+                                             "root.sealed.new"};
     const struct pl_io *io = r->dir->io;
     for (size_t i = 0; i < sizeof(unfinished) / sizeof(unfinished[0]); i++)
         io->unlink(io->ctx, r->dir->fd, unfinished[i]); /* mostly not there; harmless if it stays */
     if (r->last_n == 0)
-        return PL_OK; /* the last segment has no frame: its name is taken over by the next one */
+        return PL_OK; /* the last file is a pack, or a segment without a frame */
     char name[NAME_BYTES];
-    pl_segment_name(name, r->names.last);
+    pl_segment_name(name, r->end.epoch);
     int fd = io->open(io->ctx, r->dir->fd, name, PL_IO_WRITE);
     if (fd < 0)
         return pl_io_failed(&r->report->place, name, fd);
@@ -300,7 +360,10 @@ static bool resume(struct reading *r, const struct pl_snapshot *from)
 {
     struct pl_head head = {.size = from->at.index};
     memcpy(head.root.v, from->tree, sizeof(head.root.v));
-    return pl_tree_resume(r->tree, r->c, &head, r->names.tree);
+    if (!pl_tree_resume(r->tree, r->c, &head, r->names.tree))
+        return false;
+    r->from = from->at.epoch < r->snapshot.at.epoch ? from->at.epoch : r->snapshot.at.epoch;
+    return true;
 }
 
 /* A start without the newest snapshot, which was refused perhaps, cut the files to the one before.
@@ -332,7 +395,7 @@ static pl_err begin_tree(struct reading *r)
     if (resumed)
         return PL_OK;
     pl_tree_name(r->report->place.file, 0);
-    PL_REQUIRE(r->names.first <= 1, STORE_SEGMENT);
+    PL_REQUIRE(r->report->first_epoch <= 1, STORE_SEGMENT);
     pl_tree_anew(r->tree);
     return PL_OK;
 }
@@ -340,12 +403,14 @@ static pl_err begin_tree(struct reading *r)
 static pl_err read_everything(struct reading *r)
 {
     PL_TRY(pl_dir_names(r->dir, &r->names));
+    PL_TRY(pl_spans_list(&r->spans, r->dir));
     PL_TRY(newest_snapshot(r));
+    PL_TRY(check_beginning(r));
     PL_TRY(begin_tree(r));
     PL_TRY(replay_log(r));
     if (!r->report->tail_cut)
         r->report->place = (struct pl_store_place){.offset = 0};
-    r->report->next_epoch = r->names.last + (r->last_n > 0 || r->names.segments == 0);
+    r->report->next_epoch = r->end.epoch + 1;
     return settle_end(r);
 }
 

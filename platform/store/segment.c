@@ -56,7 +56,7 @@ static int fill_step(struct segments *g)
 
 bool pl_segments_prepare(struct segments *g)
 {
-    if (g->next_ready || g->at < g->bytes / 2)
+    if (g->next_ready || (g->at < g->bytes / 2 && !g->ends_early))
         return false;
     if (fill_step(g) >= 0)
         return !g->next_ready;
@@ -93,6 +93,7 @@ static int advance(struct segments *g)
 pl_err pl_segments_advance(struct segments *g, struct pl_store_place *out_place, uint64_t epoch)
 {
     close_fd(g, &g->fd);
+    g->ends_early = false;
     pl_segment_name(g->name, epoch);
     int r = advance(g);
     if (r < 0) { /* nothing was sealed for it yet: all of it can be done once more */

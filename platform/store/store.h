@@ -2,8 +2,10 @@
  *
  *     root.sealed          core/ledger's blob, written beside, synced, renamed
  *     log.<epoch>          a segment: zero-filled ahead, then frames; one epoch each; never reused
+ *     log.<first>-<last>   a pack (ledger/pack.h) that has replaced these segments; never modified
  *     snapshot.<index>     the last two
- *     archived.<epoch>     a segment that no start needs; may be taken away
+ *     archived.<epochs>    a segment or pack that no start needs; may be taken away. With
+ *                          .<YYYYMMDD> behind it, the vault removes it after that day
  *     tree.<level>         hashes of the log's tree: a cache, made anew when it is not there
  *     last-head            of a vault that was retired: the rest cannot be opened any more
  *     *.new                unfinished; removed at the next start
@@ -15,13 +17,17 @@
  * found damaged; sealing other bytes under a nonce that was used; publishing an entry as durable
  * that a power cut could take away.
  *
- * Damage. A last frame of the last segment with an all-zero 512-byte sector is an interrupted write
- * of which nothing was acknowledged: it is cut, and the report says so (log a TAIL_CUT). Anything
- * else that is not as it was written stops the start: the error and the report name file, offset
- * and frame, nothing is changed. That includes a newest snapshot that does not open although an
- * older one and the log could give the same state: who wants that moves the file away by hand,
- * because a disk that loses snapshots is something a person must know. The log cannot show that its
- * end was taken away whole: witnesses do that.
+ * A start reads the log from the epoch of the newest snapshot on, and of older files only the
+ * names. They are linked to the log later, newest first: each must end with the tag that the next
+ * one follows. Nothing is read from a file before that, and every byte is verified as it is read.
+ *
+ * Damage in what a start reads. A last frame of the last segment with an all-zero 512-byte sector
+ * is an interrupted write of which nothing was acknowledged: it is cut, and the report says so (log
+ * a TAIL_CUT). Anything else that is not as it was written stops the start: the error and the
+ * report name file, offset and frame, nothing is changed. That includes a newest snapshot that does
+ * not open although an older one and the log could give the same state: who wants that moves the
+ * file away by hand, because a disk that loses snapshots is something a person must know. The log
+ * cannot show that its end was taken away whole: witnesses do that.
  */
 #ifndef PL_STORE_STORE_H
 #define PL_STORE_STORE_H
@@ -33,10 +39,12 @@
 /* Fills out with n random bytes. */
 typedef pl_err pl_store_entropy(void *ctx, uint8_t *out, size_t n);
 
+enum { PL_STORE_NAME = 64 };
+
 /* Where something is: what an operator needs to find it. */
 struct pl_store_place {
-    char file[32];   /* inside the directory; "" unknown */
-    uint64_t offset; /* bytes */
+    char file[PL_STORE_NAME]; /* inside the directory; "" unknown */
+    uint64_t offset;          /* bytes */
     uint64_t epoch, sequence;
     int os_error; /* errno of a failed call, or 0 */
 };
@@ -88,10 +96,10 @@ struct pl_store_renewal {
     int64_t now_s, every_s;
     uint64_t first_epoch, next_epoch; /* the report's: the host may have moved files since */
 };
-/* In on_replayed, where what is there has been verified: forgets the log's older secret when no
- * segment is left that needs it, and draws another for the epochs to come when the last is older
- * than every_s and there is no third. Durable when it returns. After an error `root` may be ahead
- * of the disk: do not go on with it. */
+/* In on_replayed: forgets the log's older secrets that no file needs, and generates another for the
+ * epochs to come when the last is older than every_s, was used, and fewer than PL_LOG_SECRETS are
+ * needed. Durable when it returns. After an error `root` may be ahead of the disk: do not go on
+ * with it. */
 PL_CHECKED pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
                                       const struct pl_store_renewal *how);
 
@@ -119,7 +127,7 @@ struct pl_store_report {
 
 struct pl_store_options {
     struct pl_store_dir *dir; /* kept */
-    struct pl_arena *secrets; /* for keys, about 600 bytes, taken in open and never given back */
+    struct pl_arena *secrets; /* for keys, about a kilobyte, taken in open and never given back */
     const struct pl_vault_root *root; /* kept: lives as long as the store */
     const uint8_t *vault_id;          /* PL_VAULT_ID_BYTES, copied */
     pl_store_entropy *entropy; /* kept; NULL: the system's. Called in open, by the log thread and
@@ -127,7 +135,7 @@ struct pl_store_options {
     /* Replay, all in the thread that calls open. NULL: not wanted. An error ends the start. */
     pl_err (*on_snapshot)(void *ctx, struct pl_span chunk, bool last);
     pl_err (*on_entry)(void *ctx, const struct pl_entry *entry);
-    /* The whole log was read and is good; no epoch was begun. Its place is the error's. */
+    /* The log was replayed and is good; no epoch was begun. Its place is the error's. */
     pl_err (*on_replayed)(void *ctx, struct pl_store_report *report);
     /* Called by the log thread after `durable` or the state changed; must not block. */
     void (*wake)(void *ctx);
@@ -138,13 +146,13 @@ struct pl_store_options {
     size_t segment_bytes; /* 0: 16 MiB; a multiple of 4096, at least frame_bytes, at most 64 MiB */
 };
 
-/* Verifies every frame that is on the disk, gives the newest snapshot and then each entry from its
- * index on to the callbacks, cuts a torn last frame, writes the last good frame's bytes once more
- * (a kernel that reported an error for them may show them and yet not have them on disk), and
- * prepares the segment of a new epoch. The frames under the snapshot are verified too, not
- * replayed. Errors: CORRUPT (FRAME_*, SNAPSHOT_*, STORE_SEGMENT, STORE_LOG_SHORT), STORAGE; *out is
- * NULL then, and with CORRUPT nothing on disk was changed but tree.*. out_report is filled in any
- * case. */
+/* Gives the newest snapshot and then each entry from its index on to the callbacks, cuts a torn
+ * last frame, writes the last good frame's bytes once more (a kernel that reported an error for
+ * them may show them and yet not have them on disk), and prepares the segment of a new epoch. It
+ * verifies every frame from the snapshot's epoch on, or the whole log if tree.* have to be rebuilt.
+ * Errors: CORRUPT (FRAME_*, SNAPSHOT_*, STORE_SEGMENT, STORE_LOG_SHORT), STORAGE; *out is NULL
+ * then, and with CORRUPT nothing on disk was changed but tree.*. out_report is filled in any case.
+ */
 PL_CHECKED pl_err pl_store_open(struct pl_store **out, struct pl_store_report *out_report,
                                 const struct pl_store_options *options);
 
@@ -232,9 +240,9 @@ PL_CHECKED pl_err pl_store_tile(struct pl_store_view *v, struct pl_wr *out,
 
 /* False: enough; this entry is the first of the next call. epoch is for pl_entry_salt. */
 typedef bool pl_store_each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry);
-/* Gives the durable entries from *from on to `each`, those of one segment at most, and moves *from
+/* Gives the durable entries from *from on to `each`, those of one file at most, and moves *from
  * behind them: where it stands still, there are no more. Reads the disk; one thread at a time, the
- * others wait. */
+ * others wait. LOG_UNVERIFIED: many older files are still to be linked; ask again. */
 PL_CHECKED pl_err pl_store_read(struct pl_store *s, struct pl_crypto *c, uint64_t *from,
                                 pl_store_each *each, void *ctx);
 
@@ -262,18 +270,51 @@ typedef pl_err pl_store_pull(void *ctx, uint8_t *out, size_t cap, size_t *out_n)
 PL_CHECKED pl_err pl_store_snapshot(struct pl_store *s, const struct pl_store_mark *mark,
                                     pl_store_pull *pull, void *ctx);
 
-/* ---- putting away ---------------------------------------------------------------------------- */
+/* ---- closed files -----------------------------------------------------------------------------
+ */
 
-enum { PL_STORE_NAME = 32 };
-/* The oldest segment, when it ends before the older of two snapshots. */
-struct pl_store_spare {
-    uint64_t epoch, end; /* its entries are below `end` */
+/* Lets the log thread begin another segment soon, although the current one is not full. */
+void pl_store_end_segment(struct pl_store *s);
+
+/* The next three handle one file each, and block as pl_store_read does. An error names its place,
+ * loses nothing and does not lock the store. */
+
+/* Links the newest of the files that the start did not read. Packing, scrubbing and archiving see
+ * only linked files. *out_more: others are left. */
+PL_CHECKED pl_err pl_store_link(struct pl_store *s, struct pl_crypto *c, bool *out_more,
+                                struct pl_store_place *out_place);
+
+/* Replaces the oldest closed segment by a pack. With `extend`, that also replaces the pack that the
+ * previous call made, if it is smaller than a segment. *out_bytes is the pack's size, or 0 if there
+ * was nothing to pack. A segment that cannot be read is skipped until a scrub finds it good. */
+PL_CHECKED pl_err pl_store_pack(struct pl_store *s, struct pl_crypto *c, bool extend,
+                                uint64_t *out_bytes, struct pl_store_place *out_place);
+
+struct pl_store_scrub {
+    uint64_t epoch; /* where the next call goes on; 0 before and after a pass */
+    uint64_t bytes; /* of the file that was verified */
 };
-bool pl_store_spare(struct pl_store *s, struct pl_store_spare *out); /* false: there is none */
-/* It becomes archived.<epoch>, which nothing here looks at again; renamed back before a start, it
- * is part of the log. Blocks. `archived` of pl_store_options lets the next start do without it. */
+/* Verifies the next closed file, and moves on also after an error. Beside a good pack, it removes
+ * the files that an interrupted pl_store_pack left. */
+PL_CHECKED pl_err pl_store_scrub(struct pl_store *s, struct pl_crypto *c,
+                                 struct pl_store_scrub *state, struct pl_store_place *out_place);
+
+/* ---- archiving --------------------------------------------------------------------------------
+ */
+
+/* A file that ends before the older of two snapshots. */
+struct pl_store_spare {
+    uint64_t epoch, end; /* its last epoch; its entries are below `end` */
+};
+/* The oldest of them, in order; returns how many. */
+size_t pl_store_spare(struct pl_store *s, struct pl_store_spare *out, size_t max);
+/* Renames it and all older files to archived.*; renamed back before a start, they are part of the
+ * log. keep_until is a date as YYYYMMDD, or 0 for ever. Blocks. `archived` of pl_store_options lets
+ * the next start do without them. */
 PL_CHECKED pl_err pl_store_put_away(struct pl_store *s, const struct pl_store_spare *spare,
-                                    char out_name[static PL_STORE_NAME]);
+                                    uint32_t keep_until, size_t *out_files);
+/* Removes the archived files whose date is before `today`. */
+PL_CHECKED pl_err pl_store_remove_archived(struct pl_store *s, uint32_t today, size_t *out_files);
 
 /* Ends the thread, which first writes what was appended; wipes and frees. Without a thread, what
  * was not turned is lost. NULL allowed. */

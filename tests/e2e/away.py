@@ -53,7 +53,7 @@ def test():
     renewed = event(vault.text(), "resealed")
     ok("put back, it starts, and log and snapshots get new keys", vault.url and renewed and busy(vault, now, key), vault.text())
     vault.end(signal.SIGTERM)
-    said = away(machine, folder, config, [f for f in files(folder, "log.0") if int(f[4:], 16) < int(renewed["from_epoch"])])
+    said = away(machine, folder, config, [f for f in files(folder, "log.0") if int(f[4:20], 16) < int(renewed["from_epoch"])])
     ok("it names what is missing", "STORE_SEGMENT" in said, said)
 
     vault = start(machine, folder, config)

@@ -58,6 +58,8 @@ test('away', find_program('away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('put_away', find_program('put_away.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
   depends: [pleiad, simd, vaultd_clock, client_kit], suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+test('packing', find_program('packing.py'), env: vaultd_env + {'VAULTD': vaultd_clock.full_path()},
+  depends: [pleiad, simd, vaultd_clock, client_kit], suite: 'e2e', protocol: 'tap', timeout: 180)
 test('witnesses', find_program('witnesses.py'), env: vaultd_env + {'WITNESSD': witnessd.full_path(),
   'SERVE_LOG': serve_log.full_path()}, depends: [pleiad, simd, vaultd_sim, client_kit, witnessd, serve_log],
   suite: ['story', 'long'], protocol: 'tap', timeout: 180, priority: 1)
@@ -67,7 +69,7 @@ test('tiles', find_program('tiles.py'), env: vaultd_env + {'VAULTD': vaultd_cloc
 test('succession', find_program('succession.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: ['story', 'long'], protocol: 'tap', timeout: 180)
 test('tamper', find_program('tamper.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
-  suite: ['story', 'long'], protocol: 'tap', timeout: 180)
+  suite: ['story', 'long'], protocol: 'tap', timeout: 360)
 test('backup', find_program('backup.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],
   suite: 'story', protocol: 'tap', timeout: 180)
 test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [pleiad, simd, vaultd_sim, client_kit],

@@ -8,7 +8,7 @@ from scene import event, ok, path, play, until, work
 from vaultd import Client, Machine, Vault
 
 DAY = 86400
-CONFIG = '{"f":0,"list":[]},"limits":{"log_days":1}'
+CONFIG = '{"f":0,"list":[]},"limits":{"log_days":1,"archive_days":10}'
 running = []
 
 
@@ -28,8 +28,20 @@ def files(folder, begins):
     return sorted(f for f in os.listdir(folder) if f.startswith(begins))
 
 
-def log(epoch, name="log"):
-    return "%s.%016x" % (name, epoch)
+def log(epoch):
+    return "log.%016x" % epoch
+
+
+def epochs(folder, begins):
+    """Those in the files whose names begin so, packed or not."""
+    ranges = [f.split(".")[1].split("-") for f in files(folder, begins)]
+    return sorted({n for r in ranges for n in range(int(r[0], 16), int(r[-1], 16) + 1)})
+
+
+def put_back(folder, archived):
+    name = "log." + os.path.basename(archived).split(".")[1]
+    os.rename(archived, os.path.join(folder, name))
+    return name
 
 
 def busy(vault, client, key):
@@ -94,34 +106,34 @@ def test():
     early = path("early")
     vault = start(machine, folder, client.config)
     ok("two snapshots later", busy(vault, client, key) and busy(vault, client, key), vault.text())
-    ok("all of the log is there, for it is of today", files(folder, "log.0") == [log(1), log(2)], files(folder, ""))
+    ok("all of the log is there, for it is of today", epochs(folder, "log.0") == [1, 2], files(folder, ""))
     vault.end(signal.SIGTERM)
     shutil.copytree(folder, early)
     os.chmod(early, 0o700)
-    os.unlink(os.path.join(early, log(1)))
+    os.unlink(os.path.join(early, files(early, "log.0")[0]))
     ok("what a host takes away before that is missed", *refused(machine, early, client.config, log(1)))
 
     ahead(3)
     config, client = client.config, Client("later", 72000, "0", CONFIG, "host", client.dir, str(3 * DAY))
     vault = start(machine, folder, config)
     ok("three days later, after two snapshots", busy(vault, client, key) and busy(vault, client, key), vault.text())
-    gone = until(lambda: files(folder, "archived") == [log(1, "archived")])
-    ok("what is older than a day is put away", gone and files(folder, "log.0") == [log(2), log(3)], files(folder, ""))
+    gone = until(lambda: epochs(folder, "archived") == [1])
+    ok("what is older than a day is put away", gone and epochs(folder, "log.0") == [2, 3], files(folder, ""))
     kinds, before = history(vault, client, key)
     ok("readers are told until when", before and "CREATE" not in kinds and "DESCRIBE" in kinds, kinds, before)
     ok("the key serves", client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200)
     vault.end(signal.SIGTERM)
 
     away(machine, folder, config, files(folder, "snapshot.")[-1:] + files(folder, "log.0"))
-    os.rename(os.path.join(folder, log(1, "archived")), path("kept"))
+    kept = shutil.move(os.path.join(folder, files(folder, "archived")[0]), work)
     vault = start(machine, folder, config)
     ok("a start does without it", vault.url and client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200, vault.text())
     vault.end(signal.SIGTERM)
-    os.rename(path("kept"), os.path.join(folder, log(1)))
+    put_back(folder, kept)
     vault = start(machine, folder, config)
     kinds, _ = history(vault, client, key)
     ok("put back, it is read again", "CREATE" in kinds, kinds, vault.text())
-    ok("and put away again", busy(vault, client, key) and until(lambda: log(1) not in files(folder, "log.0")), files(folder, ""))
+    ok("and put away again", busy(vault, client, key) and until(lambda: 1 not in epochs(folder, "log.0")), files(folder, ""))
     vault.end(signal.SIGTERM)
 
     ahead(6)
@@ -143,15 +155,25 @@ def test():
     vault = start(machine, folder, config)
     ok("the key serves", client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200, vault.text())
     vault.end(signal.SIGTERM)
-    back = max(f for f in files(folder, "archived") if "log" + f[8:] < new)
-    for f in files(folder, "archived"):
-        if f >= back:
-            os.rename(os.path.join(folder, f), os.path.join(folder, "log" + f[8:]))
-    ok("nobody reads the older ones again, with all that this vault has", *refused(machine, folder, config, "log" + back[8:], "LOG_FORGOTTEN"))
-    os.unlink(os.path.join(folder, "log" + back[8:]))
+    older = max(f for f in files(folder, "archived") if "log" + f[8:] < new)
+    back = [put_back(folder, os.path.join(folder, f)) for f in files(folder, "archived") if f >= older][0]
+    ok("nobody reads the older ones again, with all that this vault has", *refused(machine, folder, config, back, "LOG_FORGOTTEN"))
+    os.unlink(os.path.join(folder, back))
 
-    last = files(folder, "log.0")[0]
-    os.unlink(os.path.join(folder, last))
+    archived = files(folder, "archived")
+    ok("archived files are kept for their days", archived and not event(vault.text(), "log-removed"), archived)
+    kept = archived[0].rpartition(".")[0]
+    shutil.copy(os.path.join(folder, archived[0]), os.path.join(folder, kept))
+    ahead(21)
+    client = Client("removed", 72000, "0", CONFIG, "host", client.dir, str(21 * DAY))
+    vault = start(machine, folder, config)
+    removed = busy(vault, client, key) and until(lambda: not set(archived) & set(files(folder, "archived")))
+    ok("then the vault removes them, except for a copy without a date", removed and kept in files(folder, "archived"), files(folder, ""))
+    ok("the key serves", client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200, vault.text())
+    vault.end(signal.SIGTERM)
+
+    os.unlink(os.path.join(folder, files(folder, "log.0")[0]))
+    last = log(epochs(folder, "log.0")[0] - 1)
     ok("a part that it needs is missed", *refused(machine, folder, config, last))
 
 

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Whoever has a vault's disk deletes, empties, cuts, bends or exchanges any of its files: the next start is refused and
-names it, or says that it was made anew, and no key is lost by that. What no start reads is noticed by who reads it: the
-older snapshot by a start without the newest, a tile by whoever asks for it (tests/ledger/live.py)."""
+names it, or says that it was made anew, and no key is lost by that. What no start reads is noticed by who reads it: an
+older segment by the scrub, the older snapshot by a start without the newest, a tile by whoever asks for it
+(tests/ledger/live.py)."""
 import os, shutil, signal, subprocess
 
 import vaultd
@@ -64,6 +65,7 @@ def judge(vault, acked, spare):
     if not vault.url:
         return [] if '"level":"error"' in text and '"code"' in text else ["it says nothing"]
     told = spare or event(text, "log-open")["tail_cut"] != "0" or any(event(text, name) for name in TOLD)
+    told = told or until(lambda: event(vault.text(), "log-damaged"))
     return lost(vault, acked) + ([] if told else ["nobody is told"])
 
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FILES = 64, FDS = 32, SECTOR = 512, DIR_FD = 1000 };
+enum { FILES = 96, FDS = 32, SECTOR = 512, DIR_FD = 1000 };
 
 struct image {
     uint8_t *p;
@@ -20,7 +20,7 @@ struct file {
 
 struct names {
     struct {
-        char name[32];
+        char name[64];
         int file; /* -1: free */
     } at[FILES];
 };
@@ -96,7 +96,7 @@ static void sync_file(struct file *f)
 {
     resize(&f->safe, f->now.n);
     for (size_t s = 0; s < f->dirty_n; s++)
-        if (f->dirty[s])
+        if (f->dirty[s] && in_sector(f, s) > 0) /* else it was truncated away */
             put(&f->safe, s * SECTOR, f->now.p + s * SECTOR, in_sector(f, s));
     clean(f);
 }

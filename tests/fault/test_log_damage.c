@@ -1,5 +1,6 @@
-/* A vault's directory that is not as it was written: the start stops, names the place, and changes
- * nothing. A last frame with an all-zero sector is the only thing that is cut. */
+/* A vault's directory that is not as it was written: the start stops, or for an older segment the
+ * scrub; it names the place, and changes nothing. A last frame with an all-zero sector is the only
+ * thing that is cut. */
 #include "test.h"
 #include "fault/memdisk.h"
 #include "fault/toy.h"
@@ -34,8 +35,8 @@ static struct md_disk *make(struct toy *t)
     return d;
 }
 
-/* A start on a copy of the disk: its error, the place, and that nothing was changed by it. The
- * remains of unfinished files apart, a start that fails leaves every byte. */
+/* A start and a scrub on a copy of the disk: its error, the place, and that nothing was changed by
+ * it. The remains of unfinished files apart, a start that fails leaves every byte. */
 static pl_err start(const struct md_disk *disk, struct pl_store_place *out_place)
 {
     struct md_disk *d = md_copy(disk);
@@ -43,9 +44,11 @@ static pl_err start(const struct md_disk *disk, struct pl_store_place *out_place
     t = toy;
     t.io = md_io(d);
     pl_err e = toy_up(&t, out_place);
-    toy_down(&t);
     if (e != PL_OK)
         CHECK(md_same(disk, d) && md_same(d, disk));
+    else
+        e = toy_scrub(&t, out_place);
+    toy_down(&t);
     CHECK(t.broken == NULL);
     md_free(d);
     return e;
@@ -357,9 +360,6 @@ TEST(an_old_secret_goes_when_no_file_needs_it)
     CHECK(next > 2 && toy.root.log[1].from == 1);
     for (int i = 0; i < 3; i++)
         live(d);
-    const struct pl_vault_root both = toy.root;
-    CHECK_OK(renew(d, 1000)); /* due again, but the first segments are there still */
-    CHECK(memcmp(&both, &toy.root, sizeof(both)) == 0);
     char name[32] = "";
     for (uint64_t n = 1; n < next; n++) {
         snprintf(name, sizeof(name), "log.%016llx", (unsigned long long)n);
@@ -373,6 +373,47 @@ TEST(an_old_secret_goes_when_no_file_needs_it)
     copy_file(d, old, name); /* from a copy of the disk, with the seal key */
     CHECK_ERR(start(d, &place), LOG_FORGOTTEN);
     md_free(old);
+    md_free(d);
+}
+
+TEST(secrets_rotate_while_old_segments_stay)
+{
+    struct pl_store_place place;
+    struct toy_history history;
+    size_t n;
+    struct md_disk *d = make(&toy);
+    for (int64_t i = 1; i <= 5; i++) {
+        CHECK_OK(renew(d, 100 * i));
+        CHECK_OK(renew(d, 100 * i + 1000)); /* a secret that sealed nothing is not replaced */
+        CHECK(toy.root.log[0].made_s == 100 * i && toy.root.log[i].from == 1);
+        live(d);
+    }
+    CHECK(memcmp(md_file(d, "root.sealed", &n), "PLROOT02", 8) == 0);
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    CHECK_OK(toy_pack(&toy, false));
+    CHECK_OK(toy_history(&toy, &history, 0, 0));
+    CHECK(history.entries == toy.count && toy.broken == NULL);
+    const struct pl_store_report archived = {.first_epoch = toy.root.log[2].from};
+    CHECK_OK(renew_at(toy.dir, 0, &archived));
+    CHECK(toy.root.log[2].from != 0 &&
+          pl_span_zero(pl_span(toy.root.log + 3, 3 * sizeof(*toy.root.log))));
+    toy_down(&toy);
+    md_free(d);
+}
+
+TEST(a_full_root_keeps_every_secret)
+{
+    struct pl_store_place place;
+    struct pl_vault_root stored;
+    struct md_disk *d = make(&toy);
+    NEED(CHECK_OK(toy_up(&toy, &place)));
+    for (uint64_t i = 1; i < PL_LOG_SECRETS + 2; i++)
+        CHECK_OK(renew_at(toy.dir, 100 * (int64_t)i,
+                          &(struct pl_store_report){.first_epoch = 1, .next_epoch = 100 + i}));
+    CHECK_OK(pl_store_root_load(toy.dir, &stored, NULL, toy.seal_key));
+    CHECK(memcmp(&stored, &toy.root, sizeof(stored)) == 0);
+    CHECK(stored.log[0].from == 99 + PL_LOG_SECRETS && stored.log[PL_LOG_SECRETS - 1].from == 1);
+    toy_down(&toy);
     md_free(d);
 }
 

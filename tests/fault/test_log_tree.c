@@ -544,7 +544,7 @@ static bool long_enough(struct pl_store_spare *out)
         if (!CHECK_OK(snapshot()))
             return false;
     }
-    return CHECK(pl_store_spare(v.store, out));
+    return CHECK(pl_store_spare(v.store, out, 1));
 }
 
 static uint8_t *damage(void)
@@ -562,9 +562,8 @@ static uint8_t *damage(void)
 TEST(without_the_logs_beginning_its_tree_stays)
 {
     struct pl_store_spare spare;
-    char name[PL_STORE_NAME];
     NEED(long_enough(&spare));
-    CHECK_OK(pl_store_put_away(v.store, &spare, name));
+    CHECK_OK(pl_store_put_away(v.store, &spare, 0, &(size_t){0}));
     cache.full = true;
     append(900);
     cut();
@@ -588,11 +587,10 @@ TEST(without_the_logs_beginning_its_tree_stays)
 TEST(while_the_tree_is_to_be_made_anew_the_log_stays)
 {
     struct pl_store_spare spare, none;
-    char name[PL_STORE_NAME];
     NEED(long_enough(&spare));
     damage();
-    CHECK(!pl_store_spare(v.store, &none));
-    CHECK_ERR(pl_store_put_away(v.store, &spare, name), STORE_TREE);
+    CHECK(!pl_store_spare(v.store, &none, 1));
+    CHECK_ERR(pl_store_put_away(v.store, &spare, 0, &(size_t){0}), STORE_TREE);
     down();
     NEED(CHECK(up()));
     CHECK(v.report.tree_made);
@@ -607,9 +605,10 @@ TEST(while_the_tree_is_to_be_made_anew_the_log_stays)
 static void put_away_all(void)
 {
     struct pl_store_spare spare;
-    char name[PL_STORE_NAME];
-    while (pl_store_spare(v.store, &spare))
-        CHECK_OK(pl_store_put_away(v.store, &spare, name));
+    for (bool more = true; more;)
+        CHECK_OK(pl_store_link(v.store, c, &more, &(struct pl_store_place){.offset = 0}));
+    while (pl_store_spare(v.store, &spare, 1))
+        CHECK_OK(pl_store_put_away(v.store, &spare, 0, &(size_t){0}));
 }
 
 /* The power goes, and nothing is left that was not synced. */

@@ -210,6 +210,79 @@ pl_err toy_snapshot(struct toy *t)
     return pl_store_snapshot(t->store, &mark, pull, &p);
 }
 
+static pl_err link_all(struct toy *t, struct pl_crypto *c, struct pl_store_place *out_place)
+{
+    for (bool more = true; more;)
+        PL_TRY(pl_store_link(t->store, c, &more, out_place));
+    return PL_OK;
+}
+
+pl_err toy_pack(struct toy *t, bool extend)
+{
+    struct pl_store_place place;
+    struct pl_crypto *c;
+    PL_TRY(pl_crypto_new(&c));
+    pl_err e = link_all(t, c, &place);
+    for (uint64_t bytes = 1; e == PL_OK && bytes > 0;)
+        e = pl_store_pack(t->store, c, extend, &bytes, &place);
+    pl_crypto_free(c);
+    return e;
+}
+
+pl_err toy_scrub(struct toy *t, struct pl_store_place *out_place)
+{
+    struct pl_store_scrub state = {0};
+    struct pl_crypto *c;
+    PL_TRY(pl_crypto_new(&c));
+    pl_err e = link_all(t, c, out_place);
+    for (bool more = true; e == PL_OK && more; more = state.epoch != 0)
+        e = pl_store_scrub(t->store, c, &state, out_place);
+    pl_crypto_free(c);
+    return e;
+}
+
+struct reading {
+    struct toy *t;
+    struct pl_crypto *c;
+    struct toy_history *history;
+    unsigned page, left;
+    uint64_t next;
+};
+
+static bool read_entry(void *ctx, const struct pl_epoch *epoch, const struct pl_entry *entry)
+{
+    struct reading *r = ctx;
+    struct toy_history *h = r->history;
+    struct pl_rd body = pl_rd(entry->body);
+    uint8_t salt[32], commitment[32];
+    if (r->page && r->left-- == 0)
+        return false;
+    if ((h->entries > 0 && entry->index != r->next) || entry->index >= r->t->appended_n ||
+        pl_rd_be64(&body) != r->t->appended[entry->index])
+        broken(r->t, "the history has other entries than were appended");
+    PL_ASSERT(pl_entry_salt(r->c, salt, epoch, entry->index) == PL_OK &&
+              pl_entry_commitment(r->c, commitment, salt, entry) == PL_OK);
+    for (size_t i = 0; i < sizeof(commitment); i++)
+        h->digest[i] ^= commitment[i];
+    h->entries++;
+    r->next = entry->index + 1;
+    return true;
+}
+
+pl_err toy_history(struct toy *t, struct toy_history *out, uint64_t from, unsigned page)
+{
+    struct reading r = {.t = t, .history = out, .page = page};
+    *out = (struct toy_history){0};
+    pl_err e = pl_crypto_new(&r.c);
+    for (uint64_t before = from + 1; e == PL_OK && from != before;) {
+        before = from;
+        r.left = page;
+        e = pl_store_read(t->store, r.c, &from, read_entry, &r);
+    }
+    pl_crypto_free(r.c);
+    return e;
+}
+
 static void note(struct toy *t, const uint8_t *salt, uint64_t sequence, struct pl_span sealed)
 {
     uint64_t hash = 14695981039346656037u;

@@ -55,6 +55,18 @@ bool toy_append(struct toy *t, size_t bytes);
 void toy_turn(struct toy *t);
 void toy_acknowledge(struct toy *t);
 pl_err toy_snapshot(struct toy *t);
+/* Links every older file, and packs every closed segment. */
+pl_err toy_pack(struct toy *t, bool extend);
+/* Links every older file, and scrubs all closed ones up to the first error. */
+pl_err toy_scrub(struct toy *t, struct pl_store_place *out_place);
+
+struct toy_history {
+    size_t entries;
+    uint8_t digest[32]; /* over their commitments */
+};
+/* Reads the entries from `from` on back and checks them against the account; `page` at a time,
+ * unless that is 0. */
+pl_err toy_history(struct toy *t, struct toy_history *out, uint64_t from, unsigned page);
 /* Notes each frame and snapshot among the bytes of a write or a file, and whether one (key, nonce)
  * was ever used for two contents. */
 void toy_look(void *toy, const void *p, size_t n);

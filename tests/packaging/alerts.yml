@@ -70,6 +70,22 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_log_damaged{job="pleiad", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_log_damaged{job="pleiad", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadLogDamaged", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series: # three weeks are left, and ten
+      - {series: 'pleiad_disk_free_bytes{job="pleiad", instance="bad"}', values: 30000000000-1000000x480}
+      - {series: 'pleiad_disk_free_bytes{job="pleiad", instance="good"}', values: 100000000000-1000000x480}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadDiskTooSmall", alertstate="firing"})
+        eval_time: 8h
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_drill_keys{status="unavailable", job="node", instance="bad"}', values: 2+0x40}
       - {series: 'pleiad_drill_keys{status="unavailable", job="node", instance="good"}', values: 0+0x40}
     promql_expr_test:

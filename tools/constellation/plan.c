@@ -393,6 +393,10 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     pl_jw_key(&j, "vault_witnesses");
     pl_jw_text(&j, r->pin_witnesses ? "pinned" : "rotating");
     put_retired(&j, r, d->all);
+    if (r->config.n == 0) { /* a new constellation; later configurations keep what they have */
+        pl_jw_key(&j, "limits");
+        pl_jw_raw(&j, PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
+    }
     PL_TRY(put_create(&j, c));
     pl_jw_close(&j, '}');
     return pl_wr_end(out);

@@ -164,6 +164,8 @@ def settings(four):
     ok("set gives new keys replicas", len(json.loads(c.read("home/keys/pair.key"))["vaults"]) == 2)
     os.remove(c.path("home", "keys", "pair.key"))
     c.must("constellation", "set", "--replicas", "1")
+    limits = json.loads(c.read("home/constellation.json"))["config"]["config"]["limits"]
+    ok("the retention of a new constellation outlasts its changes", limits == {"log_days": 365, "archive_days": 30})
     c.write("time.json", b'{"time": "witnessed"}')
     refused("an unconfirmed change that freezes keys", "will be frozen", "set", "--with", "time.json")
     c.must("constellation", "init", "--dir", "pinned", "--pin-witnesses")
