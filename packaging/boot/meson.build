@@ -12,6 +12,8 @@ install_data('initramfs-tools/root-check', rename: 'pleiad-root-check',
   install_dir: get_option('datadir') / 'initramfs-tools/scripts')
 install_data('dracut/module-setup.sh', install_dir: 'lib/dracut/modules.d/60pleiad', install_mode: executable_mode)
 install_data('dracut/pleiad-unlock-initrd.service', 'dracut/check-root.conf', 'dracut/check-resume.conf',
-  install_dir: 'lib/dracut/modules.d/60pleiad')
+  'dracut/start-degraded.sh', install_dir: 'lib/dracut/modules.d/60pleiad')
+install_data('pleiad-unlock-generator', install_dir: get_option('systemd_dir') / 'system-generators',
+  install_mode: executable_mode)
 configure_file(input: 'pleiad-unlock@.service', output: '@PLAINNAME@', command: relocate, capture: true,
   install_dir: get_option('systemd_dir') / 'system')

@@ -4,3 +4,4 @@ foreach folder, hook : {'kernel/postinst.d': 'kernel-hook', 'kernel/postrm.d': '
                         'initramfs/post-update.d': 'post-update-hook'}
   install_data(hook, rename: 'zzz-pleiad', install_dir: get_option('sysconfdir') / folder, install_mode: 'rwxr-xr-x')
 endforeach
+install_data('apt-hook', rename: '90pleiad-stage', install_dir: get_option('sysconfdir') / 'apt/apt.conf.d')

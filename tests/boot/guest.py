@@ -89,6 +89,10 @@ class Line:
     def type(self, text):
         self.socket.sendall(text.encode())
 
+    def type_secret(self, text):
+        time.sleep(1)  # the prompt discards earlier input
+        self.type(text + "\n")
+
 
 class Guest:
     """One boot, of this entry of the boot partition."""
@@ -119,8 +123,7 @@ class Guest:
 
     def type_passphrase(self, disk, passphrase=PASSPHRASE):
         self.console.expect(f"Passphrase for {disk}")
-        time.sleep(1)  # the prompt discards earlier input
-        self.console.type(passphrase + "\n")
+        self.console.type_secret(passphrase)
 
     def up(self):
         self.shell.expect("shell is ready")

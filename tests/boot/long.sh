@@ -1,5 +1,5 @@
 #!/bin/bash
-# A machine that boots from a disk whose key is split; see boot.py. This script makes its Debian root.
+# A machine that boots from a disk whose key is split; see boot.py and raid.py. This script makes its Debian root.
 cd "$(dirname "$0")/../.." || exit 1
 if [[ $(id -u) != 0 || ! -e /dev/net/tun ]] || ! unshare -mn true 2> /dev/null; then
     printf '%s\n' 'ok - boot # SKIP it needs root, namespaces and /dev/net/tun' 1..1
@@ -10,7 +10,7 @@ set -e
 
 packages='systemd-sysv udev cryptsetup busybox initramfs-tools lz4 e2fsprogs dracut-core dracut-network isc-dhcp-client
     iputils-arping iproute2 procps systemd-boot-efi linux-image-cloud-amd64 libcurl4 ca-certificates lvm2 btrfs-progs kbd
-    console-setup'
+    console-setup mdadm'
 
 # Makes build/bootroot, which has everything from Debian, unless it exists with these packages.
 boot_root() {
@@ -28,6 +28,8 @@ boot_root() {
     mv $root build/bootroot
 }
 
+script=tests/boot/boot.py
+[[ ${1-} != raid ]] || { script=tests/boot/raid.py && shift; }
 boot_root
 packaging/build-debs > /dev/null
 root=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-boot.XXXXXX")
@@ -36,4 +38,4 @@ cp -a build/bootroot/. "$root"
 install_debs "$root" pleiad-luks pleiad-vault pleiad-console > build/bootroot.log 2>&1 ||
     { tail build/bootroot.log && exit 1; }
 ROOT=$root PLEIAD=$root/usr/bin/pleiad VAULTD=$root/usr/sbin/pleiad-vaultd PYTHONDONTWRITEBYTECODE=1 \
-    unshare --mount --net --pid --fork --kill-child --mount-proc python3 tests/boot/boot.py "$@"
+    unshare --mount --net --pid --fork --kill-child --mount-proc python3 "$script" "$@"

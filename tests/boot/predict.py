@@ -96,6 +96,23 @@ def values():
        pcrs("--kernel", "esp/linux", "--initrd", "both", "--cmdline", "initrd=\\ucode initrd=\\initrd quiet ro  x"))
 
 
+def newer_systemd_boot():
+    """After version 256, bootctl describes the partition, and the loader pads each initramfs."""
+    os.makedirs(path("sys/firmware/efi/efivars"))
+    os.mkdir(path("bin"))
+    write("bin/bootctl", "#!/bin/sh\necho '        title: A (default)'\n"
+                         f"echo '       source: {path('esp')}//loader/entries/a.conf (on the EFI System Partition)'\n")
+    os.chmod(path("bin/bootctl"), 0o755)
+    entry = ["--entry", "esp/loader/entries/a.conf"]
+    done = machine.but(PATH=path("bin")).pleiad(*predict(*entry).args[1:-2])
+    ok("the default entry is found", done.returncode == 0 and done.stdout == predict(*entry).stdout, done)
+    save("sys/firmware/efi/efivars/LoaderInfo-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f",
+         bytes(4) + "systemd-boot 257.9-1~deb13u1-and-more\0".encode("utf-16-le"))
+    refused("an initramfs that it may pad is refused", predict(*entry), "ucode.*truncate -s %4")
+    desk.run("truncate", "-s", "%4", "esp/ucode", "esp/initrd")
+    ok("a padded one is predicted", predict(*entry).returncode == 0)
+
+
 def devices():
     for word in "pleiad.root=unchecked", "resume=/dev/vda3":
         done = predict("--cmdline", "ro " + word)
@@ -121,6 +138,7 @@ def refusals():
 def test():
     set_up()
     values()
+    newer_systemd_boot()
     devices()
     refusals()
 

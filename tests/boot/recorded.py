@@ -11,7 +11,7 @@ import shutil
 import socket
 import struct
 
-from fleet import PLEIAD, Machine, desk, refused, stop, stop_all, write
+from fleet import PLEIAD, Machine, desk, read, refused, stop, stop_all, write
 from scene import ok, path, play, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -170,11 +170,16 @@ def unified():
     machine.run("tpm2_pcrextend", "11:sha256=" + sha256(b"sysinit").hex()).check_returncode()
     predicts("also once systemd has measured a phase", after, "--uki", name)
     for title, image, pattern in [
-        ("another version of the stub", application(sdmagic=b"systemd-stub 257", **sections), "systemd-stub 252"),
+        ("another version of the stub", application(sdmagic=b"systemd-stub 257", **sections), "252.*--this-boot"),
         ("a plain kernel", kernel, "not a unified kernel image"),
     ]:
         save("other.efi", image)
         refused(title + " is refused", predict("--uki", "other.efi"), pattern)
+    machine.run("tpm2_pcrextend", "13:sha256=" + os.urandom(32).hex()).check_returncode()
+    predicts("after a passphrase and a later phase, --this-boot gives this boot's registers", events, "--this-boot")
+    repeated, next_boot = (json.loads(predict(*options).stdout) for options in (["--this-boot"], ["--uki", name]))
+    ok("with the anchor in PCR 13, for this machine only",
+       repeated["measurements"]["pcr13"] == next_boot["measurements"]["pcr13"] and repeated["platforms"] != "any")
     save("root/efi/loader/credentials/a.cred", b"secret")
     refused("a credential is refused", predict("--uki", name), "a.cred")
     machine.run("tpm2_pcrextend", "11:sha256=" + sha256(b"other").hex()).check_returncode()
@@ -182,9 +187,10 @@ def unified():
 
 
 def hook():
-    def run():
-        return machine.but(PATH=os.path.dirname(PLEIAD) + ":" + os.environ["PATH"], PLEIAD_TPM="swtpm:path=none").run(
-            os.path.join(HERE, "../../packaging/stage/stage-next-boot"))
+    def run(*options):
+        return machine.but(PATH=os.path.dirname(PLEIAD) + ":" + os.environ["PATH"], PLEIAD_TPM="swtpm:path=none",
+                           DPKG_ROOT=path("root"), RUNTIME_DIRECTORY=path()).run(
+            os.path.join(HERE, "../../packaging/stage/stage-next-boot"), *options)
 
     for name, table in ("no table", None), ("an empty table", "# nothing\n"):
         if table:
@@ -194,6 +200,24 @@ def hook():
     write("home/lukstab", f"disk {path('disk.img')} key\n")
     done = run()
     ok("it reports a failure, but succeeds", done.returncode == 0 and "NOT staged" in done.stderr, done)
+    save("root/boot/initrd.img-6.1", b"as booted")
+    os.utime(path("root/boot/initrd.img-6.1"), (0, 0))
+    ok("after apt it is silent while the initramfs is that of the boot", run("--if-changed").stderr == "")
+    save("root/boot/initrd.img-6.1", b"rebuilt")
+    ok("it stages a rebuilt one", "NOT staged" in run("--if-changed").stderr)
+    write("pleiad-staged", "")
+    ok("unless another hook has done so", run("--if-changed").stderr == "")
+
+
+def generator():
+    os.makedirs(path("units/remote-fs.target.wants"))
+    os.symlink("/lib/systemd/system/pleiad-unlock@.service",
+               path("units/remote-fs.target.wants/pleiad-unlock@web-data.service"))
+    desk.but(PLEIAD_UNIT_DIRECTORY=path("units")).run(
+        os.path.join(HERE, "../../packaging/boot/pleiad-unlock-generator"), path("generated")).check_returncode()
+    device = read("generated/dev-mapper-web\\x2ddata.device.d/40-pleiad.conf")
+    ok("a data disk's device waits as long as its unlock",
+       "Requires=pleiad-unlock@web-data.service" in device and "JobRunningTimeoutSec=infinity" in device, device)
 
 
 def test():
@@ -202,6 +226,7 @@ def test():
     grub_refusals()
     unified()
     hook()
+    generator()
 
 
 play(test, stop_all)

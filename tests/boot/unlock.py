@@ -300,6 +300,10 @@ def waiting():
     ok("it waits for the device", unlock.says("waiting for the device"), unlock.log)
     os.link(path("web1.img"), path("late.img"))
     unlock.ends("and opens it when it appears", UNLOCKED)
+    table("spare @gone.img spare nofail,wait=0s\nroot @web1.img web1")
+    Unlock().ends("a missing nofail disk keeps no other locked", f"spare: going on without.*{UNLOCKED}")
+    table("spare @gone.img spare nofail,wait=0s")
+    Unlock().ends("but the only disk is never skipped", "gave up waiting for the device", 1)
     for pid in stopped:
         os.kill(pid, 9)
     table("root @web1.img web1 wait=0s")

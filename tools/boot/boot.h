@@ -19,7 +19,7 @@ struct boot_disk {
     const char *name, *key;
     const char *header; /* NULL unless it is detached */
     char device[PATH_MAX];
-    bool initramfs, no_passphrase;
+    bool initramfs, no_passphrase, nofail;
     unsigned flags;  /* of pl_luks_open */
     int64_t wait_ms; /* negative: without a limit */
 };

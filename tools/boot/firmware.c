@@ -9,7 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define GLOBAL_VARIABLE "%s/sys/firmware/efi/efivars/%s-8be4df61-93ca-11d2-aa0d-00e098032b8c"
+#define GLOBAL_GUID "8be4df61-93ca-11d2-aa0d-00e098032b8c"
+#define LOADER_GUID "4a67b082-0a4c-41cf-b6c7-440b29bb8c4f" /* the Boot Loader Interface */
 
 enum { PCR_CONFIGURATION = 1, VARIABLE_MAX = 64 * 1024, ATTRIBUTE_BYTES = 4, GUID_BYTES = 16 };
 enum { LOAD_EVENT_BYTES = 32, NODE_HEADER_BYTES = 4, FILE_PATH_NODE = 0x0404 };
@@ -79,10 +80,11 @@ int boot_check_loaders(struct boot_prediction *p)
 
 /* The value of a variable, or an empty span. Free *file in either case. */
 static struct pl_span read_variable(const struct boot_prediction *p, struct pl_wr *file,
-                                    const char *name)
+                                    const char *name, const char *guid)
 {
     char path[PATH_MAX];
-    if (snprintf(path, sizeof(path), GLOBAL_VARIABLE, p->root, name) >= PATH_MAX ||
+    if (snprintf(path, sizeof(path), "%s/sys/firmware/efi/efivars/%s-%s", p->root, name, guid) >=
+            PATH_MAX ||
         !tool_exists(path) || pl_input_read_bytes(file, path, VARIABLE_MAX) != PL_OK ||
         file->n < ATTRIBUTE_BYTES)
         return PL_LIT("");
@@ -119,7 +121,7 @@ static int first_option(struct pl_span value)
 static int read_option(const struct boot_prediction *p, const char *name)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
-    return first_option(read_variable(p, &file, name));
+    return first_option(read_variable(p, &file, name, GLOBAL_GUID));
 }
 
 static bool option_changed(const struct boot_prediction *p, int option)
@@ -128,7 +130,7 @@ static bool option_changed(const struct boot_prediction *p, int option)
     char name[sizeof("Boot0000")];
     (void)snprintf(name, sizeof(name), "Boot%04X", (uint16_t)option);
     const struct pl_span was = logged_variable(p, name);
-    return was.n && !pl_span_eq(was, read_variable(p, &file, name));
+    return was.n && !pl_span_eq(was, read_variable(p, &file, name, GLOBAL_GUID));
 }
 
 static int check_boot_order(struct boot_prediction *p)
@@ -154,6 +156,16 @@ static int check_boot_order(struct boot_prediction *p)
 
 /* ---- systemd-boot ---- */
 
+unsigned long boot_systemd_boot_version(const struct boot_prediction *p)
+{
+    static const char name[] = "systemd-boot ";
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    char info[sizeof(name) + 16] = "";
+    struct pl_wr w = pl_wr_fixed(info, sizeof(info) - 1);
+    put_narrow(&w, read_variable(p, &file, "LoaderInfo", LOADER_GUID));
+    return strncmp(info, name, strlen(name)) == 0 ? strtoul(info + strlen(name), NULL, 10) : 0;
+}
+
 /* Starts `bootctl list` with its output on the descriptor. Returns its process, or -1. */
 static pid_t start_bootctl(const struct boot_prediction *p, int output)
 {
@@ -172,7 +184,8 @@ static pid_t start_bootctl(const struct boot_prediction *p, int output)
     return pid;
 }
 
-/* Version 252 marks the default entry only in its text, not in its JSON. */
+/* Version 252 marks the default entry only in its text, not in its JSON. Versions after 256
+ * follow the path by a description of its partition. */
 static void read_default(FILE *list, char out[static PATH_MAX])
 {
     char line[PATH_MAX];
@@ -185,6 +198,9 @@ static void read_default(FILE *list, char out[static PATH_MAX])
         if (is_default && strncmp(text, "source: ", strlen("source: ")) == 0)
             (void)snprintf(out, PATH_MAX, "%s", text + strlen("source: "));
     }
+    char *partition = strstr(out, " (on the ");
+    if (partition)
+        *partition = '\0';
 }
 
 static bool ask_bootctl(const struct boot_prediction *p, char out[static PATH_MAX])

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ENTRY_MAX = 64 * 1024 };
+enum { ENTRY_MAX = 64 * 1024, LAST_UNPADDED_VERSION = 256, CPIO_ALIGNMENT = 4 };
 
 /* ---- The three digests ---- */
 
@@ -33,6 +33,10 @@ static int digest_initrds(struct boot_prediction *p, const struct sources *s)
     for (size_t i = 0; i < s->initrds; i++) {
         boot_read(p, &file[i], s->initrd[i], BOOT_IMAGE_MAX);
         part[i] = pl_wr_span(&file[i]);
+        if (file[i].n % CPIO_ALIGNMENT && boot_systemd_boot_version(p) > LAST_UNPADDED_VERSION)
+            boot_refuse(p, s->initrd[i],
+                        "this systemd-boot may pad it, which is not predicted; pad the file with "
+                        "`truncate -s %%4`, or " BOOT_APPROVE_AFTERWARDS);
     }
     p->images->initrd.given = true;
     boot_check(p, s->initrd[0], pl_sha256(p->crypto, p->images->initrd.sha256, part, s->initrds));

@@ -206,6 +206,14 @@ static int predict_target(struct boot_prediction *p, struct target target)
                                    : boot_predict_files(p, target.path);
 }
 
+/* The log's own replay needs no knowledge of the boot loader. Only the input PCR can differ in a
+ * boot that the vaults unlock. */
+static int repeat_this_boot(struct boot_prediction *p, unsigned input_pcr)
+{
+    memset(p->pcrs.value[input_pcr], 0, sizeof(*p->pcrs.value));
+    return p->status;
+}
+
 int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot_images *images,
                  struct pl_wr *out)
 {
@@ -217,9 +225,10 @@ int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot
     uint8_t input[PL_TEE_DIGEST_BYTES];
     unsigned input_pcr = 0;
     *images = (struct boot_images){0};
-    if (target.given > 1)
-        return tool_usage(t, "give only one of --entry, --uki, --grub-config, and the group of "
-                             "--kernel, --initrd and --cmdline");
+    const bool this_boot = tool_flag(t, "this-boot");
+    if (target.given + this_boot > 1)
+        return tool_usage(t, "give only one of --this-boot, --entry, --uki, --grub-config, and the "
+                             "group of --kernel, --initrd and --cmdline");
     pl_err e = pl_crypto_new(&p.crypto);
     if (e == PL_OK)
         e = boot_machine_input(m, input);
@@ -232,7 +241,8 @@ int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot
     const int code = read_log(&p, pl_tee_self(tpm), input_pcr);
     if (code >= 0)
         return code;
-    if (check_coverage(&p, pl_tee_self(tpm)) >= 0 || predict_target(&p, target) >= 0 ||
+    if (check_coverage(&p, pl_tee_self(tpm)) >= 0 ||
+        (this_boot ? repeat_this_boot(&p, input_pcr) : predict_target(&p, target)) >= 0 ||
         boot_extend(&p, input_pcr, input) >= 0)
         return p.status;
     e = put_profile(out, &p, tpm);

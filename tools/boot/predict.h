@@ -6,6 +6,10 @@
 #include "attest/tpm/eventlog.h"
 #include "tools/boot/boot.h"
 
+/* The remedy for a boot loader that cannot be predicted. */
+#define BOOT_APPROVE_AFTERWARDS                                                                    \
+    "boot it with the passphrase, and run `pleiad luks predict --this-boot`"
+
 enum { BOOT_IMAGE_MAX = 1 << 30, BOOT_INITRDS_MAX = 8 };
 enum { PCR_APPLICATIONS = 4, PCR_COMMANDS = 8, PCR_FILES = 9, PCR_STUB = 11, PCR_OPTIONS = 12 };
 
@@ -90,6 +94,8 @@ int boot_predict_grub(struct boot_prediction *p, const char *config);
 bool boot_find_in_esp(const struct boot_prediction *p, char out[static PATH_MAX], const char *name);
 /* Refuses if an application that ran before the kernel has been replaced. */
 int boot_check_loaders(struct boot_prediction *p);
+/* The major version of the systemd-boot that ran, or 0 if it is unknown. */
+unsigned long boot_systemd_boot_version(const struct boot_prediction *p);
 /* The file that the next boot starts from: a boot entry, a unified kernel image or grub.cfg. */
 int boot_find_default(struct boot_prediction *p, char out[static PATH_MAX]);
 

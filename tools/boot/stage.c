@@ -239,6 +239,8 @@ int boot_stage_command(struct tool *t)
      .help = "the next initramfs (default: that of this boot)"},                                   \
     {.name = "cmdline", .arg = TOOL_TEXT, .meta = "TEXT",                                          \
      .help = "the next /proc/cmdline, with its initrd= words (default: that of this boot)"},       \
+    {.name = "this-boot", .arg = TOOL_FLAG,                                                        \
+     .help = "repeat this boot, whatever its boot loader, instead of reading files"},              \
     {.name = "any-machine", .arg = TOOL_FLAG,                                                      \
      .help = "accept every enrolled machine that boots so, not only this one"},                    \
     {.name = "event-log", .arg = TOOL_FILE, .meta = "FILE",                                        \

@@ -57,13 +57,15 @@ static const char *read_option(struct boot_disk *disk, const char *text)
         disk->initramfs = true;
     else if (strcmp(text, "no-passphrase") == 0)
         disk->no_passphrase = true;
+    else if (strcmp(text, "nofail") == 0)
+        disk->nofail = true;
     else if (strcmp(text, "discard") == 0)
         disk->flags |= PL_LUKS_DISCARD;
     else if (strcmp(text, "readonly") == 0)
         disk->flags |= PL_LUKS_READ_ONLY;
     else
-        return "the options are initramfs, discard, readonly, no-passphrase, wait=TIME and "
-               "header=/PATH";
+        return "the options are initramfs, discard, readonly, no-passphrase, nofail, wait=TIME "
+               "and header=/PATH";
     return NULL;
 }
 

@@ -84,9 +84,8 @@ static int check_image(struct boot_prediction *p, struct pl_span file, const cha
                            "and .cmdline; build it with all three");
     if (!pl_text_from(stub, "systemd-stub 252").n)
         return boot_refuse(p, path,
-                           "only the measurements of systemd-stub 252 are known; build the image "
-                           "with that version, or boot it once with the passphrase and use "
-                           "`pleiad tee profile`");
+                           "only the measurements of systemd-stub 252 are known, so this image "
+                           "cannot be predicted; " BOOT_APPROVE_AFTERWARDS);
     return p->status;
 }
 

@@ -4,11 +4,14 @@
 #include "tools/boot/root.h"
 #include "tools/tee.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { RETRY_MS = 1000, RETRY_MAX_MS = 5000, REMINDER_MS = 15000 };
+/* An initramfs starts an incomplete array only after it has waited for the other members. */
+enum { ASSEMBLY_MS = 3 * 60 * 1000 };
 
 /* The recovery of one disk's key. */
 struct attempt {
@@ -286,6 +289,44 @@ static void skip_mapped(const struct tool *t, struct boot_table *table)
     table->n = kept;
 }
 
+/* Returns false if the device has not appeared by that time. */
+static bool await_device(const struct tool *t, const struct boot_disk *disk, int64_t until_ms)
+{
+    for (bool told = false; access(disk->device, F_OK) != 0; told = true) {
+        if (pl_clock_mono_ms() >= until_ms)
+            return false;
+        if (!told)
+            tool_note(t, "%s: waiting for the device %s", disk->name, disk->device);
+        (void)poll(NULL, 0, RETRY_MS);
+    }
+    return true;
+}
+
+/* One disk always stays, so that no boot skips both attestation and its end. */
+static void skip_absent(const struct tool *t, struct boot_table *table, int64_t started_ms)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < table->n; i++) {
+        const struct boot_disk *disk = &table->disk[i];
+        const bool is_last = kept == 0 && i + 1 == table->n;
+        if (!disk->nofail || is_last ||
+            await_device(t, disk, disk->wait_ms < 0 ? INT64_MAX : started_ms + disk->wait_ms))
+            table->disk[kept++] = *disk;
+        else
+            tool_note(t, "%s: going on without it, since lukstab says nofail", disk->name);
+    }
+    table->n = kept;
+}
+
+static int list_devices(const struct tool *t, const struct boot_table *table)
+{
+    if (t->json)
+        return tool_usage(t, "--list-devices has no JSON form");
+    for (size_t i = 0; i < table->n; i++)
+        puts(table->disk[i].device);
+    return TOOL_DONE;
+}
+
 static int list(const struct tool *t, const struct boot_table *table)
 {
     if (t->json)
@@ -324,12 +365,14 @@ static int list_files(const struct tool *t, const struct boot_machine *m)
     return TOOL_DONE;
 }
 
-static int unlock_with_passphrases(struct tool *t, const struct boot_table *table)
+static int unlock_with_passphrases(struct tool *t, const struct boot_table *table,
+                                   int64_t devices_until_ms)
 {
     const pl_err e = pl_process_harden();
     if (e != PL_OK)
         return tool_fail(t, "this process", e);
     for (size_t i = 0; i < table->n; i++) {
+        (void)await_device(t, &table->disk[i], devices_until_ms); /* or the next call reports it */
         const int code = boot_ask_passphrase(t, &table->disk[i], mapper_of(t, &table->disk[i]));
         if (code >= 0)
             return code;
@@ -340,12 +383,14 @@ static int unlock_with_passphrases(struct tool *t, const struct boot_table *tabl
 
 static int unlock(struct tool *t, struct boot_machine *m, bool booting)
 {
+    const int64_t started_ms = pl_clock_mono_ms();
     int code = TOOL_DONE;
+    skip_absent(t, &m->table, started_ms);
     const bool with_vaults = m->table.n == 0 || unlock_with_vaults(t, m, &code);
     if (!with_vaults && booting && boot_machine_has_tpm() && !end_attestation(t))
         return TOOL_REFUSED;
     if (!with_vaults)
-        code = unlock_with_passphrases(t, &m->table);
+        code = unlock_with_passphrases(t, &m->table, booting ? started_ms + ASSEMBLY_MS : 0);
     if (code != TOOL_DONE || !booting || m->table.n == 0)
         return code;
     const pl_err e = boot_opened_write("", with_vaults ? &m->table : NULL);
@@ -363,6 +408,8 @@ int boot_unlock_command(struct tool *t)
         return code;
     if (tool_flag(t, "list"))
         return list(t, &m->table);
+    if (tool_flag(t, "list-devices"))
+        return list_devices(t, &m->table);
     if (tool_flag(t, "list-files"))
         return list_files(t, m);
     if (!tool_flag(t, "test") && !initramfs)
@@ -382,6 +429,7 @@ const struct tool_opt boot_unlock_opts[] = {
      .help = "where requests wait for approvals (default: /run/pleiad-unlock)"},
     {.name = "test", .arg = TOOL_FLAG, .help = "only try the keys; map nothing"},
     {.name = "list", .arg = TOOL_FLAG, .help = "only check the table and print its disks"},
+    {.name = "list-devices", .arg = TOOL_FLAG, .help = "only print the paths of their devices"},
     {.name = "list-files",
      .arg = TOOL_FLAG,
      .help = "only print the anchor and the other files that the settings name"},

@@ -42,6 +42,8 @@ install() {
     inst_simple "$moddir/pleiad-unlock-initrd.service" "$units/pleiad-unlock-initrd.service"
     $SYSTEMCTL -q --root "$initdir" add-requires initrd-root-device.target pleiad-unlock-initrd.service
 
+    inst_hook initqueue/settled 90 "$moddir/start-degraded.sh"
+
     for unit in initrd-parse-etc initrd-switch-root; do
         inst_simple "$moddir/check-root.conf" "$units/$unit.service.d/pleiad.conf"
     done

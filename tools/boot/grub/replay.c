@@ -283,7 +283,7 @@ static int check_log(struct grub *g)
     if (g->p->initrd.n || g->p->cmdline.n)
         return boot_refuse(g->p, "this boot",
                            "its GRUB started the kernel as an EFI application, which is not "
-                           "predicted; use Debian 12's GRUB and an entry of update-grub");
+                           "predicted; after each update, " BOOT_APPROVE_AFTERWARDS);
     return g->p->status;
 }
 
@@ -301,7 +301,8 @@ static size_t find_config(struct grub *g)
         }
     }
     boot_refuse(g->p, "this boot",
-                "GRUB did not read /boot" CONFIG "; run grub-install, and reboot");
+                "its GRUB did not read /boot" CONFIG ", and only Debian 12's is predicted; after "
+                "each update, " BOOT_APPROVE_AFTERWARDS);
     return 0;
 }
 
