@@ -2,14 +2,18 @@
 #include "tools/tee.h"
 
 #include "attest/attest.h"
+#include "attest/snp/snp.h"
+#include "platform/input/input.h"
 #include "platform/platform.h"
 #include "policy/config.h"
 #include "tools/client.h"
 #include "tools/tpm_ca.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-enum { EVIDENCE_TIMEOUT_MS = 30000, TEXT_BYTES = 8192 };
+enum { EVIDENCE_TIMEOUT_MS = 30000, TEXT_BYTES = 8192, IMAGE_BYTES = 1 << 30 };
 
 int tool_tee_fail(const struct tool *t, const char *what, pl_err e)
 {
@@ -257,6 +261,87 @@ static int write_profile(struct tool *t, const struct machine *m)
 
 static int profile(struct tool *t) { return with_machine(t, write_profile); }
 
+/* ---- predict ---- */
+
+/* Reads "0x" and 1 to `digits` hexadecimal digits. Returns 0 for anything else. */
+static uint64_t hex_number(const char *text, size_t digits)
+{
+    const size_t n = strncasecmp(text, "0x", 2) == 0 ? strlen(text + 2) : 0;
+    const bool valid = n > 0 && n <= digits && strspn(text + 2, "0123456789abcdefABCDEF") == n;
+    return valid ? strtoull(text, NULL, 16) : 0;
+}
+
+/* The CPUID signature of one of QEMU's models, which all its versions share; 0 if it is unknown. */
+static uint32_t cpu_signature(const char *name)
+{
+    static const struct {
+        const char *name;
+        uint32_t signature;
+    } models[] = {{"EPYC", 0x800f12},
+                  {"EPYC-Rome", 0x830f10},
+                  {"EPYC-Milan", 0xa00f11},
+                  {"EPYC-Genoa", 0xa10f10},
+                  {"EPYC-Turin", 0xb00f00}};
+    const char *version = strrchr(name, '-');
+    uint64_t number = 0;
+    const bool versioned =
+        version && version[1] == 'v' && pl_undecimal(&number, pl_span_str(version + 2)) == PL_OK;
+    const size_t n = versioned ? (size_t)(version - name) : strlen(name);
+    for (size_t i = 0; i < sizeof(models) / sizeof(*models); i++)
+        if (strlen(models[i].name) == n && strncasecmp(models[i].name, name, n) == 0)
+            return models[i].signature;
+    return (uint32_t)hex_number(name, 8);
+}
+
+/* Reads the files into `launch` for this call. *out_failed is the path that an error is about. */
+static pl_err measure_launch(const struct tool *t, uint8_t out[static PL_SHA384_BYTES],
+                             struct pl_snp_launch launch, const char **out_failed)
+{
+    struct pl_wr image PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr kernel PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr initrd PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_snp_firmware firmware;
+    struct pl_crypto *c = NULL;
+    *out_failed = tool_text(t, "kernel");
+    PL_TRY(pl_input_read_bytes(&kernel, *out_failed, IMAGE_BYTES));
+    *out_failed = tool_text(t, "initrd");
+    if (*out_failed)
+        PL_TRY(pl_input_read_bytes(&initrd, *out_failed, IMAGE_BYTES));
+    *out_failed = tool_text(t, "firmware");
+    PL_TRY(pl_input_read_bytes(&image, *out_failed, PL_SNP_FIRMWARE_MAX));
+    launch.kernel = pl_wr_span(&kernel);
+    launch.initrd = pl_wr_span(&initrd);
+    PL_TRY(pl_crypto_new(&c));
+    pl_err e = pl_snp_firmware_read(c, &firmware, pl_wr_span(&image));
+    if (e == PL_OK)
+        e = pl_snp_launch_digest(c, out, &firmware, &launch);
+    pl_crypto_free(c);
+    return e;
+}
+
+static int predict(struct tool *t)
+{
+    const char *features = tool_text(t, "features");
+    const struct pl_snp_launch launch = {.cmdline = pl_span_str(tool_text(t, "cmdline")),
+                                         .vcpus = (unsigned)tool_number(t, "vcpus", 1),
+                                         .cpu_signature = cpu_signature(tool_text(t, "cpu")),
+                                         .features = features ? hex_number(features, 16) : 1};
+    uint8_t measurement[PL_SHA384_BYTES];
+    char hex[2 * sizeof(measurement) + 1];
+    const char *failed = NULL;
+    if (!launch.cpu_signature)
+        return tool_usage(t, "--cpu takes EPYC, EPYC-Rome, EPYC-Milan, EPYC-Genoa or EPYC-Turin, "
+                             "or a CPUID signature such as 0xa10f11");
+    if (!(launch.features & 1))
+        return tool_usage(t, "--features takes a mask that has bit 0 for SNP, such as 0x21");
+    const pl_err e = measure_launch(t, measurement, launch, &failed);
+    if (e != PL_OK)
+        return tool_fail(t, failed, e);
+    pl_hex(hex, PL_ARR(measurement));
+    printf(t->json ? "{\"measurement\":\"%s\"}\n" : "%s\n", hex);
+    return TOOL_DONE;
+}
+
 #define TEE_OPT                                                                                    \
     {                                                                                              \
         .name = "tee", .arg = TOOL_TEXT, .meta = "NAME",                                           \
@@ -285,6 +370,37 @@ static const struct tool_opt profile_opts[] = {
     TEE_OPT,
     {0}};
 
+static const struct tool_opt predict_opts[] = {
+    {.name = "firmware",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the OVMF image of QEMU's -bios",
+     .required = true},
+    {.name = "kernel",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "the file of -kernel",
+     .required = true},
+    {.name = "initrd", .arg = TOOL_FILE, .meta = "FILE", .help = "the file of -initrd"},
+    {.name = "cmdline", .arg = TOOL_TEXT, .meta = "TEXT", .help = "the text of -append"},
+    {.name = "vcpus",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .help = "the number of virtual processors",
+     .required = true,
+     .min = 1,
+     .max = PL_SNP_VCPUS_MAX},
+    {.name = "cpu",
+     .arg = TOOL_TEXT,
+     .meta = "MODEL",
+     .help = "the model of -cpu, or its CPUID signature",
+     .required = true},
+    {.name = "features",
+     .arg = TOOL_TEXT,
+     .meta = "MASK",
+     .help = "the guest's SEV features (default 0x1)"},
+    {0}};
+
 const struct tool_cmd tool_tee[] = {
     {"show", "print this machine's TEE and its measurements", "", 0, 0, show_opts,
      "pleiad tee show", show},
@@ -292,6 +408,8 @@ const struct tool_cmd tool_tee[] = {
      "pleiad tee profile --out app.profile", profile},
     {"evidence", "write fresh evidence from this machine", "", 0, 0, evidence_opts,
      "pleiad tee evidence --out evidence.bin", evidence},
+    {"predict", "print the launch measurement of an SEV-SNP guest", "", 0, 0, predict_opts,
+     "pleiad tee predict --firmware OVMF.fd --kernel vmlinuz --vcpus 2 --cpu EPYC-Genoa", predict},
     {"digest", "print the digest under which files become measured input", "FILE...", 1,
      PL_TEE_MEASURED_MAX, NULL, "pleiad tee digest anchor.json", digest},
     {0},

@@ -35,7 +35,7 @@ fuzz_more = {
   'cose': {'deps': [libcbor]},
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
-fuzz_targets = ['eventlog', 'nitro', 'snp', 'tpm',
+fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',

@@ -1,1 +1,1 @@
-snp_sources = files('amd.c', 'certificates.c', 'report.c', 'table.c', 'verify.c')
+snp_sources = files('amd.c', 'certificates.c', 'launch.c', 'report.c', 'table.c', 'verify.c')

@@ -5,6 +5,7 @@
 #define PL_ATTEST_SNP_SNP_H
 
 #include "attest/attest.h"
+#include "attest/snp/launch.h"
 
 enum { PL_SNP_REPORT_BYTES = 1184, PL_SNP_KDS_PATH_MAX = 256, PL_SNP_FOLDER_MAX = 64 };
 
