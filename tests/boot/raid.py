@@ -40,11 +40,11 @@ def mirror_half(name, contents):
 def system():
     """A root file system whose init only prints the state of the arrays."""
     sh("sh", "-ec", r"""mkdir -p small/bin small/sbin small/etc small/dev small/proc small/run small/sys
-        cp "$0/bin/busybox" small/bin/sh; touch small/etc/os-release
+        cp "$0/bin/busybox" small/bin/sh; ln -s sh small/bin/cat; ln -s sh small/bin/sleep; touch small/etc/os-release
         for library in $(chroot "$0" ldd /bin/busybox | grep -o '/[^ ]*'); do
             install -D "$0$library" "small$library"
         done
-        printf '#!/bin/sh\ncat /proc/mdstat; echo the system is up; sleep 600\n' > small/sbin/init
+        printf '#!/bin/sh\n/bin/cat /proc/mdstat; echo the system is up; /bin/sleep 600\n' > small/sbin/init
         chmod +x small/sbin/init""", ROOT)
     encrypted_disk("root.img", DISK, 16, "-d", "small")
     mirror_half("member.img", "root.img")
