@@ -139,6 +139,8 @@ static int option(struct tool *t, int argc, char **argv, int *i)
 
 static bool replaced(const struct tool *t, const struct tool_opt *o)
 {
+    if (strcmp(o->name, "key") == 0 && tool_takes(t, "all") && tool_flag(t, "all"))
+        return true;
     return o->unless && tool_takes(t, o->unless) && tool_text(t, o->unless);
 }
 

@@ -2,6 +2,7 @@
  * are in use/keys.c. */
 #include "platform/platform.h"
 #include "tools/custody/custody.h"
+#include "tools/custody/each_key.h"
 #include "tools/import/import.h"
 #include "tools/seats.h"
 #include "tools/registry.h"
@@ -386,7 +387,12 @@ static int at_each(struct tool *t, enum pl_hsm_change change, const char *questi
 static int status(struct tool *t) { return at_each(t, 0, NULL); }
 static int delete (struct tool *t) { return at_each(t, PL_HSM_DELETE, NULL); }
 static int freeze(struct tool *t) { return at_each(t, PL_HSM_FREEZE, NULL); }
-static int unfreeze(struct tool *t) { return at_each(t, PL_HSM_UNFREEZE, NULL); }
+static int unfreeze(struct tool *t)
+{
+    if (!tool_flag(t, "all") && tool_flag(t, "include-deliberate"))
+        return tool_usage(t, "--include-deliberate goes with --all");
+    return tool_flag(t, "all") ? tool_key_unfreeze_all(t) : at_each(t, PL_HSM_UNFREEZE, NULL);
+}
 static int restore(struct tool *t) { return at_each(t, PL_HSM_RESTORE, NULL); }
 static int destroy(struct tool *t)
 {
@@ -451,6 +457,16 @@ static const struct tool_opt recover_opts[] = {
         TOOL_APPROVAL_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
 static const struct tool_opt each_opts[] = {EACH_OPTS, {0}};
 static const struct tool_opt status_opts[] = {EACH_OPTS, TOOL_REGISTRY_OPT, {0}};
+static const struct tool_opt unfreeze_opts[] = {
+    EACH_OPTS,
+    {.name = "all",
+     .arg = TOOL_FLAG,
+     .help = "instead of --key: the keys that a change of the vaults' configuration has frozen"},
+    {.name = "include-deliberate",
+     .arg = TOOL_FLAG,
+     .help = "with --all: also the keys that were frozen on request"},
+    {.name = "yes", .arg = TOOL_FLAG, .help = "with --all: do not ask for confirmation"},
+    {0}};
 static const struct tool_opt destroy_opts[] = {
     EACH_OPTS, {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"}, {0}};
 static const struct tool_opt list_opts[] = {
@@ -581,7 +597,7 @@ const struct tool_cmd tool_key[] = {
     {.verb = "unfreeze",
      .summary = "allow a frozen key to be used again",
      .args = "",
-     .opts = each_opts,
+     .opts = unfreeze_opts,
      .example = "pleiad key unfreeze " ONE,
      .run = unfreeze},
     {.verb = "restore",

@@ -1,6 +1,7 @@
 /* pleiad profile: the upgrade gate. A new build of an app reaches a key once its owner promoted it.
  */
 #include "tools/profile.h"
+#include "tools/custody/each_key.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,6 +51,23 @@ static pl_err load(struct tool_profiles *p)
         PL_TRY(pl_api_read_pending(&w->m, &in));
     }
     return tool_seats_load(&p->s);
+}
+
+pl_err tool_profile_review_text(char **out, const struct tool *t, struct pl_admin *admin)
+{
+    struct tool_profiles *p PL_CLEANUP(profiles_end) = calloc(1, sizeof(*p));
+    size_t n;
+    PL_REQUIRE(p, NO_MEMORY);
+    PL_TRY(pl_crypto_new(&p->s.crypto));
+    FILE *f = open_memstream(out, &n);
+    PL_REQUIRE(f, NO_MEMORY);
+    p->s.admin = admin;
+    p->s.vaults = pl_admin_key(admin)->vaults;
+    pl_err e = load(p);
+    if (e == PL_OK)
+        e = tool_profile_review(f, t, p);
+    p->s.admin = NULL; /* it is the caller's */
+    return fclose(f) == 0 ? e : PL_FAIL(NO_MEMORY);
 }
 
 typedef pl_err planner(struct pl_admin *admin, const char *name_or_id);
@@ -189,17 +207,17 @@ static int stage(struct tool *t)
     pl_err e = tool_read(&profile, t->args[0], PL_STAGED_BYTES);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
-    const int code = begin(t, &p);
-    if (code >= 0)
-        return code;
     while (claims < TOOL_VALUES_MAX && (claim[claims] = tool_nth(t, "claim", claims)))
         claims++;
+    struct pl_stage_spec spec =
+        PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
+                      .profile = {profile.p, profile.n}, .claim = claim, .claims = claims,
+                      .note = tool_text(t, "note"));
+    const int code = tool_flag(t, "all") ? tool_profile_stage_all(t, &spec) : begin(t, &p);
+    if (code >= 0)
+        return code;
     char id[65];
-    e = pl_admin_stage(p->s.admin,
-                       &PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
-                                      .profile = {profile.p, profile.n}, .claim = claim,
-                                      .claims = claims, .note = tool_text(t, "note")),
-                       id);
+    e = pl_admin_stage(p->s.admin, &spec, id);
     return id[0] ? ended(t, p, e) : tool_app_fail(t, p->s.j.app, t->args[0], e);
 }
 
@@ -211,7 +229,7 @@ static int show(struct tool *t, struct tool_profiles **p)
     const int code = plan(t, p, pl_admin_plan_promote, t->args[0]);
     if (code >= 0 || t->json)
         return code;
-    const pl_err e = tool_profile_review(t, *p);
+    const pl_err e = tool_profile_review(stdout, t, *p);
     return e == PL_OK ? -1 : tool_fail(t, t->args[0], e);
 }
 
@@ -230,16 +248,21 @@ static int check_seen(struct tool *t, const struct tool_profiles *p)
 static int promote(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    if (tool_flag(t, "yes") && (strlen(t->args[0]) != 64 || !tool_text(t, "seen")))
+    const bool reviewed = tool_text(t, "reviewed") != NULL;
+    if (tool_flag(t, "all"))
+        return tool_profile_promote_all(t);
+    if (!reviewed && tool_flag(t, "yes") && (strlen(t->args[0]) != 64 || !tool_text(t, "seen")))
         return tool_fail_with(
             t, t->args[0], PL_FAIL(STAGED_NONE),
             "--yes needs the full id and --seen, as `pleiad profile review` prints them");
     int code = show(t, &p);
     if (code < 0)
         code = check_seen(t, p);
+    if (code < 0 && reviewed)
+        code = tool_profile_check_pin(t, p->s.admin);
     if (code >= 0)
         return code;
-    if (!tool_agreed(t, "Let this build use the key?")) {
+    if (!reviewed && !tool_agreed(t, "Let this build use the key?")) {
         tool_note(t, "nothing was changed");
         return TOOL_REFUSED;
     }
@@ -308,7 +331,8 @@ static void note_if_unknown(const struct tool *t, const struct tool_profiles *p)
 static int retire(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    const int code = plan(t, &p, pl_admin_plan_retire, t->args[0]);
+    const int code = tool_flag(t, "all") ? tool_profile_retire_all(t)
+                                         : plan(t, &p, pl_admin_plan_retire, t->args[0]);
     if (code >= 0)
         return code;
     note_if_unknown(t, p);
@@ -361,7 +385,9 @@ static int list(struct tool *t)
 static int review(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    const int code = show(t, &p);
+    int code = tool_flag(t, "all") ? tool_profile_review_all(t) : show(t, &p);
+    if (code < 0)
+        code = tool_profile_write_pin(t, p->s.admin);
     if (code >= 0)
         return code;
     const struct pl_admin_plan *planned = pl_admin_planned(p->s.admin);
@@ -395,8 +421,22 @@ int tool_profile_document(struct tool *t, enum pl_op op, const char *which, stru
 /* ---- the table ---- */
 
 static const struct tool_opt look_opts[] = {TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
-static const struct tool_opt narrow_opts[] = {
-    TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, TOOL_APPROVAL_OPT, {0}};
+static const struct tool_opt review_opts[] = {
+    TOOL_SEATS_OPTS,
+    TOOL_ALL_KEYS_OPT,
+    TOOL_PINNED_NAME_OPT,
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "record what was shown in this file, for `promote --reviewed`"},
+    {0}};
+static const struct tool_opt retire_opts[] = {
+    TOOL_SEATS_OPTS,
+    TOOL_ALL_KEYS_OPT,
+    TOOL_PINNED_NAME_OPT,
+    TOOL_APPROVAL_OPT,
+    {.name = "yes", .arg = TOOL_FLAG, .help = "with --all: do not ask for confirmation"},
+    {0}};
 static const struct tool_opt revoke_opts[] = {
     TOOL_SEATS_OPTS,
     TOOL_PINNED_NAME_OPT,
@@ -407,8 +447,13 @@ static const struct tool_opt revoke_opts[] = {
     {0}};
 static const struct tool_opt promote_opts[] = {
     TOOL_SEATS_OPTS,
+    TOOL_ALL_KEYS_OPT,
     TOOL_PINNED_NAME_OPT,
     TOOL_APPROVAL_OPT,
+    {.name = "reviewed",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "do not ask, and promote only what `review --out` recorded in this file"},
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation; requires --seen"},
     {.name = "seen",
      .arg = TOOL_TEXT,
@@ -417,6 +462,7 @@ static const struct tool_opt promote_opts[] = {
     {0}};
 static const struct tool_opt stage_opts[] = {
     TOOL_SEATS_OPTS,
+    TOOL_ALL_KEYS_OPT,
     {.name = "app",
      .arg = TOOL_TEXT,
      .meta = "NAME",
@@ -462,7 +508,7 @@ const struct tool_cmd tool_profile[] = {
      .args = "PROFILE",
      .min_args = 1,
      .max_args = 1,
-     .opts = look_opts,
+     .opts = review_opts,
      .example = "pleiad profile review " ONE "2",
      .run = review},
     {.verb = "promote",
@@ -478,7 +524,7 @@ const struct tool_cmd tool_profile[] = {
      .args = "PROFILE",
      .min_args = 1,
      .max_args = 1,
-     .opts = narrow_opts,
+     .opts = retire_opts,
      .example = "pleiad profile retire " ONE "1",
      .run = retire},
     {.verb = "revoke",

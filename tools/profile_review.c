@@ -90,7 +90,7 @@ static pl_err say_old(struct old *o, const struct tool_profiles *p)
 
 /* What concerns the app in the policy that would be. A sentence is new unless each vault says that
  * it stands: one alone cannot hide what is. */
-static pl_err print_sentences(struct tool *t, const struct tool_profiles *p,
+static pl_err print_sentences(FILE *f, const struct tool *t, const struct tool_profiles *p,
                               const struct pl_policy *is, struct pl_span app)
 {
     struct old old PL_CLEANUP(old_end) = {.n = 0};
@@ -104,70 +104,102 @@ static pl_err print_sentences(struct tool *t, const struct tool_profiles *p,
             continue;
         for (size_t i = 0; i < old.n; i++)
             stays = stays && has_sentence(pl_wr_span(&old.at[i]), s);
-        printf("%s%s%s%.*s\n", tool_tint(t, stays ? TOOL_PLAIN : TOOL_WARN), stays ? "   " : "new",
-               tool_tint(t, TOOL_PLAIN), (int)s.n, (const char *)s.p);
+        (void)fprintf(f, "%s%s%s%.*s\n", tool_tint(t, stays ? TOOL_PLAIN : TOOL_WARN),
+                      stays ? "   " : "new", tool_tint(t, TOOL_PLAIN), (int)s.n, (const char *)s.p);
     }
     return PL_OK;
 }
 
 /* A text of the document, which is canonical: no control characters. */
-static void print_text(const char *what, struct pl_span value)
+static void print_text(FILE *f, const char *what, struct pl_span value)
 {
     if (value.n)
-        printf("%s %.*s\n", what, (int)value.n, (const char *)value.p);
+        (void)fprintf(f, "%s %.*s\n", what, (int)value.n, (const char *)value.p);
+}
+
+static const struct pl_api_pending_profile *proposal_at(const struct tool_profiles *p, size_t i)
+{
+    char id[65];
+    for (size_t k = 0; k < p->at[i].m.profiles.n; k++) {
+        pl_hex(id, PL_ARR(p->at[i].m.profiles.v[k].id));
+        if (strcmp(id, pl_admin_planned(p->s.admin)->id) == 0)
+            return &p->at[i].m.profiles.v[k];
+    }
+    return NULL;
+}
+
+static void print_proposer(FILE *f, const struct pl_api_pending_profile *one)
+{
+    (void)fputs("by ", f);
+    for (const char *c = one->by; *c; c++)
+        (void)fputc(*c > ' ' && *c < 0x7f ? *c : '?', f);
 }
 
 /* Each vault's word, which may be anything. */
-static void print_origin(const struct tool_profiles *p, const char *id)
+static void print_origin(FILE *f, const struct tool_profiles *p, size_t i,
+                         const struct pl_api_pending_profile *one)
 {
-    for (size_t i = 0; i < p->s.vaults; i++)
-        for (size_t k = 0; k < p->at[i].m.profiles.n; k++) {
-            const struct pl_api_pending_profile *one = &p->at[i].m.profiles.v[k];
-            char vault[65], caller[65], from[PL_TIME_LEN + 1], until[PL_TIME_LEN + 1];
-            char this[65];
-            pl_hex(this, PL_ARR(one->id));
-            if (strcmp(this, id) != 0)
-                continue;
-            pl_hex(vault, PL_ARR(pl_admin_key(p->s.admin)->vault[i].place.vault_id));
-            pl_hex(caller, PL_ARR(one->caller));
-            pl_time_format(from, one->staged_latest);
-            pl_time_format(until, one->expires);
-            printf("  vault %.8s: by ", vault);
-            for (const char *c = one->by; *c; c++)
-                putchar(*c > ' ' && *c < 0x7f ? *c : '?');
-            printf(", not later than %s, over a connection with key %.16s; until %s\n", from,
-                   caller, until);
-            if (one->has_released_from) {
-                pl_time_format(from, one->released_from);
-                printf("    from %s, its proposer may promote it without the owner; prevent that "
-                       "with `pleiad profile revoke`\n",
-                       from);
-            }
-        }
+    char vault[65], caller[65], from[PL_TIME_LEN + 1], until[PL_TIME_LEN + 1];
+    pl_hex(vault, PL_ARR(pl_admin_key(p->s.admin)->vault[i].place.vault_id));
+    pl_hex(caller, PL_ARR(one->caller));
+    pl_time_format(from, one->staged_latest);
+    pl_time_format(until, one->expires);
+    (void)fprintf(f, "  vault %.8s: ", vault);
+    print_proposer(f, one);
+    (void)fprintf(f, ", not later than %s, over a connection with key %.16s; until %s\n", from,
+                  caller, until);
+    if (!one->has_released_from)
+        return;
+    pl_time_format(from, one->released_from);
+    (void)fprintf(f,
+                  "    from %s, its proposer may promote it without the owner; prevent that with "
+                  "`pleiad profile revoke`\n",
+                  from);
 }
 
-pl_err tool_profile_review(struct tool *t, const struct tool_profiles *p)
+static void print_origins(FILE *f, const struct tool_profiles *p, bool brief)
+{
+    const struct pl_api_pending_profile *last = NULL;
+    for (size_t i = 0; i < p->s.vaults; i++) {
+        const struct pl_api_pending_profile *one = proposal_at(p, i);
+        if (one && !brief)
+            print_origin(f, p, i, one);
+        if (!one || !brief ||
+            (last && !strcmp(last->by, one->by) &&
+             last->has_released_from == one->has_released_from))
+            continue;
+        (void)fputs("  ", f);
+        print_proposer(f, one);
+        (void)fputs(
+            one->has_released_from ? ", who may later promote it without the owner\n" : "\n", f);
+        last = one;
+    }
+}
+
+pl_err tool_profile_review(FILE *f, const struct tool *t, const struct tool_profiles *p)
 {
     const char *id = pl_admin_planned(p->s.admin)->id;
     const struct pl_span document = tool_span(pl_admin_planned(p->s.admin)->document);
     struct pl_span app = pl_json_member(document, "app");
     app = pl_span_sub(app, 1, app.n - 2);
-    printf("%s was proposed, according to each vault:\n", id);
-    print_origin(p, id);
-    printf("Unverified information from the proposer:\n");
-    print_text("  claims", pl_json_member(document, "claims"));
-    print_text("  note  ", pl_json_member(document, "note"));
+    (void)fprintf(f, "%s was proposed, according to each vault:\n", id);
+    print_origins(f, p, tool_flag(t, "all"));
+    (void)fprintf(f, "Unverified information from the proposer:\n");
+    print_text(f, "  claims", pl_json_member(document, "claims"));
+    print_text(f, "  note  ", pl_json_member(document, "note"));
     for (size_t i = 0; i < p->s.vaults; i++) {
         if (!changes_at(p, i))
             continue;
         if (pl_span_is(app, "@vault")) {
-            printf("After promotion, the key could be moved or replicated to such vaults.\n");
+            print_text(f, "The vault profile:", pl_json_member(document, "profile"));
+            (void)fprintf(
+                f, "After promotion, the key could be moved or replicated to such vaults.\n");
             return PL_OK;
         }
-        printf("After promotion, the policy for apps/%.*s would be:\n", (int)app.n,
-               (const char *)app.p);
-        return print_sentences(t, p, p->s.at[i].next, app);
+        (void)fprintf(f, "After promotion, the policy for apps/%.*s would be:\n", (int)app.n,
+                      (const char *)app.p);
+        return print_sentences(f, t, p, p->s.at[i].next, app);
     }
-    printf("It is already promoted at every vault that responded.\n");
+    (void)fprintf(f, "It is already promoted at every vault that responded.\n");
     return PL_OK;
 }

@@ -153,7 +153,8 @@ static bool was_silent(void *report, const struct pl_place *vault, unsigned wait
     (void)waited_ms;
     for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
         if (memcmp(v->vault_id, vault->vault_id, PL_ID_BYTES) == 0)
-            return v->why && pl_err_code(v->why) == PL_E_NET_DEADLINE;
+            return v->why && (pl_err_code(v->why) == PL_E_NET_DEADLINE ||
+                              pl_err_code(v->why) == PL_E_NET_CONNECT_TIME);
     return false;
 }
 

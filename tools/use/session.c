@@ -27,7 +27,8 @@ int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const ch
     const bool needs_folder = as_owner || !anchor || tool_text(t, "dir") || tool_exists(folder);
     const struct pl_hsm_config config =
         PL_HSM_CONFIG(.folder = needs_folder ? folder : NULL, .anchor = anchor,
-                      .as_owner = as_owner, .app = &app, .connections = 1,
+                      .as_owner = as_owner, .app = &app, .connections = 1, .give_up = u->give_up,
+                      .give_up_arg = u->give_up_arg,
                       .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
     pl_err e = pl_hsm_open(&u->hsm, &config);
     if (e == PL_OK)

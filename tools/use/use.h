@@ -7,6 +7,8 @@
 #include "tools/job.h"
 
 struct tool_use {
+    pl_give_up_callback *give_up; /* set before connecting; may be NULL */
+    void *give_up_arg;
     struct pl_hsm *hsm;
     struct pl_hsm_key *key;
     const char *subject; /* what errors are about: the key, as it was given */

@@ -246,6 +246,10 @@ def remove(operator, members):
     c.must("constellation", "set", "--pin-witnesses", "--yes")
     done = c.run("key", "recover", "--key", "db")
     ok("pinning the witnesses freezes the keys", done.returncode != 0 and b"frozen" in done.stderr.lower(), done)
+    done = c.run("key", "unfreeze", "--all", "--yes")
+    ok("one command accepts that for all keys, and names the one with a share at the removed vault",
+       b"Unfreezing accepts" in done.stdout and b"\n  db\n1 unfrozen" in done.stdout, done)
+    usable("and the key is usable again")
 
 
 def states():

@@ -1,0 +1,262 @@
+#include "tools/custody/each_key.h"
+#include "tools/seats.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { REQUEST_MS = 5000, JSON_MAX = 64 << 20, LINE_COLUMNS = 100 };
+
+static bool is_down(void *each, const struct pl_place *vault, unsigned waited_ms)
+{
+    const struct tool_each *e = each;
+    (void)waited_ms;
+    for (size_t i = 0; i < e->downs; i++)
+        if (memcmp(e->down[i], vault->vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static bool is_unanswered(pl_err why)
+{
+    const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
+    return code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT || code == PL_E_NET_CONNECT_TIME ||
+           code == PL_E_NET_HANDSHAKE_TIME;
+}
+
+static void note_vault(struct tool_each *e, const struct pl_place *vault, pl_err why)
+{
+    if (is_unanswered(why) && e->downs < PL_VAULTS_MAX && !is_down(e, vault, 0))
+        memcpy(e->down[e->downs++], vault->vault_id, PL_ID_BYTES);
+}
+
+static void add_key(struct tool_each *e, const struct pl_key_health *health)
+{
+    struct tool_each_key *key = &e->key[e->keys++];
+    bool deleted = false, live = false;
+    *key = (struct tool_each_key){.health = health, .text = ""};
+    for (size_t i = 0; i < health->holders; i++) {
+        const struct pl_holder_health *v = pl_health_holder(health, i);
+        note_vault(e, v->place, v->error);
+        deleted |= strcmp(v->state, "deleted") == 0;
+        live |= *v->state && strcmp(v->state, "deleted") != 0;
+    }
+    if (deleted && !live)
+        tool_each_set(e, key, TOOL_KEY_SKIPPED, "deleted");
+}
+
+int tool_each_begin(struct tool_each *e, struct tool *t)
+{
+    const char *identity = tool_text(t, "identity");
+    *e = (struct tool_each){.t = t, .use = {.give_up = is_down, .give_up_arg = e}};
+    if (tool_text(t, "descriptor"))
+        return tool_usage(t, "give either --key or --all");
+    if (tool_use_option(t, "approval"))
+        return tool_usage(t, "an approval is for one key; give --key instead of --all");
+    if (!tool_takes(t, "app") && tool_use_option(t, "name"))
+        return tool_usage(t, "--name goes with --key");
+    const bool as_owner = tool_job_who(t, identity ? TOOL_APP : TOOL_OWNER) == TOOL_OWNER;
+    const int code = tool_use_connect(t, &e->use, as_owner, identity);
+    if (code >= 0)
+        return code;
+    const pl_err failed =
+        pl_hsm_inventory(&e->health, e->use.hsm, (unsigned)tool_number(t, "deadline", REQUEST_MS));
+    if (failed != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), failed);
+    e->key = calloc(pl_health_keys(e->health) + 1, sizeof(*e->key));
+    if (!e->key)
+        return tool_fail(t, tool_home_name(t), PL_FAIL(NO_MEMORY));
+    for (size_t i = 0; i < pl_health_keys(e->health); i++)
+        add_key(e, pl_health_key(e->health, i));
+    return -1;
+}
+
+void tool_each_end(struct tool_each *e)
+{
+    for (size_t i = 0; i < e->texts; i++)
+        free(e->text[i]);
+    free(e->text);
+    free(e->key);
+    pl_health_free(e->health);
+    tool_use_end(&e->use);
+}
+
+static int by_name(const void *name, const void *key)
+{
+    return strcmp(name, ((const struct tool_each_key *)key)->health->name);
+}
+
+struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name)
+{
+    return bsearch(name, e->key, e->keys, sizeof(*e->key), by_name);
+}
+
+static const char *keep_text(struct tool_each *e, const char *text)
+{
+    for (size_t i = 0; i < e->texts; i++)
+        if (strcmp(e->text[i], text) == 0)
+            return e->text[i];
+    char **more = reallocarray(e->text, e->texts + 1, sizeof(*more));
+    e->text = more ? more : e->text;
+    char *copy = more ? strdup(text) : NULL;
+    if (copy)
+        e->text[e->texts++] = copy;
+    return copy;
+}
+
+pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
+                     const char *text)
+{
+    const char *kept = keep_text(e, text);
+    key->outcome = kept ? outcome : TOOL_KEY_FAILED;
+    key->text = kept ? kept : "out of memory";
+    return PL_OK;
+}
+
+/* The reason leaves out what differs from key to key, so that one cause is shown once. */
+static void fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
+                 pl_err why)
+{
+    char text[1024], vault[32] = "", id[2 * PL_ID_BYTES + 1];
+    const enum pl_code code = pl_err_code(why);
+    const struct pl_report *report = admin ? pl_admin_report(admin) : NULL;
+    const bool of_vaults = report && (code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW);
+    for (size_t i = 0; of_vaults && i < report->vaults; i++) {
+        if (!report->vault[i].why || (vault[0] && !is_unanswered(why)))
+            continue; /* a refusal says more than silence does */
+        why = report->vault[i].why;
+        pl_hex(id, PL_ARR(report->vault[i].vault_id));
+        (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
+    }
+    e->unreachable |= is_unanswered(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
+    (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault,
+                   is_unanswered(why) ? "it does not answer" : pl_error_text(why),
+                   pl_error_name(why),
+                   key->health->repairable ? "; run `pleiad repair` first" : "");
+    tool_each_set(e, key, TOOL_KEY_FAILED, text);
+}
+
+void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome from,
+                   tool_each_step *step, void *arg)
+{
+    const size_t total = tool_each_count(e, from);
+    size_t done = 0;
+    for (struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        struct pl_admin *admin;
+        if (key->outcome != from)
+            continue;
+        tool_progress(e->t, doing, done++, total);
+        pl_err why = pl_admin_open(&admin, e->use.hsm, key->health->name);
+        if (why == PL_OK)
+            why = step(e, key, admin, arg);
+        if (why != PL_OK)
+            fail(e, key, admin, why);
+        for (size_t i = 0; admin && i < pl_admin_report(admin)->vaults; i++)
+            note_vault(e, &pl_admin_key(admin)->vault[i].place,
+                       pl_admin_report(admin)->vault[i].why);
+        pl_admin_close(admin);
+    }
+    tool_progress_end(e->t);
+}
+
+/* ---- Output ---------------------------------------------------------------------------------- */
+
+size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < e->keys; i++)
+        n += e->key[i].outcome == outcome;
+    return n;
+}
+
+static void print_names(const struct tool_each *e, enum tool_outcome outcome, const char *text)
+{
+    size_t column = 0;
+    for (const struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        if (key->outcome != outcome || key->text != text)
+            continue;
+        if (column && column + strlen(key->health->name) >= LINE_COLUMNS) {
+            putchar('\n');
+            column = 0;
+        }
+        column += (size_t)printf("%s%s", column ? " " : "  ", key->health->name);
+    }
+    putchar('\n');
+}
+
+void tool_each_show(const struct tool_each *e, enum tool_outcome outcome)
+{
+    for (size_t i = 0; !e->t->json && i < e->texts; i++) {
+        size_t n = 0;
+        for (size_t k = 0; k < e->keys; k++)
+            n += e->key[k].outcome == outcome && e->key[k].text == e->text[i];
+        if (n == 0 || !*e->text[i])
+            continue;
+        printf("%zu key%s", n, n == 1 ? "" : "s");
+        if (outcome != TOOL_KEY_PLANNED)
+            printf(" %s: %s", outcome == TOOL_KEY_FAILED ? "failed" : "skipped", e->text[i]);
+        puts(outcome == TOOL_KEY_PLANNED ? ":" : "");
+        print_names(e, outcome, e->text[i]);
+        if (outcome == TOOL_KEY_PLANNED)
+            puts(e->text[i]);
+    }
+}
+
+int tool_each_ask(const struct tool_each *e, const char *question)
+{
+    tool_each_show(e, TOOL_KEY_PLANNED);
+    (void)fflush(stdout);
+    if (tool_each_count(e, TOOL_KEY_PLANNED) == 0 || tool_agreed(e->t, question))
+        return -1;
+    tool_note(e->t, "nothing was changed");
+    return TOOL_REFUSED;
+}
+
+static void put_text(struct pl_jw *j, const char *name, const char *text)
+{
+    if (!*text)
+        return;
+    pl_jw_key(j, name);
+    pl_jw_text(j, text);
+}
+
+static pl_err print_json(const struct tool_each *e)
+{
+    static const char *const words[TOOL_KEY_OUTCOMES] = {"skipped", "planned", "changed",
+                                                         "already", "skipped", "failed"};
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '[');
+    for (const struct tool_each_key *key = e->key; key < e->key + e->keys; key++) {
+        pl_jw_open(&j, '{');
+        put_text(&j, "detail", key->text);
+        put_text(&j, "id", key->id);
+        put_text(&j, "key", key->health->name);
+        put_text(&j, "outcome", words[key->outcome]);
+        put_text(&j, "seen", key->seen);
+        pl_jw_close(&j, '}');
+        PL_TRY(tool_json_flow(&w));
+    }
+    pl_jw_close(&j, ']');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(e->t, pl_wr_span(&w));
+}
+
+int tool_each_finish(const struct tool_each *e, const char *done)
+{
+    const size_t failed = tool_each_count(e, TOOL_KEY_FAILED);
+    const size_t already = tool_each_count(e, TOOL_KEY_ALREADY);
+    const size_t acted =
+        tool_each_count(e, TOOL_KEY_CHANGED) + tool_each_count(e, TOOL_KEY_PLANNED);
+    const pl_err printed = e->t->json ? print_json(e) : PL_OK;
+    if (printed != PL_OK)
+        return tool_fail(e->t, "standard output", printed);
+    tool_each_show(e, TOOL_KEY_SKIPPED);
+    tool_each_show(e, TOOL_KEY_FAILED);
+    if (!e->t->json)
+        printf("%zu %s, %zu already done, %zu not concerned, %zu failed\n", acted, done, already,
+               e->keys - acted - already - failed, failed);
+    if (!failed)
+        return TOOL_DONE;
+    tool_note(e->t, "the command is safe to repeat; with --key it says more about one key");
+    return e->unreachable ? TOOL_UNREACHABLE : TOOL_REFUSED;
+}

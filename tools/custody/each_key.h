@@ -1,0 +1,70 @@
+/* Commands that act on every key of the folder, in one or more passes. Functions that return int
+ * give -1 to go on, or the exit code. */
+#ifndef PL_TOOLS_CUSTODY_EACH_KEY_H
+#define PL_TOOLS_CUSTODY_EACH_KEY_H
+
+#include "pleiad/admin.h"
+#include "pleiad/drill.h"
+#include "tools/use/use.h"
+
+enum tool_outcome {
+    TOOL_KEY_OPEN = 0, /* not looked at yet */
+    TOOL_KEY_PLANNED,
+    TOOL_KEY_CHANGED,
+    TOOL_KEY_ALREADY,
+    TOOL_KEY_SKIPPED, /* the change does not apply to it */
+    TOOL_KEY_FAILED,
+    TOOL_KEY_OUTCOMES,
+};
+
+struct tool_each_key {
+    const struct pl_key_health *health;
+    enum tool_outcome outcome;
+    const char *text;      /* the plan or the reason; keys with equal texts share the pointer */
+    char id[65], seen[65]; /* of a promotion */
+};
+
+struct tool_each {
+    struct tool *t;
+    struct tool_use use;
+    struct pl_health *health;
+    struct tool_each_key *key; /* sorted by name */
+    size_t keys;
+    char **text;
+    size_t texts;
+    uint8_t down[PL_VAULTS_MAX][PL_ID_BYTES]; /* vaults that are not asked again */
+    size_t downs;
+    bool unreachable; /* a key failed because a vault did not answer */
+};
+
+/* Connects, and takes an inventory. Deleted keys are skipped. End *e in any case. */
+int tool_each_begin(struct tool_each *e, struct tool *t);
+void tool_each_end(struct tool_each *e);
+struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
+
+/* Calls `step` for each key that has the outcome `from`. Unless it sets another outcome, the key
+ * fails with the error that it returns. */
+typedef pl_err tool_each_step(struct tool_each *e, struct tool_each_key *key,
+                              struct pl_admin *admin, void *arg);
+void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome from,
+                   tool_each_step *step, void *arg);
+/* Sets a key's outcome, with a copy of `text`, and returns PL_OK. */
+pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
+                     const char *text);
+size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome);
+/* Prints each distinct text of the keys with this outcome once, with their names. */
+void tool_each_show(const struct tool_each *e, enum tool_outcome outcome);
+/* Shows the plan, and asks whether to carry it out unless it is empty. */
+int tool_each_ask(const struct tool_each *e, const char *question);
+/* Prints the summary, in which `done` names the planned or changed keys. Returns the exit code. */
+int tool_each_finish(const struct tool_each *e, const char *done);
+
+/* unfreeze.c */
+int tool_key_unfreeze_all(struct tool *t);
+
+#define TOOL_ALL_KEYS_OPT                                                                          \
+    {                                                                                              \
+        .name = "all", .arg = TOOL_FLAG, .help = "instead of --key: every key in the folder"       \
+    }
+
+#endif

@@ -1,0 +1,101 @@
+/* pleiad key unfreeze --all: accepting a change of the vaults' configuration for every key. */
+#include "tools/custody/each_key.h"
+#include "tools/seats.h"
+
+#include <string.h>
+
+/* A copy's `frozen_by`. The first row that any copy of a key has decides. */
+static const struct cause {
+    const char *word, *skipped, *planned;
+} causes[] = {
+    {"hand_over", "frozen by a hand-over, which `pleiad repair` finishes", NULL},
+    {"request", "frozen on request; --include-deliberate unfreezes such keys too",
+     "FROZEN ON REQUEST, and not just by a change of the vaults' configuration."},
+    {"", "a vault does not say why it is frozen; --include-deliberate unfreezes such keys too",
+     "POSSIBLY FROZEN ON REQUEST: a vault does not say why."},
+    {"configuration", NULL,
+     "Frozen by a change of the vaults' configuration. Unfreezing accepts that change."},
+};
+
+/* NULL if no copy is frozen. */
+static const struct cause *cause_of(const struct pl_key_health *key)
+{
+    for (size_t c = 0; c < sizeof(causes) / sizeof(*causes); c++)
+        for (size_t i = 0; i < key->holders; i++) {
+            const struct pl_holder_health *v = pl_health_holder(key, i);
+            if (strcmp(v->state, "frozen") == 0 && strcmp(v->frozen_by, causes[c].word) == 0)
+                return &causes[c];
+        }
+    return NULL;
+}
+
+/* A copy whose vault is down may be frozen too. */
+static void check_unfrozen(struct tool_each *e, struct tool_each_key *key)
+{
+    bool listed = false;
+    for (size_t i = 0; i < key->health->holders; i++) {
+        const struct pl_holder_health *v = pl_health_holder(key->health, i);
+        listed |= *v->state != '\0';
+        if (*v->state || pl_err_code(v->error) == PL_E_DENIED)
+            continue;
+        e->unreachable = true;
+        tool_each_set(e, key, TOOL_KEY_FAILED,
+                      "a vault did not list its keys, and may have it frozen");
+        return;
+    }
+    if (!listed)
+        tool_each_set(e, key, TOOL_KEY_SKIPPED, "no vault lists it to this caller");
+}
+
+static void plan(struct tool_each *e, struct tool_each_key *key)
+{
+    const struct cause *cause = cause_of(key->health);
+    if (!cause)
+        check_unfrozen(e, key);
+    else if (!cause->skipped || (cause->planned && tool_flag(e->t, "include-deliberate")))
+        tool_each_set(e, key, TOOL_KEY_PLANNED, cause->planned);
+    else
+        tool_each_set(e, key, TOOL_KEY_SKIPPED, cause->skipped);
+}
+
+/* Somebody may have frozen a key while the question was open. */
+static pl_err plan_again(struct tool_each *e)
+{
+    struct pl_health *now;
+    PL_TRY(pl_hsm_inventory(&now, e->use.hsm, 0));
+    for (size_t i = 0; i < pl_health_keys(now); i++) {
+        const struct cause *cause = cause_of(pl_health_key(now, i));
+        struct tool_each_key *key = tool_each_find(e, pl_health_key(now, i)->name);
+        if (key && key->outcome == TOOL_KEY_PLANNED && cause && cause != cause_of(key->health))
+            tool_each_set(e, key, TOOL_KEY_SKIPPED, "frozen for another reason in the meantime");
+    }
+    pl_health_free(now);
+    return PL_OK;
+}
+
+static pl_err unfreeze(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                       void *arg)
+{
+    (void)arg;
+    PL_TRY(pl_admin_change(admin, PL_HSM_UNFREEZE,
+                           &PL_ADMIN_OPTIONS(.client_key = tool_text(e->t, "identity") != NULL)));
+    return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
+}
+
+int tool_key_unfreeze_all(struct tool *t)
+{
+    struct tool_each e PL_CLEANUP(tool_each_end) = {0};
+    int code = tool_each_begin(&e, t);
+    for (size_t i = 0; code < 0 && i < e.keys; i++)
+        if (e.key[i].outcome == TOOL_KEY_OPEN)
+            plan(&e, &e.key[i]);
+    if (code < 0)
+        code = tool_each_ask(&e, "Unfreeze these keys?");
+    if (code >= 0)
+        return code;
+    const pl_err failed = tool_flag(t, "yes") ? PL_OK : plan_again(&e);
+    if (failed != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), failed);
+    tool_each_run(&e, "unfreezing keys", TOOL_KEY_PLANNED, unfreeze, NULL);
+    return tool_each_finish(&e, "unfrozen");
+}
