@@ -35,7 +35,7 @@ PL_API_CHECKED pl_err pl_admin_load(struct pl_admin **out, struct pl_hsm *hsm,
                                     const void *descriptor, size_t n, const char *name);
 /* Opens a key for a program that uses pleiad/pleiad.h and has no pl_hsm. `app` and what `key`
  * points to must outlive the handle; the approvals of `key` are ignored. The descriptor is verified
- * by each call. `path` is the descriptor's file, beside which a policy change keeps its journal, or
+ * by each call. `path` is the descriptor's file, beside which the key's wanted state is kept, or
  * NULL. pl_app_detail() is set as well as pl_hsm_detail(). */
 PL_API_CHECKED pl_err pl_admin_attach(struct pl_admin **out, struct pl_app *app,
                                       const struct pl_recover_order *key, const char *path);

@@ -73,8 +73,8 @@ struct pl_reshare_outcome {
  * they are replaced or do not answer. Old and new shares do not combine.
  *
  * The stored descriptor recovers the key at every moment, and the same call completes an
- * interrupted one. DESCRIPTOR.next* is the journal. The old descriptor stays in
- * DESCRIPTOR.retired-ID until all its shares are deleted; shares that are left are no error.
+ * interrupted one from DESCRIPTOR.next*. The old descriptor stays in DESCRIPTOR.retired-ID until
+ * all its shares are deleted. Shares that are left are no error; see also pl_hsm_repair().
  *
  * Errors are those of pl_recover() and pl_split(), and CHANGE_ALONE when the vaults that stay do
  * not agree on the policy. pl_app_detail() says more. `report`, which may be NULL, is of the step
@@ -100,7 +100,7 @@ enum pl_handed_over {
 enum pl_hand_over_action {
     /* Moves a typed key, or one share of a split key, and rewrites its descriptor. The target must
      * satisfy the anchor and one of the key's vault profiles. The source keeps a frozen copy.
-     * DESCRIPTOR.hand-over is the journal: after an interruption, the same call finishes the move.
+     * After an interruption, the same call or pl_hsm_repair() finishes the move.
      * PLATFORM_TWICE if the target is on the machine of another share. */
     PL_HAND_OVER_MOVE = 0,
     /* Gives up an unfinished move: the source serves the key again. KEY_EXISTS if the target
@@ -124,7 +124,7 @@ struct pl_hand_over_order {
     bool any_bound;
     /* Skip the comparison of machines for holders of other shares that do not answer. */
     bool allow_unreachable;
-    /* With a slot, the key's path only gives its name to the journal. */
+    /* With a slot, the key's path only gives its name to the files beside it. */
     const struct pl_descriptor_slot *slot;
     unsigned jobs;  /* pl_hsm_hand_over_all(): keys in progress at a time, up to 256; 0: 32 */
     int64_t life_s; /* pl_hsm_hand_over_request(): as in pl_approval_order */

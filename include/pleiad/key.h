@@ -366,7 +366,8 @@ PL_API_CHECKED pl_err pl_hsm_derive_start(struct pl_hsm_key *key, const char *pa
                                           void *arg);
 /* Adds a key version, which new signatures, blobs and tags then use. The result has its number.
  * REPLICA_LAGS when some replicas have it and others do not. If a replica that answers has missed a
- * rotation, the call finishes that one instead, and the result's bytes are PL_HSM_CAUGHT_UP. */
+ * rotation, the call finishes that one instead, and the result's bytes are PL_HSM_CAUGHT_UP. While
+ * a replica is silent, only the owner can add a version; others get REPLICA_LAGS. */
 #define PL_HSM_CAUGHT_UP "caught up"
 PL_API_CHECKED pl_err pl_hsm_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                                     struct pl_hsm_result **out);
@@ -388,7 +389,8 @@ enum pl_hsm_change {
     PL_HSM_DESTROY,
 };
 /* Changes the key's state at each of its vaults, as pl_keys_freeze() and its relatives do. Blocks.
- * Only the approvals and the deadline of `options` apply. */
+ * Only the approvals and the deadline of `options` apply. The owner's change is recorded beside the
+ * descriptor's file, and pl_hsm_repair() finishes it at vaults that missed it. */
 PL_API_CHECKED pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
                                         const struct pl_hsm_options *options);
 

@@ -29,8 +29,8 @@ extern "C" {
 PL_API_CHECKED pl_err pl_admin_read_policy(struct pl_admin *admin);
 /* Reads the policy and the staged profiles at each vault. */
 PL_API_CHECKED pl_err pl_admin_read_staged(struct pl_admin *admin);
-/* Tells whether the journal beside the descriptor holds a policy change that has not reached every
- * vault. No vault is contacted. JOURNAL_FORM, FILE_*. */
+/* Tells whether DESCRIPTOR.wanted records a policy change that has not reached every vault. No
+ * vault is contacted. JOURNAL_FORM, FILE_*. */
 PL_API_CHECKED pl_err pl_admin_unfinished(struct pl_admin *admin, bool *out);
 
 struct pl_admin_question {
@@ -71,7 +71,7 @@ PL_API_CHECKED pl_err pl_admin_stage(struct pl_admin *admin, const struct pl_sta
 struct pl_policy_spec {
     size_t size;
     /* The new policy. Each vault keeps its salt and the key of principals.owner.OWNER_NAME. Empty:
-     * continue the unfinished change in the journal (FILE_MISSING if there is none). */
+     * continue the unfinished change in DESCRIPTOR.wanted (FILE_MISSING if there is none). */
     struct pl_bytes policy;
     const char *owner_name; /* default "me" */
     const char *seen;       /* POLICY_VERSION unless it replaces the policy with this `seen` */
@@ -98,12 +98,12 @@ struct pl_admin_plan {
     struct pl_bytes document; /* what approvals of it cover */
     char id[65];              /* promote, revoke: the proposal's id in hex */
     char becomes[65];         /* promote: the `seen` of the resulting policy */
-    bool resumable;           /* update_policy, after it was applied in part: there is a journal */
+    bool resumable;           /* update_policy, after it was applied in part: it is recorded */
 };
 /* The last plan, also after it was applied; NULL if there is none. */
 PL_API const struct pl_admin_plan *pl_admin_planned(const struct pl_admin *admin);
 /* Applies the plan, once; to try again, plan again. `options` may be NULL. Errors: CALL_ARGUMENT
- * without a plan, KEYS_SOME, FILE_* of the journal. */
+ * without a plan, KEYS_SOME, FILE_* of DESCRIPTOR.wanted. */
 PL_API_CHECKED pl_err pl_admin_apply(struct pl_admin *admin,
                                      const struct pl_admin_options *options);
 

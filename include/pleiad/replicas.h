@@ -1,7 +1,8 @@
 /* libpleiad: keeping a typed key in several vaults. The conventions of pleiad/key.h apply.
  *
  * A key is created with replicas through pl_hsm_key_spec.replicas. Calls on it then fail over by
- * themselves, and pl_hsm_rotate() and pl_hsm_key_change() act on every replica. */
+ * themselves, and pl_hsm_rotate() and pl_hsm_key_change() act on every replica.
+ * pleiad/repair.h replaces lost replicas, and catches up those that missed a change. */
 #ifndef PLEIAD_REPLICAS_H
 #define PLEIAD_REPLICAS_H
 
@@ -19,7 +20,7 @@ struct pl_replicate_order {
     /* Vaults are named by 8 or more hex digits of their ids. */
     const char *to; /* the vault for the new replica; default: any place of the pl_hsm */
     /* A replica to take out of the descriptor. It is frozen if its vault answers, and
-     * DESCRIPTOR.removed-ID describes it, so that it can be deleted later. */
+     * DESCRIPTOR.removed-ID describes it until it is deleted, which pl_hsm_repair() does. */
     const char *replace;
     /* First raise the policy's lifecycle.replicas if necessary, and add to its vault_profiles those
      * of the anchor that it lacks. */
@@ -36,7 +37,7 @@ struct pl_replicate_order {
  * owner, and be allowed to describe the key and read its policy. `order` and `out` may be NULL;
  * *out is the key, opened from the new descriptor.
  *
- * DESCRIPTOR.replicate is the journal: after an interruption, the same call finishes the work.
+ * After an interruption, the same call or pl_hsm_repair() finishes the work.
  * Errors: REPLICA_FEW, REPLICA_LAGS, REPLICA_DIFFERS, TRANSFER_*, DESCRIPTOR_BUSY, NET_*, and the
  * vault's refusal. */
 PL_API_CHECKED pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm,
