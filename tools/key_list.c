@@ -176,12 +176,12 @@ static pl_err print_described(const struct tool *t, const struct shown *s)
 
 /* ---- both ---- */
 
-static pl_err only(struct tool *t, struct tool_job *j, struct pl_descriptor_info *out)
+static pl_err only(struct tool *t, struct tool_job *j, struct pl_wr *text,
+                   struct pl_descriptor_info *out)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
-    const struct pl_recover_order key = {.descriptor = text.p,
-                                         .descriptor_bytes = text.n,
+    PL_TRY(tool_read(text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
+    const struct pl_recover_order key = {.descriptor = text->p,
+                                         .descriptor_bytes = text->n,
                                          .anchor = j->anchor,
                                          .name = tool_text(t, "name")};
     return pl_descriptor_verify(out, j->app, &key);
@@ -210,11 +210,12 @@ static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool des
 {
     static struct pl_place places[TOOL_IDS_MAX];
     static struct pl_descriptor_info info;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_list_order o = {.anchor = j->anchor,
                               .describe = describe,
                               .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
     if (tool_text(t, "descriptor")) {
-        PL_TRY(only(t, j, &info));
+        PL_TRY(only(t, j, &text, &info));
         o.only = &info;
         s->name = info.name;
     } else {
@@ -223,7 +224,8 @@ static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool des
     }
     PL_TRY(pl_keys_list(j->app, &o, &s->key, &s->n, &j->report));
     if (!describe || t->json || !o.only)
-        PL_TRY(tool_key_rows_examine(&s->rows, t, j, &o));
+        PL_TRY(pl_keys_health(&s->rows.health, j->app, &o, &j->report, tool_home_name(t),
+                              (struct pl_bytes){text.p, text.n}));
     PL_TRY(tool_key_rows(&s->rows, t, s->key, s->n));
     if (describe && o.only && s->n && strcmp(s->key->type, "raw_share") != 0)
         PL_TRY(read_versions(s, j, &info));

@@ -23,6 +23,11 @@ const char *tool_key_health_word(const struct pl_key_health *k)
     return k->status == PL_HEALTH_DEGRADED ? "degraded" : "unavailable";
 }
 
+bool tool_copy_is_deleted(const struct pl_holder_health *v)
+{
+    return strcmp(v->state, "deleted") == 0 || strcmp(v->state, "destroyed") == 0;
+}
+
 static int compare(const struct pl_key_info *k, const uint8_t *handle, const uint8_t *vault_id)
 {
     const int order = memcmp(k->handle, handle, sizeof(k->handle));
@@ -66,16 +71,6 @@ static void add_row(struct tool_key_rows *r, const struct pl_key_health *key)
         row->mixed |= strcmp(row->first->state, r->item[i].state) != 0;
         row->pending |= r->item[i].pending;
     }
-}
-
-pl_err tool_key_rows_examine(struct tool_key_rows *r, const struct tool *t,
-                             const struct tool_job *j, const struct pl_list_order *listed)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    if (listed->only)
-        PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
-    return pl_keys_health(&r->health, j->app, listed, &j->report, tool_home_name(t),
-                          (struct pl_bytes){text.p, text.n});
 }
 
 pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t, const struct pl_key_info *item,

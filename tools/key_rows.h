@@ -22,12 +22,8 @@ struct tool_key_rows {
     size_t rows;
 };
 
-/* After pl_keys_list(): reads the health of the key of --descriptor, or else of the folder's keys,
- * into *r, which is zeroed. Free *r in any case. */
-PL_CHECKED pl_err tool_key_rows_examine(struct tool_key_rows *r, const struct tool *t,
-                                        const struct tool_job *j,
-                                        const struct pl_list_order *listed);
-/* Names the items. A file in the folder that cannot be read is reported and skipped. */
+/* Names the items from r->health; the rest of *r is zeroed. A file in the folder that cannot be
+ * read is reported and skipped. Free *r in any case. */
 PL_CHECKED pl_err tool_key_rows(struct tool_key_rows *r, const struct tool *t,
                                 const struct pl_key_info *item, size_t items);
 void tool_key_rows_free(struct tool_key_rows *r);
@@ -35,6 +31,7 @@ void tool_key_rows_free(struct tool_key_rows *r);
 const struct pl_key_health *tool_key_rows_find(const struct tool_key_rows *r, size_t item);
 /* "ok", "at_risk", "degraded" or "unavailable". */
 const char *tool_key_health_word(const struct pl_key_health *k);
+bool tool_copy_is_deleted(const struct pl_holder_health *v); /* or destroyed */
 /* One row for each named key, then one for each item without a name. */
 PL_CHECKED pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r);
 

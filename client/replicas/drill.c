@@ -76,7 +76,12 @@ static pl_err load(struct drill *d)
     }
     const struct pl_span text = d->order.key ? pl_wr_span(&file) : pl_span_of(d->order.descriptor);
     struct pl_app *app = pl_hsm_lock(d->hsm);
-    return pl_hsm_unlock(d->hsm, verify(d, app, text, named ? d->order.key : NULL));
+    PL_TRY(pl_hsm_unlock(d->hsm, verify(d, app, text, named ? d->order.key : NULL)));
+    /* A descriptor that is given as bytes may be that of a key in the folder. */
+    if (!d->order.key &&
+        (pl_hsm_folder_find(path, &named, d->hsm->folder, d->d.m.name) != PL_OK || !named))
+        return PL_OK;
+    return pl_health_read_wanted(d->report, d->entry, &d->d, path);
 }
 
 /* ---- Custody --------------------------------------------------------------------------------- */

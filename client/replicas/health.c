@@ -59,6 +59,8 @@ void pl_health_free(struct pl_health *h)
         h->blocks = b->next;
         free(b);
     }
+    if (h)
+        pl_crypto_free(h->crypto);
     free(h);
 }
 

@@ -38,6 +38,9 @@ struct pl_copy_health {
 struct pl_health_entry {
     struct pl_key_health key; /* first */
     struct pl_copy_health *copy;
+    /* From the key's wanted state; 0 or NULL if it does not say. */
+    uint32_t wanted_version;
+    const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };
 
 struct pl_health {
@@ -49,6 +52,7 @@ struct pl_health {
     size_t vaults;
     int witness_margin; /* how many more vaults may fail as witnesses; INT_MAX: any number */
     struct pl_health_expiries expiries;
+    struct pl_crypto *crypto;       /* for wanted states */
     struct pl_health_block *blocks; /* all memory of the report */
     bool no_memory;
 };
@@ -87,6 +91,9 @@ PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
 
 /* ---- margin.c -------------------------------------------------------------------------------- */
 
+/* Reads the wanted state beside the descriptor's file, and warns of what it says is missing. */
+PL_CHECKED pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
+                                        const struct pl_descriptor *d, const char *path);
 /* Fails a copy whose vault, state, expiry or key-encryption key makes it unusable. */
 void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i);
 /* Judges and compares the copies of every key, and sets its margin and status. */

@@ -14,10 +14,10 @@ struct inventory {
     size_t copies;
 };
 
-static pl_err read_descriptor(struct pl_descriptor *out, const char *folder, const char *name)
+static pl_err read_descriptor(struct pl_descriptor *out, char path[static PL_HSM_PATH_SIZE],
+                              const char *folder, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    char path[PL_HSM_PATH_SIZE];
     bool named;
     PL_TRY(pl_hsm_folder_find(path, &named, folder, name));
     PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
@@ -29,9 +29,12 @@ static pl_err read_descriptor(struct pl_descriptor *out, const char *folder, con
 static pl_err add_key(struct pl_health *h, struct pl_health_entry *entry, const char *name)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const pl_err e = read_descriptor(&d, h->hsm->folder, name);
-    if (e == PL_OK)
-        return pl_health_begin(h, entry, &d);
+    char path[PL_HSM_PATH_SIZE];
+    const pl_err e = read_descriptor(&d, path, h->hsm->folder, name);
+    if (e == PL_OK) {
+        PL_TRY(pl_health_begin(h, entry, &d));
+        return pl_health_read_wanted(h, entry, &d, path);
+    }
     entry->key.name = pl_health_text(h, "%s", name);
     entry->key.warning = pl_health_text(h, "its descriptor is unreadable: %s [%s]",
                                         pl_error_text(e), pl_error_name(e));

@@ -1,5 +1,7 @@
 /* From what the vaults said of a key's copies to its margin and status. */
+#include "client/custody/wanted.h"
 #include "client/replicas/health.h"
+#include "client/split.h"
 #include "client/vault_list/list.h"
 
 #include <stdio.h>
@@ -19,6 +21,81 @@ static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const
                    expires_s > now_s ? "expires" : "expired", when);
     pl_health_warn(h, e, text);
 }
+
+/* ---- The wanted state ------------------------------------------------------------------------ */
+
+static void warn_of_gap(struct pl_health *h, struct pl_health_entry *e, const char *text)
+{
+    pl_health_warn(h, e, text);
+    e->key.repairable = true;
+}
+
+static bool has_file(const char *descriptor, const char *suffix)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(path, descriptor, suffix) == PL_OK && pl_file_there(path);
+}
+
+static const char *state_after(const char *change)
+{
+    return strcmp(change, "destroy") == 0  ? "destroyed"
+           : strcmp(change, "delete") == 0 ? "deleted"
+           : strcmp(change, "freeze") == 0 ? "frozen"
+                                           : NULL;
+}
+
+pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
+                             const struct pl_descriptor *d, const char *path)
+{
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
+    if (!h->crypto)
+        PL_TRY(pl_crypto_new(&h->crypto));
+    if (pl_wanted_read(&w, h->crypto, h->hsm->app, h->hsm->anchor, path,
+                       pl_span(pl_wanted_id(d), 16)) != PL_OK) {
+        pl_health_warn(h, e, "the record of its wanted state is unreadable");
+        return PL_OK;
+    }
+    e->wanted_version = (uint32_t)w.m.version;
+    e->wanted_state = w.m.has_state ? state_after(w.m.state) : NULL;
+    if (d->type != PL_KEY_RAW_SHARE && w.m.copies > e->key.holders)
+        warn_of_gap(h, e,
+                    pl_health_text(h, "it has %u of the %u copies that are wanted", e->key.holders,
+                                   (unsigned)w.m.copies));
+    if (w.m.has_change)
+        warn_of_gap(h, e, "a change of its policy is unfinished");
+    if (w.m.state_due.n)
+        warn_of_gap(h, e, "a change of its state is unfinished");
+    if (w.m.versions_due.n)
+        warn_of_gap(h, e, "a change of its versions is unfinished");
+    if (w.m.has_incoming || w.m.has_leaving || has_file(path, ".hand-over") ||
+        has_file(path, ".replicate") || has_file(path, ".next"))
+        warn_of_gap(h, e, "a move or copy to another vault is unfinished");
+    return PL_OK;
+}
+
+static bool is_denied(const struct pl_holder_health *v)
+{
+    return !*v->state && !v->ready && pl_err_code(v->error) == PL_E_DENIED;
+}
+
+/* A vault denies a key that it has destroyed, and an older one does not say why a key is frozen. */
+static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e,
+                                struct pl_holder_health *v)
+{
+    if (v->version && v->version < e->wanted_version)
+        warn_of_gap(h, e,
+                    pl_health_text(h, "a replica lacks version %u", (unsigned)e->wanted_version));
+    if (!e->wanted_state)
+        return;
+    if (strcmp(e->wanted_state, "frozen") != 0 && is_denied(v)) {
+        v->state = e->wanted_state;
+        v->detail = pl_health_text(h, "it is %s", v->state);
+    } else if (strcmp(v->state, "frozen") == 0 && strcmp(v->frozen_by, "hand_over") != 0) {
+        v->frozen_by = "request";
+    }
+}
+
+/* ---- The copies ------------------------------------------------------------------------------ */
 
 void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i)
 {
@@ -63,8 +140,7 @@ static void compare(struct pl_health *h, struct pl_health_entry *e, struct pl_co
 /* A successor denies a key that it has not received. */
 static bool awaits_copy(const struct pl_copy_health *c)
 {
-    return c->at_successor && !*c->holder.state && !c->holder.ready &&
-           pl_err_code(c->holder.error) == PL_E_DENIED;
+    return c->at_successor && is_denied(&c->holder);
 }
 
 static void check_lost(const struct pl_health *h, struct pl_health_entry *e,
@@ -110,6 +186,7 @@ static void conclude(struct pl_health *h, struct pl_health_entry *e)
     for (size_t i = 0; i < k->holders; i++) {
         pl_health_judge(h, e, i);
         compare(h, e, &e->copy[i]);
+        compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
         if (h->witness_margin < 0)
             pl_holder_fail(&e->copy[i].holder, PL_FAIL(WITNESSES_AWAY),

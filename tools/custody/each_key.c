@@ -1,4 +1,5 @@
 #include "tools/custody/each_key.h"
+#include "tools/key_rows.h"
 #include "tools/seats.h"
 
 #include <stdlib.h>
@@ -37,8 +38,8 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
     for (size_t i = 0; i < health->holders; i++) {
         const struct pl_holder_health *v = pl_health_holder(health, i);
         note_vault(e, v->place, v->error);
-        deleted |= strcmp(v->state, "deleted") == 0;
-        live |= *v->state && strcmp(v->state, "deleted") != 0;
+        deleted |= tool_copy_is_deleted(v);
+        live |= *v->state && !tool_copy_is_deleted(v);
     }
     if (deleted && !live)
         tool_each_set(e, key, TOOL_KEY_SKIPPED, "deleted");

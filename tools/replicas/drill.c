@@ -144,7 +144,7 @@ static const char *metric_status(const struct pl_key_health *k)
 {
     for (size_t i = 0; k->status == PL_HEALTH_UNAVAILABLE && i < k->holders; i++) {
         const struct pl_holder_health *v = pl_health_holder(k, i);
-        if (strcmp(v->frozen_by, "request") == 0 || strcmp(v->state, "deleted") == 0)
+        if (strcmp(v->frozen_by, "request") == 0 || tool_copy_is_deleted(v))
             return "suspended";
     }
     return tool_key_health_word(k);

@@ -44,12 +44,34 @@ pleiad key delete --key kek > /dev/null 2>&1
 pleiad key destroy --key kek --yes > /dev/null 2>&1
 ok "the secret is lost with its key-encryption key" shows 3 'key-encryption key is destroyed' drill --key blob
 ok "also in a drill of all" shows 3 '^UNAVAILABLE: blob.*key-encryption key is destroyed' drill --all
+pleiad drill --all --metrics keys.prom > /dev/null
+ok "the destroyed key itself raises no alert" grep -q 'key="kek",status="suspended"' keys.prom
 rm -f .pleiad/keys/{kek,blob}.*
 
 ok "the first vault of a key is replaced" run 0 pleiad dev up --replace 1
 ok "its successor lacks the key, and the other replicas count" agree release 1 degraded
 ok "the drill names the remedy" shows 1 'pleiad repair' drill --key release
 ok "and the lost copy" prints 'successor has no copy yet'
+ok "which the repair restores" run 0 pleiad repair --all
+ok "with the margin" agree release 2 ok
+
+pleiad key create --type ed25519 --name short --replicas 2 --vault "$(vault 2)" > /dev/null 2>&1
+pleiad key create --type aes256_gcm --name data --replicas 3 > /dev/null 2>&1
+spare=$(pleiad drill --key short --json | python3 -c "import json, sys
+held = [v['endpoint'] for v in json.load(sys.stdin)['vaults']]
+print(next(l.strip().split('@')[1] for l in open('.pleiad/vaults') if l.strip().split('@')[1] not in held))")
+stop "$(pleiad dev status --json | python3 -c "import json, sys
+print(next(i for i, v in enumerate(json.load(sys.stdin)['vaults']) if '$spare' in v.values()))")"
+pleiad key replicate --key short --replicas 3 --update-policy > /dev/null 2>&1
+ok "a key with fewer copies than wanted is degraded" agree short 1 degraded
+ok "although its vaults are ready" shows 1 '2 of 2 vaults ready.*2 of the 3 copies' drill --key short
+pleiad key freeze --key data > /dev/null 2>&1
+pleiad key unfreeze --key data > /dev/null 2>&1
+pleiad dev up > /dev/null 2>&1
+ok "so is one with a change that a vault has not confirmed" shows 1 '^DEGRADED: data: 3 of 3.*unfinished' drill --all
+ok "until it is repaired" eval 'run 0 pleiad repair --all && run 0 pleiad drill --all'
+echo '{}' > .pleiad/keys/data.key.wanted
+ok "a damaged record is reported" shows 1 'wanted state is unreadable' drill --key data
 pleiad dev down > /dev/null 2>&1
 rm -rf .pleiad
 
