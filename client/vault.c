@@ -40,8 +40,7 @@ void pl_vc_fail(struct pl_vc *vc, pl_err why)
 static bool repeatable(const struct pl_vc *vc)
 {
     const char *end = strrchr(vc->path, '/');
-    return vc->state != PL_VC_ASKED || vc->idem[0] || strcmp(vc->method, "GET") == 0 ||
-           (end && strcmp(end, "/export") == 0);
+    return vc->state != PL_VC_ASKED || vc->idem[0] || (end && strcmp(end, "/export") == 0);
 }
 
 /* False: there is no time for it. */
@@ -102,7 +101,7 @@ static bool unserved(struct pl_vc *vc, pl_err why)
 /* The vault may be starting. The fan decides whether it is still worth waiting for. */
 static bool redial(struct pl_vc *vc, pl_err why)
 {
-    const bool anew = vc->anew, wanted = vc->fan->need > 0 && !app_of(vc)->no_redial;
+    const bool anew = vc->anew, wanted = vc->fan->need > 0;
     vc->refused = pl_err_code(why) == PL_E_NET_CONNECT && wanted &&
                   start_anew(vc, pl_now_ms() + PL_REDIAL_MS, why);
     vc->anew = anew; /* no session was used up */

@@ -51,8 +51,8 @@ json_t *change_command(const json_t *change, bool begun);
 
 /* ---- unfinished.c: changes that some vault lacks --------------------------------------------- */
 
-PL_CHECKED pl_err unfinished_start(struct console *c);
-void unfinished_stop(struct console *c);
+/* Continues those that are due. Returns whether any needs another look. */
+bool unfinished_continue(struct console *c);
 /* Says which vaults lack a change, and why, as a JSON string. */
 json_t *lagging_note(const struct console *c, size_t vaults, json_t *lagging);
 /* Records a change that was applied, and returns a JSON string that says what is left: empty if

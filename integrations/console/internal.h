@@ -28,7 +28,6 @@ struct console {
     struct pl_app *app;    /* for the overview's calls to the registry */
     struct pl_app *reader; /* parses descriptors for the inbox */
     struct handles *handles;
-    struct finisher *finisher;
     struct overview *overview;
     struct server *server;
     /* Changes are made one at a time, but a freeze waits for no change of a policy. */

@@ -1,6 +1,7 @@
 /* The health of vaults and keys. A thread takes snapshots, and pages are cut from the newest one,
- * so that neither a silent vault nor the number of keys delays them. */
-#include "integrations/console/vaults.h"
+ * so that neither a silent vault nor the number of keys delays them. Between snapshots, that thread
+ * finishes changes. */
+#include "integrations/console/changes.h"
 #include "pleiad/drill.h"
 
 #include <stdlib.h>
@@ -81,24 +82,37 @@ static json_t *take_snapshot(struct console *c)
     return snapshot;
 }
 
+/* The lock is held, except while the vaults are asked. */
+static void renew_snapshot(struct overview *o)
+{
+    o->wanted = false;
+    o->busy = true;
+    o->basis = vaults_stamp(o->console);
+    pthread_mutex_unlock(&o->lock);
+    json_t *snapshot = take_snapshot(o->console);
+    pthread_mutex_lock(&o->lock);
+    json_decref(o->snapshot);
+    o->snapshot = snapshot;
+    o->busy = false;
+}
+
 static void *watch(void *arg)
 {
     struct overview *o = arg;
     pthread_mutex_lock(&o->lock);
     while (!o->ending) {
-        if (!o->wanted) {
-            pthread_cond_wait(&o->wake, &o->lock);
-            continue;
-        }
-        o->wanted = false;
-        o->busy = true;
-        o->basis = vaults_stamp(o->console);
+        if (o->wanted)
+            renew_snapshot(o);
         pthread_mutex_unlock(&o->lock);
-        json_t *snapshot = take_snapshot(o->console);
+        const bool unfinished = unfinished_continue(o->console);
+        const struct timespec next = {.tv_sec = time(NULL) + 1};
         pthread_mutex_lock(&o->lock);
-        json_decref(o->snapshot);
-        o->snapshot = snapshot;
-        o->busy = false;
+        if (o->ending || o->wanted)
+            continue;
+        if (unfinished)
+            pthread_cond_timedwait(&o->wake, &o->lock, &next);
+        else
+            pthread_cond_wait(&o->wake, &o->lock);
     }
     pthread_mutex_unlock(&o->lock);
     return NULL;
@@ -106,18 +120,17 @@ static void *watch(void *arg)
 
 pl_err overview_start(struct console *c)
 {
-    struct overview *o = malloc(sizeof(*o));
-    if (o)
-        *o = (struct overview){.console = c,
-                               .lock = PTHREAD_MUTEX_INITIALIZER,
-                               .wake = PTHREAD_COND_INITIALIZER,
-                               .wanted = true};
-    if (!o || pthread_create(&o->thread, NULL, watch, o) != 0) {
-        free(o);
-        return PL_FAIL(DAEMON_START);
-    }
-    c->overview = o;
-    return PL_OK;
+    struct overview *o = c->overview = malloc(sizeof(*o));
+    PL_REQUIRE(o, NO_MEMORY);
+    *o = (struct overview){.console = c,
+                           .lock = PTHREAD_MUTEX_INITIALIZER,
+                           .wake = PTHREAD_COND_INITIALIZER,
+                           .wanted = true};
+    if (pthread_create(&o->thread, NULL, watch, o) == 0)
+        return PL_OK;
+    free(o);
+    c->overview = NULL;
+    return PL_FAIL(DAEMON_START);
 }
 
 void overview_stop(struct console *c)

@@ -70,7 +70,6 @@ static pl_err start(struct console *c)
         pl_hsm_folder_app(&c->app, &(struct pl_app_config){.no_tee = true}, c->config->hsm.folder));
     PL_TRY(pl_app_open(&c->reader, &(struct pl_app_config){.no_tee = true}));
     PL_TRY(overview_start(c));
-    PL_TRY(unfinished_start(c));
     PL_TRY(server_start(c));
     return print_link(c, getenv("NOTIFY_SOCKET") ? NULL : "administrator");
 }
@@ -89,7 +88,6 @@ static pl_err serve(struct console *c)
     while (e == PL_OK && (pl_daemon_poll(&wait, 1, INT_MAX) <= 0 || !pl_daemon_ends(signals)))
         continue;
     server_stop(c);
-    unfinished_stop(c);
     overview_stop(c);
     pl_app_close(c->reader);
     pl_app_close(c->app);

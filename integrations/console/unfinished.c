@@ -1,4 +1,5 @@
-/* Changes that some vault lacks. Each is a record, which a thread finishes when the vault answers:
+/* Changes that some vault lacks. Each is a record, which the overview's thread finishes when the
+ * vault answers. A repair cannot replace them: it needs the owner's key and presents no approvals.
  *
  *   change        with `only`, the vaults that lack it; see changes.h
  *   vaults        how many vaults the key has
@@ -10,21 +11,11 @@
  * A record is changed only by the holder of its change's lock. */
 #include "integrations/console/changes.h"
 
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 enum { BACKOFF_MAX_LOG2 = 8 };
 
 static const char kind[] = "changes";
-
-struct finisher {
-    struct console *console;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool wanted, ending;
-};
 
 /* Freezing and unfreezing a key share one id, so that the later replaces the earlier. */
 static void id_of(char out[static ID_SIZE], const json_t *change)
@@ -135,10 +126,7 @@ static json_t *store(struct console *c, const char *id, json_t *record)
         json_object_set_new(record, "state", json_string("stopped"));
     json_t *note = note_of(c, record);
     tell_requests(c, record, "partial", json_string_value(note));
-    pthread_mutex_lock(&c->finisher->lock);
-    c->finisher->wanted = true;
-    pthread_cond_signal(&c->finisher->wake);
-    pthread_mutex_unlock(&c->finisher->lock);
+    overview_refresh(c); /* which wakes the thread */
     return note;
 }
 
@@ -259,8 +247,7 @@ static bool is_due(struct console *c, const json_t *record)
     return due;
 }
 
-/* Returns whether any record needs another look. */
-static bool finish_all(struct console *c)
+bool unfinished_continue(struct console *c)
 {
     json_auto_t *records = record_list(c, kind);
     const char *id;
@@ -273,51 +260,6 @@ static bool finish_all(struct console *c)
             finish(c, id, record, false);
     }
     return any;
-}
-
-static void *run(void *arg)
-{
-    struct finisher *f = arg;
-    pthread_mutex_lock(&f->lock);
-    while (!f->ending) {
-        f->wanted = false;
-        pthread_mutex_unlock(&f->lock);
-        const bool any = finish_all(f->console);
-        const struct timespec next = {.tv_sec = time(NULL) + 1};
-        pthread_mutex_lock(&f->lock);
-        if (!f->ending && any)
-            pthread_cond_timedwait(&f->wake, &f->lock, &next);
-        else if (!f->ending && !f->wanted)
-            pthread_cond_wait(&f->wake, &f->lock);
-    }
-    pthread_mutex_unlock(&f->lock);
-    return NULL;
-}
-
-pl_err unfinished_start(struct console *c)
-{
-    struct finisher *f = c->finisher = malloc(sizeof(*f));
-    PL_REQUIRE(f, NO_MEMORY);
-    *f = (struct finisher){
-        .console = c, .lock = PTHREAD_MUTEX_INITIALIZER, .wake = PTHREAD_COND_INITIALIZER};
-    if (pthread_create(&f->thread, NULL, run, f) == 0)
-        return PL_OK;
-    free(f);
-    c->finisher = NULL;
-    return PL_FAIL(DAEMON_START);
-}
-
-void unfinished_stop(struct console *c)
-{
-    struct finisher *f = c->finisher;
-    if (!f)
-        return;
-    pthread_mutex_lock(&f->lock);
-    f->ending = true;
-    pthread_cond_signal(&f->wake);
-    pthread_mutex_unlock(&f->lock);
-    pthread_join(f->thread, NULL);
-    free(f);
 }
 
 /* ---- Routes ---------------------------------------------------------------------------------- */
