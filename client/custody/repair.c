@@ -96,13 +96,13 @@ static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
-    const bool dry_run = j->repair->order.dry_run;
+    const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
     const struct pl_custody_order order = {.key = key,
-                                           .bound = unbound,
+                                           .bound = all ? unbound : NULL,
                                            .mode =
                                                dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
-                                           .goals = PL_GOAL_ALL,
-                                           .searches = true,
+                                           .goals = all ? PL_GOAL_ALL : PL_GOAL_POLICY,
+                                           .searches = all,
                                            .as = PL_AS_OWNER,
                                            .acted = on_action,
                                            .arg = j,
@@ -117,7 +117,7 @@ static pl_err repair_key(struct job *j, const char *key)
     PL_TRY(e);
     PL_TRY(pl_custody_survey(&c));
     PL_TRY(pl_custody_settle(&c));
-    PL_TRY(pl_custody_remove_files(&c, true));
+    PL_TRY(pl_custody_remove_files(&c, all));
     report_left(j, &c);
     return PL_OK;
 }

@@ -38,9 +38,10 @@ struct pl_repair_event {
 
 struct pl_repair_order {
     size_t size;
-    const char *key; /* a name in the folder, or the path of a descriptor; NULL: every key */
-    bool dry_run;    /* change nothing, and report the actions that would be tried */
-    unsigned jobs;   /* keys in progress at a time, up to 256; default 32 */
+    const char *key;   /* a name in the folder, or the path of a descriptor; NULL: every key */
+    bool dry_run;      /* change nothing, and report the actions that would be tried */
+    bool changes_only; /* only finish changes of state and policy; move and remove no copy */
+    unsigned jobs;     /* keys in progress at a time, up to 256; default 32 */
     /* Calls come from several threads, one at a time, and must not use the pl_hsm. May be NULL. */
     void (*report)(void *arg, const struct pl_repair_event *event);
     void *arg;

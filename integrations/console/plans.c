@@ -1,5 +1,6 @@
 /* Planning and applying a change, and what the vaults answered. */
 #include "integrations/console/changes.h"
+#include "pleiad/repair.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -235,6 +236,15 @@ static bool arrived_earlier(const json_t *change, pl_err planned)
             (change_is(change, "promote") && code == PL_E_POLICY_SAME));
 }
 
+/* The wanted state counts the vaults that were left out as lagging, until a repair has seen them.
+ * Its result is not this change's: the key may have other trouble. */
+static void settle_wanted_state(const struct key *key, const json_t *change)
+{
+    if (json_object_get(change, "only") && key->console->config->hsm.as_owner)
+        (void)!pl_hsm_repair(key->handle->hsm,
+                             &PL_REPAIR_ORDER(.key = text_of(change, "key"), .changes_only = true));
+}
+
 struct outcome change_apply(struct key *key, const json_t *change, pl_err planned,
                             const char *approval)
 {
@@ -250,7 +260,11 @@ struct outcome change_apply(struct key *key, const json_t *change, pl_err planne
     const pl_err e = changes_state(change) ? pl_admin_change(key->admin, state, &options)
                                            : pl_admin_apply(key->admin, &options);
     vaults_only(NULL);
-    return count(key->admin, change, e, e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME);
+    const struct outcome o =
+        count(key->admin, change, e, e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME);
+    if (o.changed > 0)
+        settle_wanted_state(key, change);
+    return o;
 }
 
 /* ---- When the console cannot make a change by itself ----------------------------------------- */

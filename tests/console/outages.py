@@ -165,6 +165,10 @@ def check_finishing(a, vault):
     ok('v3' not in staged, 'the other build is dropped', staged)
     ok(all('bob' in vault['policy']['principals']['managers'] for vault in a.api('keys/people')['vaults'])
        and not a.unfinished(), 'the passkey is added, and nothing is unfinished')
+    resumed = [pleiad('policy', 'set', '--key', key, '--resume').stderr for key in ('disk', 'people')]
+    wanted = json.loads(Path('home/keys/plain.key.wanted').read_text())['wanted']
+    ok(all('FILE_MISSING' in each for each in resumed) and not wanted['state_due'],
+       'the wanted states count no vault as lagging', (resumed, wanted))
 
 
 def check_undone(a, vault):
