@@ -60,6 +60,9 @@ bool tool_diversity(struct tool *t, unsigned *out_vendors);
 int tool_apply_defaults(struct tool *t);
 /* The path of the client key with which the owner requests and uses approvals by default. */
 const char *tool_owner_requester(const struct tool *t);
+/* Updates the time of the key's descriptor, so that an agent on the folder describes the key again.
+ */
+void tool_key_changed(const struct tool *t);
 /* The key as the user named it: --key, or else --descriptor. */
 const char *tool_key_given(const struct tool *t);
 

@@ -373,6 +373,8 @@ static int at_each(struct tool *t, enum pl_hsm_change change, const char *questi
     if (e == PL_OK)
         e = change ? change_state(t, &j, o, change) : pl_keys_status(j.j.app, &o, &j.j.report);
     if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
+        if (change)
+            tool_key_changed(t);
         pl_err out = print_states(t, &j.j.report);
         e = out == PL_OK ? e : out;
     }

@@ -27,6 +27,15 @@ const char *tool_key_given(const struct tool *t)
     return is_given(t, "key") ? tool_text(t, "key") : tool_text(t, "descriptor");
 }
 
+void tool_key_changed(const struct tool *t)
+{
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    if (!container && tool_key_given(t) &&
+        pl_hsm_folder_find(path, &named, tool_home_name(t), tool_key_given(t)) == PL_OK)
+        utimensat(AT_FDCWD, path, NULL, 0);
+}
+
 static int resolve_key(struct tool *t)
 {
     static char path[PL_HSM_PATH_SIZE];

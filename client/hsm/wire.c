@@ -96,6 +96,22 @@ static pl_err check_call(const struct pl_hsm_key *key, const struct pl_hsm_call 
     return PL_OK;
 }
 
+static pl_err encode_iv(struct pl_api_use *m, const struct pl_hsm_call *call,
+                        const struct pl_hsm_options *o)
+{
+    const struct pl_span data = pl_span_of(call->data);
+    PL_REQUIRE(o->iv.n == 0 || o->plain_gcm, CALL_ARGUMENT);
+    PL_REQUIRE(o->iv.n <= PL_HSM_IV_MAX, IV_SIZE);
+    m->has_iv = o->iv.n > 0 || (o->plain_gcm && call->op == PL_HSM_UNWRAP);
+    m->iv = pl_span_of(o->iv);
+    if (m->has_iv && o->iv.n == 0) {
+        PL_REQUIRE(data.n >= PL_GCM_IV_BYTES, BLOB_FORMAT);
+        m->iv = pl_span_sub(data, 0, PL_GCM_IV_BYTES);
+        m->data = pl_span_sub(data, PL_GCM_IV_BYTES, data.n - PL_GCM_IV_BYTES);
+    }
+    return PL_OK;
+}
+
 static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
                           const struct pl_hsm_call *call, const struct pl_hsm_options *o)
 {
@@ -120,13 +136,7 @@ static pl_err encode_item(struct pl_api_use *m, const struct pl_hsm_key *key,
     };
     *(o->digest ? &m->digest : &m->data) = data;
     m->has_raw = m->raw = o->plain_gcm && call->op != PL_HSM_UNWRAP;
-    m->has_iv = o->plain_gcm && call->op == PL_HSM_UNWRAP;
-    if (m->has_iv) {
-        PL_REQUIRE(data.n >= PL_GCM_IV_BYTES, BLOB_FORMAT);
-        m->iv = pl_span_sub(data, 0, PL_GCM_IV_BYTES);
-        m->data = pl_span_sub(data, PL_GCM_IV_BYTES, data.n - PL_GCM_IV_BYTES);
-    }
-    return PL_OK;
+    return encode_iv(m, call, o);
 }
 
 pl_err pl_encode(struct pl_encoded *out, const struct pl_hsm_key *key,

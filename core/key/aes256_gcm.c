@@ -89,11 +89,13 @@ static pl_err unwrap(struct pl_open_key *k, uint8_t *out, const struct pl_blob_b
     return decrypt(k, out, &params, pl_span_sub(blob, CIPHERTEXT_AT, blob.n - CIPHERTEXT_AT));
 }
 
-static pl_err wrap_raw(struct pl_open_key *k, uint8_t *out, const uint8_t *iv, struct pl_span aad,
+static pl_err wrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
                        struct pl_span plain)
 {
+    const struct pl_gcm_params params = {.key = k->secret.p, .iv = iv, .aad = {aad}};
     PL_ASSERT(k->secret.n == PL_AES_KEY_BYTES);
-    return pl_gcm_seal(k->crypto, out, k->secret.p, iv, aad, plain);
+    PL_REQUIRE(iv.n >= 1 && iv.n <= PL_RAW_IV_MAX, IV_SIZE);
+    return pl_gcm_encrypt(k->crypto, out, &params, plain);
 }
 
 static pl_err unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
@@ -106,12 +108,10 @@ static pl_err unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv,
     return decrypt(k, out, &params, sealed);
 }
 
-const struct pl_type_functions pl_functions_AES256_GCM = {
-    .generate = generate,
-    .import = import,
-    .export = pl_export_secret,
-    .wrap = wrap,
-    .unwrap = unwrap,
-    .wrap_raw = wrap_raw,
-    .unwrap_raw = unwrap_raw,
-};
+#define FUNCTIONS                                                                                  \
+    {                                                                                              \
+        .generate = generate, .import = import, .export = pl_export_secret, .wrap = wrap,          \
+        .unwrap = unwrap, .wrap_raw = wrap_raw, .unwrap_raw = unwrap_raw                           \
+    }
+const struct pl_type_functions pl_functions_AES256_GCM = FUNCTIONS;
+const struct pl_type_functions pl_functions_AES256_GCM_CALLER_IV = FUNCTIONS;

@@ -155,6 +155,9 @@ struct pl_type_row {
     uint64_t uses; /* PL_OP_BIT of each operation that uses the key */
     /* The use that a drill checks: the first, unless the caller is allowed only the second. */
     enum pl_op drill[2];
+    /* Plain AES-GCM may encrypt under the caller's IV. Whoever may wrap can then repeat an IV, and
+     * so read and forge plain ciphertexts. Blobs are not affected. */
+    bool caller_iv;
     size_t raw_min, raw_max; /* bytes of a private key, as it is imported and exported */
     size_t public_n, signature_n;
     size_t digest_n; /* of the SHA-2 hash that it signs by default; 0: it signs the whole message */

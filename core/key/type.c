@@ -158,8 +158,7 @@ pl_err pl_type_unwrap(struct pl_open_key *k, uint8_t *out, const struct pl_blob_
     return k->functions->unwrap(k, out, binding, blob);
 }
 
-pl_err pl_type_wrap_raw(struct pl_open_key *k, uint8_t *out,
-                        const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad,
+pl_err pl_type_wrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
                         struct pl_span plain)
 {
     PL_TRY(check_private(k, k->functions->wrap_raw != NULL));

@@ -96,7 +96,7 @@ struct pl_type_functions {
                    const uint8_t *iv, struct pl_span plain);
     pl_err (*unwrap)(struct pl_open_key *k, uint8_t *out, const struct pl_blob_binding *binding,
                      struct pl_span blob);
-    pl_err (*wrap_raw)(struct pl_open_key *k, uint8_t *out, const uint8_t *iv, struct pl_span aad,
+    pl_err (*wrap_raw)(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
                        struct pl_span plain);
     pl_err (*unwrap_raw)(struct pl_open_key *k, uint8_t *out, struct pl_span iv, struct pl_span aad,
                          struct pl_span sealed);
@@ -160,12 +160,11 @@ PL_CHECKED pl_err pl_type_unwrap(struct pl_open_key *k, uint8_t *out,
                                  const struct pl_blob_binding *binding, struct pl_span blob);
 
 /* Plain AES-256-GCM under the key itself: `sealed` is the ciphertext and a 16-byte tag. Blobs use
- * a subkey, so these two can neither open nor forge one. The vault, never its client, chooses the
- * IV for wrapping. Unwrapping returns IV_SIZE unless the IV has 1 to PL_RAW_IV_MAX bytes,
+ * a subkey, so these two can neither open nor forge one. Both return IV_SIZE unless the IV has
+ * 1 to PL_RAW_IV_MAX bytes. Unwrapping returns
  * BLOB_FORMAT when the tag is incomplete, and BLOB_CONTEXT when it does not match. */
-PL_CHECKED pl_err pl_type_wrap_raw(struct pl_open_key *k, uint8_t *out,
-                                   const uint8_t iv[static PL_GCM_IV_BYTES], struct pl_span aad,
-                                   struct pl_span plain);
+PL_CHECKED pl_err pl_type_wrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv,
+                                   struct pl_span aad, struct pl_span plain);
 PL_CHECKED pl_err pl_type_unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv,
                                      struct pl_span aad, struct pl_span sealed);
 

@@ -2,43 +2,14 @@
  * the id that its creator chose in NAME.id, in hex. Neither is secret, and no vault sees them. */
 #include "daemons/agent/internal.h"
 
-#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/x509.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { CERTIFICATE_FILE_MAX = 2 << 20, ID_FILE_MAX = 32 * PL_AGENT_ID_MAX };
 
 static void free_x509(X509 **certificate) { X509_free(*certificate); }
-
-static pl_err path_of(char out[static PATH_MAX], const struct agent *agent,
-                      const struct agent_key *key, const char *suffix)
-{
-    const int n =
-        snprintf(out, PATH_MAX, "%s/keys/%s.%s", agent->config->hsm.folder, key->name, suffix);
-    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
-    return PL_OK;
-}
-
-/* A missing file reads as an empty one. */
-static pl_err read_file(struct pl_wr *out, const char *path)
-{
-    const pl_err e = pl_file_read(out, path, out->max / 4); /* conversions need room */
-    pl_input_text(out);
-    return pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : agent_explain(e, "%s", path);
-}
-
-/* Empty contents remove the file. */
-static pl_err write_file(const char *path, struct pl_span contents)
-{
-    if (contents.n)
-        return agent_explain(pl_file_write(path, contents, 0644, PL_FILE_REPLACE), "%s", path);
-    if (unlink(path) != 0 && errno != ENOENT)
-        return agent_explain(pl_file_err(errno), "%s", path);
-    return PL_OK;
-}
 
 static X509 *decode(struct pl_span der)
 {
@@ -75,17 +46,17 @@ pl_err agent_certificates_read(struct pl_wr *out, const struct agent *agent,
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     char path[PATH_MAX];
-    PL_TRY(path_of(path, agent, key, "crt"));
-    PL_TRY(read_file(&file, path));
+    PL_TRY(agent_file_path(path, agent, key->name, "crt"));
+    PL_TRY(agent_file_read(&file, path));
     return agent_explain(agent_certificates_parse(out, &file),
                          "%s must hold 1 to %d X.509 certificates in PEM, or one in DER", path,
                          PL_AGENT_CERTIFICATES_MAX);
 }
 
-bool agent_key_is_certified(const struct agent *agent, const struct agent_key *key)
+bool agent_key_is_certified(const struct agent *agent, const char *name)
 {
     char path[PATH_MAX];
-    return path_of(path, agent, key, "crt") == PL_OK && access(path, F_OK) == 0;
+    return agent_file_path(path, agent, name, "crt") == PL_OK && access(path, F_OK) == 0;
 }
 
 static pl_err check_subject(X509 *certificate, struct agent_key *key)
@@ -119,16 +90,16 @@ pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key
         pl_wr_pem(&pem, der, "CERTIFICATE");
     }
     PL_TRY(pl_wr_end(&pem));
-    PL_TRY(path_of(path, agent, key, "crt"));
-    return write_file(path, pl_wr_span(&pem));
+    PL_TRY(agent_file_path(path, agent, key->name, "crt"));
+    return agent_file_write(path, pl_wr_span(&pem));
 }
 
-pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const struct agent_key *key)
+pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *name)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(ID_FILE_MAX);
     char path[PATH_MAX];
-    PL_TRY(path_of(path, agent, key, "id"));
-    PL_TRY(read_file(&file, path));
+    PL_TRY(agent_file_path(path, agent, name, "id"));
+    PL_TRY(agent_file_read(&file, path));
     const struct pl_span hex = pl_trimmed(pl_wr_span(&file));
     if (hex.n == 0)
         return PL_OK;
@@ -136,12 +107,12 @@ pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const struct 
     return agent_explain(id ? pl_unhex(id, hex.n / 2, hex) : PL_FAIL(ENCODING), "%s", path);
 }
 
-pl_err agent_id_store(const struct agent *agent, const struct agent_key *key, struct pl_span id)
+pl_err agent_id_store(const struct agent *agent, const char *name, struct pl_span id)
 {
     char path[PATH_MAX], hex[2 * PL_AGENT_ID_MAX + 1];
     PL_ASSERT(id.n <= PL_AGENT_ID_MAX);
-    PL_TRY(path_of(path, agent, key, "id"));
+    PL_TRY(agent_file_path(path, agent, name, "id"));
     pl_hex(hex, id);
     hex[2 * id.n] = '\n';
-    return write_file(path, pl_span(hex, id.n ? 2 * id.n + 1 : 0));
+    return agent_file_write(path, pl_span(hex, id.n ? 2 * id.n + 1 : 0));
 }

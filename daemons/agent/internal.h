@@ -12,6 +12,7 @@
 
 #include <jansson.h>
 #include <limits.h>
+#include <sys/stat.h>
 
 enum {
     AGENT_CLIENTS_MAX = 2048,
@@ -106,6 +107,8 @@ struct agent_ssh_request {
 };
 /* The result borrows from the message. */
 PL_CHECKED pl_err agent_ssh_read(struct agent_ssh_request *out, struct pl_span message);
+/* Appends the blob of the key inside a certificate, or any other blob as it is. */
+void agent_ssh_plain_key(struct pl_wr *out, struct pl_span blob);
 
 /* ---- http.c ---------------------------------------------------------------------------------- */
 
@@ -152,7 +155,8 @@ struct agent_key {
     _Atomic unsigned references;
     /* From the last description that a vault gave. */
     _Atomic uint32_t newest;
-    _Atomic bool inactive, exportable;
+    _Atomic bool inactive, frozen, exportable;
+    _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
     _Atomic int64_t describe_after_ms;
 };
 
@@ -166,10 +170,20 @@ struct agent_keys {
 PL_CHECKED pl_err agent_key_get(struct agent_key **out, const struct agent_client *c,
                                 const char *name);
 void agent_key_put(struct agent_key **key); /* for PL_CLEANUP */
-/* The active keys that the client may use and that match the patterns. Their descriptions are at
- * most a few seconds old if a vault gives them. Free *out in any case. */
+/* Has the next use of this name look at its descriptor again. */
+void agent_key_expire(const char *name);
+bool agent_same_file(const struct stat *a, const struct stat *b);
+/* Opens the keys that a search of the catalog found; one that does not open is logged and left out.
+ * Free *out in any case. */
+struct agent_matches;
+PL_CHECKED pl_err agent_keys_open(struct agent_keys *out, const struct agent_client *c,
+                                  const struct agent_matches *matches);
+/* Asks the vaults about those of the keys whose descriptions are more than a few seconds old, or
+ * with `all` about every one. A vault records each question in that key's log. */
+PL_CHECKED pl_err agent_keys_refresh(const struct agent_keys *keys, bool all);
+/* Does both, and keeps only the active keys. */
 PL_CHECKED pl_err agent_keys_list(struct agent_keys *out, const struct agent_client *c,
-                                  const char *patterns);
+                                  const struct agent_matches *matches);
 void agent_keys_free(struct agent_keys *keys);
 /* Asks a vault for the key's description. */
 PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
@@ -195,6 +209,52 @@ static inline struct pl_span agent_result_span(const struct pl_hsm_result *r)
 
 static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
 
+/* ---- catalog.c ------------------------------------------------------------------------------- */
+
+/* Ways to find keys. Those without a value take an empty one. */
+enum agent_index {
+    AGENT_ALL,
+    AGENT_CERTIFIED,
+    AGENT_ID,    /* value: the PKCS#11 id */
+    AGENT_LABEL, /* value: a PKCS#11 label */
+    AGENT_CERTIFICATE_LABEL,
+    AGENT_SSH_KEY,     /* value: the public key that the ssh socket offers */
+    AGENT_SSH_OFFERED, /* the keys that have one */
+    AGENT_SSH_DUE,     /* the keys for which that must be determined, or determined again */
+};
+
+struct agent_match {
+    uint64_t stamp;
+    struct pl_span ssh_key; /* empty unless it is offered */
+    char name[];
+};
+
+struct agent_matches {
+    struct agent_match **at; /* ordered by name */
+    size_t n, capacity;
+};
+
+/* The description from which the ssh socket decided what to offer. */
+struct agent_ssh_state {
+    uint32_t version; /* 0: it does not matter */
+    bool inactive;
+    int64_t due_ms; /* 0: only when the key is known to have changed */
+};
+
+/* Adds the keys that the client may use to *out, which starts as zeros. Free it in any case. */
+PL_CHECKED pl_err agent_catalog_find(struct agent_matches *out, const struct agent_client *c,
+                                     enum agent_index index, struct pl_span value);
+void agent_matches_free(struct agent_matches *matches);
+/* NAME_TAKEN if any key other than `name` has this id or label. */
+PL_CHECKED pl_err agent_catalog_check_unused(const struct agent *agent, enum agent_index index,
+                                             struct pl_span value, const char *name);
+/* Records the public key to offer, or none, unless the key has changed since it was found. */
+void agent_catalog_set_ssh(const struct agent_match *match, struct agent_ssh_state state,
+                           struct pl_span blob);
+/* Makes the key due if its new description differs from the recorded one. */
+void agent_catalog_note(const struct agent_key *key);
+void agent_catalog_forget(void);
+
 /* ---- approvals.c ----------------------------------------------------------------------------- */
 
 /* Creates the directory of waiting requests, and removes those of an earlier run. */
@@ -215,6 +275,44 @@ PL_CHECKED pl_err agent_ecdsa_hash(uint8_t *out, size_t out_n, const char *algor
 /* Copies a key's name. NAME_FORM. */
 PL_CHECKED pl_err agent_name_read(char out[static PL_HSM_NAME_MAX + 1], struct pl_span name);
 
+/* ---- files.c --------------------------------------------------------------------------------- */
+
+/* keys/NAME.SUFFIX in the folder. */
+PL_CHECKED pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent,
+                                  const char *name, const char *suffix);
+/* Reads text into a heap writer. A missing file reads as an empty one. */
+PL_CHECKED pl_err agent_file_read(struct pl_wr *out, const char *path);
+/* Empty contents remove the file. */
+PL_CHECKED pl_err agent_file_write(const char *path, struct pl_span contents);
+/* Tells every agent on this folder that the key has changed at its vaults. */
+void agent_file_touch(const struct agent *agent, const char *name);
+/* Deletes the key at its vaults, and renames its files to FILE.deleted-TIME. */
+PL_CHECKED pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key);
+
+/* ---- labels.c -------------------------------------------------------------------------------- */
+
+enum { AGENT_LABELS_MAX = 8 };
+
+struct agent_labels {
+    size_t n; /* more than one after a client has copied the key */
+    char label[AGENT_LABELS_MAX][PL_AGENT_NAME_MAX + 1];
+    char certificate[PL_AGENT_NAME_MAX + 1]; /* "": that of the key */
+};
+
+PL_CHECKED pl_err agent_labels_parse(struct agent_labels *out, struct pl_span text);
+/* *out is empty on error. */
+PL_CHECKED pl_err agent_labels_read(struct agent_labels *out, const struct agent *agent,
+                                    const char *name);
+PL_CHECKED pl_err agent_labels_reset(const struct agent *agent, const char *name);
+/* PL_AGENT_SET and PL_AGENT_DELETE, for the key as it appears under `label`. */
+PL_CHECKED pl_err agent_labels_set(const struct agent_client *c, struct agent_key *key,
+                                   struct pl_span label, uint8_t attribute, struct pl_span value);
+PL_CHECKED pl_err agent_labels_remove(const struct agent_client *c, struct agent_key *key,
+                                      struct pl_span label);
+/* The name for a key that a client generates without one: pkcs11-UID-RANDOM. */
+PL_CHECKED pl_err agent_name_generate(char out[static PL_HSM_NAME_MAX + 1],
+                                      const struct agent_client *c);
+
 /* ---- certificates.c: the files NAME.crt and NAME.id beside a key's descriptor ---------------- */
 
 /* Appends a vec with the DER of each certificate in a PEM or DER file, which it rewrites. */
@@ -223,11 +321,9 @@ PL_CHECKED pl_err agent_certificates_read(struct pl_wr *out, const struct agent 
                                           const struct agent_key *key);
 PL_CHECKED pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key,
                                            struct pl_span chain);
-bool agent_key_is_certified(const struct agent *agent, const struct agent_key *key);
+bool agent_key_is_certified(const struct agent *agent, const char *name);
 /* Appends nothing when the key has no id. */
-PL_CHECKED pl_err agent_id_read(struct pl_wr *out, const struct agent *agent,
-                                const struct agent_key *key);
-PL_CHECKED pl_err agent_id_store(const struct agent *agent, const struct agent_key *key,
-                                 struct pl_span id);
+PL_CHECKED pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *name);
+PL_CHECKED pl_err agent_id_store(const struct agent *agent, const char *name, struct pl_span id);
 
 #endif

@@ -68,7 +68,7 @@ void agent_keys_forget(bool all)
 
 /* ---- Opening --------------------------------------------------------------------------------- */
 
-static bool same_file(const struct stat *a, const struct stat *b)
+bool agent_same_file(const struct stat *a, const struct stat *b)
 {
     return a->st_ino == b->st_ino && a->st_size == b->st_size &&
            a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
@@ -82,7 +82,7 @@ static bool recall(struct agent_key **out, const char *name, const struct stat *
     struct cached_key **node = tfind(name, &tree, by_name);
     struct cached_key *entry = node ? *node : NULL;
     if (entry && file)
-        entry->recheck_ms = same_file(file, &entry->file) ? now_ms + RECHECK_MS : 0;
+        entry->recheck_ms = agent_same_file(file, &entry->file) ? now_ms + RECHECK_MS : 0;
     const bool found = entry && !entry->closed && now_ms < entry->recheck_ms &&
                        (!entry->key || agent_session_is_current(entry->key->session));
     *out = found ? entry->key : NULL;
@@ -90,6 +90,15 @@ static bool recall(struct agent_key **out, const char *name, const struct stat *
         (*out)->references++;
     pthread_mutex_unlock(&lock);
     return found;
+}
+
+void agent_key_expire(const char *name)
+{
+    pthread_mutex_lock(&lock);
+    struct cached_key **node = tfind(name, &tree, by_name);
+    if (node)
+        (*node)->recheck_ms = 0;
+    pthread_mutex_unlock(&lock);
 }
 
 /* Without memory the key is not remembered, and is opened again for the next request. */
@@ -183,8 +192,10 @@ static json_t *learn(struct agent_key *key, const struct pl_hsm_result *descript
         key->newest = pl_hsm_result_version(description);
         key->exportable = json_is_true(json_object_get(json, "exportable"));
     }
-    if (state)
+    if (state) {
         key->inactive = strcmp(state, "active") != 0;
+        key->frozen = strcmp(state, "frozen") == 0;
+    }
     return json;
 }
 
@@ -194,19 +205,23 @@ pl_err agent_key_describe(json_t **out, struct agent_key *key)
     PL_TRY(agent_sdk(pl_hsm_describe(key->handle, NULL, &description)));
     *out = learn(key, description);
     PL_REQUIRE(*out, NO_MEMORY);
+    agent_catalog_note(key);
     return PL_OK;
 }
 
 struct refresh {
     struct agent_key *key;
     sem_t *done;
+    bool described;
 };
 
 /* A key whose policy lets the agent use but not describe it keeps what was known. */
 static void on_description(void *arg, struct pl_hsm_result *result)
 {
-    const struct refresh *r = arg;
-    if (pl_hsm_result_error(result) == PL_OK)
+    struct refresh *r = arg;
+    r->described = pl_hsm_result_error(result) == PL_OK;
+    r->key->unanswered = agent_status(pl_hsm_result_error(result)) == PL_AGENT_UNAVAILABLE;
+    if (r->described)
         json_decref(learn(r->key, result));
     r->key->describe_after_ms = pl_clock_mono_ms() + DESCRIPTION_MS;
     pl_hsm_result_free(result);
@@ -214,7 +229,7 @@ static void on_description(void *arg, struct pl_hsm_result *result)
 }
 
 /* All requests run at once, so that a silent vault delays a listing only once. */
-static pl_err refresh_all(const struct agent_keys *keys)
+pl_err agent_keys_refresh(const struct agent_keys *keys, bool all)
 {
     const struct pl_hsm_call call = {.op = PL_HSM_DESCRIBE,
                                      .options = &PL_HSM_OPTIONS(.deadline_ms = LIST_DEADLINE_MS)};
@@ -225,13 +240,16 @@ static pl_err refresh_all(const struct agent_keys *keys)
     PL_REQUIRE(each, NO_MEMORY);
     sem_init(&done, 0, 0);
     for (size_t i = 0; i < keys->n; i++) {
-        each[i] = (struct refresh){keys->key[i], &done};
-        if (keys->key[i]->describe_after_ms <= now_ms)
+        each[i] = (struct refresh){keys->key[i], &done, false};
+        if (all || keys->key[i]->describe_after_ms <= now_ms)
             started += pl_hsm_start(keys->key[i]->handle, &call, on_description, &each[i]) == PL_OK;
     }
     while (started > 0)
         started -= sem_wait(&done) == 0;
     sem_destroy(&done);
+    for (size_t i = 0; i < keys->n; i++)
+        if (each[i].described)
+            agent_catalog_note(keys->key[i]);
     free(each);
     return PL_OK;
 }
@@ -248,25 +266,27 @@ static void drop_inactive(struct agent_keys *keys)
     keys->n = kept;
 }
 
-pl_err agent_keys_list(struct agent_keys *out, const struct agent_client *c, const char *patterns)
+pl_err agent_keys_open(struct agent_keys *out, const struct agent_client *c,
+                       const struct agent_matches *matches)
 {
-    struct pl_hsm_result *names PL_CLEANUP(agent_result_free) = NULL;
-    *out = (struct agent_keys){0};
-    PL_TRY(agent_sdk(pl_hsm_folder_list(&names, c->agent->config->hsm.folder)));
-    *out =
-        (struct agent_keys){calloc(pl_hsm_result_count(names) + 1, sizeof(struct agent_key *)), 0};
+    *out = (struct agent_keys){calloc(matches->n + 1, sizeof(struct agent_key *)), 0};
     PL_REQUIRE(out->key, NO_MEMORY);
-    for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
-        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
-        if (!agent_name_matches(patterns, name) || !agent_permits(c, name, false))
-            continue;
+    for (size_t i = 0; i < matches->n; i++) {
+        const char *name = matches->at[i]->name;
         struct agent_key *key = NULL;
         agent_log_failure(c, "list", name, open_key(&key, c->agent, name));
         if (key)
             out->key[out->n++] = key;
     }
     agent_detail_clear();
-    PL_TRY(refresh_all(out));
+    return PL_OK;
+}
+
+pl_err agent_keys_list(struct agent_keys *out, const struct agent_client *c,
+                       const struct agent_matches *matches)
+{
+    PL_TRY(agent_keys_open(out, c, matches));
+    PL_TRY(agent_keys_refresh(out, false));
     drop_inactive(out);
     return PL_OK;
 }

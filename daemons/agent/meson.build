@@ -1,7 +1,8 @@
 # The agent's protocols. Its command line and main() are in tools/agent/.
 agent_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>=0.9.73')]
 lib_agent = static_library('pl_agent',
-  'approvals.c', 'certificates.c', 'clients.c', 'error.c', 'frames.c', 'http.c', 'input.c', 'keys.c',
-  'native.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c', 'transit.c', 'transit_keys.c', 'transit_request.c',
-  'transit_use.c', include_directories: root_inc, dependencies: agent_deps)
+  'approvals.c', 'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'files.c', 'frames.c', 'http.c', 'input.c',
+  'keys.c', 'labels.c', 'native.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c',
+  'transit.c', 'transit_keys.c', 'transit_request.c', 'transit_use.c',
+  include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon], dependencies: agent_deps + [client_sim_dep])

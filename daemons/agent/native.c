@@ -11,7 +11,34 @@ struct exchange {
     uint32_t version;
 };
 
-static pl_err write_key(struct exchange *x, struct agent_key *key)
+/* The vault's handle of the key, which stays the same at every replica and after a hand-over. */
+static json_t *identity_of(const struct agent_key *key)
+{
+    size_t n = 0;
+    const char *text = pl_hsm_key_descriptor(key->handle, &n);
+    json_auto_t *descriptor = json_loadb(text, n, 0, NULL);
+    const json_t *vault = json_array_get(json_object_get(descriptor, "vaults"), 0);
+    return json_incref(json_object_get(vault, "handle"));
+}
+
+static pl_err write_detailed(struct exchange *x, const struct agent_key *key,
+                             struct pl_agent_key entry)
+{
+    struct agent_labels labels;
+    json_auto_t *identity = identity_of(key);
+    PL_TRY(agent_labels_read(&labels, x->client->agent, key->name));
+    entry.flags |= PL_AGENT_KEY_DETAILED;
+    entry.identity = pl_span_str(json_string_value(identity));
+    for (size_t i = 0; i < labels.n; i++) {
+        entry.label = pl_span_str(labels.label[i]);
+        entry.certificate_label =
+            *labels.certificate ? pl_span_str(labels.certificate) : entry.label;
+        pl_agent_key_write(&x->data, &entry);
+    }
+    return PL_OK;
+}
+
+static pl_err write_key(struct exchange *x, struct agent_key *key, bool detailed)
 {
     const struct agent *agent = x->client->agent;
     struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
@@ -22,36 +49,119 @@ static pl_err write_key(struct exchange *x, struct agent_key *key)
         PL_TRY(agent_key_public(&point, key, entry.version, PL_HSM_RAW));
         entry.public_key = agent_result_span(point);
     }
-    PL_TRY(agent_id_read(&id, agent, key));
+    PL_TRY(agent_id_read(&id, agent, key->name));
     entry.id = pl_wr_span(&id);
     entry.flags |= key->exportable ? PL_AGENT_KEY_EXPORTABLE : 0;
     entry.flags |= agent_permits(x->client, key->name, true) ? PL_AGENT_KEY_MANAGED : 0;
-    entry.flags |= agent_key_is_certified(agent, key) ? PL_AGENT_KEY_CERTIFIED : 0;
+    entry.flags |= agent_key_is_certified(agent, key->name) ? PL_AGENT_KEY_CERTIFIED : 0;
+    if (detailed)
+        return write_detailed(x, key, entry);
     pl_agent_key_write(&x->data, &entry);
     return PL_OK;
 }
 
+static pl_err write_listed(struct exchange *x, struct agent_key *key)
+{
+    const uint32_t known = x->request.version ? x->request.version : PL_AGENT_HMAC_SHA256;
+    return key->type->agent <= known ? write_key(x, key, x->request.data.n > 0) : PL_OK;
+}
+
+static pl_err search(struct agent_matches *out, const struct exchange *x)
+{
+    struct pl_rd r = pl_rd(x->request.data);
+    const uint8_t kind = pl_rd_u8(&r);
+    const struct pl_span value = pl_rd_bytes(&r, pl_rd_left(&r));
+    if (kind == PL_AGENT_BY_ID)
+        return agent_catalog_find(out, x->client, AGENT_ID, value);
+    if (kind != PL_AGENT_BY_LABEL)
+        return agent_catalog_find(out, x->client,
+                                  kind == PL_AGENT_WITH_CERTIFICATES ? AGENT_CERTIFIED : AGENT_ALL,
+                                  PL_LIT(""));
+    PL_TRY(agent_catalog_find(out, x->client, AGENT_LABEL, value));
+    return agent_catalog_find(out, x->client, AGENT_CERTIFICATE_LABEL, value);
+}
+
+/* A name that stands for no key of this client's is no error. */
+static pl_err list_one(struct exchange *x)
+{
+    const pl_err e = agent_key_get(&x->key, x->client, x->name);
+    if (e != PL_OK)
+        return agent_status(e) == PL_AGENT_FAILED ? e : PL_OK;
+    PL_TRY(agent_keys_refresh(&(struct agent_keys){&x->key, 1}, false));
+    return x->key->inactive ? PL_OK : write_listed(x, x->key);
+}
+
 static pl_err list(struct exchange *x)
 {
+    struct agent_matches found PL_CLEANUP(agent_matches_free) = {0};
     struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
-    const uint32_t known = x->request.version ? x->request.version : PL_AGENT_HMAC_SHA256;
-    PL_TRY(agent_keys_list(&keys, x->client, *x->name ? x->name : "*"));
+    if (*x->name)
+        return list_one(x);
+    PL_TRY(search(&found, x));
+    PL_TRY(agent_keys_list(&keys, x->client, &found));
     for (size_t i = 0; i < keys.n; i++) /* a key that cannot be listed hides no other */
-        if (keys.key[i]->type->agent <= known)
-            agent_log_failure(x->client, "list", keys.key[i]->name, write_key(x, keys.key[i]));
+        agent_log_failure(x->client, "list", keys.key[i]->name, write_listed(x, keys.key[i]));
     return PL_OK;
 }
 
 static pl_err create(struct exchange *x)
 {
     const struct pl_agent_request *r = &x->request;
+    const struct agent *agent = x->client->agent;
     const struct pl_type_row *type = pl_type_row_of_agent(r->data.n == 1 ? r->data.p[0] : 0);
     PL_REQUIRE(type->agent, KEY_TYPE);
     PL_REQUIRE(r->extra.n <= PL_AGENT_ID_MAX, INPUT_SIZE);
+    if (!*x->name)
+        PL_TRY(agent_name_generate(x->name, x->client));
+    PL_TRY(agent_key_check_manager(x->client, x->name));
+    PL_TRY(agent_catalog_check_unused(agent, AGENT_LABEL, pl_span_str(x->name), x->name));
     PL_TRY(agent_key_create(&x->key, x->client, x->name, type, r->flags & PL_AGENT_EXPORTABLE));
-    PL_TRY(agent_id_store(x->client->agent, x->key, r->extra));
+    PL_TRY(agent_id_store(agent, x->name, r->extra));
+    PL_TRY(agent_labels_reset(agent, x->name));
     x->version = x->key->newest;
-    return write_key(x, x->key);
+    return write_key(x, x->key, r->flags & PL_AGENT_DETAILED);
+}
+
+/* Reads which label the client means, and refuses a handle of an earlier key with this name. */
+static pl_err read_object(struct pl_span *out_label, struct exchange *x)
+{
+    struct pl_rd r = pl_rd(x->request.extra);
+    const struct pl_span expected = pl_rd_vec(&r, PL_AGENT_ID_MAX);
+    *out_label = pl_rd_vec(&r, PL_AGENT_NAME_MAX);
+    PL_TRY(pl_rd_end(&r));
+    agent_key_put(&x->key);
+    agent_key_expire(x->name);
+    PL_TRY(agent_key_get(&x->key, x->client, x->name));
+    json_auto_t *identity = identity_of(x->key);
+    if (!pl_span_eq(expected, pl_span_str(json_string_value(identity))))
+        return agent_explain(PL_FAIL(NAME_UNKNOWN), "another key has this name now");
+    return PL_OK;
+}
+
+static pl_err set_attribute(struct exchange *x)
+{
+    struct pl_rd r = pl_rd(x->request.data);
+    const uint8_t attribute = pl_rd_u8(&r);
+    struct pl_span label;
+    PL_TRY(read_object(&label, x));
+    PL_TRY(agent_labels_set(x->client, x->key, label, attribute, pl_rd_bytes(&r, pl_rd_left(&r))));
+    return write_key(x, x->key, true);
+}
+
+static pl_err delete_key(struct exchange *x)
+{
+    struct pl_span label;
+    PL_TRY(read_object(&label, x));
+    return agent_labels_remove(x->client, x->key, label);
+}
+
+static pl_err split_iv(struct pl_bytes *out_iv, struct pl_bytes *out_rest, struct pl_span data)
+{
+    struct pl_rd r = pl_rd(data);
+    *out_iv = agent_bytes(pl_rd_vec(&r, PL_AGENT_IV_MAX));
+    *out_rest = agent_bytes(pl_rd_bytes(&r, pl_rd_left(&r)));
+    PL_REQUIRE(!r.bad && out_iv->n > 0, IV_SIZE);
+    return PL_OK;
 }
 
 static pl_err use_version(struct exchange *x, uint32_t version)
@@ -67,6 +177,8 @@ static pl_err use_version(struct exchange *x, uint32_t version)
     struct pl_hsm_call call = {.op = x->op, .data = agent_bytes(r->data), .options = &options};
     uint8_t digest[AGENT_DIGEST_MAX];
     *(cipher ? &options.context : &call.proof) = agent_bytes(r->extra);
+    if (r->flags & PL_AGENT_CALLER_IV)
+        PL_TRY(split_iv(&options.iv, &call.data, r->data));
     options.digest = r->flags & PL_AGENT_DIGEST;
     if (options.digest && !rsa) {
         PL_REQUIRE(pl_type_is_ecdsa(x->key->type), DESCRIPTOR_KIND);
@@ -159,17 +271,20 @@ static const struct operation {
 } operations[] = {
     {"unknown", NULL, 0, 0, false},
     [PL_AGENT_LIST] = {"list", list, 0, 0, false},
-    [PL_AGENT_CREATE] = {"create", create, 0, PL_AGENT_EXPORTABLE, false},
+    [PL_AGENT_CREATE] = {"create", create, 0, PL_AGENT_EXPORTABLE | PL_AGENT_DETAILED, false},
     [PL_AGENT_SIGN] = {"sign", use_pair, PL_HSM_SIGN, PL_AGENT_DIGEST | PL_AGENT_SCHEME, true},
     [PL_AGENT_VERIFY] = {"verify", use_pair, PL_HSM_VERIFY, PL_AGENT_DIGEST | PL_AGENT_SCHEME,
                          true},
-    [PL_AGENT_ENCRYPT] = {"encrypt", use, PL_HSM_WRAP, PL_AGENT_SCHEME, true},
-    [PL_AGENT_DECRYPT] = {"decrypt", decrypt, PL_HSM_UNWRAP, PL_AGENT_SCHEME, true},
+    [PL_AGENT_ENCRYPT] = {"encrypt", use, PL_HSM_WRAP, PL_AGENT_SCHEME | PL_AGENT_CALLER_IV, true},
+    [PL_AGENT_DECRYPT] = {"decrypt", decrypt, PL_HSM_UNWRAP, PL_AGENT_SCHEME | PL_AGENT_CALLER_IV,
+                          true},
     [PL_AGENT_MAC] = {"mac", use, PL_HSM_MAC, 0, true},
     [PL_AGENT_MAC_VERIFY] = {"mac-verify", use, PL_HSM_MAC_VERIFY, 0, true},
     [PL_AGENT_CERTIFICATES] = {"certificates", certificates, 0, 0, true},
     [PL_AGENT_STORE_CERTIFICATES] = {"store-certificates", store_certificates, 0, 0, true},
     [PL_AGENT_PING] = {"ping", ping, 0, 0, false},
+    [PL_AGENT_SET] = {"set-attribute", set_attribute, 0, 0, true},
+    [PL_AGENT_DELETE] = {"delete", delete_key, 0, 0, true},
 };
 
 static pl_err perform(struct exchange *x, const struct operation *operation)
@@ -177,7 +292,7 @@ static pl_err perform(struct exchange *x, const struct operation *operation)
     if (!operation->run || (x->request.flags & ~operation->flags))
         return agent_explain(PL_FAIL(KEY_TYPE_OP), "this agent lacks operation %u with flags %u",
                              x->request.op, x->request.flags);
-    if (x->request.name.n || operation->on_key || operation->run == create)
+    if (x->request.name.n || operation->on_key)
         PL_TRY(agent_name_read(x->name, x->request.name));
     if (operation->on_key)
         PL_TRY(agent_key_get(&x->key, x->client, x->name));

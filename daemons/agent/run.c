@@ -110,8 +110,10 @@ static void serve(const struct agent *agent, int signals)
             continue;
         if (fds[AGENT_SOCKETS].revents && pl_daemon_ends(signals))
             return;
-        if (fds[AGENT_SOCKETS].revents)
+        if (fds[AGENT_SOCKETS].revents) {
+            agent_catalog_forget();
             agent_session_reload();
+        }
         for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++)
             if (fds[s].revents)
                 accept_one(agent, s);
@@ -158,6 +160,7 @@ static void stop(struct agent *agent)
     while (agent_clients_sweep(true) > 0)
         poll(NULL, 0, PAUSE_MS);
     agent_http_stop();
+    agent_catalog_forget();
     agent_session_stop();
     pl_wipe(agent->token, sizeof(agent->token));
     if (agent->dir_fd >= 0)

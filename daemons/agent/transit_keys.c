@@ -8,8 +8,10 @@ enum { NOT_FOUND = 404, KEY_BYTES = 32 };
 pl_err transit_list(struct transit_exchange *x)
 {
     struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
+    struct agent_matches all PL_CLEANUP(agent_matches_free) = {0};
     json_auto_t *names = json_array();
-    PL_TRY(agent_keys_list(&keys, x->client, "*"));
+    PL_TRY(agent_catalog_find(&all, x->client, AGENT_ALL, PL_LIT("")));
+    PL_TRY(agent_keys_list(&keys, x->client, &all));
     for (size_t i = 0; i < keys.n; i++)
         PL_REQUIRE(json_array_append_new(names, json_string(keys.key[i]->name)) == 0, NO_MEMORY);
     if (keys.n == 0)
@@ -108,7 +110,7 @@ static pl_err find_type(const struct pl_type_row **out, const char *wanted)
     struct pl_wr known = pl_wr_fixed(text, sizeof(text) - 1);
     for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++) {
         *out = pl_type_row(t);
-        if (!(*out)->transit)
+        if (!(*out)->transit || (*out)->caller_iv)
             continue;
         if (strcmp((*out)->transit, wanted) == 0)
             return PL_OK;
@@ -179,6 +181,7 @@ static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
     /* That call may only have finished an earlier rotation, which a replica had missed. */
     if (pl_span_is(agent_result_span(result), PL_HSM_CAUGHT_UP))
         PL_TRY(agent_call(&again, x->client, key, &call, 1));
+    agent_file_touch(x->client->agent, key->name);
     return describe_changed(x, key);
 }
 

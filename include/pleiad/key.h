@@ -37,6 +37,7 @@ enum {
     PL_HSM_DATA_MAX = 128 * 1024, /* bytes of one message or blob */
     PL_HSM_WRAP_MAX = 64 * 1024,  /* bytes of one plaintext */
     PL_HSM_CONTEXT_MAX = 4096,    /* bytes of a blob's context */
+    PL_HSM_IV_MAX = 128,          /* bytes of options.iv */
     PL_HSM_PATH_SIZE = 4096,      /* a file's path with its NUL */
     PL_HSM_PENDING_MAX = 65536,   /* calls of one pl_hsm that have not completed */
     PL_HSM_NAME_MAX = 128,        /* bytes of a key's name */
@@ -193,7 +194,7 @@ struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
     /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "aes256_gcm",
-     * "hmac_sha256" or "bip32_seed". */
+     * "aes256_gcm_caller_iv", "hmac_sha256" or "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
      * Empty: the owner may do everything, and nobody else anything. */
@@ -263,6 +264,9 @@ struct pl_hsm_options {
     /* PL_HSM_JOSE: name the key version in "kid", by its thumbprint (RFC 7638). To sign this way
      * needs the `describe` permission, unless the handle knows options.version already. */
     bool key_id;
+    /* With plain_gcm: the IV, which is then no part of the ciphertext. Only a key of type
+     * "aes256_gcm_caller_iv" wraps under it, and the caller must never repeat one. */
+    struct pl_bytes iv;
 };
 #define PL_HSM_OPTIONS(...)                                                                        \
     ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})

@@ -28,14 +28,18 @@ enum {
     PL_AGENT_NAME_MAX = 128,
     PL_AGENT_ID_MAX = 128,
     PL_AGENT_CERTIFICATES_MAX = 16,
+    PL_AGENT_IV_MAX = 128,
 };
 
 enum pl_agent_op {
     /* Lists the keys that this user may use, or only `name` if it is not empty. version: the
-     * highest type number that the client knows, where 0 means 5; other keys are left out.
+     * highest type number that the client knows, where 0 means 5; other keys are left out. data:
+     * empty, or one byte, enum pl_agent_search, and the value to search for. A search asks for
+     * detailed keys, one for each label, and may return more than those that match.
      * -> a sequence of struct pl_agent_key, ordered by name. */
     PL_AGENT_LIST = 1,
-    /* Creates the key `name`. data: one byte, the type's number. extra: its id, or empty.
+    /* Creates the key `name`, which the agent chooses if it is empty. data: one byte, the type's
+     * number. extra: its id, or empty.
      * -> one struct pl_agent_key. */
     PL_AGENT_CREATE,
     /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST a digest, for ECDSA of 20 to 64
@@ -48,9 +52,12 @@ enum pl_agent_op {
     PL_AGENT_VERIFY,
     /* AES-256-GCM, always with the newest version. data: at most 64 KiB. extra: at most 4 KiB of
      * associated data.
-     * -> the 12-byte IV, which the vault always chooses, the ciphertext and the 16-byte tag. */
+     * -> the 12-byte IV, which the vault chooses, the ciphertext and the 16-byte tag.
+     * With PL_AGENT_CALLER_IV, data starts with a vec that holds the IV, and the response has none.
+     */
     PL_AGENT_ENCRYPT,
-    /* data: IV || ciphertext || tag. extra: the associated data. Version 0 tries each version.
+    /* data: IV || ciphertext || tag, where with PL_AGENT_CALLER_IV the IV is a vec. extra: the
+     * associated data. Version 0 tries each version.
      * -> the plaintext, or PL_AGENT_MISMATCH. */
     PL_AGENT_DECRYPT,
     /* HMAC-SHA-256. data: at most 128 KiB. -> 32 bytes. */
@@ -64,11 +71,33 @@ enum pl_agent_op {
     PL_AGENT_STORE_CERTIFICATES,
     /* Shows that the agent serves this user, without asking a vault. -> nothing. */
     PL_AGENT_PING,
+    /* data: one byte, enum pl_agent_attribute, and its value. extra: vec identity, vec label, from
+     * a detailed key; PL_AGENT_NO_KEY if they no longer apply. PL_AGENT_EXISTS if another key has
+     * the value. -> the detailed key, once for each label. */
+    PL_AGENT_SET,
+    /* Removes a label, and with the last one deletes the key. extra: as above. -> nothing. */
+    PL_AGENT_DELETE,
+};
+
+enum pl_agent_search {
+    PL_AGENT_ANY = 1,
+    PL_AGENT_BY_LABEL, /* of the key or its certificate */
+    PL_AGENT_BY_ID,
+    PL_AGENT_WITH_CERTIFICATES,
+};
+
+enum pl_agent_attribute {
+    PL_AGENT_SET_ID = 1,
+    PL_AGENT_SET_LABEL,
+    PL_AGENT_ADD_LABEL,
+    PL_AGENT_SET_CERTIFICATE_LABEL, /* empty: that of the key */
 };
 
 enum pl_agent_flag {
     PL_AGENT_DIGEST = 1,     /* sign and verify */
     PL_AGENT_EXPORTABLE = 2, /* create */
+    PL_AGENT_CALLER_IV = 4,  /* encrypt and decrypt */
+    PL_AGENT_DETAILED = 8,   /* create: respond with a detailed key */
     /* Uses of an RSA key: the upper four bits are an enum pl_scheme. To encrypt and decrypt is then
      * OAEP, and `extra` is its label. */
     PL_AGENT_SCHEME = 0xf0,
@@ -111,16 +140,20 @@ struct pl_agent_response {
 
 enum pl_agent_key_flag {
     PL_AGENT_KEY_EXPORTABLE = 1,
-    PL_AGENT_KEY_MANAGED = 2,   /* this user may store its certificates */
+    PL_AGENT_KEY_MANAGED = 2,   /* this user may change and delete it */
     PL_AGENT_KEY_CERTIFIED = 4, /* certificates are stored beside it */
+    PL_AGENT_KEY_DETAILED = 8,
 };
 
-/* u8 type, u8 flags, be32 version, vec name, vec id, vec public_key */
+/* u8 type, u8 flags, be32 version, vec name, vec id, vec public_key, and in a detailed key
+ * vec label, vec certificate_label, vec identity */
 struct pl_agent_key {
     uint8_t type, flags;
     uint32_t version;          /* the newest; sign with it to match `public_key` */
-    struct pl_span name, id;   /* id: as given at its creation, and otherwise empty */
+    struct pl_span name, id;   /* id: as a client has set it, and otherwise empty */
     struct pl_span public_key; /* as pl_public_to_raw() writes it; empty for a symmetric key */
+    struct pl_span label, certificate_label; /* unless it is detailed, both are the name */
+    struct pl_span identity;                 /* differs between keys that have had the same name */
 };
 
 /* The writers append a whole frame. The readers take a frame without its length, and their results
@@ -176,6 +209,11 @@ static inline void pl_agent_key_write(struct pl_wr *w, const struct pl_agent_key
     pl_wr_vec(w, key->name);
     pl_wr_vec(w, key->id);
     pl_wr_vec(w, key->public_key);
+    if (key->flags & PL_AGENT_KEY_DETAILED) {
+        pl_wr_vec(w, key->label);
+        pl_wr_vec(w, key->certificate_label);
+        pl_wr_vec(w, key->identity);
+    }
 }
 
 /* Reads the next key of a listing. Returns false at its end, and with r->bad when it is malformed.
@@ -190,6 +228,10 @@ static inline bool pl_agent_key_read(struct pl_agent_key *out, struct pl_rd *r)
     out->name = pl_rd_vec(r, PL_AGENT_NAME_MAX);
     out->id = pl_rd_vec(r, PL_AGENT_ID_MAX);
     out->public_key = pl_rd_vec(r, PL_KEY_SPKI_MAX);
+    const bool detailed = out->flags & PL_AGENT_KEY_DETAILED;
+    out->label = detailed ? pl_rd_vec(r, PL_AGENT_NAME_MAX) : out->name;
+    out->certificate_label = detailed ? pl_rd_vec(r, PL_AGENT_NAME_MAX) : out->name;
+    out->identity = detailed ? pl_rd_vec(r, PL_AGENT_ID_MAX) : pl_span(NULL, 0);
     return !r->bad;
 }
 

@@ -33,7 +33,7 @@ CK_KEY_TYPE p11_key_type_of(unsigned type)
 {
     const struct pl_type_row *row = pl_type_row_of_agent(type);
     if (row->family == PL_FAMILY_NONE)
-        return row->type == PL_KEY_AES256_GCM ? CKK_AES : CKK_GENERIC_SECRET;
+        return pl_type_has(row, PL_OP_WRAP) ? CKK_AES : CKK_GENERIC_SECRET;
     if (row->family == PL_FAMILY_RSA)
         return CKK_RSA;
     return row->family == PL_FAMILY_EC ? CKK_EC : CKK_EC_EDWARDS;
@@ -48,15 +48,27 @@ static struct pl_span number(struct pl_wr *w, CK_ULONG n)
 }
 
 /* The certificates of a key's issuers are NAME/1, NAME/2 and so on. */
-static struct pl_span label(struct pl_wr *w, const struct p11_object *o)
+static struct pl_span issuer_label(struct pl_wr *w, const struct p11_object *o)
 {
     char suffix[24];
-    if (o->position == 0)
-        return o->key.name;
     snprintf(suffix, sizeof(suffix), "/%zu", o->position);
     pl_wr_bytes(w, o->key.name);
     pl_wr_str(w, suffix);
     return pl_wr_span(w);
+}
+
+static struct pl_span label(struct pl_wr *w, const struct p11_object *o)
+{
+    if (o->position)
+        return issuer_label(w, o);
+    return o->kind == CKO_CERTIFICATE ? o->key.certificate_label : o->key.label;
+}
+
+static struct pl_span id(struct pl_wr *w, const struct p11_object *o)
+{
+    if (o->position)
+        return issuer_label(w, o);
+    return o->key.id.n ? o->key.id : o->key.name;
 }
 
 static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
@@ -73,7 +85,7 @@ enum source {
     IF_SIGNS,
     IF_ENCRYPTS,
     IF_EXPORTABLE,
-    IF_CERTIFICATE,
+    IF_MANAGED,
     FLAGS, /* the sources above are booleans */
     EMPTY = FLAGS,
     ZERO,
@@ -109,9 +121,10 @@ static const struct attribute {
     {CKA_TOKEN, ANY, YES},
     {CKA_PRIVATE, HIDDEN, YES},
     {CKA_PRIVATE, PUBLIC | CERTIFICATE, NO},
-    {CKA_MODIFIABLE, ANY, NO},
-    {CKA_COPYABLE, ANY, NO},
-    {CKA_DESTROYABLE, ANY, IF_CERTIFICATE},
+    {CKA_MODIFIABLE, ANY, IF_MANAGED},
+    {CKA_COPYABLE, SECRET, IF_MANAGED},
+    {CKA_COPYABLE, PAIR | CERTIFICATE, NO},
+    {CKA_DESTROYABLE, ANY, IF_MANAGED},
     {CKA_TRUSTED, PUBLIC | SECRET | CERTIFICATE, NO},
     {CKA_START_DATE, ANY, EMPTY},
     {CKA_END_DATE, ANY, EMPTY},
@@ -157,7 +170,7 @@ static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum sou
                                    pl_type_has(row, PL_OP_SIGN) || pl_type_has(row, PL_OP_MAC),
                                [IF_ENCRYPTS] = pl_type_has(row, PL_OP_WRAP),
                                [IF_EXPORTABLE] = o->key.flags & PL_AGENT_KEY_EXPORTABLE,
-                               [IF_CERTIFICATE] = o->kind == CKO_CERTIFICATE};
+                               [IF_MANAGED] = o->key.flags & PL_AGENT_KEY_MANAGED};
     pl_wr_u8(w, flags[source] ? CK_TRUE : CK_FALSE);
     return pl_wr_span(w);
 }
@@ -204,7 +217,7 @@ static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum 
     case LABEL:
         return label(w, o);
     case ID:
-        return o->key.id.n && o->position == 0 ? o->key.id : label(w, o);
+        return id(w, o);
     case MECHANISMS:
         return mechanisms(w, o);
     case KEY_INFO:
@@ -261,6 +274,21 @@ CK_RV C_GetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_hand
         result = rv == CKR_OK ? result : rv;
     }
     return result;
+}
+
+CK_RV C_GetObjectSize(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle, CK_ULONG *size)
+{
+    P11_SESSION(s, handle);
+    P11_REQUIRE(p11_object_get(s, object_handle), CKR_OBJECT_HANDLE_INVALID);
+    P11_REQUIRE(size, CKR_ARGUMENTS_BAD);
+    *size = CK_UNAVAILABLE_INFORMATION;
+    return CKR_OK;
+}
+
+bool p11_object_has(const struct p11_object *object, CK_ATTRIBUTE_TYPE type)
+{
+    CK_ATTRIBUTE a = {.type = type};
+    return get_attribute(&a, object) != CKR_ATTRIBUTE_TYPE_INVALID;
 }
 
 /* ---- Templates ------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
 /* Certificates, which the agent stores beside a key as one chain. They are the only objects that
- * an application can create from a value, or destroy. */
+ * an application can create from a value. */
 #include "base/der.h"
 #include "integrations/pkcs11/internal.h"
 
@@ -78,38 +78,71 @@ static size_t position_in(const struct p11_chain *chain, const struct pl_agent_k
     return PL_AGENT_CERTIFICATES_MAX;
 }
 
-/* Sets *out if the certificate was stored. The rest of the chain stays if it still fits. */
-static CK_RV attach(CK_OBJECT_HANDLE *out, const struct pl_agent_key *key,
-                    const struct p11_certificate *c)
+/* Continues a new chain from another key's that has the same issuer. Java stores no certificate
+ * that the token shows already, and each chain must survive the removal of the others. The chain
+ * then borrows from *donor. */
+static CK_RV borrow_issuers(struct p11_chain *chain, struct p11_chain *donor,
+                            struct pl_span listing, CK_SLOT_ID slot)
 {
-    struct p11_chain chain PL_CLEANUP(p11_chain_free) = {0};
-    if (key->flags & PL_AGENT_KEY_CERTIFIED)
-        P11_TRY(p11_chain_read(&chain, key));
-    const size_t at = position_in(&chain, key, c);
+    const struct p11_certificate *own = &chain->at[0];
+    struct pl_agent_key key;
+    if (pl_span_eq(own->issuer, own->subject))
+        return CKR_OK;
+    for (struct pl_rd r = pl_rd(listing); chain->n == 1 && p11_key_next(&key, &r, slot);) {
+        if (!(key.flags & PL_AGENT_KEY_CERTIFIED))
+            continue;
+        p11_chain_free(donor);
+        P11_TRY(p11_chain_read(donor, &key));
+        for (size_t i = 1; i < donor->n; i++)
+            if (chain->n > 1 || pl_span_eq(donor->at[i].subject, own->issuer))
+                chain->at[chain->n++] = donor->at[i];
+    }
+    return CKR_OK;
+}
+
+struct new_certificate {
+    struct p11_certificate certificate;
+    struct pl_span alias;   /* its own label, or empty */
+    struct pl_span listing; /* of all keys */
+};
+
+/* Sets *out if the certificate was stored. The rest of the chain stays if it still fits. */
+static CK_RV attach(CK_OBJECT_HANDLE *out, struct pl_agent_key key, const struct new_certificate *n)
+{
+    struct p11_chain chain PL_CLEANUP(p11_chain_free) = {0}, donor PL_CLEANUP(p11_chain_free) = {0};
+    struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
+    const struct p11_certificate *c = &n->certificate;
+    if (key.flags & PL_AGENT_KEY_CERTIFIED)
+        P11_TRY(p11_chain_read(&chain, &key));
+    const size_t at = position_in(&chain, &key, c);
     if (at == PL_AGENT_CERTIFICATES_MAX)
         return CKR_OK;
     if (at + 1 >= chain.n || !pl_span_eq(c->issuer, chain.at[at + 1].subject))
         chain.n = at + 1;
     chain.at[at] = *c;
-    P11_TRY(chain_store(&chain, key));
-    return p11_object_add(out, &(struct p11_object){CKO_CERTIFICATE, *key, *c, .position = at});
+    if (chain.n == 1)
+        P11_TRY(borrow_issuers(&chain, &donor, n->listing, p11_slot_of(key.type)));
+    P11_TRY(chain_store(&chain, &key));
+    if (at == 0 && !pl_span_eq(key.certificate_label, n->alias.n ? n->alias : key.label))
+        P11_TRY(p11_key_set(&key, &reply, PL_AGENT_SET_CERTIFICATE_LABEL, n->alias));
+    return p11_object_add(out, &(struct p11_object){CKO_CERTIFICATE, key, *c, .position = at});
 }
 
 /* A certificate goes beside the key that it certifies. If there is none, it goes into every chain
  * of this user's that it continues. */
-static CK_RV store(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, const struct p11_certificate *c)
+static CK_RV store(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, struct new_certificate *n)
 {
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     struct pl_agent_key key;
     *out = CK_INVALID_HANDLE;
-    P11_TRY(p11_call(
-        &reply, &(struct pl_agent_request){.op = PL_AGENT_LIST, .version = p11_newest_type()}));
-    for (struct pl_rd r = pl_rd(reply.response.data); p11_key_next(&key, &r, slot);)
-        if (pl_span_eq(key.public_key, c->public_key))
-            return attach(out, &key, c);
-    for (struct pl_rd r = pl_rd(reply.response.data); p11_key_next(&key, &r, slot);)
+    P11_TRY(p11_keys_list(&reply, PL_AGENT_ANY, PL_LIT("")));
+    n->listing = reply.response.data;
+    for (struct pl_rd r = pl_rd(n->listing); p11_key_next(&key, &r, slot);)
+        if (pl_span_eq(key.public_key, n->certificate.public_key))
+            return attach(out, key, n);
+    for (struct pl_rd r = pl_rd(n->listing); p11_key_next(&key, &r, slot);)
         if (key.flags & PL_AGENT_KEY_MANAGED)
-            P11_TRY(attach(out, &key, c));
+            P11_TRY(attach(out, key, n));
     if (*out == CK_INVALID_HANDLE)
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT,
                           "the certificate is neither for a key on this token nor for the issuer "
@@ -121,7 +154,7 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *attributes, CK_ULON
                      CK_OBJECT_HANDLE *out)
 {
     const struct p11_template t = {attributes, n};
-    struct p11_certificate c;
+    struct new_certificate c = {0};
     P11_SESSION(s, handle);
     P11_REQUIRE(out, CKR_ARGUMENTS_BAD);
     P11_TRY(p11_template_check(t));
@@ -133,26 +166,21 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *attributes, CK_ULON
     if (!p11_template_is_true(t, CKA_TOKEN))
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "there are no session objects; set CKA_TOKEN");
     P11_REQUIRE(s->flags & CKF_RW_SESSION, CKR_SESSION_READ_ONLY);
-    if (!p11_certificate_parse(&c, p11_template_get(t, CKA_VALUE)))
+    if (!p11_certificate_parse(&c.certificate, p11_template_get(t, CKA_VALUE)))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "CKA_VALUE must be a certificate in DER");
+    /* Java gives the entry's alias as both, and later reads it from the certificate's label. */
+    if (pl_span_eq(p11_template_get(t, CKA_LABEL), p11_template_get(t, CKA_ID)))
+        c.alias = p11_template_get(t, CKA_LABEL);
     return store(out, s->slot, &c);
 }
 
 /* A chain has no gaps, so the certificates after this one go with it. */
-CK_RV C_DestroyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle)
+CK_RV p11_certificate_destroy(const struct p11_object *o)
 {
     struct p11_chain chain PL_CLEANUP(p11_chain_free) = {0};
-    P11_SESSION(s, handle);
-    struct p11_object *o = p11_object_get(s, object_handle);
-    P11_REQUIRE(o, CKR_OBJECT_HANDLE_INVALID);
-    if (o->kind != CKO_CERTIFICATE)
-        return p11_refuse(CKR_ACTION_PROHIBITED, "keys are deleted with the pleiad key command");
-    P11_REQUIRE(s->flags & CKF_RW_SESSION, CKR_SESSION_READ_ONLY);
     P11_TRY(p11_chain_read(&chain, &o->key));
-    if (o->position < chain.n && pl_span_eq(chain.at[o->position].der, o->certificate.der)) {
-        chain.n = o->position;
-        P11_TRY(chain_store(&chain, &o->key));
-    }
-    o->destroyed = true;
-    return CKR_OK;
+    if (o->position >= chain.n || !pl_span_eq(chain.at[o->position].der, o->certificate.der))
+        return CKR_OK;
+    chain.n = o->position;
+    return chain_store(&chain, &o->key);
 }

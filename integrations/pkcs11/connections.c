@@ -24,12 +24,14 @@ static struct connection {
 } pool[CONNECTIONS_MAX];
 
 static char socket_path[PATH_MAX];
+static _Atomic bool has_answered;
 
 /* Without the variable, an earlier choice stays: nginx clears its workers' environment. */
 void p11_connections_configure(void)
 {
     const char *named = secure_getenv(PL_AGENT_VARIABLE);
     const char *runtime = secure_getenv("XDG_RUNTIME_DIR");
+    has_answered = false;
     if (named && *named) {
         snprintf(socket_path, sizeof(socket_path), "%s", named);
     } else if (!*socket_path) {
@@ -174,8 +176,10 @@ CK_RV p11_call(struct p11_reply *out, const struct pl_agent_request *request)
     const bool answered = exchange(c, pl_wr_span(&frame), request->op == PL_AGENT_PING, out);
     const int reason = errno;
     put(c, answered);
-    if (answered)
+    if (answered) {
+        has_answered = true;
         return result_of(&out->response);
+    }
     return p11_refuse(CKR_DEVICE_ERROR,
                       "%s: %s; start pleiad agent, set " PL_AGENT_VARIABLE
                       ", and check that the agent serves this user",
@@ -184,8 +188,10 @@ CK_RV p11_call(struct p11_reply *out, const struct pl_agent_request *request)
 
 void p11_reply_free(struct p11_reply *reply) { pl_wr_free(&reply->frame); }
 
+/* Java discards a token for good, with every loaded key, if its slot is ever empty. */
 bool p11_agent_is_present(void)
 {
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
-    return p11_call(&reply, &(struct pl_agent_request){.op = PL_AGENT_PING}) == CKR_OK;
+    return has_answered ||
+           p11_call(&reply, &(struct pl_agent_request){.op = PL_AGENT_PING}) == CKR_OK;
 }

@@ -26,25 +26,27 @@ static CK_RV check(const struct p11_mechanism **out, const struct p11_session *s
     P11_TRY(p11_template_check(t->main));
     P11_TRY(p11_template_check(t->public_key));
     if (!p11_template_is_true(t->main, CKA_TOKEN))
-        return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "there are no session keys; set CKA_TOKEN");
+        return p11_refuse(CKR_TEMPLATE_INCONSISTENT,
+                          "there are no session keys; set CKA_TOKEN, in Java with the line "
+                          "attributes(generate,*,*) = { CKA_TOKEN = true }");
     P11_REQUIRE(s->flags & CKF_RW_SESSION, CKR_SESSION_READ_ONLY);
     return CKR_OK;
 }
 
-/* The key borrows from the reply. Without a label, it is named after its id. */
+/* The key borrows from the reply. Without a label, it is named after its id, or else by
+ * the agent. */
 static CK_RV create(struct pl_agent_key *out, struct p11_reply *reply, uint8_t type,
                     const struct templates *t)
 {
     char name[sizeof("id-") + 2 * NAMING_ID_MAX] = "id-";
-    struct pl_agent_request request = {
-        .op = PL_AGENT_CREATE,
-        .flags = p11_template_is_true(t->main, CKA_EXTRACTABLE) ? PL_AGENT_EXPORTABLE : 0,
-        .name = either(t, CKA_LABEL),
-        .data = pl_span(&type, 1),
-        .extra = either(t, CKA_ID)};
-    if (request.name.n == 0) {
-        if (request.extra.n == 0 || request.extra.n > NAMING_ID_MAX)
-            return p11_refuse(CKR_TEMPLATE_INCOMPLETE, "a key needs a name; set CKA_LABEL");
+    struct pl_agent_request request = {.op = PL_AGENT_CREATE,
+                                       .flags = PL_AGENT_DETAILED,
+                                       .name = either(t, CKA_LABEL),
+                                       .data = pl_span(&type, 1),
+                                       .extra = either(t, CKA_ID)};
+    if (p11_template_is_true(t->main, CKA_EXTRACTABLE))
+        request.flags |= PL_AGENT_EXPORTABLE;
+    if (request.name.n == 0 && request.extra.n > 0 && request.extra.n <= NAMING_ID_MAX) {
         pl_hex(name + strlen(name), request.extra);
         request.name = pl_span_str(name);
     }
@@ -74,7 +76,10 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIB
     P11_SESSION(s, handle);
     P11_REQUIRE(out, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE, &t));
-    const uint8_t type = m->key_type == CKK_AES ? PL_AGENT_AES256_GCM : PL_AGENT_HMAC_SHA256;
+    const bool caller_iv = p11_iv_setting() == P11_IV_CALLER;
+    const uint8_t aes =
+        pl_type_row(caller_iv ? PL_KEY_AES256_GCM_CALLER_IV : PL_KEY_AES256_GCM)->agent;
+    const uint8_t type = m->key_type == CKK_AES ? aes : PL_AGENT_HMAC_SHA256;
     P11_REQUIRE(describes(t.main, CKO_SECRET_KEY, type), CKR_TEMPLATE_INCONSISTENT);
     if (!p11_template_allows(t.main, CKA_VALUE_LEN, SECRET_BYTES))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "secret keys have %d bytes", SECRET_BYTES);

@@ -35,6 +35,11 @@ void p11_unlock(void);
 void p11_wait(void);
 void p11_wake(void);
 
+#define P11_IV_VARIABLE "PLEIAD_PKCS11_IV"
+/* What that variable says. */
+enum p11_iv_setting { P11_IV_DEFAULT, P11_IV_CALLER, P11_IV_WRITE_BACK };
+enum p11_iv_setting p11_iv_setting(void);
+
 CK_RV p11_check_initialized(void);
 /* Returns rv, and prints the reason if PLEIAD_PKCS11_DEBUG is set. */
 __attribute__((format(printf, 2, 3))) CK_RV p11_refuse(CK_RV rv, const char *format, ...);
@@ -57,6 +62,7 @@ void p11_connections_close(bool also_busy);
 /* Sends one request, and maps the response's status to a return value. */
 CK_RV p11_call(struct p11_reply *out, const struct pl_agent_request *request);
 void p11_reply_free(struct p11_reply *reply);
+/* Whether the agent has answered since C_Initialize, or does now. */
 bool p11_agent_is_present(void);
 
 /* ---- slots.c --------------------------------------------------------------------------------- */
@@ -109,11 +115,19 @@ bool p11_certificate_parse(struct p11_certificate *out, struct pl_span der);
 /* The chain is empty if its first certificate is for another version of the key. */
 CK_RV p11_chain_read(struct p11_chain *out, const struct pl_agent_key *key);
 void p11_chain_free(struct p11_chain *chain);
+struct p11_object;
+CK_RV p11_certificate_destroy(const struct p11_object *o);
+
+/* ---- changes.c ------------------------------------------------------------------------------- */
+
+/* Sends PL_AGENT_SET, and updates *key, which then borrows from the reply. */
+CK_RV p11_key_set(struct pl_agent_key *key, struct p11_reply *reply,
+                  enum pl_agent_attribute attribute, struct pl_span value);
 
 /* ---- objects.c ------------------------------------------------------------------------------- */
 
 /* An object is one version of a key, or a certificate. It stays in memory until C_Finalize, and
- * only `destroyed` ever changes, so it can be read without the lock. */
+ * only `handle` and `destroyed` ever change, so the rest can be read without the lock. */
 struct p11_object {
     CK_OBJECT_CLASS kind;
     struct pl_agent_key key;
@@ -127,8 +141,11 @@ struct p11_session;
 
 /* Returns the handle of an equal object, after storing a copy if there is none. */
 CK_RV p11_object_add(CK_OBJECT_HANDLE *out, const struct p11_object *object);
+/* Makes a handle refer to a changed object. */
+CK_RV p11_object_replace(CK_OBJECT_HANDLE handle, const struct p11_object *object);
 struct p11_object *p11_object_get(const struct p11_session *session, CK_OBJECT_HANDLE handle);
 void p11_objects_free(void); /* the caller holds the lock */
+CK_RV p11_keys_list(struct p11_reply *out, enum pl_agent_search search, struct pl_span value);
 /* Reads the next key of a listing that belongs to this slot. */
 bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID slot);
 
@@ -145,6 +162,7 @@ struct p11_template {
 
 CK_RV p11_template_check(struct p11_template t);
 bool p11_template_matches(struct p11_template t, const struct p11_object *object);
+bool p11_object_has(const struct p11_object *object, CK_ATTRIBUTE_TYPE type);
 /* The attribute's value; empty if it is absent. */
 struct pl_span p11_template_get(struct p11_template t, CK_ATTRIBUTE_TYPE type);
 bool p11_template_is_true(struct p11_template t, CK_ATTRIBUTE_TYPE type);

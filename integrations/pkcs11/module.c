@@ -10,6 +10,7 @@
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static _Atomic bool initialized, debug;
+static _Atomic enum p11_iv_setting iv_setting;
 static bool inherited; /* initialised by a parent process, and not yet by this one */
 
 void p11_lock(void) { pthread_mutex_lock(&lock); }
@@ -22,6 +23,23 @@ void p11_wait(void) { pthread_cond_wait(&changed, &lock); }
 void p11_wake(void) { pthread_cond_broadcast(&changed); }
 
 CK_RV p11_check_initialized(void) { return initialized ? CKR_OK : CKR_CRYPTOKI_NOT_INITIALIZED; }
+
+enum p11_iv_setting p11_iv_setting(void) { return iv_setting; }
+
+/* Without the variable, an earlier choice stays, as for the socket. */
+static CK_RV read_iv_setting(void)
+{
+    const char *text = secure_getenv(P11_IV_VARIABLE);
+    if (text && strcmp(text, "caller") == 0)
+        iv_setting = P11_IV_CALLER;
+    else if (text && strcmp(text, "write-back") == 0)
+        iv_setting = P11_IV_WRITE_BACK;
+    else if (text && !*text)
+        iv_setting = P11_IV_DEFAULT;
+    else if (text)
+        return p11_refuse(CKR_GENERAL_ERROR, P11_IV_VARIABLE " must be caller or write-back");
+    return CKR_OK;
+}
 
 CK_RV p11_refuse(CK_RV rv, const char *format, ...)
 {
@@ -83,16 +101,17 @@ CK_RV C_Initialize(void *init_args)
         P11_TRY(check_arguments(init_args));
     pthread_once(&once, watch_forks);
     p11_lock();
-    const bool again = initialized && !inherited;
-    if (!again) {
+    debug = debug || secure_getenv("PLEIAD_PKCS11_DEBUG");
+    const CK_RV rv =
+        initialized && !inherited ? CKR_CRYPTOKI_ALREADY_INITIALIZED : read_iv_setting();
+    if (rv == CKR_OK) {
         close_sessions();
         p11_connections_configure();
-        debug = debug || secure_getenv("PLEIAD_PKCS11_DEBUG");
         inherited = false;
         initialized = true;
     }
     p11_unlock();
-    return again ? CKR_CRYPTOKI_ALREADY_INITIALIZED : CKR_OK;
+    return rv;
 }
 
 CK_RV C_Finalize(void *reserved)

@@ -18,13 +18,21 @@ static int compare_spans(struct pl_span a, struct pl_span b)
     return a.n ? memcmp(a.p, b.p, a.n) : 0;
 }
 
+static struct pl_span label_of(const struct p11_object *o)
+{
+    return o->kind == CKO_CERTIFICATE ? o->key.certificate_label : o->key.label;
+}
+
 static int compare(const void *left, const void *right)
 {
     const struct p11_object *a = left, *b = right;
     const CK_ULONG x[] = {a->kind, a->key.type, a->key.version, a->position};
     const CK_ULONG y[] = {b->kind, b->key.type, b->key.version, b->position};
-    const int order[] = {compare_spans(a->key.name, b->key.name), memcmp(x, y, sizeof(x)),
+    const int order[] = {compare_spans(a->key.name, b->key.name),
+                         memcmp(x, y, sizeof(x)),
                          compare_spans(a->key.id, b->key.id),
+                         compare_spans(label_of(a), label_of(b)),
+                         compare_spans(a->key.identity, b->key.identity),
                          compare_spans(a->key.public_key, b->key.public_key),
                          compare_spans(a->certificate.der, b->certificate.der)};
     for (size_t i = 0; i < P11_COUNT(order); i++)
@@ -43,7 +51,8 @@ static struct pl_span keep(struct pl_wr *w, struct pl_span bytes)
 static struct p11_object *copy(const struct p11_object *from)
 {
     const struct pl_agent_key *key = &from->key;
-    const size_t n = key->name.n + key->id.n + key->public_key.n + from->certificate.der.n;
+    const size_t n = key->name.n + key->id.n + key->public_key.n + key->label.n +
+                     key->certificate_label.n + key->identity.n + from->certificate.der.n;
     struct p11_object *to = malloc(sizeof(*to) + n);
     if (!to)
         return NULL;
@@ -52,40 +61,68 @@ static struct p11_object *copy(const struct p11_object *from)
     to->key.name = keep(&w, key->name);
     to->key.id = keep(&w, key->id);
     to->key.public_key = keep(&w, key->public_key);
+    to->key.label = keep(&w, key->label);
+    to->key.certificate_label = keep(&w, key->certificate_label);
+    to->key.identity = keep(&w, key->identity);
     if (from->kind == CKO_CERTIFICATE)
         p11_certificate_parse(&to->certificate, keep(&w, from->certificate.der));
     return to;
 }
 
-static struct p11_object *insert(const struct p11_object *object)
+/* The stored object that equals this one. The caller holds the lock. */
+static struct p11_object *intern(const struct p11_object *object)
+{
+    struct p11_object **node = tfind(object, &by_contents, compare);
+    struct p11_object *stored = node ? *node : copy(object);
+    if (!node && stored && !tsearch(stored, &by_contents, compare)) {
+        free(stored);
+        return NULL;
+    }
+    if (stored)
+        stored->destroyed = false;
+    return stored;
+}
+
+/* An object loses its handle when that comes to refer to a changed one. */
+static bool has_handle(const struct p11_object *o)
+{
+    return o->handle && by_handle[o->handle - 1] == o;
+}
+
+static bool assign_handle(struct p11_object *o)
 {
     if (objects == capacity) {
         void *larger = reallocarray((void *)by_handle, 2 * capacity + 16, sizeof(*by_handle));
         if (!larger)
-            return NULL;
+            return false;
         by_handle = larger;
         capacity = 2 * capacity + 16;
     }
-    struct p11_object *stored = copy(object);
-    if (!stored || !tsearch(stored, &by_contents, compare)) {
-        free(stored);
-        return NULL;
-    }
-    by_handle[objects++] = stored;
-    stored->handle = objects;
-    return stored;
+    by_handle[objects++] = o;
+    o->handle = objects;
+    return true;
 }
 
 CK_RV p11_object_add(CK_OBJECT_HANDLE *out, const struct p11_object *object)
 {
     p11_lock();
-    struct p11_object **node = tfind(object, &by_contents, compare);
-    struct p11_object *stored = node ? *node : insert(object);
+    struct p11_object *stored = intern(object);
+    const bool added = stored && (has_handle(stored) || assign_handle(stored));
+    *out = added ? stored->handle : CK_INVALID_HANDLE;
     p11_unlock();
-    P11_REQUIRE(stored, CKR_HOST_MEMORY);
-    stored->destroyed = false;
-    *out = stored->handle;
-    return CKR_OK;
+    return added ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV p11_object_replace(CK_OBJECT_HANDLE handle, const struct p11_object *object)
+{
+    p11_lock();
+    struct p11_object *stored = intern(object);
+    if (stored) {
+        by_handle[handle - 1] = stored;
+        stored->handle = handle;
+    }
+    p11_unlock();
+    return stored ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 struct p11_object *p11_object_get(const struct p11_session *session, CK_OBJECT_HANDLE handle)
@@ -108,6 +145,31 @@ void p11_objects_free(void)
 }
 
 /* ---- Searching ------------------------------------------------------------------------------- */
+
+CK_RV p11_keys_list(struct p11_reply *out, enum pl_agent_search search, struct pl_span value)
+{
+    uint8_t data[1 + PL_AGENT_ID_MAX];
+    struct pl_wr w = pl_wr_fixed(data, sizeof(data));
+    pl_wr_u8(&w, (uint8_t)search);
+    pl_wr_bytes(&w, value); /* one that is too long is left out, and nothing has an empty one */
+    return p11_call(out, &(struct pl_agent_request){.op = PL_AGENT_LIST,
+                                                    .version = p11_newest_type(),
+                                                    .data = pl_span(data, w.n)});
+}
+
+/* The agent does not index the labels and ids of issuers' certificates, which have a slash. */
+static CK_RV list_candidates(struct p11_reply *out, struct p11_template t)
+{
+    const struct pl_span label = p11_template_get(t, CKA_LABEL), id = p11_template_get(t, CKA_ID);
+    const bool has_class = p11_template_get(t, CKA_CLASS).n > 0;
+    const bool certificates = p11_template_allows(t, CKA_CLASS, CKO_CERTIFICATE);
+    if (label.n && !(certificates && memchr(label.p, '/', label.n)))
+        return p11_keys_list(out, PL_AGENT_BY_LABEL, label);
+    if (id.n && !(certificates && memchr(id.p, '/', id.n)))
+        return p11_keys_list(out, PL_AGENT_BY_ID, id);
+    return p11_keys_list(out, has_class && certificates ? PL_AGENT_WITH_CERTIFICATES : PL_AGENT_ANY,
+                         PL_LIT(""));
+}
 
 bool p11_key_next(struct pl_agent_key *out, struct pl_rd *listing, CK_SLOT_ID slot)
 {
@@ -151,8 +213,7 @@ CK_RV C_FindObjectsInit(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *attributes, CK_U
     P11_SESSION(s, handle);
     P11_REQUIRE(!s->searching, CKR_OPERATION_ACTIVE);
     P11_TRY(p11_template_check(t));
-    P11_TRY(p11_call(
-        &reply, &(struct pl_agent_request){.op = PL_AGENT_LIST, .version = p11_newest_type()}));
+    P11_TRY(list_candidates(&reply, t));
     pl_wr_free(&s->found);
     s->found = pl_wr_heap(FOUND_MAX);
     s->returned = 0;

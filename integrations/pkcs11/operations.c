@@ -27,9 +27,9 @@ struct p11_operation {
     enum p11_use use;
     const struct p11_mechanism *mechanism;
     const struct pl_agent_key *key;
-    struct pl_wr input; /* for decryption, it starts with the IV */
-    struct pl_wr associated;
-    uint8_t *iv_out;       /* the application's buffer; NULL if the IV precedes the ciphertext */
+    struct pl_wr input, associated;
+    size_t iv_prefix;      /* bytes at the start of `input` that hold the caller's IV, as a vec */
+    uint8_t *iv_out;       /* the application's buffer, only with P11_IV_WRITE_BACK */
     enum pl_scheme scheme; /* of RSA */
     size_t proof_bytes;    /* of a signature or MAC */
     union {
@@ -47,6 +47,12 @@ void p11_operation_free(struct p11_operation **operation)
     pl_wipe(*operation, sizeof(**operation));
     free(*operation);
     *operation = NULL;
+}
+
+/* How much longer a ciphertext is than its plaintext. Without any other IV, one precedes it. */
+static size_t expansion(const struct p11_operation *op)
+{
+    return (op->iv_prefix || op->iv_out ? 0 : IV_BYTES) + TAG_BYTES;
 }
 
 /* ---- Starting -------------------------------------------------------------------------------- */
@@ -69,9 +75,30 @@ static bool read_gcm(CK_GCM_PARAMS *out, const CK_MECHANISM *m)
     } else {
         return false;
     }
-    return (out->ulIvLen == 0 || (out->pIv && out->ulIvLen == IV_BYTES)) &&
+    return (out->ulIvLen == 0 || (out->pIv && out->ulIvLen <= PL_AGENT_IV_MAX)) &&
            (out->ulAADLen == 0 || (out->pAAD && out->ulAADLen <= ASSOCIATED_MAX)) &&
            out->ulTagBits == 8 * TAG_BYTES;
+}
+
+/* PKCS#11 lets the application free its parameters after C_EncryptInit, as Java does, or pass a
+ * copy, as Go does. Returning the vault's IV in them therefore needs the setting. Zeros are never
+ * taken as an IV, since a program that expects them to be replaced would pass them every time. */
+static CK_RV check_encryption_iv(struct p11_operation *op, CK_BYTE *p, size_t n)
+{
+    const bool zeros = pl_span_zero(pl_span(p, n));
+    if (zeros && n == IV_BYTES && p11_iv_setting() == P11_IV_WRITE_BACK) {
+        op->iv_out = p;
+        return CKR_OK;
+    }
+    if (zeros)
+        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
+                          "an IV of zeros is refused; a C program that expects the vault's IV in "
+                          "those 12 bytes needs " P11_IV_VARIABLE "=write-back");
+    if (!pl_type_row_of_agent(op->key->type)->caller_iv)
+        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
+                          "the vault chooses this key's IVs; pass none, or use a key of type "
+                          "aes256_gcm_caller_iv, which " P11_IV_VARIABLE "=caller generates");
+    return CKR_OK;
 }
 
 static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
@@ -79,22 +106,18 @@ static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
     CK_GCM_PARAMS p = {0};
     if (!read_gcm(&p, m))
         return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
-                          "AES-GCM takes an IV of 12 bytes or none, a tag of 128 bits, and at most "
+                          "AES-GCM takes an IV of at most %d bytes, a tag of 128 bits, and at most "
                           "%d bytes of associated data",
-                          ASSOCIATED_MAX);
-    const struct pl_span iv = pl_span(p.pIv, p.ulIvLen);
-    /* Replacing a chosen IV would leave an application that keeps its own copy unable to decrypt.
-     */
-    if (op->use == P11_ENCRYPT && !pl_span_zero(iv))
-        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
-                          "the vault chooses the IV; pass 12 zero bytes to receive it, or no IV");
+                          PL_AGENT_IV_MAX, ASSOCIATED_MAX);
+    if (op->use == P11_ENCRYPT && p.ulIvLen)
+        P11_TRY(check_encryption_iv(op, p.pIv, p.ulIvLen));
+    op->iv_prefix = p.ulIvLen && !op->iv_out ? sizeof(uint32_t) + p.ulIvLen : 0;
     op->associated = pl_wr_heap(ASSOCIATED_MAX);
     pl_wr_bytes(&op->associated, pl_span(p.pAAD, p.ulAADLen));
-    op->input = pl_wr_heap(PLAINTEXT_MAX + (op->use == P11_DECRYPT ? IV_BYTES + TAG_BYTES : 0));
-    if (op->use == P11_DECRYPT)
-        pl_wr_bytes(&op->input, iv);
-    else if (iv.n)
-        op->iv_out = p.pIv;
+    op->input =
+        pl_wr_heap(PLAINTEXT_MAX + op->iv_prefix + (op->use == P11_DECRYPT ? expansion(op) : 0));
+    if (op->iv_prefix)
+        pl_wr_vec(&op->input, pl_span(p.pIv, p.ulIvLen));
     return op->associated.bad || op->input.bad ? CKR_HOST_MEMORY : CKR_OK;
 }
 
@@ -175,7 +198,8 @@ static CK_RV check_input(const struct p11_operation *op, struct pl_span part)
 {
     P11_REQUIRE(part.p || part.n == 0, CKR_ARGUMENTS_BAD);
     if (op->mechanism->hash == P11_UNHASHED && part.n > op->input.max - op->input.n)
-        return p11_refuse(bad_length(op), "this mechanism takes at most %zu bytes", op->input.max);
+        return p11_refuse(bad_length(op), "this mechanism takes at most %zu bytes",
+                          op->input.max - op->iv_prefix);
     return CKR_OK;
 }
 
@@ -278,7 +302,8 @@ static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct p
     pl_wr_bytes(&extra, op->key->public_key);
     P11_REQUIRE(!extra.bad, CKR_HOST_MEMORY);
     struct pl_agent_request request = {.op = ops[op->use][secret],
-                                       .flags = ecdsa ? PL_AGENT_DIGEST : 0,
+                                       .flags = (ecdsa ? PL_AGENT_DIGEST : 0) |
+                                                (op->iv_prefix ? PL_AGENT_CALLER_IV : 0),
                                        .version = secret ? 0 : op->key->version,
                                        .name = op->key->name,
                                        .data = digest_or_input(op, digest),
@@ -304,16 +329,16 @@ static CK_RV oaep_length(size_t *out, const struct p11_operation *op, size_t inp
 static CK_RV output_length(size_t *out, const struct p11_operation *op, struct pl_span last)
 {
     P11_TRY(check_input(op, last));
-    const size_t input = op->input.n + last.n;
+    const size_t input = op->input.n - op->iv_prefix + last.n;
     if (op->mechanism->type == CKM_RSA_PKCS_OAEP)
         return oaep_length(out, op, input);
     if (op->use == P11_SIGN) {
         *out = op->proof_bytes;
     } else if (op->use == P11_ENCRYPT) {
-        *out = (op->iv_out ? 0 : IV_BYTES) + input + TAG_BYTES;
+        *out = input + expansion(op);
     } else {
-        P11_REQUIRE(input >= IV_BYTES + TAG_BYTES, bad_length(op));
-        *out = input - IV_BYTES - TAG_BYTES;
+        P11_REQUIRE(input >= expansion(op), bad_length(op));
+        *out = input - expansion(op);
     }
     return CKR_OK;
 }

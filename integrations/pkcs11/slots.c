@@ -1,5 +1,9 @@
-/* The slots, their tokens and their mechanisms. A token is present while the agent serves us. */
+/* The slots, their tokens and their mechanisms. A token is present once the agent has served us. */
 #include "integrations/pkcs11/internal.h"
+
+#include <errno.h>
+#include <sys/random.h>
+#include <unistd.h>
 
 #define CURVES (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS)
 #define SIGNS  (CKF_SIGN | CKF_VERIFY)
@@ -127,7 +131,7 @@ CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 {
     P11_TRY(check_slot(slot, info));
     P11_REQUIRE(p11_agent_is_present(), CKR_TOKEN_NOT_PRESENT);
-    *info = (CK_TOKEN_INFO){.flags = CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED,
+    *info = (CK_TOKEN_INFO){.flags = CKF_RNG | CKF_TOKEN_INITIALIZED | CKF_USER_PIN_INITIALIZED,
                             .ulMaxPinLen = 255,
                             .ulTotalPublicMemory = CK_UNAVAILABLE_INFORMATION,
                             .ulFreePublicMemory = CK_UNAVAILABLE_INFORMATION,
@@ -165,5 +169,18 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     *info = (CK_MECHANISM_INFO){m->key_size, m->key_size, m->flags | CKF_HW};
     if (!m->key_size)
         find_key_sizes(info, m);
+    return CKR_OK;
+}
+
+/* The bytes are the kernel's. Those of a vault would be no more secret once they were here. */
+CK_RV C_GenerateRandom(CK_SESSION_HANDLE handle, CK_BYTE *out, CK_ULONG n)
+{
+    P11_SESSION(s, handle);
+    P11_REQUIRE(out || n == 0, CKR_ARGUMENTS_BAD);
+    for (CK_ULONG filled = 0; filled < n;) {
+        const ssize_t got = TEMP_FAILURE_RETRY(getrandom(out + filled, n - filled, 0));
+        P11_REQUIRE(got > 0, CKR_DEVICE_ERROR);
+        filled += (CK_ULONG)got;
+    }
     return CKR_OK;
 }

@@ -1,8 +1,9 @@
 # The agent with the real programs that use it; see world.py.
-foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']]}
+foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],
+                      'agent_growth': ['growth.py', ['long']]}
   test(name, find_program(more[0]), env: {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
-    timeout: 240)
+    timeout: 600)
 endforeach
 foreach name, more : {
   'agent_maintenance': [['--witnesses'], []],

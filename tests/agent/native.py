@@ -11,9 +11,10 @@ from cryptography.hazmat.primitives.asymmetric import ec, utils
 from transit import verifies
 from world import ok, pleiad, read, take_vec, vec, write
 
-LIST, CREATE, SIGN, VERIFY, ENCRYPT, DECRYPT, MAC, MAC_VERIFY, CERTIFICATES, STORE = range(1, 11)
+LIST, CREATE, SIGN, VERIFY, ENCRYPT, DECRYPT, MAC, MAC_VERIFY, CERTIFICATES, STORE, PING, SET, DELETE = range(1, 14)
 OK, INVALID, UNSUPPORTED, TOO_LARGE, NO_KEY, EXISTS, DENIED, MISMATCH = range(8)
 P256, AES, DIGEST, CERTIFIED = b'\2', b'\4', 1, 4
+BY_LABEL, BY_ID, SET_LABEL, CALLER_IV, DETAILED = b'\2', b'\3', b'\2', 4, 8
 
 
 def entries(data):
@@ -24,6 +25,8 @@ def entries(data):
         key_id, data = take_vec(data)
         point, data = take_vec(data)
         found[name.decode()] = {'type': kind, 'flags': flags, 'version': version, 'id': key_id, 'point': point}
+        for field in ('label', 'certificate_label', 'identity') if flags & DETAILED else ():
+            found[name.decode()][field], data = take_vec(data)
     return found
 
 
@@ -87,6 +90,8 @@ def test(agent):
     ok('a tag verifies, also after a rotation', agent.native(MAC_VERIFY, 'hook', b'hello', tag[:16])[0] == OK)
     for name, status, request in (('other associated data', MISMATCH, (DECRYPT, 'gcm', sealed)),
                                   ('a wrong tag', MISMATCH, (MAC_VERIFY, 'hook', b'', tag)),
+                                  ("the caller's IV for an ordinary key", INVALID,
+                                   (ENCRYPT, 'gcm', vec(b'i' * 12), b'', CALLER_IV)),
                                   ('a taken name', EXISTS, (CREATE, 'web', P256)),
                                   ('an unknown key', NO_KEY, (SIGN, 'none')),
                                   ('a path', INVALID, (SIGN, '../web')),

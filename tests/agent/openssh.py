@@ -67,6 +67,11 @@ def test(agent):
     ok('ssh-keygen signs a certificate', 'Signing CA: ED25519' in run('ssh-keygen', '-Lf', 'ssh-ec-cert.pub').stdout,
        signed.stderr)
     logins(agent)
+    must('ssh-keygen', '-U', '-s', 'ssh-ec.pub', '-I', 'dev', 'ssh-ed.pub', env=agent.env)
+    for name in ('ssh-ed', 'ssh-ec'):
+        signed = run('ssh-keygen', '-Y', 'sign', '-U', '-f', name + '-cert.pub', '-n', 'file', env=agent.env)
+        checked = run('ssh-keygen', '-Y', 'check-novalidate', '-n', 'file', '-s', write('cert.sig', signed.stdout))
+        ok(f'ssh-keygen signs with the certificate of {name}', '-CERT key' in checked.stdout, signed.stderr)
     pleiad('key', 'freeze', '--key', 'ssh-ec')
     refused = run('ssh-add', '-T', 'ssh-ec.pub', env=agent.env)
     ok('a frozen key gets the refusal of the protocol', 'agent refused operation' in refused.stderr, refused.stderr)

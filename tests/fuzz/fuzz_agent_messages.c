@@ -39,10 +39,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct pl_span in = pl_span(data, size);
     struct pl_wr chain PL_CLEANUP(pl_wr_free) = pl_wr_heap(size + 4);
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * size + 256);
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(size + 16);
     struct agent_ssh_request ssh;
+    struct agent_labels labels;
     native(in);
     if (agent_ssh_read(&ssh, in) == PL_OK && ssh.kind == AGENT_SSH_SIGN)
         FUZZ_CHECK(ssh.key.n + ssh.data.n + 13 == size);
+    agent_ssh_plain_key(&plain, in);
+    FUZZ_CHECK(!plain.bad);
+    if (agent_labels_parse(&labels, in) == PL_OK)
+        FUZZ_CHECK(labels.n > 0 && strlen(labels.label[labels.n - 1]) > 0);
     pl_wr_bytes(&file, in);
     if (agent_certificates_parse(&chain, &file) == PL_OK)
         FUZZ_CHECK(!chain.bad && (chain.n > 0 || size == 0));

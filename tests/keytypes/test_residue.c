@@ -90,7 +90,7 @@ static void use(struct pl_open_key *k)
         CHECK_OK(pl_type_mac(k, out, in.data));
     if (f->wrap) {
         CHECK_OK(pl_type_wrap(k, out, &binding, zeros, in.data));
-        CHECK_OK(pl_type_wrap_raw(k, out, zeros, in.data, in.data));
+        CHECK_OK(pl_type_wrap_raw(k, out, pl_span(zeros, PL_GCM_IV_BYTES), in.data, in.data));
     }
 }
 

@@ -375,7 +375,7 @@ TEST(raw_operations_cannot_open_or_forge_a_blob)
                                        "8fff59cf47769991c53b92e7c151e893d8cce30e3e0e"));
     memcpy(aad, blob, 8);
     CHECK_ERR(pl_type_unwrap_raw(&key.open, plain, iv, PL_ARR(aad), sealed), BLOB_CONTEXT);
-    CHECK_OK(pl_type_wrap_raw(&key.open, blob + 20, iv.p, PL_ARR(aad), PL_LIT("secret")));
+    CHECK_OK(pl_type_wrap_raw(&key.open, blob + 20, iv, PL_ARR(aad), PL_LIT("secret")));
     CHECK_ERR(pl_type_unwrap(&key.open, plain, &binding, PL_ARR(blob)), BLOB_CONTEXT);
     CHECK_OK(pl_type_unwrap_raw(&key.open, plain, iv, PL_ARR(aad), sealed));
     CHECK_BYTES(PL_ARR(plain), PL_LIT("secret"));

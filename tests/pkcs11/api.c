@@ -1,5 +1,5 @@
 /* The module through its function list, checked against OpenSSL. run.py provides the agent and
- * two imported keys, known-aes and known-hmac, whose bytes are 0 to 31. */
+ * the imported keys known-aes, known-iv and known-hmac, whose bytes are 0 to 31. */
 #include "test.h"
 
 #include <openssl/evp.h>
@@ -110,7 +110,11 @@ TEST(initialisation_and_sessions)
     OK(C_GetSessionInfo(s, &info));
     CHECK(info.state == CKS_RW_USER_FUNCTIONS);
     GIVES(C_DigestInit(s, MECHANISM(SHA256)), FUNCTION_NOT_SUPPORTED);
-    GIVES(C_GenerateRandom(s, message, 1), RANDOM_NO_RNG);
+    uint8_t first[32] = {0}, second[32] = {0};
+    OK(C_GenerateRandom(s, first, sizeof(first)));
+    OK(C_GenerateRandom(s, second, sizeof(second)));
+    CHECK(memcmp(first + 16, second + 16, 16) != 0);
+    GIVES(C_SeedRandom(s, first, 1), RANDOM_SEED_NOT_SUPPORTED);
     OK(C_CloseAllSessions(0));
     GIVES(C_CloseSession(s), SESSION_HANDLE_INVALID);
     GIVES(C_Logout(open_session(0)), USER_NOT_LOGGED_IN);
@@ -128,7 +132,6 @@ TEST(generation_and_attributes)
     CHECK(find(s, CKO_PRIVATE_KEY, "made") == pair[1]);
     CHECK(generate(s, "made", other) == CKR_ATTRIBUTE_VALUE_INVALID);
     CHECK(generate(s, "../made", other) == CKR_ATTRIBUTE_VALUE_INVALID);
-    CHECK(generate(s, "", other) == CKR_TEMPLATE_INCOMPLETE);
     CHECK(generate(open_session(0), "read-only", other) == CKR_SESSION_READ_ONLY);
     CK_ATTRIBUTE aes[] = {{CKA_LABEL, "short", 5}, OF(TOKEN, yes), OF(VALUE_LEN, short_key)};
     GIVES(C_GenerateKey(s, MECHANISM(AES_KEY_GEN), aes, 1, other), TEMPLATE_INCONSISTENT);
@@ -140,10 +143,70 @@ TEST(generation_and_attributes)
     GIVES(C_GetAttributeValue(s, pair[0], &OF(EC_POINT, small), 1), BUFFER_TOO_SMALL);
     GIVES(C_GetAttributeValue(s, pair[0], &OF(MODULUS, secret), 1), ATTRIBUTE_TYPE_INVALID);
     GIVES(C_GetAttributeValue(s, 0, a, 1), OBJECT_HANDLE_INVALID);
-    GIVES(C_DestroyObject(s, pair[1]), ACTION_PROHIBITED);
     CK_OBJECT_CLASS kind = CKO_CERTIFICATE;
     CK_ATTRIBUTE junk[] = {OF(CLASS, kind), OF(TOKEN, yes), OF(VALUE, known)};
     GIVES(C_CreateObject(s, junk, 3, other), ATTRIBUTE_VALUE_INVALID);
+}
+
+#define TEXT(type, text) (&(CK_ATTRIBUTE){CKA_##type, (text), strlen(text)})
+
+static bool is_labelled(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE key, const char *expected)
+{
+    char label[128];
+    CK_ATTRIBUTE a = OF(LABEL, label);
+    return p11->C_GetAttributeValue(s, key, &a, 1) == CKR_OK &&
+           pl_span_is(pl_span(label, a.ulValueLen), expected);
+}
+
+TEST(renaming_and_destroying_a_key_pair)
+{
+    const CK_SESSION_HANDLE s = begin();
+    CK_OBJECT_HANDLE pair[2] = {0}, other[2] = {0};
+    CK_BBOOL no = CK_FALSE;
+    NEED(CHECK(generate(s, "", pair) == CKR_OK));
+    OK(C_SetAttributeValue(s, pair[1], TEXT(ID, "alias"), 1));
+    CHECK(is_labelled(s, pair[1], "alias"));
+    OK(C_SetAttributeValue(s, pair[1], TEXT(LABEL, "renamed"), 1));
+    CHECK(find(s, CKO_PRIVATE_KEY, "renamed") == pair[1] && !find(s, CKO_PRIVATE_KEY, "alias"));
+    CHECK(signs(s, pair[1], 0));
+    OK(C_SetAttributeValue(s, pair[1], &OF(SENSITIVE, yes), 1));
+    GIVES(C_SetAttributeValue(s, pair[1], &OF(SENSITIVE, no), 1), ATTRIBUTE_READ_ONLY);
+    GIVES(C_SetAttributeValue(s, pair[1], TEXT(LABEL, "known-aes"), 1), ATTRIBUTE_VALUE_INVALID);
+    GIVES(C_SetAttributeValue(s, pair[1], TEXT(ID, "known-aes"), 1), ATTRIBUTE_VALUE_INVALID);
+    GIVES(C_SetAttributeValue(s, pair[1], TEXT(LABEL, "a\nb"), 1), ATTRIBUTE_VALUE_INVALID);
+    GIVES(C_CopyObject(s, pair[1], TEXT(LABEL, "copy"), 1, other), ACTION_PROHIBITED);
+    CHECK(generate(s, "renamed", other) == CKR_ATTRIBUTE_VALUE_INVALID);
+    GIVES(C_DestroyObject(open_session(0), pair[1]), SESSION_READ_ONLY);
+    OK(C_DestroyObject(s, pair[0]));
+    CHECK(signs(s, pair[1], 1));
+    OK(C_DestroyObject(s, pair[1]));
+    GIVES(C_SignInit(s, MECHANISM(ECDSA), pair[1]), KEY_HANDLE_INVALID);
+    CHECK(!find(s, CKO_PUBLIC_KEY, "renamed"));
+    CHECK(generate(s, "renamed", other) == CKR_OK);
+}
+
+TEST(a_secret_key_lasts_as_long_as_any_copy)
+{
+    const CK_SESSION_HANDLE s = begin();
+    CK_ATTRIBUTE t[] = {OF(TOKEN, yes), *TEXT(LABEL, "original")};
+    CK_OBJECT_HANDLE key = 0, copy = 0, successor = 0;
+    uint8_t tag[32];
+    OK(C_GenerateKey(s, MECHANISM(GENERIC_SECRET_KEY_GEN), t, 2, &key));
+    OK(C_SignInit(s, MECHANISM(SHA256_HMAC), key));
+    OK(C_Sign(s, message, 9, tag, &(CK_ULONG){32}));
+    GIVES(C_CopyObject(s, key, t, 2, &copy), TEMPLATE_INCONSISTENT);
+    OK(C_CopyObject(s, key, TEXT(LABEL, "copy"), 1, &copy));
+    CHECK(find(s, CKO_SECRET_KEY, "original") == key && find(s, CKO_SECRET_KEY, "copy") == copy);
+    OK(C_DestroyObject(s, key));
+    CHECK(!find(s, CKO_SECRET_KEY, "original"));
+    OK(C_VerifyInit(s, MECHANISM(SHA256_HMAC), copy));
+    OK(C_Verify(s, message, 9, tag, 32));
+    OK(C_SetAttributeValue(s, copy, &t[1], 1));
+
+    NEED(CHECK(unlink(".pleiad/keys/original.key") == 0));
+    OK(C_GenerateKey(s, MECHANISM(GENERIC_SECRET_KEY_GEN), t, 2, &successor));
+    GIVES(C_DestroyObject(s, copy), OBJECT_HANDLE_INVALID); /* the handle of an earlier key */
+    CHECK(find(s, CKO_SECRET_KEY, "original") == successor);
 }
 
 TEST(ecdsa)
@@ -219,11 +282,13 @@ TEST(hmac)
 }
 
 /* Encrypts the first n bytes of the message, with its first 7 as associated data. */
-static void openssl_encrypts(uint8_t *out, const uint8_t iv[12], int n)
+static void openssl_encrypts(uint8_t *out, const uint8_t *iv, int iv_n, int n)
 {
     EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
     int ignored = 0;
-    EVP_EncryptInit_ex(c, EVP_aes_256_gcm(), NULL, known, iv);
+    EVP_EncryptInit_ex(c, EVP_aes_256_gcm(), NULL, NULL, NULL);
+    EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_IVLEN, iv_n, NULL);
+    EVP_EncryptInit_ex(c, NULL, NULL, known, iv);
     EVP_EncryptUpdate(c, NULL, &ignored, message, 7);
     EVP_EncryptUpdate(c, out, &ignored, message, n);
     EVP_EncryptFinal_ex(c, out + n, &ignored);
@@ -235,7 +300,9 @@ TEST(gcm)
 {
     enum { N = 64 * 1024 };
     static uint8_t sealed[12 + N + 16], expected[N + 16], opened[N];
+    setenv("PLEIAD_PKCS11_IV", "write-back", 1);
     const CK_SESSION_HANDLE s = begin();
+    setenv("PLEIAD_PKCS11_IV", "", 1);
     const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "known-aes");
     uint8_t iv[12] = {0};
     CK_GCM_PARAMS p = {iv, 12, 96, message, 7, 128};
@@ -243,7 +310,7 @@ TEST(gcm)
     OK(C_EncryptInit(s, WITH(AES_GCM, p), key));
     OK(C_Encrypt(s, message, N, sealed, &n));
     CHECK(!pl_span_zero(PL_ARR(iv)));
-    openssl_encrypts(expected, iv, N);
+    openssl_encrypts(expected, iv, 12, N);
     CHECK_BYTES(pl_span(sealed, n), PL_ARR(expected));
     GIVES(C_EncryptInit(s, WITH(AES_GCM, p), key), MECHANISM_PARAM_INVALID); /* a chosen IV */
 
@@ -265,7 +332,7 @@ TEST(gcm)
     CK_ULONG brief[] = {0, 0, (CK_ULONG)message, 7, 128};
     OK(C_EncryptInit(s, WITH(AES_GCM, brief), key));
     OK(C_Encrypt(s, message, 0, sealed, &n));
-    openssl_encrypts(expected, sealed, 0);
+    openssl_encrypts(expected, sealed, 12, 0);
     CHECK_BYTES(pl_span(sealed + 12, n - 12), pl_span(expected, 16));
     OK(C_DecryptInit(s, WITH(AES_GCM, brief), key));
     OK(C_Decrypt(s, sealed, 28, opened, &n));
@@ -274,6 +341,34 @@ TEST(gcm)
     GIVES(C_Encrypt(s, message, N + 1, NULL, &n), DATA_LEN_RANGE);
     p.ulTagBits = 96;
     GIVES(C_DecryptInit(s, WITH(AES_GCM, p), key), MECHANISM_PARAM_INVALID);
+}
+
+TEST(gcm_with_the_callers_iv)
+{
+    const CK_SESSION_HANDLE s = begin();
+    const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "known-iv");
+    uint8_t sealed[116], expected[116], opened[100], zeros[12] = {0};
+    CK_GCM_PARAMS p = {zeros, 12, 96, message, 7, 128};
+    GIVES(C_EncryptInit(s, WITH(AES_GCM, p), key), MECHANISM_PARAM_INVALID);
+    GIVES(C_EncryptInit(s, WITH(AES_GCM, p), find(s, CKO_SECRET_KEY, "known-aes")),
+          MECHANISM_PARAM_INVALID);
+    for (p.ulIvLen = 12; p.ulIvLen <= 128; p.ulIvLen += 58) {
+        p.pIv = memcpy(malloc(p.ulIvLen), message, p.ulIvLen);
+        OK(C_EncryptInit(s, WITH(AES_GCM, p), key));
+        OK(C_DecryptInit(s, WITH(AES_GCM, p), key));
+        free(p.pIv); /* as Java does */
+        OK(C_Encrypt(s, message, 100, sealed, &(CK_ULONG){sizeof(sealed)}));
+        openssl_encrypts(expected, message, (int)p.ulIvLen, 100);
+        CHECK_BYTES(PL_ARR(sealed), PL_ARR(expected));
+        OK(C_Decrypt(s, sealed, sizeof(sealed), opened, &(CK_ULONG){sizeof(opened)}));
+        CHECK_BYTES(PL_ARR(opened), pl_span(message, 100));
+    }
+    p.pIv = message;
+    GIVES(C_EncryptInit(s, WITH(AES_GCM, p), key), MECHANISM_PARAM_INVALID); /* too long */
+    OK(C_Finalize(NULL));
+    setenv("PLEIAD_PKCS11_IV", "yes", 1);
+    GIVES(C_Initialize(NULL), GENERAL_ERROR);
+    setenv("PLEIAD_PKCS11_IV", "", 1);
 }
 
 static void *sign_repeatedly(void *arg)

@@ -3,6 +3,7 @@
 
     run.py api        api.c, which can run under the sanitizers
     run.py programs   Debian's programs, which cannot load a sanitized module
+    run.py java       keytool and a Java program, likewise
 """
 import os
 import sys
@@ -11,6 +12,7 @@ sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 
 for name in ('MODULE', 'MODULE_FILE', 'API'):
     os.environ[name] = os.path.abspath(os.environ[name])
 
+import jvm  # noqa: E402
 import nginx  # noqa: E402
 import tools  # noqa: E402
 from world import Agent, end, ok, play, pleiad, read, run, write  # noqa: E402
@@ -20,10 +22,11 @@ def api():
     pleiad('dev', 'up', '--vaults', '1')
     agent = Agent('run')
     write('known', bytes(range(32)), 0o600)
-    for name, kind in (('known-aes', 'aes256_gcm'), ('known-hmac', 'hmac_sha256')):
+    for name, kind in (('known-aes', 'aes256_gcm'), ('known-iv', 'aes256_gcm_caller_iv'),
+                       ('known-hmac', 'hmac_sha256')):
         pleiad('key', 'import', 'known', '--type', kind, '--name', name)
     done = run(os.environ['API'], env=agent.env)
-    ok('the checks of api.c pass', done.returncode == 0 and '1..8' in done.stdout, done.stdout, done.stderr)
+    ok('the checks of api.c pass', done.returncode == 0 and '1..11' in done.stdout, done.stdout, done.stderr)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
 
 
@@ -35,4 +38,4 @@ def programs():
     nginx.test(agent)
 
 
-play({'api': api, 'programs': programs}[sys.argv[1]], end)
+play({'api': api, 'programs': programs, 'java': jvm.test}[sys.argv[1]], end)

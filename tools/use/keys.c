@@ -113,6 +113,8 @@ int tool_key_rotate(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     const int code = perform(t, &u, PL_HSM_ROTATE);
+    if (u.key)
+        tool_key_changed(t);
     if (code >= 0)
         return code;
     if (t->json)

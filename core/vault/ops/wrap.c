@@ -13,6 +13,7 @@ static struct pl_blob_binding binding_of(const struct use_run *u, const struct p
 static pl_err check_wrap(const struct pl_api_use *item)
 {
     PL_REQUIRE(item->data.n <= WRAP_BYTES_MAX, USE_TOO_LONG);
+    PL_REQUIRE(!item->has_iv || item->raw, USE_MEMBER);
     return PL_OK;
 }
 
@@ -66,10 +67,12 @@ static pl_err wrap(struct use_run *u, const struct pl_api_use *item, struct pl_a
     const size_t n = item->data.n + (item->raw ? PL_GCM_TAG_BYTES : PL_BLOB_OVERHEAD);
     uint8_t *sealed = pl_use_output(u, &out->data, n);
     PL_REQUIRE(sealed, NO_MEMORY);
+    PL_REQUIRE(!item->has_iv || pl_type_row(u->record->birth.type)->caller_iv, USE_MEMBER);
     PL_TRY(pl_random_public(out->iv, sizeof(out->iv), u->env, u->item));
     out->has_data = true;
-    out->has_iv = item->raw;
-    return item->raw ? pl_type_wrap_raw(u->key, sealed, out->iv, item->context, item->data)
+    out->has_iv = item->raw && !item->has_iv;
+    const struct pl_span iv = item->has_iv ? item->iv : PL_ARR(out->iv);
+    return item->raw ? pl_type_wrap_raw(u->key, sealed, iv, item->context, item->data)
                      : pl_type_wrap(u->key, sealed, &binding, out->iv, item->data);
 }
 
@@ -168,7 +171,7 @@ bool pl_turn_follow_up(const struct pl_turn *t, struct pl_call *out)
 }
 
 const struct use_kind pl_use_wrap = {
-    .takes = USE_CONTEXT | USE_DATA | USE_RAW | USE_SCHEME,
+    .takes = USE_CONTEXT | USE_DATA | USE_IV | USE_RAW | USE_SCHEME,
     .needs = USE_DATA,
     .check = check_wrap,
     .run = wrap,

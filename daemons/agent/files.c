@@ -1,0 +1,82 @@
+/* The files that lie beside a key's descriptor NAME.key, and the deletion of a key with them. */
+#include "daemons/agent/internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { SAME_SECOND_MAX = 100 };
+
+pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
+                       const char *suffix)
+{
+    const int n = snprintf(out, PATH_MAX, "%s/keys/%s.%s", agent->config->hsm.folder, name, suffix);
+    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
+    return PL_OK;
+}
+
+pl_err agent_file_read(struct pl_wr *out, const char *path)
+{
+    const pl_err e = pl_file_read(out, path, out->max / 4); /* conversions need room */
+    pl_input_text(out);
+    return pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : agent_explain(e, "%s", path);
+}
+
+pl_err agent_file_write(const char *path, struct pl_span contents)
+{
+    if (contents.n)
+        return agent_explain(pl_file_write(path, contents, 0644, PL_FILE_REPLACE), "%s", path);
+    if (unlink(path) != 0 && errno != ENOENT)
+        return agent_explain(pl_file_err(errno), "%s", path);
+    return PL_OK;
+}
+
+void agent_file_touch(const struct agent *agent, const char *name)
+{
+    char path[PATH_MAX];
+    if (agent_file_path(path, agent, name, "key") == PL_OK)
+        utimensat(AT_FDCWD, path, NULL, 0);
+}
+
+static pl_err archived_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
+                            const char *suffix, uint64_t number)
+{
+    char longer[64];
+    snprintf(longer, sizeof(longer), "%s.deleted-%s", suffix, pl_num(number));
+    return agent_file_path(out, agent, name, longer);
+}
+
+/* Frees the name. The descriptor goes last, so that a later key never inherits the other files. */
+static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const char *name)
+{
+    static const char *const suffixes[] = {"crt", "id", "labels", "key"};
+    const uint64_t now_s = (uint64_t)time(NULL);
+    uint64_t number = now_s - 1;
+    char from[PATH_MAX];
+    do
+        PL_TRY(archived_path(to, agent, name, "key", ++number));
+    while (access(to, F_OK) == 0 && number < now_s + SAME_SECOND_MAX);
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+        PL_TRY(agent_file_path(from, agent, name, suffixes[i]));
+        PL_TRY(archived_path(to, agent, name, suffixes[i], number));
+        if (access(from, F_OK) == 0)
+            PL_TRY(agent_explain(pl_file_move(from, to), "%s", from));
+    }
+    return PL_OK;
+}
+
+pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
+{
+    char archived[PATH_MAX];
+    PL_TRY(agent_key_check_manager(c, key->name));
+    const pl_err e = agent_sdk(pl_hsm_key_change(key->handle, PL_HSM_DELETE, NULL));
+    agent_file_touch(c->agent, key->name); /* some of its vaults may have obeyed in any case */
+    PL_TRY(e);
+    PL_TRY(archive(archived, c->agent, key->name));
+    agent_key_expire(key->name);
+    pl_event(PL_LOG_INFO, "key-deleted", "key", key->name, "uid", pl_num(c->user), "descriptor",
+             archived, NULL);
+    return PL_OK;
+}
