@@ -240,8 +240,10 @@ struct parsed {
 
 static pl_err parse_file(struct job *j, struct parsed *p, unsigned i, enum format format)
 {
-    const size_t most = format == VAULT ? TOOL_SHARE_TEXT_MAX : PL_SHARE_FILE_MAX;
+    const size_t most = format == PLAIN ? PL_SHARE_FILE_MAX : TOOL_SHARE_TEXT_MAX;
     PL_TRY(pl_file_read(&j->files[i], j->t->args[i], most));
+    if (format == PLEIAD)
+        tool_share_decode(&j->files[i]);
     const struct pl_span bytes = pl_wr_span(&j->files[i]);
     pl_err e = format == VAULT   ? tool_share_parse_vault(&p->share[i], &j->files[i])
                : format == PLAIN ? pl_share_parse_plain(&p->share[i], bytes)

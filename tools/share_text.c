@@ -101,8 +101,21 @@ const char *tool_share_describe(struct pl_span file)
     if (!decode(&bytes, pl_wr_span(&text)))
         return "text that is not one share in hex or base64";
     if (begins(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
-        return "a Pleiad share file in hex or base64, which must be decoded first";
+        return "a Pleiad share file in hex or base64, which needs neither --plain nor --format";
     return "hex or base64 text; use --format vault if it comes from HashiCorp Vault";
+}
+
+void tool_share_decode(struct pl_wr *file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_SHARE_TEXT_MAX);
+    if (begins(pl_wr_span(file), PL_LIT("PLSHARE1")) || !read_text(&text, pl_wr_span(file)))
+        return;
+    strip(&text);
+    if (!decode(&bytes, pl_wr_span(&text)) || !begins(pl_wr_span(&bytes), PL_LIT("PLSHARE1")))
+        return;
+    memcpy(file->p, bytes.p, bytes.n);
+    file->n = bytes.n;
 }
 
 pl_err tool_share_parse_vault(struct pl_share *out, struct pl_wr *file)

@@ -17,4 +17,8 @@ const char *tool_share_describe(struct pl_span file);
  * `file`. Errors: SHARE_FORMAT, SHARE_LENGTH, SHARE_POINT; `file` is then unchanged. */
 PL_CHECKED pl_err tool_share_parse_vault(struct pl_share *out, struct pl_wr *file);
 
+/* Replaces a Pleiad share file in hex or base64 by its bytes, and leaves any other file as it is.
+ */
+void tool_share_decode(struct pl_wr *file);
+
 #endif

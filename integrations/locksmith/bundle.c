@@ -61,6 +61,7 @@ static pl_err read_entries(struct pl_ls_holders *holders, json_t *keyring, bool 
         PL_TRY(PL_LS_EXPLAIN(pl_ls_holders_add(holders, cert), "keyring[%zu]", i));
         PL_LS_REQUIRE(holders->n == i + 1, BUNDLE_FORMAT,
                       "keyring[%zu] must contain exactly one certificate", i);
+        holders->at[i]->has_passkey = json_object_get(entry, "WebAuthn") != NULL;
     }
     return PL_OK;
 }

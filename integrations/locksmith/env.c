@@ -142,6 +142,38 @@ pl_err pl_ls_env_parse(struct pl_ls_variables *list, struct pl_span text)
     return PL_OK;
 }
 
+/* Appends one character or one quoted part. False if a shell would do more than remove quotes. */
+static bool unquote_part(struct pl_wr *out, struct parser *p)
+{
+    const uint8_t first = take(p);
+    if (first != '\'' && first != '"') {
+        pl_wr_u8(out, first);
+        return first > ' ' && !strchr("\\$`|&;<>(){}*?[#~", first);
+    }
+    while (p->rest.n) {
+        uint8_t c = take(p);
+        if (c == first)
+            return true;
+        if (first == '"' && (c == '$' || c == '`'))
+            return false;
+        if (first == '"' && c == '\\' && p->rest.n && memchr("\"\\$`", p->rest.p[0], 4))
+            c = take(p);
+        pl_wr_u8(out, c);
+    }
+    return false;
+}
+
+bool pl_ls_unquote(struct pl_wr *out, struct pl_span word)
+{
+    const size_t before = out->n;
+    for (struct parser p = {word, 1}; p.rest.n;)
+        if (!unquote_part(out, &p)) {
+            out->n = before;
+            return false;
+        }
+    return true;
+}
+
 void pl_ls_env_export(struct pl_wr *out, const struct pl_ls_variables *list)
 {
     for (size_t i = 0; i < list->n; i++) {

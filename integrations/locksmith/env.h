@@ -29,6 +29,9 @@ PL_CHECKED pl_err pl_ls_value_check(const struct pl_wr *value);
  * skipped. A quoted value may span lines. Within double quotes \n, \r, \t, \", \$, \` and \\ are
  * escapes. Nothing is expanded. ENV_FILE names the line and never quotes it. */
 PL_CHECKED pl_err pl_ls_env_parse(struct pl_ls_variables *list, struct pl_span text);
+/* Appends one shell word without its quotes. Returns false and appends nothing if it is several
+ * words or a shell would expand it. */
+bool pl_ls_unquote(struct pl_wr *out, struct pl_span word);
 /* Appends one `export NAME='value'` line for each variable. */
 void pl_ls_env_export(struct pl_wr *out, const struct pl_ls_variables *list);
 

@@ -85,8 +85,12 @@ pl_err pl_ls_holders_digest(uint8_t out[static 32], const struct pl_ls_holders *
     return PL_OK;
 }
 
+/* A time before any key's expiry. */
+enum { EARLIEST_S = 1 };
+
 const char *pl_ls_holder_defect(const struct pl_ls_holder *holder, int64_t now_s)
 {
+    now_s = holder->has_passkey ? EARLIEST_S : now_s;
     const struct pl_pgp_cert *cert = &holder->cert;
     bool signs = false, encrypts = false;
     if (cert->key[0].revoked)
@@ -154,7 +158,7 @@ static pl_err explain_no_match(const struct pl_ls_holders *holders, const char *
     for (size_t i = 0; i < holders->n; i++) {
         const struct pl_pgp_cert *cert = &holders->at[i]->cert;
         for (size_t j = 0; j < cert->keys; j++)
-            PL_LS_REQUIRE(strcmp(cert->key[j].fingerprint + 24, id) != 0 ||
+            PL_LS_REQUIRE(strcmp(pl_pgp_key_id_text(&cert->key[j]), id) != 0 ||
                               pl_pgp_key_valid(cert, j, now_s),
                           HOLDER_SIGNATURE,
                           "it claims to be from the key %s, which has expired or is revoked in "
@@ -164,6 +168,15 @@ static pl_err explain_no_match(const struct pl_ls_holders *holders, const char *
     return PL_LS_FAIL(HOLDER_UNKNOWN,
                       "the signature, which claims to be from the key %s, matches no holder",
                       *id ? id : "(not named)");
+}
+
+static bool has_signed(const struct pl_ls_holder *h, size_t key, struct pl_span data,
+                       struct pl_span signature)
+{
+    const struct pl_pgp_key *k = &h->cert.key[key];
+    return k->signs && (pl_pgp_verify_detached(&h->cert, key, data, signature) == PL_OK ||
+                        (h->has_passkey &&
+                         pl_pgp_ed25519_verifies(pl_wr_span(&h->bytes), &k->id, data, signature)));
 }
 
 pl_err pl_ls_holders_identify(size_t *index, const struct pl_ls_holders *holders,
@@ -178,8 +191,7 @@ pl_err pl_ls_holders_identify(size_t *index, const struct pl_ls_holders *holders
     for (size_t i = 0; i < holders->n; i++) {
         const struct pl_pgp_cert *cert = &holders->at[i]->cert;
         for (size_t j = 0; j < cert->keys; j++) {
-            if (cert->key[j].signs &&
-                pl_pgp_verify_detached(cert, j, data, pl_wr_span(&binary)) == PL_OK) {
+            if (has_signed(holders->at[i], j, data, pl_wr_span(&binary))) {
                 matches++;
                 holder = i;
                 key = j;
@@ -191,8 +203,9 @@ pl_err pl_ls_holders_identify(size_t *index, const struct pl_ls_holders *holders
         return explain_no_match(holders, claimed.key_id, now_s);
     PL_LS_REQUIRE(matches == 1, HOLDER_SIGNATURE, "%zu holders share the signing key", matches);
     *index = holder;
-    PL_LS_REQUIRE(pl_pgp_key_valid(&holders->at[holder]->cert, key, now_s), HOLDER_SIGNATURE,
-                  "the signing key has expired or is revoked");
+    const struct pl_ls_holder *h = holders->at[holder];
+    PL_LS_REQUIRE(pl_pgp_key_valid(&h->cert, key, h->has_passkey ? EARLIEST_S : now_s),
+                  HOLDER_SIGNATURE, "the signing key has expired or is revoked");
     PL_LS_REQUIRE(llabs(now_s - claimed.created_s) <= PL_LIMIT_SHARD_SIGNATURE_AGE_S,
                   HOLDER_SIGNATURE,
                   "its time differs from the enclave's by %lld seconds; check both clocks",

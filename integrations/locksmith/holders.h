@@ -11,6 +11,9 @@ struct pl_ls_holder {
     struct pl_wr bytes; /* the binary certificate */
     struct pl_pgp_cert cert;
     char name[PL_PGP_NAME_MAX + PL_PGP_FINGERPRINT_TEXT + 4]; /* "user id (fingerprint)" */
+    /* Caution's service keeps this holder's key and signs once a passkey has approved. It never
+     * renews the certificate, so its expiry is ignored. A revocation still counts. */
+    bool has_passkey;
 };
 
 /* A zeroed value is an empty list. */

@@ -1,4 +1,5 @@
 #include "integrations/locksmith/packets.h"
+#include "integrations/locksmith/primitives.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -275,6 +276,7 @@ pl_err pl_pgp_issuer(struct pl_pgp_issuer *out, struct pl_span signature)
     struct pl_span id = find_subpacket(s.hashed, ISSUER_FINGERPRINT_SUBPACKET);
     if (!id.n)
         id = find_subpacket(s.hashed, ISSUER_SUBPACKET);
+    out->is_signed = id.n > 0;
     if (!id.n)
         id = find_subpacket(s.unhashed, ISSUER_SUBPACKET);
     for (size_t i = 0; id.n >= PL_PGP_KEY_ID_BYTES && i < PL_PGP_KEY_ID_BYTES; i++)
@@ -295,4 +297,60 @@ pl_err pl_pgp_set_issuer(struct pl_wr *out, struct pl_span signature,
     pl_wr_bytes(out, PL_ARR(key->id));
     pl_wr_bytes(out, s.values);
     return pl_wr_end(out);
+}
+
+enum { EDDSA = 22, HASH_SHA256 = 8, HASH_SHA512 = 10, ED25519_BYTES = 32 };
+
+static bool has_key_id(struct pl_span key_packet, const struct pl_pgp_key_id *key)
+{
+    struct pl_wr framed PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    uint8_t fingerprint[PL_PGP_FINGERPRINT_BYTES];
+    pl_wr_u8(&framed, 0x99);
+    pl_wr_be16(&framed, (uint16_t)key_packet.n);
+    pl_wr_bytes(&framed, key_packet);
+    return !framed.bad && pl_ls_sha1(fingerprint, pl_wr_span(&framed)) == PL_OK &&
+           memcmp(fingerprint + sizeof(fingerprint) - sizeof(key->id), key->id, sizeof(key->id)) ==
+               0;
+}
+
+/* The point follows the version, the time, and the algorithm with its curve. Empty if absent. */
+static struct pl_span ed25519_point(struct pl_span cert, const struct pl_pgp_key_id *key)
+{
+    const struct pl_span curve = PL_LIT("\x16\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01\x01\x07\x40");
+    const size_t curve_at = 5, point_at = curve_at + curve.n;
+    for (struct pl_pgp_packet p; cert.n && pl_pgp_packet(&p, &cert) == PL_OK;)
+        if ((p.tag == PL_PGP_PUBLIC_KEY || p.tag == PL_PGP_PUBLIC_SUBKEY) &&
+            p.body.n == point_at + ED25519_BYTES &&
+            pl_span_eq(pl_span_sub(p.body, curve_at, curve.n), curve) && has_key_id(p.body, key))
+            return pl_span_sub(p.body, point_at, ED25519_BYTES);
+    return pl_span(NULL, 0);
+}
+
+/* RFC 4880, section 5.2.4. R and S are integers, from which leading zeros are removed. */
+bool pl_pgp_ed25519_verifies(struct pl_span cert, const struct pl_pgp_key_id *key,
+                             struct pl_span data, struct pl_span signature)
+{
+    const struct pl_span point = ed25519_point(cert, key);
+    uint8_t trailer[6], digest[64], raw[2 * ED25519_BYTES] = {0};
+    struct pl_wr w = pl_wr_fixed(trailer, sizeof(trailer));
+    struct signature s;
+    if (!point.n || parse_signature(&s, signature) != PL_OK)
+        return false;
+    const uint8_t type = s.signed_part.p[1], hash = s.signed_part.p[3];
+    if (type != 0 || s.signed_part.p[2] != EDDSA || (hash != HASH_SHA256 && hash != HASH_SHA512))
+        return false;
+    pl_wr_be16(&w, 0x04ff);
+    pl_wr_be32(&w, (uint32_t)s.signed_part.n);
+    const struct pl_span parts[] = {data, s.signed_part, pl_wr_span(&w)};
+    (hash == HASH_SHA256 ? pl_ls_sha256 : pl_ls_sha512)(digest, parts, 3);
+    struct pl_rd r = pl_rd(s.values);
+    (void)pl_rd_be16(&r); /* the start of the digest */
+    for (size_t end = ED25519_BYTES; end <= sizeof(raw); end += ED25519_BYTES) {
+        const size_t n = (pl_rd_be16(&r) + 7U) / 8;
+        if (n > ED25519_BYTES)
+            return false;
+        pl_rd_copy(&r, raw + end - n, n);
+    }
+    return pl_rd_end(&r) == PL_OK &&
+           pl_ls_ed25519_verifies(point.p, pl_span(digest, hash == HASH_SHA256 ? 32 : 64), raw);
 }

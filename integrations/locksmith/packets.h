@@ -1,6 +1,7 @@
 /* The parts of OpenPGP (RFC 4880) that neither librnp nor GPGME offers: packet boundaries, armor
- * without a checksum, keys made from a given seed, and changes to unauthenticated key ids. All
- * cryptography on messages is done by those libraries. Malformed input gives PGP_FORMAT. */
+ * without a checksum, keys made from a given seed, and changes to unauthenticated key ids. With one
+ * exception below, those libraries do all cryptography on messages. Malformed input gives
+ * PGP_FORMAT. */
 #ifndef PL_LOCKSMITH_PACKETS_H
 #define PL_LOCKSMITH_PACKETS_H
 
@@ -51,12 +52,19 @@ PL_CHECKED pl_err pl_pgp_name_recipients(struct pl_wr *out, struct pl_span messa
 struct pl_pgp_issuer {
     int64_t created_s;
     char key_id[2 * PL_PGP_KEY_ID_BYTES + 1]; /* upper-case hex; "" if it names none */
+    bool is_signed;                           /* the id is in the signature's hashed part */
 };
 /* `signature` must be a single v4 signature of a binary or text document. */
 PL_CHECKED pl_err pl_pgp_issuer(struct pl_pgp_issuer *out, struct pl_span signature);
 /* Appends the single v4 document signature `signature`, with `key` as its unhashed issuer. */
 PL_CHECKED pl_err pl_pgp_set_issuer(struct pl_wr *out, struct pl_span signature,
                                     const struct pl_pgp_key_id *key);
+
+/* Whether the Ed25519 key of `cert` with this id made the binary document signature, with SHA-256
+ * or SHA-512. It judges nothing else; librnp cannot verify a signature made after the key's expiry.
+ */
+bool pl_pgp_ed25519_verifies(struct pl_span cert, const struct pl_pgp_key_id *key,
+                             struct pl_span data, struct pl_span signature);
 
 /* Derived keys (derived_key.c). The children of `account` are v4 keys with creation time 1. */
 enum pl_pgp_role {

@@ -18,6 +18,12 @@ struct pl_pgp_key {
     int64_t valid_until_s; /* 0 without a valid self-signature, INT64_MAX without expiry */
 };
 
+/* The key id in upper-case hex, which is the end of the fingerprint. */
+static inline const char *pl_pgp_key_id_text(const struct pl_pgp_key *key)
+{
+    return key->fingerprint + (size_t)2 * (PL_PGP_FINGERPRINT_BYTES - PL_PGP_KEY_ID_BYTES);
+}
+
 /* One certificate, in a key store of its own. Its fields are read-only. */
 struct pl_pgp_cert {
     struct rnp_ffi_st *store;
@@ -48,10 +54,15 @@ struct pl_pgp_encryption {
 /* Appends an uncompressed SEIPDv1 message under AES-256. */
 PL_CHECKED pl_err pl_pgp_encrypt(struct pl_wr *out, const struct pl_pgp_encryption *how,
                                  struct pl_span plaintext);
+/* What a message says about its plaintext. */
+struct pl_pgp_file {
+    char name[PL_PGP_FILE_NAME_MAX];
+    uint32_t modified_s;
+};
 /* Decrypts with a secret key, also as a hidden recipient, and ignores signatures. PGP_DECRYPT if
  * the message is for another key, lacks integrity protection, is damaged, or overflows `out`
  * (out->bad is then set). Discard `out` after an error. */
-PL_CHECKED pl_err pl_pgp_decrypt(struct pl_wr *out, char file_name[static PL_PGP_FILE_NAME_MAX],
+PL_CHECKED pl_err pl_pgp_decrypt(struct pl_wr *out, struct pl_pgp_file *out_file,
                                  const struct pl_pgp_cert *key, struct pl_span message);
 
 /* Verifies a detached signature with key i, regardless of the present time and of the unhashed

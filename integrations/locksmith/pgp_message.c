@@ -130,7 +130,7 @@ static pl_err address_to(struct pl_wr *out, const struct pl_pgp_cert *key, struc
     return pl_pgp_name_recipients(out, message, ids, n, 0);
 }
 
-pl_err pl_pgp_decrypt(struct pl_wr *out, char file_name[static PL_PGP_FILE_NAME_MAX],
+pl_err pl_pgp_decrypt(struct pl_wr *out, struct pl_pgp_file *out_file,
                       const struct pl_pgp_cert *key, struct pl_span message)
 {
     RNP_SCOPE;
@@ -150,8 +150,8 @@ pl_err pl_pgp_decrypt(struct pl_wr *out, char file_name[static PL_PGP_FILE_NAME_
                   PGP_DECRYPT, "it is damaged, or is encrypted to another key");
     RNP_TRY(rnp_op_verify_get_protection_info(op, NULL, NULL, &protected));
     PL_LS_REQUIRE(protected, PGP_DECRYPT, "it is not encrypted with integrity protection");
-    RNP_TRY(rnp_op_verify_get_file_info(op, &name, NULL));
-    pl_ls_printable(file_name, PL_PGP_FILE_NAME_MAX, pl_span_str(name));
+    RNP_TRY(rnp_op_verify_get_file_info(op, &name, &out_file->modified_s));
+    pl_ls_printable(out_file->name, sizeof(out_file->name), pl_span_str(name));
     return PL_OK;
 }
 
@@ -196,6 +196,9 @@ pl_err pl_pgp_verify_detached(const struct pl_pgp_cert *cert, size_t i, struct p
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNATURE_MAX);
     struct pl_pgp_issuer claimed;
     PL_TRY(pl_pgp_issuer(&claimed, signature));
+    /* librnp verifies with the signed issuer, but reports the one that is set below. */
+    PL_REQUIRE(!claimed.is_signed || strcmp(claimed.key_id, pl_pgp_key_id_text(&cert->key[i])) == 0,
+               HOLDER_SIGNATURE);
     PL_TRY(pl_pgp_set_issuer(&copy, signature, &cert->key[i].id));
     /* librnp refuses a signature from the future. The caller decides how much skew to allow. */
     RNP_TRY(rnp_set_timestamp(cert->store, (uint64_t)claimed.created_s));

@@ -58,3 +58,9 @@ pl_err pl_ls_x25519(uint8_t out[static 32], const uint8_t secret[static 32],
     PL_REQUIRE(crypto_scalarmult(out, secret, peer) == 0, KEY_FORMAT);
     return PL_OK;
 }
+
+bool pl_ls_ed25519_verifies(const uint8_t public_key[static 32], struct pl_span message,
+                            const uint8_t signature[static 64])
+{
+    return crypto_sign_verify_detached(signature, message.p, message.n, public_key) == 0;
+}

@@ -64,15 +64,18 @@ static pl_err decrypt_file(struct pl_ls_variable *v, const struct pl_pgp_cert *k
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0}, message PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_SECRET_VALUE_BYTES);
-    char stored_name[PL_PGP_FILE_NAME_MAX];
+    struct pl_pgp_file stored;
     PL_TRY(pl_ls_read_text(&text, path, MESSAGE_MAX));
     PL_TRY(pl_pgp_dearmor(&message, pl_wr_span(&text)));
-    pl_err e = pl_pgp_decrypt(&plain, stored_name, key, pl_wr_span(&message));
+    pl_err e = pl_pgp_decrypt(&plain, &stored, key, pl_wr_span(&message));
     if (e != PL_OK && !plain.bad)
         return e;
     PL_TRY(pl_ls_value_check(&plain));
-    PL_TRY(check_file_name(stored_name, v->name));
-    pl_wr_bytes(&v->value, pl_ls_trim(pl_wr_span(&plain)));
+    PL_TRY(check_file_name(stored.name, v->name));
+    /* Caution's command quotes a value for a shell. Unlike gpg, it stores no name and no time. */
+    const struct pl_span value = pl_ls_trim(pl_wr_span(&plain));
+    if (*stored.name || stored.modified_s || !pl_ls_unquote(&v->value, value))
+        pl_wr_bytes(&v->value, value);
     return pl_wr_end(&v->value);
 }
 

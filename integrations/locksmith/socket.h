@@ -8,6 +8,10 @@
 #include <sys/socket.h>
 
 enum { PL_LS_ADDRESS_TEXT = 64, PL_LS_FOREVER = -1 };
+/* The ports for shards: Pleiad's own, and that of Caution's programs. */
+#define PL_LS_PORT         "8084"
+#define PL_LS_CAUTION_PORT "49504"
+
 #define PL_LS_KEY_SOCKET "/run/pleiad-locksmith.sock"
 
 struct pl_ls_address {

@@ -185,6 +185,18 @@ bool pl_input_is_der(struct pl_span bytes)
     return n > 0 && pl_span_zero(pl_trimmed(pl_input_after(bytes, n)));
 }
 
+/* Open Enclave puts version 1, type 2 (remote) and a 64-bit length in front of an SGX quote. */
+static void remove_open_enclave_header(struct pl_wr *file)
+{
+    struct pl_rd r = pl_rd(pl_wr_span(file));
+    const bool marked = pl_span_eq(pl_rd_bytes(&r, 8), PL_LIT("\1\0\0\0\2\0\0\0"));
+    const uint32_t length = pl_rd_le32(&r), upper = pl_rd_le32(&r);
+    if (!marked || r.bad || upper || length != pl_rd_left(&r))
+        return;
+    memmove(file->p, file->p + file->n - length, length);
+    file->n = length;
+}
+
 void pl_input_decoded(struct pl_wr *file)
 {
     for (unsigned i = 0; i < LAYERS_MAX && peel(file, true); i++)
@@ -194,6 +206,7 @@ void pl_input_decoded(struct pl_wr *file)
 void pl_input_binary(struct pl_wr *file)
 {
     pl_input_decoded(file);
+    remove_open_enclave_header(file);
     if (file->n > 0 && pl_input_is_der(pl_wr_span(file)))
         file->n = sequence_bytes(pl_wr_span(file));
 }

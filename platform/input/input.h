@@ -65,7 +65,8 @@ bool pl_decode_base64(struct pl_wr *out, struct pl_span text);
 
 /* Decodes data that was saved as PEM, hex, base64, percent-encoding, a JSON string, a JSON array of
  * bytes, or the evidence member of an SDK's JSON response, also nested. A terminator behind DER is
- * removed. Use it only for data whose own form is never text, such as DER and evidence. */
+ * removed, and so is Open Enclave's header before a quote. Use it only for data whose own form is
+ * never text, such as DER and evidence. */
 void pl_input_binary(struct pl_wr *file);
 /* The same without removing anything from the decoded bytes, for a signature. */
 void pl_input_decoded(struct pl_wr *file);

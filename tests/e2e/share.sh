@@ -49,6 +49,9 @@ ok "k and n stand in it" test "$(od -An -tu1 -j24 -N2 a/share-1.share | tr -d ' 
 ok "nothing of the secret stands in it" bash -c '! grep -q disk a/*'
 ok "three combine" combines a/share-1.share a/share-3.share a/share-5.share
 ok "another three combine, in another order" combines a/share-4.share a/share-2.share a/share-1.share
+base64 a/share-1.share | sed 's/$/\r/' > one.txt
+od -An -v -tx1 a/share-2.share > two.txt
+ok "shares in base64 and hex combine" combines one.txt two.txt a/share-3.share
 ok "five combine" combines a/*
 ok "a secret file is private and new" run 0 "${share[@]}" combine --out got a/*
 ok "it holds the secret" cmp got secret

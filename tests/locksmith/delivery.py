@@ -70,6 +70,13 @@ def bad_folders(enclave, home):
     fails('the exit status says so too', enclave.oneshot('bad'), 'z.asc')
     w.write('special/RANDOM.asc', encrypted(b'1'))
     fails('a name that shells evaluate is not printed', enclave.oneshot('special'), 'VARIABLE_NAME', 'RANDOM')
+    for name, stored in ('A', b"'p&ss word'"), ('B', b'"it\'s \\"so\\""\'$x\''), ('C', b'"$(touch executed)"'), ('D', b"''"):
+        literal = b'b' + bytes(5) + stored  # without a name or a time, as Caution's command writes it
+        w.write(f'quoted/{name}.asc', home.gpg('--recipient-file', 'quorum.asc', '--no-literal', '-z', '0', '--encrypt',
+                                               data=bytes([0xcb, len(literal)]) + literal).stdout)
+    w.write('quoted/E.asc', encrypted(b"'from gpg'"))
+    arrived("Caution's quotes are removed, and no others", enclave.oneshot('quoted', '--', 'env', '-0'),
+            {'A': 'p&ss word', 'B': 'it\'s "so"$x', 'C': '"$(touch executed)"', 'D': '', 'E': "'from gpg'"})
     fails('exec runs nothing',
           secret('exec', '--socket', enclave.socket, '--secrets', 'bad', '--', 'touch', 'executed'))
 

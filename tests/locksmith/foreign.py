@@ -112,6 +112,22 @@ def expiry(alice, dave, bundle):
     enclave.stop()
 
 
+def passkey_holder(dave, imported):
+    """The bundle has Dave's expired certificate, and he signs with the same key today."""
+    keyring = imported['keyring'][:3] + [{'WebAuthn': imported['keyring'][3]['OpenPGP']}]
+    data = {'version': 'V1', 'bundle_id': [0] * 16, 'threshold': 2, 'max': 4, 'keyring': keyring,
+            **{name: imported['original'][name] for name in ('label', 'shardfile', 'public_key')}}
+    enclave = Locksmith(bundle=w.write('v1.json', json.dumps({'data': data, 'necroproof': []})))
+    connection, key = enclave.session()
+    with connection:
+        payload = sender.seal(key, SHARES[3], 2)
+        rejected("a passkey holder's signature of other data",
+                 sender.submit(connection, payload + b' ', sender.sign(dave.home, payload)), 'HOLDER_')
+    answer = enclave.deliver(dave, SHARES[3])
+    ok("a passkey holder's certificate may have expired", answer == {'Accepted': {'remaining': 1}}, answer)
+    enclave.stop()
+
+
 def damage(v0, imported):
     for name, bundle, word in (
             ('a changed keyring', {**v0, 'keyring': v0['keyring'] + '\n'}, 'keyring_hash'),
@@ -133,6 +149,7 @@ def test():
     succeeds('add', secret('add', 'token', data=b'value'))
     subsets(alice, bob, carol)
     expiry(alice, dave, imported)
+    passkey_holder(dave, imported)
     damage(v0, imported)
     both = w.Home('both')
     both.gpg('--import', data=b''.join(h.gpg('--export-secret-keys').stdout for h in (alice, bob)))

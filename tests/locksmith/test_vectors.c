@@ -180,16 +180,16 @@ TEST(pre_import_decrypts)
     struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
     struct pl_pgp_cert key PL_CLEANUP(pl_pgp_cert_free) = {0};
     struct pl_ls_node account;
-    char name[PL_PGP_FILE_NAME_MAX];
+    struct pl_pgp_file file;
     NEED(v);
     CHECK_OK(pl_ls_read_text(&armor, test_shared("vectors/caution/pre-import.asc"), 4096));
     CHECK_OK(pl_pgp_dearmor(&message, pl_wr_span(&armor)));
     CHECK_OK(pl_ls_quorum_node(&account, hex(v, "entropy").p));
     CHECK_OK(pl_pgp_derived_key(&packets, &account, PL_PGP_QUORUM_KEY, true));
     NEED(CHECK_OK(pl_pgp_cert_load(&key, pl_wr_span(&packets))));
-    NEED(CHECK_OK(pl_pgp_decrypt(&plain, name, &key, pl_wr_span(&message))));
+    NEED(CHECK_OK(pl_pgp_decrypt(&plain, &file, &key, pl_wr_span(&message))));
     CHECK_BYTES(pl_ls_trim(pl_wr_span(&plain)), PL_LIT("encrypted before V0 import"));
-    CHECK(*name == '\0');
+    CHECK(*file.name == '\0');
 }
 
 /* One key in 256 begins with a zero byte, which its MPI must leave out. */
@@ -203,7 +203,7 @@ TEST(keys_with_leading_zeros_work)
         struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
         struct pl_pgp_cert key PL_CLEANUP(pl_pgp_cert_free) = {0};
         struct pl_ls_node account, child = {.key = {1}};
-        char name[PL_PGP_FILE_NAME_MAX];
+        struct pl_pgp_file file;
         for (uint64_t seed = 0; child.key[0]; seed++) {
             test_fill((uint8_t *)&account, sizeof(account), seed);
             child = account;
@@ -216,7 +216,7 @@ TEST(keys_with_leading_zeros_work)
                                               .signer = pl_wr_span(&signer)};
         NEED(CHECK_OK(pl_pgp_encrypt(&message, &how, PL_LIT("value"))));
         NEED(CHECK_OK(pl_pgp_cert_load(&key, pl_wr_span(&secret))));
-        CHECK_OK(pl_pgp_decrypt(&plain, name, &key, pl_wr_span(&message)));
+        CHECK_OK(pl_pgp_decrypt(&plain, &file, &key, pl_wr_span(&message)));
         CHECK_BYTES(pl_wr_span(&plain), PL_LIT("value"));
     }
 }

@@ -81,6 +81,8 @@ def test():
     holders = alice, bob, carol, _ = Holder('Alice'), Holder('Bob', 'rsa'), Holder('Carol', 'nist'), Holder('Dave',
                                                                                                             subkeys=2)
     eve = Holder('Eve')
+    for expires in '1y', 'never':  # an expired signing subkey comes before the one that Alice uses
+        alice.generate('--quick-add-key', alice.fingerprint, 'ed25519', 'sign', expires)
     succeeds('secret new', secret('new', w.keyring('keyring.asc', *holders), '--threshold', '2'), '2 of 4',
              bob.fingerprint)
     before = w.read(w.V0)

@@ -78,6 +78,9 @@ TEST(binary_as_text)
     }
     check_rewrite(pl_input_binary, test_hex(DER "00"), test_hex(DER));
     check_rewrite(pl_input_binary, test_hex("0300020000"), test_hex("0300020000"));
+#define OPEN_ENCLAVE "01000000020000000500000000000000"
+    check_rewrite(pl_input_binary, test_hex(OPEN_ENCLAVE "0300020000"), test_hex("0300020000"));
+    check_rewrite(pl_input_binary, test_hex(OPEN_ENCLAVE "0300"), test_hex(OPEN_ENCLAVE "0300"));
     check_rewrite(as_certificates, test_hex(DER DER), PL_LIT(PEM("\n") "\n" PEM("\n") "\n"));
 }
 

@@ -17,6 +17,7 @@ struct sender {
     struct secret_trust *trust;
     struct secret_gnupg gnupg;
     char to[300];
+    bool lacks_port; /* --to has none, and none has answered yet */
     struct pl_ls_address address;
     int fd;
     struct pl_claims claims;
@@ -40,15 +41,35 @@ static void sender_free(struct sender *s)
     pl_wipe(s, sizeof(*s));
 }
 
+static pl_err resolve(struct sender *s, const char *port)
+{
+    snprintf(s->to, sizeof(s->to), "%s%s", tool_text(s->t, "to"), port);
+    return PL_LS_EXPLAIN(pl_ls_address_parse(&s->address, s->to), "%s", s->to);
+}
+
 static pl_err prepare(struct sender *s)
 {
-    const char *to = tool_text(s->t, "to"), *colon = strrchr(to, ':');
+    const char *colon = strrchr(tool_text(s->t, "to"), ':');
     bool proven = false;
-    snprintf(s->to, sizeof(s->to), "%s%s", to, colon && !strchr(colon, ']') ? "" : ":8084");
+    s->lacks_port = !colon || strchr(colon, ']');
     PL_TRY(secret_trust_load(&s->trust, s->t, tool_text(s->t, "profile")));
     PL_TRY(secret_bundle_load(&s->bundle, &proven, s->t));
     PL_TRY(secret_gnupg_open(&s->gnupg, s->bundle, tool_text(s->t, "holder")));
-    return PL_LS_EXPLAIN(pl_ls_address_parse(&s->address, s->to), "%s", s->to);
+    return resolve(s, s->lacks_port ? ":" PL_LS_PORT : "");
+}
+
+static pl_err connect_to_enclave(struct sender *s)
+{
+    const bool may_change_port = s->lacks_port;
+    s->lacks_port = false;
+    const pl_err e = pl_ls_connect(&s->fd, &s->address, CONNECT_MS);
+    if (e == PL_OK || !may_change_port)
+        return e;
+    pl_ls_close(&s->fd);
+    pl_ls_forget();
+    PL_TRY(resolve(s, ":" PL_LS_CAUTION_PORT));
+    return PL_LS_EXPLAIN(pl_ls_connect(&s->fd, &s->address, CONNECT_MS),
+                         "port " PL_LS_PORT " did not answer either");
 }
 
 /* Steps 1 and 2. */
@@ -61,7 +82,7 @@ static pl_err attest(struct sender *s, struct pl_claims *claims)
     PL_TRY(pl_entropy(random, sizeof(random)));
     pl_hex(nonce, PL_ARR(random));
     pl_ls_hello_write(&hello, nonce);
-    PL_TRY(pl_ls_connect(&s->fd, &s->address, CONNECT_MS));
+    PL_TRY(connect_to_enclave(s));
     PL_TRY(pl_ls_exchange(&reply, s->fd, pl_wr_span(&hello), ANSWER_MS));
     PL_LS_REQUIRE(reply.kind == PL_LS_ATTESTATION, SHARD_MESSAGE, "expected an attestation");
     PL_TRY(secret_verify_session(claims, &reply, s->trust, nonce, s->bundle));

@@ -72,7 +72,7 @@ async function drawKey(root, name, credential, outcome) {
 function registration(view, name) {
   const errors = el('div', '');
   const welcome = empty('passkeys', 'Create your passkey',
-    'With it you decide which builds of the application may read your data. It stays on your device or security key.');
+    'With it you decide which builds of the application may read your data. A password manager may copy it to your other devices.');
   welcome.append(button('Create passkey', 'primary', async () => {
     await api('own/passkey', await register(name));
     view.reload();

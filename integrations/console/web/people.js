@@ -101,7 +101,7 @@ function registration(view, taken) {
   }, errors);
   name.addEventListener('keydown', (event) => event.key === 'Enter' && create.click());
   return el('section', 'card stack', el('div', '', el('h2', '', 'Register a passkey'),
-    el('p', 'faint', `It stays on your device or security key, and works at ${location.host}.`)),
+    el('p', 'faint', `It works at ${location.host}. A password manager may copy it to your other devices; a security key does not.`)),
   el('div', 'fields', field('Your name in policies', name), create), errors);
 }
 

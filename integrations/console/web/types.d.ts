@@ -72,6 +72,3 @@ interface Unfinished { id: string; key: string; action: string; state: string; a
 interface Trouble { down: string[]; unfinished: Unfinished[] }
 
 interface Passkey { registered: number; by?: string; invited_by?: string; principal: { credential_id: string; origins: string[] } }
-
-// WebAuthn 2 has this method, but TypeScript 4.8 does not declare it.
-interface AuthenticatorAttestationResponse { getAuthenticatorData(): ArrayBuffer }

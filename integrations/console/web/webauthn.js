@@ -21,26 +21,39 @@ async function run(ceremony, cancelled) {
 }
 
 /**
- * The COSE key in authenticator data (WebAuthn 3, section 6.5.1). Extensions may follow it, so its
- * end is found by walking the map, whose labels and values are integers and byte strings.
+ * Where the CBOR item at `at` has its contents, and where it ends (RFC 8949, definite lengths).
+ * @param {DataView} data @param {number} at @returns {{start: number, end: number}}
+ */
+function item(data, at) {
+  const major = data.getUint8(at) >> 5;
+  let value = data.getUint8(at++) & 31;
+  if (value >= 24) {
+    const end = at + 2 ** (value - 24);
+    for (value = 0; at < end; at++) value = value * 256 + data.getUint8(at);
+  }
+  const start = at;
+  if (major === 2 || major === 3) at += value;
+  for (let left = [0, 0, 0, 0, value, 2 * value, 1, 0][major]; left > 0; left--) at = item(data, at).end;
+  return { start, end: at };
+}
+
+/**
+ * The COSE key in an attestation object (WebAuthn 3, sections 6.5.1 and 6.5.4). KeePassXC leaves the
+ * key out of getAuthenticatorData().
  * @param {ArrayBuffer} buffer
  */
 function publicKey(buffer) {
   const data = new DataView(buffer);
-  const start = 55 + data.getUint16(53);
-  let at = start + 1;
-  for (let items = 2 * (data.getUint8(start) & 31); items > 0; items--) {
-    const head = data.getUint8(at++);
-    let value = head & 31;
-    if (value === 24) {
-      value = data.getUint8(at++);
-    } else if (value === 25) {
-      value = data.getUint16(at);
-      at += 2;
+  for (let at = item(data, 0).start; at < buffer.byteLength;) {
+    const name = item(data, at);
+    const value = item(data, name.end);
+    if (new TextDecoder().decode(buffer.slice(name.start, name.end)) === 'authData') {
+      const start = value.start + 55 + data.getUint16(value.start + 53);
+      return buffer.slice(start, item(data, start).end);
     }
-    if (head >> 5 === 2) at += value;
+    at = value.end;
   }
-  return buffer.slice(start, at);
+  throw new Error('The new passkey came without a public key. Try another passkey manager.');
 }
 
 /** @param {string} name */
@@ -53,9 +66,9 @@ export async function register(name) {
       pubKeyCredParams: [-7, -8, -257].map((alg) => ({ type: 'public-key', alg })), // ES256, EdDSA, RS256
       authenticatorSelection: { userVerification: 'required', residentKey: 'preferred' },
     },
-  }), 'No passkey was created.');
+  }), 'No passkey was created. It was cancelled, or the browser does not trust this site\u2019s certificate.');
   const response = /** @type {AuthenticatorAttestationResponse} */ (credential.response);
-  return { name, credential_id: encode(credential.rawId), public_key: encode(publicKey(response.getAuthenticatorData())) };
+  return { name, credential_id: encode(credential.rawId), public_key: encode(publicKey(response.attestationObject)) };
 }
 
 /**

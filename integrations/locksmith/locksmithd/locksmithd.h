@@ -55,6 +55,7 @@ PL_CHECKED pl_err keys_answer(struct pl_ls_reply *reply, const struct locksmith 
 
 struct listeners {
     int shards, keys, signals;
+    int more_shards; /* -1: none */
 };
 /* Serves until SIGTERM or SIGINT. */
 PL_CHECKED pl_err server_run(struct locksmith *l, const struct listeners *fds);

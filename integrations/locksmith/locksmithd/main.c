@@ -22,6 +22,7 @@ static void daemon_free(struct daemon *d)
     if (d->socket_path)
         (void)unlink(d->socket_path);
     pl_ls_close(&d->fds.shards);
+    pl_ls_close(&d->fds.more_shards);
     pl_ls_close(&d->fds.keys);
     pl_ls_close(&d->fds.signals);
     if (d->l) {
@@ -102,6 +103,18 @@ static pl_err listen_for_shards(struct daemon *d, const char *address)
     return pl_ls_listen(&d->fds.shards, &d->address);
 }
 
+/* The kernel also gives this port to outgoing connections, so the daemon starts without it. */
+static void listen_for_caution(struct daemon *d)
+{
+    static const char text[] = "0.0.0.0:" PL_LS_CAUTION_PORT;
+    struct pl_ls_address address;
+    if (pl_ls_address_parse(&address, text) == PL_OK &&
+        pl_ls_listen(&d->fds.more_shards, &address) == PL_OK)
+        return;
+    pl_ls_close(&d->fds.more_shards);
+    pl_event(PL_LOG_WARN, "not-listening", "address", text, NULL);
+}
+
 static pl_err load(struct daemon *d)
 {
     const char *bundle = pl_daemon_opt(d->opts, "bundle"), *allow = pl_daemon_opt(d->opts, "allow");
@@ -123,13 +136,16 @@ static pl_err load(struct daemon *d)
 
 static pl_err run(const struct pl_dopt *opts)
 {
-    struct daemon d PL_CLEANUP(daemon_free) = {.opts = opts, .fds = {-1, -1, -1}};
-    const char *address = pl_daemon_opt(opts, "listen"), *path = pl_daemon_opt(opts, "socket");
+    struct daemon d PL_CLEANUP(daemon_free) = {.opts = opts, .fds = {-1, -1, -1, -1}};
+    const char *given = pl_daemon_opt(opts, "listen"), *path = pl_daemon_opt(opts, "socket");
+    const char *address = given ? given : "0.0.0.0:" PL_LS_PORT;
     char listening[PL_LS_ADDRESS_TEXT];
     PL_TRY(load(&d));
     d.fds.signals = pl_daemon_signals();
     PL_REQUIRE(d.fds.signals >= 0, NET_SYSTEM);
     PL_TRY(PL_LS_EXPLAIN(listen_for_shards(&d, address), "%s", address));
+    if (!given)
+        listen_for_caution(&d);
     PL_TRY(PL_LS_EXPLAIN(listen_for_keys(&d, path), "%s", path));
     pl_ls_address_format(listening, &d.address);
     pl_event(PL_LOG_INFO, "ready", "listen", listening, "socket", path, "tee",
@@ -142,7 +158,10 @@ int main(int argc, char **argv)
 {
     struct pl_dopt opts[] = {
         {"bundle", "FILE", "the quorum bundle", "/etc/caution/bundle.json", false},
-        {"listen", "ADDRESS", "for shards: HOST:PORT or vsock:any:PORT", "0.0.0.0:8084", false},
+        {"listen", "ADDRESS",
+         "for shards: HOST:PORT or vsock:any:PORT; without it, ports " PL_LS_PORT
+         " and " PL_LS_CAUTION_PORT,
+         NULL, false},
         {"socket", "PATH", "the Unix socket for key derivation", PL_LS_KEY_SOCKET, false},
         {"allow", "PATH[=UID],...", "further derivation paths, and who may use each", NULL, false},
         {"refresh", "FILE", "newer copies of the holders' certificates", NULL, false},

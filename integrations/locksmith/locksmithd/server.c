@@ -312,21 +312,23 @@ static int prepare(struct pollfd *polls, const struct server *s)
 /* Sets *stop when a signal ends the daemon. */
 static pl_err turn(bool *stop, struct server *s, const struct listeners *fds)
 {
-    struct pollfd polls[SLOTS + 3] = {[SLOTS] = {fds->shards, POLLIN, 0},
-                                      [SLOTS + 1] = {fds->keys, POLLIN, 0},
-                                      [SLOTS + 2] = {fds->signals, POLLIN, 0}};
-    PL_REQUIRE(poll(polls, SLOTS + 3, prepare(polls, s)) >= 0 || errno == EINTR, NET_SYSTEM);
+    enum { SIGNALS = SLOTS + 3 };
+    struct pollfd polls[SIGNALS + 1] = {[SLOTS] = {fds->shards, POLLIN, 0},
+                                        [SLOTS + 1] = {fds->more_shards, POLLIN, 0},
+                                        [SLOTS + 2] = {fds->keys, POLLIN, 0},
+                                        [SIGNALS] = {fds->signals, POLLIN, 0}};
+    PL_REQUIRE(poll(polls, SIGNALS + 1, prepare(polls, s)) >= 0 || errno == EINTR, NET_SYSTEM);
     int64_t now_ms = pl_clock_mono_ms();
     for (size_t i = 0; i < SLOTS; i++)
         if (polls[i].revents)
             on_ready(s, &s->connection[i]);
     for (size_t i = 0; i < SLOTS; i++)
         upkeep(s, &s->connection[i], now_ms);
-    for (size_t i = SLOTS; i < SLOTS + 2; i++)
+    for (size_t i = SLOTS; i < SIGNALS; i++)
         if (polls[i].revents)
             accept_one(s, polls[i].fd);
     session_expire(s->locksmith);
-    *stop = polls[SLOTS + 2].revents && pl_daemon_ends(fds->signals);
+    *stop = polls[SIGNALS].revents && pl_daemon_ends(fds->signals);
     return PL_OK;
 }
 
