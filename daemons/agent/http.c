@@ -11,8 +11,14 @@
 enum {
     IDLE_PERIODS = 6, /* client timeouts for which a connection may wait for its next request */
     ANONYMOUS_BODY_MAX = 4096, /* no more is kept of a request without the token */
-    DISCARD_MAX = 32 << 20,
+    DISCARD_MAX = 32 << 20,    /* of a body with a stated length */
+    DISCARD_CHUNKED_MAX = 4 << 20,
     RESPONSE_MAX = 16 << 20,
+};
+
+struct upload {
+    struct pl_wr body; /* `bad` once it is too large */
+    size_t received;
 };
 
 static struct MHD_Daemon *server;
@@ -47,22 +53,16 @@ static void free_buffer(void *buffer)
     free(buffer);
 }
 
-static struct pl_wr *new_buffer(size_t max)
-{
-    struct pl_wr *buffer = malloc(sizeof(*buffer));
-    if (buffer)
-        *buffer = pl_wr_heap(max);
-    return buffer;
-}
-
-static void on_completed(void *arg, struct MHD_Connection *connection, void **body,
+static void on_completed(void *arg, struct MHD_Connection *connection, void **state,
                          enum MHD_RequestTerminationCode code)
 {
     struct agent_client *c = client_of(connection);
+    struct upload *u = *state;
     (void)arg, (void)code;
-    if (*body)
-        free_buffer(*body);
-    *body = NULL;
+    if (u)
+        pl_wr_free(&u->body);
+    free(u);
+    *state = NULL;
     if (c)
         agent_client_deadline(c, IDLE_PERIODS);
 }
@@ -76,10 +76,11 @@ static int append_text(const char *text, size_t n, void *buffer)
 static enum MHD_Result send_response(struct MHD_Connection *connection, struct transit_response r)
 {
     json_auto_t *body = r.body;
-    struct pl_wr *text = new_buffer(RESPONSE_MAX);
+    struct pl_wr *text = malloc(sizeof(*text));
     struct MHD_Response *response = NULL;
     if (!text)
         return MHD_NO;
+    *text = pl_wr_heap(RESPONSE_MAX);
     if (body && json_dump_callback(body, append_text, text, JSON_COMPACT) == 0 &&
         append_text("\n", 1, text) == 0)
         response = MHD_create_response_from_buffer_with_free_callback_cls(text->n, text->p,
@@ -126,12 +127,40 @@ static bool refuses_unread(struct MHD_Connection *connection)
     return length && strtoull(length, NULL, 10) > max;
 }
 
-static struct pl_wr *new_body(struct agent_client *c, struct MHD_Connection *connection)
+static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *connection)
 {
-    if (c->socket == AGENT_TCP && !has_token(connection, c->agent->token))
-        return new_buffer(ANONYMOUS_BODY_MAX);
-    c->anonymous = false;
-    return new_buffer(TRANSIT_BODY_MAX);
+    struct upload *u = malloc(sizeof(*u));
+    const bool known = c->socket != AGENT_TCP || has_token(connection, c->agent->token);
+    if (known)
+        c->anonymous = false;
+    if (u)
+        *u = (struct upload){.body = pl_wr_heap(known ? TRANSIT_BODY_MAX : ANONYMOUS_BODY_MAX)};
+    return u;
+}
+
+static pl_err too_large(void)
+{
+    return agent_explain(PL_FAIL(INPUT_SIZE), "a body may have at most 1 MiB");
+}
+
+/* libmicrohttpd sends no response before a body has ended, so this one goes past it. */
+static enum MHD_Result cut_off(struct agent_client *c)
+{
+    static const char response[] = "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
+                                   "Content-Type: application/json\r\n\r\n"
+                                   "{\"errors\":[\"" TRANSIT_TOO_LARGE "\"]}\n";
+    agent_log_failure(c, "receive", "", too_large());
+    (void)send(c->fd, response, strlen(response), MSG_DONTWAIT | MSG_NOSIGNAL);
+    return MHD_NO;
+}
+
+static enum MHD_Result receive(struct agent_client *c, struct MHD_Connection *connection,
+                               struct upload *u, struct pl_span part)
+{
+    const bool chunked = header(connection, MHD_HTTP_HEADER_TRANSFER_ENCODING);
+    u->received += part.n;
+    pl_wr_bytes(&u->body, part);
+    return u->received > (chunked ? DISCARD_CHUNKED_MAX : DISCARD_MAX) ? cut_off(c) : MHD_YES;
 }
 
 static pl_err check_request(const struct agent_client *c, struct MHD_Connection *connection,
@@ -142,7 +171,7 @@ static pl_err check_request(const struct agent_client *c, struct MHD_Connection 
         !has_token(connection, c->agent->token))
         return agent_explain(PL_FAIL(DENIED), "the request's token is missing or wrong");
     if (body->bad)
-        return agent_explain(PL_FAIL(NET_REQUEST_SIZE), "the agent takes at most 1 MiB");
+        return too_large();
     /* Ignoring this header would hand the client a plaintext that it meant to pass on wrapped. */
     if (header(connection, "X-Vault-Wrap-TTL"))
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "response wrapping is not supported");
@@ -161,28 +190,30 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
                                   size_t *upload_n, void **state)
 {
     struct agent_client *c = client_of(connection);
-    struct pl_wr *body = *state;
+    struct upload *u = *state;
     (void)arg, (void)version;
     if (!c)
         return MHD_NO;
-    if (!body) {
+    if (!u) {
         agent_client_deadline(c, 1);
-        *state = body = new_body(c, connection);
-        if (!body || !refuses_unread(connection))
-            return body ? MHD_YES : MHD_NO;
-        body->bad = true;
+        *state = u = new_upload(c, connection);
+        if (!u || !refuses_unread(connection))
+            return u ? MHD_YES : MHD_NO;
+        u->body.bad = true;
     } else if (*upload_n) {
-        pl_wr_bytes(body, pl_span(upload, *upload_n));
+        const struct pl_span part = pl_span(upload, *upload_n);
         *upload_n = 0;
-        return MHD_YES;
+        return receive(c, connection, u, part);
     }
-    const pl_err e = check_request(c, connection, path, body);
+    const pl_err e = check_request(c, connection, path, &u->body);
     agent_log_failure(c, "receive", "", e);
     agent_client_deadline(c, 0);
-    if (e != PL_OK)
-        return send_response(connection, transit_failure(e));
-    return send_response(connection,
-                         transit_respond(c, method_of(connection, method), path, pl_wr_span(body)));
+    if (e != PL_OK) /* Transit has another status for an input that is too large */
+        return send_response(
+            connection,
+            transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
+    return send_response(
+        connection, transit_respond(c, method_of(connection, method), path, pl_wr_span(&u->body)));
 }
 
 /* Escapes stay as they are: no route needs one, and %00 would cut a key's name short. */

@@ -39,7 +39,7 @@ struct transit_response transit_failure(pl_err e)
     } special[] = {
         {PL_E_NO_ROUTE, 404, "unsupported path"},
         {PL_E_METHOD, 405, "unsupported operation"},
-        {PL_E_NET_REQUEST_SIZE, 413, "the request body is larger than 1 MiB"},
+        {PL_E_NET_REQUEST_SIZE, 413, TRANSIT_TOO_LARGE},
         {PL_E_NAME_UNKNOWN, 400, "key not found"},
         {PL_E_BLOB_CONTEXT, 400, "cipher: message authentication failed"},
         {PL_E_KEY_VERSION_RETIRED, 400, NULL},

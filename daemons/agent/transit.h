@@ -4,7 +4,15 @@
 
 #include "daemons/agent/internal.h"
 
-enum { TRANSIT_BODY_MAX = 1 << 20, TRANSIT_ITEMS_MAX = 4096 };
+enum {
+    TRANSIT_BODY_MAX = 1 << 20,
+    TRANSIT_ITEMS_MAX = 4096,
+    /* A parsed value takes a hundred times as much memory as its shortest text, and more if it is
+     * an object or an array. */
+    TRANSIT_VALUES_MAX = 8 * TRANSIT_ITEMS_MAX,
+    TRANSIT_CONTAINERS_MAX = TRANSIT_ITEMS_MAX + 64,
+};
+#define TRANSIT_TOO_LARGE "the request body is larger than 1 MiB"
 
 enum transit_op {
     TRANSIT_UNKNOWN,

@@ -82,6 +82,24 @@ pl_err transit_route_read(struct transit_request *out, const char *method, const
 
 /* ---- Fields ---------------------------------------------------------------------------------- */
 
+/* Every value but the first follows a bracket, a brace or a comma. */
+static pl_err check_value_count(struct pl_span json)
+{
+    size_t containers = 0, commas = 0;
+    bool quoted = false;
+    for (size_t i = 0; i < json.n; i++) {
+        const uint8_t c = json.p[i];
+        i += quoted && c == '\\';
+        quoted ^= c == '"';
+        containers += !quoted && (c == '{' || c == '[');
+        commas += !quoted && c == ',';
+    }
+    if (containers > TRANSIT_CONTAINERS_MAX || containers + commas > TRANSIT_VALUES_MAX)
+        return INVALID("a request may have at most %d items and %d JSON values", TRANSIT_ITEMS_MAX,
+                       TRANSIT_VALUES_MAX);
+    return PL_OK;
+}
+
 pl_err transit_body_read(struct transit_request *request, struct pl_span text)
 {
     const size_t bom = text.n >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
@@ -89,6 +107,7 @@ pl_err transit_body_read(struct transit_request *request, struct pl_span text)
     json_error_t error;
     if (json.n == 0 || pl_span_is(json, "null"))
         return PL_OK;
+    PL_TRY(check_value_count(json));
     request->body = json_loadb((const char *)json.p, json.n, JSON_DECODE_ANY, &error);
     if (!request->body) /* jansson's message quotes the input, which may be a plaintext */
         return INVALID("failed to parse JSON input at line %d, column %d", error.line,

@@ -1,4 +1,5 @@
 """Who may connect and use which keys, clients that misbehave, and the ways to start the agent."""
+import contextlib
 import http.client
 import json
 import os
@@ -109,6 +110,18 @@ def malformed_clients(agent):
     ok('also in chunks',
        curl('--unix-socket', agent.dir + '/transit.sock', '-H', 'Expect:', '-H', 'Transfer-Encoding: chunked',
             '-T', 'large', 'http://localhost/v1/transit/encrypt/orders')[0] == 413)
+    with connect(agent.dir + '/transit.sock') as s:
+        s.sendall(b'PUT /v1/transit/encrypt/orders HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n')
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+            for chunks in range(1000):
+                s.sendall(b'10000\r\n' + bytes(0x10000) + b'\r\n')
+        ok('an endless body is cut off with a response', chunks < 100 and s.recv(12) == b'HTTP/1.1 413', chunks)
+    ok('the log states the limit', '1 MiB' in agent.events('failed')[-1]['reason']
+       and '256 KiB' not in str(agent.events('failed')[-1]))
+    for name, filler in ('objects', [{}] * 5000), ('numbers', [0] * 40000):
+        got = agent.put('encrypt/orders', plaintext='', filler=filler)
+        ok(f'a body of too many {name} is not parsed', got[0] == 400 and 'JSON values' in str(got), got)
+    ok('punctuation in a string does not count', agent.put('encrypt/orders', plaintext='', note='"{,' * 40000)[0] == 200)
     held = [connect(agent.dir + '/ssh.sock') for _ in range(513)]
     ok("one user's connections are limited", is_closed(held[-1]))
     for s in held:
