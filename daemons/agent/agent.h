@@ -19,6 +19,13 @@ struct agent_rule {
     bool manage;      /* also create and rotate them, and store their certificates */
 };
 
+/* A path at which Transit is served. */
+struct agent_mount {
+    const char *path; /* below /v1/, of path_n bytes without a slash at either end */
+    size_t path_n;
+    const char *prefix; /* that the names of its keys have in the folder */
+};
+
 struct agent_config {
     const char *socket_dir;
     struct pl_hsm_config hsm;       /* with a folder */
@@ -26,6 +33,8 @@ struct agent_config {
     const char *grant_file;         /* for new_key, read at every reload; NULL: none */
     struct agent_rule rule[AGENT_RULES_MAX];
     size_t rules;
+    struct agent_mount mount[AGENT_RULES_MAX];
+    size_t mounts;
     const char *ssh_keys;           /* patterns, as in a rule */
     const char *listen;             /* a loopback address for Transit; NULL: none */
     const char *token_file;         /* for `listen`; NULL: `token` in the socket directory */

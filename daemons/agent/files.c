@@ -33,6 +33,12 @@ pl_err agent_file_write(const char *path, struct pl_span contents)
     return PL_OK;
 }
 
+bool agent_key_exists(const struct agent *agent, const char *name)
+{
+    char path[PATH_MAX];
+    return agent_file_path(path, agent, name, "key") == PL_OK && access(path, F_OK) == 0;
+}
+
 void agent_file_touch(const struct agent *agent, const char *name)
 {
     char path[PATH_MAX];
@@ -51,7 +57,7 @@ static pl_err archived_path(char out[static PATH_MAX], const struct agent *agent
 /* Frees the name. The descriptor goes last, so that a later key never inherits the other files. */
 static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const char *name)
 {
-    static const char *const suffixes[] = {"crt", "id", "labels", "key"};
+    static const char *const suffixes[] = {"crt", "id", "labels", "transit", "key"};
     const uint64_t now_s = (uint64_t)time(NULL);
     uint64_t number = now_s - 1;
     char from[PATH_MAX];
@@ -70,7 +76,6 @@ static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const
 pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
 {
     char archived[PATH_MAX];
-    PL_TRY(agent_key_check_manager(c, key->name));
     const pl_err e = agent_sdk(pl_hsm_key_change(key->handle, PL_HSM_DELETE, NULL));
     agent_file_touch(c->agent, key->name); /* some of its vaults may have obeyed in any case */
     PL_TRY(e);

@@ -81,8 +81,9 @@ static enum MHD_Result send_response(struct MHD_Connection *connection, struct t
     if (!text)
         return MHD_NO;
     *text = pl_wr_heap(RESPONSE_MAX);
-    if (body && json_dump_callback(body, append_text, text, JSON_COMPACT) == 0 &&
-        append_text("\n", 1, text) == 0)
+    if (r.status == TRANSIT_NO_CONTENT ||
+        (body && json_dump_callback(body, append_text, text, JSON_COMPACT) == 0 &&
+         append_text("\n", 1, text) == 0))
         response = MHD_create_response_from_buffer_with_free_callback_cls(text->n, text->p,
                                                                           free_buffer, text);
     if (!response) {
@@ -178,9 +179,14 @@ static pl_err check_request(const struct agent_client *c, struct MHD_Connection 
     return PL_OK;
 }
 
+static const char *argument(struct MHD_Connection *connection, const char *name)
+{
+    return MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
 static const char *method_of(struct MHD_Connection *connection, const char *method)
 {
-    const char *list = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "list");
+    const char *list = argument(connection, "list");
     const bool lists = list && (strcasecmp(list, "true") == 0 || strcmp(list, "1") == 0);
     return lists && strcmp(method, MHD_HTTP_METHOD_GET) == 0 ? "LIST" : method;
 }
@@ -212,8 +218,10 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return send_response(
             connection,
             transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
-    return send_response(
-        connection, transit_respond(c, method_of(connection, method), path, pl_wr_span(&u->body)));
+    const struct transit_http http = {method_of(connection, method), path,
+                                      argument(connection, "after"), argument(connection, "limit"),
+                                      pl_wr_span(&u->body)};
+    return send_response(connection, transit_respond(c, &http));
 }
 
 /* Escapes stay as they are: no route needs one, and %00 would cut a key's name short. */

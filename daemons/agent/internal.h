@@ -158,6 +158,7 @@ struct agent_key {
     _Atomic bool inactive, frozen, exportable;
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
     _Atomic int64_t describe_after_ms;
+    _Atomic int64_t rotation_due_s; /* when Transit next checks the age of its newest version */
 };
 
 struct agent_keys {
@@ -169,6 +170,9 @@ struct agent_keys {
  * DESCRIPTOR_KIND. */
 PL_CHECKED pl_err agent_key_get(struct agent_key **out, const struct agent_client *c,
                                 const char *name);
+/* The same for a key that is used on behalf of another, which the client may use. */
+PL_CHECKED pl_err agent_key_get_unchecked(struct agent_key **out, const struct agent *agent,
+                                          const char *name);
 void agent_key_put(struct agent_key **key); /* for PL_CLEANUP */
 /* Has the next use of this name look at its descriptor again. */
 void agent_key_expire(const char *name);
@@ -284,9 +288,11 @@ PL_CHECKED pl_err agent_file_path(char out[static PATH_MAX], const struct agent 
 PL_CHECKED pl_err agent_file_read(struct pl_wr *out, const char *path);
 /* Empty contents remove the file. */
 PL_CHECKED pl_err agent_file_write(const char *path, struct pl_span contents);
+bool agent_key_exists(const struct agent *agent, const char *name);
 /* Tells every agent on this folder that the key has changed at its vaults. */
 void agent_file_touch(const struct agent *agent, const char *name);
-/* Deletes the key at its vaults, and renames its files to FILE.deleted-TIME. */
+/* Deletes the key at its vaults, and renames its files to FILE.deleted-TIME. The caller has
+ * checked that the client may do so. */
 PL_CHECKED pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key);
 
 /* ---- labels.c -------------------------------------------------------------------------------- */

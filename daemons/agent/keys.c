@@ -167,7 +167,13 @@ pl_err agent_key_get(struct agent_key **out, const struct agent_client *c, const
     *out = NULL;
     if (!agent_permits(c, name, false))
         return agent_explain(PL_FAIL(DENIED), "no --allow option gives this key to this user");
-    PL_TRY(open_key(out, c->agent, name));
+    return agent_key_get_unchecked(out, c->agent, name);
+}
+
+pl_err agent_key_get_unchecked(struct agent_key **out, const struct agent *agent, const char *name)
+{
+    *out = NULL;
+    PL_TRY(open_key(out, agent, name));
     if (!*out)
         return agent_explain(PL_FAIL(DESCRIPTOR_KIND), "the agent does not serve keys of its type");
     return PL_OK;

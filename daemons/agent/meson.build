@@ -3,6 +3,7 @@ agent_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>
 lib_agent = static_library('pl_agent',
   'approvals.c', 'catalog.c', 'certificates.c', 'clients.c', 'error.c', 'files.c', 'frames.c', 'http.c', 'input.c',
   'keys.c', 'labels.c', 'native.c', 'run.c', 'session.c', 'sockets.c', 'ssh.c',
-  'transit.c', 'transit_keys.c', 'transit_request.c', 'transit_use.c',
+  'transit.c', 'transit_backup.c', 'transit_cipher.c', 'transit_keys.c', 'transit_request.c', 'transit_restore.c',
+  'transit_settings.c', 'transit_tools.c', 'transit_use.c',
   include_directories: root_inc, dependencies: agent_deps)
 agent_dep = declare_dependency(link_with: [lib_agent, lib_daemon], dependencies: agent_deps + [client_sim_dep])

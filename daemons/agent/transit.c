@@ -1,7 +1,109 @@
 /* Dispatches requests of Vault's HTTP API, and puts results and errors into its envelopes. */
 #include "daemons/agent/transit.h"
 
+#include <pthread.h>
+#include <stdio.h>
 #include <string.h>
+
+enum { PATH_BYTES_MAX = 512 };
+
+/* ---- Mounts ---------------------------------------------------------------------------------- */
+
+/* Writes the path as it would be below /v1/transit, and returns its mount. NULL if it has none. */
+static const struct agent_mount *find_mount(char out[static PATH_BYTES_MAX],
+                                            const struct agent_config *config, const char *path)
+{
+    const struct agent_mount *found = NULL;
+    if (strncmp(path, "/v1/", 4) != 0)
+        return NULL;
+    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++)
+        if (strncmp(path + 4, m->path, m->path_n) == 0 && path[4 + m->path_n] == '/' &&
+            (!found || m->path_n >= found->path_n))
+            found = m;
+    const int n = found ? snprintf(out, PATH_BYTES_MAX, "/v1/transit%s", path + 4 + found->path_n)
+                        : PATH_BYTES_MAX;
+    return n < PATH_BYTES_MAX ? found : NULL;
+}
+
+pl_err transit_name_key(struct transit_exchange *x, const char *name)
+{
+    char full[2 * PL_HSM_NAME_MAX + 2];
+    PL_REQUIRE(*name, NAME_FORM);
+    snprintf(full, sizeof(full), "%s%s", x->prefix, name);
+    return agent_name_read(x->request.name, pl_span_str(full));
+}
+
+static pl_err list_mounts(struct transit_exchange *x)
+{
+    const struct agent_config *config = x->client->agent->config;
+    x->data = json_object();
+    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++) {
+        char path[PATH_BYTES_MAX];
+        snprintf(path, sizeof(path), "%.*s/", (int)m->path_n, m->path);
+        json_t *mount = json_pack("{ss ss sb sb sn s{si si}}", "type", "transit", "description", "",
+                                  "local", false, "seal_wrap", false, "options", "config",
+                                  "default_lease_ttl", 0, "max_lease_ttl", 0);
+        PL_REQUIRE(json_object_set_new(x->data, path, mount) == 0, NO_MEMORY);
+    }
+    return PL_OK;
+}
+
+/* Set-up scripts enable the engine before they use it. */
+static pl_err enable_mount(struct transit_exchange *x)
+{
+    const struct agent_config *config = x->client->agent->config;
+    struct pl_span wanted = pl_span_str(x->http->path + strlen("/v1/sys/mounts/"));
+    const char *type = "";
+    wanted.n -= wanted.p[wanted.n - 1] == '/';
+    PL_TRY(transit_text(&type, x->request.body, "type"));
+    x->status = TRANSIT_NO_CONTENT;
+    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++)
+        if (pl_span_eq(wanted, pl_span(m->path, m->path_n)) && strcmp(type, "transit") == 0)
+            return PL_OK;
+    return TRANSIT_INVALID(
+        "the agent has only transit engines, at the paths of its --mount option");
+}
+
+/* ---- One change to a key's settings at a time ------------------------------------------------ */
+
+static pthread_mutex_t changers_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t changer_left = PTHREAD_COND_INITIALIZER;
+static struct transit_exchange *changers;
+
+static bool is_being_changed(const char *name)
+{
+    for (const struct transit_exchange *x = changers; x; x = x->next_changer)
+        if (strcmp(x->request.name, name) == 0)
+            return true;
+    return false;
+}
+
+void transit_exclusively(struct transit_exchange *x)
+{
+    pthread_mutex_lock(&changers_lock);
+    while (is_being_changed(x->request.name))
+        pthread_cond_wait(&changer_left, &changers_lock);
+    x->next_changer = changers;
+    x->is_changer = true;
+    changers = x;
+    pthread_mutex_unlock(&changers_lock);
+}
+
+void transit_end_exclusion(struct transit_exchange *x)
+{
+    if (!x->is_changer)
+        return;
+    pthread_mutex_lock(&changers_lock);
+    struct transit_exchange **link = &changers;
+    while (*link != x)
+        link = &(*link)->next_changer;
+    *link = x->next_changer;
+    x->is_changer = false;
+    pthread_cond_broadcast(&changer_left);
+    pthread_mutex_unlock(&changers_lock);
+}
+
+/* ---- Responses ------------------------------------------------------------------------------- */
 
 /* What clients ask before they use a key. The agent has no seal, no cluster and no leases. */
 static json_t *status_document(enum transit_op op)
@@ -12,6 +114,8 @@ static json_t *status_document(enum transit_op op)
     if (op == TRANSIT_SEAL_STATUS)
         return json_pack("{ss sb sb ss ss}", "type", "pleiad", "initialized", true, "sealed", false,
                          "storage_type", "pleiad", "version", pl_library_version());
+    if (op == TRANSIT_INIT)
+        return json_pack("{sb}", "initialized", true);
     return json_pack("{sb sb}", "ha_enabled", false, "is_self", false);
 }
 
@@ -56,44 +160,67 @@ struct transit_response transit_failure(pl_err e)
     return (struct transit_response){status ? status : 400, json_pack("{s[s]}", "errors", message)};
 }
 
-bool transit_is_public(const char *path) { return strncmp(path, "/v1/sys/", 8) == 0; }
+bool transit_is_public(const char *path)
+{
+    return strncmp(path, "/v1/sys/", 8) == 0 && strncmp(path + 8, "mounts", 6) != 0;
+}
 
-static pl_err perform(struct transit_exchange *x, struct pl_span body)
+static pl_err read_route(struct transit_exchange *x)
+{
+    char path[PATH_BYTES_MAX], name[PL_HSM_NAME_MAX + 1];
+    const struct agent_mount *mount = find_mount(path, x->client->agent->config, x->http->path);
+    x->prefix = mount ? mount->prefix : "";
+    PL_TRY(transit_route_read(&x->request, x->http->method, mount ? path : x->http->path));
+    memcpy(name, x->request.name, sizeof(name));
+    return *name ? transit_name_key(x, name) : PL_OK;
+}
+
+static pl_err perform(struct transit_exchange *x)
 {
     static pl_err (*const handlers[])(struct transit_exchange *) = {
-        [TRANSIT_TOKEN_LOOKUP] = look_up_token, [TRANSIT_LIST] = transit_list,
+        [TRANSIT_TOKEN_LOOKUP] = look_up_token, [TRANSIT_MOUNTS] = list_mounts,
+        [TRANSIT_ENABLE] = enable_mount,        [TRANSIT_RANDOM] = transit_random,
+        [TRANSIT_HASH] = transit_hash,          [TRANSIT_LIST] = transit_list,
         [TRANSIT_READ] = transit_read,          [TRANSIT_CREATE] = transit_create,
         [TRANSIT_ROTATE] = transit_rotate,      [TRANSIT_CONFIGURE] = transit_configure,
+        [TRANSIT_DELETE] = transit_delete,      [TRANSIT_RESTORE] = transit_restore,
     };
     const enum transit_op op = x->request.op;
-    PL_TRY(transit_body_read(&x->request, body));
+    PL_TRY(transit_body_read(&x->request, x->http->body));
     PL_TRY(op >= TRANSIT_ENCRYPT ? transit_use(x) : handlers[op](x));
     PL_REQUIRE(x->data || x->status, NO_MEMORY);
     return PL_OK;
 }
 
-struct transit_response transit_respond(struct agent_client *c, const char *method,
-                                        const char *path, struct pl_span body)
+static struct transit_response success(const struct transit_exchange *x)
 {
-    struct transit_exchange x = {.client = c};
+    if (!x->data)
+        return (struct transit_response){x->status, json_pack("{s[]}", "errors")};
+    json_t *body =
+        json_pack("{ss ss sb si so sn sn sn}", "request_id", "", "lease_id", "", "renewable", false,
+                  "lease_duration", 0, "data", x->data, "wrap_info", "warnings", "auth");
+    if (body && x->request.op == TRANSIT_MOUNTS) /* Vault repeats these for its older clients */
+        json_object_update_missing(body, x->data);
+    return (struct transit_response){x->status, body};
+}
+
+struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http)
+{
+    struct transit_exchange x = {.client = c, .http = http};
     agent_detail_clear();
-    pl_err e = transit_route_read(&x.request, method, path);
-    if (e == PL_OK && transit_is_public(path))
+    pl_err e = read_route(&x);
+    if (e == PL_OK && transit_is_public(http->path))
         return (struct transit_response){.body = status_document(x.request.op)};
     if (e == PL_OK && x.request.op == TRANSIT_TOKEN_RENEW)
         return not_renewable();
     if (e == PL_OK)
-        e = perform(&x, body);
+        e = perform(&x);
+    transit_end_exclusion(&x);
+    transit_settings_free(&x.settings);
     json_decref(x.request.body);
-    if (e != PL_OK) {
-        json_decref(x.data);
-        agent_log_failure(c, x.request.operation, x.request.name, e);
-        return transit_failure(e);
-    }
-    if (!x.data)
-        return (struct transit_response){x.status, json_pack("{s[]}", "errors")};
-    return (struct transit_response){x.status,
-                                     json_pack("{ss ss sb si so sn sn sn}", "request_id", "",
-                                               "lease_id", "", "renewable", false, "lease_duration",
-                                               0, "data", x.data, "wrap_info", "warnings", "auth")};
+    if (e == PL_OK)
+        return success(&x);
+    json_decref(x.data);
+    agent_log_failure(c, x.request.operation, x.request.name, e);
+    return transit_failure(e);
 }

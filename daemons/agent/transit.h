@@ -3,22 +3,35 @@
 #define PL_DAEMONS_AGENT_TRANSIT_H
 
 #include "daemons/agent/internal.h"
+#include "pleiad/import.h"
 
 enum {
     TRANSIT_BODY_MAX = 1 << 20,
+    TRANSIT_PLAINTEXT_MAX = 760 * 1024, /* so that a request can also hold its ciphertext */
+    TRANSIT_NO_CONTENT = 204,
     TRANSIT_ITEMS_MAX = 4096,
     /* A parsed value takes a hundred times as much memory as its shortest text, and more if it is
      * an object or an array. */
     TRANSIT_VALUES_MAX = 8 * TRANSIT_ITEMS_MAX,
     TRANSIT_CONTAINERS_MAX = TRANSIT_ITEMS_MAX + 64,
 };
-#define TRANSIT_TOO_LARGE "the request body is larger than 1 MiB"
+#define TRANSIT_TOO_LARGE    "the request body is larger than 1 MiB"
+#define TRANSIT_INVALID(...) agent_explain(PL_FAIL(CALL_ARGUMENT), __VA_ARGS__)
+/* Starts, with its NUL, the context of a blob that is not only a request's associated data. */
+#define TRANSIT_CONTEXT_MARKER "\0transit context"
+/* Follows a restored key's name in those of the keys that hold its older versions. */
+#define TRANSIT_OLDER_INFIX ".vault-v"
 
 enum transit_op {
     TRANSIT_UNKNOWN,
     TRANSIT_HEALTH,
     TRANSIT_SEAL_STATUS,
     TRANSIT_LEADER,
+    TRANSIT_INIT,
+    TRANSIT_MOUNTS,
+    TRANSIT_ENABLE,
+    TRANSIT_RANDOM,
+    TRANSIT_HASH,
     TRANSIT_TOKEN_LOOKUP,
     TRANSIT_TOKEN_RENEW,
     TRANSIT_LIST,
@@ -26,6 +39,8 @@ enum transit_op {
     TRANSIT_CREATE,
     TRANSIT_ROTATE,
     TRANSIT_CONFIGURE,
+    TRANSIT_DELETE,
+    TRANSIT_RESTORE,
     TRANSIT_ENCRYPT,
     TRANSIT_DECRYPT,
     TRANSIT_REWRAP,
@@ -34,6 +49,11 @@ enum transit_op {
     TRANSIT_VERIFY,
     TRANSIT_HMAC,
 };
+
+static inline bool transit_is_aes(const struct pl_type_row *type)
+{
+    return pl_type_has(type, PL_OP_WRAP) && !type->public_n;
+}
 
 /* ---- transit_request.c: parsing, without I/O. Errors set the thread's detail. ---------------- */
 
@@ -55,10 +75,24 @@ PL_CHECKED pl_err transit_body_read(struct transit_request *request, struct pl_s
 PL_CHECKED pl_err transit_text(const char **out, const json_t *object, const char *field);
 PL_CHECKED pl_err transit_number(uint32_t *out, const json_t *object, const char *field);
 PL_CHECKED pl_err transit_flag(bool *out, const json_t *object, const char *field);
+/* Seconds, or a text such as "36h" or "1h30m". */
+PL_CHECKED pl_err transit_duration(uint32_t *out_s, const json_t *object, const char *field);
+/* Base64, into a new writer unless it is empty. */
+PL_CHECKED pl_err transit_bytes(struct pl_wr *out, const json_t *object, const char *field,
+                                bool required);
+PL_CHECKED pl_err transit_decode(struct pl_wr *out, const char *text, const char *field,
+                                 bool url_safe);
+/* Refuses a JSON text that would take too much memory to parse. */
+PL_CHECKED pl_err transit_check_value_count(struct pl_span json);
+/* OpenSSL's name of a hash; NULL if Transit has none of this name. */
+const char *transit_hash_find(const char *name);
 
 /* One use of a key, as the SDK takes it. */
 struct transit_item {
     struct pl_wr data, proof, context;
+    struct pl_span derivation, associated;   /* the parts of `context` */
+    struct pl_wr envelope, envelope_context; /* of a large text; `data` is then its data key */
+    bool older;                              /* it needs a version that came from Vault */
     uint32_t version;     /* of the key; for decryption the one that the ciphertext names */
     uint32_t new_version; /* rewrap */
     bool digest;          /* data is a digest */
@@ -84,7 +118,85 @@ PL_CHECKED pl_err transit_items_read(struct transit_items *out,
 void transit_item_fail(struct transit_item *item, pl_err e);
 void transit_items_free(struct transit_items *items);
 
-/* ---- transit.c, transit_keys.c, transit_use.c ------------------------------------------------ */
+/* ---- transit_settings.c ---------------------------------------------------------------------- */
+
+struct transit_settings {
+    bool derived, deletion_allowed;
+    uint32_t min_encryption_version, rotation_period_s;
+    /* Versions 1 to `older` came from Vault and are kept apart. Version v at the key's vaults is
+     * version v + older for Transit. */
+    uint32_t older;
+    uint32_t min_decryption_version; /* for those; the vaults retire the others */
+    const char *unfinished; /* the fingerprint of a restore that is; borrowed from `file` */
+    json_t *file;           /* NULL if there is none */
+};
+
+struct transit_exchange;
+
+void transit_settings_free(struct transit_settings *s);
+/* Applies deletion_allowed, min_encryption_version and auto_rotate_period, where they are given. */
+PL_CHECKED pl_err transit_settings_change(struct transit_settings *s, const json_t *body);
+/* x->settings, for the request's key. */
+PL_CHECKED pl_err transit_settings_read(struct transit_exchange *x);
+PL_CHECKED pl_err transit_settings_write(struct transit_exchange *x);
+/* Opens the request's key and reads its settings. Put *out in any case. */
+PL_CHECKED pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x);
+/* Its members are `created`, and `blob` or `key`. NULL for a version that Vault did not hand over.
+ */
+const json_t *transit_older_version(const struct transit_settings *s, uint32_t version);
+PL_CHECKED pl_err transit_older_key(struct agent_key **out, const struct transit_exchange *x,
+                                    uint32_t version);
+/* Rotates the key if its newest version is older than its period. A failure is only logged. */
+void transit_rotate_when_due(const struct transit_exchange *x, struct agent_key *key);
+
+/* ---- transit_backup.c ------------------------------------------------------------------------ */
+
+struct transit_version {
+    struct pl_wr key; /* empty if the version is missing */
+    bool is_pem;      /* and not raw */
+    int64_t created_s;
+};
+
+struct transit_backup {
+    const char *name;
+    const struct pl_type_row *type;   /* that the key gets */
+    const char *cipher;               /* Vault's type, if it is one that encrypts */
+    struct transit_settings settings; /* without a file */
+    struct transit_version *version;  /* from version 1 */
+    uint32_t versions;
+    json_t *document; /* what the texts borrow from */
+};
+
+/* Reads the field `backup` or `export` of a body. Free *out in any case. */
+PL_CHECKED pl_err transit_backup_read(struct transit_backup *out, const json_t *body);
+void transit_backup_free(struct transit_backup *b);
+
+/* ---- transit_cipher.c. A writer `out` of a function that can fail is set to a new one. ------- */
+
+size_t transit_cipher_key_bytes(const char *name); /* 0 unless it is one of Vault's ciphers */
+/* Encrypts the item's data into its envelope, and replaces it by the data key. */
+PL_CHECKED pl_err transit_envelope_seal(struct transit_item *item);
+/* Appends the item's ciphertext, given the blob of its data. */
+void transit_envelope_join(struct pl_wr *out, const struct transit_item *item, struct pl_span blob);
+/* The reverse: leaves only the blob in the item's data. */
+PL_CHECKED pl_err transit_envelope_split(struct transit_item *item);
+/* Decrypts the item's envelope, and removes it. */
+PL_CHECKED pl_err transit_envelope_open(struct pl_wr *out, struct transit_item *item,
+                                        struct pl_span key);
+/* Wraps or unwraps the key of an older version. */
+PL_CHECKED pl_err transit_older_call(struct pl_hsm_result **out, const struct transit_exchange *x,
+                                     struct agent_key *key, enum pl_hsm_op op, uint32_t version,
+                                     struct pl_span data);
+PL_CHECKED pl_err transit_older_decrypt(struct pl_wr *out, const struct transit_settings *s,
+                                        struct pl_span key, const struct transit_item *item);
+
+/* ---- transit.c, and the files of its routes -------------------------------------------------- */
+
+struct transit_http {
+    const char *method, *path;
+    const char *after, *limit; /* from the query; NULL if absent */
+    struct pl_span body;
+};
 
 struct transit_response {
     unsigned status; /* 0: 200 */
@@ -93,15 +205,25 @@ struct transit_response {
 
 struct transit_exchange {
     struct agent_client *client;
-    struct transit_request request;
+    const struct transit_http *http;
+    struct transit_request request; /* its name is that in the folder, with the prefix */
+    const char *prefix;             /* of the mount */
+    struct transit_settings settings;
+    bool is_changer;
+    struct transit_exchange *next_changer;
     unsigned status;
     json_t *data; /* the response's member `data` */
 };
 
-/* Whether a request is for sys/, which needs no token. */
+/* Whether a request asks for the agent's status, which needs no token. */
 bool transit_is_public(const char *path);
-struct transit_response transit_respond(struct agent_client *c, const char *method,
-                                        const char *path, struct pl_span body);
+struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http);
+/* Sets the request's name from a name in its mount. NAME_FORM. */
+PL_CHECKED pl_err transit_name_key(struct transit_exchange *x, const char *name);
+/* Waits until no other request of this agent changes the key's settings, and keeps them out until
+ * transit_end_exclusion() or the end of this request. */
+void transit_exclusively(struct transit_exchange *x);
+void transit_end_exclusion(struct transit_exchange *x);
 /* The response for an error with the thread's detail. */
 struct transit_response transit_failure(pl_err e);
 
@@ -110,6 +232,12 @@ PL_CHECKED pl_err transit_read(struct transit_exchange *x);
 PL_CHECKED pl_err transit_create(struct transit_exchange *x);
 PL_CHECKED pl_err transit_rotate(struct transit_exchange *x);
 PL_CHECKED pl_err transit_configure(struct transit_exchange *x);
+PL_CHECKED pl_err transit_delete(struct transit_exchange *x);
+PL_CHECKED pl_err transit_restore(struct transit_exchange *x);
+PL_CHECKED pl_err transit_random(struct transit_exchange *x);
+PL_CHECKED pl_err transit_hash(struct transit_exchange *x);
+PL_CHECKED pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *key);
+PL_CHECKED pl_err transit_type_find(const struct pl_type_row **out, const char *wanted);
 PL_CHECKED pl_err transit_use(struct transit_exchange *x);
 /* Opens the request's key, after creating it as the body says if it does not exist. */
 PL_CHECKED pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x);

@@ -1,20 +1,49 @@
-/* Transit's routes below keys/: list, read, create, rotate and config. */
+/* Transit's routes below keys/: list, read, create, rotate, config and delete. */
 #include "daemons/agent/transit.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { NOT_FOUND = 404, KEY_BYTES = 32 };
 
+/* Keeps the keys of this mount that follow the name `after`. */
+static void narrow(struct agent_matches *all, const struct transit_exchange *x, const char *after)
+{
+    const size_t prefix_n = strlen(x->prefix);
+    size_t kept = 0;
+    for (size_t i = 0; i < all->n; i++) {
+        const char *name = all->at[i]->name;
+        if (strncmp(name, x->prefix, prefix_n) == 0 && strcmp(name + prefix_n, after) > 0 &&
+            !strstr(name, TRANSIT_OLDER_INFIX))
+            all->at[kept++] = all->at[i];
+        else
+            free(all->at[i]);
+    }
+    all->n = kept;
+}
+
+/* Vaults are asked only about as many keys as the page needs. */
 pl_err transit_list(struct transit_exchange *x)
 {
-    struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
     struct agent_matches all PL_CLEANUP(agent_matches_free) = {0};
-    json_auto_t *names = json_array();
+    json_auto_t *query = json_pack("{ss*}", "limit", x->http->limit), *names = json_array();
+    uint32_t limit = 0;
+    PL_TRY(transit_number(&limit, query, "limit"));
     PL_TRY(agent_catalog_find(&all, x->client, AGENT_ALL, PL_LIT("")));
-    PL_TRY(agent_keys_list(&keys, x->client, &all));
-    for (size_t i = 0; i < keys.n; i++)
-        PL_REQUIRE(json_array_append_new(names, json_string(keys.key[i]->name)) == 0, NO_MEMORY);
-    if (keys.n == 0)
+    narrow(&all, x, x->http->after ? x->http->after : "");
+    for (size_t at = 0, wanted = limit ? limit : all.n; at < all.n && wanted > 0;) {
+        struct agent_keys keys PL_CLEANUP(agent_keys_free) = {0};
+        const struct agent_matches page = {all.at + at, wanted < all.n - at ? wanted : all.n - at,
+                                           0};
+        PL_TRY(agent_keys_list(&keys, x->client, &page));
+        for (size_t i = 0; i < keys.n; i++) {
+            const char *name = keys.key[i]->name + strlen(x->prefix);
+            PL_REQUIRE(json_array_append_new(names, json_string(name)) == 0, NO_MEMORY);
+        }
+        at += page.n;
+        wanted -= keys.n;
+    }
+    if (json_array_size(names) == 0)
         x->status = NOT_FOUND;
     else
         x->data = json_pack("{sO}", "keys", names);
@@ -23,8 +52,9 @@ pl_err transit_list(struct transit_exchange *x)
 
 /* A version of a symmetric key is only its time of creation. */
 static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t version,
-                          const char *created)
+                          uint32_t offset, const json_t *listed)
 {
+    const char *created = json_string_value(json_object_get(listed, "created"));
     struct pl_hsm_result *public_key PL_CLEANUP(agent_result_free) = NULL;
     int64_t created_s = 0;
     json_t *entry;
@@ -40,34 +70,61 @@ static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t vers
     } else {
         entry = json_integer(created_s);
     }
-    PL_REQUIRE(json_object_set_new(versions, pl_num(version), entry) == 0, NO_MEMORY);
+    PL_REQUIRE(json_object_set_new(versions, pl_num(version + offset), entry) == 0, NO_MEMORY);
     return PL_OK;
+}
+
+static pl_err add_older_versions(json_t *versions, const struct transit_exchange *x,
+                                 struct agent_key *key, uint32_t oldest)
+{
+    for (uint32_t v = oldest; v <= x->settings.older; v++) {
+        struct agent_key *own PL_CLEANUP(agent_key_put) = NULL;
+        const json_t *listed = transit_older_version(&x->settings, v);
+        if (listed && key->type->public_n)
+            PL_TRY(transit_older_key(&own, x, v));
+        if (listed)
+            PL_TRY(add_version(versions, own ? own : key, 1, v - 1, listed));
+    }
+    return PL_OK;
+}
+
+/* Transit's min_decryption_version, given the oldest version that the vaults use. */
+static uint32_t oldest_version(const struct transit_settings *s, uint32_t at_vaults)
+{
+    if (at_vaults > 1 || s->min_decryption_version > s->older)
+        return s->older + (at_vaults ? at_vaults : 1);
+    return s->min_decryption_version ? s->min_decryption_version : 1;
 }
 
 static pl_err describe(struct transit_exchange *x, struct agent_key *key)
 {
     json_auto_t *description = NULL;
     json_auto_t *versions = json_object();
+    const struct transit_settings *s = &x->settings;
     const bool cipher = pl_type_has(key->type, PL_OP_WRAP);
     PL_TRY(agent_key_describe(&description, key));
     const json_t *listed = json_object_get(description, "versions");
-    const json_int_t oldest = json_integer_value(json_object_get(description, "min_version"));
+    const uint32_t oldest = oldest_version(
+        s, (uint32_t)json_integer_value(json_object_get(description, "min_version")));
     const char *origin = json_string_value(json_object_get(description, "origin"));
+    PL_TRY(add_older_versions(versions, x, key, oldest));
     for (size_t i = json_array_size(listed); i-- > 0;) {
         const json_t *entry = json_array_get(listed, i);
-        const json_int_t version = json_integer_value(json_object_get(entry, "version"));
-        if (version >= oldest)
-            PL_TRY(add_version(versions, key, (uint32_t)version,
-                               json_string_value(json_object_get(entry, "created"))));
+        const uint32_t version = (uint32_t)json_integer_value(json_object_get(entry, "version"));
+        if (version + s->older >= oldest)
+            PL_TRY(add_version(versions, key, version, s->older, entry));
     }
+    json_decref(x->data);
     x->data =
-        json_pack("{ss ss sO sI sI si si si sb sb sb sb sb sb sb sb sb}", "name", key->name, "type",
-                  key->type->transit, "keys", versions, "latest_version", (json_int_t)key->newest,
-                  "min_decryption_version", oldest ? oldest : 1, "min_available_version", 0,
-                  "min_encryption_version", 0, "auto_rotate_period", 0, "allow_plaintext_backup",
-                  false, "deletion_allowed", false, "derived", false, "exportable",
+        json_pack("{ss ss sO sI sI si sI sI sb sb sb sb sb sb sb sb sb}", "name",
+                  key->name + strlen(x->prefix), "type", key->type->transit, "keys", versions,
+                  "latest_version", (json_int_t)key->newest + s->older, "min_decryption_version",
+                  (json_int_t)oldest, "min_available_version", 0, "min_encryption_version",
+                  (json_int_t)s->min_encryption_version, "auto_rotate_period",
+                  (json_int_t)s->rotation_period_s, "allow_plaintext_backup", false,
+                  "deletion_allowed", s->deletion_allowed, "derived", s->derived, "exportable",
                   (int)key->exportable, "imported_key", origin && strcmp(origin, "imported") == 0,
-                  "supports_decryption", cipher, "supports_derivation", false,
+                  "supports_decryption", cipher, "supports_derivation", transit_is_aes(key->type),
                   "supports_encryption", cipher, "supports_signing", key->type->public_n > 0);
     return PL_OK;
 }
@@ -75,7 +132,7 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
 pl_err transit_read(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
-    const pl_err e = agent_key_get(&key, x->client, x->request.name);
+    const pl_err e = transit_key_open(&key, x);
     if (agent_status(e) != PL_AGENT_NO_KEY)
         return e == PL_OK ? describe(x, key) : e;
     x->status = NOT_FOUND;
@@ -85,26 +142,16 @@ pl_err transit_read(struct transit_exchange *x)
 /* Refuses the settings that the agent cannot honour, unless they have Vault's default. */
 static pl_err refuse_settings(const json_t *body)
 {
-    static const char *const flags[] = {"derived", "convergent_encryption",
-                                        "allow_plaintext_backup", "deletion_allowed"};
-    static const char *const numbers[] = {"auto_rotate_period", "min_encryption_version"};
+    static const char *const flags[] = {"convergent_encryption", "allow_plaintext_backup"};
     for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
         bool set = false;
         if (transit_flag(&set, body, flags[i]) != PL_OK || set)
-            return agent_explain(PL_FAIL(CALL_ARGUMENT), "%s is not supported", flags[i]);
-    }
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++) {
-        const char *text = json_string_value(json_object_get(body, numbers[i]));
-        uint32_t n = 0;
-        if (pl_span_is(pl_span_str(text), "0s"))
-            continue;
-        if (transit_number(&n, body, numbers[i]) != PL_OK || n)
-            return agent_explain(PL_FAIL(CALL_ARGUMENT), "%s is not supported", numbers[i]);
+            return TRANSIT_INVALID("%s is not supported", flags[i]);
     }
     return PL_OK;
 }
 
-static pl_err find_type(const struct pl_type_row **out, const char *wanted)
+pl_err transit_type_find(const struct pl_type_row **out, const char *wanted)
 {
     char text[AGENT_DETAIL_SIZE] = "";
     struct pl_wr known = pl_wr_fixed(text, sizeof(text) - 1);
@@ -127,13 +174,34 @@ static pl_err read_type(const struct pl_type_row **out, const struct transit_req
     uint32_t bytes = 0;
     PL_TRY(transit_text(&wanted, request->body, "type"));
     PL_TRY(transit_number(&bytes, request->body, "key_size"));
-    PL_TRY(find_type(out, wanted));
+    PL_TRY(transit_type_find(out, wanted));
     if (request->op == TRANSIT_ENCRYPT && !pl_type_has(*out, PL_OP_WRAP))
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "key type %s does not support encrypt",
                              wanted);
     if (bytes && bytes != KEY_BYTES)
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "key_size must be %d", KEY_BYTES);
     return PL_OK;
+}
+
+/* The settings come first, so that no request finds the key without them. */
+static pl_err prepare_settings(struct transit_exchange *x, const struct pl_type_row *type)
+{
+    struct transit_settings *s = &x->settings;
+    if (agent_key_exists(x->client->agent, x->request.name))
+        return PL_OK;
+    PL_TRY(transit_settings_read(x));
+    if (s->unfinished || s->older)
+        return TRANSIT_INVALID(
+            "keys/%s.transit is from a restore; repeat that, or move the file away",
+            x->request.name);
+    transit_settings_free(s);
+    if (x->request.op == TRANSIT_CREATE) {
+        PL_TRY(transit_flag(&s->derived, x->request.body, "derived"));
+        PL_TRY(transit_settings_change(s, x->request.body));
+    }
+    if (s->derived && !transit_is_aes(type))
+        return TRANSIT_INVALID("only an AES key can be derived");
+    return transit_settings_write(x);
 }
 
 pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
@@ -145,18 +213,22 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     PL_TRY(read_type(&type, &x->request));
     if (x->request.op == TRANSIT_CREATE) /* as in Vault, encrypting makes no exportable key */
         PL_TRY(transit_flag(&exportable, x->request.body, "exportable"));
+    transit_exclusively(x);
+    PL_TRY(prepare_settings(x, type));
     const pl_err e = agent_key_create(out, x->client, x->request.name, type, exportable);
-    if (agent_status(e) != PL_AGENT_EXISTS)
-        return e;
+    transit_end_exclusion(x);
+    PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
     agent_detail_clear();
-    return agent_key_get(out, x->client, x->request.name);
+    agent_key_put(out);
+    return transit_key_open(out, x);
 }
 
 /* A change has succeeded even if the key cannot be described afterwards. */
-static pl_err describe_changed(struct transit_exchange *x, struct agent_key *key)
+pl_err transit_describe_changed(struct transit_exchange *x, struct agent_key *key)
 {
-    if (describe(x, key) != PL_OK)
-        x->data = json_pack("{ss ss}", "name", key->name, "type", key->type->transit);
+    if (describe(x, key) != PL_OK && !x->data)
+        x->data =
+            json_pack("{ss ss}", "name", key->name + strlen(x->prefix), "type", key->type->transit);
     return PL_OK;
 }
 
@@ -164,7 +236,7 @@ pl_err transit_create(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
     PL_TRY(transit_key_ensure(&key, x));
-    return describe_changed(x, key);
+    return transit_describe_changed(x, key);
 }
 
 /* Adds a version, or retires those below `min_version` if that is not 0. */
@@ -176,28 +248,75 @@ static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
     const struct pl_hsm_call call = {.op = PL_HSM_ROTATE,
                                      .options = &PL_HSM_OPTIONS(.min_version = min_version)};
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
-    PL_TRY(agent_key_get(&key, x->client, x->request.name));
+    PL_TRY(transit_key_open(&key, x));
     PL_TRY(agent_call(&result, x->client, key, &call, 1));
     /* That call may only have finished an earlier rotation, which a replica had missed. */
     if (pl_span_is(agent_result_span(result), PL_HSM_CAUGHT_UP))
         PL_TRY(agent_call(&again, x->client, key, &call, 1));
     agent_file_touch(x->client->agent, key->name);
-    return describe_changed(x, key);
+    return transit_describe_changed(x, key);
 }
 
 pl_err transit_rotate(struct transit_exchange *x) { return rotate(x, 0); }
 
-pl_err transit_configure(struct transit_exchange *x)
+/* Terraform repeats `exportable` after it has created a key. */
+static pl_err check_configuration(struct transit_exchange *x, struct agent_key *key)
 {
-    const uint32_t absent = UINT32_MAX;
-    uint32_t min_version = absent;
+    json_auto_t *description = NULL;
     bool exportable = false;
     PL_TRY(refuse_settings(x->request.body));
     PL_TRY(transit_flag(&exportable, x->request.body, "exportable"));
-    if (exportable)
-        return agent_explain(PL_FAIL(CALL_ARGUMENT), "exportable is fixed when a key is created");
+    PL_TRY(transit_settings_change(&x->settings, x->request.body));
+    if (exportable || x->settings.min_encryption_version)
+        PL_TRY(agent_key_describe(&description, key));
+    if (exportable && !key->exportable)
+        return TRANSIT_INVALID("exportable is fixed when a key is created");
+    if (x->settings.min_encryption_version > key->newest + x->settings.older)
+        return TRANSIT_INVALID("min_encryption_version is above the latest version");
+    return PL_OK;
+}
+
+static pl_err retire_below(struct transit_exchange *x, uint32_t version)
+{
+    const uint32_t older = x->settings.older;
+    PL_TRY(rotate(x, version > older ? version - older : 1)); /* Vault takes 0 for 1 */
+    x->settings.min_decryption_version = older ? version : 0;
+    return transit_settings_change(&x->settings, x->request.body); /* they were read again */
+}
+
+pl_err transit_configure(struct transit_exchange *x)
+{
+    struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
+    const uint32_t absent = UINT32_MAX;
+    uint32_t min_version = absent;
+    PL_TRY(agent_key_check_manager(x->client, x->request.name));
+    transit_exclusively(x);
+    PL_TRY(transit_key_open(&key, x));
+    PL_TRY(check_configuration(x, key));
     PL_TRY(transit_number(&min_version, x->request.body, "min_decryption_version"));
-    if (min_version == absent)
-        return transit_read(x);
-    return rotate(x, min_version ? min_version : 1); /* Vault takes 0 for 1 */
+    if (min_version != absent)
+        PL_TRY(retire_below(x, min_version));
+    PL_TRY(transit_settings_write(x));
+    key->rotation_due_s = 0;
+    agent_file_touch(x->client->agent, key->name);
+    return transit_describe_changed(x, key);
+}
+
+/* The keys of older versions go first, so that a failure leaves the key that names the rest. */
+pl_err transit_delete(struct transit_exchange *x)
+{
+    struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
+    PL_TRY(agent_key_check_manager(x->client, x->request.name));
+    transit_exclusively(x);
+    agent_key_expire(x->request.name);
+    PL_TRY(transit_key_open(&key, x));
+    if (!x->settings.deletion_allowed)
+        return TRANSIT_INVALID("deletion is not allowed for this key; set deletion_allowed");
+    for (uint32_t v = 1; !transit_is_aes(key->type) && v <= x->settings.older; v++) {
+        struct agent_key *older PL_CLEANUP(agent_key_put) = NULL;
+        if (transit_older_key(&older, x, v) == PL_OK)
+            PL_TRY(agent_key_delete(x->client, older));
+    }
+    x->status = TRANSIT_NO_CONTENT;
+    return agent_key_delete(x->client, key);
 }

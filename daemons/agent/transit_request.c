@@ -7,9 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define INVALID(...) agent_explain(PL_FAIL(CALL_ARGUMENT), __VA_ARGS__)
-
-enum { KEY_VERSION_MAX = 1024, TAG_BYTES = 32 };
+/* A key may have 1,024 versions from Vault and as many of its own. */
+enum { KEY_VERSION_MAX = 2048, TAG_BYTES = 32 };
 
 /* ---- Routes ---------------------------------------------------------------------------------- */
 
@@ -33,6 +32,18 @@ static const struct route {
     {"PUT", "transit/keys/@", "create", TRANSIT_CREATE},
     {"PUT", "transit/keys/@/rotate", "rotate", TRANSIT_ROTATE},
     {"PUT", "transit/keys/@/config", "configure", TRANSIT_CONFIGURE},
+    {"DELETE", "transit/keys/@", "delete", TRANSIT_DELETE},
+    {"PUT", "transit/restore", "restore", TRANSIT_RESTORE},
+    {"PUT", "transit/restore/@", "restore", TRANSIT_RESTORE},
+    {"PUT", "transit/random", "random", TRANSIT_RANDOM},
+    {"PUT", "transit/random/*", "random", TRANSIT_RANDOM},
+    {"PUT", "transit/random/platform/*", "random", TRANSIT_RANDOM},
+    {"PUT", "transit/hash", "hash", TRANSIT_HASH},
+    {"PUT", "transit/hash/*", "hash", TRANSIT_HASH},
+    {"GET", "sys/init", "init", TRANSIT_INIT},
+    {"GET", "sys/mounts", "mounts", TRANSIT_MOUNTS},
+    {"PUT", "sys/mounts/*", "mounts", TRANSIT_ENABLE},
+    {"PUT", "sys/mounts/*/*", "mounts", TRANSIT_ENABLE},
     {"GET", "sys/health", "health", TRANSIT_HEALTH},
     {"HEAD", "sys/health", "health", TRANSIT_HEALTH},
     {"GET", "sys/seal-status", "seal-status", TRANSIT_SEAL_STATUS},
@@ -83,7 +94,7 @@ pl_err transit_route_read(struct transit_request *out, const char *method, const
 /* ---- Fields ---------------------------------------------------------------------------------- */
 
 /* Every value but the first follows a bracket, a brace or a comma. */
-static pl_err check_value_count(struct pl_span json)
+pl_err transit_check_value_count(struct pl_span json)
 {
     size_t containers = 0, commas = 0;
     bool quoted = false;
@@ -95,8 +106,8 @@ static pl_err check_value_count(struct pl_span json)
         commas += !quoted && c == ',';
     }
     if (containers > TRANSIT_CONTAINERS_MAX || containers + commas > TRANSIT_VALUES_MAX)
-        return INVALID("a request may have at most %d items and %d JSON values", TRANSIT_ITEMS_MAX,
-                       TRANSIT_VALUES_MAX);
+        return TRANSIT_INVALID("a request may have at most %d items and %d JSON values",
+                               TRANSIT_ITEMS_MAX, TRANSIT_VALUES_MAX);
     return PL_OK;
 }
 
@@ -107,12 +118,13 @@ pl_err transit_body_read(struct transit_request *request, struct pl_span text)
     json_error_t error;
     if (json.n == 0 || pl_span_is(json, "null"))
         return PL_OK;
-    PL_TRY(check_value_count(json));
+    PL_TRY(transit_check_value_count(json));
     request->body = json_loadb((const char *)json.p, json.n, JSON_DECODE_ANY, &error);
     if (!request->body) /* jansson's message quotes the input, which may be a plaintext */
-        return INVALID("failed to parse JSON input at line %d, column %d", error.line,
-                       error.column);
-    return json_is_object(request->body) ? PL_OK : INVALID("the body must be a JSON object");
+        return TRANSIT_INVALID("failed to parse JSON input at line %d, column %d", error.line,
+                               error.column);
+    return json_is_object(request->body) ? PL_OK
+                                         : TRANSIT_INVALID("the body must be a JSON object");
 }
 
 static const json_t *field_of(const json_t *object, const char *field)
@@ -126,7 +138,7 @@ pl_err transit_text(const char **out, const json_t *object, const char *field)
 {
     const json_t *value = field_of(object, field);
     if (value && !json_is_string(value))
-        return INVALID("%s must be a string", field);
+        return TRANSIT_INVALID("%s must be a string", field);
     if (value)
         *out = json_string_value(value);
     return PL_OK;
@@ -144,7 +156,7 @@ pl_err transit_number(uint32_t *out, const json_t *object, const char *field)
     if (json_is_string(value) && pl_undecimal(&n, pl_span_str(json_string_value(value))) != PL_OK)
         n = UINT64_MAX;
     if (n > UINT32_MAX)
-        return INVALID("%s must be a non-negative integer", field);
+        return TRANSIT_INVALID("%s must be a non-negative integer", field);
     *out = (uint32_t)n;
     return PL_OK;
 }
@@ -162,11 +174,38 @@ pl_err transit_flag(bool *out, const json_t *object, const char *field)
             *out = i % 2;
             return PL_OK;
         }
-    return INVALID("%s must be true or false", field);
+    return TRANSIT_INVALID("%s must be true or false", field);
+}
+
+static bool read_units(uint64_t *out_s, const char *text)
+{
+    static const char units[] = "smhd";
+    static const uint64_t seconds[] = {1, 60, 3600, 86400};
+    for (*out_s = 0; *text && *out_s <= UINT32_MAX;) {
+        const size_t digits = strspn(text, "0123456789");
+        const char *unit = text[digits] ? strchr(units, text[digits]) : NULL;
+        uint64_t n = 0;
+        if (!unit || pl_undecimal(&n, pl_span(text, digits)) != PL_OK || n > UINT32_MAX)
+            return false;
+        *out_s += n * seconds[unit - units];
+        text += digits + 1;
+    }
+    return *out_s <= UINT32_MAX;
+}
+
+pl_err transit_duration(uint32_t *out_s, const json_t *object, const char *field)
+{
+    const char *text = json_string_value(field_of(object, field));
+    uint64_t s = 0;
+    if (text && read_units(&s, text))
+        *out_s = (uint32_t)s;
+    else if (transit_number(out_s, object, field) != PL_OK)
+        return TRANSIT_INVALID("%s must be a number of seconds or a duration such as 720h", field);
+    return PL_OK;
 }
 
 /* Line breaks are skipped, since base64(1) wraps its output. */
-static pl_err decode(struct pl_wr *out, const char *text, const char *field, bool url_safe)
+pl_err transit_decode(struct pl_wr *out, const char *text, const char *field, bool url_safe)
 {
     struct pl_wr joined PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_BODY_MAX);
     struct pl_span in = pl_span_str(text);
@@ -184,18 +223,18 @@ static pl_err decode(struct pl_wr *out, const char *text, const char *field, boo
     uint8_t *bytes = pl_wr_take(out, in.n);
     PL_REQUIRE(bytes, NO_MEMORY);
     if ((url_safe ? pl_unb64u : pl_unb64)(bytes, in.n, &n, in) != PL_OK)
-        return INVALID("failed to base64-decode %s", field);
+        return TRANSIT_INVALID("failed to base64-decode %s", field);
     out->n = n;
     return PL_OK;
 }
 
-static pl_err read_bytes(struct pl_wr *out, const json_t *object, const char *field, bool required)
+pl_err transit_bytes(struct pl_wr *out, const json_t *object, const char *field, bool required)
 {
     const char *text = "";
     if (required && !json_is_string(json_object_get(object, field)))
-        return INVALID("missing %s", field);
+        return TRANSIT_INVALID("missing %s", field);
     PL_TRY(transit_text(&text, object, field));
-    return decode(out, text, field, false);
+    return transit_decode(out, text, field, false);
 }
 
 /* Reads "vault:vN:" and base64. Version 0 is an old spelling of version 1. */
@@ -207,16 +246,16 @@ static pl_err read_versioned(struct pl_wr *out, uint32_t *out_version, const jso
     uint64_t version = 0;
     PL_TRY(transit_text(&text, object, field));
     if (!text)
-        return INVALID("missing %s", field);
+        return TRANSIT_INVALID("missing %s", field);
     if (strncmp(text, prefix, strlen(prefix)) != 0)
-        return INVALID("invalid %s: no prefix", field);
+        return TRANSIT_INVALID("invalid %s: no prefix", field);
     text += strlen(prefix);
     const char *colon = strchr(text, ':');
     if (!colon || pl_undecimal(&version, pl_span(text, (size_t)(colon - text))) != PL_OK ||
         version > KEY_VERSION_MAX)
-        return INVALID("invalid %s: the version number could not be decoded", field);
+        return TRANSIT_INVALID("invalid %s: the version number could not be decoded", field);
     *out_version = version ? (uint32_t)version : 1;
-    return decode(out, colon + 1, field, url_safe);
+    return transit_decode(out, colon + 1, field, url_safe);
 }
 
 /* ---- Items ----------------------------------------------------------------------------------- */
@@ -229,6 +268,14 @@ static const struct hash {
     {"sha2-512", "SHA512", 64},   {"sha3-224", "SHA3-224", 28}, {"sha3-256", "SHA3-256", 32},
     {"sha3-384", "SHA3-384", 48}, {"sha3-512", "SHA3-512", 64},
 };
+
+const char *transit_hash_find(const char *name)
+{
+    for (size_t i = 0; i < sizeof(hashes) / sizeof(*hashes); i++)
+        if (strcmp(name, hashes[i].name) == 0)
+            return hashes[i].openssl_name;
+    return NULL;
+}
 
 /* What all items of a request share. */
 struct settings {
@@ -249,7 +296,8 @@ static pl_err read_hash(struct settings *s, const struct transit_request *reques
     name = *request->argument ? request->argument : name;
     s->hash = hashes;
     if (s->type->type == PL_KEY_ED25519 && s->prehashed) /* that would be Ed25519ph */
-        return INVALID("only pure Ed25519 signatures are supported; prehashed must be false");
+        return TRANSIT_INVALID(
+            "only pure Ed25519 signatures are supported; prehashed must be false");
     if (s->type->type == PL_KEY_ED25519 && strcmp(name, "none") == 0)
         return PL_OK;
     for (size_t i = 0; i < (s->type->digest_n ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
@@ -257,7 +305,8 @@ static pl_err read_hash(struct settings *s, const struct transit_request *reques
             s->hash = &hashes[i];
             return PL_OK;
         }
-    return INVALID("unsupported hash algorithm %.32s for a key of type %s", name, s->type->transit);
+    return TRANSIT_INVALID("unsupported hash algorithm %.32s for a key of type %s", name,
+                           s->type->transit);
 }
 
 static pl_err check_type(const struct transit_request *request, const struct pl_type_row *type)
@@ -269,7 +318,7 @@ static pl_err check_type(const struct transit_request *request, const struct pl_
                                                       : pl_type_has(type, PL_OP_WRAP);
     if (fits)
         return PL_OK;
-    return INVALID("key type %s does not support %s", type->transit, request->operation);
+    return TRANSIT_INVALID("key type %s does not support %s", type->transit, request->operation);
 }
 
 static bool is_cipher(enum transit_op op)
@@ -290,7 +339,7 @@ static pl_err check_padding(const struct transit_request *request)
         const char *padding = "oaep";
         PL_TRY(transit_text(&padding, request->body, fields[i]));
         if (strcmp(padding, "oaep") != 0)
-            return INVALID("%s must be oaep", fields[i]);
+            return TRANSIT_INVALID("%s must be oaep", fields[i]);
     }
     return PL_OK;
 }
@@ -302,17 +351,17 @@ static pl_err read_rsa_scheme(struct settings *s, const struct transit_request *
     PL_TRY(transit_text(&algorithm, request->body, "signature_algorithm"));
     const bool pss = strcmp(algorithm, "pss") == 0;
     if (!pss && strcmp(algorithm, "pkcs1v15") != 0)
-        return INVALID("signature_algorithm must be pss or pkcs1v15");
+        return TRANSIT_INVALID("signature_algorithm must be pss or pkcs1v15");
     s->scheme = pl_scheme_of_rsa(pss ? PL_PADDING_PSS : PL_PADDING_PKCS1, s->hash->bytes);
     if (!is_sha2(s->hash) || s->scheme == PL_SCHEME_DEFAULT)
-        return INVALID("an RSA key takes sha2-256, sha2-384 or sha2-512");
+        return TRANSIT_INVALID("an RSA key takes sha2-256, sha2-384 or sha2-512");
     if (!pss || s->op != TRANSIT_SIGN)
         return PL_OK;
     const bool named = transit_text(&salt, request->body, "salt_length") == PL_OK &&
                        (strcmp(salt, "auto") == 0 || strcmp(salt, "hash") == 0);
     if (!named && (transit_number(&salt_bytes, request->body, "salt_length") != PL_OK ||
                    salt_bytes != s->hash->bytes))
-        return INVALID("salt_length must be auto, hash or the length of the hash");
+        return TRANSIT_INVALID("salt_length must be auto, hash or the length of the hash");
     agent_detail_clear();
     return PL_OK;
 }
@@ -328,19 +377,20 @@ static pl_err read_settings(struct settings *s, const struct transit_request *re
     PL_TRY(transit_text(&marshaling, request->body, "marshaling_algorithm"));
     s->jws = s->type->public_n && strcmp(marshaling, "jws") == 0;
     if (!s->jws && strcmp(marshaling, "asn1") != 0)
-        return INVALID("invalid marshaling type %.32s", marshaling);
+        return TRANSIT_INVALID("invalid marshaling type %.32s", marshaling);
     PL_TRY(read_hash(s, request));
     return s->type->family == PL_FAMILY_RSA ? read_rsa_scheme(s, request) : PL_OK;
 }
 
 /* Associated data alone becomes the blob's context unchanged, so that `pleiad unwrap --context` can
  * open the blob. Transit's derivation context is authenticated too, after a marker. */
-static pl_err read_context(struct pl_wr *out, const json_t *input)
+static pl_err read_context(struct transit_item *item, const json_t *input)
 {
-    static const char marker[] = "\0transit context";
+    static const char marker[] = TRANSIT_CONTEXT_MARKER;
+    struct pl_wr *out = &item->context;
     struct pl_wr context PL_CLEANUP(pl_wr_free) = {0}, associated PL_CLEANUP(pl_wr_free) = {0};
-    PL_TRY(read_bytes(&context, input, "context", false));
-    PL_TRY(read_bytes(&associated, input, "associated_data", false));
+    PL_TRY(transit_bytes(&context, input, "context", false));
+    PL_TRY(transit_bytes(&associated, input, "associated_data", false));
     *out = pl_wr_heap(PL_HSM_CONTEXT_MAX);
     if (context.n ||
         (associated.n >= sizeof(marker) && memcmp(associated.p, marker, sizeof(marker)) == 0)) {
@@ -349,8 +399,12 @@ static pl_err read_context(struct pl_wr *out, const json_t *input)
     }
     pl_wr_bytes(out, pl_wr_span(&associated));
     if (out->bad)
-        return INVALID("context and associated_data may have %d bytes together",
-                       PL_HSM_CONTEXT_MAX);
+        return TRANSIT_INVALID("context and associated_data may have %d bytes together",
+                               PL_HSM_CONTEXT_MAX);
+    if (out->n) {
+        item->associated = pl_span(out->p + out->n - associated.n, associated.n);
+        item->derivation = pl_span(item->associated.p - context.n, context.n);
+    }
     return PL_OK;
 }
 
@@ -358,10 +412,10 @@ static pl_err read_cipher_item(struct transit_item *item, const struct settings 
                                const json_t *input)
 {
     if (field_of(input, "nonce"))
-        return INVALID("provided nonce not allowed for this key");
-    PL_TRY(read_context(&item->context, input));
+        return TRANSIT_INVALID("provided nonce not allowed for this key");
+    PL_TRY(read_context(item, input));
     if (s->op == TRANSIT_ENCRYPT)
-        return read_bytes(&item->data, input, "plaintext", true);
+        return transit_bytes(&item->data, input, "plaintext", true);
     if (s->op == TRANSIT_DATAKEY)
         return PL_OK;
     item->new_version = item->version;
@@ -379,8 +433,8 @@ static pl_err digest_input(struct transit_item *item, const struct settings *s)
     if (!n || (!s->prehashed && own_hash && input.n <= PL_HSM_DATA_MAX))
         return PL_OK;
     if (s->prehashed && (!exact || agent_ecdsa_digest(digest, n, input) != PL_OK))
-        return INVALID("a prehashed input must be a digest, which has %zu bytes for %s",
-                       s->hash->bytes, s->hash->name);
+        return TRANSIT_INVALID("a prehashed input must be a digest, which has %zu bytes for %s",
+                               s->hash->bytes, s->hash->name);
     if (!s->prehashed)
         PL_TRY(agent_ecdsa_hash(digest, n, s->hash->openssl_name, input));
     pl_wr_free(&item->data);
@@ -397,7 +451,7 @@ static pl_err read_proof(struct transit_item *item, const struct settings *s, co
     PL_TRY(read_versioned(&item->proof, &item->version, input, field, s->jws));
     if (pl_type_is_ecdsa(s->type) && !s->jws) {
         if (pl_ecdsa_from_der(raw, s->type->signature_n, pl_wr_span(&item->proof)) != PL_OK)
-            return INVALID("supplied signature is invalid");
+            return TRANSIT_INVALID("supplied signature is invalid");
         item->proof.n = 0;
         pl_wr_bytes(&item->proof, pl_span(raw, s->type->signature_n));
     }
@@ -409,22 +463,25 @@ static pl_err read_message_item(struct transit_item *item, const struct settings
                                 const json_t *input)
 {
     if (field_of(input, "signature_context"))
-        return INVALID("signature_context is not supported");
-    PL_TRY(read_bytes(&item->data, input, "input", true));
+        return TRANSIT_INVALID("signature_context is not supported");
+    PL_TRY(transit_bytes(&item->data, input, "input", true));
     PL_TRY(digest_input(item, s));
     return s->op == TRANSIT_VERIFY ? read_proof(item, s, input) : PL_OK;
 }
 
 static pl_err read_item(struct transit_item *item, const struct settings *s, const json_t *input)
 {
-    const size_t max = s->op == TRANSIT_ENCRYPT ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX;
     const bool cipher = is_cipher(s->op);
+    const size_t aes_max = s->op == TRANSIT_ENCRYPT ? TRANSIT_PLAINTEXT_MAX : TRANSIT_BODY_MAX;
+    const size_t other_max = cipher ? PL_HSM_WRAP_MAX : PL_HSM_DATA_MAX;
+    const size_t max = transit_is_aes(s->type) ? aes_max : other_max;
     item->version = s->key_version;
     PL_TRY(transit_number(&item->version, input, "key_version"));
     PL_REQUIRE(item->version <= KEY_VERSION_MAX, KEY_VERSION);
     PL_TRY((cipher ? read_cipher_item : read_message_item)(item, s, input));
     if (item->data.n > max)
-        return INVALID("the input has %zu bytes, and may have at most %zu", item->data.n, max);
+        return TRANSIT_INVALID("the input has %zu bytes, and may have at most %zu", item->data.n,
+                               max);
     return PL_OK;
 }
 
@@ -448,7 +505,7 @@ pl_err transit_items_read(struct transit_items *out, const struct transit_reques
     PL_TRY(read_settings(&s, request));
     PL_TRY(transit_number(&out->partial_status, request->body, "partial_failure_response_code"));
     if (n == 0 || n > TRANSIT_ITEMS_MAX)
-        return INVALID("batch_input must be an array of 1 to %d items", TRANSIT_ITEMS_MAX);
+        return TRANSIT_INVALID("batch_input must be an array of 1 to %d items", TRANSIT_ITEMS_MAX);
     out->jws = s.jws;
     out->scheme = s.scheme ? pl_scheme_row(s.scheme)->word : NULL;
     out->item = calloc(n, sizeof(*out->item));
@@ -474,6 +531,8 @@ void transit_items_free(struct transit_items *items)
         pl_wr_free(&items->item[i].data);
         pl_wr_free(&items->item[i].proof);
         pl_wr_free(&items->item[i].context);
+        pl_wr_free(&items->item[i].envelope);
+        pl_wr_free(&items->item[i].envelope_context);
         json_decref(items->item[i].output);
     }
     free(items->item);

@@ -6,7 +6,13 @@
 #include <string.h>
 
 /* A vault takes 256 KiB in a request: the inputs in base64, field names, and approvals. */
-enum { CHUNK_BYTES = 140 * 1024, ITEM_OVERHEAD = 96, DATAKEY_BITS = 256, DATAKEY_BITS_MAX = 512 };
+enum {
+    CHUNK_BYTES = 140 * 1024,
+    ITEM_OVERHEAD = 96,
+    DATAKEY_BITS = 256,
+    DATAKEY_BITS_MAX = 512,
+    VAULT_VERSION_MAX = 1024
+};
 
 /* One operation at the vault for every item that has not failed yet. */
 struct pass {
@@ -14,6 +20,8 @@ struct pass {
     struct agent_key *key;
     struct transit_items *items;
     enum pl_hsm_op op;
+    bool older;      /* the pass is for the items that need an older version, or for the others */
+    uint32_t offset; /* from a version of `key` to Transit's number for it */
     /* The items of one request to the vault. */
     size_t n, bytes;
     struct transit_item **item;
@@ -47,15 +55,14 @@ static pl_err take_signature(const struct pass *p, struct transit_item *item,
     if (pl_type_is_ecdsa(p->key->type) && !p->items->jws)
         PL_TRY(pl_hsm_signature_encode(p->key->handle, PL_HSM_DER, agent_bytes(raw), &der));
     item->output = versioned("signature", der ? agent_result_span(der) : raw,
-                             pl_hsm_result_version(result), p->items->jws);
+                             pl_hsm_result_version(result) + p->offset, p->items->jws);
     return PL_OK;
 }
 
-static pl_err take_plaintext(const struct pass *p, struct transit_item *item,
-                             const struct pl_hsm_result *result)
+/* A rewrap goes on to encrypt it. */
+static pl_err deliver_plaintext(const struct pass *p, struct transit_item *item,
+                                struct pl_span plaintext)
 {
-    const struct pl_span plaintext = agent_result_span(result);
-    PL_REQUIRE(pl_hsm_result_version(result) == item->version, BLOB_CONTEXT);
     if (p->x->request.op == TRANSIT_DECRYPT) {
         item->output = json_pack("{so}", "plaintext", transit_encode(plaintext, 0, false));
         return PL_OK;
@@ -64,6 +71,26 @@ static pl_err take_plaintext(const struct pass *p, struct transit_item *item,
     item->version = item->new_version;
     pl_wr_bytes(&item->data, plaintext);
     return pl_wr_end(&item->data);
+}
+
+static pl_err take_plaintext(const struct pass *p, struct transit_item *item,
+                             const struct pl_hsm_result *result)
+{
+    struct pl_wr opened PL_CLEANUP(pl_wr_free) = {0};
+    PL_REQUIRE(pl_hsm_result_version(result) + p->offset == item->version, BLOB_CONTEXT);
+    if (item->envelope.n == 0)
+        return deliver_plaintext(p, item, agent_result_span(result));
+    PL_TRY(transit_envelope_open(&opened, item, agent_result_span(result)));
+    return deliver_plaintext(p, item, pl_wr_span(&opened));
+}
+
+static pl_err take_ciphertext(struct transit_item *item, struct pl_span blob, uint32_t version)
+{
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_BODY_MAX);
+    transit_envelope_join(&whole, item, blob);
+    PL_TRY(pl_wr_end(&whole));
+    item->output = versioned("ciphertext", pl_wr_span(&whole), version, false);
+    return PL_OK;
 }
 
 /* `result` is NULL if the call failed. */
@@ -81,14 +108,28 @@ static pl_err take(const struct pass *p, struct transit_item *item, pl_err e,
     if (p->op == PL_HSM_UNWRAP)
         return take_plaintext(p, item, result);
     const struct pl_span bytes = agent_result_span(result);
-    const uint32_t version = pl_hsm_result_version(result);
+    const uint32_t version = pl_hsm_result_version(result) + p->offset;
     if (item->version && item->version != version)
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "only the latest version, %u, encrypts",
                              version);
-    item->output = p->op == PL_HSM_WRAP
-                       ? versioned("ciphertext", bytes, version, false)
-                       : json_pack("{so}", "hmac", transit_encode(bytes, version, false));
+    if (p->op == PL_HSM_WRAP)
+        return take_ciphertext(item, bytes, version);
+    item->output = json_pack("{so}", "hmac", transit_encode(bytes, version, false));
     return PL_OK;
+}
+
+/* An item of a batch fails alone. */
+static pl_err settle(const struct pass *p, struct transit_item *item, pl_err e)
+{
+    if (e == PL_OK || !p->items->batch)
+        return e;
+    transit_item_fail(item, e);
+    return PL_OK;
+}
+
+static bool concerns_only_the_item(pl_err e)
+{
+    return pl_err_class(e) == PL_C_INVALID || pl_err_code(e) == PL_E_KEY_VERSION_RETIRED;
 }
 
 /* A denial or an outage fails the whole request; a bad input fails only its item. */
@@ -100,17 +141,12 @@ static pl_err flush(struct pass *p)
     if (n == 0)
         return PL_OK;
     const pl_err all = agent_call(&result, p->x->client, p->key, p->call, n);
-    const bool of_the_item =
-        pl_err_class(all) == PL_C_INVALID || pl_err_code(all) == PL_E_KEY_VERSION_RETIRED;
-    if (all != PL_OK && (n > 1 || !of_the_item))
+    if (all != PL_OK && (n > 1 || !concerns_only_the_item(all)))
         return all;
     for (size_t i = 0; i < n; i++) {
         const struct pl_hsm_result *one = n > 1 ? pl_hsm_result_item(result, i) : result;
         const pl_err e = take(p, p->item[i], n > 1 ? pl_hsm_result_error(one) : all, one);
-        if (e != PL_OK && !p->items->batch)
-            return e;
-        if (e != PL_OK)
-            transit_item_fail(p->item[i], e);
+        PL_TRY(settle(p, p->item[i], e));
     }
     return PL_OK;
 }
@@ -124,14 +160,16 @@ static pl_err run_chunks(struct pass *p)
         p->op == PL_HSM_WRAP || (p->op == PL_HSM_UNWRAP && p->key->type->family != PL_FAMILY_RSA);
     for (size_t i = 0; i < p->items->n; i++) {
         struct transit_item *item = &p->items->item[i];
-        const size_t bytes = item->data.n + item->proof.n + item->context.n + ITEM_OVERHEAD;
-        if (item->error != PL_OK)
+        const struct pl_wr *context = item->envelope.n ? &item->envelope_context : &item->context;
+        const size_t bytes = item->data.n + item->proof.n + context->n + ITEM_OVERHEAD;
+        if (item->error != PL_OK || item->older != p->older)
             continue;
         if (p->n == batch_max || p->bytes + bytes > CHUNK_BYTES)
             PL_TRY(flush(p));
         p->options[p->n] =
-            PL_HSM_OPTIONS(.version = no_version ? 0 : item->version, .scheme = p->items->scheme,
-                           .digest = item->digest, .context = {item->context.p, item->context.n});
+            PL_HSM_OPTIONS(.version = no_version || !item->version ? 0 : item->version - p->offset,
+                           .scheme = p->items->scheme, .digest = item->digest,
+                           .context = {context->p, context->n});
         p->call[p->n] = (struct pl_hsm_call){
             p->op, {item->data.p, item->data.n}, {item->proof.p, item->proof.n}, &p->options[p->n]};
         p->item[p->n++] = item;
@@ -140,18 +178,101 @@ static pl_err run_chunks(struct pass *p)
     return flush(p);
 }
 
-static pl_err run(struct transit_exchange *x, struct agent_key *key, struct transit_items *items,
-                  enum pl_hsm_op op)
+static pl_err ask_vault(struct pass p)
 {
     struct transit_item *item[PL_HSM_BATCH_MAX];
-    const size_t n = items->n < PL_HSM_BATCH_MAX ? items->n : PL_HSM_BATCH_MAX;
-    struct pass p = {x, key, items, op, .item = item};
+    const size_t n = p.items->n < PL_HSM_BATCH_MAX ? p.items->n : PL_HSM_BATCH_MAX;
+    p.item = item;
     p.call = calloc(n, sizeof(*p.call));
     p.options = calloc(n, sizeof(*p.options));
     const pl_err e = p.call && p.options ? run_chunks(&p) : PL_FAIL(NO_MEMORY);
     free(p.call);
     free(p.options);
     return e;
+}
+
+/* ---- Versions that came from Vault ----------------------------------------------------------- */
+
+/* *key caches the version's key for the rest of this request. */
+static pl_err decrypt_older(const struct pass *p, struct transit_item *item,
+                            struct pl_hsm_result **key)
+{
+    struct pl_wr blob PL_CLEANUP(pl_wr_free) = {0}, plaintext PL_CLEANUP(pl_wr_free) = {0};
+    const struct transit_settings *s = &p->x->settings;
+    if (!*key) {
+        PL_TRY(transit_bytes(&blob, transit_older_version(s, item->version), "blob", true));
+        PL_TRY(
+            transit_older_call(key, p->x, p->key, PL_HSM_UNWRAP, item->version, pl_wr_span(&blob)));
+    }
+    PL_TRY(transit_older_decrypt(&plaintext, s, agent_result_span(*key), item));
+    return deliver_plaintext(p, item, pl_wr_span(&plaintext));
+}
+
+static pl_err use_older_key(struct pass p, struct transit_item *item)
+{
+    struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
+    PL_TRY(transit_older_key(&key, p.x, item->version));
+    struct transit_items one = {item, 1, .jws = p.items->jws, .scheme = p.items->scheme};
+    return ask_vault((struct pass){p.x, key, &one, p.op, true, .offset = item->version - 1});
+}
+
+static pl_err run_older(const struct pass *p)
+{
+    const uint32_t versions = p->x->settings.older;
+    struct pl_hsm_result **keys = calloc(versions, sizeof(struct pl_hsm_result *));
+    pl_err e = keys ? PL_OK : PL_FAIL(NO_MEMORY);
+    for (size_t i = 0; e == PL_OK && i < p->items->n; i++) {
+        struct transit_item *item = &p->items->item[i];
+        if (item->error != PL_OK || !item->older)
+            continue;
+        e = transit_is_aes(p->key->type) ? decrypt_older(p, item, &keys[item->version - 1])
+                                         : use_older_key(*p, item);
+        if (concerns_only_the_item(e))
+            e = settle(p, item, e);
+    }
+    for (uint32_t v = 0; keys && v < versions; v++)
+        pl_hsm_result_free(keys[v]);
+    free((void *)keys);
+    return e;
+}
+
+/* ---- Requests -------------------------------------------------------------------------------- */
+
+/* Applies the key's settings, and makes a large text fit the vault. */
+static pl_err prepare(const struct pass *p, struct transit_item *item)
+{
+    const struct transit_settings *s = &p->x->settings;
+    const bool produces = p->op == PL_HSM_WRAP || p->op == PL_HSM_SIGN || p->op == PL_HSM_MAC;
+    if (s->derived && item->derivation.n == 0)
+        return TRANSIT_INVALID("missing context, which this key needs because it is derived");
+    if (produces && item->version && item->version < s->min_encryption_version)
+        return TRANSIT_INVALID("key_version is below the key's min_encryption_version");
+    PL_REQUIRE(item->version <= s->older + VAULT_VERSION_MAX, KEY_VERSION);
+    item->older = p->op != PL_HSM_WRAP && item->version && item->version <= s->older;
+    if (item->older) {
+        PL_REQUIRE(item->version >= s->min_decryption_version &&
+                       transit_older_version(s, item->version),
+                   KEY_VERSION_RETIRED);
+        return PL_OK;
+    }
+    if (!transit_is_aes(p->key->type))
+        return PL_OK;
+    if (p->op == PL_HSM_WRAP && item->data.n > PL_HSM_WRAP_MAX)
+        return transit_envelope_seal(item);
+    return p->op == PL_HSM_UNWRAP ? transit_envelope_split(item) : PL_OK;
+}
+
+static pl_err run(struct transit_exchange *x, struct agent_key *key, struct transit_items *items,
+                  enum pl_hsm_op op)
+{
+    const struct pass p = {x, key, items, op, .offset = x->settings.older};
+    for (size_t i = 0; i < items->n; i++)
+        if (items->item[i].error == PL_OK)
+            PL_TRY(settle(&p, &items->item[i], prepare(&p, &items->item[i])));
+    if (op == PL_HSM_WRAP || op == PL_HSM_SIGN || op == PL_HSM_MAC)
+        transit_rotate_when_due(x, key);
+    PL_TRY(ask_vault(p));
+    return x->settings.older ? run_older(&p) : PL_OK;
 }
 
 static pl_err make_datakey(struct transit_exchange *x, struct agent_key *key,
@@ -221,7 +342,7 @@ pl_err transit_use(struct transit_exchange *x)
 {
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
     struct transit_items items PL_CLEANUP(transit_items_free) = {0};
-    pl_err e = agent_key_get(&key, x->client, x->request.name);
+    pl_err e = transit_key_open(&key, x);
     /* As in Vault, encrypting creates a missing key for a caller who may create it. */
     if (agent_status(e) == PL_AGENT_NO_KEY && x->request.op == TRANSIT_ENCRYPT)
         e = transit_key_ensure(&key, x);

@@ -4,7 +4,9 @@ import os
 
 import access
 import approvals
+import engine
 import growth
+import migration
 import native
 import openssh
 import outages
@@ -16,7 +18,7 @@ def test():
     pleiad('dev', 'up', '--vaults', '2')
     agent = Agent('run', '--client-timeout', '600')
     ok('without keys the list is 404, as in Vault', agent.get('keys?list=true') == (404, {'errors': []}))
-    for module in (openssh, transit, native, access, approvals, growth, outages):
+    for module in (openssh, transit, native, access, approvals, growth, engine, migration, outages):
         module.test(agent)
     ok('SIGTERM ends the agent cleanly', agent.stop(), read(agent.log))
     ok('and removes its sockets', os.listdir(agent.dir) == ['approvals'], os.listdir(agent.dir))

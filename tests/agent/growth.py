@@ -24,7 +24,7 @@ def create(agent, names, kind):
 
 def requests(name):
     """How many requests about the key its vault has logged, besides those that read the log."""
-    return sum('audit' not in line for line in pleiad('audit', 'read', '--key', name).splitlines())
+    return sum('the log of a key was read' not in line for line in pleiad('audit', 'read', '--key', name).splitlines())
 
 
 def operations(agent):

@@ -42,9 +42,10 @@ def keys(agent):
     ok("a descriptor's file is not a key", agent.get('keys/outside.key')[0] == 404)
     refused('nor is a path', agent.get('keys/..%2Foutside.key'), 'NAME_FORM')
     refused('P-521 is refused', agent.put('keys/large', type='ecdsa-p521'), 'unknown key type ecdsa-p521')
-    refused('so is a derived key', agent.put('keys/derived', derived='true'), 'derived is not supported')
+    refused('so is a convergent key', agent.put('keys/same', convergent_encryption='true'), 'is not supported')
     refused('and another size', agent.put('keys/long', type='hmac', key_size=64), 'key_size must be 32')
-    refused('and deletion', agent.http('DELETE', '/v1/transit/keys/orders'), 'unsupported operation', 405)
+    refused('and deletion', agent.http('DELETE', '/v1/transit/keys/orders'), 'deletion is not allowed')
+    refused('a route has only its methods', agent.http('DELETE', '/v1/transit/encrypt/orders'), 'operation', 405)
     refused('an unknown path is 404', agent.http('GET', '/v1/secret/x'), 'unsupported path', 404)
     with ThreadPoolExecutor(4) as pool:
         made = list(pool.map(lambda _: agent.put('encrypt/fresh', plaintext=HELLO), range(4)))
@@ -54,6 +55,19 @@ def keys(agent):
     ok('such a key is never exportable', agent.get('keys/implicit')[1]['exportable'] is False)
     ok('nor of a type that cannot encrypt', agent.put('encrypt/unfit', plaintext=HELLO, type='ed25519')[0] == 400
        and agent.get('keys/unfit')[0] == 404)
+
+
+def envelopes(agent, sealed):
+    """`sealed` is a large ciphertext with the context HELLO."""
+    whole = payload(sealed)
+    for name, data, context in (('another context', whole, ''), ('a shortened one', whole[:-1], HELLO),
+                                ('an altered one', whole[:99] + bytes([whole[99] ^ 1]) + whole[100:], HELLO),
+                                ('its data key alone', whole[4:72], HELLO)):
+        refused(f'a large ciphertext: {name} does not decrypt',
+                agent.put('decrypt/orders', ciphertext='vault:v1:' + b64(data), context=context), 'authentication failed')
+    moved = agent.put('rewrap/orders', ciphertext=sealed, context=HELLO)[1]['ciphertext']
+    ok('it can be rewrapped', moved != sealed and agent.put('decrypt/orders', ciphertext=moved, context=HELLO)
+       == agent.put('decrypt/orders', ciphertext=sealed, context=HELLO))
 
 
 def encryption(agent):
@@ -70,11 +84,12 @@ def encryption(agent):
     refused('it needs its associated data', agent.put('decrypt/orders', ciphertext=bound), 'authentication failed')
     refused('which a context does not replace', agent.put('decrypt/orders', ciphertext=bound, context=b64(b'row 1')),
             'authentication failed')
-    for size in (0, 65536):
+    for size in (0, 65536, 65537, 760 * 1024):
         sealed = agent.put('encrypt/orders', plaintext=b64(bytes(size)), context=HELLO)[1]['ciphertext']
         ok(f'{size} bytes come back',
            agent.put('decrypt/orders', ciphertext=sealed, context=HELLO) == (200, {'plaintext': b64(bytes(size))}))
-    refused('one more is refused', agent.put('encrypt/orders', plaintext=b64(bytes(65537))), 'at most 65536')
+    refused('one more is refused', agent.put('encrypt/orders', plaintext=b64(bytes(size + 1))), 'at most 778240')
+    envelopes(agent, sealed)
     refused('so is bad base64', agent.put('encrypt/orders', plaintext='a*'), 'base64-decode plaintext')
     refused('and a nonce', agent.put('encrypt/orders', plaintext=HELLO, nonce=HELLO), 'nonce')
     refused('and response wrapping', agent.http('PUT', '/v1/transit/decrypt/orders', json.dumps({'ciphertext': first}),

@@ -10,7 +10,11 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 
+import hvac
+
+import migration
 from world import Agent, b64, end, must, ok, path, play, pleiad, read, run, skip, start, until, write
 
 CLONE_NEWNET = 0x40000000
@@ -79,6 +83,45 @@ def vault_server(agent):
        read('server.log'))
 
 
+def moving_from_vault(agent):
+    """With --record, this also renews the file that the short test reads."""
+    vault = {'VAULT_ADDR': 'http://127.0.0.1:8200', 'VAULT_TOKEN': 'root'}
+    with open('dev.log', 'w') as log:
+        start('vault', 'server', '-dev', '-dev-root-token-id=root', stdout=log, stderr=subprocess.STDOUT)
+    until(lambda: run('vault', 'secrets', 'enable', 'transit', env=vault).returncode == 0)
+    client = hvac.Client(vault['VAULT_ADDR'], 'root')
+
+    def call(route, body):
+        return client.adapter.request('GET' if body is None else 'POST', '/v1/transit/' + route, json=body)['data']
+    recorded = migration.record(call)
+    if '--record' in sys.argv:
+        write(migration.RECORDED, json.dumps(recorded, indent=1) + '\n')
+    migration.check(agent, recorded)
+    large = b64(os.urandom(500000))
+    call('keys/files', {'exportable': True, 'allow_plaintext_backup': True})
+    sealed = call('encrypt/files', {'plaintext': large})['ciphertext']
+    for _ in range(3):
+        call('keys/files/rotate', {})
+    backup = must('vault', 'read', '-field=backup', 'transit/backup/files', env=vault)
+    must('vault', 'write', 'transit/restore/files', 'backup=-', input=backup + '\n', env=agent.env)
+    ok("the vault command moves a key, and a large ciphertext of Vault's decrypts",
+       agent.put('decrypt/files', ciphertext=sealed) == (200, {'plaintext': large}))
+    call('keys/rsa', {'type': 'rsa-2048', 'exportable': True})
+    first = call('encrypt/rsa', {'plaintext': b64(b'hello')})['ciphertext']
+    call('keys/rsa/rotate', {})
+    key = agent.put('restore', export=call('export/encryption-key/rsa', None))
+    moved = agent.put('rewrap/rsa', ciphertext=first)[1].get('ciphertext', '')
+    ok("an RSA key's older version decrypts, and its latest stays the same",
+       moved.startswith('vault:v2:') and call('decrypt/rsa', {'ciphertext': moved})['plaintext'] == b64(b'hello'), key)
+    sealed = call('encrypt/files', {'plaintext': large, 'key_version': 3})['ciphertext']
+    call('keys/files/config', {'min_decryption_version': 4, 'min_encryption_version': 4, 'auto_rotate_period': '720h'})
+    call('keys/files/trim', {'min_available_version': 3})
+    key = agent.put('restore/trimmed', backup=call('backup/files', None)['backup'])[1]
+    agent.put('keys/trimmed/config', min_decryption_version=1)
+    ok('a trimmed key keeps its settings and remaining versions', key['auto_rotate_period'] == 720 * 3600
+       and agent.put('decrypt/trimmed', ciphertext=sealed) == (200, {'plaintext': large}), key)
+
+
 def sops(agent):
     agent.put('keys/sops')
     write('plain.yaml', 'password: hunter2\n')
@@ -113,7 +156,8 @@ def test():
         return skip("Vault's clients", 'no network of its own can be made here')
     pleiad('dev', 'up', '--vaults', '1')
     agent = Agent('run')
-    for program, part in (('vault', vault_command), ('vault', vault_server), ('sops', sops), ('cosign', cosign)):
+    for program, part in (('vault', vault_command), ('vault', vault_server), ('vault', moving_from_vault),
+                          ('sops', sops), ('cosign', cosign)):
         if shutil.which(program):
             part(agent)
         else:

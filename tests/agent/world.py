@@ -13,6 +13,7 @@ from scene import WAIT_S, events, ok, path, play, until, work  # noqa: E402,F401
 
 PLEIAD = os.path.abspath(os.environ['PLEIAD'])
 AGENT = os.path.join(os.path.dirname(PLEIAD), 'pleiad-agent')
+LATER = os.path.abspath(os.environ.get('LATER', AGENT))  # see later.c
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'examples')
 processes = []
 
@@ -132,7 +133,7 @@ class Agent:
         connection = UnixHTTP(self.dir + '/transit.sock')
         connection.request(method, route, body, headers or {})
         response = connection.getresponse()
-        return response.status, json.load(response)
+        return response.status, json.loads(response.read() or 'null')
 
     def put(self, route, **body):
         """The status, and `data` or else the whole response."""

@@ -13,7 +13,9 @@ static void check_item(const struct transit_item *item, const struct transit_req
                    json_is_false(json_object_get(item->output, "valid")));
         return;
     }
-    FUZZ_CHECK(item->data.n <= PL_HSM_DATA_MAX && item->context.n <= PL_HSM_CONTEXT_MAX);
+    FUZZ_CHECK(item->data.n <=
+                   (request->op <= TRANSIT_DATAKEY ? TRANSIT_BODY_MAX : PL_HSM_DATA_MAX) &&
+               item->context.n <= PL_HSM_CONTEXT_MAX);
     FUZZ_CHECK(!item->digest || (item->data.n >= 32 && item->data.n <= AGENT_DIGEST_MAX));
     FUZZ_CHECK(
         request->op != TRANSIT_VERIFY ||
@@ -35,6 +37,16 @@ static void read_items(const struct transit_request *request, const struct pl_ty
         check_item(&items.item[i], request, type);
 }
 
+static void read_backup(const json_t *body)
+{
+    struct transit_backup backup PL_CLEANUP(transit_backup_free) = {0};
+    struct transit_settings settings = {0};
+    if (transit_settings_change(&settings, body) == PL_OK)
+        FUZZ_CHECK(settings.rotation_period_s == 0 || settings.rotation_period_s >= 3600);
+    if (transit_backup_read(&backup, body) == PL_OK)
+        FUZZ_CHECK(backup.type->transit && backup.version[backup.versions - 1].key.n > 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;
@@ -53,6 +65,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         request.op >= TRANSIT_ENCRYPT)
         for (unsigned number = 1; pl_type_row_of_agent(number)->agent; number++)
             read_items(&request, pl_type_row_of_agent(number));
+    if (request.op == TRANSIT_RESTORE)
+        read_backup(request.body);
     json_decref(request.body);
     return 0;
 }

@@ -67,6 +67,29 @@ static int read_access(const struct tool *t, struct agent_config *config)
     return code < 0 ? read_rules(t, config, "manage") : code;
 }
 
+static int read_mounts(const struct tool *t, struct agent_config *config)
+{
+    static const char allowed[] =
+        "./_-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+    const char *text;
+    config->mount[config->mounts++] = (struct agent_mount){"transit", strlen("transit"), ""};
+    for (unsigned i = 0; (text = tool_nth(t, "mount", i)); i++) {
+        const char *path = text + strspn(text, "/"), *end = path + strspn(path, allowed);
+        struct agent_mount m = {path, (size_t)(end - path), *end ? end + 1 : ""};
+        const struct pl_span first = pl_span(path, strcspn(path, "/="));
+        while (m.path_n && path[m.path_n - 1] == '/')
+            m.path_n--;
+        if (!m.path_n || m.path_n > PL_HSM_NAME_MAX || (*end && *end != '=') ||
+            pl_span_is(first, "sys") || pl_span_is(first, "auth") || strchr(m.prefix, '/') ||
+            m.prefix[strspn(m.prefix, allowed)] || strspn(m.prefix, "._-"))
+            return tool_usage(t, "--mount takes a path outside sys and auth, and optionally the "
+                                 "start of a key name, such as billing/transit=billing-");
+        PL_ASSERT(config->mounts < AGENT_RULES_MAX); /* the parser takes fewer options */
+        config->mount[config->mounts++] = m;
+    }
+    return -1;
+}
+
 static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
 {
     const char *policy = tool_text(t, "policy"), *grant = tool_text(t, "grant");
@@ -132,6 +155,8 @@ int tool_agent_run(struct tool *t)
         .keys_read = stop_prompting,
     };
     int code = read_access(t, &config);
+    if (code < 0)
+        code = read_mounts(t, &config);
     if (code < 0)
         code = read_new_key(t, &config.new_key, &document);
     if (code >= 0)

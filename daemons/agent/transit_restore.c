@@ -1,0 +1,179 @@
+/* Transit's route `restore`: takes over a key from Vault, with its versions and their numbers.
+ *
+ * An encryption key becomes a newly generated key, whose first version follows Vault's last. It
+ * wraps Vault's versions. A signing or HMAC key must stay the same for those who verify, so its
+ * last version is imported under its name, and each older one as a key of its own.
+ *
+ * The settings mark the key as unfinished until all of that is done. It serves no Transit request
+ * meanwhile, and the same request continues an interrupted one. */
+#include "daemons/agent/transit.h"
+#include "pleiad/replicas.h"
+
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+enum { FINGERPRINT_BYTES = 8 };
+
+struct restore {
+    struct transit_exchange *x;
+    struct transit_backup backup;
+    char fingerprint[2 * FINGERPRINT_BYTES + 1]; /* tells this backup from any other */
+    struct agent_key *key;
+};
+
+static void restore_free(struct restore *r)
+{
+    transit_backup_free(&r->backup);
+    agent_key_put(&r->key);
+}
+
+static pl_err take_fingerprint(struct restore *r)
+{
+    struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)TRANSIT_BODY_MAX);
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    pl_wr_str(&all, "pleiad transit restore 1");
+    for (uint32_t i = 0; i < r->backup.versions; i++)
+        pl_wr_vec(&all, pl_wr_span(&r->backup.version[i].key));
+    PL_REQUIRE(!all.bad && EVP_Digest(all.p, all.n, digest, NULL, EVP_sha256(), NULL), NO_MEMORY);
+    pl_hex(r->fingerprint, pl_span(digest, FINGERPRINT_BYTES));
+    return PL_OK;
+}
+
+static void free_material(struct pl_import_key **key) { pl_import_key_free(*key); }
+
+static pl_err read_material(struct pl_import_key **out, const struct restore *r, uint32_t version)
+{
+    const struct transit_version *v = &r->backup.version[version - 1];
+    const pl_err e = pl_import_key_read(
+        out, r->backup.type->word, agent_bytes(pl_wr_span(&v->key)),
+        &PL_IMPORT_OPTIONS(.format = v->is_pem ? PL_IMPORT_DETECT : PL_IMPORT_RAW));
+    return agent_explain(e, "version %u: %s", version, pl_hsm_detail());
+}
+
+static pl_err older_name(char out[static PL_HSM_NAME_MAX + 1], const struct restore *r,
+                         uint32_t version)
+{
+    const int n = snprintf(out, PL_HSM_NAME_MAX + 1, "%s" TRANSIT_OLDER_INFIX "%u-%s",
+                           r->x->request.name, version, r->fingerprint);
+    return n <= PL_HSM_NAME_MAX ? PL_OK : TRANSIT_INVALID("restore the key under a shorter name");
+}
+
+/* Finds what can fail without a vault, before anything is changed. */
+static pl_err check_versions(const struct restore *r)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    for (uint32_t v = 1; !r->backup.cipher && v <= r->backup.versions; v++) {
+        struct pl_import_key *material PL_CLEANUP(free_material) = NULL;
+        if (r->backup.version[v - 1].key.n)
+            PL_TRY(read_material(&material, r, v));
+        if (v < r->backup.versions)
+            PL_TRY(older_name(name, r, v));
+    }
+    return PL_OK;
+}
+
+static pl_err begin(struct restore *r)
+{
+    struct transit_exchange *x = r->x;
+    const bool exists = agent_key_exists(x->client->agent, x->request.name);
+    PL_TRY(transit_settings_read(x));
+    if (exists && !pl_span_is(pl_span_str(x->settings.unfinished), r->fingerprint))
+        return TRANSIT_INVALID("the key %s already exists, and a restore never replaces one",
+                               x->request.name);
+    transit_settings_free(&x->settings);
+    x->settings = r->backup.settings;
+    x->settings.file = json_pack("{ss}", "unfinished", r->fingerprint);
+    PL_REQUIRE(x->settings.file, NO_MEMORY);
+    return transit_settings_write(x);
+}
+
+/* A key that exists is from an earlier attempt. */
+static pl_err import(const struct restore *r, const char *name, uint32_t version)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    struct pl_import_key *material PL_CLEANUP(free_material) = NULL;
+    struct pl_hsm_key_spec spec = r->x->client->agent->config->new_key;
+    const struct pl_replicate_order order =
+        PL_REPLICATE_ORDER(.replicas = spec.replicas, .update_policy = true);
+    struct pl_hsm_key *handle = NULL;
+    spec.name = name;
+    spec.type = r->backup.type->word;
+    spec.replicas = 0;
+    PL_TRY(read_material(&material, r, version));
+    const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
+    pl_hsm_key_close(handle);
+    PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
+    if (order.replicas > 1)
+        PL_TRY(agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order)));
+    agent_key_expire(name);
+    return PL_OK;
+}
+
+static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version)
+{
+    const struct transit_version *v = &r->backup.version[version - 1];
+    struct pl_hsm_result *blob PL_CLEANUP(agent_result_free) = NULL;
+    char name[PL_HSM_NAME_MAX + 1], created[PL_TIME_LEN + 1];
+    pl_time_format(created, v->created_s ? v->created_s : time(NULL));
+    if (v->key.n == 0) {
+        *out = json_null();
+    } else if (r->backup.cipher) {
+        PL_TRY(transit_older_call(&blob, r->x, r->key, PL_HSM_WRAP, version, pl_wr_span(&v->key)));
+        *out = json_pack("{ss so}", "created", created, "blob",
+                         transit_encode(agent_result_span(blob), 0, false));
+    } else {
+        PL_TRY(older_name(name, r, version));
+        PL_TRY(import(r, name, version));
+        *out = json_pack("{ss ss}", "created", created, "key", name);
+    }
+    return PL_OK;
+}
+
+static pl_err create_key(struct restore *r)
+{
+    const struct transit_exchange *x = r->x;
+    const char *name = x->request.name;
+    const pl_err e = r->backup.cipher
+                         ? agent_key_create(&r->key, x->client, name, r->backup.type, false)
+                         : import(r, name, r->backup.versions);
+    PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
+    agent_detail_clear();
+    return r->key ? PL_OK : agent_key_get(&r->key, x->client, name);
+}
+
+static pl_err perform(struct restore *r)
+{
+    struct transit_exchange *x = r->x;
+    const uint32_t older = r->backup.versions - !r->backup.cipher;
+    json_auto_t *list = json_array();
+    PL_TRY(begin(r));
+    PL_TRY(create_key(r));
+    for (uint32_t v = 1; v <= older; v++) {
+        json_t *entry = NULL;
+        PL_TRY(keep_older(&entry, r, v));
+        PL_REQUIRE(json_array_append_new(list, entry) == 0, NO_MEMORY);
+    }
+    json_decref(x->settings.file);
+    x->settings.file = json_pack("{ss* sO}", "cipher", r->backup.cipher, "older", list);
+    x->settings.older = older;
+    PL_REQUIRE(x->settings.file, NO_MEMORY);
+    return transit_settings_write(x);
+}
+
+pl_err transit_restore(struct transit_exchange *x)
+{
+    struct restore r PL_CLEANUP(restore_free) = {.x = x};
+    PL_TRY(transit_backup_read(&r.backup, x->request.body));
+    if (!*x->request.name)
+        PL_TRY(transit_name_key(x, r.backup.name));
+    PL_TRY(agent_key_check_manager(x->client, x->request.name));
+    PL_TRY(take_fingerprint(&r));
+    PL_TRY(check_versions(&r));
+    transit_exclusively(x);
+    PL_TRY(perform(&r));
+    pl_event(PL_LOG_INFO, "key-restored", "key", x->request.name, "versions",
+             pl_num(r.backup.versions), "uid", pl_num(x->client->user), NULL);
+    return transit_describe_changed(x, r.key);
+}

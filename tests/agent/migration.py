@@ -1,0 +1,124 @@
+"""Keys from HashiCorp Vault. check() takes what a real Vault produced: live, or as recorded in from-vault.json."""
+import base64
+import json
+import os
+
+from transit import HELLO, refused
+from world import b64, ok, read, write
+
+RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.json')
+CONTEXT, ASSOCIATED = {'context': b64(b'tenant')}, {'associated_data': b64(b'row')}
+# The settings of each key, and the further fields of each of its uses.
+KEYS = {
+    'aes': ({}, ASSOCIATED),
+    'aes128': ({'type': 'aes128-gcm96', 'derived': True}, CONTEXT),
+    'chacha': ({'type': 'chacha20-poly1305', 'derived': True}, CONTEXT),
+    'p256': ({'type': 'ecdsa-p256'}, {}),
+    'ed25519': ({'type': 'ed25519'}, {}),
+    'hmac': ({'type': 'hmac', 'key_size': 32}, {}),
+}
+# The route that uses a key, the field of its result, and the kind of export.
+USES = {'ecdsa-p256': ('sign', 'signature', 'signing-key'), 'ed25519': ('sign', 'signature', 'signing-key'),
+        'hmac': ('hmac', 'hmac', 'hmac-key')}
+
+
+def use_of(name):
+    return USES.get(KEYS[name][0].get('type'), ('encrypt', 'ciphertext', 'encryption-key'))
+
+
+def record(call):
+    """Has a Vault use three versions of each key. call(route, body) returns a response's data."""
+    recorded = {}
+    for name, (settings, fields) in KEYS.items():
+        route, field, kind = use_of(name)
+        call(f'keys/{name}', {**settings, 'exportable': True, 'allow_plaintext_backup': True})
+        results = []
+        for version in range(1, 4):
+            if version > 1:
+                call(f'keys/{name}/rotate', {})
+            results.append(call(f'{route}/{name}', {'plaintext': HELLO, 'input': HELLO, **fields})[field])
+        export = call(f'export/{kind}/{name}', None)
+        call(f'keys/{name}/config', {'min_decryption_version': 2})
+        recorded[name] = {'results': results, 'export': export, 'backup': call(f'backup/{name}', None)['backup']}
+    return recorded
+
+
+def accepts(agent, key, name, result):
+    """Whether the key decrypts or verifies this result of Vault's key `name`."""
+    route, field, _ = use_of(name)
+    if route == 'encrypt':
+        return agent.put(f'decrypt/{key}', ciphertext=result, **KEYS[name][1]) == (200, {'plaintext': HELLO})
+    return agent.put(f'verify/{key}', input=HELLO, **{field: result}) == (200, {'valid': True})
+
+
+def check(agent, recorded):
+    for name, made in recorded.items():
+        status, key = agent.put('restore', backup=made['backup'])
+        latest = 4 if use_of(name)[0] == 'encrypt' else 3
+        ok(f"Vault's backup of {name} is restored with its versions", status == 200 and key['latest_version'] == latest
+           and set(key['keys']) == {str(v) for v in range(2, latest + 1)}, key)
+        ok('a retired version stays retired', [accepts(agent, name, name, r) for r in made['results']] == [False, True, True])
+        agent.put(f'keys/{name}/config', min_decryption_version=1)
+        ok('until it is allowed again', accepts(agent, name, name, made['results'][0]))
+        status, key = agent.put(f'restore/{name}-export', export=json.dumps({'data': made['export']}),
+                                derived=KEYS[name][0].get('derived', False))
+        ok('its export serves as well', all(accepts(agent, name + '-export', name, r) for r in made['results']), key)
+    for name, route, field in ('ed25519', 'sign', 'signature'), ('hmac', 'hmac', 'hmac'):
+        results = [agent.put(f'{route}/{name}', input=HELLO, key_version=v)[1].get(field) for v in (1, 2, 0)]
+        ok(f'{name} gives the same results as in Vault', results == recorded[name]['results'], results)
+
+
+def moving_on(agent, recorded):
+    old = [{'ciphertext': text, **CONTEXT} for text in recorded['chacha']['results']]
+    new = agent.put('rewrap/chacha', batch_input=old + [{'ciphertext': old[0]['ciphertext'], 'context': HELLO}])[1]
+    *new, wrong = new['batch_results']
+    ok('rewrap moves ciphertexts to a version of the vaults', [item['key_version'] for item in new] == [4] * 3
+       and 'error' in wrong, new, wrong)
+    agent.put('keys/chacha/rotate')
+    key = agent.put('keys/chacha/config', min_decryption_version=4)[1]
+    ok("Vault's versions can then be retired", (key['min_decryption_version'], list(key['keys'])) == (4, ['4', '5'])
+       and not accepts(agent, 'chacha', 'chacha', old[2]['ciphertext'])
+       and all(accepts(agent, 'chacha', 'chacha', item['ciphertext']) for item in new), key)
+    ok('the listing hides the keys of older versions', not [k for k in agent.get('keys?list=true')[1]['keys'] if '.vault' in k])
+    agent.put('keys/p256/config', deletion_allowed=True)
+    agent.http('DELETE', '/v1/transit/keys/p256')
+    ok('deleting a key deletes them too', not [f for f in os.listdir('.pleiad/keys')
+                                               if f.startswith('p256.') and f.endswith('.key')])
+
+
+def guards(agent, recorded):
+    aes = recorded['aes']
+    stored = read('.pleiad/keys/aes.transit')
+    ok("no version's key is stored or logged", not [k for k in aes['export']['keys'].values() if k in stored + read(agent.log)])
+    for fields in {}, {'associated_data': b64(b'\0transit context\0\xff\xff\xff\xfe\0\0\0\1')}:
+        refused('nor can a client decrypt one', agent.put('decrypt/aes', **fields, ciphertext='vault:v4:' + json.loads(
+            stored)['older'][0]['blob']), 'authentication failed')
+    refused('a restore replaces no key', agent.put('restore', backup=aes['backup'], force=True), 'already exists')
+    backup = json.loads(base64.b64decode(aes['backup']))
+    for name, change, words in (('a convergent key', {'convergent_encryption': True}, 'convergent'),
+                                ('P-521', {'type': 7}, 'unknown key type'), ('a missing version', {'latest_version': 9}, '0 bytes')):
+        changed = b64(json.dumps({**backup, 'policy': {**backup['policy'], **change}}).encode())
+        refused(f'{name} is refused', agent.put('restore/refused', backup=changed), words)
+    refused('so is a shortened backup', agent.put('restore/refused', backup=aes['backup'][:400]), 'is not what')
+    ok('and nothing is left of them', not [f for f in os.listdir('.pleiad/keys') if f.startswith('refused')])
+
+
+def interruption(agent, recorded):
+    """The descriptor of an older version cannot be written, which ends the restore halfway."""
+    made = recorded['hmac']
+    blocked = json.loads(read('.pleiad/keys/hmac.transit'))['older'][1]['key'].replace('hmac', '.pleiad/keys/half', 1)
+    write(blocked + '.key.pending', 'damaged')
+    ok('a restore can fail halfway', agent.put('restore/half', backup=made['backup'])[0] != 200)
+    refused('the key then serves nothing', agent.put('hmac/half', input=HELLO), 'unfinished')
+    refused('and takes no other backup', agent.put('restore/half', backup=recorded['aes']['backup']), 'already exists')
+    os.remove(blocked + '.key.pending')
+    agent.put('restore/half', backup=made['backup'])
+    ok('the same request finishes it', all(accepts(agent, 'half', 'hmac', result) for result in made['results'][1:]))
+
+
+def test(agent):
+    recorded = json.loads(read(RECORDED))
+    check(agent, recorded)
+    guards(agent, recorded)
+    interruption(agent, recorded)
+    moving_on(agent, recorded)
