@@ -9,6 +9,7 @@
 #include "key/key.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "pleiad/import.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -198,6 +199,8 @@ PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_cl
                                    bool exportable);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
+/* A string that tells this key from others that have had its name; NULL without memory. */
+json_t *agent_key_identity(const struct agent_key *key);
 /* Drops the open keys; those in use stay open until they are put. Without `all`, the newest
  * version that each has seen is kept for its next handle. */
 void agent_keys_forget(bool all);
@@ -212,6 +215,16 @@ static inline struct pl_span agent_result_span(const struct pl_hsm_result *r)
 }
 
 static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_bytes){s.p, s.n}; }
+
+/* ---- import.c -------------------------------------------------------------------------------- */
+
+/* Creates a key with the agent's policy and replicas. The caller has checked that the client may.
+ */
+PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *name,
+                                   const struct pl_type_row *type,
+                                   const struct pl_import_key *material, bool exportable);
+
+static inline void agent_material_free(struct pl_import_key **key) { pl_import_key_free(*key); }
 
 /* ---- catalog.c ------------------------------------------------------------------------------- */
 

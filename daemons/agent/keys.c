@@ -19,6 +19,7 @@ struct cached_key {
     char name[PL_HSM_NAME_MAX + 1]; /* first: the tree compares it */
     struct agent_key *key;          /* NULL for a type that the agent does not serve */
     struct stat file;
+    json_t *identity;
     int64_t recheck_ms;
     bool closed;             /* by a reload */
     uint32_t newest_version; /* that its handle had seen by then */
@@ -42,6 +43,7 @@ void agent_key_put(struct agent_key **key)
 static void free_entry(void *entry)
 {
     agent_key_put(&((struct cached_key *)entry)->key);
+    json_decref(((struct cached_key *)entry)->identity);
     free(entry);
 }
 
@@ -101,13 +103,24 @@ void agent_key_expire(const char *name)
     pthread_mutex_unlock(&lock);
 }
 
+/* The vault's handle of the key, which stays the same at every replica and after a hand-over. */
+json_t *agent_key_identity(const struct agent_key *key)
+{
+    size_t n = 0;
+    const char *text = pl_hsm_key_descriptor(key->handle, &n);
+    json_auto_t *descriptor = json_loadb(text, n, 0, NULL);
+    const json_t *vault = json_array_get(json_object_get(descriptor, "vaults"), 0);
+    return json_incref(json_object_get(vault, "handle"));
+}
+
 /* Without memory the key is not remembered, and is opened again for the next request. */
 static void remember(const char *name, struct agent_key *key, const struct stat *file)
 {
     struct cached_key *entry = calloc(1, sizeof(*entry));
     if (!entry)
         return;
-    *entry = (struct cached_key){.key = key, .file = *file};
+    *entry = (struct cached_key){
+        .key = key, .file = *file, .identity = key ? agent_key_identity(key) : NULL};
     snprintf(entry->name, sizeof(entry->name), "%s", name);
     if (key)
         key->references++;
@@ -116,8 +129,12 @@ static void remember(const char *name, struct agent_key *key, const struct stat 
     struct cached_key *surplus = node ? *node : entry;
     if (node)
         *node = entry;
-    if (key && same_file(file, &surplus->file))
-        pl_hsm_key_saw_version(key->handle, surplus->newest_version);
+    /* The file's time changes with every rotation, so it cannot tell whether the key is the same.
+     */
+    if (key && json_equal(entry->identity, surplus->identity))
+        pl_hsm_key_saw_version(key->handle, surplus->key
+                                                ? pl_hsm_key_newest_version(surplus->key->handle)
+                                                : surplus->newest_version);
     pthread_mutex_unlock(&lock);
     if (!node || surplus != entry)
         free_entry(surplus);

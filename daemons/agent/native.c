@@ -11,21 +11,11 @@ struct exchange {
     uint32_t version;
 };
 
-/* The vault's handle of the key, which stays the same at every replica and after a hand-over. */
-static json_t *identity_of(const struct agent_key *key)
-{
-    size_t n = 0;
-    const char *text = pl_hsm_key_descriptor(key->handle, &n);
-    json_auto_t *descriptor = json_loadb(text, n, 0, NULL);
-    const json_t *vault = json_array_get(json_object_get(descriptor, "vaults"), 0);
-    return json_incref(json_object_get(vault, "handle"));
-}
-
 static pl_err write_detailed(struct exchange *x, const struct agent_key *key,
                              struct pl_agent_key entry)
 {
     struct agent_labels labels;
-    json_auto_t *identity = identity_of(key);
+    json_auto_t *identity = agent_key_identity(key);
     PL_TRY(agent_labels_read(&labels, x->client->agent, key->name));
     entry.flags |= PL_AGENT_KEY_DETAILED;
     entry.identity = pl_span_str(json_string_value(identity));
@@ -104,20 +94,53 @@ static pl_err list(struct exchange *x)
     return PL_OK;
 }
 
+static pl_err make_key(struct exchange *x, const struct pl_type_row *type, struct pl_span raw)
+{
+    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    const bool exportable = x->request.flags & PL_AGENT_EXPORTABLE;
+    if (raw.n == 0)
+        return agent_key_create(&x->key, x->client, x->name, type, exportable);
+    PL_TRY(agent_key_check_manager(x->client, x->name));
+    PL_TRY(agent_sdk(pl_import_key_read(&material, type->word, agent_bytes(raw),
+                                        &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));
+    PL_TRY(agent_key_import(x->client, x->name, type, material, exportable));
+    PL_TRY(agent_key_get(&x->key, x->client, x->name));
+    x->key->exportable = exportable;
+    return PL_OK;
+}
+
+/* A key that was relabelled keeps its name, so a new key with its old label gets another one. Sets
+ * *out_label in that case. */
+static pl_err choose_name(struct pl_span *out_label, struct exchange *x)
+{
+    const struct agent *agent = x->client->agent;
+    const bool exists = *x->name && agent_key_exists(agent, x->name);
+    if (*x->name) {
+        PL_TRY(agent_key_check_manager(x->client, x->name));
+        PL_TRY(agent_catalog_check_unused(agent, AGENT_LABEL, x->request.name, x->name));
+    }
+    if (exists && (x->request.flags & PL_AGENT_DETAILED) &&
+        agent_catalog_check_unused(agent, AGENT_LABEL, x->request.name, "") == PL_OK)
+        *out_label = x->request.name;
+    return *x->name && !out_label->n ? PL_OK : agent_name_generate(x->name, x->client);
+}
+
 static pl_err create(struct exchange *x)
 {
     const struct pl_agent_request *r = &x->request;
     const struct agent *agent = x->client->agent;
-    const struct pl_type_row *type = pl_type_row_of_agent(r->data.n == 1 ? r->data.p[0] : 0);
+    struct pl_rd data = pl_rd(r->data);
+    const struct pl_type_row *type = pl_type_row_of_agent(pl_rd_u8(&data));
+    struct pl_span label = {0};
     PL_REQUIRE(type->agent, KEY_TYPE);
     PL_REQUIRE(r->extra.n <= PL_AGENT_ID_MAX, INPUT_SIZE);
-    if (!*x->name)
-        PL_TRY(agent_name_generate(x->name, x->client));
-    PL_TRY(agent_key_check_manager(x->client, x->name));
-    PL_TRY(agent_catalog_check_unused(agent, AGENT_LABEL, pl_span_str(x->name), x->name));
-    PL_TRY(agent_key_create(&x->key, x->client, x->name, type, r->flags & PL_AGENT_EXPORTABLE));
+    PL_TRY(choose_name(&label, x));
+    PL_TRY(make_key(x, type, pl_rd_bytes(&data, pl_rd_left(&data))));
     PL_TRY(agent_id_store(agent, x->name, r->extra));
     PL_TRY(agent_labels_reset(agent, x->name));
+    if (label.n)
+        PL_TRY(
+            agent_labels_set(x->client, x->key, pl_span_str(x->name), PL_AGENT_SET_LABEL, label));
     x->version = x->key->newest;
     return write_key(x, x->key, r->flags & PL_AGENT_DETAILED);
 }
@@ -132,7 +155,7 @@ static pl_err read_object(struct pl_span *out_label, struct exchange *x)
     agent_key_put(&x->key);
     agent_key_expire(x->name);
     PL_TRY(agent_key_get(&x->key, x->client, x->name));
-    json_auto_t *identity = identity_of(x->key);
+    json_auto_t *identity = agent_key_identity(x->key);
     if (!pl_span_eq(expected, pl_span_str(json_string_value(identity))))
         return agent_explain(PL_FAIL(NAME_UNKNOWN), "another key has this name now");
     return PL_OK;

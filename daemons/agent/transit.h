@@ -3,7 +3,6 @@
 #define PL_DAEMONS_AGENT_TRANSIT_H
 
 #include "daemons/agent/internal.h"
-#include "pleiad/import.h"
 
 enum {
     TRANSIT_BODY_MAX = 1 << 20,

@@ -41,8 +41,6 @@ static pl_err take_fingerprint(struct restore *r)
     return PL_OK;
 }
 
-static void free_material(struct pl_import_key **key) { pl_import_key_free(*key); }
-
 static pl_err read_material(struct pl_import_key **out, const struct restore *r, uint32_t version)
 {
     const struct transit_version *v = &r->backup.version[version - 1];
@@ -65,7 +63,7 @@ static pl_err check_versions(const struct restore *r)
 {
     char name[PL_HSM_NAME_MAX + 1];
     for (uint32_t v = 1; !r->backup.cipher && v <= r->backup.versions; v++) {
-        struct pl_import_key *material PL_CLEANUP(free_material) = NULL;
+        struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
         if (r->backup.version[v - 1].key.n)
             PL_TRY(read_material(&material, r, v));
         if (v < r->backup.versions)
@@ -89,26 +87,19 @@ static pl_err begin(struct restore *r)
     return transit_settings_write(x);
 }
 
-/* A key that exists is from an earlier attempt. */
+/* A key that exists is from an earlier attempt, and may still lack replicas. */
 static pl_err import(const struct restore *r, const char *name, uint32_t version)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    struct pl_import_key *material PL_CLEANUP(free_material) = NULL;
-    struct pl_hsm_key_spec spec = r->x->client->agent->config->new_key;
+    struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
     const struct pl_replicate_order order =
-        PL_REPLICATE_ORDER(.replicas = spec.replicas, .update_policy = true);
-    struct pl_hsm_key *handle = NULL;
-    spec.name = name;
-    spec.type = r->backup.type->word;
-    spec.replicas = 0;
+        PL_REPLICATE_ORDER(.replicas = session->new_key.replicas, .update_policy = true);
     PL_TRY(read_material(&material, r, version));
-    const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
-    pl_hsm_key_close(handle);
-    PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? PL_OK : e);
-    if (order.replicas > 1)
-        PL_TRY(agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order)));
-    agent_key_expire(name);
-    return PL_OK;
+    const pl_err e = agent_key_import(r->x->client, name, r->backup.type, material, false);
+    if (pl_err_code(e) != PL_E_NAME_TAKEN)
+        return e;
+    return order.replicas < 2 ? PL_OK
+                              : agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order));
 }
 
 static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version)

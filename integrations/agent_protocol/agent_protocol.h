@@ -39,7 +39,7 @@ enum pl_agent_op {
      * -> a sequence of struct pl_agent_key, ordered by name. */
     PL_AGENT_LIST = 1,
     /* Creates the key `name`, which the agent chooses if it is empty. data: one byte, the type's
-     * number. extra: its id, or empty.
+     * number, and for an import the key's bytes. extra: its id, or empty.
      * -> one struct pl_agent_key. */
     PL_AGENT_CREATE,
     /* data: a message of at most 128 KiB, or with PL_AGENT_DIGEST a digest, for ECDSA of 20 to 64

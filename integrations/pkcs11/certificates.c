@@ -1,5 +1,4 @@
-/* Certificates, which the agent stores beside a key as one chain. They are the only objects that
- * an application can create from a value. */
+/* Certificates, which the agent stores beside a key as one chain. */
 #include "base/der.h"
 #include "integrations/pkcs11/internal.h"
 
@@ -159,13 +158,17 @@ CK_RV C_CreateObject(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *attributes, CK_ULON
     P11_REQUIRE(out, CKR_ARGUMENTS_BAD);
     P11_TRY(p11_template_check(t));
     P11_REQUIRE(p11_template_get(t, CKA_CLASS).n, CKR_TEMPLATE_INCOMPLETE);
-    if (!p11_template_allows(t, CKA_CLASS, CKO_CERTIFICATE) ||
-        !p11_template_allows(t, CKA_CERTIFICATE_TYPE, CKC_X_509))
+    const bool secret = p11_template_allows(t, CKA_CLASS, CKO_SECRET_KEY);
+    if (!secret && (!p11_template_allows(t, CKA_CLASS, CKO_CERTIFICATE) ||
+                    !p11_template_allows(t, CKA_CERTIFICATE_TYPE, CKC_X_509)))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID,
-                          "only X.509 certificates can be stored; use pleiad key import for a key");
+                          "only X.509 certificates and secret keys can be stored; use pleiad key "
+                          "import for a key pair");
     if (!p11_template_is_true(t, CKA_TOKEN))
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "there are no session objects; set CKA_TOKEN");
     P11_REQUIRE(s->flags & CKF_RW_SESSION, CKR_SESSION_READ_ONLY);
+    if (secret)
+        return p11_secret_import(out, s->slot, t);
     if (!p11_certificate_parse(&c.certificate, p11_template_get(t, CKA_VALUE)))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "CKA_VALUE must be a certificate in DER");
     /* Java gives the entry's alias as both, and later reads it from the certificate's label. */

@@ -1,15 +1,16 @@
-/* Key generation. A key's type decides its uses, so the usage attributes of a template, which tools
- * set generously by default, are ignored. */
+/* Key generation, and the import of secret keys. A key's type decides its uses, so the usage
+ * attributes of a template, which tools set generously by default, are ignored. */
 #include "base/enc.h"
 #include "integrations/pkcs11/internal.h"
 
 #include <string.h>
 
-enum { SECRET_BYTES = 32, NAMING_ID_MAX = 24 };
+enum { SECRET_BYTES = 32, NAMING_ID_MAX = 24, IMPORTED_MAX = 256 };
 
 /* The templates of the private and the public key; for a secret key, the second is empty. */
 struct templates {
     struct p11_template main, public_key;
+    struct pl_span imported; /* the value of a secret key that is not generated */
 };
 
 static struct pl_span either(const struct templates *t, CK_ATTRIBUTE_TYPE type)
@@ -39,10 +40,14 @@ static CK_RV create(struct pl_agent_key *out, struct p11_reply *reply, uint8_t t
                     const struct templates *t)
 {
     char name[sizeof("id-") + 2 * NAMING_ID_MAX] = "id-";
+    struct pl_wr data PL_CLEANUP(pl_wr_free) = pl_wr_heap(1 + IMPORTED_MAX);
+    pl_wr_u8(&data, type);
+    pl_wr_bytes(&data, t->imported);
+    P11_REQUIRE(!data.bad, CKR_ATTRIBUTE_VALUE_INVALID);
     struct pl_agent_request request = {.op = PL_AGENT_CREATE,
                                        .flags = PL_AGENT_DETAILED,
                                        .name = either(t, CKA_LABEL),
-                                       .data = pl_span(&type, 1),
+                                       .data = pl_wr_span(&data),
                                        .extra = either(t, CKA_ID)};
     if (p11_template_is_true(t->main, CKA_EXTRACTABLE))
         request.flags |= PL_AGENT_EXPORTABLE;
@@ -66,6 +71,29 @@ static bool describes(struct p11_template t, CK_OBJECT_CLASS kind, unsigned type
     return key_type && p11_template_allows(t, CKA_CLASS, kind);
 }
 
+static uint8_t secret_type(bool aes)
+{
+    if (aes && p11_iv_setting() == P11_IV_CALLER)
+        return pl_type_row(PL_KEY_AES256_GCM_CALLER_IV)->agent;
+    return aes ? PL_AGENT_AES256_GCM : PL_AGENT_HMAC_SHA256;
+}
+
+/* keytool generates a secret key in Java, unless it is told the provider, and stores it this way.
+ */
+CK_RV p11_secret_import(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, struct p11_template given)
+{
+    const struct templates t = {.main = given, .imported = p11_template_get(given, CKA_VALUE)};
+    struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
+    struct p11_object object = {.kind = CKO_SECRET_KEY};
+    const uint8_t type = secret_type(p11_template_allows(given, CKA_KEY_TYPE, CKK_AES));
+    P11_REQUIRE(t.imported.n && p11_template_get(given, CKA_KEY_TYPE).n, CKR_TEMPLATE_INCOMPLETE);
+    if (slot != P11_SLOT_MAIN || !describes(given, CKO_SECRET_KEY, type))
+        return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID,
+                          "the secret keys are AES-256 and HMAC keys, on the first token");
+    P11_TRY(create(&object.key, &reply, type, &t));
+    return p11_object_add(out, &object);
+}
+
 CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIBUTE *attributes,
                     CK_ULONG n, CK_OBJECT_HANDLE *out)
 {
@@ -76,10 +104,7 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIB
     P11_SESSION(s, handle);
     P11_REQUIRE(out, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE, &t));
-    const bool caller_iv = p11_iv_setting() == P11_IV_CALLER;
-    const uint8_t aes =
-        pl_type_row(caller_iv ? PL_KEY_AES256_GCM_CALLER_IV : PL_KEY_AES256_GCM)->agent;
-    const uint8_t type = m->key_type == CKK_AES ? aes : PL_AGENT_HMAC_SHA256;
+    const uint8_t type = secret_type(m->key_type == CKK_AES);
     P11_REQUIRE(describes(t.main, CKO_SECRET_KEY, type), CKR_TEMPLATE_INCONSISTENT);
     if (!p11_template_allows(t.main, CKA_VALUE_LEN, SECRET_BYTES))
         return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "secret keys have %d bytes", SECRET_BYTES);
@@ -119,7 +144,8 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
                         CK_ATTRIBUTE *private_attributes, CK_ULONG private_n,
                         CK_OBJECT_HANDLE *out_public, CK_OBJECT_HANDLE *out_private)
 {
-    const struct templates t = {{private_attributes, private_n}, {public_attributes, public_n}};
+    const struct templates t = {.main = {private_attributes, private_n},
+                                .public_key = {public_attributes, public_n}};
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     const struct p11_mechanism *m = NULL;
     struct pl_agent_key key = {0};

@@ -169,6 +169,10 @@ bool p11_template_is_true(struct p11_template t, CK_ATTRIBUTE_TYPE type);
 /* Whether a numeric attribute is absent or has this value. */
 bool p11_template_allows(struct p11_template t, CK_ATTRIBUTE_TYPE type, CK_ULONG number);
 
+/* ---- generate.c ------------------------------------------------------------------------------ */
+
+CK_RV p11_secret_import(CK_OBJECT_HANDLE *out, CK_SLOT_ID slot, struct p11_template given);
+
 /* ---- sessions.c and operations.c ------------------------------------------------------------- */
 
 enum p11_use { P11_SIGN, P11_VERIFY, P11_ENCRYPT, P11_DECRYPT, P11_USES };

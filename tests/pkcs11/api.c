@@ -209,6 +209,31 @@ TEST(a_secret_key_lasts_as_long_as_any_copy)
     CHECK(find(s, CKO_SECRET_KEY, "original") == successor);
 }
 
+TEST(an_imported_key_can_take_the_label_of_a_renamed_one)
+{
+    const CK_SESSION_HANDLE s = begin();
+    CK_OBJECT_CLASS kind = CKO_SECRET_KEY;
+    CK_KEY_TYPE type = CKK_GENERIC_SECRET;
+    CK_ATTRIBUTE t[] = {OF(CLASS, kind), OF(KEY_TYPE, type), *TEXT(LABEL, "current"),
+                        OF(VALUE, known), OF(TOKEN, yes)};
+    CK_OBJECT_HANDLE first = 0, second = 0;
+    uint8_t expected[32], tag[32];
+    GIVES(C_CreateObject(s, t, 4, &first), TEMPLATE_INCONSISTENT);
+    OK(C_CreateObject(s, t, 5, &first));
+    GIVES(C_CreateObject(s, t, 5, &second), ATTRIBUTE_VALUE_INVALID);
+    OK(C_SetAttributeValue(s, first, TEXT(LABEL, "previous"), 1));
+    t[3] = (CK_ATTRIBUTE){CKA_VALUE, message, 20};
+    type = CKK_AES;
+    GIVES(C_CreateObject(s, t, 5, &second), ATTRIBUTE_VALUE_INVALID);
+    type = CKK_GENERIC_SECRET;
+    OK(C_CreateObject(s, t, 5, &second));
+    CHECK(find(s, kind, "previous") == first && find(s, kind, "current") == second);
+    HMAC(EVP_sha256(), message, 20, known, 9, expected, NULL);
+    OK(C_SignInit(s, MECHANISM(SHA256_HMAC), second));
+    OK(C_Sign(s, known, 9, tag, &(CK_ULONG){32}));
+    CHECK_BYTES(PL_ARR(tag), PL_ARR(expected));
+}
+
 TEST(ecdsa)
 {
     const CK_SESSION_HANDLE s = begin();

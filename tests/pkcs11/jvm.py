@@ -61,11 +61,11 @@ def key_pairs():
 
 
 def secret_keys():
-    succeeds('keytool generates an AES key', '-genseckey', '-alias', 'draft', '-keyalg', 'AES', '-keysize', '256',
-             env={'PLEIAD_PKCS11_IV': 'caller'})
+    generate = '-genseckey', '-keyalg', 'AES', '-keysize', '256', '-alias', 'draft'
+    succeeds('keytool stores an AES key of its own', *generate, env={'PLEIAD_PKCS11_IV': 'caller'})
     succeeds('and renames it', '-changealias', '-alias', 'draft', '-destalias', 'data')
-    ok('which leaves one key with the new alias', entries() == {'site': 2, 'data': 0}
-       and len(glob.glob('.pleiad/keys/pkcs11-*.key')) == 1)
+    succeeds('a key that the vault generates can take the old alias', *generate, '-providername', 'SunPKCS11-pleiad')
+    ok('which leaves two secret keys', entries() == {'site': 2, 'data': 0, 'draft': 0})
 
 
 def program(agent):

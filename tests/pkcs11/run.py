@@ -26,7 +26,7 @@ def api():
                        ('known-hmac', 'hmac_sha256')):
         pleiad('key', 'import', 'known', '--type', kind, '--name', name)
     done = run(os.environ['API'], env=agent.env)
-    ok('the checks of api.c pass', done.returncode == 0 and '1..11' in done.stdout, done.stdout, done.stderr)
+    ok('the checks of api.c pass', done.returncode == 0 and '1..12' in done.stdout, done.stdout, done.stderr)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
 
 

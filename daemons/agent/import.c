@@ -1,0 +1,27 @@
+/* Keys whose material a client supplies. */
+#include "daemons/agent/internal.h"
+#include "pleiad/replicas.h"
+
+pl_err agent_key_import(const struct agent_client *c, const char *name,
+                        const struct pl_type_row *type, const struct pl_import_key *material,
+                        bool exportable)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    struct pl_hsm_key_spec spec = session->new_key;
+    const struct pl_replicate_order order =
+        PL_REPLICATE_ORDER(.replicas = spec.replicas, .update_policy = true);
+    struct pl_hsm_key *handle = NULL;
+    spec.name = name;
+    spec.type = type->word;
+    spec.exportable = exportable;
+    spec.replicas = 0;
+    const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
+    pl_hsm_key_close(handle);
+    PL_TRY(e);
+    pl_event(PL_LOG_INFO, "key-imported", "key", name, "type", type->word, "uid", pl_num(c->user),
+             NULL);
+    agent_key_expire(name);
+    if (order.replicas < 2)
+        return PL_OK;
+    return agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order));
+}
