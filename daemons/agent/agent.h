@@ -1,4 +1,4 @@
-/* pleiad-agent: serves the typed keys of a constellation to local programs, over the ssh-agent
+/* pleiad-agent: serves the typed keys of a constellation to programs, over the ssh-agent
  * protocol, Vault's Transit API and the protocol of the PKCS#11 module. */
 #ifndef PL_DAEMONS_AGENT_AGENT_H
 #define PL_DAEMONS_AGENT_AGENT_H
@@ -35,10 +35,13 @@ struct agent_config {
     size_t rules;
     struct agent_mount mount[AGENT_RULES_MAX];
     size_t mounts;
-    const char *ssh_keys;           /* patterns, as in a rule */
-    const char *listen;             /* a loopback address for Transit; NULL: none */
-    const char *token_file;         /* for `listen`; NULL: `token` in the socket directory */
-    uid_t listen_user;              /* whose keys the holder of the token may use */
+    const char *ssh_keys;   /* patterns, as in a rule */
+    const char *listen;     /* an address for Transit, loopback without TLS; NULL: none */
+    const char *token_file; /* for `listen`; NULL: `token` in the socket directory */
+    uid_t listen_user;      /* whose keys the holder of the token may use */
+    const char
+        *clients_file; /* for `listen`; with it, there is no token unless token_file is set */
+    const char *tls_cert, *tls_key, *tls_client_ca;
     struct pl_inbox_config console; /* also receives waiting requests, if it has a url */
     unsigned approval_wait_s, client_timeout_s;
     bool detach, json;

@@ -114,8 +114,9 @@ static pl_err publish(struct wait *w)
     pl_wr_bytes(w->seen, text);
     PL_TRY(agent_explain(pl_file_write(w->path, text, 0644, PL_FILE_NEW), "%s", w->path));
     pl_event(PL_LOG_INFO, "approval-needed", "protocol", agent_client_protocol(c), "uid",
-             pl_num(c->user), "pid", pl_num((uint64_t)c->pid), "key", w->key->name, "request",
-             w->path, "code", pl_approval_about(w->request)->code, "wait_s", pl_num(wait_s), NULL);
+             pl_num(c->user), "pid", pl_num((uint64_t)c->pid), "client", agent_client_name(c),
+             "key", w->key->name, "request", w->path, "code", pl_approval_about(w->request)->code,
+             "wait_s", pl_num(wait_s), NULL);
     return PL_OK;
 }
 
@@ -204,11 +205,12 @@ static void collect(struct wait *w)
 
 static pl_err post(struct wait *w)
 {
-    char from[HOST_NAME_MAX + 64], host[HOST_NAME_MAX + 1] = "";
+    char from[HOST_NAME_MAX + 96], host[HOST_NAME_MAX + 1] = "";
     struct pl_inbox_config console = w->client->agent->config->console;
     gethostname(host, HOST_NAME_MAX);
-    snprintf(from, sizeof(from), "agent on %s (%s, user %u)", host,
-             agent_client_protocol(w->client), (unsigned)w->client->user);
+    snprintf(from, sizeof(from), "agent on %s (%s, %s %.32s)", host,
+             agent_client_protocol(w->client), w->client->peer ? "client" : "user",
+             w->client->peer ? agent_client_name(w->client) : pl_num(w->client->user));
     console.from = from;
     if (!w->posted)
         PL_TRY(agent_sdk(pl_approval_open(&w->posted, w->seen->p, w->seen->n)));

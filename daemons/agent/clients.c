@@ -2,6 +2,7 @@
 #include "daemons/agent/internal.h"
 
 #include <fnmatch.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +35,11 @@ bool agent_name_matches(const char *patterns, const char *name)
 bool agent_permits(const struct agent_client *c, const char *name, bool manage)
 {
     const struct agent_config *config = c->agent->config;
+    if (c->peer) /* encrypting creates a missing key */
+        return !name ||
+               agent_peer_permits(c->peer, name,
+                                  manage && strcmp(c->operation, "encrypt") == 0 ? "create"
+                                                                                 : c->operation);
     for (size_t i = 0; i < config->rules; i++) {
         const struct agent_rule *rule = &config->rule[i];
         if (rule->user == c->user && (rule->manage || !manage) &&
@@ -47,6 +53,11 @@ const char *agent_client_protocol(const struct agent_client *c)
 {
     static const char *const names[AGENT_SOCKETS] = {"pkcs11", "ssh", "transit", "transit-tcp"};
     return names[c->socket];
+}
+
+const char *agent_client_name(const struct agent_client *c)
+{
+    return c->peer ? json_string_value(json_object_get(c->peer, "name")) : "";
 }
 
 /* Anyone may be able to connect, so the log has only a share for clients without any rights. */
@@ -75,7 +86,8 @@ static void log_dropped(const struct agent_client *c, const char *reason)
     if (!may_log(c))
         return;
     pl_event(PL_LOG_WARN, "connection-dropped", "protocol", agent_client_protocol(c), "uid",
-             pl_num(c->user), "pid", pl_num((uint64_t)c->pid), "reason", reason, NULL);
+             pl_num(c->user), "pid", pl_num((uint64_t)c->pid), "address", c->address, "reason",
+             reason, NULL);
 }
 
 void agent_log_failure(const struct agent_client *c, const char *operation, const char *key,
@@ -89,8 +101,26 @@ void agent_log_failure(const struct agent_client *c, const char *operation, cons
         return;
     pl_event(PL_LOG_WARN, status == PL_AGENT_DENIED ? "denied" : "failed", "protocol",
              agent_client_protocol(c), "uid", pl_num(c->user), "pid", pl_num((uint64_t)c->pid),
-             "operation", operation, "key", key, "code", pl_error_name(e), "text", pl_error_text(e),
-             "reason", agent_detail(), NULL);
+             "client", agent_client_name(c), "address", c->address, "operation", operation, "key",
+             key, "code", pl_error_name(e), "text", pl_error_text(e), "reason", agent_detail(),
+             NULL);
+}
+
+void agent_log_success(const struct agent_client *c, const char *operation, const char *key)
+{
+    if (c->peer)
+        pl_event(PL_LOG_INFO, "served", "client", agent_client_name(c), "address", c->address,
+                 "operation", operation, "key", key, NULL);
+}
+
+static void note_address(struct agent_client *c)
+{
+    struct sockaddr_storage peer;
+    socklen_t size = sizeof(peer);
+    if (getpeername(c->fd, (struct sockaddr *)&peer, &size) != 0 ||
+        getnameinfo((struct sockaddr *)&peer, size, c->address, sizeof(c->address), NULL, 0,
+                    NI_NUMERICHOST) != 0)
+        c->address[0] = '\0';
 }
 
 static bool identify(struct agent_client *c)
@@ -100,6 +130,7 @@ static bool identify(struct agent_client *c)
     if (c->socket == AGENT_TCP) {
         c->user = c->agent->config->listen_user; /* each request must bring the token */
         c->anonymous = true;
+        note_address(c);
         return true;
     }
     if (getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
@@ -168,6 +199,11 @@ void agent_client_release(struct agent_client *c)
             break;
         }
     pthread_mutex_unlock(&lock);
+    if (c) {
+        json_decref(c->peer);
+        json_decref(c->certified);
+        agent_credentials_put(&c->credentials);
+    }
     free(c);
 }
 

@@ -1,6 +1,7 @@
 /* HTTP/1.1 for the Transit API, through libmicrohttpd with a thread for each connection. */
 #include "daemons/agent/transit.h"
 
+#include <gnutls/abstract.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -19,9 +20,10 @@ enum {
 struct upload {
     struct pl_wr body; /* `bad` once it is too large */
     size_t received;
+    bool authenticated;
 };
 
-static struct MHD_Daemon *server;
+static struct MHD_Daemon *plain_server, *tls_server;
 
 static void on_connection(void *agent, struct MHD_Connection *connection, void **state,
                           enum MHD_ConnectionNotificationCode code)
@@ -36,7 +38,9 @@ static void on_connection(void *agent, struct MHD_Connection *connection, void *
     socklen_t size = sizeof(domain);
     getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size);
     *state = agent_client_admit(agent, domain == AF_UNIX ? AGENT_TRANSIT : AGENT_TCP, fd);
-    if (*state)
+    const union MHD_ConnectionInfo *tls =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    if (*state && (!tls || agent_tls_begin(*state, tls->tls_session)))
         agent_client_deadline(*state, 1);
     else
         shutdown(fd, SHUT_RDWR);
@@ -104,18 +108,31 @@ static const char *header(struct MHD_Connection *connection, const char *name)
     return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
 }
 
-static bool has_token(struct MHD_Connection *connection, const char *token)
+static const char *token_of(struct MHD_Connection *connection)
 {
     static const char scheme[] = "Bearer ";
-    const char *given = header(connection, "X-Vault-Token");
-    if (!given) {
-        given = header(connection, MHD_HTTP_HEADER_AUTHORIZATION);
-        if (!given || strncasecmp(given, scheme, strlen(scheme)) != 0)
-            return false;
-        given += strlen(scheme);
-    }
-    return strlen(given) == strlen(token) &&
-           pl_ct_eq((const uint8_t *)given, (const uint8_t *)token, strlen(token));
+    const char *token = header(connection, "X-Vault-Token");
+    const char *authorization = header(connection, MHD_HTTP_HEADER_AUTHORIZATION);
+    if (!token && authorization && strncasecmp(authorization, scheme, strlen(scheme)) == 0)
+        return authorization + strlen(scheme);
+    return token ? token : "";
+}
+
+/* Every request over TCP is authenticated again, so that a removed client loses its rights at once.
+ * A known token goes before a certificate, which may be that of a proxy. */
+static bool authenticate(struct agent_client *c, struct MHD_Connection *connection)
+{
+    const char *given = token_of(connection), *own = c->agent->token;
+    json_decref(c->peer);
+    c->peer = NULL;
+    if (c->socket != AGENT_TCP ||
+        (*own && strlen(given) == strlen(own) &&
+         pl_ct_eq((const uint8_t *)given, (const uint8_t *)own, strlen(own))))
+        return true;
+    c->peer = agent_peer_of_token(given);
+    if (!c->peer)
+        c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
+    return c->peer != NULL;
 }
 
 /* An oversized body is normally read and discarded, because most clients do not see a response
@@ -131,11 +148,12 @@ static bool refuses_unread(struct MHD_Connection *connection)
 static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *connection)
 {
     struct upload *u = malloc(sizeof(*u));
-    const bool known = c->socket != AGENT_TCP || has_token(connection, c->agent->token);
+    const bool known = authenticate(c, connection);
     if (known)
         c->anonymous = false;
     if (u)
-        *u = (struct upload){.body = pl_wr_heap(known ? TRANSIT_BODY_MAX : ANONYMOUS_BODY_MAX)};
+        *u = (struct upload){.body = pl_wr_heap(known ? TRANSIT_BODY_MAX : ANONYMOUS_BODY_MAX),
+                             .authenticated = known};
     return u;
 }
 
@@ -151,7 +169,10 @@ static enum MHD_Result cut_off(struct agent_client *c)
                                    "Content-Type: application/json\r\n\r\n"
                                    "{\"errors\":[\"" TRANSIT_TOO_LARGE "\"]}\n";
     agent_log_failure(c, "receive", "", too_large());
-    (void)send(c->fd, response, strlen(response), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (c->tls)
+        (void)gnutls_record_send(c->tls, response, strlen(response));
+    else
+        (void)send(c->fd, response, strlen(response), MSG_DONTWAIT | MSG_NOSIGNAL);
     return MHD_NO;
 }
 
@@ -164,14 +185,13 @@ static enum MHD_Result receive(struct agent_client *c, struct MHD_Connection *co
     return u->received > (chunked ? DISCARD_CHUNKED_MAX : DISCARD_MAX) ? cut_off(c) : MHD_YES;
 }
 
-static pl_err check_request(const struct agent_client *c, struct MHD_Connection *connection,
-                            const char *path, const struct pl_wr *body)
+static pl_err check_request(struct MHD_Connection *connection, const char *path,
+                            const struct upload *u)
 {
     agent_detail_clear();
-    if (c->socket == AGENT_TCP && !transit_is_public(path) &&
-        !has_token(connection, c->agent->token))
-        return agent_explain(PL_FAIL(DENIED), "the request's token is missing or wrong");
-    if (body->bad)
+    if (!u->authenticated && !transit_is_public(path))
+        return agent_explain(PL_FAIL(DENIED), "the request has no known token or certificate");
+    if (u->body.bad)
         return too_large();
     /* Ignoring this header would hand the client a plaintext that it meant to pass on wrapped. */
     if (header(connection, "X-Vault-Wrap-TTL"))
@@ -211,7 +231,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         *upload_n = 0;
         return receive(c, connection, u, part);
     }
-    const pl_err e = check_request(c, connection, path, &u->body);
+    const pl_err e = check_request(connection, path, u);
     agent_log_failure(c, "receive", "", e);
     agent_client_deadline(c, 0);
     if (e != PL_OK) /* Transit has another status for an input that is too large */
@@ -231,21 +251,54 @@ static size_t keep_escapes(void *arg, struct MHD_Connection *connection, char *t
     return strlen(text);
 }
 
+pl_err agent_http_load(const struct agent_config *config)
+{
+    /* A faulty certificate must not keep a client from being removed. */
+    const pl_err e = config->clients_file ? agent_peers_load(config->clients_file) : PL_OK;
+    PL_TRY(config->tls_cert ? agent_tls_load(config) : PL_OK);
+    return e;
+}
+
+/* libmicrohttpd insists on a source of certificates, although agent_tls_begin() replaces it. */
+static int no_certificate(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
+                          gnutls_pcert_st **chain, unsigned *chain_n, gnutls_ocsp_data_st **ocsp,
+                          unsigned *ocsp_n, gnutls_privkey_t *key, unsigned *flags)
+{
+    (void)session, (void)info, (void)chain, (void)ocsp, (void)key;
+    *chain_n = *ocsp_n = *flags = 0;
+    return -1;
+}
+
+static struct MHD_Daemon *start_server(struct agent *agent, bool secure)
+{
+    static char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
+    struct MHD_OptionItem options[] = {
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
+        {MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, __extension__(void *) no_certificate},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    const unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD |
+                           MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC | (secure ? MHD_USE_TLS : 0);
+    return MHD_start_daemon(flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, agent, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL,
+                            MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,
+                            MHD_OPTION_CONNECTION_LIMIT, 2U * AGENT_CLIENTS_MAX,
+                            MHD_OPTION_THREAD_STACK_SIZE, (size_t)AGENT_STACK_BYTES,
+                            MHD_OPTION_ARRAY, secure ? options : options + 2, MHD_OPTION_END);
+}
+
 pl_err agent_http_start(struct agent *agent)
 {
-    const unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD |
-                           MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC;
-    server = MHD_start_daemon(
-        flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, agent,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes,
-        NULL, MHD_OPTION_CONNECTION_LIMIT, 2U * AGENT_CLIENTS_MAX, MHD_OPTION_THREAD_STACK_SIZE,
-        (size_t)AGENT_STACK_BYTES, MHD_OPTION_END);
-    PL_REQUIRE(server, DAEMON_START);
+    PL_TRY(agent_http_load(agent->config));
+    plain_server = start_server(agent, false);
+    tls_server = agent->config->tls_cert ? start_server(agent, true) : NULL;
+    PL_REQUIRE(plain_server && (tls_server || !agent->config->tls_cert), DAEMON_START);
     return PL_OK;
 }
 
-void agent_http_serve(int fd)
+void agent_http_serve(enum agent_socket socket, int fd)
 {
+    struct MHD_Daemon *server = socket == AGENT_TCP && tls_server ? tls_server : plain_server;
     struct sockaddr_storage peer = {0};
     socklen_t size = sizeof(peer);
     if (getpeername(fd, (struct sockaddr *)&peer, &size) != 0)
@@ -256,7 +309,11 @@ void agent_http_serve(int fd)
 
 void agent_http_stop(void)
 {
-    if (server)
-        MHD_stop_daemon(server);
-    server = NULL;
+    if (plain_server)
+        MHD_stop_daemon(plain_server);
+    if (tls_server)
+        MHD_stop_daemon(tls_server);
+    plain_server = tls_server = NULL;
+    agent_peers_forget();
+    agent_tls_forget();
 }

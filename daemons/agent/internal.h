@@ -20,6 +20,7 @@ enum {
     AGENT_USER_CLIENTS_MAX = 512, /* of one user, and of all TCP clients together */
     AGENT_USER_WAITING_MAX = 128, /* of those, how many may wait for approvals */
     AGENT_STACK_BYTES = 1 << 20,
+    AGENT_TOKEN_MIN = 16,
     AGENT_TOKEN_MAX = 256,
     AGENT_DIGEST_MAX = 64,
 };
@@ -68,6 +69,14 @@ struct agent_client {
     _Atomic bool anonymous;      /* it is a TCP client that has not shown the token yet */
     bool evicted, waiting;       /* under the lock of clients.c */
     struct agent_client *next;
+    /* Over TCP. */
+    char address[64];
+    json_t *peer;          /* the entry of --clients that makes the present request, or NULL */
+    const char *operation; /* of that request */
+    void *tls;             /* the GnuTLS session, or NULL */
+    struct agent_credentials *credentials;
+    json_t *certified; /* the names in its certificate, once that has been checked */
+    int64_t certified_until_s;
 };
 
 /* Registers a connection. NULL, with the reason in the log, when it is not to be served. */
@@ -87,11 +96,35 @@ size_t agent_clients_sweep(bool stopping);
  * success or only a negative verdict. */
 void agent_log_failure(const struct agent_client *c, const char *operation, const char *key,
                        pl_err e);
+/* Logs a successful request of a named client, whom the vaults cannot tell from the agent. */
+void agent_log_success(const struct agent_client *c, const char *operation, const char *key);
 const char *agent_client_protocol(const struct agent_client *c);
+const char *agent_client_name(const struct agent_client *c); /* from --clients, or "" */
 
 bool agent_name_matches(const char *patterns, const char *name);
 /* Whether the client may use the key with this name, or also manage it. */
 bool agent_permits(const struct agent_client *c, const char *name, bool manage);
+
+/* ---- peers.c --------------------------------------------------------------------------------- */
+
+/* Replaces the clients by those of the file, unless it has an error. */
+PL_CHECKED pl_err agent_peers_load(const char *path);
+void agent_peers_forget(void);
+/* Each returns a reference to the client's entry, or NULL. */
+json_t *agent_peer_of_token(const char *token);
+json_t *agent_peer_of_certificate(const json_t *names);
+bool agent_peer_permits(const json_t *peer, const char *name, const char *operation);
+
+/* ---- tls.c ----------------------------------------------------------------------------------- */
+
+/* Replaces the credentials for new connections, unless a file has an error. */
+PL_CHECKED pl_err agent_tls_load(const struct agent_config *config);
+void agent_tls_forget(void);
+void agent_credentials_put(struct agent_credentials **c);
+/* Gives a new connection's GnuTLS session the credentials, before its handshake. */
+bool agent_tls_begin(struct agent_client *c, void *session);
+/* The names in the client's certificate; NULL or empty unless it has a valid one. */
+const json_t *agent_tls_client_names(struct agent_client *c);
 
 /* ---- frames.c, ssh.c, native.c --------------------------------------------------------------- */
 
@@ -114,8 +147,10 @@ void agent_ssh_plain_key(struct pl_wr *out, struct pl_span blob);
 /* ---- http.c ---------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err agent_http_start(struct agent *agent);
+/* Reads the files of the TCP listener's clients and of TLS, as far as they are given. */
+PL_CHECKED pl_err agent_http_load(const struct agent_config *config);
 /* Takes over the descriptor. */
-void agent_http_serve(int fd);
+void agent_http_serve(enum agent_socket socket, int fd);
 void agent_http_stop(void);
 
 /* ---- sockets.c ------------------------------------------------------------------------------- */

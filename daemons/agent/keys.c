@@ -183,7 +183,9 @@ pl_err agent_key_get(struct agent_key **out, const struct agent_client *c, const
 {
     *out = NULL;
     if (!agent_permits(c, name, false))
-        return agent_explain(PL_FAIL(DENIED), "no --allow option gives this key to this user");
+        return agent_explain(PL_FAIL(DENIED),
+                             c->peer ? "no rule of this client allows it"
+                                     : "no --allow option gives this key to this user");
     return agent_key_get_unchecked(out, c->agent, name);
 }
 
@@ -327,7 +329,9 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
 {
     if (agent_permits(c, name, true))
         return PL_OK;
-    return agent_explain(PL_FAIL(DENIED), "no --manage option gives this key to this user");
+    return agent_explain(PL_FAIL(DENIED), c->peer
+                                              ? "no rule of this client allows it"
+                                              : "no --manage option gives this key to this user");
 }
 
 pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,

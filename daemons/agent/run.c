@@ -33,9 +33,10 @@ static json_t *variables_of(const struct agent *agent)
     agent_path(native, agent, agent_socket_name(AGENT_NATIVE));
     agent_path(ssh, agent, agent_socket_name(AGENT_SSH));
     agent_path(transit, agent, agent_socket_name(AGENT_TRANSIT));
-    const bool tcp = *agent->address;
+    const bool tcp = *agent->token_path; /* else only the clients of --clients can use it */
+    const char *scheme = agent->config->tls_cert ? "https://" : "http://";
     return json_pack("{ss ss ss+ ss+ ss}", PL_AGENT_VARIABLE, native, "SSH_AUTH_SOCK", ssh,
-                     "VAULT_ADDR", tcp ? "http://" : "unix://", tcp ? agent->address : transit,
+                     "VAULT_ADDR", tcp ? scheme : "unix://", tcp ? agent->address : transit,
                      "VAULT_AGENT_ADDR", "unix://", transit, "PLEIAD_AGENT_PID",
                      pl_num((uint64_t)getpid()));
 }
@@ -59,9 +60,9 @@ static pl_err print_variables(const struct agent *agent)
             putchar('\n');
         }
         /* Some clients do not start without a token, although the Unix socket needs none. */
-        fputs(*agent->address ? "export VAULT_TOKEN=\"$(cat " : "export VAULT_TOKEN=", stdout);
-        print_quoted(*agent->address ? agent->token_path : "unused");
-        puts(*agent->address ? ")\"" : "");
+        fputs(*agent->token_path ? "export VAULT_TOKEN=\"$(cat " : "export VAULT_TOKEN=", stdout);
+        print_quoted(*agent->token_path ? agent->token_path : "unused");
+        puts(*agent->token_path ? ")\"" : "");
     }
     return fflush(stdout) == 0 ? PL_OK : agent_explain(pl_file_err(errno), "standard output");
 }
@@ -91,9 +92,17 @@ static void accept_one(const struct agent *agent, enum agent_socket socket)
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
         poll(NULL, 0, PAUSE_MS); /* the listener stays readable */
     else if (fd >= 0 && socket >= AGENT_TRANSIT)
-        agent_http_serve(fd);
+        agent_http_serve(socket, fd);
     else if (fd >= 0)
         agent_frames_serve(agent, socket, fd);
+}
+
+static void reload_listener(const struct agent *agent)
+{
+    const pl_err e = agent_http_load(agent->config);
+    if (e != PL_OK)
+        pl_event_error("reload-failed", agent_detail(), e);
+    agent_detail_clear();
 }
 
 static void serve(const struct agent *agent, int signals)
@@ -112,6 +121,7 @@ static void serve(const struct agent *agent, int signals)
             return;
         if (fds[AGENT_SOCKETS].revents) {
             agent_catalog_forget();
+            reload_listener(agent);
             agent_session_reload();
         }
         for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++)

@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { FIRST_INHERITED_FD = 3, TOKEN_MIN = 16, TOKEN_BYTES = 24, TOKEN_FILE_MAX = 4096 };
+enum { FIRST_INHERITED_FD = 3, TOKEN_BYTES = 24, TOKEN_FILE_MAX = 4096 };
 
 const char *agent_socket_name(enum agent_socket socket)
 {
@@ -155,8 +155,10 @@ static pl_err listen_tcp(struct agent *agent)
     char host[64], port[8];
     const int on = 1;
     PL_TRY(agent_explain(parse_address(&a, text), "%s", text));
-    if (!is_loopback(a))
-        return agent_explain(PL_FAIL(NET_ADDRESS), "%s is not a loopback address", text);
+    if (!is_loopback(a) && !agent->config->tls_cert)
+        return agent_explain(PL_FAIL(NET_ADDRESS),
+                             "%s is not a loopback address, so it needs --tls-cert and --tls-key",
+                             text);
     const int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     agent->listener[AGENT_TCP] = fd;
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
@@ -196,13 +198,13 @@ static pl_err read_token(struct agent *agent)
     if (!realpath(path, agent->token_path) || stat(path, &st) != 0 || (st.st_mode & S_IRWXO))
         return agent_explain(PL_FAIL(FILE_ACCESS), "%s must be closed to other users", path);
     const struct pl_span token = pl_trimmed(pl_wr_span(&file));
-    bool valid = token.n >= TOKEN_MIN && token.n <= AGENT_TOKEN_MAX;
+    bool valid = token.n >= AGENT_TOKEN_MIN && token.n <= AGENT_TOKEN_MAX;
     for (size_t i = 0; i < token.n; i++)
         valid &= token.p[i] > ' ' && token.p[i] <= '~';
     if (!valid)
-        return agent_explain(token.n < TOKEN_MIN ? PL_FAIL(TRUNCATED) : PL_FAIL(ENCODING),
+        return agent_explain(token.n < AGENT_TOKEN_MIN ? PL_FAIL(TRUNCATED) : PL_FAIL(ENCODING),
                              "%s must hold one token of %d to %d visible ASCII characters", path,
-                             TOKEN_MIN, AGENT_TOKEN_MAX);
+                             AGENT_TOKEN_MIN, AGENT_TOKEN_MAX);
     memcpy(agent->token, token.p, token.n);
     return PL_OK;
 }
@@ -220,7 +222,7 @@ pl_err agent_sockets_open(struct agent *agent)
     if (!agent->config->listen)
         return PL_OK;
     PL_TRY(listen_tcp(agent));
-    return read_token(agent);
+    return agent->config->clients_file && !agent->config->token_file ? PL_OK : read_token(agent);
 }
 
 void agent_sockets_close(struct agent *agent)

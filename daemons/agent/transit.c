@@ -121,9 +121,22 @@ static json_t *status_document(enum transit_op op)
 
 static pl_err look_up_token(struct transit_exchange *x)
 {
-    x->data = json_pack("{ss+ sn s[] sb si}", "display_name", "uid-", pl_num(x->client->user),
-                        "expire_time", "policies", "renewable", false, "ttl", 0);
+    const struct agent_client *c = x->client;
+    x->data = json_pack("{ss+ sn s[] sb si}", "display_name", c->peer ? "" : "uid-",
+                        c->peer ? agent_client_name(c) : pl_num(c->user), "expire_time", "policies",
+                        "renewable", false, "ttl", 0);
     return PL_OK;
+}
+
+/* The certificate authenticates every request, so the token that clients expect is a placeholder.
+ */
+static struct transit_response log_in(const struct agent_client *c)
+{
+    if (!json_object_get(c->peer, "certificate"))
+        return transit_failure(PL_FAIL(DENIED));
+    return (struct transit_response){
+        .body = json_pack("{s{ss ss s[] si sb}}", "auth", "client_token", "certificate", "accessor",
+                          "", "policies", "lease_duration", 0, "renewable", false)};
 }
 
 /* Vault answers so for a token that does not expire, and its clients then stop renewing. */
@@ -213,13 +226,18 @@ struct transit_response transit_respond(struct agent_client *c, const struct tra
         return (struct transit_response){.body = status_document(x.request.op)};
     if (e == PL_OK && x.request.op == TRANSIT_TOKEN_RENEW)
         return not_renewable();
+    if (e == PL_OK && x.request.op == TRANSIT_LOGIN)
+        return log_in(c);
+    c->operation = x.request.operation;
     if (e == PL_OK)
         e = perform(&x);
     transit_end_exclusion(&x);
     transit_settings_free(&x.settings);
     json_decref(x.request.body);
-    if (e == PL_OK)
+    if (e == PL_OK) {
+        agent_log_success(c, x.request.operation, x.request.name);
         return success(&x);
+    }
     json_decref(x.data);
     agent_log_failure(c, x.request.operation, x.request.name, e);
     return transit_failure(e);

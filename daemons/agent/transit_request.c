@@ -49,6 +49,7 @@ static const struct route {
     {"GET", "sys/seal-status", "seal-status", TRANSIT_SEAL_STATUS},
     {"GET", "sys/leader", "leader", TRANSIT_LEADER},
     {"GET", "auth/token/lookup-self", "token", TRANSIT_TOKEN_LOOKUP},
+    {"PUT", "auth/cert/login", "login", TRANSIT_LOGIN},
     {"PUT", "auth/token/renew-self", "token", TRANSIT_TOKEN_RENEW},
 };
 

@@ -8,6 +8,7 @@ import engine
 import growth
 import migration
 import native
+import network
 import openssh
 import outages
 import transit
@@ -18,7 +19,8 @@ def test():
     pleiad('dev', 'up', '--vaults', '2')
     agent = Agent('run', '--client-timeout', '600')
     ok('without keys the list is 404, as in Vault', agent.get('keys?list=true') == (404, {'errors': []}))
-    for module in (openssh, transit, native, access, approvals, growth, engine, migration, outages):
+    for module in (openssh, transit, native, access, approvals, growth, engine, migration, network,
+                   outages):
         module.test(agent)
     ok('SIGTERM ends the agent cleanly', agent.stop(), read(agent.log))
     ok('and removes its sockets', os.listdir(agent.dir) == ['approvals'], os.listdir(agent.dir))

@@ -19,7 +19,7 @@ processes = []
 
 os.chdir(work)
 for variable in [v for v in os.environ if v.startswith(('PLEIAD_', 'VAULT_', 'SSH_', 'GIT_', 'SOPS_', 'COSIGN_'))
-                 or v.lower().endswith('_proxy')]:
+                 or v.lower().endswith(('_proxy', '_ca_bundle'))]:
     del os.environ[variable]
 os.environ['HOME'] = work
 

@@ -54,6 +54,21 @@ static int read_rules(const struct tool *t, struct agent_config *config, const c
     return -1;
 }
 
+static int read_network(const struct tool *t, struct agent_config *config)
+{
+    config->clients_file = tool_text(t, "clients");
+    config->tls_cert = tool_text(t, "tls-cert");
+    config->tls_key = tool_text(t, "tls-key");
+    config->tls_client_ca = tool_text(t, "tls-client-ca");
+    if ((config->clients_file || config->tls_cert) && !config->listen)
+        return tool_usage(t, "--clients and --tls-cert go with --listen");
+    if (!config->tls_cert != !config->tls_key)
+        return tool_usage(t, "give both --tls-cert and --tls-key");
+    if (config->tls_client_ca && !(config->tls_cert && config->clients_file))
+        return tool_usage(t, "--tls-client-ca goes with --tls-cert and --clients");
+    return -1;
+}
+
 static int read_access(const struct tool *t, struct agent_config *config)
 {
     const char *user = tool_text(t, "listen-user");
@@ -155,6 +170,8 @@ int tool_agent_run(struct tool *t)
         .keys_read = stop_prompting,
     };
     int code = read_access(t, &config);
+    if (code < 0)
+        code = read_network(t, &config);
     if (code < 0)
         code = read_mounts(t, &config);
     if (code < 0)
