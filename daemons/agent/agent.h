@@ -36,6 +36,7 @@ struct agent_config {
     struct agent_mount mount[AGENT_RULES_MAX];
     size_t mounts;
     const char *ssh_keys;   /* patterns, as in a rule */
+    const char *kms_key;    /* for Kubernetes; NULL: no socket for it */
     const char *listen;     /* an address for Transit, loopback without TLS; NULL: none */
     const char *token_file; /* for `listen`; NULL: `token` in the socket directory */
     uid_t listen_user;      /* whose keys the holder of the token may use */

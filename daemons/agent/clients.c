@@ -51,7 +51,8 @@ bool agent_permits(const struct agent_client *c, const char *name, bool manage)
 
 const char *agent_client_protocol(const struct agent_client *c)
 {
-    static const char *const names[AGENT_SOCKETS] = {"pkcs11", "ssh", "transit", "transit-tcp"};
+    static const char *const names[AGENT_SOCKETS] = {"pkcs11", "ssh", "kms", "transit",
+                                                     "transit-tcp"};
     return names[c->socket];
 }
 

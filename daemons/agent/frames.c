@@ -68,8 +68,11 @@ static void *serve(void *arg)
     struct agent_client *c = arg;
     struct pl_wr in = pl_wr_heap(LENGTH_BYTES + PL_AGENT_REQUEST_MAX + CHUNK_BYTES);
     const int fd = c->fd;
-    while (serve_one(c, &in))
-        continue;
+    if (c->socket == AGENT_KMS)
+        agent_kms_serve(c);
+    else
+        while (serve_one(c, &in))
+            continue;
     pl_wr_free(&in);
     agent_client_release(c);
     close(fd);

@@ -25,7 +25,7 @@ enum {
     AGENT_DIGEST_MAX = 64,
 };
 
-enum agent_socket { AGENT_NATIVE, AGENT_SSH, AGENT_TRANSIT, AGENT_TCP, AGENT_SOCKETS };
+enum agent_socket { AGENT_NATIVE, AGENT_SSH, AGENT_KMS, AGENT_TRANSIT, AGENT_TCP, AGENT_SOCKETS };
 
 /* Constant while clients are served. */
 struct agent {
@@ -126,10 +126,12 @@ bool agent_tls_begin(struct agent_client *c, void *session);
 /* The names in the client's certificate; NULL or empty unless it has a valid one. */
 const json_t *agent_tls_client_names(struct agent_client *c);
 
-/* ---- frames.c, ssh.c, native.c --------------------------------------------------------------- */
+/* ---- frames.c, ssh.c, native.c, kms.c -------------------------------------------------------- */
 
-/* Serves length-prefixed messages in a new thread, and closes the descriptor in any case. */
+/* Serves a connection to one of their sockets in a new thread, and closes the descriptor in any
+ * case. */
 void agent_frames_serve(const struct agent *agent, enum agent_socket socket, int fd);
+void agent_kms_serve(struct agent_client *c); /* until the connection ends */
 /* Each appends the response to one message, with its length. */
 void agent_ssh_respond(struct agent_client *c, struct pl_span message, struct pl_wr *out);
 void agent_native_respond(struct agent_client *c, struct pl_span message, struct pl_wr *out);

@@ -18,7 +18,8 @@ enum { FIRST_INHERITED_FD = 3, TOKEN_BYTES = 24, TOKEN_FILE_MAX = 4096 };
 
 const char *agent_socket_name(enum agent_socket socket)
 {
-    static const char *const names[AGENT_TCP] = {"agent.sock", "ssh.sock", "transit.sock"};
+    static const char *const names[AGENT_TCP] = {"agent.sock", "ssh.sock", "kms.sock",
+                                                 "transit.sock"};
     PL_ASSERT(socket < AGENT_TCP);
     return names[socket];
 }
@@ -83,8 +84,9 @@ static pl_err adopt(struct agent *agent, int fd)
             PL_REQUIRE(fcntl(fd, F_SETFL, O_NONBLOCK) == 0, NET_LISTEN);
             return PL_OK;
         }
-    return agent_explain(PL_FAIL(NET_LISTEN),
-                         "inherited descriptor %d is not agent.sock, ssh.sock or transit.sock", fd);
+    return agent_explain(
+        PL_FAIL(NET_LISTEN),
+        "inherited descriptor %d is not agent.sock, ssh.sock, kms.sock or transit.sock", fd);
 }
 
 /* See sd_listen_fds(3). */
@@ -217,7 +219,7 @@ pl_err agent_sockets_open(struct agent *agent)
     PL_TRY(adopt_all(agent));
     PL_TRY(agent_explain(open_directory(agent), "%s", agent->config->socket_dir));
     for (enum agent_socket s = 0; s < AGENT_TCP; s++)
-        if (agent->listener[s] < 0)
+        if (agent->listener[s] < 0 && (s != AGENT_KMS || agent->config->kms_key))
             PL_TRY(listen_unix(agent, s));
     if (!agent->config->listen)
         return PL_OK;

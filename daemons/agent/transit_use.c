@@ -182,6 +182,7 @@ static pl_err ask_vault(struct pass p)
 {
     struct transit_item *item[PL_HSM_BATCH_MAX];
     const size_t n = p.items->n < PL_HSM_BATCH_MAX ? p.items->n : PL_HSM_BATCH_MAX;
+    PL_ASSERT(n > 0);
     p.item = item;
     p.call = calloc(n, sizeof(*p.call));
     p.options = calloc(n, sizeof(*p.options));
@@ -238,14 +239,18 @@ static pl_err run_older(const struct pass *p)
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
+static bool produces(enum pl_hsm_op op)
+{
+    return op == PL_HSM_WRAP || op == PL_HSM_SIGN || op == PL_HSM_MAC;
+}
+
 /* Applies the key's settings, and makes a large text fit the vault. */
 static pl_err prepare(const struct pass *p, struct transit_item *item)
 {
     const struct transit_settings *s = &p->x->settings;
-    const bool produces = p->op == PL_HSM_WRAP || p->op == PL_HSM_SIGN || p->op == PL_HSM_MAC;
     if (s->derived && item->derivation.n == 0)
         return TRANSIT_INVALID("missing context, which this key needs because it is derived");
-    if (produces && item->version && item->version < s->min_encryption_version)
+    if (produces(p->op) && item->version && item->version < s->min_encryption_version)
         return TRANSIT_INVALID("key_version is below the key's min_encryption_version");
     PL_REQUIRE(item->version <= s->older + VAULT_VERSION_MAX, KEY_VERSION);
     item->older = p->op != PL_HSM_WRAP && item->version && item->version <= s->older;
@@ -269,7 +274,7 @@ static pl_err run(struct transit_exchange *x, struct agent_key *key, struct tran
     for (size_t i = 0; i < items->n; i++)
         if (items->item[i].error == PL_OK)
             PL_TRY(settle(&p, &items->item[i], prepare(&p, &items->item[i])));
-    if (op == PL_HSM_WRAP || op == PL_HSM_SIGN || op == PL_HSM_MAC)
+    if (produces(op))
         transit_rotate_when_due(x, key);
     PL_TRY(ask_vault(p));
     return x->settings.older ? run_older(&p) : PL_OK;

@@ -156,7 +156,8 @@ static bool unquote_part(struct pl_wr *out, struct parser *p)
             return true;
         if (first == '"' && (c == '$' || c == '`'))
             return false;
-        if (first == '"' && c == '\\' && p->rest.n && memchr("\"\\$`", p->rest.p[0], 4))
+        if (first == '"' && c == '\\' && p->rest.n && p->rest.p[0] &&
+            strchr("\"\\$`", p->rest.p[0]))
             c = take(p);
         pl_wr_u8(out, c);
     }

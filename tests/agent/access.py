@@ -121,7 +121,8 @@ def malformed_clients(agent):
     for name, filler in ('objects', [{}] * 5000), ('numbers', [0] * 40000):
         got = agent.put('encrypt/orders', plaintext='', filler=filler)
         ok(f'a body of too many {name} is not parsed', got[0] == 400 and 'JSON values' in str(got), got)
-    ok('punctuation in a string does not count', agent.put('encrypt/orders', plaintext='', note='"{,' * 40000)[0] == 200)
+    ok('punctuation in a string does not count',
+       agent.put('encrypt/orders', plaintext='', note='"{,' * 40000)[0] == 200)
     held = [connect(agent.dir + '/ssh.sock') for _ in range(513)]
     ok("one user's connections are limited", is_closed(held[-1]))
     for s in held:

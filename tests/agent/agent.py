@@ -6,6 +6,7 @@ import access
 import approvals
 import engine
 import growth
+import kms
 import migration
 import native
 import network
@@ -20,7 +21,7 @@ def test():
     agent = Agent('run', '--client-timeout', '600')
     ok('without keys the list is 404, as in Vault', agent.get('keys?list=true') == (404, {'errors': []}))
     for module in (openssh, transit, native, access, approvals, growth, engine, migration, network,
-                   outages):
+                   kms, outages):
         module.test(agent)
     ok('SIGTERM ends the agent cleanly', agent.stop(), read(agent.log))
     ok('and removes its sockets', os.listdir(agent.dir) == ['approvals'], os.listdir(agent.dir))

@@ -12,7 +12,8 @@ def tools(client):
     transit = client.secrets.transit
     ok('hvac finds the agent initialised', client.sys.is_initialized() and client.is_authenticated())
     mounts = client.sys.list_mounted_secrets_engines()
-    ok('and lists its mounts', set(mounts['data']) == {'transit/', 'shop/keys/'} and mounts['transit/']['type'] == 'transit')
+    ok('and lists its mounts',
+       set(mounts['data']) == {'transit/', 'shop/keys/'} and mounts['transit/']['type'] == 'transit')
     ok('enabling one succeeds', client.sys.enable_secrets_engine('transit', path='shop/keys').status_code == 204)
     random = [transit.generate_random_bytes(20, 'hex')['data']['random_bytes'] for _ in range(2)]
     ok('random bytes differ', len(random[0]) == 40 and random[0] != random[1], random)

@@ -61,7 +61,8 @@ def changes(agent):
     agent.process.send_signal(signal.SIGHUP)
     ok('a rotation elsewhere shows after SIGHUP', until(lambda: offered('a-login') == newest('a-login')))
     write('.pleiad/keys/a-label.id', '\ufeff0102\r\n')
-    ok('an id that was written by hand is found', list(entries(agent.native(LIST, '', BY_ID + b'\1\2')[2])) == ['a-label'])
+    ok('an id that was written by hand is found',
+       list(entries(agent.native(LIST, '', BY_ID + b'\1\2')[2])) == ['a-label'])
     os.rename('.pleiad/keys/a-login.key', 'a-login.key')
     ok('a removed descriptor is not offered', offered('a-login') == [])
     os.rename('a-login.key', '.pleiad/keys/a-login.key')

@@ -57,7 +57,8 @@ def check(agent, recorded):
         latest = 4 if use_of(name)[0] == 'encrypt' else 3
         ok(f"Vault's backup of {name} is restored with its versions", status == 200 and key['latest_version'] == latest
            and set(key['keys']) == {str(v) for v in range(2, latest + 1)}, key)
-        ok('a retired version stays retired', [accepts(agent, name, name, r) for r in made['results']] == [False, True, True])
+        ok('a retired version stays retired',
+           [accepts(agent, name, name, r) for r in made['results']] == [False, True, True])
         agent.put(f'keys/{name}/config', min_decryption_version=1)
         ok('until it is allowed again', accepts(agent, name, name, made['results'][0]))
         status, key = agent.put(f'restore/{name}-export', export=json.dumps({'data': made['export']}),
@@ -79,7 +80,8 @@ def moving_on(agent, recorded):
     ok("Vault's versions can then be retired", (key['min_decryption_version'], list(key['keys'])) == (4, ['4', '5'])
        and not accepts(agent, 'chacha', 'chacha', old[2]['ciphertext'])
        and all(accepts(agent, 'chacha', 'chacha', item['ciphertext']) for item in new), key)
-    ok('the listing hides the keys of older versions', not [k for k in agent.get('keys?list=true')[1]['keys'] if '.vault' in k])
+    ok('the listing hides the keys of older versions',
+       not [k for k in agent.get('keys?list=true')[1]['keys'] if '.vault' in k])
     agent.put('keys/p256/config', deletion_allowed=True)
     agent.http('DELETE', '/v1/transit/keys/p256')
     ok('deleting a key deletes them too', not [f for f in os.listdir('.pleiad/keys')
@@ -89,14 +91,16 @@ def moving_on(agent, recorded):
 def guards(agent, recorded):
     aes = recorded['aes']
     stored = read('.pleiad/keys/aes.transit')
-    ok("no version's key is stored or logged", not [k for k in aes['export']['keys'].values() if k in stored + read(agent.log)])
+    ok("no version's key is stored or logged",
+       not [k for k in aes['export']['keys'].values() if k in stored + read(agent.log)])
     for fields in {}, {'associated_data': b64(b'\0transit context\0\xff\xff\xff\xfe\0\0\0\1')}:
         refused('nor can a client decrypt one', agent.put('decrypt/aes', **fields, ciphertext='vault:v4:' + json.loads(
             stored)['older'][0]['blob']), 'authentication failed')
     refused('a restore replaces no key', agent.put('restore', backup=aes['backup'], force=True), 'already exists')
     backup = json.loads(base64.b64decode(aes['backup']))
     for name, change, words in (('a convergent key', {'convergent_encryption': True}, 'convergent'),
-                                ('P-521', {'type': 7}, 'unknown key type'), ('a missing version', {'latest_version': 9}, '0 bytes')):
+                                ('P-521', {'type': 7}, 'unknown key type'),
+                                ('a missing version', {'latest_version': 9}, '0 bytes')):
         changed = b64(json.dumps({**backup, 'policy': {**backup['policy'], **change}}).encode())
         refused(f'{name} is refused', agent.put('restore/refused', backup=changed), words)
     refused('so is a shortened backup', agent.put('restore/refused', backup=aes['backup'][:400]), 'is not what')

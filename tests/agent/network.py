@@ -13,9 +13,9 @@ TLS = ('--listen', '127.0.0.1:0', '--tls-cert', 'server.crt', '--tls-key', 'serv
 
 
 def certify(name, *extensions, issuer='tls-ca'):
-    signer = ('-CA', issuer + '.crt', '-CAkey', issuer + '.key', '-addext', 'basicConstraints=CA:FALSE') if issuer else ()
+    signer = '-CA', f'{issuer}.crt', '-CAkey', f'{issuer}.key', '-addext', 'basicConstraints=CA:FALSE'
     must('openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
-         '/CN=' + name.split('+')[0], '-keyout', name + '.key', '-out', name + '.crt', *signer,
+         '/CN=' + name.split('+')[0], '-keyout', name + '.key', '-out', name + '.crt', *(signer if issuer else ()),
          *(word for extension in extensions for word in ('-addext', extension)))
     return name + '.crt', name + '.key'
 
@@ -65,16 +65,20 @@ def identities(agent):
         found = allowed(connect(agent, *args, **more).lookup_token)
         return found and found['data']['display_name']
     pod = certify('any', 'subjectAltName=URI:spiffe://example.org/pod')
-    ok('a URI names a client, and a token goes before it', (name(cert=pod), name(READER, cert=pod)) == ('pod', 'reader'))
-    ok("Vault's login with a certificate works", connect(agent, cert=pod).auth_tls()['auth']['client_token'])
+    ok('a URI names a client, and a token goes before it',
+       (name(cert=pod), name(READER, cert=pod)) == ('pod', 'reader'))
+    ok("Vault's login with a certificate works",
+       connect(agent, cert=pod).login('v1/auth/cert/login')['auth']['client_token'])
     certify('tls-ca+other', issuer=None)
     for what, more in (('no credential', {}), ('a wrong token', {'token': WRITER + 'x'}),
                        ("a token's hash", {'token': clients()['writer']['token_sha256']}),
                        ('a certificate of another CA', {'cert': certify('admin+forged', issuer='tls-ca+other')}),
                        ("a server's certificate", {'cert': certify('admin+server', 'extendedKeyUsage=serverAuth')}),
-                       ('a common name beside other names', {'cert': certify('admin+san', 'subjectAltName=DNS:other')})):
+                       ('a common name beside other names',
+                        {'cert': certify('admin+san', 'subjectAltName=DNS:other')})):
         ok(f'{what} is refused', name(**more) is None)
-    ok('a load balancer needs none for the health', connect(agent).sys.read_health_status('GET')['sealed'] is False)
+    ok('a load balancer needs none for the health',
+       connect(agent).sys.read_health_status(method='GET')['sealed'] is False)
 
 
 def reloading(agent):
@@ -111,7 +115,8 @@ def refusals():
 def test(_):
     certify('tls-ca', issuer=None)
     certify('server', 'subjectAltName=IP:127.0.0.1')
-    agents = [Agent(name, *TLS, '--tls-client-ca', 'tls-ca.crt', '--clients', save(clients())) for name in ('net1', 'net2')]
+    agents = [Agent(name, *TLS, '--tls-client-ca', 'tls-ca.crt', '--clients', save(clients())) for name in ('net1',
+                                                                                                            'net2')]
     until(lambda: all(agent.events('listening') for agent in agents))
     rights(*agents)
     identities(agents[0])

@@ -64,7 +64,8 @@ def envelopes(agent, sealed):
                                 ('an altered one', whole[:99] + bytes([whole[99] ^ 1]) + whole[100:], HELLO),
                                 ('its data key alone', whole[4:72], HELLO)):
         refused(f'a large ciphertext: {name} does not decrypt',
-                agent.put('decrypt/orders', ciphertext='vault:v1:' + b64(data), context=context), 'authentication failed')
+                agent.put('decrypt/orders', ciphertext='vault:v1:' + b64(data), context=context),
+                'authentication failed')
     moved = agent.put('rewrap/orders', ciphertext=sealed, context=HELLO)[1]['ciphertext']
     ok('it can be rewrapped', moved != sealed and agent.put('decrypt/orders', ciphertext=moved, context=HELLO)
        == agent.put('decrypt/orders', ciphertext=sealed, context=HELLO))

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""Programs written for HashiCorp Vault: its own command, a Vault server's seal, sops and cosign.
+"""HashiCorp Vault's command and server, sops, cosign, and Kubernetes' API server.
 
-They are optional (conda-forge: vault, go-sops, cosign). They look for services on the internet and for
-cloud metadata, so they run only in a network namespace that has nothing but loopback.
+They are optional (conda-forge: vault, go-sops, cosign, kubernetes-server). They look for services on the internet
+and for cloud metadata, so they run only in a network namespace that has nothing but loopback.
 """
+import base64
 import ctypes
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -151,13 +153,67 @@ def cosign(agent):
     ok('but not for another file', not verifies(key, write('other.tar', 'other')))
 
 
+def kubernetes(_):
+    """Leaves a vault down, so it comes last."""
+    pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'cluster', '--replicas', '2')
+    agent = Agent('kms', '--kms-key', 'cluster')
+    etcd, api = 'http://127.0.0.1:2379', 'https://127.0.0.1:6443'
+    must('openssl', 'genrsa', '-out', 'accounts.key')
+    write('tokens.csv', 'admin-token,admin,1,system:masters\n')
+    write('encryption.json', json.dumps({
+        'apiVersion': 'apiserver.config.k8s.io/v1', 'kind': 'EncryptionConfiguration',
+        'resources': [{'resources': ['secrets'], 'providers': [
+            {'kms': {'apiVersion': 'v2', 'name': 'pleiad', 'endpoint': f'unix://{agent.dir}/kms.sock'}}]}]}))
+    log = open('kubernetes.log', 'w')
+    start('etcd', '--data-dir', 'etcd', '--unsafe-no-fsync', stdout=log, stderr=log)
+
+    def request(route, *options):
+        return run('curl', '-fsk', '-H', 'Authorization: Bearer admin-token', api + route, *options).stdout
+
+    def boot():
+        server = start('kube-apiserver', '--etcd-servers', etcd, '--cert-dir', 'certs', '--token-auth-file',
+                       'tokens.csv',
+                       '--bind-address', '127.0.0.1', '--advertise-address', '127.0.0.1', '--endpoint-reconciler-type',
+                       'none', '--service-account-issuer', api, '--service-account-key-file', 'accounts.key',
+                       '--service-account-signing-key-file', 'accounts.key', '--encryption-provider-config',
+                       'encryption.json', stdout=log, stderr=log)
+        ok('kube-apiserver becomes ready',
+           until(lambda: request('/readyz') == 'ok' and request('/api/v1/namespaces/default')),
+           read('kubernetes.log')[-2000:])
+        return server
+
+    def store(name):
+        """Returns what etcd then holds."""
+        request('/api/v1/namespaces/default/secrets', '--json',
+                json.dumps({'metadata': {'name': name}, 'stringData': {'password': 'hunter2'}}))
+        found = must('curl', '-fs', etcd + '/v3/kv/range', '-d',
+                     json.dumps({'key': b64(b'/registry/secrets/default/' + name.encode())}))
+        return base64.b64decode(json.loads(found)['kvs'][0]['value'])
+    server = boot()
+    stored = store('first')
+    ok('it stores a Secret encrypted', stored.startswith(b'k8s:enc:kms:v2:pleiad:') and b'hunter2' not in stored,
+       stored)
+    server.kill()
+    server.wait()
+    pleiad('key', 'rotate', '--key', 'cluster')
+    first = json.loads(read('.pleiad/keys/cluster.key'))['vaults'][0]['vault_id']
+    vaults = json.loads(pleiad('dev', 'status', '--json'))['vaults']
+    os.kill(next(vault['vault_pid'] for vault in vaults if vault['vault_id'] == first), signal.SIGKILL)
+    server = boot()
+    ok('and reads it after a rotation, a restart and the loss of a vault',
+       b64(b'hunter2') in request('/api/v1/namespaces/default/secrets/first'))
+    ok('new Secrets use the new version', b'/v2' in store('second'))
+    server.kill()
+    ok('that agent ends cleanly', agent.stop(), read(agent.log))
+
+
 def test():
     if not isolate():
         return skip("Vault's clients", 'no network of its own can be made here')
-    pleiad('dev', 'up', '--vaults', '1')
+    pleiad('dev', 'up', '--vaults', '2')
     agent = Agent('run')
     for program, part in (('vault', vault_command), ('vault', vault_server), ('vault', moving_from_vault),
-                          ('sops', sops), ('cosign', cosign)):
+                          ('sops', sops), ('cosign', cosign), ('kube-apiserver', kubernetes)):
         if shutil.which(program):
             part(agent)
         else:

@@ -70,7 +70,8 @@ def bad_folders(enclave, home):
     fails('the exit status says so too', enclave.oneshot('bad'), 'z.asc')
     w.write('special/RANDOM.asc', encrypted(b'1'))
     fails('a name that shells evaluate is not printed', enclave.oneshot('special'), 'VARIABLE_NAME', 'RANDOM')
-    for name, stored in ('A', b"'p&ss word'"), ('B', b'"it\'s \\"so\\""\'$x\''), ('C', b'"$(touch executed)"'), ('D', b"''"):
+    for name, stored in (('A', b"'p&ss word'"), ('B', b'"it\'s \\"so\\""\'$x\''), ('C', b'"$(touch executed)"'),
+                         ('D', b"''")):
         literal = b'b' + bytes(5) + stored  # without a name or a time, as Caution's command writes it
         w.write(f'quoted/{name}.asc', home.gpg('--recipient-file', 'quorum.asc', '--no-literal', '-z', '0', '--encrypt',
                                                data=bytes([0xcb, len(literal)]) + literal).stdout)

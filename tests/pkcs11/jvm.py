@@ -56,7 +56,8 @@ def key_pairs():
     succeeds('and deletes one', '-delete', '-alias', 'first key')
     ok('the other keeps the issuer that they shared', entries() == {'site': 2})
     deleted, = glob.glob('.pleiad/keys/pkcs11-*.key.deleted-*')
-    ok('the vault has deleted the key, which can be restored', 'deleted' in run(PLEIAD, 'key', 'status', '--key', deleted).stdout
+    ok('the vault has deleted the key, which can be restored',
+       'deleted' in run(PLEIAD, 'key', 'status', '--key', deleted).stdout
        and run(PLEIAD, 'key', 'restore', '--key', deleted).returncode == 0)
 
 
@@ -83,9 +84,11 @@ def program(agent):
         ok(f'Java encrypts with {name}', AESGCM(known).encrypt(bytes.fromhex(iv), b'hello', b'header').hex() == sealed)
     iv, sealed = ask('encrypt', 'data', 'default', HELLO)
     ok("keytool's key decrypts what it encrypted", ask('decrypt', 'data', iv, sealed) == [iv, HELLO])
-    for name, alias, iv in (('zeros', 'strict', '00' * 12), ('zeros', 'known', '00' * 12), ('an IV', 'strict', '01' * 12)):
+    for name, alias, iv in (('zeros', 'strict', '00' * 12), ('zeros', 'known', '00' * 12),
+                            ('an IV', 'strict', '01' * 12)):
         answer = ask('encrypt', alias, iv, HELLO)
-        ok(f'{name} for the key {alias} ends in an exception', re.search('InvalidAlgorithmParameter', str(answer)), answer)
+        ok(f'{name} for the key {alias} ends in an exception', re.search('InvalidAlgorithmParameter', str(answer)),
+           answer)
     ok('random numbers differ', len({ask('random')[0], ask('random')[0], '00' * 32}) == 3)
 
     def signs():
@@ -109,7 +112,8 @@ def test():
     pleiad('dev', 'up', '--vaults', '1')
     agent = Agent('run')
     os.environ.update(PLEIAD_AGENT=agent.env['PLEIAD_AGENT'])
-    write('java.cfg', f'name = pleiad\nlibrary = {os.environ["MODULE"]}\nattributes(generate,*,*) = {{ CKA_TOKEN = true }}\n')
+    write('java.cfg',
+          f'name = pleiad\nlibrary = {os.environ["MODULE"]}\nattributes(generate,*,*) = {{ CKA_TOKEN = true }}\n')
     key_pairs()
     secret_keys()
     program(agent)

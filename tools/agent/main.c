@@ -160,6 +160,7 @@ int tool_agent_run(struct tool *t)
         .new_key = PL_HSM_KEY_SPEC(.replicas = tool_number(t, "replicas", 0)),
         .grant_file = tool_text(t, "grant"),
         .ssh_keys = tool_text(t, "ssh-keys") ? tool_text(t, "ssh-keys") : "*",
+        .kms_key = tool_text(t, "kms-key"),
         .listen = tool_text(t, "listen"),
         .token_file = tool_text(t, "listen-token"),
         .approval_wait_s = (unsigned)tool_number(t, "approval-wait", APPROVAL_WAIT_S),
