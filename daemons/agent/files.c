@@ -54,6 +54,20 @@ static pl_err archived_path(char out[static PATH_MAX], const struct agent *agent
     return agent_file_path(out, agent, name, longer);
 }
 
+static pl_err move_if_present(const char *from, const char *to)
+{
+    return access(from, F_OK) == 0 ? agent_explain(pl_file_move(from, to), "%s", from) : PL_OK;
+}
+
+/* The wanted state is named after its descriptor's file. */
+static pl_err move_wanted_state(const struct agent *agent, const char *name, const char *descriptor)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    PL_TRY(agent_file_path(from, agent, name, "key.wanted"));
+    PL_REQUIRE(snprintf(to, sizeof(to), "%s.wanted", descriptor) < PATH_MAX, FILE_KIND);
+    return move_if_present(from, to);
+}
+
 /* Frees the name. The descriptor goes last, so that a later key never inherits the other files. */
 static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const char *name)
 {
@@ -67,10 +81,9 @@ static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
         PL_TRY(agent_file_path(from, agent, name, suffixes[i]));
         PL_TRY(archived_path(to, agent, name, suffixes[i], number));
-        if (access(from, F_OK) == 0)
-            PL_TRY(agent_explain(pl_file_move(from, to), "%s", from));
+        PL_TRY(move_if_present(from, to));
     }
-    return PL_OK;
+    return move_wanted_state(agent, name, to);
 }
 
 pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
