@@ -244,6 +244,7 @@ static pl_err parse_file(struct job *j, struct parsed *p, unsigned i, enum forma
     PL_TRY(pl_file_read(&j->files[i], j->t->args[i], most));
     if (format == PLEIAD)
         tool_share_decode(&j->files[i]);
+    PL_REQUIRE(format == VAULT || j->files[i].n <= PL_SHARE_FILE_MAX, FILE_SIZE);
     const struct pl_span bytes = pl_wr_span(&j->files[i]);
     pl_err e = format == VAULT   ? tool_share_parse_vault(&p->share[i], &j->files[i])
                : format == PLAIN ? pl_share_parse_plain(&p->share[i], bytes)

@@ -55,7 +55,7 @@ def key_pairs():
     succeeds('it renames a key', '-changealias', '-alias', 'web', '-destalias', 'site')
     succeeds('and deletes one', '-delete', '-alias', 'first key')
     ok('the other keeps the issuer that they shared', entries() == {'site': 2})
-    deleted, = glob.glob('.pleiad/keys/pkcs11-*.key.deleted-*')
+    deleted, = glob.glob('.pleiad/keys/pkcs11-*.key.deleted-*[0-9]')
     ok('the vault has deleted the key, which can be restored',
        'deleted' in run(PLEIAD, 'key', 'status', '--key', deleted).stdout
        and run(PLEIAD, 'key', 'restore', '--key', deleted).returncode == 0)
