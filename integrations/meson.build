@@ -4,3 +4,4 @@ endif
 if get_option('pkcs11')
   subdir('pkcs11')
 endif
+subdir('age')

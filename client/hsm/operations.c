@@ -116,6 +116,13 @@ pl_err pl_hsm_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *option
     return pl_hsm_run(key, &(struct pl_hsm_call){.op = PL_HSM_ROTATE, .options = options}, out);
 }
 
+pl_err pl_hsm_agree(struct pl_hsm_key *key, const void *peer, size_t n,
+                    const struct pl_hsm_options *options, struct pl_hsm_result **out)
+{
+    return pl_hsm_run(
+        key, &(struct pl_hsm_call){.op = PL_HSM_AGREE, .data = {peer, n}, .options = options}, out);
+}
+
 pl_err pl_hsm_export(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                      struct pl_hsm_result **out)
 {

@@ -24,6 +24,7 @@ static const struct operation {
     [PL_HSM_ROTATE] = {PL_OP_ROTATE, "/rotate", NULL},
     [PL_HSM_EXPORT] = {PL_OP_EXPORT, "/export", NULL},
     [PL_HSM_DESCRIBE] = {PL_OP_DESCRIBE, "", NULL},
+    [PL_HSM_AGREE] = USE(AGREE, "agree"),
 };
 
 enum pl_op pl_encoded_op(const struct pl_encoded *e) { return operations[e->op].op; }
@@ -34,7 +35,7 @@ static bool verifies(enum pl_hsm_op op) { return op == PL_HSM_VERIFY || op == PL
 
 pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op)
 {
-    if (op < PL_HSM_SIGN || op > PL_HSM_DESCRIBE)
+    if (op < PL_HSM_SIGN || (size_t)op >= sizeof(operations) / sizeof(*operations))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "unknown operation");
     const struct pl_op_row *row = pl_op_row(operations[op].op);
     /* The vault decides; this only gives a better message sooner. */
@@ -256,7 +257,8 @@ static struct pl_hsm_result *decode_item(const struct pl_hsm_key *key, enum pl_h
     if (op == PL_HSM_DERIVE)
         return m->has_xpub ? pl_result_new(pl_span_str(m->xpub), version) : malformed();
     if (!m->has_data || (op == PL_HSM_SIGN && !is_signature(pl_hsm_row(key), m->data.n)) ||
-        (op == PL_HSM_MAC && m->data.n != PL_SHA256_BYTES))
+        (op == PL_HSM_MAC && m->data.n != PL_SHA256_BYTES) ||
+        (op == PL_HSM_AGREE && m->data.n != pl_hsm_row(key)->raw_max))
         return malformed();
     return m->has_iv ? with_iv(m) : pl_result_new(m->data, version);
 }

@@ -248,13 +248,31 @@ static pl_err refuse_known_forms(struct pl_span file)
     return PL_OK;
 }
 
+#define AGE_PREFIX "AGE-SECRET-KEY-"
+
+/* An identity file of age-keygen, which has comments before the key. */
+static pl_err read_age(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    const struct pl_span from = pl_text_from(text, AGE_PREFIX);
+    size_t n = 0;
+    while (n < from.n && from.p[n] > ' ')
+        n++;
+    PL_TRY(pl_material_expect(key, "x25519"));
+    if (!pl_decode_bech32_vartime(&raw, AGE_PREFIX, pl_span(from.p, n)))
+        return unreadable("the age identity has a wrong character or checksum");
+    return pl_material_store(key, pl_wr_span(&raw), "an age identity");
+}
+
 static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
                      struct pl_span passphrase)
 {
     const struct pl_span openssh = pl_text_from(text, PL_OPENSSH_BEGIN);
     PL_TRY(refuse_known_forms(pl_trimmed(text)));
-    if (count_of(text, "PRIVATE KEY-----") > 2)
+    if (count_of(text, "PRIVATE KEY-----") > 2 || count_of(text, AGE_PREFIX) > 1)
         return unreadable("it holds several private keys; give a file with only one of them");
+    if (count_of(text, AGE_PREFIX))
+        return read_age(key, text);
     if (openssh.n)
         return pl_openssh_read(key, openssh);
     if (pl_text_from(text, "-----BEGIN ").n)

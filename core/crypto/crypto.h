@@ -53,7 +53,8 @@ PL_CHECKED pl_err pl_sha512(struct pl_crypto *c, uint8_t out[static PL_SHA512_BY
 PL_CHECKED pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                                 struct pl_span in);
 
-/* SHA-1 is broken. It is here only to replay the SHA-1 bank of a TPM's event log. */
+/* SHA-1 is broken. It is here only to replay the SHA-1 bank of a TPM's event log, and for OpenPGP's
+ * fingerprints. */
 PL_CHECKED pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
                                    const struct pl_span *parts, size_t n);
 
@@ -162,6 +163,17 @@ PL_CHECKED pl_err pl_p384_spki(struct pl_crypto *c, uint8_t out[static PL_P384_S
 PL_CHECKED pl_err pl_p384_sign(struct pl_crypto *c, uint8_t out[static PL_P384_SIG_BYTES],
                                const uint8_t seed[static PL_P384_SEED_BYTES],
                                struct pl_span message);
+
+/* Key agreement. AGREE_PEER when the peer's point is not on the curve or has a small order. */
+enum { PL_X25519_BYTES = 32 };
+PL_CHECKED pl_err pl_x25519_public(uint8_t out[static PL_X25519_BYTES],
+                                   const uint8_t priv[static PL_X25519_BYTES]);
+PL_CHECKED pl_err pl_x25519(uint8_t out[static PL_X25519_BYTES],
+                            const uint8_t priv[static PL_X25519_BYTES],
+                            const uint8_t peer[static PL_X25519_BYTES]);
+/* The scalar's size selects P-256 or P-384. `peer` is X || Y, and `out` gets the shared X. */
+PL_CHECKED pl_err pl_ecdh(struct pl_crypto *c, uint8_t *out, struct pl_span priv,
+                          const uint8_t *peer);
 
 /* Ed25519 (RFC 8032) by libsodium. */
 PL_CHECKED pl_err pl_ed25519_public(uint8_t out_pub[static PL_ED25519_PUB_BYTES],

@@ -46,6 +46,7 @@ enum pl_usage {
     PL_USAGE_MAC,
     PL_USAGE_DERIVE,
     PL_USAGE_MAC_VERIFY,
+    PL_USAGE_AGREE,
 };
 
 /* The key types that an operation works on. */
@@ -128,8 +129,8 @@ struct pl_op_row {
 const struct pl_op_row *pl_op_row(enum pl_op op);
 enum pl_op pl_op_of(struct pl_span word); /* NONE when there is no such operation */
 bool pl_op_fits(enum pl_op op, enum pl_key_type type);
-/* True for sign, verify, wrap, unwrap, mac, mac_verify and derive: the key is used inside the vault
- * and nothing but the log and its counters changes. */
+/* True for sign, verify, wrap, unwrap, mac, mac_verify, derive and agree: the key is used inside
+ * the vault and nothing but the log and its counters changes. */
 bool pl_op_is_use(enum pl_op op);
 
 /* ---- The rows of key/type.def --------------------------------------------------------------- */

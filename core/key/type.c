@@ -198,6 +198,14 @@ pl_err pl_type_mac_verify(struct pl_open_key *k, struct pl_span message, struct 
     return k->functions->mac_verify(k, message, tag);
 }
 
+pl_err pl_type_agree(struct pl_open_key *k, uint8_t *out, struct pl_span peer)
+{
+    uint8_t pub[PL_KEY_PUBLIC_MAX];
+    PL_TRY(check_private(k, k->functions->agree != NULL));
+    PL_REQUIRE(pl_public_from_raw(pub, k->row, peer), AGREE_PEER);
+    return k->functions->agree(k, out, pub);
+}
+
 pl_err pl_type_derive(struct pl_open_key *k, struct pl_key_material *out, struct pl_span path,
                       enum pl_key_type as)
 {

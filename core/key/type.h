@@ -9,6 +9,8 @@
  *   p384         scalar (48)             X || Y (96)               the 48-byte big-endian scalar
  *   secp256k1    scalar (32)             X || Y (64)               the 32-byte big-endian scalar
  *   rsa*         RSAPrivateKey (DER)     n || e (4)                the RSAPrivateKey of RFC 8017
+ *   x25519       scalar (32)             RFC 7748 point (32)       the 32 bytes
+ *   p*_ecdh      as p256 and p384
  *   hmac_sha256  key (1 to 256)          -                         1 to 256 bytes
  *   bip32_seed   scalar || node (73)     X || Y || node (105)      a seed of 16 to 64 bytes, or a
  *                                                                  serialized xprv (78 bytes)
@@ -106,6 +108,7 @@ struct pl_type_functions {
     pl_err (*mac_verify)(struct pl_open_key *k, struct pl_span message, struct pl_span tag);
     pl_err (*derive)(struct pl_open_key *k, struct pl_key_material *out, struct pl_span path,
                      enum pl_key_type as);
+    pl_err (*agree)(struct pl_open_key *k, uint8_t *out, const uint8_t *peer); /* public bytes */
     pl_err (*xpub)(struct pl_open_key *k, char *out, struct pl_span path);
     void (*close)(struct pl_open_key *k); /* releases what a library holds, if anything */
 };
@@ -182,6 +185,10 @@ PL_CHECKED pl_err pl_type_mac(struct pl_open_key *k, uint8_t out[static PL_MAC_B
  * MAC_MISMATCH when it is not a prefix of the message's tag. */
 PL_CHECKED pl_err pl_type_mac_verify(struct pl_open_key *k, struct pl_span message,
                                      struct pl_span tag);
+
+/* Writes the shared secret, of row->raw_max bytes. `peer` is a key as pl_public_to_raw() writes it.
+ * AGREE_PEER when it is malformed, is not on the curve or has a small order. */
+PL_CHECKED pl_err pl_type_agree(struct pl_open_key *k, uint8_t *out, struct pl_span peer);
 
 /* A path starts with m, which is the open key at whatever depth it has; ', h or H marks a hardened
  * component. Both functions return KEY_PATH for a malformed path or a depth beyond 255.

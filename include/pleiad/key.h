@@ -193,8 +193,8 @@ PL_API void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version);
 struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
-    /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "aes256_gcm",
-     * "aes256_gcm_caller_iv", "hmac_sha256" or "bip32_seed". */
+    /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "x25519",
+     * "p256_ecdh", "p384_ecdh", "aes256_gcm", "aes256_gcm_caller_iv", "hmac_sha256" or "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
      * Empty: the owner may do everything, and nobody else anything. */
@@ -240,6 +240,7 @@ enum pl_hsm_op {
     PL_HSM_ROTATE,     /* -> the newest version */
     PL_HSM_EXPORT,     /* -> the private key's raw bytes */
     PL_HSM_DESCRIBE,   /* -> JSON, the schema `key` of docs/openapi.json */
+    PL_HSM_AGREE,      /* data (the peer's public key, as PL_HSM_RAW) -> the shared secret */
 };
 
 struct pl_hsm_options {
@@ -361,6 +362,11 @@ PL_API_CHECKED pl_err pl_hsm_mac_verify_start(struct pl_hsm_key *key, struct pl_
                                               struct pl_bytes tag,
                                               const struct pl_hsm_options *options,
                                               pl_hsm_done *done, void *arg);
+/* Computes the Diffie-Hellman secret with a peer's public key in the form of PL_HSM_RAW. The result
+ * has 32 bytes, or 48 for P-384; pass it through a key derivation function. AGREE_PEER. */
+PL_API_CHECKED pl_err pl_hsm_agree(struct pl_hsm_key *key, const void *peer, size_t n,
+                                   const struct pl_hsm_options *options,
+                                   struct pl_hsm_result **out);
 /* Derives the BIP-32 node at `path`. The result is its xpub. */
 PL_API_CHECKED pl_err pl_hsm_derive(struct pl_hsm_key *key, const char *path,
                                     const struct pl_hsm_options *options,

@@ -63,6 +63,11 @@ struct pl_span pl_text_from(struct pl_span text, const char *word);
 bool pl_decode_hex(struct pl_wr *out, struct pl_span text);
 bool pl_decode_base64(struct pl_wr *out, struct pl_span text);
 
+/* The same for Bech32 in either case, which must have this prefix and no white space. */
+bool pl_decode_bech32_vartime(struct pl_wr *out, const char *prefix, struct pl_span text);
+/* Appends Bech32, in upper case if the prefix is. */
+void pl_encode_bech32(struct pl_wr *out, const char *prefix, struct pl_span bytes);
+
 /* Decodes data that was saved as PEM, hex, base64, percent-encoding, a JSON string, a JSON array of
  * bytes, or the evidence member of an SDK's JSON response, also nested. A terminator behind DER is
  * removed, and so is Open Enclave's header before a quote. Use it only for data whose own form is

@@ -86,6 +86,12 @@ static void use(struct pl_open_key *k)
     in.scheme = PL_SCHEME_BIP340;
     if (k->row->type == PL_KEY_SECP256K1 || f->derive)
         CHECK_OK(pl_type_sign(k, out, &in));
+    if (f->agree) {
+        uint8_t peer[PL_KEY_SPKI_MAX];
+        struct pl_wr w = pl_wr_fixed(peer, sizeof(peer));
+        pl_public_to_raw(&w, k->row, k->pub.p);
+        CHECK_OK(pl_type_agree(k, out, pl_wr_span(&w)));
+    }
     if (f->mac)
         CHECK_OK(pl_type_mac(k, out, in.data));
     if (f->wrap) {

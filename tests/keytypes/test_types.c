@@ -229,6 +229,7 @@ TEST(each_row_describes_its_functions)
         CHECK(pl_type_has(row, PL_OP_SIGN) == (f->sign && f->verify && row->signature_n));
         CHECK(pl_type_has(row, PL_OP_WRAP) ==
               ((f->wrap && f->unwrap) || (f->encrypt && f->decrypt)));
+        CHECK(pl_type_has(row, PL_OP_AGREE) == (f->agree != NULL));
         CHECK(pl_type_has(row, PL_OP_MAC) == (f->mac && f->mac_verify));
         CHECK(pl_type_has(row, PL_OP_DERIVE) == (f->derive && f->xpub));
         CHECK(row->raw_max <= PL_KEY_SECRET_MAX && row->signature_n <= PL_SIGNATURE_MAX);

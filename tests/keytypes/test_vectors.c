@@ -240,6 +240,30 @@ static bool decrypts(const struct suite *s, const json_t *group, const json_t *t
            CHECK(pl_span_eq(pl_wr_span(&plain), hex_field(test, "msg")));
 }
 
+static bool agrees(const struct suite *s, const json_t *group, const json_t *test)
+{
+    TEST_KEY(key);
+    const struct pl_type_row *row = pl_type_row(s->type);
+    uint8_t scalar[PL_SHA384_BYTES] = {0}, shared[PL_SHA384_BYTES], pub[PL_KEY_PUBLIC_MAX],
+            mem[PL_KEY_SPKI_MAX];
+    struct pl_wr raw = pl_wr_fixed(mem, sizeof(mem));
+    const struct pl_span priv = hex_field(test, "private");
+    const size_t n = priv.n < row->raw_max ? priv.n : row->raw_max;
+    (void)group;
+    memcpy(scalar + row->raw_max - n, priv.p + priv.n - n, n);
+    if (json_string_length(json_object_get(test, "public")) > 2 * sizeof(mem))
+        return false;
+    if (row->family == PL_FAMILY_OKP)
+        pl_wr_bytes(&raw, hex_field(test, "public"));
+    else if (pl_public_from_spki(pub, row, hex_field(test, "public")) == PL_OK)
+        pl_public_to_raw(&raw, row, pub);
+    const struct pl_span secret = pl_span(shared, row->raw_max);
+    return import_key(&key, s->type, pl_span(scalar, row->raw_max)) == PL_OK &&
+           pl_type_agree(&key.open, shared, pl_wr_span(&raw)) == PL_OK &&
+           CHECK(pl_span_eq(secret, hex_field(test, "shared")) &&
+                 (row->family == PL_FAMILY_EC || !pl_span_zero(secret)));
+}
+
 /* Where Pleiad differs on purpose: it refuses an RSA exponent of 3, and verifies PSS with a salt of
  * any length. */
 static bool is_exempt(const json_t *group, const json_t *test)
@@ -275,6 +299,9 @@ static size_t run_suite(const struct suite *s, const json_t *file)
 TEST(wycheproof)
 {
     static const struct suite suites[] = {
+        {"x25519", PL_KEY_X25519, PL_SCHEME_DEFAULT, agrees},
+        {"ecdh_secp256r1", PL_KEY_P256_ECDH, PL_SCHEME_DEFAULT, agrees},
+        {"ecdh_secp384r1", PL_KEY_P384_ECDH, PL_SCHEME_DEFAULT, agrees},
         {"ed25519", PL_KEY_ED25519, PL_SCHEME_DEFAULT, verifies},
         {"ecdsa_secp256r1_sha256", PL_KEY_P256, PL_SCHEME_DEFAULT, verifies},
         {"ecdsa_secp256k1_sha256_bitcoin", PL_KEY_SECP256K1, PL_SCHEME_DEFAULT, verifies},

@@ -22,12 +22,12 @@ TEST(operations_have_unique_words_and_full_rows)
     CHECK(!pl_op_fits(PL_OP_IMPORT, PL_KEY_RAW_SHARE) && !pl_op_fits(PL_OP_SIGN, PL_KEY_NONE));
 }
 
-TEST(only_export_of_shares_is_a_use_that_releases)
+TEST(only_export_and_agree_are_uses_that_release)
 {
     for (unsigned op = 1; op < PL_OP_COUNT; op++) {
         const struct pl_op_row *row = pl_op_row((enum pl_op)op);
         bool use = row->usage != PL_USAGE_NONE && row->gives == PL_GIVES_MATERIAL;
-        CHECK(use == (op == PL_OP_EXPORT));
+        CHECK(use == (op == PL_OP_EXPORT || op == PL_OP_AGREE));
     }
 }
 

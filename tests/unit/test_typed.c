@@ -329,6 +329,10 @@ static const struct {
      "bip32_seed",
      "\"path\":\"m/0\"",
      {"\"path\":\"m/1\"", "\"keep\":\"secp256k1\",\"path\":\"m/0\""}},
+    {PL_OP_AGREE,
+     "x25519",
+     "\"data\":\"YQ\"",
+     {"\"data\":\"Yg\"", "\"data\":\"YQ\",\"version\":1"}},
     {PL_OP_EXPORT, "p256", "\"version\":1", {"\"version\":2", "\"prepared\":false"}},
     {PL_OP_ROTATE, "p256", "\"min_version\":1", {"\"min_version\":2"}},
 };
@@ -383,7 +387,8 @@ TEST(an_approval_covers_the_parameters_of_every_operation)
             CHECK_ERR(post_approved(key, op, bound[i].others[k], approval), STATEMENT_PARAMS);
         const size_t spent = w.vault->spent.n;
         const enum pl_code got = pl_err_code(post_approved(key, op, bound[i].approved, approval));
-        CHECK(got == PL_E_OK || got == PL_E_SIGNATURE_SIZE || got == PL_E_BLOB_FORMAT);
+        CHECK(got == PL_E_OK || got == PL_E_SIGNATURE_SIZE || got == PL_E_BLOB_FORMAT ||
+              got == PL_E_AGREE_PEER);
         CHECK(w.vault->spent.n == spent + 1);
         CHECK_ERR(post_approved(key, op, bound[i].approved, approval), STATEMENT_SPENT);
         tested |= PL_OP_BIT(op);

@@ -1,4 +1,4 @@
-/* pleiad sign, verify, wrap, unwrap, mac, mac-verify and derive. */
+/* pleiad sign, verify, wrap, unwrap, mac, mac-verify, derive and agree. */
 #include "tools/console/send.h"
 #include "tools/use/use.h"
 
@@ -45,6 +45,8 @@ static int sign(struct tool *t)
 {
     const enum pl_hsm_format format = tool_use_format(t, PL_HSM_RAW);
     const bool text = format == PL_HSM_SSH || format == PL_HSM_JOSE;
+    if (tool_is_openpgp(t))
+        return tool_openpgp(t);
     return produce(t, PL_HSM_SIGN, "signature", text ? TOOL_OUT_TEXT : TOOL_OUT_BYTES);
 }
 
@@ -52,6 +54,7 @@ static int verify(struct tool *t) { return check(t, PL_HSM_VERIFY, "signature");
 static int wrap(struct tool *t) { return produce(t, PL_HSM_WRAP, "blob", TOOL_OUT_BYTES); }
 static int unwrap(struct tool *t) { return produce(t, PL_HSM_UNWRAP, "plaintext", TOOL_OUT_BYTES); }
 static int mac(struct tool *t) { return produce(t, PL_HSM_MAC, "tag", TOOL_OUT_HEX); }
+static int agree(struct tool *t) { return produce(t, PL_HSM_AGREE, "secret", TOOL_OUT_BYTES); }
 static int mac_verify(struct tool *t) { return check(t, PL_HSM_MAC_VERIFY, "tag"); }
 
 static int derive_child(struct tool *t, const char *name)
@@ -90,7 +93,7 @@ enum pl_hsm_op tool_use_op(const struct tool *t, const char *word)
     for (enum pl_hsm_op op = PL_HSM_SIGN; op <= last; op++)
         if (strcmp(word, words[op]) == 0)
             return op;
-    return 0;
+    return strcmp(word, "agree") == 0 ? PL_HSM_AGREE : 0;
 }
 
 int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester)
@@ -116,18 +119,23 @@ int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester
 /* ---- The tables ------------------------------------------------------------------------------ */
 
 static const struct tool_opt sign_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_SIGNING_OPTS(TOOL_SIGNING_SCHEMES), TOOL_USE_OPTS, {0}};
-static const struct tool_opt verify_opts[] = {TOOL_KEY_OPT(true),
-                                              TOOL_SIGNATURE_OPT(true),
-                                              TOOL_SIGNING_OPTS(TOOL_SIGNING_SCHEMES),
-                                              TOOL_USE_OPTS,
-                                              {0}};
+    TOOL_KEY_OPT(true),
+    TOOL_SIGNED_AT_OPT,
+    TOOL_SIGNING_OPTS(TOOL_SIGNED_FORMATS, TOOL_SIGNING_SCHEMES),
+    TOOL_USE_OPTS,
+    {0}};
+static const struct tool_opt verify_opts[] = {
+    TOOL_KEY_OPT(true),
+    TOOL_SIGNATURE_OPT(true),
+    TOOL_SIGNING_OPTS(TOOL_VERIFIED_FORMATS, TOOL_SIGNING_SCHEMES),
+    TOOL_USE_OPTS,
+    {0}};
 static const struct tool_opt wrap_opts[] = {
     TOOL_KEY_OPT(true), TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES), TOOL_USE_OPTS, {0}};
 static const struct tool_opt unwrap_opts[] = {
     TOOL_KEY_OPT(true),   TOOL_CONTEXT_OPT, TOOL_SCHEME_OPT(TOOL_OAEP_SCHEMES),
     TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS,    {0}};
-static const struct tool_opt mac_opts[] = {
+static const struct tool_opt versioned_opts[] = {
     TOOL_KEY_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};
 static const struct tool_opt mac_verify_opts[] = {
     TOOL_KEY_OPT(true), TOOL_TAG_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};
@@ -173,13 +181,19 @@ const struct tool_cmd tool_unwrap[] = {
 };
 const struct tool_cmd tool_mac[] = {
     {READS_FILE, .summary = "print the HMAC-SHA-256 of FILE or standard input in hex",
-     .opts = mac_opts, .run = mac, .example = "pleiad mac --key webhook body.json"},
+     .opts = versioned_opts, .run = mac, .example = "pleiad mac --key webhook body.json"},
     {0},
 };
 const struct tool_cmd tool_mac_verify[] = {
     {READS_FILE, .summary = "verify the HMAC-SHA-256 of FILE or standard input",
      .opts = mac_verify_opts, .run = mac_verify,
      .example = "pleiad mac-verify --key webhook --tag \"$tag\" body.json"},
+    {0},
+};
+const struct tool_cmd tool_agree[] = {
+    {READS_FILE,
+     .summary = "compute the shared secret with the public key in FILE or standard input",
+     .opts = versioned_opts, .run = agree, .example = "pleiad agree --key inbox peer.pem > secret"},
     {0},
 };
 const struct tool_cmd tool_derive[] = {

@@ -126,10 +126,9 @@ static int prepare_message(struct tool *t, struct tool_use *u, const char *signa
     pl_err e = signature_path ? pl_file_read(&text, signature_path, SIGNATURE_FILE_MAX) : PL_OK;
     if (e != PL_OK)
         return tool_fail(t, signature_path, e);
-    const enum pl_key_type type = pl_key_type_of(pl_span_str(pl_hsm_key_type(u->key)));
     normalise_signature(
         &text, format,
-        pl_signature_bytes(pl_type_row(type), pl_scheme_of(pl_span_str(u->options.scheme))));
+        pl_signature_bytes(tool_use_row(u), pl_scheme_of(pl_span_str(u->options.scheme))));
     if (format == PL_HSM_JOSE && !signature_path && !u->options.path)
         name_signer(t, u);
     const struct pl_bytes signature = {text.p, text.n};
@@ -157,11 +156,45 @@ static int read_tag(struct tool *t, struct tool_use *u)
     return -1;
 }
 
+/* Takes a public key in raw form, PEM, DER, hex or base64. Anything else is refused here, since it
+ * may be a private key that was given by mistake. */
+static int prepare_peer(struct tool *t, struct tool_use *u)
+{
+    const struct pl_type_row *row = tool_use_row(u);
+    uint8_t pub[PL_KEY_PUBLIC_MAX];
+    if (!pl_type_has(row, PL_OP_AGREE))
+        return tool_fail_with(t, u->subject, PL_FAIL(DESCRIPTOR_KIND),
+                              "a key of type %s cannot agree", row->word);
+    if (!pl_public_from_raw(pub, row, pl_wr_span(&u->input)))
+        pl_input_binary(&u->input);
+    if (!pl_public_from_raw(pub, row, pl_wr_span(&u->input)) &&
+        pl_public_from_spki(pub, row, pl_wr_span(&u->input)) != PL_OK)
+        return tool_fail_with(t, t->n_args ? t->args[0] : "standard input", PL_FAIL(AGREE_PEER),
+                              "it is not a public key on %s", row->curve);
+    u->input.n = 0;
+    pl_public_to_raw(&u->input, row, pub);
+    u->call.data = (struct pl_bytes){u->input.p, u->input.n};
+    return u->input.bad ? tool_fail(t, u->subject, PL_FAIL(NO_MEMORY)) : -1;
+}
+
 static bool has_input(const struct tool_use *u, enum pl_hsm_op op)
 {
     if (op == PL_HSM_UNWRAP)
         return strcmp(pl_hsm_key_type(u->key), "wrapped_blob") != 0;
-    return op == PL_HSM_WRAP || op == PL_HSM_MAC || op == PL_HSM_MAC_VERIFY;
+    return op == PL_HSM_WRAP || op == PL_HSM_MAC || op == PL_HSM_MAC_VERIFY || op == PL_HSM_AGREE;
+}
+
+static int prepare_data(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
+{
+    if (!has_input(u, op))
+        return t->n_args ? tool_usage(t, "this operation reads no input") : -1;
+    int code = op == PL_HSM_MAC_VERIFY ? read_tag(t, u) : -1;
+    if (code < 0)
+        code = read_input(t, u);
+    if (code < 0 && op == PL_HSM_AGREE)
+        return prepare_peer(t, u);
+    u->call.data = (struct pl_bytes){u->input.p, u->input.n};
+    return code;
 }
 
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
@@ -170,13 +203,11 @@ int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
     u->call = (struct pl_hsm_call){.op = op, .options = &u->options};
     if (op == PL_HSM_VERIFY && !tool_text(t, "signature")) /* `approval request` may lack it */
         return tool_usage(t, "--signature is missing");
+    if (op == PL_HSM_SIGN && tool_is_openpgp(t))
+        return tool_openpgp_prepare(t, u);
+    if (tool_use_option(t, "signed-at") || tool_use_option(t, "user-id"))
+        return tool_usage(t, "--signed-at and --user-id go with the OpenPGP formats");
     if (op == PL_HSM_SIGN || op == PL_HSM_VERIFY)
         return prepare_message(t, u, op == PL_HSM_VERIFY ? tool_text(t, "signature") : NULL);
-    if (!has_input(u, op))
-        return t->n_args ? tool_usage(t, "this operation reads no input") : -1;
-    int code = op == PL_HSM_MAC_VERIFY ? read_tag(t, u) : -1;
-    if (code < 0)
-        code = read_input(t, u);
-    u->call.data = (struct pl_bytes){u->input.p, u->input.n};
-    return code;
+    return prepare_data(t, u, op);
 }

@@ -84,17 +84,26 @@ int tool_key_create(struct tool *t)
 int tool_key_public_half(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    const char *word = tool_text(t, "format");
+    const bool age = word && strncmp(word, "age", strlen("age")) == 0;
     const enum pl_hsm_format format = tool_use_format(t, PL_HSM_PEM);
     const enum tool_output how =
         format == PL_HSM_RAW || format == PL_HSM_DER ? TOOL_OUT_BYTES : TOOL_OUT_TEXT;
+    if (tool_is_openpgp(t))
+        return tool_openpgp(t);
+    if (tool_text(t, "user-id") || tool_text(t, "approval"))
+        return tool_usage(t, "--user-id and --approval go with the OpenPGP formats");
     int code = tool_use_check_output(t, how);
     if (code < 0)
         code = tool_use_begin(t, &u);
     if (code >= 0)
         return code;
     const uint32_t version = (uint32_t)tool_number(t, "key-version", 0);
-    const pl_err e = pl_hsm_public_key(
-        u.key, format, &PL_HSM_OPTIONS(.version = version, .key_id = true), &u.result);
+    const pl_err e =
+        pl_hsm_public_key(u.key, age ? PL_HSM_RAW : format,
+                          &PL_HSM_OPTIONS(.version = version, .key_id = true), &u.result);
+    if (e == PL_OK && age)
+        return tool_age_public(t, &u, strcmp(word, "age") != 0);
     return e == PL_OK ? tool_use_print(t, &u, "public_key", how) : tool_use_fail(t, u.subject, e);
 }
 
@@ -168,10 +177,11 @@ const struct tool_opt tool_key_public_opts[] = {
     {.name = "format",
      .arg = TOOL_CHOICE,
      .meta = "FORMAT",
-     .choices = "pem,ssh,jwk,jwks,der,raw",
+     .choices = "pem,ssh,jwk,jwks,der,raw,openpgp,openpgp-binary,age,age-identity",
      .help = "the format; the default is pem"},
+    TOOL_USER_ID_OPT,
     TOOL_KEY_VERSION_OPT,
-    TOOL_CALLER_OPTS,
+    TOOL_USE_OPTS,
     {0},
 };
 const struct tool_opt tool_key_rotate_opts[] = {

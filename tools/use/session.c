@@ -54,6 +54,11 @@ int tool_use_begin(struct tool *t, struct tool_use *u)
     return code >= 0 ? code : tool_use_open_key(t, u, tool_text(t, "key"));
 }
 
+const struct pl_type_row *tool_use_row(const struct tool_use *u)
+{
+    return pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(u->key))));
+}
+
 void tool_use_end(struct tool_use *u)
 {
     pl_hsm_result_free(u->result);
@@ -61,6 +66,9 @@ void tool_use_end(struct tool_use *u)
     pl_hsm_key_close(u->key);
     pl_hsm_close(u->hsm);
     pl_wr_free(&u->input);
+    openpgp_free(&u->openpgp);
+    if (u->clear_text)
+        fclose(u->clear_text);
     tool_approvals_end(&u->approvals);
 }
 
@@ -98,10 +106,16 @@ static void write_json(struct pl_wr *w, const struct tool_use *u, const char *fi
 int tool_use_print(const struct tool *t, const struct tool_use *u, const char *field,
                    enum tool_output how)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(OUTPUT_MAX);
     struct pl_span bytes;
-    char hex[2 * sizeof(u->tag) + 1];
     bytes.p = pl_hsm_result_bytes(u->result, &bytes.n);
+    return tool_use_print_bytes(t, u, field, how, bytes);
+}
+
+int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const char *field,
+                         enum tool_output how, struct pl_span bytes)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(OUTPUT_MAX);
+    char hex[2 * sizeof(u->tag) + 1];
     if (how == TOOL_OUT_TEXT && bytes.n && bytes.p[bytes.n - 1] == '\n')
         bytes.n--;
     if (t->json) {

@@ -5,6 +5,9 @@
 
 #include "pleiad/key.h"
 #include "tools/job.h"
+#include "tools/openpgp/packets.h"
+
+#include <stdio.h>
 
 struct tool_use {
     pl_give_up_callback *give_up; /* set before connecting; may be NULL */
@@ -16,6 +19,8 @@ struct tool_use {
     struct pl_hsm_options options;
     struct pl_hsm_message *message; /* sign and verify */
     struct pl_wr input;             /* the other operations */
+    struct openpgp openpgp;         /* instead of both, for its formats */
+    FILE *clear_text;               /* what precedes the signature in the format openpgp-clear */
     uint8_t tag[32];
     struct pl_hsm_call call;
     struct pl_hsm_result *result;
@@ -33,6 +38,7 @@ int tool_use_begin(struct tool *t, struct tool_use *u);
 /* Reads the input and sets u->call. */
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
 void tool_use_end(struct tool_use *u);
+const struct pl_type_row *tool_use_row(const struct tool_use *u);
 /* Reports an error of the SDK and returns the exit code. */
 int tool_use_fail(const struct tool *t, const char *subject, pl_err e);
 enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise);
@@ -43,6 +49,9 @@ enum tool_output { TOOL_OUT_NOTHING, TOOL_OUT_TEXT, TOOL_OUT_HEX, TOOL_OUT_BYTES
 int tool_use_check_output(const struct tool *t, enum tool_output how);
 int tool_use_print(const struct tool *t, const struct tool_use *u, const char *field,
                    enum tool_output how);
+/* The same for bytes that were made from the result. */
+int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const char *field,
+                         enum tool_output how, struct pl_span bytes);
 /* Prints "vault ID" or "vaults ID, ID"; and the same as a JSON array of whole ids. */
 void tool_put_replicas(const struct pl_hsm_key *key);
 void tool_replicas_json(struct pl_jw *j, const struct pl_hsm_key *key);
@@ -54,6 +63,15 @@ int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
 enum pl_hsm_op tool_use_op(const struct tool *t, const char *word);
 /* Writes the approval file for that operation. `requester` may be NULL. */
 int tool_use_request(struct tool *t, enum pl_hsm_op op, const uint8_t *requester);
+
+/* Whether --format is one of OpenPGP. */
+bool tool_is_openpgp(const struct tool *t);
+/* Sets u->call for a signature over the input, or with --user-id for the key's self-signature. */
+int tool_openpgp_prepare(struct tool *t, struct tool_use *u);
+/* Runs `sign` or `key public` for those formats. */
+int tool_openpgp(struct tool *t);
+/* Prints age's recipient or the plugin's identity, for the raw public key in u->result. */
+int tool_age_public(struct tool *t, struct tool_use *u, bool identity);
 
 /* Describes a new key from --type and TOOL_KEY_SPEC_OPTS. `text` holds its policy or grant. */
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text);
@@ -124,8 +142,16 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
 #define TOOL_SCHEME_OPT(schemes) \
     {.name = "scheme", .arg = TOOL_CHOICE, .meta = "SCHEME", .choices = (schemes), \
      .help = "the default is ecdsa, or for RSA pkcs1_sha256 and oaep_sha256"}
-#define TOOL_SIGNING_OPTS(schemes) \
-    {.name = "format", .arg = TOOL_CHOICE, .meta = "FORMAT", .choices = "raw,der,ssh,jws", \
+#define TOOL_SIGNED_AT_OPT \
+    {.name = "signed-at", .arg = TOOL_TEXT, .meta = "TIME", \
+     .help = "OpenPGP: the time that the signature states (default: now)"}
+#define TOOL_USER_ID_OPT \
+    {.name = "user-id", .arg = TOOL_TEXT, .meta = "TEXT", \
+     .help = "OpenPGP: the name in the key's self-signature, such as 'Name <address>'"}
+#define TOOL_VERIFIED_FORMATS "raw,der,ssh,jws"
+#define TOOL_SIGNED_FORMATS   TOOL_VERIFIED_FORMATS ",openpgp,openpgp-binary,openpgp-clear"
+#define TOOL_SIGNING_OPTS(formats, schemes) \
+    {.name = "format", .arg = TOOL_CHOICE, .meta = "FORMAT", .choices = (formats), \
      .help = "the signature's format; the default is raw"}, \
     {.name = "namespace", .arg = TOOL_TEXT, .meta = "TEXT", \
      .help = "with the ssh format: what the signature is for (default: file)"}, \

@@ -77,7 +77,7 @@ struct use_kind {
     pl_err (*run)(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out);
 };
 extern const struct use_kind pl_use_sign, pl_use_verify, pl_use_wrap, pl_use_unwrap, pl_use_mac,
-    pl_use_mac_verify, pl_use_derive;
+    pl_use_mac_verify, pl_use_derive, pl_use_agree;
 
 /* Reads the items into t->use, and returns the statements that came with them. */
 PL_CHECKED pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements,

@@ -3,7 +3,8 @@
 /** @type {Map<string, string>} */
 const OPERATIONS = new Map(Object.entries({
   sign: 'Sign with', verify: 'Verify with', wrap: 'Encrypt with', unwrap: 'Decrypt with',
-  mac: 'Compute a MAC with', mac_verify: 'Verify a MAC with', derive: 'Derive a key from', rotate: 'Rotate',
+  mac: 'Compute a MAC with', mac_verify: 'Verify a MAC with', agree: 'Compute a shared secret with',
+  derive: 'Derive a key from', rotate: 'Rotate',
   export: 'Release', describe: 'Describe', read_policy: 'Read the policy of', update_policy: 'Change the policy of',
   promote: 'Admit a new build to', revoke: 'Drop a staged build of', retire: 'Retire a build of',
   freeze: 'Freeze', unfreeze: 'Unfreeze', delete: 'Delete', restore: 'Restore', destroy: 'Destroy',

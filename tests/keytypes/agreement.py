@@ -1,0 +1,105 @@
+#!/usr/bin/python3
+"""Key agreement against OpenSSL, its approvals, and age with the plugin. TAP."""
+import json
+import os
+import sys
+
+sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
+os.environ['PATH'] = os.path.dirname(os.path.abspath(os.environ['AGE_PLUGIN'])) + ':' + os.environ['PATH']
+
+from programs import contents, public, refused, to_file  # noqa: E402
+from world import PLEIAD, end, must, ok, play, pleiad, read, run, write  # noqa: E402
+
+TYPES = {'x25519': ('x25519',), 'p256_ecdh': ('ec', '-pkeyopt', 'ec_paramgen_curve:P-256'),
+         'p384_ecdh': ('ec', '-pkeyopt', 'ec_paramgen_curve:P-384')}
+
+
+def outside_key(name, kind):
+    must('openssl', 'genpkey', '-algorithm', *TYPES[kind], '-out', name + '.key')
+    return write(name + '.pub', must('openssl', 'pkey', '-in', name + '.key', '-pubout'))
+
+
+def agrees_with_openssl(name, *options):
+    must('openssl', 'pkeyutl', '-derive', '-inkey', 'peer.key', '-peerkey', public(name, *options), '-out', 'theirs')
+    return contents(to_file('ours', 'agree', '--key', name, *options, 'peer.pub')) == contents('theirs')
+
+
+def agreement(kind):
+    outside_key('peer', kind)
+    pleiad('key', 'create', '--type', kind, '--name', kind, '--replicas', '2')
+    ok(f'{kind}: the secret is the one that OpenSSL derives', agrees_with_openssl(kind))
+    pleiad('key', 'rotate', '--key', kind)
+    ok('also for each version after a rotation',
+       agrees_with_openssl(kind) and agrees_with_openssl(kind, '--key-version', '1'))
+    ok('the drill passes', run(PLEIAD, 'drill', '--key', kind).returncode == 0)
+    pleiad('key', 'attest', '--key', kind, '--out', kind + '.attestation')
+    ok('an attestation names the key',
+       pleiad('key', 'verify-attestation', '--public-key', public(kind), kind + '.attestation'))
+    own = outside_key('own', kind)
+    pleiad('key', 'import', '--type', kind, '--name', kind + '-imported', 'own.key')
+    ok('an imported key agrees', agrees_with_openssl(kind + '-imported')
+       and read(public(kind + '-imported')) == read(own))
+    point = contents(to_file('point', 'key', 'public', '--key', kind, '--format', 'raw'))
+    invalid = bytes(32) if kind == 'x25519' else point[:-1] + bytes([point[-1] ^ 1])
+    refused('an invalid point is refused', 'AGREE_PEER', 'agree', '--key', kind, write('point', invalid))
+    refused('so is a private key as the peer', 'not a public key', 'agree', '--key', kind, 'peer.key')
+    refused('the key cannot sign', 'cannot sign', 'sign', '--key', kind, 'point')
+
+
+def approvals():
+    for who in ('app', 'ann'):
+        outside_key(who, 'p256_ecdh')
+    policy = pleiad('policy', 'new', 'signing', '--client', 'app.pub', '--approver', 'ann.pub')
+    write('policy.json', policy.replace('"sign"', '"agree"').replace('"verify"', '"describe"'))
+    pleiad('key', 'create', '--type', 'x25519', '--name', 'guarded', '--policy', 'policy.json')
+    pleiad('approval', 'request', '--op', 'agree', '--key', 'guarded', '--requester', 'app.pub', '--out', 'request',
+           outside_key('peer', 'x25519'))
+    pleiad('approval', 'sign', '--identity', 'ann.key', '--yes', '--out', 'approved', 'request')
+    agree = ('agree', '--key', 'guarded', '--identity', 'app.key', '--json', '--approval', 'approved')
+    refused('an approval is not valid for another peer', 'STATEMENT_PARAMS', *agree, outside_key('other', 'x25519'))
+    ok('but for the one that it names', json.loads(pleiad(*agree, 'peer.pub'))['secret'])
+    pleiad('key', 'create', '--type', 'p256', '--name', 'signing')
+    refused('a signing key cannot agree', 'cannot agree', 'agree', '--key', 'signing', 'app.pub')
+
+
+def age():
+    def recipient(name):
+        return pleiad('key', 'public', '--key', name, '--format', 'age').strip()
+
+    def decrypt(name, file):
+        write('identity', pleiad('key', 'public', '--key', name, '--format', 'age-identity'))
+        return run('age', '-d', '-i', 'identity', '-o', 'plain', file)
+
+    data = os.urandom(1 << 20)
+    must('age-keygen', '-o', 'age.key')
+    stranger = must('age-keygen', '-y', 'age.key').strip()
+    must('age', '-r', stranger, '-r', recipient('x25519'), '-o', 'both.age', write('data', data))
+    must('age', '-r', stranger, '-o', 'other.age', 'data')
+    done = decrypt('x25519', 'both.age')
+    ok('age decrypts a file with two recipients', done.returncode == 0 and contents('plain') == data, done.stderr)
+    pleiad('key', 'rotate', '--key', 'x25519')
+    ok('also after a rotation', decrypt('x25519', 'both.age').returncode == 0)
+    ok('but no file for another recipient', 'no identity matched' in decrypt('x25519', 'other.age').stderr)
+    pleiad('key', 'rotate', '--key', 'x25519', '--min-version', '3')
+    ok('nor one for a retired version', 'no identity matched' in decrypt('x25519', 'both.age').stderr)
+    pleiad('key', 'import', '--type', 'x25519', '--name', 'moved', 'age.key')
+    ok("age-keygen's identity imports, and opens its files",
+       recipient('moved') == stranger and decrypt('moved', 'other.age').returncode == 0)
+    pleiad('key', 'freeze', '--key', 'moved')
+    done = run('age', '-d', '-i', 'identity', '-o', 'plain', 'other.age')
+    ok("age shows the vault's refusal", done.returncode and 'frozen' in done.stderr, done.stderr)
+    damaged = read('age.key').rstrip()[:-1] + ('P' if read('age.key').rstrip().endswith('Q') else 'Q')
+    refused('a damaged identity is named', 'checksum', 'key', 'import', '--type', 'x25519', '--name', 'no',
+            write('damaged', damaged))
+    refused('age needs X25519', 'x25519', 'key', 'public', '--key', 'p256_ecdh', '--format', 'age')
+
+
+def test():
+    pleiad('dev', 'up', '--vaults', '2')
+    for kind in TYPES:
+        agreement(kind)
+    approvals()
+    age()
+
+
+play(test, end)

@@ -1,0 +1,123 @@
+#!/usr/bin/python3
+"""OpenPGP signatures under GnuPG, Sequoia, apt and rpm. TAP."""
+import hashlib
+import os
+import sys
+
+sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
+
+from programs import contents, refused, to_file  # noqa: E402
+from world import PLEIAD, end, must, ok, path, play, pleiad, run, write  # noqa: E402
+
+GPG = ('gpg', '--batch', '--no-autostart', '--homedir', path('gnupg'))
+USER_ID = 'Zoë <zoe@example.org>'
+TEXT = 'first  \n- dash\r\n-----BEGIN PGP SIGNATURE-----\n\nFrom here\t\nlast'
+SPEC = 'Name: app\nVersion: 1\nRelease: 1\nSummary: app\nLicense: none\nBuildArch: noarch\n%description\n%files\n'
+
+
+def certificate(name, *options):
+    return to_file(name + '.asc', 'key', 'public', '--key', name, '--format', 'openpgp', '--user-id', USER_ID, *options)
+
+
+def sign(name, form, file, *options):
+    return to_file('signed', 'sign', '--key', name, '--format', form, *options, file)
+
+
+def gpg_verifies(*files):
+    return '[GNUPG:] GOODSIG' in run(*GPG, '--status-fd', '1', '--verify', *files).stdout
+
+
+def signatures(kind):
+    pleiad('key', 'create', '--type', kind, '--name', kind)
+    signature = sign(kind, 'openpgp', 'large')
+    must(*GPG, '--import', certificate(kind))
+    ok(f'{kind}: gpg verifies a large file', gpg_verifies(signature, 'large'))
+    done = run('sqv', '--keyring', kind + '.asc', signature, 'large')
+    ok('so does sqv, with a key that was exported later', done.returncode == 0, done.stderr)
+    ok('but not another file', not gpg_verifies(signature, 'text'))
+    ok('gpg verifies the binary form', gpg_verifies(sign(kind, 'openpgp-binary', 'text'), 'text'))
+    done = run(*GPG, '--decrypt', sign(kind, 'openpgp-clear', 'text'))
+    ok('and a clear text, which it restores', done.returncode == 0
+       and done.stdout == ''.join(line.rstrip() + '\n' for line in TEXT.split('\n')), done.stdout, done.stderr)
+
+
+def edges():
+    for text in ('', '\n', 'a\n\n', '-' * 19990):
+        ok(f'a clear text of {len(text)} bytes verifies',
+           gpg_verifies(sign('ed25519', 'openpgp-clear', write('t', text))))
+    clear = ('sign', '--key', 'ed25519', '--format', 'openpgp-clear')
+    refused('a longer line is refused', 'no line above', *clear, write('t', 'x' * 19991))
+    refused('so is a time before the key', '2024', *clear, '--signed-at', '2020-01-01T00:00:00Z', 'text')
+    refused('a key needs a user id', '--user-id', 'key', 'public', '--key', 'ed25519', '--format', 'openpgp')
+    before = contents('ed25519.asc')
+    pleiad('key', 'rotate', '--key', 'ed25519')
+    ok('each version is a key of its own, and keeps its bytes',
+       contents(certificate('ed25519', '--key-version', '1')) == before != contents(certificate('ed25519')))
+    pleiad('key', 'create', '--type', 'secp256k1', '--name', 'coin')
+    refused('secp256k1 is refused', 'FORMAT_TYPE', 'sign', '--key', 'coin', '--format', 'openpgp', 'text')
+
+
+def approvals():
+    for who in ('app', 'ann'):
+        must('openssl', 'genpkey', '-algorithm', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-out', who + '.key')
+        write(who + '.pub', must('openssl', 'pkey', '-in', who + '.key', '-pubout'))
+    write('policy.json', pleiad('policy', 'new', 'signing', '--client', 'app.pub', '--approver', 'ann.pub'))
+    pleiad('key', 'create', '--type', 'p256', '--name', 'guarded', '--policy', 'policy.json')
+    request = ('approval', 'request', '--op', 'sign', '--key', 'guarded', '--requester', 'app.pub', '--format',
+               'openpgp')
+
+    def approved(name, *options):
+        pleiad(*request, '--out', name + '.request', *options)
+        pleiad('approval', 'sign', '--identity', 'ann.key', '--yes', '--out', name, name + '.request')
+        return '--identity', 'app.key', '--approval', name
+
+    must(*GPG, '--import', certificate('guarded', *approved('self', '--user-id', USER_ID)))
+    when = ('--signed-at', '2025-01-01T00:00:00Z')
+    ok('an approved signature verifies with an approved key',
+       gpg_verifies(sign('guarded', 'openpgp', 'text', *when, *approved('file', *when, 'text')), 'text'))
+    refused('its request needs the time', '--signed-at', *request, '--out', 'never', 'text')
+
+
+def apt():
+    for folder in ('repo', 'apt/etc/apt/apt.conf.d', 'apt/var/lib/apt/lists/partial', 'apt/var/cache/apt'):
+        os.makedirs(folder)
+    write('repo/Packages', '')
+    write('Release', f'Date: Wed, 01 Jan 2025 00:00:00 UTC\nSHA256:\n {hashlib.sha256().hexdigest()} 0 Packages\n')
+    os.rename(sign('rsa2048', 'openpgp-clear', 'Release'), 'repo/InRelease')
+    write('apt.conf', f'Dir "{path("apt")}"; Dir::State::status "/dev/null"; APT::Sandbox::User "root";\n')
+
+    def update(key):
+        write('apt/etc/apt/sources.list', f'deb [signed-by={path(key)}] file:{path("repo")} ./\n')
+        return run('apt-get', 'update', '--error-on=any', env={'APT_CONFIG': path('apt.conf')})
+
+    ok('apt refuses the repository under another key', update('p384.asc').returncode)
+    done = update('rsa2048.asc')
+    ok('and accepts it under its own', done.returncode == 0, done.stdout, done.stderr)
+
+
+def rpm():
+    private = ('--define', '_topdir ' + path('rpm'), '--define', '_tmppath ' + path('rpm'), '--dbpath', path('rpm/db'))
+    must('rpmbuild', *private, '-bb', write('app.spec', SPEC))
+    package = 'rpm/RPMS/noarch/app-1-1.noarch.rpm'
+    must('rpmsign', *private, '--addsign', '--define', '_gpg_name rsa2048', '--define', '__gpg_sign_cmd /bin/sh sh -c '
+         f'\'{PLEIAD} sign --key %{{_gpg_name}} --format openpgp-binary > "$0"\' %{{__signature_filename}}', package)
+    ok('rpm does not trust the package without the key', run('rpm', *private, '-K', package).returncode)
+    must('rpm', *private, '--import', 'rsa2048.asc')
+    done = run('rpm', *private, '-K', package)
+    ok('and does with it', 'signatures OK' in done.stdout, done.stdout, done.stderr)
+
+
+def test():
+    pleiad('dev', 'up', '--vaults', '1')
+    os.mkdir('gnupg', 0o700)
+    write('large', os.urandom(3 << 20))
+    write('text', TEXT)
+    for kind in ('ed25519', 'p384', 'rsa2048'):
+        signatures(kind)
+    edges()
+    approvals()
+    apt()
+    rpm()
+
+
+play(test, end)
