@@ -56,6 +56,18 @@ def decisions(vault, client, keys):
 ALLOWED, DENIED = [200, 200], [403, 403]
 
 
+def rsa_rotation(vault, client):
+    """It waits for the time, then for its key, and then for the time again."""
+    policy = client.key()["policy"]
+    policy["operations"] = [{"id": "use", "allow": ["rotate"], "to": ["owner/*"]}]
+    policy["quotas"] = [{"id": "daily", "ops": ["rotate"], "max": 10, "per": "1d", "by": "key"}]
+    made = client.call("POST", vault.url + "keys", {"policy": policy, "type": "rsa2048"})
+    url = f"{vault.url}keys/{vaultd.handle_of(made[1])}"
+    client.call("POST", url + "/activate", {})
+    rotated = client.call("POST", url + "/rotate", {})
+    ok("an RSA key with a quota is rotated", rotated[0] == 200 and rotated[1]["version"] == 2, rotated)
+
+
 def whatever_the_host_says(vault, client, clock):
     keys = [Key(vault, client, *when) for when in ((-HOUR, HOUR), (None, -HOUR), (HOUR, None))]
     ok("keys are made", all(k.active for k in keys), vault.text())
@@ -140,6 +152,7 @@ def main():
         ok("it starts with its host's clock a year ahead", vault.url, vault.text())
         status = client.call("GET", vault.url + "status")[1]
         ok("and says whose time it has", status.get("time") == "witnessed" and "now_latest" not in status, status)
+        rsa_rotation(vault, client)
         whatever_the_host_says(vault, client, clock)
         ended_certificate(vault, clock)
         late(vault, client, [w.clock for w in running])

@@ -4,8 +4,12 @@
 #include "tools/use/use.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 enum {
     OUTPUT_MAX = 16 * 1024,
@@ -47,15 +51,30 @@ static pl_err add_line(struct tool_use *u, struct pl_span line, bool first)
     return PL_OK;
 }
 
+static pl_err open_nameless(FILE **out)
+{
+    const char *folder = secure_getenv("TMPDIR");
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/pleiad.XXXXXX", folder && *folder ? folder : "/tmp");
+    const int fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0)
+        return pl_input_blame(pl_file_err(errno), path, (struct pl_input_place){0},
+                              "a temporary file");
+    unlink(path);
+    *out = fdopen(fd, "w+");
+    if (*out)
+        return PL_OK;
+    close(fd);
+    return PL_FAIL(NO_MEMORY);
+}
+
 /* The text waits in a temporary file, so that nothing is printed if signing fails. */
 static pl_err hash_text(struct tool_use *u, FILE *in)
 {
     uint8_t line[LINE_MAX_BYTES] = {0};
     size_t n = 0;
     bool first = true;
-    u->clear_text = tmpfile();
-    if (!u->clear_text)
-        return pl_file_err(errno);
+    PL_TRY(open_nameless(&u->clear_text));
     fprintf(u->clear_text, "-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA%zu\n\n",
             8 * u->openpgp.digest_n);
     for (int c; (c = getc(in)) != EOF;) {

@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+"""RSA and P-384 keys that commit d134e40 stored still work, and rotate to the version that it made. TAP.
+
+    rsa_keys.py            opens d134e40/rsa.tar.gz
+    rsa_keys.py --write    wrote it, with the programs of that commit; never write it again
+"""
+import json
+import os
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+from released import Commands, Folder  # noqa: E402
+from scene import ok, play, work  # noqa: E402
+
+ARCHIVE = os.path.join(HERE, "d134e40", "rsa.tar.gz")
+TYPES = "rsa2048", "p384"
+
+
+def outputs(c):
+    """What follows from the stored keys alone. A rotation of a replicated key is one such thing."""
+    c.must("dev", "up")
+    found = {"signature": c.must("sign", "--key", "rsa2048", stdin=b"a message").stdout.hex()}
+    for kind in TYPES:
+        c.must("key", "rotate", "--key", kind)
+        found[kind] = c.must("key", "public", "--key", kind, "--format", "jwks").stdout.decode()
+    return found
+
+
+def write(c):
+    tar = ["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log"]
+    c.must("dev", "up", "--vaults", "2")
+    for kind in TYPES:
+        c.must("key", "create", "--type", kind, "--name", kind, "--replicas", "2")
+    c.must("key", "rotate", "--key", "rsa2048")
+    c.must("dev", "down")
+    subprocess.run([*tar, "-cf", "rsa.tar", "home"], cwd=c.directory, check=True)
+    c.write("manifest.json", json.dumps({"written": int(time.time()), "outputs": outputs(c)}).encode())
+    c.must("dev", "down")
+    subprocess.run([*tar, "-rf", "rsa.tar", "manifest.json"], cwd=c.directory, check=True)
+    with open(ARCHIVE, "wb") as out:
+        subprocess.run(["gzip", "-nc", "rsa.tar"], cwd=c.directory, stdout=out, check=True)
+
+
+def test():
+    for name, output in outputs(f).items():
+        ok(f"{name}: the same as that commit made", output == f.manifest["outputs"][name], output)
+
+
+if sys.argv[1:] == ["--write"]:
+    with Commands(work, os.environ["PLEIAD"]) as commands:
+        write(commands)
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))
