@@ -62,6 +62,8 @@ void pl_crypto_free(struct pl_crypto *c)
     EC_KEY_free(c->spare_signer);
     for (size_t i = 0; i < PL_KEPT_KEYS; i++)
         EVP_PKEY_CTX_free(c->kept[i].verify);
+    for (size_t i = 0; i < PL_KEPT_BLINDINGS; i++)
+        pl_kept_blinding_free(&c->blindings[i]);
     BN_CTX_free(c->bn);
     EVP_MAC_CTX_free(c->mac);
     EVP_CIPHER_CTX_free(c->cipher);

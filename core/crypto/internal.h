@@ -13,7 +13,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 64 };
+enum { PL_KEPT_KEYS = 16, PL_KEPT_SIGNATURES = 64, PL_KEPT_BLINDINGS = 8 };
 
 /* Every input of a P-256 verification that succeeded. */
 struct pl_kept_signature {
@@ -36,6 +36,13 @@ struct pl_crypto {
         EVP_PKEY_CTX *verify;
     } kept[PL_KEPT_KEYS];
     unsigned next_kept;
+    /* For the RSA keys that signed last. A blinding factor is random and depends only on the public
+     * key, and making one costs half a signature. */
+    struct pl_kept_blinding {
+        BIGNUM *n, *e;
+        BN_BLINDING *factor;
+    } blindings[PL_KEPT_BLINDINGS];
+    unsigned next_blinding;
     struct pl_kept_signature *signatures; /* a ring; NULL until pl_p256_keep_verified */
     size_t signatures_added;
     EC_KEY *spare_signer; /* has the group but no private key; saves copying the group */
@@ -44,6 +51,14 @@ struct pl_crypto {
     void (*secp256k1_free)(struct secp256k1_context_struct *);
     bool secp256k1_blinded;
 };
+
+static inline void pl_kept_blinding_free(struct pl_kept_blinding *kept)
+{
+    BN_free(kept->n);
+    BN_free(kept->e);
+    BN_BLINDING_free(kept->factor);
+    *kept = (struct pl_kept_blinding){0};
+}
 
 const EC_GROUP *pl_p384_group(struct pl_crypto *c); /* NULL without memory */
 

@@ -1,4 +1,5 @@
-/* RSA operations. A struct pl_rsa is OpenSSL's RSA, which blinds and checks each private one. */
+/* RSA operations. A struct pl_rsa is OpenSSL's RSA, which checks each private result against the
+ * public key. */
 #include "crypto/rsa.h"
 #include "crypto/internal.h"
 
@@ -38,20 +39,65 @@ pl_err pl_rsa_new(struct pl_rsa **out, struct pl_span n, struct pl_span e, struc
 
 void pl_rsa_free(struct pl_rsa *key) { RSA_free((RSA *)key); }
 
+/* NULL without memory. OpenSSL changes the factor after each use, and replaces it after 32. */
+static BN_BLINDING *blinding_for(struct pl_crypto *c, const RSA *rsa)
+{
+    const BIGNUM *n = RSA_get0_n(rsa), *e = RSA_get0_e(rsa);
+    for (struct pl_kept_blinding *k = c->blindings; k < c->blindings + PL_KEPT_BLINDINGS; k++)
+        if (k->factor && BN_cmp(k->n, n) == 0 && BN_cmp(k->e, e) == 0)
+            return k->factor;
+    struct pl_kept_blinding *kept = &c->blindings[c->next_blinding++ % PL_KEPT_BLINDINGS];
+    pl_kept_blinding_free(kept);
+    kept->n = BN_dup(n);
+    kept->e = BN_dup(e);
+    if (!kept->n || !kept->e)
+        return NULL;
+    BN_set_flags(kept->n, BN_FLG_CONSTTIME);
+    kept->factor = BN_BLINDING_create_param(NULL, e, kept->n, c->bn, NULL, NULL);
+    return kept->factor;
+}
+
+/* RSASP1 with the kept blinding in place of the key's own, which decryption goes on using. */
+static bool sign_block(struct pl_crypto *c, RSA *rsa, uint8_t *out, uint8_t *block)
+{
+    const int size = RSA_size(rsa);
+    BN_BLINDING *factor = blinding_for(c, rsa);
+    BIGNUM *value = BN_bin2bn(block, size, NULL);
+    RSA_set_flags(rsa, RSA_FLAG_NO_BLINDING);
+    const bool ok = factor && value && BN_BLINDING_convert(value, factor, c->bn) == 1 &&
+                    BN_bn2binpad(value, block, size) == size &&
+                    RSA_private_encrypt(size, block, out, rsa, RSA_NO_PADDING) == size &&
+                    BN_bin2bn(out, size, value) && BN_BLINDING_invert(value, factor, c->bn) == 1 &&
+                    BN_bn2binpad(value, out, size) == size;
+    RSA_clear_flags(rsa, RSA_FLAG_NO_BLINDING);
+    BN_clear_free(value);
+    return ok;
+}
+
+/* RFC 8017 section 9.2. The identifiers of SHA-256, SHA-384 and SHA-512 end in 1, 2 and 3. */
+static bool pad_pkcs1(uint8_t *block, int size, struct pl_span digest)
+{
+    uint8_t mem[PL_SHA512_BYTES + 32];
+    struct pl_wr info = pl_wr_fixed(mem, sizeof(mem));
+    const size_t sequence = pl_der_open(&info, PL_DER_SEQ);
+    pl_wr_bytes(&info, PL_LIT("\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02"));
+    pl_wr_u8(&info, (uint8_t)(digest.n / 16 - 1));
+    pl_der_put(&info, PL_DER_NULL, PL_LIT(""));
+    pl_der_put(&info, PL_DER_OCTETS, digest);
+    pl_der_close(&info, sequence);
+    return !info.bad && RSA_padding_add_PKCS1_type_1(block, size, info.p, (int)info.n) == 1;
+}
+
 pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *out, struct pl_span digest,
                    bool pss)
 {
     RSA *rsa = (RSA *)key;
     const EVP_MD *hash = hash_of(c, digest.n);
-    const int size = RSA_size(rsa);
-    uint8_t block[PL_RSA_BYTES_MAX];
-    unsigned n = 0;
-    const bool ok =
-        pss ? RSA_padding_add_PKCS1_PSS_mgf1(rsa, block, digest.p, hash, hash,
-                                             RSA_PSS_SALTLEN_DIGEST) == 1 &&
-                  RSA_private_encrypt(size, block, out, rsa, RSA_NO_PADDING) == size
-            : RSA_sign(EVP_MD_get_type(hash), digest.p, (unsigned)digest.n, out, &n, rsa) == 1;
-    PL_REQUIRE(ok, CRYPTO_FAILED);
+    uint8_t block[PL_RSA_BYTES_MAX] PL_CLEANUP(wipe_block) = {0};
+    const bool padded = pss ? RSA_padding_add_PKCS1_PSS_mgf1(rsa, block, digest.p, hash, hash,
+                                                             RSA_PSS_SALTLEN_DIGEST) == 1
+                            : pad_pkcs1(block, RSA_size(rsa), digest);
+    PL_REQUIRE(padded && sign_block(c, rsa, out, block), CRYPTO_FAILED);
     return PL_OK;
 }
 

@@ -268,6 +268,21 @@ TEST(rsa_import_checks_every_number)
     }
 }
 
+TEST(rsa_blinding_changes_no_signature)
+{
+    TEST_KEY(key);
+    uint8_t first[256], sig[256];
+    const struct pl_sign_input in = {.data = PL_LIT("message"), .fault_check = true};
+    NEED(CHECK_OK(generate_key(&key, PL_KEY_RSA2048, 10)));
+    CHECK_OK(pl_type_sign(&key.open, first, &in));
+    for (int i = 0; i < 70; i++) { /* the factor is replaced twice */
+        close_key(&key);
+        open_key(&key, PL_KEY_RSA2048);
+        CHECK_OK(pl_type_sign(&key.open, sig, &in));
+        CHECK_BYTES(PL_ARR(sig), PL_ARR(first));
+    }
+}
+
 TEST(oaep_takes_what_fits_and_nothing_altered)
 {
     TEST_KEY(key);

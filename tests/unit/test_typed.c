@@ -11,7 +11,8 @@
 #include <string.h>
 
 #define USES                                                                                       \
-    "\"sign\",\"verify\",\"wrap\",\"unwrap\",\"mac\",\"mac_verify\",\"derive\",\"rotate\","        \
+    "\"sign\",\"verify\",\"wrap\",\"unwrap\",\"mac\",\"mac_verify\",\"agree\",\"derive\","         \
+    "\"rotate\","                                                                                  \
     "\"export\""
 #define OWNER_USES ",{\"id\":\"use\",\"allow\":[" USES "],\"to\":[\"owner/*\"]}"
 
