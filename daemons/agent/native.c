@@ -305,6 +305,7 @@ static const struct operation {
     [PL_AGENT_MAC_VERIFY] = {"mac-verify", use, PL_HSM_MAC_VERIFY, 0, true},
     [PL_AGENT_CERTIFICATES] = {"certificates", certificates, 0, 0, true},
     [PL_AGENT_STORE_CERTIFICATES] = {"store-certificates", store_certificates, 0, 0, true},
+    [PL_AGENT_AGREE] = {"agree", use_pair, PL_HSM_AGREE, 0, true},
     [PL_AGENT_PING] = {"ping", ping, 0, 0, false},
     [PL_AGENT_SET] = {"set-attribute", set_attribute, 0, 0, true},
     [PL_AGENT_DELETE] = {"delete", delete_key, 0, 0, true},

@@ -38,10 +38,12 @@ pl_err transit_list(struct transit_exchange *x)
         PL_TRY(agent_keys_list(&keys, x->client, &page));
         for (size_t i = 0; i < keys.n; i++) {
             const char *name = keys.key[i]->name + strlen(x->prefix);
+            if (!keys.key[i]->type->transit)
+                continue;
             PL_REQUIRE(json_array_append_new(names, json_string(name)) == 0, NO_MEMORY);
+            wanted--;
         }
         at += page.n;
-        wanted -= keys.n;
     }
     if (json_array_size(names) == 0)
         x->status = NOT_FOUND;

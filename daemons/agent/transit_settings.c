@@ -97,6 +97,8 @@ pl_err transit_older_key(struct agent_key **out, const struct transit_exchange *
 pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
 {
     PL_TRY(agent_key_get(out, x->client, x->request.name));
+    if (!(*out)->type->transit)
+        return TRANSIT_INVALID("Transit has no keys of type %s", (*out)->type->word);
     PL_TRY(transit_settings_read(x));
     if (x->settings.unfinished)
         return TRANSIT_INVALID("the restore of this key is unfinished; repeat it");

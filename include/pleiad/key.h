@@ -194,7 +194,8 @@ struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
     /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "x25519",
-     * "p256_ecdh", "p384_ecdh", "aes256_gcm", "aes256_gcm_caller_iv", "hmac_sha256" or "bip32_seed". */
+     * "p256_ecdh", "p384_ecdh", "aes256_gcm", "aes256_gcm_caller_iv", "hmac_sha256" or
+     * "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
      * Empty: the owner may do everything, and nobody else anything. */

@@ -77,6 +77,9 @@ enum pl_agent_op {
     PL_AGENT_SET,
     /* Removes a label, and with the last one deletes the key. extra: as above. -> nothing. */
     PL_AGENT_DELETE,
+    /* data: the peer's public key, in the form of a listing. extra: as for signing.
+     * -> the shared secret. */
+    PL_AGENT_AGREE,
 };
 
 enum pl_agent_search {

@@ -26,6 +26,8 @@ bool p11_names_curve(struct pl_span parameters, const struct pl_type_row *row)
     const struct pl_span opensc_0_23 = PL_LIT("\x06\x09\x2b\x06\x01\x04\x01\xda\x47\x0f\x01");
     if (pl_span_eq(parameters, name) || pl_span_eq(parameters, opensc_0_23))
         return row->type == PL_KEY_ED25519;
+    if (pl_span_eq(parameters, PL_LIT("\023\012curve25519")))
+        return row->type == PL_KEY_X25519;
     return row->oid && pl_span_eq(parameters, pl_type_oid(row));
 }
 
@@ -36,7 +38,9 @@ CK_KEY_TYPE p11_key_type_of(unsigned type)
         return pl_type_has(row, PL_OP_WRAP) ? CKK_AES : CKK_GENERIC_SECRET;
     if (row->family == PL_FAMILY_RSA)
         return CKK_RSA;
-    return row->family == PL_FAMILY_EC ? CKK_EC : CKK_EC_EDWARDS;
+    if (row->family == PL_FAMILY_EC)
+        return CKK_EC;
+    return pl_type_has(row, PL_OP_AGREE) ? P11_MONTGOMERY : CKK_EC_EDWARDS;
 }
 
 /* ---- Values ---------------------------------------------------------------------------------- */
@@ -74,7 +78,8 @@ static struct pl_span id(struct pl_wr *w, const struct p11_object *o)
 static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
 {
     for (const struct p11_mechanism *m = p11_mechanisms; m->flags; m++)
-        if (p11_mechanism_takes(m, o->key.type) && (m->flags & (CKF_SIGN | CKF_ENCRYPT)))
+        if (p11_mechanism_takes(m, o->key.type) &&
+            (m->flags & (CKF_SIGN | CKF_ENCRYPT | CKF_DERIVE)))
             number(w, m->type);
     return pl_wr_span(w);
 }
@@ -84,6 +89,7 @@ enum source {
     YES,
     IF_SIGNS,
     IF_ENCRYPTS,
+    IF_AGREES,
     IF_EXPORTABLE,
     IF_MANAGED,
     FLAGS, /* the sources above are booleans */
@@ -131,7 +137,7 @@ static const struct attribute {
     {CKA_KEY_TYPE, KEY, KEY_TYPE},
     {CKA_ALLOWED_MECHANISMS, KEY, MECHANISMS},
     {CKA_LOCAL, KEY, NO},
-    {CKA_DERIVE, KEY, NO},
+    {CKA_DERIVE, KEY, IF_AGREES},
     {CKA_SIGN, HIDDEN, IF_SIGNS},
     {CKA_VERIFY, PUBLIC | SECRET, IF_SIGNS},
     {CKA_ENCRYPT, PUBLIC | SECRET, IF_ENCRYPTS},
@@ -169,6 +175,7 @@ static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum sou
                                [IF_SIGNS] =
                                    pl_type_has(row, PL_OP_SIGN) || pl_type_has(row, PL_OP_MAC),
                                [IF_ENCRYPTS] = pl_type_has(row, PL_OP_WRAP),
+                               [IF_AGREES] = pl_type_has(row, PL_OP_AGREE),
                                [IF_EXPORTABLE] = o->key.flags & PL_AGENT_KEY_EXPORTABLE,
                                [IF_MANAGED] = o->key.flags & PL_AGENT_KEY_MANAGED};
     pl_wr_u8(w, flags[source] ? CK_TRUE : CK_FALSE);
@@ -266,6 +273,8 @@ CK_RV C_GetAttributeValue(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_hand
 {
     CK_RV result = CKR_OK;
     P11_SESSION(s, handle);
+    if (p11_is_derived(object_handle))
+        return p11_derived_attributes(object_handle, attributes, n);
     const struct p11_object *object = p11_object_get(s, object_handle);
     P11_REQUIRE(object, CKR_OBJECT_HANDLE_INVALID);
     P11_REQUIRE(attributes || n == 0, CKR_ARGUMENTS_BAD);

@@ -122,6 +122,8 @@ CK_RV C_DestroyObject(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle)
 {
     struct p11_reply reply PL_CLEANUP(p11_reply_free) = {0};
     P11_SESSION(s, handle);
+    if (p11_is_derived(object_handle))
+        return p11_derived_destroy(object_handle);
     struct p11_object *o = p11_object_get(s, object_handle);
     P11_TRY(check_writable(s, o));
     if (o->kind == CKO_CERTIFICATE)

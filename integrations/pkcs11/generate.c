@@ -115,9 +115,14 @@ CK_RV C_GenerateKey(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_ATTRIB
 static CK_RV choose_curve(unsigned *out, const struct p11_mechanism *m, const struct templates *t)
 {
     const struct pl_span curve = either(t, CKA_EC_PARAMS);
+    /* Tools ask for both uses by default, and then mean a signing key. */
+    const bool agrees = m->key_type == P11_MONTGOMERY ||
+                        (m->key_type == CKK_EC && p11_template_is_true(t->main, CKA_DERIVE) &&
+                         !p11_template_is_true(t->main, CKA_SIGN));
     P11_REQUIRE(curve.n, CKR_TEMPLATE_INCOMPLETE);
     for (*out = 1; *out <= p11_newest_type(); ++*out)
-        if (p11_mechanism_takes(m, *out) && p11_names_curve(curve, pl_type_row_of_agent(*out)))
+        if (p11_mechanism_takes(m, *out) && p11_names_curve(curve, pl_type_row_of_agent(*out)) &&
+            pl_type_has(pl_type_row_of_agent(*out), PL_OP_AGREE) == agrees)
             return CKR_OK;
     return p11_refuse(CKR_CURVE_NOT_SUPPORTED, "the curves are listed in pleiad-pkcs11(7)");
 }

@@ -1,4 +1,5 @@
-/* The PKCS#11 module: a client of pleiad-agent that starts no thread and holds no key material.
+/* The PKCS#11 module: a client of pleiad-agent that starts no thread and holds no key material
+ * but the shared secrets that an application derives.
  * pleiad-pkcs11(7) describes what applications see. Section numbers refer to PKCS#11 2.40. */
 #ifndef PL_INTEGRATIONS_PKCS11_INTERNAL_H
 #define PL_INTEGRATIONS_PKCS11_INTERNAL_H
@@ -23,8 +24,12 @@
 #define P11_COUNT(array) (sizeof(array) / sizeof(*(array)))
 #define P11_BIT(n)       (1U << (n))
 
-/* libp11 0.4.12 finds no private key on a token that has an Ed25519 one, hence the second slot. */
+/* libp11 0.4.12 finds no private key on a token that has an Ed25519 one, hence the second slot.
+ * X25519 keys are there too. */
 enum { P11_SLOT_MAIN, P11_SLOT_ED25519, P11_SLOTS };
+
+/* From PKCS#11 3.0, which the header predates: CKK_EC_MONTGOMERY and its way to generate keys. */
+enum { P11_MONTGOMERY = 0x41, P11_MONTGOMERY_KEY_PAIR_GEN = 0x1056 };
 
 /* ---- module.c -------------------------------------------------------------------------------- */
 
@@ -123,6 +128,14 @@ CK_RV p11_certificate_destroy(const struct p11_object *o);
 /* Sends PL_AGENT_SET, and updates *key, which then borrows from the reply. */
 CK_RV p11_key_set(struct pl_agent_key *key, struct p11_reply *reply,
                   enum pl_agent_attribute attribute, struct pl_span value);
+
+/* ---- derive.c -------------------------------------------------------------------------------- */
+
+/* A shared secret is a session object of this process. Its handle is no other object's. */
+bool p11_is_derived(CK_OBJECT_HANDLE handle);
+CK_RV p11_derived_attributes(CK_OBJECT_HANDLE handle, CK_ATTRIBUTE *attributes, CK_ULONG n);
+CK_RV p11_derived_destroy(CK_OBJECT_HANDLE handle);
+void p11_derived_end_session(CK_SESSION_HANDLE session); /* the caller holds the lock */
 
 /* ---- objects.c ------------------------------------------------------------------------------- */
 

@@ -50,6 +50,7 @@ static void destroy(struct p11_session **link)
         logged_in[s->slot] = false;
     for (size_t use = 0; use < P11_USES; use++)
         p11_operation_free(&s->operations[use]);
+    p11_derived_end_session(s->handle);
     pl_wr_free(&s->found);
     free(s);
     p11_wake();

@@ -17,6 +17,9 @@ const struct p11_mechanism p11_mechanisms[] = {
     {CKM_EC_EDWARDS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
     /* GnuTLS 3.7 generates keys with the signing mechanism. */
     {CKM_EDDSA, SIGNS | CKF_GENERATE_KEY_PAIR, CKK_EC_EDWARDS, P11_UNHASHED, 255},
+    {CKM_ECDH1_DERIVE, CKF_DERIVE | CURVES, CKK_EC, P11_UNHASHED, 0},
+    {P11_MONTGOMERY_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, P11_MONTGOMERY, P11_UNHASHED, 255},
+    {CKM_ECDH1_DERIVE, CKF_DERIVE, P11_MONTGOMERY, P11_UNHASHED, 255},
     {CKM_RSA_PKCS_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, CKK_RSA, P11_UNHASHED, 0},
     {CKM_RSA_PKCS, SIGNS, CKK_RSA, P11_UNHASHED, 0},
     {CKM_SHA256_RSA_PKCS, SIGNS, CKK_RSA, P11_SHA256, 0},
@@ -44,7 +47,7 @@ static const struct {
 
 CK_SLOT_ID p11_slot_of(unsigned type)
 {
-    return type == PL_AGENT_ED25519 ? P11_SLOT_ED25519 : P11_SLOT_MAIN;
+    return pl_type_row_of_agent(type)->family == PL_FAMILY_OKP ? P11_SLOT_ED25519 : P11_SLOT_MAIN;
 }
 
 uint32_t p11_newest_type(void)
@@ -57,12 +60,15 @@ uint32_t p11_newest_type(void)
 
 bool p11_mechanism_takes(const struct p11_mechanism *m, unsigned type)
 {
-    return m->key_type == p11_key_type_of(type);
+    const bool agrees = pl_type_has(pl_type_row_of_agent(type), PL_OP_AGREE);
+    return m->key_type == p11_key_type_of(type) && !(m->flags & (agrees ? CKF_SIGN : CKF_DERIVE));
 }
 
 static bool offers(CK_SLOT_ID slot, const struct p11_mechanism *m)
 {
-    return slot == (m->key_type == CKK_EC_EDWARDS ? P11_SLOT_ED25519 : P11_SLOT_MAIN);
+    return slot == (m->key_type == CKK_EC_EDWARDS || m->key_type == P11_MONTGOMERY
+                        ? P11_SLOT_ED25519
+                        : P11_SLOT_MAIN);
 }
 
 static void find_key_sizes(CK_MECHANISM_INFO *info, const struct p11_mechanism *m)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Key agreement against OpenSSL, its approvals, and age with the plugin. TAP."""
+import ctypes
 import json
 import os
 import sys
@@ -7,8 +8,8 @@ import sys
 sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
 os.environ['PATH'] = os.path.dirname(os.path.abspath(os.environ['AGE_PLUGIN'])) + ':' + os.environ['PATH']
 
-from programs import contents, public, refused, to_file  # noqa: E402
-from world import PLEIAD, end, must, ok, play, pleiad, read, run, write  # noqa: E402
+from programs import MODULE, PKCS11_TOOL, contents, public, refused, to_file  # noqa: E402
+from world import PLEIAD, Agent, end, must, ok, play, pleiad, read, run, write  # noqa: E402
 
 TYPES = {'x25519': ('x25519',), 'p256_ecdh': ('ec', '-pkeyopt', 'ec_paramgen_curve:P-256'),
          'p384_ecdh': ('ec', '-pkeyopt', 'ec_paramgen_curve:P-384')}
@@ -94,12 +95,67 @@ def age():
     refused('age needs X25519', 'x25519', 'key', 'public', '--key', 'p256_ecdh', '--format', 'age')
 
 
+def derive_x25519(label, peer):
+    """The result of C_DeriveKey, and the secret. No program of Debian 12 knows this type of key."""
+    module, functions, word = ctypes.CDLL(MODULE), ctypes.POINTER(ctypes.c_void_p)(), ctypes.c_ulong
+    module.C_GetFunctionList(ctypes.byref(functions))
+    positions = {'Initialize': 1, 'Finalize': 2, 'OpenSession': 13, 'DestroyObject': 23, 'GetAttributeValue': 25,
+                 'FindObjectsInit': 27, 'FindObjects': 28, 'DeriveKey': 63}
+    kept = []
+
+    def words(*values):
+        kept.append((word * len(values))(*values))
+        return ctypes.addressof(kept[-1])
+
+    def buffer(data):
+        kept.append(ctypes.create_string_buffer(data))
+        return ctypes.addressof(kept[-1]), len(data)
+
+    def call(name, *args):
+        return ctypes.CFUNCTYPE(word, *[word] * len(args))(functions[positions[name]])(*args)
+
+    def value(address):
+        return word.from_address(address).value
+
+    session, key, derived, secret = words(0), words(0), words(0), buffer(bytes(32))
+    call('Initialize', 0)
+    call('OpenSession', 1, 4, 0, 0, session)
+    call('FindObjectsInit', value(session), words(0, words(3), 8, 3, *buffer(label)), 2)
+    call('FindObjects', value(session), key, 1, words(0))
+    parameter = words(1, 0, 0, *reversed(buffer(peer)))
+    result = call('DeriveKey', value(session), words(0x1050, parameter, 40), value(key), 0, 0, derived)
+    call('GetAttributeValue', value(session), value(derived), words(0x11, *secret), 1)
+    gone = [call('DestroyObject', value(session), value(derived)) for _ in range(2)] == [0, 0x82]
+    call('Finalize', 0)
+    return result, gone and ctypes.string_at(*secret)
+
+
+def pkcs11():
+    agent = Agent('run')
+    os.environ['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
+    for kind, curve, number in (('p256_ecdh', 'prime256v1', '01'), ('p384_ecdh', 'secp384r1', '02')):
+        must(*PKCS11_TOOL, '--keypairgen', '--key-type', 'EC:' + curve, '--usage-derive', '--label', curve,
+             '--id', number)
+        must('openssl', 'pkey', '-pubin', '-in', outside_key('peer', kind), '-outform', 'der', '-out', 'peer.der')
+        must(*PKCS11_TOOL, '--derive', '--id', number, '-m', 'ECDH1-DERIVE', '-i', 'peer.der', '-o', 'token')
+        ok(f'pkcs11-tool generates a {kind} key and derives', agrees_with_openssl(curve)
+           and contents('token') == contents('theirs'))
+    must('openssl', 'pkey', '-pubin', '-in', outside_key('peer', 'x25519'), '-outform', 'der', '-out', 'peer.der')
+    ok('C_DeriveKey works with X25519', agrees_with_openssl('x25519')
+       and derive_x25519(b'x25519', contents('peer.der')[-32:]) == (0, contents('theirs')))
+    ok('and refuses a point of small order', derive_x25519(b'x25519', bytes(32))[0] == 0x71)
+    ok('Transit neither lists nor reads such a key', 'x25519' not in str(agent.http('LIST', '/v1/transit/keys'))
+       and agent.get('keys/x25519')[0] == 400)
+    ok('the agent ends cleanly', agent.stop(), read(agent.log))
+
+
 def test():
     pleiad('dev', 'up', '--vaults', '2')
     for kind in TYPES:
         agreement(kind)
     approvals()
     age()
+    pkcs11()
 
 
 play(test, end)

@@ -36,7 +36,7 @@ test('keytypes_programs', find_program('programs.py'), args: ['p384', 'rsa2048']
   kwargs: keytypes_with_programs)
 test('keytypes_large_rsa', find_program('programs.py'), args: ['rsa3072', 'rsa4096'], suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)
-test('keytypes_generation', find_program('generation.py'), suite: 'e2e', kwargs: keytypes_with_programs)
+test('keytypes_generation', find_program('generation.py'), suite: ['e2e', 'long'], kwargs: keytypes_with_programs)
 test('keytypes_formats', find_program('formats.py'), suite: 'e2e', kwargs: keytypes_with_programs)
-test('keytypes_agreement', find_program('agreement.py'), suite: 'e2e', kwargs: keytypes_with_programs)
+test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
