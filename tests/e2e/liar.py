@@ -583,11 +583,12 @@ class Deletions:
 
 
 # What it says of its own key and log, over its own channel: nobody else can know.
-OWN_WORD = tuple("key/" + f for f in ("allowed", "created_", "custody", "exportable", "index", "memory", "origin", "policy_", "state", "statement", "type")) + ("pleiad-key-1", "key: an earlier")
+OWN_WORD = tuple("key/" + f for f in ("allowed", "created_", "custody", "exportable", "index", "memory", "origin", "pending", "policy_", "state", "statement", "type")) + ("pleiad-key-1", "key: an earlier")
 RELEASED = "released/index", "released: an earlier one"  # of the same share
 POLICY_WORD = ("policy/policy", "policy/version", "policy/pending", "policy: an earlier")
 ANOTHER = "policy/: another vault", "policy: another vault"  # it may say that it has the new one already
 DESCRIBED = OWN_WORD + ("key/commitment", "key/generation", "key/: without commitment", "key/: without generation")
+DESCRIBED += ("policy", "explained", "created")  # only the margin depends on them; "created" is the vault's status
 GATE_WORD = tuple("waiting/profiles/0/" + f for f in ("by", "caller", "expires", "staged_")) + (  # and what waits there at all
     "waiting/profiles: one", "waiting/profiles: another", "waiting/profiles/0: another", "waiting/: another vault", "waiting: another vault",
     "waiting: an earlier", "receipt/index", "receipt: an earlier", "policy/version", "policy/pending", "policy/policy/salt",
