@@ -53,18 +53,40 @@ void pl_carrier_put(struct pl_wr *out, const struct pl_pub *signer, const char *
     pl_jw_close(&j, '}');
 }
 
-pl_err pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
-                      const char *typ, struct pl_span statement)
+static pl_err sign_as(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
+                      const struct pl_priv *key, const struct pl_pub *pub, struct pl_span input)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    if (key->type != PL_PUB_P256)
+        return pl_priv_sign(c, out, key, input);
+    PL_TRY(pl_sha256_one(c, digest, input));
+    return pl_p256_sign_as(c, out, key->raw, pub->raw, digest);
+}
+
+static pl_err make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
+                   const struct pl_pub *pub, const char *typ, struct pl_span statement)
 {
     uint8_t sig[PL_P256_SIG_BYTES];
-    struct pl_pub pub;
     struct pl_wr input PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_CARRIER_MAX);
     pl_carrier_input(&input, key->type, typ, statement);
     PL_TRY(pl_wr_end(&input));
-    PL_TRY(pl_priv_public(c, &pub, key));
-    PL_TRY(pl_priv_sign(c, sig, key, pl_wr_span(&input)));
-    pl_carrier_put(out, &pub, typ, statement, sig);
+    PL_TRY(sign_as(c, sig, key, pub, pl_wr_span(&input)));
+    pl_carrier_put(out, pub, typ, statement, sig);
     return pl_wr_end(out);
+}
+
+pl_err pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
+                      const char *typ, struct pl_span statement)
+{
+    struct pl_pub pub;
+    PL_TRY(pl_priv_public(c, &pub, key));
+    return make(c, out, key, &pub, typ, statement);
+}
+
+pl_err pl_signed_make_as(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
+                         const struct pl_pub *pub, const char *typ, struct pl_span statement)
+{
+    return make(c, out, key, pub, typ, statement);
 }
 
 /* ---- reading ---- */

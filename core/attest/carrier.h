@@ -18,6 +18,10 @@ enum {
 /* Appends the carrier. The statement must be canonical and hold "typ": the writer's duty. */
 PL_CHECKED pl_err pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
                                  const char *typ, struct pl_span statement);
+/* The same without computing the public key, for a signer that keeps it. */
+PL_CHECKED pl_err pl_signed_make_as(struct pl_crypto *c, struct pl_wr *out,
+                                    const struct pl_priv *key, const struct pl_pub *pub,
+                                    const char *typ, struct pl_span statement);
 /* Form, canonical form and signature. *out_statement borrows `carrier`. Whose key it is remains to
  * be compared by the caller. CARRIER_FORM, CARRIER_TYP, KEY_FORMAT, SIGNATURE. */
 PL_CHECKED pl_err pl_signed_read(struct pl_crypto *c, struct pl_span *out_statement,

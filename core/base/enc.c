@@ -83,11 +83,37 @@ static char b64_digit(uint32_t v, const char ends[static 2])
 
 static const char url_ends[] = "-_", plain_ends[] = "+/";
 
+#define EACH_BYTE UINT64_C(0x0101010101010101)
+
+/* 1 in each byte of v that is at least `least`. No byte is above 63. */
+static uint64_t bytes_at_least(uint64_t v, uint64_t least)
+{
+    return (v + (128 - least) * EACH_BYTE) >> 7 & EACH_BYTE;
+}
+
+/* b64_digit for the eight digits of six bytes at once. No byte carries into the next. */
+static void b64u_block(char *out, const uint8_t *in)
+{
+    uint64_t v = (uint64_t)in[0] << 48 | (uint64_t)in[1] << 40 | (uint64_t)in[2] << 32 |
+                 (uint64_t)in[3] << 16 | (uint64_t)in[4] << 8 | in[5];
+    v = (v & UINT64_C(0x00fff00000fff000)) << 4 | (v & UINT64_C(0x00000fff00000fff));
+    v = (v & UINT64_C(0x0fc00fc00fc00fc0)) << 2 | (v & UINT64_C(0x003f003f003f003f));
+    v = v + 'A' * EACH_BYTE + bytes_at_least(v, 26) * ('a' - 'A' - 26) +
+        bytes_at_least(v, 63) * ('_' - '-' - 1) - bytes_at_least(v, 52) * ('a' + 26 - '0') -
+        bytes_at_least(v, 62) * ('0' + 10 - '-');
+#pragma GCC unroll 8
+    for (unsigned i = 0; i < 8; i++)
+        out[i] = (char)(v >> (56 - 8 * i));
+}
+
 void pl_b64u(char *out, struct pl_span in)
 {
     uint32_t acc = 0;
     unsigned bits = 0;
-    for (size_t i = 0; i < in.n; i++) {
+    size_t i = 0;
+    for (; in.n - i >= 6; i += 6, out += 8)
+        b64u_block(out, in.p + i);
+    for (; i < in.n; i++) {
         acc = acc << 8 | in.p[i];
         for (bits += 8; bits >= 6; bits -= 6)
             *out++ = b64_digit(acc >> (bits - 6) & 63, url_ends);

@@ -118,6 +118,11 @@ PL_CHECKED pl_err pl_p256_public(struct pl_crypto *c, uint8_t out_pub[static PL_
 PL_CHECKED pl_err pl_p256_sign(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
                                const uint8_t priv[static PL_P256_PRIV_BYTES],
                                const uint8_t digest[static PL_SHA256_BYTES]);
+/* The same, for a caller that has the public key. SIGNATURE if that is another key's. */
+PL_CHECKED pl_err pl_p256_sign_as(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
+                                  const uint8_t priv[static PL_P256_PRIV_BYTES],
+                                  const uint8_t pub[static PL_P256_PUB_BYTES],
+                                  const uint8_t digest[static PL_SHA256_BYTES]);
 /* KEY_FORMAT when the point is not on the curve, SIGNATURE when it does not verify. */
 PL_CHECKED pl_err pl_p256_verify(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES],
                                  const uint8_t digest[static PL_SHA256_BYTES],

@@ -108,13 +108,14 @@ void pl_p256_signer_free(struct pl_crypto *c, struct pl_p256_signer *signer)
         c->spare_signer = k;
 }
 
-pl_err pl_p256_sign(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
-                    const uint8_t priv[static PL_P256_PRIV_BYTES],
-                    const uint8_t digest[static PL_SHA256_BYTES])
+pl_err pl_p256_sign_as(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
+                       const uint8_t priv[static PL_P256_PRIV_BYTES],
+                       const uint8_t pub[static PL_P256_PUB_BYTES],
+                       const uint8_t digest[static PL_SHA256_BYTES])
 {
     BIGNUM *d PL_CLEANUP(free_bn) = BN_secure_new();
     EC_KEY *k PL_CLEANUP(free_key) = EC_KEY_new();
-    uint8_t pub[PL_P256_PUB_BYTES], sig[PL_P256_SIG_BYTES];
+    uint8_t sig[PL_P256_SIG_BYTES];
     PL_TRY(scalar(c, d, priv));
     PL_REQUIRE(k && EC_KEY_set_group(k, c->group) == 1 && EC_KEY_set_private_key(k, d) == 1,
                CRYPTO_FAILED);
@@ -122,10 +123,18 @@ pl_err pl_p256_sign(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
     PL_REQUIRE(s, CRYPTO_FAILED);
     PL_TRY(raw_signature(sig, s));
     /* A fault while signing can give the key away: nothing unverified leaves. */
-    PL_TRY(public_of(c, pub, d));
     PL_TRY(pl_p256_verify(c, pub, digest, sig));
     memcpy(out, sig, sizeof(sig));
     return PL_OK;
+}
+
+pl_err pl_p256_sign(struct pl_crypto *c, uint8_t out[static PL_P256_SIG_BYTES],
+                    const uint8_t priv[static PL_P256_PRIV_BYTES],
+                    const uint8_t digest[static PL_SHA256_BYTES])
+{
+    uint8_t pub[PL_P256_PUB_BYTES];
+    PL_TRY(pl_p256_public(c, pub, priv));
+    return pl_p256_sign_as(c, out, priv, pub, digest);
 }
 
 static EC_KEY *public_key(struct pl_crypto *c, const uint8_t *pub)

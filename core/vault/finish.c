@@ -106,8 +106,8 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
     memcpy(m.policy_sha256, pl_policy_sha256(r->policy->policy), 32);
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
     PL_TRY(pl_api_write_key_statement(&text, &m));
-    return pl_signed_make(env->crypto, out, &env->keys->use[PL_USE_ATTESTATION], key_typ,
-                          pl_wr_span(&text));
+    return pl_signed_make_as(env->crypto, out, &env->keys->use[PL_USE_ATTESTATION],
+                             &env->self->use[PL_USE_ATTESTATION], key_typ, pl_wr_span(&text));
 }
 
 static const char *state_word(const struct pl_turn *t, const struct record *r)

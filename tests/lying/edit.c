@@ -80,6 +80,10 @@ pl_err __real_pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struc
 pl_err __wrap_pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
                              const char *typ, struct pl_span statement);
 
+pl_err __wrap_pl_signed_make_as(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
+                                const struct pl_pub *pub, const char *typ,
+                                struct pl_span statement);
+
 pl_err __wrap_pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
                              const char *typ, struct pl_span statement)
 {
@@ -88,6 +92,13 @@ pl_err __wrap_pl_signed_make(struct pl_crypto *c, struct pl_wr *out, const struc
     snprintf(kind, sizeof(kind), "sign %s", typ);
     bool told = ask(&w, kind, statement) >= 0;
     return __real_pl_signed_make(c, out, key, typ, told ? pl_wr_span(&w) : statement);
+}
+
+pl_err __wrap_pl_signed_make_as(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,
+                                const struct pl_pub *pub, const char *typ, struct pl_span statement)
+{
+    (void)pub;
+    return __wrap_pl_signed_make(c, out, key, typ, statement);
 }
 
 pl_err __real_pl_respond(struct pl_worker *w, pl_conn_id conn, uint32_t stream,

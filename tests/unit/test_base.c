@@ -1,6 +1,7 @@
 #include "test.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 TEST(success_is_neither_null_nor_zero)
@@ -149,6 +150,14 @@ TEST(base64url_is_canonical)
         CHECK(strlen(text) == PL_B64U_LEN(i));
         CHECK_OK(pl_unb64u(back, sizeof(back), &n, pl_span_str(text)));
         CHECK_BYTES(pl_span(back, n), pl_span(in, i));
+    }
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    for (size_t shift = 0; shift < 8; shift++) { /* each digit at each place of a block */
+        char rotated[sizeof(digits)];
+        snprintf(rotated, sizeof(rotated), "%s%.*s", digits + shift, (int)shift, digits);
+        CHECK_OK(pl_unb64u(back, sizeof(back), &n, pl_span_str(rotated)));
+        pl_b64u(text, pl_span(back, n));
+        CHECK(strcmp(text, rotated) == 0);
     }
     CHECK_ERR(pl_unb64u(back, 64, &n, pl_span_str("QQ==")), ENCODING);
     CHECK_ERR(pl_unb64u(back, 64, &n, pl_span_str("QR")), ENCODING); /* unused bits set */

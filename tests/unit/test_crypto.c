@@ -99,6 +99,8 @@ TEST(p256_sign_verify)
     CHECK_BYTES(PL_ARR(again), PL_ARR(sig));
     digest[0] ^= 1;
     CHECK_ERR(pl_p256_verify(c, pub, digest, sig), SIGNATURE);
+    priv[31] ^= 1; /* as after a fault */
+    CHECK_ERR(pl_p256_sign_as(c, sig, priv, pub, digest), SIGNATURE);
     pub[5] ^= 1;
     CHECK_ERR(pl_p256_verify(c, pub, digest, sig), KEY_FORMAT);
     memset(priv, 0, 32);
