@@ -128,8 +128,9 @@ static void measure(const struct typed_load *load, unsigned ms, const char *pids
     for (size_t i = 0; i < n; i++)
         sorted[i] = latency_us[i];
     qsort(sorted, n, sizeof(*sorted), ascending);
-    printf("{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u}\n",
-           total * load->batch, seconds, cpu_seconds, sorted[n / 2]);
+    printf(
+        "{\"operations\":%zu,\"seconds\":%.3f,\"cpu_seconds\":%.4f,\"p50_us\":%u,\"p99_us\":%u}\n",
+        total * load->batch, seconds, cpu_seconds, sorted[n / 2], sorted[n * 99 / 100]);
 }
 
 static void measure_bare(enum typed_op op, unsigned ms)

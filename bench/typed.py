@@ -1,33 +1,38 @@
 """The rows of typed keys: a vault through the SDK, beside Vault's Transit engine and the floor program."""
+import glob
+import http.client
 import json
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import Any
 
 import transit
 from report import Row
-from world import memory_kib
+from world import WAIT_S, memory_kib
 
 SERVER_CPU, LOAD_CPU = 0, 1
 ROUNDS, ROUND_MS, CONNECTIONS, BATCH, BATCH_CONNECTIONS, GRANTS = 3, 1000, 64, 256, 4, 8
-MODULE_THREADS = 16
+MODULE_THREADS, IN_FLIGHT = 16, 256
 OPERATIONS = {'ed25519': ('Ed25519 sign', 'ed25519'), 'p256': ('P-256 sign', 'p256'),
               'wrap': ('AES-256-GCM wrap', 'aes256_gcm'), 'mac': ('HMAC-SHA-256', 'hmac_sha256')}
 Contenders = dict[str, Callable[[], float]]
 
 
 class Servers:
-    """A new vault with one key for each operation, the floor program, and Vault if it can run."""
+    """Four new vaults that witness each other, or one alone, with a key for each operation at the first;
+    the floor program; and Vault if it can run."""
 
-    def __init__(self, bench: Any, with_peer: bool) -> None:
+    def __init__(self, bench: Any, with_peer: bool, witnessed: bool) -> None:
         self.b, self.w = bench, bench.w
         self.ms = 200 if bench.quick else ROUND_MS
         self.home = tempfile.mkdtemp(prefix='typed.', dir=self.w.dir)
-        self.pid = self.start_vault()
+        self.start_vaults(witnessed)
         self.floor, self.floor_port = self.w.floor('bench_floor', 'h2', self.w.dir, '1', cpu=bench.cpu(SERVER_CPU))
         self.peer = None
         if with_peer and not bench.quick:
@@ -39,20 +44,25 @@ class Servers:
     def pleiad(self, *args: str) -> str:
         return str(self.w.run(['pleiad', *args, '--dir', self.home]))
 
-    def start_vault(self) -> int:
+    def start_vaults(self, witnessed: bool) -> None:
         self.w.authority()
         shutil.copytree(self.w.path('authority'), f'{self.home}/authority')
-        self.w.run(['bench_load', 'config', f'{self.home}/authority/root.pem', f'{self.home}/operator.pem',
-                    f'{self.home}/config.json', 'anyone'])
         self.w.homes.add(self.home)
-        self.pleiad('dev', 'up', '--vaults', '1')
-        with open(f'{self.home}/run/vault-1.pid') as f:
-            pid = f.read().split()[0]
-        if self.b.cpu(SERVER_CPU) is not None:
-            self.w.run(['taskset', '--all-tasks', '--cpu-list', '--pid', str(SERVER_CPU), pid])
+        self.up(*(['--witnesses'] if witnessed else ['--vaults', '1']))
         for name, (_, key_type) in OPERATIONS.items():
-            self.pleiad('key', 'create', '--type', key_type, '--name', name)
-        return int(pid)
+            self.create(key_type, name)
+
+    def up(self, *options: str) -> None:
+        """Starts the vaults that are not running. All share one core, so the witnesses' time counts."""
+        self.pleiad('dev', 'up', *options)
+        vaults = json.loads(self.pleiad('dev', 'status', '--json'))['vaults']
+        self.first, self.pid = vaults[0]['vault_id'], int(vaults[0]['vault_pid'])
+        self.pids = '+'.join(str(v['vault_pid']) for v in vaults)
+        for pid in self.pids.split('+') if self.b.cpu(SERVER_CPU) is not None else []:
+            self.w.run(['taskset', '--all-tasks', '--cpu-list', '--pid', str(SERVER_CPU), pid])
+
+    def create(self, key_type: str, name: str) -> None:
+        self.pleiad('key', 'create', '--type', key_type, '--name', name, '--vault', self.first)
 
     def close(self) -> None:
         if self.peer:
@@ -71,9 +81,9 @@ class Servers:
                                   cpu=self.b.cpu(LOAD_CPU) if pinned else None))
 
     def contenders(self, value: Callable[[Any], float], op: str, batch: int, connections: int) -> Contenders:
-        def load(driver: str, target: str, pid: int) -> Callable[[], float]:
+        def load(driver: str, target: str, pid: object) -> Callable[[], float]:
             return lambda: value(json.loads(self.client(driver, target, op, batch, connections, self.ms, pid)))
-        found = {'pleiad': load('sdk', self.home, self.pid)}
+        found = {'pleiad': load('sdk', self.home, self.pids)}
         if self.peer:
             found[self.peer.name] = load('transit', self.peer.address, self.peer.pid)
         if batch > 1:
@@ -84,9 +94,9 @@ class Servers:
 
 
 @contextmanager
-def servers(bench: Any, with_peer: bool = True) -> Iterator[Servers]:
+def servers(bench: Any, with_peer: bool = True, witnessed: bool = True) -> Iterator[Servers]:
     rounds, bench.rounds = bench.rounds, min(bench.rounds, ROUNDS)
-    s = Servers(bench, with_peer)
+    s = Servers(bench, with_peer, witnessed)
     try:
         yield s
     finally:
@@ -118,9 +128,10 @@ def per_cpu_second(got: Any) -> float:
 
 
 def operations(bench: Any) -> Row:
-    row = Row('typed-operations', 'Sign, wrap and MAC on 64 connections',
+    row = Row('typed-operations', 'Sign, wrap and MAC on 64 connections, with witnesses',
               [f'bench_typed sdk|transit|floor TARGET OP 1 {CONNECTIONS} MS PID'],
-              "7 times Vault's rate, and 0.75 of the floor's")
+              "for signing, 8 times Vault's rate or 0.9 of the floor's; "
+              "otherwise 12 times Vault's and 0.75 of the floor's")
     with servers(bench) as s:
         for op, (workload, _) in OPERATIONS.items():
             bench.turns(row, workload, '1/cpu-s', s.contenders(per_cpu_second, op, 1, CONNECTIONS))
@@ -128,9 +139,9 @@ def operations(bench: Any) -> Row:
 
 
 def batches(bench: Any) -> Row:
-    row = Row('typed-batches', 'Sign, wrap and MAC in batches of 256',
+    row = Row('typed-batches', 'Sign, wrap and MAC in batches of 256, with witnesses',
               [f'bench_typed sdk|transit TARGET OP {BATCH} {BATCH_CONNECTIONS} MS PID', 'bench_typed bare OP MS'],
-              "twice Vault's rate, and for signing 0.7 of the library's")
+              "15 times Vault's rate, and for signing 0.7 of the library's")
     with servers(bench) as s:
         for op, (workload, _) in OPERATIONS.items():
             bench.turns(row, workload, '1/cpu-s', s.contenders(per_cpu_second, op, BATCH, BATCH_CONNECTIONS))
@@ -138,7 +149,7 @@ def batches(bench: Any) -> Row:
 
 
 def rsa(bench: Any) -> Row:
-    row = Row('typed-rsa', 'RSA signatures on 64 connections',
+    row = Row('typed-rsa', 'RSA signatures on 64 connections, with witnesses',
               [f'bench_typed sdk|transit TARGET rsa2048|rsa3072 1 {CONNECTIONS} MS PID', 'openssl speed -mr TYPE'],
               "0.8 of `openssl speed`, and more than Vault's rate")
     with servers(bench) as s:
@@ -146,14 +157,14 @@ def rsa(bench: Any) -> Row:
             command = ['openssl', 'speed', '-mr', '-seconds', '1', key_type]
             return lambda: float(s.w.run(command, cpu=bench.cpu(SERVER_CPU)).split('+F2:')[1].split(':')[2])
         for key_type in 'rsa2048', 'rsa3072':
-            s.pleiad('key', 'create', '--type', key_type, '--name', key_type)
+            s.create(key_type, key_type)
             contenders = s.contenders(per_cpu_second, key_type, 1, CONNECTIONS)
             bench.turns(row, f'RSA-{key_type[3:]} sign', '1/cpu-s', {**contenders, 'openssl speed': speed(key_type)})
     return row
 
 
 def latency(bench: Any) -> Row:
-    row = Row('typed-latency', 'One client, one signature at a time',
+    row = Row('typed-latency', 'One client, one signature at a time, with witnesses',
               ['bench_typed sdk|transit|floor TARGET ed25519 1 1 MS PID'], "1.25 times the floor's latency")
     with servers(bench) as s:
         bench.turns(row, 'Ed25519 sign, median latency', 'us', s.contenders(median_latency, 'ed25519', 1, 1))
@@ -161,7 +172,7 @@ def latency(bench: Any) -> Row:
 
 
 def creation(bench: Any) -> Row:
-    row = Row('typed-creation', 'Key creation on 64 connections',
+    row = Row('typed-creation', 'Key creation on 64 connections, with witnesses',
               [f'bench_typed sdk|transit TARGET create 1 {CONNECTIONS} MS PID'], "8 times Vault's rate")
     with servers(bench) as s:
         bench.turns(row, 'Ed25519 keys', '1/cpu-s', s.contenders(per_cpu_second, 'create', 1, CONNECTIONS))
@@ -169,22 +180,88 @@ def creation(bench: Any) -> Row:
 
 
 def agent_transit(bench: Any) -> Row:
-    row = Row('agent-transit', 'Transit through the agent on 64 connections',
+    row = Row('agent-transit', 'Transit through the agent on 64 connections, with witnesses',
               [f'bench_typed transit SOCKET|ADDRESS OP 1 {CONNECTIONS} MS PID+PID'], "3 times Vault's rate")
     with servers(bench) as s, agent(s) as variables:
         def load(op: str, target: str, pids: object) -> Callable[[], float]:
             return lambda: per_cpu_second(json.loads(s.client('transit', target, op, 1, CONNECTIONS, s.ms, pids)))
-        socket, both = variables['VAULT_ADDR'].removeprefix('unix://'), f'{s.pid}+{variables["PLEIAD_AGENT_PID"]}'
+        path, both = variables['VAULT_ADDR'].removeprefix('unix://'), f'{s.pids}+{variables["PLEIAD_AGENT_PID"]}'
         for op, (workload, _) in OPERATIONS.items():
-            contenders = {'pleiad': load(op, socket, both)}
+            contenders = {'pleiad': load(op, path, both)}
             if s.peer:
                 contenders[s.peer.name] = load(op, s.peer.address, s.peer.pid)
             bench.turns(row, workload, '1/cpu-s', contenders)
     return row
 
 
+def agent_busy(bench: Any) -> Row:
+    row = Row('agent-busy', f'One agent with {IN_FLIGHT} requests in flight, with witnesses',
+              [f'bench_typed transit SOCKET|ADDRESS wrap 1 {IN_FLIGHT} MS PID+PID'],
+              "10 times Vault's rate, and a 99th percentile within 5 times the median")
+    with servers(bench) as s, agent(s) as variables:
+        def load(target: str, pids: object) -> Callable[[], Any]:
+            return lambda: json.loads(s.client('transit', target, 'wrap', 1, IN_FLIGHT, s.ms, pids))
+        path, both = variables['VAULT_ADDR'].removeprefix('unix://'), f'{s.pids}+{variables["PLEIAD_AGENT_PID"]}'
+        contenders = {'pleiad': load(path, both)}
+        if s.peer:
+            contenders[s.peer.name] = load(s.peer.address, s.peer.pid)
+        for name, runs in bench.samples(row.key, contenders).items():
+            row.put('encryptions', name, '1/s', [r['operations'] / r['seconds'] for r in runs])
+            row.put('median latency', name, 'us', [r['p50_us'] for r in runs])
+            row.put('99th percentile', name, 'us', [r['p99_us'] for r in runs])
+    return row
+
+
+def encrypt(s: Servers, requests: int, batch: int) -> None:
+    """One request after another, so that each has a frame of its own."""
+    body = json.dumps({'batch_input': [{'plaintext': 'aGk='}] * batch})
+    with agent(s) as variables, closing(http.client.HTTPConnection('localhost')) as connection:
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.connect(variables['VAULT_ADDR'].removeprefix('unix://'))
+        for _ in range(requests):
+            connection.request('POST', '/v1/transit/encrypt/wrap', body)
+            response = connection.getresponse()
+            text = response.read()
+            if response.status != 200:
+                raise RuntimeError(f'encrypt: {text!r}')
+
+
+def restart(s: Servers) -> float:
+    """The MiB that the first vault reads to start."""
+    s.pleiad('dev', 'down')
+    s.up()
+    with open(f'/proc/{s.pid}/io') as f:
+        return int(f.read().split()[1]) / (1 << 20)
+
+
+def packed_bytes(s: Servers) -> int:
+    """Of the first vault's packs and tree, once only its open segment is not packed."""
+    folder, deadline = f'{s.home}/vault-1', time.monotonic() + WAIT_S
+    while len(glob.glob(f'{folder}/log.' + '?' * 16)) > 1:
+        if time.monotonic() > deadline:
+            raise RuntimeError('the vault did not pack its log')
+        time.sleep(0.1)
+    return sum(os.stat(f).st_blocks * 512 for f in glob.glob(f'{folder}/log.*-*') + glob.glob(f'{folder}/tree.*'))
+
+
+def log_growth(bench: Any) -> Row:
+    row = Row('log-growth', 'The size of the log, and what a start reads, with witnesses',
+              ['pleiad agent', 'pleiad dev up'],
+              '300 bytes for a use, and 1.3 times the bytes for a start after ten times as many uses')
+    uses, batches = (300, 1) if bench.quick else (20000, 100)
+    with servers(bench, with_peer=False) as s:
+        encrypt(s, uses, 1)
+        restart(s)
+        row.put('a use, with its hash in the tree', 'pleiad', 'bytes', [packed_bytes(s) / uses])
+        for more in batches, 9 * batches:
+            encrypt(s, more, 1000)
+            uses += 1000 * more
+            row.put(f'a start after {uses:,} uses', 'pleiad', 'MiB', [restart(s)])
+    return row
+
+
 def agent_pkcs11(bench: Any) -> Row:
-    row = Row('agent-pkcs11', f'P-256 signatures through PKCS#11 on {MODULE_THREADS} threads',
+    row = Row('agent-pkcs11', f'P-256 signatures through PKCS#11 on {MODULE_THREADS} threads, with witnesses',
               [f'bench_typed pkcs11|threads MODULE|FOLDER p256 1 {MODULE_THREADS} MS 0+PID[+PID]'],
               "half of the direct SDK's rate")
     with servers(bench, with_peer=False) as s, agent(s) as variables:
@@ -193,13 +270,13 @@ def agent_pkcs11(bench: Any) -> Row:
                                                               env=('PLEIAD_AGENT=' + variables['PLEIAD_AGENT'],))))
         module = os.path.join(s.w.build, 'integrations/pkcs11/pleiad-pkcs11.so')
         bench.turns(row, 'P-256 sign, all processes', '1/cpu-s', {
-            'pleiad': load('pkcs11', module, f'0+{s.pid}+{variables["PLEIAD_AGENT_PID"]}'),
-            'the direct SDK': load('threads', s.home, f'0+{s.pid}')})
+            'pleiad': load('pkcs11', module, f'0+{s.pids}+{variables["PLEIAD_AGENT_PID"]}'),
+            'the direct SDK': load('threads', s.home, f'0+{s.pids}')})
     return row
 
 
 def fill_under_grants(s: Servers, keys: int) -> None:
-    """A vault remembers 30,000 requests of one caller for a day, so each grant goes to a new client key."""
+    """Each grant goes to a new client key."""
     policy, client_key = f'{s.home}/policy.json', f'{s.home}/client.pem'
     with open(policy, 'w') as f:
         json.dump(json.loads(s.pleiad('key', 'attest', '--key', 'ed25519'))['policy'], f)
@@ -212,7 +289,7 @@ def fill_under_grants(s: Servers, keys: int) -> None:
 def memory(bench: Any) -> Row:
     row = Row('typed-memory', 'Memory of a vault with typed keys', ['bench_typed fill FOLDER KEYS'], '15 MiB idle')
     keys = bench.keys // 10
-    with servers(bench) as s:
+    with servers(bench, witnessed=False) as s:
         row.put('idle', 'pleiad', 'MiB', [resident_mib(s.pid)])
         if s.peer:
             row.put('idle', s.peer.name, 'MiB', [resident_mib(s.peer.pid)])
@@ -223,7 +300,7 @@ def memory(bench: Any) -> Row:
 
 def many_keys(bench: Any) -> Row:
     row = Row('many-keys', 'Memory with 100,000 typed keys', ['bench_typed fill FOLDER KEYS POLICY'], '100 MiB')
-    with servers(bench, with_peer=False) as s:
+    with servers(bench, with_peer=False, witnessed=False) as s:
         fill_under_grants(s, bench.keys)
         row.put(f'{bench.keys:,} keys under {GRANTS} grants', 'pleiad', 'MiB', [resident_mib(s.pid)])
     return row
@@ -231,4 +308,5 @@ def many_keys(bench: Any) -> Row:
 
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-latency': latency,
         'typed-rsa': rsa, 'typed-creation': creation, 'typed-memory': memory, 'many-keys': many_keys,
-        'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}
+        'agent-transit': agent_transit, 'agent-busy': agent_busy, 'agent-pkcs11': agent_pkcs11,
+        'log-growth': log_growth}
