@@ -13,7 +13,7 @@ size_t pl_store_spare(struct pl_store *s, struct pl_store_spare *out, size_t max
     if (pl_dir_names(s->dir, &names) != PL_OK || names.snapshots < 2)
         return 0;
     PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0);
-    const bool stays = s->beginning == BEGINNING_NEEDED || s->beginning == BEGINNING_KEPT;
+    const bool stays = s->tree_unsynced || s->beginning == BEGINNING_KEPT;
     for (size_t i = s->spans.unverified; !stays && n < max && i + 1 < s->spans.n; i++) {
         const struct span *span = &s->spans.v[i];
         if (span->end >= names.second) /* the frame that the older snapshot follows stays */
@@ -28,11 +28,11 @@ size_t pl_store_spare(struct pl_store *s, struct pl_store_spare *out, size_t max
 static bool forget_up_to(struct pl_store *s, uint64_t epoch)
 {
     PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0);
-    if (s->beginning == BEGINNING_SPARE)
+    const bool may = !s->tree_unsynced && s->beginning != BEGINNING_KEPT;
+    if (may) {
         s->beginning = BEGINNING_GONE;
-    const bool may = s->beginning == BEGINNING_GONE;
-    if (may)
         pl_spans_remove(&s->spans, 0, pl_spans_find(&s->spans, epoch + 1));
+    }
     PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0);
     return may;
 }

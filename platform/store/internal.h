@@ -100,6 +100,9 @@ void pl_tree_close(struct tree *t);
  * nothing was changed. files: which are there. */
 bool pl_tree_resume(struct tree *t, struct pl_crypto *c, const struct pl_head *from,
                     unsigned files);
+/* The same from whatever the files have at this size. The caller must check the root that the tree
+ * grows to. */
+bool pl_tree_resume_at(struct tree *t, struct pl_crypto *c, uint64_t size, unsigned files);
 void pl_tree_anew(struct tree *t); /* from the first entry on, which has to be there */
 /* The entry's leaf, behind blank ones up to its index; nothing when the tree has it already. */
 PL_CHECKED pl_err pl_tree_add(struct tree *t, struct pl_crypto *c, const struct pl_epoch *e,
@@ -244,8 +247,7 @@ PL_CHECKED pl_err pl_segments_write(struct segments *g, struct pl_span frame, in
 
 /* Of the log. As long as it is there, a start can make tree.* anew. */
 enum beginning {
-    BEGINNING_SPARE = 0, /* they are durable: it may be put away */
-    BEGINNING_NEEDED,    /* they were made anew, and no snapshot says yet that they are durable */
+    BEGINNING_SPARE = 0, /* it may be put away, once they are durable */
     BEGINNING_KEPT,      /* the next start makes them anew */
     BEGINNING_GONE,
 };
@@ -296,6 +298,7 @@ struct pl_store {
     struct pl_frontier shown; /* of the last cut */
     bool end_wanted;          /* pl_store_end_segment */
     bool marked_known, stopping, running;
+    bool tree_unsynced; /* this start rebuilt it, and no snapshot has synced it since */
     enum beginning beginning;
     pthread_t thread;
     pl_err error;

@@ -61,9 +61,8 @@ static pl_err open_log(struct pl_store *s, struct pl_store_report *report,
     if (e == PL_OK && o->on_replayed)
         e = o->on_replayed(o->ctx, report);
     PL_TRY(e);
-    s->beginning = report->first_epoch > 1 ? BEGINNING_GONE
-                   : report->tree_made     ? BEGINNING_NEEDED
-                                           : BEGINNING_SPARE;
+    s->beginning = report->first_epoch > 1 ? BEGINNING_GONE : BEGINNING_SPARE;
+    s->tree_unsynced = report->tree_made;
     PL_REQUIRE(s->tree.f.size == r.end.index, SNAPSHOT_CHAIN); /* no tree is ahead of its log */
     s->end = r.end;
     s->end_tree = s->tree.f;

@@ -22,7 +22,8 @@ struct reading {
     struct pl_snapshot snapshot;
     uint8_t reach[PL_GCM_TAG_BYTES];
     bool has_snapshot, chained, reached; /* the two frames that the snapshot names were seen */
-    bool second, met; /* the tree grew from that of the snapshot before; and came by this one's */
+    /* The tree grows from a root that nothing vouches for; and has come by the snapshot's. */
+    bool must_meet, met;
 
     uint8_t *mem; /* SEGMENT_BYTES_MAX */
     size_t n, high, at;
@@ -141,6 +142,14 @@ static pl_err chain_snapshot(struct reading *r, const struct pl_frame_reader *fr
     return PL_OK;
 }
 
+/* tree.* lack the hashes of the part of the log that was archived. */
+static pl_err tree_is_lost(struct reading *r)
+{
+    r->report->place = (struct pl_store_place){.offset = 0};
+    pl_tree_name(r->report->place.file, 0);
+    return PL_FAIL(STORE_SEGMENT);
+}
+
 /* A tree that was made anew must come by the snapshot's root too. */
 static pl_err grow_tree(struct reading *r, const struct pl_entry *entry)
 {
@@ -156,8 +165,10 @@ static pl_err grow_tree(struct reading *r, const struct pl_entry *entry)
     if (!fresh || !r->has_snapshot || t->f.size != r->snapshot.at.index)
         return PL_OK;
     PL_TRY(pl_frontier_root(r->c, &root, &t->f));
-    PL_REQUIRE(pl_span_eq(PL_ARR(root.v), PL_ARR(r->snapshot.tree)), SNAPSHOT_CHAIN);
-    r->met = true;
+    r->met = pl_span_eq(PL_ARR(root.v), PL_ARR(r->snapshot.tree));
+    if (!r->met && r->report->tree_made && r->must_meet)
+        return tree_is_lost(r);
+    PL_REQUIRE(r->met, SNAPSHOT_CHAIN);
     return PL_OK;
 }
 
@@ -271,10 +282,15 @@ static pl_err replay_section(struct reading *r, struct cursor *k, uint64_t numbe
     return pl_cursor_padding(k);
 }
 
+static struct source source_of(const struct reading *r)
+{
+    return (struct source){r->dir, r->o->root,          r->o->vault_id,
+                           r->c,   &r->secrets->reader, &r->report->place};
+}
+
 static pl_err replay_pack(struct reading *r)
 {
-    const struct source source = {r->dir, r->o->root,          r->o->vault_id,
-                                  r->c,   &r->secrets->reader, &r->report->place};
+    const struct source source = source_of(r);
     struct cursor k;
     pl_err e = pl_cursor_open(&k, &source, &r->span->file, NULL);
     if (e == PL_OK)
@@ -316,7 +332,7 @@ static pl_err replay_log(struct reading *r)
     r->report->entries = r->end.index;
     PL_REQUIRE(!r->has_snapshot || r->chained, STORE_LOG_SHORT);
     PL_REQUIRE(!r->has_snapshot || r->reached, SNAPSHOT_CHAIN);
-    PL_REQUIRE(!r->second || r->met, SNAPSHOT_CHAIN);
+    PL_REQUIRE(!r->must_meet || r->met, SNAPSHOT_CHAIN);
     return PL_OK;
 }
 
@@ -382,20 +398,37 @@ static bool resume_second(struct reading *r)
                 pl_snapshot_read(r->c, &r->secrets->snapshot, &second,
                                  pl_span(r->mem, PL_SNAPSHOT_HEADER_BYTES), r->o->root) == PL_OK;
     r->dir->io->close(r->dir->io->ctx, fd);
-    r->second = read && second.at.index == r->names.second && resume(r, &second);
-    return r->second;
+    r->must_meet = read && second.at.index == r->names.second && resume(r, &second);
+    return r->must_meet;
 }
 
-/* From the snapshot's root if the files have that tree; else from the first entry, if it is there.
- */
+/* Keeps only the hashes of what was archived, so tree.* from any later backup will do. They too are
+ * believed once the tree has come by the snapshot's root. */
+static pl_err resume_after_archive(struct reading *r)
+{
+    const struct source source = source_of(r);
+    struct pl_frame_reader first;
+    struct cursor k;
+    pl_err e = pl_cursor_open(&k, &source, &r->spans.v[0].file, NULL);
+    if (e == PL_OK)
+        e = pl_cursor_begin(&k, r->spans.v[0].epoch);
+    if (e == PL_OK)
+        e = pl_cursor_next(&k, &first);
+    pl_cursor_close(&k);
+    PL_TRY(e);
+    r->must_meet = true;
+    return pl_tree_resume_at(r->tree, r->c, first.index, r->names.tree) ? PL_OK : tree_is_lost(r);
+}
+
+/* From a snapshot's root if the files have that tree; else from the oldest entry that is there. */
 static pl_err begin_tree(struct reading *r)
 {
     const bool resumed = r->has_snapshot && (resume(r, &r->snapshot) || resume_second(r));
     r->report->tree_made = r->has_snapshot && !resumed;
     if (resumed)
         return PL_OK;
-    pl_tree_name(r->report->place.file, 0);
-    PL_REQUIRE(r->report->first_epoch <= 1, STORE_SEGMENT);
+    if (r->report->first_epoch > 1)
+        return resume_after_archive(r);
     pl_tree_anew(r->tree);
     return PL_OK;
 }

@@ -125,8 +125,7 @@ pl_err pl_store_snapshot(struct pl_store *s, const struct pl_store_mark *mark, p
     pl_unmap_pages(w.sealed, PL_SNAPSHOT_CHUNK + PL_GCM_TAG_BYTES, 0);
     pl_wipe(&s->secrets->snapshot, sizeof(s->secrets->snapshot));
     PL_ASSERT(pthread_mutex_lock(&s->mutex) == 0);
-    if (e == PL_OK && s->beginning == BEGINNING_NEEDED)
-        s->beginning = BEGINNING_SPARE;
+    s->tree_unsynced &= e != PL_OK;
     PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0);
     if (e == PL_OK)
         prune(s);

@@ -220,18 +220,24 @@ static pl_err read_row(void *ctx, struct pl_hash *out, size_t n, unsigned level,
 
 /* ---- going on after a start ----------------------------------------------------------------- */
 
-/* The files' frontier, if it is the head's. */
-static bool resume(struct tree *t, struct pl_crypto *c, const struct pl_head *from, unsigned files)
+/* The files' frontier at head->size, and its root. */
+static bool read_frontier(struct tree *t, struct pl_crypto *c, struct pl_head *head, unsigned files)
 {
     struct reader r = {t, c};
     const struct pl_tiles tiles = {read_row, &r};
-    struct pl_hash root;
-    size_t part = from->size % PL_TILE_WIDTH;
-    for (unsigned l = 0; from->size >> l * PL_TILE_HEIGHT; l++)
+    for (unsigned l = 0; head->size >> l * PL_TILE_HEIGHT; l++)
         if (!(files >> l & 1) || !is_open(t, l))
             return false;
-    return from->size > 0 && pl_tree_frontier(c, &t->f, &tiles, from->size) == PL_OK &&
-           pl_frontier_root(c, &root, &t->f) == PL_OK && pl_hash_eq(&root, &from->root) &&
+    return head->size > 0 && pl_tree_frontier(c, &t->f, &tiles, head->size) == PL_OK &&
+           pl_frontier_root(c, &head->root, &t->f) == PL_OK;
+}
+
+/* The files' frontier, if it is the head's. */
+static bool resume(struct tree *t, struct pl_crypto *c, const struct pl_head *from, unsigned files)
+{
+    struct pl_head found = {.size = from->size};
+    size_t part = from->size % PL_TILE_WIDTH;
+    return read_frontier(t, c, &found, files) && pl_hash_eq(&found.root, &from->root) &&
            read_file(t, t->last, part, 0, from->size - part) == PL_OK;
 }
 
@@ -245,6 +251,12 @@ bool pl_tree_resume(struct tree *t, struct pl_crypto *c, const struct pl_head *f
                 io->truncate(io->ctx, t->fd[l], (t->f.size >> l * PL_TILE_HEIGHT) * HASH) >= 0);
     t->written = t->f.size;
     return good;
+}
+
+bool pl_tree_resume_at(struct tree *t, struct pl_crypto *c, uint64_t size, unsigned files)
+{
+    struct pl_head claimed = {.size = size};
+    return read_frontier(t, c, &claimed, files) && pl_tree_resume(t, c, &claimed, files);
 }
 
 void pl_tree_anew(struct tree *t)

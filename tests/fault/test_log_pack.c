@@ -450,6 +450,58 @@ TEST(archived_files_are_removed_after_their_date)
     md_free(d);
 }
 
+static void use_in_bulk(struct toy *t, unsigned frames)
+{
+    for (unsigned i = 0; i < frames; i++) {
+        for (unsigned k = 0; k < 30; k++)
+            toy_append(t, 1);
+        toy_turn(t);
+    }
+}
+
+TEST(after_archiving_the_tree_is_rebuilt_from_an_older_copy)
+{
+    struct pl_store_spare spare[8];
+    uint8_t root[PL_SHA256_BYTES];
+    size_t n;
+    struct md_disk *d = make(&toy);
+    use_in_bulk(&toy, 20);
+    CHECK_OK(toy_snapshot(&toy));
+    use_in_bulk(&toy, 2);
+    CHECK_OK(toy_snapshot(&toy));
+    CHECK_OK(toy_pack(&toy, false));
+    n = pl_store_spare(toy.store, spare, 8);
+    NEED(CHECK(n > 0 && spare[n - 1].end > PL_TILE_WIDTH));
+    const uint64_t first = spare[n - 1].end;
+    CHECK_OK(pl_store_put_away(toy.store, &spare[n - 1], 0, &n));
+    struct md_disk *backup = md_copy(d);
+    for (int i = 0; i < 2; i++) {
+        use_in_bulk(&toy, 10);
+        CHECK_OK(toy_snapshot(&toy));
+    }
+    NEED(restart(&toy));
+    memcpy(root, toy.report.root, sizeof(root));
+    toy_down(&toy);
+    remove_files(d, "tree.");
+    CHECK_ERR(toy_up(&toy, &place), STORE_SEGMENT);
+    for (int damaged = 1; damaged >= 0; damaged--) {
+        copy_file(d, backup, "tree.0");
+        copy_file(d, backup, "tree.1");
+        md_file(d, "tree.0", &n)[(first - 1) * PL_SHA256_BYTES] ^= (uint8_t)damaged;
+        const pl_err e = toy_up(&toy, &place);
+        CHECK(damaged ? e != PL_OK && strcmp(place.file, "tree.0") == 0 : e == PL_OK);
+    }
+    NEED(CHECK(toy.store && toy.report.tree_made && toy.broken == NULL));
+    CHECK(memcmp(root, toy.report.root, sizeof(root)) == 0);
+    CHECK(pl_store_spare(toy.store, spare, 8) == 0); /* until the new files are durable */
+    CHECK_OK(toy_snapshot(&toy));
+    CHECK(pl_store_spare(toy.store, spare, 8) > 0);
+    CHECK(restart(&toy) && !toy.report.tree_made);
+    toy_down(&toy);
+    md_free(backup);
+    md_free(d);
+}
+
 TEST(interrupted_archiving_loses_nothing_newer)
 {
     for (uint64_t k = 0; k < 12; k++) {
