@@ -346,7 +346,7 @@ static bool looks(const struct pl_call *call)
 static void pay(struct pl_conn *c, const struct worker *w, const struct pl_call *call, bool shown,
                 bool refused)
 {
-    if (shown && (pl_op_is_use(call->op) || pl_turn_made(w->turn)))
+    if (shown && (pl_op_is_use(call->op) || call->op == PL_OP_EXPORT || pl_turn_made(w->turn)))
         pl_conn_allowed(c);
     if (shown && pl_op_is_use(call->op)) /* the work that the vault is there for */
         return;

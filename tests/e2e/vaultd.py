@@ -3,7 +3,7 @@
 load, a stop under load ends cleanly, one directory has one process, a copied directory or another
 configuration does not start, a full disk releases nothing and loses nothing, an ended certificate
 is nobody."""
-import base64, contextlib, ctypes, hashlib, json, os, re, resource, shutil, signal, socket, subprocess, tempfile, threading
+import base64, contextlib, ctypes, hashlib, json, os, re, resource, shutil, signal, socket, subprocess, tempfile, threading, time
 
 from scene import WAIT_S, event, ok, play, until, work
 
@@ -369,6 +369,18 @@ def fill(machine, client, disk):
     vault.end(signal.SIGTERM)
 
 
+def slowed_down(machine, client):
+    """A caller past the rate that the operator set waits, and is never refused."""
+    vault = Vault(machine, os.path.join(work, "paced"), client.config, "--allowed-rate", "20")
+    handle = handle_of(client.call("POST", vault.url + "keys", client.key())[1])
+    client.call("POST", f"{vault.url}keys/{handle}/activate", {})
+    began = time.monotonic()
+    answers = client.calls([("POST", f"{vault.url}keys/{handle}/export", {})] * 30)
+    ok("30 exports at 20 a second all succeed, and take over a second",
+       [status for status, _ in answers] == [200] * 30 and time.monotonic() - began > 1, answers)
+    vault.end(signal.SIGTERM)
+
+
 def main():
     authority = os.path.join(work, "authority")
     subprocess.run([SIMD, "--new-authority", authority], check=True, stdout=subprocess.DEVNULL)
@@ -385,6 +397,7 @@ def main():
         no_room_for_a_root(machines[1])
         unborn(machines[1], one, two)
         metrics(machines[0], folder)
+        slowed_down(machines[0], one)
         full_disk(machines[0], one)
 
     def end():
