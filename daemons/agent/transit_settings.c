@@ -63,6 +63,7 @@ static void free_text(char **text) { free(*text); }
 
 pl_err transit_settings_write(struct transit_exchange *x)
 {
+    const struct agent *agent = x->client->agent;
     struct transit_settings *s = &x->settings;
     char path[PATH_MAX];
     s->file = s->file ? s->file : json_object();
@@ -75,7 +76,9 @@ pl_err transit_settings_write(struct transit_exchange *x)
         NO_MEMORY);
     char *text PL_CLEANUP(free_text) = json_dumps(s->file, JSON_INDENT(2));
     PL_REQUIRE(text, NO_MEMORY);
-    PL_TRY(agent_file_path(path, x->client->agent, x->request.name, "transit"));
+    if (!agent_key_exists(agent, x->request.name)) /* the first key also needs its directory */
+        PL_TRY(agent_sdk(pl_hsm_folder_new_key(path, agent->config->hsm.folder, x->request.name)));
+    PL_TRY(agent_file_path(path, agent, x->request.name, "transit"));
     return agent_file_write(path, pl_span_str(json_object_size(s->file) ? text : ""));
 }
 
