@@ -309,6 +309,12 @@ void agent_catalog_set_ssh(const struct agent_match *match, struct agent_ssh_sta
 void agent_catalog_note(const struct agent_key *key);
 void agent_catalog_forget(void);
 
+/* ---- turns.c --------------------------------------------------------------------------------- */
+
+/* Waits if the calls are large and too many such are under way. True: end the turn afterwards. */
+bool agent_turn_begin(const struct pl_hsm_call *calls, size_t n);
+void agent_turn_end(void);
+
 /* ---- approvals.c ----------------------------------------------------------------------------- */
 
 /* Creates the directory of waiting requests, and removes those of an earlier run. */

@@ -96,7 +96,7 @@ struct transit_item {
     uint32_t version;     /* of the key; for decryption the one that the ciphertext names */
     uint32_t new_version; /* rewrap */
     bool digest;          /* data is a digest */
-    json_t *reference;    /* borrowed from the body */
+    json_t *reference;    /* the client's, which the response repeats */
     pl_err error;         /* unless this is success, `output` is final */
     json_t *output;       /* what the response says of this item */
 };
@@ -110,10 +110,12 @@ struct transit_items {
 };
 
 /* Reads the body of a use of a key of this type. An invalid item of a batch has its own error. Free
- * *out in any case. */
-PL_CHECKED pl_err transit_items_read(struct transit_items *out,
-                                     const struct transit_request *request,
+ * *out in any case. Parsed JSON is several times larger than its text, so the body of a batch is
+ * emptied as it is read. */
+PL_CHECKED pl_err transit_items_read(struct transit_items *out, struct transit_request *request,
                                      const struct pl_type_row *type);
+/* Frees what an item no longer needs once it has its output. */
+void transit_item_drop_input(struct transit_item *item);
 /* Records an item's failure with the thread's detail. */
 void transit_item_fail(struct transit_item *item, pl_err e);
 void transit_items_free(struct transit_items *items);

@@ -486,23 +486,35 @@ static pl_err read_item(struct transit_item *item, const struct settings *s, con
     return PL_OK;
 }
 
+void transit_item_drop_input(struct transit_item *item)
+{
+    pl_wr_free(&item->data);
+    pl_wr_free(&item->proof);
+    pl_wr_free(&item->context);
+    pl_wr_free(&item->envelope);
+    pl_wr_free(&item->envelope_context);
+    item->derivation = item->associated = (struct pl_span){0};
+}
+
 void transit_item_fail(struct transit_item *item, pl_err e)
 {
     char message[AGENT_DETAIL_SIZE];
     agent_message(message, e);
     agent_detail_clear();
+    transit_item_drop_input(item);
     json_decref(item->output);
     item->output = json_pack("{ss}", "error", message);
     item->error = e;
 }
 
-pl_err transit_items_read(struct transit_items *out, const struct transit_request *request,
+pl_err transit_items_read(struct transit_items *out, struct transit_request *request,
                           const struct pl_type_row *type)
 {
     struct settings s = {.op = request->op, .type = type};
-    const json_t *list = s.op == TRANSIT_DATAKEY ? NULL : field_of(request->body, "batch_input");
+    const bool batch = s.op != TRANSIT_DATAKEY && field_of(request->body, "batch_input");
+    json_t *list = batch ? json_object_get(request->body, "batch_input") : NULL;
     const size_t n = list ? json_array_size(list) : 1;
-    *out = (struct transit_items){.batch = list != NULL};
+    *out = (struct transit_items){.batch = batch};
     PL_TRY(read_settings(&s, request));
     PL_TRY(transit_number(&out->partial_status, request->body, "partial_failure_response_code"));
     if (n == 0 || n > TRANSIT_ITEMS_MAX)
@@ -514,8 +526,12 @@ pl_err transit_items_read(struct transit_items *out, const struct transit_reques
     while (out->n < n) {
         const json_t *input = list ? json_array_get(list, out->n) : request->body;
         struct transit_item *item = &out->item[out->n++];
-        item->reference = json_object_get(input, "reference");
+        json_t *reference = json_object_get(input, "reference");
+        if (!json_is_object(reference) && !json_is_array(reference))
+            item->reference = json_incref(reference);
         item->error = read_item(item, &s, input);
+        if (list)
+            json_array_set_new(list, out->n - 1, json_null());
         if (pl_err_code(item->error) == PL_E_SIGNATURE)
             item->output = json_pack("{sb}", "valid", false);
         else if (!list)
@@ -523,17 +539,16 @@ pl_err transit_items_read(struct transit_items *out, const struct transit_reques
         else if (item->error != PL_OK)
             transit_item_fail(item, item->error);
     }
+    if (batch)
+        json_object_clear(request->body);
     return PL_OK;
 }
 
 void transit_items_free(struct transit_items *items)
 {
     for (size_t i = 0; i < items->n; i++) {
-        pl_wr_free(&items->item[i].data);
-        pl_wr_free(&items->item[i].proof);
-        pl_wr_free(&items->item[i].context);
-        pl_wr_free(&items->item[i].envelope);
-        pl_wr_free(&items->item[i].envelope_context);
+        transit_item_drop_input(&items->item[i]);
+        json_decref(items->item[i].reference);
         json_decref(items->item[i].output);
     }
     free(items->item);

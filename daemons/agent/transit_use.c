@@ -147,6 +147,8 @@ static pl_err flush(struct pass *p)
         const struct pl_hsm_result *one = n > 1 ? pl_hsm_result_item(result, i) : result;
         const pl_err e = take(p, p->item[i], n > 1 ? pl_hsm_result_error(one) : all, one);
         PL_TRY(settle(p, p->item[i], e));
+        if (p->items->batch && p->item[i]->output)
+            transit_item_drop_input(p->item[i]);
     }
     return PL_OK;
 }

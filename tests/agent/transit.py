@@ -139,6 +139,11 @@ def batches(agent):
     ok('and in a rewrap with 200, as in Vault',
        status == 200 and ['ciphertext' in item for item in moved['batch_results']] == [True, False], moved)
     refused('a batch is limited', agent.put('encrypt/orders', batch_input=[{}] * 4097), '4096 items')
+    large = [{'plaintext': b64(bytes(60000))}] * 6
+    with ThreadPoolExecutor(32) as pool:
+        got = list(pool.map(lambda _: agent.put('encrypt/orders', batch_input=large), range(32)))
+    ok('large batches at once do not fail each other', all(status == 200 for status, _ in got),
+       [response for status, response in got if status != 200][:1])
 
 
 def signatures(agent):

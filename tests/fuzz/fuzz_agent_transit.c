@@ -25,7 +25,9 @@ static void check_item(const struct transit_item *item, const struct transit_req
 static void read_items(const struct transit_request *request, const struct pl_type_row *type)
 {
     struct transit_items items PL_CLEANUP(transit_items_free) = {0};
-    const pl_err e = transit_items_read(&items, request, type);
+    struct transit_request copy = *request;
+    json_auto_t *body = copy.body = json_deep_copy(request->body);
+    const pl_err e = transit_items_read(&items, &copy, type);
     if (e != PL_OK) {
         const struct transit_response response = transit_failure(e);
         FUZZ_CHECK(response.status == 400 && response.body);
