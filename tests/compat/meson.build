@@ -8,6 +8,8 @@ test('compat_stored', find_program('stored.py'), env: compat_env, depends: compa
   protocol: 'tap', timeout: 240)
 test('compat_typed', find_program('typed.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
+test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
+  suite: 'e2e', protocol: 'tap', timeout: 240)
 test('compat_copies', find_program('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_history', find_program('history.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
