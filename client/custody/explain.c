@@ -71,8 +71,9 @@ static const struct {
     [PL_LEFT_INACTIVE] = {PL_E_STATE,
                           "the key is frozen or deleted at vault %s, and only an active "
                           "key is copied; unfreeze or restore it first"},
-    [PL_LEFT_LOST] = {PL_E_RECOVER_FEW, "too few copies remain, so the key is lost unless a vault "
-                                        "that held it returns"},
+    [PL_LEFT_LOST] = {PL_E_RECOVER_FEW,
+                      "too few copies remain, so the key is lost unless a vault "
+                      "that held it returns; to give it up, move its files out of the folder"},
     [PL_LEFT_LIMIT] = {PL_E_TRANSFER_REPLICAS,
                        "the policy allows fewer replicas than are wanted; run "
                        "`pleiad key replicate --key KEY --update-policy`"},
@@ -89,13 +90,18 @@ static const struct {
                                 "start it, reshare without it, or give --allow-unreachable"},
     [PL_LEFT_RECEIVED] = {PL_E_KEY_EXISTS,
                           "the target has received the key; repeat the hand-over to finish"},
+    [PL_LEFT_TARGET_GONE] =
+        {PL_E_NET_CONNECT,
+         "the target of a hand-over, vault %s, has left the constellation; repeat "
+         "`pleiad key hand-over` with --abort"},
     [PL_LEFT_FORMER] = {PL_E_STATE,
                         "vault %s keeps a former copy, since too few holders confirm all that it "
                         "contains; the owner can remove it with `pleiad key hand-over "
                         "--destroy-source` or `pleiad key reshare --retire`"},
-    [PL_LEFT_STRAY] = {PL_E_KEY_EXISTS,
-                       "vault %s holds a copy that this descriptor does not name; use the newest "
-                       "descriptor, or run `pleiad key hand-over --from %s --destroy-source`"},
+    [PL_LEFT_STRAY] =
+        {PL_E_KEY_EXISTS,
+         "vault %s holds a copy that this descriptor does not name; use the newest "
+         "descriptor, or run `pleiad key hand-over --key KEY --from %s --to %s --destroy-source`"},
 };
 
 const char *pl_action_verb(enum pl_action_kind kind) { return actions[kind].verb; }
@@ -114,13 +120,18 @@ static void explain_obstacle(struct pl_left *out, const struct pl_custody *c, st
 {
     const pl_err seen = pl_location_of(c, a.at)->seen.error;
     const bool silent = a.obstacle == PL_LEFT_SILENT || a.obstacle == PL_LEFT_MACHINE_HIDDEN;
-    char id[9];
+    const struct pl_copy *holder = pl_plan_find(&c->plan, PL_ROLE_HOLDER);
+    char id[9], holder_id[9];
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_stays(copy) && memcmp(copy->handle, a.at->handle, sizeof(copy->handle)) == 0)
+            holder = copy;
     pl_hex(id, pl_span(a.at->vault_id, 4));
+    pl_hex(holder_id, pl_span((holder ? holder : a.at)->vault_id, 4));
     out->error = silent && seen && seen != PL_OK ? seen : pl_told_err(obstacles[a.obstacle].code);
     if (a.obstacle == PL_LEFT_SILENT && strncmp(pl_error_name(out->error), "NET_", 4) != 0)
         snprintf(out->text, sizeof(out->text), "vault %s: %s", id, pl_error_text(out->error));
     else
-        snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id);
+        snprintf(out->text, sizeof(out->text), obstacles[a.obstacle].text, id, id, holder_id);
 }
 
 static void explain_failure(struct pl_left *out, const struct pl_custody *c, struct pl_action a)

@@ -145,6 +145,14 @@ static bool is_being_removed(const struct pl_plan *p)
     return is_removal(p->state) && state_in_force(p);
 }
 
+bool pl_plan_removal_is_due(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && c->state_due && !c->gone && c->state != PL_COPY_DELETED)
+            return is_being_removed(p);
+    return false;
+}
+
 static bool may_serve(const struct pl_copy *c)
 {
     return c->state == PL_COPY_ACTIVE || c->state == PL_COPY_HIDDEN;
@@ -266,7 +274,8 @@ static unsigned witnesses_needed(const struct pl_plan *p)
 
 uint32_t pl_plan_newest(const struct pl_plan *p)
 {
-    return confirmed_version(p, p->insists ? 1 : witnesses_needed(p));
+    const bool rotates = p->insists && p->goals == PL_GOAL_VERSIONS;
+    return confirmed_version(p, rotates ? 1 : witnesses_needed(p));
 }
 
 static bool min_version_in_force(const struct pl_plan *p)
@@ -348,8 +357,8 @@ static struct pl_action conflict(const struct pl_plan *p)
     }
     if (!first || p->insists)
         return nothing;
-    if (narrows(p->state) && first->state == PL_COPY_ACTIVE &&
-        (p->state == PL_HSM_FREEZE || pl_plan_state_begun(p)))
+    /* Even a change that has reached no holder may have replaced the record of a freeze. */
+    if (first->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
         return left(PL_LEFT_STATE, first);
     return !p->changing && differ(first->policy, p->policy) ? left(PL_LEFT_POLICY, first) : nothing;
 }
@@ -361,7 +370,7 @@ static struct pl_action plan_agreement(const struct pl_plan *p)
     if (a.obstacle)
         return a;
     PL_EACH_COPY(c, p) {
-        if (!pl_copy_stays(c))
+        if (!is_holder(c) || c->gone)
             continue;
         if (!pl_copy_is_known(c) && (!removed || c->state_due))
             return unanswered(c);
@@ -400,9 +409,10 @@ struct pl_copy *pl_plan_source(const struct pl_plan *p)
 
 static bool can_receive(const struct pl_plan *p, const struct pl_copy *c)
 {
-    bool updatable = c->acceptable && !p->changing;
+    bool updatable = c->acceptable;
     PL_EACH_COPY(h, p)
-        updatable &= !has_failed(h, PL_DO_UPDATE_PROFILES);
+        updatable &= !has_failed(h, PL_DO_UPDATE_PROFILES) &&
+                     !(p->changing && h->policy_due && is_holder(h) && !h->gone);
     return c->eligible && (c->accepted || updatable) && !has_failed(c, PL_DO_TRANSFER);
 }
 
@@ -420,7 +430,7 @@ static struct pl_action without_source(const struct pl_plan *p)
 {
     struct pl_action a = left(PL_LEFT_LOST, p->copy);
     PL_EACH_COPY(c, p) {
-        if (!is_holder(c) || c->gone)
+        if (!is_holder(c) || c->gone || (c->leaving && pl_plan_staying(p)))
             continue;
         if (c->state == PL_COPY_ACTIVE)
             return is_set(c->policy) ? nothing : left(PL_LEFT_HIDDEN, c);
@@ -544,8 +554,12 @@ static bool is_outdated(const struct pl_plan *p, const struct pl_copy *target,
     if (!source || !pl_copy_exists(source))
         return !pl_plan_is_current(p, target) ||
                (!p->changing && differ(target->policy, p->policy));
-    return target->version < source->version || target->min_version != source->min_version ||
-           differ(target->policy, source->policy);
+    /* The source of a hand-over is frozen, so only the target may have caught up. */
+    const bool retired = source->versions_due && target->min_version == p->min_version;
+    const bool changed = source->policy_due && equal(target->policy, p->policy);
+    return target->version < source->version ||
+           (target->min_version != source->min_version && !retired) ||
+           (differ(target->policy, source->policy) && !changed);
 }
 
 static struct pl_action adopt(const struct pl_plan *p, struct pl_copy *target,
@@ -603,7 +617,7 @@ static struct pl_action send_move(const struct pl_plan *p, struct pl_copy *targe
 static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *target)
 {
     struct pl_copy *source = departing(p);
-    if (!source || !source->leaving ||
+    if (!source || !source->leaving || (source->gone && target->gone) ||
         (source->state == PL_COPY_ACTIVE && target->state != PL_COPY_ABSENT))
         return act(PL_DO_ABANDON, target, NULL);
     if (!(p->goals & PL_GOAL_MOVE))
@@ -611,7 +625,7 @@ static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *targe
     if (p->aborts)
         return abort_move(target, source);
     if (!pl_copy_is_known(target))
-        return unanswered(target);
+        return target->gone ? left(PL_LEFT_TARGET_GONE, target) : unanswered(target);
     if (target->state == PL_COPY_ABSENT)
         return send_move(p, target, source);
     if (source->state == PL_COPY_ABSENT)
@@ -640,8 +654,8 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
     if (pl_plan_staying(p) >= p->copies)
         return act(PL_DO_ABANDON, target, NULL);
     if (!pl_copy_is_known(target))
-        return target->gone || find_target(p) ? act(PL_DO_ABANDON, target, NULL)
-                                              : unanswered(target);
+        return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
+                                                          : unanswered(target);
     if (target->state != PL_COPY_ABSENT)
         return adopt(p, target, reference(p), count_holders(p) >= p->copies ? departing(p) : NULL);
     if (!source || !target->accepted || !can_receive(p, target))
@@ -730,23 +744,26 @@ static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
         c->deleted = c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED;
 }
 
-/* A change is over once no holder lacks it. Somebody may also have changed the policy without a
- * record, which counts if enough holders agree. */
+/* A change is over once no holder lacks it, not even one that is gone and may return. Somebody may
+ * also have changed the policy without a record, which counts if enough holders agree. */
 static void observe_policy(struct pl_plan *p)
 {
     const struct pl_copy *first = NULL;
     unsigned agreeing = 0, unknown = 0;
     PL_EACH_COPY(c, p) {
+        if (is_holder(c) && p->changing && c->policy_due)
+            return;
         if (!is_holder(c) || c->gone)
             continue;
         first = first || !is_set(c->policy) ? first : c;
-        if ((first && differ(c->policy, first->policy)) || (p->changing && c->policy_due))
+        if (first && differ(c->policy, first->policy))
             return;
         unknown += !is_set(c->policy) || c->pending;
         agreeing += is_set(c->policy);
     }
     p->changing &= unknown > 0;
-    if (first && !p->changing && (agreeing >= witnesses_needed(p) || (p->insists && !unknown)))
+    const bool believed = p->insists && (p->goals & PL_GOAL_POLICY) && !unknown;
+    if (first && !p->changing && (agreeing >= witnesses_needed(p) || believed))
         memcpy(p->policy, first->policy, sizeof(p->policy));
 }
 
@@ -781,6 +798,19 @@ static void apply_transfer(const struct pl_plan *p, struct pl_copy *target, stru
     target->policy_due = source->policy_due;
     target->versions_due = source->versions_due;
     memcpy(target->policy, source->policy, sizeof(target->policy));
+}
+
+static void apply_adoption(const struct pl_plan *p, struct pl_copy *target,
+                           struct pl_copy *replaced)
+{
+    target->role = PL_ROLE_HOLDER;
+    target->failed &= ~(1U << PL_DO_TRANSFER); /* it may be the next source */
+    if (replaced && p->moves) { /* an interruption may have kept the transfer from recording this */
+        target->state_due |= replaced->state_due;
+        target->versions_due |= replaced->versions_due;
+    }
+    if (replaced)
+        make_former(replaced);
 }
 
 static void apply_profiles(struct pl_plan *p)
@@ -818,12 +848,12 @@ void pl_plan_apply(struct pl_plan *p, struct pl_action a)
         apply_transfer(p, c, a.other);
     if (a.kind == PL_DO_RESHARE)
         apply_reshare(p);
-    if (a.kind == PL_DO_CHOOSE || a.kind == PL_DO_ADOPT)
-        c->role = a.kind == PL_DO_CHOOSE ? PL_ROLE_INCOMING : PL_ROLE_HOLDER;
+    if (a.kind == PL_DO_CHOOSE)
+        c->role = PL_ROLE_INCOMING;
     if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
         make_former(c);
-    if (a.kind == PL_DO_ADOPT && a.other)
-        make_former(a.other);
+    if (a.kind == PL_DO_ADOPT)
+        apply_adoption(p, c, a.other);
     if (a.kind == PL_DO_ABANDON && p->moves && departing(p))
         departing(p)->leaving = false;
     p->moves &= pl_plan_find(p, PL_ROLE_INCOMING) != NULL;

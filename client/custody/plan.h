@@ -136,6 +136,7 @@ enum pl_obstacle {
     PL_LEFT_MACHINE,        /* this copy is another share on the target's machine */
     PL_LEFT_MACHINE_HIDDEN, /* it may be */
     PL_LEFT_RECEIVED,       /* the hand-over cannot be aborted any more */
+    PL_LEFT_TARGET_GONE,    /* it cannot be finished any more */
     PL_LEFT_FORMER,         /* too few holders have what this former copy contains */
     PL_LEFT_STRAY,          /* a copy that nothing records */
     PL_LEFT_KINDS,
@@ -176,6 +177,8 @@ void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change);
 void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version);
 /* Whether some holder has confirmed the wanted state. */
 bool pl_plan_state_begun(const struct pl_plan *p);
+/* Whether the key is deleted, and some holder may still have it. */
+bool pl_plan_removal_is_due(const struct pl_plan *p);
 /* The version that every replica is to have. */
 uint32_t pl_plan_newest(const struct pl_plan *p);
 /* Whether the copy has every recorded change. */

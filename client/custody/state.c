@@ -54,7 +54,9 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
     *out_wanted = change != PL_HSM_FREEZE || !deleted;
     if (change == PL_HSM_UNFREEZE && deleted) { /* a copy that missed the deletion must not serve */
         PL_TRY(pl_custody_survey(c));
-        return pl_custody_settle(c);
+        PL_TRY(pl_custody_settle(c));
+        if (pl_plan_removal_is_due(&c->plan))
+            return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted; restore it first");
     }
     if (change == PL_HSM_DESTROY && !deleted) {
         PL_TRY(pl_custody_survey(c));
@@ -148,6 +150,7 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     const struct pl_api_wanted before = c.wanted.m;
     if (e == PL_OK)
         e = decide(&wanted, &c, o->change);
+    PL_TRY(pl_err_code(e) == PL_E_STATE ? e : PL_OK);
     if (e == PL_OK && wanted) {
         pl_plan_want_state(&c.plan, o->change);
         /* Without a record nothing is finished later, which is safe. */

@@ -1,0 +1,327 @@
+/* Random histories of one key: commands, interruptions, lost answers, vaults that stop, return,
+ * fill up or are replaced, and one that lies. The invariants of the plan are checked against what
+ * the vaults really hold. SEED=N prints one history; HISTORIES=N runs more of them. */
+#include "tests/custody/world.h"
+#include "tests/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { HISTORIES = 30000, EVENTS = 30, ACTIONS_MAX = 300 };
+
+static struct {
+    const char *broken; /* the first invariant that this history breaks */
+    unsigned actions;   /* of the running command */
+    unsigned taken[PL_DO_KINDS];
+} seen;
+
+static void expect(bool holds, const char *invariant)
+{
+    if (!holds && !seen.broken)
+        seen.broken = invariant;
+}
+
+static bool is_honest(struct world *w, const struct pl_copy *c) { return !vault_of(w, c)->lies; }
+
+static void print_world(struct world *w, const char *event)
+{
+    static const char *const roles[] = {"", " holder", " incoming", " former"};
+    static const char *const states[] = {"?",      "?",     "absent", "deleted",
+                                         "frozen", "moved", "active"};
+    const struct pl_plan *r = &w->record;
+    printf("# %s%s: state %d, policy %d%s, version %u from %u, %u copies%s\n", event,
+           w->interrupted ? ", interrupted" : "", r->state, r->policy[0], r->changing ? "..." : "",
+           r->version, r->min_version, r->copies, r->moves ? ", moving" : "");
+    for (size_t i = 0; i < r->n; i++) {
+        const struct pl_copy *c = &w->recorded[i];
+        const struct held *h = &w->held[i];
+        const struct vault *v = &w->vault[h->vault];
+        if (c->role || h->state != PL_COPY_ABSENT)
+            printf(
+                "#     %d/%d on %d%s, listed %d up %d lies %d: %s p%d v%d-%d (seen %s), due %d%d\n",
+                h->vault, h->handle, v->machine, roles[c->role], v->listed, v->up, v->lies,
+                states[h->state], h->policy, h->min_version, h->version, states[w->copy[i].state],
+                c->state_due, c->versions_due);
+    }
+}
+
+/* ---- Before each action ---------------------------------------------------------------------- */
+
+/* The holders that really have what this copy has, and that the owner can rely on. */
+static unsigned survivors(struct world *w, const struct pl_copy *removed)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(c, &w->plan) {
+        const struct held *h = held_by(w, c);
+        const bool named = w->plan.insists && c->handle[0] == removed->handle[0];
+        if (c == removed || c->role != PL_ROLE_HOLDER)
+            continue;
+        if (named && !is_honest(w, c)) /* a person has chosen to believe this vault */
+            return w->plan.needed;
+        if (is_honest(w, c) && h->state >= PL_COPY_FROZEN &&
+            h->version >= held_by(w, removed)->version)
+            n += named ? w->plan.needed : 1;
+    }
+    return n;
+}
+
+static void check_adoption(struct world *w, const struct pl_copy *c)
+{
+    const struct held *h = held_by(w, c);
+    expect(!w->acknowledged.closed || h->state != PL_COPY_ACTIVE || c->state_due,
+           "a new holder does not undo a freeze or a deletion");
+    expect(h->version >= w->acknowledged.version || c->versions_due || h->derives,
+           "a new holder does not undo a rotation");
+}
+
+static void check_action(struct world *w, struct pl_action a)
+{
+    const struct held *h = held_by(w, a.at);
+    if (w->trace)
+        printf("#   action %d at %d/%d\n", a.kind, h->vault, h->handle);
+    seen.taken[a.kind]++;
+    expect(++seen.actions < ACTIONS_MAX, "a command ends");
+    w->interrupted |= seen.actions >= ACTIONS_MAX;
+    if (!is_honest(w, a.at))
+        return;
+    if ((a.kind == PL_DO_DELETE || a.kind == PL_DO_DESTROY) && !w->asked.removed)
+        expect(survivors(w, a.at) >= w->plan.needed, "a removed copy survives one lying vault");
+    if (a.kind == PL_DO_UNFREEZE && !w->plan.aborts)
+        expect(!w->acknowledged.closed, "nothing is unfrozen against the owner's last word");
+    if (a.kind == PL_DO_RESTORE)
+        expect(!w->acknowledged.removed, "nothing is restored against the owner's last word");
+    if (a.kind == PL_DO_SET_POLICY)
+        expect(w->plan.policy[0] > h->policy && w->plan.policy[0] <= w->asked.policy,
+               "a vault gets only a later policy, and only one that the owner has asked for");
+    if (a.kind == PL_DO_ROTATE && !h->suspect)
+        expect(h->version < w->asked.version, "no version is added unasked");
+    if (a.kind == PL_DO_SET_MIN_VERSION)
+        expect(w->plan.min_version <= w->asked.min_version, "no version is retired unasked");
+    if (a.kind == PL_DO_ADOPT && !h->suspect)
+        check_adoption(w, a.at);
+    if (a.kind == PL_DO_RESHARE)
+        expect(!w->acknowledged.closed, "a reshare does not undo a freeze or a deletion");
+}
+
+/* ---- After each command ---------------------------------------------------------------------- */
+
+static void check_machines(struct world *w)
+{
+    PL_EACH_COPY(a, &w->plan)
+        PL_EACH_COPY(b, &w->plan) {
+            const struct held *x = held_by(w, a), *y = held_by(w, b);
+            if (x->handle != y->handle && x->generation == y->generation &&
+                x->state != PL_COPY_ABSENT && y->state != PL_COPY_ABSENT && is_honest(w, a) &&
+                is_honest(w, b) && vault_of(w, a)->listed && vault_of(w, b)->listed)
+                expect(vault_of(w, a)->machine != vault_of(w, b)->machine,
+                       "no machine holds two shares of one generation");
+        }
+}
+
+static bool reports_nothing(struct world *w)
+{
+    bool left = false;
+    for (unsigned part = 0; part < PL_PLAN_PARTS; part++) {
+        left |= is_left(w, part);
+    }
+    return !left && !w->interrupted;
+}
+
+static void check_holder(struct world *w, const struct held *h)
+{
+    const struct intent *wanted = &w->acknowledged;
+    expect(!wanted->closed || h->state != PL_COPY_ACTIVE, "a freeze reaches every holder");
+    expect(!wanted->removed || h->state <= PL_COPY_DELETED, "a deletion reaches every holder");
+    if (h->state <= PL_COPY_DELETED) {
+        expect(w->asked.removed, "every holder has the key");
+        return;
+    }
+    expect(h->policy >= wanted->policy, "a policy reaches every holder");
+    expect(h->version >= wanted->version, "a rotation reaches every holder");
+    expect(h->min_version >= wanted->min_version, "a minimum version reaches every holder");
+}
+
+/* What a repair that reports nothing promises. */
+static void check_repaired(struct world *w)
+{
+    unsigned holders = 0;
+    PL_EACH_COPY(c, &w->plan) {
+        holders += c->role == PL_ROLE_HOLDER && (vault_of(w, c)->listed || vault_of(w, c)->up);
+        if (!is_honest(w, c) || !vault_of(w, c)->listed)
+            continue;
+        if (c->role == PL_ROLE_HOLDER && !held_by(w, c)->suspect)
+            check_holder(w, held_by(w, c));
+        if (c->role != PL_ROLE_HOLDER && (vault_of(w, c)->up || c->role != PL_ROLE_UNRECORDED))
+            expect(held_by(w, c)->state <= PL_COPY_DELETED, "no other copy is left unnamed");
+    }
+    expect(w->asked.removed || holders >= (w->plan.split ? SHARES : w->record.copies),
+           "the key has all its copies");
+}
+
+/* ---- Histories ------------------------------------------------------------------------------- */
+
+static const char *disturb(struct world *w)
+{
+    struct vault *v = &w->vault[roll(w, w->vaults)];
+    const unsigned n = roll(w, 100);
+    if (n < 55) {
+        v->up = !v->dead && (!v->up || n < 20);
+        return "a vault stops or returns";
+    }
+    if (n < 70) {
+        v->full = !v->full;
+        return "a disk fills or is emptied";
+    }
+    if (!v->listed || w->vaults == VAULTS) {
+        v->listed = !v->dead;
+        return "a vault is listed again";
+    }
+    v->listed = v->up = false;
+    v->dead = chance(w, 70);
+    add_vault(w, w->vaults + 1);
+    return "a vault is replaced";
+}
+
+static const char *change(struct world *w)
+{
+    static const char *const words[] = {"", "freeze", "unfreeze", "delete", "restore", "destroy"};
+    static const enum pl_hsm_change changes[] = {
+        PL_HSM_FREEZE,   PL_HSM_FREEZE,   PL_HSM_FREEZE, PL_HSM_UNFREEZE, PL_HSM_UNFREEZE,
+        PL_HSM_UNFREEZE, PL_HSM_UNFREEZE, PL_HSM_DELETE, PL_HSM_RESTORE,  PL_HSM_RESTORE};
+    enum pl_hsm_change c = changes[roll(w, sizeof(changes) / sizeof(*changes))];
+    c = w->acknowledged.removed && chance(w, 30) ? PL_HSM_DESTROY : c;
+    change_state(w, c);
+    if (c == PL_HSM_DELETE && w->acknowledged.removed && !w->interrupted &&
+        !is_left(w, PL_PART_NARROWING))
+        PL_EACH_COPY(copy, &w->plan)
+            expect(copy->role != PL_ROLE_FORMER || !is_honest(w, copy) || copy->gone ||
+                       held_by(w, copy)->state <= PL_COPY_DELETED,
+                   "a deletion reaches every former copy, or names it");
+    return words[c];
+}
+
+static const char *command(struct world *w)
+{
+    const unsigned n = roll(w, 100);
+    if (n < 20)
+        return change(w);
+    if (n < 30)
+        return change_policy(w), "policy set";
+    if (n < 45)
+        return rotate(w, n < 34), "rotate";
+    if (n < 52)
+        return replicate(w, 2 + roll(w, 3), n < 48), "replicate";
+    if (n < 65)
+        return hand_over(w), "hand over";
+    if (n < 69)
+        return abort_hand_over(w), "abort";
+    if (n < 74)
+        return destroy_source(w), "destroy the source";
+    repair(w);
+    if (reports_nothing(w))
+        check_repaired(w);
+    return "repair";
+}
+
+static bool repairs_everything(struct world *w)
+{
+    seen.actions = 0;
+    repair(w);
+    const bool whole = reports_nothing(w);
+    if (whole)
+        check_repaired(w);
+    if (w->trace)
+        print_world(w, "repair");
+    return whole;
+}
+
+/* What the manual tells a person to do about the things that repair leaves. */
+static void decide(struct world *w)
+{
+    seen.actions = 0;
+    abort_hand_over(w);
+    if (w->asked.removed)
+        change_state(w, PL_HSM_RESTORE);
+    change_state(w, PL_HSM_UNFREEZE);
+    change_policy(w);
+    rotate(w, true);
+    replicate(w, 2, false);
+}
+
+static bool is_lost(struct world *w)
+{
+    unsigned left = 0;
+    PL_EACH_COPY(c, &w->plan) {
+        left += c->role == PL_ROLE_HOLDER && pl_copy_exists(c);
+        if (c->role == PL_ROLE_HOLDER && c->state == PL_COPY_ABSENT) /* it was destroyed */
+            return true;
+    }
+    return left < w->plan.needed;
+}
+
+/* Ends every fault, and returns whether repair then leaves nothing to a person. */
+static bool recover(struct world *w, bool lied)
+{
+    w->faults = 0;
+    for (struct vault *v = w->vault; v < w->vault + w->vaults; v++) {
+        v->up = v->listed;
+        v->full = false;
+    }
+    const bool whole = repairs_everything(w);
+    repairs_everything(w);
+    expect(lied || seen.actions == 0, "a second repair has nothing to do");
+    if (whole || lied || is_lost(w))
+        return whole;
+    decide(w);
+    expect(repairs_everything(w) || is_lost(w) ||
+               pl_plan_part(&w->plan, PL_PART_COPIES).obstacle == PL_LEFT_NO_VAULT,
+           "a person's decision settles whatever repair leaves");
+    return false;
+}
+
+static bool run_history(uint64_t seed, bool trace)
+{
+    static struct world w;
+    const bool lies = seed % 3 == 0;
+    w = (struct world){
+        .random = seed * 0x9e3779b97f4a7c15U, .before = check_action, .trace = trace};
+    seen.actions = 0;
+    create(&w, seed % 4 == 0);
+    w.vault[roll(&w, w.vaults)].lies = lies;
+    w.faults = roll(&w, 3) * 4;
+    for (unsigned i = 0; i < EVENTS && !seen.broken && w.plan.n + 4 * SHARES < SLOTS; i++) {
+        seen.actions = 0;
+        w.interrupted = false;
+        const char *event = chance(&w, 35) ? disturb(&w) : command(&w);
+        check_machines(&w);
+        if (trace)
+            print_world(&w, event);
+    }
+    return !seen.broken && recover(&w, lies);
+}
+
+static unsigned setting(const char *name, unsigned otherwise)
+{
+    const char *text = getenv(name);
+    return text ? (unsigned)strtoul(text, NULL, 10) : otherwise;
+}
+
+TEST(random_histories_keep_the_invariants)
+{
+    const unsigned only = setting("SEED", 0), n = only ? 1 : setting("HISTORIES", HISTORIES);
+    unsigned broken = 0, whole = 0;
+    for (unsigned seed = only ? only : 1, i = 0; i < n; seed++, i++) {
+        seen.broken = NULL;
+        whole += run_history(seed, only != 0);
+        if (seen.broken && broken++ < 20)
+            printf("# SEED=%u breaks: %s\n", seed, seen.broken);
+    }
+    printf("# %u histories; the last repair left nothing to a person in %u\n", n, whole);
+    CHECK(broken == 0);
+    /* The histories must reach every action that the model has, and many must need nobody. */
+    for (unsigned kind = PL_DO_FREEZE; !only && kind < PL_DO_KINDS; kind++)
+        CHECK(seen.taken[kind] > 0 || kind == PL_DO_UPDATE_PROFILES);
+    CHECK(only || whole > n / 3);
+}
+
+TEST_MAIN()
