@@ -269,7 +269,7 @@ struct pl_state_order {
     enum pl_connect_as as;
     pl_err (*send)(void *arg);
     void *arg;
-    const struct pl_report *report;
+    struct pl_report *report;
 };
 PL_CHECKED pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *order);
 

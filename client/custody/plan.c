@@ -583,7 +583,7 @@ static struct pl_action check_machines(const struct pl_plan *p, const struct pl_
             continue;
         if (equal(c->machine, target->machine) || equal(c->vault_id, target->vault_id))
             return left(PL_LEFT_MACHINE, c);
-        if (!is_set(c->machine) && !p->allow_unreachable && (is_holder(c) || !c->gone))
+        if (!is_set(c->machine) && !p->allow_unreachable)
             return left(PL_LEFT_MACHINE_HIDDEN, c);
     }
     return nothing;

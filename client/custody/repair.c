@@ -38,6 +38,7 @@ static void report(struct job *j, enum pl_repair_news news, const char *action,
     if (r->order.report)
         r->order.report(r->order.arg, event);
     pthread_mutex_unlock(&r->lock);
+    event->text = "";
 }
 
 static void on_action(void *arg, struct pl_action a)

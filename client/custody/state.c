@@ -107,7 +107,7 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
                               left.text);
     PL_EACH_COPY(copy, &c->plan)
-        if (removes(change) && copy->role == PL_ROLE_FORMER && copy->gone)
+        if (removes(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
                            "vault %s has left the constellation with a copy; erase its disk",
                            pl_short_id(&pl_location_of(c, copy)->replica.place).text);
@@ -130,6 +130,31 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
     /* No vault has made the change, so it is withdrawn. */
     pl_custody_take_state(c, before);
     return pl_custody_record(c);
+}
+
+static bool is_empty_successor(const struct pl_custody *c, const struct pl_report_vault *v)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 && copy->successor &&
+            copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_ABSENT)
+            return true;
+    return false;
+}
+
+/* The vault that replaces a lost one has no copy before the repair, so its refusal is no failure.
+ * Returns whether there was no other. */
+static bool drop_empty_successors(struct pl_report *report, const struct pl_custody *c)
+{
+    size_t kept = 0, made = 0, dropped = 0;
+    for (size_t i = 0; i < report->vaults; i++) {
+        made += !report->vault[i].why;
+        dropped += report->vault[i].why && is_empty_successor(c, &report->vault[i]);
+    }
+    for (size_t i = 0; made && i < report->vaults; i++)
+        if (!report->vault[i].why || !is_empty_successor(c, &report->vault[i]))
+            report->vault[kept++] = report->vault[i];
+    report->vaults = made ? kept : report->vaults;
+    return made && dropped && made == kept;
 }
 
 pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
@@ -162,7 +187,7 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
     e = e == PL_OK ? follow_up(&c, o, wanted, &before) : PL_OK;
-    if (sent != PL_OK)
+    if (sent != PL_OK && !drop_empty_successors(o->report, &c))
         return pl_hsm_explain(sent, "%s", detail);
     return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
 }

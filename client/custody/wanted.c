@@ -150,6 +150,9 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
     if (e == PL_OK && parse(out, anchor, ids) != PL_OK)
         e = PL_FAIL(JOURNAL_FORM);
     memcpy(out->m.id, ids.p, ID_BYTES);
+    if (pl_err_code(e) == PL_E_JOURNAL_FORM)
+        return pl_hsm_explain(
+            e, "move %s away, not the descriptor: it is damaged, or not signed by the owner", path);
     if (pl_err_code(e) != PL_E_FILE_MISSING)
         PL_TRY(pl_hsm_explain(e, "%s", path));
     return read_old_journal(out);

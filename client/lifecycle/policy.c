@@ -4,6 +4,7 @@
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
 #include "client/custody/wanted.h"
 #include "client/lifecycle/lifecycle.h"
+#include "client/split.h"
 #include "policy/change.h"
 
 #include <stdio.h>
@@ -91,6 +92,7 @@ static pl_err record(struct pl_admin *a, enum stage stage)
 {
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
+    char path[PL_HSM_PATH_SIZE];
     uint8_t digest[32];
     const struct pl_policy *next = result_of(digest, a);
     if (a->lock < 0 || !next)
@@ -105,6 +107,10 @@ static pl_err record(struct pl_admin *a, enum stage stage)
     w.m.has_policy = !refused;
     memcpy(w.m.policy, digest, sizeof(digest));
     PL_TRY(pl_wanted_write(&w));
+    /* This lists the folder, so a change of many keys leaves it to a repair. */
+    if (stage == FINISHED && a->update.op == PL_OP_UPDATE_POLICY &&
+        pl_hsm_join(path, a->path, ".wanted") == PL_OK)
+        pl_file_drop_torn(path);
     a->plan.resumable = w.m.has_change && pl_wanted_is_writable(&w);
     return PL_OK;
 }

@@ -140,8 +140,8 @@ static void on_event(void *arg, const struct pl_repair_event *event)
     }
     /* Status 3 says that the same command may succeed later, so anything else prevails. */
     const int code = event->error ? tool_exit_of(pl_err_code(event->error)) : TOOL_DONE;
-    const bool waits = code != TOOL_REFUSED &&
-                       pl_err_code(event->error ? event->error : PL_OK) != PL_E_REPLICA_LAGS;
+    const enum pl_code why = pl_err_code(event->error ? event->error : PL_OK);
+    const bool waits = code != TOOL_REFUSED && why != PL_E_REPLICA_LAGS && why != PL_E_RECOVER_FEW;
     if (event->error && tally->code != TOOL_REFUSED)
         tally->code = waits ? TOOL_UNREACHABLE : TOOL_REFUSED;
     tally->reshared += event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0;
@@ -158,7 +158,7 @@ static void print_summary(const struct tally *tally)
         printf("%zu %s: %zu as wanted, %zu %s, %zu with something left\n", tally->keys,
                tally->keys == 1 ? "key" : "keys", tally->keys - tally->repaired - tally->left,
                tally->repaired, dry_run ? "to repair" : "repaired", tally->left);
-    if (tally->reshared)
+    if (tally->reshared && !dry_run)
         tool_note(tally->t, "a reshared secret needs its new descriptor: replace the copies that "
                             "applications keep outside this folder");
 }
