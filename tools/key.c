@@ -352,6 +352,22 @@ static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_orde
     return e;
 }
 
+static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl_err e)
+{
+    if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
+        if (change)
+            tool_key_changed(t);
+        pl_err out = print_states(t, &j->j.report);
+        e = out == PL_OK ? e : out;
+    }
+    if (!change && j->j.report.vaults)
+        tool_warn_of_expiry(t, &j->j, pl_wr_span(&j->descriptor));
+    const int code = tool_seats_done(t, &j->j, e);
+    if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
+        tool_note(t, "a vault also denies this if it has already destroyed the key");
+    return code;
+}
+
 /* One change at each vault, or with 0 none. Where only some made it their states are shown all the
  * same. question: to be agreed to before; may be NULL. */
 static int at_each(struct tool *t, enum pl_hsm_change change, const char *question)
@@ -372,18 +388,7 @@ static int at_each(struct tool *t, enum pl_hsm_change change, const char *questi
     }
     if (e == PL_OK)
         e = change ? change_state(t, &j, o, change) : pl_keys_status(j.j.app, &o, &j.j.report);
-    if (e == PL_OK || pl_err_code(e) == PL_E_KEYS_SOME) {
-        if (change)
-            tool_key_changed(t);
-        pl_err out = print_states(t, &j.j.report);
-        e = out == PL_OK ? e : out;
-    }
-    if (!change && j.j.report.vaults)
-        tool_warn_of_expiry(t, &j.j, pl_wr_span(&j.descriptor));
-    code = tool_seats_done(t, &j.j, e);
-    if (change == PL_HSM_DESTROY && code == TOOL_REFUSED && pl_err_code(e) == PL_E_KEYS_SOME)
-        tool_note(t, "a vault also denies this if it has already destroyed the key");
-    return code;
+    return conclude(t, &j, change, e);
 }
 
 static int status(struct tool *t) { return at_each(t, 0, NULL); }

@@ -200,6 +200,7 @@ static inline bool pl_copy_stays(const struct pl_copy *c)
     return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
 }
 
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `c` is declared here. */
 #define PL_EACH_COPY(c, p) for (struct pl_copy *c = (p)->copy; (c) < (p)->copy + (p)->n; (c)++)
 
 #endif

@@ -39,9 +39,10 @@ static pl_err message_of(struct message *out, struct pl_crypto *c, struct pl_spa
 
 pl_err pl_wanted_set_change(struct pl_wanted *w, struct pl_span text)
 {
-    struct pl_wr previous PL_CLEANUP(pl_wr_free) = w->change_text; /* `text` may borrow from it */
+    struct pl_wr previous = w->change_text; /* `text` may borrow from it */
     w->change_text = pl_wr_heap(FILE_BYTES);
     pl_wr_bytes(&w->change_text, text);
+    pl_wr_free(&previous);
     pl_parsed_free(&w->change_memory);
     w->change_memory = (struct pl_parsed){0};
     w->change = (struct pl_api_change_journal){0};

@@ -4,43 +4,9 @@ import json
 import os
 import shutil
 import sys
-import threading
-import time
 
-from world import PLEIAD, Agent, b64, end, ok, play, pleiad, read, run, until, write
-
-HELLO = b64(b'hello')
-
-
-class Application(threading.Thread):
-    """Encrypts, decrypts and signs through an agent, and keeps every failure."""
-
-    def __init__(self, agent):
-        super().__init__(daemon=True)
-        self.agent, self.rounds, self.failures, self.ending = agent, 0, [], False
-        self.start()
-
-    def call(self, route, **body):
-        status, data = self.agent.put(route, **body)
-        if status != 200:
-            self.failures.append((route, status, data))
-        return data
-
-    def run(self):
-        while not self.ending:
-            self.call('decrypt/data', ciphertext=self.call('encrypt/data', plaintext=HELLO).get('ciphertext'))
-            self.call('sign/signer', input=HELLO)
-            self.rounds += 1
-            time.sleep(0.01)
-
-    def goes_on(self):
-        before = self.rounds
-        return until(lambda: self.rounds > before + 2) and not self.failures
-
-    def end(self):
-        self.ending = True
-        self.join()
-        return self.agent.stop()
+from application import HELLO, Application
+from world import PLEIAD, Agent, end, ok, play, pleiad, read, run, write
 
 
 def numbers():

@@ -241,9 +241,9 @@ void change_policy(struct world *w)
     survey(w);
     struct pl_action a = {PL_DO_SET_POLICY, .at = any(w, PL_ROLE_HOLDER)};
     PL_EACH_COPY(c, &w->plan)
-        if (!pl_copy_is_live(a.at) && c->role == PL_ROLE_HOLDER)
+        if (a.at && !pl_copy_is_live(a.at) && c->role == PL_ROLE_HOLDER)
             a.at = c;
-    if (!pl_copy_is_live(a.at) || w->plan.moves)
+    if (!a.at || !pl_copy_is_live(a.at) || w->plan.moves)
         return;
     const struct pl_plan before = w->plan;
     w->plan.policy[0] = ++w->asked.policy;

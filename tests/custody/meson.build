@@ -2,3 +2,14 @@
 test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
   '../../client/custody/plan.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap', timeout: 180)
+custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
+  'KILL_LIBS': kill_at.full_path() + ':' + kill_at_message.full_path()}
+foreach name, run : {
+  'repair': ['repair.py', [], []],
+  'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
+  'custody_histories': ['histories.py', ['30'], ['plain']],
+  'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
+}
+  test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
+    depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)
+endforeach

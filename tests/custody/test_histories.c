@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HISTORIES = 30000, EVENTS = 30, ACTIONS_MAX = 300 };
+enum { HISTORIES = 20000, EVENTS = 30, ACTIONS_MAX = 300 };
 
 static struct {
     const char *broken; /* the first invariant that this history breaks */

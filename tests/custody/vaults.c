@@ -131,35 +131,37 @@ bool request(struct world *w, struct pl_action a)
     return done && answered;
 }
 
-/* Returns the copy whose vault has failed, or NULL. */
-static struct pl_copy *send_parcel(struct world *w, struct pl_copy *source, struct pl_copy *target)
+enum blame { NOBODY, SOURCE, TARGET };
+
+static enum blame send_parcel(struct world *w, struct pl_copy *source, struct pl_copy *target)
 {
     struct held *from = held_by(w, source), *to = held_by(w, target);
     const bool moves = w->plan.moves;
     if (from->state < (moves ? PL_COPY_FROZEN : PL_COPY_ACTIVE) || chance(w, w->faults))
-        return source;
+        return SOURCE;
     if (moves && from->state == PL_COPY_ACTIVE)
         from->state = PL_COPY_HANDED_OVER;
     from->derives |= !moves;
     if (vault_of(w, target)->full || to->state != PL_COPY_ABSENT || chance(w, w->faults))
-        return target;
+        return TARGET;
     const uint8_t vault = to->vault;
     *to = *from;
     to->vault = vault;
     to->suspect |= vault_of(w, source)->lies;
     to->state = from->state == PL_COPY_FROZEN ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
-    return chance(w, w->faults) ? target : NULL;
+    return chance(w, w->faults) ? TARGET : NOBODY;
 }
 
 void transfer(struct world *w, struct pl_copy *source, struct pl_copy *target)
 {
-    struct pl_copy *blamed = send_parcel(w, source, target);
-    (blamed ? blamed : target)->failed |= 1U << PL_DO_TRANSFER;
+    const enum blame blame = send_parcel(w, source, target);
+    struct pl_copy *blamed = blame == SOURCE ? source : target;
+    blamed->failed |= 1U << PL_DO_TRANSFER;
     target->state_due = source->state_due;
     target->versions_due = source->versions_due;
     describe(w, source);
     describe(w, target);
-    if (blamed && chance(w, 50))
+    if (blame != NOBODY && chance(w, 50))
         lose(w, blamed);
     pl_plan_observe(&w->plan);
 }
@@ -186,7 +188,7 @@ bool split(struct world *w)
         c->leaving = c->state_due = c->policy_due = false;
     }
     w->generation++;
-    for (uint8_t i = 0; i < SHARES; i++) {
+    for (unsigned i = 0; i < SHARES; i++) {
         struct pl_copy *c = copy_at(w, chosen[i], (uint8_t)(w->generation * SHARES + i));
         c->role = PL_ROLE_HOLDER;
         held_by(w, c)->state = PL_COPY_ACTIVE;

@@ -579,7 +579,7 @@ class Deletions:
         return run("key", "delete", "--as", "owner", "--json", "--report", *about(f"gone{self.n}"))
 
     def new(self, words, text):
-        return words[1] == "DELETE"
+        return words[1] in ("DELETE", "GET")  # after a failure, it asks what each vault holds
 
 
 # What it says of its own key and log, over its own channel: nobody else can know.

@@ -1,0 +1,42 @@
+"""What the tests of the custody loop ask a development constellation."""
+import json
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'agent'))
+from application import Application  # noqa: E402,F401
+from world import PLEIAD, Agent, end, ok, play, pleiad, read, run, until, write  # noqa: E402,F401
+
+
+def vaults():
+    return {v['vault_id']: v for v in json.loads(run(PLEIAD, 'dev', 'status', '--json').stdout)['vaults']}
+
+
+def holders(name):
+    file = json.loads(read(f'.pleiad/keys/{name}.key'))
+    return [v['vault_id'] for v in file.get('descriptor', file)['vaults']]
+
+
+def stop(vault_id):
+    pid = vaults()[vault_id]['vault_pid']
+    if pid:
+        os.kill(pid, signal.SIGKILL)
+        until(lambda: not vaults()[vault_id]['vault_pid'])
+
+
+def replace(vault_id):
+    pleiad('dev', 'up', '--replace', str(vaults()[vault_id]['number']))
+
+
+def copies(name):
+    """What each holder says about the key."""
+    return json.loads(run(PLEIAD, 'drill', '--key', name, '--json').stdout)['vaults']
+
+
+def stray_files():
+    return [name for name in os.listdir('.pleiad/keys') if not name.endswith(('.key', '.key.wanted'))]
+
+
+def said(done):
+    return done.stdout + done.stderr
