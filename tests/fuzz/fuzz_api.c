@@ -1,4 +1,4 @@
-/* Every message of api.def: the first byte says which, the rest is its text. What is read can be
+/* Every message of api.def: the input selects one, and the rest is its text. What is read can be
  * written; what was written reads as the same and is written as the same. The scratch is as large
  * as promised and ends there. */
 #include "fuzz.h"
@@ -38,13 +38,31 @@ static pl_err try_read(struct held *h, enum pl_api_msg kind, struct pl_span body
     return e;
 }
 
+/* Removes the selector from the input. A seed starts with its message's name and a space, which
+ * stays valid when messages are added. In any other input, the first byte is the position. */
+static enum pl_api_msg take_kind(struct pl_span *input)
+{
+    for (enum pl_api_msg kind = 1; kind < PL_API_COUNT; kind++) {
+        const char *name = pl_api_row(kind)->name;
+        const size_t n = strlen(name);
+        if (input->n > n && input->p[n] == ' ' && memcmp(input->p, name, n) == 0) {
+            *input = pl_span(input->p + n + 1, input->n - n - 1);
+            return kind;
+        }
+    }
+    const unsigned position = input->p[0] % (PL_API_COUNT - 1);
+    *input = pl_span(input->p + 1, input->n - 1);
+    return (enum pl_api_msg)(1 + position);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
         return 0;
-    enum pl_api_msg kind = (enum pl_api_msg)(1 + data[0] % (PL_API_COUNT - 1));
+    struct pl_span input = pl_span(data, size);
+    const enum pl_api_msg kind = take_kind(&input);
     struct held first PL_CLEANUP(let_go) = hold(kind);
-    if (try_read(&first, kind, pl_span(data + 1, size - 1)) != PL_OK)
+    if (try_read(&first, kind, input) != PL_OK)
         return 0;
     struct held second PL_CLEANUP(let_go) = hold(kind);
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(8 * size + 4096);
