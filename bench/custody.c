@@ -1,5 +1,9 @@
-/* bench_custody FOLDER KEYS POLICY VAULT: creates so many named Ed25519 keys in one vault, as the
- * owner and with the concurrency of `pleiad key hand-over --all`. */
+/* Creates so many named Ed25519 keys, as the owner and with the concurrency of `pleiad repair
+ * --all` and `pleiad key hand-over --all`.
+ *
+ *     bench_custody FOLDER KEYS POLICY VAULT   in one vault
+ *     bench_custody FOLDER KEYS REPLICAS       in that many vaults, under the default policy
+ */
 #include "bench/kit.h"
 #include "pleiad/key.h"
 
@@ -14,7 +18,7 @@ struct load {
     struct pl_hsm *hsm;
     struct pl_bytes policy;
     const char *vault;
-    unsigned keys;
+    unsigned keys, replicas;
     atomic_uint begun;
 };
 
@@ -35,7 +39,8 @@ static void *create_keys(void *arg)
         (void)snprintf(name, sizeof(name), "key-%u", i);
         require(pl_hsm_key_create(&key, load->hsm,
                                   &PL_HSM_KEY_SPEC(.name = name, .type = "ed25519",
-                                                   .policy = load->policy, .vault = load->vault)));
+                                                   .policy = load->policy, .vault = load->vault,
+                                                   .replicas = load->replicas)));
         pl_hsm_key_close(key);
     }
     return NULL;
@@ -45,10 +50,15 @@ int main(int argc, char **argv)
 {
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(POLICY_MAX);
     pthread_t thread[THREADS];
-    kit_need(argc == 5, "usage: bench_custody FOLDER KEYS POLICY VAULT");
-    MUST(pl_file_read(&policy, argv[3], POLICY_MAX));
-    struct load load = {
-        .policy = {policy.p, policy.n}, .vault = argv[4], .keys = kit_number(argv[2])};
+    kit_need(argc == 4 || argc == 5, "usage: bench_custody FOLDER KEYS (POLICY VAULT | REPLICAS)");
+    struct load load = {.keys = kit_number(argv[2])};
+    if (argc == 4) {
+        load.replicas = kit_number(argv[3]);
+    } else {
+        MUST(pl_file_read(&policy, argv[3], POLICY_MAX));
+        load.policy = (struct pl_bytes){policy.p, policy.n};
+        load.vault = argv[4];
+    }
     require(pl_hsm_open(&load.hsm,
                         &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true, .connections = 1)));
     for (size_t i = 0; i < THREADS; i++)

@@ -1,15 +1,17 @@
-"""The row of hand-overs: every key of a folder moves to a second vault."""
+"""The rows that act on every key of a folder: a hand-over to a second vault, and a repair."""
 import contextlib
 import json
 import shutil
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
 from typing import Any
 
 from report import Row
 
 SIZES, QUICK_SIZES, POLL_S = (1000, 10000), (100,), 0.01
+REPLICAS = 3
 
 
 def write_policy(w: Any, home: str) -> str:
@@ -34,7 +36,21 @@ def peak_mib(process: 'subprocess.Popen[str]') -> float:
     return kib / 1024
 
 
-def measure(row: Row, w: Any, home: str, keys: int) -> None:
+def observe(w: Any, command: list[str]) -> tuple[str, float, float]:
+    """Its output, seconds and peak memory in MiB. The output goes to a file, because it may exceed a pipe's buffer."""
+    with tempfile.TemporaryFile('w+', dir=w.dir) as out:
+        began = time.monotonic()
+        with subprocess.Popen(command, env=w.env, stdout=out, text=True) as process:
+            memory = peak_mib(process)
+        seconds = time.monotonic() - began
+        out.seek(0)
+        printed = out.read()
+    if process.returncode:
+        raise RuntimeError(f'{" ".join(command)}: status {process.returncode}\n{printed[-1000:]}')
+    return printed, seconds, memory
+
+
+def measure_hand_over(row: Row, w: Any, home: str, keys: int) -> None:
     status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))
     source, target = (v['vault_id'] for v in status['vaults'])
     policy = write_policy(w, home)
@@ -42,11 +58,8 @@ def measure(row: Row, w: Any, home: str, keys: int) -> None:
     w.run(['bench_custody', home, str(keys), policy, source])
     created = time.monotonic()
     command = ['pleiad', 'key', 'hand-over', '--all', '--from', source, '--to', target, '--json', '--dir', home]
-    with subprocess.Popen(command, env=w.env, stdout=subprocess.PIPE, text=True) as process:
-        memory = peak_mib(process)
-        seconds = time.monotonic() - created
-        printed = process.communicate()[0]
-    if process.returncode or json.loads(printed)['moved'] != keys:
+    printed, seconds, memory = observe(w, command)
+    if json.loads(printed)['moved'] != keys:
         raise RuntimeError(f'the hand-over of {keys} keys printed: {printed}')
     row.put(f'{keys:,} keys: creation', 'pleiad', 's', [created - began])
     row.put(f'{keys:,} keys: hand-over', 'pleiad', 's', [seconds])
@@ -55,25 +68,63 @@ def measure(row: Row, w: Any, home: str, keys: int) -> None:
     row.put(f'{keys:,} keys: peak memory of the command', 'pleiad', 'MiB', [memory])
 
 
+def measure_repair(row: Row, w: Any, home: str, keys: int) -> None:
+    began = time.monotonic()
+    w.run(['bench_custody', home, str(keys), str(REPLICAS)])
+    creation_rate = keys / (time.monotonic() - began)
+    w.run(['pleiad', 'dev', 'up', '--replace', '2', '--dir', home])
+    command = ['pleiad', 'repair', '--all', '--json', '--dir', home]
+    printed, seconds, memory = observe(w, command)
+    repaired = len({event['key'] for event in map(json.loads, printed.splitlines()) if event['action'] == 'transfer'})
+    again, idle_seconds, _ = observe(w, command)
+    if not repaired or again:
+        raise RuntimeError(f'the repair copied {repaired} of {keys} keys, and a second one printed: {again[:1000]}')
+    repair_rate = repaired / seconds
+    for what, unit, value in (('creation', 'keys/s', creation_rate),
+                              ('keys that need a repair', 'keys', repaired),
+                              ('repair', 's', seconds),
+                              ('repair', 'keys/s', repair_rate),
+                              ("repair's rate, as a share of creation's", '%', 100 * repair_rate / creation_rate),
+                              ('a second repair, with nothing to do', 's', idle_seconds),
+                              ('peak memory of the first repair', 'MiB', memory)):
+        row.put(f'{keys:,} keys: {what}', 'pleiad', unit, [value])
+
+
+@contextlib.contextmanager
+def constellation(w: Any, vaults: int) -> Iterator[str]:
+    """The folder of a new development constellation. After a failure, the world stops it."""
+    home = tempfile.mkdtemp(prefix='custody.', dir=w.dir)
+    w.authority()
+    shutil.copytree(w.path('authority'), f'{home}/authority')
+    # This configuration has room for more keys than the default one.
+    w.run(['bench_load', 'config', f'{home}/authority/root.pem', f'{home}/operator.pem', f'{home}/config.json',
+           'anyone'])
+    w.homes.add(home)
+    w.run(['pleiad', 'dev', 'up', '--vaults', str(vaults), '--dir', home])
+    yield home
+    w.run(['pleiad', 'dev', 'down', '--dir', home])
+    w.homes.remove(home)
+    shutil.rmtree(home)
+
+
 def hand_over(bench: Any) -> Row:
     row = Row('hand-over', 'Hand-over of all keys',
               ['bench_custody FOLDER KEYS POLICY VAULT', 'pleiad key hand-over --all --from VAULT --to VAULT'],
               "linear time, constant memory, and a quarter of key creation's rate")
-    w = bench.w
     for keys in QUICK_SIZES if bench.quick else SIZES:
-        home = tempfile.mkdtemp(prefix='custody.', dir=w.dir)
-        w.authority()
-        shutil.copytree(w.path('authority'), f'{home}/authority')
-        # This configuration has room for more keys than the default one.
-        w.run(['bench_load', 'config', f'{home}/authority/root.pem', f'{home}/operator.pem', f'{home}/config.json',
-               'anyone'])
-        w.homes.add(home)
-        w.run(['pleiad', 'dev', 'up', '--vaults', '2', '--dir', home])
-        measure(row, w, home, keys)
-        w.run(['pleiad', 'dev', 'down', '--dir', home])
-        w.homes.remove(home)
-        shutil.rmtree(home)
+        with constellation(bench.w, 2) as home:
+            measure_hand_over(row, bench.w, home, keys)
     return row
 
 
-ROWS = {'hand-over': hand_over}
+def repair(bench: Any) -> Row:
+    row = Row('repair', 'Repair of all keys after a vault is replaced',
+              [f'bench_custody FOLDER KEYS {REPLICAS}', 'pleiad dev up --replace 2', 'pleiad repair --all'],
+              "linear time, constant memory, and half of key creation's rate")
+    for keys in QUICK_SIZES if bench.quick else SIZES:
+        with constellation(bench.w, REPLICAS) as home:
+            measure_repair(row, bench.w, home, keys)
+    return row
+
+
+ROWS = {'hand-over': hand_over, 'repair': repair}
