@@ -249,12 +249,14 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
     struct pl_place place = {0};
     struct pl_claims claims;
     struct pl_vault_self self;
+    bool post_quantum = false;
     struct pl_round r PL_CLEANUP(pl_round_free) = {.method = health ? "GET" : NULL,
                                                    .path = "/v1/status",
                                                    .deadline_ms = deadline_ms,
                                                    .as = PL_AS_OBSERVER,
                                                    .claims = &claims,
-                                                   .self = &self};
+                                                   .self = &self,
+                                                   .post_quantum = &post_quantum};
     *out_json = NULL;
     PL_REQUIRE(strlen(endpoint) < sizeof(place.endpoint), PLACE_FORM);
     memcpy(place.endpoint, endpoint, strlen(endpoint) + 1);
@@ -267,6 +269,8 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
     }
     show_claims(&j, app->crypto, &claims, &self);
     if (health) {
+        pl_jw_key(&j, "post_quantum");
+        pl_jw_bool(&j, post_quantum);
         pl_jw_key(&j, "status");
         pl_jw_raw(&j, status);
         pl_jw_close(&j, '}');

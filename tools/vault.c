@@ -240,6 +240,7 @@ static const struct {
     {"operator", "  operator"},
     {"log_key", "  log key"},
     {"witness_key", "  witness key"},
+    {"post_quantum", "post-quantum key exchange"},
     {"state", "state"},
     {"time", "time source"},
     {"now_earliest", "  not before"},

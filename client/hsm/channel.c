@@ -495,6 +495,8 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     x->step = PL_STEP_SESSION;
     if (x->self)
         *x->self = c->self;
+    if (x->post_quantum)
+        *x->post_quantum = pl_link_peer(c->link)->post_quantum;
     x->signer = c->self.use[PL_USE_ATTESTATION];
     if (x->claims)
         *x->claims = *pl_session_leaf_claims(&c->session);

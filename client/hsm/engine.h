@@ -45,6 +45,7 @@ struct pl_exchange {
     struct pl_report_vault *seen; /* if it fails */
     struct pl_claims *claims;     /* if a vault was reached */
     struct pl_vault_self *self;   /* likewise: its keys */
+    bool *post_quantum;           /* likewise: whether the key exchange was */
     /* Runs in the I/O thread. On success `in` holds the response, else `detail` names the vault. */
     void (*done)(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail);
     /* These two run there too, and may be NULL. `follow` may replace the replicas before each

@@ -72,6 +72,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .seen = &c->seen,
                                 .self = r->self ? &r->self[i] : NULL,
                                 .claims = r->claims ? &r->claims[i] : NULL,
+                                .post_quantum = r->post_quantum ? &r->post_quantum[i] : NULL,
                                 .done = on_done};
     PL_REQUIRE(!r->stop && !caller_gives_up(run, i, 0), NET_DEADLINE);
     if (r->idempotency_key)

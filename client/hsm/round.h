@@ -40,6 +40,7 @@ struct pl_round {
     struct pl_report *report;
     struct pl_claims *claims;                    /* of each vault that was reached; may be NULL */
     struct pl_vault_self *self;                  /* likewise: its keys */
+    bool *post_quantum;                          /* likewise: whether the key exchange was */
     struct pl_hsm_result *answer[PL_VAULTS_MAX]; /* NULL for a vault that is not selected */
 };
 

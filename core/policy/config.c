@@ -141,6 +141,11 @@ static void read_name(struct pl_json *j, struct loading *l)
     pl_json_str(j, l->cfg->name, sizeof(l->cfg->name), 1, NULL);
 }
 
+static void read_post_quantum(struct pl_json *j, struct loading *l)
+{
+    pl_json_bool(j, &l->cfg->post_quantum);
+}
+
 static void read_time(struct pl_json *j, struct loading *l)
 {
     struct pl_span word = {0};
@@ -291,6 +296,7 @@ static const struct {
     {"issuers", read_issuers, true, PL_BELIEF_ISSUERS},
     {"issuer_keys", read_issuer_keys, true, PL_BELIEFS},
     {"labels", read_labels, true, PL_BELIEF_LABELS},
+    {"post_quantum", read_post_quantum, true, PL_BELIEFS},
 };
 enum { MEMBERS = sizeof(members) / sizeof(*members) };
 

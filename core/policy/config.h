@@ -13,7 +13,7 @@
  *      "roots":[{"label":"dev","tee":"sgx","trust":"dev","cert":DER}],
  *      "limits":{"keys":1000000, "log_days":365, "archive_days":30, "reseal_days":90},
  *      "issuers":[{"issuer":URL, "audience":"...", "keys":[JWK]}], "issuer_keys":"rotating",
- *      "labels":["NAME=VALUE"],
+ *      "labels":["NAME=VALUE"], "post_quantum":true,
  *      "draining":["name+id+key"],
  *      "retired":["name+id+key"],
  *      "backups":[{"log":"name+id+key", "size":812, "root":HEX}]}
@@ -103,7 +103,8 @@ struct pl_config {
     uint8_t operator_id[32]; /* SHA-256 of that member, canonical: struct pl_vault_self */
     char name[64];
     enum pl_time_source time;
-    bool anyone; /* may create */
+    bool post_quantum; /* sessions and requests about keys need a hybrid key exchange */
+    bool anyone;       /* may create */
     unsigned allowed;
     uint8_t allow[PL_CONFIG_ALLOW_MAX][32]; /* SPKI hashes, ascending */
     uint64_t keys_max, keys_per_owner, anyone_keys;

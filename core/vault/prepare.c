@@ -571,6 +571,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     t->change.attested = t->peer.claims != NULL;
     memcpy(t->change.claims, t->peer.claims_sha256, 32);
     t->vault = vault_facts(t, env);
+    PL_REQUIRE(!t->config || !t->config->post_quantum || t->peer.post_quantum, TLS_POST_QUANTUM);
     pl_err e = read_request(t, env, &m);
     /* A list is decided key by key; a refused birth or an empty vault has no policy to ask. */
     if (!t->policy || (e != PL_OK && t->call.op == PL_OP_CREATE))

@@ -259,6 +259,7 @@ struct pl_peer {
     const struct pl_claims *claims;       /* of session-bound evidence; NULL: none */
     uint8_t claims_sha256[32];            /* of measurement, platform and trust, for the log */
     uint8_t source[PL_SOURCE_BYTES];
+    bool post_quantum; /* its connection's key exchange */
 };
 /* Fills claims_sha256. */
 PL_CHECKED pl_err pl_peer_claims(struct pl_crypto *c, struct pl_peer *peer,

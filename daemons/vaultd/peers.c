@@ -132,6 +132,7 @@ static pl_err begin(struct pl_conn *c, struct client *cl)
     const struct pl_tls_peer *peer = pl_conn_peer(c);
     PL_TRY(pl_conn_begin_session(c, &cl->session));
     cl->peer.has_key = peer->present;
+    cl->peer.post_quantum = peer->post_quantum;
     pl_conn_source(c, cl->peer.source);
     cl->not_after_s = peer->not_after_s;
     memcpy(cl->peer.spki_sha256, peer->spki_sha256, 32);

@@ -524,12 +524,26 @@ static bool is_json(struct pl_span content_type)
            memcmp(content_type.p, json, sizeof(json) - 1) == 0;
 }
 
+/* A client sends secrets only after its session, so this refusal comes before they could be
+ * recorded. */
+static pl_err check_key_exchange(struct worker *w, struct pl_conn *c)
+{
+    pthread_mutex_lock(&w->vd->mutex);
+    struct pl_config *config = pl_vault_config(w->vd->vault);
+    const bool required = config && config->post_quantum;
+    pl_config_put(config);
+    pthread_mutex_unlock(&w->vd->mutex);
+    PL_REQUIRE(!required || pl_conn_peer(c)->post_quantum, TLS_POST_QUANTUM);
+    return PL_OK;
+}
+
 static void session(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     char pointer[PL_JSON_POINTER_MAX] = "";
-    pl_err e = pl_span_is(r->method, "POST") ? peers_session(c, stream, r->body, pointer)
-                                             : PL_FAIL(METHOD);
+    pl_err e = pl_span_is(r->method, "POST") ? check_key_exchange(w, c) : PL_FAIL(METHOD);
+    if (e == PL_OK)
+        e = peers_session(c, stream, r->body, pointer);
     atomic_fetch_add(e == PL_OK ? &w->vd->sessions : &w->vd->session_refusals, 1);
     if (e != PL_OK)
         send_problem(w, pl_conn_id_of(c), stream,

@@ -448,7 +448,8 @@ PL_API_CHECKED pl_err pl_vault_call(struct pl_app *app, const struct pl_call_ord
  * accepted by this call, it shows who answers. */
 PL_API_CHECKED pl_err pl_vault_show(struct pl_app *app, const char *endpoint, char **out_json);
 /* The same as "evidence", and what it answers to GET /v1/status as "status"; what both say must
- * agree, else VAULT_ANSWER. The rest of the status is the vault's unsigned word. */
+ * agree, else VAULT_ANSWER. The rest of the status is the vault's unsigned word. "post_quantum"
+ * says whether this connection's key exchange was X25519MLKEM768. */
 PL_API_CHECKED pl_err pl_vault_health(struct pl_app *app, const char *endpoint, char **out_json);
 /* pl_vault_show() and pl_vault_health() with a time limit in milliseconds; 0 means 5000. */
 PL_API_CHECKED pl_err pl_vault_show_within(struct pl_app *app, const char *endpoint,

@@ -58,15 +58,25 @@ static pl_err load_leaf(struct pl_tls_ctx *ctx, struct pl_crypto *c)
     return PL_OK;
 }
 
+/* The OpenSSL at run time may be newer than these headers. Before 3.2 this option means nothing. */
+#define NO_RX_CERTIFICATE_COMPRESSION SSL_OP_BIT(33)
+
+/* OpenSSL 3.5 prefers the hybrid group, and a client sends a share for X25519 as well, so that an
+ * older server needs no further round trip. Older versions refuse the first list. */
+static bool set_groups(SSL_CTX *s)
+{
+    if (SSL_CTX_set1_groups_list(s, "*X25519MLKEM768/*X25519:P-256") == 1)
+        return true;
+    ERR_clear_error();
+    return SSL_CTX_set1_groups_list(s, "X25519:P-256") == 1;
+}
+
 /* What both sides speak, and nothing else. */
 static bool set_rules(SSL_CTX *s)
 {
     SSL_CTX_set_options(s, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET |
                                SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_CLEANSE_PLAINTEXT);
-#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* from OpenSSL 3.2 on: it would pass screen() unseen  \
-                                             */
-    SSL_CTX_set_options(s, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
-#endif
+    SSL_CTX_set_options(s, NO_RX_CERTIFICATE_COMPRESSION); /* it would pass screen() unseen */
     SSL_CTX_clear_options(s, SSL_OP_ENABLE_MIDDLEBOX_COMPAT | SSL_OP_ALLOW_NO_DHE_KEX);
     SSL_CTX_set_mode(s, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
     SSL_CTX_set_read_ahead(s, 1);
@@ -75,8 +85,7 @@ static bool set_rules(SSL_CTX *s)
            SSL_CTX_set_max_proto_version(s, TLS1_3_VERSION) == 1 &&
            SSL_CTX_set_ciphersuites(s, "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") ==
                1 &&
-           SSL_CTX_set1_groups_list(s, "X25519:P-256") == 1 &&
-           SSL_CTX_set1_sigalgs_list(s, "ecdsa_secp256r1_sha256") == 1 &&
+           set_groups(s) && SSL_CTX_set1_sigalgs_list(s, "ecdsa_secp256r1_sha256") == 1 &&
            SSL_CTX_set1_client_sigalgs_list(s, "ecdsa_secp256r1_sha256") == 1 &&
            SSL_CTX_set_max_early_data(s, 0) == 1 && SSL_CTX_set_recv_max_early_data(s, 0) == 1;
 }

@@ -279,6 +279,13 @@ static pl_err inherit(struct pl_tls *t)
     return PL_OK;
 }
 
+/* A group from a provider has no NID, so OpenSSL returns its number in TLS. */
+static bool is_post_quantum(SSL *ssl)
+{
+    enum { X25519MLKEM768 = 0x11ec };
+    return SSL_get_negotiated_group(ssl) == (TLSEXT_nid_unknown | X25519MLKEM768);
+}
+
 pl_err pl_tls_finish(struct pl_tls *t)
 {
     PL_REQUIRE(SSL_version(t->ssl) == TLS1_3_VERSION, TLS_VERSION);
@@ -289,6 +296,7 @@ pl_err pl_tls_finish(struct pl_tls *t)
         PL_TRY(inherit(t));
     else
         t->peer.present = t->leaf != NULL;
+    t->peer.post_quantum = is_post_quantum(t->ssl);
     PL_REQUIRE(t->peer.present || t->ctx->cfg.server, TLS_CERTIFICATE);
     if (t->peer.present)
         PL_TRY(pl_tls_leaf_current(t->ctx, &t->peer));

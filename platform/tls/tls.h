@@ -9,13 +9,14 @@
  * application data is decrypted or encrypted, and no session is given out that could be resumed.
  * Dropping the pump instead is the refusal.
  *
- * Fixed: TLS 1.3, ALPN h2, X25519 and P-256, AES-256-GCM and ChaCha20-Poly1305, signatures
- * ecdsa_secp256r1_sha256, resumption by psk_dhe_ke from state kept here. None of: early data,
- * tickets with state in them, compression, renegotiation, post-handshake authentication. A peer's
- * certificate is one self-signed P-256 leaf valid for at most 24 hours (attest/ratls.h, channel
- * form): parsed and its own signature checked inside the handshake, its dates at the end of it. A
- * server can also take a leaf with the chain of the CA that issued it (attest/issued.h), of which
- * it verifies nothing but that the peer has the leaf's key: that is for the caller's verdict.
+ * Fixed: TLS 1.3, ALPN h2, X25519MLKEM768 where OpenSSL has it, X25519 and P-256, AES-256-GCM and
+ * ChaCha20-Poly1305, signatures ecdsa_secp256r1_sha256, resumption by psk_dhe_ke from state kept
+ * here. None of: early data, tickets with state in them, compression, renegotiation, post-handshake
+ * authentication. A peer's certificate is one self-signed P-256 leaf valid for at most 24 hours
+ * (attest/ratls.h, channel form): parsed and its own signature checked inside the handshake, its
+ * dates at the end of it. A server can also take a leaf with the chain of the CA that issued it
+ * (attest/issued.h), of which it verifies nothing but that the peer has the leaf's key: that is for
+ * the caller's verdict.
  *
  * Errors: TLS_INIT and NO_MEMORY at construction; class PEER (TLS_*, RATLS_*) for what the peer
  * did; LIMIT when an output writer is too small. After any error the pump is CLOSED for good.
@@ -105,6 +106,7 @@ void pl_tls_ctx_free(struct pl_tls_ctx *ctx); /* drops one reference; NULL allow
 struct pl_tls_peer {
     bool present; /* it has a certificate and proved its key, now or in the resumed session */
     bool resumed;
+    bool post_quantum; /* this connection's key exchange was X25519MLKEM768 */
     struct pl_pub key;
     uint8_t spki_sha256[PL_SHA256_BYTES];
     uint8_t leaf_sha256[PL_SHA256_BYTES]; /* the key for a cache of verdicts */

@@ -40,3 +40,5 @@ test('keytypes_generation', find_program('generation.py'), suite: ['e2e', 'long'
 test('keytypes_formats', find_program('formats.py'), suite: 'e2e', kwargs: keytypes_with_programs)
 test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
+test('keytypes_post_quantum', find_program('post_quantum.py'), suite: ['e2e', 'plain', 'long'],
+  kwargs: keytypes_with_programs)
