@@ -1,7 +1,5 @@
-#include "client/custody/plan.h"
-#include "base/base.h"
-
-#include <string.h>
+/* The next action of a plan. */
+#include "client/custody/plan_shared.h"
 
 static const struct pl_action nothing = {.kind = PL_DO_NOTHING};
 
@@ -26,25 +24,10 @@ static struct pl_action unanswered(struct pl_copy *c)
     return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
 }
 
-static bool is_set(const uint8_t digest[static 32]) { return !pl_span_zero(pl_span(digest, 32)); }
-
-static bool differ(const uint8_t a[static 32], const uint8_t b[static 32])
-{
-    return is_set(a) && is_set(b) && memcmp(a, b, 32) != 0;
-}
-
-static bool equal(const uint8_t a[static 32], const uint8_t b[static 32])
-{
-    return is_set(a) && memcmp(a, b, 32) == 0;
-}
-
 static bool same_handle(const struct pl_copy *a, const struct pl_copy *b)
 {
     return memcmp(a->handle, b->handle, sizeof(a->handle)) == 0;
 }
-
-static bool is_holder(const struct pl_copy *c) { return c->role == PL_ROLE_HOLDER; }
-static bool in_use(const struct pl_copy *c) { return is_holder(c) || c->role == PL_ROLE_INCOMING; }
 
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role)
 {
@@ -70,8 +53,7 @@ static unsigned count_holders(const struct pl_plan *p)
     return n;
 }
 
-/* The holder that is leaving, or else one that is gone. */
-static struct pl_copy *departing(const struct pl_plan *p)
+struct pl_copy *pl_plan_departing(const struct pl_plan *p)
 {
     struct pl_copy *found = NULL;
     PL_EACH_COPY(c, p)
@@ -100,7 +82,7 @@ static bool narrows(enum pl_hsm_change change)
     return change == PL_HSM_FREEZE || is_removal(change);
 }
 
-static bool has_state(const struct pl_copy *c, enum pl_hsm_change change)
+bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)
 {
     if (change == PL_HSM_UNFREEZE)
         return c->state == PL_COPY_ACTIVE || (c->state == PL_COPY_HANDED_OVER && c->leaving);
@@ -128,8 +110,8 @@ static bool is_overtaken(const struct pl_plan *p)
     PL_EACH_COPY(c, p) {
         if (!is_holder(c) || c->state_due || !pl_copy_is_known(c))
             continue;
-        kept += has_state(c, p->state);
-        undone += !has_state(c, p->state);
+        kept += pl_copy_has_state(c, p->state);
+        undone += !pl_copy_has_state(c, p->state);
     }
     return undone && (!kept || !narrows(p->state));
 }
@@ -254,7 +236,7 @@ static struct pl_action plan_policy(const struct pl_plan *p)
 
 /* ---- Versions -------------------------------------------------------------------------------- */
 
-static uint32_t confirmed_version(const struct pl_plan *p, unsigned witnesses)
+uint32_t pl_plan_confirmed_version(const struct pl_plan *p, unsigned witnesses)
 {
     uint32_t newest = p->version;
     PL_EACH_COPY(c, p) {
@@ -267,7 +249,7 @@ static uint32_t confirmed_version(const struct pl_plan *p, unsigned witnesses)
     return newest;
 }
 
-static unsigned witnesses_needed(const struct pl_plan *p)
+unsigned pl_plan_witnesses(const struct pl_plan *p)
 {
     return count_holders(p) == 1 ? 1 : p->needed > 2 ? p->needed : 2;
 }
@@ -275,7 +257,7 @@ static unsigned witnesses_needed(const struct pl_plan *p)
 uint32_t pl_plan_newest(const struct pl_plan *p)
 {
     const bool rotates = p->insists && p->goals == PL_GOAL_VERSIONS;
-    return confirmed_version(p, rotates ? 1 : witnesses_needed(p));
+    return pl_plan_confirmed_version(p, rotates ? 1 : pl_plan_witnesses(p));
 }
 
 static bool min_version_in_force(const struct pl_plan *p)
@@ -287,14 +269,18 @@ static bool min_version_in_force(const struct pl_plan *p)
 }
 
 /* Without a shared secret a new version is random, so only the key's one holder may add it. */
+static bool may_rotate(const struct pl_copy *c)
+{
+    return c->derives || (c->versions_due && is_holder(c));
+}
+
 static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
-    const bool may_rotate = c->derives || (c->versions_due && is_holder(c));
     const bool retires =
         c->versions_due && c->min_version != p->min_version && min_version_in_force(p);
     if (c->version >= newest && !retires)
         return nothing;
-    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate))
+    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(c)))
         return pl_copy_stays(c) ? left(PL_LEFT_BEHIND, c) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
         return act(PL_DO_ROTATE, c, NULL);
@@ -367,7 +353,8 @@ static struct pl_action plan_agreement(const struct pl_plan *p)
 {
     const bool removed = is_being_removed(p);
     const struct pl_action a = removed ? nothing : conflict(p);
-    if (a.obstacle)
+    const bool told = a.obstacle == PL_LEFT_POLICY && plan_policy(p).obstacle;
+    if (a.obstacle && !told)
         return a;
     PL_EACH_COPY(c, p) {
         if (!is_holder(c) || c->gone)
@@ -388,7 +375,7 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
 {
     return !(c->state_due && state_in_force(p)) && !(c->policy_due && policy_in_force(p)) &&
            !(c->versions_due && min_version_in_force(p)) && c->version >= pl_plan_newest(p) &&
-           !(narrows(p->state) && state_in_force(p) && !has_state(c, p->state));
+           !(narrows(p->state) && state_in_force(p) && !pl_copy_has_state(c, p->state));
 }
 
 /* A holder that is leaving is the source only if none of the others answers. */
@@ -514,7 +501,7 @@ static struct pl_action replace_shares(const struct pl_plan *p)
     }
     if (active < p->needed)
         return possible < p->needed ? left(PL_LEFT_LOST, p->copy) : a;
-    if (departing(p) && places < count_holders(p))
+    if (pl_plan_departing(p) && places < count_holders(p))
         return left(PL_LEFT_NO_VAULT, p->copy);
     return act(PL_DO_RESHARE, p->copy, NULL);
 }
@@ -531,7 +518,7 @@ static struct pl_action tidy_profiles(const struct pl_plan *p)
 
 static struct pl_action plan_copies(const struct pl_plan *p)
 {
-    struct pl_copy *holder = departing(p);
+    struct pl_copy *holder = pl_plan_departing(p);
     const bool lacks = p->split ? holder || p->resharing : pl_plan_staying(p) < p->copies;
     if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
         pl_plan_find(p, PL_ROLE_INCOMING))
@@ -614,11 +601,16 @@ static struct pl_action send_move(const struct pl_plan *p, struct pl_copy *targe
 }
 
 /* A source that serves again has gone on, so whatever the target has is outdated. */
+static bool is_void(const struct pl_copy *source, const struct pl_copy *target)
+{
+    return !source->leaving || (source->gone && target->gone) ||
+           (source->state == PL_COPY_ACTIVE && target->state != PL_COPY_ABSENT);
+}
+
 static struct pl_action plan_move(const struct pl_plan *p, struct pl_copy *target)
 {
-    struct pl_copy *source = departing(p);
-    if (!source || !source->leaving || (source->gone && target->gone) ||
-        (source->state == PL_COPY_ACTIVE && target->state != PL_COPY_ABSENT))
+    struct pl_copy *source = pl_plan_departing(p);
+    if (!source || is_void(source, target))
         return act(PL_DO_ABANDON, target, NULL);
     if (!(p->goals & PL_GOAL_MOVE))
         return nothing;
@@ -657,7 +649,8 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
         return target->gone || (source && find_target(p)) ? act(PL_DO_ABANDON, target, NULL)
                                                           : unanswered(target);
     if (target->state != PL_COPY_ABSENT)
-        return adopt(p, target, reference(p), count_holders(p) >= p->copies ? departing(p) : NULL);
+        return adopt(p, target, reference(p),
+                     count_holders(p) >= p->copies ? pl_plan_departing(p) : NULL);
     if (!source || !target->accepted || !can_receive(p, target))
         return act(PL_DO_ABANDON, target, NULL);
     return act(PL_DO_TRANSFER, target, source);
@@ -724,138 +717,4 @@ struct pl_action pl_plan_next(const struct pl_plan *p)
             return a;
     }
     return nothing;
-}
-
-static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
-{
-    if (c->pending)
-        return;
-    c->state_due &= in_use(c) && !has_state(c, p->state);
-    c->policy_due &= in_use(c) && !(p->reviewed && equal(c->policy, p->policy));
-    c->versions_due &= in_use(c) && (c->version < p->version ||
-                                     (p->min_version && c->min_version != p->min_version));
-    /* A destroyed copy is forgotten. One that was handed over is no descriptor's holder. */
-    if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_ABSENT)
-        c->role = PL_ROLE_UNRECORDED;
-    if (c->role == PL_ROLE_UNRECORDED &&
-        (c->state == PL_COPY_HANDED_OVER || c->state == PL_COPY_DELETED))
-        c->role = PL_ROLE_FORMER;
-    if (pl_copy_is_known(c))
-        c->deleted = c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED;
-}
-
-/* A change is over once no holder lacks it, not even one that is gone and may return. Somebody may
- * also have changed the policy without a record, which counts if enough holders agree. */
-static void observe_policy(struct pl_plan *p)
-{
-    const struct pl_copy *first = NULL;
-    unsigned agreeing = 0, unknown = 0;
-    PL_EACH_COPY(c, p) {
-        if (is_holder(c) && p->changing && c->policy_due)
-            return;
-        if (!is_holder(c) || c->gone)
-            continue;
-        first = first || !is_set(c->policy) ? first : c;
-        if (first && differ(c->policy, first->policy))
-            return;
-        unknown += !is_set(c->policy) || c->pending;
-        agreeing += is_set(c->policy);
-    }
-    p->changing &= unknown > 0;
-    const bool believed = p->insists && (p->goals & PL_GOAL_POLICY) && !unknown;
-    if (first && !p->changing && (agreeing >= witnesses_needed(p) || believed))
-        memcpy(p->policy, first->policy, sizeof(p->policy));
-}
-
-void pl_plan_observe(struct pl_plan *p)
-{
-    bool versions_due = false;
-    PL_EACH_COPY(c, p) {
-        observe_copy(p, c);
-        versions_due |= c->versions_due;
-    }
-    p->min_version = versions_due ? p->min_version : 0;
-    p->version = confirmed_version(p, witnesses_needed(p));
-    observe_policy(p);
-}
-
-static void make_former(struct pl_copy *c)
-{
-    c->role = PL_ROLE_FORMER;
-    c->leaving = c->state_due = c->policy_due = c->versions_due = false;
-}
-
-static void apply_transfer(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *source)
-{
-    if (p->moves && source->state == PL_COPY_ACTIVE)
-        source->state = PL_COPY_HANDED_OVER;
-    source->derives |= !p->moves;
-    target->state = source->state == PL_COPY_FROZEN ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
-    target->derives = source->derives;
-    target->version = source->version;
-    target->min_version = source->min_version;
-    target->state_due = source->state_due;
-    target->policy_due = source->policy_due;
-    target->versions_due = source->versions_due;
-    memcpy(target->policy, source->policy, sizeof(target->policy));
-}
-
-static void apply_adoption(const struct pl_plan *p, struct pl_copy *target,
-                           struct pl_copy *replaced)
-{
-    target->role = PL_ROLE_HOLDER;
-    target->failed &= ~(1U << PL_DO_TRANSFER); /* it may be the next source */
-    if (replaced && p->moves) { /* an interruption may have kept the transfer from recording this */
-        target->state_due |= replaced->state_due;
-        target->versions_due |= replaced->versions_due;
-    }
-    if (replaced)
-        make_former(replaced);
-}
-
-static void apply_profiles(struct pl_plan *p)
-{
-    PL_EACH_COPY(c, p)
-        c->accepted |= c->acceptable;
-    p->profiles_gone = false;
-}
-
-static void apply_reshare(struct pl_plan *p)
-{
-    PL_EACH_COPY(c, p)
-        if (is_holder(c) && !pl_copy_stays(c))
-            make_former(c);
-    p->resharing = false;
-}
-
-void pl_plan_apply(struct pl_plan *p, struct pl_action a)
-{
-    static const enum pl_copy_state states[PL_DO_KINDS] = {[PL_DO_FREEZE] = PL_COPY_FROZEN,
-                                                           [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
-                                                           [PL_DO_DELETE] = PL_COPY_DELETED,
-                                                           [PL_DO_RESTORE] = PL_COPY_FROZEN,
-                                                           [PL_DO_DESTROY] = PL_COPY_ABSENT};
-    struct pl_copy *c = a.at;
-    c->state = states[a.kind] ? states[a.kind] : c->state;
-    c->version += a.kind == PL_DO_ROTATE;
-    if (a.kind == PL_DO_SET_POLICY)
-        memcpy(c->policy, p->policy, sizeof(c->policy));
-    if (a.kind == PL_DO_SET_MIN_VERSION)
-        c->min_version = p->min_version;
-    if (a.kind == PL_DO_UPDATE_PROFILES)
-        apply_profiles(p);
-    if (a.kind == PL_DO_TRANSFER)
-        apply_transfer(p, c, a.other);
-    if (a.kind == PL_DO_RESHARE)
-        apply_reshare(p);
-    if (a.kind == PL_DO_CHOOSE)
-        c->role = PL_ROLE_INCOMING;
-    if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
-        make_former(c);
-    if (a.kind == PL_DO_ADOPT)
-        apply_adoption(p, c, a.other);
-    if (a.kind == PL_DO_ABANDON && p->moves && departing(p))
-        departing(p)->leaving = false;
-    p->moves &= pl_plan_find(p, PL_ROLE_INCOMING) != NULL;
-    pl_plan_observe(p);
 }

@@ -149,25 +149,33 @@ static struct pl_copy *entry_of(const struct pl_custody *c, const uint8_t *vault
     return NULL;
 }
 
+/* The end of a transfer that the descriptor does not name. */
+static pl_err add_other_end(struct pl_custody *c, const struct pl_api_wanted *m,
+                            const struct pl_copy *source, const struct pl_copy *arrived)
+{
+    struct pl_place place = {0};
+    struct pl_copy *copy;
+    uint8_t handle[16];
+    memcpy(handle, (source ? source : arrived ? arrived : c->plan.copy)->handle, sizeof(handle));
+    memcpy(place.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
+    c->plan.moves = m->moves && source;
+    PL_TRY(pl_custody_add(&copy, c, &place, handle));
+    copy->role = m->moves && !c->plan.moves ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
+    return PL_OK;
+}
+
 /* The descriptor may have the transfer already, or have lost its source in another way. */
 static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
 {
-    struct pl_copy *source = m->has_leaving ? entry_of(c, m->leaving) : NULL, *copy;
+    struct pl_copy *source = m->has_leaving ? entry_of(c, m->leaving) : NULL;
     const struct pl_copy *arrived = m->has_incoming ? entry_of(c, m->incoming) : NULL;
-    struct pl_place place = {0};
-    uint8_t handle[16];
     if (source)
         source->leaving = !m->moves || !arrived;
     c->was_finished = arrived != NULL;
     if (!m->has_incoming || (arrived && (source || !m->moves)) ||
         (c->plan.split && !source && !arrived))
         return PL_OK;
-    memcpy(handle, (source ? source : arrived ? arrived : c->plan.copy)->handle, sizeof(handle));
-    memcpy(place.vault_id, arrived ? m->leaving : m->incoming, PL_ID_BYTES);
-    c->plan.moves = m->moves && source;
-    PL_TRY(pl_custody_add(&copy, c, &place, handle));
-    copy->role = m->moves && !source ? PL_ROLE_FORMER : PL_ROLE_INCOMING;
-    return PL_OK;
+    return add_other_end(c, m, source, arrived);
 }
 
 /* Asking a vault about a share that it never had would link the two. So a share is sought only

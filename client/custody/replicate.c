@@ -152,9 +152,14 @@ static pl_err count_replicas(struct replication *r)
         p->copies = r->target && p->copies <= stay ? stay + 1 : p->copies;
     else if (p->copies <= now && p->limit > now)
         p->copies = p->limit;
+    return PL_OK;
+}
+
+static pl_err check_limit(const struct pl_plan *p, const struct pl_replicate_order *o)
+{
     if (p->limit == 1 && p->copies == 1 && !o->replicas && !o->replace)
         return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS), "use --replicas N --update-policy");
-    if (p->copies > stay && p->limit && (p->copies > p->limit || p->limit == 1) &&
+    if (p->copies > pl_plan_staying(p) && p->limit && (p->copies > p->limit || p->limit == 1) &&
         !o->update_policy)
         return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS),
                               "it is %u, and %u are requested; add --update-policy", p->limit,
@@ -206,6 +211,7 @@ pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm, const c
         *out = NULL;
     PL_TRY(begin(&r, hsm, name_or_path, order, PL_CUSTODY_LOCKED));
     PL_TRY(count_replicas(&r));
+    PL_TRY(check_limit(&r.c.plan, &r.order));
     if (r.order.update_policy && r.c.plan.copies > 1)
         PL_TRY(update_policy(&r));
     PL_TRY(keep_to_approved(&r.c));

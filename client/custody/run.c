@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -183,10 +184,12 @@ static pl_err open_spool(struct batch *b)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, b->each->run->hsm->folder, "/names.XXXXXX"));
-    const int fd = mkstemp(path);
+    int fd = mkstemp(path);
     if (fd >= 0)
         unlink(path);
-    b->names = fd >= 0 ? fdopen(fd, "w+") : tmpfile(); /* the folder may be read-only */
+    else /* the folder may be read-only */
+        fd = memfd_create("names", MFD_CLOEXEC);
+    b->names = fd >= 0 ? fdopen(fd, "w+") : NULL;
     if (fd >= 0 && !b->names)
         close(fd);
     return b->names ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);

@@ -65,6 +65,24 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
     return PL_OK;
 }
 
+static pl_err want(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
+{
+    PL_TRY(decide(out_wanted, c, change));
+    if (*out_wanted)
+        pl_plan_want_state(&c->plan, change);
+    /* Without a record nothing is finished later, which is safe. */
+    if (*out_wanted && change != PL_HSM_FREEZE && pl_custody_record(c) != PL_OK)
+        c->records = false;
+    return PL_OK;
+}
+
+/* Other local failures do not keep a change from the vaults. */
+static bool forbids(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_DESCRIPTOR_BUSY || code == PL_E_JOURNAL_FORM || code == PL_E_STATE;
+}
+
 /* Returns whether a vault has refused the change. */
 static bool take_report(struct pl_custody *c, const struct pl_state_order *o, bool wanted)
 {
@@ -170,18 +188,11 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
         e = open_key(&c, &run, o, PL_CUSTODY_READING);
-    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || (pl_err_code(e) == PL_E_JOURNAL_FORM && !freezes))
-        return e;
     const struct pl_api_wanted before = c.wanted.m;
     if (e == PL_OK)
-        e = decide(&wanted, &c, o->change);
-    PL_TRY(pl_err_code(e) == PL_E_STATE ? e : PL_OK);
-    if (e == PL_OK && wanted) {
-        pl_plan_want_state(&c.plan, o->change);
-        /* Without a record nothing is finished later, which is safe. */
-        c.records = freezes ? c.records : pl_custody_record(&c) == PL_OK && c.records;
-    }
+        e = want(&wanted, &c, o->change);
     if (!freezes) {
+        PL_TRY(forbids(e) ? e : PL_OK);
         sent = o->send(o->arg);
         snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     }

@@ -30,8 +30,8 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
     location->skipped = true;
     copy->state = PL_COPY_UNKNOWN;
     copy->gone = !is_listed(c, copy);
-    copy->version = copy->min_version = 0;
     memset(copy->policy, 0, sizeof(copy->policy));
+    copy->version = copy->min_version = 0;
 }
 
 /* ---- Asking ---------------------------------------------------------------------------------- */

@@ -179,7 +179,7 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
     *out = NULL;
-    if (spec->replicas > 1)
+    if (spec->replicas > 1 && !request->has_import)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(prepare(&created, hsm, p, *request, false));
     return finish(out, hsm, spec, p, created);
@@ -214,19 +214,26 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return e;
 }
 
+pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+{
+    pl_hsm_refresh(hsm);
+    spec->replicas = pl_hsm_replicas_for(hsm, spec);
+    if (spec->replicas > PL_HSM_REPLICAS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
+    if (spec->replicas > 1 && !hsm->app->owner)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
+    if (spec->replicas > 1 && hsm->places < spec->replicas)
+        return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "%zu vaults are listed; no key was created",
+                              (size_t)hsm->places);
+    return PL_OK;
+}
+
 /* The same call finishes a creation that was interrupted, or that could not make every replica. */
 static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                 const struct pl_hsm_key_spec *spec)
 {
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     struct files f = {.final = ""};
-    if (spec->replicas > PL_HSM_REPLICAS_MAX)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
-    if (!hsm->app->owner)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
-    if (hsm->places < spec->replicas)
-        return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "%zu vaults are listed; no key was created",
-                              (size_t)hsm->places);
     const bool exists = find_files(&f, hsm, spec) != PL_OK && pl_file_there(f.final);
     if (!exists && pl_file_there(f.pending))
         PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
@@ -248,8 +255,7 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
-    pl_hsm_refresh(hsm);
-    s.replicas = pl_hsm_replicas_for(hsm, &s);
+    PL_TRY(pl_hsm_count_replicas(&s, hsm));
     PL_TRY(s.replicas > 1 ? generate_replicas(out, hsm, &s) : generate(out, hsm, &s));
     pl_hsm_key_watch(*out, s.descriptor);
     return PL_OK;

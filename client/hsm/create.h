@@ -38,6 +38,8 @@ PL_CHECKED pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *
 /* The create request for this placement; it borrows from both. Add `import` or `ticket` to it. */
 struct pl_api_create pl_placement_request(const struct pl_placement *p,
                                           const struct pl_hsm_key_spec *spec);
+/* Gives the spec the folder's default number of replicas, and checks that they can be made. */
+PL_CHECKED pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm);
 /* Sends the request, with the placement's grant, and finishes the creation. */
 PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                    const struct pl_hsm_key_spec *spec, const struct pl_placement *p,

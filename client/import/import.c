@@ -123,6 +123,7 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
     PL_TRY(require_type(key, t.spec.type));
+    PL_TRY(pl_hsm_count_replicas(&t.spec, hsm));
     PL_TRY(find_target(&t, hsm));
     struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
     struct pl_app *app = pl_hsm_lock(hsm);

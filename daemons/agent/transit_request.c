@@ -507,6 +507,13 @@ void transit_item_fail(struct transit_item *item, pl_err e)
     item->error = e;
 }
 
+/* A new reference to the item's `reference`, unless that is an object or an array. */
+static json_t *reference_of(const json_t *input)
+{
+    json_t *reference = json_object_get(input, "reference");
+    return json_is_object(reference) || json_is_array(reference) ? NULL : json_incref(reference);
+}
+
 pl_err transit_items_read(struct transit_items *out, struct transit_request *request,
                           const struct pl_type_row *type)
 {
@@ -526,9 +533,7 @@ pl_err transit_items_read(struct transit_items *out, struct transit_request *req
     while (out->n < n) {
         const json_t *input = list ? json_array_get(list, out->n) : request->body;
         struct transit_item *item = &out->item[out->n++];
-        json_t *reference = json_object_get(input, "reference");
-        if (!json_is_object(reference) && !json_is_array(reference))
-            item->reference = json_incref(reference);
+        item->reference = reference_of(input);
         item->error = read_item(item, &s, input);
         if (list)
             json_array_set_new(list, out->n - 1, json_null());

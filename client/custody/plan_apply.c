@@ -1,0 +1,143 @@
+/* How the answers of vaults, and actions that have succeeded, change a plan. */
+#include "client/custody/plan_shared.h"
+
+static void observe_copy(const struct pl_plan *p, struct pl_copy *c)
+{
+    if (c->pending)
+        return;
+    c->state_due &= in_use(c) && !pl_copy_has_state(c, p->state);
+    c->policy_due &= in_use(c) && !(p->reviewed && equal(c->policy, p->policy));
+    c->versions_due &= in_use(c) && (c->version < p->version ||
+                                     (p->min_version && c->min_version != p->min_version));
+    /* A destroyed copy is forgotten. One that was handed over is no descriptor's holder. */
+    if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_ABSENT)
+        c->role = PL_ROLE_UNRECORDED;
+    if (c->role == PL_ROLE_UNRECORDED &&
+        (c->state == PL_COPY_HANDED_OVER || c->state == PL_COPY_DELETED))
+        c->role = PL_ROLE_FORMER;
+    if (pl_copy_is_known(c))
+        c->deleted = c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED;
+}
+
+/* A change is over once no holder lacks it, not even one that is gone and may return. */
+static bool policy_is_due(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && c->policy_due)
+            return p->changing;
+    return false;
+}
+
+/* Somebody may have changed the policy without a record, which counts if enough holders agree. */
+static void observe_policy(struct pl_plan *p)
+{
+    const struct pl_copy *first = NULL;
+    unsigned agreeing = 0, unknown = 0;
+    PL_EACH_COPY(c, p) {
+        if (!is_holder(c) || c->gone)
+            continue;
+        first = first || !is_set(c->policy) ? first : c;
+        if (first && differ(c->policy, first->policy))
+            return;
+        unknown += !is_set(c->policy) || c->pending;
+        agreeing += is_set(c->policy);
+    }
+    p->changing &= unknown > 0;
+    const bool believed = p->insists && (p->goals & PL_GOAL_POLICY) && !unknown;
+    if (first && !p->changing && (agreeing >= pl_plan_witnesses(p) || believed))
+        memcpy(p->policy, first->policy, sizeof(p->policy));
+}
+
+void pl_plan_observe(struct pl_plan *p)
+{
+    bool versions_due = false;
+    PL_EACH_COPY(c, p) {
+        observe_copy(p, c);
+        versions_due |= c->versions_due;
+    }
+    p->min_version = versions_due ? p->min_version : 0;
+    p->version = pl_plan_confirmed_version(p, pl_plan_witnesses(p));
+    if (!policy_is_due(p))
+        observe_policy(p);
+}
+
+static void make_former(struct pl_copy *c)
+{
+    c->role = PL_ROLE_FORMER;
+    c->leaving = c->state_due = c->policy_due = c->versions_due = false;
+}
+
+static void apply_transfer(const struct pl_plan *p, struct pl_copy *target, struct pl_copy *source)
+{
+    if (p->moves && source->state == PL_COPY_ACTIVE)
+        source->state = PL_COPY_HANDED_OVER;
+    source->derives |= !p->moves;
+    target->state = source->state == PL_COPY_FROZEN ? PL_COPY_FROZEN : PL_COPY_ACTIVE;
+    target->derives = source->derives;
+    target->version = source->version;
+    target->min_version = source->min_version;
+    target->state_due = source->state_due;
+    target->policy_due = source->policy_due;
+    target->versions_due = source->versions_due;
+    memcpy(target->policy, source->policy, sizeof(target->policy));
+}
+
+static void apply_adoption(const struct pl_plan *p, struct pl_copy *target,
+                           struct pl_copy *replaced)
+{
+    target->role = PL_ROLE_HOLDER;
+    target->failed &= ~(1U << PL_DO_TRANSFER); /* it may be the next source */
+    if (replaced && p->moves) { /* an interruption may have kept the transfer from recording this */
+        target->state_due |= replaced->state_due;
+        target->versions_due |= replaced->versions_due;
+    }
+    if (replaced)
+        make_former(replaced);
+}
+
+static void apply_profiles(struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        c->accepted |= c->acceptable;
+    p->profiles_gone = false;
+}
+
+static void apply_reshare(struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !pl_copy_stays(c))
+            make_former(c);
+    p->resharing = false;
+}
+
+void pl_plan_apply(struct pl_plan *p, struct pl_action a)
+{
+    static const enum pl_copy_state states[PL_DO_KINDS] = {[PL_DO_FREEZE] = PL_COPY_FROZEN,
+                                                           [PL_DO_UNFREEZE] = PL_COPY_ACTIVE,
+                                                           [PL_DO_DELETE] = PL_COPY_DELETED,
+                                                           [PL_DO_RESTORE] = PL_COPY_FROZEN,
+                                                           [PL_DO_DESTROY] = PL_COPY_ABSENT};
+    struct pl_copy *c = a.at;
+    c->state = states[a.kind] ? states[a.kind] : c->state;
+    c->version += a.kind == PL_DO_ROTATE;
+    if (a.kind == PL_DO_SET_POLICY)
+        memcpy(c->policy, p->policy, sizeof(c->policy));
+    if (a.kind == PL_DO_SET_MIN_VERSION)
+        c->min_version = p->min_version;
+    if (a.kind == PL_DO_UPDATE_PROFILES)
+        apply_profiles(p);
+    if (a.kind == PL_DO_TRANSFER)
+        apply_transfer(p, c, a.other);
+    if (a.kind == PL_DO_RESHARE)
+        apply_reshare(p);
+    if (a.kind == PL_DO_CHOOSE)
+        c->role = PL_ROLE_INCOMING;
+    if (a.kind == PL_DO_ABANDON || a.kind == PL_DO_RELEASE)
+        make_former(c);
+    if (a.kind == PL_DO_ADOPT)
+        apply_adoption(p, c, a.other);
+    if (a.kind == PL_DO_ABANDON && p->moves && pl_plan_departing(p))
+        pl_plan_departing(p)->leaving = false;
+    p->moves &= pl_plan_find(p, PL_ROLE_INCOMING) != NULL;
+    pl_plan_observe(p);
+}
