@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum phase { FIND = 0, CREATE, ACTIVATE, UNDO };
 
@@ -516,12 +517,27 @@ static pl_err check_order(const struct pl_split_order *o)
     return PL_OK;
 }
 
+/* It would later be finished as a reshare of the new key, and replace that. */
+static pl_err refuse_earlier_reshare(const struct split *s)
+{
+    char path[PL_SPLIT_PATH + sizeof(".next.new")];
+    for (unsigned fresh = 0; fresh < 2; fresh++) {
+        (void)snprintf(path, sizeof(path), "%s.next%s", s->files.final, fresh ? ".new" : "");
+        if (access(path, F_OK) != 0)
+            continue;
+        pl_app_say(s->w.app, path, "an earlier key of this name has an unfinished reshare");
+        return PL_FAIL(FILE_EXISTS);
+    }
+    return PL_OK;
+}
+
 static pl_err check_files(struct split *s)
 {
     PL_TRY(pl_split_paths(&s->files, s->o.descriptor));
     PL_REQUIRE(!pl_file_there(s->files.fresh) && !pl_file_there(s->files.journal),
                SPLIT_UNFINISHED);
     PL_REQUIRE(!pl_file_there(s->files.final), FILE_EXISTS);
+    PL_TRY(refuse_earlier_reshare(s));
     return PL_OK;
 }
 

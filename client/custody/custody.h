@@ -35,11 +35,15 @@ struct pl_run {
     bool scanned;
     char **file; /* the folder's files that no fixed suffix of a descriptor names, sorted */
     size_t files;
+    bool blobs_known;
+    uint64_t blobs; /* the places at which the folder has a wrapped_blob, one bit each */
 };
 void pl_run_begin(struct pl_run *out, struct pl_hsm *hsm);
 void pl_run_end(struct pl_run *run);
 /* Asks every listed vault for its status, once. */
 PL_CHECKED pl_err pl_run_probe(struct pl_run *run);
+/* Whether a wrapped_blob of the folder is in this vault. The first call reads every descriptor. */
+bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
 /* The index of a listed vault, or run->places. */
 size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
 /* Calls `found` for each DESCRIPTOR.removed-ID, DESCRIPTOR.retired-ID and temporary file. */
@@ -118,10 +122,11 @@ struct pl_custody {
     struct pl_crypto *crypto;
     struct pl_stored stored;
     struct pl_wanted wanted;
-    bool records;      /* the caller is the owner, and holds the lock */
-    bool creating;     /* the key has never had all its replicas */
-    bool marked;       /* DESCRIPTOR.hand-over exists */
-    bool old_journal;  /* DESCRIPTOR.replicate exists */
+    bool records;     /* the caller is the owner, and holds the lock */
+    bool creating;    /* the key has never had all its replicas */
+    bool marked;      /* DESCRIPTOR.hand-over exists */
+    bool old_journal; /* DESCRIPTOR.replicate exists */
+    bool reshared;    /* the file has a later generation than the descriptor that the caller gave */
     bool was_finished; /* the descriptor already has the recorded transfer */
     struct pl_plan plan;
     struct pl_location *location;
@@ -293,5 +298,7 @@ PL_CHECKED pl_err pl_custody_before_use(struct pl_hsm_key *key);
 
 /* reshare.c. Gives a split key new shares in place of those that do not stay or do not answer. */
 PL_CHECKED pl_err pl_custody_reshare(struct pl_custody *c);
+/* Makes the shares of an interrupted reshare former copies. The key must be locked. */
+PL_CHECKED pl_err pl_custody_drop_reshare(struct pl_custody *c);
 
 #endif

@@ -98,6 +98,10 @@ static const struct {
                         "vault %s keeps a former copy, since too few holders confirm all that it "
                         "contains; the owner can remove it with `pleiad key hand-over "
                         "--destroy-source` or `pleiad key reshare --retire`"},
+    [PL_LEFT_BLOB] =
+        {PL_E_STATE,
+         "vault %s keeps a former copy, since a wrapped_blob there may need it; hand "
+         "the blob over, or remove the copy with `pleiad key hand-over --destroy-source`"},
     [PL_LEFT_STRAY] =
         {PL_E_KEY_EXISTS,
          "vault %s holds a copy that this descriptor does not name; use the newest "

@@ -122,6 +122,15 @@ static bool state_in_force(const struct pl_plan *p)
     return p->state && !is_overtaken(p) && (p->state == PL_HSM_FREEZE || pl_plan_state_begun(p));
 }
 
+/* The record cannot tell whether somebody else has undone the change; only such a holder can. */
+static bool state_is_witnessed(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (is_holder(c) && !c->state_due && pl_copy_has_state(c, p->state))
+            return true;
+    return p->changes_state;
+}
+
 static bool is_being_removed(const struct pl_plan *p)
 {
     return is_removal(p->state) && state_in_force(p);
@@ -154,14 +163,24 @@ static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
 
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 {
-    if (is_removal(p->state))
+    if (is_removal(p->state) && state_is_witnessed(p))
         return c->state_due || !is_holder(c) ? remove_copy(c, p->state == PL_HSM_DESTROY) : nothing;
     const bool open =
         c->state == PL_COPY_HIDDEN
             ? c->state_due
             : c->state == PL_COPY_ACTIVE || (c->state == PL_COPY_HANDED_OVER && in_use(c));
-    return open && (p->state == PL_HSM_FREEZE || c->state_due) ? act(PL_DO_FREEZE, c, NULL)
-                                                               : nothing;
+    return open && (p->state == PL_HSM_FREEZE || c->state_due || c->role == PL_ROLE_FORMER)
+               ? act(PL_DO_FREEZE, c, NULL)
+               : nothing;
+}
+
+/* Why the change is not in effect at a former copy for which there is no action. */
+static struct pl_action unreached(const struct pl_plan *p, struct pl_copy *c)
+{
+    if (pl_copy_is_live(c) && is_removal(p->state) && !state_is_witnessed(p))
+        return left(PL_LEFT_STATE, c);
+    const bool concerned = p->state == PL_HSM_DESTROY || (narrows(p->state) && !c->deleted);
+    return concerned && !c->gone && !pl_copy_is_known(c) ? unanswered(c) : nothing;
 }
 
 static struct pl_action plan_narrowing(const struct pl_plan *p)
@@ -174,9 +193,8 @@ static struct pl_action plan_narrowing(const struct pl_plan *p)
         const struct pl_action here = c->role == PL_ROLE_UNRECORDED ? nothing : narrow_copy(p, c);
         if (here.kind)
             return here;
-        if (c->role == PL_ROLE_FORMER && !c->gone && !pl_copy_is_known(c) &&
-            (p->state == PL_HSM_DESTROY || (p->state == PL_HSM_DELETE && !c->deleted)))
-            a = unanswered(c);
+        if (c->role == PL_ROLE_FORMER && !a.obstacle)
+            a = unreached(p, c);
     }
     return a;
 }
@@ -185,7 +203,7 @@ static struct pl_action plan_narrowing(const struct pl_plan *p)
 static struct pl_action plan_widening(const struct pl_plan *p)
 {
     const enum pl_copy_state from = p->state == PL_HSM_RESTORE ? PL_COPY_DELETED : PL_COPY_FROZEN;
-    if (narrows(p->state) || !state_in_force(p))
+    if (narrows(p->state) || !state_in_force(p) || !state_is_witnessed(p))
         return nothing;
     PL_EACH_COPY(c, p) {
         const bool due = c->state_due && c->state == from;
@@ -199,6 +217,7 @@ static struct pl_action plan_widening(const struct pl_plan *p)
 void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change)
 {
     p->state = change;
+    p->changes_state = true;
     PL_EACH_COPY(c, p)
         c->state_due = in_use(c);
 }
@@ -219,6 +238,14 @@ static bool policy_in_force(const struct pl_plan *p)
     return p->changing && p->reviewed && begun && overtaken < p->needed;
 }
 
+static bool policy_is_witnessed(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (equal(c->policy, p->policy))
+            return true;
+    return false;
+}
+
 static struct pl_action plan_policy(const struct pl_plan *p)
 {
     if (!(p->goals & PL_GOAL_POLICY) || !p->changing || is_being_removed(p))
@@ -229,7 +256,8 @@ static struct pl_action plan_policy(const struct pl_plan *p)
         const bool changeable = c->state == PL_COPY_ACTIVE || c->state == PL_COPY_FROZEN;
         if (c->policy_due && changeable && differ(c->policy, p->policy) &&
             !has_failed(c, PL_DO_SET_POLICY))
-            return act(PL_DO_SET_POLICY, c, NULL);
+            return policy_is_witnessed(p) ? act(PL_DO_SET_POLICY, c, NULL)
+                                          : left(PL_LEFT_UNREVIEWED, c);
     }
     return nothing;
 }
@@ -274,10 +302,16 @@ static bool may_rotate(const struct pl_copy *c)
     return c->derives || (c->versions_due && is_holder(c));
 }
 
+/* Only a person makes a retired version usable again. */
+static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return c->versions_due && min_version_in_force(p) &&
+           (p->insists ? c->min_version != p->min_version : c->min_version < p->min_version);
+}
+
 static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
-    const bool retires =
-        c->versions_due && c->min_version != p->min_version && min_version_in_force(p);
+    const bool retires = needs_min_version(p, c);
     if (c->version >= newest && !retires)
         return nothing;
     if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(c)))
@@ -346,7 +380,8 @@ static struct pl_action conflict(const struct pl_plan *p)
     /* Even a change that has reached no holder may have replaced the record of a freeze. */
     if (first->state == PL_COPY_ACTIVE && p->state && p->state != PL_HSM_UNFREEZE)
         return left(PL_LEFT_STATE, first);
-    return !p->changing && differ(first->policy, p->policy) ? left(PL_LEFT_POLICY, first) : nothing;
+    const bool due = p->changing && first->policy_due;
+    return !due && differ(first->policy, p->policy) ? left(PL_LEFT_POLICY, first) : nothing;
 }
 
 static struct pl_action plan_agreement(const struct pl_plan *p)
@@ -465,6 +500,9 @@ static struct pl_action add_replica(const struct pl_plan *p)
     struct pl_copy *source = pl_plan_source(p), *target = find_target(p);
     if (!source)
         return without_source(p);
+    PL_EACH_COPY(c, p) /* it counts against the limit, and the descriptor may be outdated */
+        if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c) && !p->insists)
+            return left(PL_LEFT_STRAY, c);
     if (p->copies > p->limit || p->limit < 2)
         return left(PL_LEFT_LIMIT, source);
     if (!target)
@@ -491,7 +529,7 @@ static struct pl_action replace_shares(const struct pl_plan *p)
     unsigned active = 0, possible = 0, places = 0;
     struct pl_action a = nothing;
     PL_EACH_COPY(c, p) {
-        places += c->eligible && (pl_copy_stays(c) || c->role == PL_ROLE_UNRECORDED);
+        places += pl_copy_takes_share(c);
         if (!is_holder(c) || c->gone)
             continue;
         possible++;
@@ -502,7 +540,7 @@ static struct pl_action replace_shares(const struct pl_plan *p)
     if (active < p->needed)
         return possible < p->needed ? left(PL_LEFT_LOST, p->copy) : a;
     if (pl_plan_departing(p) && places < count_holders(p))
-        return left(PL_LEFT_NO_VAULT, p->copy);
+        return without_target(p);
     return act(PL_DO_RESHARE, p->copy, NULL);
 }
 
@@ -675,6 +713,8 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
     if (c->deleted && !pl_copy_is_known(c))
         return nothing;
+    if (c->serves_blob)
+        return left(PL_LEFT_BLOB, c);
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
         return remove_copy(c, p->destroys);
     if (c->state == PL_COPY_ACTIVE && !has_failed(c, PL_DO_FREEZE) && survivors(p, c) >= p->needed)

@@ -4,7 +4,8 @@
  * The plan keeps these invariants:
  *
  *  - A copy is made only from a holder that has every recorded change and agrees with the others.
- *  - A change is finished only where it is recorded as due, and not if it was undone elsewhere.
+ *  - A change is finished only where it is recorded as due, and only while a holder that has
+ *    confirmed it shows that it was not undone. Without one, a copy is frozen at most.
  *  - A deletion, policy or version is never inferred from one copy.
  *  - A former copy is deleted only if its contents survive the loss of any one holder.
  *  - No machine gets a second share of one generation.
@@ -57,14 +58,15 @@ struct pl_copy {
     uint8_t vault_id[PL_ID_BYTES], handle[16];
     uint8_t machine[32]; /* a digest of its platform id; zeros: not known */
     enum pl_copy_role role;
-    bool leaving;    /* a holder that is to be replaced */
-    bool gone;       /* its vault has left the constellation and does not answer */
-    bool spared;     /* a former holder whose copy this command must not delete */
-    bool deleted;    /* a former holder that has confirmed its deletion */
-    bool successor;  /* its vault has taken the place of a holder's */
-    bool eligible;   /* its vault serves, and may be chosen for a new replica */
-    bool accepted;   /* the key's vault profiles accept its vault */
-    bool acceptable; /* they will after PL_DO_UPDATE_PROFILES */
+    bool leaving;     /* a holder that is to be replaced */
+    bool gone;        /* its vault has left the constellation and does not answer */
+    bool spared;      /* a former holder whose copy this command must not delete */
+    bool serves_blob; /* a former holder whose vault has a wrapped_blob that may need it */
+    bool deleted;     /* a former holder that has confirmed its deletion */
+    bool successor;   /* its vault has taken the place of a holder's */
+    bool eligible;    /* its vault serves, and may be chosen for a new replica */
+    bool accepted;    /* the key's vault profiles accept its vault */
+    bool acceptable;  /* they will after PL_DO_UPDATE_PROFILES */
     bool state_due, policy_due, versions_due; /* it has not confirmed that recorded change */
     unsigned failed;                          /* bit k: action k has failed here in this run */
 
@@ -106,8 +108,9 @@ struct pl_plan {
     /* The command. */
     unsigned goals;
     bool owner;
-    bool insists; /* a person has asked for exactly this, so one vault's word is enough */
-    bool assured; /* this command has just made and checked the present shares */
+    bool insists;       /* a person has asked for exactly this, so one vault's word is enough */
+    bool changes_state; /* this command is the one that changes the state */
+    bool assured;       /* this command has just made and checked the present shares */
     bool aborts, destroys, allow_unreachable;
 
     struct pl_copy *copy;
@@ -138,6 +141,7 @@ enum pl_obstacle {
     PL_LEFT_RECEIVED,       /* the hand-over cannot be aborted any more */
     PL_LEFT_TARGET_GONE,    /* it cannot be finished any more */
     PL_LEFT_FORMER,         /* too few holders have what this former copy contains */
+    PL_LEFT_BLOB,           /* a wrapped_blob may need this former copy */
     PL_LEFT_STRAY,          /* a copy that nothing records */
     PL_LEFT_KINDS,
 };
@@ -198,6 +202,11 @@ static inline bool pl_copy_is_live(const struct pl_copy *c) { return c->state >=
 static inline bool pl_copy_stays(const struct pl_copy *c)
 {
     return c->role == PL_ROLE_HOLDER && !c->leaving && !c->gone;
+}
+
+static inline bool pl_copy_takes_share(const struct pl_copy *c)
+{
+    return c->eligible && (pl_copy_stays(c) || (c->role == PL_ROLE_UNRECORDED && c->accepted));
 }
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): `c` is declared here. */

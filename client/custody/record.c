@@ -339,6 +339,7 @@ static pl_err read_descriptor(struct pl_custody *c)
         PL_TRY(pl_descriptor_read(&opened, NULL, o->text));
         if (e == PL_OK && memcmp(pl_wanted_id(&opened), pl_wanted_id(&c->stored.d), 16) == 0)
             return PL_OK;
+        c->reshared = e == PL_OK && c->stored.d.m.generation > opened.m.generation;
     }
     pl_stored_close(&c->stored);
     c->path[0] = '\0';

@@ -86,6 +86,8 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
                NAME_UNKNOWN);
     PL_TRY(pl_hsm_join(pending, path, ".pending"));
     PL_REQUIRE(pl_file_there(pending), NAME_UNKNOWN);
+    if (!hsm->app->owner) /* a refusal would be taken for a creation that has lapsed */
+        return pl_hsm_explain(PL_FAIL(DENIED), "only the owner finishes an interrupted creation");
     const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
     *out_exists = pl_file_there(path);
     PL_TRY(*out_exists ? PL_OK : e);
@@ -117,6 +119,9 @@ static pl_err repair_key(struct job *j, const char *key)
         return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
     PL_TRY(e);
     PL_TRY(pl_custody_survey(&c));
+    PL_EACH_COPY(copy, &c.plan)
+        copy->serves_blob = c.stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
+                            pl_copy_is_live(copy) && pl_run_has_blob(c.run, copy->vault_id);
     PL_TRY(pl_custody_settle(&c));
     PL_TRY(pl_custody_remove_files(&c, all));
     report_left(j, &c);

@@ -116,12 +116,9 @@ static bool has_k_active(const struct pl_reshare *r, struct pl_span descriptor, 
     return active >= k;
 }
 
-/* Switching to shares that were made earlier must not undo a freeze, a deletion or, as far as the
- * caller can read it, a change of policy since then. */
-static bool is_outdated(struct pl_reshare *r, struct pl_span next)
+/* Whether a present share that is not being replaced is frozen or deleted. */
+static bool is_closed(struct pl_reshare *r)
 {
-    struct pl_agreed_policy old PL_CLEANUP(pl_agreed_policy_free) = {0};
-    struct pl_agreed_policy fresh PL_CLEANUP(pl_agreed_policy_free) = {0};
     const struct pl_recover_order key = pl_reshare_key(r, present(r));
     (void)!pl_keys_status(r->app, &key, &r->ignored);
     for (size_t i = 0; i < r->ignored.vaults; i++) {
@@ -129,6 +126,17 @@ static bool is_outdated(struct pl_reshare *r, struct pl_span next)
         if (v->state[0] && strcmp(v->state, "active") != 0 && !pl_reshare_replaces(r, v->vault_id))
             return true;
     }
+    return false;
+}
+
+/* Switching to shares that were made earlier must not undo a freeze, a deletion or, as far as the
+ * caller can read it, a change of policy since then. */
+static bool is_outdated(struct pl_reshare *r, struct pl_span next)
+{
+    struct pl_agreed_policy old PL_CLEANUP(pl_agreed_policy_free) = {0};
+    struct pl_agreed_policy fresh PL_CLEANUP(pl_agreed_policy_free) = {0};
+    if ((r->c->plan.state && r->c->plan.state != PL_HSM_UNFREEZE) || is_closed(r))
+        return true;
     if (r->o.grant)
         return pl_err_code(pl_reshare_check_grant(r, present(r))) == PL_E_POLICY_VERSION ||
                pl_err_code(pl_reshare_check_grant(r, next)) == PL_E_POLICY_VERSION;
@@ -304,7 +312,10 @@ static pl_err replace_shares(struct pl_reshare *r)
         return refuse(r, PL_FAIL(KEYS_SOME), "", "the old shares still work; repeat the reshare");
     PL_TRY(e);
     PL_TRY(pl_file_read(&text, r->next.final, PL_DESCRIPTOR_MAX));
-    return commit(r, pl_wr_span(&text));
+    if (!is_closed(r)) /* a freeze does not wait for the lock */
+        return commit(r, pl_wr_span(&text));
+    PL_TRY(abandon(r, r->next.final));
+    return refuse(r, PL_FAIL(STATE), "", "the key was frozen meanwhile, so it keeps its shares");
 }
 
 /* ---- The loop's action ----------------------------------------------------------------------- */
@@ -326,6 +337,14 @@ struct replacement {
     const char *replace[PL_VAULTS_MAX];
 };
 
+static bool may_get_share(const struct pl_custody *c, const struct pl_place *place)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (memcmp(copy->vault_id, place->vault_id, PL_ID_BYTES) == 0 && pl_copy_takes_share(copy))
+            return true;
+    return false;
+}
+
 static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
 {
     struct pl_reshare *r = &m->r;
@@ -340,7 +359,7 @@ static pl_err replace_lost(struct replacement *m, struct pl_custody *c)
         r->o.replaced++;
     }
     for (size_t i = 0; i < c->run->places; i++)
-        if (!c->run->vault[i].refusal)
+        if (may_get_share(c, &c->run->place[i]))
             m->place[r->o.places++] = c->run->place[i];
     PL_TRY(begin(r, c));
     PL_TRY(resume(r));
@@ -361,6 +380,24 @@ pl_err pl_custody_reshare(struct pl_custody *c)
     }
     free(m);
     return e;
+}
+
+pl_err pl_custody_drop_reshare(struct pl_custody *c)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    if (!c->plan.resharing)
+        return PL_OK;
+    struct pl_reshare *r = calloc(1, sizeof(*r));
+    PL_REQUIRE(r, NO_MEMORY);
+    pl_err e = begin(r, c);
+    const char *path = pl_file_there(r->next.final) ? r->next.final : r->next.fresh;
+    /* The present shares may be the new ones already. */
+    const bool unused = e == PL_OK && pl_file_read(&text, path, PL_DESCRIPTOR_MAX) == PL_OK &&
+                        !pl_span_eq(pl_wr_span(&text), present(r));
+    if (unused)
+        e = pl_hsm_explain(abandon(r, path), "%s", path);
+    free(r);
+    return unused && e == PL_OK ? pl_custody_load(c) : e;
 }
 
 /* ---- The commands ---------------------------------------------------------------------------- */

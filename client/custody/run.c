@@ -169,6 +169,37 @@ void pl_run_remove_temporary(const struct pl_run *run)
             unlink(run->file[i]);
 }
 
+static void note_blob(struct pl_run *run, const char *folder, const char *file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    const char *dot = strrchr(file, '.');
+    if (!dot || strcmp(dot, ".key") != 0 || pl_hsm_join(path, folder, file) != PL_OK ||
+        pl_file_read(&text, path, PL_DESCRIPTOR_MAX) != PL_OK ||
+        pl_descriptor_read(&d, NULL, pl_wr_span(&text)) != PL_OK || d.type != PL_KEY_WRAPPED_BLOB)
+        return;
+    const size_t i = pl_run_find(run, d.m.vaults.v->vault_id);
+    if (i < run->places)
+        run->blobs |= UINT64_C(1) << i;
+}
+
+bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES])
+{
+    char folder[PL_HSM_PATH_SIZE];
+    const size_t i = pl_run_find(run, vault_id);
+    pthread_mutex_lock(&run->lock);
+    const bool reads = !run->blobs_known && run->hsm->folder &&
+                       pl_hsm_join(folder, run->hsm->folder, "/keys/") == PL_OK;
+    DIR *dir PL_CLEANUP(close_dir) = reads ? opendir(folder) : NULL;
+    for (const struct dirent *entry; dir && (entry = readdir(dir));)
+        note_blob(run, folder, entry->d_name);
+    run->blobs_known = true;
+    const bool has = i < run->places && run->blobs >> i & 1;
+    pthread_mutex_unlock(&run->lock);
+    return has;
+}
+
 /* ---- Every key ------------------------------------------------------------------------------- */
 
 struct batch {

@@ -52,7 +52,8 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
 {
     const bool deleted = removes(c->plan.state);
     *out_wanted = change != PL_HSM_FREEZE || !deleted;
-    if (change == PL_HSM_UNFREEZE && deleted) { /* a copy that missed the deletion must not serve */
+    /* A copy that missed a deletion or a change of policy must not serve as it is. */
+    if (change == PL_HSM_UNFREEZE && (deleted || c->plan.changing)) {
         PL_TRY(pl_custody_survey(c));
         PL_TRY(pl_custody_settle(c));
         if (pl_plan_removal_is_due(&c->plan))
@@ -65,8 +66,15 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
     return PL_OK;
 }
 
-static pl_err want(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
+static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
+                   enum pl_hsm_change change)
 {
+    const bool narrows = change == PL_HSM_FREEZE || removes(change);
+    if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                              "the key is getting new shares, or has got them; repeat the command");
+    PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
+    *out_before = c->wanted.m;
     PL_TRY(decide(out_wanted, c, change));
     if (*out_wanted)
         pl_plan_want_state(&c->plan, change);
@@ -175,12 +183,23 @@ static bool drop_empty_successors(struct pl_report *report, const struct pl_cust
     return made && dropped && made == kept;
 }
 
+/* Success must mean that every copy has been reached. */
+static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, pl_err e,
+                         const char *detail)
+{
+    if (!c->plan.n || (change != PL_HSM_FREEZE && !removes(change)))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(KEYS_SOME), "further copies may not have been reached: %s",
+                          *detail ? detail : pl_error_text(e));
+}
+
 pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     const bool freezes = o->change == PL_HSM_FREEZE;
-    char detail[PL_DETAIL_SIZE];
+    char detail[PL_DETAIL_SIZE], cause[PL_DETAIL_SIZE];
+    struct pl_api_wanted before = {0};
     bool wanted = false;
     pl_err sent = freezes ? o->send(o->arg) : PL_OK; /* it waits for no lock and no disk */
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
@@ -188,16 +207,16 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
         e = open_key(&c, &run, o, PL_CUSTODY_READING);
-    const struct pl_api_wanted before = c.wanted.m;
     if (e == PL_OK)
-        e = want(&wanted, &c, o->change);
+        e = want(&wanted, &before, &c, o->change);
+    snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());
     if (!freezes) {
         PL_TRY(forbids(e) ? e : PL_OK);
         sent = o->send(o->arg);
         snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     }
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
-    e = e == PL_OK ? follow_up(&c, o, wanted, &before) : PL_OK;
+    e = e == PL_OK ? follow_up(&c, o, wanted, &before) : unprepared(&c, o->change, e, cause);
     if (sent != PL_OK && !drop_empty_successors(o->report, &c))
         return pl_hsm_explain(sent, "%s", detail);
     return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;

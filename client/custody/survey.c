@@ -205,10 +205,15 @@ static const struct pl_policy *policy_of(const struct pl_custody *c)
     return source ? pl_location_of(c, source)->seen.policy : NULL;
 }
 
+static bool has_profiles(const struct pl_policy *p)
+{
+    return p && pl_json_member(pl_policy_text(p), "vault_profiles").n > strlen("{}");
+}
+
 static bool can_change_profiles(const struct pl_policy *p)
 {
     const struct pl_span text = pl_policy_text(p);
-    return !pl_policy_lifecycle(p)->sealed && pl_json_member(text, "vault_profiles").n &&
+    return !pl_policy_lifecycle(p)->sealed && has_profiles(p) &&
            pl_json_member(pl_json_member(text, "mutability"), "vault_profiles").n;
 }
 
@@ -234,6 +239,8 @@ pl_err pl_custody_assess(struct pl_custody *c)
         copy->eligible = i < run->places && !run->vault[i].refusal && may_be_chosen(c, copy);
         copy->accepted = copy->eligible && accepts(policy, &run->claims[i]);
         copy->acceptable = copy->eligible && accepts(updated, &run->claims[i]);
+        if (c->plan.split) /* new shares need no vault profile, but respect those that exist */
+            copy->accepted |= copy->acceptable || (copy->eligible && !has_profiles(policy));
     }
     return PL_OK;
 }

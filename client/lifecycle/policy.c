@@ -85,6 +85,30 @@ static pl_err document_of(struct pl_wr *out, const struct pl_admin *a, const str
     return pl_wr_end(out);
 }
 
+static bool has_digest(const struct pl_admin *a, const struct pl_policy *p,
+                       const uint8_t digest[static 32])
+{
+    uint8_t own[32];
+    return p && pl_policy_common(a->app->crypto, own, pl_policy_text(p)) == PL_OK &&
+           memcmp(own, digest, sizeof(own)) == 0;
+}
+
+/* Each vault applies a promotion or a retirement to the policy that it has. The result must not
+ * become the wanted policy if that may be one which a lagging vault has kept. */
+static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted *w,
+                               const uint8_t result[static 32])
+{
+    size_t answering = 0, current = 0;
+    for (size_t i = 0; i < a->update.vaults; i++) {
+        const struct pl_update_seat *s = &a->update.at[i];
+        if (s->next && !has_digest(a, s->next, result))
+            return false;
+        answering += s->next != NULL;
+        current += has_digest(a, s->was, w->m.policy) || has_digest(a, s->next, w->m.policy);
+    }
+    return current > 0 || (!w->m.has_change && (!w->m.has_policy || answering > 1));
+}
+
 enum stage { BEFORE, UNFINISHED, FINISHED };
 
 /* A change that every vault has refused is kept for a person to resume, but not for a repair. */
@@ -98,6 +122,8 @@ static pl_err record(struct pl_admin *a, enum stage stage)
     if (a->lock < 0 || !next)
         return PL_OK;
     PL_TRY(read_wanted(&w, a));
+    if (a->update.op != PL_OP_UPDATE_POLICY && !starts_from_wanted(a, &w, digest))
+        return PL_OK;
     const bool refused = stage == UNFINISHED && !has_begun(&a->update);
     if (stage != FINISHED && (!refused || a->update.op == PL_OP_UPDATE_POLICY))
         PL_TRY(document_of(&document, a, next));

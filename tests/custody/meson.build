@@ -8,6 +8,7 @@ custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
 foreach name, run : {
   'repair': ['repair.py', [], []],
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
+  'custody_guards': ['guards.py', [], ['plain']],
   'custody_histories': ['histories.py', ['30'], ['plain']],
   'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
 }

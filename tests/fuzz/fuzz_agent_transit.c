@@ -26,7 +26,8 @@ static void read_items(const struct transit_request *request, const struct pl_ty
 {
     struct transit_items items PL_CLEANUP(transit_items_free) = {0};
     struct transit_request copy = *request;
-    json_auto_t *body = copy.body = json_deep_copy(request->body);
+    json_auto_t *body = json_deep_copy(request->body);
+    copy.body = body;
     const pl_err e = transit_items_read(&items, &copy, type);
     if (e != PL_OK) {
         const struct transit_response response = transit_failure(e);

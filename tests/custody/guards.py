@@ -1,0 +1,155 @@
+#!/usr/bin/python3
+"""What the custody loop must refuse, because it would lose a key or let one escape."""
+import fcntl
+import json
+import os
+import shutil
+
+from constellation import PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, stop, vaults, write
+
+
+def path(name, suffix=''):
+    return f'.pleiad/keys/{name}.key{suffix}'
+
+
+def replicated(name, n=2, kind='ed25519'):
+    pleiad('key', 'create', '--type', kind, '--name', name, '--replicas', str(n))
+    return holders(name)
+
+
+def repair(name, *options):
+    return run(PLEIAD, 'repair', '--key', name, *options)
+
+
+def policy_of(name):
+    return json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+
+
+def set_policy(name, policy):
+    return run(PLEIAD, 'policy', 'set', '--yes', '--key', name, write('policy.json', json.dumps(policy)))
+
+
+def interrupted_reshare(name):
+    """Leaves complete new shares beside the present ones."""
+    pleiad('key', 'split', '--name', name, '-k', '2', '-n', '3', input='secret')
+    for at in range(1, 100):
+        run(PLEIAD, 'key', 'reshare', '--key', name, env={'LD_PRELOAD': os.environ['KILL_LIBS'], 'KILL_AT': str(at)})
+        if os.path.exists(path(name, '.next')):
+            return shutil.copy(path(name, '.next'), name + '.next')
+
+
+def reshares():
+    unused = interrupted_reshare('split')
+    with open(path('split')) as locked:
+        fcntl.flock(locked, fcntl.LOCK_EX)
+        done = run(PLEIAD, 'key', 'freeze', '--key', 'split')
+    ok('a freeze does not claim the shares of a running reshare', done.returncode and 'new shares' in done.stderr,
+       said(done))
+    os.rename(path('split'), 'aside')
+    done = run(PLEIAD, 'key', 'split', '--name', 'split', '-k', '2', '-n', '3', input='another')
+    ok("a new key does not inherit an earlier key's reshare", done.returncode and '.next' in done.stderr, said(done))
+    os.rename('aside', path('split'))
+    ok('the unused shares give the secret', pleiad('key', 'recover', '--key', unused) == 'secret')
+    pleiad('key', 'delete', '--key', 'split')
+    ok('until the key is deleted', run(PLEIAD, 'key', 'recover', '--key', unused).returncode != 0)
+
+
+def changes_without_a_witness():
+    """Each change misses the second holder, and is then undone through a copy of the descriptor."""
+    for name, before, missed, undoing in (('opened', ['freeze'], 'unfreeze', ['freeze']),
+                                          ('removed', [], 'delete', ['restore', 'unfreeze'])):
+        first, second = replicated(name)
+        for verb in before:
+            pleiad('key', verb, '--key', name)
+        stop(second)
+        run(PLEIAD, 'key', missed, '--key', name)
+        pleiad('dev', 'up')
+        for verb in undoing:
+            run(PLEIAD, 'key', verb, '--key', shutil.copy(path(name), 'copy'))
+        stop(first)
+        repair(name)
+        ok(f'a repair does not {missed} while no holder confirms that', copies(name)[1]['state'] == 'frozen',
+           copies(name))
+        pleiad('dev', 'up')
+
+
+def former_copies():
+    old = replicated('former')[0]
+    stop(old)
+    pleiad('key', 'replicate', '--key', 'former', '--replace', old)
+    done = run(PLEIAD, 'key', 'freeze', '--key', 'former')
+    ok('a freeze names a former copy that it misses', done.returncode and old[:8] in done.stderr, said(done))
+    pleiad('dev', 'up')
+    os.truncate(path('former', '.removed-' + old[:8]), 100)
+    done = run(PLEIAD, 'key', 'delete', '--key', 'former')
+    ok('a deletion names a damaged list of copies', done.returncode and '.removed-' in done.stderr, said(done))
+    replicated('kek', kind='aes256_gcm')
+    run('sh', '-c', 'echo text | "$0" wrap --key kek > blob', PLEIAD)
+    pleiad('key', 'create', '--type', 'wrapped_blob', '--name', 'blob', '--kek', 'kek', 'blob')
+    pleiad('key', 'replicate', '--key', 'kek', '--replace', holders('blob')[0])
+    done = repair('kek')
+    ok('a former copy that a blob needs is kept', 'wrapped_blob' in done.stdout and 'done:' not in done.stdout,
+       said(done))
+
+
+def lagging_policy():
+    first, second = replicated('narrowed')
+    policy = policy_of('narrowed')
+    policy['vault_profiles']['spare'] = {**min(policy['vault_profiles'].values(), key=str), 'min_svn': 7}
+    set_policy('narrowed', policy)
+    policy['operations'][0]['allow'] = ['verify']
+    stop(first)
+    set_policy('narrowed', policy)
+    pleiad('dev', 'up')
+    stop(second)
+    run(PLEIAD, 'profile', 'retire', '--key', 'narrowed', '--yes', 'spare')
+    replace(second)
+    done = repair('narrowed')
+    ok("a lagging replica's policy is not spread", done.returncode and holders('narrowed') == [first, second],
+       said(done))
+
+
+def outdated_descriptor():
+    lost = replicated('restored')[0]
+    shutil.copy(path('restored'), 'backup')
+    pleiad('dev', 'up', '--drop', str(vaults()[lost]['number']))
+    pleiad('repair', '--key', 'restored')
+    shutil.copy('backup', path('restored'))
+    done = repair('restored')
+    ok('a descriptor from a backup gets no replica beyond the limit',
+       'KEY_EXISTS' in done.stdout and 'done:' not in done.stdout, said(done))
+
+
+def refused_vault():
+    other, = (v for v, about in vaults().items() if about['tee'] == 'sim-snp')
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '2')
+    policy = policy_of('model')
+    policy['vault_profiles'] = {k: v for k, v in policy['vault_profiles'].items() if v['tee'] == 'sim-sgx'}
+    policy['operations'][0]['allow'] = ['export']
+    del policy['lifecycle'], policy['salt'], policy['principals']['owner']['me']['spki_sha256']
+    stop(other)
+    pleiad('key', 'split', '--name', 'picky', '-k', '2', '-n', str(len(vaults()) - 1),
+           '--policy', write('policy.json', json.dumps(policy)), input='secret')
+    pleiad('dev', 'up', '--drop', str(vaults()[holders('picky')[0]]['number']))
+    done = repair('picky')
+    ok('no share goes to a vault that the policy refuses',
+       'TRANSFER_PROFILE' in done.stdout and other not in holders('picky'), said(done))
+
+
+def another_caller():
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'young')
+    os.rename(path('young'), path('young', '.pending'))
+    run('openssl', 'genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256', '-out', 'other.pem')
+    refused = repair('young', '--identity', 'other.pem')
+    ok('only the owner settles an interrupted creation', 'only the owner' in said(refused)
+       and repair('young').returncode == 0 and os.path.exists(path('young')), said(refused))
+
+
+def test():
+    pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
+    refused_vault()
+    for case in reshares, changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
+        case()
+
+
+play(test, end)
