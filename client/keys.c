@@ -275,8 +275,9 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
         pl_jw_raw(&j, status);
         pl_jw_close(&j, '}');
     }
+    pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));
-    *out_json = strndup((const char *)w.p, w.n);
+    *out_json = strdup((const char *)w.p);
     PL_REQUIRE(*out_json, NO_MEMORY);
     return PL_OK;
 }

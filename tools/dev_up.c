@@ -266,6 +266,19 @@ static pl_err profile(struct dev *d, const struct tool_dev_build *build, const c
     return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
 }
 
+/* Whether the owner has accepted this profile by copying it. The copy then follows the original. */
+static bool is_next_profile(const struct dev *d, const char *name)
+{
+    char path[PATH_MAX], next_path[PATH_MAX];
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_MAX);
+    struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_MAX);
+    tool_path(path, &d->h, "%s", name);
+    tool_path(next_path, &d->h, "vaults-next.profile");
+    return pl_file_read(&text, path, PROFILE_MAX) == PL_OK &&
+           pl_file_read(&next, next_path, PROFILE_MAX) == PL_OK &&
+           pl_span_eq(pl_wr_span(&text), pl_wr_span(&next));
+}
+
 /* vaults.profile is for the TEE of vault 1, and vaults-TEE.profile for each other one. In
  * `transition` they accept the previous configuration too. */
 static pl_err profiles_for(struct dev *d, struct pl_span config, bool transition)
@@ -281,8 +294,11 @@ static pl_err profiles_for(struct dev *d, struct pl_span config, bool transition
     }
     for (unsigned i = 1; i <= d->n; i++) {
         snprintf(name, sizeof(name), "vault-%u.profile", i);
-        if (d->build[i].chosen)
-            PL_TRY(profile(d, &d->build[i], name, &pins));
+        if (!d->build[i].chosen)
+            continue;
+        if (is_next_profile(d, name))
+            PL_TRY(profile(d, &d->build[i], "vaults-next.profile", &pins));
+        PL_TRY(profile(d, &d->build[i], name, &pins));
     }
     return PL_OK;
 }

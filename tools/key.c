@@ -347,7 +347,7 @@ static pl_err change_state(struct tool *t, struct job *j, struct pl_recover_orde
     j->j.report = *pl_admin_report(admin);
     for (size_t i = 0; i < j->j.report.vaults; i++)
         told |= j->j.report.vault[i].why != NULL;
-    if (!told && *pl_hsm_detail())
+    if ((!told && *pl_hsm_detail()) || strcmp(pl_hsm_detail(), PL_ADMIN_NOT_RECORDED) == 0)
         tool_note(t, "%s", pl_hsm_detail());
     return e;
 }

@@ -127,6 +127,7 @@ struct pl_custody {
     bool marked;      /* DESCRIPTOR.hand-over exists */
     bool old_journal; /* DESCRIPTOR.replicate exists */
     bool reshared;    /* the file has a later generation than the descriptor that the caller gave */
+    bool moved;       /* it names other vaults than that one */
     bool was_finished; /* the descriptor already has the recorded transfer */
     struct pl_plan plan;
     struct pl_location *location;

@@ -70,7 +70,8 @@ static const struct {
                            "copies are missing, and only the key's owner can make them"},
     [PL_LEFT_INACTIVE] = {PL_E_STATE,
                           "the key is frozen or deleted at vault %s, and only an active "
-                          "key is copied; unfreeze or restore it first"},
+                          "key is copied; if somebody reshared or moved it, use their descriptor, "
+                          "and otherwise unfreeze or restore it first"},
     [PL_LEFT_LOST] = {PL_E_RECOVER_FEW,
                       "too few copies remain, so the key is lost unless a vault "
                       "that held it returns; to give it up, move its files out of the folder"},

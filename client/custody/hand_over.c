@@ -11,7 +11,8 @@ struct mover {
     const struct pl_place *target; /* NULL only for PL_HAND_OVER_ABORT */
     pl_hand_over_done *done;
     void *arg;
-    pthread_mutex_t lock; /* guards calls of `done` */
+    pthread_mutex_t lock;      /* guards calls of `done` */
+    _Atomic bool source_named; /* by some descriptor */
 };
 
 static void mover_free(struct mover *m) { pl_run_end(&m->run); }
@@ -212,6 +213,19 @@ static pl_err find_former(struct pl_copy **out, struct pl_custody *c, const stru
     return (*out)->state == PL_COPY_UNKNOWN ? failure_of(c, *out) : PL_OK;
 }
 
+static pl_err require_superseded(const struct pl_copy *source, const struct pl_copy *target)
+{
+    if (target->state != PL_COPY_ACTIVE)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is not active at the target, so the source's "
+                              "copy is kept; unfreeze or delete the key first");
+    if (source->differs || source->version > target->version)
+        return pl_hsm_explain(
+            PL_FAIL(REPLICA_DIFFERS),
+            "the source has a version that the target lacks, so its copy is kept");
+    return PL_OK;
+}
+
 static pl_err destroy_source(enum pl_handed_over *out, struct pl_custody *c, const struct mover *m)
 {
     struct pl_copy *source;
@@ -221,13 +235,9 @@ static pl_err destroy_source(enum pl_handed_over *out, struct pl_custody *c, con
     const struct pl_copy *target = pl_custody_holder(c, m->o.to);
     if (target->state == PL_COPY_UNKNOWN)
         return failure_of(c, target);
-    if (target->state != PL_COPY_ACTIVE)
-        return pl_hsm_explain(PL_FAIL(STATE),
-                              "the key is not active at the target, so the source's copy is kept");
-    if (source->differs || source->version > target->version)
-        return pl_hsm_explain(
-            PL_FAIL(REPLICA_DIFFERS),
-            "the source has a version that the target lacks, so its copy is kept");
+    const bool removed = c->plan.state == PL_HSM_DELETE || c->plan.state == PL_HSM_DESTROY;
+    if (!removed || pl_copy_is_live(target)) /* otherwise the copy shares the key's fate */
+        PL_TRY(require_superseded(source, target));
     PL_EACH_COPY(copy, &c->plan)
         copy->spared = copy != source;
     source->role = PL_ROLE_FORMER;
@@ -256,6 +266,9 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
     struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
     *out = PL_HANDED_OVER_ABSENT;
     PL_TRY(open_key(&c, m, key, PL_CUSTODY_LOCKED));
+    PL_EACH_COPY(copy, &c.plan)
+        if (copy->role != PL_ROLE_UNRECORDED && pl_id_starts_with(copy->vault_id, m->o.from))
+            m->source_named = true;
     return actions[m->o.action](out, &c, m);
 }
 
@@ -298,8 +311,11 @@ pl_err pl_hsm_hand_over_all(struct pl_hsm *hsm, const struct pl_hand_over_order 
     PL_REQUIRE(done, CALL_ARGUMENT);
     if (m.o.slot || m.o.approvals)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a slot or an approval is for one key");
-    return pl_each_key_run(
-        &(struct pl_each_key){.run = &m.run, .jobs = m.o.jobs, .job = run_job, .arg = &m});
+    PL_TRY(pl_each_key_run(
+        &(struct pl_each_key){.run = &m.run, .jobs = m.o.jobs, .job = run_job, .arg = &m}));
+    if (m.source_named || pl_find_place(m.run.place, m.run.places, m.o.from))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no vault %s is listed or holds a key", m.o.from);
 }
 
 pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,

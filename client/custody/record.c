@@ -325,6 +325,14 @@ static pl_err lock_file(struct pl_custody *c)
     }
 }
 
+static bool has_same_vaults(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    bool same = a->m.vaults.n == b->m.vaults.n;
+    for (size_t i = 0; same && i < a->m.vaults.n; i++)
+        same = same_id(a->m.vaults.v[i].vault_id, b->m.vaults.v[i].vault_id);
+    return same;
+}
+
 /* The caller may have opened the descriptor before it was replaced, and even by another key. */
 static pl_err read_descriptor(struct pl_custody *c)
 {
@@ -337,8 +345,10 @@ static pl_err read_descriptor(struct pl_custody *c)
         if (!o->text.n || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY)
             return pl_hsm_explain(e, "%s", c->file);
         PL_TRY(pl_descriptor_read(&opened, NULL, o->text));
-        if (e == PL_OK && memcmp(pl_wanted_id(&opened), pl_wanted_id(&c->stored.d), 16) == 0)
+        if (e == PL_OK && memcmp(pl_wanted_id(&opened), pl_wanted_id(&c->stored.d), 16) == 0) {
+            c->moved = !has_same_vaults(&opened, &c->stored.d);
             return PL_OK;
+        }
         c->reshared = e == PL_OK && c->stored.d.m.generation > opened.m.generation;
     }
     pl_stored_close(&c->stored);
@@ -385,7 +395,7 @@ static pl_err list_formers(struct pl_api_wanted *m, struct lists *l, const struc
     PL_EACH_COPY(copy, &c->plan)
         gone += copy->role == PL_ROLE_FORMER && copy->gone;
     for (size_t n = 0; n < 2 * c->plan.n; n++) {
-        const struct pl_copy *copy = &c->plan.copy[n % c->plan.n];
+        const struct pl_copy *copy = &c->plan.copy[n < c->plan.n ? n : n - c->plan.n];
         const struct pl_location *location = pl_location_of(c, copy);
         const bool recent = !pl_span_zero(PL_ARR(location->entry));
         if (!is_recorded_former(copy) || recent != (n >= c->plan.n))

@@ -2,6 +2,7 @@
  * descriptor's vaults without a survey, since the caller may not be allowed to describe the key.
  * The loop then gives it to the other copies, now or in a later repair. */
 #include "client/custody/custody.h"
+#include "pleiad/admin.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +32,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .name = o->key->name,
         .mode = mode,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
-        .searches = removes(o->change) && has_own_name(o),
+        .searches = (removes(o->change) || o->change == PL_HSM_FREEZE) && has_own_name(o),
         .as = o->as,
         .deadline_ms = o->key->deadline_ms};
     pl_custody_close(c);
@@ -73,6 +74,10 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
                               "the key is getting new shares, or has got them; repeat the command");
+    /* The loop freezes the new holders, but would take any other change for one that has failed. */
+    if (c->moved && change != PL_HSM_FREEZE)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                              "the key has moved meanwhile; repeat the command");
     PL_TRY(narrows ? pl_custody_drop_reshare(c) : PL_OK);
     *out_before = c->wanted.m;
     PL_TRY(decide(out_wanted, c, change));
@@ -122,7 +127,7 @@ static bool is_settled(const struct pl_custody *c)
     return true;
 }
 
-/* Success leaves a detail if a copy is out of reach for good, or is not this descriptor's. */
+/* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
     struct pl_left left;
@@ -137,9 +142,10 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
                            "vault %s has left the constellation with a copy; erase its disk",
                            pl_short_id(&pl_location_of(c, copy)->replica.place).text);
-    if (pl_custody_left(&left, c, PL_PART_FORMERS) && left.obstacle == PL_LEFT_STRAY)
-        pl_hsm_explain(left.error, "%s", left.text);
-    return PL_OK;
+    if (!pl_custody_left(&left, c, PL_PART_FORMERS) || left.obstacle != PL_LEFT_STRAY)
+        return PL_OK;
+    const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);
+    return left.at->state == PL_COPY_ACTIVE ? e : PL_OK;
 }
 
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
@@ -193,6 +199,12 @@ static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, 
                           *detail ? detail : pl_error_text(e));
 }
 
+static bool is_unrecorded(const struct pl_custody *c, pl_err e)
+{
+    return strncmp(pl_error_name(e), "FILE_", 5) == 0 || pl_err_code(e) == PL_E_DISK_FULL ||
+           (c->plan.owner && *c->path && !c->records);
+}
+
 pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *o)
 {
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
@@ -218,6 +230,6 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     /* A damaged descriptor or a full disk does not undo what the vaults have done. */
     e = e == PL_OK ? follow_up(&c, o, wanted, &before) : unprepared(&c, o->change, e, cause);
     if (sent != PL_OK && !drop_empty_successors(o->report, &c))
-        return pl_hsm_explain(sent, "%s", detail);
+        return pl_hsm_explain(sent, "%s", is_unrecorded(&c, e) ? PL_ADMIN_NOT_RECORDED : detail);
     return pl_err_code(e) == PL_E_KEYS_SOME ? e : PL_OK;
 }

@@ -94,7 +94,10 @@ struct pl_admin_options {
 
 /* Reads the key's state and policy version at each vault into the report. */
 PL_API_CHECKED pl_err pl_admin_status(struct pl_admin *admin);
-/* Freezes, unfreezes, deletes, restores or destroys the key. `options` may be NULL. */
+/* Freezes, unfreezes, deletes, restores or destroys the key. `options` may be NULL. If some vault
+ * has missed the owner's change and its record could not be written, this is the error's detail. */
+#define PL_ADMIN_NOT_RECORDED                                                                      \
+    "the change could not be recorded beside the descriptor, so no repair will finish it"
 PL_API_CHECKED pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
                                       const struct pl_admin_options *options);
 /* Recovers a split key as pl_recover() does. Free *out with pl_secret_free(). */

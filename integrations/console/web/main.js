@@ -74,7 +74,8 @@ function enterPage(root, invitation) {
     keepSession(answer.session);
     location.replace('#/inbox');
   };
-  const welcome = empty('lock', 'Welcome to Pleiad', 'This link works once. It signs in this browser for 30 days, but Safari forgets that after a week without a visit.');
+  const welcome = empty('lock', 'Welcome to Pleiad',
+    'This link works once. It signs in this browser for 30 days, but Safari forgets that after a week without a visit.');
   welcome.append(button('Sign in', 'primary', enter, errors));
   fill(root, welcome, errors);
 }

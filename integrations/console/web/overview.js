@@ -71,7 +71,8 @@ function totals({ vaults, keys, counts, expiries, error }) {
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
     vaults.length > 0 && serving === 0 && counts.unavailable > 0 && notice('bad', el('strong', '', 'No vault is serving, so no key can be used. '),
       'Start the vaults that are down. Those that are locked for lack of witnesses resume by themselves.'),
-    keys.some((key) => key.repairable) && notice('warn', 'Some keys lack a copy or a change. ', el('code', '', 'pleiad repair --all'), ' restores it.'),
+    keys.some((key) => key.repairable) &&
+      notice('warn', 'Some keys lack a copy or a change. ', el('code', '', 'pleiad repair --all'), ' restores it.'),
     expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),
     expiries.collateral > 0 && expiries.collateral - now() < 5 * DAY && notice('warn', 'This console\u2019s collateral ',
       expiry(expiries.collateral, 5 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),

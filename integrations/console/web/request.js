@@ -26,7 +26,8 @@ const POLICY = { confirmed: 'Same as at the vaults', differs: 'Not the same as a
 function input({ document }) {
   const text = (document && document.summary) || '';
   const digest = text.match(/^the digest ([0-9a-f]{64}), parameter digest [0-9a-f]{64}$/);
-  return digest ? ['Digest', el('code', 'digest', digest[1])] : ['Input', text.replace(/, parameter digest [0-9a-f]{64}(, list digest [0-9a-f]{64})?$/, '')];
+  return digest ? ['Digest', el('code', 'digest', digest[1])] :
+    ['Input', text.replace(/, parameter digest [0-9a-f]{64}(, list digest [0-9a-f]{64})?$/, '')];
 }
 
 /**
