@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'agent'))
 from application import Application  # noqa: E402,F401
-from world import PLEIAD, Agent, end, ok, play, pleiad, read, run, until, write  # noqa: E402,F401
+from world import PLEIAD, Agent, end, ok, play, pleiad, read, run, start, until, write  # noqa: E402,F401
 
 
 def vaults():

@@ -4,8 +4,9 @@ import fcntl
 import json
 import os
 import shutil
+from subprocess import PIPE
 
-from constellation import PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, stop, vaults, write
+from constellation import PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, start, stop, vaults, write
 
 
 def path(name, suffix=''):
@@ -120,6 +121,26 @@ def outdated_descriptor():
        'KEY_EXISTS' in done.stdout and 'done:' not in done.stdout, said(done))
 
 
+def moved_key():
+    source = replicated('moved')[0]
+    target = min(v for v, about in vaults().items() if v not in holders('moved') and about['tee'] == 'sim-sgx')
+    done = run(PLEIAD, 'key', 'hand-over', '--all', '--from', 'deadbeef', '--to', target)
+    ok('a hand-over from an unknown vault fails', done.returncode and 'no vault deadbeef' in done.stderr, said(done))
+    os.mkdir('old')
+    old = shutil.copy(path('moved'), 'old')
+    pleiad('key', 'hand-over', '--key', 'moved', '--from', source, '--to', target)
+    os.rename(path('moved'), 'new')
+    with open(shutil.copy(old, path('moved'))) as locked:
+        fcntl.flock(locked, fcntl.LOCK_EX)
+        deletion = start(PLEIAD, 'key', 'delete', '--key', 'moved', stderr=PIPE, stdout=PIPE, text=True)
+        deletion.stderr.readline()  # it has read the descriptor, and names the key
+        os.rename('new', path('moved'))
+    ok('a deletion that a hand-over overtakes is refused', 'has moved' in deletion.stderr.read() and deletion.wait())
+    done = run(PLEIAD, 'key', 'freeze', '--key', old)
+    ok('a freeze with an old descriptor names the active copy', done.returncode and target[:8] in done.stderr,
+       said(done))
+
+
 def refused_vault():
     other, = (v for v, about in vaults().items() if about['tee'] == 'sim-snp')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '2')
@@ -148,6 +169,7 @@ def another_caller():
 def test():
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
     refused_vault()
+    moved_key()
     for case in reshares, changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
         case()
 

@@ -205,7 +205,7 @@ static pl_err message(void *arg)
 TEST(a_message_is_read_and_written)
 {
     struct pl_span read PL_CLEANUP(drop) = seed_file("api/problem");
-    struct pl_span body = pl_span_sub(read, 1, read.n - 1);
+    struct pl_span body = pl_span_sub(read, strlen("problem "), read.n - strlen("problem "));
     CHECK(fault_every(ALL, message, &body, NULL) > 0);
 }
 
