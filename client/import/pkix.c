@@ -200,6 +200,13 @@ static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct pa
     return take(key, pkey, pem ? "a PEM private key" : "a DER private key");
 }
 
+static void free_ui_data(void *method, void *data, CRYPTO_EX_DATA *all, int index, long number,
+                         void *arg)
+{
+    (void)method, (void)all, (void)index, (void)number, (void)arg;
+    OPENSSL_free(data);
+}
+
 /* Older programs encrypt with RC2, RC4 or DES, which OpenSSL 3 keeps in its legacy provider. That
  * is loaded into a library context of its own, which only this thread uses, and only for this call.
  */
@@ -212,6 +219,8 @@ static pl_err read_legacy_key(struct pl_import_key *key, struct pl_span file, st
     pl_err e = first;
     if (legacy) {
         OSSL_LIB_CTX *before = OSSL_LIB_CTX_set0_default(library);
+        /* OpenSSL registers this only once, so a further default context would leak the data. */
+        (void)CRYPTO_get_ex_new_index(CRYPTO_EX_INDEX_UI_METHOD, 0, NULL, NULL, NULL, free_ui_data);
         pl_hsm_enter();
         e = read_key(key, file, p);
         OSSL_LIB_CTX_set0_default(before);

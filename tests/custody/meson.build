@@ -2,7 +2,7 @@
 test('custody_plan', executable('test_histories', 'test_histories.c', 'commands.c', 'vaults.c',
   '../../client/custody/plan.c', '../../client/custody/plan_apply.c',
   c_args: test_args, include_directories: test_inc,
-  link_with: [lib_test] + core_libs), suite: 'unit', protocol: 'tap', timeout: 180)
+  link_with: [lib_test] + core_libs), suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
 custody_env = {'PLEIAD': pleiad.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
   'KILL_LIBS': kill_at.full_path() + ':' + kill_at_message.full_path()}
 foreach name, run : {
