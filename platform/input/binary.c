@@ -131,11 +131,17 @@ static bool decode_pem(struct pl_wr *out, struct pl_span text)
     return out->n > 0;
 }
 
+/* PEM without padding consists of base64url digits and spaces, its dashes included. */
+static bool decode_bare_base64(struct pl_wr *out, struct pl_span text)
+{
+    return !pl_text_from(text, "-----BEGIN ").n && pl_decode_base64(out, text);
+}
+
 /* Removes one layer of encoding from text, but PEM only when asked to. */
 static bool peel(struct pl_wr *file, bool pem)
 {
     static bool (*const decoders[])(struct pl_wr *, struct pl_span) = {
-        decode_pem, decode_json, decode_percent, pl_decode_hex, pl_decode_base64};
+        decode_pem, decode_json, decode_percent, pl_decode_hex, decode_bare_base64};
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(file->n + 1);
     pl_wr_bytes(&copy, pl_wr_span(file));
     pl_input_text(&copy);

@@ -210,4 +210,16 @@ TEST(tokens)
     CHECK_ERR(read_token(&token, "{\"access_token\":\"d.e.f\",\"id_token\":\"a.b.c\"}"), JWT_FORM);
 }
 
+TEST(pem_is_not_taken_for_base64)
+{
+    /* Two blocks without padding have a multiple of four characters that are all base64url. */
+    const struct pl_span pem =
+        PL_LIT("-----BEGIN CERTIFICATE-----\nMAEA\n-----END CERTIFICATE-----\n"
+               "-----BEGIN CERTIFICATE-----\nMAEB\n-----END CERTIFICATE-----\n");
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
+    pl_wr_bytes(&file, pem);
+    as_certificates(&file);
+    CHECK_BYTES(pl_wr_span(&file), pem);
+}
+
 TEST_MAIN()
