@@ -217,6 +217,28 @@ static bool can_change_profiles(const struct pl_policy *p)
            pl_json_member(pl_json_member(text, "mutability"), "vault_profiles").n;
 }
 
+static bool is_same_build(const struct pl_claims *a, const struct pl_claims *b)
+{
+    bool same = strcmp(a->name, b->name) == 0;
+    for (unsigned claim = 1; claim < PL_CLAIM_COUNT; claim++)
+        same &= !pl_claim_is_measurement(claim) ||
+                pl_span_eq(pl_claim_get(a, claim), pl_claim_get(b, claim));
+    return same;
+}
+
+/* Shares are made without a vault profile, so a policy need not name the builds that have them. */
+static bool runs_as_a_holder(const struct pl_custody *c, size_t place)
+{
+    const struct pl_run *run = c->run;
+    PL_EACH_COPY(copy, &c->plan) {
+        const size_t i = pl_run_find(run, copy->vault_id);
+        if (copy->role == PL_ROLE_HOLDER && i < run->places && run->vault[i].answered &&
+            is_same_build(&run->claims[i], &run->claims[place]))
+            return true;
+    }
+    return false;
+}
+
 pl_err pl_custody_assess(struct pl_custody *c)
 {
     struct pl_policy *updated PL_CLEANUP(free_policy) = NULL;
@@ -239,8 +261,8 @@ pl_err pl_custody_assess(struct pl_custody *c)
         copy->eligible = i < run->places && !run->vault[i].refusal && may_be_chosen(c, copy);
         copy->accepted = copy->eligible && accepts(policy, &run->claims[i]);
         copy->acceptable = copy->eligible && accepts(updated, &run->claims[i]);
-        if (c->plan.split) /* new shares need no vault profile, but respect those that exist */
-            copy->accepted |= copy->acceptable || (copy->eligible && !has_profiles(policy));
+        if (c->plan.split && copy->eligible)
+            copy->accepted |= copy->acceptable || !has_profiles(policy) || runs_as_a_holder(c, i);
     }
     return PL_OK;
 }
