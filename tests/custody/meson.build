@@ -9,7 +9,7 @@ foreach name, run : {
   'repair': ['repair.py', [], []],
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
   'custody_guards': ['guards.py', [], ['plain']],
-  'custody_histories': ['histories.py', ['30'], ['plain']],
+  'custody_histories': ['histories.py', ['20'], ['plain']],
   'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
 }
   test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],

@@ -37,7 +37,8 @@ def forget(name):
 
 def lost_vault():
     names = [create(f'key{i}', TYPES[i % len(TYPES)]) for i in range(200 if LONG else len(TYPES))]
-    pleiad('key', 'import', '--type', 'hmac_sha256', '--name', 'imported', '--format', 'hex', write('key.hex', 'a7' * 32))
+    pleiad('key', 'import', '--type', 'hmac_sha256', '--name', 'imported', '--format', 'hex',
+           write('key.hex', 'a7' * 32))
     names += ['imported', create('data', 'aes256_gcm'), create('signer', 'ed25519')]
     application = Application(Agent('agent'))
     lost = holders('data')[0]

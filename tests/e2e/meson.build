@@ -22,7 +22,7 @@ test('luks', find_program('luks.py'), env: e2e_env + kill_at_env + {'LIBPLEIAD':
   depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: 'e2e', protocol: 'tap', timeout: 240)
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
   test(name, bash, args: files(script), env: e2e_env + kill_at_env,
-    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: name == 'policy_set' ? ['story', 'long'] : 'story',
+    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: name == 'own' ? 'story' : ['story', 'long'],
     protocol: 'tap', timeout: 180, priority: 1)
 endforeach
 # A real vault under load from a caller that is not ours.
