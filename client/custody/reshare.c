@@ -270,11 +270,15 @@ static pl_err check_plan(const struct pl_reshare *r, const struct pl_split_order
 static pl_err check_present(const struct pl_reshare *r)
 {
     const struct pl_plan *p = &r->c->plan;
+    unsigned open = 0;
+    PL_EACH_COPY(copy, p)
+        open += copy->role == PL_ROLE_HOLDER &&
+                (copy->state == PL_COPY_ACTIVE || !pl_copy_is_known(copy));
     PL_EACH_COPY(copy, p) {
         const bool closed = copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_DELETED;
         if (copy->role == PL_ROLE_HOLDER && !pl_reshare_replaces(r, copy->vault_id) &&
             (closed || (copy->state == PL_COPY_ACTIVE && !pl_plan_is_current(p, copy))))
-            return refuse(r, PL_FAIL(STATE), "",
+            return refuse(r, open < p->needed ? PL_FAIL(RECOVER_FEW) : PL_FAIL(STATE), "",
                           "a vault that is not replaced has the key frozen, deleted or outdated");
     }
     return PL_OK;

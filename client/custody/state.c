@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { SEARCH_MS = 1000 }; /* a freeze waits no longer for a vault that should have no copy */
+
 static bool removes(enum pl_hsm_change change)
 {
     return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
@@ -127,6 +129,15 @@ static bool is_settled(const struct pl_custody *c)
     return true;
 }
 
+/* Whether it only remains to look for copies that nothing records. */
+static bool only_searches(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role != PL_ROLE_UNRECORDED && (copy->role != PL_ROLE_HOLDER || copy->state_due))
+            return false;
+    return true;
+}
+
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
@@ -152,6 +163,8 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
                         const struct pl_api_wanted *before)
 {
     const bool refused = take_report(c, o, wanted);
+    if (o->change == PL_HSM_FREEZE && only_searches(c))
+        c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))
         PL_TRY(pl_custody_survey(c));
     if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {

@@ -7,7 +7,7 @@ test('policy_evaluator', policy_evaluator, suite: 'policy', protocol: 'tap', tim
 test('policy_changes', find_program('changes.py'), suite: 'policy', protocol: 'tap', timeout: 120,
   args: [policy_driver, '100'])
 test('policy_sequence', find_program('sequence.py'), suite: 'policy', protocol: 'tap', timeout: 120,
-  args: [policy_driver, meson.project_source_root() / 'examples/full.json', '1'])
+  args: [policy_driver, meson.project_source_root() / 'examples/full.json', '2'])
 test('policy_lockout', find_program('lockout.py'), suite: ['policy', 'long'], protocol: 'tap', timeout: 120,
   args: [policy_driver, meson.project_source_root() / 'examples', '15', '10'])
 test('policy_words', find_program('snapshots.py'), suite: 'policy', protocol: 'tap',

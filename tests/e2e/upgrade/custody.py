@@ -104,6 +104,6 @@ class Constellation(Commands):
         return ["--from", self.id[source], "--to", self.id[target]]
 
     def leftovers(self, prefix):
-        """Files beside a descriptor or disk, except the temporary file of a write that was killed."""
+        """Files beside a descriptor or disk, except its wanted state and the temporary file of a killed write."""
         names = glob.glob(self.path(prefix) + ".*")
-        return [name for name in names if len(name.rpartition(".")[2]) != 16]
+        return [name for name in names if len(name.rpartition(".")[2]) != 16 and not name.endswith(".wanted")]
