@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { FORMERS_MAX = 255, GONE_MAX = 32, PATIENCE_MS = 3000, RETRY_MS = 20 };
+enum { FORMERS_MAX = 255, GONE_MAX = 32, DELETED_MAX = 64, PATIENCE_MS = 3000, RETRY_MS = 20 };
 
 static void forget_copies(struct pl_custody *c)
 {
@@ -386,24 +386,34 @@ static bool is_recorded_former(const struct pl_copy *copy)
     return copy->role == PL_ROLE_FORMER || (copy->role == PL_ROLE_HOLDER && !pl_copy_stays(copy));
 }
 
+/* Vaults destroy deleted shares by themselves, so the oldest give way. No command destroys a key
+ * through its slot, so there the record need not outlast a deletion at all. */
+static bool forgets(const struct pl_custody *c, const struct pl_copy *copy, size_t *deleted)
+{
+    if (!copy->deleted || !pl_plan_is_superseded(&c->plan, copy) ||
+        (!c->order.slot && *deleted <= DELETED_MAX))
+        return false;
+    --*deleted;
+    return true;
+}
+
 /* Of the copies in vaults that have left, the latest are kept in case those vaults return. */
 static pl_err list_formers(struct pl_api_wanted *m, struct lists *l, const struct pl_custody *c)
 {
-    size_t gone = 0;
+    size_t gone = 0, deleted = 0;
     m->formers.v = l->former;
     m->formers.n = 0;
-    PL_EACH_COPY(copy, &c->plan)
+    PL_EACH_COPY(copy, &c->plan) {
         gone += copy->role == PL_ROLE_FORMER && copy->gone;
+        deleted += copy->deleted;
+    }
     for (size_t n = 0; n < 2 * c->plan.n; n++) {
         const struct pl_copy *copy = &c->plan.copy[n < c->plan.n ? n : n - c->plan.n];
         const struct pl_location *location = pl_location_of(c, copy);
         const bool recent = !pl_span_zero(PL_ARR(location->entry));
         if (!is_recorded_former(copy) || recent != (n >= c->plan.n))
             continue;
-        if (copy->gone && !recent && gone > GONE_MAX && gone--)
-            continue;
-        /* No command destroys a key through its slot, so the record need not outlast a deletion. */
-        if (copy->deleted && c->order.slot && pl_plan_is_superseded(&c->plan, copy))
+        if ((copy->gone && !recent && gone > GONE_MAX && gone--) || forgets(c, copy, &deleted))
             continue;
         if (m->formers.n == FORMERS_MAX)
             return pl_hsm_explain(PL_FAIL(LIST_LONG),
