@@ -227,7 +227,7 @@ static bool is_same_build(const struct pl_claims *a, const struct pl_claims *b)
 }
 
 /* Shares are made without a vault profile, so a policy need not name the builds that have them. */
-static bool runs_as_a_holder(const struct pl_custody *c, size_t place)
+static bool suits_a_share(const struct pl_custody *c, const struct pl_policy *policy, size_t place)
 {
     const struct pl_run *run = c->run;
     PL_EACH_COPY(copy, &c->plan) {
@@ -236,7 +236,7 @@ static bool runs_as_a_holder(const struct pl_custody *c, size_t place)
             is_same_build(&run->claims[i], &run->claims[place]))
             return true;
     }
-    return false;
+    return !has_profiles(policy);
 }
 
 pl_err pl_custody_assess(struct pl_custody *c)
@@ -262,7 +262,7 @@ pl_err pl_custody_assess(struct pl_custody *c)
         copy->accepted = copy->eligible && accepts(policy, &run->claims[i]);
         copy->acceptable = copy->eligible && accepts(updated, &run->claims[i]);
         if (c->plan.split && copy->eligible)
-            copy->accepted |= copy->acceptable || !has_profiles(policy) || runs_as_a_holder(c, i);
+            copy->accepted |= copy->acceptable || suits_a_share(c, policy, i);
     }
     return PL_OK;
 }
