@@ -22,7 +22,8 @@ client_env = {
   'SOURCE': meson.project_source_root(), 'PYTHONDONTWRITEBYTECODE': '1',
 }
 foreach name : ['recover', 'relay', 'split', 'stays', 'strangers']
-  test('client_' + name, python, args: files(name + '.py'), env: client_env, suite: 'client',
+  test('client_' + name, python, args: files(name + '.py'), env: client_env,
+    suite: name in ['recover', 'stays'] ? ['client', 'long'] : 'client',
     depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad], protocol: 'tap', timeout: 240)
 endforeach
 test('client_join', python, args: files('join.py'), suite: 'client', protocol: 'tap', timeout: 240,
