@@ -48,7 +48,7 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
 NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'siege', 'ct'}, {'plain', 'sweep'}
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim'}
-ALWAYS_SANITIZED = {'agent', 'client_combine', 'console', 'import_forms', 'lifecycle', 'locksmith_delivery', 'registryd',
+ALWAYS_SANITIZED = {'client_combine', 'console', 'import_forms', 'lifecycle', 'locksmith_delivery', 'registryd',
                     'saved_files', 'typed_sdk', 'witnessd'}
 SANITIZED = ('sanitize', 'fuzz', 'threads')
 
