@@ -1,5 +1,6 @@
 /* The two members of a policy that replication depends on. */
 #include "client/custody/custody.h"
+#include "policy/transfer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,10 +85,10 @@ pl_err pl_policy_permits_replicas(struct pl_span text, const struct pl_policy *p
         return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS),
                               "policy at /lifecycle/replicas: it is %u, and %zu are requested",
                               (unsigned)stated, replicas);
-    if (!pl_json_member(pl_json_member(text, "mutability"), "vault_profiles").n)
+    if (!pl_policy_transfer_entry(text).n || !pl_policy_guard_is_open(policy, PL_GUARD_TRANSFER))
         return pl_hsm_explain(PL_FAIL(POLICY_UNUSABLE),
                               "policy at /mutability: nobody may replicate the key; add "
-                              "\"vault_profiles\": {\"by\": [\"owner/*\"]}");
+                              "\"transfer\": {\"by\": [\"owner/*\"]}");
     return PL_OK;
 }
 

@@ -180,8 +180,9 @@ static pl_err update_policy(struct replication *r)
     struct pl_copy *source = pl_plan_source(&c->plan);
     const struct pl_policy *policy = source ? pl_location_of(c, source)->seen.policy : NULL;
     if (policy && pl_plan_part(&c->plan, PL_PART_AGREEMENT).obstacle <= PL_LEFT_PENDING) {
+        const bool fixed = !pl_policy_guard_is_open(policy, PL_GUARD_VAULT_PROFILES);
         PL_TRY(
-            pl_policy_with_replicas(&next, pl_policy_text(policy), r->run.anchor, copies, false));
+            pl_policy_with_replicas(&next, pl_policy_text(policy), r->run.anchor, copies, fixed));
         if (!pl_span_eq(pl_wr_span(&next), pl_policy_text(policy)))
             PL_TRY(pl_custody_change_policy(c, source, pl_wr_span(&next)));
     }

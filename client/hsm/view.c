@@ -2,6 +2,7 @@
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
+#include "policy/transfer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -161,8 +162,7 @@ size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spe
     if (!policy.n)
         return wanted;
     (void)!pl_undecimal(&allowed, pl_json_member(pl_json_member(policy, "lifecycle"), "replicas"));
-    const bool movable = pl_json_member(pl_json_member(policy, "mutability"), "vault_profiles").n;
-    return movable && allowed >= wanted ? wanted : 0;
+    return pl_policy_transfer_entry(policy).n && allowed >= wanted ? wanted : 0;
 }
 
 void pl_hsm_views_free(struct pl_hsm *hsm)

@@ -1,6 +1,7 @@
 /* Estimates how many signatures a request lacks, from the policy at its first vault. The policy is
  * canonical and was validated when the request was opened, which also bounds its depth. */
 #include "client/inbox/http.h"
+#include "policy/transfer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -144,22 +145,17 @@ static size_t missing_by_policy(const struct pl_approval *a)
     static const struct {
         const char *op, *guard;
     } guards[] = {
-        {"promote", "profiles"},
-        {"unfreeze", "profiles"},
-        {"retire", "narrow"},
-        {"revoke", "narrow"},
-        {"freeze", "narrow"},
-        {"replicate", "vault_profiles"},
-        {"hand_over", "vault_profiles"},
-        {"delete", "lifecycle_acts"},
-        {"restore", "lifecycle_acts"},
-        {"destroy", "lifecycle_acts"},
+        {"promote", "profiles"},       {"unfreeze", "profiles"},      {"retire", "narrow"},
+        {"revoke", "narrow"},          {"freeze", "narrow"},          {"delete", "lifecycle_acts"},
+        {"restore", "lifecycle_acts"}, {"destroy", "lifecycle_acts"},
     };
     const struct pl_approval_target *target = pl_approval_target_at(a, 0);
     const struct pl_span policy = pl_span_of(target->policy);
     const char *op = pl_approval_about(a)->op;
     if (strcmp(op, "update_policy") == 0)
         return missing_to_update(a, policy, pl_span_of(target->next));
+    if (strcmp(op, "replicate") == 0 || strcmp(op, "hand_over") == 0)
+        return missing_for(a, pl_policy_transfer_entry(policy));
     for (size_t i = 0; i < sizeof(guards) / sizeof(guards[0]); i++)
         if (strcmp(op, guards[i].op) == 0)
             return missing_for(

@@ -89,7 +89,7 @@ enum pl_ruled {
     PL_RULED_PROFILES,       /* `mutability.profiles` */
     PL_RULED_THAW,           /* the same; the owners where it is not listed */
     PL_RULED_NARROW,         /* `mutability.narrow` */
-    PL_RULED_VAULT_PROFILES, /* `mutability.vault_profiles` */
+    PL_RULED_VAULT_PROFILES, /* `mutability.transfer`, or else `mutability.vault_profiles` */
     PL_RULED_LIFECYCLE,      /* `mutability.lifecycle_acts` */
     PL_RULED_COUNT
 };

@@ -310,6 +310,12 @@ static enum pl_tri promotion_value(const struct eval *e, enum pl_basis *out)
     return either(guard, release);
 }
 
+static enum pl_tri transfer_value(const struct eval *e)
+{
+    const bool own = e->p->guard[PL_GUARD_TRANSFER].as && !e->f->beyond_transfer;
+    return guard_value(e, own ? PL_GUARD_TRANSFER : PL_GUARD_VAULT_PROFILES);
+}
+
 /* What allows, beside the rules of `operations`. */
 static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
 {
@@ -317,7 +323,6 @@ static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
 
         [PL_RULED_THAW] = PL_GUARD_THAW,
         [PL_RULED_NARROW] = PL_GUARD_NARROW,
-        [PL_RULED_VAULT_PROFILES] = PL_GUARD_VAULT_PROFILES,
         [PL_RULED_LIFECYCLE] = PL_GUARD_LIFECYCLE_ACTS,
     };
     enum pl_ruled ruled = pl_op_row(e->f->op)->ruled;
@@ -342,6 +347,8 @@ static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
         return changes_value(e);
     if (ruled == PL_RULED_STAGING)
         return value_of((e->is & e->p->staging) != 0, (e->f->maybe & e->p->staging) != 0);
+    if (ruled == PL_RULED_VAULT_PROFILES)
+        return transfer_value(e);
     if (ruled_by[ruled] != PL_GUARD_NONE)
         return guard_value(e, ruled_by[ruled]);
     *out = PL_BASIS_NOTHING;

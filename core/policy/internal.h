@@ -123,8 +123,8 @@ void pl_policy_say_of(struct pl_wr *out, const struct pl_policy *p, uint64_t who
 /* guard.def */
 struct guard_row {
     const char *word;
-    enum { FIELD = 1, ACT, NARROW, DERIVED } kind;
-    enum { NOBODY = 0, OWNERS, STRICTEST } absent;
+    enum { FIELD = 1, ACT, NARROW, DERIVED, MOVE } kind;
+    enum { NOBODY = 0, OWNERS, STRICTEST, BUILDS } absent;
 };
 extern const struct guard_row pl_guards[PL_GUARD_COUNT];
 

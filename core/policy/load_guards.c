@@ -130,6 +130,8 @@ const struct guard_row pl_guards[PL_GUARD_COUNT] = {
 struct guard pl_guard_of(const struct pl_policy *p, enum pl_guard g)
 {
     uint64_t owners = p->group[PL_GROUP_OWNER];
+    if (pl_guards[g].absent == BUILDS && !p->guard[g].as)
+        g = PL_GUARD_VAULT_PROFILES;
     if (g == PL_GUARD_THAW && p->guard[PL_GUARD_PROFILES].as)
         return p->guard[PL_GUARD_PROFILES];
     if (p->guard[g].as)
@@ -140,6 +142,11 @@ struct guard pl_guard_of(const struct pl_policy *p, enum pl_guard g)
     bool kept = g == PL_GUARD_NONE || g == PL_GUARD_OWNER || g == PL_GUARD_OWNER_QUORUM ||
                 g == PL_GUARD_MUTABILITY;
     return (struct guard){.by = p->has_mutability || p->life.sealed || kept ? 0 : owners};
+}
+
+bool pl_policy_guard_is_open(const struct pl_policy *p, enum pl_guard g)
+{
+    return pl_guard_of(p, g).by != 0;
 }
 
 unsigned pl_demands(const struct pl_policy *p) { return (unsigned)PL_GUARD_COUNT + p->nodes; }
@@ -219,7 +226,8 @@ void pl_load_mutability(struct load *l, struct pl_json *j)
         if (g == PL_GUARD_COUNT || pl_guards[g].kind == DERIVED)
             pl_load_refuse(l->why, j, PL_FAIL(POLICY_NAME),
                            "unknown mutability entry `%s`: use a field of the policy "
-                           "(principals.apps, profiles, operations, ...), lifecycle_acts or narrow",
+                           "(principals.apps, profiles, operations, ...), lifecycle_acts, narrow "
+                           "or transfer",
                            pl_shown(key).text);
         else
             load_guard(l, j, (enum pl_guard)g);

@@ -13,7 +13,7 @@ static const char *const elsewhere[PL_RULED_COUNT] = {
     [PL_RULED_PROFILES] = "mutability.profiles",
     [PL_RULED_THAW] = "mutability.profiles",
     [PL_RULED_NARROW] = "mutability.narrow",
-    [PL_RULED_VAULT_PROFILES] = "mutability.vault_profiles",
+    [PL_RULED_VAULT_PROFILES] = "mutability.transfer or mutability.vault_profiles",
     [PL_RULED_LIFECYCLE] = "mutability.lifecycle_acts",
 };
 

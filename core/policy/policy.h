@@ -265,6 +265,9 @@ enum pl_guard {
     PL_GUARD_COUNT
 };
 
+/* Whether anybody may change this field or do this act, by its entry or by the default. */
+bool pl_policy_guard_is_open(const struct pl_policy *p, enum pl_guard g);
+
 /* One approval, as far as this policy knows its signer. */
 struct pl_approval_fact {
     uint64_t who;                  /* the principals that the signer is */
@@ -294,6 +297,8 @@ struct pl_facts {
     uint32_t changes;                   /* update_policy: guards of the fields that change */
     bool narrows;                       /* update_policy: it is certain that it only takes away */
     bool vault_profile;                 /* promote, retire: it is about a vault profile */
+    /* replicate, hand_over: `vault_profiles` decides, even if `transfer` is listed */
+    bool beyond_transfer;
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but
                            * another build (pl_policy_next_build) */
     uint32_t role_is;     /* `role` conditions of an issuer that hold */

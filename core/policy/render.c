@@ -594,6 +594,12 @@ static void render_changes(struct page *g)
     say(g, "%s", phrase(g, SAY_DELETE));
     say_guard(g, PL_GUARD_LIFECYCLE_ACTS);
     end(g);
+    if (!g->p->guard[PL_GUARD_TRANSFER].as)
+        return;
+    begin(g);
+    say(g, "The key may be replicated and handed over, to vaults that match a vault profile, by ");
+    say_guard(g, PL_GUARD_TRANSFER);
+    end(g);
 }
 
 static void render_life(struct page *g)

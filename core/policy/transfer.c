@@ -8,6 +8,13 @@ bool pl_staged_is_vault(struct pl_span document)
     return pl_span_is(pl_json_member(document, "app"), "\"" PL_STAGED_VAULT "\"");
 }
 
+struct pl_span pl_policy_transfer_entry(struct pl_span policy)
+{
+    const struct pl_span entries = pl_json_member(policy, "mutability");
+    const struct pl_span own = pl_json_member(entries, "transfer");
+    return own.n ? own : pl_json_member(entries, "vault_profiles");
+}
+
 pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_claims *claims,
                                struct pl_interval now)
 {

@@ -9,6 +9,10 @@
 #define PL_STAGED_VAULT "@vault"
 bool pl_staged_is_vault(struct pl_span document); /* canonical */
 
+/* The entry of `mutability` that governs replicate and hand_over in a policy's text: `transfer`, or
+ * else `vault_profiles`. Empty if neither is listed. */
+struct pl_span pl_policy_transfer_entry(struct pl_span policy);
+
 /* PL_OK if the claims satisfy one of the policy's vault profiles. Otherwise TRANSFER_PROFILE, or an
  * error of class AGAIN when the time does not decide. */
 PL_CHECKED pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_claims *claims,

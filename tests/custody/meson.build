@@ -9,6 +9,7 @@ foreach name, run : {
   'repair': ['repair.py', [], []],
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
   'custody_guards': ['guards.py', [], ['plain']],
+  'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain']],
   'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
 }

@@ -190,7 +190,7 @@ def property(driver, maker, policies, opinion):
         was = maker.policy()
         if not driver.load(was).startswith("ok"): continue
         if "mutability" in was and rng.random() < .7:   # more that may be narrowed
-            first = next((g for f, g in was["mutability"].items() if f not in ("narrow", "lifecycle_acts")), None)
+            first = next((g for f, g in was["mutability"].items() if f not in ("narrow", "lifecycle_acts", "transfer")), None)
             if first: was["mutability"].update({f: first for f in ("profiles", OPS, "principals.managers", "principals.apps", "principals.clients")})
             if not driver.load(was).startswith("ok"): continue
         cases = [random_situation(rng, was, known(was, EVERYBODY)) for _ in range(60)]

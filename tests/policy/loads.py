@@ -251,7 +251,7 @@ class Reader:
             if q["by"] not in ("key", "principal"): self.no("POLICY_VALUE")
 
     def guard(self, field, g):
-        if field not in WIDENING + ["lifecycle_acts", "narrow"]: return self.no("POLICY_NAME")
+        if field not in WIDENING + ["lifecycle_acts", "narrow", "transfer"]: return self.no("POLICY_NAME")
         if not self.members(g, ("by",), ("approvals",)): return
         if "*" in g["by"]: self.no("POLICY_WEAK")
         if not self.refs(g["by"]): return
@@ -513,7 +513,7 @@ EDITS = {
         *[both(at("principals/apps/one", tee()), e) for e in (
             only_quotas(rules({"allow": ["export"], "to": ["apps/one"]})), only_quotas(rules({"allow": ["export"], "to": ["apps/one"]}, {"allow": ["export"], "to": ["clients/ci"]})),
             at("mutability", {"profiles": {"by": ["apps/one"]}}), at("mutability", {"profiles": {"by": ["apps/one", "owner/*"]}}), both(at("staging", {"by": ["owner/*"]}), at("mutability", {"profiles": {"by": ["apps/one"]}})))],
-        *[both(at("mutability", {f: {"by": ["owner/*"]}}), at("lifecycle", {"sealed": s})) for f in ("principals.owner", "mutability", "narrow", "lifecycle_acts") for s in (False, True)],
+        *[both(at("mutability", {f: {"by": ["owner/*"]}}), at("lifecycle", {"sealed": s})) for f in ("principals.owner", "mutability", "narrow", "lifecycle_acts", "transfer") for s in (False, True)],
         both(at("principals/owner/me", tee()), at("mutability", None)), both(at("principals/owner", {"me": tee()}), at("mutability", None)), both(at("staging", {"by": ["owner/*"]}), rules({"deny": ["update_policy"]}))],
     "approvals": [when({"approvals": approvals(**more)}) for more in (
         {}, {"at_least": 0}, {"at_least": None}, {"at_least": -1}, {"at_least": 2}, {"at_least": 3}, {"at_least": 17}, {"at_least": "1"}, {"fresh_for": None}, {"fresh_for": "0s"}, {"fresh_for": "1h"}, {"fresh_for": "60m"},

@@ -348,6 +348,7 @@ class Facts:
         if ruled == "staging":
             return self.to_value(self.p.doc["staging"]["by"]) if "staging" in self.p.doc else F
         if self.op == "retire" and self.fixed("profiles"): return F
+        if ruled == "vault_profiles" and "transfer" in (self.p.guards or {}): return self.entry("transfer")
         if ruled == "thaw":
             return self.entry("profiles") if "profiles" in (self.p.guards or {}) else self.entry("-", self.p.strict)
         if ruled == "lifecycle_acts" and "lifecycle_acts" not in (self.p.guards or {}):

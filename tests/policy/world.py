@@ -153,9 +153,9 @@ class Maker:
         guard = {"by": by}
         if "guard" in self.pieces and rng.random() < .6: guard["approvals"] = self.approvals(principals)
         m = {f: dict(guard) for f in rng.sample(FIELDS, rng.randint(1, 5))}
-        for act in ("narrow", "lifecycle_acts"):
+        for act in ("narrow", "lifecycle_acts", "transfer"):
             if rng.random() < .5:
-                who = [["managers/*", "owner/*"], ["apps/*"], []] if act == "narrow" else [["owner/*"], ["owner/me"], ["owner/*", "managers/*"]]
+                who = [["managers/*", "owner/*"], ["apps/*"], []] if act != "lifecycle_acts" else [["owner/*"], ["owner/me"], ["owner/*", "managers/*"]]
                 m[act] = {"by": rng.choice(who)}
                 if "guard" in self.pieces and rng.random() < .5: m[act]["approvals"] = self.approvals(principals)
         return m

@@ -110,8 +110,10 @@ static void guards(void)
     static const char FIELD[] = "Changes to this field", ACT[] = "Delete, restore and destroy",
                       NARROW[] = "Freeze, retire, revoke, and "
                                  "changes that only remove rights",
-                      DERIVED[] = "Unfreeze; cannot be listed, and follows `profiles`";
-    static const char NOBODY[] = "Nobody", OWNERS[] = "The owners' quorum",
+                      DERIVED[] = "Unfreeze; cannot be listed, and follows `profiles`",
+                      MOVE[] = "Replicate and hand over, among the accepted vault profiles";
+    static const char NOBODY[] = "Nobody", BUILDS[] = "As `vault_profiles`",
+                      OWNERS[] = "The owners' quorum",
                       STRICTEST[] = "The owners' quorum, with the largest sets of approvals "
                                     "that the policy requires anywhere";
     head("Entry | Governs | If it is not listed", 3);
@@ -170,7 +172,7 @@ static void operations(void)
         [PL_RULED_PROFILES] = "`mutability.profiles`",
         [PL_RULED_THAW] = "`mutability.profiles`",
         [PL_RULED_NARROW] = "`mutability.narrow`",
-        [PL_RULED_VAULT_PROFILES] = "`mutability.vault_profiles`",
+        [PL_RULED_VAULT_PROFILES] = "`mutability.transfer`",
         [PL_RULED_LIFECYCLE] = "`mutability.lifecycle_acts`",
     };
     head("Operation | Effect | Governed by | Available", 4);
