@@ -183,7 +183,7 @@ static pl_err compare_policies(struct pl_custody *c)
 
 static bool accepts(const struct pl_policy *p, const struct pl_claims *claims)
 {
-    return p && pl_policy_accepts_vault(p, claims, pl_app_now()) == PL_OK;
+    return p && pl_policy_accepts_vault(p, NULL, claims, pl_app_now()) == PL_OK;
 }
 
 static bool may_be_chosen(const struct pl_custody *c, const struct pl_copy *copy)

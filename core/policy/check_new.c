@@ -71,6 +71,8 @@ static bool is_new_placeholder(const struct pl_policy *p, const struct pl_policy
                                const struct profile *one)
 {
     struct pl_profile profile;
+    if (one->of_team)
+        return false;
     if (was && (lists(was->profile, was->profiles, one) ||
                 lists(was->vault_profile, was->vault_profiles, one)))
         return false;

@@ -1,4 +1,5 @@
 #include "policy/config_internal.h"
+#include "policy/statement.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,11 +55,13 @@ static void read_authority(struct pl_json *j, struct loading *l)
             pl_json_u53(j, PL_CONFIG_AUTHORITY_MAX, &at_least);
         else if (pl_span_is(key, "keys"))
             read_authority_keys(j, a);
+        else if (pl_span_is(key, "team"))
+            a->is_team = pl_statement_hex(j, a->team);
         else
             pl_json_refuse(j, PL_FAIL(JSON_UNKNOWN));
     }
     a->at_least = (unsigned)at_least;
-    if (at_least == 0 || at_least > a->n)
+    if (a->is_team ? at_least || a->n : at_least == 0 || at_least > a->n)
         pl_json_refuse(j, PL_FAIL(CONFIG_VALUE));
 }
 
@@ -574,6 +577,7 @@ pl_err pl_config_signed(struct pl_crypto *c, const struct pl_config *by,
 {
     struct signed_doc d = {0};
     struct pl_wr canon PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_CONFIG_BYTES);
+    PL_REQUIRE(!by->authority.is_team, CONFIG_AUTHORITY);
     PL_TRY(read_signed(&d, cfg->text, NULL));
     PL_TRY(pl_jcs(&canon, d.config));
     return check_signatures(c, &d, &by->authority, pl_wr_span(&canon), PL_FAIL(CONFIG_AUTHORITY));
@@ -584,7 +588,11 @@ pl_err pl_config_follows(struct pl_crypto *c, const struct pl_config *now,
 {
     PL_REQUIRE(memcmp(next->replaces, now->root, sizeof(now->root)) == 0, CONFIG_OTHER);
     PL_REQUIRE(next->serial > now->serial, CONFIG_SERIAL);
-    return pl_config_signed(c, now, next);
+    if (!now->authority.is_team)
+        return pl_config_signed(c, now, next);
+    PL_REQUIRE(memcmp(next->operator_id, now->operator_id, sizeof(now->operator_id)) == 0,
+               CONFIG_AUTHORITY);
+    return PL_OK;
 }
 
 void pl_config_get(struct pl_config *cfg) { cfg->refs++; }

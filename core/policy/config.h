@@ -37,6 +37,8 @@
  * any key. With `pinned`, the default, that is a change of trust. So is switching between the two.
  * vault_witnesses: with `rotating`, the authority may change which vaults witness each other, and
  * their quorum, without freezing any key, as long as some witness remains. The default is `pinned`.
+ * authority may be {"team":ID} instead (policy/roster.h). Such a document needs no signatures, and
+ * the team's creators may create keys that the team owns. A team stays the authority for good.
  * backups: of retired vaults; keys may be restored from a copy of the directory whose log has this
  * head, or grew from it (vault/vault.h). Whoever was an owner then decides what becomes of a key,
  * so it should be the newest that there is.
@@ -91,6 +93,8 @@ struct pl_config_backup {
 struct pl_config_authority {
     unsigned at_least, n;
     struct pl_pub key[PL_CONFIG_AUTHORITY_MAX];
+    bool is_team; /* it has no keys then: the roster names the configuration's root */
+    uint8_t team[32];
 };
 
 struct pl_config {
@@ -141,7 +145,8 @@ PL_CHECKED pl_err pl_config_load(struct pl_config **out, struct pl_crypto *c,
 PL_CHECKED pl_err pl_config_signed(struct pl_crypto *c, const struct pl_config *by,
                                    const struct pl_config *cfg);
 /* May `next` take the place of `now`? CONFIG_OTHER: it replaces another one; CONFIG_SERIAL: its
- * serial is no higher; as pl_config_signed by `now`. */
+ * serial is no higher; as pl_config_signed by `now`. If a team is the authority, the caller must
+ * also find next->root in its roster. */
 PL_CHECKED pl_err pl_config_follows(struct pl_crypto *c, const struct pl_config *now,
                                     const struct pl_config *next);
 void pl_config_get(struct pl_config *cfg);

@@ -136,21 +136,42 @@ static void tell_allow(struct story *s, const struct rule *r, unsigned i)
     bool named = (s->is & r->to) != 0;
     pl_render_who(&w, s->p, r->to & s->view);
     pl_say(&w, " may %s", pl_op_row(s->f->op)->word);
+    const bool few = !named && lacks_quorum(s, r->to);
+    if (few)
+        say_quorum(&w, s);
     add_line(s, &w,
              (struct pl_reason){.effect = PL_EFFECT_ALLOWS,
                                 .value = s->t->rule[i],
                                 .rule = r->id,
-                                .next = named ? NULL : "connect as one of these principals"});
+                                .next = named ? NULL
+                                        : few ? next_steps[PL_COND_APPROVALS]
+                                              : "connect as one of these principals"});
     if (r->when < r->end)
         tell_condition(s, r->when, 1, named);
+}
+
+/* Whether an administrator asks for what the team's quorum may do, and too few others agree. */
+static bool lacks_quorum(const struct story *s, uint64_t by)
+{
+    for (unsigned i = 0; s->f->admins && i < s->p->principals; i++)
+        if ((by & ~s->is) >> i & 1 && s->p->principal[i].kind == PL_KIND_TEAM)
+            return true;
+    return false;
+}
+
+static void say_quorum(struct pl_wr *w, const struct story *s)
+{
+    pl_say(w, "; that takes %u administrators, and %u %s", (unsigned)s->f->admins_needed,
+           (unsigned)s->f->admins, s->f->admins == 1 ? "agrees" : "agree");
 }
 
 static const char *guard_step(const struct story *s, enum pl_guard g)
 {
     if (pl_guard_of(s->p, g).by == 0)
         return "create another key, because this field can never be changed";
-    return s->t->by[g] == PL_TRUE ? next_steps[PL_COND_APPROVALS]
-                                  : "connect as one of these principals";
+    return s->t->by[g] == PL_TRUE || lacks_quorum(s, pl_guard_of(s->p, g).by)
+               ? next_steps[PL_COND_APPROVALS]
+               : "connect as one of these principals";
 }
 
 static void tell_guard(struct story *s, enum pl_guard g, bool wanted)
@@ -167,6 +188,8 @@ static void tell_guard(struct story *s, enum pl_guard g, bool wanted)
             fewest = s->t->have[i];
     if (fewest < UINT8_MAX)
         pl_say(&w, "; received: %u", fewest);
+    if (s->t->by[g] != PL_TRUE && lacks_quorum(s, one.by))
+        say_quorum(&w, s);
     wanted = wanted && value != PL_TRUE;
     add_line(
         s, &w,

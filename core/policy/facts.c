@@ -1,5 +1,6 @@
 /* What a policy says of itself, and whom it recognises. */
 #include "policy/internal.h"
+#include "policy/roster.h"
 
 #include <string.h>
 
@@ -59,7 +60,8 @@ enum pl_tri pl_policy_accepts(const struct pl_policy *p, const struct pl_facts *
     uint64_t known = 0, agree = 0;
     for (unsigned i = 0; i < p->principals; i++) {
         const enum pl_kind k = pl_policy_principal(p, i)->kind;
-        if (k == PL_KIND_KEY || k == PL_KIND_PASSKEY || k == PL_KIND_CERTIFICATE)
+        if (k == PL_KIND_KEY || k == PL_KIND_PASSKEY || k == PL_KIND_CERTIFICATE ||
+            pl_is_of_team(pl_policy_principal(p, i)))
             known |= p->group[PL_GROUP_OWNER] & UINT64_C(1) << i;
     }
     for (unsigned i = 0; i < f->approvals; i++)
@@ -223,6 +225,24 @@ static bool is_own(const struct pl_caller *who, const uint8_t authenticator[stat
     return own || (who->token && same(who->token->authenticator, authenticator));
 }
 
+/* A member's key and passkeys are one person, who counts once and cannot approve their own request.
+ */
+static void merge_member(struct pl_approval_fact *a, const struct pl_policy *p,
+                         const struct pl_caller *who, const struct pl_signer *s)
+{
+    const struct pl_roster_member *member = pl_roster_by_signer(who->roster, s);
+    if (!member)
+        return;
+    a->who |= pl_member_principals(p, who->roster, member);
+    a->own |=
+        who->client_spki_sha256 && pl_roster_by_key(who->roster, who->client_spki_sha256) == member;
+    for (size_t i = 0; i < who->requests; i++)
+        a->own |= pl_roster_by_signer(who->roster, &who->request[i]) == member;
+    a->authenticator = 0;
+    while (pl_roster_by_signer(who->roster, &who->approval[a->authenticator]) != member)
+        a->authenticator++;
+}
+
 static void add_approvals(struct pl_facts *out, const struct pl_policy *p,
                           const struct pl_caller *who)
 {
@@ -237,6 +257,8 @@ static void add_approvals(struct pl_facts *out, const struct pl_policy *p,
             a->authenticator++;
         while (!same(who->approval[a->issuer].issuer, s->issuer))
             a->issuer++;
+        if (p->names_team)
+            merge_member(a, p, who, s);
     }
 }
 
@@ -259,6 +281,8 @@ static void add_steps(struct pl_facts *out, const struct pl_policy *p, const str
         const struct pl_signer *s = &who->request[i];
         bool tap = s->form == PL_PROOF_PASSKEY; /* else it fits where a login has its way */
         uint64_t who_signed = signer_principals(p, s);
+        if (p->names_team)
+            who_signed |= pl_member_principals(p, who->roster, pl_roster_by_signer(who->roster, s));
         if (who_signed != 0)
             out->step[out->steps++] =
                 (struct pl_step_fact){who_signed, tap ? UINT32_MAX : ways(p, s), s->sign_count,
@@ -354,6 +378,8 @@ void pl_policy_facts(struct pl_facts *out, const struct pl_policy *p, const stru
     *out = (struct pl_facts){.now = who->now};
     match_profiles(out, p, who);
     match_principals(out, p, who);
+    if (p->names_team && who->roster)
+        pl_match_team(out, p, who);
     add_approvals(out, p, who);
     add_steps(out, p, who);
     match_conditions(out, p, who);

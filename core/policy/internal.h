@@ -61,6 +61,7 @@ struct profile {
     char name[PL_POLICY_NAME + 1];
     uint8_t sha256[32];
     uint32_t packed_at; /* where it lies among the packed ones */
+    bool of_team;       /* it stands for a roster's vaults and builds; the team's id is packed */
 };
 
 struct guard {
@@ -74,7 +75,7 @@ struct pl_policy {
     uint8_t sha256[32];
     struct pl_lifecycle life;
     unsigned owner_quorum;
-    bool has_mutability;
+    bool has_mutability, names_team;
     struct guard guard[PL_GUARD_COUNT];
     uint64_t group[PL_GROUP_COUNT];
     uint64_t staging;  /* who may stage */
@@ -141,6 +142,15 @@ bool pl_same_quorum(const struct quorum *a, const struct quorum *b);
 uint64_t pl_guards_need(const struct pl_policy *p);
 /* These, and release keys: who may read the policy whatever its rules say. */
 uint64_t pl_policy_readers(const struct pl_policy *p);
+
+/* ---- team.c --------------------------------------------------------------------------------- */
+
+struct pl_roster_member;
+/* The members and groups among the principals that this member of the roster is. */
+uint64_t pl_member_principals(const struct pl_policy *p, const struct pl_roster *r,
+                              const struct pl_roster_member *who);
+/* Adds the principals that the caller is by the roster. */
+void pl_match_team(struct pl_facts *out, const struct pl_policy *p, const struct pl_caller *who);
 
 /* ---- keep.c --------------------------------------------------------------------------------- */
 

@@ -60,13 +60,18 @@ static bool name_byte(uint8_t b)
            b == '_' || b == '.';
 }
 
-void pl_load_name(struct pl_refusal *why, struct pl_json *j, struct pl_span s,
-                  char out[static PL_POLICY_NAME + 1])
+bool pl_is_policy_name(struct pl_span s)
 {
     bool good = s.n >= 1 && s.n <= PL_POLICY_NAME;
     for (size_t i = 0; good && i < s.n; i++)
         good = name_byte(s.p[i]);
-    if (good)
+    return good;
+}
+
+void pl_load_name(struct pl_refusal *why, struct pl_json *j, struct pl_span s,
+                  char out[static PL_POLICY_NAME + 1])
+{
+    if (pl_is_policy_name(s))
         memcpy(out, s.p, s.n); /* behind it are zeros */
     else
         pl_load_refuse(why, j, PL_FAIL(POLICY_VALUE),
@@ -159,6 +164,26 @@ void pl_load_words(struct load *l, struct pl_json *j, unsigned most, struct pl_w
 
 /* ---- Profiles ------------------------------------------------------------------------------- */
 
+/* {"team": ID}. False, with nothing read, for any other profile. */
+static bool load_team_profile(struct load *l, struct pl_json *j, struct profile *entry)
+{
+    struct pl_json ahead = *j;
+    struct pl_span key, raw;
+    uint8_t team[32] = {0};
+    if (!pl_json_raw(&ahead, &raw) || !pl_json_member(raw, "team").n)
+        return false;
+    for (pl_json_object(j); pl_json_key(j, &key);) {
+        if (pl_span_is(key, "team"))
+            pl_json_hex_exact(j, team, sizeof(team));
+        else
+            pl_load_unknown(l->why, j, key, "a profile with `team` takes nothing else");
+    }
+    pl_wr_bytes(&l->packed, PL_ARR(team));
+    pl_load_sha256(l, j, entry->sha256, raw);
+    entry->of_team = l->p.names_team = true;
+    return true;
+}
+
 static void load_profile_set(struct load *l, struct pl_json *j, struct profile *set,
                              uint16_t *count, size_t max)
 {
@@ -174,13 +199,17 @@ static void load_profile_set(struct load *l, struct pl_json *j, struct profile *
         pl_load_name(l->why, j, key, entry->name);
         struct pl_json whole = *j;
         struct pl_profile compiled;
+        entry->packed_at = (uint32_t)l->packed.n;
+        if (vault && load_team_profile(l, j, entry)) {
+            ++*count;
+            continue;
+        }
         pl_load_profile(l->why, j, &compiled);
         if (vault && compiled.config_roots == 0)
             pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE),
                            "vault profile `%s` has no config_root: list the accepted configuration "
                            "roots (pleiad vault verify prints them)",
                            entry->name);
-        entry->packed_at = (uint32_t)l->packed.n;
         pl_profile_pack(&l->packed, &compiled);
         pl_json_raw(&whole, &raw);
         pl_load_sha256(l, j, entry->sha256, raw);

@@ -15,6 +15,9 @@ static unsigned issuer_capacity(const struct load *l, const struct quorum *q, ui
 unsigned pl_load_capacity(const struct load *l, const struct quorum *q)
 {
     unsigned n = 0;
+    for (unsigned i = 0; i < l->p.principals; i++)
+        if ((q->of >> i & 1) != 0 && l->principal[i].kind == PL_KIND_TEAM_GROUP)
+            return PL_POLICY_APPROVALS + 1; /* a group may have any number of members */
     for (uint64_t left = q->of, same; left != 0; left &= ~same) {
         same = left & l->same_issuer[__builtin_ctzll(left)];
         n += issuer_capacity(l, q, same);
@@ -45,6 +48,11 @@ static void load_signers(struct load *l, struct pl_json *j, struct quorum *q)
             pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE),
                            "`%s/%s` cannot sign approvals: name keys by spki_sha256, passkeys or "
                            "oidc principals",
+                           pl_group_word(pr->group), pr->name);
+        if ((q->of >> i & 1) != 0 && pr->kind == PL_KIND_TEAM)
+            pl_load_refuse(l->why, j, PL_FAIL(POLICY_VALUE),
+                           "`%s/%s` is a quorum and signs no approval: name a member of the team, "
+                           "or a group such as admins",
                            pl_group_word(pr->group), pr->name);
     }
 }

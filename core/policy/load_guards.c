@@ -341,8 +341,8 @@ static pl_err owners_are_distinct(struct load *l)
 {
     for (unsigned i = 0; i < l->p.principals && l->p.owner_quorum > 1; i++) {
         const struct pl_principal *pr = &l->principal[i];
-        bool open =
-            pr->kind == PL_KIND_CERTIFICATE || pr->kind == PL_KIND_ROLES || pr->kind == PL_KIND_TEE;
+        bool open = pr->kind == PL_KIND_CERTIFICATE || pr->kind == PL_KIND_ROLES ||
+                    pr->kind == PL_KIND_TEE || pl_is_of_team(pr);
         if ((l->p.group[PL_GROUP_OWNER] >> i & 1) != 0 && open)
             return pl_load_refuse_at(
                 l->why, PL_FAIL(POLICY_WEAK),

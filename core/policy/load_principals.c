@@ -148,6 +148,12 @@ static void load_text(struct load *l, struct pl_json *j, struct pl_principal *pr
     pl_load_word(l, j, 255, &pr->words);
 }
 
+static void load_team_name(struct load *l, struct pl_json *j, struct pl_principal *pr)
+{
+    char name[PL_POLICY_NAME + 1] = "";
+    pl_load_name(l->why, j, pl_load_word(l, j, PL_POLICY_NAME, &pr->words), name);
+}
+
 static void load_role_words(struct load *l, struct pl_json *j, struct pl_principal *pr)
 {
     pl_load_words(l, j, 16, &pr->words);
@@ -218,9 +224,10 @@ static enum pl_kind load_kind(struct load *l, struct pl_json *j)
             found = k;
     }
     if (found == PL_KIND_NONE)
-        pl_load_refuse(l->why, j, word.n > 0 ? PL_FAIL(POLICY_NAME) : PL_FAIL(JSON_MISSING),
-                       "unknown principal kind `%s`: write \"kind\": key, passkey, oidc or tee",
-                       pl_shown(word).text);
+        pl_load_refuse(
+            l->why, j, word.n > 0 ? PL_FAIL(POLICY_NAME) : PL_FAIL(JSON_MISSING),
+            "unknown principal kind `%s`: write \"kind\": key, passkey, oidc, tee or team",
+            pl_shown(word).text);
     return (enum pl_kind)found;
 }
 
@@ -271,6 +278,7 @@ static void load_principal(struct load *l, struct pl_json *j, struct pl_principa
             missing_member(l, j, members[m].word, pr->kind);
     }
     check_unique(l, j, pr);
+    l->p.names_team |= pl_is_of_team(pr);
 }
 
 static bool has_issuer(const struct pl_principal *pr)

@@ -113,14 +113,24 @@ struct pl_principal {
     enum pl_group group;
     enum pl_kind kind;
     char name[PL_POLICY_NAME + 1];
-    uint8_t spki_sha256[32]; /* KEY, PASSKEY: of its key; CERTIFICATE: of its CA's */
-    uint32_t profiles;       /* TEE: a set of profiles, any of which is enough */
-    uint32_t packed_at;      /* PASSKEY; private */
+    uint8_t
+        spki_sha256[32]; /* KEY, PASSKEY: of its key; CERTIFICATE: of its CA's; else a team's id */
+    uint32_t profiles;   /* TEE: a set of profiles, any of which is enough */
+    uint32_t packed_at;  /* PASSKEY; private */
     /* Private. CERTIFICATE: its name. PASSKEY: origins, then rp_id. OIDC: issuer, sub. ROLES:
-     * issuer, then roles. */
+     * issuer, then roles. MEMBER, TEAM_GROUP: its name in the roster. */
     struct pl_words words;
     bool bare_bearer, strict_counter;
 };
+static inline bool pl_is_of_team(const struct pl_principal *pr)
+{
+    return pr->kind == PL_KIND_TEAM || pr->kind == PL_KIND_MEMBER || pr->kind == PL_KIND_TEAM_GROUP;
+}
+/* Whether it is an owner that spki_sha256 identifies: a key, or a team. */
+static inline bool pl_is_known_owner(const struct pl_principal *pr)
+{
+    return pr->group == PL_GROUP_OWNER && (pr->kind == PL_KIND_KEY || pr->kind == PL_KIND_TEAM);
+}
 size_t pl_policy_principals(const struct pl_policy *p);
 const struct pl_principal *pl_policy_principal(const struct pl_policy *p, size_t i); /* asserted */
 uint64_t pl_policy_group(const struct pl_policy *p, enum pl_group g); /* its members */
@@ -238,7 +248,10 @@ struct pl_vault_facts {
     bool labels_known;
 };
 
-bool pl_policy_label(struct pl_span s); /* has it this form? */
+bool pl_is_policy_name(struct pl_span s); /* see PL_POLICY_NAME */
+bool pl_policy_label(struct pl_span s);   /* has it this form? */
+
+struct pl_roster;
 
 /* What was proved about whoever asks, before any key is looked up. Borrowed. */
 struct pl_caller {
@@ -253,6 +266,7 @@ struct pl_caller {
     const uint8_t (*consent_sha256)[32]; /* keys whose verified grant covers this very birth */
     size_t consents;
     const struct pl_vault_facts *vault; /* NULL: nothing is known */
+    const struct pl_roster *roster;     /* NULL: no principal of a team matches */
     struct pl_interval now;
 };
 
@@ -288,11 +302,12 @@ struct pl_step_fact {
 /* All that an evaluation sees. Zeroed: nobody, nothing known, no operation. */
 struct pl_facts {
     enum pl_op op;
-    struct pl_interval now; /* earliest > latest counts as unknown */
-    uint64_t is, maybe;     /* principals: proved; neither proved nor disproved */
-    uint64_t bare;          /* principals by a bare token: to describe and read_policy */
-    uint64_t consent;       /* owners that agreed to this birth by a grant */
-    uint64_t copied;        /* principals of whom pl_facts_doubt took something away */
+    struct pl_interval now;        /* earliest > latest counts as unknown */
+    uint64_t is, maybe;            /* principals: proved; neither proved nor disproved */
+    uint64_t bare;                 /* principals by a bare token: to describe and read_policy */
+    uint64_t consent;              /* owners that agreed to this birth by a grant */
+    uint64_t copied;               /* principals of whom pl_facts_doubt took something away */
+    uint8_t admins, admins_needed; /* an administrator asks: how many agree, and their quorum */
     uint32_t profile_is, profile_maybe; /* profiles that the caller's claims satisfy */
     uint32_t changes;                   /* update_policy: guards of the fields that change */
     bool narrows;                       /* update_policy: it is certain that it only takes away */

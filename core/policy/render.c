@@ -169,6 +169,17 @@ static void say_oidc(struct page *g, const struct pl_principal *pr)
     say(g, "%s", pr->bare_bearer ? phrase(g, SAY_BARE_BEARER) : "");
 }
 
+static void say_team(struct page *g, const struct pl_principal *pr)
+{
+    say(g, "%s",
+        pr->kind == PL_KIND_TEAM     ? "a quorum of the administrators"
+        : pr->kind == PL_KIND_MEMBER ? "the member "
+                                     : "any member of the group ");
+    if (pr->kind != PL_KIND_TEAM)
+        say_word(g, pr->words.at);
+    say_spki(g, pr, " of the team ");
+}
+
 static void render_principal(struct page *g, const struct pl_principal *pr)
 {
     begin(g);
@@ -186,6 +197,8 @@ static void render_principal(struct page *g, const struct pl_principal *pr)
         say_oidc(g, pr);
     if (pr->kind == PL_KIND_TEE)
         say_tee(g, pr);
+    if (pl_is_of_team(pr))
+        say_team(g, pr);
     end(g);
 }
 
@@ -295,8 +308,14 @@ static void say_pins(struct page *g, const struct pl_profile *f)
 static void render_profile(struct page *g, const struct profile *one, const char *what)
 {
     struct pl_profile f;
-    pl_profile_unpack(&f, g->p->packed + one->packed_at);
     begin(g);
+    if (one->of_team) {
+        say(g, "%s %s: the vaults and builds in the roster of the team ", what, one->name);
+        say_hex(g, g->p->packed + one->packed_at, 32);
+        end(g);
+        return;
+    }
+    pl_profile_unpack(&f, g->p->packed + one->packed_at);
     say(g, "%s %s: evidence of %s", what, one->name, f.tee);
     say(g, "%s", f.roots == 0 ? phrase(g, SAY_BUILT_IN_ROOTS) : " under root ");
     for (unsigned i = 0; i < f.roots; i++) {

@@ -257,6 +257,11 @@ PL_CHECKED pl_err pl_statement_unpack(struct pl_crypto *c, struct pl_carrier *ou
                                       struct pl_span text);
 PL_CHECKED pl_err pl_statement_signed(struct pl_crypto *c, const struct pl_carrier *carrier,
                                       const char *typ);
+/* Who signed a statement of any type, with a key or a passkey. The spans of *out lie in `proof`. */
+PL_CHECKED pl_err pl_proof_verify(struct pl_crypto *c, struct pl_signer *out,
+                                  const struct pl_carrier *carrier, const char *typ,
+                                  const uint8_t statement_sha256[static 32],
+                                  uint8_t proof[static PL_PROOF_BYTES]);
 /* STATEMENT_TARGET unless one of its targets is this act at this vault. */
 PL_CHECKED pl_err pl_statement_covers_target(struct pl_crypto *c, const struct pl_statement *s,
                                              const struct pl_act *act);

@@ -191,22 +191,20 @@ static pl_err read_statement(struct pl_statement *out, struct pl_span statement)
 
 /* ---- The proof ------------------------------------------------------------------------------ */
 
-static pl_err by_key(struct pl_crypto *c, struct pl_statement *out, const struct pl_carrier *k,
-                     const struct pl_proof_facts *f)
+static pl_err by_key(struct pl_crypto *c, struct pl_signer *out, const struct pl_carrier *k,
+                     const char *typ)
 {
-    (void)f;
-    PL_TRY(pl_statement_signed(c, k, pl_typ_word(out->typ)));
-    out->signer.form = PL_PROOF_JWS;
-    memcpy(out->signer.authenticator, k->signer_sha256, 32);
-    memcpy(out->signer.issuer, k->signer_sha256, 32);
+    PL_TRY(pl_statement_signed(c, k, typ));
+    out->form = PL_PROOF_JWS;
+    memcpy(out->authenticator, k->signer_sha256, 32);
+    memcpy(out->issuer, k->signer_sha256, 32);
     return PL_OK;
 }
 
 /* The parts are decoded one behind the other. */
-static pl_err by_passkey(struct pl_crypto *c, struct pl_statement *out, const struct pl_carrier *k,
-                         const struct pl_proof_facts *f)
+static pl_err by_passkey(struct pl_crypto *c, struct pl_signer *out, const struct pl_carrier *k,
+                         const uint8_t challenge[static 32], uint8_t proof[static PL_PROOF_BYTES])
 {
-    (void)f;
     struct pl_passkey_proof p;
     const struct {
         enum pl_carrier_part part;
@@ -218,13 +216,23 @@ static pl_err by_passkey(struct pl_crypto *c, struct pl_statement *out, const st
                 {PL_PART_ASSERTION, &p.signature}};
     size_t at = 0, n = 0;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++, at += n) {
-        uint8_t *room = out->proof + at;
-        PL_TRY(pl_unb64u(room, sizeof(out->proof) - at, &n, k->part[rows[i].part]));
+        uint8_t *room = proof + at;
+        PL_TRY(pl_unb64u(room, PL_PROOF_BYTES - at, &n, k->part[rows[i].part]));
         *rows[i].to = pl_span(room, n);
     }
-    struct pl_wr rest = pl_wr_fixed(out->proof + at, sizeof(out->proof) - at);
+    struct pl_wr rest = pl_wr_fixed(proof + at, PL_PROOF_BYTES - at);
     p.unescaped = &rest;
-    return pl_webauthn_verify(c, &out->signer, &p, out->sha256);
+    return pl_webauthn_verify(c, out, &p, challenge);
+}
+
+pl_err pl_proof_verify(struct pl_crypto *c, struct pl_signer *out, const struct pl_carrier *carrier,
+                       const char *typ, const uint8_t statement_sha256[static 32],
+                       uint8_t proof[static PL_PROOF_BYTES])
+{
+    PL_REQUIRE(carrier->form == PL_CARRIER_JWS || carrier->form == PL_CARRIER_PASSKEY,
+               STATEMENT_PROOF);
+    return carrier->form == PL_CARRIER_JWS ? by_key(c, out, carrier, typ)
+                                           : by_passkey(c, out, carrier, statement_sha256, proof);
 }
 
 static pl_err by_token(struct pl_crypto *c, struct pl_statement *out, const struct pl_carrier *k,
@@ -237,14 +245,6 @@ static pl_err by_token(struct pl_crypto *c, struct pl_statement *out, const stru
                          &want, f->now);
 }
 
-static pl_err (*const prove[])(struct pl_crypto *c, struct pl_statement *out,
-                               const struct pl_carrier *k, const struct pl_proof_facts *f) = {
-    [PL_CARRIER_NONE] = NULL,
-    [PL_CARRIER_JWS] = by_key,
-    [PL_CARRIER_PASSKEY] = by_passkey,
-    [PL_CARRIER_OIDC] = by_token,
-};
-
 static pl_err verify(struct pl_crypto *c, struct pl_statement *out, struct pl_span text,
                      const struct pl_proof_facts *f)
 {
@@ -253,9 +253,11 @@ static pl_err verify(struct pl_crypto *c, struct pl_statement *out, struct pl_sp
     PL_TRY(pl_statement_unpack(c, &carrier, text));
     PL_TRY(read_statement(out, carrier.statement));
     PL_REQUIRE(out->typ != PL_TYP_GRANT || carrier.form == PL_CARRIER_JWS, STATEMENT_PROOF);
-    PL_REQUIRE(prove[carrier.form], STATEMENT_PROOF);
     PL_TRY(pl_sha256_one(c, out->sha256, carrier.statement));
-    PL_TRY(prove[carrier.form](c, out, &carrier, f ? f : &nothing));
+    PL_TRY(carrier.form == PL_CARRIER_OIDC
+               ? by_token(c, out, &carrier, f ? f : &nothing)
+               : pl_proof_verify(c, &out->signer, &carrier, pl_typ_word(out->typ), out->sha256,
+                                 out->proof));
     /* Whoever asks writes the statement's; a token's is its issuer's word. */
     if (carrier.form != PL_CARRIER_OIDC || out->iat_s < out->signer.iat_s)
         out->signer.iat_s = out->iat_s;

@@ -1,5 +1,6 @@
 #include "policy/transfer.h"
 #include "policy/internal.h"
+#include "policy/roster.h"
 
 #include <string.h>
 
@@ -15,14 +16,26 @@ struct pl_span pl_policy_transfer_entry(struct pl_span policy)
     return own.n ? own : pl_json_member(entries, "vault_profiles");
 }
 
-pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_claims *claims,
-                               struct pl_interval now)
+static pl_err match_vault(const struct pl_policy *p, const struct profile *one,
+                          const struct pl_roster *roster, const struct pl_claims *claims,
+                          struct pl_interval now)
+{
+    struct pl_profile profile;
+    const uint8_t *packed = p->packed + one->packed_at;
+    if (one->of_team) {
+        PL_REQUIRE(roster && memcmp(packed, roster->team, 32) == 0, TRANSFER_PROFILE);
+        return pl_roster_accepts_vault(roster, claims, now);
+    }
+    pl_profile_unpack(&profile, packed);
+    return pl_profile_match(claims, &profile, now);
+}
+
+pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_roster *roster,
+                               const struct pl_claims *claims, struct pl_interval now)
 {
     pl_err result = PL_FAIL(TRANSFER_PROFILE);
     for (unsigned i = 0; i < p->vault_profiles; i++) {
-        struct pl_profile profile;
-        pl_profile_unpack(&profile, p->packed + p->vault_profile[i].packed_at);
-        pl_err e = pl_profile_match(claims, &profile, now);
+        const pl_err e = match_vault(p, &p->vault_profile[i], roster, claims, now);
         if (e == PL_OK)
             return PL_OK;
         result = pl_err_class(e) == PL_C_AGAIN ? e : result;

@@ -14,9 +14,9 @@ bool pl_staged_is_vault(struct pl_span document); /* canonical */
 struct pl_span pl_policy_transfer_entry(struct pl_span policy);
 
 /* PL_OK if the claims satisfy one of the policy's vault profiles. Otherwise TRANSFER_PROFILE, or an
- * error of class AGAIN when the time does not decide. */
-PL_CHECKED pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_claims *claims,
-                                          struct pl_interval now);
+ * error of class AGAIN when the time does not decide. `roster` may be NULL. */
+PL_CHECKED pl_err pl_policy_accepts_vault(const struct pl_policy *p, const struct pl_roster *roster,
+                                          const struct pl_claims *claims, struct pl_interval now);
 
 /* Appends the policy's text with this salt and, unless `owner` is NULL, with owner_sha256 as the
  * key of that member of principals.owner. POLICY_NAME if there is no such owner of kind `key`. */

@@ -36,6 +36,7 @@
  *     LAPSE             vec handles
  *     CONFIG_CHANGE     vec the signed document that will be in force
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
+ *     ROSTER            vec the signed roster
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
  *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
@@ -98,6 +99,8 @@ static void code_start(struct coder *k, struct change *ch)
         pl_code_u64(k, &ch->count);
     if (ch->kind == PL_ENTRY_CONFIG || ch->kind == PL_ENTRY_CONFIG_CHANGE)
         pl_code_vec(k, &ch->config, PL_CONFIG_BYTES);
+    if (ch->kind == PL_ENTRY_ROSTER)
+        pl_code_vec(k, &ch->config, PL_ROSTER_BYTES);
     if (ch->kind == PL_ENTRY_BOOT) {
         pl_code_bytes(k, ch->random, sizeof(ch->random));
         pl_code_u64(k, &ch->count);

@@ -47,6 +47,10 @@ static pl_err check_creator(const struct pl_vault *v, struct pl_turn *t)
             note_sponsor(t, t->proofs->request[i].authenticator);
     for (unsigned i = 0; i < t->consents; i++)
         note_sponsor(t, t->consent[i]);
+    if (t->team_consents) {
+        t->change.birth.has_sponsor = true;
+        memcpy(t->change.birth.sponsor, t->roster->team, sizeof(t->roster->team));
+    }
     const bool listed = t->change.birth.has_sponsor;
     t->change.birth.by_anyone = !listed;
     PL_REQUIRE(listed || t->config->anyone, CREATE_DENIED);
@@ -444,7 +448,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
 {
     uint64_t index = 0, last = 0;
     *out_wait = 0;
-    PL_REQUIRE(v->config == t->config, TURN_AGAIN);
+    PL_REQUIRE(v->config == t->config && pl_chain_head(&v->rosters) == t->roster, TURN_AGAIN);
     PL_REQUIRE(v->config, UNBORN);
     if (t->call.op == PL_OP_LIST)
         return pl_commit_list(v, t, log, out_wait);

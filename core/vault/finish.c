@@ -11,12 +11,14 @@ struct owners {
     size_t n;
 };
 
-static void find_owners(struct owners *o, const struct pl_policy *p)
+/* A team is listed only if it has consented, since no certificate vouches for its keys. */
+static void find_owners(struct owners *o, const struct record *r)
 {
+    const struct pl_policy *p = r->policy->policy;
     o->n = 0;
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
-        if (who->group != PL_GROUP_OWNER || who->kind != PL_KIND_KEY)
+        if (!pl_is_known_owner(who) || (who->kind == PL_KIND_TEAM && !(r->birth.consents >> i & 1)))
             continue;
         size_t at = o->n++; /* kept ascending */
         for (; at > 0 && memcmp(o->v[at - 1].p, who->spki_sha256, 32) > 0; at--)
@@ -95,7 +97,7 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
     };
     if (is_typed(r))
         PL_TRY(state_typed(&m, r, t->call.copies));
-    find_owners(&owners, r->policy->policy);
+    find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
         (uint64_t)__builtin_popcountll(pl_policy_group(r->policy->policy, PL_GROUP_OWNER)) -

@@ -5,6 +5,7 @@
 #include "api/api.h"
 #include "policy/staged.h"
 #include "vault/map.h"
+#include "vault/team.h"
 #include "vault/versions.h"
 
 enum {
@@ -146,9 +147,10 @@ struct change {
     struct pl_backup backup;         /* BACKUP */
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
     uint8_t log[32];
-    struct pl_span config; /* CONFIG_CHANGE, CONFIG: the signed document; CONFIG: may be empty */
-    uint8_t random[16];    /* BOOT */
-    struct birth birth;    /* CREATE and RETURNED, and what follows */
+    struct pl_span
+        config; /* CONFIG_CHANGE, CONFIG, ROSTER: the signed document; CONFIG: may be empty */
+    uint8_t random[16]; /* BOOT */
+    struct birth birth; /* CREATE and RETURNED, and what follows */
     uint8_t sealed_sha256[32];
     struct pl_span policy;
     struct pl_interval created; /* RETURNED; and, as quota.c writes them, its quotas and passkeys */
@@ -401,8 +403,10 @@ struct refused {
 void pl_tell_unplaced(struct record *key, const struct pl_log *log, struct pl_interval now);
 struct pl_vault {
     struct pl_vault_self self;
-    struct pl_config *config;   /* NULL: unborn */
-    struct pl_config *next;     /* takes its place once its witnesses saw that; NULL: none */
+    struct pl_config *config; /* NULL: unborn */
+    struct pl_config *next;   /* takes its place once its witnesses saw that; NULL: none */
+    struct pl_chain rosters;
+    uint64_t roster_wait; /* entries up to the newest roster's; 0 if it came before this start */
     uint64_t since[PL_BELIEFS]; /* the entry from which on it believes whom it does; 0: birth */
     int64_t believed_s; /* the time of the last of them at the latest; INT64_MIN: not known */
     uint64_t boots, keys, prepared, deleted, by_anyone;
@@ -439,6 +443,18 @@ struct pl_vault {
 bool pl_vault_drains(const struct pl_vault *v);
 /* An entry that changes no record. */
 PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch);
+
+/* team.c. A roster from the log or from a snapshot. */
+PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c,
+                                       struct pl_span text);
+/* Whether the roster could let this caller create a key, before its policy is compiled. */
+bool pl_team_could_create(const struct pl_turn *t);
+/* For a create, once the facts are known: adds the team's consent if the roster gives it. */
+PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
+                                  const struct pl_api_create *m);
+/* Appends a voucher for the parcel if the team owns the key, and otherwise nothing. */
+PL_CHECKED pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t,
+                                   const struct pl_env *env, struct pl_span parcel);
 
 /* Is each request and approval dated after this time? Who signed before did not know of it. */
 bool pl_signed_after(const struct pl_turn *t, int64_t s);
@@ -573,6 +589,8 @@ struct pl_span pl_principal_names(char out[static PRINCIPALS_TEXT], const struct
                                   uint64_t set);
 /* Who asks, as far as the connection and its token say; with what the vault knows of itself. */
 struct pl_caller pl_turn_caller(const struct pl_turn *t, const struct pl_env *env);
+/* The same with the statements that have been applied. */
+struct pl_caller pl_turn_signers(const struct pl_turn *t, const struct pl_env *env);
 /* t->token, from the header of the request; nobody's where there is none. JWT_*,
  * STATEMENT_STRANGER, UNBORN. */
 PL_CHECKED pl_err pl_turn_token(struct pl_turn *t, const struct pl_env *env);
@@ -582,6 +600,8 @@ struct pl_turn {
     struct pl_peer peer;
     struct record *record; /* counted; NULL: no such key */
     struct pl_config *config;
+    struct pl_roster *roster;   /* counted; NULL: none */
+    bool team_consents;         /* create */
     uint64_t since[PL_BELIEFS]; /* of the vault */
     int64_t believed_s;
     struct policy_ref *policy; /* of the record, the new one of a create, or the decoy; counted */

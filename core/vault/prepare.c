@@ -227,7 +227,8 @@ static pl_err could_cover(const struct pl_turn *t, const struct pl_statement *s)
 /* A first look, so that nobody from outside makes the vault compile policies: commit decides. */
 static pl_err could_create(const struct pl_turn *t)
 {
-    if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256))
+    if (t->config->anyone || pl_config_lists(t->config, t->peer.spki_sha256) ||
+        pl_team_could_create(t))
         return PL_OK;
     for (unsigned i = 0; i < t->statements; i++) {
         const struct pl_statement *s = &t->proofs->statement[i];
@@ -284,11 +285,12 @@ struct pl_caller pl_turn_caller(const struct pl_turn *t, const struct pl_env *en
         .claims = t->peer.claims,
         .token = t->token.form ? &t->token : NULL,
         .vault = &t->vault,
+        .roster = t->roster,
         .now = env->now,
     };
 }
 
-static struct pl_caller caller_of(const struct pl_turn *t, const struct pl_env *env)
+struct pl_caller pl_turn_signers(const struct pl_turn *t, const struct pl_env *env)
 {
     struct pl_caller who = pl_turn_caller(t, env);
     who.request = t->proofs->request;
@@ -375,7 +377,7 @@ static pl_err (*const apply[PL_TYP_COUNT])(struct pl_turn *t, const struct pl_en
 static pl_err apply_statements(struct pl_turn *t, const struct pl_env *env)
 {
     for (unsigned typ = PL_TYP_REQUEST; typ < PL_TYP_COUNT; typ++) {
-        struct pl_caller who = caller_of(t, env);
+        struct pl_caller who = pl_turn_signers(t, env);
         for (unsigned i = 0; i < t->statements; i++)
             if (t->proofs->statement[i].typ == typ)
                 PL_TRY(apply[typ](t, env, &t->proofs->statement[i], &who));
@@ -554,6 +556,8 @@ static pl_err read_change(struct pl_turn *t, const struct pl_env *env,
 static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
                              const struct pl_api_create *m)
 {
+    if (t->call.op == PL_OP_CREATE)
+        PL_TRY(pl_team_consent(t, env, m));
     if (t->principal)
         PL_TRY(read_change(t, env, m));
     if (t->unfit == PL_OK)
@@ -577,11 +581,11 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     if (!t->policy || (e != PL_OK && t->call.op == PL_OP_CREATE))
         return e;
     describe_act(t, env);
-    struct pl_caller who = caller_of(t, env);
+    struct pl_caller who = pl_turn_signers(t, env);
     recognise_creator(t, &who);
     if (e == PL_OK)
         e = t->misfit = apply_statements(t, env);
-    who = caller_of(t, env);
+    who = pl_turn_signers(t, env);
     pl_policy_facts(&t->facts, t->policy->policy, &who);
     t->facts.op = t->call.op; /* a bare token is good enough to be told */
     t->facts.consent |= t->consented;

@@ -16,7 +16,8 @@ enum tag {
     TAG_IDEM,
     TAG_USES,
     TAG_PAGE,
-    TAG_END
+    TAG_END,
+    TAG_ROSTER, /* these follow the head */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -24,6 +25,7 @@ struct pl_frozen {
     uint64_t boots, applied, until, since[PL_BELIEFS];
     int64_t floor_s, believed_s;
     struct pl_config *config, *next_config;
+    struct pl_chain rosters;
     struct record *record[RECORDS_STEP]; /* counted */
     size_t records, next;
     uint64_t born; /* where the next step takes records */
@@ -48,7 +50,12 @@ pl_err pl_vault_freeze(struct pl_vault *v, struct pl_frozen **out)
     f->config = pl_vault_config(v);
     f->next_config = pl_vault_next(v);
     f->at = TAG_HEAD;
-    return PL_OK;
+    const pl_err e = pl_chain_copy(&f->rosters, &v->rosters);
+    if (e != PL_OK) {
+        pl_frozen_free(f);
+        *out = NULL;
+    }
+    return e;
 }
 
 static void put_records(struct pl_frozen *f)
@@ -66,6 +73,7 @@ void pl_frozen_free(struct pl_frozen *f)
     pl_wr_free(&f->item);
     pl_config_put(f->config);
     pl_config_put(f->next_config);
+    pl_chain_free(&f->rosters);
     free(f);
 }
 
@@ -223,13 +231,19 @@ static struct pl_span text_of(const struct pl_config *config)
     return config ? config->text : pl_span(NULL, 0);
 }
 
-static void take_head(struct pl_frozen *f)
+/* The head, and then one roster in each step; false when that was the last. */
+static bool take_head(struct pl_frozen *f)
 {
     struct coder k = {.w = &f->item};
     struct pl_span config[] = {text_of(f->config), text_of(f->next_config)};
-    size_t from = begin_item(&f->item, TAG_HEAD);
-    code_head(&k, &f->boots, &f->applied, f->since, &f->believed_s, config);
+    size_t from = begin_item(&f->item, f->part ? TAG_ROSTER : TAG_HEAD);
+    if (f->part)
+        pl_wr_bytes(&f->item, f->rosters.roster[f->part - 1]->text);
+    else
+        code_head(&k, &f->boots, &f->applied, f->since, &f->believed_s, config);
     end_item(&f->item, from);
+    f->part = f->part < f->rosters.n ? f->part + 1 : 0;
+    return f->part > 0;
 }
 
 static void take_end(struct pl_frozen *f, const struct pl_vault *v)
@@ -252,7 +266,7 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
     if (f->at == TAG_NONE)
         return false;
     if (f->at == TAG_HEAD)
-        take_head(f);
+        more = take_head(f);
     else if (f->at == TAG_RECORD)
         more = take_records(f, v);
     else if (f->at == TAG_END)
@@ -374,6 +388,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
     struct coder k = {.r = pl_rd(body)};
     if (tag == TAG_RECORD)
         return load_record(v, c, &k); /* checks its own end */
+    if (tag == TAG_ROSTER)
+        return pl_vault_load_roster(v, c, body);
     if (tag == TAG_HEAD)
         PL_TRY(load_head(v, c, &k));
     else if (tag > TAG_RECORD && tag < TAG_END)

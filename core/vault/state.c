@@ -54,6 +54,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_wr_free(&v->material);
     pl_config_put(v->config);
     pl_config_put(v->next);
+    pl_chain_free(&v->rosters);
     free(v);
 }
 

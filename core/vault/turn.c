@@ -39,8 +39,7 @@ static bool is_owned_by(const struct record *r, const uint8_t owner[static PL_HA
     bool found = false;
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
-        found |= (r->birth.consents >> i & 1) && who->kind == PL_KIND_KEY &&
-                 who->group == PL_GROUP_OWNER &&
+        found |= (r->birth.consents >> i & 1) && pl_is_known_owner(who) &&
                  memcmp(who->spki_sha256, owner, PL_HANDLE_BYTES) == 0;
     }
     return found && !r->birth.has_subject;
@@ -63,6 +62,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     t->unfit = t->misfit = PL_OK;
     v->turns++;
     t->config = v->config;
+    t->roster = pl_vault_roster(v);
     memcpy(t->since, v->since, sizeof(t->since));
     t->believed_s = v->believed_s;
     if (t->config)
@@ -132,6 +132,8 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     t->policy = t->next = NULL;
     pl_config_put(t->config);
     t->config = NULL;
+    pl_roster_put(t->roster);
+    t->roster = NULL;
     pl_wr_free(&t->sealed);
     pl_wr_free(&t->transfer.uses);
     pl_release_uses(t);

@@ -49,9 +49,16 @@ static bool agrees(const struct pl_turn *t, const struct pl_principal *who)
     return agree;
 }
 
-static bool pays(const struct pl_principal *who)
+/* A team agrees to own a key only by its quorum. */
+static uint64_t team_agrees(const struct pl_turn *t, const struct pl_env *env)
 {
-    return who->group == PL_GROUP_OWNER && who->kind == PL_KIND_KEY;
+    const struct pl_policy *next = t->next->policy;
+    const struct pl_caller who = pl_turn_signers(t, env);
+    struct pl_facts facts;
+    if (!t->roster)
+        return 0;
+    pl_policy_facts(&facts, next, &who);
+    return facts.is & pl_policy_team_owner(next, t->roster->team);
 }
 
 pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_span policy)
@@ -70,8 +77,10 @@ pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_
     t->change.policy = pl_policy_text(next);
     for (size_t i = 0; i < pl_policy_principals(next); i++) {
         const struct pl_principal *who = pl_policy_principal(next, i);
-        t->agreed |= (uint64_t)(pays(who) && agrees(t, who)) << i;
+        t->agreed |=
+            (uint64_t)(pl_is_known_owner(who) && who->kind == PL_KIND_KEY && agrees(t, who)) << i;
     }
+    t->agreed |= team_agrees(t, env);
     return PL_OK;
 }
 
@@ -103,7 +112,7 @@ static bool paid(const struct record *r, const uint8_t *key)
     const struct pl_policy *p = r->policy->policy;
     for (size_t i = 0; i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
-        if ((r->birth.consents >> i & 1) && pays(who) &&
+        if ((r->birth.consents >> i & 1) && pl_is_known_owner(who) &&
             (!key || memcmp(who->spki_sha256, key, 32) == 0))
             return true;
     }
@@ -149,12 +158,12 @@ pl_err pl_check_update(const struct pl_vault *v, struct pl_turn *t)
     PL_TRY(pl_check_time(t, next));
     for (size_t i = 0; i < pl_policy_principals(next); i++) {
         const struct pl_principal *who = pl_policy_principal(next, i);
-        bool before = pays(who) && paid(t->record, who->spki_sha256);
+        bool before = pl_is_known_owner(who) && paid(t->record, who->spki_sha256);
         const uint64_t *n = pl_map_get(&v->owners, who->spki_sha256);
         if (!before && (t->agreed >> i & 1) && !pl_record_sponsor(t->record, who->spki_sha256))
             PL_REQUIRE(!n || *n < t->config->keys_per_owner, OWNER_KEYS);
         consents |= (uint64_t)(before || (t->agreed >> i & 1)) << i;
-        keys &= who->group != PL_GROUP_OWNER || pays(who);
+        keys &= who->group != PL_GROUP_OWNER || pl_is_known_owner(who);
     }
     PL_REQUIRE(consents || !(keys || paid(t->record, NULL)), OWNER_CONSENT);
     t->change.birth.consents = consents;

@@ -40,6 +40,17 @@ bool pl_wait_timed(const struct pl_turn *t)
     return lasts && pl_turn_timed(t);
 }
 
+/* A new key or copy gives nobody a right that the current roster does not. */
+bool pl_wait_roster(const struct pl_turn *t)
+{
+    const struct pl_op_row *op = pl_op_row(t->call.op);
+    return t->roster && t->principal && op->changes && !op->narrows &&
+           op->ruled != PL_RULED_BIRTH && t->call.op != PL_OP_REPLICATE &&
+           pl_policy_names_team(t->policy->policy);
+}
+
+uint64_t pl_turn_roster(const struct pl_turn *t) { return t->roster ? t->roster->m.serial : 0; }
+
 bool pl_wait_in_vain(const struct pl_turn *t, bool away)
 {
     const bool look = may_run_ahead(t->call.op) && !t->call.explain;
@@ -96,5 +107,7 @@ enum pl_leaves pl_wait_over(const struct pl_wait *w, const struct pl_known *k)
 {
     if (w->size > (w->witnessed ? pl_known_settled(k) : k->durable))
         return PL_STAYS;
-    return w->witnessed && w->now.latest_s < k->time.latest_s ? PL_OVERTAKEN : PL_LEAVES;
+    const bool overtaken =
+        w->now.latest_s < k->time.latest_s || (w->roster && w->roster != k->roster);
+    return w->witnessed && overtaken ? PL_OVERTAKEN : PL_LEAVES;
 }

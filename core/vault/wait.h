@@ -3,6 +3,7 @@
  *
  *     pl_wait_begin    may it begin at all?
  *     pl_wait_timed    after prepare: must the time be proved before it is decided? pl_wait_hold
+ *     pl_wait_roster   after prepare: must the roster be confirmed first? pl_wait_hold
  *     pl_wait_in_vain  after prepare: is it refused before it is decided?
  *     pl_wait_show     after commit, before finish
  *     pl_wait_over     when anything is durable or cosigned: may the answer leave?
@@ -29,6 +30,7 @@ struct pl_known {
     struct pl_interval time; /* what the rounds so far prove; latest_s 0: nothing */
     int64_t alone_ms; /* since that head was shown first, by a timer that the host cannot slow;
                        * 0: this hardware has none */
+    uint64_t roster;  /* serial of the vault's roster; 0: none. Read it after `cosigned`. */
     bool away;        /* a quorum does not answer: nobody should begin to wait for it */
 };
 /* Entries that nobody can undo any more. */
@@ -42,6 +44,7 @@ struct pl_wait {
     bool witnessed;         /* in a cosigned head, not only on the disk */
     bool pending;           /* it takes away while a quorum is away: told as pending */
     bool looks;             /* it only shows something, or uses a typed key */
+    uint64_t roster;        /* serial of the roster that it was decided under; 0: none counted */
     struct pl_interval now; /* as when it was decided; latest_s INT64_MAX: that was no assumption */
 };
 
@@ -52,6 +55,11 @@ PL_CHECKED pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away);
 
 /* Where the latest that it can be is only assumed: must it be proved first? */
 bool pl_wait_timed(const struct pl_turn *t);
+/* Would it make a lasting change by a roster's authority? Then witnesses must first confirm that
+ * the roster is current, or a former member's host could keep the new one away meanwhile. */
+bool pl_wait_roster(const struct pl_turn *t);
+/* After commit: the value for struct pl_wait. */
+uint64_t pl_turn_roster(const struct pl_turn *t);
 /* Would it use up what is good once, and then be refused for want of witnesses? */
 bool pl_wait_in_vain(const struct pl_turn *t, bool away);
 /* For a head that nobody has seen yet. */
@@ -75,8 +83,9 @@ PL_CHECKED pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const 
 enum pl_leaves {
     PL_STAYS = 0,
     PL_LEAVES,
-    PL_OVERTAKEN, /* it was decided as if it were earlier than it may have been: the outcome is not
-                   * told, and whoever asks again is decided by a better time */
+    PL_OVERTAKEN, /* it was decided as if it were earlier than it may have been, or under a roster
+                   * that has been replaced: the outcome is not told, and a repetition is decided
+                   * again */
 };
 enum pl_leaves pl_wait_over(const struct pl_wait *w, const struct pl_known *k);
 

@@ -34,7 +34,7 @@ static pl_err keep(struct asked *a)
     return e;
 }
 
-static pl_err cosign(struct asked *a, struct pl_span body)
+static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
 {
     const struct vaultd *vd = a->w->vd;
     struct pl_crypto *c = a->w->env.crypto;
@@ -43,6 +43,10 @@ static pl_err cosign(struct asked *a, struct pl_span body)
                                    .knows = witnesses_know(vd),
                                    .now_s = vaultd_clock_s()};
     PL_TRY(pl_cosign_read(&a->x, c, vd->config, by.key, body));
+    if (team_differs(a->w, query, &a->x, a->p)) {
+        pl_conn_budget(a->c, 1);
+        return pl_wr_end(&a->p->body);
+    }
     read_page(a->w, a->x.id, &a->x.before, &a->p->on.size);
     PL_TRY(pl_cosign_judge(&a->x, c, &by, &a->p->body));
     if (!a->x.after.n) /* what is known already: anybody can say that again */
@@ -62,10 +66,12 @@ static pl_err show(struct asked *a, struct pl_span path)
 static pl_err route(struct asked *a, struct pl_conn *c, const struct pl_request *r,
                     struct pl_span path)
 {
-    bool add = pl_span_is(path, "/add-checkpoint");
+    const uint8_t *mark = memchr(path.p, '?', path.n);
+    const size_t n = mark ? (size_t)(mark - path.p) : path.n;
+    const bool add = pl_span_is(pl_span(path.p, n), "/add-checkpoint");
     PL_REQUIRE(pl_span_is(r->method, add ? "POST" : "GET"), METHOD);
     PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
-    return add ? cosign(a, r->body) : show(a, path);
+    return add ? cosign(a, pl_span_sub(path, n, path.n - n), r->body) : show(a, path);
 }
 
 bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)

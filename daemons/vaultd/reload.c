@@ -3,20 +3,13 @@
 
 #include <string.h>
 
-/* The conditions of pl_vault_adopt, without its log entry. */
 static pl_err check_successor(struct vaultd *vd, const struct pl_config *cfg)
 {
-    if (vd->config)
-        PL_TRY(pl_config_follows(vd->crypto, vd->config, cfg));
-    else
-        PL_REQUIRE(memcmp(cfg->operator_id, vd->self.operator_id, sizeof(cfg->operator_id)) == 0,
-                   CONFIG_OPERATOR);
-    if (pl_vault_retires(vd->vault, cfg))
-        PL_REQUIRE(vd->config, CONFIG_VAULTS);
-    else
-        PL_REQUIRE(cfg->vaults == 0 || pl_config_vault(cfg, pl_span_str(vd->heads.origin)),
-                   CONFIG_VAULTS);
-    return PL_OK;
+    bool is_new;
+    pthread_mutex_lock(&vd->mutex);
+    const pl_err e = pl_vault_may_adopt(&is_new, vd->vault, vd->crypto, cfg);
+    pthread_mutex_unlock(&vd->mutex);
+    return e;
 }
 
 void vaultd_reload(struct vaultd *vd)

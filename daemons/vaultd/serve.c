@@ -181,7 +181,8 @@ static void release_parked(struct worker *w, uint64_t now_ms)
 /* Until a head that nobody has seen yet is cosigned. */
 static void hold(struct worker *w, struct pl_conn *c, uint32_t stream)
 {
-    const struct pl_told told = {.code = PL_E_TIME_UNKNOWN};
+    const struct pl_told told = {.code = vaultd_witnessed(w->vd) ? PL_E_TIME_UNKNOWN
+                                                                 : PL_E_WITNESSES_AWAY};
     const struct pl_known k = vaultd_known(w->vd);
     struct parked p = {.held = true,
                        .status = pl_code_http(told.code),
@@ -224,12 +225,19 @@ static void decide_held(struct worker *w)
 /* Is the latest that it can be only assumed? */
 static bool assumed(const struct worker *w) { return !w->proved && vaultd_witnessed(w->vd); }
 
+/* Must the prepared request wait for a fresh round of cosignatures? */
+static bool needs_round(const struct worker *w)
+{
+    return !w->proved && w->vd->witnesses.running &&
+           (pl_wait_roster(w->turn) || (assumed(w) && pl_wait_timed(w->turn)));
+}
+
 /* ---- turns ---- */
 
 static pl_err prepare_env(struct worker *w)
 {
     uint8_t *chance = w->chance + w->chance_used;
-    w->env.now = w->proved ? *w->proved : vaultd_now(w->vd);
+    w->env.now = w->proved && vaultd_witnessed(w->vd) ? *w->proved : vaultd_now(w->vd);
     const struct pl_known k = vaultd_known(w->vd);
     w->latest_s = assumed(w) ? w->env.now.latest_s : INT64_MAX;
     w->env.settled = pl_known_settled(&k);
@@ -255,7 +263,7 @@ static pl_err decide(struct worker *w, const struct pl_call *call, const struct 
         pl_err e = prepare_env(w);
         if (e == PL_OK)
             e = pl_turn_prepare(w->turn, &w->env);
-        if (e == PL_OK && assumed(w) && pl_wait_timed(w->turn))
+        if (e == PL_OK && needs_round(w))
             return PL_FAIL(TIME_UNKNOWN);
         if (e == PL_OK && pl_wait_in_vain(w->turn, witnesses_away(vd)))
             e = PL_FAIL(WITNESSES_AWAY);
@@ -410,6 +418,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     }
     e = decide(w, call, &cl->peer, &p.on.size);
     p.on.now.latest_s = w->latest_s;
+    p.on.roster = pl_turn_roster(w->turn);
     const bool shown = e == PL_OK && (call->op != PL_OP_LIST || p.on.size);
     if (e == PL_OK) {
         e = show(w, &p);
@@ -587,13 +596,19 @@ static void deliver(struct pl_conn *c, uint32_t stream, const struct pl_request 
         answer_error(w, pl_conn_id_of(c), stream, e);
 }
 
-/* Another vault, or its courier: nobody who would have to prove who he is. */
-static bool witness_call(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+/* Requests for a cosignature or a roster, which need no caller and no serving vault. */
+static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p;
-    if (!cosign_request(c, r, &p))
+    pl_err e = PL_OK;
+    if (!cosign_request(c, r, &p) && !team_request(c, r, &p, &e))
         return false;
+    if (e != PL_OK) {
+        pl_wr_free(&p.body);
+        answer_error(w, pl_conn_id_of(c), stream, e);
+        return true;
+    }
     park(w, c, stream, &p);
     release_parked(w, pl_worker_now_ms(w->w));
     return true;
@@ -612,7 +627,7 @@ static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_reque
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     pl_conn_id id = pl_conn_id_of(c);
-    if (public_read(c, stream, r) || witness_call(c, stream, r))
+    if (public_read(c, stream, r) || signed_call(c, stream, r))
         return;
     if (!w->vd->open) {
         answer_error(w, id, stream, PL_FAIL(WITNESSES_AWAITED));

@@ -354,6 +354,7 @@ static pl_err boot(struct vaultd *vd, const struct pl_store_report *report)
     PL_TRY(pl_vault_boot(vd->vault, &vd->log, &b));
     pl_vault_status(vd->vault, &s);
     vd->epoch = s.boots;
+    team_start(vd);
     return PL_OK;
 }
 

@@ -26,6 +26,7 @@
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
 #include "vault/cosign.h"
+#include "vault/team.h"
 #include "vault/wait.h"
 
 #include <pthread.h>
@@ -181,8 +182,9 @@ struct vaultd {
     struct pl_log log;
     uint8_t config_root[32]; /* zeros while unborn; does not change while running */
     uint64_t epoch;
-    struct pl_config *config; /* counted, NULL while unborn */
-    struct pl_config *next;   /* it waits for the witnesses of the other: nobody is served */
+    atomic_uint_fast64_t roster_serial; /* changes under the mutex; 0: there is no roster */
+    struct pl_config *config;           /* counted, NULL while unborn */
+    struct pl_config *next; /* it waits for the witnesses of the other: nobody is served */
     char sealer[PL_SEALER_BYTES + 1]; /* names the key that seals its root (pl_tee_sealer) */
     uint64_t first_epoch, next_epoch; /* that this start read, and begins */
     bool resealed;                    /* it drew new keys for log and snapshots */
@@ -378,6 +380,28 @@ PL_CHECKED pl_err heads_tile(struct vaultd *vd, struct pl_crypto *c, struct pl_w
 
 /* cosign.c: a request to this vault as a witness. False: it is none. Else *p is the answer. */
 bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
+
+/* team.c */
+#define TEAM_ROSTER_PATH "/v1/team/roster"
+void team_start(struct vaultd *vd); /* once the log is replayed */
+/* False: it is no request for a team's documents. Otherwise *out, and on success *p, is the answer;
+ * the caller frees its body. */
+bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
+/* What follows the path of a request for a cosignature; "" without a roster. */
+struct team_claim {
+    uint64_t serial, size; /* for which it was made */
+    char query[160];
+};
+PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *claim,
+                             const struct pl_head *head);
+/* As a witness: whether the requester claims another roster. *p is then the answer. */
+bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
+                  struct parked *p);
+/* Whether a witness gave that answer. team_catch_up() then adopts the roster that came with it, or
+ * appends the one that the witness needs next. */
+bool team_is_answer(const struct pl_response *a);
+PL_CHECKED pl_err team_catch_up(struct vaultd *vd, struct pl_crypto *c, struct pl_span answer,
+                                struct pl_wr *out_theirs);
 
 /* witness.c: nothing happens when the configuration names none. */
 PL_CHECKED pl_err witnesses_start(struct vaultd *vd);

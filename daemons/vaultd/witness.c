@@ -36,6 +36,8 @@ struct seat {
     bool open, busy, heard; /* heard: it answered something on this link */
     int64_t again_ms;       /* not called before */
     int64_t pause_ms;       /* after its last refusal */
+    struct pl_wr roster;    /* that it lacks, and is sent before the next question */
+    bool delivering;        /* that is on its way */
     enum pl_code told;      /* what the log says of it */
 };
 
@@ -47,6 +49,7 @@ struct round {
     struct pl_store_view view;
     struct pl_wr note; /* the head, signed by the log */
     bool public;       /* everybody sees that head, else witnesses alone */
+    struct team_claim claim;
     struct pl_rounds of;
     struct seat seat[PL_WITNESSES_MAX];
 };
@@ -57,13 +60,29 @@ static const struct pl_quorum *quorum(const struct round *r) { return &r->vd->co
 
 static unsigned number(const struct seat *s) { return (unsigned)(s - s->round->seat); }
 
+static pl_err deliver_roster(struct seat *s)
+{
+    const struct pl_request q = {
+        .method = PL_LIT("PUT"), .path = PL_LIT(TEAM_ROSTER_PATH), .body = pl_wr_span(&s->roster)};
+    uint32_t stream;
+    const pl_err e = pl_link_request(s->link, &stream, &q, PL_ROUND_MS);
+    pl_wr_free(&s->roster);
+    s->busy = s->delivering = e == PL_OK;
+    return e;
+}
+
 static pl_err ask(struct seat *s)
 {
+    struct round *r = s->round;
     char path[PL_WITNESS_PATH + 1], whole[2 * PL_CONFIG_URL_MAX];
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROUND_QUESTION_MAX);
     uint32_t stream;
-    PL_TRY(pl_rounds_ask(&s->round->of, number(s), path, &body));
-    int n = snprintf(whole, sizeof(whole), "%s%s", s->at->path, path);
+    if (s->roster.n)
+        return deliver_roster(s);
+    PL_TRY(team_claim(r->vd, r->c, &r->claim, &r->of.head));
+    PL_TRY(pl_rounds_ask(&r->of, number(s), path, &body));
+    int n = snprintf(whole, sizeof(whole), "%s%s%s", s->at->path, path,
+                     body.n && s->w->log.kind ? r->claim.query : "");
     const struct pl_request q = {.method = pl_span_str(body.n ? "POST" : "GET"),
                                  .path = pl_span(whole, (size_t)n),
                                  .body = pl_wr_span(&body)};
@@ -109,13 +128,25 @@ static pl_err on_established(struct pl_link *l)
     return PL_OK;
 }
 
+static pl_err take(struct seat *s, const struct pl_response *a)
+{
+    struct round *r = s->round;
+    if (s->delivering)
+        return a->status == 200 ? PL_OK : PL_FAIL(ROSTER_FORK);
+    if (!s->w->log.kind || !team_is_answer(a))
+        return pl_rounds_take(&r->of, number(s), a->status, a->body);
+    s->roster = pl_wr_heap(PL_ROSTER_BYTES);
+    return team_catch_up(r->vd, r->c, a->body, &s->roster);
+}
+
 static void on_response(struct pl_link *l, uint32_t stream, const struct pl_response *a, pl_err why)
 {
     struct seat *s = pl_link_user(l);
     (void)stream;
     s->busy = false;
     s->heard |= a != NULL;
-    pl_err e = a ? pl_rounds_take(&s->round->of, number(s), a->status, a->body) : why;
+    pl_err e = a ? take(s, a) : why;
+    s->delivering = false;
     if (e != PL_OK)
         give_up(s, e);
     if (a && (e != PL_OK || a->status == 429))
@@ -132,7 +163,7 @@ static void on_closed(struct pl_link *l, pl_err why)
     if (!s->open && *s->place[1].address)
         s->at = s->at == s->place ? s->place + 1 : s->place;
     s->link = NULL;
-    s->open = s->busy = s->heard = false;
+    s->open = s->busy = s->heard = s->delivering = false;
 }
 
 /* What it can do now for the round: be called, or asked. */
@@ -420,6 +451,7 @@ struct pl_known vaultd_known(const struct vaultd *vd)
     k.time.earliest_s = atomic_load(&ws->earliest_s);
     k.time.latest_s = atomic_load(&ws->latest_s);
     k.shown = atomic_load(&ws->shown);
+    k.roster = atomic_load(&vd->roster_serial);
     k.durable = pl_store_durable(vd->store);
     if (ws->running && pl_tee_self(vd->tee)->trusted_timer)
         k.alone_ms = pl_clock_mono_ms() - atomic_load(&ws->asked_ms);
@@ -442,6 +474,8 @@ void witnesses_stop(struct vaultd *vd)
     pl_tls_ctx_free(r->tls);
     pl_crypto_free(r->c);
     pl_wr_free(&r->note);
+    for (unsigned i = 0; i < PL_WITNESSES_MAX; i++)
+        pl_wr_free(&r->seat[i].roster);
     free(r);
     ws->round = NULL;
     if (ws->fd >= 0)

@@ -25,7 +25,7 @@ static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(claims.has_pleiad && memcmp(claims.pleiad.vault_id, vault_id, 32) == 0 &&
                    memcmp(vault_id, env->self->vault_id, 32) != 0,
                TRANSFER_TARGET);
-    PL_TRY(pl_policy_accepts_vault(t->policy->policy, &claims, env->now));
+    PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
     PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
     PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
     const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
@@ -62,6 +62,10 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     uint8_t salt[PL_SALT_BYTES];
     const char *owner = NULL;
     memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
+    /* Otherwise one administrator could gather a team's shares in one vault. */
+    t->facts.beyond_transfer =
+        t->record->birth.type == PL_KEY_RAW_SHARE && pl_policy_names_team(p) &&
+        !pl_roster_succeeds(t->roster, env->self->vault_id, t->act.params.to_vault);
     PL_TRY(pl_prepare_holders(t, env->self->vault_id));
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(verify_target(t, env));
@@ -180,6 +184,7 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
     const struct record *r = p->record;
     const size_t room = head_bytes(t) + t->transfer.uses.n + r->sealed_n;
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
+    struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
     struct parcel_binding bound;
     uint8_t policy_sha256[32];
     uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_SEED_BYTES);
@@ -196,9 +201,12 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
     pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
     PL_TRY(pl_hpke_seal(env->crypto, sealed, t->transfer.public_key, seed, &bound.hpke,
                         pl_wr_span(&w)));
+    PL_TRY(pl_voucher_write(&voucher, t, env, pl_wr_span(&parcel)));
     return pl_api_write_transferred(
         body, &(struct pl_api_transferred){.index = p->index,
                                            .parcel = pl_wr_span(&parcel),
                                            .policy = pl_wr_span(&t->document),
-                                           .type = pl_key_type_word(r->birth.type)});
+                                           .type = pl_key_type_word(r->birth.type),
+                                           .has_voucher = voucher.n > 0,
+                                           .voucher = pl_wr_span(&voucher)});
 }

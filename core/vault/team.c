@@ -1,0 +1,183 @@
+/* A team's vault: the roster in its state, and the team's consent to a new key. */
+#include "vault/team.h"
+#include "vault/ops/ops.h"
+
+#include <string.h>
+
+struct pl_roster *pl_vault_roster(struct pl_vault *v)
+{
+    struct pl_roster *r = pl_chain_head(&v->rosters);
+    if (r)
+        r->refs++;
+    return r;
+}
+
+const struct pl_chain *pl_vault_rosters(const struct pl_vault *v) { return &v->rosters; }
+
+uint64_t pl_vault_roster_wait(const struct pl_vault *v) { return v->roster_wait; }
+
+/* An uninitialised vault knows its team only by the operator that is sealed with its keys. */
+static pl_err check_team(const struct pl_vault *v, struct pl_crypto *c, const struct pl_roster *r)
+{
+    const struct pl_config *last = v->next ? v->next : v->config;
+    uint8_t operator_id[32];
+    PL_TRY(pl_team_operator(c, operator_id, r->team));
+    PL_REQUIRE(memcmp(operator_id, last ? last->operator_id : v->self.operator_id, 32) == 0,
+               ROSTER_TEAM);
+    return PL_OK;
+}
+
+pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const struct pl_log *log,
+                             struct pl_roster *r, struct pl_interval now)
+{
+    struct change ch = {.kind = PL_ENTRY_ROSTER, .now = now, .config = r->text};
+    bool is_new;
+    PL_TRY(check_team(v, c, r));
+    PL_TRY(pl_chain_check(&is_new, &v->rosters, r));
+    if (!is_new)
+        return PL_OK;
+    PL_TRY(pl_chain_reserve(&v->rosters));
+    PL_TRY(pl_vault_write(v, log, &ch));
+    pl_chain_append(&v->rosters, r);
+    v->roster_wait = v->applied;
+    return PL_OK;
+}
+
+pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
+    PL_TRY(pl_roster_load(&r, c, text, NULL));
+    return pl_chain_extend(&v->rosters, r);
+}
+
+/* ---- Claims between witnesses ---------------------------------------------------------------- */
+
+enum { CLAIM_TEXT_BYTES = 128 };
+
+static struct pl_span claim_text(uint8_t out[static CLAIM_TEXT_BYTES], const uint8_t *roster_sha256,
+                                 const struct pl_head *head)
+{
+    struct pl_wr w = pl_wr_fixed(out, CLAIM_TEXT_BYTES);
+    pl_wr_bytes(&w, PL_LIT("pleiad roster claim 1\0"));
+    pl_wr_bytes(&w, pl_span(roster_sha256, 32));
+    pl_wr_be64(&w, head->size);
+    pl_wr_bytes(&w, PL_ARR(head->root));
+    return pl_wr_span(&w);
+}
+
+pl_err pl_roster_claim_sign(struct pl_crypto *c, uint8_t out[static PL_ROSTER_CLAIM_BYTES],
+                            const struct pl_priv *log_key, const uint8_t roster_sha256[static 32],
+                            const struct pl_head *head)
+{
+    uint8_t text[CLAIM_TEXT_BYTES];
+    return pl_priv_sign(c, out, log_key, claim_text(text, roster_sha256, head));
+}
+
+bool pl_roster_claim_holds(struct pl_crypto *c, const uint8_t claim[static PL_ROSTER_CLAIM_BYTES],
+                           const struct pl_note_key *log, const uint8_t roster_sha256[static 32],
+                           const struct pl_head *head)
+{
+    uint8_t text[CLAIM_TEXT_BYTES];
+    struct pl_pub key = {.type = PL_PUB_ED25519};
+    memcpy(key.raw, log->pub, PL_ED25519_PUB_BYTES);
+    return pl_pub_verify(c, &key, claim_text(text, roster_sha256, head), claim) == PL_OK;
+}
+
+/* ---- Vouchers -------------------------------------------------------------------------------- */
+
+static const char voucher_label[] = "pleiad parcel voucher 1"; /* signed with its NUL */
+enum { VOUCHED_BYTES = sizeof(voucher_label) + 32 };
+
+static pl_err vouched_text(uint8_t out[static VOUCHED_BYTES], struct pl_crypto *c,
+                           struct pl_span parcel)
+{
+    memcpy(out, voucher_label, sizeof(voucher_label));
+    return pl_sha256_one(c, out + sizeof(voucher_label), parcel);
+}
+
+pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
+                        struct pl_span parcel)
+{
+    struct pl_wr key_list PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KEY_LIST_BYTES);
+    const struct record *r = t->record;
+    uint8_t text[VOUCHED_BYTES];
+    if (!t->roster ||
+        !(r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team)))
+        return PL_OK;
+    PL_TRY(pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
+    struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
+    memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
+    PL_TRY(vouched_text(text, env->crypto, parcel));
+    PL_TRY(
+        pl_priv_sign(env->crypto, m.signature, &env->keys->use[PL_USE_ATTESTATION], PL_ARR(text)));
+    return pl_api_write_voucher(out, &m);
+}
+
+static pl_err check_voucher(const struct pl_turn *t, const struct pl_env *env,
+                            const struct pl_api_create *m)
+{
+    struct pl_api_in in = {.body = m->voucher, .scratch = env->secrets};
+    struct pl_api_voucher voucher;
+    struct pl_vault_self source;
+    uint8_t text[VOUCHED_BYTES];
+    PL_REQUIRE(m->has_voucher, PARCEL);
+    PL_TRY(pl_api_read_voucher(&voucher, &in));
+    PL_REQUIRE(pl_roster_vault(t->roster, voucher.vault_id) ||
+                   pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
+               PARCEL);
+    PL_TRY(pl_key_list_read(env->crypto, &source, voucher.vault_id, voucher.key_list));
+    PL_TRY(vouched_text(text, env->crypto, m->parcel));
+    PL_REQUIRE(pl_pub_verify(env->crypto, &source.use[PL_USE_ATTESTATION], PL_ARR(text),
+                             voucher.signature) == PL_OK,
+               PARCEL);
+    return PL_OK;
+}
+
+/* ---- Creation -------------------------------------------------------------------------------- */
+
+static const struct pl_roster_member *caller_of(const struct pl_turn *t)
+{
+    return t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
+}
+
+bool pl_team_could_create(const struct pl_turn *t)
+{
+    const struct pl_roster_member *member = caller_of(t);
+    return pl_member_creates(member) ||
+           (t->roster && t->roster->m.policies.n > 0 && (member || t->peer.claims));
+}
+
+/* An administrator is not enough here: they would know a secret that the policy's application
+ * takes for its own. */
+static pl_err is_approved(bool *out, const struct pl_turn *t, struct pl_crypto *c)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const uint64_t users = pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS);
+    uint8_t digest[32];
+    PL_TRY(pl_policy_common(c, digest, pl_policy_text(p)));
+    for (size_t i = 0; (t->facts.is & users) && i < t->roster->m.policies.n; i++)
+        *out |= memcmp(t->roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0;
+    return PL_OK;
+}
+
+/* Anybody can seal a parcel with a handle and material of their choice, so only a vault of the team
+ * can say that one holds the team's key. */
+pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct pl_api_create *m)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const uint64_t owner = t->roster ? pl_policy_team_owner(p, t->roster->team) : 0;
+    const bool creates = pl_member_creates(caller_of(t));
+    bool consents = (t->facts.is & owner) != 0;
+    if (!owner)
+        return PL_OK;
+    if (!consents && creates && m->has_parcel)
+        PL_TRY(check_voucher(t, env, m));
+    consents |= creates && (m->has_parcel || pl_policy_is_teams_alone(p, t->roster->team));
+    if (!consents && !m->has_parcel)
+        PL_TRY(is_approved(&consents, t, env->crypto));
+    t->facts.consent |= consents ? owner : 0;
+    t->team_consents = consents;
+    /* The configuration may let another owner create a key that names the team too. */
+    PL_REQUIRE(consents || owner != pl_policy_group(p, PL_GROUP_OWNER), TEAM_CONSENT);
+    return PL_OK;
+}
