@@ -130,6 +130,21 @@ static void tell_copied(struct story *s)
 
 /* ---- What allows ---------------------------------------------------------------------------- */
 
+/* Whether an administrator asks for what the team's quorum may do, and too few others agree. */
+static bool lacks_quorum(const struct story *s, uint64_t by)
+{
+    for (unsigned i = 0; s->f->admins && i < s->p->principals; i++)
+        if ((by & ~s->is) >> i & 1 && s->p->principal[i].kind == PL_KIND_TEAM)
+            return true;
+    return false;
+}
+
+static void say_quorum(struct pl_wr *w, const struct story *s)
+{
+    pl_say(w, "; that takes %u administrators, and %u %s", (unsigned)s->f->admins_needed,
+           (unsigned)s->f->admins, s->f->admins == 1 ? "agrees" : "agree");
+}
+
 static void tell_allow(struct story *s, const struct rule *r, unsigned i)
 {
     struct pl_wr w = page(s);
@@ -148,21 +163,6 @@ static void tell_allow(struct story *s, const struct rule *r, unsigned i)
                                               : "connect as one of these principals"});
     if (r->when < r->end)
         tell_condition(s, r->when, 1, named);
-}
-
-/* Whether an administrator asks for what the team's quorum may do, and too few others agree. */
-static bool lacks_quorum(const struct story *s, uint64_t by)
-{
-    for (unsigned i = 0; s->f->admins && i < s->p->principals; i++)
-        if ((by & ~s->is) >> i & 1 && s->p->principal[i].kind == PL_KIND_TEAM)
-            return true;
-    return false;
-}
-
-static void say_quorum(struct pl_wr *w, const struct story *s)
-{
-    pl_say(w, "; that takes %u administrators, and %u %s", (unsigned)s->f->admins_needed,
-           (unsigned)s->f->admins, s->f->admins == 1 ? "agrees" : "agree");
 }
 
 static const char *guard_step(const struct story *s, enum pl_guard g)

@@ -1,5 +1,6 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. */
 #include "vault/team.h"
+#include "policy/change.h"
 #include "vault/ops/ops.h"
 
 #include <string.h>
@@ -61,7 +62,7 @@ static struct pl_span claim_text(uint8_t out[static CLAIM_TEXT_BYTES], const uin
     pl_wr_bytes(&w, PL_LIT("pleiad roster claim 1\0"));
     pl_wr_bytes(&w, pl_span(roster_sha256, 32));
     pl_wr_be64(&w, head->size);
-    pl_wr_bytes(&w, PL_ARR(head->root));
+    pl_wr_bytes(&w, pl_span(&head->root, sizeof(head->root)));
     return pl_wr_span(&w);
 }
 
