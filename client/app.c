@@ -30,13 +30,20 @@ const char *pl_app_detail(const struct pl_app *app) { return app ? app->detail :
 
 /* ---- files of keys and roots ---- */
 
+static pl_err open_named_key(struct pl_app *app, struct pl_signing_key **out, const char *name,
+                             bool in_memory)
+{
+    const pl_err e = pl_identity_open(out, app->crypto, name, in_memory);
+    pl_app_say(app, e == PL_OK ? "" : pl_hsm_detail(), "");
+    return e;
+}
+
 pl_err pl_key_file(struct pl_app *app, struct pl_priv *out, const char *path)
 {
-    const pl_err e = pl_private_key_file(app->crypto, out, path);
-    if (e != PL_OK)
-        pl_app_say(app, pl_hsm_detail(), "");
-    PL_TRY(e);
-    pl_app_say(app, "", "");
+    struct pl_signing_key *key = NULL;
+    PL_TRY(open_named_key(app, &key, path, true));
+    *out = *pl_signing_priv(key);
+    pl_signing_key_close(key);
     return PL_OK;
 }
 
@@ -181,18 +188,14 @@ static pl_err open_tee(struct pl_app *app, const struct pl_app_config *cfg)
 }
 
 /* The last of the file: an older one may stand before it. */
-static pl_err read_certificate(struct pl_app *app, const char *path)
+static pl_err read_certificate(struct pl_app *app, struct pl_span pem)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE-----";
-    struct pl_wr pem PL_CLEANUP(pl_wr_free) = {0};
     uint8_t der[PEM_BYTES];
     struct pl_ratls cert;
     size_t n = 0;
-    PL_TRY(pl_input_read(&pem, path, PEM_BYTES));
-    if (pl_text_from(pl_wr_span(&pem), begin).n)
-        pl_input_pem(&pem, "CERTIFICATE");
-    struct pl_span last = {0}, left = pl_wr_span(&pem);
-    for (const uint8_t *p; (p = memmem(left.p, left.n, begin, sizeof(begin) - 1));
+    struct pl_span last = {0}, left = pem;
+    for (const uint8_t *p; left.n && (p = memmem(left.p, left.n, begin, sizeof(begin) - 1));
          left = pl_span_sub(last, 1, last.n - 1))
         last = pl_span(p, left.n - (size_t)(p - left.p));
     if (!last.n)
@@ -208,19 +211,14 @@ static pl_err read_certificate(struct pl_app *app, const char *path)
 
 static pl_err open_key(struct pl_app *app, const char *path)
 {
-    uint8_t spki[PL_SPKI_MAX];
-    struct pl_pub pub;
     if (!path)
         return PL_OK;
-    PL_TRY(pl_key_file(app, app->key, path));
-    pl_app_say(app, path, "the channel takes P-256 keys only");
-    PL_REQUIRE(app->key->type == PL_PUB_P256, KEY_FORMAT);
+    PL_TRY(open_named_key(app, &app->opened_client, path, false));
+    *app->key = *pl_signing_priv(app->opened_client);
     app->own_key = true;
-    PL_TRY(pl_priv_public(app->crypto, &pub, app->key));
-    struct pl_span own = pl_span(spki, pl_pub_to_spki(spki, &pub));
-    PL_TRY(pl_sha256_one(app->crypto, app->spki_sha256, own));
+    memcpy(app->spki_sha256, app->opened_client->sha256, sizeof(app->spki_sha256));
     pl_app_say(app, path, "the certificate in the key file is for another key");
-    PL_TRY(read_certificate(app, path));
+    PL_TRY(read_certificate(app, pl_wr_span(&app->opened_client->certificates)));
     pl_app_say(app, "", "");
     return PL_OK;
 }
@@ -233,8 +231,9 @@ static pl_err open_owner(struct pl_app *app, const char *path)
     app->owner = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*app->owner));
     app->owner_file = strdup(path);
     PL_REQUIRE(app->owner && app->owner_file, NO_MEMORY);
-    PL_TRY(pl_key_file(app, app->owner, path));
-    pl_app_say(app, path, "the channel takes P-256 keys only");
+    PL_TRY(open_named_key(app, &app->opened_owner, path, true));
+    *app->owner = *pl_signing_priv(app->opened_owner);
+    pl_app_say(app, path, "a sole owner's key must be P-256");
     PL_REQUIRE(app->owner->type == PL_PUB_P256, KEY_FORMAT);
     pl_app_say(app, "", "");
     return PL_OK;
@@ -244,6 +243,7 @@ pl_err pl_app_set_owner(struct pl_app *app, const struct pl_signing_key *key)
 {
     pl_app_say(app, "", app->owner ? "it already has an owner" : "");
     PL_REQUIRE(key && !app->owner && !app->busy, CALL_ARGUMENT);
+    PL_REQUIRE(key->callback || !key->holder.sign, KEY_NOT_IN_FILE);
     PL_REQUIRE(key->signer.pub.type == PL_PUB_P256, KEY_FORMAT);
     app->owner = (struct pl_priv *)(void *)pl_arena_take(&app->secrets, sizeof(*app->owner));
     PL_REQUIRE(app->owner, NO_MEMORY);
@@ -304,6 +304,8 @@ void pl_app_close(struct pl_app *app)
         free(app->list_source[i]);
     free(app->list_folder);
     free(app->owner_file);
+    pl_signing_key_close(app->opened_client);
+    pl_signing_key_close(app->opened_owner);
     free(app->collateral);
     free(app);
 }

@@ -35,6 +35,8 @@ enum {
     PL_TOKENS_BYTES = 256 * 1024, /* the file */
 };
 
+struct pl_signing_key;
+
 struct pl_app {
     struct pl_crypto *crypto;
     struct pl_tee_device *tee; /* NULL: a caller without evidence */
@@ -55,6 +57,7 @@ struct pl_app {
     uint8_t spki_sha256[32]; /* of that one */
     struct pl_priv *owner;   /* root that the key at each vault is derived from; NULL: none */
     char *owner_file;
+    struct pl_signing_key *opened_client, *opened_owner; /* the sources of key[0] and `owner` */
     bool owner_connects; /* for now, the owner's key at each vault takes the place of own_key */
     struct pl_tls_ctx *tls_settings; /* what all connections share; made on first use */
     struct pl_client *loop;
@@ -95,7 +98,7 @@ void pl_app_say(struct pl_app *app, const char *what, const char *more);
  * learns nothing of the owner. */
 PL_CHECKED pl_err pl_leaf_new(struct pl_app *app, bool by_client_key, const uint8_t *vault_id,
                               struct pl_tls_ctx **out);
-/* The first P-256 or Ed25519 private key of a PEM file (PKCS#8). out is secret. */
+/* The private bytes of a key file, as an owner's key needs them. out is secret. */
 PL_CHECKED pl_err pl_key_file(struct pl_app *app, struct pl_priv *out, const char *path);
 /* ---- tokens ---- */
 

@@ -8,6 +8,7 @@ client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/c
   'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
   'hsm/folder_export.c', 'hsm/names.c', 'hsm/round.c', 'hsm/silence.c', 'hsm/ssh.c', 'hsm/view.c', 'hsm/wire.c')
 subdir('custody')
+subdir('identity')
 subdir('import')
 subdir('inbox')
 subdir('replicas')
@@ -15,7 +16,7 @@ subdir('vault_list')
 subdir('lifecycle')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   include_directories: root_inc,
-  link_with: lib_platform, dependencies: [pkcs11_header, inbox_headers])
+  link_with: lib_platform, dependencies: [pkcs11_header, libssh_header, inbox_headers])
 client_libs = [lib_client, lib_luks, lib_tlog, lib_trust, lib_policy, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
   lib_crypto, lib_base]
 client_deps = crypto_deps + [net_dep, platform_dep, threads]

@@ -6,7 +6,6 @@
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
-#include "tools/public_key.h"
 #include "tools/agent/command.h"
 #include "tools/approval_show.h"
 #include "tools/console/send.h"
@@ -26,34 +25,31 @@ enum { LIST_FILES = 1024 };
 
 static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 static void close_key(struct pl_signing_key **k) { pl_signing_key_close(*k); }
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 static void free_bytes(void **p) { free(*p); }
 static void free_job(struct tool_job *j) { tool_job_end(j); }
 
 /* ---- request ---- */
 
-/* The SPKI hash of a private key's public half; the key is made where there is none. */
-static pl_err requester_of(struct pl_crypto *c, const char *path, uint8_t out[static 32])
+/* The SPKI hash of a private key's public half; a file is created if it is missing. */
+static pl_err requester_of(const char *name, uint8_t out[static 32])
 {
-    uint8_t spki[PL_SPKI_MAX];
-    size_t n;
-    if (!tool_exists(path))
-        PL_TRY(tool_key_new(c, path));
-    PL_TRY(tool_key_public(c, spki, &n, path));
-    return pl_sha256_one(c, out, pl_span(spki, n));
+    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    if (pl_signing_key_names_file(name) && !tool_exists(name))
+        PL_TRY(tool_key_new(name));
+    PL_TRY(pl_signing_key_open(&key, name));
+    memcpy(out, pl_signing_key_sha256(key), 32);
+    return PL_OK;
 }
 
 static pl_err requester(const struct tool *t, uint8_t out[static 32])
 {
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
     const char *given = tool_text(t, "requester");
     struct pl_wr hex PL_CLEANUP(pl_wr_free) = pl_wr_heap(1024);
     if (given && (tool_exists(given) || pl_input_digest(&hex, pl_span_str(given))))
         return tool_key_digest(out, given);
     if (given)
         return pl_unhex(out, 32, pl_wr_span(&hex));
-    PL_TRY(pl_crypto_new(&c));
-    return requester_of(c, tool_text(t, "identity"), out);
+    return requester_of(tool_text(t, "identity"), out);
 }
 
 static int renew(struct tool *t, const struct pl_approval_order *o)
@@ -431,7 +427,7 @@ static const struct tool_opt request_opts[] = {
     {.name = "identity",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "the client key (P-256, PEM) that will use the approval; created if it is missing"},
+     .help = "the client key that will use the approval; a file is created if it is missing"},
     {.name = "requester",
      .arg = TOOL_TEXT,
      .meta = "KEY",

@@ -496,10 +496,10 @@ static pl_err check(const struct making *m, struct pl_span text)
 }
 
 /* Where the operator's key is, made there if it may be. */
-static pl_err operator_path(struct pl_crypto *c, char *out, const struct tool_home *h, bool make)
+static pl_err operator_path(char *out, const struct tool_home *h, bool make)
 {
     tool_path(out, h, "operator.pem");
-    return make && !tool_exists(out) ? tool_key_new(c, out) : PL_OK;
+    return make && !tool_exists(out) ? tool_key_new(out) : PL_OK;
 }
 
 static pl_err digest_operator(struct pl_crypto *c, uint8_t out[static 32],
@@ -509,7 +509,7 @@ static pl_err digest_operator(struct pl_crypto *c, uint8_t out[static 32],
     size_t n;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * PL_SPKI_MAX);
     struct pl_jw j = pl_jw(&text);
-    PL_TRY(operator_path(c, path, h, true));
+    PL_TRY(operator_path(path, h, true));
     PL_TRY(tool_key_public(c, spki, &n, path));
     write_authority(&j, pl_span(spki, n));
     PL_TRY(pl_wr_end(&text));
@@ -537,7 +537,7 @@ pl_err tool_operator(char out[static 65], const struct tool_home *h, const char 
 static pl_err make(const struct making *m, struct pl_priv *key, struct pl_wr *out)
 {
     struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
-    PL_TRY(operator_path(m->c, m->failed, m->h, !m->old && !m->unfinished.n));
+    PL_TRY(operator_path(m->failed, m->h, !m->old && !m->unfinished.n));
     PL_TRY(tool_key_read(m->c, key, m->failed));
     if (m->unfinished.n) {
         PL_TRY(pl_config_sign_too(m->c, out, m->unfinished, key));

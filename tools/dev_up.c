@@ -56,7 +56,7 @@ static pl_err key(struct dev *d, const char *name)
 {
     char path[PATH_MAX];
     tool_path(path, &d->h, "%s", name);
-    return tool_exists(path) ? PL_OK : tool_dev_about(d, path, tool_key_new(d->c, path));
+    return tool_exists(path) ? PL_OK : tool_dev_about(d, path, tool_key_new(path));
 }
 
 /* ---- machines and vaults ---- */

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PEM_MAX = 4096, LIST_MAX = 16384 };
+enum { LIST_MAX = 16384 };
 
 const char *tool_home_name(const struct tool *t)
 {
@@ -67,47 +67,15 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
 
 /* ---- keys ---- */
 
-struct secret_key {
-    struct pl_priv priv;
-    uint8_t seed[PL_P256_SEED_BYTES];
-    uint8_t file[PEM_MAX], der[PEM_MAX];
-};
-
-static pl_err draw(struct pl_crypto *c, struct secret_key *s)
-{
-    uint8_t pub[PL_P256_PUB_BYTES];
-    s->priv.type = PL_PUB_P256;
-    PL_TRY(pl_entropy(s->seed, sizeof(s->seed)));
-    return pl_p256_make(c, s->priv.raw, pub, s->seed);
-}
-
-static pl_err write_key(struct pl_crypto *c, struct secret_key *s, const char *path)
-{
-    struct pl_wr der = pl_wr_fixed(s->der, sizeof(s->der));
-    struct pl_wr pem = pl_wr_fixed(s->file, sizeof(s->file));
-    PL_TRY(draw(c, s));
-    pl_priv_to_pkcs8(&der, &s->priv);
-    PL_TRY(pl_wr_end(&der));
-    pl_wr_pem(&pem, pl_wr_span(&der), "PRIVATE KEY");
-    PL_TRY(pl_wr_end(&pem));
-    return pl_file_write(path, pl_wr_span(&pem), 0600, PL_FILE_NEW);
-}
-
-pl_err tool_key_new(struct pl_crypto *c, const char *path)
-{
-    struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
-    PL_TRY(pl_locked_map(&locked, sizeof(struct secret_key)));
-    return write_key(c, (struct secret_key *)(void *)locked.base, path);
-}
+pl_err tool_key_new(const char *path) { return tool_key_file_new(path, false, false); }
 
 pl_err tool_key_read(struct pl_crypto *c, struct pl_priv *out, const char *path)
 {
     size_t n;
-    struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
-    PL_TRY(pl_locked_map(&locked, sizeof(struct secret_key)));
-    struct secret_key *s = (struct secret_key *)(void *)locked.base;
-    PL_TRY(pl_private_key_read(s->der, &n, path));
-    return pl_priv_from_pkcs8(c, out, pl_span(s->der, n));
+    struct pl_locked der PL_CLEANUP(pl_locked_unmap) = {0};
+    PL_TRY(pl_locked_map(&der, PL_PRIVATE_KEY_PKCS8_MAX));
+    PL_TRY(pl_private_key_read(der.base, &n, path));
+    return pl_priv_from_pkcs8(c, out, pl_span(der.base, n));
 }
 
 pl_err tool_key_public(struct pl_crypto *c, uint8_t *spki, size_t *out_n, const char *path)
@@ -122,7 +90,21 @@ pl_err tool_key_public(struct pl_crypto *c, uint8_t *spki, size_t *out_n, const 
     return PL_OK;
 }
 
-static pl_err ensure_instance(const struct tool_home *h)
+pl_err tool_key_digest(uint8_t out[static 32], const char *name)
+{
+    struct pl_crypto *c = NULL;
+    char in_folder[PATH_MAX];
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    size_t n;
+    (void)snprintf(in_folder, sizeof(in_folder), "%s/owner.pem", name);
+    PL_TRY(pl_public_key_read(spki, &n, tool_exists(in_folder) ? in_folder : name));
+    PL_TRY(pl_crypto_new(&c));
+    const pl_err e = pl_sha256_one(c, out, pl_span(spki, n));
+    pl_crypto_free(c);
+    return e;
+}
+
+pl_err tool_instance_ensure(const struct tool_home *h)
 {
     char path[PATH_MAX], hex[66];
     uint8_t id[32];
@@ -138,15 +120,9 @@ static pl_err ensure_instance(const struct tool_home *h)
 pl_err tool_owner_ensure(const struct tool_home *h)
 {
     char path[PATH_MAX];
-    struct pl_crypto *c;
     tool_path(path, h, "owner.pem");
-    PL_TRY(ensure_instance(h));
-    if (tool_exists(path))
-        return PL_OK;
-    PL_TRY(pl_crypto_new(&c));
-    const pl_err e = tool_key_new(c, path);
-    pl_crypto_free(c);
-    return e;
+    PL_TRY(tool_instance_ensure(h));
+    return tool_exists(path) ? PL_OK : tool_key_new(path);
 }
 
 /* ---- the list of vaults ---- */

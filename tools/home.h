@@ -18,7 +18,7 @@
 #define PL_TOOLS_HOME_H
 
 #include "crypto/crypto.h"
-#include "pleiad/key.h"
+#include "pleiad/signer.h"
 #include "tools/tool.h"
 
 #include <limits.h>
@@ -54,15 +54,19 @@ bool tool_exists(const char *path);
 /* A writer with the whole text file, without a byte order mark, and a NUL that is not counted. */
 PL_CHECKED pl_err tool_read(struct pl_wr *out, const char *path, size_t max);
 
-/* Private keys: PKCS#8 in PEM, mode 0600. */
-PL_CHECKED pl_err tool_key_new(struct pl_crypto *c, const char *path);
+/* Creates an unencrypted key file, without a public one beside it. */
+PL_CHECKED pl_err tool_key_new(const char *path);
+/* Reads an owner's or operator's key, which must be a private key file. */
 PL_CHECKED pl_err tool_key_read(struct pl_crypto *c, struct pl_priv *out, const char *path);
 /* The SPKI of its public half, at most PL_SPKI_MAX bytes; the private key leaves locked memory only
  * into it. */
 PL_CHECKED pl_err tool_key_public(struct pl_crypto *c, uint8_t *spki, size_t *out_n,
                                   const char *path);
+/* The SHA-256 of what pl_public_key_read() finds, or of the owner's key if `name` is a folder. */
+PL_CHECKED pl_err tool_key_digest(uint8_t out[static 32], const char *name);
 
-/* Creates owner.pem and instance if they are missing. */
+/* Creates the file `instance` if it is missing; the second also creates owner.pem. */
+PL_CHECKED pl_err tool_instance_ensure(const struct tool_home *h);
 PL_CHECKED pl_err tool_owner_ensure(const struct tool_home *h);
 
 /* Stores the option --replicas, if it is given, as the folder's default. */

@@ -1,7 +1,8 @@
-/* pleiad identity: the owner's root key, and the anchor that names it to apps. */
+/* pleiad identity: a person's key, the owner's root key, and the anchor that names it to apps. */
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "tools/client.h"
+#include "tools/input/input.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -11,35 +12,24 @@ enum { PROFILES_MAX = 8, PROFILE_MAX = 16384 };
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
-static pl_err owner_public(struct pl_crypto *c, const struct tool_home *h, uint8_t *spki, size_t *n)
+static pl_err make_owner(const struct tool_home *h, bool encrypted)
 {
     char path[PATH_MAX];
     tool_path(path, h, "owner.pem");
-    return tool_key_public(c, spki, n, path);
+    PL_REQUIRE(!tool_exists(path), FILE_EXISTS);
+    PL_TRY(tool_instance_ensure(h));
+    return tool_key_file_new(path, encrypted, false);
 }
 
-static pl_err make(struct pl_crypto *c, const struct tool_home *h)
+static pl_err tell_owner(const struct tool *t, const struct tool_home *h)
 {
-    char path[PATH_MAX], owner[PATH_MAX], hex[66];
-    uint8_t id[PL_ID_BYTES];
-    tool_path(owner, h, "owner.pem");
-    tool_path(path, h, "instance");
-    PL_REQUIRE(access(owner, F_OK) != 0, FILE_EXISTS);
-    PL_TRY(pl_entropy(id, sizeof(id)));
-    pl_hex(hex, PL_ARR(id));
-    hex[64] = '\n';
-    pl_err e = pl_file_write(path, pl_span(hex, 65), 0600, PL_FILE_NEW);
-    if (pl_err_code(e) != PL_E_FILE_EXISTS) /* of one that did not come to its end */
-        PL_TRY(e);
-    return tool_key_new(c, owner);
-}
-
-static pl_err tell(struct tool *t, struct pl_crypto *c, const struct tool_home *h)
-{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
     uint8_t spki[PL_SPKI_MAX], digest[32], instance[32];
     size_t n;
-    char owner[65], id[65];
-    PL_TRY(owner_public(c, h, spki, &n));
+    char path[PATH_MAX], owner[65], id[65];
+    tool_path(path, h, "owner.pem");
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(tool_key_public(c, spki, &n, path));
     PL_TRY(pl_sha256_one(c, digest, pl_span(spki, n)));
     PL_TRY(tool_instance(h, instance));
     pl_hex(owner, PL_ARR(digest));
@@ -51,29 +41,48 @@ static pl_err tell(struct tool *t, struct pl_crypto *c, const struct tool_home *
     return PL_OK;
 }
 
+static int tell_key(const struct tool *t, const char *name)
+{
+    uint8_t digest[32];
+    char hex[65];
+    const pl_err e = tool_key_digest(digest, name);
+    if (e != PL_OK)
+        return tool_fail(t, name, e);
+    pl_hex(hex, PL_ARR(digest));
+    printf(t->json ? "{\"spki_sha256\":\"%s\"}\n" : "key  %s\n", hex);
+    return TOOL_DONE;
+}
+
 static int new_(struct tool *t)
 {
     struct tool_home h;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    const char *path = tool_text(t, "out");
+    const bool encrypt = tool_flag(t, "encrypt"), plain = tool_flag(t, "no-passphrase");
+    if (encrypt && plain)
+        return tool_usage(t, "give either --encrypt or --no-passphrase");
+    if (path && tool_text(t, "dir"))
+        return tool_usage(t, "give --out for a person's key, or --dir for an owner's folder");
+    if (path) {
+        const pl_err e =
+            encrypt ? tool_key_file_new(path, true, true) : tool_person_key_new(path, plain);
+        return e == PL_OK ? tell_key(t, path) : tool_fail(t, path, e);
+    }
     pl_err e = tool_home(&h, t, true);
     if (e == PL_OK)
-        e = pl_crypto_new(&c);
+        e = make_owner(&h, encrypt);
     if (e == PL_OK)
-        e = make(c, &h);
-    if (e == PL_OK)
-        e = tell(t, c, &h);
+        e = tell_owner(t, &h);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_home_name(t), e);
 }
 
 static int show(struct tool *t)
 {
     struct tool_home h;
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    if (tool_text(t, "identity"))
+        return tell_key(t, tool_text(t, "identity"));
     pl_err e = tool_home(&h, t, false);
     if (e == PL_OK)
-        e = pl_crypto_new(&c);
-    if (e == PL_OK)
-        e = tell(t, c, &h);
+        e = tell_owner(t, &h);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_home_name(t), e);
 }
 
@@ -131,7 +140,26 @@ static int certificate(struct tool *t)
     return TOOL_DONE;
 }
 
-static const struct tool_opt show_opts[] = {TOOL_HOME_OPT, {0}};
+static const struct tool_opt new_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "instead, write a person's or job's key to FILE, and its public key to FILE.pub"},
+    {.name = "encrypt",
+     .arg = TOOL_FLAG,
+     .help = "encrypt the key with a passphrase (default: with --out on a terminal)"},
+    TOOL_NO_PASSPHRASE_OPT,
+    {0},
+};
+static const struct tool_opt show_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "identity",
+     .arg = TOOL_FILE,
+     .meta = "KEY",
+     .help = "instead, print the hash of this public or private key"},
+    {0},
+};
 static const struct tool_opt anchor_opts[] = {
     TOOL_HOME_OPT,
     {.name = "profile",
@@ -153,17 +181,17 @@ static const struct tool_opt anchor_opts[] = {
 static const struct tool_opt certificate_opts[] = {
     {.name = "identity",
      .arg = TOOL_FILE,
-     .meta = "FILE",
-     .help = "the key (P-256, PEM)",
+     .meta = "KEY",
+     .help = "the key: a file, ssh-agent:KEY or a PKCS#11 URI",
      .required = true},
     {0},
 };
 
 const struct tool_cmd tool_identity[] = {
     {.verb = "new",
-     .summary = "generate the owner's root key and an instance id",
+     .summary = "generate the owner's root key and an instance id, or a person's key",
      .args = "",
-     .opts = show_opts,
+     .opts = new_opts,
      .example = "pleiad identity new --dir me",
      .run = new_},
     {.verb = "show",

@@ -106,8 +106,9 @@ int tool_key_describe(struct tool *t);
     }
 #define TOOL_IDENTITY_OPT                                                                          \
     {                                                                                              \
-        .name = "identity", .arg = TOOL_FILE, .meta = "FILE",                                      \
-        .help = "authenticate to every vault with this key (P-256, PEM), as a manager or client"   \
+        .name = "identity", .arg = TOOL_FILE, .meta = "KEY",                                       \
+        .help =                                                                                    \
+            "authenticate to every vault with this key: a file, ssh-agent:KEY or a PKCS#11 URI"    \
     }
 #define TOOL_TOKEN_OPT                                                                             \
     {                                                                                              \

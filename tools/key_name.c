@@ -4,7 +4,6 @@
 #include "pleiad/approval.h"
 #include "pleiad/key.h"
 #include "tools/luks.h"
-#include "tools/public_key.h"
 
 #include <fcntl.h>
 #include <stdio.h>

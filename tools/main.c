@@ -1,5 +1,4 @@
 #include "crypto/crypto.h"
-#include "pleiad/import.h"
 #include "tools/input/input.h"
 #include "tools/job.h"
 
@@ -24,13 +23,13 @@ int main(int argc, char **argv)
 {
     struct tool t = {0};
     pl_crypto_skip_exit_cleanup();
-    pl_passphrase_source(tool_passphrase, NULL);
+    tool_keys_begin();
     int code = tool_parse(&t, argc, argv);
     if (code < 0)
         code = tool_apply_defaults(&t);
     if (code < 0)
         code = t.cmd->run(&t);
-    tool_passphrase_forget();
+    tool_keys_end();
     tool_progress_end(&t);
     pl_err e = tool_out_end();
     return e == PL_OK ? code : tool_fail(&t, "standard output", e);

@@ -7,7 +7,7 @@ tool_sources += files('approval_show.c', 'audit_verify_key.c')
 tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
   'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/packets.c')
 tool_sources += files('fido2_library.c', 'luks_bind.c', 'luks_key.c', 'luks_list.c', 'luks_passphrase.c')
-tool_sources += files('policy_new.c', 'public_key.c')
+tool_sources += files('policy_new.c')
 subdir('collateral')
 subdir('replicas')
 subdir('boot')

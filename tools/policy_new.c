@@ -5,7 +5,7 @@
 #include "platform/input/input.h"
 #include "policy/policy.h"
 #include "tools/client.h"
-#include "tools/public_key.h"
+#include "tools/home.h"
 
 #include <ctype.h>
 #include <stdarg.h>

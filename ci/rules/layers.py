@@ -43,7 +43,7 @@ CORE_HEADERS = {'inttypes.h', 'limits.h', 'stdalign.h', 'stdarg.h', 'stdbool.h',
                 'stdint.h', 'stdlib.h', 'string.h'}
 CPU_HEADERS = {'immintrin.h', 'cpuid.h'}
 CRYPTO = re.compile(r'openssl/|sodium|secp256k1|gcrypt|nettle/|mbedtls/|gnutls/')
-TLS_HEADERS = re.compile(r'openssl/(ssl|tls1|bio|err|x509|x509v3|evp|pem|crypto|ec|obj_mac)\.h$')
+TLS_HEADERS = re.compile(r'openssl/(ssl|tls1|bio|err|x509|x509v3|evp|pem|crypto|ec|obj_mac|core_dispatch|core_names|params|provider)\.h$')
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 
 

@@ -121,7 +121,7 @@ bool pl_sshsig_read_signed(struct pl_sshsig *out, struct pl_span *out_hash, stru
     return pl_rd_end(&r) == PL_OK && out_hash->n == hash_bytes(out);
 }
 
-static pl_err read_key(uint8_t *out, const struct pl_type_row *row, struct pl_span blob)
+pl_err pl_ssh_read_key(uint8_t *out, const struct pl_type_row *row, struct pl_span blob)
 {
     struct pl_rd r = pl_rd(blob);
     const bool ecdsa = row->family == PL_FAMILY_EC;
@@ -152,7 +152,7 @@ static bool read_mpint(uint8_t *out, size_t n, struct pl_rd *r)
     return true;
 }
 
-static pl_err read_signature(struct pl_sshsig *s, const struct pl_type_row *row,
+pl_err pl_ssh_read_signature(struct pl_sshsig *s, const struct pl_type_row *row,
                              struct pl_span blob)
 {
     struct pl_rd r = pl_rd(blob);
@@ -206,6 +206,6 @@ pl_err pl_sshsig_read(struct pl_sshsig *out, uint8_t buffer[static PL_SSHSIG_MAX
     PL_REQUIRE(read_scope(out, &r), SIGNATURE_FORM);
     const struct pl_span signature = read_string(&r);
     PL_REQUIRE(pl_rd_end(&r) == PL_OK, SIGNATURE_FORM);
-    PL_TRY(read_key(out->pub, row, key));
-    return read_signature(out, row, signature);
+    PL_TRY(pl_ssh_read_key(out->pub, row, key));
+    return pl_ssh_read_signature(out, row, signature);
 }

@@ -21,6 +21,11 @@ struct pl_sshsig {
     enum pl_scheme scheme;
     uint8_t pub[PL_KEY_PUBLIC_MAX], signature[PL_SIGNATURE_MAX];
 };
+/* The reverse of the writers above; `s` starts as zeros. SIGNATURE_FORM, or SIGNATURE_SIGNER for a
+ * key of another algorithm. */
+PL_CHECKED pl_err pl_ssh_read_key(uint8_t *out, const struct pl_type_row *row, struct pl_span blob);
+PL_CHECKED pl_err pl_ssh_read_signature(struct pl_sshsig *s, const struct pl_type_row *row,
+                                        struct pl_span blob);
 /* Appends the bytes that are signed for a file with this hash. */
 void pl_sshsig_write_signed(struct pl_wr *w, const struct pl_sshsig *s, const uint8_t *hash);
 /* The reverse: sets name_space and sha512, and borrows the hash. False for any other bytes. */

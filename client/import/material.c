@@ -225,7 +225,7 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
     if (!unwrap(&inner, text))
         return read_fixed_text(key, text);
     const struct pl_span openssh = pl_text_from(pl_wr_span(&inner), PL_OPENSSH_BEGIN);
-    return openssh.n ? pl_openssh_read(key, openssh)
+    return openssh.n ? pl_openssh_read(key, openssh, passphrase)
                      : pl_pkix_read(key, pl_wr_span(&inner), passphrase);
 }
 
@@ -274,7 +274,7 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
     if (count_of(text, AGE_PREFIX))
         return read_age(key, text);
     if (openssh.n)
-        return pl_openssh_read(key, openssh);
+        return pl_openssh_read(key, openssh, passphrase);
     if (pl_text_from(text, "-----BEGIN ").n)
         return pl_pkix_read(key, text, passphrase);
     if (!is_text(text))

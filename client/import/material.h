@@ -57,17 +57,22 @@ void pl_plain_text(struct pl_wr *out, struct pl_span file);
 /* Decodes Base58Check of PL_XPRV_BYTES, and verifies the checksum. Not constant time. */
 bool pl_decode_extended_key_vartime(struct pl_wr *out, struct pl_span text);
 
-/* ---- key_file.c ------------------------------------------------------------------------------ */
-
-/* pl_private_key_read() without the encoding. pl_hsm_detail() names the file and the cause. */
-PL_CHECKED pl_err pl_private_key_file(struct pl_crypto *c, struct pl_priv *out, const char *path);
-
-/* ---- jwk.c, openssh.c, pkix.c ---------------------------------------------------------------- */
+/* ---- jwk.c, openssh.c, openssh_cipher.c, pkix.c ---------------------------------------------- */
 
 PL_CHECKED pl_err pl_jwk_read(struct pl_import_key *key, struct pl_span jwk);
 #define PL_OPENSSH_BEGIN "-----BEGIN OPENSSH PRIVATE KEY-----"
 /* `text` starts with PL_OPENSSH_BEGIN. */
-PL_CHECKED pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text);
+PL_CHECKED pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text,
+                                  struct pl_span passphrase);
+/* Appends the blob of its public key, which is never encrypted. False for a damaged file. */
+bool pl_openssh_public(struct pl_wr *out, struct pl_span text);
+/* Appends the key of a decoded OpenSSH file as unencrypted PEM or OpenSSH text. IMPORT_PASSPHRASE,
+ * IMPORT_KEY_FILE. */
+PL_CHECKED pl_err pl_openssh_decrypt(struct pl_wr *out, struct pl_span blob, struct pl_span cipher,
+                                     struct pl_span passphrase);
+/* Appends the EncryptedPrivateKeyInfo (RFC 5958) of a PKCS#8 key. */
+PL_CHECKED pl_err pl_pkix_encrypt(struct pl_wr *out, struct pl_span pkcs8,
+                                  struct pl_span passphrase);
 /* Reads the first private key, or else the first public key, of PEM, DER or PKCS#12.
  * IMPORT_KEY_FILE when there is neither. */
 PL_CHECKED pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file,

@@ -42,6 +42,19 @@ static pl_err read_rsa(struct pl_import_key *key, struct pl_rd *r)
     return pl_material_store_rsa(key, &numbers, "an OpenSSH private key");
 }
 
+static pl_err expect_algorithm(struct pl_import_key *key, struct pl_span algorithm)
+{
+    for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++) {
+        const struct pl_type_row *row = pl_type_row(t);
+        if (!row->ssh || !pl_span_is(algorithm, row->ssh))
+            continue;
+        if (row->family == PL_FAMILY_RSA)
+            return key->row->family == PL_FAMILY_RSA ? PL_OK : pl_material_expect(key, "RSA");
+        return pl_material_expect_curve(key, pl_span_str(row->curve), PL_LIT(""), row->word);
+    }
+    return pl_material_expect(key, "an unsupported type");
+}
+
 static pl_err read_private_section(struct pl_import_key *key, struct pl_span section)
 {
     struct pl_rd r = pl_rd(section);
@@ -49,41 +62,68 @@ static pl_err read_private_section(struct pl_import_key *key, struct pl_span sec
     const struct pl_span algorithm = pl_rd_vec(&r, FIELD_MAX);
     if (check != check_again || algorithm.n == 0)
         return damaged();
-    for (enum pl_key_type t = PL_KEY_NONE; t < PL_KEY_TYPE_COUNT; t++) {
-        const struct pl_type_row *row = pl_type_row(t);
-        if (!row->ssh || !pl_span_is(algorithm, row->ssh))
-            continue;
-        if (row->family == PL_FAMILY_RSA)
-            return read_rsa(key, &r);
-        PL_TRY(pl_material_expect_curve(key, pl_span_str(row->curve), PL_LIT(""), row->word));
-        return row->family == PL_FAMILY_EC ? read_ecdsa(key, &r) : read_ed25519(key, &r);
-    }
-    return pl_material_expect(key, "an unsupported type");
+    if (pl_span_is(algorithm, "ssh-rsa"))
+        return read_rsa(key, &r);
+    PL_TRY(expect_algorithm(key, algorithm));
+    return key->row->family == PL_FAMILY_EC ? read_ecdsa(key, &r) : read_ed25519(key, &r);
 }
 
-pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text)
+struct container {
+    struct pl_wr blob;
+    struct pl_span cipher, public_key, private_section;
+};
+
+static void free_container(struct container *c) { pl_wr_free(&c->blob); }
+
+static bool read_container(struct container *out, struct pl_span text)
 {
-    struct pl_wr blob PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
     const struct pl_span magic = PL_LIT("openssh-key-v1\0");
     struct pl_span body =
         pl_span_sub(text, strlen(PL_OPENSSH_BEGIN), text.n - strlen(PL_OPENSSH_BEGIN));
     const struct pl_span end = pl_text_from(body, "-----END ");
     body.n -= end.n;
-    if (!end.n || !pl_decode_base64(&blob, body))
-        return damaged();
-    struct pl_rd r = pl_rd(pl_wr_span(&blob));
+    out->blob = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (!end.n || !pl_decode_base64(&out->blob, body))
+        return false;
+    struct pl_rd r = pl_rd(pl_wr_span(&out->blob));
     const bool has_magic = pl_span_eq(pl_rd_bytes(&r, magic.n), magic);
-    const struct pl_span cipher = pl_rd_vec(&r, FIELD_MAX);
+    out->cipher = pl_rd_vec(&r, FIELD_MAX);
     (void)pl_rd_vec(&r, FIELD_MAX); /* the KDF */
     (void)pl_rd_vec(&r, FIELD_MAX); /* its options */
     const uint32_t keys = pl_rd_be32(&r);
-    (void)pl_rd_vec(&r, FIELD_MAX); /* the public key */
-    const struct pl_span section = pl_rd_vec(&r, FIELD_MAX);
-    if (!has_magic || keys != 1 || section.n == 0)
+    out->public_key = pl_rd_vec(&r, FIELD_MAX);
+    out->private_section = pl_rd_vec(&r, FIELD_MAX);
+    return has_magic && keys == 1 && out->private_section.n > 0;
+}
+
+bool pl_openssh_public(struct pl_wr *out, struct pl_span text)
+{
+    struct container file PL_CLEANUP(free_container) = {0};
+    if (!read_container(&file, text))
+        return false;
+    pl_wr_bytes(out, file.public_key);
+    return !out->bad;
+}
+
+pl_err pl_openssh_read(struct pl_import_key *key, struct pl_span text, struct pl_span passphrase)
+{
+    struct container file PL_CLEANUP(free_container) = {0};
+    struct container decrypted PL_CLEANUP(free_container) = {0};
+    struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    if (!read_container(&file, text))
         return damaged();
-    if (!pl_span_is(cipher, "none"))
-        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE),
-                              "the OpenSSH key is encrypted; copy it to a RAM disk, and remove "
-                              "the copy's passphrase with `ssh-keygen -p -f COPY`");
-    return read_private_section(key, section);
+    if (pl_span_is(file.cipher, "none"))
+        return read_private_section(key, file.private_section);
+    /* Decrypting is slow on purpose, so a key of another type is refused first. */
+    struct pl_rd public_key = pl_rd(file.public_key);
+    PL_TRY(expect_algorithm(key, pl_rd_vec(&public_key, FIELD_MAX)));
+    PL_TRY(pl_openssh_decrypt(&plain, pl_wr_span(&file.blob), file.cipher, passphrase));
+    text = pl_text_from(pl_wr_span(&plain), PL_OPENSSH_BEGIN);
+    if (text.n)
+        return read_container(&decrypted, text)
+                   ? read_private_section(key, decrypted.private_section)
+                   : damaged();
+    PL_TRY(pl_pkix_read(key, pl_wr_span(&plain), (struct pl_span){0}));
+    key->source = "an OpenSSH private key";
+    return PL_OK;
 }

@@ -279,3 +279,24 @@ pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file, struct pl_sp
     ERR_pop_to_mark();
     return e;
 }
+
+/* PBKDF2 with HMAC-SHA-256, since the LibreSSL of many OpenSSH builds has no scrypt. */
+pl_err pl_pkix_encrypt(struct pl_wr *out, struct pl_span pkcs8, struct pl_span passphrase)
+{
+    enum { ITERATIONS = 600000, SALT_BYTES = 16 };
+    uint8_t salt[SALT_BYTES], *der = NULL;
+    PL_TRY(pl_entropy(salt, sizeof(salt)));
+    PKCS8_PRIV_KEY_INFO *plain = d2i_PKCS8_PRIV_KEY_INFO(NULL, &pkcs8.p, (long)pkcs8.n);
+    X509_SIG *encrypted =
+        plain ? PKCS8_encrypt(NID_hmacWithSHA256, EVP_aes_256_cbc(), (const char *)passphrase.p,
+                              (int)passphrase.n, salt, sizeof(salt), ITERATIONS, plain)
+              : NULL;
+    const int n = encrypted ? i2d_X509_SIG(encrypted, &der) : 0;
+    if (n > 0)
+        pl_wr_bytes(out, pl_span(der, (size_t)n));
+    OPENSSL_free(der);
+    X509_SIG_free(encrypted);
+    PKCS8_PRIV_KEY_INFO_free(plain);
+    PL_REQUIRE(n > 0, NO_MEMORY);
+    return pl_wr_end(out);
+}

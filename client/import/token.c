@@ -1,4 +1,4 @@
-/* Finding a key in a PKCS#11 token. The module is loaded for this one use. */
+/* Finding a key in a PKCS#11 token. */
 #include "client/import/token.h"
 
 #include <dlfcn.h>
@@ -11,7 +11,7 @@ static pl_err failed(const char *function, CK_RV rv)
     return pl_hsm_explain(PL_FAIL(IMPORT_MODULE), "%s returned 0x%lx", function, rv);
 }
 
-static void close_token(struct pl_token *t)
+void pl_token_close(struct pl_token *t)
 {
     if (t->session != CK_INVALID_HANDLE)
         t->f->C_CloseSession(t->session);
@@ -82,7 +82,15 @@ static pl_err open_session(struct pl_token *t, CK_FLAGS *out_flags, const struct
     return rv == CKR_OK ? PL_OK : failed("C_OpenSession", rv);
 }
 
-static pl_err log_in(const struct pl_token *t, CK_FLAGS flags, struct pl_span pin)
+pl_err pl_token_open(struct pl_token *t, CK_FLAGS *out_flags, const char *module,
+                     const struct pl_token_uri *uri)
+{
+    PL_TRY(load_module(t, module));
+    PL_REQUIRE(t->f, IMPORT_MODULE);
+    return open_session(t, out_flags, uri);
+}
+
+pl_err pl_token_log_in(const struct pl_token *t, CK_FLAGS flags, struct pl_span pin)
 {
     struct pl_wr copy PL_CLEANUP(pl_wr_free) = pl_wr_heap(VALUE_MAX);
     if (!pin.n && !(flags & CKF_PROTECTED_AUTHENTICATION_PATH))
@@ -112,21 +120,10 @@ static CK_ATTRIBUTE attribute_of(struct pl_token_uri *uri, CK_ATTRIBUTE_TYPE typ
     return (CK_ATTRIBUTE){type, uri->text + ((const char *)v.p - uri->text), v.n};
 }
 
-static pl_err find_key(CK_OBJECT_HANDLE *out, const struct pl_token *t, struct pl_token_uri *uri,
-                       bool asymmetric)
+pl_err pl_token_find(CK_OBJECT_HANDLE *out, const struct pl_token *t, CK_ATTRIBUTE *template,
+                     CK_ULONG n, const char *type)
 {
-    const struct pl_span type = uri->value[PL_URI_TYPE];
-    const char *wanted = asymmetric ? "private" : "secret-key";
-    CK_OBJECT_CLASS class = asymmetric ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
-    CK_ATTRIBUTE template[3] = {{CKA_CLASS, &class, sizeof(class)}};
     CK_OBJECT_HANDLE found[2];
-    CK_ULONG n = 1;
-    if (type.p && !pl_span_is(type, wanted))
-        return pl_hsm_explain(PL_FAIL(IMPORT_URI), "this key type needs type=%s", wanted);
-    if (uri->value[PL_URI_OBJECT].p)
-        template[n++] = attribute_of(uri, CKA_LABEL, uri->value[PL_URI_OBJECT]);
-    if (uri->value[PL_URI_ID].p)
-        template[n++] = attribute_of(uri, CKA_ID, uri->value[PL_URI_ID]);
     CK_RV rv = t->f->C_FindObjectsInit(t->session, template, n);
     if (rv != CKR_OK)
         return failed("C_FindObjectsInit", rv);
@@ -136,24 +133,39 @@ static pl_err find_key(CK_OBJECT_HANDLE *out, const struct pl_token *t, struct p
         return failed("C_FindObjects", rv);
     if (n != 1)
         return pl_hsm_explain(PL_FAIL(IMPORT_OBJECT), "%s keys of type=%s match",
-                              n ? "several" : "no", wanted);
+                              n ? "several" : "no", type);
     *out = found[0];
     return PL_OK;
 }
 
-/* Empty when the token does not reveal the attribute. */
-static struct pl_span read_attribute(void *mem, size_t cap, const struct pl_token *t,
-                                     CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type)
+pl_err pl_token_find_key(CK_OBJECT_HANDLE *out, const struct pl_token *t, struct pl_token_uri *uri,
+                         bool asymmetric)
+{
+    const struct pl_span type = uri->value[PL_URI_TYPE];
+    const char *wanted = asymmetric ? "private" : "secret-key";
+    CK_OBJECT_CLASS class = asymmetric ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
+    CK_ATTRIBUTE template[3] = {{CKA_CLASS, &class, sizeof(class)}};
+    CK_ULONG n = 1;
+    if (type.p && !pl_span_is(type, wanted))
+        return pl_hsm_explain(PL_FAIL(IMPORT_URI), "this key type needs type=%s", wanted);
+    if (uri->value[PL_URI_OBJECT].p)
+        template[n++] = attribute_of(uri, CKA_LABEL, uri->value[PL_URI_OBJECT]);
+    if (uri->value[PL_URI_ID].p)
+        template[n++] = attribute_of(uri, CKA_ID, uri->value[PL_URI_ID]);
+    return pl_token_find(out, t, template, n, wanted);
+}
+
+struct pl_span pl_token_attribute(void *mem, size_t cap, const struct pl_token *t,
+                                  CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type)
 {
     CK_ATTRIBUTE a = {type, mem, cap};
     const bool ok = t->f->C_GetAttributeValue(t->session, key, &a, 1) == CKR_OK;
     return pl_span(mem, ok && a.ulValueLen <= cap ? a.ulValueLen : 0);
 }
 
-/* CKA_EC_PARAMS is the DER of an object identifier, or for Edwards curves also of a name. */
 static pl_err expect_curve(struct pl_import_key *key, struct pl_span params)
 {
-    const bool edwards = pl_span_eq(params, PL_LIT("\023\014edwards25519"));
+    const bool edwards = pl_span_eq(params, PL_TOKEN_EDWARDS25519);
     return pl_material_expect_curve(key, pl_span_str(edwards ? "Ed25519" : ""), params,
                                     "on an unsupported curve");
 }
@@ -163,9 +175,10 @@ static pl_err check_type(struct pl_import_key *key, const struct pl_token *t,
 {
     CK_KEY_TYPE type = CKK_VENDOR_DEFINED;
     uint8_t params[64];
-    (void)read_attribute(&type, sizeof(type), t, object, CKA_KEY_TYPE);
+    (void)pl_token_attribute(&type, sizeof(type), t, object, CKA_KEY_TYPE);
     if (type == CKK_EC || type == CKK_EC_EDWARDS)
-        return expect_curve(key, read_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS));
+        return expect_curve(key,
+                            pl_token_attribute(params, sizeof(params), t, object, CKA_EC_PARAMS));
     if (type == CKK_GENERIC_SECRET || (type == CKK_RSA && key->row->family == PL_FAMILY_RSA))
         return PL_OK;
     if (type == CKK_AES || type == CKK_SHA256_HMAC)
@@ -196,7 +209,7 @@ static pl_err take_rsa_in_clear(struct pl_import_key *key, const struct pl_token
     uint8_t mem[NUMBERS][VALUE_MAX] = {0};
     struct pl_span v[NUMBERS];
     for (size_t i = 0; i < NUMBERS; i++)
-        v[i] = read_attribute(mem[i], VALUE_MAX, t, object, types[i]);
+        v[i] = pl_token_attribute(mem[i], VALUE_MAX, t, object, types[i]);
     const struct pl_rsa_numbers numbers = {v[0], v[1], v[2], v[3], v[4]};
     const pl_err e =
         numbers.d.n ? pl_material_store_rsa(key, &numbers, source) : PL_FAIL(IMPORT_UNEXTRACTABLE);
@@ -212,7 +225,7 @@ static pl_err take_in_clear(struct pl_import_key *key, const struct pl_token *t,
     if (key->row->family == PL_FAMILY_RSA)
         return take_rsa_in_clear(key, t, object, source);
     uint8_t mem[VALUE_MAX] = {0};
-    const struct pl_span value = read_attribute(mem, sizeof(mem), t, object, CKA_VALUE);
+    const struct pl_span value = pl_token_attribute(mem, sizeof(mem), t, object, CKA_VALUE);
     PL_REQUIRE(value.n, IMPORT_UNEXTRACTABLE);
     const bool scalar = is_asymmetric(key->type) && key->row->family == PL_FAMILY_EC;
     const pl_err e = (scalar ? pl_material_store_scalar : pl_material_store)(key, value, source);
@@ -223,14 +236,13 @@ static pl_err take_in_clear(struct pl_import_key *key, const struct pl_token *t,
 static pl_err take(struct pl_import_key *key, const char *module, struct pl_token_uri *uri,
                    struct pl_span pin)
 {
-    struct pl_token t PL_CLEANUP(close_token) = {.session = CK_INVALID_HANDLE};
+    struct pl_token t PL_CLEANUP(pl_token_close) = {.session = CK_INVALID_HANDLE};
     CK_OBJECT_HANDLE object = CK_INVALID_HANDLE;
     CK_FLAGS flags = 0;
-    PL_TRY(load_module(&t, module ? module : (const char *)uri->value[PL_URI_MODULE_PATH].p));
-    PL_REQUIRE(t.f, IMPORT_MODULE);
-    PL_TRY(open_session(&t, &flags, uri));
-    PL_TRY(log_in(&t, flags, pin));
-    PL_TRY(find_key(&object, &t, uri, is_asymmetric(key->type)));
+    PL_TRY(pl_token_open(&t, &flags,
+                         module ? module : (const char *)uri->value[PL_URI_MODULE_PATH].p, uri));
+    PL_TRY(pl_token_log_in(&t, flags, pin));
+    PL_TRY(pl_token_find_key(&object, &t, uri, is_asymmetric(key->type)));
     PL_TRY(check_type(key, &t, object));
     const pl_err e = take_wrapped(key, &t, object);
     return pl_err_code(e) == PL_E_IMPORT_UNEXTRACTABLE ? take_in_clear(key, &t, object) : e;
@@ -244,6 +256,8 @@ pl_err pl_import_key_pkcs11(struct pl_import_key **out, const char *type, const 
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_token_uri_parse(&parsed, uri));
+    if (parsed.value[PL_URI_PIN_SOURCE].p)
+        return pl_hsm_explain(PL_FAIL(IMPORT_URI), "an import does not take pin-source");
     PL_TRY(pl_material_new(&key, type));
     PL_TRY(take(key, module, &parsed, pl_span_of(pin)));
     pl_hsm_enter();

@@ -13,6 +13,7 @@ static const char *const names[PL_URI_ATTRIBUTES] = {
     [PL_URI_ID] = "id",
     [PL_URI_TYPE] = "type",
     [PL_URI_MODULE_PATH] = "module-path",
+    [PL_URI_PIN_SOURCE] = "pin-source",
 };
 
 static pl_err percent_decode(struct pl_span *out, char *value)

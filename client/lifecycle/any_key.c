@@ -1,4 +1,4 @@
-/* Signing with a key in memory or through a reference to a callback. */
+/* Signing with a key in memory or through a reference to one that is held elsewhere. */
 #include "attest/carrier.h"
 #include "client/lifecycle/signing_key.h"
 
@@ -25,13 +25,7 @@ pl_err pl_any_sign(struct pl_crypto *c, uint8_t out[static 64], const struct pl_
                    struct pl_span message)
 {
     const struct pl_tls_signer *signer = pl_signer_of(key);
-    uint8_t digest[PL_SHA256_BYTES];
-    if (!signer)
-        return pl_priv_sign(c, out, key, message);
-    PL_TRY(pl_sha256_one(c, digest, message));
-    const struct pl_span input = signer->pub.type == PL_PUB_P256 ? PL_ARR(digest) : message;
-    PL_REQUIRE(signer->sign(signer->arg, input.p, input.n, out), SIGNATURE);
-    return pl_pub_verify(c, &signer->pub, message, out);
+    return signer ? signer->sign(signer->arg, out, message) : pl_priv_sign(c, out, key, message);
 }
 
 pl_err pl_any_signed_make(struct pl_crypto *c, struct pl_wr *out, const struct pl_priv *key,

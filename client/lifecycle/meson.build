@@ -1,7 +1,7 @@
 # Administering keys: include/pleiad/{admin,policy,approval,audit,signer}.h.
 client_sources += files('admin.c', 'any_key.c', 'approval.c', 'approval_describe.c', 'audit.c',
   'audit_entry.c', 'describe.c', 'explain.c', 'history.c', 'templates.c',
-  'policy.c', 'profiles.c', 'request.c', 'signing_key.c', 'vault_status.c')
+  'policy.c', 'profiles.c', 'request.c', 'vault_status.c')
 foreach header : ['admin', 'approval', 'audit', 'policy', 'signer']
   install_headers(meson.project_source_root() / 'include/pleiad' / header + '.h', subdir: 'pleiad')
 endforeach

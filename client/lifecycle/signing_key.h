@@ -1,4 +1,4 @@
-/* Private keys that may be in memory or behind a callback. */
+/* Private keys that are in memory or held elsewhere. */
 #ifndef PL_CLIENT_LIFECYCLE_SIGNING_KEY_H
 #define PL_CLIENT_LIFECYCLE_SIGNING_KEY_H
 
@@ -7,19 +7,46 @@
 #include "platform/tls/tls.h"
 #include "pleiad/signer.h"
 
+#include <sys/types.h>
+
+/* What signs for a key that is not in memory. */
+struct pl_key_holder {
+    /* `input` is the message, or for P-256 its SHA-256 unless the holder `hashes` by itself. */
+    pl_err (*sign)(void *state, uint8_t out[static 64], struct pl_span input);
+    void (*close)(void *state); /* may be NULL */
+    void *state;
+    bool hashes;
+};
+
 struct pl_signing_key {
     struct pl_locked locked;     /* holds a struct pl_priv: the key, or a reference to `signer` */
-    struct pl_tls_signer signer; /* the public half, and the callback if there is one */
-    uint8_t sha256[32];
+    struct pl_tls_signer signer; /* the public half, and the way to `holder` */
+    struct pl_key_holder holder;
+    pl_sign_callback *callback; /* of pl_signing_key_wrap() */
+    void *callback_arg;
+    uint8_t spki[PL_SPKI_MAX], sha256[32];
+    size_t spki_n;
+    struct pl_wr certificates; /* those in the key's file, in PEM */
+    _Atomic bool failed;       /* the holder's last signature */
+    /* For sharing, under the lock of client/identity/key.c. */
+    struct pl_signing_key *next;
+    uint8_t source[32];
+    unsigned references;
+    pid_t process;
+    bool kept;
 };
+
+/* pl_signing_key_open(). With `in_memory`, KEY_NOT_IN_FILE for a key in an agent or a token. */
+PL_CHECKED pl_err pl_identity_open(struct pl_signing_key **out, struct pl_crypto *c,
+                                   const char *name, bool in_memory);
 
 /* What `raw` of a reference holds. */
 struct pl_key_reference {
     struct pl_tls_signer *signer;
 };
 
-/* The key in the form that the functions below take, valid until it is closed. For a callback it is
- * a reference: its type is PL_PUB_NONE, which the functions of crypto/crypto.h refuse. */
+/* The key in the form that the functions below take, valid until it is closed. If held elsewhere it
+ * is a reference: its type is PL_PUB_NONE, which the functions of crypto/crypto.h refuse. */
 const struct pl_priv *pl_signing_priv(const struct pl_signing_key *key);
 
 static inline bool pl_is_reference(const struct pl_priv *key) { return key->type == PL_PUB_NONE; }

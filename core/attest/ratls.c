@@ -187,8 +187,9 @@ static pl_err own_signature(struct pl_crypto *c, const struct pl_cert *cert,
 {
     struct pl_pub key;
     if (mode != PL_RATLS_OFFLINE)
-        PL_REQUIRE(cert->alg == PL_SIG_ECDSA_SHA256 &&
-                       pl_pub_from_spki(&key, cert->spki) == PL_OK && key.type == PL_PUB_P256,
+        PL_REQUIRE(pl_pub_from_spki(&key, cert->spki) == PL_OK &&
+                       cert->alg ==
+                           (key.type == PL_PUB_P256 ? PL_SIG_ECDSA_SHA256 : PL_SIG_ED25519),
                    X509_KEY);
     if (mode == PL_RATLS_KNOWN)
         return PL_OK;
@@ -210,6 +211,8 @@ static pl_err parse(struct pl_crypto *c, struct pl_ratls *out, struct pl_span de
     PL_TRY(own_signature(c, &cert, mode));
     PL_TRY(key_parts(c, out));
     PL_TRY(find_evidence(out, &cert, mode));
+    PL_REQUIRE(mode == PL_RATLS_OFFLINE || cert.alg != PL_SIG_ED25519 || out->evidences == 0,
+               X509_KEY);
     if (has_claims(out->evidence[0].form))
         PL_TRY(pl_sha256_one(c, out->claims_sha256, out->evidence[0].claims));
     return PL_OK;

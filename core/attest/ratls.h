@@ -24,9 +24,10 @@ enum {
 #define PL_RATLS_MEDIA_TYPE "application/vnd.pleiad.evidence+cbor"
 
 enum pl_ratls_mode {
-    PL_RATLS_CHANNEL = 0, /* emitted forms only; exactly one or none; key P-256 */
-    PL_RATLS_KNOWN,       /* the same, of bytes whose own signature was verified before */
-    PL_RATLS_OFFLINE,     /* also foreign forms; all evidence found must verify; EC and RSA keys */
+    PL_RATLS_CHANNEL =
+        0,            /* emitted forms only; exactly one or none; key P-256, or Ed25519 with none */
+    PL_RATLS_KNOWN,   /* the same, of bytes whose own signature was verified before */
+    PL_RATLS_OFFLINE, /* also foreign forms; all evidence found must verify; EC and RSA keys */
 };
 
 enum pl_ratls_form {
@@ -100,7 +101,7 @@ struct pl_ratls_new {
     struct pl_period valid;
     struct pl_span extensions; /* whole Extensions, one after the other; may be empty */
 };
-/* A self-signed certificate (DER) for a P-256 key. */
+/* A self-signed certificate (DER) for a P-256 or Ed25519 key. */
 PL_CHECKED pl_err pl_ratls_make(struct pl_crypto *c, struct pl_wr *w, const struct pl_priv *key,
                                 const struct pl_ratls_new *n);
 /* The same for a key with this public half, for which `sign` takes the place of pl_priv_sign(). */

@@ -7,6 +7,7 @@
 
 static const uint8_t ecdsa_sha256[] = {0x30, 0x0a, 0x06, 0x08, 0x2a, 0x86,
                                        0x48, 0xce, 0x3d, 0x04, 0x03, 0x02};
+static const uint8_t ed25519[] = {0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70};
 static const uint8_t oid_cn[] = {0x55, 0x04, 0x03};
 static const uint8_t oid_evidence[] = {0x67, 0x81, 0x05, 0x05, 0x04, 0x09};
 static const uint8_t oid_cmw[] = {0x2b, 0x06, 0x01, 0x05, 0x05, 0x07, 0x01, 0x23};
@@ -111,6 +112,11 @@ static void name(struct pl_wr *w, const char *cn)
     pl_der_close(w, seq);
 }
 
+static struct pl_span algorithm(const struct pl_pub *pub)
+{
+    return pub->type == PL_PUB_P256 ? PL_ARR(ecdsa_sha256) : PL_ARR(ed25519);
+}
+
 static void tbs(struct pl_wr *w, const struct pl_pub *pub, const struct pl_ratls_new *n)
 {
     uint8_t serial[sizeof(n->serial)], spki[PL_SPKI_MAX];
@@ -121,7 +127,7 @@ static void tbs(struct pl_wr *w, const struct pl_pub *pub, const struct pl_ratls
     pl_der_put_u64(w, 2);
     pl_der_close(w, version);
     pl_der_put_uint(w, PL_ARR(serial));
-    pl_wr_bytes(w, PL_ARR(ecdsa_sha256));
+    pl_wr_bytes(w, algorithm(pub));
     name(w, n->name);
     size_t valid = pl_der_open(w, PL_DER_SEQ);
     pl_der_put_time(w, n->valid.from_s);
@@ -151,15 +157,18 @@ pl_err pl_ratls_make_with(struct pl_crypto *c, struct pl_wr *w, const struct pl_
 {
     uint8_t sig[PL_P256_SIG_BYTES];
     size_t cn = strlen(n->name);
-    PL_ASSERT(pub->type == PL_PUB_P256 && cn > 0 && cn <= 64);
+    PL_ASSERT(pub->type != PL_PUB_NONE && cn > 0 && cn <= 64);
     size_t all = pl_der_open(w, PL_DER_SEQ), from = w->n;
     tbs(w, pub, n);
     PL_TRY(pl_wr_end(w));
     PL_TRY(sign(c, sig, key, pl_span(w->p + from, w->n - from)));
-    pl_wr_bytes(w, PL_ARR(ecdsa_sha256));
+    pl_wr_bytes(w, algorithm(pub));
     size_t bits = pl_der_open(w, PL_DER_BITS);
     pl_wr_u8(w, 0);
-    pl_p256_sig_to_der(w, sig);
+    if (pub->type == PL_PUB_P256)
+        pl_p256_sig_to_der(w, sig);
+    else
+        pl_wr_bytes(w, PL_ARR(sig));
     pl_der_close(w, bits);
     pl_der_close(w, all);
     return pl_wr_end(w);

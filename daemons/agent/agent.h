@@ -35,7 +35,7 @@ struct agent_config {
     size_t rules;
     struct agent_mount mount[AGENT_RULES_MAX];
     size_t mounts;
-    const char *ssh_keys;   /* patterns, as in a rule */
+    const char *ssh_keys;   /* patterns, as in a rule; NULL: none */
     const char *kms_key;    /* for Kubernetes; NULL: no socket for it */
     const char *listen;     /* an address for Transit, loopback without TLS; NULL: none */
     const char *token_file; /* for `listen`; NULL: `token` in the socket directory */

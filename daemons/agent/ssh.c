@@ -89,7 +89,8 @@ static struct agent_key *open_candidate(const struct agent_client *c,
     struct agent_key *key = NULL;
     struct agent_ssh_state state = {0};
     pl_err e = PL_OK;
-    if (agent_name_matches(c->agent->config->ssh_keys, match->name))
+    const char *offered = c->agent->config->ssh_keys;
+    if (offered && agent_name_matches(offered, match->name))
         e = agent_key_get(&key, c, match->name);
     if (key && key->type->ssh)
         return key;
@@ -137,6 +138,9 @@ static pl_err list_identities(struct pl_wr *out, const struct agent_client *c)
             break;
         }
     }
+    if (!c->agent->config->ssh_keys)
+        pl_event(PL_LOG_WARN, "ssh-keys-unset", "uid", pl_num(c->user), "text",
+                 "an agent that is not the owner offers only the keys that --ssh-keys names", NULL);
     if (n < offered.n)
         pl_event(PL_LOG_WARN, "ssh-list-truncated", "uid", pl_num(c->user), "listed", pl_num(n),
                  "keys", pl_num(offered.n), "first_omitted", offered.at[n]->name, "text",

@@ -76,14 +76,15 @@ enum { PL_PRIVATE_KEY_PKCS8_MAX = 512 };
 
 /* Reads a P-256 or Ed25519 private key, in any form of PL_IMPORT_DETECT that states its type, and
  * writes it as PKCS#8 in DER, which the caller wipes. libpleiad reads owner and client keys in the
- * same way. Errors: FILE_*, KEY_FORMAT, IMPORT_PASSPHRASE. */
+ * same way. Errors: FILE_*, KEY_FORMAT, KEY_NOT_IN_FILE, IMPORT_PASSPHRASE. */
 PL_API_CHECKED pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX],
                                           size_t *out_n, const char *path);
 
-/* Writes the passphrase of the key file at `path`, at most `cap` bytes, and its length. */
+/* Writes the passphrase of the key file at `path`, at most `cap` bytes, and its length. For a
+ * token's PIN, `path` is the start of its URI. */
 typedef pl_err (*pl_passphrase_fn)(void *arg, const char *path, void *out, size_t cap,
                                    size_t *out_n);
-/* Sets the function that is called each time an encrypted owner or client key is read, for the
+/* Sets the function that is called when an encrypted key or a key in a token is opened, for the
  * whole process. Call it before other threads use the library. Without one, such a key is refused.
  */
 PL_API void pl_passphrase_source(pl_passphrase_fn fn, void *arg);

@@ -72,10 +72,10 @@ struct pl_app_config {
     const char *collateral;
     const struct pl_root_file *root;
     size_t roots;
-    const char
-        *client_key; /* file of a P-256 key (PKCS#8, PEM) for all channels, by which vaults can tell
-                        that they serve the same client; NULL: a fresh one for each. A certificate
-                        behind it in the file is shown on all channels: tokens are bound to it */
+    /* A P-256 or Ed25519 key for all channels, named as pleiad/signer.h describes. Vaults can tell
+     * by it that they serve the same client; NULL: a fresh one for each. A certificate behind it in
+     * its file is shown on all channels: tokens are bound to it. */
+    const char *client_key;
     /* File of the owner's root key, P-256: at each vault the channel's key is the owner's there,
      * which is derived for it. Not with client_key. */
     const char *owner_key;

@@ -1,5 +1,15 @@
-/* libpleiad: a signing key for an owner or an approver, held in a file or behind a callback, such
- * as one that calls a smart card or another key service. The conventions of pleiad/key.h apply. */
+/* libpleiad: the private key of a person or job, held in a file, an ssh-agent or a PKCS#11 token,
+ * or behind a callback. The conventions of pleiad/key.h apply.
+ *
+ * A key's name, here and as `client_key` of struct pl_app_config, is one of these:
+ *
+ *     FILE                  a P-256 or Ed25519 private key in PEM, DER or OpenSSH's format, which
+ * may be encrypted; or an OpenSSH public key, which means ssh-agent:FILE ssh-agent:FILE        the
+ * key in the agent at SSH_AUTH_SOCK that has this public key ssh-agent:SHA256:...  the one with
+ * this fingerprint, as `ssh-add -l` prints it pkcs11:...            a key in a token (RFC 7512),
+ * with module-path and pin-source if needed
+ *
+ * Passphrases and PINs come from pl_passphrase_source() of pleiad/import.h. */
 #ifndef PLEIAD_SIGNER_H
 #define PLEIAD_SIGNER_H
 
@@ -17,21 +27,60 @@ struct pl_signing_key;
  * and must not call into the pl_hsm or pl_app that is calling it. */
 typedef bool pl_sign_callback(void *arg, const void *input, size_t n, uint8_t signature[64]);
 
-/* Reads a P-256 or Ed25519 private key (PKCS#8, PEM) into locked memory. FILE_*, KEY_FORMAT. */
+/* Opens the key with this name. A key that the process has open already is shared, without a second
+ * passphrase or PIN, unless its file has changed. Any thread may use a key. Errors: FILE_*,
+ * KEY_FORMAT, IMPORT_PASSPHRASE; SSH_AGENT, SSH_AGENT_KEY; IMPORT_URI, IMPORT_MODULE,
+ * IMPORT_OBJECT, IMPORT_PIN. */
 PL_API_CHECKED pl_err pl_signing_key_open(struct pl_signing_key **out, const char *path);
 /* Wraps a key that stays elsewhere. `spki` is its P-256 or Ed25519 SubjectPublicKeyInfo in DER
  * (KEY_FORMAT otherwise). A call that needs a signature fails with SIGNATURE, or with a TLS error
  * during a handshake, if the callback fails or signs with another key. */
 PL_API_CHECKED pl_err pl_signing_key_wrap(struct pl_signing_key **out, struct pl_bytes spki,
                                           pl_sign_callback *sign, void *arg);
-/* Wipes and frees a key. NULL is allowed. */
+/* Closes a key; the last user wipes and frees it. NULL is allowed. */
 PL_API void pl_signing_key_close(struct pl_signing_key *key);
 /* The SHA-256 of the key's SubjectPublicKeyInfo, 32 bytes: its `spki_sha256` in a policy. */
 PL_API const uint8_t *pl_signing_key_sha256(const struct pl_signing_key *key);
 
+/* The key's SubjectPublicKeyInfo in DER, valid until the key is closed. */
+PL_API struct pl_bytes pl_signing_key_spki(const struct pl_signing_key *key);
+/* Signs a message with Ed25519, or its SHA-256 with ECDSA as r || s. Errors: SIGNATURE, SSH_AGENT*,
+ * TOKEN_SIGN. */
+PL_API_CHECKED pl_err pl_signing_key_sign(const struct pl_signing_key *key, struct pl_bytes message,
+                                          uint8_t signature[64]);
+/* After a call with true, every key that the process opens or creates stays open until a call with
+ * false. A command that opens a key several times thus asks for its passphrase once. */
+PL_API void pl_signing_keys_keep(bool keep);
+/* False for a name that starts with ssh-agent: or pkcs11:, and true for any other. */
+PL_API bool pl_signing_key_names_file(const char *name);
+
+struct pl_key_file_options {
+    size_t size;
+    struct pl_bytes passphrase; /* at most 1024 bytes; empty: the file is not encrypted */
+    bool no_public_file;
+};
+#define PL_KEY_FILE_OPTIONS(...)                                                                   \
+    ((struct pl_key_file_options){.size = sizeof(struct pl_key_file_options), __VA_ARGS__})
+
+/* Generates a P-256 key and writes it to `path` (PKCS#8, PEM, mode 0600), and its public key to
+ * that path plus ".pub" in OpenSSH's format. It overwrites nothing, and an error leaves neither
+ * file. `out` and `options` may be NULL. Errors: FILE_*, CALL_ARGUMENT. */
+PL_API_CHECKED pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
+                                            const struct pl_key_file_options *options);
+
+enum { PL_PUBLIC_KEY_SPKI_MAX = 128 };
+
+/* Writes the SubjectPublicKeyInfo, in DER, of a P-256 or Ed25519 key. `name` is a key's name, or a
+ * file with a public key or certificate in PEM or DER, a JSON Web Key, or one line of OpenSSH's
+ * .pub or authorized_keys format. A file needs no agent, and an OpenSSH private key no passphrase.
+ * Errors: those of pl_signing_key_open(). */
+PL_API_CHECKED pl_err pl_public_key_read(uint8_t out[PL_PUBLIC_KEY_SPKI_MAX], size_t *out_n,
+                                         const char *name);
+
 /* Makes a P-256 key the owner's root key of an app that has none, as `owner_key` of struct
  * pl_app_config does with a file; for a pl_hsm, set `owner` in its configuration. The key must
- * outlive the app. Errors: KEY_FORMAT, CALL_ARGUMENT.
+ * outlive the app. Errors: KEY_FORMAT, CALL_ARGUMENT; KEY_NOT_IN_FILE for a key in an agent or a
+ * token.
  *
  * From a file, the owner's key at each vault is derived. A callback cannot derive, so its key is
  * the owner's at every vault, which lets vaults tell that they serve the same owner, and it signs

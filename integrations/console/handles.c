@@ -11,7 +11,7 @@ enum { PATIENCE_MAX_MS = 5000 };
 
 struct handles {
     pthread_mutex_t lock;
-    struct pl_signing_key *owner;
+    struct pl_signing_key *owner, *identity;
     char own_key[PATH_MAX];
     struct handle *current;
     uint64_t stamp; /* of the folder, when that was opened */
@@ -149,7 +149,7 @@ uint64_t vaults_stamp(const struct console *c)
     return folder_stamp(c) + c->handles->changes;
 }
 
-/* The owner's key is read once, so that its passphrase need not be kept. */
+/* The keys stay open, so that no passphrase or PIN is needed later. */
 static pl_err read_keys(struct console *c)
 {
     const struct pl_hsm_config *config = &c->config->hsm;
@@ -158,6 +158,9 @@ static pl_err read_keys(struct console *c)
     snprintf(path, sizeof(path), "%s/owner.pem", config->folder);
     if (config->as_owner)
         PL_TRY(console_explain(pl_signing_key_open(&all->owner, path), "%s", path));
+    if (config->app->client_key)
+        PL_TRY(console_explain(pl_signing_key_open(&all->identity, config->app->client_key), "%s",
+                               pl_hsm_detail()));
     c->config->keys_read();
     return config->app->client_key ? PL_OK : state_make_identity(all->own_key, c);
 }
@@ -181,5 +184,6 @@ void handles_stop(struct console *c)
     handle_release(&all->current);
     json_decref(all->down);
     pl_signing_key_close(all->owner);
+    pl_signing_key_close(all->identity);
     free(all);
 }

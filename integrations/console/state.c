@@ -4,7 +4,6 @@
 #include "pleiad/signer.h"
 
 #include <errno.h>
-#include <openssl/pem.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -70,18 +69,11 @@ pl_err state_open(struct console *c)
 /* An approval names the client key that will present it, so that key must outlast a restart. */
 static pl_err make_client_key(const char *path)
 {
-    char *pem = NULL;
     if (access(path, F_OK) == 0)
         return PL_OK;
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
-    BIO *text = BIO_new(BIO_s_secmem());
-    const bool made = key && text && PEM_write_bio_PrivateKey(text, key, NULL, NULL, 0, NULL, NULL);
-    const size_t n = made ? (size_t)BIO_get_mem_data(text, &pem) : 0;
-    const pl_err e =
-        made ? pl_file_write(path, pl_span(pem, n), 0600, PL_FILE_NEW) : PL_FAIL(NO_MEMORY);
-    BIO_free(text);
-    EVP_PKEY_free(key);
-    return console_explain(e, "%s", path);
+    return console_explain(
+        pl_signing_key_create(NULL, path, &PL_KEY_FILE_OPTIONS(.no_public_file = true)), "%s",
+        path);
 }
 
 pl_err console_client_principal(json_t **out, const char *key_path)

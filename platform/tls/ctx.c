@@ -9,7 +9,7 @@ static void free_pkey_ctx(EVP_PKEY_CTX **k) { EVP_PKEY_CTX_free(*k); }
 
 /* OpenSSL's form of the leaf's key, made from its numbers: the DER decoders of OpenSSL 3.0 cost
  * several times as much. OSSL_PARAM takes an integer in the machine's byte order. */
-static pl_err load_key(EVP_PKEY **out, const struct pl_priv *priv, const struct pl_pub *pub)
+static pl_err load_p256(EVP_PKEY **out, const struct pl_priv *priv, const struct pl_pub *pub)
 {
     char group[] = SN_X9_62_prime256v1;
     uint8_t scalar[PL_P256_PRIV_BYTES],
@@ -31,13 +31,23 @@ static pl_err load_key(EVP_PKEY **out, const struct pl_priv *priv, const struct 
     return PL_OK;
 }
 
+static pl_err load_key(EVP_PKEY **out, const struct pl_priv *priv, const struct pl_pub *pub)
+{
+    if (priv->type == PL_PUB_P256)
+        return load_p256(out, priv, pub);
+    *out = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, priv->raw, sizeof(priv->raw));
+    PL_REQUIRE(*out, TLS_INIT);
+    return PL_OK;
+}
+
 static pl_err load_leaf(struct pl_tls_ctx *ctx, struct pl_crypto *c)
 {
     const struct pl_tls_config *cfg = &ctx->cfg;
     struct pl_ratls cert;
     struct pl_pub pub;
     uint8_t spki[PL_SPKI_MAX];
-    PL_REQUIRE(cfg->signer || (cfg->key && cfg->key->type == PL_PUB_P256), TLS_LEAF);
+    PL_REQUIRE(cfg->signer || (cfg->key && (cfg->key->type == PL_PUB_P256 || !cfg->server)),
+               TLS_LEAF);
     PL_TRY(pl_ratls_parse(c, &cert, cfg->leaf, PL_RATLS_CHANNEL));
     if (cfg->signer)
         pub = cfg->signer->pub;
@@ -86,7 +96,7 @@ static bool set_rules(SSL_CTX *s)
            SSL_CTX_set_ciphersuites(s, "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256") ==
                1 &&
            set_groups(s) && SSL_CTX_set1_sigalgs_list(s, "ecdsa_secp256r1_sha256") == 1 &&
-           SSL_CTX_set1_client_sigalgs_list(s, "ecdsa_secp256r1_sha256") == 1 &&
+           SSL_CTX_set1_client_sigalgs_list(s, "ecdsa_secp256r1_sha256:ed25519") == 1 &&
            SSL_CTX_set_max_early_data(s, 0) == 1 && SSL_CTX_set_recv_max_early_data(s, 0) == 1;
 }
 

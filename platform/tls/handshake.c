@@ -83,7 +83,7 @@ static pl_err take_leaf(struct pl_tls *t, X509 *x)
     PL_TRY(
         pl_ratls_parse(t->crypto, t->cert, peer->leaf, known ? PL_RATLS_KNOWN : PL_RATLS_CHANNEL));
     PL_TRY(pl_pub_from_spki(&peer->key, t->cert->spki));
-    PL_REQUIRE(peer->key.type == PL_PUB_P256, TLS_CERTIFICATE);
+    PL_REQUIRE(peer->key.type == PL_PUB_P256 || cfg->server, TLS_CERTIFICATE);
     memcpy(peer->spki_sha256, t->cert->spki_sha256, PL_SHA256_BYTES);
     memcpy(peer->claims_sha256, t->cert->claims_sha256, PL_SHA256_BYTES);
     peer->evidence = t->cert->evidences == 1;
@@ -286,12 +286,29 @@ static bool is_post_quantum(SSL *ssl)
     return SSL_get_negotiated_group(ssl) == (TLSEXT_nid_unknown | X25519MLKEM768);
 }
 
+/* OpenSSL sends no certificate to a server that asks for other algorithms. The client would go on
+ * anonymously, and be denied for a reason that hides this one. */
+static bool own_key_was_refused(const struct pl_tls *t)
+{
+    if (t->ctx->cfg.server || !t->ctx->key || !EVP_PKEY_is_a(t->ctx->key, "ED25519"))
+        return false;
+    const int offered = SSL_get_sigalgs(t->ssl, -1, NULL, NULL, NULL, NULL, NULL);
+    for (int i = 0; i < offered; i++) {
+        int algorithm = NID_undef;
+        if (SSL_get_sigalgs(t->ssl, i, &algorithm, NULL, NULL, NULL, NULL) &&
+            algorithm == NID_ED25519)
+            return false;
+    }
+    return offered > 0;
+}
+
 pl_err pl_tls_finish(struct pl_tls *t)
 {
     PL_REQUIRE(SSL_version(t->ssl) == TLS1_3_VERSION, TLS_VERSION);
     PL_REQUIRE(pl_tls_is_h2(t) || t->ctx->cfg.http1, TLS_ALPN);
     if (t->ctx->cfg.insecure_any_server)
         return PL_OK;
+    PL_REQUIRE(!own_key_was_refused(t), TLS_ED25519);
     if (SSL_session_reused(t->ssl))
         PL_TRY(inherit(t));
     else

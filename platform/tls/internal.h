@@ -49,6 +49,9 @@ bool pl_tls_cache_get(struct tls_cache *k, struct tls_slot *out,
 /* OpenSSL's form of a key that is held elsewhere. The caller frees *out, also after an error. */
 PL_CHECKED pl_err pl_tls_signer_key(EVP_PKEY **out, struct pl_tls_signer *signer);
 
+/* Returns and forgets the error of the last such signature in this thread, or PL_OK. */
+pl_err pl_tls_signer_failure(void);
+
 struct pl_tls_ctx {
     SSL_CTX *ssl;
     X509 *leaf; /* a client sets it and its key on each connection: `ssl` may be shared */

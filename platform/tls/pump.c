@@ -207,6 +207,9 @@ static pl_err known_reason(int reason)
 
 static pl_err library_error(struct pl_tls *t)
 {
+    const pl_err signer = pl_tls_signer_failure();
+    if (signer != PL_OK && pl_err_code(signer) != PL_E_SIGNATURE)
+        return signer;
     unsigned long e = ERR_get_error();
     while (e && ERR_GET_LIB(e) != ERR_LIB_SSL) /* newer versions list a provider's error first */
         e = ERR_get_error();

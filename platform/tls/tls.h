@@ -10,13 +10,14 @@
  * Dropping the pump instead is the refusal.
  *
  * Fixed: TLS 1.3, ALPN h2, X25519MLKEM768 where OpenSSL has it, X25519 and P-256, AES-256-GCM and
- * ChaCha20-Poly1305, signatures ecdsa_secp256r1_sha256, resumption by psk_dhe_ke from state kept
- * here. None of: early data, tickets with state in them, compression, renegotiation, post-handshake
- * authentication. A peer's certificate is one self-signed P-256 leaf valid for at most 24 hours
- * (attest/ratls.h, channel form): parsed and its own signature checked inside the handshake, its
- * dates at the end of it. A server can also take a leaf with the chain of the CA that issued it
- * (attest/issued.h), of which it verifies nothing but that the peer has the leaf's key: that is for
- * the caller's verdict.
+ * ChaCha20-Poly1305, signatures ecdsa_secp256r1_sha256 and for clients ed25519, resumption by
+ * psk_dhe_ke from state kept here. None of: early data, tickets with state in them, compression,
+ * renegotiation, post-handshake authentication. A peer's certificate is one self-signed P-256 leaf
+ * valid for at most 24 hours (attest/ratls.h, channel form): parsed and its own signature checked
+ * inside the handshake, its dates at the end of it. A client's leaf without evidence may be Ed25519
+ * instead; TLS_ED25519 if the server does not offer that. A server can also take a leaf with the
+ * chain of the CA that issued it (attest/issued.h), of which it verifies nothing but that the peer
+ * has the leaf's key: that is for the caller's verdict.
  *
  * Errors: TLS_INIT and NO_MEMORY at construction; class PEER (TLS_*, RATLS_*) for what the peer
  * did; LIMIT when an output writer is too small. After any error the pump is CLOSED for good.
@@ -54,10 +55,10 @@ enum pl_tls_state {
 
 struct pl_tls_peer;
 
-/* A P-256 key that is held elsewhere. `sign` turns a SHA-256 digest into r || s. */
+/* A key that is held elsewhere. `sign` is as pl_priv_sign(), and its error ends the handshake. */
 struct pl_tls_signer {
     struct pl_pub pub;
-    bool (*sign)(void *arg, const void *digest, size_t n, uint8_t signature[64]);
+    pl_err (*sign)(void *arg, uint8_t out[static 64], struct pl_span message);
     void *arg;
 };
 
@@ -65,7 +66,7 @@ struct pl_tls_ctx; /* counted: connections hold it, so it can be replaced while 
 
 struct pl_tls_config {
     bool server;
-    /* Own leaf (DER) and its P-256 private scalar; both empty on a client without a certificate.
+    /* Own leaf (DER) and its private key; both empty on a client without a certificate.
      * A leaf without its key or of another key: TLS_LEAF. */
     struct pl_span leaf;
     const struct pl_priv *key;

@@ -77,6 +77,7 @@ test('each_other', find_program('each_other.py'), env: vaultd_env, depends: [ple
 subdir('typed')
 subdir('replicas')
 subdir('import')
+subdir('identity')
 subdir('upgrade')
 subdir('constellation')
 subdir('disks')

@@ -24,6 +24,7 @@ unit_tests = {
   'h2_hostile': [net_dep],
   'tls': [net_dep],
   'tls_dear': [net_dep],
+  'tls_identity': [net_dep],
   'net': [net_dep, platform_dep],
   'net_rate': [net_dep, platform_dep],
   'channel': [net_dep, fixture_dep],

@@ -568,7 +568,7 @@ static void foreign(const char *algorithm, const char *group)
         X509_free(x);
         EVP_PKEY_free(k);
         pl_err err = against(&r, !server, &reached, &present);
-        CHECK(server ? err != PL_OK && !reached : !present);
+        CHECK(server ? err != PL_OK && !reached : present == (strcmp(algorithm, "ED25519") == 0));
     }
 }
 

@@ -25,7 +25,8 @@ static const struct tool_opt opts[] = {
     {.name = "ssh-keys",
      .arg = TOOL_TEXT,
      .meta = "KEYS",
-     .help = "offer only these keys on the ssh-agent socket (default: all)"},
+     .help =
+         "offer only these keys on the ssh-agent socket (default: all as the owner, else none)"},
     {.name = "kms-key",
      .arg = TOOL_TEXT,
      .meta = "KEY",

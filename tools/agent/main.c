@@ -1,6 +1,5 @@
 /* pleiad-agent: turns the command line into the agent's configuration. */
 #include "daemons/agent/agent.h"
-#include "pleiad/import.h"
 #include "tools/agent/command.h"
 #include "tools/console/send.h"
 #include "tools/input/input.h"
@@ -138,14 +137,6 @@ static bool acts_as_owner(const struct tool *t)
     return !tool_text(t, "anchor") && !tool_text(t, "identity") && !tool_text(t, "token");
 }
 
-/* A reload reads the key files again, and must not wait at a terminal. */
-static void stop_prompting(void)
-{
-    tool_passphrase_forget();
-    if (!getenv("PLEIAD_PASSPHRASE_FILE"))
-        pl_passphrase_source(NULL, NULL);
-}
-
 int tool_agent_run(struct tool *t)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = {0};
@@ -159,7 +150,7 @@ int tool_agent_run(struct tool *t)
                              .deadline_ms = (unsigned)tool_number(t, "deadline", 0)),
         .new_key = PL_HSM_KEY_SPEC(.replicas = tool_number(t, "replicas", 0)),
         .grant_file = tool_text(t, "grant"),
-        .ssh_keys = tool_text(t, "ssh-keys") ? tool_text(t, "ssh-keys") : "*",
+        .ssh_keys = tool_text(t, "ssh-keys") ?: (acts_as_owner(t) ? "*" : NULL),
         .kms_key = tool_text(t, "kms-key"),
         .listen = tool_text(t, "listen"),
         .token_file = tool_text(t, "listen-token"),
@@ -168,7 +159,7 @@ int tool_agent_run(struct tool *t)
         .console = tool_console_config(t, token_path),
         .detach = tool_flag(t, "detach"),
         .json = t->json,
-        .keys_read = stop_prompting,
+        .keys_read = tool_keys_end,
     };
     int code = read_access(t, &config);
     if (code < 0)
@@ -179,7 +170,7 @@ int tool_agent_run(struct tool *t)
         code = read_new_key(t, &config.new_key, &document);
     if (code >= 0)
         return code;
-    pl_passphrase_source(tool_passphrase, NULL);
+    tool_keys_begin();
     const pl_err e = agent_run(&config, detail);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, *detail ? detail : "agent", e);
 }

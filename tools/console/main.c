@@ -71,12 +71,12 @@ int tool_console_run(struct tool *t)
         .allow_freeze = tool_flag(t, "allow-freeze"),
         .sign_out_all = tool_flag(t, "sign-out-all"),
         .json = t->json,
-        .keys_read = tool_passphrase_forget,
+        .keys_read = tool_keys_end,
     };
     const char *conflict = find_conflict(&config);
     if (conflict)
         return tool_usage(t, "%s", conflict);
-    pl_passphrase_source(tool_passphrase, NULL);
+    tool_keys_begin();
     const pl_err e = console_run(&config, detail);
     if (e == PL_OK)
         return TOOL_DONE;

@@ -19,8 +19,21 @@ void tool_blame(struct pl_input_fault *out, const struct tool *t, pl_err e, cons
 /* Reads a text file, and a JSON file as pl_input_document() does. */
 PL_CHECKED pl_err tool_document_read(struct pl_wr *out, const char *path, size_t max);
 
-/* A pl_passphrase_fn. It reads PLEIAD_PASSPHRASE_FILE or asks at the terminal, once for a key. */
-pl_err tool_passphrase(void *arg, const char *path, void *out, size_t cap, size_t *out_n);
-void tool_passphrase_forget(void);
+/* Between these two calls, a key's passphrase comes from PLEIAD_PASSPHRASE_FILE or the terminal,
+ * and a PIN from the terminal, once for each key. Afterwards nothing waits at a terminal, and only
+ * the keys that are in use stay open. */
+void tool_keys_begin(void);
+void tool_keys_end(void);
+
+/* pl_signing_key_create(), with a new passphrase from the same sources if `encrypted`. */
+PL_CHECKED pl_err tool_key_file_new(const char *path, bool encrypted, bool public_file);
+/* Creates a person's key and PATH.pub. The key is encrypted if there is a terminal or a
+ * PLEIAD_PASSPHRASE_FILE, unless `no_passphrase`. Opening it in this command asks nothing more. */
+PL_CHECKED pl_err tool_person_key_new(const char *path, bool no_passphrase);
+#define TOOL_NO_PASSPHRASE_OPT                                                                     \
+    {                                                                                              \
+        .name = "no-passphrase", .arg = TOOL_FLAG,                                                 \
+        .help = "do not encrypt a new key, even on a terminal"                                     \
+    }
 
 #endif

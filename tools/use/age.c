@@ -16,6 +16,20 @@ static void put_path(struct pl_wr *w, const char *path)
     pl_wr_u8(w, 0);
 }
 
+static void put_key_name(struct pl_wr *w, const char *name)
+{
+    static const char agent[] = "ssh-agent:";
+    if (!name || pl_signing_key_names_file(name)) {
+        put_path(w, name);
+    } else if (strncmp(name, agent, strlen(agent)) == 0 && tool_exists(name + strlen(agent))) {
+        pl_wr_str(w, agent);
+        put_path(w, name + strlen(agent));
+    } else {
+        pl_wr_str(w, name);
+        pl_wr_u8(w, 0);
+    }
+}
+
 /* The fields of enum age_field, from the options with which this command reached the key. */
 static pl_err write_identity(struct pl_wr *out, const struct tool *t, const struct tool_use *u)
 {
@@ -28,7 +42,7 @@ static pl_err write_identity(struct pl_wr *out, const struct tool *t, const stru
     put_path(&fields, named ? NULL : path);
     put_path(&fields, folder);
     put_path(&fields, tool_text(t, "anchor"));
-    put_path(&fields, tool_text(t, "identity"));
+    put_key_name(&fields, tool_text(t, "identity"));
     put_path(&fields, tool_text(t, "token"));
     pl_wr_str(&fields, tool_job_who(t, TOOL_APP) == TOOL_OWNER ? "owner" : "app");
     pl_wr_u8(&fields, 0);

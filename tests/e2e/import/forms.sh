@@ -45,11 +45,12 @@ ok "not a damaged key" no_import IMPORT_KEY_FILE p256 damaged.pem
 # ---- OpenSSH
 ssh-keygen -q -t ed25519 -N '' -f id_ed25519
 ssh-keygen -q -t ecdsa -N '' -f id_ecdsa
-ssh-keygen -q -t ed25519 -N passphrase -a 1 -f id_locked
+ssh-keygen -q -t ed25519 -N 'open sesame' -a 1 -f id_locked
 sed -i 's/$/\r/' id_ecdsa
 ok "an OpenSSH Ed25519 key" same_ssh_key ed25519 id_ed25519 id_ed25519.pub
 ok "an OpenSSH P-256 key with CRLF" same_ssh_key p256 id_ecdsa id_ecdsa.pub
-ok "an encrypted one is refused with the remedy" no_import 'ssh-keygen -p' ed25519 id_locked
+ok "an encrypted one" import ed25519 --passphrase-file passphrase id_locked
+ok "is refused with a wrong passphrase" no_import IMPORT_PASSPHRASE ed25519 --passphrase-file message id_locked
 ok "so is the public file" no_import 'without .pub' ed25519 id_ed25519.pub
 sed 4d id_ed25519 > id_short
 ok "and a damaged one" no_import damaged ed25519 id_short

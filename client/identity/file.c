@@ -1,10 +1,10 @@
-/* The private keys with which a client identifies itself and signs. */
-#include "client/import/material.h"
+/* Decoding a private key file. */
+#include "client/identity/identity.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { PASSPHRASE_MAX = 1024, CAUSE_BYTES = 256 };
+enum { CAUSE_BYTES = 512 };
 
 static pl_passphrase_fn ask;
 static void *ask_arg;
@@ -15,10 +15,16 @@ void pl_passphrase_source(pl_passphrase_fn fn, void *arg)
     ask_arg = arg;
 }
 
-static pl_err refuse(pl_err e, const char *path, const char *cause)
+pl_err pl_identity_ask(uint8_t out[static PL_PASSPHRASE_MAX], size_t *out_n, const char *name)
 {
-    return pl_hsm_explain(pl_input_blame(e, path, (struct pl_input_place){0}, cause), "%s%s%s",
-                          path, *cause ? ": " : "", cause);
+    PL_REQUIRE(ask, IMPORT_PASSPHRASE);
+    return ask(ask_arg, name, out, PL_PASSPHRASE_MAX, out_n);
+}
+
+pl_err pl_identity_refuse(pl_err e, const char *name, const char *cause)
+{
+    return pl_hsm_explain(pl_input_blame(e, name, (struct pl_input_place){0}, cause), "%s%s%s",
+                          name, *cause ? ": " : "", cause);
 }
 
 static pl_err read_either(struct pl_import_key **out, struct pl_span file,
@@ -41,15 +47,16 @@ static pl_err explain(pl_err e, const char *path)
                  "%.*s; generate a key with `openssl ecparam -genkey -name "
                  "prime256v1`",
                  wanted ? (int)(wanted - detail) : 0, detail);
-        return refuse(PL_FAIL(KEY_FORMAT), path, cause);
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path, cause);
     case PL_E_IMPORT_KEY_FILE:
         snprintf(cause, sizeof(cause), "%s", detail);
-        return refuse(PL_FAIL(KEY_FORMAT), path, cause);
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path, cause);
     case PL_E_KEY_SIZE:
     case PL_E_IMPORT_AMBIGUOUS:
-        return refuse(PL_FAIL(KEY_FORMAT), path, "the file holds no key in a known form");
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path,
+                                  "the file holds no key in a known form");
     default:
-        return refuse(e, path, "");
+        return pl_identity_refuse(e, path, "");
     }
 }
 
@@ -59,8 +66,8 @@ static pl_err decode(struct pl_import_key **out, struct pl_span file, const char
     size_t n = 0;
     pl_err e = read_either(out, file, (struct pl_bytes){0});
     if (pl_err_code(e) == PL_E_IMPORT_PASSPHRASE && ask) {
-        PL_TRY(pl_locked_map(&locked, PASSPHRASE_MAX));
-        PL_TRY(ask(ask_arg, path, locked.base, PASSPHRASE_MAX, &n));
+        PL_TRY(pl_locked_map(&locked, PL_PASSPHRASE_MAX));
+        PL_TRY(pl_hsm_explain(pl_identity_ask(locked.base, &n, path), "%s", path));
         e = read_either(out, file, (struct pl_bytes){locked.base, n});
     }
     return e == PL_OK ? e : explain(e, path);
@@ -71,51 +78,31 @@ static pl_err read_other_forms(struct pl_priv *out, struct pl_span file, const c
     struct pl_import_key *key PL_CLEANUP(pl_material_cleanup) = NULL;
     PL_TRY(decode(&key, file, path));
     if (key->n != sizeof(out->raw))
-        return refuse(PL_FAIL(KEY_FORMAT), path, "it is a public key; give the private one");
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path,
+                                  "it is a public key; give the private one");
     if (!key->typed)
-        return refuse(PL_FAIL(KEY_FORMAT), path,
-                      "32 bytes alone do not say whether the key is P-256 or Ed25519");
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path,
+                                  "32 bytes alone do not say whether the key is P-256 or Ed25519");
     out->type = key->type == PL_KEY_P256 ? PL_PUB_P256 : PL_PUB_ED25519;
     memcpy(out->raw, key->raw, key->n);
     return PL_OK;
 }
 
-pl_err pl_private_key_file(struct pl_crypto *c, struct pl_priv *out, const char *path)
+pl_err pl_identity_decode(struct pl_crypto *c, struct pl_priv *out, struct pl_span file,
+                          const char *path)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_pub pub;
     uint8_t der[PL_PRIVATE_KEY_PKCS8_MAX];
     size_t n = 0;
-    PL_TRY(pl_hsm_explain(pl_input_read_bytes(&file, path, PL_IMPORT_KEY_FILE_MAX), "%s", path));
-    pl_input_text(&file);
     /* Pleiad's own form first: OpenSSL's decoders take milliseconds to start. */
-    struct pl_span text = pl_wr_span(&file);
+    struct pl_span text = file;
     const bool own = pl_unpem(der, sizeof(der), &n, &text, "PRIVATE KEY") == PL_OK &&
                      pl_priv_from_pkcs8(c, out, pl_span(der, n)) == PL_OK;
     pl_wipe(der, sizeof(der));
     if (own)
         return PL_OK;
-    PL_TRY(read_other_forms(out, pl_wr_span(&file), path));
+    PL_TRY(read_other_forms(out, file, path));
     if (pl_priv_public(c, &pub, out) != PL_OK)
-        return refuse(PL_FAIL(KEY_FORMAT), path, "the key is out of range");
+        return pl_identity_refuse(PL_FAIL(KEY_FORMAT), path, "the key is out of range");
     return PL_OK;
-}
-
-pl_err pl_private_key_read(unsigned char out[PL_PRIVATE_KEY_PKCS8_MAX], size_t *out_n,
-                           const char *path)
-{
-    struct pl_wr der = pl_wr_fixed(out, PL_PRIVATE_KEY_PKCS8_MAX);
-    struct pl_crypto *c = NULL;
-    struct pl_priv key = {0};
-    pl_hsm_enter();
-    *out_n = 0;
-    PL_TRY(pl_crypto_new(&c));
-    const pl_err e = pl_private_key_file(c, &key, path);
-    if (e == PL_OK)
-        pl_priv_to_pkcs8(&der, &key);
-    pl_wipe(&key, sizeof(key));
-    pl_crypto_free(c);
-    *out_n = der.n;
-    PL_TRY(e);
-    return pl_wr_end(&der);
 }
