@@ -241,6 +241,19 @@ static pl_err check_health(const struct pl_claims *c, struct pl_span body)
     return PL_OK;
 }
 
+/* An earlier release does not know the query, and may say first that it is not ready. */
+static pl_err ask_status(struct pl_round *r, struct pl_app *app, const struct pl_place *place)
+{
+    struct pl_round plain = *r;
+    const pl_err e = ask_one(r, app, NULL, place);
+    if (pl_err_code(e) != PL_E_NO_ROUTE && pl_err_class(e) != PL_C_LOCKED)
+        return e;
+    pl_round_free(r);
+    plain.path = "/v1/status";
+    *r = plain;
+    return ask_one(r, app, NULL, place);
+}
+
 static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsigned deadline_ms,
                    char **out_json)
 {
@@ -251,7 +264,7 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
     struct pl_vault_self self;
     bool post_quantum = false;
     struct pl_round r PL_CLEANUP(pl_round_free) = {.method = health ? "GET" : NULL,
-                                                   .path = "/v1/status",
+                                                   .path = "/v1/status?post_quantum",
                                                    .deadline_ms = deadline_ms,
                                                    .as = PL_AS_OBSERVER,
                                                    .claims = &claims,
@@ -260,7 +273,7 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
     *out_json = NULL;
     PL_REQUIRE(strlen(endpoint) < sizeof(place.endpoint), PLACE_FORM);
     memcpy(place.endpoint, endpoint, strlen(endpoint) + 1);
-    PL_TRY(ask_one(&r, app, NULL, &place));
+    PL_TRY(ask_status(&r, app, &place));
     const struct pl_span status = pl_span(r.answer[0]->bytes, r.answer[0]->n);
     if (health) {
         PL_TRY(check_health(&claims, status));

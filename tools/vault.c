@@ -241,6 +241,8 @@ static const struct {
     {"log_key", "  log key"},
     {"witness_key", "  witness key"},
     {"post_quantum", "post-quantum key exchange"},
+    {"post_quantum_keys", "ML-DSA keys and hybrid sealing"},
+    {"post_quantum_required", "  hybrid required"},
     {"state", "state"},
     {"time", "time source"},
     {"now_earliest", "  not before"},

@@ -208,25 +208,42 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     return send_request(out, c, source, &m);
 }
 
+static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
+                             const struct pl_custody *c, struct pl_copy *source,
+                             struct pl_copy *target, const char *path)
+{
+    struct reply offer PL_CLEANUP(reply_free) = {0};
+    const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
+    *out_blamed = target;
+    PL_TRY(ask(&offer, c, &vault, path, (struct pl_span){0}, false));
+    const pl_err e = seal(out, c, source, target, reply_text(&offer));
+    const enum pl_code code = pl_err_code(e);
+    if (code != PL_E_TRANSFER_PROFILE && code != PL_E_TRANSFER_TARGET &&
+        code != PL_E_TRANSFER_POST_QUANTUM)
+        *out_blamed = source;
+    return e;
+}
+
 pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
                    struct pl_copy *target)
 {
-    struct reply offer PL_CLEANUP(reply_free) = {0};
+    struct reply created PL_CLEANUP(reply_free) = {0};
     struct reply sealed PL_CLEANUP(reply_free) = {0};
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
     struct pl_api_transferred parcel;
-    *out_blamed = target;
-    PL_TRY(ask(&offer, c, &vault, "/v1/import-key", (struct pl_span){0}, false));
-    pl_err e = seal(&sealed, c, source, target, reply_text(&offer));
-    if (pl_err_code(e) != PL_E_TRANSFER_PROFILE && pl_err_code(e) != PL_E_TRANSFER_TARGET)
-        *out_blamed = source;
+    pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
+    /* A target of an earlier release does not know the query, and such a source cannot read the
+     * offer. Either says so over its attested channel. */
+    const enum pl_code code = pl_err_code(e);
+    if (code == PL_E_NO_ROUTE || code == PL_E_JSON_LENGTH || code == PL_E_JSON_UNKNOWN)
+        e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
     PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));
     const struct pl_api_create m = {
         .has_parcel = true, .parcel = parcel.parcel, .policy = parcel.policy, .type = parcel.type};
     PL_TRY(pl_api_write_create(&body, &m));
-    e = ask(&offer, c, &vault, "/v1/keys", pl_wr_span(&body), false);
+    e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);
     /* A target accepts one parcel from each source for some time, so another source may do. */
     const bool spent = pl_err_code(e) == PL_E_IMPORT_USED;
     *out_blamed = spent || pl_err_code(e) == PL_E_PARCEL ? source : target;

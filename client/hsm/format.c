@@ -2,7 +2,7 @@
 #include "client/hsm/hsm.h"
 #include "client/hsm/ssh.h"
 
-enum { TEXT_MAX = 2048, JWKS_MAX = 512 * 1024 };
+enum { TEXT_MAX = 4096, JWKS_MAX = 512 * 1024 };
 
 pl_err pl_hsm_no_format(const struct pl_hsm_key *key)
 {
@@ -23,23 +23,30 @@ static void put_text(struct pl_jw *j, const char *name, const char *text)
     pl_jw_text(j, text);
 }
 
-/* RFC 7518 section 6, RFC 8037 and RFC 8812. Without `kid`, it is the canonical form of RFC 7638.
- */
+/* RFC 7518 section 6, RFC 8037, RFC 8812 and, for ML-DSA, the key type AKP. Without `kid`, it is
+ * the canonical form of RFC 7638. */
 static void write_jwk(struct pl_wr *w, const struct pl_type_row *row, const uint8_t *pub,
                       const char *kid)
 {
-    static const char *const kty[] = {
-        [PL_FAMILY_OKP] = "OKP", [PL_FAMILY_EC] = "EC", [PL_FAMILY_RSA] = "RSA"};
+    static const char *const kty[] = {[PL_FAMILY_OKP] = "OKP",
+                                      [PL_FAMILY_EC] = "EC",
+                                      [PL_FAMILY_RSA] = "RSA",
+                                      [PL_FAMILY_ML_DSA] = "AKP"};
     const bool ec = row->family == PL_FAMILY_EC, rsa = row->family == PL_FAMILY_RSA;
+    const bool akp = row->family == PL_FAMILY_ML_DSA;
     const size_t n = ec ? row->public_n / 2 : row->public_n;
     struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
+    put_text(&j, "alg", akp ? row->jws : NULL);
     put_text(&j, "crv", row->curve);
     if (rsa)
         put_member(&j, "e", pl_public_to_rsa(row, pub).e);
     put_text(&j, "kid", kid);
     put_text(&j, "kty", kty[row->family]);
-    put_member(&j, rsa ? "n" : "x", rsa ? pl_public_to_rsa(row, pub).n : pl_span(pub, n));
+    if (rsa)
+        put_member(&j, "n", pl_public_to_rsa(row, pub).n);
+    else
+        put_member(&j, akp ? "pub" : "x", pl_span(pub, n));
     if (ec)
         put_member(&j, "y", pl_span(pub + n, n));
     pl_jw_close(&j, '}');

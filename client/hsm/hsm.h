@@ -70,7 +70,7 @@ struct pl_hsm_key {
     char *path;           /* of the descriptor; NULL: it was given as bytes */
     struct stat file;
     int64_t recheck_ms;
-    struct pl_known_version *known;
+    uint8_t *known; /* each a struct pl_known_version that ends after the type's public bytes */
     size_t known_n;
 };
 

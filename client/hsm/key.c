@@ -266,14 +266,21 @@ struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *any, bool now)
 
 /* ---- Public keys ----------------------------------------------------------------------------- */
 
+static size_t known_bytes(const struct pl_hsm_key *key)
+{
+    return offsetof(struct pl_known_version, pub) + pl_hsm_row(key)->public_n;
+}
+
 /* The caller holds the lock. */
-static const struct pl_known_version *lookup(const struct pl_hsm_key *key,
-                                             const struct pl_known_version *want, bool by_point)
+static const uint8_t *lookup(const struct pl_hsm_key *key, const struct pl_known_version *want,
+                             bool by_point)
 {
     for (size_t i = 0; i < key->known_n; i++) {
-        const struct pl_known_version *k = &key->known[i];
-        if (by_point ? memcmp(k->pub, want->pub, pl_hsm_row(key)->public_n) == 0
-                     : k->version == want->version)
+        const uint8_t *k = key->known + i * known_bytes(key);
+        const uint8_t *version = k + offsetof(struct pl_known_version, version);
+        const uint8_t *pub = k + offsetof(struct pl_known_version, pub);
+        if (by_point ? memcmp(pub, want->pub, pl_hsm_row(key)->public_n) == 0
+                     : memcmp(version, &want->version, sizeof(want->version)) == 0)
             return k;
     }
     return NULL;
@@ -282,15 +289,16 @@ static const struct pl_known_version *lookup(const struct pl_hsm_key *key,
 void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
 {
     struct pl_known_version seen = {.version = version};
+    const size_t n = known_bytes(key);
     if (pub.n != pl_hsm_row(key)->public_n)
         return;
     memcpy(seen.pub, pub.p, pub.n);
     pthread_mutex_lock(&key->lock);
-    struct pl_known_version *more =
-        lookup(key, &seen, false) ? NULL : reallocarray(key->known, key->known_n + 1, sizeof(seen));
+    uint8_t *more =
+        lookup(key, &seen, false) ? NULL : reallocarray(key->known, key->known_n + 1, n);
     if (more) {
         key->known = more;
-        key->known[key->known_n++] = seen;
+        memcpy(more + n * key->known_n++, &seen, n);
     }
     pthread_mutex_unlock(&key->lock);
 }
@@ -298,9 +306,9 @@ void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
 static bool recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by_point)
 {
     pthread_mutex_lock(&key->lock);
-    const struct pl_known_version *k = lookup(key, out, by_point);
+    const uint8_t *k = lookup(key, out, by_point);
     if (k)
-        *out = *k;
+        memcpy(out, k, known_bytes(key));
     pthread_mutex_unlock(&key->lock);
     return k != NULL;
 }

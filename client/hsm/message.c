@@ -266,10 +266,11 @@ static pl_err append(struct pl_hsm_message *m, struct pl_span data)
     if (m->options.digest && m->input.n + data.n > PL_SHA512_BYTES)
         return pl_hsm_check_digest(m->key, m->scheme, SIZE_MAX);
     if (data.n > m->input.max - m->input.n)
-        return pl_hsm_explain(PL_FAIL(INPUT_SIZE),
-                              "at most %zu bytes in this format; the ssh format and ECDSA take any "
-                              "size",
-                              m->input.max);
+        return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "at most %zu bytes in this format; %s",
+                              m->input.max,
+                              pl_hsm_row(m->key)->family == PL_FAMILY_ML_DSA
+                                  ? "sign a list of checksums instead"
+                                  : "the ssh format and ECDSA take any size");
     pl_wr_bytes(&m->input, data);
     return pl_wr_end(&m->input);
 }

@@ -12,24 +12,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SEALED_BYTES = 4096, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
+enum { SEALED_BYTES = 5120, CONSENT_BYTES = 2048, REPORT_MAX = 1024 * 1024 };
 static const char consent_typ[] = "pleiad-import-consent-1";
 
 static void free_places(struct pl_place **p) { free(*p); }
 
 /* ---- Sealing --------------------------------------------------------------------------------- */
 
-static pl_err read_import_key(struct pl_api_import_key *out, struct pl_crypto *c,
-                              struct pl_span carrier, const struct pl_pub *attestation_key,
+/* `key` points into `memory`. */
+struct import_key {
+    struct pl_parsed memory;
+    struct pl_api_import_key key;
+};
+
+static pl_err read_import_key(struct import_key *out, struct pl_crypto *c, struct pl_span carrier,
+                              const struct pl_pub *attestation_key,
                               const uint8_t vault_id[static 32])
 {
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_span text;
     struct pl_pub signer;
+    pl_parsed_free(&out->memory);
     PL_TRY(pl_signed_read(c, &text, &signer, "pleiad-import-key-1", carrier));
-    PL_TRY(pl_parse(&parsed, PL_API_import_key, out, text));
+    PL_TRY(pl_parse(&out->memory, PL_API_import_key, &out->key, text));
     PL_REQUIRE(pl_same_key(&signer, attestation_key), VAULT_OTHER);
-    PL_REQUIRE(memcmp(out->vault_id, vault_id, 32) == 0, VAULT_OTHER);
+    PL_REQUIRE(memcmp(out->key.vault_id, vault_id, 32) == 0, VAULT_OTHER);
+    return PL_OK;
+}
+
+static pl_err choose_recipient(struct pl_hpke_public *out, struct pl_crypto *c,
+                               const struct pl_api_import_key *to)
+{
+    pl_hpke_choose(c, out, to->public_key, to->hybrid_key);
+    PL_REQUIRE(out->kem == PL_HPKE_HYBRID || !to->hybrid_only, HYBRID_REQUIRED);
     return PL_OK;
 }
 
@@ -37,8 +51,14 @@ static pl_err read_import_key(struct pl_api_import_key *out, struct pl_crypto *c
 static pl_err seal(struct pl_wr *out, struct pl_crypto *c, const struct pl_api_import_key *to,
                    const struct pl_api_create *request, const struct pl_import_key *key)
 {
-    uint8_t ciphertext[PL_KEY_SECRET_MAX + PL_HPKE_OVERHEAD], seed[PL_HPKE_SEED_BYTES], policy[32];
-    struct pl_api_sealed_key m = {.ciphertext = pl_span(ciphertext, key->n + PL_HPKE_OVERHEAD),
+    uint8_t ciphertext[PL_KEY_SECRET_MAX + PL_HPKE_OVERHEAD_MAX], seed[PL_HPKE_ENTROPY_BYTES],
+        policy[32];
+    struct pl_hpke_public recipient;
+    PL_TRY(choose_recipient(&recipient, c, to));
+    struct pl_api_sealed_key m = {.ciphertext =
+                                      pl_span(ciphertext, key->n + pl_hpke_overhead(recipient.kem)),
+                                  .has_hybrid = recipient.kem == PL_HPKE_HYBRID,
+                                  .hybrid = recipient.kem == PL_HPKE_HYBRID,
                                   .not_after = to->not_after};
     struct pl_import_binding bound;
     PL_TRY(pl_entropy(m.import_id, sizeof(m.import_id)));
@@ -47,7 +67,7 @@ static pl_err seal(struct pl_wr *out, struct pl_crypto *c, const struct pl_api_i
     const struct pl_hpke_binding binding = {PL_ARR(bound.info), pl_span(bound.aad, bound.aad_n)};
     pl_err e = pl_entropy(seed, sizeof(seed));
     if (e == PL_OK)
-        e = pl_hpke_seal(c, ciphertext, to->public_key, seed, &binding, pl_span(key->raw, key->n));
+        e = pl_hpke_seal(c, ciphertext, &recipient, seed, &binding, pl_span(key->raw, key->n));
     pl_wipe(seed, sizeof(seed));
     PL_TRY(e);
     return pl_api_write_sealed_key(out, &m);
@@ -68,13 +88,24 @@ struct target {
     struct pl_hsm_key_spec spec;
     struct pl_placement placement;
     struct pl_hsm_result *offer;
-    struct pl_api_import_key key;
+    struct import_key to;
 };
 
 static void free_target(struct target *t)
 {
     pl_placement_free(&t->placement);
     pl_hsm_result_free(t->offer);
+    pl_parsed_free(&t->to.memory);
+}
+
+static pl_err ask_offer(struct pl_hsm_result **out, struct pl_pub *out_signer, struct pl_hsm *hsm,
+                        const struct pl_replica *vault, const char *path)
+{
+    struct pl_exchange x = {.replica = vault, .replicas = 1, .method = "GET", .path = path};
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_exchange(hsm, &x, out));
+    *out_signer = x.signer;
+    return PL_OK;
 }
 
 /* The attested channel vouches for the attestation key, and that for the import key. */
@@ -83,14 +114,18 @@ static pl_err fetch_offer(struct target *t, struct pl_hsm *hsm, const struct pl_
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
     const struct pl_replica vault = {.place = *place};
-    struct pl_exchange x = {
-        .replica = &vault, .replicas = 1, .method = "GET", .path = "/v1/import-key"};
+    struct pl_pub signer;
     struct pl_api_import_offer m;
-    PL_TRY(pl_hsm_exchange(hsm, &x, &r));
+    pl_err e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key?hybrid");
+    if (pl_err_code(e) == PL_E_NO_ROUTE) /* an earlier release */
+        e = ask_offer(&r, &signer, hsm, &vault, "/v1/import-key");
+    PL_TRY(e);
     PL_TRY(pl_parse(&parsed, PL_API_import_offer, &m, pl_span(r->bytes, r->n)));
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(
-        hsm, read_import_key(&t->key, app->crypto, m.import_key, &x.signer, place->vault_id)));
+        hsm, read_import_key(&t->to, app->crypto, m.import_key, &signer, place->vault_id)));
+    const struct pl_type_row *row = pl_type_row(pl_key_type_of(pl_span_str(t->spec.type)));
+    PL_REQUIRE(row->family != PL_FAMILY_ML_DSA || t->to.key.has_hybrid_key, NO_POST_QUANTUM);
     t->offer = r;
     r = NULL;
     return PL_OK;
@@ -127,7 +162,7 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(find_target(&t, hsm));
     struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
     struct pl_app *app = pl_hsm_lock(hsm);
-    PL_TRY(pl_hsm_unlock(hsm, seal(&sealed, app->crypto, &t.key, &request, key)));
+    PL_TRY(pl_hsm_unlock(hsm, seal(&sealed, app->crypto, &t.to.key, &request, key)));
     request.has_import = true;
     request.import = pl_wr_span(&sealed);
     return pl_hsm_create_at(out, hsm, &t.spec, &t.placement, &request);
@@ -188,12 +223,13 @@ struct import {
     struct pl_api_import_consent consent;
     struct pl_api_import_terms terms;
     struct pl_api_import_offer offer;
-    struct pl_api_import_key key;
+    struct import_key to;
     struct pl_offline_vault vault;
 };
 
 static void free_import(struct import *m)
 {
+    pl_parsed_free(&m->to.memory);
     pl_parsed_free(&m->offer_memory);
     pl_parsed_free(&m->terms_memory);
     pl_document_free(&m->document);
@@ -237,12 +273,20 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
     char expiry[PL_TIME_LEN + 1];
     PL_TRY(read_import(m, app->crypto, anchor, file));
     PL_TRY(pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0));
-    PL_TRY(read_import_key(&m->key, app->crypto, m->offer.import_key,
-                           &self->use[PL_USE_ATTESTATION], self->vault_id));
-    if (pl_time_before(pl_app_now(), m->key.not_after) == PL_TRUE)
+    PL_TRY(read_import_key(&m->to, app->crypto, m->offer.import_key, &self->use[PL_USE_ATTESTATION],
+                           self->vault_id));
+    if (pl_time_before(pl_app_now(), m->to.key.not_after) == PL_TRUE)
         return PL_OK;
-    pl_time_format(expiry, m->key.not_after);
+    pl_time_format(expiry, m->to.key.not_after);
     return pl_hsm_explain(PL_FAIL(IMPORT_EXPIRED), "it was valid until %s", expiry);
+}
+
+/* Whether the key was sealed to the hybrid key, or else would be on this machine. */
+static bool is_hybrid(const struct import *m, struct pl_crypto *c)
+{
+    if (m->file.has_sealed)
+        return pl_span_is(pl_json_member(m->file.sealed, "hybrid"), "true");
+    return m->to.key.has_hybrid_key && pl_has_post_quantum(c);
 }
 
 pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
@@ -264,9 +308,11 @@ pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
     pl_jw_key(&j, "owner_sha256");
     pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
     pl_jw_key(&j, "not_after");
-    pl_jw_time(&j, m.key.not_after);
+    pl_jw_time(&j, m.to.key.not_after);
     pl_jw_key(&j, "sealed");
     pl_jw_bool(&j, m.file.has_sealed);
+    pl_jw_key(&j, "hybrid");
+    pl_jw_bool(&j, is_hybrid(&m, app->crypto));
     pl_report_offline_vault(&j, &m.vault);
     PL_TRY(pl_report_policy(&j, app->crypto, m.terms.policy));
     pl_jw_close(&j, '}');
@@ -293,7 +339,7 @@ pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
                                     .policy = m.terms.policy,
                                     .type = m.terms.type};
     PL_TRY(pl_name_commitment(app->crypto, request.commitment, m.consent.key_id));
-    PL_TRY(seal(&sealed, app->crypto, &m.key, &request, key));
+    PL_TRY(seal(&sealed, app->crypto, &m.to.key, &request, key));
     m.file.has_sealed = true;
     m.file.sealed = pl_wr_span(&sealed);
     return deliver_file(out, &m.file);
@@ -305,11 +351,10 @@ pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
 static pl_err read_sealed(struct import *m, struct pl_crypto *c, const struct pl_anchor *anchor,
                           struct pl_bytes file)
 {
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     PL_TRY(read_import(m, c, anchor, file));
     if (!m->file.has_sealed)
         return pl_hsm_explain(PL_FAIL(IMPORT_FILE), "it is an offer, which holds no key yet");
-    return pl_parse(&parsed, PL_API_import_key, &m->key,
+    return pl_parse(&m->to.memory, PL_API_import_key, &m->to.key,
                     pl_json_member(m->offer.import_key, "statement"));
 }
 
@@ -326,7 +371,7 @@ pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm *hsm, struct pl
     PL_REQUIRE(place, NO_MEMORY);
     struct pl_app *app = pl_hsm_lock(hsm);
     PL_TRY(pl_hsm_unlock(hsm, read_sealed(&m, app->crypto, hsm->anchor, sealed)));
-    pl_hex(vault, PL_ARR(m.key.vault_id));
+    pl_hex(vault, PL_ARR(m.to.key.vault_id));
     const struct pl_hsm_key_spec spec =
         PL_HSM_KEY_SPEC(.name = m.terms.name, .type = m.terms.type, .descriptor = descriptor,
                         .vault = vault, .exportable = m.terms.exportable,

@@ -63,8 +63,9 @@ pl_err pl_material_expect(struct pl_import_key *key, const char *found)
 
 static bool is_on_curve(const struct pl_type_row *row, struct pl_span name, struct pl_span oid)
 {
-    return row->curve && row->type != PL_KEY_BIP32_SEED &&
-           (pl_span_is(name, row->curve) || pl_span_eq(oid, pl_type_oid(row)));
+    return row->oid && row->type != PL_KEY_BIP32_SEED &&
+           (pl_span_is(name, row->curve ? row->curve : row->jws) ||
+            pl_span_eq(oid, pl_type_oid(row)));
 }
 
 pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name, struct pl_span oid,

@@ -32,8 +32,8 @@ PL_CHECKED pl_err pl_material_store(struct pl_import_key *key, struct pl_span ra
                                     const char *source);
 /* IMPORT_KEY_TYPE, explained, unless `found` is the word for the key's type. */
 PL_CHECKED pl_err pl_material_expect(struct pl_import_key *key, const char *found);
-/* The same for a key that a file says is on the curve with this JOSE name or DER identifier; one of
- * the two is empty. `otherwise` describes a curve that no type has. */
+/* The same for a key that a file says has the curve or parameter set with this JOSE name or DER
+ * identifier; one of the two is empty. `otherwise` describes a curve that no type has. */
 PL_CHECKED pl_err pl_material_expect_curve(struct pl_import_key *key, struct pl_span name,
                                            struct pl_span oid, const char *otherwise);
 /* Stores a big-endian scalar, which may lack leading zeros or have more of them. */

@@ -10,6 +10,10 @@
 #include <openssl/provider.h>
 #include <string.h>
 
+#define NEEDS_ML_DSA                                                                               \
+    "reading an ML-DSA private key needs OpenSSL 3.5 or later; with this one, give its seed in "   \
+    "hex"
+
 struct passphrase {
     struct pl_span text;
     bool asked;
@@ -85,7 +89,8 @@ static pl_err expect_type(struct pl_import_key *key, const EVP_PKEY *pkey)
     const bool named =
         EVP_PKEY_is_a(pkey, "EC") && EVP_PKEY_get_group_name(pkey, group, sizeof(group), NULL);
     const char *name = named ? group : EVP_PKEY_get0_type_name(pkey);
-    const ASN1_OBJECT *id = OBJ_nid2obj(named ? OBJ_txt2nid(group) : EVP_PKEY_get_base_id(pkey));
+    const int known = EVP_PKEY_get_base_id(pkey); /* newer algorithms have only a name */
+    const ASN1_OBJECT *id = OBJ_nid2obj(name && (named || known <= 0) ? OBJ_txt2nid(name) : known);
     if (i2d_ASN1_OBJECT(id, NULL) <= (int)sizeof(oid))
         i2d_ASN1_OBJECT(id, &at);
     return pl_material_expect_curve(key, PL_LIT(""), pl_span(oid, (size_t)(at - oid)),
@@ -98,6 +103,9 @@ static bool take_private(struct pl_import_key *key, const EVP_PKEY *pkey)
     key->n = key->row->raw_max;
     if (key->row->family == PL_FAMILY_OKP)
         return EVP_PKEY_get_raw_private_key(pkey, key->raw, &key->n) == 1;
+    if (key->row->family == PL_FAMILY_ML_DSA)
+        return EVP_PKEY_get_octet_string_param(pkey, "seed", key->raw, key->n, &key->n) == 1 &&
+               key->n == key->row->raw_max;
     const bool ok = EVP_PKEY_get_bn_param(pkey, OSSL_PKEY_PARAM_PRIV_KEY, &scalar) == 1 &&
                     BN_bn2binpad(scalar, key->raw, (int)key->n) > 0;
     BN_clear_free(scalar);
@@ -149,6 +157,13 @@ static bool halves_match(EVP_PKEY *pkey)
     return match;
 }
 
+static bool has_private_key(const EVP_PKEY *pkey)
+{
+    size_t n = 0;
+    return EVP_PKEY_get_octet_string_param(pkey, OSSL_PKEY_PARAM_PRIV_KEY, NULL, 0, &n) == 1 &&
+           n > 0;
+}
+
 static pl_err take(struct pl_import_key *key, EVP_PKEY *pkey, const char *source)
 {
     if (EVP_PKEY_is_a(pkey, "RSA"))
@@ -160,6 +175,9 @@ static pl_err take(struct pl_import_key *key, EVP_PKEY *pkey, const char *source
                    ? PL_OK
                    : pl_hsm_explain(PL_FAIL(KEY_VALUE),
                                     "the private key does not match the public key beside it");
+    if (key->row->family == PL_FAMILY_ML_DSA && has_private_key(pkey))
+        return pl_hsm_explain(PL_FAIL(KEY_VALUE), "it is an expanded ML-DSA key without its seed, "
+                                                  "which a vault needs; export it with the seed");
     key->is_public = true;
     key->source = "a public key, which can only verify";
     PL_REQUIRE(take_public(key, pkey), IMPORT_KEY_FILE);
@@ -174,9 +192,14 @@ static bool is_certificate(struct pl_span file)
     return found;
 }
 
-static pl_err explain_absence(struct pl_span file, const struct passphrase *p)
+static bool knows_ml_dsa(void) { return OBJ_txt2nid("ML-DSA-65") != NID_undef; }
+
+static pl_err explain_absence(const struct pl_import_key *key, struct pl_span file,
+                              const struct passphrase *p)
 {
     const char *why = "no intact private or public key is in it";
+    if (p->asked && key->row->family == PL_FAMILY_ML_DSA && !knows_ml_dsa())
+        return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), NEEDS_ML_DSA);
     PL_REQUIRE(!p->asked || p->opened, IMPORT_PASSPHRASE);
     if (p->opened)
         why = "the PKCS#12 file opens, but has no private key, or uses a cipher that this OpenSSL "
@@ -185,6 +208,33 @@ static pl_err explain_absence(struct pl_span file, const struct passphrase *p)
         why = "it is a certificate; give the private key, or the output of `openssl x509 -pubkey` "
               "for a key that only verifies";
     return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "%s", why);
+}
+
+/* OpenSSL before 3.5 cannot decode ML-DSA. A public key needs no library, and a private one gets
+ * its true cause. Returns `otherwise` for any other file. */
+static pl_err read_ml_dsa(struct pl_import_key *key, struct pl_span file, pl_err otherwise)
+{
+    const struct pl_type_row *row = pl_type_row(PL_KEY_ML_DSA_65);
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    uint8_t pub[PL_KEY_PUBLIC_MAX], *room = pl_wr_take(&der, file.n);
+    struct pl_span block = pl_text_from(file, "-----BEGIN PRIVATE KEY");
+    const char *label = block.n ? "PRIVATE KEY" : "PUBLIC KEY";
+    size_t n = 0;
+    block = block.n ? block : pl_text_from(file, "-----BEGIN ");
+    if (room && block.n && pl_unpem(room, file.n, &n, &block, label) == PL_OK)
+        file = pl_span(room, n);
+    if (pl_public_from_spki(pub, row, file) == PL_OK) {
+        pl_hsm_enter();
+        PL_TRY(pl_material_expect(key, row->word));
+        return pl_material_store_public(key, PL_ARR(pub));
+    }
+    struct pl_rd all = pl_rd(file), info = pl_rd(pl_der(&all, PL_DER_SEQ));
+    (void)pl_der_uint(&info);
+    if (!pl_span_eq(pl_der(&info, PL_DER_SEQ), pl_type_oid(row)))
+        return otherwise;
+    PL_TRY(pl_material_expect(key, row->word));
+    return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "%s",
+                          knows_ml_dsa() ? "the ML-DSA key is damaged" : NEEDS_ML_DSA);
 }
 
 static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct passphrase *p)
@@ -196,7 +246,7 @@ static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct pa
     if (!pkey && !p->asked && !pl_text_from(file, "PRIVATE KEY-----").n)
         pkey = decode(file, false, p);
     if (!pkey)
-        return explain_absence(file, p);
+        return read_ml_dsa(key, file, explain_absence(key, file, p));
     return take(key, pkey, pem ? "a PEM private key" : "a DER private key");
 }
 

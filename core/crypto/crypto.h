@@ -1,10 +1,10 @@
 /* Primitives from OpenSSL 3.0 and libsodium, fetched once and kept in a context.
  *
  * The only folder that includes their headers (platform/tls, for libssl, stands beside it). A
- * context belongs to one thread. Nothing here draws entropy except ECDSA nonces (OpenSSL's own,
- * hedged): keys are made from bytes the caller brings. Errors: CRYPTO_FAILED when a library
- * refuses for reasons of its own, the named code where the input decides. Outputs are zero or
- * untouched on error.
+ * context belongs to one thread. Nothing here draws entropy except the nonces of ECDSA and ML-DSA
+ * (OpenSSL's own, hedged): keys are made from bytes the caller brings. Errors: CRYPTO_FAILED when a
+ * library refuses for reasons of its own, the named code where the input decides. Outputs are zero
+ * or untouched on error.
  */
 #ifndef PL_CRYPTO_CRYPTO_H
 #define PL_CRYPTO_CRYPTO_H

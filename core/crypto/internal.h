@@ -50,6 +50,7 @@ struct pl_crypto {
     struct secp256k1_context_struct *secp256k1;
     void (*secp256k1_free)(struct secp256k1_context_struct *);
     bool secp256k1_blinded;
+    bool post_quantum_known, post_quantum; /* see pl_has_post_quantum */
 };
 
 static inline void pl_kept_blinding_free(struct pl_kept_blinding *kept)

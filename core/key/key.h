@@ -136,7 +136,7 @@ bool pl_op_is_use(enum pl_op op);
 /* ---- The rows of key/type.def --------------------------------------------------------------- */
 
 /* The largest values that a row may have. */
-enum { PL_KEY_SECRET_MAX = 2400, PL_KEY_PUBLIC_MAX = 516, PL_SIGNATURE_MAX = 512 };
+enum { PL_KEY_SECRET_MAX = 2400, PL_KEY_PUBLIC_MAX = 1952, PL_SIGNATURE_MAX = 3309 };
 enum { PL_RSA_EXPONENT_BYTES = 4 };
 
 enum pl_type_kind { PL_TYPE_NONE = 0, PL_TYPE_SHARE, PL_TYPE_KEY, PL_TYPE_BLOB };
@@ -147,6 +147,7 @@ enum pl_family {
     PL_FAMILY_OKP,      /* an octet string (RFC 8410, RFC 8037) */
     PL_FAMILY_EC,       /* X || Y (RFC 5480); a signature is r || s */
     PL_FAMILY_RSA,      /* the modulus, and the exponent in PL_RSA_EXPONENT_BYTES (RFC 8017) */
+    PL_FAMILY_ML_DSA,   /* an octet string (FIPS 204); a vault needs pl_has_post_quantum() */
 };
 
 struct pl_type_row {
@@ -162,12 +163,13 @@ struct pl_type_row {
     size_t raw_min, raw_max; /* bytes of a private key, as it is imported and exported */
     size_t public_n, signature_n;
     size_t digest_n; /* of the SHA-2 hash that it signs by default; 0: it signs the whole message */
-    /* Generating a key takes seconds and using it milliseconds, so the vault generates it in
-     * another thread, and PL_LIMIT_SLOW_VERSIONS and PL_LIMIT_SLOW_BATCH apply. */
+    /* A use takes about a millisecond or more, the key is large, and generating it may take
+     * seconds. The vault generates it in another thread, and PL_LIMIT_SLOW_VERSIONS and
+     * PL_LIMIT_SLOW_BATCH apply. */
     bool slow;
     enum pl_family family;
     const char *curve; /* as JOSE names it */
-    const char *oid;   /* of the curve, as one DER element */
+    const char *oid;   /* of the curve or parameter set, as one DER element */
     /* Its names in other protocols; NULL or 0 where it has none. */
     const char *jws, *ssh, *transit;
     uint8_t agent; /* its number in the agent's protocol, which is never reassigned */
@@ -233,7 +235,7 @@ size_t pl_signature_bytes(const struct pl_type_row *row, enum pl_scheme scheme);
 
 /* The public bytes of a key version are what a vault shows of it: row->public_n bytes. The readers
  * below check the encoding, but not that a point is on its curve. */
-enum { PL_KEY_SPKI_MAX = 576 }; /* room for a writer of either encoding */
+enum { PL_KEY_SPKI_MAX = 2048 }; /* room for a writer of either encoding */
 
 /* The two numbers of an RSA key's public bytes, without leading zeros. */
 struct pl_rsa_public {

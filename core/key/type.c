@@ -1,4 +1,5 @@
 /* Dispatch by key type, and the checks that all types share. */
+#include "crypto/lattice.h"
 #include "key/internal.h"
 
 #include <string.h>
@@ -14,6 +15,13 @@ static const struct pl_type_functions *const functions[PL_KEY_TYPE_COUNT] = {
 const struct pl_type_functions *pl_type_functions(enum pl_key_type type)
 {
     return functions[(unsigned)type < PL_KEY_TYPE_COUNT ? type : PL_KEY_NONE];
+}
+
+pl_err pl_type_available(struct pl_crypto *c, enum pl_key_type type)
+{
+    PL_REQUIRE(pl_type_row(type)->family != PL_FAMILY_ML_DSA || pl_has_post_quantum(c),
+               NO_POST_QUANTUM);
+    return PL_OK;
 }
 
 /* ---- Helpers for the types ------------------------------------------------------------------ */
@@ -77,6 +85,7 @@ pl_err pl_type_import(struct pl_crypto *c, struct pl_key_material *out, enum pl_
     const struct pl_type_functions *f = pl_type_functions(type);
     pl_wipe(out, sizeof(*out));
     PL_REQUIRE(f->import, KEY_TYPE_OP);
+    PL_TRY(pl_type_available(c, type));
     out->row = pl_type_row(type);
     return finish_material(out, f->import(c, out, raw));
 }

@@ -9,6 +9,7 @@
  *   p384         scalar (48)             X || Y (96)               the 48-byte big-endian scalar
  *   secp256k1    scalar (32)             X || Y (64)               the 32-byte big-endian scalar
  *   rsa*         RSAPrivateKey (DER)     n || e (4)                the RSAPrivateKey of RFC 8017
+ *   ml_dsa_65    seed (32)               FIPS 204 key (1952)       the 32-byte seed
  *   x25519       scalar (32)             RFC 7748 point (32)       the 32 bytes
  *   p*_ecdh      as p256 and p384
  *   hmac_sha256  key (1 to 256)          -                         1 to 256 bytes
@@ -59,12 +60,13 @@ struct pl_open_key {
     struct pl_span secret, pub;
     struct pl_p256_signer *p256;
     struct pl_rsa *rsa;
+    struct pl_ml_dsa *ml_dsa;
     _Alignas(16) uint8_t cache[512];
 };
 
 struct pl_sign_input {
     struct pl_span data; /* the message, or its digest */
-    bool is_digest;      /* ed25519 refuses a digest */
+    bool is_digest;      /* ed25519 and ml_dsa_65 refuse a digest */
     enum pl_scheme scheme;
     struct pl_span path; /* bip32_seed only, such as m/44'/0'/0'/0/1; empty means m */
     /* Signing only. PL_SIGN_ENTROPY_BYTES that hedge a secp256k1 nonce (BIP-340: aux_rand), or NULL
@@ -115,11 +117,14 @@ struct pl_type_functions {
 
 /* Never NULL: an unknown type has no functions. */
 const struct pl_type_functions *pl_type_functions(enum pl_key_type type);
+/* NO_POST_QUANTUM if this process cannot generate, import or use a key of this type. It can still
+ * open and export one. */
+PL_CHECKED pl_err pl_type_available(struct pl_crypto *c, enum pl_key_type type);
 
 /* ---- New key versions ----------------------------------------------------------------------- */
 
 /* The key is a function of the entropy alone, and that function must never change: replicas rely on
- * it. For a type whose row says `slow`, this takes seconds. */
+ * it. For a type whose row says `slow`, this may take seconds. */
 PL_CHECKED pl_err pl_type_generate(struct pl_crypto *c, struct pl_key_material *out,
                                    enum pl_key_type type,
                                    const uint8_t entropy[static PL_KEY_ENTROPY_BYTES]);

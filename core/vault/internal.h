@@ -2,6 +2,7 @@
 #ifndef PL_VAULT_INTERNAL_H
 #define PL_VAULT_INTERNAL_H
 
+#include "crypto/hpke.h"
 #include "api/api.h"
 #include "policy/staged.h"
 #include "vault/map.h"
@@ -538,7 +539,7 @@ struct transfer_request {
     struct holders named;                        /* and of change.named */
     struct holders there;                        /* those that the target starts with */
     int64_t not_after_s;                         /* of the target's import key: */
-    uint8_t public_key[32];
+    struct pl_hpke_public public_key;
     /* As they were at the commit. `uses` also holds those that a create received. */
     struct birth birth;
     struct pl_wr uses;

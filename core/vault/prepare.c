@@ -527,6 +527,8 @@ static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
     const struct birth *b = &t->record->birth;
     if (pl_record_fits(t->record, t->call.op) != PL_OK)
         return PL_OK;
+    if (pl_op_is_use(t->asked)) /* also when it is only explained, as in a drill */
+        PL_TRY(pl_type_available(env->crypto, b->type));
     if (pl_op_is_use(t->call.op))
         return pl_prepare_uses(t, env);
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)

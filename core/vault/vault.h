@@ -386,8 +386,10 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
 
 /* ---- imports -------------------------------------------------------------------------------- */
 
-/* Appends the carrier of an import_key that is valid for seven days from env->now. */
-PL_CHECKED pl_err pl_import_key(struct pl_wr *out, const struct pl_env *env);
+enum pl_offer { PL_OFFER_X25519, PL_OFFER_HYBRID, PL_OFFER_HYBRID_ONLY };
+/* Appends the carrier of an import_key that is valid for seven days from env->now. It has a hybrid
+ * key only if one is asked for and OpenSSL has ML-KEM. */
+PL_CHECKED pl_err pl_import_key(struct pl_wr *out, const struct pl_env *env, enum pl_offer offer);
 
 /* ---- approvals for others ----------------------------------------------------------------------
  */

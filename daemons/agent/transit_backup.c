@@ -55,6 +55,8 @@ static pl_err set_type(struct transit_backup *b, const char *name)
     if (transit_cipher_key_bytes(name))
         b->cipher = name;
     PL_TRY(transit_type_find(&b->type, b->cipher ? "aes256-gcm96" : name));
+    if (b->type->family == PL_FAMILY_ML_DSA) /* a seed does not say its parameter set */
+        return TRANSIT_INVALID("import an ML-DSA key with `pleiad key import`");
     if (b->settings.derived && !b->cipher)
         return TRANSIT_INVALID("a derived key of type %s cannot be restored", name);
     return PL_OK;

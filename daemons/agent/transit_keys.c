@@ -5,6 +5,7 @@
 #include <string.h>
 
 enum { NOT_FOUND = 404, KEY_BYTES = 32 };
+#define ML_DSA_PARAMETER_SET "65"
 
 /* Keeps the keys of this mount that follow the name `after`. */
 static void narrow(struct agent_matches *all, const struct transit_exchange *x, const char *after)
@@ -52,6 +53,13 @@ pl_err transit_list(struct transit_exchange *x)
     return PL_OK;
 }
 
+static const char *version_name(const struct pl_type_row *type)
+{
+    if (type->family == PL_FAMILY_ML_DSA)
+        return "ml-dsa-" ML_DSA_PARAMETER_SET;
+    return pl_type_is_ecdsa(type) ? type->curve : type->transit;
+}
+
 /* A version of a symmetric key is only its time of creation. */
 static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t version,
                           uint32_t offset, const json_t *listed)
@@ -61,14 +69,13 @@ static pl_err add_version(json_t *versions, struct agent_key *key, uint32_t vers
     int64_t created_s = 0;
     json_t *entry;
     PL_TRY(pl_time_parse(&created_s, pl_span_str(created)));
-    const bool ecdsa = pl_type_is_ecdsa(key->type), pem = key->type->family != PL_FAMILY_OKP;
+    const bool pem = pl_type_is_ecdsa(key->type) || key->type->family == PL_FAMILY_RSA;
     if (key->type->public_n) {
         PL_TRY(agent_key_public(&public_key, key, version, pem ? PL_HSM_PEM : PL_HSM_RAW));
         json_t *text = pem ? json_string(pl_hsm_result_bytes(public_key, NULL))
                            : transit_encode(agent_result_span(public_key), 0, false);
-        entry =
-            json_pack("{ss ss ss so}", "certificate_chain", "", "creation_time", created, "name",
-                      ecdsa ? key->type->curve : key->type->transit, "public_key", text);
+        entry = json_pack("{ss ss ss so}", "certificate_chain", "", "creation_time", created,
+                          "name", version_name(key->type), "public_key", text);
     } else {
         entry = json_integer(created_s);
     }
@@ -128,6 +135,8 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
                   (int)key->exportable, "imported_key", origin && strcmp(origin, "imported") == 0,
                   "supports_decryption", cipher, "supports_derivation", transit_is_aes(key->type),
                   "supports_encryption", cipher, "supports_signing", key->type->public_n > 0);
+    if (key->type->family == PL_FAMILY_ML_DSA)
+        json_object_set_new(x->data, "parameter_set", json_string(ML_DSA_PARAMETER_SET));
     return PL_OK;
 }
 
@@ -170,6 +179,15 @@ pl_err transit_type_find(const struct pl_type_row **out, const char *wanted)
                          text);
 }
 
+static pl_err check_parameter_set(const json_t *body)
+{
+    uint32_t set = 0;
+    if (transit_number(&set, body, "parameter_set") == PL_OK &&
+        strcmp(pl_num(set), ML_DSA_PARAMETER_SET) == 0)
+        return PL_OK;
+    return TRANSIT_INVALID("parameter_set must be " ML_DSA_PARAMETER_SET);
+}
+
 static pl_err read_type(const struct pl_type_row **out, const struct transit_request *request)
 {
     const char *wanted = "aes256-gcm96";
@@ -182,7 +200,7 @@ static pl_err read_type(const struct pl_type_row **out, const struct transit_req
                              wanted);
     if (bytes && bytes != KEY_BYTES)
         return agent_explain(PL_FAIL(CALL_ARGUMENT), "key_size must be %d", KEY_BYTES);
-    return PL_OK;
+    return (*out)->family == PL_FAMILY_ML_DSA ? check_parameter_set(request->body) : PL_OK;
 }
 
 /* The settings come first, so that no request finds the key without them. */

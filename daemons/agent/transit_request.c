@@ -296,10 +296,11 @@ static pl_err read_hash(struct settings *s, const struct transit_request *reques
     PL_TRY(transit_text(&name, request->body, "hash_algorithm"));
     name = *request->argument ? request->argument : name;
     s->hash = hashes;
-    if (s->type->type == PL_KEY_ED25519 && s->prehashed) /* that would be Ed25519ph */
-        return TRANSIT_INVALID(
-            "only pure Ed25519 signatures are supported; prehashed must be false");
-    if (s->type->type == PL_KEY_ED25519 && strcmp(name, "none") == 0)
+    const bool pure = s->type->signature_n && !s->type->digest_n;
+    if (pure && s->prehashed) /* that would be Ed25519ph or HashML-DSA */
+        return TRANSIT_INVALID("only pure %s signatures are supported; prehashed must be false",
+                               s->type->curve ? s->type->curve : "ML-DSA");
+    if (pure && strcmp(name, "none") == 0)
         return PL_OK;
     for (size_t i = 0; i < (s->type->digest_n ? sizeof(hashes) / sizeof(*hashes) : 1); i++)
         if (strcmp(name, hashes[i].name) == 0) {

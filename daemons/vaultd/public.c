@@ -2,6 +2,7 @@
 #include "vaultd.h"
 
 #include "api/api.h"
+#include "crypto/lattice.h"
 
 #include <string.h>
 
@@ -46,7 +47,7 @@ static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struc
     memcpy(m->vault_id, vd->self.vault_id, sizeof(m->vault_id));
 }
 
-static pl_err read_status(struct worker *w, struct pl_wr *body)
+static pl_err write_status(struct worker *w, struct pl_wr *body, bool post_quantum)
 {
     struct vaultd *vd = w->vd;
     struct pl_vault_status s;
@@ -55,7 +56,20 @@ static pl_err read_status(struct worker *w, struct pl_wr *body)
     pl_vault_status(vd->vault, &s);
     pthread_mutex_unlock(&vd->mutex);
     put_status(vd, &s, &m);
+    m.has_post_quantum_keys = m.has_post_quantum_required = post_quantum;
+    m.post_quantum_keys = post_quantum && pl_has_post_quantum(w->env.crypto);
+    m.post_quantum_required = post_quantum && vaultd_requires_post_quantum(vd);
     return pl_api_write_status(body, &m);
+}
+
+static pl_err read_status(struct worker *w, struct pl_wr *body)
+{
+    return write_status(w, body, false);
+}
+
+static pl_err read_post_quantum_status(struct worker *w, struct pl_wr *body)
+{
+    return write_status(w, body, true);
 }
 
 static pl_err read_identity(struct worker *w, struct pl_wr *body)
@@ -85,12 +99,22 @@ static pl_err read_openapi(struct worker *w, struct pl_wr *body)
     return pl_wr_end(body);
 }
 
-static pl_err read_import_key(struct worker *w, struct pl_wr *body)
+bool vaultd_requires_post_quantum(struct vaultd *vd)
+{
+    pthread_mutex_lock(&vd->mutex);
+    struct pl_config *config = pl_vault_config(vd->vault);
+    const bool required = config && config->post_quantum;
+    pl_config_put(config);
+    pthread_mutex_unlock(&vd->mutex);
+    return required;
+}
+
+static pl_err write_offer(struct worker *w, struct pl_wr *body, enum pl_offer offer)
 {
     struct vaultd *vd = w->vd;
     struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     w->env.now = vaultd_now(vd);
-    PL_TRY(pl_import_key(&key, &w->env));
+    PL_TRY(pl_import_key(&key, &w->env, offer));
     struct pl_api_import_offer m = {.import_key = pl_wr_span(&key),
                                     .key_list = pl_wr_span(&vd->key_list)};
     pthread_mutex_lock(&vd->quote_mutex);
@@ -100,12 +124,27 @@ static pl_err read_import_key(struct worker *w, struct pl_wr *body)
     return e;
 }
 
+static pl_err read_import_key(struct worker *w, struct pl_wr *body)
+{
+    return write_offer(w, body, PL_OFFER_X25519);
+}
+
+static pl_err read_hybrid_import_key(struct worker *w, struct pl_wr *body)
+{
+    return write_offer(
+        w, body, vaultd_requires_post_quantum(w->vd) ? PL_OFFER_HYBRID_ONLY : PL_OFFER_HYBRID);
+}
+
 const struct public_page *public_page_at(struct pl_span path)
 {
     static const struct public_page pages[] = {
-        {"/v1/status", read_status, false},           {"/v1/identity", read_identity, false},
-        {"/v1/attestation", read_attestation, false}, {"/v1/import-key", read_import_key, true},
+        {"/v1/status", read_status, false},
+        {"/v1/identity", read_identity, false},
+        {"/v1/attestation", read_attestation, false},
+        {"/v1/import-key", read_import_key, true},
         {"/v1/openapi.json", read_openapi, false},
+        {"/v1/status?post_quantum", read_post_quantum_status, false},
+        {"/v1/import-key?hybrid", read_hybrid_import_key, true},
     };
     for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
         if (pl_span_is(path, pages[i].path))

@@ -537,12 +537,8 @@ static bool is_json(struct pl_span content_type)
  * recorded. */
 static pl_err check_key_exchange(struct worker *w, struct pl_conn *c)
 {
-    pthread_mutex_lock(&w->vd->mutex);
-    struct pl_config *config = pl_vault_config(w->vd->vault);
-    const bool required = config && config->post_quantum;
-    pl_config_put(config);
-    pthread_mutex_unlock(&w->vd->mutex);
-    PL_REQUIRE(!required || pl_conn_peer(c)->post_quantum, TLS_POST_QUANTUM);
+    PL_REQUIRE(pl_conn_peer(c)->post_quantum || !vaultd_requires_post_quantum(w->vd),
+               TLS_POST_QUANTUM);
     return PL_OK;
 }
 

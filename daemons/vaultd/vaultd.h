@@ -458,5 +458,6 @@ struct public_page {
 };
 /* NULL if no public page has this path. */
 const struct public_page *public_page_at(struct pl_span path);
+bool vaultd_requires_post_quantum(struct vaultd *vd); /* takes the state mutex */
 
 #endif

@@ -113,7 +113,7 @@ PL_API_CHECKED pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app
 
 /* Verifies an offer as pl_import_review() does, and seals the key to it. The result is the text of
  * the sealed import, which only that vault can open, once, for exactly the key that the offer
- * describes. Errors: those of pl_import_review(), IMPORT_KEY_TYPE. */
+ * describes. Errors: those of pl_import_review(), IMPORT_KEY_TYPE, HYBRID_REQUIRED. */
 PL_API_CHECKED pl_err pl_import_seal(struct pl_hsm_result **out, struct pl_app *app,
                                      const struct pl_anchor *anchor, struct pl_bytes offer,
                                      const struct pl_import_key *key);

@@ -33,7 +33,7 @@ extern "C" {
 #endif
 
 enum {
-    PL_HSM_BATCH_MAX = 256,       /* operations in one batch; 32 for an RSA key */
+    PL_HSM_BATCH_MAX = 256,       /* operations in one batch; 32 for RSA and ML-DSA */
     PL_HSM_DATA_MAX = 128 * 1024, /* bytes of one message or blob */
     PL_HSM_WRAP_MAX = 64 * 1024,  /* bytes of one plaintext */
     PL_HSM_CONTEXT_MAX = 4096,    /* bytes of a blob's context */
@@ -193,8 +193,8 @@ PL_API void pl_hsm_key_saw_version(struct pl_hsm_key *key, uint32_t version);
 struct pl_hsm_key_spec {
     size_t size;
     const char *name; /* 1 to 128 of A-Z a-z 0-9 . _ -, starting with a letter or digit */
-    /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "x25519",
-     * "p256_ecdh", "p384_ecdh", "aes256_gcm", "aes256_gcm_caller_iv", "hmac_sha256" or
+    /* "ed25519", "p256", "p384", "secp256k1", "rsa2048", "rsa3072", "rsa4096", "ml_dsa_65",
+     * "x25519", "p256_ecdh", "p384_ecdh", "aes256_gcm", "aes256_gcm_caller_iv", "hmac_sha256" or
      * "bip32_seed". */
     const char *type;
     /* A policy in which principals.owner.OWNER_NAME is replaced by the owner's key at the vault.
@@ -323,7 +323,7 @@ PL_API_CHECKED pl_err pl_hsm_batch_start(struct pl_hsm_key *key, const struct pl
  * NULL. */
 
 /* Signs a message, or with options.digest its digest. The result is the raw signature, which has
- * 64 bytes, 96 for p384, or as many as an RSA modulus. */
+ * 64 bytes, 96 for p384, 3309 for ml_dsa_65, or as many as an RSA modulus. */
 PL_API_CHECKED pl_err pl_hsm_sign(struct pl_hsm_key *key, const void *message, size_t n,
                                   const struct pl_hsm_options *options, struct pl_hsm_result **out);
 PL_API_CHECKED pl_err pl_hsm_sign_start(struct pl_hsm_key *key, const void *message, size_t n,
@@ -418,7 +418,7 @@ PL_API_CHECKED pl_err pl_hsm_approval_request(struct pl_hsm_key *key,
 /* ---- Formats --------------------------------------------------------------------------------- */
 
 enum pl_hsm_format {
-    PL_HSM_RAW = 0,  /* key: the Ed25519 point, 0x04 || X || Y, or RSAPublicKey */
+    PL_HSM_RAW = 0,  /* key: Ed25519 or ML-DSA bytes, 0x04 || X || Y, or RSAPublicKey */
     PL_HSM_DER,      /* key: SubjectPublicKeyInfo (RFC 5280). Signature: as in a certificate */
     PL_HSM_PEM,      /* key only: PUBLIC KEY (RFC 7468) */
     PL_HSM_SSH,      /* key: a line of authorized_keys. Signature: OpenSSH's armored SSHSIG */

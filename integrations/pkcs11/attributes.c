@@ -40,6 +40,8 @@ CK_KEY_TYPE p11_key_type_of(unsigned type)
         return CKK_RSA;
     if (row->family == PL_FAMILY_EC)
         return CKK_EC;
+    if (row->family == PL_FAMILY_ML_DSA)
+        return P11_ML_DSA_KEY;
     return pl_type_has(row, PL_OP_AGREE) ? P11_MONTGOMERY : CKK_EC_EDWARDS;
 }
 
@@ -106,6 +108,8 @@ enum source {
     MODULUS,
     MODULUS_BITS,
     EXPONENT,
+    PARAMETER_SET,
+    PUBLIC_VALUE,
     KEY_INFO,
     CONTENTS,
     SERIAL,
@@ -159,6 +163,8 @@ static const struct attribute {
     {CKA_MODULUS, PAIR, MODULUS},
     {CKA_MODULUS_BITS, PAIR, MODULUS_BITS},
     {CKA_PUBLIC_EXPONENT, PAIR, EXPONENT},
+    {P11_PARAMETER_SET, PAIR, PARAMETER_SET},
+    {CKA_VALUE, PUBLIC, PUBLIC_VALUE},
     {CKA_PUBLIC_KEY_INFO, PAIR, KEY_INFO},
     {CKA_SUBJECT, PAIR | CERTIFICATE, SUBJECT},
     {CKA_CERTIFICATE_TYPE, CERTIFICATE, ZERO},     /* CKC_X_509 */
@@ -199,19 +205,21 @@ static bool is_of_rsa(enum source source)
 static bool applies(enum source source, const struct p11_object *o)
 {
     const bool rsa = p11_key_type_of(o->key.type) == CKK_RSA;
+    const bool ml_dsa = p11_key_type_of(o->key.type) == P11_ML_DSA_KEY;
     if (is_of_rsa(source))
         return rsa;
-    return !rsa || (source != CURVE && source != POINT);
+    if (source == PARAMETER_SET || source == PUBLIC_VALUE)
+        return ml_dsa;
+    return !(rsa || ml_dsa) || (source != CURVE && source != POINT);
 }
 
 static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum source source)
 {
     const struct pl_type_row *row = pl_type_row_of_agent(o->key.type);
-    const struct pl_span stored[SENSITIVE] = {[CURVE] = pl_type_oid(row),
-                                              [CONTENTS] = o->certificate.der,
-                                              [SERIAL] = o->certificate.serial,
-                                              [ISSUER] = o->certificate.issuer,
-                                              [SUBJECT] = o->certificate.subject};
+    const struct pl_span stored[SENSITIVE] = {
+        [CURVE] = pl_type_oid(row),       [PUBLIC_VALUE] = o->key.public_key,
+        [CONTENTS] = o->certificate.der,  [SERIAL] = o->certificate.serial,
+        [ISSUER] = o->certificate.issuer, [SUBJECT] = o->certificate.subject};
     switch ((int)source) {
     case ZERO:
         return number(w, 0);
@@ -221,6 +229,8 @@ static struct pl_span compute(struct pl_wr *w, const struct p11_object *o, enum 
         return number(w, p11_key_type_of(o->key.type));
     case KEY_LENGTH:
         return number(w, SECRET_BYTES);
+    case PARAMETER_SET:
+        return number(w, P11_ML_DSA_65);
     case LABEL:
         return label(w, o);
     case ID:

@@ -144,6 +144,18 @@ static CK_RV choose_modulus(unsigned *out, const struct p11_mechanism *m, const 
     return p11_refuse(CKR_KEY_SIZE_RANGE, "RSA keys have 2048, 3072 or 4096 bits");
 }
 
+static CK_RV choose_type(unsigned *out, const struct p11_mechanism *m, const struct templates *t)
+{
+    const CK_ULONG set = P11_ML_DSA_65;
+    if (m->key_type != P11_ML_DSA_KEY)
+        return (m->key_type == CKK_RSA ? choose_modulus : choose_curve)(out, m, t);
+    P11_REQUIRE(either(t, P11_PARAMETER_SET).n, CKR_TEMPLATE_INCOMPLETE);
+    if (!pl_span_eq(either(t, P11_PARAMETER_SET), pl_span(&set, sizeof(set))))
+        return p11_refuse(CKR_ATTRIBUTE_VALUE_INVALID, "the parameter set is CKP_ML_DSA_65");
+    *out = pl_type_row(PL_KEY_ML_DSA_65)->agent;
+    return CKR_OK;
+}
+
 CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
                         CK_ATTRIBUTE *public_attributes, CK_ULONG public_n,
                         CK_ATTRIBUTE *private_attributes, CK_ULONG private_n,
@@ -158,7 +170,7 @@ CK_RV C_GenerateKeyPair(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism,
     P11_SESSION(s, handle);
     P11_REQUIRE(out_public && out_private, CKR_ARGUMENTS_BAD);
     P11_TRY(check(&m, s, mechanism, CKF_GENERATE_KEY_PAIR, &t));
-    P11_TRY((m->key_type == CKK_RSA ? choose_modulus : choose_curve)(&type, m, &t));
+    P11_TRY(choose_type(&type, m, &t));
     P11_REQUIRE(describes(t.main, CKO_PRIVATE_KEY, type) &&
                     describes(t.public_key, CKO_PUBLIC_KEY, type),
                 CKR_TEMPLATE_INCONSISTENT);

@@ -25,11 +25,19 @@
 #define P11_BIT(n)       (1U << (n))
 
 /* libp11 0.4.12 finds no private key on a token that has an Ed25519 one, hence the second slot.
- * X25519 keys are there too. */
+ * X25519 and ML-DSA keys are there too. */
 enum { P11_SLOT_MAIN, P11_SLOT_ED25519, P11_SLOTS };
 
 /* From PKCS#11 3.0, which the header predates: CKK_EC_MONTGOMERY and its way to generate keys. */
 enum { P11_MONTGOMERY = 0x41, P11_MONTGOMERY_KEY_PAIR_GEN = 0x1056 };
+/* From PKCS#11 3.2: CKK_ML_DSA, its two mechanisms, CKA_PARAMETER_SET and CKP_ML_DSA_65. */
+enum {
+    P11_ML_DSA_KEY = 0x4a,
+    P11_ML_DSA_KEY_PAIR_GEN = 0x1c,
+    P11_ML_DSA = 0x1d,
+    P11_PARAMETER_SET = 0x61d,
+    P11_ML_DSA_65 = 2,
+};
 
 /* ---- module.c -------------------------------------------------------------------------------- */
 
@@ -79,8 +87,8 @@ struct p11_mechanism {
     CK_FLAGS flags;
     CK_KEY_TYPE key_type;
     enum p11_hash hash;
-    CK_ULONG key_size; /* of a secret key or of Ed25519, in the unit that the standard gives this
-                          mechanism */
+    CK_ULONG
+    key_size; /* if there is only one, in the unit that the standard gives this mechanism */
 };
 
 extern const struct p11_mechanism p11_mechanisms[]; /* ends with an entry without flags */

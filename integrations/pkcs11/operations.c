@@ -131,6 +131,25 @@ static CK_RV start_rsa(struct p11_operation *op, const CK_MECHANISM *m)
     return op->associated.bad ? CKR_HOST_MEMORY : CKR_OK;
 }
 
+/* The parameter is optional, and is a CK_SIGN_ADDITIONAL_CONTEXT of PKCS#11 3.2. */
+static CK_RV start_ml_dsa(const CK_MECHANISM *m)
+{
+    enum { HEDGE_REQUIRED = 1 };
+    struct {
+        CK_ULONG hedge;
+        CK_BYTE *context;
+        CK_ULONG context_bytes;
+    } p;
+    if (m->ulParameterLen == 0)
+        return CKR_OK;
+    P11_REQUIRE(m->pParameter && m->ulParameterLen == sizeof(p), CKR_MECHANISM_PARAM_INVALID);
+    memcpy(&p, m->pParameter, sizeof(p));
+    if (p.hedge > HEDGE_REQUIRED || p.context_bytes)
+        return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
+                          "ML-DSA signatures are hedged, and have an empty context");
+    return CKR_OK;
+}
+
 static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
 {
     const struct pl_type_row *row = pl_type_row_of_agent(op->key->type);
@@ -142,6 +161,8 @@ static CK_RV start_proof(struct p11_operation *op, const CK_MECHANISM *m)
         P11_REQUIRE(bytes >= MAC_MIN && bytes <= MAC_BYTES, CKR_MECHANISM_PARAM_INVALID);
     } else if (op->mechanism->key_type == CKK_RSA) {
         P11_TRY(start_rsa(op, m));
+    } else if (m->mechanism == P11_ML_DSA) {
+        P11_TRY(start_ml_dsa(m));
     } else {
         P11_REQUIRE(m->ulParameterLen == 0, CKR_MECHANISM_PARAM_INVALID);
     }
@@ -296,7 +317,7 @@ static CK_RV perform(struct p11_reply *reply, struct p11_operation *op, struct p
                                              {0, PL_AGENT_DECRYPT}};
     const bool secret = op->key->public_key.n == 0;
     const bool ecdsa = p11_key_type_of(op->key->type) == CKK_EC;
-    struct pl_wr extra PL_CLEANUP(pl_wr_free) = pl_wr_heap(ASSOCIATED_MAX);
+    struct pl_wr extra PL_CLEANUP(pl_wr_free) = pl_wr_heap(ASSOCIATED_MAX + PL_KEY_SPKI_MAX);
     uint8_t digest[SHA512_DIGEST_LENGTH];
     pl_wr_bytes(&extra, op->use == P11_VERIFY ? proof : pl_wr_span(&op->associated));
     pl_wr_bytes(&extra, op->key->public_key);

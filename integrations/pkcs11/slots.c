@@ -30,6 +30,8 @@ const struct p11_mechanism p11_mechanisms[] = {
     {CKM_SHA384_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_SHA384, 0},
     {CKM_SHA512_RSA_PKCS_PSS, SIGNS, CKK_RSA, P11_SHA512, 0},
     {CKM_RSA_PKCS_OAEP, CKF_ENCRYPT | CKF_DECRYPT, CKK_RSA, P11_UNHASHED, 0},
+    {P11_ML_DSA_KEY_PAIR_GEN, CKF_GENERATE_KEY_PAIR, P11_ML_DSA_KEY, P11_UNHASHED, 1952},
+    {P11_ML_DSA, SIGNS, P11_ML_DSA_KEY, P11_UNHASHED, 1952},
     {CKM_AES_KEY_GEN, CKF_GENERATE, CKK_AES, P11_UNHASHED, 32},
     {CKM_AES_GCM, CKF_ENCRYPT | CKF_DECRYPT, CKK_AES, P11_UNHASHED, 32},
     {CKM_GENERIC_SECRET_KEY_GEN, CKF_GENERATE, CKK_GENERIC_SECRET, P11_UNHASHED, 256},
@@ -45,10 +47,13 @@ static const struct {
     [P11_SLOT_ED25519] = {"Pleiad agent, Ed25519 keys", "pleiad-ed25519", "1"},
 };
 
-CK_SLOT_ID p11_slot_of(unsigned type)
+static CK_SLOT_ID slot_for(CK_KEY_TYPE type)
 {
-    return pl_type_row_of_agent(type)->family == PL_FAMILY_OKP ? P11_SLOT_ED25519 : P11_SLOT_MAIN;
+    const bool newer = type == CKK_EC_EDWARDS || type == P11_MONTGOMERY || type == P11_ML_DSA_KEY;
+    return newer ? P11_SLOT_ED25519 : P11_SLOT_MAIN;
 }
+
+CK_SLOT_ID p11_slot_of(unsigned type) { return slot_for(p11_key_type_of(type)); }
 
 uint32_t p11_newest_type(void)
 {
@@ -66,9 +71,7 @@ bool p11_mechanism_takes(const struct p11_mechanism *m, unsigned type)
 
 static bool offers(CK_SLOT_ID slot, const struct p11_mechanism *m)
 {
-    return slot == (m->key_type == CKK_EC_EDWARDS || m->key_type == P11_MONTGOMERY
-                        ? P11_SLOT_ED25519
-                        : P11_SLOT_MAIN);
+    return slot == slot_for(m->key_type);
 }
 
 static void find_key_sizes(CK_MECHANISM_INFO *info, const struct p11_mechanism *m)

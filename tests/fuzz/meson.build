@@ -39,7 +39,7 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
-  'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'luks', 'note', 'pack', 'policy', 'qe_identity',
+  'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Key agreement against OpenSSL, its approvals, and age with the plugin. TAP."""
-import ctypes
 import json
 import os
 import sys
@@ -8,7 +7,8 @@ import sys
 sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
 os.environ['PATH'] = os.path.dirname(os.path.abspath(os.environ['AGE_PLUGIN'])) + ':' + os.environ['PATH']
 
-from programs import MODULE, PKCS11_TOOL, contents, public, refused, to_file  # noqa: E402
+from cryptoki import Module  # noqa: E402
+from programs import PKCS11_TOOL, contents, public, refused, to_file  # noqa: E402
 from world import PLEIAD, Agent, end, must, ok, play, pleiad, read, run, write  # noqa: E402
 
 TYPES = {'x25519': ('x25519',), 'p256_ecdh': ('ec', '-pkeyopt', 'ec_paramgen_curve:P-256'),
@@ -97,37 +97,12 @@ def age():
 
 def derive_x25519(label, peer):
     """The result of C_DeriveKey, and the secret. No program of Debian 12 knows this type of key."""
-    module, functions, word = ctypes.CDLL(MODULE), ctypes.POINTER(ctypes.c_void_p)(), ctypes.c_ulong
-    module.C_GetFunctionList(ctypes.byref(functions))
-    positions = {'Initialize': 1, 'Finalize': 2, 'OpenSession': 13, 'DestroyObject': 23, 'GetAttributeValue': 25,
-                 'FindObjectsInit': 27, 'FindObjects': 28, 'DeriveKey': 63}
-    kept = []
-
-    def words(*values):
-        kept.append((word * len(values))(*values))
-        return ctypes.addressof(kept[-1])
-
-    def buffer(data):
-        kept.append(ctypes.create_string_buffer(data))
-        return ctypes.addressof(kept[-1]), len(data)
-
-    def call(name, *args):
-        return ctypes.CFUNCTYPE(word, *[word] * len(args))(functions[positions[name]])(*args)
-
-    def value(address):
-        return word.from_address(address).value
-
-    session, key, derived, secret = words(0), words(0), words(0), buffer(bytes(32))
-    call('Initialize', 0)
-    call('OpenSession', 1, 4, 0, 0, session)
-    call('FindObjectsInit', value(session), words(0, words(3), 8, 3, *buffer(label)), 2)
-    call('FindObjects', value(session), key, 1, words(0))
-    parameter = words(1, 0, 0, *reversed(buffer(peer)))
-    result = call('DeriveKey', value(session), words(0x1050, parameter, 40), value(key), 0, 0, derived)
-    call('GetAttributeValue', value(session), value(derived), words(0x11, *secret), 1)
-    gone = [call('DestroyObject', value(session), value(derived)) for _ in range(2)] == [0, 0x82]
-    call('Finalize', 0)
-    return result, gone and ctypes.string_at(*secret)
+    with Module() as m:
+        derived, parameter = m.words(0), m.words(1, 0, 0, *reversed(m.buffer(peer)))
+        result = m.call('DeriveKey', m.session, m.words(0x1050, parameter, 40), m.find(3, label), 0, 0, derived)
+        secret = m.attribute(m.value(derived), 0x11)
+        gone = [m.call('DestroyObject', m.session, m.value(derived)) for _ in range(2)] == [0, 0x82]
+    return result, gone and secret
 
 
 def pkcs11():

@@ -2,6 +2,7 @@
 #ifndef PL_TESTS_KEYTYPES_KEYS_H
 #define PL_TESTS_KEYTYPES_KEYS_H
 
+#include "crypto/hpke.h"
 #include "key/type.h"
 #include "tests/test.h"
 
@@ -52,6 +53,17 @@ static inline pl_err import_key(struct test_key *k, enum pl_key_type type, struc
 static inline bool is_large_rsa(enum pl_key_type type)
 {
     return type == PL_KEY_RSA3072 || type == PL_KEY_RSA4096;
+}
+
+/* ML-DSA and the hybrid KEM are tested when post_quantum.py runs these tests with OpenSSL 3.5. */
+static inline bool is_left_out(enum pl_key_type type)
+{
+    return is_large_rsa(type) || pl_type_available(crypto(), type) != PL_OK;
+}
+
+static inline enum pl_hpke_kem best_kem(void)
+{
+    return pl_has_post_quantum(crypto()) ? PL_HPKE_HYBRID : PL_HPKE_X25519;
 }
 
 static inline pl_err generate_key(struct test_key *k, enum pl_key_type type, uint64_t seed)

@@ -1,14 +1,15 @@
 # The key types of core/key and the primitives under them.
 foreach name, suites : {'types': ['unit'], 'vectors': ['kat'], 'residue': ['unit', 'plain']}
-  test('keytypes_' + name, executable('keytypes_' + name, 'test_' + name + '.c', c_args: test_args,
-    include_directories: test_inc, link_with: [lib_test] + core_libs, dependencies: crypto_deps + [jansson]),
-    suite: suites, protocol: 'tap', timeout: 120)
+  exe = executable('keytypes_' + name, 'test_' + name + '.c', c_args: test_args,
+    include_directories: test_inc, link_with: [lib_test] + core_libs, dependencies: crypto_deps + [jansson])
+  test('keytypes_' + name, exe, suite: suites, protocol: 'tap', timeout: 120)
+  post_quantum_units += exe
 endforeach
 
 if get_option('ct_check')
   keytypes_wraps = []
   foreach function : ['secp256k1_ecdsa_sign', 'secp256k1_keypair_create', 'secp256k1_schnorrsig_sign_custom',
-                      'EVP_CipherFinal_ex', 'crypto_scalarmult']
+                      'EVP_CipherFinal_ex', 'crypto_scalarmult', 'BN_bin2bn']
     keytypes_wraps += '-Wl,--wrap=' + function
   endforeach
   test('ct_keytypes', executable('ct_keytypes', 'test_ct.c', c_args: optimised_args, include_directories: test_inc,
@@ -40,5 +41,5 @@ test('keytypes_generation', find_program('generation.py'), suite: ['e2e', 'long'
 test('keytypes_formats', find_program('formats.py'), suite: 'e2e', kwargs: keytypes_with_programs)
 test('keytypes_agreement', find_program('agreement.py'), suite: ['e2e', 'plain'], kwargs: keytypes_with_programs)
 test('keytypes_openpgp', find_program('openpgp.py'), suite: 'e2e', kwargs: keytypes_with_programs)
-test('keytypes_post_quantum', find_program('post_quantum.py'), suite: ['e2e', 'plain', 'long'],
+test('keytypes_post_quantum', find_program('post_quantum.py'), args: post_quantum_units, suite: ['e2e', 'plain', 'long'],
   kwargs: keytypes_with_programs)

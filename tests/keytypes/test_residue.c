@@ -14,6 +14,7 @@ static struct {
     uint8_t entropy[PL_KEY_ENTROPY_BYTES], scratch[SECRET];
     struct test_key key;
     struct pl_key_material child;
+    struct pl_hpke_private hpke;
     uint8_t patterns[SECRETS_MAX * FORMS * SECRET];
     size_t patterns_n;
 } * own;
@@ -104,7 +105,7 @@ TEST(closing_leaves_no_key)
 {
     for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
         const struct pl_type_functions *f = pl_type_functions(type);
-        if (!f->generate || is_large_rsa(type))
+        if (!f->generate || is_left_out(type))
             continue;
         start(type);
         NEED(CHECK_OK(pl_type_generate(crypto(), &own->key.material, type, own->entropy)));
@@ -133,15 +134,19 @@ TEST(closing_leaves_no_key)
 TEST(hpke_leaves_no_key)
 {
     const struct pl_hpke_binding binding = {0};
-    uint8_t pub[PL_HPKE_PUB_BYTES], sealed[SECRET + PL_HPKE_OVERHEAD], seed[32] = {1};
-    start(100);
-    CHECK_OK(pl_hpke_keypair(crypto(), own->scratch, pub, own->entropy));
-    look_for(own->scratch);
-    look_for(own->entropy + SECRET);
-    CHECK_OK(pl_hpke_seal(crypto(), sealed, pub, seed, &binding,
-                          pl_span(own->entropy + SECRET, SECRET)));
-    CHECK_OK(pl_hpke_open(crypto(), own->child.secret, own->scratch, &binding, PL_ARR(sealed)));
-    CHECK(search() == 0);
+    uint8_t sealed[SECRET + PL_HPKE_OVERHEAD_MAX], entropy[PL_HPKE_ENTROPY_BYTES] = {1};
+    struct pl_hpke_public pub;
+    for (enum pl_hpke_kem kem = PL_HPKE_X25519; kem <= best_kem(); kem++) {
+        start(100 + kem);
+        CHECK_OK(pl_hpke_keypair(crypto(), &own->hpke, &pub, kem, own->entropy));
+        look_for(own->hpke.key);
+        look_for(own->entropy + SECRET);
+        CHECK_OK(pl_hpke_seal(crypto(), sealed, &pub, entropy, &binding,
+                              pl_span(own->entropy + SECRET, SECRET)));
+        CHECK_OK(pl_hpke_open(crypto(), own->child.secret, &own->hpke, &binding,
+                              pl_span(sealed, SECRET + pl_hpke_overhead(kem))));
+        CHECK(search() == 0);
+    }
 }
 
 TEST_MAIN()

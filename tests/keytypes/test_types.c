@@ -24,7 +24,7 @@ TEST(an_export_imports_as_the_same_key)
         TEST_KEY(again);
         uint8_t raw[PL_KEY_SECRET_MAX];
         struct pl_wr w = pl_wr_fixed(raw, sizeof(raw));
-        if (is_large_rsa(type))
+        if (is_left_out(type))
             continue;
         if (!pl_type_functions(type)->generate) {
             CHECK_ERR(generate_key(&key, type, 1), KEY_TYPE_OP);
@@ -110,7 +110,7 @@ TEST(signatures_verify_with_the_public_bytes)
 {
     struct pl_sign_input in = {.data = PL_LIT("message"), .entropy = zeros};
     for (enum pl_key_type type = 0; type < PL_KEY_TYPE_COUNT; type++) {
-        if (!pl_op_fits(PL_OP_SIGN, type) || is_large_rsa(type))
+        if (!pl_op_fits(PL_OP_SIGN, type) || is_left_out(type))
             continue;
         check_signature(type, in);
         check_signature(type, (struct pl_sign_input){0});
@@ -200,7 +200,7 @@ TEST(a_public_key_imports_as_a_key_that_only_verifies)
         uint8_t spki[PL_KEY_SPKI_MAX];
         struct pl_wr w = pl_wr_fixed(spki, sizeof(spki));
         const struct pl_type_row *row = pl_type_row(type);
-        if (!pl_type_has(row, PL_OP_VERIFY) || type == PL_KEY_BIP32_SEED || is_large_rsa(type))
+        if (!pl_type_has(row, PL_OP_VERIFY) || type == PL_KEY_BIP32_SEED || is_left_out(type))
             continue;
         NEED(CHECK_OK(generate_key(&key, type, 8)));
         CHECK_ERR(pl_public_to_spki(&w, row, pl_span(zeros, row->public_n - 1)), KEY_SIZE);
@@ -212,7 +212,8 @@ TEST(a_public_key_imports_as_a_key_that_only_verifies)
                              pl_wr_span(&w)),
                   KEY_VALUE);
         memset(spki + w.n - 32, 0, 32);
-        CHECK_ERR(import_key(&verifier, type, pl_wr_span(&w)), KEY_VALUE);
+        if (row->family != PL_FAMILY_ML_DSA) /* any bytes are such a key */
+            CHECK_ERR(import_key(&verifier, type, pl_wr_span(&w)), KEY_VALUE);
     }
 }
 
@@ -237,7 +238,7 @@ TEST(each_row_describes_its_functions)
         /* The agent's numbers are distinct and have no gap. */
         CHECK(!row->agent || pl_type_row_of_agent(row->agent) == row);
         CHECK(row->agent <= 1 || pl_type_row_of_agent(row->agent - 1u)->agent);
-        if (is_large_rsa(type))
+        if (is_left_out(type))
             continue;
         NEED(CHECK_OK(generate_key(&key, type, 9)));
         CHECK(key.material.secret_n <= 2 * row->raw_max);
@@ -418,23 +419,132 @@ TEST(a_tag_may_be_truncated_to_16_bytes)
     CHECK_ERR(pl_type_mac_verify(&key.open, message, PL_ARR(tag)), MAC_SIZE);
 }
 
-TEST(hpke_opens_only_as_it_was_sealed)
+TEST(ml_dsa_needs_openssl_3_5_except_for_an_export)
 {
-    uint8_t priv[32], pub[32], seed[32] = {1}, sealed[3 + PL_HPKE_OVERHEAD], plain[3];
+    TEST_KEY(key);
+    uint8_t raw[PL_SIGNATURE_MAX];
+    struct pl_wr w = pl_wr_fixed(raw, sizeof(raw));
+    const enum pl_code expected = pl_has_post_quantum(crypto()) ? PL_E_OK : PL_E_NO_POST_QUANTUM;
+    CHECK(pl_err_code(generate_key(&key, PL_KEY_ML_DSA_65, 1)) == expected);
+    pl_type_open(&key.open, crypto(), PL_KEY_ML_DSA_65, pl_span(zeros, 32), public_of(&key));
+    CHECK(pl_err_code(pl_type_sign(&key.open, raw, &(struct pl_sign_input){0})) == expected);
+    CHECK_OK(pl_type_export(&key.open, &w));
+    CHECK_BYTES(pl_wr_span(&w), pl_span(zeros, 32));
+}
+
+static void refuses_peer(struct test_key *key, struct pl_span peer)
+{
+    uint8_t shared[PL_P384_PRIV_BYTES];
+    CHECK_ERR(pl_type_agree(&key->open, shared, peer), AGREE_PEER);
+}
+
+TEST(x25519_refuses_every_point_of_small_order)
+{
+    static const char *const points[] = {
+        "0000000000000000000000000000000000000000000000000000000000000000",
+        "0100000000000000000000000000000000000000000000000000000000000000",
+        "e0eb7a7c3b41b8ae1656e3faf19fc46ada098deb9c32b1fd866205165f49b800",
+        "5f9c95bca3508c24b1d0b1559c83ef5b04445cc4581c8e86d8224eddd09f1157",
+        "ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f", /* p - 1, p and p + 1 */
+        "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
+        "eeffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f"};
+    TEST_KEY(key);
+    uint8_t point[PL_X25519_BYTES];
+    NEED(CHECK_OK(generate_key(&key, PL_KEY_X25519, 1)));
+    for (size_t i = 0; i < sizeof(points) / sizeof(*points); i++) {
+        memcpy(point, test_hex(points[i]).p, sizeof(point));
+        refuses_peer(&key, PL_ARR(point));
+        point[31] |= 0x80;
+        refuses_peer(&key, PL_ARR(point));
+    }
+    refuses_peer(&key, pl_span(key.material.pub, 31));
+}
+
+TEST(ecdh_refuses_all_but_an_uncompressed_point_of_its_curve)
+{
+    static const enum pl_key_type types[] = {PL_KEY_P256_ECDH, PL_KEY_P384_ECDH};
+    for (size_t i = 0; i < 2; i++) {
+        TEST_KEY(key);
+        TEST_KEY(other);
+        uint8_t point[1 + PL_P384_PUB_BYTES] = {4}, shared[PL_P384_PRIV_BYTES];
+        const size_t n = pl_type_row(types[i])->public_n;
+        const struct pl_span whole = pl_span(point, 1 + n);
+        NEED(CHECK_OK(generate_key(&key, types[i], 1)));
+        refuses_peer(&key, whole);          /* (0, 0) */
+        refuses_peer(&key, PL_LIT("\x00")); /* infinity */
+        memset(point + 1, 0xff, n);         /* outside the field */
+        refuses_peer(&key, whole);
+        NEED(CHECK_OK(generate_key(&other, PL_KEY_SECP256K1, 1)));
+        memcpy(point + 1, other.material.pub, n);
+        refuses_peer(&key, whole);
+        memcpy(point + 1, key.material.pub, n);
+        CHECK_OK(pl_type_agree(&key.open, shared, whole));
+        point[n] ^= 1;
+        refuses_peer(&key, whole);
+        point[n] ^= 1;
+        point[0] = 6 + (point[n] & 1); /* the hybrid and the compressed form of X9.62 */
+        refuses_peer(&key, whole);
+        point[0] -= 4;
+        refuses_peer(&key, pl_span(point, 1 + n / 2));
+    }
+}
+
+static void check_hpke(enum pl_hpke_kem kem)
+{
+    uint8_t entropy[PL_HPKE_ENTROPY_BYTES] = {1}, sealed[3 + PL_HPKE_OVERHEAD_MAX], plain[3];
+    const struct pl_span whole = pl_span(sealed, 3 + pl_hpke_overhead(kem));
+    const size_t point_at = pl_hpke_overhead(kem) - PL_GCM_TAG_BYTES - PL_X25519_BYTES;
     const struct pl_hpke_binding binding = {PL_LIT("info"), PL_LIT("aad")};
     const struct pl_hpke_binding others[] = {{binding.info, binding.info},
                                              {binding.aad, binding.aad}};
-    CHECK_OK(pl_hpke_keypair(crypto(), priv, pub, zeros));
-    CHECK_ERR(pl_hpke_seal(crypto(), sealed, zeros, seed, &binding, PL_LIT("key")), KEY_VALUE);
-    CHECK_OK(pl_hpke_seal(crypto(), sealed, pub, seed, &binding, PL_LIT("key")));
-    CHECK_OK(pl_hpke_open(crypto(), plain, priv, &binding, PL_ARR(sealed)));
+    struct pl_hpke_private priv, other = {kem, {1}};
+    struct pl_hpke_public pub;
+    NEED(CHECK_OK(pl_hpke_keypair(crypto(), &priv, &pub, kem, zeros)));
+    CHECK_OK(pl_hpke_seal(crypto(), sealed, &pub, entropy, &binding, PL_LIT("key")));
+    CHECK_OK(pl_hpke_open(crypto(), plain, &priv, &binding, whole));
     CHECK_BYTES(PL_ARR(plain), PL_LIT("key"));
     for (size_t i = 0; i < 2; i++)
-        CHECK_ERR(pl_hpke_open(crypto(), plain, priv, &others[i], PL_ARR(sealed)), HPKE_OPEN);
-    CHECK_ERR(pl_hpke_open(crypto(), plain, seed, &binding, PL_ARR(sealed)), HPKE_OPEN);
+        CHECK_ERR(pl_hpke_open(crypto(), plain, &priv, &others[i], whole), HPKE_OPEN);
+    CHECK_ERR(pl_hpke_open(crypto(), plain, &other, &binding, whole), HPKE_OPEN);
     CHECK(pl_span_zero(PL_ARR(plain)));
-    CHECK_ERR(pl_hpke_open(crypto(), plain, priv, &binding, pl_span(sealed, 47)), HPKE_OPEN);
-    CHECK_ERR(pl_hpke_open(crypto(), plain, priv, &binding, pl_span(zeros, 51)), HPKE_OPEN);
+    CHECK_ERR(pl_hpke_open(crypto(), plain, &priv, &binding, pl_span(sealed, whole.n - 4)),
+              HPKE_OPEN);
+    for (size_t i = 0; i < whole.n; i += 23) {
+        sealed[i] ^= 1;
+        CHECK_ERR(pl_hpke_open(crypto(), plain, &priv, &binding, whole), HPKE_OPEN);
+        sealed[i] ^= 1;
+    }
+    memset(sealed + point_at, 0, PL_X25519_BYTES);
+    CHECK_ERR(pl_hpke_open(crypto(), plain, &priv, &binding, whole), HPKE_OPEN);
+    if (kem == PL_HPKE_HYBRID) {
+        struct pl_hpke_public malformed = pub;
+        memset(malformed.key, 0xff, 3); /* coefficients above the modulus */
+        CHECK_ERR(pl_hpke_seal(crypto(), sealed, &malformed, entropy, &binding, PL_LIT("key")),
+                  KEY_VALUE);
+    }
+    memset(pub.key + (kem == PL_HPKE_HYBRID ? PL_ML_KEM_PUB_BYTES : 0), 0, PL_X25519_BYTES);
+    CHECK_ERR(pl_hpke_seal(crypto(), sealed, &pub, entropy, &binding, PL_LIT("key")), KEY_VALUE);
+}
+
+TEST(hpke_opens_only_as_it_was_sealed)
+{
+    for (enum pl_hpke_kem kem = PL_HPKE_X25519; kem <= best_kem(); kem++)
+        check_hpke(kem);
+}
+
+TEST(hpke_opens_what_was_sealed_to_a_marked_key)
+{
+    uint8_t entropy[PL_HPKE_ENTROPY_BYTES] = {1}, sealed[3 + PL_HPKE_OVERHEAD_MAX], plain[3];
+    const struct pl_hpke_binding binding = {0};
+    struct pl_hpke_private priv;
+    struct pl_hpke_public pub;
+    NEED(CHECK_OK(pl_hpke_keypair(crypto(), &priv, &pub, PL_HPKE_X25519, zeros)));
+    CHECK(!pl_hpke_is_marked(pub.key));
+    pl_hpke_mark(pub.key);
+    CHECK_OK(pl_hpke_seal(crypto(), sealed, &pub, entropy, &binding, PL_LIT("key")));
+    CHECK_OK(pl_hpke_open(crypto(), plain, &priv, &binding,
+                          pl_span(sealed, 3 + pl_hpke_overhead(pub.kem))));
+    CHECK_BYTES(PL_ARR(plain), PL_LIT("key"));
 }
 
 TEST_MAIN()

@@ -17,17 +17,20 @@ static void check_hpke(const json_t *vector)
     const json_t *first = json_array_get(json_object_get(vector, "encryptions"), 0);
     const struct pl_hpke_binding binding = {hex_field(vector, "info"), hex_field(first, "aad")};
     const struct pl_span plain = hex_field(first, "pt");
-    uint8_t priv[PL_HPKE_PRIV_BYTES], pub[PL_HPKE_PUB_BYTES], sealed[128], opened[128];
-    NEED(CHECK(plain.n + PL_HPKE_OVERHEAD <= sizeof(sealed)));
-    CHECK_OK(pl_hpke_keypair(crypto(), priv, pub, hex_field(vector, "ikmR").p));
-    CHECK_BYTES(PL_ARR(priv), hex_field(vector, "skRm"));
-    CHECK_BYTES(PL_ARR(pub), hex_field(vector, "pkRm"));
-    CHECK_OK(pl_hpke_seal(crypto(), sealed, pub, hex_field(vector, "ikmE").p, &binding, plain));
-    CHECK_BYTES(pl_span(sealed, PL_HPKE_PUB_BYTES), hex_field(vector, "enc"));
-    CHECK_BYTES(pl_span(sealed + PL_HPKE_PUB_BYTES, plain.n + PL_GCM_TAG_BYTES),
+    const size_t overhead = pl_hpke_overhead(PL_HPKE_X25519);
+    uint8_t entropy[PL_HPKE_ENTROPY_BYTES] = {0}, sealed[128], opened[128];
+    struct pl_hpke_private priv;
+    struct pl_hpke_public pub;
+    NEED(CHECK(plain.n + overhead <= sizeof(sealed)));
+    CHECK_OK(pl_hpke_keypair(crypto(), &priv, &pub, PL_HPKE_X25519, hex_field(vector, "ikmR").p));
+    CHECK_BYTES(PL_ARR(priv.key), hex_field(vector, "skRm"));
+    CHECK_BYTES(pl_span(pub.key, PL_X25519_BYTES), hex_field(vector, "pkRm"));
+    memcpy(entropy, hex_field(vector, "ikmE").p, PL_HPKE_SEED_BYTES);
+    CHECK_OK(pl_hpke_seal(crypto(), sealed, &pub, entropy, &binding, plain));
+    CHECK_BYTES(pl_span(sealed, PL_X25519_BYTES), hex_field(vector, "enc"));
+    CHECK_BYTES(pl_span(sealed + PL_X25519_BYTES, plain.n + PL_GCM_TAG_BYTES),
                 hex_field(first, "ct"));
-    CHECK_OK(pl_hpke_open(crypto(), opened, priv, &binding,
-                          pl_span(sealed, plain.n + PL_HPKE_OVERHEAD)));
+    CHECK_OK(pl_hpke_open(crypto(), opened, &priv, &binding, pl_span(sealed, plain.n + overhead)));
     CHECK_BYTES(pl_span(opened, plain.n), plain);
 }
 
@@ -42,6 +45,43 @@ TEST(hpke)
     NEED(CHECK(json_array_size(vectors) == 1));
     check_hpke(json_array_get(vectors, 0));
     json_decref(vectors);
+}
+
+static void check_digest(struct pl_span bytes, const char *expected)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    CHECK_OK(pl_sha256_one(crypto(), digest, bytes));
+    CHECK_BYTES(PL_ARR(digest), test_hex(expected));
+}
+
+/* skRm, ikmE and the digests of pkRm and enc are those of the first MLKEM768-X25519 vector in
+ * github.com/hpkewg/hpke-pq, commit 74dafaa6. That vector uses another AEAD, so the ciphertext
+ * comes from its shared_secret by the functions of hpke.py. */
+TEST(hybrid_hpke)
+{
+    const struct pl_span seed =
+        test_hex("3ec47fa82dd5689d27c6190e724c74ec8f608df3331ce331929e37b829676630");
+    const struct pl_span entropy =
+        test_hex("2a1c0a3745fe8a48fb62034d300f54dfe1974a5b2e169e580a8789cb1cf5fd19"
+                 "0fc00f3fd899594e01a8b15334b9f3fa03d8de44da86e19f5776850fb689e6c8");
+    const struct pl_hpke_binding binding = {PL_LIT("info"), PL_LIT("aad")};
+    const size_t enc_n = PL_HPKE_OVERHEAD_MAX - PL_GCM_TAG_BYTES;
+    uint8_t sealed[3 + PL_HPKE_OVERHEAD_MAX];
+    struct pl_hpke_private priv;
+    struct pl_hpke_public pub;
+    const pl_err e = pl_hpke_keypair(crypto(), &priv, &pub, PL_HPKE_HYBRID, seed.p);
+    if (!pl_has_post_quantum(crypto())) {
+        CHECK_ERR(e, NO_POST_QUANTUM);
+        return;
+    }
+    NEED(CHECK_OK(e));
+    check_digest(PL_ARR(pub.key),
+                 "ad8aaf3f00d8a39bfeec2947a7d5dde68be08bba19bd301a348a45dc5fcc8341");
+    NEED(CHECK_OK(pl_hpke_seal(crypto(), sealed, &pub, entropy.p, &binding, PL_LIT("key"))));
+    check_digest(pl_span(sealed, enc_n),
+                 "95c0a5fca31ea59f29bbc66255ad6637b5a476b3212886af11afdc8930aeb772");
+    CHECK_BYTES(pl_span(sealed + enc_n, sizeof(sealed) - enc_n),
+                test_hex("86237cc449bb9433d8a3a611baf65ff0297a5f"));
 }
 
 /* Splits a line in place; missing fields are empty. */
@@ -207,7 +247,7 @@ static bool verifies(const struct suite *s, const json_t *group, const json_t *t
     uint8_t raw[PL_SIGNATURE_MAX];
     const struct pl_type_row *row = pl_type_row(s->type);
     const struct pl_sign_input in = {.data = hex_field(test, "msg"), .scheme = s->scheme};
-    if (json_string_length(json_object_get(test, "sig")) > 4 * PL_SIGNATURE_MAX)
+    if (json_string_length(json_object_get(test, "sig")) > 4 * PL_RSA_BYTES_MAX)
         return false;
     struct pl_span signature = hex_field(test, "sig");
     if (import_key(&key, s->type, hex_field(group, "publicKeyDer")) != PL_OK)
@@ -251,7 +291,7 @@ static bool agrees(const struct suite *s, const json_t *group, const json_t *tes
     const size_t n = priv.n < row->raw_max ? priv.n : row->raw_max;
     (void)group;
     memcpy(scalar + row->raw_max - n, priv.p + priv.n - n, n);
-    if (json_string_length(json_object_get(test, "public")) > 2 * sizeof(mem))
+    if (json_string_length(json_object_get(test, "public")) > 2 * PL_RSA_SPKI_MAX)
         return false;
     if (row->family == PL_FAMILY_OKP)
         pl_wr_bytes(&raw, hex_field(test, "public"));

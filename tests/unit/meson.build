@@ -54,12 +54,14 @@ unit_tests = {
 if get_option('b_sanitize') == 'none' and get_option('optimization') != '0'
   unit_tests += {'residue': []}
 endif
+post_quantum_units = [] # keytypes/post_quantum.py runs them again with OpenSSL 3.5
 foreach name, deps : unit_tests
   exe = executable('test_' + name, 'test_' + name + '.c', c_args: name == 'residue' ? optimised_args : test_args,
     include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs,
     dependencies: deps + crypto_deps,
     link_args: name == 'net' ? ['-Wl,--wrap=getaddrinfo'] : [])
   test(name, exe, suite: {'net': ['unit', 'threads'], 'tree': 'sweep'}.get(name, 'unit'), protocol: 'tap')
+  post_quantum_units += name == 'transfer' ? [exe] : []
 endforeach
 api = executable('test_api', 'test_api.c', c_args: test_args,
   include_directories: test_inc, link_with: [lib_test, lib_client] + core_libs, dependencies: crypto_deps)

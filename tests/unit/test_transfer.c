@@ -48,7 +48,7 @@ static pl_err post(struct world *w, const struct pl_peer *who, const char *op, c
 }
 
 /* The key list is the target's; `signer` signs the import key. */
-static void make_offer(const struct world *signer)
+static void make_offer_of(const struct world *signer, enum pl_offer kind)
 {
     struct pl_wr list PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
     struct pl_wr import_key PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
@@ -59,7 +59,7 @@ static void make_offer(const struct world *signer)
                                .secrets = &target.secrets,
                                .now = {target.now_s, target.now_s}};
     CHECK_OK(pl_key_list_make(target.c, &list, &target.self, &target.keys.identity));
-    CHECK_OK(pl_import_key(&import_key, &env));
+    CHECK_OK(pl_import_key(&import_key, &env, kind));
     CHECK_OK(pl_api_write_import_offer(&out, &(struct pl_api_import_offer){
                                                  .certificate = PL_LIT("double"),
                                                  .import_key = pl_wr_span(&import_key),
@@ -67,6 +67,9 @@ static void make_offer(const struct world *signer)
                                              }));
     pl_wr_u8(&out, 0);
 }
+
+/* It is hybrid when keytypes/post_quantum.py runs these tests with OpenSSL 3.5. */
+static void make_offer(const struct world *signer) { make_offer_of(signer, PL_OFFER_HYBRID); }
 
 /* Each number is another vault. */
 static void open_target(int number)
@@ -295,17 +298,10 @@ TEST(a_frozen_key_arrives_frozen)
     stop();
 }
 
-TEST(an_owner_replaces_only_their_own_key_and_statements_cover_the_target)
+/* The owner's request for a hand-over, which the app carries. */
+static const char *relayed_request(void)
 {
-    char more[8192];
     struct pl_api_policy policy;
-    start(MUTABLE NO_QUOTA);
-    new_share(40);
-    approve_target();
-    CHECK(snprintf(more, sizeof(more), ",\"owner\":\"%s\",\"owner_name\":\"app\"",
-                   hex(source.other_spki)) > 0);
-    CHECK_ERR(send_as(&owner, "/hand_over", more), TRANSFER_OWNER);
-
     struct pl_act act = world_act(&source, key, PL_OP_HAND_OVER, 1);
     CHECK_OK(world_call(&source, &owner, "GET", world_join(key, "/policy"), NULL, NULL));
     read_answer(&source, PL_API_policy, &policy);
@@ -313,7 +309,87 @@ TEST(an_owner_replaces_only_their_own_key_and_statements_cover_the_target)
     memcpy(act.policy_sha256, policy.policy_sha256, 32);
     memcpy(act.params.to_vault, target.self.vault_id, 32);
     memcpy(act.params.to_owner, source.other_spki, 32);
-    const char *request = world_request(&source, &act, source.app_spki);
+    return world_request(&source, &act, source.app_spki);
+}
+
+static enum pl_hpke_kem sent_kem(void)
+{
+    struct pl_api_transferred m;
+    read_answer(&source, PL_API_transferred, &m);
+    return (enum pl_hpke_kem)m.parcel.p[0];
+}
+
+TEST(a_relay_cannot_withhold_the_hybrid_key)
+{
+    char more[8192];
+    start(MUTABLE NO_QUOTA);
+    const bool can = pl_has_post_quantum(source.c);
+    new_share(40);
+    approve_target();
+    CHECK(snprintf(more, sizeof(more),
+                   ",\"owner\":\"%s\",\"owner_name\":\"me\",\"statements\":[%s]",
+                   hex(source.other_spki), relayed_request()) > 0);
+    if (can) {
+        char *member = strstr(offer, "\"hybrid_key\""), *next = strstr(member, "\"not_after\"");
+        memmove(member, next, strlen(next) + 1);
+        CHECK_ERR(send_as(&app, "/hand_over", more), SIGNATURE);
+        make_offer_of(&target, PL_OFFER_X25519);
+        CHECK_ERR(send_as(&app, "/hand_over", more), TRANSFER_DOWNGRADE);
+        CHECK(strcmp(described(&source).state, "active") == 0);
+        make_offer(&target);
+    }
+    NEED(CHECK_OK(send_as(&app, "/hand_over", more)));
+    CHECK(sent_kem() == (can ? PL_HPKE_HYBRID : PL_HPKE_X25519));
+    make_offer_of(&target, PL_OFFER_X25519); /* as an owner's client of an earlier release does */
+    NEED(CHECK_OK(send("/hand_over")));
+    CHECK(sent_kem() == PL_HPKE_X25519);
+    CHECK_OK(receive(&target));
+    stop();
+}
+
+static void require_post_quantum(struct world *w)
+{
+    struct pl_config *before = pl_vault_config(w->vault);
+    struct pl_config *next = world_config(
+        w, before, &(struct world_config){&w->owner, "pleiad", ",\"post_quantum\":true"});
+    CHECK_OK(pl_vault_adopt(w->vault, w->c, &w->log, next, PL_TIME_UNKNOWN));
+    CHECK_OK(pl_vault_succeed(w->vault, &w->log, PL_TIME_UNKNOWN));
+    pl_config_put(next);
+    pl_config_put(before);
+}
+
+TEST(either_configuration_can_require_a_hybrid_parcel)
+{
+    start(MUTABLE NO_QUOTA);
+    const bool can = pl_has_post_quantum(source.c);
+    owner.post_quantum = true;
+    new_share(40);
+    approve_target();
+    make_offer_of(&target, PL_OFFER_X25519);
+    CHECK_OK(send("/hand_over"));
+    require_post_quantum(&target);
+    CHECK_ERR(receive(&target), HYBRID_REQUIRED);
+    make_offer_of(&target, PL_OFFER_HYBRID_ONLY);
+    CHECK(pl_err_code(send("/hand_over")) == (can ? PL_E_OK : PL_E_HYBRID_REQUIRED));
+    CHECK(pl_err_code(receive(&target)) == (can ? PL_E_OK : PL_E_HYBRID_REQUIRED));
+    require_post_quantum(&source);
+    make_offer_of(&target, PL_OFFER_X25519);
+    CHECK(pl_err_code(send("/hand_over")) ==
+          (can ? PL_E_TRANSFER_DOWNGRADE : PL_E_TRANSFER_POST_QUANTUM));
+    stop();
+}
+
+TEST(an_owner_replaces_only_their_own_key_and_statements_cover_the_target)
+{
+    char more[8192];
+    start(MUTABLE NO_QUOTA);
+    new_share(40);
+    approve_target();
+    CHECK(snprintf(more, sizeof(more), ",\"owner\":\"%s\",\"owner_name\":\"app\"",
+                   hex(source.other_spki)) > 0);
+    CHECK_ERR(send_as(&owner, "/hand_over", more), TRANSFER_OWNER);
+
+    const char *request = relayed_request();
     for (int right = 0; right < 2; right++) {
         CHECK(snprintf(more, sizeof(more),
                        ",\"owner\":\"%s\",\"owner_name\":\"me\",\"statements\":[%s]",
@@ -329,8 +405,9 @@ TEST(an_owner_replaces_only_their_own_key_and_statements_cover_the_target)
 
 TEST(every_type_keeps_its_versions)
 {
-    static const char *const types[] = {"ed25519",    "p256",        "secp256k1",
-                                        "bip32_seed", "hmac_sha256", "aes256_gcm"};
+    static const char *const types[] = {"ed25519",     "p256",       "secp256k1", "bip32_seed",
+                                        "hmac_sha256", "aes256_gcm", "p384",      "x25519",
+                                        "p256_ecdh",   "p384_ecdh"};
     for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++) {
         uint8_t secrets[2][2][PL_KEY_SECRET_MAX] = {0};
         start(USES MUTABLE NO_QUOTA);

@@ -475,7 +475,8 @@ TEST(a_signed_request_to_create_covers_the_export_flag)
 static const char *sealed_import(const char *type, struct pl_span raw)
 {
     static char member[1024];
-    uint8_t bytes[PL_KEY_SECRET_MAX + PL_HPKE_OVERHEAD], seed[32];
+    uint8_t bytes[PL_KEY_SECRET_MAX + PL_HPKE_OVERHEAD_MAX], seed[PL_HPKE_ENTROPY_BYTES];
+    struct pl_hpke_public recipient;
     struct pl_wr signed_key PL_CLEANUP(pl_wr_free) = pl_wr_heap(4096);
     const struct pl_env env = {.crypto = w.c,
                                .keys = &w.keys,
@@ -486,17 +487,19 @@ static const char *sealed_import(const char *type, struct pl_span raw)
     struct pl_api_import_key key;
     struct pl_import_binding b;
     struct pl_arena arena = pl_arena(scratch, sizeof(scratch));
-    CHECK_OK(pl_import_key(&signed_key, &env));
+    CHECK_OK(pl_import_key(&signed_key, &env, PL_OFFER_X25519));
     CHECK_OK(pl_statement_unpack(w.c, &carrier, pl_wr_span(&signed_key)));
     CHECK_OK(pl_api_read_import_key(
         &key, &(struct pl_api_in){.body = carrier.statement, .scratch = &arena}));
-    struct pl_api_sealed_key m = {.ciphertext = pl_span(bytes, raw.n + PL_HPKE_OVERHEAD),
+    struct pl_api_sealed_key m = {.ciphertext =
+                                      pl_span(bytes, raw.n + pl_hpke_overhead(PL_HPKE_X25519)),
                                   .not_after = key.not_after};
     test_fill(m.import_id, sizeof(m.import_id), ++w.seed);
     test_fill(seed, sizeof(seed), ++w.seed);
     pl_import_bind(&b, w.self.vault_id, &m, &(struct pl_api_create){.type = type},
                    world_create_act(&w, 1).params.policy_sha256);
-    CHECK_OK(pl_hpke_seal(w.c, bytes, key.public_key, seed,
+    pl_hpke_choose(w.c, &recipient, key.public_key, key.hybrid_key);
+    CHECK_OK(pl_hpke_seal(w.c, bytes, &recipient, seed,
                           &(struct pl_hpke_binding){PL_ARR(b.info), pl_span(b.aad, b.aad_n)}, raw));
     struct pl_wr out = pl_wr_fixed(member, sizeof(member));
     pl_wr_str(&out, ",\"import\":");

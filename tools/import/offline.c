@@ -135,6 +135,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
         {"Created by", "created_latest", false},
         {"Offer valid until", "not_after", false},
         {"Holds a sealed key", "sealed", false},
+        {"Hybrid sealing", "hybrid", false},
         {"Vault", "vault_id", true},
         {"TEE", "tee", true},
         {"Measurement", "measurement", true},

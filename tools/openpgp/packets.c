@@ -69,7 +69,8 @@ pl_err openpgp_begin(struct openpgp *s, const struct pl_type_row *row, struct pl
                           .key = pl_wr_heap(PACKET_MAX),
                           .hashed = pl_wr_heap(PACKET_MAX),
                           .digest_n = row->digest_n ? row->digest_n : PL_SHA256_BYTES};
-    PL_REQUIRE(pl_type_has(row, PL_OP_SIGN) && !pl_span_is(pl_span_str(row->curve), "secp256k1"),
+    PL_REQUIRE(pl_type_has(row, PL_OP_SIGN) && row->family != PL_FAMILY_ML_DSA &&
+                   !pl_span_is(pl_span_str(row->curve), "secp256k1"),
                FORMAT_TYPE);
     PL_TRY(put_key(&s->key, row, raw));
     put_packet(&packet, TAG_KEY, pl_wr_span(&s->key));

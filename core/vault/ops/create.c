@@ -10,6 +10,7 @@ static pl_err make_key(struct pl_key_material *out, struct pl_turn *t, const str
                        enum pl_key_type type, const uint8_t *entropy, bool exact)
 {
     const struct pl_generation *done = env->generated;
+    PL_TRY(pl_type_available(env->crypto, type));
     if (!pl_type_row(type)->slow || !env->order)
         return pl_type_generate(env->crypto, out, type, entropy);
     if (done && done->type == type &&

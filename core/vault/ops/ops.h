@@ -141,9 +141,16 @@ PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
 
 /* ---- import.c ------------------------------------------------------------------------------- */
 
-/* The private import key with this expiry, in the arena. IMPORT_EXPIRED. */
-PL_CHECKED pl_err pl_import_private_key(const uint8_t **out, const struct pl_env *env,
-                                        int64_t not_after_s);
+struct sealed_import {
+    enum pl_hpke_kem kem;
+    int64_t not_after_s; /* of the import key */
+    struct pl_hpke_binding binding;
+    struct pl_span sealed;
+};
+/* Opens a key or a parcel into the arena. HYBRID_REQUIRED, IMPORT_EXPIRED, NO_POST_QUANTUM,
+ * HPKE_OPEN. */
+PL_CHECKED pl_err pl_import_unseal(struct pl_span *out, const struct pl_turn *t,
+                                   const struct pl_env *env, const struct sealed_import *in);
 /* Opens m->import, for a key with the policy t->policy. *out_spent makes it single-use. */
 PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_spent,
                                  const struct pl_turn *t, const struct pl_env *env,

@@ -14,17 +14,15 @@ static pl_err open_parcel(struct pl_span *out, const struct pl_turn *t, const st
 {
     struct pl_rd in = pl_rd(parcel);
     struct parcel_binding bound;
-    const uint8_t *priv = NULL;
-    const int64_t not_after_s = (int64_t)pl_rd_be64(&in);
-    const struct pl_span sealed = pl_rd_bytes(&in, pl_rd_left(&in));
-    PL_REQUIRE(sealed.n > PL_HPKE_OVERHEAD, PARCEL);
-    PL_TRY(pl_import_private_key(&priv, env, not_after_s));
-    uint8_t *plain = pl_arena_take(env->secrets, sealed.n - PL_HPKE_OVERHEAD);
-    PL_REQUIRE(plain, NO_MEMORY);
+    const uint64_t head = pl_rd_be64(&in), kem = head >> PARCEL_KEM_SHIFT;
+    PL_REQUIRE(!in.bad && kem <= PL_HPKE_HYBRID, PARCEL);
     pl_parcel_bind(&bound, env->self->vault_id, pl_policy_sha256(t->policy->policy));
-    PL_REQUIRE(pl_hpke_open(env->crypto, plain, priv, &bound.hpke, sealed) == PL_OK, PARCEL);
-    *out = pl_span(plain, sealed.n - PL_HPKE_OVERHEAD);
-    return PL_OK;
+    const struct sealed_import import = {.kem = (enum pl_hpke_kem)kem,
+                                         .not_after_s = (int64_t)(head ^ kem << PARCEL_KEM_SHIFT),
+                                         .binding = bound.hpke,
+                                         .sealed = pl_rd_bytes(&in, pl_rd_left(&in))};
+    const pl_err e = pl_import_unseal(out, t, env, &import);
+    return pl_err_code(e) == PL_E_HPKE_OPEN ? PL_FAIL(PARCEL) : e;
 }
 
 /* Sets v->pub and *out_secret from the portable form. `key` is scratch space. */

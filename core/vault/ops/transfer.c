@@ -8,6 +8,25 @@
 
 #include <string.h>
 
+/* A signed offer cannot lose its hybrid key, but the target also signs offers without one, for
+ * earlier releases. A caller that acts in its own name may choose such an offer. One that only
+ * relays another's signed request may not. */
+static pl_err choose_kem(struct pl_turn *t, const struct pl_env *env,
+                         const struct pl_api_import_key *key)
+{
+    const bool required = t->config && t->config->post_quantum;
+    const bool target_can = key->has_hybrid_key || pl_hpke_is_marked(key->public_key);
+    const bool is_ml_dsa = pl_type_row(t->record->birth.type)->family == PL_FAMILY_ML_DSA;
+    PL_REQUIRE(target_can || !(required || is_ml_dsa), TRANSFER_POST_QUANTUM);
+    pl_hpke_choose(env->crypto, &t->transfer.public_key, key->public_key, key->hybrid_key);
+    if (t->transfer.public_key.kem == PL_HPKE_HYBRID)
+        return PL_OK;
+    PL_REQUIRE(!key->hybrid_only, HYBRID_REQUIRED);
+    const bool withheld = target_can && pl_has_post_quantum(env->crypto);
+    PL_REQUIRE(!required && !(withheld && t->requests), TRANSFER_DOWNGRADE);
+    return PL_OK;
+}
+
 /* The evidence names the vault, the vault's identity signs its key list, and a key on that list
  * signs the import key. */
 static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
@@ -36,8 +55,7 @@ static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(memcmp(key.vault_id, vault_id, 32) == 0, TRANSFER_TARGET);
     PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
     t->transfer.not_after_s = key.not_after;
-    memcpy(t->transfer.public_key, key.public_key, sizeof(key.public_key));
-    return PL_OK;
+    return choose_kem(t, env, &key);
 }
 
 /* An owner has another key at each vault. Only that owner can name the one for the target. */
@@ -88,7 +106,9 @@ pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
     PL_REQUIRE(!pl_record_stale(r, t->since), STATE);
     PL_TRY(pl_uses_write(&uses, v, r->handle));
-    const size_t parcel = head_bytes(t) + uses.n + CHARGES_BYTES + r->sealed_n;
+    const size_t parcel = head_bytes(t) + uses.n + CHARGES_BYTES + r->sealed_n +
+                          pl_hpke_overhead(t->transfer.public_key.kem) -
+                          pl_hpke_overhead(PL_HPKE_X25519);
     PL_REQUIRE(parcel + t->document.n <= PARCEL_BYTES, TRANSFER_SIZE);
     return PL_OK;
 }
@@ -186,21 +206,21 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
     struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
     struct parcel_binding bound;
+    const struct pl_hpke_public *to = &t->transfer.public_key;
     uint8_t policy_sha256[32];
-    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_SEED_BYTES);
+    uint8_t *seed = pl_arena_take(env->secrets, PL_HPKE_ENTROPY_BYTES);
     uint8_t *plain = pl_arena_take(env->secrets, room);
     PL_REQUIRE(seed && plain, NO_MEMORY);
     struct pl_wr w = pl_wr_fixed(plain, room);
     PL_TRY(pl_wr_end(&t->transfer.uses));
     PL_TRY(put_parcel(&w, t, env, r));
-    PL_TRY(pl_random_secret(seed, PL_HPKE_SEED_BYTES, env, "parcel"));
+    PL_TRY(pl_random_secret(seed, PL_HPKE_ENTROPY_BYTES, env, "parcel"));
     PL_TRY(pl_sha256_one(env->crypto, policy_sha256, pl_wr_span(&t->document)));
-    pl_wr_be64(&parcel, (uint64_t)t->transfer.not_after_s);
-    uint8_t *sealed = pl_wr_take(&parcel, w.n + PL_HPKE_OVERHEAD);
+    pl_wr_be64(&parcel, (uint64_t)to->kem << PARCEL_KEM_SHIFT | (uint64_t)t->transfer.not_after_s);
+    uint8_t *sealed = pl_wr_take(&parcel, w.n + pl_hpke_overhead(to->kem));
     PL_REQUIRE(sealed, NO_MEMORY);
     pl_parcel_bind(&bound, t->act.params.to_vault, policy_sha256);
-    PL_TRY(pl_hpke_seal(env->crypto, sealed, t->transfer.public_key, seed, &bound.hpke,
-                        pl_wr_span(&w)));
+    PL_TRY(pl_hpke_seal(env->crypto, sealed, to, seed, &bound.hpke, pl_wr_span(&w)));
     PL_TRY(pl_voucher_write(&voucher, t, env, pl_wr_span(&parcel)));
     return pl_api_write_transferred(
         body, &(struct pl_api_transferred){.index = p->index,

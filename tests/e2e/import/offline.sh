@@ -80,7 +80,11 @@ ok "nor a key under other terms" refused 1 HPKE_OPEN import load \
 ok "load" run 0 pleiad import load elsewhere/sealed
 ok "it is the key that was sealed" has_public moved p256.pem
 ok "it loads only once" refused 1 IMPORT_USED import load --descriptor again.key elsewhere/sealed
-ok "attest it" attest moved
+openssl genpkey -quiet -algorithm rsa -out rsa.pem
+pleiad import prepare --type rsa2048 --name large --out large.offer > /dev/null
+pleiad import seal --offer large.offer --out large.sealed rsa.pem > /dev/null
+ok "an RSA key fits the file too" run 0 pleiad import load large.sealed
+ok "attest the first" attest moved
 ok "it is attested as imported" refused 1 'origin is imported' key verify-attestation --require-generated moved.att
 pleiad key rotate --key moved > /dev/null
 ok "its next version" run 0 pleiad key verify-attestation --json <(pleiad key attest --key moved)
