@@ -4,6 +4,7 @@
 #include "client/internal.h"
 #include "platform/input/input.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +13,7 @@ enum { ANCHOR_BYTES = 256 * 1024, SOURCES_MAX = 16 };
 static pl_err load_profiles(struct pl_anchor *a, struct pl_app *app, const struct pl_spans *texts)
 {
     struct pl_refusal why = {0};
-    PL_REQUIRE(texts->n > 0 && texts->n <= PL_ANCHOR_PROFILES, ANCHOR_FORM);
+    PL_REQUIRE((texts->n > 0 || a->team) && texts->n <= PL_ANCHOR_PROFILES, ANCHOR_FORM);
     for (a->profiles = 0; a->profiles < texts->n; a->profiles++) {
         struct pl_profile *p = &a->profile[a->profiles];
         pl_err e = pl_profile_load(p, a->profile_sha256[a->profiles], app->crypto,
@@ -35,6 +36,11 @@ pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app, struct pl_vault
     pl_vault_list_free(&a->list);
     a->list = list;
     a->follows = true;
+    const struct pl_roster *roster = pl_chain_head(&list->chain);
+    if (roster)
+        a->owner = (struct pl_pub){.type = PL_PUB_NONE};
+    if (roster && roster->m.has_adopted)
+        PL_TRY(pl_pub_from_spki(&a->owner, roster->m.adopted));
     return load_profiles(a, app, &list->m.vault_profiles);
 }
 
@@ -71,23 +77,47 @@ static pl_err read_following(struct pl_anchor *a, struct pl_app *app, struct pl_
     memcpy(common.instance_id, m.instance_id, sizeof(m.instance_id));
     memcpy(common.key_id, m.key_id, sizeof(m.key_id));
     PL_TRY(set_owner(a, app, &common));
-    return pl_vault_list_obtain(a, app, &m);
+    return pl_vault_list_obtain(a, app, &(struct pl_list_terms){m.sources, m.min_serial, NULL});
+}
+
+static pl_err read_team(struct pl_anchor *a, struct pl_app *app, struct pl_api_in *in)
+{
+    struct pl_api_team_anchor m;
+    char id[65];
+    const pl_err e = pl_api_read_team_anchor(&m, in);
+    pl_app_say(app, e == PL_OK ? "" : in->pointer, "");
+    PL_TRY(e);
+    PL_REQUIRE(m.has_instance_id != m.has_key_id, ANCHOR_FORM);
+    a->team = true;
+    a->has_instance = m.has_instance_id;
+    a->k = (unsigned)m.k;
+    memcpy(a->id, m.has_instance_id ? m.instance_id : m.key_id, sizeof(a->id));
+    memcpy(a->owner_sha256, m.team, sizeof(m.team));
+    pl_hex(id, PL_ARR(m.team));
+    snprintf(a->certificate, sizeof(a->certificate), "{\"team\":\"%s\"}", id);
+    return pl_vault_list_obtain(
+        a, app, &(struct pl_list_terms){m.sources, 0, m.has_roster ? m.roster : NULL});
 }
 
 static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_span json)
 {
-    const bool follows = pl_span_is(pl_json_member(json, "typ"), "\"pleiad-anchor-2\"");
-    size_t n = pl_api_scratch(follows ? PL_API_list_anchor : PL_API_anchor);
+    const struct pl_span typ = pl_json_member(json, "typ");
+    const bool follows = pl_span_is(typ, "\"pleiad-anchor-2\"");
+    const bool team = pl_span_is(typ, "\"pleiad-anchor-3\"");
+    size_t n = pl_api_scratch(team ? PL_API_team_anchor : follows ? PL_API_list_anchor : PL_API_anchor);
     void *mem = malloc(n);
     PL_REQUIRE(mem, NO_MEMORY);
     struct pl_arena scratch = pl_arena(mem, n);
     struct pl_api_in in = {.body = json, .scratch = &scratch};
-    pl_err e = follows ? read_following(a, app, &in) : read_pinned(a, app, &in);
+    pl_err e = (team ? read_team : follows ? read_following : read_pinned)(a, app, &in);
     free(mem);
     return e;
 }
 
-static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_span json, bool any)
+enum trust { STRICT, ANY_CONFIG, FOLDERS };
+
+static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_span json,
+                          enum trust trust)
 {
     *out = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
@@ -102,7 +132,8 @@ static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_
     PL_TRY(pl_wr_end(&text));
     struct pl_anchor *a = calloc(1, sizeof(*a));
     PL_REQUIRE(a, NO_MEMORY);
-    a->any_config = any;
+    a->any_config = trust == ANY_CONFIG;
+    a->is_folders = trust == FOLDERS;
     pl_err e = read_anchor(a, app, pl_wr_span(&text));
     if (e != PL_OK) {
         pl_anchor_free(a);
@@ -114,13 +145,18 @@ static pl_err make_anchor(struct pl_anchor **out, struct pl_app *app, struct pl_
 
 pl_err pl_anchor_read(struct pl_anchor **out, struct pl_app *app, const void *json, size_t n)
 {
-    return make_anchor(out, app, pl_span(json, n), false);
+    return make_anchor(out, app, pl_span(json, n), STRICT);
 }
 
 pl_err pl_anchor_insecure_any_config(struct pl_anchor **out, struct pl_app *app, const void *json,
                                      size_t n)
 {
-    return make_anchor(out, app, pl_span(json, n), true);
+    return make_anchor(out, app, pl_span(json, n), ANY_CONFIG);
+}
+
+pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app, struct pl_span json)
+{
+    return make_anchor(out, app, json, FOLDERS);
 }
 
 pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app, const char *file_name)
@@ -129,7 +165,7 @@ pl_err pl_anchor_measured(struct pl_anchor **out, struct pl_app *app, const char
     struct pl_span json = pl_tee_file(&app->measured, file_name);
     pl_app_say(app, file_name, "not in this process's measured input");
     PL_REQUIRE(json.p, FILE_MISSING);
-    return make_anchor(out, app, json, false);
+    return make_anchor(out, app, json, STRICT);
 }
 
 void pl_anchor_free(struct pl_anchor *a)
@@ -166,7 +202,7 @@ pl_err pl_anchor_make(char **out_json, struct pl_app *app, const struct pl_ancho
     if (order->key_id)
         memcpy(m.key_id, order->key_id, sizeof(m.key_id));
     PL_TRY(pl_api_write_anchor(&w, &m));
-    PL_TRY(make_anchor(&check, app, pl_wr_span(&w), true)); /* nothing is made that is not read */
+    PL_TRY(make_anchor(&check, app, pl_wr_span(&w), ANY_CONFIG)); /* nothing is made that is not read */
     pl_anchor_free(check);
     pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));
@@ -240,8 +276,16 @@ static pl_err covers(struct pl_crypto *c, const struct pl_owner_cert *cert,
 pl_err pl_anchor_cert(struct pl_crypto *c, const struct pl_anchor *a, struct pl_owner_cert *out,
                       struct pl_span carrier, const struct pl_commit *what, const char *name)
 {
+    uint8_t root[32];
+    if (a->team && pl_span_is(carrier, a->certificate)) {
+        *out = (struct pl_owner_cert){.is_team = true};
+        memcpy(out->owner_sha256, a->owner_sha256, sizeof(out->owner_sha256));
+        return PL_OK;
+    }
+    PL_REQUIRE(a->owner.type != PL_PUB_NONE && !pl_json_member(carrier, "team").n, ANCHOR_OWNER);
     PL_TRY(pl_owner_cert_verify(c, out, carrier));
-    PL_REQUIRE(memcmp(out->root_sha256, a->owner_sha256, 32) == 0, ANCHOR_OWNER);
+    PL_TRY(pl_pub_sha256(c, root, &a->owner));
+    PL_REQUIRE(memcmp(out->root_sha256, root, sizeof(root)) == 0, ANCHOR_OWNER);
     PL_REQUIRE(memcmp(out->vault_id, what->vault_id, 32) == 0, ANCHOR_OWNER);
     return covers(c, out, what->key_id, name);
 }

@@ -35,7 +35,7 @@ static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
     const struct pl_commit made = commit_of(m, members, &k->d.origin[i]);
     struct pl_owner_cert cert;
     PL_TRY(pl_anchor_cert(c, anchor, &cert, v->certificate, &what, m->name));
-    PL_REQUIRE(memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
+    PL_REQUIRE(cert.is_team || memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
     PL_TRY(k->d.type == PL_KEY_RAW_SHARE
                ? pl_commitment(c, k->commitment[i], PL_ARR(m->link_secret), &made)
                : pl_name_commitment(c, k->commitment[i], m->key_id));

@@ -3,6 +3,8 @@
 #include "client/owner_grant.h"
 #include "policy/change.h"
 #include "policy/staged.h"
+#include "client/team/team.h"
+#include "platform/input/input.h"
 
 #include <string.h>
 
@@ -35,23 +37,49 @@ static pl_err own_part(const struct pl_policy *p, const char *name,
         if (who->group == PL_GROUP_OWNER && who->kind == PL_KIND_KEY && !strcmp(who->name, name))
             *owner = who->spki_sha256;
     }
-    PL_REQUIRE(*owner, POLICY_NAME);
     return PL_OK;
+}
+
+static const uint8_t *owning_team(const struct pl_policy *p)
+{
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        if (who->group == PL_GROUP_OWNER && who->kind == PL_KIND_TEAM)
+            return who->spki_sha256;
+    }
+    return NULL;
+}
+
+/* A team is the same owner at every vault, also when it takes a sole owner's place. */
+static pl_err localise(struct pl_wr *out, const struct pl_api_policy_update *m,
+                       const struct pl_policy *was)
+{
+    struct pl_wr filled PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    const struct pl_span owners = pl_json_member(pl_json_member(m->policy, "principals"), "owner");
+    const uint8_t *team = owning_team(was), *owner;
+    uint8_t salt[PL_SALT_BYTES];
+    PL_TRY(own_part(was, m->owner, salt, &owner));
+    if (team && !owner) {
+        PL_TRY(pl_team_fill(&filled, m->policy, team));
+        return pl_grant_policy(out, pl_wr_span(&filled), NULL, salt, team);
+    }
+    PL_REQUIRE(owner, POLICY_NAME);
+    const bool adopted = !pl_json_member(pl_json_member(owners, m->owner), "spki_sha256").n &&
+                         pl_text_from(owners, "\"kind\":\"team\"").n;
+    return pl_grant_policy(out, m->policy, adopted ? NULL : m->owner, salt, owner);
 }
 
 static pl_err next_update(struct pl_policy **out, struct pl_crypto *c, struct pl_params *params,
                           struct pl_span document, const struct pl_policy *was,
                           struct pl_refusal *why)
 {
-    uint8_t salt[PL_SALT_BYTES], mem[1024];
-    const uint8_t *owner;
+    uint8_t mem[1024];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     struct pl_api_in in = {.body = document, .scratch = &scratch};
     struct pl_api_policy_update m;
     PL_TRY(pl_api_read_policy_update(&m, &in));
-    PL_TRY(own_part(was, m.owner, salt, &owner));
-    PL_TRY(pl_grant_policy(&text, m.policy, m.owner, salt, owner));
+    PL_TRY(localise(&text, &m, was));
     PL_TRY(pl_policy_load(out, c, pl_wr_span(&text), why));
     memcpy(params->policy_sha256, pl_policy_sha256(*out), 32);
     return pl_policy_common(c, params->document_sha256, pl_policy_text(*out));

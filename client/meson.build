@@ -12,6 +12,7 @@ subdir('identity')
 subdir('import')
 subdir('inbox')
 subdir('replicas')
+subdir('team')
 subdir('vault_list')
 subdir('lifecycle')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,

@@ -189,7 +189,7 @@ static void copy_object(struct copy *x, struct pl_json *in, copy_member *member)
 
 static void copy_owner(struct copy *x, struct pl_json *in, struct pl_span key)
 {
-    if (pl_span_is(key, x->owner_name))
+    if (x->owner_name && pl_span_is(key, x->owner_name))
         copy_object(x, in, copy_principal);
     else
         copy_value(x, in);
@@ -226,7 +226,7 @@ pl_err pl_grant_policy(struct pl_wr *out, struct pl_span template, const char *o
     copy_object(&x, &in, copy_field);
     PL_TRY(pl_json_end(&in));
     PL_TRY(pl_wr_end(&w));
-    PL_REQUIRE(x.replaced, POLICY_NAME);
+    PL_REQUIRE(x.replaced || !owner_name, POLICY_NAME);
     return pl_jcs(out, pl_wr_span(&w));
 }
 

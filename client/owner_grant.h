@@ -56,6 +56,7 @@ PL_CHECKED pl_err pl_key_id(struct pl_crypto *c, uint8_t out[static 32],
  * With is_key the member is "key_id" instead of "instance_id". */
 struct pl_owner_cert {
     bool is_key;
+    bool is_team; /* nobody signed it: the vault's statement must name the team as an owner */
     uint8_t id[32]; /* instance id, or key id */
     uint8_t vault_id[32], policy_sha256[32];
     uint8_t owner_sha256[32], root_sha256[32]; /* SPKI hashes */
@@ -69,7 +70,8 @@ PL_CHECKED pl_err pl_owner_cert_verify(struct pl_crypto *c, struct pl_owner_cert
                                        struct pl_span carrier);
 
 /* The template at one vault: canonical text of the policy with this salt and this owner key in the
- * place of `owner_name`. POLICY_NAME when the template has no such owner of kind `key`. */
+ * place of `owner_name`. POLICY_NAME when the template has no such owner of kind `key`. With a NULL
+ * name only the salt is replaced. */
 PL_CHECKED pl_err pl_grant_policy(struct pl_wr *out, struct pl_span template,
                                   const char *owner_name, const uint8_t salt[static PL_SALT_BYTES],
                                   const uint8_t owner_sha256[static 32]);

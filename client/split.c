@@ -5,6 +5,7 @@
  * with the vaults that are left. */
 #include "client/place.h"
 #include "client/split.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -219,7 +220,7 @@ static pl_err make_create(struct split *s, const struct pl_vc *vc)
     struct pl_api_create m = {.statements = {&c->grant->grant, !s->own_grant}};
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     PL_TRY(fill_create(s, vc, &m));
-    PL_TRY(pl_grant_policy(&policy, s->grant->policy, s->grant->owner_name, c->grant->salt,
+    PL_TRY(pl_grant_policy(&policy, s->grant->policy, s->o.anchor->team ? NULL : s->grant->owner_name, c->grant->salt,
                            c->grant->owner_sha256));
     PL_TRY(pl_sha256_one(s->w.app->crypto, c->policy_sha256, pl_wr_span(&policy)));
     m.policy = pl_wr_span(&policy);
@@ -570,10 +571,56 @@ static pl_err own_grant(struct split *s)
     return PL_OK;
 }
 
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+/* A team has no grants: its vaults decide who may create a key, and an approved policy takes the
+ * place of the grant's file. */
+static pl_err team_policy(struct split *s)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_refusal why = {0};
+    const struct pl_span given = s->o.grant ? pl_span(s->o.grant, s->o.grant_bytes)
+                                            : pl_span(s->o.policy, s->o.policy_bytes);
+    pl_hsm_enter();
+    pl_err e = pl_team_policy(&text, s->o.anchor, s->w.app, pl_without_bom(given), PL_KEY_RAW_SHARE, true);
+    pl_app_say(s->w.app, e == PL_OK ? "" : pl_hsm_detail(), "");
+    PL_TRY(e);
+    e = pl_policy_load(&p, s->w.app->crypto, pl_wr_span(&text), &why);
+    if (e == PL_OK)
+        e = pl_policy_check_new(p, NULL, pl_type_operations(PL_KEY_RAW_SHARE, true), &why);
+    pl_app_say(s->w.app, why.pointer, why.text);
+    PL_TRY(e);
+    PL_REQUIRE(s->o.auto_migrate || s->o.grant || !pl_policy_lifecycle(p)->release.by, POLICY_MIGRATES);
+    s->own_grant = pl_text_copy(pl_wr_span(&text));
+    PL_REQUIRE(s->own_grant, NO_MEMORY);
+    return PL_OK;
+}
+
+static pl_err team_grant(struct split *s)
+{
+    const struct pl_anchor *a = s->o.anchor;
+    struct pl_grant_file *g = s->grant = calloc(1, sizeof(*g));
+    PL_REQUIRE(g, NO_MEMORY);
+    PL_TRY(team_policy(s));
+    g->policy = pl_span_str(s->own_grant);
+    for (; g->candidates < s->o.places && g->candidates < PL_GRANT_VAULTS; g->candidates++) {
+        struct pl_grant_candidate *at = &g->candidate[g->candidates];
+        at->certificate = pl_span_str(a->certificate);
+        memcpy(at->vault_id, s->o.place[g->candidates].vault_id, sizeof(at->vault_id));
+        memcpy(at->owner_sha256, a->owner_sha256, sizeof(at->owner_sha256));
+        PL_TRY(pl_entropy(at->salt, sizeof(at->salt)));
+    }
+    memcpy(s->key_id, a->id, sizeof(s->key_id));
+    return a->has_instance ? pl_key_id(s->w.app->crypto, s->key_id, a->id, pl_span_str(s->o.name)) : PL_OK;
+}
+
 static pl_err read_grant(struct split *s)
 {
     const struct pl_anchor *a = s->o.anchor;
     struct pl_crypto *c = s->w.app->crypto;
+    if (a->team)
+        return team_grant(s);
     if (!s->o.grant)
         PL_TRY(own_grant(s));
     s->grant = malloc(sizeof(*s->grant));

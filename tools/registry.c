@@ -41,6 +41,8 @@ pl_err tool_ids_grant(struct tool_ids *out, struct pl_app *app, struct pl_span t
 {
     uint8_t id[PL_VAULTS_MAX][PL_ID_BYTES];
     size_t n;
+    if (pl_json_member(text, "pleiad_policy").n) /* a team's approved policy names no vaults */
+        return PL_OK;
     PL_TRY(pl_grant_vaults(app, text.p, text.n, id, &n));
     for (size_t i = 0; i < n; i++)
         tool_ids_add(out, id[i]);

@@ -14,6 +14,7 @@
 #include "client/custody/stored.h"
 #include "client/custody/wanted.h"
 #include "client/replicas/survey.h"
+#include "client/team/team.h"
 
 enum { PL_KEY_VERSIONS_MAX = 1024 };
 

@@ -45,18 +45,16 @@ static pl_err set_replicas(struct pl_wr *out, struct pl_span policy, size_t repl
     return set_member(out, policy, "lifecycle", pl_wr_span(&lifecycle));
 }
 
-/* Adds the anchor's profile i to a canonical policy that does not have it under any name. */
-static pl_err add_profile(struct pl_wr *policy, const struct pl_anchor *anchor, unsigned i)
+/* Adds a vault profile to a canonical policy that does not have it under any name. */
+static pl_err add_profile(struct pl_wr *policy, const char *name, const char *text)
 {
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     struct pl_wr all PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     const struct pl_span old = pl_json_member(pl_wr_span(policy), "vault_profiles");
-    char name[] = "anchor-01234567";
-    PL_TRY(pl_jcs(&profile, pl_span_str(anchor->profile_text[i])));
+    PL_TRY(pl_jcs(&profile, pl_span_str(text)));
     if (old.n && memmem(old.p, old.n, profile.p, profile.n))
         return PL_OK;
-    pl_hex(name + strlen("anchor-"), pl_span(anchor->profile_sha256[i], 4));
     PL_TRY(set_member(&all, old, name, pl_wr_span(&profile)));
     PL_TRY(set_member(&next, pl_wr_span(policy), "vault_profiles", pl_wr_span(&all)));
     const struct pl_wr previous = *policy;
@@ -72,8 +70,13 @@ pl_err pl_policy_with_replicas(struct pl_wr *out, struct pl_span policy,
     PL_TRY(pl_jcs(&w, policy));
     const bool keep =
         keep_profiles && pl_json_member(pl_wr_span(&w), "vault_profiles").n > strlen("{}");
-    for (unsigned i = 0; !keep && i < anchor->profiles; i++)
-        PL_TRY(add_profile(&w, anchor, i));
+    if (anchor->team && !keep)
+        PL_TRY(add_profile(&w, "team", anchor->certificate));
+    for (unsigned i = 0; !anchor->team && !keep && i < anchor->profiles; i++) {
+        char name[] = "anchor-01234567";
+        pl_hex(name + strlen("anchor-"), pl_span(anchor->profile_sha256[i], 4));
+        PL_TRY(add_profile(&w, name, anchor->profile_text[i]));
+    }
     return set_replicas(out, pl_wr_span(&w), replicas);
 }
 

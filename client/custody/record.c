@@ -270,7 +270,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(pl_wr_end(&c->ids));
     PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
-    c->plan.owner = c->wanted.owner != NULL;
+    c->plan.owner = c->wanted.manages;
     c->records = c->plan.owner && c->stored.locked;
     struct pl_api_wanted m = c->wanted.m;
     if (*c->path)

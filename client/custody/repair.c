@@ -86,7 +86,7 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
                NAME_UNKNOWN);
     PL_TRY(pl_hsm_join(pending, path, ".pending"));
     PL_REQUIRE(pl_file_there(pending), NAME_UNKNOWN);
-    if (!hsm->app->owner) /* a refusal would be taken for a creation that has lapsed */
+    if (!pl_hsm_manages(hsm)) /* a refusal would be taken for a creation that has lapsed */
         return pl_hsm_explain(PL_FAIL(DENIED), "only the owner finishes an interrupted creation");
     const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);
     *out_exists = pl_file_there(path);

@@ -59,7 +59,7 @@ static pl_err check_order(const struct pl_hsm *hsm, const struct pl_replicate_or
 {
     if (order->replicas > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
-    if (!hsm->app->owner)
+    if (!pl_hsm_manages(hsm))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
     if (order->approvals && !order->to)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
@@ -308,7 +308,7 @@ void pl_custody_inform(struct pl_hsm_key *key)
         if (w.m.versions_due.n < key->replicas)
             pl_hsm_key_saw_version(key, (uint32_t)w.m.version);
     }
-    key->incomplete = key->incomplete && key->hsm->app->owner;
+    key->incomplete = key->incomplete && pl_hsm_manages(key->hsm);
     pl_hsm_enter();
 }
 

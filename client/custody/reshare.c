@@ -177,7 +177,7 @@ static struct pl_split_order split_order(const struct pl_reshare *r)
                                    .bound = r->bound,
                                    .descriptor = r->next.final,
                                    .anchor = r->o.anchor,
-                                   .grant = r->o.grant,
+                                   .grant = r->o.anchor->team ? NULL : r->o.grant,
                                    .grant_bytes = r->o.grant_bytes,
                                    .auto_migrate = true, /* only if the policy has it already */
                                    .place = r->o.place,
@@ -261,7 +261,7 @@ static pl_err check_plan(const struct pl_reshare *r, const struct pl_split_order
     if (order->places < order->n)
         return refuse(r, PL_FAIL(SPLIT_FEW), "",
                       "fewer than n are listed; add a vault, or lower n");
-    if (!order->grant && !r->app->owner)
+    if (!order->grant && !r->app->owner && !r->o.anchor->team)
         return refuse(r, PL_FAIL(SPLIT_GRANT), "", "only the owner can reshare without a grant");
     return PL_OK;
 }

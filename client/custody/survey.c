@@ -181,9 +181,10 @@ static pl_err compare_policies(struct pl_custody *c)
 
 /* ---- The vaults ------------------------------------------------------------------------------ */
 
-static bool accepts(const struct pl_policy *p, const struct pl_claims *claims)
+static bool accepts(const struct pl_run *run, const struct pl_policy *p, size_t place)
 {
-    return p && pl_policy_accepts_vault(p, NULL, claims, pl_app_now()) == PL_OK;
+    return p && pl_policy_accepts_vault(p, pl_anchor_roster(run->anchor), &run->claims[place],
+                                        pl_app_now()) == PL_OK;
 }
 
 static bool may_be_chosen(const struct pl_custody *c, const struct pl_copy *copy)
@@ -250,7 +251,7 @@ pl_err pl_custody_assess(struct pl_custody *c)
     c->profiles = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     c->plan.profiles_gone = false;
     c->plan.limit = policy ? pl_policy_lifecycle(policy)->replicas : 0;
-    if (policy && can_change_profiles(policy))
+    if (policy && !pl_policy_names_team(policy) && can_change_profiles(policy))
         PL_TRY(pl_policy_follow_vaults(&c->profiles, &c->plan.profiles_gone, c->crypto,
                                        pl_policy_text(policy), run));
     if (c->profiles.n && !pl_span_eq(pl_wr_span(&c->profiles), pl_policy_text(policy)) &&
@@ -259,8 +260,8 @@ pl_err pl_custody_assess(struct pl_custody *c)
     PL_EACH_COPY(copy, &c->plan) {
         const size_t i = pl_run_find(run, copy->vault_id);
         copy->eligible = i < run->places && !run->vault[i].refusal && may_be_chosen(c, copy);
-        copy->accepted = copy->eligible && accepts(policy, &run->claims[i]);
-        copy->acceptable = copy->eligible && accepts(updated, &run->claims[i]);
+        copy->accepted = copy->eligible && accepts(run, policy, i);
+        copy->acceptable = copy->eligible && accepts(run, updated, i);
         if (c->plan.split && copy->eligible)
             copy->accepted |= copy->acceptable || suits_a_share(c, policy, i);
     }

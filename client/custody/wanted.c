@@ -2,6 +2,7 @@
 #include "client/custody/stored.h"
 #include "client/lifecycle/signing_key.h"
 #include "platform/input/input.h"
+#include "client/team/team.h"
 
 #include <string.h>
 
@@ -112,13 +113,13 @@ static pl_err parse(struct pl_wanted *w, const struct pl_anchor *anchor, struct 
     if (!has_id(ids, m.id))
         return PL_OK;
     PL_TRY(message_of(&signed_part, w->crypto, file.wanted));
-    if (file.has_signature) {
+    if (file.has_signature)
         PL_TRY(pl_pub_verify(w->crypto, &anchor->owner, pl_span(&signed_part, sizeof(signed_part)),
                              file.signature));
-        w->m = m;
-    }
     w->exists = true;
-    w->is_signed = file.has_signature;
+    w->is_signed = file.has_signature || anchor->team; /* whose vaults decide who may write it */
+    if (w->is_signed)
+        w->m = m;
     pl_wr_bytes(&w->written, file.wanted);
     if (memcmp(m.id, ids.p, ID_BYTES) == 0)
         return pl_wanted_set_change(w, m.change);
@@ -130,7 +131,7 @@ static pl_err parse(struct pl_wanted *w, const struct pl_anchor *anchor, struct 
 static bool is_owner(struct pl_crypto *c, const struct pl_app *app, const struct pl_anchor *anchor)
 {
     struct pl_pub key;
-    return app->owner && pl_any_public(c, &key, app->owner) == PL_OK &&
+    return app->owner && !anchor->team && pl_any_public(c, &key, app->owner) == PL_OK &&
            key.type == anchor->owner.type &&
            memcmp(key.raw, anchor->owner.raw, sizeof(key.raw)) == 0;
 }
@@ -144,6 +145,7 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
                               .descriptor = descriptor,
                               .text = pl_wr_heap(FILE_BYTES),
                               .written = pl_wr_heap(FILE_BYTES)};
+    out->manages = anchor->team ? pl_manages(anchor, app) : out->owner != NULL;
     if (!descriptor)
         return PL_OK;
     PL_TRY(pl_hsm_join(path, descriptor, ".wanted"));
@@ -200,7 +202,7 @@ pl_err pl_wanted_write(struct pl_wanted *w)
 {
     char path[PL_HSM_PATH_SIZE];
     struct pl_api_wanted m = w->m;
-    if (!w->owner) {
+    if (!w->manages) {
         m = (struct pl_api_wanted){.has_change = m.has_change, .change = m.change};
         memcpy(m.id, w->m.id, sizeof(m.id));
     }

@@ -12,6 +12,7 @@ struct pl_wanted {
     /* Set by pl_wanted_read(). */
     struct pl_crypto *crypto;
     const struct pl_priv *owner; /* NULL: the caller is not the anchor's owner */
+    bool manages;                /* the caller is that owner, or a creator of the anchor's team */
     const char *descriptor;
     bool exists, is_signed;
     struct pl_api_wanted m;              /* zero, apart from its id, if there is no record */
@@ -34,7 +35,7 @@ PL_CHECKED pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c,
 PL_CHECKED pl_err pl_wanted_set_change(struct pl_wanted *w, struct pl_span text);
 static inline bool pl_wanted_is_writable(const struct pl_wanted *w)
 {
-    return w->owner || !w->is_signed;
+    return w->manages || !w->is_signed;
 }
 /* Stores w->m durably, unless it is stored already or the caller may not replace the record. A key
  * of which nothing is wanted beyond its descriptor has no file. */

@@ -220,7 +220,7 @@ pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
     spec->replicas = pl_hsm_replicas_for(hsm, spec);
     if (spec->replicas > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
-    if (spec->replicas > 1 && !hsm->app->owner)
+    if (spec->replicas > 1 && !pl_hsm_manages(hsm))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
     if (spec->replicas > 1 && hsm->places < spec->replicas)
         return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "%zu vaults are listed; no key was created",

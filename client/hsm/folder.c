@@ -5,6 +5,7 @@
 #include "client/split.h"
 #include "client/vault_list/list.h"
 #include "platform/input/input.h"
+#include "client/team/team.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -207,11 +208,37 @@ static pl_err make_anchor(char **out_json, struct pl_vault_list **out_list, stru
     return pl_anchor_make(out_json, app, &order);
 }
 
+static pl_err read_team_anchor(struct pl_anchor **out, struct pl_app *app, const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const pl_err e = pl_team_anchor_text(&text, folder);
+    pl_app_say(app, e == PL_OK ? "" : pl_hsm_detail(), "");
+    return e == PL_OK ? pl_anchor_of_member(out, app, pl_wr_span(&text)) : e;
+}
+
+static pl_err make_team_anchor(char **out_json, struct pl_app *app, const char *folder,
+                               const struct pl_anchor_order *terms)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+    struct pl_anchor *a;
+    pl_app_say(app, "", "a team's anchor takes its vault profiles from the roster");
+    PL_REQUIRE(terms->vault_profiles == 0, CALL_ARGUMENT);
+    PL_TRY(read_team_anchor(&a, app, folder));
+    const pl_err e = pl_team_anchor_write(&text, a, terms->k);
+    pl_anchor_free(a);
+    PL_TRY(e);
+    *out_json = pl_text_copy(pl_wr_span(&text));
+    PL_REQUIRE(*out_json, NO_MEMORY);
+    return PL_OK;
+}
+
 pl_err pl_hsm_folder_anchor_make(char **out_json, struct pl_app *app, const char *folder,
                                  const struct pl_anchor_order *terms)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
     *out_json = NULL;
+    if (pl_team_is_folder(folder))
+        return make_team_anchor(out_json, app, folder, terms);
     return make_anchor(out_json, &list, app, folder, terms);
 }
 
@@ -220,6 +247,8 @@ pl_err pl_hsm_folder_anchor(struct pl_anchor **out, struct pl_app *app, const ch
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
     char *json;
     *out = NULL;
+    if (pl_team_is_folder(folder))
+        return read_team_anchor(out, app, folder);
     PL_TRY(make_anchor(&json, &list, app, folder, &(struct pl_anchor_order){0}));
     const pl_err e = pl_anchor_read(out, app, json, strlen(json));
     free(json);
@@ -256,6 +285,10 @@ pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, c
     *out_n = 0;
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));
+    if (pl_team_is_folder(folder)) {
+        PL_TRY(pl_team_folder_list(&list, c, folder));
+        return merge_list(out, out_n, list);
+    }
     PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));
     PL_TRY(pl_hsm_explain(pl_vault_list_load(&list, c, NULL, path), "%s", path));
     PL_TRY(pl_hsm_join(path, folder, "/vaults"));

@@ -2,6 +2,7 @@
 #include "client/hsm/hsm.h"
 #include "client/split.h"
 #include "platform/input/input.h"
+#include "client/team/team.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,8 +14,17 @@
 
 enum { FILE_MAX = 4 << 20, DEPTH_MAX = 4 };
 
-/* What is copied, relative to the folder. A directory must be listed to be entered. */
+/* What is copied, relative to the folder. A directory must be listed to be entered. The first
+ * TRUSTED_PATHS say which hardware is trusted. */
 static const char *const public_paths[] = {
+    "/roots",
+    "/roots/*",
+    "/collateral",
+    "/collateral/*",
+    "/authority",
+    "/authority/root.pem",
+    "/authority/collateral",
+    "/authority/collateral/*",
     "/instance",
     "/registry",
     "/replicas",
@@ -22,28 +32,28 @@ static const char *const public_paths[] = {
     "/vault-list.json",
     "/keys",
     "/keys/*.key",
-    "/roots",
-    "/roots/*",
-    "/collateral",
-    "/collateral/*",
-    "/authority",
-    "/authority/root.pem",
     "/vaults*.profile",
-    "/authority/collateral",
-    "/authority/collateral/*",
 };
+enum { TRUSTED_PATHS = 8, PUBLIC_PATHS = sizeof(public_paths) / sizeof(*public_paths) };
 
 struct copy {
     const char *from, *to;
+    pl_trusted_file_fn *found; /* takes the trusted files, if there is no `to` */
+    void *arg;
 };
 typedef pl_err visitor(const struct copy *c, const char *relative, unsigned depth);
 
-static bool is_public(const char *relative)
+static bool is_among(const char *relative, size_t paths)
 {
-    for (size_t i = 0; i < sizeof(public_paths) / sizeof(*public_paths); i++)
+    for (size_t i = 0; i < paths; i++)
         if (fnmatch(public_paths[i], relative, 0) == 0)
             return true;
     return false;
+}
+
+bool pl_folder_is_trusted_path(const char *relative)
+{
+    return is_among(relative, TRUSTED_PATHS) && !strstr(relative, "/.");
 }
 
 static void close_dir(DIR **dir)
@@ -70,7 +80,7 @@ static pl_err walk(const struct copy *c, const char *root, const char *relative,
         return file_error(path);
     for (const struct dirent *entry; (entry = readdir(dir));) {
         snprintf(child, sizeof(child), "%.2048s/%s", relative, entry->d_name);
-        if (entry->d_name[0] != '.' && is_public(child))
+        if (entry->d_name[0] != '.' && is_among(child, c->to ? PUBLIC_PATHS : TRUSTED_PATHS))
             PL_TRY(visit(c, child, depth + 1));
     }
     return PL_OK;
@@ -89,14 +99,28 @@ static pl_err write_if_changed(const char *path, struct pl_span contents)
     return pl_hsm_explain(pl_file_write(path, contents, 0600, PL_FILE_REPLACE), "%s", path);
 }
 
+pl_err pl_folder_write_trusted(const char *folder, const char *relative, struct pl_span content)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(path, folder, relative));
+    for (char *slash = path + strlen(folder); (slash = strchr(slash + 1, '/'));) {
+        *slash = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            return file_error(path);
+        *slash = '/';
+    }
+    return write_if_changed(path, content);
+}
+
 /* An operator may keep the key of a custom root beside its certificate. */
-static pl_err copy_file(const char *from, const char *to)
+static pl_err copy_file(const struct copy *c, const char *relative, const char *from)
 {
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
     PL_TRY(pl_hsm_explain(pl_file_read(&bytes, from, FILE_MAX), "%s", from));
     if (pl_text_from(pl_wr_span(&bytes), "PRIVATE KEY-----").n)
         return PL_OK;
-    return write_if_changed(to, pl_wr_span(&bytes));
+    return c->to ? pl_folder_write_trusted(c->to, relative, pl_wr_span(&bytes))
+                 : c->found(c->arg, relative, pl_wr_span(&bytes));
 }
 
 static pl_err copy_entry(const struct copy *c, const char *relative, unsigned depth)
@@ -104,14 +128,19 @@ static pl_err copy_entry(const struct copy *c, const char *relative, unsigned de
     char from[PL_HSM_PATH_SIZE], to[PL_HSM_PATH_SIZE];
     struct stat st;
     PL_TRY(pl_hsm_join(from, c->from, relative));
-    PL_TRY(pl_hsm_join(to, c->to, relative));
+    PL_TRY(pl_hsm_join(to, c->to ? c->to : "", relative));
     if (stat(from, &st) != 0)
         return file_error(from);
     if (!S_ISDIR(st.st_mode))
-        return copy_file(from, to);
-    if (mkdir(to, 0700) != 0 && errno != EEXIST)
+        return copy_file(c, relative, from);
+    if (c->to && mkdir(to, 0700) != 0 && errno != EEXIST)
         return file_error(to);
     return walk(c, c->from, relative, depth, copy_entry);
+}
+
+pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn *found, void *arg)
+{
+    return walk(&(struct copy){.from = folder, .found = found, .arg = arg}, folder, "", 0, copy_entry);
 }
 
 /* A root or a profile that the owner has removed must not stay trusted. A descriptor stays, since
@@ -157,10 +186,13 @@ static pl_err write_owner(const char *to, const struct pl_pub *owner)
 
 pl_err pl_hsm_folder_export(struct pl_hsm *hsm, const char *to)
 {
-    const struct copy c = {hsm->folder, to};
+    const struct copy c = {.from = hsm->folder, .to = to};
     pl_hsm_enter();
     if (!hsm->folder || !to)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an export needs two folders");
+    if (hsm->anchor->team)
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "a team's folder is not exported; use `pleiad "
+                                                    "team invite` and `pleiad join`");
     PL_TRY(write_owner(to, &hsm->anchor->owner));
     PL_TRY(walk(&c, c.from, "", 0, copy_entry));
     return walk(&c, c.to, "", 0, prune_entry);

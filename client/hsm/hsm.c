@@ -2,6 +2,7 @@
 #include "client/hsm/silence.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
+#include "client/team/team.h"
 
 #include <libgen.h>
 #include <stdlib.h>
@@ -54,8 +55,11 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     if (config->as_owner && !cfg.owner_key && !config->owner) {
         if (!hsm->folder)
             return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "as_owner needs a folder or owner_key");
-        PL_TRY(pl_hsm_join(owner, hsm->folder, "/owner.pem"));
-        cfg.owner_key = owner;
+        PL_TRY(pl_folder_key_name(owner, hsm->folder));
+        if (!pl_team_is_folder(hsm->folder))
+            cfg.owner_key = owner;
+        else if (!cfg.client_key)
+            cfg.client_key = owner;
     }
     cfg.no_tee |= config->as_owner || config->owner;
     PL_TRY(open_app(&hsm->app, &cfg, hsm->folder));

@@ -121,6 +121,12 @@ struct pl_app *pl_hsm_lock(struct pl_hsm *hsm);
 pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
 /* The number in the folder's file `replicas`; 0 without that file or without a folder. */
 PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder);
+/* folder_export.c: the files that say which hardware a folder trusts. Paths start with a slash. */
+typedef pl_err pl_trusted_file_fn(void *arg, const char *relative, struct pl_span content);
+PL_CHECKED pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn *found, void *arg);
+bool pl_folder_is_trusted_path(const char *relative);
+PL_CHECKED pl_err pl_folder_write_trusted(const char *folder, const char *relative,
+                                          struct pl_span content);
 PL_CHECKED pl_err pl_hsm_check_name(const char *name);
 /* FILE_KIND when the path does not fit. */
 PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,

@@ -2,6 +2,7 @@
 #include "client/hsm/create.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/custody/custody.h"
+#include "client/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,8 @@ static pl_err require_owner(struct pl_app *app, const struct pl_anchor *anchor)
 {
     struct pl_pub root;
     uint8_t root_sha256[32];
+    if (anchor->team) /* the vault decides, since an application may have an approved policy */
+        return PL_OK;
     if (!app->owner)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "only the owner, or a caller with the owner's grant, creates keys");
@@ -45,15 +48,32 @@ static pl_err require_owner(struct pl_app *app, const struct pl_anchor *anchor)
     return PL_OK;
 }
 
-static pl_err certify(struct pl_placement *p, struct pl_app *app)
+static pl_err certify(struct pl_placement *p, struct pl_app *app, const struct pl_anchor *anchor)
 {
     struct pl_owner_cert cert = {.is_key = true};
     PL_TRY(pl_wr_end(&p->policy));
+    if (anchor->team) {
+        pl_wr_str(&p->certificate, anchor->certificate);
+        return pl_wr_end(&p->certificate);
+    }
     memcpy(cert.id, p->key_id, sizeof(cert.id));
     memcpy(cert.vault_id, p->place.vault_id, sizeof(cert.vault_id));
     PL_TRY(pl_owner_sha256_at(cert.owner_sha256, app, p->place.vault_id));
     PL_TRY(pl_sha256_one(app->crypto, cert.policy_sha256, pl_wr_span(&p->policy)));
     return pl_owner_cert_sign(&p->certificate, app->crypto, &cert, app->owner);
+}
+
+/* *template is the caller's, or empty; it may then borrow from `memory`. */
+static pl_err choose_template(struct pl_span *template, struct pl_wr *memory, struct pl_app *app,
+                              const struct pl_anchor *anchor, const struct pl_hsm_key_spec *spec)
+{
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
+    if (!anchor->team && template->n)
+        return PL_OK;
+    PL_TRY(anchor->team ? pl_team_policy(memory, anchor, app, *template, type, spec->exportable)
+                        : pl_owner_policy(memory, type, spec->exportable));
+    *template = pl_wr_span(memory);
+    return PL_OK;
 }
 
 static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
@@ -65,12 +85,8 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     struct pl_span template = pl_without_bom(pl_span_of(spec->policy));
     const char *owner_name = spec->policy.n && spec->owner_name ? spec->owner_name : "me";
     struct pl_refusal why = {0};
-    uint8_t salt[PL_SALT_BYTES], owner[32];
-    if (!spec->policy.n) {
-        PL_TRY(
-            pl_owner_policy(&fallback, pl_key_type_of(pl_span_str(spec->type)), spec->exportable));
-        template = pl_wr_span(&fallback);
-    }
+    uint8_t salt[PL_SALT_BYTES], owner[32] = {0};
+    PL_TRY(choose_template(&template, &fallback, app, anchor, spec));
     /* The template is loaded first because the loader says where a mistake is. */
     pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
     if (e == PL_OK)
@@ -86,10 +102,10 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
         template = pl_wr_span(&replicated);
     }
     PL_TRY(pl_entropy(salt, sizeof(salt)));
-    PL_TRY(pl_owner_sha256_at(owner, app, p->place.vault_id));
-    PL_TRY(pl_hsm_explain(pl_grant_policy(&p->policy, template, owner_name, salt, owner),
+    PL_TRY(anchor->team ? PL_OK : pl_owner_sha256_at(owner, app, p->place.vault_id));
+    PL_TRY(pl_hsm_explain(pl_grant_policy(&p->policy, template, anchor->team ? NULL : owner_name, salt, owner),
                           "the policy needs the key principals.owner.%s", owner_name));
-    return certify(p, app);
+    return certify(p, app, anchor);
 }
 
 /* ---- With a grant ---------------------------------------------------------------------------- */
@@ -97,6 +113,9 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
 static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
                          const struct pl_anchor *anchor, struct pl_bytes text)
 {
+    if (anchor->team)
+        return pl_hsm_explain(PL_FAIL(SPLIT_GRANT), "a team has no grants; give a policy that `pleiad "
+                                                    "team add --policy` has approved");
     struct pl_grant_file *g = *out = malloc(sizeof(*g));
     PL_REQUIRE(g, NO_MEMORY);
     PL_TRY(
@@ -166,7 +185,7 @@ pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *hsm, const 
     if (e == PL_OK)
         e = require_owner(app, hsm->anchor);
     if (e == PL_OK)
-        e = certify(out, app);
+        e = certify(out, app, hsm->anchor);
     return pl_hsm_unlock(hsm, e);
 }
 

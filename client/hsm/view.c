@@ -3,6 +3,7 @@
 #include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
 #include "policy/transfer.h"
+#include "client/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +69,9 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
     PL_TRY(read_places(v, hsm));
     PL_TRY(pl_hsm_folder_replicas(&replicas, hsm->app, hsm->folder));
+    const struct pl_roster *roster = pl_anchor_roster(v->anchor);
+    if (roster)
+        replicas = (unsigned)(roster->m.replicas < v->places ? roster->m.replicas : v->places);
     hsm->default_replicas = replicas;
     if (!hsm->view || !same_view(v, hsm->view)) {
         v->older = hsm->view;
@@ -157,7 +161,7 @@ size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spe
     const struct pl_span policy = pl_without_bom(pl_span_of(spec->policy));
     const size_t wanted = hsm->default_replicas;
     uint64_t allowed = 0;
-    if (spec->replicas || spec->vault || spec->grant.n || !hsm->app->owner)
+    if (spec->replicas || spec->vault || spec->grant.n || !pl_hsm_manages(hsm))
         return spec->replicas;
     if (!policy.n)
         return wanted;

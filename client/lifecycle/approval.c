@@ -11,6 +11,7 @@ enum {
     /* A later date could make a signature look newer than a freeze that is yet to come. */
     AHEAD_S = 60,
     CREDENTIAL_ID_MAX = 1024,
+    ROSTER_REQUEST_S = 30 * 86400, /* after that, it is no longer offered for signing */
 };
 _Static_assert((int)PL_APPROVAL_BYTES_MAX == (int)PL_APPROVAL_FILE, "the documented limit");
 
@@ -21,6 +22,7 @@ static void content_free(struct pl_approval_content *c)
     if (!c)
         return;
     pl_approval_free(&c->file);
+    pl_roster_request_free(&c->roster);
     pl_wr_free(&c->text);
     free(c);
 }
@@ -91,18 +93,56 @@ static void fill_signature(struct pl_approval_signature *s, const struct pl_appr
     }
 }
 
+static void name_members(struct pl_approval_content *c, const struct pl_roster *roster)
+{
+    for (size_t i = 0; i < c->info.signatures; i++) {
+        struct pl_approval_signature *s = &c->signature[i];
+        const struct pl_roster_member *who = pl_roster_by_credential(roster, s->authenticator);
+        if (who && s->error == PL_OK && !*s->principal)
+            (void)snprintf(s->principal, sizeof(s->principal), "team/%s", who->name);
+    }
+}
+
+static pl_err fill_roster(struct pl_approval_content *c, struct pl_crypto *crypto)
+{
+    PL_TRY(pl_roster_request_read(&c->roster, crypto, pl_span(c->text.p, c->text.n - 1)));
+    const struct pl_roster *next = c->roster.next;
+    c->info = (struct pl_approval_info){.key = c->roster.current->m.name,
+                                        .op = "roster",
+                                        .display = (const char *)c->roster.display.p,
+                                        .signs = "",
+                                        .statement = pl_bytes_of(next->statement),
+                                        .issued_s = next->m.date,
+                                        .expires_s = next->m.date + ROSTER_REQUEST_S,
+                                        .signatures = next->envelopes.n};
+    memcpy(c->info.challenge, next->sha256, sizeof(c->info.challenge));
+    pl_b64u(c->info.nonce, PL_ARR(next->sha256));
+    write_code(c->info.code, next->sha256);
+    for (size_t i = 0; i < next->envelopes.n; i++) {
+        struct pl_approval_signature *s = &c->signature[i];
+        *s = (struct pl_approval_signature){.error = PL_OK, .iss = "", .sub = ""};
+        s->form = pl_proof_word(pl_roster_proof(s->authenticator, next, i));
+    }
+    name_members(c, c->roster.current);
+    name_members(c, next);
+    return PL_OK;
+}
+
 static pl_err fill(struct pl_approval_content *c, struct pl_crypto *crypto, struct pl_span text)
 {
-    PL_TRY(pl_approval_read(&c->file, crypto, text));
     c->text = pl_wr_heap(PL_APPROVAL_FILE + 1);
     pl_wr_bytes(&c->text, text);
     pl_wr_u8(&c->text, 0);
+    PL_TRY(pl_wr_end(&c->text));
+    if (pl_is_roster_request(text))
+        return fill_roster(c, crypto);
+    PL_TRY(pl_approval_read(&c->file, crypto, text));
     fill_info(c);
     for (size_t i = 0; i < c->file.vaults; i++)
         fill_target(&c->target[i], &c->file.at[i]);
     for (size_t i = 0; i < c->file.approvals; i++)
         fill_signature(&c->signature[i], &c->file.by[i], c->file.at[0].policy);
-    return pl_wr_end(&c->text);
+    return PL_OK;
 }
 
 static pl_err replace(struct pl_approval *a, struct pl_span text)
@@ -111,9 +151,25 @@ static pl_err replace(struct pl_approval *a, struct pl_span text)
     PL_REQUIRE(c, NO_MEMORY);
     const pl_err e = fill(c, a->crypto, text);
     content_free(e == PL_OK ? a->content : c);
-    if (e == PL_OK)
-        a->content = c;
-    return e;
+    PL_TRY(e);
+    a->content = c;
+    name_members(c, a->team);
+    return PL_OK;
+}
+
+pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *roster)
+{
+    const struct pl_roster *replaced = a->content->roster.current;
+    if (replaced && memcmp(replaced->sha256, roster->sha256, sizeof(roster->sha256)) != 0) {
+        PL_REQUIRE(memcmp(replaced->team, roster->team, sizeof(roster->team)) == 0, ROSTER_TEAM);
+        return pl_hsm_explain(replaced->m.serial < roster->m.serial ? PL_FAIL(ROSTER_STALE) : PL_FAIL(ROSTER_FORK),
+                              "the request replaces a roster %llu, and roster %llu is in force",
+                              (unsigned long long)replaced->m.serial, (unsigned long long)roster->m.serial);
+    }
+    pl_roster_put(a->team);
+    PL_TRY(pl_roster_load(&a->team, a->crypto, roster->text, NULL));
+    name_members(a->content, a->team);
+    return PL_OK;
 }
 
 /* What signatures cover is canonical, so canonicalising a reformatted file restores it. */
@@ -150,6 +206,7 @@ void pl_approval_close(struct pl_approval *a)
     if (!a)
         return;
     content_free(a->content);
+    pl_roster_put(a->team);
     pl_crypto_free(a->crypto);
     free(a);
 }
@@ -195,7 +252,7 @@ pl_err pl_approval_current(const struct pl_approval *a)
 const char *pl_approval_state(const struct pl_approval *a)
 {
     const struct pl_approval_file *f = &a->content->file;
-    const char *state = f->approvals ? "unproved" : "asked";
+    const char *state = f->approvals ? "unproved" : a->content->info.signatures ? "approved" : "asked";
     const pl_err e = check_time(a);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_STATEMENT_EARLY ? "early" : "expired";
@@ -211,12 +268,22 @@ const char *pl_approval_state(const struct pl_approval *a)
 
 /* ---- Signing --------------------------------------------------------------------------------- */
 
+static pl_err may_sign(const struct pl_approval *a)
+{
+    if (a->content->roster.next && !a->team)
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "a roster is signed in a member's folder, which "
+                                                    "shows what it changes");
+    return pl_approval_current(a);
+}
+
 pl_err pl_approval_add_envelope(struct pl_approval *a, struct pl_bytes envelope)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     pl_hsm_enter();
-    PL_TRY(pl_approval_current(a));
-    PL_TRY(pl_approval_attach(&text, a->crypto, &a->content->file, pl_span_of(envelope)));
+    PL_TRY(may_sign(a));
+    PL_TRY(a->content->roster.next
+               ? pl_roster_request_add(&text, a->crypto, &a->content->roster, pl_span_of(envelope))
+               : pl_approval_attach(&text, a->crypto, &a->content->file, pl_span_of(envelope)));
     return replace(a, pl_wr_span(&text));
 }
 
@@ -226,17 +293,19 @@ pl_err pl_approval_add_token(struct pl_approval *a, struct pl_bytes token)
     const struct pl_span jwt = pl_trimmed(pl_without_bom(pl_span_of(token)));
     pl_hsm_enter();
     PL_TRY(pl_approval_current(a));
+    PL_REQUIRE(!a->content->roster.next, STATEMENT_PROOF);
     PL_TRY(pl_approval_token(&text, a->crypto, &a->content->file, jwt));
     return replace(a, pl_wr_span(&text));
 }
 
 pl_err pl_approval_sign(struct pl_approval *a, const struct pl_signing_key *key)
 {
-    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    const char *typ = a->content->roster.next ? PL_ROSTER_TYP : pl_typ_word(PL_TYP_APPROVAL);
     pl_hsm_enter();
-    PL_TRY(pl_approval_current(a));
-    const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key),
-                                        pl_typ_word(PL_TYP_APPROVAL), a->content->file.text);
+    PL_TRY(may_sign(a));
+    const pl_err e = pl_any_signed_make(a->crypto, &envelope, pl_signing_priv(key), typ,
+                                        pl_span_of(a->content->info.statement));
     PL_TRY(pl_hsm_explain(e, "the signing key gave no valid signature"));
     return pl_approval_add_envelope(a, pl_bytes_of(pl_wr_span(&envelope)));
 }
@@ -258,6 +327,15 @@ static struct pl_span find_passkey(const struct pl_approval_file *f, struct pl_s
     return (struct pl_span){0};
 }
 
+/* Likewise, appended, from a roster. */
+static void find_team_passkey(struct pl_wr *out, const struct pl_roster *r, struct pl_span credential_id)
+{
+    struct pl_jw j = pl_jw(out);
+    for (size_t i = 0; r && !out->n && i < r->m.passkeys.n; i++)
+        if (pl_span_eq(r->m.passkeys.v[i].credential_id, credential_id))
+            pl_jw_b64u(&j, r->m.passkeys.v[i].public_key);
+}
+
 static void put_base64(struct pl_jw *j, const char *name, struct pl_bytes value)
 {
     pl_jw_key(j, name);
@@ -266,10 +344,14 @@ static void put_base64(struct pl_jw *j, const char *name, struct pl_bytes value)
 
 pl_err pl_approval_add_passkey(struct pl_approval *a, const struct pl_passkey_assertion *assertion)
 {
-    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_wr envelope PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     struct pl_jw j = pl_jw(&envelope);
-    const struct pl_span key =
-        find_passkey(&a->content->file, pl_span_of(assertion->credential_id));
+    const struct pl_span id = pl_span_of(assertion->credential_id);
+    pl_wr_bytes(&found, find_passkey(&a->content->file, id));
+    find_team_passkey(&found, a->team, id);
+    find_team_passkey(&found, a->content->roster.next, id);
+    const struct pl_span key = pl_wr_span(&found);
     if (!key.n)
         return pl_hsm_explain(PL_FAIL(FIDO2_PERSON), "no principal has this credential id");
     pl_jw_open(&j, '{');

@@ -29,13 +29,40 @@ static void put_signatures(struct pl_jw *j, const struct pl_approval_content *c)
     pl_jw_close(j, ']');
 }
 
-/* What a page needs for `rpId` and `allowCredentials`. */
-static void put_passkeys(struct pl_jw *j, const struct pl_policy *p)
+/* Those that `known` has too are left out. */
+static void put_team_passkeys(struct pl_jw *j, const struct pl_roster *r, const struct pl_roster *known)
 {
+    char name[PL_POLICY_NAME + sizeof("team/")];
+    for (size_t i = 0; r && i < r->m.passkeys.n; i++) {
+        const struct pl_api_team_passkey *k = &r->m.passkeys.v[i];
+        if (known && pl_roster_has_passkey(known, k))
+            continue;
+        (void)snprintf(name, sizeof(name), "team/%s", k->member);
+        pl_jw_open(j, '{');
+        pl_jw_key(j, "credential_id");
+        pl_jw_b64u(j, k->credential_id);
+        pl_jw_key(j, "origins");
+        pl_jw_open(j, '[');
+        for (size_t n = 0; n < k->origins.n; n++)
+            pl_jw_str(j, k->origins.v[n]);
+        pl_jw_close(j, ']');
+        pl_put_text(j, "principal", name);
+        pl_put_text(j, "rp_id", k->rp_id);
+        pl_jw_close(j, '}');
+    }
+}
+
+/* What a page needs for `rpId` and `allowCredentials`. */
+static void put_passkeys(struct pl_jw *j, const struct pl_approval *a)
+{
+    const struct pl_policy *p = a->content->file.at[0].policy;
     char name[2 * PL_POLICY_NAME + 2];
     pl_jw_key(j, "passkeys");
     pl_jw_open(j, '[');
-    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+    if (!p || pl_policy_names_team(p))
+        put_team_passkeys(j, a->team, NULL);
+    put_team_passkeys(j, a->content->roster.next, a->team);
+    for (size_t i = 0; p && i < pl_policy_principals(p); i++) {
         const struct pl_principal *who = pl_policy_principal(p, i);
         if (who->kind != PL_KIND_PASSKEY)
             continue;
@@ -97,7 +124,7 @@ pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **
     pl_jw_time(&j, info->expires_s);
     pl_put_text(&j, "name", info->key);
     pl_put_text(&j, "op", info->op);
-    put_passkeys(&j, c->file.at[0].policy);
+    put_passkeys(&j, a);
     put_hex(&j, "requester", info->requester);
     pl_put_text(&j, "signs", info->signs[0] ? info->signs : NULL);
     pl_put_text(&j, "state", pl_approval_state(a));

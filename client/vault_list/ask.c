@@ -2,6 +2,7 @@
 #include "client/hsm/round.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 struct pl_broadcast *pl_broadcast_new(void) { return calloc(1, sizeof(struct pl_broadcast)); }
 
@@ -15,9 +16,14 @@ void pl_broadcast_free(struct pl_broadcast **b)
 static pl_err take_list(struct pl_broadcast *b, struct pl_span body)
 {
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    PL_TRY(pl_vault_list_read(&list, b->app->crypto, b->owner, body));
-    if (list->m.serial <= b->serial)
+    PL_TRY(pl_anchor_read_list(&list, b->app->crypto, b->owner, body));
+    const struct pl_roster *head = pl_chain_head(&list->chain);
+    if (head && b->shunned && memcmp(head->sha256, b->shunned, sizeof(head->sha256)) == 0)
         return PL_OK;
+    if (list->m.serial <= b->serial) {
+        b->same += head && memmem(body.p, body.n, head->statement.p, head->statement.n);
+        return PL_OK;
+    }
     pl_vault_list_free(&b->newer);
     b->serial = list->m.serial;
     b->newer = list;
@@ -33,7 +39,7 @@ static bool answered(struct pl_round *r, size_t i)
     if (b->owner && answer->error == PL_OK)
         pl_round_reject(r, i, take_list(b, pl_span(answer->bytes, answer->n)));
     /* A vault that has no list, or whose build stores none, knows no newer one. */
-    if (b->owner && (code == PL_E_VAULT_LIST_NONE || code == PL_E_NO_ROUTE))
+    if (b->owner && !b->owner->team && (code == PL_E_VAULT_LIST_NONE || code == PL_E_NO_ROUTE))
         pl_round_accept(r, i);
     r->stop = b->newer || (b->enough && pl_answered(&b->report) >= b->enough);
     return false;

@@ -14,11 +14,13 @@ struct pl_broadcast {
     size_t enough;        /* the call ends after this many good answers; 0: all */
     bool redial;          /* wait for vaults that refuse the connection, while they are needed */
     unsigned deadline_ms; /* 0: 5000 */
-    /* When a list is requested: its owner, and the highest serial that is known. A newer list ends
-     * the call, and the caller frees it. */
-    const struct pl_pub *owner;
+    /* When a list is requested: the anchor that it is for, and the highest serial that is known. A
+     * newer list ends the call, and the caller frees it. */
+    const struct pl_anchor *owner;
     uint64_t serial;
     struct pl_vault_list *newer;
+    const uint8_t *shunned; /* the digest of a roster that is not taken; may be NULL */
+    size_t same;            /* the vaults that have the anchor's newest roster */
 
     struct pl_report report; /* the outcome at each vault */
     struct pl_app *app;

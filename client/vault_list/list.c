@@ -3,6 +3,7 @@
 #include "client/place.h"
 #include "client/text.h"
 #include "platform/input/input.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,7 @@ void pl_vault_list_free(struct pl_vault_list **list)
     if (!*list)
         return;
     pl_wr_free(&(*list)->text);
+    pl_chain_free(&(*list)->chain);
     free((*list)->scratch);
     free(*list);
     *list = NULL;
@@ -82,6 +84,13 @@ pl_err pl_vault_list_load(struct pl_vault_list **out, struct pl_crypto *c,
         return PL_OK;
     pl_input_text(&text);
     return e == PL_OK ? pl_vault_list_read(out, c, owner, pl_wr_span(&text)) : e;
+}
+
+pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
+                           const struct pl_anchor *a, struct pl_span text)
+{
+    return a->team ? pl_team_list_read(out, c, a->owner_sha256, a->list, text)
+                   : pl_vault_list_read(out, c, &a->owner, text);
 }
 
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32])

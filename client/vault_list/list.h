@@ -4,6 +4,7 @@
 
 #include "client/internal.h"
 #include "pleiad/vault_list.h"
+#include "policy/roster.h"
 
 #define PL_VAULT_LIST_TYP  "pleiad-vault-list-1"
 #define PL_VAULT_LIST_FILE "vault-list.json"
@@ -15,6 +16,7 @@ struct pl_vault_list {
     struct pl_span statement;
     struct pl_pub signer;
     void *scratch;
+    struct pl_chain chain; /* of a team: `m` is made from its newest roster, and `text` is all */
 };
 
 /* Reads a list that `owner` signed, or with NULL that anybody signed. VAULT_LIST_FORM. */
@@ -35,9 +37,22 @@ void pl_listed_place(struct pl_place *out, const struct pl_api_listed_vault *v);
 /* Makes an anchor follow a list, which it takes over even on error. */
 PL_CHECKED pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app,
                                    struct pl_vault_list *list);
-/* Obtains and confirms the current list of an anchor that has only its owner so far. */
+struct pl_list_terms {
+    struct pl_spans sources;
+    uint64_t min_serial;
+    const uint8_t *roster; /* the digest of one that the chain must contain; may be NULL */
+};
+/* Obtains and confirms the current list of an anchor that has only its owner or team so far. */
 PL_CHECKED pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,
-                                       const struct pl_api_list_anchor *m);
+                                       const struct pl_list_terms *terms);
+/* Reads what a vault or a file has for this anchor: its owner's list, or rosters that continue the
+ * anchor's. */
+PL_CHECKED pl_err pl_anchor_read_list(struct pl_vault_list **out, struct pl_crypto *c,
+                                      const struct pl_anchor *a, struct pl_span text);
+/* Appends the unsigned vault_list that follows a team's. */
+PL_CHECKED pl_err pl_vault_list_of_team(struct pl_wr *out, struct pl_app *app,
+                                        const struct pl_vault_list_spec *spec,
+                                        const struct pl_vault_list *previous);
 /* "/v1/vault-lists/OWNER". */
 void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 32]);
 

@@ -2,6 +2,8 @@
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
 #include "client/vault_list/ask.h"
+#include "client/team/team.h"
+#include "platform/input/input.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,11 @@ static const char system_file[] = "/etc/pleiad/" PL_VAULT_LIST_FILE;
 struct search {
     struct pl_anchor *anchor;
     struct pl_app *app;
-    uint64_t min_serial;
+    struct pl_list_terms terms;
+    bool contested;      /* a vault has a rival of the newest roster */
+    bool shuns;          /* a roster that vaults offered has lost to a rival: */
+    uint8_t shunned[32]; /* its digest */
+    bool settled;        /* half of the vaults have the list, and not only no newer one */
     struct pl_place address[PL_VAULTS_MAX]; /* without vault ids */
     size_t addresses;
     char path[96];
@@ -59,6 +65,19 @@ static pl_err consider(struct search *s, struct pl_vault_list **list)
     return pl_anchor_follow(s->anchor, s->app, newer);
 }
 
+/* *out is NULL if there is no such file, or if it has the other kind of list. */
+static pl_err load(struct pl_vault_list **out, const struct search *s, const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
+    if (!s->anchor->team)
+        return pl_vault_list_load(out, s->app->crypto, &s->anchor->owner, path);
+    const pl_err e = pl_file_read(&text, path, PL_CHAIN_BYTES);
+    pl_input_text(&text);
+    if (pl_err_code(e) == PL_E_FILE_MISSING || pl_json_member(pl_wr_span(&text), "statement").n)
+        return PL_OK;
+    return e == PL_OK ? pl_anchor_read_list(out, s->app->crypto, s->anchor, pl_wr_span(&text)) : e;
+}
+
 /* An unusable file is reported only if no other source has a list. */
 static pl_err add_source(struct search *s, const char *source)
 {
@@ -67,11 +86,12 @@ static pl_err add_source(struct search *s, const char *source)
         add_address(s, pl_span_str(source));
         return PL_OK;
     }
-    const pl_err e = pl_vault_list_load(&list, s->app->crypto, &s->anchor->owner, source);
+    const pl_err e = load(&list, s, source);
     if (e != PL_OK) {
         s->why = e;
         snprintf(s->detail, sizeof(s->detail), "%.*s", (int)sizeof(s->detail) - 1, source);
     }
+    s->stored = list && list->m.serial > s->stored ? list->m.serial : s->stored;
     return consider(s, &list);
 }
 
@@ -85,14 +105,22 @@ static pl_err read_saved(struct search *s)
         return PL_OK;
     pl_hex(owner, pl_span(s->anchor->owner_sha256, 8));
     snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%s.seen", s->app->list_folder, owner);
-    (void)!pl_vault_list_load(&list, s->app->crypto, &s->anchor->owner, s->saved);
+    if (s->anchor->team)
+        PL_TRY(pl_team_chain_path(s->saved, s->app->list_folder, s->anchor->owner_sha256));
+    (void)!load(&list, s, s->saved);
+    s->stored = list ? list->m.serial : 0;
     return consider(s, &list);
 }
 
-static pl_err read_sources(struct search *s, const struct pl_api_list_anchor *m)
+/* What the process has known comes first, so that no file can lead it to a fork. */
+static pl_err read_sources(struct search *s)
 {
     struct pl_vault_list *known PL_CLEANUP(pl_vault_list_free) = NULL;
     char source[SOURCE_SIZE];
+    if (s->app->refreshing)
+        PL_TRY(pl_anchor_read_list(&known, s->app->crypto, s->anchor,
+                                   pl_wr_span(&s->app->refreshing->list->text)));
+    PL_TRY(consider(s, &known));
     PL_TRY(read_saved(s));
     PL_TRY(add_source(s, system_file));
     for (size_t i = 0; i < s->app->list_sources; i++)
@@ -104,21 +132,21 @@ static pl_err read_sources(struct search *s, const struct pl_api_list_anchor *m)
             PL_TRY(add_source(s, source));
         rest += n + (rest[n] != '\0');
     }
-    for (size_t i = 0; i < m->sources.n; i++)
-        add_address(s, m->sources.v[i]);
-    s->stored = known_serial(s);
-    if (s->app->refreshing)
-        PL_TRY(pl_vault_list_read(&known, s->app->crypto, &s->anchor->owner,
-                                  pl_wr_span(&s->app->refreshing->list->text)));
-    return consider(s, &known);
+    for (size_t i = 0; i < s->terms.sources.n; i++)
+        add_address(s, s->terms.sources.v[i]);
+    return PL_OK;
 }
 
 static pl_err request_list(struct search *s, struct pl_broadcast *b)
 {
+    if (s->anchor->team)
+        snprintf(s->path, sizeof(s->path), "/v1/team/rosters/%llu",
+                 (unsigned long long)known_serial(s));
+    b->shunned = s->shuns ? s->shunned : NULL;
     b->method = "GET";
     b->path = s->path;
     b->redial = s->redial && (b->anchor || !s->anchor->list);
-    b->owner = &s->anchor->owner;
+    b->owner = s->anchor;
     b->serial = known_serial(s);
     return pl_broadcast_run(b, s->app);
 }
@@ -132,6 +160,15 @@ static void explain_failure(struct search *s, const struct pl_report *report, co
     snprintf(s->detail, sizeof(s->detail), "%.90s%s%.300s", lead, *line ? "; " : "", line);
 }
 
+static bool has_required_roster(const struct search *s)
+{
+    const struct pl_chain *chain = &s->anchor->list->chain;
+    bool found = !s->terms.roster;
+    for (size_t i = 0; !found && i < chain->n; i++)
+        found = memcmp(chain->roster[i]->sha256, s->terms.roster, 32) == 0;
+    return found;
+}
+
 /* Sets s->why to PL_OK if the anchor's list is current. It may instead adopt a newer one. */
 static pl_err confirm(struct search *s)
 {
@@ -142,10 +179,16 @@ static pl_err confirm(struct search *s)
     for (size_t i = 0; i < m->vaults.n; i++)
         add_address(s, pl_span_str(m->vaults.v[i].endpoint));
     const bool expired = m->has_not_after && pl_time_before(pl_app_now(), m->not_after) != PL_TRUE;
-    if (expired || m->serial < s->min_serial) {
+    if (expired || m->serial < s->terms.min_serial) {
         s->why = PL_FAIL(VAULT_LIST_OLD);
         snprintf(s->detail, sizeof(s->detail), "list %llu %s", (unsigned long long)m->serial,
                  expired ? "has expired" : "is below the anchor's minimum serial");
+        return PL_OK;
+    }
+    if (!has_required_roster(s) || m->vaults.n == 0) {
+        s->why = m->vaults.n ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_NONE);
+        snprintf(s->detail, sizeof(s->detail), "roster %llu %s", (unsigned long long)m->serial,
+                 m->vaults.n ? "does not descend from the one that the anchor names" : "lists no vault");
         return PL_OK;
     }
     b->anchor = s->anchor;
@@ -153,9 +196,14 @@ static pl_err confirm(struct search *s)
     b->enough = m->quorum;
     PL_TRY(request_list(s, b));
     const size_t confirmed = pl_answered(&b->report);
-    s->why = confirmed >= m->quorum && !b->newer ? PL_OK : PL_FAIL(VAULT_LIST_UNCONFIRMED);
-    snprintf(lead, sizeof(lead), "list %llu has %zu of %zu confirmations",
-             (unsigned long long)m->serial, confirmed, b->enough);
+    for (size_t i = 0; i < b->report.vaults; i++)
+        s->contested |= b->report.vault[i].why && pl_err_code(b->report.vault[i].why) == PL_E_ROSTER_FORK;
+    s->settled = !s->anchor->team || b->same >= m->quorum;
+    s->why = confirmed >= m->quorum && !b->newer ? PL_OK
+             : s->anchor->team                   ? PL_FAIL(ROSTER_UNCONFIRMED)
+                                                 : PL_FAIL(VAULT_LIST_UNCONFIRMED);
+    snprintf(lead, sizeof(lead), "%s %llu has %zu of %zu confirmations",
+             s->anchor->team ? "roster" : "list", (unsigned long long)m->serial, confirmed, b->enough);
     explain_failure(s, &b->report, lead);
     return consider(s, &b->newer);
 }
@@ -170,14 +218,17 @@ static pl_err discover(struct search *s)
     memcpy(b->place, s->address, sizeof(b->place));
     b->places = s->addresses;
     PL_TRY(request_list(s, b));
-    if (pl_err_code(s->why) == PL_E_VAULT_LIST_NONE)
+    if (!s->anchor->list && pl_err_class(s->why) == pl_code_class(PL_E_VAULT_LIST_NONE))
         explain_failure(s, &b->report, "no vault gave one");
     return consider(s, &b->newer);
 }
 
-static pl_err search(struct search *s, const struct pl_api_list_anchor *m)
+static pl_err search(struct search *s)
 {
-    PL_TRY(read_sources(s, m));
+    const bool hurried = s->app->refreshing || s->anchor->is_folders;
+    pl_vault_list_free(&s->anchor->list);
+    s->why = s->anchor->team ? PL_FAIL(ROSTER_NONE) : PL_FAIL(VAULT_LIST_NONE);
+    PL_TRY(read_sources(s));
     for (unsigned round = 0; round < ROUNDS; round++) {
         const uint64_t serial = known_serial(s);
         if (serial > 0)
@@ -186,28 +237,47 @@ static pl_err search(struct search *s, const struct pl_api_list_anchor *m)
             break;
         if (known_serial(s) == serial)
             PL_TRY(discover(s));
-        if (known_serial(s) == serial && (s->redial || s->app->refreshing))
+        if (known_serial(s) == serial && (s->redial || hurried))
             break;
         s->redial = known_serial(s) == serial;
     }
-    if (s->why == PL_OK && *s->saved && known_serial(s) > s->stored) /* it may be read-only */
-        (void)!pl_file_write(s->saved, pl_wr_span(&s->anchor->list->text), 0644, PL_FILE_REPLACE);
-    pl_app_say(s->app, s->why == PL_OK ? "" : s->detail, "");
-    return s->why;
+    return PL_OK;
+}
+
+/* One vault may have offered a roster whose rival the others have. */
+static pl_err search_again(struct search *s)
+{
+    const struct pl_roster *head = pl_anchor_roster(s->anchor);
+    if (!head || head->m.serial <= s->stored || !s->contested)
+        return PL_OK;
+    s->shuns = true;
+    memcpy(s->shunned, head->sha256, sizeof(s->shunned));
+    return search(s);
+}
+
+static pl_err obtain(struct search *s)
+{
+    struct pl_anchor *a = s->anchor;
+    PL_TRY(search(s));
+    PL_TRY(s->why == PL_OK ? PL_OK : search_again(s));
+    if (s->why == PL_OK && s->settled && *s->saved && known_serial(s) > s->stored)
+        (void)!pl_file_write(s->saved, pl_wr_span(&a->list->text), 0644, PL_FILE_REPLACE);
+    a->unconfirmed = s->why != PL_OK && a->is_folders && a->list && has_required_roster(s);
+    pl_app_say(s->app, s->why == PL_OK || a->unconfirmed ? "" : s->detail, "");
+    return a->unconfirmed ? PL_OK : s->why;
 }
 
 pl_err pl_vault_list_obtain(struct pl_anchor *a, struct pl_app *app,
-                            const struct pl_api_list_anchor *m)
+                            const struct pl_list_terms *terms)
 {
     PL_REQUIRE(app->loop, VAULT_LIST_NONE);
     struct search *s = calloc(1, sizeof(*s));
     PL_REQUIRE(s, NO_MEMORY);
     s->anchor = a;
     s->app = app;
-    s->min_serial = m->min_serial;
-    s->why = PL_FAIL(VAULT_LIST_NONE);
+    s->terms = *terms;
     pl_vault_list_path(s->path, a->owner_sha256);
-    const pl_err e = search(s, m);
+    const pl_err e = obtain(s);
     free(s);
     return e;
 }

@@ -13,7 +13,9 @@ struct draft {
     struct pl_app *app;
     struct pl_vault_list_spec spec;
     struct pl_pub owner;
-    struct pl_vault_list *previous;
+    struct pl_vault_list *read;           /* from spec.previous */
+    const struct pl_vault_list *previous; /* that, or a team's */
+    const uint8_t *team;                  /* its id; NULL: a sole owner's list */
     struct pl_api_vault_list m;
     struct pl_api_listed_vault vault[PL_VAULTS_MAX];
     struct pl_api_succession successor[SUCCESSORS_MAX];
@@ -28,7 +30,7 @@ static void draft_free(struct draft **d)
         return;
     for (size_t i = 0; i < PL_ANCHOR_PROFILES; i++)
         pl_wr_free(&(*d)->profile[i]);
-    pl_vault_list_free(&(*d)->previous);
+    pl_vault_list_free(&(*d)->read);
     free(*d);
 }
 
@@ -78,14 +80,17 @@ static pl_err set_vaults(struct draft *d)
 {
     for (size_t i = 0; i < d->spec.places; i++) {
         const struct pl_place *p = &d->spec.place[i];
-        if (find_succession(d, p->vault_id))
+        if (!d->team && find_succession(d, p->vault_id))
             continue;
         if (d->vaults == PL_VAULTS_MAX || is_listed(d, p->vault_id))
             return refuse(d, "a list holds at most 64 vaults, each once");
         struct pl_api_listed_vault *v = &d->vault[d->vaults++];
         v->endpoint = p->endpoint;
         memcpy(v->vault_id, p->vault_id, PL_ID_BYTES);
-        PL_TRY(pl_owner_sha256_at(v->owner, d->app, p->vault_id));
+        if (d->team)
+            memcpy(v->owner, d->team, sizeof(v->owner));
+        else
+            PL_TRY(pl_owner_sha256_at(v->owner, d->app, p->vault_id));
     }
     return d->vaults > 0 ? PL_OK : refuse(d, "a list needs at least one vault");
 }
@@ -199,8 +204,8 @@ pl_err pl_vault_list_sign(char **out_json, struct pl_app *app,
         return refuse(d, "the app has no owner_key");
     PL_TRY(pl_any_public(app->crypto, &d->owner, app->owner));
     if (d->spec.previous)
-        PL_TRY(pl_vault_list_read(&d->previous, app->crypto, &d->owner,
-                                  pl_span_str(d->spec.previous)));
+        PL_TRY(pl_vault_list_read(&d->read, app->crypto, &d->owner, pl_span_str(d->spec.previous)));
+    d->previous = d->read;
     PL_TRY(set_vaults_and_successors(d));
     PL_TRY(set_profiles(d));
     PL_TRY(set_terms(d));
@@ -208,6 +213,23 @@ pl_err pl_vault_list_sign(char **out_json, struct pl_app *app,
     *out_json = pl_text_copy(pl_span(carrier.p, carrier.n));
     PL_REQUIRE(*out_json, NO_MEMORY);
     return PL_OK;
+}
+
+pl_err pl_vault_list_of_team(struct pl_wr *out, struct pl_app *app,
+                             const struct pl_vault_list_spec *spec,
+                             const struct pl_vault_list *previous)
+{
+    struct draft *d PL_CLEANUP(draft_free) = calloc(1, sizeof(*d));
+    PL_REQUIRE(d, NO_MEMORY);
+    d->app = app;
+    d->previous = previous;
+    d->team = pl_chain_head(&previous->chain)->team;
+    d->m.serial = d->m.quorum = 1;
+    pl_app_say(app, "", "");
+    PL_TRY(pl_hsm_copy_sized(&d->spec, sizeof(d->spec), spec));
+    PL_TRY(set_vaults_and_successors(d));
+    PL_TRY(set_profiles(d));
+    return pl_api_write_vault_list(out, &d->m);
 }
 
 pl_err pl_app_owner_sha256(uint8_t out[PL_ID_BYTES], struct pl_app *app,

@@ -82,11 +82,31 @@ const struct pl_roster_member *pl_roster_by_signer(const struct pl_roster *r,
                                            s->credential_id, s->origin});
 }
 
+const struct pl_roster_member *pl_roster_by_credential(const struct pl_roster *r,
+                                                       const uint8_t spki_sha256[static 32])
+{
+    const struct pl_roster_credential *c = find_credential(r, spki_sha256);
+    return c ? c->member : NULL;
+}
+
+enum pl_proof_form pl_roster_proof(uint8_t out_spki_sha256[static 32], const struct pl_roster *r,
+                                   size_t i)
+{
+    memcpy(out_spki_sha256, r->proof[i].spki_sha256, sizeof(r->proof[i].spki_sha256));
+    return r->proof[i].by.form;
+}
+
+const struct pl_roster_member *pl_roster_signer(const struct pl_roster *r, size_t i,
+                                                const struct pl_roster *of)
+{
+    return find_proven(of, &r->proof[i].by);
+}
+
 uint32_t pl_roster_signers(const struct pl_roster *r, const struct pl_roster *of)
 {
     uint32_t admins = 0;
     for (size_t i = 0; i < r->proofs; i++) {
-        const struct pl_roster_member *who = find_proven(of, &r->proof[i].by);
+        const struct pl_roster_member *who = pl_roster_signer(r, i, of);
         admins |= who ? who->admin_bit : 0;
     }
     return admins;

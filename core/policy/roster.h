@@ -62,7 +62,13 @@ void pl_roster_cleanup(struct pl_roster **r);
 
 /* The administrators of `of` who signed `r`, as a set of their admin_bit. */
 uint32_t pl_roster_signers(const struct pl_roster *r, const struct pl_roster *of);
+/* The member of `of` who made proof i of `r`, or NULL. */
+const struct pl_roster_member *pl_roster_signer(const struct pl_roster *r, size_t i,
+                                                const struct pl_roster *of);
 bool pl_roster_is_quorum(const struct pl_roster *of, uint32_t admins);
+/* How proof i was made, and the SPKI hash of its key. */
+enum pl_proof_form pl_roster_proof(uint8_t out_spki_sha256[static 32], const struct pl_roster *r,
+                                   size_t i);
 bool pl_roster_same_admins(const struct pl_roster *a, const struct pl_roster *b);
 /* Whether `next` may replace `now`, apart from its signatures: ROSTER_TEAM, ROSTER_STALE,
  * ROSTER_FORK, ROSTER_GAP, ROSTER_FORM. */
@@ -77,6 +83,9 @@ const struct pl_roster_member *pl_roster_named(const struct pl_roster *r, struct
 /* The member whose key, and not passkey, has this SPKI hash. */
 const struct pl_roster_member *pl_roster_by_key(const struct pl_roster *r,
                                                 const uint8_t spki_sha256[static 32]);
+/* The member who has a key or a passkey with this SPKI hash. It proves nothing. */
+const struct pl_roster_member *pl_roster_by_credential(const struct pl_roster *r,
+                                                       const uint8_t spki_sha256[static 32]);
 /* The member whose key or passkey made this proof. */
 const struct pl_roster_member *pl_roster_by_signer(const struct pl_roster *r,
                                                    const struct pl_signer *s);

@@ -274,7 +274,7 @@ static bool rewrite_night(struct rewriter *r, struct pl_span condition)
     return true;
 }
 
-/* Key creation replaces both placeholders, and refuses one that is left. */
+/* Key creation replaces these placeholders, and refuses one that is left. */
 static const char *missing_member(const struct rewriter *r, struct pl_span object, size_t members)
 {
     if (!r->pointer[0] && !pl_json_member(object, "salt").n)
@@ -283,6 +283,11 @@ static const char *missing_member(const struct rewriter *r, struct pl_span objec
         pl_span_is(pl_json_member(object, "kind"), "\"key\""))
         return ",\"spki_sha256\":"
                "\"0000000000000000000000000000000000000000000000000000000000000000\"";
+    const bool of_team = fnmatch("/principals/*/*", r->pointer, FNM_PATHNAME) == 0
+                             ? pl_span_is(pl_json_member(object, "kind"), "\"team\"")
+                             : members == 0 && strcmp(r->pointer, "/vault_profiles/team") == 0;
+    if (of_team && !pl_json_member(object, "team").n)
+        return &",\"team\":\"0000000000000000000000000000000000000000000000000000000000000000\""[members == 0];
     return NULL;
 }
 

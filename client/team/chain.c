@@ -1,0 +1,154 @@
+/* A chain of rosters in the form of a vault list, so that whatever finds vaults serves teams too. */
+#include "client/team/team.h"
+#include "platform/input/input.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { ANCHOR_BYTES = 64 * 1024 };
+
+const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const struct pl_app *app)
+{
+    return app->own_key ? pl_roster_by_key(pl_anchor_roster(a), app->spki_sha256) : NULL;
+}
+
+bool pl_manages(const struct pl_anchor *a, const struct pl_app *app)
+{
+    return a->team ? pl_member_creates(pl_anchor_member(a, app)) : app->owner != NULL;
+}
+
+static pl_err derive(struct pl_vault_list *list)
+{
+    const struct pl_roster *r = pl_chain_head(&list->chain);
+    PL_REQUIRE(r, ROSTER_NONE);
+    struct pl_api_listed_vault *vault = calloc(r->m.vaults.n + 1, sizeof(*vault));
+    list->scratch = vault;
+    PL_REQUIRE(vault, NO_MEMORY);
+    for (size_t i = 0; i < r->m.vaults.n; i++) {
+        vault[i].endpoint = r->m.vaults.v[i].endpoint;
+        memcpy(vault[i].owner, r->team, sizeof(r->team));
+        memcpy(vault[i].vault_id, r->m.vaults.v[i].vault_id, PL_ID_BYTES);
+    }
+    list->m = (struct pl_api_vault_list){.quorum = (r->m.vaults.n + 1) / 2,
+                                         .serial = r->m.serial,
+                                         .successors = {r->m.successors.v, r->m.successors.n},
+                                         .vault_profiles = r->m.vault_profiles,
+                                         .vaults = {vault, r->m.vaults.n}};
+    list->text = pl_wr_heap(PL_CHAIN_BYTES);
+    PL_TRY(pl_chain_write(&list->text, &list->chain, 0, SIZE_MAX));
+    pl_wr_u8(&list->text, 0);
+    PL_TRY(pl_wr_end(&list->text));
+    list->text.n--;
+    return PL_OK;
+}
+
+static pl_err begin(struct pl_vault_list **out, const struct pl_vault_list *known)
+{
+    *out = calloc(1, sizeof(**out));
+    PL_REQUIRE(*out, NO_MEMORY);
+    return known ? pl_chain_copy(&(*out)->chain, &known->chain) : PL_OK;
+}
+
+static pl_err finish(struct pl_vault_list **out, struct pl_vault_list **list)
+{
+    PL_TRY(derive(*list));
+    *out = *list;
+    *list = NULL;
+    return PL_OK;
+}
+
+static pl_err add(struct pl_chain *chain, struct pl_crypto *c, const uint8_t *team,
+                  struct pl_span text)
+{
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
+    for (size_t i = 0; i < chain->n; i++)
+        if (pl_span_eq(text, chain->roster[i]->text))
+            return PL_OK;
+    PL_TRY(pl_roster_load(&r, c, text, NULL));
+    PL_REQUIRE(memcmp(r->team, team, sizeof(r->team)) == 0, ROSTER_TEAM);
+    return chain->n && r->m.serial < pl_chain_head(chain)->m.serial ? PL_OK
+                                                                    : pl_chain_extend(chain, r);
+}
+
+pl_err pl_team_list_read(struct pl_vault_list **out, struct pl_crypto *c,
+                         const uint8_t team[static 32], const struct pl_vault_list *known,
+                         struct pl_span text)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
+    struct pl_api_roster_chain m;
+    *out = NULL;
+    PL_REQUIRE(pl_jcs(&canonical, pl_without_bom(text)) == PL_OK &&
+                   pl_parse(&parsed, PL_API_roster_chain, &m, pl_wr_span(&canonical)) == PL_OK,
+               ROSTER_FORM);
+    PL_TRY(begin(&list, known));
+    for (size_t i = 0; i < m.rosters.n; i++)
+        PL_TRY(add(&list->chain, c, team, m.rosters.v[i]));
+    return finish(out, &list);
+}
+
+pl_err pl_team_list_extend(struct pl_vault_list **out, const struct pl_vault_list *known,
+                           struct pl_roster *next)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    *out = NULL;
+    PL_TRY(begin(&list, known));
+    PL_TRY(pl_chain_extend(&list->chain, next));
+    return finish(out, &list);
+}
+
+/* ---- Files ----------------------------------------------------------------------------------- */
+
+pl_err pl_team_chain_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                          const uint8_t team[static 32])
+{
+    char id[17], name[48];
+    pl_hex(id, pl_span(team, 8));
+    snprintf(name, sizeof(name), "/rosters.%s.json", id);
+    return pl_hsm_join(out, folder, name);
+}
+
+static pl_err load(struct pl_vault_list **out, struct pl_crypto *c, const uint8_t *team,
+                   const char *path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CHAIN_BYTES);
+    PL_TRY(pl_file_read(&text, path, PL_CHAIN_BYTES));
+    pl_input_text(&text);
+    return pl_team_list_read(out, c, team, NULL, pl_wr_span(&text));
+}
+
+pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_crypto *c, const char *folder)
+{
+    struct pl_vault_list *stored PL_CLEANUP(pl_vault_list_free) = NULL;
+    const uint8_t *team = pl_chain_head(&list->chain)->team;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_team_chain_path(path, folder, team));
+    if (load(&stored, c, team, path) == PL_OK && stored->m.serial >= list->m.serial)
+        return PL_OK;
+    return pl_file_write(path, pl_wr_span(&list->text), 0644, PL_FILE_REPLACE);
+}
+
+pl_err pl_team_anchor_text(struct pl_wr *out, const char *folder)
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = pl_wr_heap(ANCHOR_BYTES);
+    PL_TRY(pl_hsm_join(path, folder, PL_TEAM_FILE));
+    PL_TRY(pl_hsm_explain(pl_file_read(out, path, ANCHOR_BYTES), "%s", path));
+    pl_input_text(out);
+    return pl_wr_end(out);
+}
+
+pl_err pl_team_folder_list(struct pl_vault_list **out, struct pl_crypto *c, const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_team_anchor m;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_team_anchor_text(&text, folder));
+    PL_TRY(pl_hsm_explain(pl_parse(&parsed, PL_API_team_anchor, &m, pl_wr_span(&text)), "%s%s",
+                          folder, PL_TEAM_FILE));
+    PL_TRY(pl_team_chain_path(path, folder, m.team));
+    return pl_hsm_explain(load(out, c, m.team, path), "%s", path);
+}

@@ -1,0 +1,412 @@
+/* The draft of a team's next roster. */
+#include "client/team/request.h"
+#include "policy/change.h"
+#include "policy/config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { MEMBERS_MAX = 256, LIST_MAX = 64, REQUEST_POLICIES = 8, ORIGINS_MAX = 8 };
+
+struct pl_roster_draft {
+    struct pl_api_roster m; /* it borrows from the present roster, and from `kept` */
+    struct pl_api_team_member member[MEMBERS_MAX];
+    struct pl_api_team_passkey passkey[LIST_MAX];
+    struct pl_api_team_group group[LIST_MAX];
+    struct pl_span in_group[LIST_MAX][MEMBERS_MAX];
+    struct pl_api_team_policy policy[LIST_MAX];
+    struct pl_api_team_vault vault[PL_VAULTS_MAX];
+    struct pl_span policy_text[REQUEST_POLICIES], config[2];
+    size_t policy_texts, configs;
+    struct pl_wr kept; /* pointers to free */
+};
+
+void pl_roster_draft_free(struct pl_roster_draft **d)
+{
+    void *p;
+    if (!*d)
+        return;
+    for (size_t i = 0; i < (*d)->kept.n; i += sizeof(p)) {
+        memcpy(&p, (*d)->kept.p + i, sizeof(p));
+        free(p);
+    }
+    pl_wr_free(&(*d)->kept);
+    free(*d);
+    *d = NULL;
+}
+
+/* Takes the memory over. An error shows in d->kept, and the result is then NULL. */
+static void *own(struct pl_roster_draft *d, void *p)
+{
+    d->kept.bad |= !p;
+    pl_wr_bytes(&d->kept, pl_span(&p, sizeof(p)));
+    if (d->kept.bad)
+        free(p);
+    return d->kept.bad ? NULL : p;
+}
+
+/* A copy with a NUL that is not counted. */
+static struct pl_span keep(struct pl_roster_draft *d, struct pl_span s)
+{
+    const char *copy = own(d, pl_text_copy(s));
+    return copy ? pl_span(copy, s.n) : pl_span_str("");
+}
+
+static const char *keep_text(struct pl_roster_draft *d, const char *text)
+{
+    return (const char *)keep(d, pl_span_str(text)).p;
+}
+
+static pl_err parse_kept(struct pl_roster_draft *d, enum pl_api_msg kind, void *out,
+                         struct pl_span text)
+{
+    struct pl_parsed parsed = {0};
+    const pl_err e = pl_parse(&parsed, kind, out, keep(d, text));
+    PL_REQUIRE(own(d, parsed.scratch), NO_MEMORY);
+    return e;
+}
+
+#define COPY_LIST(to, list)                                                                        \
+    do {                                                                                           \
+        for (size_t at_ = 0; at_ < (list).n; at_++)                                                \
+            (to)[at_] = (list).v[at_];                                                             \
+        (list).v = (to);                                                                           \
+    } while (0)
+#define REMOVE_AT(array, n, i) memmove(&(array)[i], &(array)[(i) + 1], (--(n) - (i)) * sizeof(*(array)))
+
+static pl_err begin(struct pl_team *team)
+{
+    if (team->draft)
+        return PL_OK;
+    struct pl_roster_draft *d = team->draft = calloc(1, sizeof(*d));
+    PL_REQUIRE(d, NO_MEMORY);
+    d->kept = pl_wr_heap(1 << 20);
+    d->m = pl_anchor_roster(team->anchor)->m;
+    COPY_LIST(d->member, d->m.members);
+    COPY_LIST(d->passkey, d->m.passkeys);
+    COPY_LIST(d->group, d->m.groups);
+    COPY_LIST(d->policy, d->m.policies);
+    for (size_t g = 0; g < d->m.groups.n; g++)
+        COPY_LIST(d->in_group[g], d->group[g].members);
+    return PL_OK;
+}
+
+static pl_err refuse(const char *format, const char *name)
+{
+    return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "%s%s%.64s", format, *name ? ": " : "", name);
+}
+
+static pl_err check_name(const char *name)
+{
+    return pl_is_policy_name(pl_span_str(name))
+               ? PL_OK
+               : refuse("a name has 1 to 31 of a-z A-Z 0-9 - _ . and no other character", name);
+}
+
+/* ---- Members --------------------------------------------------------------------------------- */
+
+static size_t find_member(const struct pl_roster_draft *d, const char *name)
+{
+    size_t i = 0;
+    while (i < d->m.members.n && strcmp(d->member[i].name, name) != 0)
+        i++;
+    return i;
+}
+
+static void drop_passkeys(struct pl_roster_draft *d, const char *member)
+{
+    for (size_t i = d->m.passkeys.n; i-- > 0;)
+        if (strcmp(d->passkey[i].member, member) == 0)
+            REMOVE_AT(d->passkey, d->m.passkeys.n, i);
+}
+
+/* A policy's principal has the same members, but `kind` for `member`. */
+static pl_err add_passkey(struct pl_roster_draft *d, const char *member, struct pl_span principal)
+{
+    static const char *const names[] = {"credential_id", "origins", "public_key", "rp_id"};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_jw j = pl_jw(&text);
+    struct pl_api_team_passkey m;
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "member");
+    pl_jw_text(&j, member);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        const struct pl_span value = pl_json_member(principal, names[i]);
+        if (!value.n)
+            return refuse("the passkey lacks a member", names[i]);
+        pl_jw_key(&j, names[i]);
+        pl_jw_raw(&j, value);
+    }
+    pl_jw_close(&j, '}');
+    if (pl_wr_end(&text) != PL_OK || parse_kept(d, PL_API_team_passkey, &m, pl_wr_span(&text)) != PL_OK)
+        return refuse("this is not a passkey as a policy names one", "");
+    size_t i = 0;
+    while (i < d->m.passkeys.n && (!pl_span_eq(d->passkey[i].public_key, m.public_key) ||
+                                   strcmp(d->passkey[i].member, member) != 0))
+        i++;
+    if (i == LIST_MAX)
+        return refuse("a team has at most 64 passkeys", "");
+    d->passkey[i] = m;
+    d->m.passkeys.n += i == d->m.passkeys.n;
+    return PL_OK;
+}
+
+static pl_err set_member(struct pl_roster_draft *d, const struct pl_team_change *c)
+{
+    const size_t i = find_member(d, c->member);
+    if (i == d->m.members.n && !c->key.n && !c->passkey.n)
+        return refuse("a new member needs a key or a passkey", c->member);
+    if (i == MEMBERS_MAX)
+        return refuse("a team has at most 256 members", "");
+    struct pl_api_team_member *m = &d->member[i];
+    if (i == d->m.members.n)
+        d->member[d->m.members.n++] =
+            (struct pl_api_team_member){.name = keep_text(d, c->member), .role = PL_API_ROLE_USER};
+    if (c->role && !(m->role = pl_api_role_of(pl_span_str(c->role))))
+        return refuse("a role is admin, creator or user", c->role);
+    m->has_key |= c->key.n > 0;
+    m->key = c->key.n ? keep(d, pl_span_of(c->key)) : m->key;
+    if (c->drop_passkeys)
+        drop_passkeys(d, c->member);
+    return c->passkey.n ? add_passkey(d, c->member, pl_without_bom(pl_span_of(c->passkey))) : PL_OK;
+}
+
+/* ---- Groups ---------------------------------------------------------------------------------- */
+
+static size_t find_group(const struct pl_roster_draft *d, const char *name)
+{
+    size_t g = 0;
+    while (g < d->m.groups.n && strcmp(d->group[g].name, name) != 0)
+        g++;
+    return g;
+}
+
+static size_t find_in_group(const struct pl_roster_draft *d, size_t g, const char *member)
+{
+    size_t i = 0;
+    while (i < d->group[g].members.n && !pl_span_is(d->in_group[g][i], member))
+        i++;
+    return i;
+}
+
+static void leave_group(struct pl_roster_draft *d, size_t g, const char *member)
+{
+    const size_t i = find_in_group(d, g, member);
+    if (i < d->group[g].members.n)
+        REMOVE_AT(d->in_group[g], d->group[g].members.n, i);
+}
+
+static pl_err join_group(struct pl_roster_draft *d, const char *group, const char *member)
+{
+    const size_t g = find_group(d, group);
+    if (g == LIST_MAX)
+        return refuse("a team has at most 64 groups", "");
+    if (g == d->m.groups.n)
+        d->group[d->m.groups.n++] =
+            (struct pl_api_team_group){{d->in_group[g], 0}, keep_text(d, group)};
+    if (member && find_in_group(d, g, member) == d->group[g].members.n)
+        d->in_group[g][d->group[g].members.n++] = keep(d, pl_span_str(member));
+    return PL_OK;
+}
+
+static pl_err remove_group(struct pl_roster_draft *d, const char *group, const char *member)
+{
+    const size_t g = find_group(d, group);
+    if (g == d->m.groups.n)
+        return refuse("the team has no such group", group);
+    if (member) {
+        leave_group(d, g, member);
+        return find_member(d, member) < d->m.members.n ? PL_OK
+                                                       : refuse("the team has no such member", member);
+    }
+    size_t rows = d->m.groups.n;
+    REMOVE_AT(d->in_group, rows, g);
+    REMOVE_AT(d->group, d->m.groups.n, g);
+    for (size_t i = 0; i < rows; i++)
+        d->group[i].members.v = d->in_group[i];
+    return PL_OK;
+}
+
+static pl_err remove_member(struct pl_roster_draft *d, const char *name)
+{
+    const size_t i = find_member(d, name);
+    if (i == d->m.members.n)
+        return refuse("the team has no such member", name);
+    for (size_t g = 0; g < d->m.groups.n; g++)
+        leave_group(d, g, name);
+    drop_passkeys(d, name);
+    REMOVE_AT(d->member, d->m.members.n, i);
+    return PL_OK;
+}
+
+static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_change *c)
+{
+    PL_TRY(c->member ? check_name(c->member) : PL_OK);
+    PL_TRY(c->group ? check_name(c->group) : PL_OK);
+    if (c->remove && c->group)
+        return remove_group(d, c->group, c->member);
+    if (c->remove)
+        return c->member ? remove_member(d, c->member) : PL_OK;
+    PL_TRY(c->member ? set_member(d, c) : PL_OK);
+    return c->group ? join_group(d, c->group, c->member) : PL_OK;
+}
+
+/* ---- Policies, vaults and the configuration -------------------------------------------------- */
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct pl_span template)
+{
+    struct pl_roster_draft *d = team->draft;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_refusal why = {0};
+    PL_TRY(pl_team_fill(&text, pl_without_bom(template), team->info.id));
+    pl_err e = pl_policy_load(&p, team->app->crypto, pl_wr_span(&text), &why);
+    if (e == PL_OK)
+        e = pl_policy_check_new(p, NULL, UINT64_MAX, &why);
+    PL_TRY(pl_hsm_explain(e, "policy at %s: %s", why.pointer, why.text));
+    if (!pl_policy_team_owner(p, team->info.id))
+        return refuse("the team is not among the policy's owners", "");
+    if (d->policy_texts == REQUEST_POLICIES)
+        return refuse("one change approves at most 8 policies", "");
+    d->policy_text[d->policy_texts++] = keep(d, pl_policy_text(p));
+    return pl_policy_common(team->app->crypto, out, pl_policy_text(p));
+}
+
+static pl_err change_policy(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    size_t i = 0;
+    PL_TRY(check_name(c->policy_name));
+    while (i < d->m.policies.n && strcmp(d->policy[i].name, c->policy_name) != 0)
+        i++;
+    if (c->remove && i == d->m.policies.n)
+        return refuse("the team has approved no such policy", c->policy_name);
+    if (c->remove) {
+        REMOVE_AT(d->policy, d->m.policies.n, i);
+        return PL_OK;
+    }
+    if (i == LIST_MAX)
+        return refuse("a team approves at most 64 policies", "");
+    PL_TRY(digest_policy(d->policy[i].sha256, team, pl_span_of(c->policy)));
+    d->policy[i].name = keep_text(d, c->policy_name);
+    d->m.policies.n += i == d->m.policies.n;
+    return PL_OK;
+}
+
+static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_roster_draft *d = team->draft;
+    struct pl_api_vault_list list;
+    const pl_err e = pl_vault_list_of_team(&text, team->app, spec, team->anchor->list);
+    PL_TRY(pl_hsm_explain(e, "%s", team->app->detail));
+    PL_TRY(parse_kept(d, PL_API_vault_list, &list, pl_wr_span(&text)));
+    for (size_t i = 0; i < list.vaults.n; i++) {
+        d->vault[i].endpoint = list.vaults.v[i].endpoint;
+        memcpy(d->vault[i].vault_id, list.vaults.v[i].vault_id, PL_ID_BYTES);
+    }
+    d->m.vaults.v = d->vault;
+    d->m.vaults.n = list.vaults.n;
+    d->m.successors.v = list.successors.v;
+    d->m.successors.n = list.successors.n;
+    d->m.vault_profiles = list.vault_profiles;
+    return PL_OK;
+}
+
+static pl_err change_config(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    const struct pl_bytes given[] = {c->config, c->replaced_config};
+    for (d->configs = 0; d->configs < 2 && given[d->configs].n; d->configs++)
+        d->config[d->configs] = keep(d, pl_json_member(pl_span_of(given[d->configs]), "config"));
+    d->m.has_config = true;
+    return pl_config_root(team->app->crypto, d->m.config, d->config[0]);
+}
+
+pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
+{
+    struct pl_team_change c;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
+    PL_TRY(begin(team));
+    struct pl_roster_draft *d = team->draft;
+    if (c.quorum > PL_ROSTER_ADMINS || c.replicas > PL_REPLICAS_MAX)
+        return refuse("the quorum and the number of replicas are at most 16", "");
+    d->m.quorum = c.quorum ? c.quorum : d->m.quorum;
+    d->m.replicas = c.replicas ? c.replicas : d->m.replicas;
+    PL_TRY(change_people(d, &c));
+    PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);
+    PL_TRY(c.vaults ? change_vaults(team, c.vaults) : PL_OK);
+    PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
+    PL_REQUIRE(!d->kept.bad, NO_MEMORY);
+    return PL_OK;
+}
+
+/* ---- The request ----------------------------------------------------------------------------- */
+
+static pl_err load_draft(struct pl_roster **out, const struct pl_team *team,
+                         const struct pl_api_roster *m)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_refusal why;
+    pl_roster_put(*out);
+    *out = NULL;
+    if (pl_api_write_roster(&text, m) != PL_OK ||
+        pl_api_write_signed_roster(
+            &whole, &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}) != PL_OK)
+        return refuse("the roster would exceed 70 KiB, or a key is malformed", "");
+    const pl_err e = pl_roster_load(out, team->app->crypto, pl_wr_span(&whole), &why);
+    return pl_err_code(e) == PL_E_ROSTER_FORM ? pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "%s", why.text)
+                                              : pl_hsm_explain(e, "%s", why.text);
+}
+
+/* *next is the draft under the present serial, and becomes the roster that follows `now`. */
+static pl_err number(struct pl_roster **next, const struct pl_team *team,
+                     const uint8_t (*rival)[32], size_t rivals)
+{
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    struct pl_span previous[1 + PL_RIVALS_MAX] = {PL_ARR(now->sha256)};
+    struct pl_api_roster m = team->draft->m;
+    for (size_t i = 0; i < rivals; i++)
+        previous[1 + i] = pl_span(rival[i], 32);
+    m.previous = (struct pl_spans){previous, 1 + rivals};
+    m.new_basis = rivals > 0 || !pl_roster_same_admins(now, *next);
+    m.serial++;
+    m.has_basis = m.has_team = true;
+    m.has_nonce = false;
+    memcpy(m.basis, now->basis, sizeof(m.basis));
+    memcpy(m.team, now->team, sizeof(m.team));
+    PL_TRY(pl_clock_wall(&m.date));
+    return load_draft(next, team, &m);
+}
+
+pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_approval **out)
+{
+    struct pl_roster *next PL_CLEANUP(pl_roster_cleanup) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    uint8_t rival[PL_RIVALS_MAX][32];
+    size_t rivals = 0;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(begin(team));
+    const struct pl_roster_draft *d = team->draft;
+    PL_TRY(load_draft(&next, team, &d->m));
+    PL_TRY(pl_team_rivals(rival, &rivals, team));
+    if (rivals == 0 && pl_span_eq(next->statement, now->statement))
+        return PL_OK;
+    PL_TRY(number(&next, team, (const uint8_t(*)[32])rival, rivals));
+    const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
+                                            .current = now->text,
+                                            .next = next->text,
+                                            .policies = {d->policy_text, d->policy_texts},
+                                            .has_reason = reason && *reason,
+                                            .reason = reason};
+    if (pl_api_write_roster_request(&text, &m) != PL_OK)
+        return refuse("a reason is UTF-8 text of at most 1024 bytes", "");
+    PL_TRY(pl_approval_open(out, text.p, text.n));
+    return pl_team_check(team, *out);
+}

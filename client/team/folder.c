@@ -1,0 +1,300 @@
+/* A member's folder: founding a team, inviting to it, and joining it. */
+#include "client/split.h"
+#include "client/team/team.h"
+#include "platform/input/input.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024, SOURCES_MAX = 16, INVITATION_BYTES = 48 << 20 };
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+static bool has_file(const char *folder, const char *name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(path, folder, name) == PL_OK && pl_file_there(path);
+}
+
+static pl_err write_line(const char *folder, const char *name, struct pl_span text)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    pl_wr_bytes(&w, text);
+    pl_wr_u8(&w, '\n');
+    PL_TRY(pl_wr_end(&w));
+    PL_TRY(pl_hsm_join(path, folder, name));
+    return pl_hsm_explain(pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE), "%s", path);
+}
+
+/* Without the white space around it; *out is freed by the caller. */
+static pl_err read_line(struct pl_span *out_line, struct pl_wr *out, const char *folder,
+                        const char *name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = pl_wr_heap(TEXT_BYTES);
+    PL_TRY(pl_hsm_join(path, folder, name));
+    PL_TRY(pl_hsm_explain(pl_file_read(out, path, TEXT_BYTES), "%s", path));
+    pl_input_text(out);
+    *out_line = pl_trimmed(pl_wr_span(out));
+    return PL_OK;
+}
+
+bool pl_team_is_folder(const char *folder) { return folder && has_file(folder, PL_TEAM_FILE); }
+
+pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span line;
+    if (!pl_team_is_folder(folder))
+        return pl_hsm_join(out, folder, "/owner.pem");
+    if (!has_file(folder, "/identity"))
+        return pl_hsm_join(out, folder, "/identity.pem");
+    PL_TRY(read_line(&line, &text, folder, "/identity"));
+    if (line.n == 0 || line.n >= PL_HSM_PATH_SIZE || memchr(line.p, '\n', line.n))
+        return pl_hsm_explain(PL_FAIL(FILE_KIND), "%s/identity must name a key in one line", folder);
+    memcpy(out, line.p, line.n);
+    out[line.n] = '\0';
+    return PL_OK;
+}
+
+pl_err pl_team_set_identity(const char *folder, const char *key_name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    pl_hsm_enter();
+    if (key_name)
+        return write_line(folder, "/identity", pl_span_str(key_name));
+    PL_TRY(pl_hsm_join(path, folder, "/identity"));
+    return pl_file_there(path) && unlink(path) != 0 ? PL_FAIL(FILE_KIND) : PL_OK;
+}
+
+/* ---- Founding -------------------------------------------------------------------------------- */
+
+static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c, const struct pl_team_spec *s)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    const struct pl_api_team_member admin = {
+        .has_key = true, .key = pl_span_of(s->key), .name = s->member, .role = PL_API_ROLE_ADMIN};
+    struct pl_api_roster m = {.has_adopted = s->adopted.n > 0,
+                              .adopted = pl_span_of(s->adopted),
+                              .members = {&admin, 1},
+                              .name = s->name,
+                              .new_basis = true,
+                              .has_nonce = true,
+                              .quorum = 1,
+                              .replicas = s->replicas ? s->replicas : REPLICAS,
+                              .serial = 1};
+    struct pl_refusal why;
+    PL_REQUIRE(s->name && s->member, CALL_ARGUMENT);
+    PL_TRY(pl_clock_wall(&m.date));
+    PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
+    if (pl_api_write_roster(&text, &m) != PL_OK)
+        return pl_hsm_explain(PL_FAIL(ROSTER_FORM), "a team's name has 1 to 63 bytes, a member's 1 "
+                                                    "to 31, and a key has 1 to 16 replicas");
+    PL_TRY(pl_api_write_signed_roster(
+        &whole, &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
+    const pl_err e = pl_roster_load(out, c, pl_wr_span(&whole), &why);
+    return pl_hsm_explain(e, "%s", why.text);
+}
+
+static pl_err choose_instance(uint8_t out[static 32], const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_span line;
+    if (!has_file(folder, "/instance"))
+        return pl_entropy(out, 32);
+    PL_TRY(read_line(&line, &text, folder, "/instance"));
+    return pl_hsm_explain(pl_unhex(out, 32, line), "%s/instance", folder);
+}
+
+/* team.json comes last, since it makes the folder a team's. */
+pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    struct pl_api_team_anchor anchor = {.has_instance_id = true};
+    struct pl_team_spec spec;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
+    if (pl_team_is_folder(folder))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(first_roster(&r, c, &spec));
+    PL_TRY(choose_instance(anchor.instance_id, folder));
+    PL_TRY(pl_team_list_extend(&list, NULL, r));
+    PL_TRY(pl_hsm_explain(pl_team_list_save(list, c, folder), "%s", folder));
+    memcpy(anchor.team, r->team, sizeof(anchor.team));
+    PL_TRY(pl_api_write_team_anchor(&text, &anchor));
+    return write_line(folder, PL_TEAM_FILE, pl_wr_span(&text));
+}
+
+/* ---- Opening --------------------------------------------------------------------------------- */
+
+pl_err pl_team_inform(struct pl_team *team)
+{
+    const struct pl_roster *r = pl_anchor_roster(team->anchor);
+    team->info = (struct pl_team_info){.name = r->m.name,
+                                       .serial = r->m.serial,
+                                       .quorum = (unsigned)r->m.quorum,
+                                       .confirmed = !team->anchor->unconfirmed,
+                                       .roster = {r->statement.p, r->statement.n}};
+    memcpy(team->info.id, r->team, sizeof(r->team));
+    memcpy(team->info.roster_sha256, r->sha256, sizeof(r->sha256));
+    return pl_team_operator(team->app->crypto, team->info.operator_id, r->team);
+}
+
+static pl_err open_team(struct pl_team *team, const char *folder)
+{
+    if (!pl_team_is_folder(folder))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "%s is no team's folder; `pleiad team init` or `pleiad join` makes one",
+                              folder);
+    PL_TRY(pl_hsm_join(team->folder, folder, ""));
+    const pl_err e = pl_hsm_folder_anchor(&team->anchor, team->app, folder);
+    PL_TRY(*team->app->detail ? pl_hsm_explain(e, "%s", team->app->detail) : e);
+    return pl_team_inform(team);
+}
+
+pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder)
+{
+    struct pl_team *team = calloc(1, sizeof(*team));
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(team, NO_MEMORY);
+    team->app = app;
+    const pl_err e = open_team(team, folder);
+    if (e == PL_OK)
+        *out = team;
+    else
+        pl_team_close(team);
+    return e;
+}
+
+void pl_team_close(struct pl_team *team)
+{
+    if (!team)
+        return;
+    pl_roster_draft_free(&team->draft);
+    pl_anchor_free(team->anchor);
+    free(team);
+}
+
+const struct pl_team_info *pl_team_about(const struct pl_team *team) { return &team->info; }
+
+const char *pl_team_member(const struct pl_team *team, const uint8_t spki_sha256[32])
+{
+    const struct pl_roster_member *who = pl_roster_by_key(pl_anchor_roster(team->anchor), spki_sha256);
+    return who ? who->name : NULL;
+}
+
+/* ---- Invitations ----------------------------------------------------------------------------- */
+
+pl_err pl_team_anchor_write(struct pl_wr *out, const struct pl_anchor *a, unsigned k)
+{
+    const struct pl_roster *r = pl_anchor_roster(a);
+    struct pl_span source[SOURCES_MAX];
+    struct pl_api_team_anchor m = {.has_instance_id = a->has_instance,
+                                   .has_k = k > 0,
+                                   .k = k,
+                                   .has_key_id = !a->has_instance,
+                                   .has_roster = true,
+                                   .sources = {source, 0}};
+    for (; m.sources.n < r->m.vaults.n && m.sources.n < SOURCES_MAX; m.sources.n++)
+        source[m.sources.n] = pl_span_str(r->m.vaults.v[m.sources.n].endpoint);
+    memcpy(m.instance_id, a->id, sizeof(a->id));
+    memcpy(m.key_id, a->id, sizeof(a->id));
+    memcpy(m.roster, r->basis, sizeof(r->basis));
+    memcpy(m.team, r->team, sizeof(r->team));
+    return pl_api_write_team_anchor(out, &m);
+}
+
+pl_err pl_team_anchor(const struct pl_team *team, unsigned k, struct pl_hsm_result **out)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_team_anchor_write(&w, team->anchor, k));
+    return pl_result_of(out, &w, 0);
+}
+
+static pl_err put_file(void *arg, const char *relative, struct pl_span content)
+{
+    struct pl_wr *files = arg;
+    pl_wr_str(files, files->n ? "," : "");
+    return pl_api_write_invitation_file(
+        files, &(struct pl_api_invitation_file){.content = content, .path = relative});
+}
+
+pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
+    struct pl_wr files PL_CLEANUP(pl_wr_free) = pl_wr_heap(INVITATION_BYTES);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_folder_each_trusted(team->folder, put_file, &files));
+    pl_wr_str(&w, "{\"anchor\":");
+    PL_TRY(pl_team_anchor_write(&w, team->anchor, team->anchor->k));
+    pl_wr_str(&w, ",\"chain\":");
+    pl_wr_bytes(&w, pl_wr_span(&team->anchor->list->text));
+    pl_wr_str(&w, ",\"files\":[");
+    pl_wr_bytes(&w, pl_wr_span(&files));
+    pl_wr_str(&w, "],\"typ\":\"pleiad-invitation-1\"}");
+    PL_TRY(pl_wr_end(&w));
+    return pl_result_of(out, &w, 0);
+}
+
+struct invitation {
+    struct pl_wr text;
+    struct pl_parsed memory, anchor_memory;
+    struct pl_api_invitation m;
+    struct pl_api_team_anchor anchor;
+    struct pl_vault_list *known, *list;
+};
+
+static void invitation_free(struct invitation *i)
+{
+    pl_wr_free(&i->text);
+    pl_parsed_free(&i->memory);
+    pl_parsed_free(&i->anchor_memory);
+    pl_vault_list_free(&i->known);
+    pl_vault_list_free(&i->list);
+}
+
+static pl_err read_invitation(struct invitation *i, struct pl_bytes text)
+{
+    i->text = pl_wr_heap(INVITATION_BYTES);
+    pl_wr_bytes(&i->text, pl_span_of(text));
+    pl_input_canonical(&i->text);
+    if (pl_wr_end(&i->text) != PL_OK ||
+        pl_parse(&i->memory, PL_API_invitation, &i->m, pl_wr_span(&i->text)) != PL_OK ||
+        pl_parse(&i->anchor_memory, PL_API_team_anchor, &i->anchor, i->m.anchor) != PL_OK)
+        return PL_FAIL(TEAM_INVITATION);
+    for (size_t n = 0; n < i->m.files.n; n++)
+        PL_REQUIRE(pl_folder_is_trusted_path(i->m.files.v[n].path), TEAM_INVITATION);
+    return PL_OK;
+}
+
+/* A folder that has the team already accepts only what continues its own chain. */
+pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    struct invitation i PL_CLEANUP(invitation_free) = {0};
+    pl_hsm_enter();
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(read_invitation(&i, invitation));
+    if (!pl_team_is_folder(folder) && has_file(folder, "/owner.pem"))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's folder", folder);
+    if (pl_team_is_folder(folder) && pl_team_folder_list(&i.known, c, folder) == PL_OK &&
+        memcmp(pl_chain_head(&i.known->chain)->team, i.anchor.team, 32) != 0)
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to another team", folder);
+    pl_hsm_enter();
+    PL_TRY(pl_team_list_read(&i.list, c, i.anchor.team, i.known, i.m.chain));
+    for (size_t n = 0; n < i.m.files.n; n++)
+        PL_TRY(pl_folder_write_trusted(folder, i.m.files.v[n].path, i.m.files.v[n].content));
+    PL_TRY(pl_hsm_explain(pl_team_list_save(i.list, c, folder), "%s", folder));
+    return write_line(folder, PL_TEAM_FILE, i.m.anchor);
+}

@@ -1,0 +1,111 @@
+/* The policies of a team's new keys. */
+#include "client/team/team.h"
+
+#include <string.h>
+
+#define ZEROS "0000000000000000000000000000000000000000000000000000000000000000"
+
+static const char *const quorum_guards[] = {
+    "principals.owner", "principals.managers",  "principals.auditors", "principals.apps",
+    "principals.clients", "principals.platforms", "owner_quorum",        "profiles",
+    "vault_profiles",     "operations",           "staging",             "quotas",
+    "lifecycle",          "mutability",           "lifecycle_acts",
+};
+
+static void put_parts(struct pl_wr *w, const char *const *part)
+{
+    for (; *part; part++)
+        pl_wr_str(w, *part);
+}
+#define PUT(w, ...) put_parts(w, (const char *const[]){__VA_ARGS__, NULL})
+
+static void put_operations(struct pl_wr *w, uint64_t ops)
+{
+    const char *before = "\"";
+    for (enum pl_op op = PL_OP_NONE + 1; op < PL_OP_COUNT; op++)
+        if (ops & PL_OP_BIT(op)) {
+            PUT(w, before, pl_op_row(op)->word, "\"");
+            before = ",\"";
+        }
+}
+
+/* The creator uses the key. Any administrator looks after it, and only the quorum widens it. A
+ * creator who is no administrator makes its first replicas. Names need no escapes. */
+static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creator, uint64_t ops)
+{
+    const uint64_t looks = PL_OP_BIT(PL_OP_DESCRIBE) | PL_OP_BIT(PL_OP_LIST) |
+                           PL_OP_BIT(PL_OP_READ_POLICY) | PL_OP_BIT(PL_OP_AUDIT);
+    const char *name = creator->name;
+    PUT(w, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{",
+        "\"owner\":{\"team\":{\"kind\":\"team\",\"team\":\"" ZEROS "\"}},",
+        "\"managers\":{\"admins\":{\"kind\":\"team\",\"group\":\"admins\",\"team\":\"" ZEROS "\"}},",
+        "\"clients\":{\"", name, "\":{\"kind\":\"team\",\"member\":\"", name,
+        "\",\"team\":\"" ZEROS "\"}}},\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
+        "\"operations\":[{\"id\":\"use\",\"to\":[\"clients/", name, "\"],\"allow\":[");
+    put_operations(w, ops | looks);
+    PUT(w, "]},{\"id\":\"maintain\",\"to\":[\"managers/admins\"],\"allow\":[");
+    put_operations(w, looks | (ops & PL_OP_BIT(PL_OP_ROTATE)));
+    PUT(w, "]}],\"staging\":{\"by\":[\"managers/admins\"]},\"mutability\":{");
+    for (size_t i = 0; i < sizeof(quorum_guards) / sizeof(*quorum_guards); i++)
+        PUT(w, "\"", quorum_guards[i], "\":{\"by\":[\"owner/*\"]},");
+    PUT(w, "\"narrow\":{\"by\":[\"managers/admins\"]},\"transfer\":{\"by\":[\"managers/admins\"");
+    if (!creator->admin_bit)
+        PUT(w, ",\"clients/", name, "\"");
+    PUT(w, "]}}}");
+    return pl_wr_end(w);
+}
+
+/* Appends the text with `with` and the id in place of each `what`, which ends with zeros. */
+static void put_replaced(struct pl_wr *out, struct pl_span text, const char *what, const char *with,
+                         const uint8_t team[static 32])
+{
+    char id[65];
+    pl_hex(id, pl_span(team, 32));
+    for (const uint8_t *at; text.n && (at = memmem(text.p, text.n, what, strlen(what)));) {
+        const size_t before = (size_t)(at - text.p), after = before + strlen(what);
+        pl_wr_bytes(out, pl_span(text.p, before));
+        PUT(out, with, id);
+        text = pl_span_sub(text, after, text.n - after);
+    }
+    pl_wr_bytes(out, text);
+}
+
+/* Quotes within strings are escaped, so these patterns match only members. */
+pl_err pl_team_fill(struct pl_wr *out, struct pl_span template, const uint8_t team[static 32])
+{
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    struct pl_wr named PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    PL_TRY(pl_jcs(&canonical, template));
+    put_replaced(&named, pl_wr_span(&canonical), "\"team\":\"" ZEROS, "\"team\":\"", team);
+    PL_TRY(pl_wr_end(&named));
+    const struct pl_span text = pl_wr_span(&named);
+    const struct pl_span owners = pl_json_member(pl_json_member(text, "principals"), "owner");
+    const size_t start = owners.n ? (size_t)(owners.p - text.p) : 0, end = start + owners.n;
+    pl_wr_bytes(out, pl_span(text.p, start));
+    put_replaced(out, owners, "\"kind\":\"key\",\"spki_sha256\":\"" ZEROS,
+                 "\"kind\":\"team\",\"team\":\"", team);
+    pl_wr_bytes(out, pl_span_sub(text, end, text.n - end));
+    return pl_wr_end(out);
+}
+
+static pl_err explain_caller(const struct pl_anchor *a, const struct pl_app *app)
+{
+    const struct pl_roster_member *member = pl_anchor_member(a, app);
+    PL_REQUIRE(member, TEAM_MEMBER);
+    return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "%s is a user, and only a creator or an administrator "
+                                              "creates keys", member->name);
+}
+
+pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,
+                      struct pl_span template, enum pl_key_type type, bool exportable)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(pl_owner_policy(&w, type, exportable));
+    if (template.n && !pl_span_eq(template, pl_wr_span(&w)))
+        return pl_team_fill(out, template, a->owner_sha256);
+    if (!pl_manages(a, app))
+        return explain_caller(a, app);
+    w.n = 0;
+    PL_TRY(put_default(&w, pl_anchor_member(a, app), pl_type_operations(type, exportable)));
+    return pl_team_fill(out, pl_wr_span(&w), a->owner_sha256);
+}

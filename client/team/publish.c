@@ -1,0 +1,208 @@
+/* Bringing a roster into force. A vault needs no caller for that and may run any build, so these
+ * connections verify only that it has the listed id. */
+#include "client/hsm/round.h"
+#include "client/lifecycle/approval.h"
+#include "client/team/request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { SURVEY_MS = 2000 };
+
+struct delivery {
+    const struct pl_team *team;
+    struct pl_replica vault[PL_VAULTS_MAX];
+    size_t vaults;
+    uint64_t deciding; /* the vaults whose majority puts the roster in force */
+    uint64_t logged;
+    struct pl_report report, last;
+};
+
+static void delivery_free(struct delivery **d) { free(*d); }
+
+static size_t count(uint64_t set) { return (size_t)__builtin_popcountll(set); }
+
+/* Returns the set of the roster's vaults. A later roster's addresses replace an earlier one's. */
+static uint64_t add_vaults(struct delivery *d, const struct pl_roster *r)
+{
+    uint64_t set = 0;
+    for (size_t n = 0; n < r->m.vaults.n; n++) {
+        const struct pl_api_team_vault *v = &r->m.vaults.v[n];
+        size_t i = 0;
+        while (i < d->vaults && memcmp(d->vault[i].place.vault_id, v->vault_id, PL_ID_BYTES) != 0)
+            i++;
+        if (i == PL_VAULTS_MAX)
+            continue;
+        struct pl_place *place = &d->vault[i].place;
+        memcpy(place->vault_id, v->vault_id, PL_ID_BYTES);
+        snprintf(place->endpoint, sizeof(place->endpoint), "%s", v->endpoint);
+        d->report.vault[i] = pl_report_row(place);
+        d->vaults += i == d->vaults;
+        set |= UINT64_C(1) << i;
+    }
+    d->report.vaults = d->vaults;
+    return set;
+}
+
+static struct pl_round round_of(struct delivery *d, uint64_t vaults)
+{
+    return (struct pl_round){.replica = d->vault,
+                             .vaults = vaults,
+                             .deadline_ms = PL_RECOVER_MS,
+                             .as = PL_AS_OBSERVER,
+                             .repeatable = true,
+                             .report = &d->last};
+}
+
+/* ---- Rivals ---------------------------------------------------------------------------------- */
+
+/* A faulty vault gains nothing by an invented rival: only a vault that has it could leave it. */
+static bool find_rival(uint8_t out[static 32], const struct pl_team *team, struct pl_span answer)
+{
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_roster_chain m;
+    if (pl_parse(&parsed, PL_API_roster_chain, &m, answer) != PL_OK || m.rosters.n != 1 ||
+        pl_roster_load(&r, team->app->crypto, m.rosters.v[0], NULL) != PL_OK)
+        return false;
+    memcpy(out, r->sha256, sizeof(r->sha256));
+    return r->m.serial == now->m.serial && memcmp(r->team, now->team, sizeof(r->team)) == 0 &&
+           memcmp(r->sha256, now->sha256, sizeof(r->sha256)) != 0;
+}
+
+pl_err pl_team_rivals(uint8_t out[static PL_RIVALS_MAX][32], size_t *out_n,
+                      const struct pl_team *team)
+{
+    struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
+    char path[64];
+    PL_REQUIRE(d, NO_MEMORY);
+    struct pl_round r PL_CLEANUP(pl_round_free) =
+        round_of(d, add_vaults(d, pl_anchor_roster(team->anchor)));
+    snprintf(path, sizeof(path), "/v1/team/rosters/%llu", (unsigned long long)team->info.serial);
+    r.method = "GET";
+    r.path = path;
+    r.deadline_ms = SURVEY_MS;
+    *out_n = 0;
+    PL_TRY(r.vaults ? pl_round_run_as(&r, team->app, NULL) : PL_OK);
+    for (size_t i = 0; i < d->vaults && *out_n < PL_RIVALS_MAX; i++) {
+        const struct pl_hsm_result *a = r.answer[i];
+        bool is_new = a->error == PL_OK && find_rival(out[*out_n], team, pl_span(a->bytes, a->n));
+        for (size_t k = 0; k < *out_n; k++)
+            is_new = is_new && memcmp(out[k], out[*out_n], 32) != 0;
+        *out_n += is_new;
+    }
+    return PL_OK;
+}
+
+/* ---- Delivery -------------------------------------------------------------------------------- */
+
+static pl_err put(struct delivery *d, const struct pl_roster *roster, uint64_t vaults)
+{
+    struct pl_round r PL_CLEANUP(pl_round_free) = round_of(d, vaults);
+    r.method = "PUT";
+    r.path = "/v1/team/roster";
+    r.body = roster->text;
+    PL_TRY(vaults ? pl_round_run_as(&r, d->team->app, NULL) : PL_OK);
+    for (size_t i = 0; i < d->vaults; i++)
+        if (vaults >> i & 1)
+            d->report.vault[i] = d->last.vault[i];
+    return PL_OK;
+}
+
+static uint64_t answering(const struct delivery *d, uint64_t vaults, enum pl_code code)
+{
+    uint64_t set = 0;
+    for (size_t i = 0; i < d->vaults; i++) {
+        const pl_err why = d->report.vault[i].why;
+        set |= (uint64_t)((why ? pl_err_code(why) : PL_E_OK) == code) << i;
+    }
+    return set & vaults;
+}
+
+/* A vault that is new, or was away for long, gets the whole chain. */
+static pl_err deliver(struct delivery *d, const struct pl_chain *chain, uint64_t vaults)
+{
+    PL_TRY(put(d, pl_chain_head(chain), vaults));
+    const uint64_t behind = answering(d, vaults, PL_E_ROSTER_GAP);
+    for (size_t i = 0; behind && i < chain->n; i++)
+        PL_TRY(put(d, chain->roster[i], behind));
+    d->logged |= answering(d, vaults, PL_E_OK);
+    return PL_OK;
+}
+
+static uint64_t refusing(const struct delivery *d, uint64_t vaults)
+{
+    return answering(d, vaults, PL_E_ROSTER_FORK) | answering(d, vaults, PL_E_ROSTER_STALE);
+}
+
+/* Two administrators who publish at once meet at the first vault that answers, and the later one
+ * stops there. A refusal counts only if that vault can show a better roster; see is_outdated(). */
+static pl_err deliver_first(struct delivery *d, const struct pl_chain *chain, uint64_t *left)
+{
+    for (uint64_t one; (one = *left & d->deciding & -(*left & d->deciding));) {
+        *left &= ~one;
+        PL_TRY(deliver(d, chain, one));
+        if (d->logged || refusing(d, one))
+            break;
+    }
+    return PL_OK;
+}
+
+static void anchor_free(struct pl_anchor **a) { pl_anchor_free(*a); }
+
+static bool is_outdated(const struct pl_team *team, const struct pl_roster *next)
+{
+    struct pl_anchor *now PL_CLEANUP(anchor_free) = NULL;
+    if (pl_hsm_folder_anchor(&now, team->app, team->folder) != PL_OK)
+        return false;
+    const struct pl_roster *r = pl_anchor_roster(now);
+    return r->m.serial >= next->m.serial && memcmp(r->sha256, next->sha256, 32) != 0;
+}
+
+static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
+{
+    const struct pl_roster *now = pl_anchor_roster(d->team->anchor);
+    const struct pl_roster *next = pl_chain_head(&list->chain);
+    d->deciding = add_vaults(d, now);
+    uint64_t left = d->deciding | add_vaults(d, next);
+    if (next != now)
+        PL_TRY(deliver_first(d, &list->chain, &left));
+    PL_REQUIRE(d->logged || !refusing(d, d->deciding & ~left) || !is_outdated(d->team, next),
+               ROSTER_STALE);
+    PL_TRY(deliver(d, &list->chain, left));
+    const size_t logged = count(d->logged & d->deciding);
+    if (!d->deciding || 2 * logged > count(d->deciding))
+        return PL_OK;
+    return pl_hsm_explain(refusing(d, d->deciding) ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_UNCONFIRMED),
+                          "%zu of %zu vaults have logged roster %llu, and it needs a majority", logged,
+                          count(d->deciding), (unsigned long long)next->m.serial);
+}
+
+pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
+                     struct pl_report *report)
+{
+    struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    struct pl_roster *next = request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);
+    pl_hsm_enter();
+    if (report)
+        memset(report, 0, sizeof(*report));
+    PL_REQUIRE(d, NO_MEMORY);
+    if (!next)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it is about a key, and not about the team");
+    d->team = team;
+    PL_TRY(pl_team_list_extend(&list, team->anchor->list, next));
+    const pl_err e = publish(d, list);
+    if (report)
+        *report = d->report;
+    PL_TRY(e);
+    PL_TRY(pl_hsm_explain(pl_team_list_save(list, team->app->crypto, team->folder), "%s", team->folder));
+    pl_roster_draft_free(&team->draft);
+    struct pl_vault_list *taken = list;
+    list = NULL;
+    PL_TRY(pl_anchor_follow(team->anchor, team->app, taken));
+    team->anchor->unconfirmed = false;
+    return pl_team_inform(team);
+}

@@ -1,0 +1,108 @@
+#include "client/team/request.h"
+#include "client/lifecycle/approval.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { PROOFS_MAX = 32, DISPLAY_BYTES = 4 << 20 };
+
+bool pl_is_roster_request(struct pl_span text)
+{
+    return pl_span_is(pl_json_member(text, "typ"), "\"pleiad-roster-request-1\"");
+}
+
+void pl_roster_request_free(struct pl_roster_request *r)
+{
+    pl_roster_put(r->current);
+    pl_roster_put(r->next);
+    pl_wr_free(&r->display);
+    pl_parsed_free(&r->memory);
+}
+
+static unsigned lacking(const struct pl_roster_request *r, const struct pl_roster *of)
+{
+    const unsigned have = (unsigned)__builtin_popcount(pl_roster_signers(r->next, of));
+    return have < of->m.quorum ? (unsigned)of->m.quorum - have : 0;
+}
+
+/* Those of `of` who could bring its quorum nearer, unless `listed` has them too. */
+static void list_unsigned(struct pl_wr *w, const struct pl_roster_request *r,
+                          const struct pl_roster *of, const struct pl_roster *listed)
+{
+    const uint32_t signers = pl_roster_signers(r->next, of);
+    for (size_t i = 0; lacking(r, of) && i < of->m.members.n; i++) {
+        const struct pl_roster_member *who = &of->member[i];
+        const struct pl_roster_member *twin = pl_roster_named(listed, pl_span_str(who->name));
+        if (!(who->admin_bit & ~signers) || (twin && twin->admin_bit))
+            continue;
+        pl_wr_str(w, w->n ? ", " : "");
+        pl_wr_str(w, who->name);
+    }
+}
+
+pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c,
+                              struct pl_span text)
+{
+    PL_REQUIRE(pl_parse(&out->memory, PL_API_roster_request, &out->m, text) == PL_OK, APPROVAL_FILE);
+    PL_TRY(pl_roster_load(&out->current, c, out->m.current, NULL));
+    PL_TRY(pl_roster_load(&out->next, c, out->m.next, NULL));
+    PL_TRY(pl_roster_descends(out->current, out->next));
+    PL_REQUIRE(out->next->m.serial == out->current->m.serial + 1 &&
+                   memcmp(out->next->m.basis, out->current->basis, 32) == 0,
+               ROSTER_FORK);
+    struct pl_wr names = pl_wr_fixed(out->unsigned_admins, sizeof(out->unsigned_admins) - 1);
+    list_unsigned(&names, out, out->current, NULL);
+    list_unsigned(&names, out, out->next, lacking(out, out->current) ? out->current : NULL);
+    out->display = pl_wr_heap(DISPLAY_BYTES);
+    PL_TRY(pl_roster_difference(&out->display, c, out));
+    pl_wr_u8(&out->display, 0);
+    return pl_wr_end(&out->display);
+}
+
+static bool has_new_signer(const struct pl_roster *more, const struct pl_roster_request *r)
+{
+    return pl_roster_signers(more, r->current) != pl_roster_signers(r->next, r->current) ||
+           pl_roster_signers(more, r->next) != pl_roster_signers(r->next, r->next);
+}
+
+pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
+                             const struct pl_roster_request *r, struct pl_span envelope)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    struct pl_roster *more PL_CLEANUP(pl_roster_cleanup) = NULL;
+    struct pl_span proof[PROOFS_MAX];
+    const size_t n = r->next->envelopes.n;
+    PL_REQUIRE(n < PROOFS_MAX, STATEMENT_COUNT);
+    PL_REQUIRE(pl_span_eq(pl_json_member(envelope, "statement"), r->next->statement), APPROVAL_FILE);
+    for (size_t i = 0; i < n; i++)
+        proof[i] = r->next->envelopes.v[i];
+    proof[n] = pl_json_member(envelope, "proof");
+    PL_TRY(pl_api_write_signed_roster(
+        &text, &(struct pl_api_signed_roster){{proof, n + 1}, r->next->statement}));
+    PL_TRY(pl_roster_load(&more, c, pl_wr_span(&text), NULL));
+    const struct pl_roster_member *was = pl_roster_signer(more, n, r->current);
+    const struct pl_roster_member *is = pl_roster_signer(more, n, r->next);
+    if (!(was && was->admin_bit) && !(is && is->admin_bit))
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator signs a roster");
+    PL_REQUIRE(has_new_signer(more, r), APPROVAL_TWICE);
+    struct pl_api_roster_request m = r->m;
+    m.next = more->text;
+    return pl_api_write_roster_request(out, &m);
+}
+
+unsigned pl_team_missing(const struct pl_approval *request, const char **out_who)
+{
+    const struct pl_roster_request *r = &request->content->roster;
+    if (out_who)
+        *out_who = r->unsigned_admins;
+    if (!r->next)
+        return 0;
+    const unsigned before = lacking(r, r->current), after = lacking(r, r->next);
+    return before > after ? before : after;
+}
+
+pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
+{
+    pl_hsm_enter();
+    return pl_approval_use_roster(request, pl_anchor_roster(team->anchor));
+}

@@ -1,0 +1,133 @@
+/* libpleiad: a team that owns keys together.
+ *
+ * A team's roster lists its members, groups, vaults and accepted builds, and a quorum of its
+ * administrators signs each change. Vaults judge requests by it wherever a policy names the team.
+ *
+ * A member's folder holds team.json, which is an anchor, and the member's own key or its name. Every
+ * function that takes a folder takes such a one too: `as_owner` then means "as that member".
+ *
+ *     pl_team_open()      the newest roster
+ *     pl_team_change()    any number of times
+ *     pl_team_request()   a request, which is a pl_approval: see pleiad/approval.h
+ *     pl_team_check()     by each signer, before pl_approval_sign() or pl_approval_add_passkey()
+ *     pl_team_apply()     once pl_team_missing() is 0
+ *
+ * One thread at a time may use a pl_team. The conventions of pleiad/key.h apply. */
+#ifndef PLEIAD_TEAM_H
+#define PLEIAD_TEAM_H
+
+#include "approval.h"
+#include "vault_list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* ---- Folders --------------------------------------------------------------------------------- */
+
+PL_API bool pl_team_is_folder(const char *folder);
+/* The name of the key with which the folder's user acts: the member's, or else owner.pem. It is a
+ * name for pl_signing_key_open(). */
+PL_API_CHECKED pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder);
+/* Records the name of the member's key; NULL: it is the folder's identity.pem. */
+PL_API_CHECKED pl_err pl_team_set_identity(const char *folder, const char *key_name);
+
+struct pl_team_spec {
+    size_t size;
+    const char *name, *member; /* of the team, and of its first administrator */
+    struct pl_bytes key;       /* that administrator's SubjectPublicKeyInfo */
+    unsigned replicas;         /* of a new typed key; 0: three */
+    struct pl_bytes adopted;   /* the SubjectPublicKeyInfo of a sole owner, or empty */
+};
+#define PL_TEAM_SPEC(...) ((struct pl_team_spec){.size = sizeof(struct pl_team_spec), __VA_ARGS__})
+/* Makes an existing folder that of a new team of one. It keeps the folder's instance id, if there
+ * is one. Errors: TEAM_FOLDER, ROSTER_FORM, FILE_*. */
+PL_API_CHECKED pl_err pl_team_create(const char *folder, const struct pl_team_spec *spec);
+
+/* Fills an existing folder from an invitation, which decides whom the folder trusts and must come
+ * from an administrator unaltered. The same team's invitation renews a folder. Errors: TEAM_FOLDER,
+ * ANCHOR_FORM, ROSTER_*, FILE_*. */
+PL_API_CHECKED pl_err pl_team_join(const char *folder, struct pl_bytes invitation);
+
+/* ---- The roster ------------------------------------------------------------------------------ */
+
+struct pl_team;
+
+/* Asks the vaults for a newer roster, and uses the folder's if too few answer. `app` is from
+ * pl_hsm_folder_app(), and must outlive the team. Errors: TEAM_FOLDER, ROSTER_*. */
+PL_API_CHECKED pl_err pl_team_open(struct pl_team **out, struct pl_app *app, const char *folder);
+PL_API void pl_team_close(struct pl_team *team); /* NULL is allowed */
+
+/* Valid until the roster changes. Later versions may add members. */
+struct pl_team_info {
+    uint8_t id[PL_ID_BYTES], roster_sha256[32];
+    uint8_t operator_id[32]; /* for the first start of a vault */
+    const char *name;
+    uint64_t serial;
+    unsigned quorum;
+    bool confirmed;         /* half of the vaults know no newer roster */
+    struct pl_bytes roster; /* the message `roster` of the vaults' OpenAPI document */
+};
+PL_API const struct pl_team_info *pl_team_about(const struct pl_team *team);
+/* The member whose key has this SPKI hash, or NULL. */
+PL_API const char *pl_team_member(const struct pl_team *team, const uint8_t spki_sha256[32]);
+
+/* An anchor for applications, which stays the same when members and vaults change. `k` may be 0. */
+PL_API_CHECKED pl_err pl_team_anchor(const struct pl_team *team, unsigned k,
+                                     struct pl_hsm_result **out);
+/* An invitation: that anchor, the rosters and the folder's roots of trust. It gives no rights. It
+ * shows the names of keys to whoever can also list them, so do not publish it. */
+PL_API_CHECKED pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_result **out);
+
+/* ---- Changes --------------------------------------------------------------------------------- */
+
+/* Members that are zero change nothing. */
+struct pl_team_change {
+    size_t size;
+
+    const char *member;      /* is added or changed by the next four, or with `remove` removed */
+    const char *role;        /* "admin", "creator" or "user"; a new member's default is "user" */
+    struct pl_bytes key;     /* a SubjectPublicKeyInfo, which replaces the member's key */
+    struct pl_bytes passkey; /* the JSON of a policy's passkey principal, which is added */
+    bool drop_passkeys;      /* first removes the member's passkeys */
+    /* With `member`, they join the group, or with `remove` only leave it. Without, `remove` removes
+     * the group. */
+    const char *group;
+    /* Approves `policy` under this name, or with `remove` withdraws the approval. */
+    const char *policy_name;
+    struct pl_bytes policy;
+    bool remove;
+
+    unsigned quorum, replicas;
+    /* The vaults, builds and further successions; `previous`, `valid_s` and `quorum` are unused. A
+     * vault that is given stays listed even if it has a successor. */
+    const struct pl_vault_list_spec *vaults;
+    /* The configuration that the vaults may adopt, and the one that it replaces, if any. */
+    struct pl_bytes config, replaced_config;
+};
+#define PL_TEAM_CHANGE(...)                                                                        \
+    ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})
+/* Changes the draft of the next roster. CALL_ARGUMENT. */
+PL_API_CHECKED pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *change);
+/* A request for the draft that nobody has signed; *out is NULL if the roster says the same already.
+ * `reason` may be NULL. ROSTER_FORM. */
+PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
+                                      struct pl_approval **out);
+
+/* Tells any request who the team's members are, so that it names its signers and accepts their
+ * passkeys. A request for a roster cannot be signed before this, because the file could show a
+ * false difference: ROSTER_STALE, ROSTER_FORK or ROSTER_TEAM unless it replaces this roster. */
+PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
+/* How many more administrators must sign a request for a roster, at least. *out_who, unless it is
+ * NULL, becomes their possible names, valid until a signature is added. */
+PL_API unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
+/* Sends the roster to the vaults, and saves it once most of the old ones have logged it. With NULL
+ * it sends the present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*. */
+PL_API_CHECKED pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
+                                    struct pl_report *report);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
