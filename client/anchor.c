@@ -104,7 +104,9 @@ static pl_err read_anchor(struct pl_anchor *a, struct pl_app *app, struct pl_spa
     const struct pl_span typ = pl_json_member(json, "typ");
     const bool follows = pl_span_is(typ, "\"pleiad-anchor-2\"");
     const bool team = pl_span_is(typ, "\"pleiad-anchor-3\"");
-    size_t n = pl_api_scratch(team ? PL_API_team_anchor : follows ? PL_API_list_anchor : PL_API_anchor);
+    size_t n = pl_api_scratch(team      ? PL_API_team_anchor
+                              : follows ? PL_API_list_anchor
+                                        : PL_API_anchor);
     void *mem = malloc(n);
     PL_REQUIRE(mem, NO_MEMORY);
     struct pl_arena scratch = pl_arena(mem, n);
@@ -202,7 +204,8 @@ pl_err pl_anchor_make(char **out_json, struct pl_app *app, const struct pl_ancho
     if (order->key_id)
         memcpy(m.key_id, order->key_id, sizeof(m.key_id));
     PL_TRY(pl_api_write_anchor(&w, &m));
-    PL_TRY(make_anchor(&check, app, pl_wr_span(&w), ANY_CONFIG)); /* nothing is made that is not read */
+    PL_TRY(make_anchor(&check, app, pl_wr_span(&w),
+                       ANY_CONFIG)); /* nothing is made that is not read */
     pl_anchor_free(check);
     pl_wr_u8(&w, 0);
     PL_TRY(pl_wr_end(&w));

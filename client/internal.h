@@ -136,8 +136,8 @@ struct pl_anchor {
     bool is_folders;  /* a member's own folder: its roster is used if too few vaults confirm it */
     bool unconfirmed; /* that has happened */
     char certificate[80]; /* what stands for the owner's certificate in the team's descriptors */
-    uint8_t id[32];             /* instance id or key id */
-    unsigned k;                 /* of a key, at least */
+    uint8_t id[32];       /* instance id or key id */
+    unsigned k;           /* of a key, at least */
     struct pl_vault_list *list; /* NULL: none */
     bool follows;               /* the profiles are the list's, and only its vaults are used */
     unsigned profiles;
@@ -146,7 +146,8 @@ struct pl_anchor {
     char *profile_text[PL_ANCHOR_PROFILES]; /* JSON, for the policy of a key with replicas */
 };
 /* The anchor of a member's own folder. */
-PL_CHECKED pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app, struct pl_span json);
+PL_CHECKED pl_err pl_anchor_of_member(struct pl_anchor **out, struct pl_app *app,
+                                      struct pl_span json);
 /* Is this the key that the anchor means? ANCHOR_KEY. */
 PL_CHECKED pl_err pl_anchor_key(struct pl_crypto *c, const struct pl_anchor *a, const char *name,
                                 const uint8_t key_id[static 32]);

@@ -56,7 +56,7 @@ PL_CHECKED pl_err pl_key_id(struct pl_crypto *c, uint8_t out[static 32],
  * With is_key the member is "key_id" instead of "instance_id". */
 struct pl_owner_cert {
     bool is_key;
-    bool is_team; /* nobody signed it: the vault's statement must name the team as an owner */
+    bool is_team;   /* nobody signed it: the vault's statement must name the team as an owner */
     uint8_t id[32]; /* instance id, or key id */
     uint8_t vault_id[32], policy_sha256[32];
     uint8_t owner_sha256[32], root_sha256[32]; /* SPKI hashes */

@@ -220,7 +220,8 @@ static pl_err make_create(struct split *s, const struct pl_vc *vc)
     struct pl_api_create m = {.statements = {&c->grant->grant, !s->own_grant}};
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
     PL_TRY(fill_create(s, vc, &m));
-    PL_TRY(pl_grant_policy(&policy, s->grant->policy, s->o.anchor->team ? NULL : s->grant->owner_name, c->grant->salt,
+    PL_TRY(pl_grant_policy(&policy, s->grant->policy,
+                           s->o.anchor->team ? NULL : s->grant->owner_name, c->grant->salt,
                            c->grant->owner_sha256));
     PL_TRY(pl_sha256_one(s->w.app->crypto, c->policy_sha256, pl_wr_span(&policy)));
     m.policy = pl_wr_span(&policy);
@@ -583,7 +584,8 @@ static pl_err team_policy(struct split *s)
     const struct pl_span given = s->o.grant ? pl_span(s->o.grant, s->o.grant_bytes)
                                             : pl_span(s->o.policy, s->o.policy_bytes);
     pl_hsm_enter();
-    pl_err e = pl_team_policy(&text, s->o.anchor, s->w.app, pl_without_bom(given), PL_KEY_RAW_SHARE, true);
+    pl_err e =
+        pl_team_policy(&text, s->o.anchor, s->w.app, pl_without_bom(given), PL_KEY_RAW_SHARE, true);
     pl_app_say(s->w.app, e == PL_OK ? "" : pl_hsm_detail(), "");
     PL_TRY(e);
     e = pl_policy_load(&p, s->w.app->crypto, pl_wr_span(&text), &why);
@@ -591,7 +593,8 @@ static pl_err team_policy(struct split *s)
         e = pl_policy_check_new(p, NULL, pl_type_operations(PL_KEY_RAW_SHARE, true), &why);
     pl_app_say(s->w.app, why.pointer, why.text);
     PL_TRY(e);
-    PL_REQUIRE(s->o.auto_migrate || s->o.grant || !pl_policy_lifecycle(p)->release.by, POLICY_MIGRATES);
+    PL_REQUIRE(s->o.auto_migrate || s->o.grant || !pl_policy_lifecycle(p)->release.by,
+               POLICY_MIGRATES);
     s->own_grant = pl_text_copy(pl_wr_span(&text));
     PL_REQUIRE(s->own_grant, NO_MEMORY);
     return PL_OK;
@@ -612,7 +615,8 @@ static pl_err team_grant(struct split *s)
         PL_TRY(pl_entropy(at->salt, sizeof(at->salt)));
     }
     memcpy(s->key_id, a->id, sizeof(s->key_id));
-    return a->has_instance ? pl_key_id(s->w.app->crypto, s->key_id, a->id, pl_span_str(s->o.name)) : PL_OK;
+    return a->has_instance ? pl_key_id(s->w.app->crypto, s->key_id, a->id, pl_span_str(s->o.name))
+                           : PL_OK;
 }
 
 static pl_err read_grant(struct split *s)

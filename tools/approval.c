@@ -15,6 +15,7 @@
 #include "tools/seats.h"
 #include "tools/use/use.h"
 #include "platform/input/input.h"
+#include "tools/team/team.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -155,9 +156,10 @@ static pl_err read_one(struct pl_approval **out, const char *path)
 }
 
 /* Reads a file that can still be signed, and shows the approver what it asks for. */
-static pl_err read_and_show(struct pl_approval **out, const char *path)
+static pl_err read_and_show(struct pl_approval **out, const struct tool *t, const char *path)
 {
     PL_TRY(read_one(out, path));
+    PL_TRY(tool_team_check(t, *out));
     PL_TRY(pl_approval_current(*out));
     tool_approval_show(stderr, *out);
     return tool_approval_show_policy(stderr, *out);
@@ -167,7 +169,7 @@ static pl_err read_and_show(struct pl_approval **out, const char *path)
 static int nonce(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    const pl_err e = read_and_show(&a, t->args[0]);
+    const pl_err e = read_and_show(&a, t, t->args[0]);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
     printf(t->json ? "{\"nonce\":\"%s\"}\n" : "%s\n", pl_approval_about(a)->nonce);
@@ -192,11 +194,11 @@ static pl_err add_mine(const struct tool *t, struct pl_approval *a)
 {
     struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
     const char *file = tool_text(t, "identity");
-    char path[PATH_MAX];
+    char path[PL_HSM_PATH_SIZE];
     struct tool_home h;
     if (!file) {
         PL_TRY(tool_home(&h, t, false));
-        tool_path(path, &h, "owner.pem");
+        PL_TRY(pl_folder_key_name(path, h.dir));
         file = path;
     }
     PL_TRY(pl_signing_key_open(&key, file));
@@ -208,6 +210,7 @@ static pl_err add_tap(const struct tool *t, struct pl_approval *a)
 {
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
     const struct pl_approval_info *info = pl_approval_about(a);
+    PL_REQUIRE(pl_approval_target_at(a, 0), STATEMENT_PROOF);
     PL_TRY(tool_fido2_carrier(&carrier, tool_span(pl_approval_target_at(a, 0)->policy),
                               tool_text(t, "fido2"), tool_text(t, "fido2-device"),
                               tool_span(info->statement), info->challenge));
@@ -228,12 +231,15 @@ static int sign(struct tool *t)
     const char *stick = tool_text(t, "fido2"), *token = tool_text(t, "token");
     if ((tool_text(t, "identity") != NULL) + (stick != NULL) + (token != NULL) > 1)
         return tool_usage(t, "name the approver with --identity, --fido2 or --token");
-    pl_err e = read_and_show(&a, t->args[0]);
+    pl_err e = read_and_show(&a, t, t->args[0]);
     if (e == PL_OK && !agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
     if (e == PL_OK)
         e = (stick ? add_tap : token ? add_token : add_mine)(t, a);
-    return e == PL_OK ? tool_deliver(t, pl_approval_bytes(a).p) : tool_fail(t, t->args[0], e);
+    if (e != PL_OK)
+        return tool_team_fail(t, t->args[0], e);
+    tool_team_say_next(t, a);
+    return tool_deliver(t, pl_approval_bytes(a).p);
 }
 
 /* ---- verify, list ---- */
@@ -258,6 +264,8 @@ static int verify(struct tool *t)
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
     pl_err e = read_one(&a, t->args[0]);
     if (e == PL_OK)
+        e = tool_team_check(t, a);
+    if (e == PL_OK)
         e = print_one(t, a, t->args[0]);
     for (size_t i = 0; e == PL_OK && i < pl_approval_about(a)->signatures; i++)
         e = pl_approval_signature_at(a, i)->error;
@@ -276,12 +284,12 @@ struct listing {
 static pl_err list_one(const struct tool *t, struct listing *l, const char *path, const char *name)
 {
     static const struct pl_approval_info unreadable = {.key = "", .op = ""};
-    static const char mark[] = "\"pleiad-approval-file-1\"";
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     char until[PL_TIME_LEN + 1] = "";
     if (tool_read(&text, path, PL_APPROVAL_BYTES_MAX) != PL_OK ||
-        !memmem(text.p, text.n, mark, sizeof(mark) - 1))
+        !(pl_text_from(pl_wr_span(&text), "\"pleiad-approval-file-1\"").n ||
+          pl_text_from(pl_wr_span(&text), "\"pleiad-roster-request-1\"").n))
         return PL_OK;
     const pl_err e = pl_approval_open(&a, text.p, text.n);
     if (t->json)
@@ -457,7 +465,7 @@ static const struct tool_opt sign_opts[] = {
     {.name = "identity",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "the approver's private key (PEM; default: DIR/owner.pem)"},
+     .help = "the approver's private key (default: the folder's)"},
     {.name = "fido2",
      .arg = TOOL_TEXT,
      .meta = "GROUP/NAME",
@@ -476,6 +484,7 @@ static const struct tool_opt sign_opts[] = {
     {0},
 };
 
+static const struct tool_opt verify_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt export_opts[] = {
     TOOL_ANCHOR_OPT,
     {.name = "vault",
@@ -527,6 +536,7 @@ const struct tool_cmd tool_approval[] = {
      .args = "FILE",
      .min_args = 1,
      .max_args = 1,
+     .opts = verify_opts,
      .example = "pleiad approval verify approved.json",
      .run = verify},
     {.verb = "list",

@@ -60,7 +60,8 @@ void tool_approval_show(FILE *out, const struct pl_approval *a)
         (void)fprintf(out, "proposal   %.*s\n", (int)info->document.n,
                       (const char *)info->document.p);
     (void)fprintf(out, "code       %s\n", info->code);
-    (void)fprintf(out, "key        %s, as named by the requester\n", info->key);
+    if (info->targets)
+        (void)fprintf(out, "key        %s, as named by the requester\n", info->key);
     for (size_t i = 0; i < info->targets; i++) {
         const struct pl_approval_target *at = pl_approval_target_at(a, i);
         pl_hex(hex, PL_ARR(at->vault_id));

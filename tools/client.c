@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/key.h"
 #include "platform/input/input.h"
+#include "pleiad/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -23,10 +24,13 @@ pl_err tool_app(struct pl_app **out, const struct tool_home *h, bool tee)
 pl_err tool_caller(struct pl_app **out, const struct tool_home *h, bool owner,
                    struct pl_app_config who)
 {
-    char key[PATH_MAX];
-    tool_path(key, h, "owner.pem");
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(owner ? pl_folder_key_name(key, h->dir) : PL_OK);
     who.no_tee |= owner;
-    who.owner_key = owner ? key : NULL;
+    if (owner && pl_team_is_folder(h->dir))
+        who.client_key = who.client_key ? who.client_key : key;
+    else
+        who.owner_key = owner ? key : NULL;
     return open_app(out, h, who);
 }
 

@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "tools/roots.h"
 #include "policy/config.h"
+#include "tools/team/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -209,12 +210,38 @@ static void write_authority(struct pl_jw *j, struct pl_span spki)
 }
 
 /* Anyone may create: a list of one owner's keys would tell each vault which belong together. */
-static pl_err write_config(const struct making *m, struct pl_wr *w, const struct pl_priv *key)
+static pl_err write_operator(const struct making *m, struct pl_jw *j, const struct pl_priv *key)
 {
     uint8_t spki[PL_SPKI_MAX];
     struct pl_pub pub;
-    struct pl_jw j = pl_jw(w);
     PL_TRY(pl_priv_public(m->c, &pub, key));
+    pl_jw_key(j, "authority");
+    write_authority(j, pl_span(spki, pl_pub_to_spki(spki, &pub)));
+    pl_jw_key(j, "create");
+    pl_jw_raw(j, pl_span_str("{\"allow\":[{\"kind\":\"anyone\"}]}"));
+    return PL_OK;
+}
+
+/* Only the team's creators may create. */
+static pl_err write_team(const struct making *m, struct pl_jw *j)
+{
+    uint8_t id[PL_ID_BYTES], operator_id[32];
+    snprintf(m->failed, PATH_MAX, "%s", m->h->dir);
+    PL_TRY(tool_team_identify(id, operator_id, m->h));
+    pl_jw_key(j, "authority");
+    pl_jw_open(j, '{');
+    pl_jw_key(j, "team");
+    pl_jw_hex(j, PL_ARR(id));
+    pl_jw_close(j, '}');
+    pl_jw_key(j, "create");
+    pl_jw_raw(j, pl_span_str("{\"allow\":[]}"));
+    return PL_OK;
+}
+
+/* `key` is NULL for a team. */
+static pl_err write_config(const struct making *m, struct pl_wr *w, const struct pl_priv *key)
+{
+    struct pl_jw j = pl_jw(w);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "pleiad_config");
     pl_jw_u64(&j, 1);
@@ -225,10 +252,7 @@ static pl_err write_config(const struct making *m, struct pl_wr *w, const struct
     pl_jw_key(&j, "time");
     pl_jw_text(&j, "host");
     write_witnesses(&j, m->ws);
-    pl_jw_key(&j, "authority");
-    write_authority(&j, pl_span(spki, pl_pub_to_spki(spki, &pub)));
-    pl_jw_key(&j, "create");
-    pl_jw_raw(&j, pl_span_str("{\"allow\":[{\"kind\":\"anyone\"}]}"));
+    PL_TRY(key ? write_operator(m, &j, key) : write_team(m, &j));
     PL_TRY(write_roots(m, &j));
     write_labels(m->t, &j);
     PL_TRY(write_issuers(m, &j));
@@ -509,6 +533,8 @@ static pl_err digest_operator(struct pl_crypto *c, uint8_t out[static 32],
     size_t n;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * PL_SPKI_MAX);
     struct pl_jw j = pl_jw(&text);
+    if (pl_team_is_folder(h->dir))
+        return tool_team_identify(spki, out, h);
     PL_TRY(operator_path(path, h, true));
     PL_TRY(tool_key_public(c, spki, &n, path));
     write_authority(&j, pl_span(spki, n));
@@ -537,6 +563,11 @@ pl_err tool_operator(char out[static 65], const struct tool_home *h, const char 
 static pl_err make(const struct making *m, struct pl_priv *key, struct pl_wr *out)
 {
     struct pl_wr plain PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
+    if (m->old ? m->old->authority.is_team : pl_team_is_folder(m->h->dir) && !m->unfinished.n) {
+        PL_TRY(m->old ? write_next(m, &plain) : write_first(m, &plain, NULL));
+        PL_TRY(pl_config_sign(m->c, out, pl_wr_span(&plain), NULL, 0));
+        return check(m, pl_wr_span(out));
+    }
     PL_TRY(operator_path(m->failed, m->h, !m->old && !m->unfinished.n));
     PL_TRY(tool_key_read(m->c, key, m->failed));
     if (m->unfinished.n) {

@@ -4,6 +4,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "policy/jwt.h"
+#include "tools/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -367,6 +368,7 @@ static const struct tool_opt up_opts[] = {
     {.name = "witnesses",
      .arg = TOOL_FLAG,
      .help = "at the first start: make the vaults cosign each other's logs, to detect rollback"},
+    TOOL_SIGN_WITH_OPT,
     {.name = "issuers",
      .arg = TOOL_FILE,
      .meta = "FILE",

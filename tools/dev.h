@@ -35,6 +35,8 @@ struct dev {
     bool dropped[TOOL_VAULTS_MAX + 1];         /* vault i has left the constellation */
     unsigned successor[TOOL_VAULTS_MAX + 1];   /* of vault i, by --successor; 0: none */
     unsigned replaced_by[TOOL_VAULTS_MAX + 1]; /* of vault i, by any --replace so far; 0: none */
+    bool team;                                 /* the folder is a team's */
+    bool unconfigured[TOOL_VAULTS_MAX + 1];    /* vault i runs only to receive the roster */
     bool members_change;                       /* this command adds or drops a vault */
     char registry[128];                        /* host:port; "" until it first ran */
     char operator_id[65];                      /* tool_operator */
@@ -91,6 +93,11 @@ PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
 /* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. Only a
  * `final` list names the successors. */
 PL_CHECKED pl_err tool_dev_sign_list(struct dev *d, bool final);
+
+/* For a team: has the roster name the vaults, the folder's profiles and this configuration, which
+ * replaces `previous` unless that is empty. */
+PL_CHECKED pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
+                                       struct pl_span previous);
 
 /* ---- dev_tees.c ---- */
 

@@ -4,6 +4,7 @@
 #include "platform/platform.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/dev.h"
+#include "tools/team/team.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -191,17 +192,68 @@ static unsigned successor_of(const struct dev *d, unsigned i)
     return d->successor[i] ? d->successor[i] : next;
 }
 
+static pl_err add_successions(struct pl_succession *succession, size_t *n, const struct dev *d)
+{
+    for (unsigned i = 1; i <= d->n; i++)
+        if (successor_of(d, i)) {
+            struct pl_succession *s = &succession[(*n)++];
+            PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
+            PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(d->v[successor_of(d, i) - 1].id)));
+        }
+    return PL_OK;
+}
+
+/* Until the `final` roster, those that leave stay listed: they witness the change. */
+static pl_err add_places(struct pl_place *place, size_t *n, const struct dev *d, bool final)
+{
+    struct pl_place listed[PL_VAULTS_MAX];
+    size_t count;
+    PL_TRY(pl_hsm_folder_vaults(listed, &count, d->h.dir));
+    for (unsigned i = 1; i <= d->n; i++) {
+        struct pl_place *p = &place[*n];
+        PL_TRY(pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
+        snprintf(p->endpoint, sizeof(p->endpoint), "%s", d->v[i - 1].endpoint);
+        *n += !d->dropped[i];
+        for (size_t k = 0; d->dropped[i] && !final && k < count; k++)
+            if (memcmp(listed[k].vault_id, p->vault_id, PL_ID_BYTES) == 0) {
+                place[(*n)++] = listed[k];
+                break;
+            }
+    }
+    return PL_OK;
+}
+
+pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
+                            struct pl_span previous)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_succession succession[TOOL_DEV_VAULTS_MAX];
+    struct pl_place place[PL_VAULTS_MAX];
+    struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.succession = succession, .place = place);
+    const struct pl_team_change change =
+        PL_TEAM_CHANGE(.vaults = &spec, .config = {config.p, config.n},
+                       .replaced_config = {previous.p, previous.n},
+                       .replicas = (unsigned)tool_number(d->t, "replicas", 0));
+    PL_TRY(final ? add_successions(succession, &spec.successions, d) : PL_OK);
+    PL_TRY(add_places(place, &spec.places, d, final));
+    pl_err e = tool_team_open(&team, &d->h);
+    if (e == PL_OK)
+        e = pl_team_change(team.team, &change);
+    if (e == PL_OK)
+        e = tool_team_commit_now(d->t, &team);
+    if (e == PL_OK)
+        e = tool_keep_anchor(team.app, &d->h);
+    if (pl_err_code(e) == PL_E_ROSTER_QUORUM)
+        return tool_dev_about(d, "roster (give --sign-with for each further administrator)", e);
+    return tool_dev_about(d, *pl_hsm_detail() ? pl_hsm_detail() : "roster", e);
+}
+
 pl_err tool_dev_sign_list(struct dev *d, bool final)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
     struct pl_succession succession[TOOL_DEV_VAULTS_MAX];
     struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.succession = succession);
-    for (unsigned i = 1; i <= d->n; i++)
-        if (final && successor_of(d, i)) {
-            struct pl_succession *s = &succession[spec.successions++];
-            PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
-            PL_TRY(pl_unhex(s->to, PL_ID_BYTES, pl_span_str(d->v[successor_of(d, i) - 1].id)));
-        }
+    PL_TRY(final ? add_successions(succession, &spec.successions, d) : PL_OK);
     pl_err e = tool_caller(&app, &d->h, true, (struct pl_app_config){0});
     if (e == PL_OK)
         e = tool_keep_anchor(app, &d->h);

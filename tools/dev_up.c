@@ -3,6 +3,7 @@
 #include "policy/config.h"
 #include "tools/config.h"
 #include "tools/dev.h"
+#include "pleiad/team.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -320,6 +321,8 @@ static pl_err ask_witness(struct dev *d, struct tool_witnesses *ws, struct pl_ap
     struct tool_proc *p = &d->started[TOOL_DEV_VAULT][i].proc;
     const char *endpoint = d->v[i - 1].endpoint;
     char pid[PATH_MAX];
+    if (d->unconfigured[i])
+        return tool_dev_about(d, endpoint, tool_witness_ask(ws, app, endpoint, false));
     tool_dev_pid(pid, d, "vault", i);
     pl_err e = run_vault(d, i, false);
     if (e == PL_OK)
@@ -347,7 +350,8 @@ static pl_err gather_witnesses(struct dev *d, struct tool_witnesses *ws,
 }
 
 /* The owner of development vaults creates keys as `anyone`, and gets a listed owner's limit. */
-#define DEV_CREATE "\"create\":{\"allow\":[{\"kind\":\"anyone\"}],\"keys_of_anyone\":200000}"
+#define DEV_CREATE   "\"create\":{\"allow\":[{\"kind\":\"anyone\"}],\"keys_of_anyone\":200000}"
+#define DEV_ROTATING "\"vault_witnesses\":\"rotating\""
 
 static pl_err first_config(struct dev *d, const char *path)
 {
@@ -355,8 +359,11 @@ static pl_err first_config(struct dev *d, const char *path)
     struct tool_config_files files = {.defaults = PL_LIT("{" DEV_CREATE "}")};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     bool changed;
+    if (d->team)
+        files.defaults = (struct pl_span){0};
     if (tool_flag(d->t, "witnesses")) {
-        files.defaults = PL_LIT("{" DEV_CREATE ",\"vault_witnesses\":\"rotating\"}");
+        files.defaults =
+            d->team ? PL_LIT("{" DEV_ROTATING "}") : PL_LIT("{" DEV_CREATE "," DEV_ROTATING "}");
         PL_TRY(gather_witnesses(d, &ws, NULL, &changed));
     }
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
@@ -379,7 +386,9 @@ static pl_err next_config(struct dev *d, const char *path, const struct pl_confi
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
     /* Applications accept the new configuration before they can meet it. */
     PL_TRY(profiles_for(d, pl_wr_span(&text), true));
-    PL_TRY(tool_dev_sign_list(d, false));
+    PL_TRY(d->team ? tool_dev_sign_roster(d, false, pl_wr_span(&text), old->text)
+                   : tool_dev_sign_list(d, false));
+    memset(d->unconfigured, 0, sizeof(d->unconfigured));
     for (unsigned i = 1; i <= d->n; i++)
         if (!d->dropped[i])
             PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
@@ -486,6 +495,46 @@ static pl_err all_listed(struct dev *d)
     return tool_dev_about(d, log, PL_FAIL(DEV_START));
 }
 
+/* ---- a team's vaults ---- */
+
+/* The vaults that exist decide on the next roster. A new one must have that roster before it can
+ * adopt the configuration that it names. */
+static pl_err start_for_roster(struct dev *d)
+{
+    PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
+    for (unsigned i = 1; i <= d->n; i++) {
+        char pid[PATH_MAX];
+        tool_dev_pid(pid, d, "vault", i);
+        if (d->dropped[i] || tool_proc_find(pid).pid)
+            continue;
+        d->unconfigured[i] = *d->v[i - 1].id == '\0';
+        PL_TRY(run_vault(d, i, !d->unconfigured[i]));
+    }
+    return PL_OK;
+}
+
+static pl_err sign_roster(struct dev *d, bool final)
+{
+    char path[PATH_MAX];
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    tool_path(path, &d->h, "config.json");
+    PL_TRY(tool_dev_about(d, path, tool_read(&text, path, PL_CONFIG_BYTES)));
+    return tool_dev_sign_roster(d, final, pl_wr_span(&text), (struct pl_span){0});
+}
+
+static pl_err enrol(struct dev *d)
+{
+    unsigned stopped = 0;
+    if (!memchr(d->unconfigured, true, sizeof(d->unconfigured)))
+        return PL_OK;
+    PL_TRY(profiles(d));
+    PL_TRY(sign_roster(d, false));
+    for (unsigned i = 1; i <= d->n; i++)
+        if (d->unconfigured[i])
+            PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
+    return tool_dev_members_write(d);
+}
+
 /* ---- all of it ---- */
 
 static pl_err folders_and_keys(struct dev *d)
@@ -493,7 +542,7 @@ static pl_err folders_and_keys(struct dev *d)
     PL_TRY(folder(d, "log"));
     PL_TRY(folder(d, "run"));
     PL_TRY(authority(d));
-    PL_TRY(key(d, "operator.pem"));
+    PL_TRY(d->team ? PL_OK : key(d, "operator.pem"));
     return tool_dev_about(d, d->h.dir, tool_owner_ensure(&d->h));
 }
 
@@ -505,17 +554,20 @@ static pl_err start_all(struct dev *d)
             PL_TRY(machine(d, i));
     }
     PL_TRY(registry(d));
+    PL_TRY(d->team ? start_for_roster(d) : PL_OK);
     PL_TRY(config(d));
+    PL_TRY(enrol(d));
     PL_TRY(vaults(d));
     PL_TRY(tool_dev_members_write(d));
     PL_TRY(all_listed(d));
     PL_TRY(profiles(d));
-    PL_TRY(tool_dev_sign_list(d, true));
+    PL_TRY(d->team ? sign_roster(d, true) : tool_dev_sign_list(d, true));
     return tool_dev_stop_dropped(d);
 }
 
 pl_err tool_dev_up(struct dev *d)
 {
+    d->team = pl_team_is_folder(d->h.dir);
     PL_TRY(folders_and_keys(d));
     PL_TRY(measure_programs(d));
     PL_TRY(tool_dev_record_builds(d));

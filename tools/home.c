@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "pleiad/import.h"
 #include "tools/input/input.h"
+#include "pleiad/team.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -93,11 +94,12 @@ pl_err tool_key_public(struct pl_crypto *c, uint8_t *spki, size_t *out_n, const 
 pl_err tool_key_digest(uint8_t out[static 32], const char *name)
 {
     struct pl_crypto *c = NULL;
-    char in_folder[PATH_MAX];
+    char in_folder[PL_HSM_PATH_SIZE];
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
     size_t n;
-    (void)snprintf(in_folder, sizeof(in_folder), "%s/owner.pem", name);
-    PL_TRY(pl_public_key_read(spki, &n, tool_exists(in_folder) ? in_folder : name));
+    const bool is_folder = pl_folder_key_name(in_folder, name) == PL_OK &&
+                           (pl_team_is_folder(name) || tool_exists(in_folder));
+    PL_TRY(pl_public_key_read(spki, &n, is_folder ? in_folder : name));
     PL_TRY(pl_crypto_new(&c));
     const pl_err e = pl_sha256_one(c, out, pl_span(spki, n));
     pl_crypto_free(c);
@@ -120,6 +122,8 @@ pl_err tool_instance_ensure(const struct tool_home *h)
 pl_err tool_owner_ensure(const struct tool_home *h)
 {
     char path[PATH_MAX];
+    if (pl_team_is_folder(h->dir))
+        return PL_OK;
     tool_path(path, h, "owner.pem");
     PL_TRY(tool_instance_ensure(h));
     return tool_exists(path) ? PL_OK : tool_key_new(path);

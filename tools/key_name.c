@@ -4,6 +4,7 @@
 #include "pleiad/approval.h"
 #include "pleiad/key.h"
 #include "tools/luks.h"
+#include "pleiad/team.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -84,11 +85,15 @@ static bool is_encrypted(const char *path)
     return found;
 }
 
-/* Whether the folder has an owner's key, and any passphrase that it needs can be obtained. */
+/* Whether the folder has an owner's or a member's key, and any passphrase that it needs can be
+ * obtained. */
 static bool has_owner_key(const struct tool *t)
 {
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/owner.pem", tool_home_name(t));
+    char path[PL_HSM_PATH_SIZE];
+    if (pl_folder_key_name(path, tool_home_name(t)) != PL_OK)
+        return false;
+    if (!pl_signing_key_names_file(path))
+        return true;
     if (access(path, R_OK) != 0)
         return false;
     if (isatty(STDERR_FILENO) || getenv("PLEIAD_PASSPHRASE_FILE"))
@@ -107,8 +112,10 @@ static int default_caller(struct tool *t)
 
 const char *tool_owner_requester(const struct tool *t)
 {
-    static char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/requester.pem", tool_home_name(t));
+    static char path[PL_HSM_PATH_SIZE];
+    if (!pl_team_is_folder(tool_home_name(t)) ||
+        pl_folder_key_name(path, tool_home_name(t)) != PL_OK)
+        (void)snprintf(path, sizeof(path), "%s/requester.pem", tool_home_name(t));
     return path;
 }
 
@@ -131,7 +138,7 @@ static bool was_requested_by(const char *approval, const char *key)
 static int default_requester(struct tool *t)
 {
     if (!is_given(t, "approval") || !tool_takes(t, "identity") || is_given(t, "identity") ||
-        tool_job_who(t, TOOL_APP) != TOOL_OWNER ||
+        tool_job_who(t, TOOL_APP) != TOOL_OWNER || pl_team_is_folder(tool_home_name(t)) ||
         !was_requested_by(tool_text(t, "approval"), tool_owner_requester(t)))
         return -1;
     return tool_default(t, "identity", tool_owner_requester(t));

@@ -16,6 +16,7 @@ tool_sources += files('dev_members.c')
 subdir('input')
 tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')
+subdir('team')
 tool_sources += files('launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c', 'secret/launch.c')

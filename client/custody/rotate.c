@@ -10,8 +10,8 @@ bool pl_custody_rotates(const struct pl_hsm_key *key)
 {
     char path[PL_HSM_PATH_SIZE];
     return pl_hsm_key_follow(key, true)->replicas > 1 ||
-           (key->path && pl_hsm_manages(key->hsm) && pl_hsm_join(path, key->path, ".wanted") == PL_OK &&
-            pl_file_there(path));
+           (key->path && pl_hsm_manages(key->hsm) &&
+            pl_hsm_join(path, key->path, ".wanted") == PL_OK && pl_file_there(path));
 }
 
 /* For a caller who may rotate the key but not describe it. The first vault tells the number. */

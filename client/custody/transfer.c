@@ -1,6 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,10 +45,16 @@ static pl_err ask(struct reply *out, const struct pl_custody *c, const struct pl
 
 /* ---- The owner ------------------------------------------------------------------------------- */
 
+static bool is_teams(const struct pl_custody *c) { return c->run->hsm->anchor->team; }
+
 static pl_err owner_at(uint8_t out[static 32], const struct pl_custody *c, const uint8_t *vault_id)
 {
     PL_REQUIRE(c->plan.owner, TRANSFER_OWNER);
     struct pl_app *app = pl_hsm_lock(c->run->hsm);
+    if (is_teams(c)) { /* a member has one key for all vaults */
+        memcpy(out, app->spki_sha256, sizeof(app->spki_sha256));
+        return pl_hsm_unlock(c->run->hsm, PL_OK);
+    }
     return pl_hsm_unlock(c->run->hsm, pl_owner_sha256_at(out, app, vault_id));
 }
 
@@ -67,6 +74,12 @@ pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
     const struct pl_policy *policy;
     uint8_t key[32];
     PL_TRY(policy_at(&policy, c, copy));
+    if (is_teams(c)) {
+        const uint64_t team = pl_policy_team_owner(policy, c->run->hsm->anchor->owner_sha256);
+        PL_REQUIRE(team, TRANSFER_OWNER);
+        *out = pl_policy_principal(policy, (size_t)__builtin_ctzll(team))->name;
+        return PL_OK;
+    }
     PL_TRY(owner_at(key, c, copy->vault_id));
     /* Descriptors accept no other key, and that would show only after the source had acted. */
     if (__builtin_popcountll(pl_policy_group(policy, PL_GROUP_OWNER)) != 1)
@@ -108,7 +121,7 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
     memcpy(vault.handle, copy->handle, sizeof(vault.handle));
     if (target) {
         memcpy(to.to_vault, target, sizeof(to.to_vault));
-        PL_TRY(owner_at(to.to_owner, c, target));
+        PL_TRY(is_teams(c) ? PL_OK : owner_at(to.to_owner, c, target));
         PL_TRY(pl_target_document_write(&document, &to));
     }
     struct pl_approval_spec spec = {
@@ -189,7 +202,8 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
 {
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
     struct declaration d PL_CLEANUP(declaration_free) = {0};
-    struct pl_api_transfer m = {.offer = offer, .has_owner = true, .has_owner_name = true};
+    struct pl_api_transfer m = {
+        .offer = offer, .has_owner = !is_teams(c), .has_owner_name = !is_teams(c)};
     PL_TRY(pl_custody_owner_name(&m.owner_name, c, source));
     PL_TRY(owner_at(m.owner, c, target->vault_id));
     PL_TRY(pl_custody_statements(&s, c, source, PL_DO_TRANSFER));
@@ -201,6 +215,8 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     const pl_err e = send_request(out, c, source, &m);
     if (pl_err_code(e) == PL_E_JSON_UNKNOWN && !c->plan.moves)
         m.has_holders = m.has_replaces = false; /* the source is of a release that keeps no count */
+    else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && is_teams(c))
+        m.has_replaces = false; /* the roster still lists that vault */
     else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && !c->plan.moves)
         PL_TRY(declare_outdated(&m, &d, c, source));
     else
@@ -240,8 +256,12 @@ pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_
         e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key");
     PL_TRY(e);
     PL_TRY(pl_parse(&sealed.parsed, PL_API_transferred, &parcel, reply_text(&sealed)));
-    const struct pl_api_create m = {
-        .has_parcel = true, .parcel = parcel.parcel, .policy = parcel.policy, .type = parcel.type};
+    const struct pl_api_create m = {.has_voucher = parcel.has_voucher,
+                                    .voucher = parcel.voucher,
+                                    .has_parcel = true,
+                                    .parcel = parcel.parcel,
+                                    .policy = parcel.policy,
+                                    .type = parcel.type};
     PL_TRY(pl_api_write_create(&body, &m));
     e = ask(&created, c, &vault, "/v1/keys", pl_wr_span(&body), false);
     /* A target accepts one parcel from each source for some time, so another source may do. */
@@ -278,6 +298,10 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
                    memcmp(out->handle, copy->handle, sizeof(out->handle)) == 0,
                ANCHOR_STATEMENT);
     memcpy(out->vault_id, copy->vault_id, sizeof(out->vault_id));
+    if (is_teams(c)) {
+        out->certificate = pl_span_str(c->run->hsm->anchor->certificate);
+        return PL_OK;
+    }
     memcpy(cert.id, c->stored.d.m.key_id, sizeof(cert.id));
     memcpy(cert.vault_id, out->vault_id, sizeof(cert.vault_id));
     memcpy(cert.policy_sha256, out->policy_sha256, sizeof(cert.policy_sha256));

@@ -325,6 +325,22 @@ static pl_err store_list(struct pl_app *app, const char *folder, const char *lis
     return e;
 }
 
+pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, const char *folder,
+                              const struct pl_vault_list_spec *given,
+                              const struct pl_vault_list *previous)
+{
+    struct profiles profiles PL_CLEANUP(profiles_free) = {0};
+    struct pl_vault_list_spec spec;
+    PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
+    spec.size = sizeof(spec);
+    if (spec.vault_profiles == 0) {
+        PL_TRY(read_profiles(&profiles, app, folder, previous));
+        spec.vault_profile = profiles.text;
+        spec.vault_profiles = profiles.n;
+    }
+    return pl_vault_list_of_team(out, app, &spec, previous);
+}
+
 pl_err pl_vault_list_sign_folder(char **out_json, struct pl_app *app, const char *folder,
                                  const struct pl_vault_list_spec *given)
 {

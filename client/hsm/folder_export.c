@@ -140,7 +140,8 @@ static pl_err copy_entry(const struct copy *c, const char *relative, unsigned de
 
 pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn *found, void *arg)
 {
-    return walk(&(struct copy){.from = folder, .found = found, .arg = arg}, folder, "", 0, copy_entry);
+    return walk(&(struct copy){.from = folder, .found = found, .arg = arg}, folder, "", 0,
+                copy_entry);
 }
 
 /* A root or a profile that the owner has removed must not stay trusted. A descriptor stays, since

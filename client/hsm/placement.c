@@ -103,8 +103,9 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     }
     PL_TRY(pl_entropy(salt, sizeof(salt)));
     PL_TRY(anchor->team ? PL_OK : pl_owner_sha256_at(owner, app, p->place.vault_id));
-    PL_TRY(pl_hsm_explain(pl_grant_policy(&p->policy, template, anchor->team ? NULL : owner_name, salt, owner),
-                          "the policy needs the key principals.owner.%s", owner_name));
+    PL_TRY(pl_hsm_explain(
+        pl_grant_policy(&p->policy, template, anchor->team ? NULL : owner_name, salt, owner),
+        "the policy needs the key principals.owner.%s", owner_name));
     return certify(p, app, anchor);
 }
 
@@ -114,8 +115,9 @@ static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
                          const struct pl_anchor *anchor, struct pl_bytes text)
 {
     if (anchor->team)
-        return pl_hsm_explain(PL_FAIL(SPLIT_GRANT), "a team has no grants; give a policy that `pleiad "
-                                                    "team add --policy` has approved");
+        return pl_hsm_explain(PL_FAIL(SPLIT_GRANT),
+                              "a team has no grants; give a policy that `pleiad "
+                              "team add --policy` has approved");
     struct pl_grant_file *g = *out = malloc(sizeof(*g));
     PL_REQUIRE(g, NO_MEMORY);
     PL_TRY(

@@ -185,8 +185,9 @@ static pl_err write_offer(struct pl_hsm_result **out, struct pl_app *app, const 
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(CONSENT_BYTES);
     struct pl_api_import_consent consent;
     if (!app->owner)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an offline import needs a sole owner's key; a "
-                                                      "team imports with `pleiad key import`");
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "an offline import needs a sole owner's key; a "
+                              "team imports with `pleiad key import`");
     PL_TRY(pl_jcs(&offer, pl_span(t->offer->bytes, t->offer->n)));
     const struct pl_api_import_terms m = {.exportable = t->spec.exportable,
                                           .fault_check = t->spec.fault_check,

@@ -162,9 +162,10 @@ pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *ros
     const struct pl_roster *replaced = a->content->roster.current;
     if (replaced && memcmp(replaced->sha256, roster->sha256, sizeof(roster->sha256)) != 0) {
         PL_REQUIRE(memcmp(replaced->team, roster->team, sizeof(roster->team)) == 0, ROSTER_TEAM);
-        return pl_hsm_explain(replaced->m.serial < roster->m.serial ? PL_FAIL(ROSTER_STALE) : PL_FAIL(ROSTER_FORK),
-                              "the request replaces a roster %llu, and roster %llu is in force",
-                              (unsigned long long)replaced->m.serial, (unsigned long long)roster->m.serial);
+        return pl_hsm_explain(
+            replaced->m.serial < roster->m.serial ? PL_FAIL(ROSTER_STALE) : PL_FAIL(ROSTER_FORK),
+            "the request replaces a roster %llu, and roster %llu is in force",
+            (unsigned long long)replaced->m.serial, (unsigned long long)roster->m.serial);
     }
     pl_roster_put(a->team);
     PL_TRY(pl_roster_load(&a->team, a->crypto, roster->text, NULL));
@@ -252,7 +253,9 @@ pl_err pl_approval_current(const struct pl_approval *a)
 const char *pl_approval_state(const struct pl_approval *a)
 {
     const struct pl_approval_file *f = &a->content->file;
-    const char *state = f->approvals ? "unproved" : a->content->info.signatures ? "approved" : "asked";
+    const char *state = f->approvals                  ? "unproved"
+                        : a->content->info.signatures ? "approved"
+                                                      : "asked";
     const pl_err e = check_time(a);
     if (e != PL_OK)
         return pl_err_code(e) == PL_E_STATEMENT_EARLY ? "early" : "expired";
@@ -271,8 +274,9 @@ const char *pl_approval_state(const struct pl_approval *a)
 static pl_err may_sign(const struct pl_approval *a)
 {
     if (a->content->roster.next && !a->team)
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "a roster is signed in a member's folder, which "
-                                                    "shows what it changes");
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "a roster is signed in a member's folder, which "
+                              "shows what it changes");
     return pl_approval_current(a);
 }
 
@@ -328,7 +332,8 @@ static struct pl_span find_passkey(const struct pl_approval_file *f, struct pl_s
 }
 
 /* Likewise, appended, from a roster. */
-static void find_team_passkey(struct pl_wr *out, const struct pl_roster *r, struct pl_span credential_id)
+static void find_team_passkey(struct pl_wr *out, const struct pl_roster *r,
+                              struct pl_span credential_id)
 {
     struct pl_jw j = pl_jw(out);
     for (size_t i = 0; r && !out->n && i < r->m.passkeys.n; i++)

@@ -9,7 +9,7 @@
 struct pl_approval_content {
     struct pl_approval_file file;    /* zero in a request for a roster */
     struct pl_roster_request roster; /* zero in any other */
-    struct pl_wr text; /* of the file, with a NUL */
+    struct pl_wr text;               /* of the file, with a NUL */
     char display[PL_STATEMENT_DISPLAY + 1];
     struct pl_approval_info info;
     struct pl_approval_target target[PL_STATEMENT_TARGETS];

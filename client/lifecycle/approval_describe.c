@@ -30,7 +30,8 @@ static void put_signatures(struct pl_jw *j, const struct pl_approval_content *c)
 }
 
 /* Those that `known` has too are left out. */
-static void put_team_passkeys(struct pl_jw *j, const struct pl_roster *r, const struct pl_roster *known)
+static void put_team_passkeys(struct pl_jw *j, const struct pl_roster *r,
+                              const struct pl_roster *known)
 {
     char name[PL_POLICY_NAME + sizeof("team/")];
     for (size_t i = 0; r && i < r->m.passkeys.n; i++) {

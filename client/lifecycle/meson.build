@@ -2,7 +2,7 @@
 client_sources += files('admin.c', 'any_key.c', 'approval.c', 'approval_describe.c', 'audit.c',
   'audit_entry.c', 'describe.c', 'explain.c', 'history.c', 'templates.c',
   'policy.c', 'profiles.c', 'request.c', 'vault_status.c')
-foreach header : ['admin', 'approval', 'audit', 'policy', 'signer']
+foreach header : ['admin', 'approval', 'audit', 'policy', 'signer', 'team']
   install_headers(meson.project_source_root() / 'include/pleiad' / header + '.h', subdir: 'pleiad')
 endforeach
 install_man(meson.project_source_root() / 'docs/man/libpleiad-admin.3')

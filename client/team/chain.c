@@ -1,4 +1,5 @@
-/* A chain of rosters in the form of a vault list, so that whatever finds vaults serves teams too. */
+/* A chain of rosters in the form of a vault list, so that whatever finds vaults serves teams too.
+ */
 #include "client/team/team.h"
 #include "platform/input/input.h"
 

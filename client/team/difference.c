@@ -86,8 +86,8 @@ static void tell_passkeys(const struct page *p, const struct pl_roster *of,
         const struct pl_api_team_passkey *k = &of->m.passkeys.v[i];
         if (pl_roster_has_passkey(other, k))
             continue;
-        say(p, "%s %s's passkey %.16s for %s, at", verb, k->member, digest_of(p, k->public_key).text,
-            k->rp_id);
+        say(p, "%s %s's passkey %.16s for %s, at", verb, k->member,
+            digest_of(p, k->public_key).text, k->rp_id);
         for (size_t n = 0; n < k->origins.n; n++) {
             pl_wr_u8(p->w, ' ');
             put_text(p, k->origins.v[n]);

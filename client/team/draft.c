@@ -72,7 +72,8 @@ static pl_err parse_kept(struct pl_roster_draft *d, enum pl_api_msg kind, void *
             (to)[at_] = (list).v[at_];                                                             \
         (list).v = (to);                                                                           \
     } while (0)
-#define REMOVE_AT(array, n, i) memmove(&(array)[i], &(array)[(i) + 1], (--(n) - (i)) * sizeof(*(array)))
+#define REMOVE_AT(array, n, i)                                                                     \
+    memmove(&(array)[i], &(array)[(i) + 1], (--(n) - (i)) * sizeof(*(array)))
 
 static pl_err begin(struct pl_team *team)
 {
@@ -138,7 +139,8 @@ static pl_err add_passkey(struct pl_roster_draft *d, const char *member, struct 
         pl_jw_raw(&j, value);
     }
     pl_jw_close(&j, '}');
-    if (pl_wr_end(&text) != PL_OK || parse_kept(d, PL_API_team_passkey, &m, pl_wr_span(&text)) != PL_OK)
+    if (pl_wr_end(&text) != PL_OK ||
+        parse_kept(d, PL_API_team_passkey, &m, pl_wr_span(&text)) != PL_OK)
         return refuse("this is not a passkey as a policy names one", "");
     size_t i = 0;
     while (i < d->m.passkeys.n && (!pl_span_eq(d->passkey[i].public_key, m.public_key) ||
@@ -216,8 +218,9 @@ static pl_err remove_group(struct pl_roster_draft *d, const char *group, const c
         return refuse("the team has no such group", group);
     if (member) {
         leave_group(d, g, member);
-        return find_member(d, member) < d->m.members.n ? PL_OK
-                                                       : refuse("the team has no such member", member);
+        return find_member(d, member) < d->m.members.n
+                   ? PL_OK
+                   : refuse("the team has no such member", member);
     }
     size_t rows = d->m.groups.n;
     REMOVE_AT(d->in_group, rows, g);
@@ -300,7 +303,8 @@ static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spe
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_roster_draft *d = team->draft;
     struct pl_api_vault_list list;
-    const pl_err e = pl_vault_list_of_team(&text, team->app, spec, team->anchor->list);
+    const pl_err e =
+        pl_folder_list_of_team(&text, team->app, team->folder, spec, team->anchor->list);
     PL_TRY(pl_hsm_explain(e, "%s", team->app->detail));
     PL_TRY(parse_kept(d, PL_API_vault_list, &list, pl_wr_span(&text)));
     for (size_t i = 0; i < list.vaults.n; i++) {

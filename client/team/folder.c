@@ -53,7 +53,8 @@ pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder)
         return pl_hsm_join(out, folder, "/identity.pem");
     PL_TRY(read_line(&line, &text, folder, "/identity"));
     if (line.n == 0 || line.n >= PL_HSM_PATH_SIZE || memchr(line.p, '\n', line.n))
-        return pl_hsm_explain(PL_FAIL(FILE_KIND), "%s/identity must name a key in one line", folder);
+        return pl_hsm_explain(PL_FAIL(FILE_KIND), "%s/identity must name a key in one line",
+                              folder);
     memcpy(out, line.p, line.n);
     out[line.n] = '\0';
     return PL_OK;
@@ -71,7 +72,8 @@ pl_err pl_team_set_identity(const char *folder, const char *key_name)
 
 /* ---- Founding -------------------------------------------------------------------------------- */
 
-static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c, const struct pl_team_spec *s)
+static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
+                           const struct pl_team_spec *s)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
@@ -93,8 +95,8 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c, const st
     if (pl_api_write_roster(&text, &m) != PL_OK)
         return pl_hsm_explain(PL_FAIL(ROSTER_FORM), "a team's name has 1 to 63 bytes, a member's 1 "
                                                     "to 31, and a key has 1 to 16 replicas");
-    PL_TRY(pl_api_write_signed_roster(
-        &whole, &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
+    PL_TRY(pl_api_write_signed_roster(&whole,
+                                      &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
     const pl_err e = pl_roster_load(out, c, pl_wr_span(&whole), &why);
     return pl_hsm_explain(e, "%s", why.text);
 }
@@ -150,9 +152,9 @@ pl_err pl_team_inform(struct pl_team *team)
 static pl_err open_team(struct pl_team *team, const char *folder)
 {
     if (!pl_team_is_folder(folder))
-        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
-                              "%s is no team's folder; `pleiad team init` or `pleiad join` makes one",
-                              folder);
+        return pl_hsm_explain(
+            PL_FAIL(TEAM_FOLDER),
+            "%s is no team's folder; `pleiad team init` or `pleiad join` makes one", folder);
     PL_TRY(pl_hsm_join(team->folder, folder, ""));
     const pl_err e = pl_hsm_folder_anchor(&team->anchor, team->app, folder);
     PL_TRY(*team->app->detail ? pl_hsm_explain(e, "%s", team->app->detail) : e);
@@ -187,7 +189,8 @@ const struct pl_team_info *pl_team_about(const struct pl_team *team) { return &t
 
 const char *pl_team_member(const struct pl_team *team, const uint8_t spki_sha256[32])
 {
-    const struct pl_roster_member *who = pl_roster_by_key(pl_anchor_roster(team->anchor), spki_sha256);
+    const struct pl_roster_member *who =
+        pl_roster_by_key(pl_anchor_roster(team->anchor), spki_sha256);
     return who ? who->name : NULL;
 }
 

@@ -6,10 +6,21 @@
 #define ZEROS "0000000000000000000000000000000000000000000000000000000000000000"
 
 static const char *const quorum_guards[] = {
-    "principals.owner", "principals.managers",  "principals.auditors", "principals.apps",
-    "principals.clients", "principals.platforms", "owner_quorum",        "profiles",
-    "vault_profiles",     "operations",           "staging",             "quotas",
-    "lifecycle",          "mutability",           "lifecycle_acts",
+    "principals.owner",
+    "principals.managers",
+    "principals.auditors",
+    "principals.apps",
+    "principals.clients",
+    "principals.platforms",
+    "owner_quorum",
+    "profiles",
+    "vault_profiles",
+    "operations",
+    "staging",
+    "quotas",
+    "lifecycle",
+    "mutability",
+    "lifecycle_acts",
 };
 
 static void put_parts(struct pl_wr *w, const char *const *part)
@@ -38,7 +49,8 @@ static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creato
     const char *name = creator->name;
     PUT(w, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{",
         "\"owner\":{\"team\":{\"kind\":\"team\",\"team\":\"" ZEROS "\"}},",
-        "\"managers\":{\"admins\":{\"kind\":\"team\",\"group\":\"admins\",\"team\":\"" ZEROS "\"}},",
+        "\"managers\":{\"admins\":{\"kind\":\"team\",\"group\":\"admins\",\"team\":\"" ZEROS
+        "\"}},",
         "\"clients\":{\"", name, "\":{\"kind\":\"team\",\"member\":\"", name,
         "\",\"team\":\"" ZEROS "\"}}},\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
         "\"operations\":[{\"id\":\"use\",\"to\":[\"clients/", name, "\"],\"allow\":[");
@@ -92,8 +104,10 @@ static pl_err explain_caller(const struct pl_anchor *a, const struct pl_app *app
 {
     const struct pl_roster_member *member = pl_anchor_member(a, app);
     PL_REQUIRE(member, TEAM_MEMBER);
-    return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "%s is a user, and only a creator or an administrator "
-                                              "creates keys", member->name);
+    return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
+                          "%s is a user, and only a creator or an administrator "
+                          "creates keys",
+                          member->name);
 }
 
 pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct pl_app *app,

@@ -175,9 +175,10 @@ static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
     const size_t logged = count(d->logged & d->deciding);
     if (!d->deciding || 2 * logged > count(d->deciding))
         return PL_OK;
-    return pl_hsm_explain(refusing(d, d->deciding) ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_UNCONFIRMED),
-                          "%zu of %zu vaults have logged roster %llu, and it needs a majority", logged,
-                          count(d->deciding), (unsigned long long)next->m.serial);
+    return pl_hsm_explain(refusing(d, d->deciding) ? PL_FAIL(ROSTER_FORK)
+                                                   : PL_FAIL(ROSTER_UNCONFIRMED),
+                          "%zu of %zu vaults have logged roster %llu, and it needs a majority",
+                          logged, count(d->deciding), (unsigned long long)next->m.serial);
 }
 
 pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
@@ -185,7 +186,8 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
 {
     struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
     struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
-    struct pl_roster *next = request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);
+    struct pl_roster *next =
+        request ? request->content->roster.next : pl_chain_head(&team->anchor->list->chain);
     pl_hsm_enter();
     if (report)
         memset(report, 0, sizeof(*report));
@@ -198,7 +200,8 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     if (report)
         *report = d->report;
     PL_TRY(e);
-    PL_TRY(pl_hsm_explain(pl_team_list_save(list, team->app->crypto, team->folder), "%s", team->folder));
+    PL_TRY(pl_hsm_explain(pl_team_list_save(list, team->app->crypto, team->folder), "%s",
+                          team->folder));
     pl_roster_draft_free(&team->draft);
     struct pl_vault_list *taken = list;
     list = NULL;

@@ -43,7 +43,8 @@ static void list_unsigned(struct pl_wr *w, const struct pl_roster_request *r,
 pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c,
                               struct pl_span text)
 {
-    PL_REQUIRE(pl_parse(&out->memory, PL_API_roster_request, &out->m, text) == PL_OK, APPROVAL_FILE);
+    PL_REQUIRE(pl_parse(&out->memory, PL_API_roster_request, &out->m, text) == PL_OK,
+               APPROVAL_FILE);
     PL_TRY(pl_roster_load(&out->current, c, out->m.current, NULL));
     PL_TRY(pl_roster_load(&out->next, c, out->m.next, NULL));
     PL_TRY(pl_roster_descends(out->current, out->next));
@@ -73,7 +74,8 @@ pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
     struct pl_span proof[PROOFS_MAX];
     const size_t n = r->next->envelopes.n;
     PL_REQUIRE(n < PROOFS_MAX, STATEMENT_COUNT);
-    PL_REQUIRE(pl_span_eq(pl_json_member(envelope, "statement"), r->next->statement), APPROVAL_FILE);
+    PL_REQUIRE(pl_span_eq(pl_json_member(envelope, "statement"), r->next->statement),
+               APPROVAL_FILE);
     for (size_t i = 0; i < n; i++)
         proof[i] = r->next->envelopes.v[i];
     proof[n] = pl_json_member(envelope, "proof");

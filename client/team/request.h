@@ -13,7 +13,8 @@ struct pl_roster_request {
 };
 
 bool pl_is_roster_request(struct pl_span text);
-/* `text` is canonical, and outlives *out. Free a zeroed *out in any case. APPROVAL_FILE, ROSTER_*. */
+/* `text` is canonical, and outlives *out. Free a zeroed *out in any case. APPROVAL_FILE, ROSTER_*.
+ */
 PL_CHECKED pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c,
                                          struct pl_span text);
 void pl_roster_request_free(struct pl_roster_request *r);

@@ -29,13 +29,19 @@ PL_CHECKED pl_err pl_team_list_save(const struct pl_vault_list *list, struct pl_
 PL_CHECKED pl_err pl_team_folder_list(struct pl_vault_list **out, struct pl_crypto *c,
                                       const char *folder);
 
+/* pl_vault_list_of_team(), by default with the folder's profiles. */
+PL_CHECKED pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, const char *folder,
+                                         const struct pl_vault_list_spec *spec,
+                                         const struct pl_vault_list *previous);
+
 /* NULL unless the anchor is a team's. */
 static inline const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
 {
     return a->list ? pl_chain_head(&a->list->chain) : NULL;
 }
 /* The member whose key the app has, or NULL. */
-const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const struct pl_app *app);
+const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a,
+                                                const struct pl_app *app);
 /* Whether the caller creates keys and looks after their copies: a sole owner, or a team's creator.
  */
 bool pl_manages(const struct pl_anchor *a, const struct pl_app *app);

@@ -188,7 +188,8 @@ static pl_err confirm(struct search *s)
     if (!has_required_roster(s) || m->vaults.n == 0) {
         s->why = m->vaults.n ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_NONE);
         snprintf(s->detail, sizeof(s->detail), "roster %llu %s", (unsigned long long)m->serial,
-                 m->vaults.n ? "does not descend from the one that the anchor names" : "lists no vault");
+                 m->vaults.n ? "does not descend from the one that the anchor names"
+                             : "lists no vault");
         return PL_OK;
     }
     b->anchor = s->anchor;
@@ -197,13 +198,15 @@ static pl_err confirm(struct search *s)
     PL_TRY(request_list(s, b));
     const size_t confirmed = pl_answered(&b->report);
     for (size_t i = 0; i < b->report.vaults; i++)
-        s->contested |= b->report.vault[i].why && pl_err_code(b->report.vault[i].why) == PL_E_ROSTER_FORK;
+        s->contested |=
+            b->report.vault[i].why && pl_err_code(b->report.vault[i].why) == PL_E_ROSTER_FORK;
     s->settled = !s->anchor->team || b->same >= m->quorum;
     s->why = confirmed >= m->quorum && !b->newer ? PL_OK
              : s->anchor->team                   ? PL_FAIL(ROSTER_UNCONFIRMED)
                                                  : PL_FAIL(VAULT_LIST_UNCONFIRMED);
     snprintf(lead, sizeof(lead), "%s %llu has %zu of %zu confirmations",
-             s->anchor->team ? "roster" : "list", (unsigned long long)m->serial, confirmed, b->enough);
+             s->anchor->team ? "roster" : "list", (unsigned long long)m->serial, confirmed,
+             b->enough);
     explain_failure(s, &b->report, lead);
     return consider(s, &b->newer);
 }

@@ -3,8 +3,8 @@
  * A team's roster lists its members, groups, vaults and accepted builds, and a quorum of its
  * administrators signs each change. Vaults judge requests by it wherever a policy names the team.
  *
- * A member's folder holds team.json, which is an anchor, and the member's own key or its name. Every
- * function that takes a folder takes such a one too: `as_owner` then means "as that member".
+ * A member's folder holds team.json, which is an anchor, and the member's own key or its name.
+ * Every function that takes a folder takes such a one too: `as_owner` then means "as that member".
  *
  *     pl_team_open()      the newest roster
  *     pl_team_change()    any number of times
@@ -100,7 +100,8 @@ struct pl_team_change {
 
     unsigned quorum, replicas;
     /* The vaults, builds and further successions; `previous`, `valid_s` and `quorum` are unused. A
-     * vault that is given stays listed even if it has a successor. */
+     * vault that is given stays listed even if it has a successor. Without profiles, it takes those
+     * in the folder's vaults*.profile if there are any, and otherwise keeps the roster's. */
     const struct pl_vault_list_spec *vaults;
     /* The configuration that the vaults may adopt, and the one that it replaces, if any. */
     struct pl_bytes config, replaced_config;
@@ -122,7 +123,8 @@ PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approv
  * NULL, becomes their possible names, valid until a signature is added. */
 PL_API unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
 /* Sends the roster to the vaults, and saves it once most of the old ones have logged it. With NULL
- * it sends the present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*. */
+ * it sends the present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*.
+ */
 PL_API_CHECKED pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
                                     struct pl_report *report);
 

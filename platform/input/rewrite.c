@@ -287,7 +287,8 @@ static const char *missing_member(const struct rewriter *r, struct pl_span objec
                              ? pl_span_is(pl_json_member(object, "kind"), "\"team\"")
                              : members == 0 && strcmp(r->pointer, "/vault_profiles/team") == 0;
     if (of_team && !pl_json_member(object, "team").n)
-        return &",\"team\":\"0000000000000000000000000000000000000000000000000000000000000000\""[members == 0];
+        return &",\"team\":\"0000000000000000000000000000000000000000000000000000000000000000\""
+            [members == 0];
     return NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "tools/constellation/vault_list.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
+#include "pleiad/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -48,6 +49,9 @@ pl_err tool_following_anchor(char **out_json, struct pl_app *app, const struct t
     uint8_t spki[PL_SPKI_MAX], instance[PL_ID_BYTES];
     size_t vaults = 0;
     struct pl_anchor_order order = {.owner_spki = spki, .instance_id = instance, .k = a.k};
+    if (pl_team_is_folder(h->dir))
+        return pl_hsm_folder_anchor_make(out_json, app, h->dir,
+                                         &(struct pl_anchor_order){.k = a.k});
     PL_TRY(read_owner(spki, &order.owner_spki_bytes, h));
     PL_TRY(tool_instance(h, instance));
     if (a.sources == 0)

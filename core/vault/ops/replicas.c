@@ -30,6 +30,17 @@ static void find_gone(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES]
     t->change.gone = pl_wr_span(&gone);
 }
 
+/* A team's quorum has declared a vault lost by taking it out of the roster. */
+static bool may_declare(const struct pl_turn *t)
+{
+    const struct pl_policy *p = t->policy->policy;
+    const struct pl_span gone = t->change.gone;
+    bool unlisted = t->roster && pl_policy_team_owner(p, t->roster->team);
+    for (size_t at = 0; unlisted && at < gone.n; at += HOLDER_BYTES)
+        unlisted = !pl_roster_vault(t->roster, gone.p + at);
+    return !gone.n || unlisted || (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER));
+}
+
 /* Takes at most `room` of the holders that the request names and the record does not know. False if
  * there are more. */
 static bool find_named(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES], size_t room)
@@ -78,8 +89,7 @@ pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BY
     const bool repeated = pl_holders_have(known, t->change.to_vault);
     PL_REQUIRE(!replicates || limit > 1, TRANSFER_REPLICAS);
     find_gone(t, self);
-    PL_REQUIRE(!t->change.gone.n || (t->facts.is & pl_policy_group(p, PL_GROUP_OWNER)),
-               REPLICA_DECLARATION);
+    PL_REQUIRE(may_declare(t), REPLICA_DECLARATION);
     const size_t count =
         (known.n / HOLDER_BYTES) + replicates + !repeated - t->change.gone.n / HOLDER_BYTES;
     /* A transfer to a known holder is free, so naming one must never exceed the limit either. */

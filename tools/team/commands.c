@@ -1,0 +1,366 @@
+/* pleiad team and pleiad join. */
+#include "platform/platform.h"
+#include "tools/input/input.h"
+#include "tools/team/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
+
+static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
+static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+/* ---- init, join, invite ---------------------------------------------------------------------- */
+
+static bool has_file(const struct tool_home *h, const char *name)
+{
+    char path[PATH_MAX];
+    tool_path(path, h, "%s", name);
+    return tool_exists(path);
+}
+
+static int init(struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    struct pl_team_spec spec =
+        PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
+                     .member = t->args[0], .key = {spki, 0},
+                     .replicas = (unsigned)tool_number(t, "replicas", 0));
+    struct tool_home h;
+    pl_err e = tool_home(&h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    if (pl_team_is_folder(h.dir) || has_file(&h, "owner.pem"))
+        return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s already",
+                              pl_team_is_folder(h.dir) ? "a team" : "a sole owner");
+    int code = tool_member_key(t, &h, spki, &spec.key.n);
+    if (code >= 0)
+        return code;
+    e = pl_team_create(h.dir, &spec);
+    if (e != PL_OK)
+        return tool_team_fail(t, h.dir, e);
+    code = tool_team_begin(t, &team);
+    return code >= 0 ? code : tool_team_print(t, &team, true);
+}
+
+static pl_err find_member(const char **out, const struct tool_team *team, struct pl_span spki,
+                          uint8_t digest[static 32])
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_sha256_one(c, digest, spki));
+    *out = pl_team_member(team->team, digest);
+    return PL_OK;
+}
+
+static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_span spki)
+{
+    const struct pl_team_info *info = pl_team_about(team->team);
+    char id[65], key[65], name[PL_HSM_PATH_SIZE];
+    const char *member = NULL;
+    uint8_t digest[32];
+    pl_err e = find_member(&member, team, spki, digest);
+    if (e == PL_OK)
+        e = pl_folder_key_name(name, team->h.dir);
+    if (e != PL_OK)
+        return tool_team_fail(t, team->h.dir, e);
+    pl_hex(id, PL_ARR(info->id));
+    pl_hex(key, PL_ARR(digest));
+    if (t->json)
+        printf("{\"member\":%s%s%s,\"spki_sha256\":\"%s\",\"team\":\"%s\"}\n", member ? "\"" : "",
+               member ? member : "null", member ? "\"" : "", key, id);
+    else
+        printf("team    %s\nkey     %s\nmember  %s\n", id, key, member ? member : "not yet");
+    if (!member)
+        tool_note(t, "give an administrator your public key%s%s%s, for `pleiad team add NAME=FILE`",
+                  tool_text(t, "identity") ? "" : ", ", tool_text(t, "identity") ? "" : name,
+                  tool_text(t, "identity") ? "" : ".pub");
+    return TOOL_DONE;
+}
+
+static int join(struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    struct tool_home h;
+    size_t n = 0;
+    pl_err e = tool_read(&text, t->args[0], INVITATION_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, t->args[0], e);
+    e = tool_home(&h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    e = pl_team_join(h.dir, (struct pl_bytes){text.p, text.n});
+    if (e != PL_OK)
+        return tool_team_fail(t, t->args[0], e);
+    int code = tool_member_key(t, &h, spki, &n);
+    if (code < 0)
+        code = tool_team_begin(t, &team);
+    return code >= 0 ? code : tell_joined(t, &team, pl_span(spki, n));
+}
+
+static int write_document(struct tool *t, bool invitation)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_hsm_result *text PL_CLEANUP(free_result) = NULL;
+    const int code = tool_team_begin(t, &team);
+    if (code >= 0)
+        return code;
+    const struct pl_bytes roster = pl_team_about(team.team)->roster;
+    if (pl_span_is(pl_json_member(pl_span(roster.p, roster.n), "vaults"), "[]"))
+        return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
+                              "the team has no vaults yet; first run `pleiad constellation add` or "
+                              "`pleiad dev up`");
+    const pl_err e = invitation
+                         ? pl_team_invite(team.team, &text)
+                         : pl_team_anchor(team.team, (unsigned)tool_number(t, "k", 0), &text);
+    return e == PL_OK ? tool_deliver(t, pl_hsm_result_bytes(text, NULL))
+                      : tool_team_fail(t, team.h.dir, e);
+}
+
+static int invite(struct tool *t) { return write_document(t, true); }
+static int anchor(struct tool *t) { return write_document(t, false); }
+
+static int show(struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const int code = tool_team_begin(t, &team);
+    return code >= 0 ? code : tool_team_print(t, &team, true);
+}
+
+/* ---- add, remove, set ------------------------------------------------------------------------ */
+
+static int change(struct tool *t, struct tool_team *team, const char *what, struct pl_team_change c)
+{
+    const pl_err e = pl_team_change(team->team, &c);
+    return e == PL_OK ? -1 : tool_team_fail(t, what, e);
+}
+
+static int read_document(struct tool *t, struct pl_wr *out, const char *path)
+{
+    const pl_err e = path ? tool_document_read(out, path, DOCUMENT_MAX) : PL_OK;
+    return e == PL_OK ? -1 : tool_fail(t, path, e);
+}
+
+/* NAME, or NAME=KEY. */
+static int add_member(struct tool *t, struct tool_team *team, const char *argument)
+{
+    struct pl_wr passkey PL_CLEANUP(pl_wr_free) = {0};
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    char name[NAME_SIZE];
+    const char *key = strchr(argument, '='), *group;
+    size_t n = 0;
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(argument, "="), argument);
+    const pl_err e = key ? pl_public_key_read(spki, &n, key + 1) : PL_OK;
+    int code = e == PL_OK ? read_document(t, &passkey, tool_text(t, "passkey"))
+                          : tool_team_fail(t, key + 1, e);
+    if (code < 0)
+        code = change(t, team, name,
+                      PL_TEAM_CHANGE(.member = name, .role = tool_text(t, "role"), .key = {spki, n},
+                                     .passkey = {passkey.p, passkey.n},
+                                     .drop_passkeys = tool_flag(t, "drop-passkeys")));
+    for (unsigned i = 0; code < 0 && (group = tool_nth(t, "group", i)); i++)
+        code = change(t, team, name, PL_TEAM_CHANGE(.member = name, .group = group));
+    return code;
+}
+
+static int add_one(struct tool *t, struct tool_team *team, const char *argument)
+{
+    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
+    const char *path = tool_text(t, "policy");
+    if (!path)
+        return add_member(t, team, argument);
+    const int code = read_document(t, &policy, path);
+    return code >= 0
+               ? code
+               : change(t, team, path,
+                        PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
+}
+
+static bool names_group(const struct tool_team *team, const char *name)
+{
+    const struct pl_bytes roster = pl_team_about(team->team)->roster;
+    struct pl_span group;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(pl_span(roster.p, roster.n), "groups"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &group);) {
+        const struct pl_span quoted = pl_json_member(group, "name");
+        if (pl_span_is(pl_span_sub(quoted, 1, quoted.n - 2), name))
+            return true;
+    }
+    return false;
+}
+
+static int remove_one(struct tool *t, struct tool_team *team, const char *name)
+{
+    struct pl_team_change c = PL_TEAM_CHANGE(.remove = true, .group = tool_text(t, "group"));
+    if (tool_flag(t, "policy"))
+        c.policy_name = name;
+    else if (!c.group && names_group(team, name))
+        c.group = name;
+    else
+        c.member = name;
+    return change(t, team, name, c);
+}
+
+static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_team *, const char *))
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    const unsigned replicas = one ? 0 : (unsigned)tool_number(t, "replicas", 0);
+    int code = tool_team_begin(t, &team);
+    for (unsigned i = 0; code < 0 && one && i < t->n_args; i++)
+        code = one(t, &team, t->args[i]);
+    if (code < 0)
+        code = change(
+            t, &team, "roster",
+            PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0), .replicas = replicas));
+    if (code < 0)
+        code = tool_team_commit(t, &team);
+    return code >= 0 ? code : tool_team_print(t, &team, false);
+}
+
+static int add(struct tool *t)
+{
+    if (t->n_args > 1 && (tool_text(t, "policy") || tool_text(t, "passkey")))
+        return tool_usage(t, "--policy and --passkey take one name");
+    if (tool_text(t, "policy") &&
+        (tool_text(t, "passkey") || tool_text(t, "role") || tool_text(t, "group")))
+        return tool_usage(t, "--policy takes none of --role, --group and --passkey");
+    return change_each(t, add_one);
+}
+
+static int remove_(struct tool *t)
+{
+    if (tool_flag(t, "policy") && tool_text(t, "group"))
+        return tool_usage(t, "give --policy or --group, not both");
+    return change_each(t, remove_one);
+}
+
+static int set(struct tool *t) { return change_each(t, NULL); }
+
+static int apply(struct tool *t)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const char *path = t->args[0], *who;
+    pl_err e = path ? tool_read(&text, path, PL_APPROVAL_BYTES_MAX) : PL_OK;
+    if (e == PL_OK && path)
+        e = pl_approval_open(&request, text.p, text.n);
+    if (e != PL_OK)
+        return tool_team_fail(t, path, e);
+    const unsigned missing = request ? pl_team_missing(request, &who) : 0;
+    if (missing)
+        return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
+    int code = tool_team_begin(t, &team);
+    if (code < 0)
+        code = tool_team_apply(t, &team, request);
+    return code >= 0 ? code : tool_team_print(t, &team, false);
+}
+
+/* ---- The table ------------------------------------------------------------------------------- */
+
+#define QUORUM_OPT                                                                                 \
+    {                                                                                              \
+        .name = "quorum", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 16,                    \
+        .help = "from now on, this many administrators must agree"                                 \
+    }
+#define REPLICAS_OPT                                                                               \
+    {                                                                                              \
+        .name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
+        .help = "keep each new typed key in this many vaults (at first 3)"                         \
+    }
+#define OUT_OPT                                                                                    \
+    {                                                                                              \
+        .name = "out", .arg = TOOL_FILE, .meta = "FILE",                                           \
+        .help = "write it to this new file (default: standard output)"                             \
+    }
+#define CHANGE_OPTS                                                                                \
+    QUORUM_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT, TOOL_HOME_OPT
+
+static const struct tool_opt init_opts[] = {
+    {.name = "name", .arg = TOOL_TEXT, .meta = "TEAM", .help = "the team's name (default: team)"},
+    REPLICAS_OPT,
+    TOOL_MEMBER_KEY_OPT,
+    TOOL_NO_PASSPHRASE_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
+static const struct tool_opt add_opts[] = {
+    {.name = "role",
+     .arg = TOOL_CHOICE,
+     .meta = "ROLE",
+     .choices = "admin,creator,user",
+     .help = "administrator, creator of keys, or user (the default for a new member)"},
+    {.name = "group",
+     .arg = TOOL_TEXT,
+     .meta = "GROUP",
+     .repeats = true,
+     .help = "put them into this group, which is created if need be"},
+    {.name = "passkey",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "let the member sign with this passkey, written as a policy's principal"},
+    {.name = "drop-passkeys", .arg = TOOL_FLAG, .help = "withdraw the member's earlier passkeys"},
+    {.name = "policy",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "instead, approve this policy as NAME, so that its apps and clients can create keys"},
+    CHANGE_OPTS,
+    {0},
+};
+static const struct tool_opt remove_opts[] = {
+    {.name = "group",
+     .arg = TOOL_TEXT,
+     .meta = "GROUP",
+     .help = "only take them out of this group"},
+    {.name = "policy", .arg = TOOL_FLAG, .help = "the names are those of approved policies"},
+    CHANGE_OPTS,
+    {0},
+};
+static const struct tool_opt set_opts[] = {REPLICAS_OPT, CHANGE_OPTS, {0}};
+static const struct tool_opt home_opts[] = {TOOL_HOME_OPT, {0}};
+static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
+static const struct tool_opt anchor_opts[] = {
+    {.name = "k",
+     .letter = 'k',
+     .arg = TOOL_NUMBER,
+     .meta = "K",
+     .min = 2,
+     .max = 64,
+     .help = "refuse split keys with a lower threshold"},
+    OUT_OPT,
+    TOOL_HOME_OPT,
+    {0},
+};
+static const struct tool_opt join_opts[] = {
+    TOOL_MEMBER_KEY_OPT, TOOL_NO_PASSPHRASE_OPT, TOOL_HOME_OPT, {0}};
+
+const struct tool_cmd tool_team[] = {
+    {"init", "found a team with you as its first administrator", "YOUR-NAME", 1, 1, init_opts,
+     "pleiad team init --name acme ann", init},
+    {"add", "add members, or change their key, role or groups", "NAME[=KEY]...", 1, 64, add_opts,
+     "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
+    {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
+     remove_},
+    {"set", "change the quorum or the default number of replicas", "", 0, 0, set_opts,
+     "pleiad team set --quorum 2", set},
+    {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
+     "[REQUEST]", 0, 1, home_opts, "pleiad team apply signed.json", apply},
+    {"show", "show the members, vaults and builds", "", 0, 0, home_opts, "pleiad team show", show},
+    {"invite", "write the file with which others join", "", 0, 0, invite_opts,
+     "pleiad team invite --out invitation.json", invite},
+    {"anchor", "write the anchor for applications", "", 0, 0, anchor_opts,
+     "pleiad team anchor --out anchor.json", anchor},
+    {0},
+};
+
+const struct tool_cmd tool_join[] = {
+    {"", "set up this folder for a member of a team", "INVITATION", 1, 1, join_opts,
+     "pleiad join invitation.json", join},
+    {0},
+};

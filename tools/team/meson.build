@@ -1,0 +1,1 @@
+tool_sources += files('commands.c', 'session.c', 'show.c')

@@ -1,0 +1,209 @@
+/* Opening a team's folder, and committing a change of its roster. */
+#include "platform/platform.h"
+#include "tools/input/input.h"
+#include "tools/team/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
+static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
+
+static const char *option(const struct tool *t, const char *name, unsigned i)
+{
+    return tool_takes(t, name) ? tool_nth(t, name, i) : NULL;
+}
+
+pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
+{
+    out->h = *h;
+    PL_TRY(tool_app(&out->app, h, false));
+    return pl_team_open(&out->team, out->app, h->dir);
+}
+
+int tool_team_fail(const struct tool *t, const char *what, pl_err e)
+{
+    const char *detail = pl_hsm_detail();
+    return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
+}
+
+int tool_team_begin(struct tool *t, struct tool_team *out)
+{
+    struct tool_home h;
+    if (tool_home(&h, t, false) != PL_OK && !tool_exists(tool_home_name(t)))
+        return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
+                              "it does not exist; `pleiad team init` or `pleiad join` makes one");
+    pl_err e = tool_home(&h, t, false);
+    if (e == PL_OK)
+        e = tool_team_open(out, &h);
+    return e == PL_OK ? -1 : tool_team_fail(t, tool_home_name(t), e);
+}
+
+void tool_team_close(struct tool_team *team)
+{
+    pl_team_close(team->team);
+    tool_app_close(&team->app);
+    team->team = NULL;
+}
+
+pl_err tool_team_identify(uint8_t out_id[static 32], uint8_t out_operator[static 32],
+                          const struct tool_home *h)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    PL_TRY(tool_team_open(&team, h));
+    memcpy(out_id, pl_team_about(team.team)->id, PL_ID_BYTES);
+    memcpy(out_operator, pl_team_about(team.team)->operator_id, 32);
+    return PL_OK;
+}
+
+pl_err tool_team_check(const struct tool *t, struct pl_approval *request)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    struct tool_home h;
+    if (!tool_takes(t, "dir") || !pl_team_is_folder(tool_home_name(t)))
+        return PL_OK;
+    PL_TRY(tool_home(&h, t, false));
+    PL_TRY(tool_team_open(&team, &h));
+    return pl_team_check(team.team, request);
+}
+
+/* ---- The member's key ------------------------------------------------------------------------ */
+
+/* The name must work from any directory. */
+static pl_err absolute_name(char out[static PATH_MAX], const char *name)
+{
+    static const char agent[] = "ssh-agent:";
+    const size_t skip = strncmp(name, agent, sizeof(agent) - 1) == 0 ? sizeof(agent) - 1 : 0;
+    char *path = pl_signing_key_names_file(name) || skip ? realpath(name + skip, NULL) : NULL;
+    const int n = snprintf(out, PATH_MAX, "%.*s%s", path ? (int)skip : 0, name, path ? path : name);
+    free(path);
+    PL_REQUIRE(n < PATH_MAX, FILE_KIND);
+    return PL_OK;
+}
+
+int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX],
+                    size_t *out_n)
+{
+    char name[PATH_MAX];
+    const char *given = tool_text(t, "identity");
+    if (given && strstr(given, "pin-value="))
+        return tool_usage(t,
+                          "the key's name is stored, so it cannot contain a PIN; use pin-source");
+    pl_err e = given ? absolute_name(name, given) : PL_OK;
+    if (!given && pl_team_is_folder(h->dir))
+        e = pl_folder_key_name(name, h->dir);
+    else if (!given)
+        tool_path(name, h, "identity.pem");
+    if (e == PL_OK && !given && pl_signing_key_names_file(name) && !tool_exists(name)) {
+        tool_path(name, h, "identity.pem");
+        e = tool_exists(name) ? PL_OK : tool_person_key_new(name, tool_flag(t, "no-passphrase"));
+        e = e == PL_OK ? pl_team_set_identity(h->dir, NULL) : e;
+    }
+    if (e == PL_OK)
+        e = pl_public_key_read(spki, out_n, name);
+    if (e == PL_OK && given)
+        e = pl_team_set_identity(h->dir, name);
+    return e == PL_OK ? -1 : tool_team_fail(t, given ? given : name, e);
+}
+
+/* ---- Committing ------------------------------------------------------------------------------ */
+
+static pl_err sign_with(struct pl_approval *request, const char *name)
+{
+    struct pl_signing_key *key PL_CLEANUP(close_key) = NULL;
+    PL_TRY(pl_signing_key_open(&key, name));
+    const pl_err e = pl_approval_sign(request, key);
+    return pl_err_code(e) == PL_E_APPROVAL_TWICE ? PL_OK : e;
+}
+
+/* Any member may ask, so the folder's key need not be an administrator's. */
+static pl_err sign_all(struct pl_approval *request, const struct tool *t,
+                       const struct tool_team *team)
+{
+    char own[PL_HSM_PATH_SIZE];
+    const char *name;
+    PL_TRY(pl_folder_key_name(own, team->h.dir));
+    const pl_err e = sign_with(request, own);
+    PL_TRY(pl_err_code(e) == PL_E_TEAM_ROLE ? PL_OK : e);
+    for (unsigned i = 0; (name = option(t, "sign-with", i)); i++)
+        PL_TRY(sign_with(request, name));
+    return PL_OK;
+}
+
+pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
+{
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    PL_TRY(pl_team_request(team->team, NULL, &request));
+    PL_TRY(request ? sign_all(request, t, team) : PL_OK);
+    return pl_team_apply(team->team, request, NULL);
+}
+
+static int leave_request(struct tool *t, const struct tool_team *team,
+                         const struct pl_approval *request)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
+    const char *given = option(t, "out", 0), *who;
+    const unsigned missing = pl_team_missing(request, &who);
+    char name[64];
+    snprintf(name, sizeof(name), "roster-%llu.json",
+             (unsigned long long)pl_team_about(team->team)->serial + 1);
+    const char *path = given ? given : name;
+    pl_wr_str(&text, pl_approval_bytes(request).p);
+    pl_wr_u8(&text, '\n');
+    const pl_err e =
+        pl_file_write(path, pl_wr_span(&text), 0644, given ? PL_FILE_NEW : PL_FILE_REPLACE);
+    if (e != PL_OK)
+        return tool_fail(t, path, e);
+    tool_note(t, "nothing has changed yet: %u more of %s must sign request %s", missing, who,
+              pl_approval_about(request)->code);
+    tool_note(t,
+              "each of them runs `pleiad approval sign %s --out SIGNED` and passes SIGNED on; then "
+              "anybody runs `pleiad team apply SIGNED`",
+              path);
+    return given ? TOOL_DONE : TOOL_REFUSED;
+}
+
+int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
+{
+    static struct pl_report report;
+    char line[PL_REPORT_LINE];
+    const pl_err e = pl_team_apply(team->team, request, &report);
+    for (size_t i = 0; i < report.vaults; i++)
+        if (report.vault[i].why) {
+            pl_report_line(line, &report.vault[i]);
+            tool_note(t, "%s", line);
+        }
+    return e == PL_OK ? -1 : tool_team_fail(t, "roster", e);
+}
+
+void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
+{
+    const char *who;
+    if (strcmp(pl_approval_about(request)->op, "roster") != 0)
+        return;
+    const unsigned missing = pl_team_missing(request, &who);
+    if (missing)
+        tool_note(t, "%u more of %s must sign the result", missing, who);
+    else
+        tool_note(t, "the quorum has signed; `pleiad team apply` brings the result into force");
+}
+
+void tool_team_print_difference(const struct pl_approval *request)
+{
+    fprintf(stderr, "%s\n", pl_approval_about(request)->display);
+}
+
+int tool_team_commit(struct tool *t, struct tool_team *team)
+{
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    pl_err e = pl_team_request(team->team, option(t, "reason", 0), &request);
+    if (e == PL_OK && request) {
+        tool_team_print_difference(request);
+        e = sign_all(request, t, team);
+    }
+    if (e != PL_OK)
+        return tool_team_fail(t, "roster", e);
+    if (request && pl_team_missing(request, NULL))
+        return leave_request(t, team, request);
+    return tool_team_apply(t, team, request);
+}

@@ -1,0 +1,160 @@
+/* pleiad team show: the roster, for people. */
+#include "api/api.h"
+#include "tools/team/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct page {
+    const struct tool *t;
+    struct pl_api_roster m;
+    struct pl_crypto *c;
+    void *scratch;
+};
+
+static void page_free(struct page *p)
+{
+    pl_crypto_free(p->c);
+    free(p->scratch);
+}
+
+static void put_groups(struct pl_wr *w, const struct pl_api_roster *m, const char *member)
+{
+    for (size_t g = 0; g < m->groups.n; g++)
+        for (size_t i = 0; i < m->groups.v[g].members.n; i++)
+            if (pl_span_is(m->groups.v[g].members.v[i], member)) {
+                pl_wr_str(w, w->n ? "," : "");
+                pl_wr_str(w, m->groups.v[g].name);
+            }
+    pl_wr_u8(w, 0);
+}
+
+static pl_err print_members(const struct page *p)
+{
+    static const char *const heads[] = {"MEMBER", "ROLE", "KEY", "PASSKEYS", "GROUPS"};
+    struct tool_table table = tool_table(5, heads);
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < p->m.members.n; i++) {
+        const struct pl_api_team_member *m = &p->m.members.v[i];
+        char groups[64 * 32 + 1], key[17];
+        struct pl_wr w = pl_wr_fixed(groups, sizeof(groups));
+        uint8_t digest[32] = {0};
+        size_t passkeys = 0;
+        e = pl_sha256_one(p->c, digest, m->key);
+        pl_hex(key, pl_span(digest, 8));
+        put_groups(&w, &p->m, m->name);
+        for (size_t k = 0; k < p->m.passkeys.n; k++)
+            passkeys += strcmp(p->m.passkeys.v[k].member, m->name) == 0;
+        tool_cell(&table, m->name);
+        tool_cell(&table, pl_api_role_word(m->role));
+        tool_cell(&table, m->has_key ? key : "-");
+        tool_cellf(&table, "%zu", passkeys);
+        tool_cell(&table, *groups ? groups : "-");
+    }
+    const pl_err printed = tool_table_print(p->t, &table);
+    return e == PL_OK ? printed : e;
+}
+
+static pl_err print_vaults(const struct page *p)
+{
+    static const char *const heads[] = {"VAULT", "ADDRESS"};
+    struct tool_table table = tool_table(2, heads);
+    char id[17];
+    for (size_t i = 0; i < p->m.vaults.n; i++) {
+        pl_hex(id, pl_span(p->m.vaults.v[i].vault_id, 8));
+        tool_cell(&table, id);
+        tool_cell(&table, p->m.vaults.v[i].endpoint);
+    }
+    putchar('\n');
+    return tool_table_print(p->t, &table);
+}
+
+static void print_builds(const struct page *p)
+{
+    for (size_t i = 0; i < p->m.vault_profiles.n; i++) {
+        const struct pl_span profile = p->m.vault_profiles.v[i];
+        const struct pl_span tee = pl_json_member(profile, "tee");
+        const struct pl_span measurements = pl_json_member(profile, "measurements");
+        printf("%sbuild   %.*s %.*s\n", i ? "" : "\n", (int)tee.n, (const char *)tee.p,
+               (int)measurements.n, (const char *)measurements.p);
+    }
+    for (size_t i = 0; i < p->m.policies.n; i++)
+        printf("policy  %s is approved\n", p->m.policies.v[i].name);
+}
+
+static size_t count_admins(const struct pl_api_roster *m)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < m->members.n; i++)
+        n += m->members.v[i].role == PL_API_ROLE_ADMIN;
+    return n;
+}
+
+static pl_err read_page(struct page *p, const struct pl_team_info *info)
+{
+    const size_t size = pl_api_scratch(PL_API_roster) + 64;
+    p->scratch = malloc(size);
+    PL_REQUIRE(p->scratch, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(p->scratch, size);
+    struct pl_api_in in = {.body = pl_span(info->roster.p, info->roster.n), .scratch = &scratch};
+    PL_TRY(pl_api_read_roster(&p->m, &in));
+    return pl_crypto_new(&p->c);
+}
+
+static pl_err print_page(const struct page *p, const struct pl_team_info *info)
+{
+    char id[65], digest[17];
+    pl_hex(id, PL_ARR(info->id));
+    pl_hex(digest, pl_span(info->roster_sha256, 8));
+    fputs("team    ", stdout);
+    tool_put(stdout, info->name);
+    printf(
+        ", %s\nroster  %llu (%s)\nquorum  %u of %zu administrators\ncopies  %u of each new typed "
+        "key\n\n",
+        id, (unsigned long long)info->serial, digest, info->quorum, count_admins(&p->m),
+        (unsigned)p->m.replicas);
+    PL_TRY(print_members(p));
+    PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);
+    print_builds(p);
+    return PL_OK;
+}
+
+static pl_err print_json(const struct tool *t, const struct pl_team_info *info)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * info->roster.n + 1024);
+    struct pl_jw j = pl_jw(&w);
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "confirmed");
+    pl_jw_bool(&j, info->confirmed);
+    pl_jw_key(&j, "roster");
+    pl_jw_raw(&j, pl_span(info->roster.p, info->roster.n));
+    pl_jw_key(&j, "roster_sha256");
+    pl_jw_hex(&j, PL_ARR(info->roster_sha256));
+    pl_jw_key(&j, "team");
+    pl_jw_hex(&j, PL_ARR(info->id));
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    return tool_json(t, pl_wr_span(&w));
+}
+
+int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole)
+{
+    struct page p PL_CLEANUP(page_free) = {.t = t};
+    const struct pl_team_info *info = pl_team_about(team->team);
+    pl_err e = read_page(&p, info);
+    if (e == PL_OK && (t->json || whole))
+        e = t->json ? print_json(t, info) : print_page(&p, info);
+    else if (e == PL_OK)
+        printf("roster %llu is in force\n", (unsigned long long)info->serial);
+    if (e != PL_OK)
+        return tool_fail(t, "roster", e);
+    if (!info->confirmed && p.m.vaults.n)
+        tool_note(t, "too few vaults answer to confirm that this is the newest roster");
+    if (info->quorum == count_admins(&p.m))
+        tool_note(t, "if one administrator's key is lost, nobody can change the team again; add "
+                     "another with `pleiad team add --role admin NAME=KEY`");
+    else if (info->quorum == 1)
+        tool_note(t, "any one administrator can extract the team's keys; raise the quorum with "
+                     "`pleiad team set --quorum 2`");
+    return TOOL_DONE;
+}

@@ -1,0 +1,69 @@
+/* What the commands that act for a team share. Functions that return int give -1 to go on, or else
+ * the exit code of an error that they have reported. */
+#ifndef PL_TOOLS_TEAM_TEAM_H
+#define PL_TOOLS_TEAM_TEAM_H
+
+#include "pleiad/team.h"
+#include "tools/client.h"
+
+struct tool_team {
+    struct tool_home h;
+    struct pl_app *app; /* it has no identity: rosters are public, and prove themselves */
+    struct pl_team *team;
+};
+/* Close a zeroed *out in any case. */
+PL_CHECKED pl_err tool_team_open(struct tool_team *out, const struct tool_home *h);
+int tool_team_begin(struct tool *t, struct tool_team *out); /* in the command's folder */
+void tool_team_close(struct tool_team *team);
+int tool_team_fail(const struct tool *t, const char *what, pl_err e);
+
+/* Signs the draft with the member's key and with each --sign-with. Once the quorum has signed, it
+ * brings the roster into force. Otherwise it writes the request to a file, says who signs next, and
+ * returns an exit code. It returns -1 also if the draft changes nothing. */
+int tool_team_commit(struct tool *t, struct tool_team *team);
+/* The same without output, for a caller that has every key: ROSTER_QUORUM otherwise. */
+PL_CHECKED pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team);
+
+/* What the vaults of a team's folder are told at their first start. */
+PL_CHECKED pl_err tool_team_identify(uint8_t out_id[static 32], uint8_t out_operator[static 32],
+                                     const struct tool_home *h);
+
+/* pl_team_apply(), with a line for each vault that failed. */
+int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request);
+/* Says who must still sign a request for a roster, or how to apply it. */
+void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
+void tool_team_print_difference(const struct pl_approval *request); /* on standard error */
+
+/* If the command's folder is a team's, pl_team_check(). */
+PL_CHECKED pl_err tool_team_check(const struct tool *t, struct pl_approval *request);
+
+/* Uses --identity, or else the folder's key, which is created if there is none. Writes its
+ * SubjectPublicKeyInfo. */
+int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX],
+                    size_t *out_n);
+
+/* show.c. Prints the roster, or unless `whole` only its serial, and returns an exit code. */
+int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole);
+
+#define TOOL_SIGN_WITH_OPT                                                                         \
+    {                                                                                              \
+        .name = "sign-with", .arg = TOOL_FILE, .meta = "KEY", .repeats = true,                     \
+        .help = "also sign the team's roster with this administrator's key"                        \
+    }
+#define TOOL_ROSTER_REASON_OPT                                                                     \
+    {                                                                                              \
+        .name = "reason", .arg = TOOL_TEXT, .meta = "TEXT",                                        \
+        .help = "tell the other administrators why"                                                \
+    }
+#define TOOL_ROSTER_OUT_OPT                                                                        \
+    {                                                                                              \
+        .name = "out", .arg = TOOL_FILE, .meta = "FILE",                                           \
+        .help = "where to write the request if others must sign (default: roster-SERIAL.json)"     \
+    }
+#define TOOL_MEMBER_KEY_OPT                                                                        \
+    {                                                                                              \
+        .name = "identity", .arg = TOOL_FILE, .meta = "KEY",                                       \
+        .help = "your key: a file, ssh-agent:FILE.pub or a pkcs11: URI (default: a new file)"      \
+    }
+
+#endif
