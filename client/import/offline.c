@@ -1,4 +1,5 @@
 #include "client/import/offline.h"
+#include "policy/extraction.h"
 
 #include <string.h>
 
@@ -121,8 +122,25 @@ static bool lists_vaults(struct pl_span policy)
     return profiles.n > 0 && !pl_span_is(profiles, "{}");
 }
 
-pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy)
+static void put_extraction(void *writer, const struct pl_extraction *way)
 {
+    struct pl_jw *j = writer;
+    pl_jw_open(j, '{');
+    pl_jw_key(j, "act");
+    pl_jw_text(j, way->act);
+    pl_jw_key(j, "how");
+    pl_jw_str(j, way->how);
+    pl_jw_key(j, "who");
+    pl_jw_str(j, way->who);
+    pl_jw_close(j, '}');
+}
+
+pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy,
+                        bool exportable)
+{
+    static const char *const moves[] = {[PL_MOVES_NEVER] = "never",
+                                        [PL_MOVES_AFTER_CHANGE] = "after_change",
+                                        [PL_MOVES_NOW] = "now"};
     struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(RENDERED_MAX);
     struct pl_refusal why = {0};
@@ -137,7 +155,13 @@ pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span pol
     pl_jw_bool(j, pl_policy_lifecycle(p)->recoverable);
     pl_jw_key(j, "policy_sealed");
     pl_jw_bool(j, pl_policy_lifecycle(p)->sealed);
+    pl_jw_key(j, "transfer");
+    pl_jw_text(j, moves[pl_policy_mobility(p)]);
     pl_jw_close(j, '}');
+    pl_jw_key(j, "extraction");
+    pl_jw_open(j, '[');
+    PL_TRY(pl_policy_extractions(p, exportable, put_extraction, j));
+    pl_jw_close(j, ']');
     pl_jw_key(j, "policy");
     pl_jw_raw(j, pl_policy_text(p));
     pl_jw_key(j, "policy_sha256");

@@ -30,9 +30,10 @@ PL_CHECKED pl_err pl_document_read(struct pl_document *d, enum pl_api_msg kind, 
                                    struct pl_bytes file, pl_err malformed);
 void pl_document_free(struct pl_document *d);
 
-/* Each writes members of an open JSON object: `vault`; and `policy`, `policy_sha256`, `policy_text`
- * and `mobility`. */
+/* Each writes members of an open JSON object: `vault`; and `policy`, `policy_sha256`,
+ * `policy_text`, `mobility` and `extraction`. */
 void pl_report_offline_vault(struct pl_jw *j, const struct pl_offline_vault *v);
-PL_CHECKED pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy);
+PL_CHECKED pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy,
+                                   bool exportable);
 
 #endif

@@ -697,6 +697,11 @@ void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g
     say_guard(&page, g);
 }
 
+void pl_render_guard_holders(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g)
+{
+    say_guard(&(struct page){.w = w, .p = p}, g);
+}
+
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i)
 {
     struct page page = {.w = w, .p = p};

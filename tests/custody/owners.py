@@ -43,6 +43,39 @@ def fixed_builds():
     ok('`transfer` decides where it is listed', done.returncode and 'nobody may replicate' in done.stderr, said(done))
 
 
+def verdict(name):
+    pleiad('key', 'attest', '--key', name, '--out', name + '.attestation')
+    report = json.loads(pleiad('key', 'verify-attestation', '--json', name + '.attestation'))
+    return report['mobility']['transfer'], [(way['act'], way['who']) for way in report['extraction']]
+
+
+def attestations():
+    me = 'owner/me'
+    export = {'id': 'out', 'to': ['owner/*'], 'allow': ['export']}
+    stay = {'id': 'stay', 'deny': ['hand_over', 'replicate'], 'to': ['*']}
+    signer = next(iter(policy_of('fixed')['vault_profiles'].values()))
+    signer['measurements'] = {'signer': [{'mrsigner': 'ab' * 32, 'isv_prod_id': 1}]}
+    for name, entries, rule, more, expected in (
+            ('rules', ['operations'], None, {}, ('never', [])),
+            ('builds', ['vault_profiles', 'mutability'], None, {}, ('after_change', [('add_build', me)])),
+            ('guards', ['mutability'], None, {}, ('after_change', [('change_mutability', me)])),
+            ('denied', ['vault_profiles'], stay, {}, ('never', [])),
+            ('undenied', ['vault_profiles', 'operations'], stay, {}, ('after_change', [('add_build', me)])),
+            ('signer', ['quotas', 'transfer'], None, {'vault_profiles': {'any': signer}},
+             ('now', [('sign_build', 'whoever has the signing key that vault profile any names')])),
+            ('out', ['quotas'], export, {}, ('never', [('export', me)])),
+            ('out-later', ['operations'], None, {}, ('never', [('allow_export', me)]))):
+        document = policy(dict.fromkeys(entries, OWNERS), **more)
+        document['operations'] += [rule] if rule else []
+        done = create(name, document, *['--exportable'] * name.startswith('out'))
+        ok(f'who can extract "{name}"', not done.returncode and verdict(name) == expected, said(done))
+    ok('replicas alone let nobody extract a key', verdict('fixed') == ('now', []))
+    ok('the report says so in words', all(
+        words in pleiad('key', 'verify-attestation', name + '.attestation') for name, words in (
+            ('rules', 'extract it   nobody\n'), ('fixed', 'nobody under this policy'),
+            ('builds', 'owner/me, by adding a build to `vault_profiles` and moving the key there'))))
+
+
 def lost_vault():
     lost = holders('fixed')[0]
     replace(lost)
@@ -52,7 +85,7 @@ def lost_vault():
 
 def test():
     pleiad('dev', 'up', '-n', '4')
-    for case in fixed_builds, lost_vault:
+    for case in fixed_builds, attestations, lost_vault:
         case()
 
 

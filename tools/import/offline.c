@@ -66,8 +66,8 @@ static bool is_true(struct pl_span object, const char *member)
     return pl_span_is(pl_json_member(object, member), "true");
 }
 
-/* Prints a string or any other JSON value, a line at a time. */
-static void put_value(FILE *f, struct pl_span value)
+/* Prints a string or any other JSON value, with `end` after each line. */
+static void put_text(FILE *f, struct pl_span value, const char *end)
 {
     char *text = calloc(value.n + 1, 1);
     struct pl_json j;
@@ -79,10 +79,12 @@ static void put_value(FILE *f, struct pl_span value)
         memcpy(text, value.p, value.n);
     for (char *rest = text; rest && *rest;) {
         tool_put(f, strsep(&rest, "\n"));
-        fputc('\n', f);
+        fputs(end, f);
     }
     free(text);
 }
+
+static void put_value(FILE *f, struct pl_span value) { put_text(f, value, "\n"); }
 
 static void put_row(FILE *f, const char *label, struct pl_span value)
 {
@@ -95,19 +97,61 @@ static void put_row(FILE *f, const char *label, struct pl_span value)
         put_value(f, value);
 }
 
+static bool has_value(struct pl_span object, const char *member, const char *json)
+{
+    return pl_span_is(pl_json_member(object, member), json);
+}
+
+static bool may_have_copies(struct pl_span report)
+{
+    return has_value(report, "custody", "\"replicated\"") ||
+           has_value(report, "origin", "\"handed_over\"") ||
+           has_value(report, "children_kept", "\"unknown\"");
+}
+
 static const char *mobility_text(struct pl_span report)
 {
     const struct pl_span mobility = pl_json_member(report, "mobility");
-    const struct pl_span kept = pl_json_member(report, "children_kept");
-    if (pl_span_is(kept, "\"yes\""))
+    if (has_value(report, "children_kept", "\"yes\""))
         return "YES: a derived key was kept, and this policy does not govern it";
-    if (is_true(mobility, "other_vaults"))
+    if (has_value(mobility, "transfer", "\"now\""))
         return "YES: the policy lets the key move to the vaults of its vault profiles";
-    if (pl_span_is(pl_json_member(report, "custody"), "\"replicated\"") ||
-        pl_span_is(kept, "\"unknown\""))
+    if (has_value(mobility, "transfer", "\"after_change\""))
+        return "YES, after a change of the policy";
+    if (may_have_copies(report))
         return "not under this policy, but other copies may have other policies";
     return is_true(mobility, "policy_sealed") ? "no, and the policy cannot be changed"
-                                              : "not under this policy, which is not sealed";
+                                              : "no, and no change of the policy can allow it";
+}
+
+/* What the policy cannot tell. */
+static const char *other_holders(struct pl_span report)
+{
+    const struct pl_span origin = pl_json_member(report, "origin");
+    if (!origin.n)
+        return NULL;
+    if (!pl_span_is(origin, "\"generated\""))
+        return "also whoever could get it before it came into this vault";
+    if (may_have_copies(report) || has_value(report, "children_kept", "\"yes\""))
+        return "also whoever the policies of its other copies allow";
+    return NULL;
+}
+
+static void put_extraction(FILE *f, struct pl_span report)
+{
+    const char *label = "Who can extract it", *others = other_holders(report);
+    struct pl_json j;
+    struct pl_span way;
+    pl_json_init(&j, pl_json_member(report, "extraction"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &way); label = "") {
+        fprintf(f, "%-21s", label);
+        put_text(f, pl_json_member(way, "who"), ", by ");
+        put_value(f, pl_json_member(way, "how"));
+    }
+    if (*label)
+        fprintf(f, "%-21snobody%s\n", label, others ? " under this policy" : "");
+    if (others)
+        fprintf(f, "%-21s%s\n", "", others);
 }
 
 static void put_section(FILE *f, const char *title, struct pl_span value)
@@ -159,6 +203,7 @@ void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline
         put_row(f, rows[i].label,
                 pl_json_member(rows[i].of_vault ? vault : report, rows[i].member));
     fprintf(f, "%-21s%s\n", "Can move", mobility_text(report));
+    put_extraction(f, report);
     put_row(f, "In vault backups", pl_json_member(mobility, "backups"));
     put_section(f, "Public key", pl_json_member(report, "public_key"));
     put_section(f, "Policy", pl_json_member(report, "policy_text"));

@@ -1,0 +1,196 @@
+#include "policy/extraction.h"
+#include "policy/internal.h"
+#include "policy/say.h"
+#include "policy/transfer.h"
+
+/* ---- What can be done ------------------------------------------------------------------------ */
+
+static bool is_always_denied(const struct pl_policy *p, enum pl_op op)
+{
+    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++)
+        if (r->deny && r->when == r->end && (r->ops & PL_OP_BIT(op)))
+            return true;
+    return false;
+}
+
+static bool can_update(const struct pl_policy *p, enum pl_guard field)
+{
+    return pl_policy_guard_is_open(p, field) && !is_always_denied(p, PL_OP_UPDATE_POLICY);
+}
+
+/* A promotion changes the two lists of profiles without update_policy. */
+static bool can_change(const struct pl_policy *p, enum pl_guard field)
+{
+    const bool promotes = (field == PL_GUARD_PROFILES || field == PL_GUARD_VAULT_PROFILES) &&
+                          p->staging && !is_always_denied(p, PL_OP_STAGE) &&
+                          !is_always_denied(p, PL_OP_PROMOTE);
+    return can_update(p, field) || (promotes && pl_policy_guard_is_open(p, field));
+}
+
+/* A field whose change could make somebody a principal, or NONE. All fields have the same guard. */
+static enum pl_guard admitting_field(const struct pl_policy *p)
+{
+    for (enum pl_guard g = PL_GUARD_OWNER; g <= PL_GUARD_CLIENTS; g++)
+        if (can_change(p, g))
+            return g;
+    return can_change(p, PL_GUARD_PROFILES) ? PL_GUARD_PROFILES : PL_GUARD_NONE;
+}
+
+static bool allows_transfer(const struct pl_policy *p)
+{
+    return !is_always_denied(p, PL_OP_HAND_OVER) ||
+           (p->life.replicas > 1 && !is_always_denied(p, PL_OP_REPLICATE));
+}
+
+/* Apart from changes of `mutability`. An entry may name a group that has no member yet. */
+static bool could_transfer(const struct pl_policy *p)
+{
+    const struct pl_span by = pl_json_member(pl_policy_transfer_entry(pl_policy_text(p)), "by");
+    const bool somebody = pl_policy_guard_is_open(p, PL_GUARD_TRANSFER) ||
+                          (by.n && !pl_span_is(by, "[]") && admitting_field(p));
+    return somebody &&
+           (allows_transfer(p) || can_change(p, PL_GUARD_OPERATIONS) ||
+            (can_change(p, PL_GUARD_LIFECYCLE) && !is_always_denied(p, PL_OP_REPLICATE)));
+}
+
+enum pl_mobility pl_policy_mobility(const struct pl_policy *p)
+{
+    if (p->vault_profiles && pl_policy_guard_is_open(p, PL_GUARD_TRANSFER) && allows_transfer(p))
+        return PL_MOVES_NOW;
+    const bool has_target = p->vault_profiles || can_change(p, PL_GUARD_VAULT_PROFILES);
+    return (has_target && could_transfer(p)) || can_change(p, PL_GUARD_MUTABILITY)
+               ? PL_MOVES_AFTER_CHANGE
+               : PL_MOVES_NEVER;
+}
+
+/* ---- In words -------------------------------------------------------------------------------- */
+
+struct search {
+    const struct pl_policy *p;
+    pl_extraction_fn *tell;
+    void *arg;
+    struct pl_wr who, how;
+    pl_err error;
+};
+
+static void search_free(struct search *s)
+{
+    pl_wr_free(&s->who);
+    pl_wr_free(&s->how);
+}
+
+static void tell_way(struct search *s, const char *act)
+{
+    if (s->error == PL_OK)
+        s->error = pl_wr_end(&s->who);
+    if (s->error == PL_OK)
+        s->error = pl_wr_end(&s->how);
+    if (s->error == PL_OK)
+        s->tell(s->arg, &(struct pl_extraction){act, pl_wr_span(&s->who), pl_wr_span(&s->how)});
+    s->who.n = s->how.n = 0;
+}
+
+static void find_exports(struct search *s)
+{
+    const struct pl_policy *p = s->p;
+    enum pl_guard widened =
+        can_change(p, PL_GUARD_OPERATIONS) ? PL_GUARD_OPERATIONS : PL_GUARD_NONE;
+    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++) {
+        if (r->deny || !(r->ops & PL_OP_BIT(PL_OP_EXPORT)) || is_always_denied(p, PL_OP_EXPORT))
+            continue;
+        widened = widened ? widened : admitting_field(p);
+        if (!r->to)
+            continue;
+        pl_render_who(&s->who, p, r->to);
+        pl_say(&s->how, "exporting it under the rule `%s`%s", r->id,
+               r->when < r->end ? ", if " : "");
+        if (r->when < r->end)
+            pl_render_condition(&s->how, p, r->when);
+        tell_way(s, "export");
+    }
+    if (!widened)
+        return;
+    pl_render_guard_holders(&s->who, p, widened);
+    pl_say(&s->how, "changing `%s` to let somebody export it", pl_guards[widened].word);
+    tell_way(s, "allow_export");
+}
+
+static bool movers_govern(const struct pl_policy *p, enum pl_guard field)
+{
+    const struct guard a = pl_guard_of(p, field), b = pl_guard_of(p, PL_GUARD_TRANSFER);
+    return a.by == b.by && pl_same_quorum(&a.approvals, &b.approvals);
+}
+
+static void say_movers(struct search *s)
+{
+    if (!pl_policy_guard_is_open(s->p, PL_GUARD_TRANSFER)) {
+        pl_wr_str(&s->how, ", if a new principal moves the key there");
+        return;
+    }
+    pl_wr_str(&s->how, ", if the key is moved there by ");
+    pl_render_guard_holders(&s->how, s->p, PL_GUARD_TRANSFER);
+}
+
+/* Nitro's PCR8 identifies the certificate that signed an image. */
+static bool trusts_signer(const struct pl_profile *f)
+{
+    return f->signers ||
+           (pl_span_is(pl_span_str(f->tee), "nitro") && !pl_profile_lists(f, PL_CLAIM_PCR0) &&
+            !(pl_profile_lists(f, PL_CLAIM_PCR1) && pl_profile_lists(f, PL_CLAIM_PCR2)));
+}
+
+/* A profile that does not pin one program admits builds that nobody has seen yet. */
+static void find_open_profile(struct search *s, const struct profile *one)
+{
+    struct pl_profile f;
+    pl_profile_unpack(&f, s->p->packed + one->packed_at);
+    if (trusts_signer(&f)) {
+        pl_say(&s->who, "whoever has the signing key that vault profile %s names", one->name);
+        pl_wr_str(&s->how, "signing a build");
+        say_movers(s);
+        tell_way(s, "sign_build");
+    }
+    if (f.debug) {
+        pl_say(&s->who, "the host of a vault that matches vault profile %s", one->name);
+        pl_wr_str(&s->how, "running it in debug mode");
+        say_movers(s);
+        tell_way(s, "debug_build");
+    }
+}
+
+static void find_builds(struct search *s)
+{
+    const struct pl_policy *p = s->p;
+    for (unsigned i = 0; i < p->vault_profiles; i++)
+        find_open_profile(s, &p->vault_profile[i]);
+    if (!can_change(p, PL_GUARD_VAULT_PROFILES))
+        return;
+    pl_render_guard_holders(&s->who, p, PL_GUARD_VAULT_PROFILES);
+    pl_wr_str(&s->how, "adding a build to `vault_profiles`");
+    if (movers_govern(p, PL_GUARD_VAULT_PROFILES))
+        pl_wr_str(&s->how, " and moving the key there");
+    else
+        say_movers(s);
+    tell_way(s, "add_build");
+}
+
+pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable, pl_extraction_fn *tell,
+                             void *arg)
+{
+    struct search s PL_CLEANUP(search_free) = {
+        p, tell, arg, pl_wr_heap(PL_POLICY_BYTES), pl_wr_heap((size_t)8 * PL_POLICY_BYTES), PL_OK};
+    const bool moves = could_transfer(p);
+    if (exportable)
+        find_exports(&s);
+    if (moves)
+        find_builds(&s);
+    /* Those who can add a build and move the key need no other way. */
+    const bool told = moves && can_change(p, PL_GUARD_VAULT_PROFILES) && allows_transfer(p) &&
+                      movers_govern(p, PL_GUARD_VAULT_PROFILES);
+    if (can_change(p, PL_GUARD_MUTABILITY) && !told) {
+        pl_render_guard_holders(&s.who, p, PL_GUARD_MUTABILITY);
+        pl_wr_str(&s.how, "changing `mutability`, then adding a build and moving the key there");
+        tell_way(&s, "change_mutability");
+    }
+    return s.error;
+}
