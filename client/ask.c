@@ -36,6 +36,7 @@ static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
     struct pl_owner_cert cert;
     PL_TRY(pl_anchor_cert(c, anchor, &cert, v->certificate, &what, m->name));
     PL_REQUIRE(cert.is_team || memcmp(cert.policy_sha256, v->policy_sha256, 32) == 0, ANCHOR_OWNER);
+    PL_REQUIRE(!cert.has_handle || memcmp(cert.handle, v->handle, 16) == 0, ANCHOR_OWNER);
     PL_TRY(k->d.type == PL_KEY_RAW_SHARE
                ? pl_commitment(c, k->commitment[i], PL_ARR(m->link_secret), &made)
                : pl_name_commitment(c, k->commitment[i], m->key_id));
@@ -45,7 +46,8 @@ static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
                                      .owner_sha256 = cert.owner_sha256,
                                      .commitment = k->commitment[i],
                                      .generation = m->generation,
-                                     .type = k->d.type};
+                                     .type = k->d.type,
+                                     .owner_made = cert.has_handle};
     return pl_key_statement_check(c, &k->replica[i].signer, v->statement, &want);
 }
 

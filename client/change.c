@@ -18,6 +18,30 @@ pl_err pl_change_update(struct pl_wr *out, const char *owner, struct pl_span pol
     return pl_api_write_policy_update(out, &m);
 }
 
+const char *pl_owner_name(const struct pl_policy *p, const uint8_t key_sha256[static 32])
+{
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        if (who->group == PL_GROUP_OWNER && who->kind == PL_KIND_KEY &&
+            memcmp(who->spki_sha256, key_sha256, 32) == 0)
+            return who->name;
+    }
+    return NULL;
+}
+
+bool pl_same_co_owners(const struct pl_policy *a, const struct pl_policy *b, const char *name)
+{
+    for (size_t i = 0; i < pl_policy_principals(a); i++) {
+        const struct pl_principal *who = pl_policy_principal(a, i);
+        if (who->group != PL_GROUP_OWNER || who->kind != PL_KIND_KEY || !strcmp(who->name, name))
+            continue;
+        const char *there = pl_owner_name(b, who->spki_sha256);
+        if (!there || strcmp(there, who->name) != 0)
+            return false;
+    }
+    return true;
+}
+
 /* The salt of a policy, and the key of its owner of this name. */
 static pl_err own_part(const struct pl_policy *p, const char *name,
                        uint8_t salt[static PL_SALT_BYTES], const uint8_t **owner)

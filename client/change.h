@@ -30,4 +30,10 @@ PL_CHECKED pl_err pl_change_next(struct pl_policy **out, struct pl_crypto *c, st
 /* Appends the document of update_policy. */
 PL_CHECKED pl_err pl_change_update(struct pl_wr *out, const char *owner, struct pl_span policy);
 
+/* The name of the owner that has this key; NULL if there is none. */
+const char *pl_owner_name(const struct pl_policy *p, const uint8_t key_sha256[static 32]);
+/* Whether the owners of `a` other than `name` have the same keys in `b`. pl_policy_common() leaves
+ * out the keys of all owners, so one faulty vault could otherwise slip in an owner of its own. */
+bool pl_same_co_owners(const struct pl_policy *a, const struct pl_policy *b, const char *name);
+
 #endif

@@ -175,8 +175,21 @@ static pl_err read_statement(struct pl_crypto *c, struct pl_api_key_statement *o
     return pl_api_read_key_statement(out, &in);
 }
 
-/* One owner, and no other: with a second one, or a quorum of some, somebody else could have made
- * this key in the owner's name. */
+static bool has_sole_owner(const struct pl_api_key_statement *m)
+{
+    return m->owners.n == 1 && !m->has_other_owners;
+}
+
+/* A vault creates a key with one owner only with that owner's consent. With several, somebody else
+ * could have made the key in the owner's name, even under the same policy. */
+static bool is_owners_key(const struct pl_api_key_statement *m, const struct pl_expected *want)
+{
+    bool listed = false;
+    for (size_t i = 0; i < m->owners.n; i++)
+        listed |= memcmp(m->owners.v[i].p, want->owner_sha256, 32) == 0;
+    return listed && (has_sole_owner(m) || want->owner_made);
+}
+
 static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expected *want)
 {
     const enum pl_key_type type = want->type ? want->type : PL_KEY_RAW_SHARE;
@@ -184,8 +197,7 @@ static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expe
     PL_REQUIRE(strcmp(m->type, pl_key_type_word(type)) == 0, ANCHOR_STATEMENT);
     PL_REQUIRE(memcmp(m->handle, want->handle, 16) == 0, ANCHOR_STATEMENT);
     PL_REQUIRE(memcmp(m->policy_sha256, want->policy_sha256, 32) == 0, ANCHOR_STATEMENT);
-    PL_REQUIRE(m->owners.n == 1 && !m->has_other_owners, ANCHOR_STATEMENT);
-    PL_REQUIRE(memcmp(m->owners.v[0].p, want->owner_sha256, 32) == 0, ANCHOR_STATEMENT);
+    PL_REQUIRE(is_owners_key(m, want), ANCHOR_STATEMENT);
     PL_REQUIRE(type != PL_KEY_RAW_SHARE || (m->has_generation && m->generation == want->generation),
                ANCHOR_COMMITMENT);
     PL_REQUIRE(m->has_commitment && pl_ct_eq(m->commitment, want->commitment, 32),
@@ -201,6 +213,26 @@ pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
     struct pl_arena scratch = pl_arena(mem, sizeof(mem));
     PL_TRY(read_statement(c, &m, &scratch, out_signer, carrier));
     return compare(&m, want);
+}
+
+pl_err pl_owner_cert_bind(struct pl_wr *out, struct pl_crypto *c, const struct pl_priv *root,
+                          struct pl_span certificate, struct pl_span statement)
+{
+    uint8_t mem[8 * 1024];
+    struct pl_api_key_statement m;
+    struct pl_pub signer;
+    struct pl_owner_cert cert;
+    struct pl_arena scratch = pl_arena(mem, sizeof(mem));
+    PL_TRY(read_statement(c, &m, &scratch, &signer, statement));
+    if (has_sole_owner(&m)) {
+        pl_wr_bytes(out, certificate);
+        return pl_wr_end(out);
+    }
+    PL_REQUIRE(root, SPLIT_GRANT);
+    PL_TRY(pl_owner_cert_verify(c, &cert, certificate));
+    cert.has_handle = true;
+    memcpy(cert.handle, m.handle, sizeof(cert.handle));
+    return pl_owner_cert_sign(out, c, &cert, root);
 }
 
 pl_err pl_key_statement_peek(struct pl_crypto *c, uint8_t out_handle[static 16],

@@ -328,9 +328,16 @@ struct pl_expected {
     const uint8_t *vault_id, *handle, *policy_sha256, *owner_sha256, *commitment;
     uint64_t generation;
     enum pl_key_type type; /* NONE: a share */
+    bool owner_made;       /* the owner vouches for this handle, so the key may have other owners */
 };
 PL_CHECKED pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
                                          struct pl_span carrier, const struct pl_expected *want);
+/* Appends the certificate for a key that this caller has just created or received, given the
+ * vault's statement. If the key has several owners, that is `certificate` signed again with the
+ * handle, which needs the owner's key (SPLIT_GRANT). */
+PL_CHECKED pl_err pl_owner_cert_bind(struct pl_wr *out, struct pl_crypto *c,
+                                     const struct pl_priv *root, struct pl_span certificate,
+                                     struct pl_span statement);
 /* The statement's handle and policy digest alone, of a carrier whose signature holds. */
 PL_CHECKED pl_err pl_key_statement_peek(struct pl_crypto *c, uint8_t out_handle[static 16],
                                         uint8_t out_policy[static 32], struct pl_span carrier);

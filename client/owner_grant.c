@@ -50,6 +50,10 @@ pl_err pl_owner_cert_sign(struct pl_wr *out, struct pl_crypto *c, const struct p
     struct pl_wr w = pl_wr_fixed(text, sizeof(text));
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '{');
+    if (cert->has_handle) {
+        pl_jw_key(&j, "handle");
+        pl_jw_b64u(&j, PL_ARR(cert->handle));
+    }
     pl_jw_key(&j, cert->is_key ? "key_id" : "instance_id");
     pl_jw_b64u(&j, PL_ARR(cert->id));
     pl_jw_key(&j, "owner");
@@ -83,6 +87,10 @@ static unsigned read_cert_member(struct pl_json *j, struct pl_span key, struct p
     if (pl_span_is(key, "instance_id") || pl_span_is(key, "key_id")) {
         out->is_key = pl_span_is(key, "key_id");
         return pl_json_b64u_exact(j, out->id, 32) ? CERT_ID : 0;
+    }
+    if (pl_span_is(key, "handle")) {
+        out->has_handle = pl_json_b64u_exact(j, out->handle, sizeof(out->handle));
+        return 0;
     }
     if (pl_span_is(key, "owner"))
         return pl_statement_hex(j, out->owner_sha256) ? CERT_OWNER : 0;

@@ -53,10 +53,12 @@ PL_CHECKED pl_err pl_key_id(struct pl_crypto *c, uint8_t out[static 32],
 
 /* What a certificate says: the root's key at a vault, for the keys of an instance or for one key,
  * born under this policy: whoever has a grant makes no keys for the apps of another.
- * With is_key the member is "key_id" instead of "instance_id". */
+ * With is_key the member is "key_id" instead of "instance_id". With has_handle it is for that one
+ * record of the vault: see pl_owner_cert_bind(). */
 struct pl_owner_cert {
-    bool is_key;
     bool is_team;   /* nobody signed it: the vault's statement must name the team as an owner */
+    bool is_key, has_handle;
+    uint8_t handle[PL_HANDLE_BYTES];
     uint8_t id[32]; /* instance id, or key id */
     uint8_t vault_id[32], policy_sha256[32];
     uint8_t owner_sha256[32], root_sha256[32]; /* SPKI hashes */

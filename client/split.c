@@ -23,7 +23,7 @@ struct candidate {
     uint8_t handle[16], policy_sha256[32];
     struct pl_locked body; /* of the request with the share, which may be repeated */
     struct pl_wr request;  /* in there */
-    struct pl_wr statement;
+    struct pl_wr statement, certificate;
 };
 
 struct split {
@@ -299,7 +299,8 @@ static pl_err check_created(struct split *s, struct pl_vc *vc, struct pl_span st
                                      .policy_sha256 = c->policy_sha256,
                                      .owner_sha256 = c->grant->owner_sha256,
                                      .commitment = commitment,
-                                     .generation = what.generation};
+                                     .generation = what.generation,
+                                     .owner_made = s->w.app->owner != NULL};
     PL_TRY(pl_key_statement_check(crypto, &signer, statement, &want));
     PL_REQUIRE(signer.type == listed->type &&
                    memcmp(signer.raw, listed->raw, sizeof(signer.raw)) == 0,
@@ -318,6 +319,10 @@ static pl_err take_created(struct pl_vc *vc, struct pl_api_in *in)
     pl_wr_free(&c->statement);
     c->statement = pl_wr_heap(PL_STATEMENT_BYTES * 2);
     c->prepared = true;
+    pl_wr_free(&c->certificate);
+    c->certificate = pl_wr_heap(PL_STATEMENT_BYTES);
+    PL_TRY(pl_owner_cert_bind(&c->certificate, s->w.app->crypto, s->w.app->owner,
+                              c->grant->certificate, m.statement));
     return pl_jcs(&c->statement, m.statement); /* white space is unsigned, and fills descriptors */
 }
 
@@ -357,7 +362,7 @@ static void fill_place(struct split *s, size_t i, struct pl_api_descriptor_vault
     const struct pl_vc *vc = &s->w.fan.vc[i];
     const struct candidate *c = &s->c[i];
     *endpoint = pl_span_str(vc->place.endpoint);
-    *v = (struct pl_api_descriptor_vault){.certificate = c->grant->certificate,
+    *v = (struct pl_api_descriptor_vault){.certificate = pl_wr_span(&c->certificate),
                                           .endpoints = {endpoint, 1},
                                           .statement = pl_wr_span(&c->statement)};
     memcpy(v->handle, c->handle, sizeof(v->handle));
@@ -701,6 +706,7 @@ static void end(struct pl_work *w)
     pl_locked_unmap(&s->locked);
     for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
         pl_wr_free(&s->c[i].statement);
+        pl_wr_free(&s->c[i].certificate);
         pl_locked_unmap(&s->c[i].body);
     }
     free(s->grant);

@@ -101,6 +101,43 @@ pl_err pl_update_plan(struct pl_update *u, struct pl_crypto *c, enum pl_op op,
     return good ? PL_OK : first;
 }
 
+static pl_err check_co_owners(struct pl_app *app, const struct pl_policy *p,
+                              const struct pl_policy *other, const char *name)
+{
+    uint8_t digest[2][32];
+    if (!other || pl_same_co_owners(p, other, name))
+        return PL_OK;
+    PL_TRY(pl_policy_common(app->crypto, digest[0], pl_policy_text(p)));
+    PL_TRY(pl_policy_common(app->crypto, digest[1], pl_policy_text(other)));
+    if (memcmp(digest[0], digest[1], sizeof(digest[0])) != 0)
+        return PL_OK;
+    pl_app_say(app, "", "the vaults give an owner different keys; first run `pleiad policy set`");
+    return PL_FAIL(CHANGE_ALONE);
+}
+
+pl_err pl_update_owner(const char **out, const struct pl_update *u, struct pl_app *app,
+                       const struct pl_policy *p)
+{
+    const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    *out = pl_policy_principal(p, (size_t)__builtin_ctzll(owners))->name;
+    if (__builtin_popcountll(owners) == 1)
+        return PL_OK;
+    *out = NULL;
+    for (const struct pl_update_seat *s = u->at; app->owner && s < u->at + u->vaults; s++) {
+        uint8_t key[32];
+        if (s->was != p && s->next != p)
+            continue;
+        PL_TRY(pl_owner_sha256_at(key, app, s->vault_id));
+        *out = pl_owner_name(p, key);
+    }
+    PL_REQUIRE(*out, TRANSFER_OWNER);
+    for (const struct pl_update_seat *s = u->at; s < u->at + u->vaults; s++) {
+        PL_TRY(check_co_owners(app, p, s->was, *out));
+        PL_TRY(check_co_owners(app, p, s->next, *out));
+    }
+    return PL_OK;
+}
+
 bool pl_update_due(const struct pl_update_seat *s)
 {
     return s->next && !s->changed &&

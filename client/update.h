@@ -53,6 +53,11 @@ PL_CHECKED pl_err pl_update_alike(struct pl_update *u, struct pl_crypto *c);
  * left behind with `why`. It is returned when they are as many, or when no other is left. */
 PL_CHECKED pl_err pl_update_pass(struct pl_update *u, const bool over[static PL_VAULTS_MAX],
                                  pl_err why);
+/* The name of the owner whose key differs between the vaults: the only owner of `p`, or else the
+ * caller. `p` is the `was` or `next` of a seat. CHANGE_ALONE if a vault has the same policy with
+ * another key for one of the other owners; TRANSFER_OWNER if the caller is none of several. */
+PL_CHECKED pl_err pl_update_owner(const char **out, const struct pl_update *u, struct pl_app *app,
+                                  const struct pl_policy *p);
 /* It answered, and has another policy than was planned. */
 bool pl_update_due(const struct pl_update_seat *s);
 /* Nothing is left to ask for there: is that so for good? KEYS_PENDING. */

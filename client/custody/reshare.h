@@ -28,8 +28,8 @@ struct pl_agreed_policy {
     char owner_name[PL_POLICY_NAME + 1];
     uint8_t common_sha256[32]; /* without the salt and the owner's key */
 };
-/* The policy of at least k vaults, and of every vault that answers and is not being replaced. It
- * must have one owner, as descriptors require. Free *out in any case. */
+/* The policy of at least k vaults, and of every vault that answers and is not being replaced.
+ * Free *out in any case. */
 PL_CHECKED pl_err pl_agreed_policy_read(struct pl_agreed_policy *out, const struct pl_reshare *r,
                                         struct pl_span descriptor, struct pl_report *report);
 void pl_agreed_policy_free(struct pl_agreed_policy *p);

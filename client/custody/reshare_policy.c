@@ -8,19 +8,6 @@
 
 void pl_agreed_policy_free(struct pl_agreed_policy *p) { pl_wr_free(&p->text); }
 
-static pl_err find_sole_owner(struct pl_agreed_policy *out, struct pl_app *app,
-                              const struct pl_policy *p)
-{
-    const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
-    if (__builtin_popcountll(owners) != 1) {
-        pl_app_say(app, "", "the policy has several owners, and new shares can have only one");
-        return PL_FAIL(CALL_ARGUMENT);
-    }
-    const struct pl_principal *owner = pl_policy_principal(p, (size_t)__builtin_ctzll(owners));
-    snprintf(out->owner_name, sizeof(out->owner_name), "%s", owner->name);
-    return PL_OK;
-}
-
 static pl_err disagree(struct pl_app *app)
 {
     pl_app_say(app, "", "every vault that is not replaced must have the same policy");
@@ -68,7 +55,9 @@ pl_err pl_agreed_policy_read(struct pl_agreed_policy *out, const struct pl_resha
     PL_REQUIRE(p, RECOVER_FEW);
     PL_TRY(pl_policy_common(r->app->crypto, out->common_sha256, pl_policy_text(p)));
     PL_TRY(check_votes(r, &u, out->common_sha256));
-    PL_TRY(find_sole_owner(out, r->app, p));
+    const char *owner;
+    PL_TRY(pl_update_owner(&owner, &u, r->app, p));
+    snprintf(out->owner_name, sizeof(out->owner_name), "%s", owner);
     out->text = pl_wr_heap(PL_POLICY_BYTES);
     pl_wr_bytes(&out->text, pl_policy_text(p));
     return pl_wr_end(&out->text);

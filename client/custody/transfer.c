@@ -81,14 +81,32 @@ pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
         return PL_OK;
     }
     PL_TRY(owner_at(key, c, copy->vault_id));
-    /* Descriptors accept no other key, and that would show only after the source had acted. */
-    if (__builtin_popcountll(pl_policy_group(policy, PL_GROUP_OWNER)) != 1)
-        return pl_hsm_explain(PL_FAIL(TRANSFER_OWNER), "only a key with one owner can be moved");
-    const struct pl_principal *who = pl_policy_principal(
-        policy, (size_t)__builtin_ctzll(pl_policy_group(policy, PL_GROUP_OWNER)));
-    *out = who->name;
-    PL_REQUIRE(who->kind == PL_KIND_KEY && memcmp(who->spki_sha256, key, sizeof(key)) == 0,
-               TRANSFER_OWNER);
+    *out = pl_owner_name(policy, key);
+    PL_REQUIRE(*out, TRANSFER_OWNER);
+    PL_EACH_COPY(other, &c->plan) {
+        const struct pl_policy *theirs = pl_location_of(c, other)->seen.policy;
+        if (other->role == PL_ROLE_HOLDER && theirs &&
+            memcmp(other->policy, copy->policy, sizeof(copy->policy)) == 0 &&
+            !pl_same_co_owners(policy, theirs, *out))
+            return pl_hsm_explain(PL_FAIL(REPLICA_DIFFERS),
+                                  "the vaults give an owner different keys; compare them with "
+                                  "`pleiad policy show`, and run `pleiad policy set`");
+    }
+    return PL_OK;
+}
+
+/* The owner's certificate for a copy with several owners names its handle, and the source's parcel
+ * is not the only way to make such a copy. It must have the holders' owners, and one of those must
+ * have accepted it. A change of policy needs no such consent if an owner is not a key. */
+static pl_err check_received(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+    const char *name;
+    PL_TRY(pl_custody_owner_name(&name, c, copy));
+    for (size_t i = 0; seen->policy_version > 1 && i < pl_policy_principals(seen->policy); i++) {
+        const struct pl_principal *who = pl_policy_principal(seen->policy, i);
+        PL_REQUIRE(who->group != PL_GROUP_OWNER || who->kind == PL_KIND_KEY, ANCHOR_STATEMENT);
+    }
     return PL_OK;
 }
 
@@ -306,6 +324,10 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     memcpy(cert.vault_id, out->vault_id, sizeof(cert.vault_id));
     memcpy(cert.policy_sha256, out->policy_sha256, sizeof(cert.policy_sha256));
     PL_TRY(owner_at(cert.owner_sha256, c, out->vault_id));
+    const struct pl_policy *policy = location->seen.policy;
+    cert.has_handle = policy && __builtin_popcountll(pl_policy_group(policy, PL_GROUP_OWNER)) > 1;
+    memcpy(cert.handle, copy->handle, sizeof(cert.handle));
+    PL_TRY(cert.has_handle ? check_received(c, copy) : PL_OK);
     PL_TRY(pl_owner_cert_sign(&memory->certificate, c->crypto, &cert, c->wanted.owner));
     out->certificate = pl_wr_span(&memory->certificate);
     return PL_OK;

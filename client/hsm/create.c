@@ -130,15 +130,19 @@ static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
     struct pl_api_created created;
     PL_TRY(pl_parse(&parsed, PL_API_created, &created, response));
     PL_TRY(pl_jcs(&statement, created.statement));
-    struct pl_api_descriptor_vault v = {.certificate = pl_wr_span(&p->certificate),
-                                        .endpoints = {&endpoint, 1},
+    struct pl_wr certificate PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct pl_api_descriptor_vault v = {.endpoints = {&endpoint, 1},
                                         .statement = pl_wr_span(&statement)};
     struct pl_api_key_descriptor m = {.name = spec->name, .type = spec->type, .vaults = {&v, 1}};
     memcpy(m.key_id, p->key_id, sizeof(m.key_id));
     memcpy(v.vault_id, p->place.vault_id, sizeof(v.vault_id));
     struct pl_app *app = pl_hsm_lock(hsm);
-    PL_TRY(pl_hsm_unlock(
-        hsm, pl_key_statement_peek(app->crypto, v.handle, v.policy_sha256, v.statement)));
+    pl_err e = pl_key_statement_peek(app->crypto, v.handle, v.policy_sha256, v.statement);
+    if (e == PL_OK)
+        e = pl_owner_cert_bind(&certificate, app->crypto, app->owner, pl_wr_span(&p->certificate),
+                               v.statement);
+    PL_TRY(pl_hsm_unlock(hsm, e));
+    v.certificate = pl_wr_span(&certificate);
     PL_TRY(pl_api_write_key_descriptor(out, &m));
     pl_wr_u8(out, '\n');
     return pl_wr_end(out);

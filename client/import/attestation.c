@@ -159,6 +159,8 @@ static pl_err verify_name(const struct attestation *a, struct pl_crypto *c,
     PL_TRY(pl_name_commitment(c, commitment, key.key_id));
     if (!s->has_commitment || memcmp(commitment, s->commitment, sizeof(commitment)) != 0)
         return mismatch("the statement is about a key of another name");
+    if (cert.has_handle && memcmp(cert.handle, s->handle, sizeof(cert.handle)) != 0)
+        return mismatch("the owner's certificate is for another key");
     for (size_t i = 0; i < s->owners.n; i++)
         if (pl_span_eq(s->owners.v[i], PL_ARR(cert.owner_sha256)))
             return PL_OK;

@@ -75,13 +75,11 @@ static bool has_begun(const struct pl_update *u)
 /* A promotion or a retirement is recorded as the policy that results from it. */
 static pl_err document_of(struct pl_wr *out, const struct pl_admin *a, const struct pl_policy *next)
 {
-    const uint64_t owners = pl_policy_group(next, PL_GROUP_OWNER);
+    const char *owner;
     if (a->update.op == PL_OP_UPDATE_POLICY)
         pl_wr_bytes(out, pl_wr_span(&a->document));
-    else if (__builtin_popcountll(owners) == 1)
-        PL_TRY(pl_change_update(out,
-                                pl_policy_principal(next, (size_t)__builtin_ctzll(owners))->name,
-                                pl_policy_text(next)));
+    else if (pl_update_owner(&owner, &a->update, a->app, next) == PL_OK)
+        PL_TRY(pl_change_update(out, owner, pl_policy_text(next)));
     return pl_wr_end(out);
 }
 

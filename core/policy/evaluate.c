@@ -310,6 +310,16 @@ static enum pl_tri promotion_value(const struct eval *e, enum pl_basis *out)
     return either(guard, release);
 }
 
+/* The policy of a key that arrives has a salt that its source chose, so the other owners could not
+ * have approved it beforehand. They approved the transfer. */
+static enum pl_tri birth_value(const struct eval *e)
+{
+    const uint64_t owners = e->p->group[PL_GROUP_OWNER];
+    if (e->f->received && (e->is & owners) != 0 && e->p->owner_quorum > 1)
+        return PL_TRUE;
+    return by_value(e, owners, e->f->consent & owners);
+}
+
 static enum pl_tri transfer_value(const struct eval *e)
 {
     const bool own = e->p->guard[PL_GUARD_TRANSFER].as && !e->f->beyond_transfer;
@@ -326,10 +336,9 @@ static enum pl_tri basis_value(const struct eval *e, enum pl_basis *out)
         [PL_RULED_LIFECYCLE] = PL_GUARD_LIFECYCLE_ACTS,
     };
     enum pl_ruled ruled = pl_op_row(e->f->op)->ruled;
-    uint64_t owners = e->p->group[PL_GROUP_OWNER];
     *out = ruled == PL_RULED_BIRTH ? PL_BASIS_CONSENT : PL_BASIS_GUARD;
     if (ruled == PL_RULED_BIRTH)
-        return by_value(e, owners, e->f->consent & owners);
+        return birth_value(e);
     const enum pl_guard adds = e->f->vault_profile ? PL_GUARD_VAULT_PROFILES : PL_GUARD_PROFILES;
     if (e->f->op == PL_OP_RETIRE && pl_guard_of(e->p, adds).by == 0)
         return PL_FALSE; /* nobody could add it again */

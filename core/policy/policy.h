@@ -314,6 +314,7 @@ struct pl_facts {
     bool vault_profile;                 /* promote, retire: it is about a vault profile */
     /* replicate, hand_over: `vault_profiles` decides, even if `transfer` is listed */
     bool beyond_transfer;
+    bool received; /* create, receive: the key comes from another vault, which asked the quorum */
     enum pl_tri released; /* promote: a key of `release` proposed it long enough ago, and it is but
                            * another build (pl_policy_next_build) */
     uint32_t role_is;     /* `role` conditions of an issuer that hold */

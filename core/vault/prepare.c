@@ -591,6 +591,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     pl_policy_facts(&t->facts, t->policy->policy, &who);
     t->facts.op = t->call.op; /* a bare token is good enough to be told */
     t->facts.consent |= t->consented;
+    t->facts.received = t->received;
     name_principals(t);
     bool hidden = !t->record || (t->record->state == PL_STATE_PREPARED && !t->creator);
     t->principal = !hidden && (pl_facts_is(&t->facts) || t->creator);

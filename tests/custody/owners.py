@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """Who may copy and move a key."""
+import hashlib
 import json
+import os
+import shutil
 
-from constellation import PLEIAD, end, holders, ok, play, pleiad, replace, run, said, vaults, write
+from constellation import PLEIAD, end, holders, ok, play, pleiad, read, replace, run, said, vaults, write
 
 OWNERS = {'by': ['owner/*']}
 
@@ -76,16 +79,96 @@ def attestations():
             ('builds', 'owner/me, by adding a build to `vault_profiles` and moving the key there'))))
 
 
+def co_owned(quorum, **more):
+    """A policy whose second owner is ben.pem."""
+    document = policy({**dict.fromkeys(('principals.owner', 'owner_quorum', 'vault_profiles', 'lifecycle'), OWNERS)},
+                      owner_quorum=quorum, **more)
+    document['principals']['owner']['ben'] = {'kind': 'key', 'spki_sha256': digest('ben.pem')}
+    return document
+
+
+def digest(key):
+    run('openssl', 'pkey', '-in', key, '-pubout', '-outform', 'DER', '-out', 'spki')
+    with open('spki', 'rb') as spki:
+        return hashlib.sha256(spki.read()).hexdigest()
+
+
+def signs(name):
+    return run(PLEIAD, 'sign', '--key', name, input='message').returncode == 0
+
+
+def approved(*command):
+    """Runs a command with ben's approval of it."""
+    for name in 'ask.json', 'yes.json':
+        if os.path.exists(name):
+            os.remove(name)
+    pleiad(*command, '--request', 'ask.json')
+    pleiad('approval', 'sign', 'ask.json', '--identity', 'ben.pem', '--yes', '--out', 'yes.json')
+    return run(PLEIAD, *command, '--approval', 'yes.json')
+
+
+def several_owners():
+    run('openssl', 'genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256', '-out', 'ben.pem')
+    done = create('shared', co_owned(1), '--replicas', '2')
+    ok('a key with two owners is created with replicas', len(holders('shared')) == 2 and signs('shared'), said(done))
+    target = spare('shared')
+    done = run(PLEIAD, 'key', 'hand-over', '--key', 'shared', '--from', holders('shared')[0], '--to', target)
+    ok('and handed over', target in holders('shared') and signs('shared'), said(done))
+    secret = co_owned(1)
+    secret['operations'][0]['allow'] = ['export', 'describe', 'list']
+    pleiad('key', 'split', '--name', 'secret', '-k', '2', '-n', '3', '--policy', write('p.json', json.dumps(secret)),
+           input='words')
+    done = run(PLEIAD, 'key', 'reshare', '--key', 'secret', '--replace', holders('secret')[0])
+    ok('a secret with two owners is split and reshared', not done.returncode
+       and pleiad('key', 'recover', '--key', 'secret') == 'words'
+       and 'ben' in policy_of('secret')['principals']['owner'], said(done))
+
+
+def certificates():
+    """The other owner could create a key under the same name and policy, but has no certificate for it."""
+    original = json.loads(read('.pleiad/keys/shared.key'))
+    os.rename('.pleiad/keys', 'aside')
+    create('shared', co_owned(1), '--vault', original['vaults'][0]['vault_id'])
+    twin = json.loads(read('.pleiad/keys/shared.key'))
+    shutil.rmtree('.pleiad/keys')
+    os.rename('aside', '.pleiad/keys')
+    entry = twin['vaults'][0]
+    ok('the certificate names the handle', entry['certificate']['statement']['handle'] == entry['handle'])
+    entry['certificate'] = original['vaults'][0]['certificate']
+    ok('and is refused for another key', not signs(write('./twin.key', json.dumps(twin))))
+    pleiad('grant', '--name', 'app', '--policy', 'p.json', '--requester', 'ben.pem', '--out', 'grant.json')
+    done = run(PLEIAD, 'key', 'split', '--name', 'granted', '-k', '2', '-n', '3', '--grant', 'grant.json',
+               '--identity', 'ben.pem', input='words')
+    ok('a grant, whose certificate names no handle, makes no such key', done.returncode
+       and 'ANCHOR_STATEMENT' in said(done), said(done))
+
+
+def quorum_of_two():
+    create('joint', co_owned(1), '--replicas', '2')
+    both = {**policy_of('joint'), 'owner_quorum': 2, 'lifecycle': {'replicas': 3}}
+    ok('the quorum is raised', set_policy('joint', both).returncode == 0)
+    source, target = holders('joint')[0], spare('joint')
+    move = 'key', 'hand-over', '--key', 'joint', '--from', source, '--to', target
+    ok('one of two owners cannot move the key', run(PLEIAD, *move).returncode and target not in holders('joint'))
+    done = approved(*move)
+    ok("with the other's approval it moves", target in holders('joint') and signs('joint'), said(done))
+    target = next(v for v in vaults() if v not in holders('joint') + [source])
+    done = approved('key', 'replicate', '--key', 'joint', '--to', target)
+    ok('and is replicated', len(holders('joint')) == 3, said(done))
+
+
 def lost_vault():
-    lost = holders('fixed')[0]
+    lost = next(v for v in holders('fixed') if v in holders('shared'))
     replace(lost)
     done = run(PLEIAD, 'repair', '--key', 'fixed')
     ok('a repair restores the replicas', len(set(holders('fixed')) - {lost}) == 3, said(done))
+    done = run(PLEIAD, 'repair', '--key', 'shared')
+    ok('also of a key with two owners', len(set(holders('shared')) - {lost}) == 2, said(done))
 
 
 def test():
     pleiad('dev', 'up', '-n', '4')
-    for case in fixed_builds, attestations, lost_vault:
+    for case in fixed_builds, attestations, several_owners, certificates, quorum_of_two, lost_vault:
         case()
 
 

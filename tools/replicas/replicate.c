@@ -42,7 +42,7 @@ int tool_key_replicate(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     const char *key = tool_text(t, "key");
-    const int code = tool_use_connect(t, &u, true, NULL);
+    const int code = tool_use_connect(t, &u, !tool_text(t, "identity"), tool_text(t, "identity"));
     if (code >= 0)
         return code;
     const struct pl_replicate_order order =
@@ -101,6 +101,7 @@ const struct tool_opt tool_key_replicate_opts[] = {
      .repeats = true,
      .help = "that request, signed by its approvers"},
     TOOL_OWN_ANCHOR_OPT,
+    TOOL_IDENTITY_OPT,
     TOOL_TOKEN_OPT,
     TOOL_CALL_DEADLINE_OPT,
     TOOL_HOME_OPT,

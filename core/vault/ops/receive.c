@@ -1,5 +1,5 @@
 /* A create request with a parcel, at the target vault. Anybody can seal to an import key, so a
- * parcel is untrusted input: the owners consent to exactly this one, and the key's origin says that
+ * parcel is untrusted input: an owner consents to exactly this one, and the key's origin says that
  * this vault did not generate it. */
 #include "policy/params.h"
 #include "vault/ops/parcel.h"
