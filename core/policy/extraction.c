@@ -1,7 +1,10 @@
 #include "policy/extraction.h"
 #include "policy/internal.h"
+#include "policy/roster.h"
 #include "policy/say.h"
 #include "policy/transfer.h"
+
+#include <string.h>
 
 /* ---- What can be done ------------------------------------------------------------------------ */
 
@@ -67,6 +70,7 @@ enum pl_mobility pl_policy_mobility(const struct pl_policy *p)
 
 struct search {
     const struct pl_policy *p;
+    const struct pl_roster *roster;
     pl_extraction_fn *tell;
     void *arg;
     struct pl_wr who, how;
@@ -101,7 +105,7 @@ static void find_exports(struct search *s)
         widened = widened ? widened : admitting_field(p);
         if (!r->to)
             continue;
-        pl_render_who(&s->who, p, r->to);
+        pl_describe_who(&s->who, p, r->to, s->roster);
         pl_say(&s->how, "exporting it under the rule `%s`%s", r->id,
                r->when < r->end ? ", if " : "");
         if (r->when < r->end)
@@ -110,7 +114,7 @@ static void find_exports(struct search *s)
     }
     if (!widened)
         return;
-    pl_render_guard_holders(&s->who, p, widened);
+    pl_describe_guard(&s->who, p, widened, s->roster);
     pl_say(&s->how, "changing `%s` to let somebody export it", pl_guards[widened].word);
     tell_way(s, "allow_export");
 }
@@ -128,7 +132,7 @@ static void say_movers(struct search *s)
         return;
     }
     pl_wr_str(&s->how, ", if the key is moved there by ");
-    pl_render_guard_holders(&s->how, s->p, PL_GUARD_TRANSFER);
+    pl_describe_guard(&s->how, s->p, PL_GUARD_TRANSFER, s->roster);
 }
 
 /* Nitro's PCR8 identifies the certificate that signed an image. */
@@ -158,14 +162,26 @@ static void find_open_profile(struct search *s, const struct profile *one)
     }
 }
 
+static void find_team_builds(struct search *s, const struct profile *one)
+{
+    if (s->roster && memcmp(s->roster->team, s->p->packed + one->packed_at, 32) == 0)
+        pl_say(&s->who, "%u of the team's administrators", (unsigned)s->roster->m.quorum);
+    else
+        pl_wr_str(&s->who, "a quorum of the team's administrators");
+    pl_wr_str(&s->how, "accepting a build");
+    say_movers(s);
+    tell_way(s, "accept_build");
+}
+
 static void find_builds(struct search *s)
 {
     const struct pl_policy *p = s->p;
-    for (unsigned i = 0; i < p->vault_profiles; i++)
-        find_open_profile(s, &p->vault_profile[i]);
+    for (const struct profile *one = p->vault_profile; one < p->vault_profile + p->vault_profiles;
+         one++)
+        (one->of_team ? find_team_builds : find_open_profile)(s, one);
     if (!can_change(p, PL_GUARD_VAULT_PROFILES))
         return;
-    pl_render_guard_holders(&s->who, p, PL_GUARD_VAULT_PROFILES);
+    pl_describe_guard(&s->who, p, PL_GUARD_VAULT_PROFILES, s->roster);
     pl_wr_str(&s->how, "adding a build to `vault_profiles`");
     if (movers_govern(p, PL_GUARD_VAULT_PROFILES))
         pl_wr_str(&s->how, " and moving the key there");
@@ -174,11 +190,16 @@ static void find_builds(struct search *s)
     tell_way(s, "add_build");
 }
 
-pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable, pl_extraction_fn *tell,
-                             void *arg)
+pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
+                             const struct pl_roster *roster, pl_extraction_fn *tell, void *arg)
 {
-    struct search s PL_CLEANUP(search_free) = {
-        p, tell, arg, pl_wr_heap(PL_POLICY_BYTES), pl_wr_heap((size_t)8 * PL_POLICY_BYTES), PL_OK};
+    struct search s PL_CLEANUP(search_free) = {p,
+                                               roster,
+                                               tell,
+                                               arg,
+                                               pl_wr_heap(PL_POLICY_BYTES),
+                                               pl_wr_heap((size_t)8 * PL_POLICY_BYTES),
+                                               PL_OK};
     const bool moves = could_transfer(p);
     if (exportable)
         find_exports(&s);
@@ -188,7 +209,7 @@ pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable, pl_extr
     const bool told = moves && can_change(p, PL_GUARD_VAULT_PROFILES) && allows_transfer(p) &&
                       movers_govern(p, PL_GUARD_VAULT_PROFILES);
     if (can_change(p, PL_GUARD_MUTABILITY) && !told) {
-        pl_render_guard_holders(&s.who, p, PL_GUARD_MUTABILITY);
+        pl_describe_guard(&s.who, p, PL_GUARD_MUTABILITY, s.roster);
         pl_wr_str(&s.how, "changing `mutability`, then adding a build and moving the key there");
         tell_way(&s, "change_mutability");
     }

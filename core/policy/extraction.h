@@ -15,15 +15,18 @@ enum pl_mobility {
 enum pl_mobility pl_policy_mobility(const struct pl_policy *p);
 
 struct pl_extraction {
-    /* "export", "allow_export", "add_build", "sign_build", "debug_build" or "change_mutability" */
+    /* "export", "allow_export", "add_build", "accept_build", "sign_build", "debug_build" or
+     * "change_mutability" */
     const char *act;
     struct pl_span who, how; /* "owner/me", "exporting it" */
 };
 /* What it is given is valid for the call. */
 typedef void pl_extraction_fn(void *arg, const struct pl_extraction *way);
 
-/* Calls `tell` for each way to extract the key, and never if nobody can. NO_MEMORY. */
+/* Calls `tell` for each way to extract the key, and never if nobody can. `roster`, which may
+ * be NULL, supplies the size of its team's quorum. NO_MEMORY. */
 PL_CHECKED pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
-                                        pl_extraction_fn *tell, void *arg);
+                                        const struct pl_roster *roster, pl_extraction_fn *tell,
+                                        void *arg);
 
 #endif

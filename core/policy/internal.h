@@ -109,9 +109,13 @@ void pl_render_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who);
 void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i);
 /* Of who may do it, those in `view` are named. */
 void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g, uint64_t view);
-void pl_render_guard_holders(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g);
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i);
 void pl_render_release(struct pl_wr *w, const struct pl_policy *p);
+/* For readers who lack the policy: these say who a team's principals are. `roster` may be NULL. */
+void pl_describe_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who,
+                     const struct pl_roster *roster);
+void pl_describe_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g,
+                       const struct pl_roster *roster);
 
 /* What the policy says of the principal, profile, rule or quota that a pointer ends with, or of the
  * whole field of this guard: a space and a sentence for each; nothing of what is not there. The

@@ -1,6 +1,7 @@
 /* A policy in numbered English sentences. The text is stable: people compare it with what they saw
  * before, and snapshots of it are committed. */
 #include "policy/internal.h"
+#include "policy/roster.h"
 #include "policy/say.h"
 
 #include <stdarg.h>
@@ -15,6 +16,9 @@ struct page {
     uint64_t about;  /* else 0: sentences stay that name one of these */
     bool names;      /* this sentence does */
     size_t from;     /* where it begins */
+    /* Principals of a team are described instead of named, with the roster if there is one. */
+    bool describes_team;
+    const struct pl_roster *roster;
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct page *g, const char *format, ...)
@@ -113,6 +117,19 @@ static void say_duration(struct page *g, uint32_t s)
     say(g, "%u %s%s", n, units[u].word, n == 1 ? "" : "s");
 }
 
+static void describe_team(struct page *g, const struct pl_principal *pr)
+{
+    const bool known = g->roster && memcmp(g->roster->team, pr->spki_sha256, 32) == 0;
+    if (pr->kind != PL_KIND_TEAM) {
+        say(g, pr->kind == PL_KIND_MEMBER ? "the team's member " : "any member of the group ");
+        say_word(g, pr->words.at);
+    } else if (known) {
+        say(g, "%u of the team's administrators", (unsigned)g->roster->m.quorum);
+    } else {
+        say(g, "a quorum of the team's administrators");
+    }
+}
+
 static void say_who(struct page *g, uint64_t mask)
 {
     unsigned n = (unsigned)__builtin_popcountll(mask), said = 0;
@@ -123,7 +140,11 @@ static void say_who(struct page *g, uint64_t mask)
         if ((mask >> i & 1) == 0)
             continue;
         const struct pl_principal *pr = &g->p->principal[i];
-        say(g, "%s%s/%s", comma(said++, n, " or "), pl_group_word(pr->group), pr->name);
+        say(g, "%s", comma(said++, n, " or "));
+        if (g->describes_team && pl_is_of_team(pr))
+            describe_team(g, pr);
+        else
+            say(g, "%s/%s", pl_group_word(pr->group), pr->name);
     }
 }
 
@@ -697,9 +718,16 @@ void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g
     say_guard(&page, g);
 }
 
-void pl_render_guard_holders(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g)
+void pl_describe_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who,
+                     const struct pl_roster *roster)
 {
-    say_guard(&(struct page){.w = w, .p = p}, g);
+    say_who(&(struct page){.w = w, .p = p, .describes_team = true, .roster = roster}, who);
+}
+
+void pl_describe_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g,
+                       const struct pl_roster *roster)
+{
+    say_guard(&(struct page){.w = w, .p = p, .describes_team = true, .roster = roster}, g);
 }
 
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i)

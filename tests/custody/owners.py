@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """Who may copy and move a key."""
+import base64
 import hashlib
 import json
 import os
 import shutil
+
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from constellation import PLEIAD, end, holders, ok, play, pleiad, read, replace, run, said, vaults, write
 
@@ -94,7 +98,7 @@ def digest(key):
 
 
 def signs(name):
-    return run(PLEIAD, 'sign', '--key', name, input='message').returncode == 0
+    return run(PLEIAD, 'sign', '--json', '--key', name, input='message').returncode == 0
 
 
 def approved(*command):
@@ -124,6 +128,19 @@ def several_owners():
        and 'ben' in policy_of('secret')['principals']['owner'], said(done))
 
 
+def certified(statement):
+    """The owner's signature over a certificate."""
+    def b64(data):
+        return base64.urlsafe_b64encode(data).rstrip(b'=').decode()
+    key = serialization.load_pem_private_key(read('.pleiad/owner.pem').encode(), None)
+    header = b64(b'{"alg":"ES256","typ":"pleiad-owner-1"}')
+    text = header + '.' + b64(json.dumps(statement, sort_keys=True, separators=(',', ':')).encode())
+    r, s = utils.decode_dss_signature(key.sign(text.encode(), ec.ECDSA(hashes.SHA256())))
+    spki = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    jws = {'protected': header, 'signature': b64(r.to_bytes(32, 'big') + s.to_bytes(32, 'big'))}
+    return {'proof': {'jws': jws, 'spki': b64(spki)}, 'statement': statement}
+
+
 def certificates():
     """The other owner could create a key under the same name and policy, but has no certificate for it."""
     original = json.loads(read('.pleiad/keys/shared.key'))
@@ -133,14 +150,15 @@ def certificates():
     shutil.rmtree('.pleiad/keys')
     os.rename('aside', '.pleiad/keys')
     entry = twin['vaults'][0]
-    ok('the certificate names the handle', entry['certificate']['statement']['handle'] == entry['handle'])
+    statement = entry['certificate']['statement']
+    ok('the certificate names the handle', statement['handle'] == entry['handle'])
     entry['certificate'] = original['vaults'][0]['certificate']
     ok('and is refused for another key', not signs(write('./twin.key', json.dumps(twin))))
-    pleiad('grant', '--name', 'app', '--policy', 'p.json', '--requester', 'ben.pem', '--out', 'grant.json')
-    done = run(PLEIAD, 'key', 'split', '--name', 'granted', '-k', '2', '-n', '3', '--grant', 'grant.json',
-               '--identity', 'ben.pem', input='words')
-    ok('a grant, whose certificate names no handle, makes no such key', done.returncode
-       and 'ANCHOR_STATEMENT' in said(done), said(done))
+    twin['vaults'][0]['certificate'] = certified(statement)
+    ok('the same signed again is accepted', signs(write('./twin.key', json.dumps(twin))))
+    del statement['handle']
+    twin['vaults'][0]['certificate'] = certified(statement)
+    ok("but not without the handle, as in a grant", not signs(write('./twin.key', json.dumps(twin))))
 
 
 def quorum_of_two():
