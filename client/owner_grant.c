@@ -88,10 +88,6 @@ static unsigned read_cert_member(struct pl_json *j, struct pl_span key, struct p
         out->is_key = pl_span_is(key, "key_id");
         return pl_json_b64u_exact(j, out->id, 32) ? CERT_ID : 0;
     }
-    if (pl_span_is(key, "handle")) {
-        out->has_handle = pl_json_b64u_exact(j, out->handle, sizeof(out->handle));
-        return 0;
-    }
     if (pl_span_is(key, "owner"))
         return pl_statement_hex(j, out->owner_sha256) ? CERT_OWNER : 0;
     if (pl_span_is(key, "policy_sha256"))
@@ -116,6 +112,10 @@ static pl_err verify_cert(struct pl_crypto *c, struct pl_owner_cert *out, struct
     bool twice = false; /* instance_id beside key_id */
     pl_json_init(&j, carrier.statement);
     for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        if (pl_span_is(key, "handle")) {
+            out->has_handle = pl_json_b64u_exact(&j, out->handle, sizeof(out->handle));
+            continue;
+        }
         unsigned one = read_cert_member(&j, key, out);
         twice = twice || (has & one) != 0;
         has |= one;
