@@ -81,7 +81,8 @@ pl_err pl_signing_key_create(struct pl_signing_key **out, const char *path,
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
     PL_REQUIRE(path, CALL_ARGUMENT);
     if (!pl_signing_key_names_file(path))
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a new key needs the name of a file");
+        return pl_identity_refuse(PL_FAIL(FILE_KIND), "the new key",
+                                  "it cannot be created in an agent or a token");
     if (o.passphrase.n > PL_PASSPHRASE_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a passphrase has at most %d bytes",
                               PL_PASSPHRASE_MAX);

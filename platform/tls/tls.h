@@ -10,14 +10,16 @@
  * Dropping the pump instead is the refusal.
  *
  * Fixed: TLS 1.3, ALPN h2, X25519MLKEM768 where OpenSSL has it, X25519 and P-256, AES-256-GCM and
- * ChaCha20-Poly1305, signatures ecdsa_secp256r1_sha256 and for clients ed25519, resumption by
- * psk_dhe_ke from state kept here. None of: early data, tickets with state in them, compression,
- * renegotiation, post-handshake authentication. A peer's certificate is one self-signed P-256 leaf
- * valid for at most 24 hours (attest/ratls.h, channel form): parsed and its own signature checked
- * inside the handshake, its dates at the end of it. A client's leaf without evidence may be Ed25519
- * instead; TLS_ED25519 if the server does not offer that. A server can also take a leaf with the
- * chain of the CA that issued it (attest/issued.h), of which it verifies nothing but that the peer
- * has the leaf's key: that is for the caller's verdict.
+ * ChaCha20-Poly1305, signatures ecdsa_secp256r1_sha256, resumption by psk_dhe_ke from state kept
+ * here. None of: early data, tickets with state in them, compression, renegotiation, post-handshake
+ * authentication. A peer's certificate is one self-signed P-256 leaf valid for at most 24 hours
+ * (attest/ratls.h, channel form): parsed and its own signature checked inside the handshake, its
+ * dates at the end of it. A server can also take a leaf with the chain of the CA that issued it
+ * (attest/issued.h), of which it verifies nothing but that the peer has the leaf's key: that is for
+ * the caller's verdict.
+ *
+ * A client's self-signed leaf may be Ed25519 if it has no evidence. Such a client fails with
+ * TLS_ED25519 at a server that asks for other algorithms only.
  *
  * Errors: TLS_INIT and NO_MEMORY at construction; class PEER (TLS_*, RATLS_*) for what the peer
  * did; LIMIT when an output writer is too small. After any error the pump is CLOSED for good.

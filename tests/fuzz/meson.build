@@ -4,6 +4,7 @@ fuzz_more = {
   'jcs': {'deps': [jansson]},
   'h2': {'deps': [net_dep]},
   'anchor': {'deps': [client_sim_dep]},
+  'public_key': {'deps': [client_sim_dep]},
   'descriptor': {'deps': [client_sim_dep], 'any_signature': true},
   'journal': {'deps': [client_sim_dep], 'wraps': ['pl_file_read']},
   'luks': {'deps': luks_headers + [client_sim_dep], 'wraps': ['pl_cryptsetup']},
@@ -36,7 +37,7 @@ fuzz_more = {
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
-  'agent_messages', 'agent_transit',
+  'agent_messages', 'agent_transit', 'public_key',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
