@@ -108,6 +108,7 @@ pl_err pl_policy_promote(struct pl_policy **out, struct pl_crypto *c, const stru
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_POLICY_BYTES);
     *out = NULL;
     why = why ? why : &ignored;
+    *why = (struct pl_refusal){.pointer = ""};
     pl_err e = pl_api_read_staged(&m, &in);
     if (e != PL_OK)
         return pl_load_refuse_at(why, e, "/document", "at %s: %s", in.pointer,
