@@ -145,6 +145,32 @@ struct program {
 
 static void free_program(struct program *p) { pl_crypto_free(p->c); }
 
+static void free_hash(struct pl_hash **h) { pl_hash_free(*h); }
+
+static void close_file(FILE **f)
+{
+    if (*f)
+        fclose(*f);
+}
+
+/* In pieces: to hold a library in memory takes several times as long as to hash it. */
+static pl_err hash_file(uint8_t out[static PL_SHA256_BYTES], const char *path)
+{
+    uint8_t piece[64 * 1024], digest[PL_SHA512_BYTES];
+    struct pl_hash *hash PL_CLEANUP(free_hash) = NULL;
+    FILE *file PL_CLEANUP(close_file) = fopen(path, "rbe");
+    if (!file)
+        return pl_file_err(errno);
+    PL_TRY(pl_sha2_new(&hash, PL_SHA256_BYTES));
+    for (size_t n; (n = fread(piece, 1, sizeof(piece), file)) > 0;)
+        PL_TRY(pl_hash_update(hash, pl_span(piece, n)));
+    if (ferror(file))
+        return pl_file_err(errno);
+    PL_TRY(pl_hash_final(hash, digest));
+    memcpy(out, digest, PL_SHA256_BYTES);
+    return PL_OK;
+}
+
 static pl_err count(struct program *p, const char *path)
 {
     struct stat st;
@@ -153,9 +179,8 @@ static pl_err count(struct program *p, const char *path)
         if (p->seen[i].dev == st.st_dev && p->seen[i].ino == st.st_ino)
             return PL_OK;
     PL_REQUIRE(p->n < FILES_MAX, LAUNCH_PROGRAM);
-    struct pl_wr b PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROGRAM_MAX);
-    PL_TRY(pl_file_read(&b, path, PROGRAM_MAX));
-    PL_TRY(pl_sha256_one(p->c, p->digest[p->n], pl_wr_span(&b)));
+    PL_REQUIRE(st.st_size <= PROGRAM_MAX, FILE_SIZE);
+    PL_TRY(hash_file(p->digest[p->n], path));
     p->seen[p->n].dev = st.st_dev;
     p->seen[p->n].ino = st.st_ino;
     p->n++;
