@@ -27,7 +27,7 @@ static bool rebuild(char **argv, const struct tool *t)
     return n == 0;
 }
 
-int tool_launch(struct tool *t, const char *program)
+int tool_launch(struct tool *t, const char *program, const char *package)
 {
     char path[PATH_MAX];
     size_t n = 4 + (size_t)t->n_given + t->n_args;
@@ -40,5 +40,8 @@ int tool_launch(struct tool *t, const char *program)
     for (size_t i = 0; argv && i < n; i++)
         free(argv[i]);
     free((void *)argv);
-    return tool_fail(t, program, e);
+    if (pl_err_code(e) != PL_E_DEV_PROGRAM)
+        return tool_fail(t, program, e);
+    tool_fail_as(t, program, e, "this program is not installed; install the package %s", package);
+    return tool_exit_of(PL_E_DEV_PROGRAM);
 }
