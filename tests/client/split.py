@@ -82,11 +82,12 @@ def interrupted(x, t):
     """kill -9 before each step of the loop, until one split runs to its end; again while answers came
     together so that a step did two things at once and a kind of leftover was not seen."""
     seen = set()
-    for sweep in range(8):
-        d = interrupt_each(x, t, sweep, seen)
-        kinds = {left for left, _, _ in seen}
-        if KINDS <= kinds:
-            break
+    with w.Group(t, "a split that is killed at any step leaves no secret, and is resumed or undone") as steps:
+        for sweep in range(8):
+            d = interrupt_each(x, steps, sweep, seen)
+            kinds = {left for left, _, _ in seen}
+            if KINDS <= kinds:
+                break
     t.ok(KINDS <= kinds, "interrupted before, while and after creating", kinds)
     somebodys(x, t, d)
     with open(x.path("torn.pleiad.journal"), "w") as f:

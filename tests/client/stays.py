@@ -174,16 +174,17 @@ def busy(x, t):
 def hedged(x, t):
     """A candidate that the split's secret ranks high, and that is silent, costs no deadline."""
     s = w.Silent()
-    for i in range(12):
-        d = f"hedged{i}.pleiad"
-        r = x.app("split", N="2", PLACES=moved(x, {0: s.port}), DEADLINE="20000", DESCRIPTOR=x.path(d))
-        good = descriptor(x, d) if r["exit"] == 0 else None
-        chosen, ranks = (ids_of(good), ranked(good, [v["id"] for v in x.vaults])) if good else ([], [])
-        if not t.ok(good and chosen == [v for v in ranks if v != x.vaults[0]["id"]][:2] and r["ms"] < 19000,
-                    "one of four is silent: the next in rank takes its place before any deadline", r):
-            break
-        if x.vaults[0]["id"] in ranks[:2]:
-            break
+    with w.Group(t, "one of four is silent: the next in rank takes its place before any deadline") as splits:
+        for i in range(12):
+            d = f"hedged{i}.pleiad"
+            r = x.app("split", N="2", PLACES=moved(x, {0: s.port}), DEADLINE="20000", DESCRIPTOR=x.path(d))
+            good = descriptor(x, d) if r["exit"] == 0 else None
+            chosen, ranks = (ids_of(good), ranked(good, [v["id"] for v in x.vaults])) if good else ([], [])
+            if not splits.ok(good and chosen == [v for v in ranks if v != x.vaults[0]["id"]][:2] and r["ms"] < 19000,
+                             f"split {i}", r):
+                break
+            if x.vaults[0]["id"] in ranks[:2]:
+                break
     t.ok(x.vaults[0]["id"] in ranks[:2], "also where it would have been taken", ranks)
     s.close()
 

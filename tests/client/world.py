@@ -29,6 +29,24 @@ class Tap:
         return 1 if self.failures or not self.n else 0
 
 
+class Group:
+    """Checks whose number depends on timing or chance. They count as one test, so that every run counts the same."""
+
+    def __init__(self, tap, name):
+        self.tap, self.name, self.passed, self.failed = tap, name, 0, []
+
+    def __enter__(self):
+        return self
+
+    def ok(self, good, name, why=""):
+        self.passed += bool(good)
+        self.failed += [] if good else [(name, why)]
+        return good
+
+    def __exit__(self, *_):
+        self.tap.ok(self.passed and not self.failed, self.name, self.failed)
+
+
 def env_path(name):
     return os.environ[name]
 

@@ -102,7 +102,7 @@ def collateral():
         return run("attest", "verify", "--evidence", evidence, "--collateral", folder, "--at", at)
 
     if not os.path.isdir(VECTOR):
-        print("# skipped: the forms of collateral need ../shared/vectors")
+        ok("the forms of collateral # SKIP no ../shared/vectors", True)
         return
     shutil.copytree(VECTOR, path("c"), copy_function=shutil.copyfile)
     os.chmod(path("c"), 0o700)
