@@ -2,7 +2,14 @@
 fuzz_more = {
   'json': {'deps': [jansson]},
   'jcs': {'deps': [jansson]},
+  'h1': {'deps': [net_dep]},
   'h2': {'deps': [net_dep]},
+  'input': {'deps': [platform_dep]},
+  'key_file': {'deps': [client_sim_dep]},
+  'vault_list': {'deps': [client_sim_dep], 'any_signature': true},
+  'pe': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources)},
+  'grub': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources, grub_sources),
+           'wraps': ['pl_input_read_bytes']},
   'anchor': {'deps': [client_sim_dep]},
   'public_key': {'deps': [client_sim_dep]},
   'descriptor': {'deps': [client_sim_dep], 'any_signature': true},
@@ -38,6 +45,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'public_key',
+  'grub', 'h1', 'input', 'key_file', 'parcel', 'pe', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
@@ -54,12 +62,16 @@ foreach name : fuzz_targets
   foreach wrap : wraps
     links += '-Wl,--wrap=' + wrap
   endforeach
-  exe = executable('fuzz_' + name, 'fuzz_' + name + '.c', c_args: optimised_args, include_directories: test_inc,
+  exe = executable('fuzz_' + name, 'fuzz_' + name + '.c', more.get('sources', []), objects: more.get('objects', []),
+    c_args: optimised_args, include_directories: test_inc,
     link_with: [get_option('fuzz') ? [] : lib_replay, more.get('libs', []), lib_test, lib_client, core_libs],
     link_args: links + (get_option('fuzz') ? ['-fsanitize=fuzzer'] : []), dependencies: more.get('deps', []) + crypto_deps)
   seeds = meson.current_source_dir() / 'corpus' / name
   if get_option('fuzz')
     test('fuzz_' + name, exe, suite: 'fuzz', args: ['-runs=0', seeds])
+  elif name in ['descriptor', 'evidence', 'state'] # too slow under sanitizers to run all altered copies each time
+    test('fuzz_' + name, exe, suite: ['fuzz', 'sweep'], protocol: 'tap', args: seeds, timeout: 120)
+    test('fuzz_' + name + '_seeds', exe, suite: 'fuzz', protocol: 'tap', args: [seeds, 'seeds'])
   else
     test('fuzz_' + name, exe, suite: 'fuzz', protocol: 'tap', args: seeds)
   endif

@@ -3,5 +3,6 @@ tool_sources += files('approval.c', 'images.c', 'keyboard.c', 'machine.c', 'pass
 
 # pleiad luks check-root
 tool_sources += files('mapper.c', 'opened.c', 'root.c', 'stack.c')
-tool_sources += files('events.c', 'firmware.c', 'pe.c', 'unified.c',
-  'grub/commands.c', 'grub/replay.c', 'grub/script.c', 'grub/words.c')
+pe_sources = files('events.c', 'pe.c')
+grub_sources = files('grub/commands.c', 'grub/replay.c', 'grub/script.c', 'grub/words.c')
+tool_sources += files('firmware.c', 'unified.c') + pe_sources + grub_sources

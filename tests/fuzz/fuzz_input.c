@@ -1,0 +1,78 @@
+/* platform/input: every normaliser and reader of values on the same bytes. A document that is
+ * accepted is JSON, and normalising it again changes nothing. Bech32 survives a round trip. */
+#include "fuzz.h"
+
+#include "platform/input/input.h"
+
+enum { FILE_MAX = 1 << 21 };
+
+static struct pl_wr copy_of(struct pl_span bytes)
+{
+    struct pl_wr file = pl_wr_heap(FILE_MAX);
+    pl_wr_bytes(&file, bytes);
+    return file;
+}
+
+static void as_certificates(struct pl_wr *file) { pl_input_pem(file, "CERTIFICATE"); }
+
+static void rewrite(struct pl_span input)
+{
+    void (*const rewriters[])(struct pl_wr *) = {pl_input_text,      pl_input_binary,
+                                                 pl_input_decoded,   as_certificates,
+                                                 pl_input_canonical, pl_input_compact};
+    for (size_t i = 0; i < sizeof(rewriters) / sizeof(*rewriters); i++) {
+        struct pl_wr file PL_CLEANUP(pl_wr_free) = copy_of(input);
+        rewriters[i](&file);
+        FUZZ_CHECK(file.n <= file.cap);
+    }
+}
+
+static void document(struct pl_span input)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = copy_of(input);
+    const pl_err e = pl_input_document(&file, "file");
+    FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
+    if (e != PL_OK)
+        return;
+    struct pl_wr again PL_CLEANUP(pl_wr_free) = copy_of(pl_wr_span(&file));
+    FUZZ_CHECK(pl_input_json_check(pl_wr_span(&file), "file") == PL_OK);
+    FUZZ_CHECK(pl_err_code(pl_input_json_strict(pl_wr_span(&file), "file")) != PL_E_BUG);
+    FUZZ_CHECK(pl_input_document(&again, "file") == PL_OK);
+    FUZZ_CHECK(pl_span_eq(pl_wr_span(&again), pl_wr_span(&file)));
+    FUZZ_CHECK(pl_input_locate(input, "/operations/0/allow").line <= input.n);
+}
+
+static void values(struct pl_span input)
+{
+    struct pl_wr digits PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    int64_t seconds;
+    uint64_t milliseconds;
+    (void)pl_input_time(&seconds, input);
+    (void)pl_input_duration(&milliseconds, input);
+    if (pl_input_digest(&digits, input))
+        return;
+    for (size_t i = 0; i < digits.n; i++)
+        FUZZ_CHECK((digits.p[i] >= '0' && digits.p[i] <= '9') ||
+                   (digits.p[i] >= 'a' && digits.p[i] <= 'f'));
+}
+
+static void bech32(struct pl_span input)
+{
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    (void)pl_decode_bech32_vartime(&bytes, "age", input);
+    bytes.n = 0;
+    pl_encode_bech32(&text, "age", input);
+    FUZZ_CHECK(pl_decode_bech32_vartime(&bytes, "age", pl_wr_span(&text)));
+    FUZZ_CHECK(pl_span_eq(pl_wr_span(&bytes), input));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct pl_span input = pl_span(data, size);
+    rewrite(input);
+    document(input);
+    values(input);
+    bech32(input);
+    return 0;
+}
