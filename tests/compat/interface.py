@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Everything that release 49fe2ed offered to programs is still there. TAP.
+"""Everything that the releases offered to programs is still there. TAP.
 
-    interface.py BUILD                      compare this tree and its build folder with the record
+    interface.py BUILD                      compare this tree and its build folder with their records
     interface.py --record SOURCE BUILD      print the record of a release
 
 The record has one fact on each line: kind, subject and value, separated by tabs. Additions pass, and so do
@@ -17,11 +17,17 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
-DAEMONS = ["vaultd/pleiad-vaultd", "vaultd/pleiad-vaultd-sim", "registryd/pleiad-registryd",
-           "witnessd/pleiad-witnessd", "simd/pleiad-simd"]
+RELEASES = ["49fe2ed", "5eb86461"]
+DAEMONS = ["daemons/vaultd/pleiad-vaultd", "daemons/vaultd/pleiad-vaultd-sim", "daemons/registryd/pleiad-registryd",
+           "daemons/witnessd/pleiad-witnessd", "daemons/simd/pleiad-simd", "integrations/locksmith/pleiad-locksmithd",
+           "integrations/locksmith/pleiad-keymakerd", "integrations/locksmith/pleiad-locksmith-oneshot"]
+LIBRARIES = ["client/libpleiad.so.0", "client/libpleiad-sim.so.0", "integrations/pkcs11/pleiad-pkcs11.so",
+             "integrations/luks/plugin/libcryptsetup-token-pleiad.so"]
+# Callers get these one at a time through a pointer, so they may grow. So may a struct that begins with its size.
+LIBRARY_OWNED = ("pl_admin_plan", "pl_admin_vault", "pl_approval_info", "pl_approval_signature", "pl_approval_target",
+                 "pl_audit_entry", "pl_audit_position", "pl_holder_health", "pl_key_health")
 LOWER_BOUNDS = ("minimum", "minLength")
 UPPER_BOUNDS = ("maximum", "maxLength", "maxItems", "x-max-bytes")
-INCLUDE = "#include <pleiad/pleiad.h>\n"
 CC = shlex.split(os.environ.get("CC", "cc"))
 
 
@@ -32,10 +38,13 @@ def output(*command, stdin=None):
 # ---- facts: each function yields (subject, value) ----
 
 def exports(build):
-    for library in ("libpleiad.so.0", "libpleiad-sim.so.0"):
-        for line in output("nm", "-D", "--without-symbol-versions", "--defined-only",
-                           os.path.join(build, "client", library)).splitlines():
-            yield f"{library} {line.split()[-1]}", "yes"
+    for library in LIBRARIES:
+        for line in output("nm", "-D", "--defined-only", os.path.join(build, library)).splitlines():
+            if line.split()[1] == "A":  # only some linkers list the versions themselves
+                continue
+            name, _, version = line.split()[-1].replace("@@", "@").partition("@")
+            yield from ((f"{os.path.basename(library)} {symbol}", "yes")
+                        for symbol in (name, f"{name}@{version}".rstrip("@")))
 
 
 def options(command, text):
@@ -63,10 +72,12 @@ def flags(build):
     pleiad = os.path.join(build, "tools", "pleiad")
     for noun in re.findall(r"^  pleiad ([\w-]+) ", output(pleiad, "--help"), re.M):
         text = output(pleiad, noun, "--help")
+        if text.startswith("usage:"):
+            yield from options(f"pleiad {noun}", text)
         for verb in [] if text.startswith("usage:") else re.findall(rf"^  pleiad {noun} ([\w-]+) ", text, re.M):
             yield from options(f"pleiad {noun} {verb}", output(pleiad, noun, verb, "--help"))
     for daemon in DAEMONS:
-        text = output(os.path.join(build, "daemons", daemon), "--help")
+        text = output(os.path.join(build, daemon), "--help")
         yield from options(os.path.basename(daemon), text)
         yield from ((f"{os.path.basename(daemon)} names {name}", "yes") for name in re.findall(r"--[\w-]+", text))
 
@@ -150,14 +161,27 @@ def broken(old, new):
             for subject, value in old.items() if not holds(subject, value, new.get(subject))]
 
 
-# ---- the public header: its declarations are recorded, and the compiler compares them ----
+# ---- the public headers: their declarations are recorded, and the compiler compares them ----
+
+def includes(source):
+    return "".join(f"#include <pleiad/{name}>\n" for name in sorted(os.listdir(os.path.join(source, "include/pleiad"))))
+
 
 def declarations(source):
     include = "-I" + os.path.join(source, "include")
-    pieces = re.split(r'^# \d+ "(.*)".*$', output(*CC, include, "-E", "-xc", "-", stdin=INCLUDE), flags=re.M)
+    headers = includes(source)
+    pieces = re.split(r'^# \d+ "(.*)".*$', output(*CC, include, "-E", "-xc", "-", stdin=headers), flags=re.M)
     text = " ".join(" ".join(piece for name, piece in zip(pieces[1::2], pieces[2::2]) if "/pleiad/" in name).split())
     text = re.sub(r'__attribute__\(\(visibility\("default"\)[^)]*\)\) ', "", text)
-    found = {"struct": dict(re.findall(r"struct (\w+) \{ ([^}]*) \};", text))}
+    found = {"struct": {}}
+    while innermost := re.search(r"(struct (\w+)) \{ ([^{}]*) \}", text):
+        found["struct"][innermost[2]] = innermost[3]
+        text = text.replace(innermost[0], innermost[1])
+    callbacks = re.findall(r"(typedef [\w *(]+?\b(pl_\w+)\)?\([^;]*\));", text)
+    found["typedef"] = {name: whole for whole, name in callbacks}
+    text = re.sub(r"typedef [^;]*;", "", text)
+    macros = output(*CC, include, "-E", "-dM", "-xc", "-", stdin=headers)
+    found["macro"] = dict.fromkeys(sorted(re.findall(r"^#define (PL_\w+)(?<!_H)\b", macros, re.M)), "")
     found["function"] = {name: f"{result.strip()} {name}({parameters})" for result, name, parameters
                          in re.findall(r"([\w *]+?)\b(pl_\w+)\(([^;]*)\);", text)}
     names = [item.split()[0] for body in re.findall(r"enum \w* ?\{([^}]*)\}", text) for item in body.split(",")
@@ -165,7 +189,7 @@ def declarations(source):
     prints = "".join(f'printf("%d\\n", (int){name});' for name in names)
     with tempfile.TemporaryDirectory() as work:
         output(*CC, include, "-xc", "-", "-o", work + "/values",
-               stdin=f"{INCLUDE}#include <stdio.h>\nint main(void) {{ {prints} }}")
+               stdin=f"{headers}#include <stdio.h>\nint main(void) {{ {prints} }}")
         found["enum"] = dict(zip(names, output(work + "/values").split()))
     return found
 
@@ -173,7 +197,8 @@ def declarations(source):
 def struct_assertions(name, body):
     old, new = f"struct released_{name}", f"struct {name}"
     yield f"{old} {{ {body} }};"
-    yield f'_Static_assert(sizeof({old}) == sizeof({new}), "size of {name}");'
+    may_grow = body.startswith("size_t size;") or name in LIBRARY_OWNED
+    yield f'_Static_assert(sizeof({old}) {"<=" if may_grow else "=="} sizeof({new}), "size of {name}");'
     for member in re.findall(r"(\w+)(?:\[[^;,]*\]|\)\[[^;,]*\])? ?[;,]", body):
         a, b = (f"__typeof__(&(({struct} *)0)->{member})" for struct in (old, new))
         yield (f"_Static_assert(offsetof({old}, {member}) == offsetof({new}, {member}) && "
@@ -186,21 +211,24 @@ def assertions(kind, recorded):
             yield from struct_assertions(name, value)
         elif kind == "enum":
             yield f'_Static_assert({name} == {value}, "value of {name}");'
+        elif kind == "macro":
+            yield f"#ifndef {name}\n#error {name} is gone\n#endif"
         else:  # the name is still declared, and with the same type
             yield f"typedef __typeof__({name}) *declared_{name}; {value};"
 
 
 def compiler_errors(kind, recorded):
     result = subprocess.run([*CC, "-std=c11", "-fsyntax-only", "-I" + os.path.join(SOURCE, "include"), "-xc", "-"],
-                            input=INCLUDE + "\n".join(assertions(kind, recorded)), capture_output=True, text=True)
+                            input=includes(SOURCE) + "\n".join(assertions(kind, recorded)),
+                            capture_output=True, text=True)
     return [line for line in result.stderr.splitlines() if "error" in line] or ["no compiler"] * bool(result.returncode)
 
 
 # ---- the test ----
 
-def read_record():
+def read_record(release):
     record = {}
-    with open(os.path.join(HERE, "49fe2ed", "interface.txt")) as f:
+    with open(os.path.join(HERE, release, "interface.txt")) as f:
         for line in f:
             kind, subject, *value = line.rstrip("\n").split("\t")
             record.setdefault(kind, {})[subject] = "".join(value)
@@ -221,11 +249,13 @@ def follow_renames(record, today):
 
 def checks(build):
     """Yields (name, problems)."""
-    record, today = read_record(), facts(SOURCE, build)
-    follow_renames(record, today)
-    for kind, old in record.items():
-        yield (f"{len(old)} {kind} facts of the release hold",
-               broken(old, today[kind]) if kind in today else compiler_errors(kind, old))
+    today = facts(SOURCE, build)
+    for release in RELEASES:
+        record = read_record(release)
+        follow_renames(record, today)
+        for kind, old in record.items():
+            yield (f"{len(old)} {kind} facts of release {release} hold",
+                   broken(old, today[kind]) if kind in today else compiler_errors(kind, old))
     breaks = {
         "a removed name": broken({"pl_gone": "yes"}, today["export"]),
         "a changed status": broken({"DENIED": "DENIED 200 0"}, today["error"]),
@@ -236,6 +266,8 @@ def checks(build):
         "a struct that grew": compiler_errors("struct", {"pl_secret": "uint8_t *p; size_t n;"}),
         "another enum value": compiler_errors("enum", {"PL_STEP_NONE": "1"}),
         "another parameter": compiler_errors("function", {"pl_app_close": "void pl_app_close(int app)"}),
+        "another callback": compiler_errors("typedef", {"pl_progress": "typedef void pl_progress(void *arg)"}),
+        "a removed macro": compiler_errors("macro", {"PL_GONE": ""}),
         "an undeclared function": compiler_errors("function", {"pl_gone": "void pl_gone(void)"}),
     }
     for name, noticed in breaks.items():

@@ -1,13 +1,15 @@
-# What release 49fe2ed stored and offered still works. A test that uses released.py takes `compat_env` and
+# What the releases 49fe2ed and 5eb86461 stored and offered still works. A test that uses released.py takes `compat_env` and
 # `compat_depends`.
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
 compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
 compat_depends = [pleiad, simd, vaultd_sim, registryd, compat_preload]
-test('compat_stored', find_program('stored.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
-test('compat_typed', find_program('typed.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
-  protocol: 'tap', timeout: 240)
+foreach name, commits : {'stored': ['49fe2ed', '5eb86461'], 'typed': ['c95443a', '5eb86461']}
+  foreach commit : commits
+    test('compat_' + name + '_' + commit, find_program(name + '.py'), args: commit, env: compat_env,
+      depends: compat_depends, suite: 'e2e', protocol: 'tap', timeout: 240)
+  endforeach
+endforeach
 test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)
 test('compat_copies', find_program('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
@@ -27,7 +29,8 @@ test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depend
 test('compat_rebuild', find_program('rebuild.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'long'],
   protocol: 'tap', timeout: 240)
 test('compat_interface', find_program('interface.py'), args: meson.project_build_root(),
-  depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim], suite: 'e2e',
+  depends: [pleiad, simd, vaultd, vaultd_sim, registryd, witnessd, libpleiad, libpleiad_sim, locksmithd, keymakerd,
+            locksmith_oneshot, pkcs11_module, luks_plugin], suite: 'e2e',
   protocol: 'tap', timeout: 120)
 
 signed_text = executable('signed_text', 'signed_text.c', include_directories: test_inc, link_with: core_libs,

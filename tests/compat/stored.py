@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""What release 49fe2ed stored opens today, whole. write_fixture.py describes the keys. TAP."""
+"""What a release stored opens today, whole. write_fixture.py describes the keys. TAP.
+
+    stored.py COMMIT
+"""
 import json
 import os
 import sys
@@ -13,7 +16,7 @@ YEAR = 365 * 86400
 FIELDS_ONLY = (["dev", "status"], ["vault", "list"], ["vault", "status"])
 # Likewise for these fields: a receipt ends with the newest checkpoint.
 VOLATILE = {"receipt"}
-f = Folder(work, os.environ["PLEIAD"])
+f = Folder(work, os.environ["PLEIAD"], os.path.join(os.path.dirname(__file__), sys.argv[1], "stored.tar.gz"))
 
 
 def losses(old, new, values, at=""):

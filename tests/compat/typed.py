@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Typed keys and handed-over keys that commit c95443a stored still work. TAP.
+"""Typed keys and handed-over keys that earlier programs stored still work. TAP.
 
-    typed.py            opens c95443a/typed.tar.gz
-    typed.py --write    wrote it, with the programs of that commit; never write it again
+    typed.py COMMIT            opens COMMIT/typed.tar.gz
+    typed.py COMMIT --write    wrote it, with the programs of that commit; never write it again
+
+The archive of c95443a has no replicated key.
 """
 import json
 import os
@@ -15,12 +17,13 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "c95443a", "typed.tar.gz")
+ARCHIVE = os.path.join(HERE, sys.argv[1], "typed.tar.gz")
 MESSAGE = b"a message"
 # Commands whose output is the same every time, with MESSAGE as their input.
 REPEATABLE = [["sign", "--key", "ed25519"], ["mac", "--key", "hmac_sha256"],
               ["derive", "--key", "bip32_seed", "--path", "m/44'/0'"], ["key", "recover", "--key", "split"],
-              ["key", "public", "--key", "p256"], ["key", "public", "--key", "secp256k1"]]
+              ["key", "public", "--key", "p256"], ["key", "public", "--key", "secp256k1"],
+              ["sign", "--key", "replicated"], ["key", "public", "--key", "replicated"]]
 
 
 def hand_over(c, name, source, target):
@@ -38,6 +41,8 @@ def write(c):
     first, _, third = (v["vault_id"] for v in c.json("dev", "status")["vaults"])
     for kind in "ed25519", "p256", "secp256k1", "hmac_sha256", "bip32_seed", "aes256_gcm":
         c.must("key", "create", "--type", kind, "--name", kind, "--vault", first)
+    c.must("key", "create", "--type", "ed25519", "--name", "replicated", "--replicas", "3")
+    c.must("key", "rotate", "--key", "replicated")
     blobs = [c.must("wrap", "--key", "aes256_gcm", "--context", "c", stdin=MESSAGE).stdout.hex()]
     c.must("key", "rotate", "--key", "aes256_gcm")
     blobs.append(c.must("wrap", "--key", "aes256_gcm", "--context", "c", stdin=MESSAGE).stdout.hex())
@@ -64,7 +69,7 @@ def test():
         ok(f"the {name} key signs", done.returncode == 0, done.stderr)
 
 
-if sys.argv[1:] == ["--write"]:
+if sys.argv[2:] == ["--write"]:
     with Commands(work, os.environ["PLEIAD"]) as commands:
         write(commands)
 else:
