@@ -119,6 +119,17 @@ def system_include(file, name, exceptions):
     return None if pure or not file.startswith('core/') else f'core is pure and must not include <{name}>'
 
 
+def documented_order():
+    """Violations of the table in docs/ARCHITECTURE.md, which must list every layer below all that it may include."""
+    table = text('docs/ARCHITECTURE.md').partition('## Source tree')[2].partition('\n## ')[0]
+    row_of = {folder(name): number for number, cell in enumerate(re.findall(r'^\| (`.*?) \|', table, re.M))
+              for name in re.findall(r'`(.*?)`', cell)}
+    layers = {here: sees for here, sees in SEES.items() if sees is not None}
+    return [f'docs/ARCHITECTURE.md: no row for {here}' for here in layers if here not in row_of] or [
+        f'docs/ARCHITECTURE.md: {here} may include {there}, which is listed below it'
+        for here, sees in layers.items() for there in sorted(sees) if row_of[there] > row_of[here]]
+
+
 def main():
     bad, exceptions = [], Exceptions('layers')
     for file in files('.c', '.h', '.def'):
@@ -132,6 +143,7 @@ def main():
                 bad.append(f'{file}:{source.count(chr(10), 0, m.start()) + 1}: {why}')
     tap = Tap()
     tap.check('layers', bad + exceptions.errors())
+    tap.check('ARCHITECTURE lists the layers in their order', documented_order())
     tap.end()
 
 
