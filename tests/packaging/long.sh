@@ -28,11 +28,11 @@ snapshot() {
     git -C "$work/repository" -c user.name=test -c user.email=test@example.org commit -qm snapshot
 }
 
-# readme PREFIX: the README's first example, as a user without privileges.
+# The README's first example, in an empty folder and as a user without privileges.
 readme() {
     awk '/^<!-- run: first -->/ { wanted = 1 } wanted && /^```/ { inside = !inside; wanted = inside; next } inside' \
         README.md > "$root/srv/readme.sh"
-    inside "ln -s $1/share/pleiad/examples .; chown nobody .; runuser -u nobody -- bash -eu /srv/readme.sh" &&
+    inside "chown nobody .; runuser -u nobody -- bash -eu /srv/readme.sh" &&
         prints '^Good "file" signature'
 }
 
@@ -77,7 +77,7 @@ packages() {
     build_debs
     ok "a clean root is made" new_root
     ok "the command line and the simulator install" run 0 install_debs "$root" pleiad pleiad-sim openssh-client
-    ok "the README's first example runs" readme /usr
+    ok "the README's first example runs" readme
     mapfile -t all < <(sed -n 's/^Package: //p' debian/control)
     ok "all packages install together" run 0 install_debs "$root" "${all[@]}" gcc libc6-dev pkg-config systemd kmod zsh
     ok "every example compiles against them" examples /usr
@@ -137,7 +137,7 @@ source_install() {
     ok "its libraries install" run 0 in_root "$root" bash -c "apt-get -qq update && apt-get -qq install \
         --no-install-recommends ${libraries[*]} openssh-client gcc libc6-dev pkg-config lib{ssl,sodium,nghttp2}-dev \
         systemd kmod procps cryptsetup-bin && ldconfig"
-    ok "the README's first example runs without the checkout" readme /usr/local
+    ok "the README's first example runs without the checkout" readme
     ok "every example compiles against the installation" examples /usr/local
     ok "systemd accepts its units" units_verify /usr/local/lib/systemd/system /usr/local
     ok "and creates its users and folders" inside 'systemd-sysusers; systemd-tmpfiles --create --prefix=/etc/pleiad

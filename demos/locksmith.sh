@@ -1,24 +1,11 @@
 #!/usr/bin/env bash
-# ./demo locksmith: four people with real GnuPG keys hold a secret, and two of them unlock an enclave.
-# Only the Nitro hardware is simulated. A step that does not end as expected ends the demo with status 1.
-set -eu
-cd "$(dirname "$0")/../.."
-source_dir=$PWD
-. ci/setup.sh
-build=${DEMO_BUILD:-}
-if [[ -z $build ]]; then
-    install_groups check build locksmith
-    /usr/bin/python3 ci/meson.py programs
-    build=build/gcc
-fi
-build=$(realpath "$build")
-PATH=$build/tools:$build/integrations/locksmith:$build/daemons/simd:$PATH
+# locksmith: four people with GnuPG keys hold a secret, and two of them unlock an enclave
+packages=locksmith
+. "$(dirname "$0")/lib.sh"
 
-work=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-demo.XXXXXX")
 people=(Alice Bob Carol Dave Eve) pids=()
-finish() {
-    local status=$? pid person
-    trap - EXIT INT TERM
+clean_up() {
+    local pid person
     for pid in "${pids[@]}"; do
         kill "$pid" 2> /dev/null || true
         wait "$pid" 2> /dev/null || true
@@ -27,28 +14,10 @@ finish() {
         gpgconf --homedir "$work/$person" --kill gpg-agent 2> /dev/null || true
         gpgconf --homedir "$work/$person" --remove-socketdir 2> /dev/null || true
     done
-    rm -rf "$work"
-    exit "$status"
 }
-trap finish EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
-cd "$work"
-export PLEIAD_HOME=$work/.pleiad GNUPGHOME=$work/nobody PYTHONDONTWRITEBYTECODE=1
-unset PLEIAD_SIM_SOCKET PLEIAD_SIM_FD KEYMAKER_URL KEYMAKER_PCR_POLICY_JSON
+export GNUPGHOME=$work/nobody
+unset KEYMAKER_URL KEYMAKER_PCR_POLICY_JSON
 
-step() { printf '\n== %s\n' "$1"; }
-die() { printf 'FAILED: %s\n' "$1" >&2; exit 1; }
-# expect STATUS REGEX COMMAND...: shows the command and its output, and checks both status and output.
-expect() {
-    local status=$1 regex=$2 got=0
-    shift 2
-    echo "\$ $*"
-    "$@" > said 2>&1 || got=$?
-    sed 's/^/    /' said
-    [[ $got == "$status" ]] || die "the status is $got, not $status"
-    grep -qE -e "$regex" said || die "the output lacks: $regex"
-}
 as() { GNUPGHOME=$work/$1 "${@:2}"; }
 # until_true COMMAND...: waits for at most 30 seconds.
 until_true() {

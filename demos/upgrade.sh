@@ -1,47 +1,7 @@
 #!/usr/bin/env bash
-# ./demo upgrade: a disk key and a signing key survive an upgrade of every vault and then the loss of one, and the
-# application's measurement never changes. Only the hardware is simulated. An unexpected result ends it with status 1.
-set -eu
-cd "$(dirname "$0")/../.."
-source_dir=$PWD
-. ci/setup.sh
-build=${DEMO_BUILD:-}
-if [[ -z $build ]]; then
-    install_groups check build demo
-    /usr/bin/python3 ci/meson.py programs
-    build=build/gcc
-fi
-build=$(realpath "$build")
-PATH=$build/tools:$PATH
+# upgrade: a disk key and a signing key survive an upgrade of every vault, and then the loss of one
+. "$(dirname "$0")/lib.sh"
 
-work=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-demo.XXXXXX")
-finish() {
-    local status=$?
-    trap - EXIT INT TERM
-    pleiad dev down > /dev/null 2>&1 || true
-    rm -rf "$work"
-    exit "$status"
-}
-export PLEIAD_HOME=$work/.pleiad
-unset PLEIAD_SIM_SOCKET PLEIAD_SIM_FD PLEIAD_VAULT_LIST
-trap finish EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
-cd "$work"
-
-step() { printf '\n== %s\n' "$1"; }
-die() { printf 'FAILED: %s\n' "$1" >&2; exit 1; }
-quietly() { "$@" > said 2>&1 || die "$*: $(cat said)"; }
-# expect STATUS REGEX COMMAND...: shows the command and its output, and checks both status and output.
-expect() {
-    local status=$1 regex=$2 got=0
-    shift 2
-    echo "\$ $*"
-    "$@" > said 2>&1 || got=$?
-    sed 's/^/    /' said
-    [[ $got == "$status" ]] || die "the status is $got, not $status"
-    grep -qE -e "$regex" said || die "the output lacks: $regex"
-}
 app() { pleiad sim run --as billing --measured anchor.json -- pleiad "$@" --anchor anchor.json; }
 measure() { pleiad sim measure --as billing --measured anchor.json -- pleiad; }
 # vault NUMBER: the first digits of its id.
@@ -56,13 +16,13 @@ approve() {
     shown=$(pleiad profile review --key "$1" v2 2>&1)
     quietly pleiad profile promote --key "$1" --yes --seen "$(grep -oP 'seen \K[0-9a-f]{8,}' <<< "$shown" | head -1)" \
         "$(grep -oE '[0-9a-f]{64}' <<< "$shown" | head -1)"
-    echo "    the owner has promoted the new build for $1"
+    say "The owner has promoted the new build for $1."
 }
 application_works() {
     expect 0 'opens with the recovered key' app luks open --test disk.img
     app sign --key release message | cmp -s - signature || die "the signature differs"
     measure | cmp -s - billing.profile || die "the application's measurement has changed"
-    echo "    it makes the same signature, and its measurement is still $(grep -oE '[0-9a-f]{64}' billing.profile | cut -c 1-16)"
+    say "It makes the same signature, and its measurement is still $(grep -oE '[0-9a-f]{64}' billing.profile | cut -c 1-16)."
 }
 
 step "Three vaults hold an application's disk key, 2-of-3, and two of them its signing key"
@@ -106,7 +66,7 @@ for old in 1 2 3; do
     quietly pleiad luks hand-over "${move[@]}" --destroy-source disk.img
     quietly pleiad dev up --successor "$old=$((old + 3))"
 done
-echo "    the vaults of the first build are gone"
+say "The vaults of the first build are gone."
 application_works
 
 step "One of the new vaults is lost"
@@ -122,7 +82,7 @@ print(json.dumps(next(v["policy"] for v in json.load(sys.stdin) if "policy" in v
 quietly pleiad grant issue --policy current.json --profile billing-v1 --out new-grant.json
 expect 0 'now split 2-of-3' app luks reshare --grant new-grant.json --replace "$lost" disk.img
 expect 0 'old shares left: 1,' pleiad luks reshare --retire disk.img
-echo "    that share is in the lost vault, and cannot be combined with the new ones"
+say "That share is in the lost vault, and cannot be combined with the new ones."
 expect 0 . pleiad key replicate --key release --replace "$lost" --to "$(vault 7)"
 application_works
 printf '\nBoth keys have outlived every vault that they were created in.\n'

@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# What every story of ./demo begins with: the build, a temporary folder that is also the current one, and the
+# functions that print and check its steps. An unexpected result ends the story with status 1.
+#
+# A story is an executable demos/NAME.sh whose second line is `# NAME: what it shows`. Before it sources this file, it
+# may set `packages` to further groups of ci/packages.txt and `targets` to further ninja targets. Afterwards it may
+# define `clean_up` to stop what it has started besides `pleiad dev up`. DEMO_BUILD names a finished build to use.
+set -eu
+cd "$(dirname "$0")/.."
+source_dir=$PWD
+. ci/setup.sh
+if [[ -z ${DEMO_BUILD-} ]]; then
+    install_groups check build demo "${packages-}"
+    # shellcheck disable=SC2086 # a list of words
+    /usr/bin/python3 ci/meson.py programs ${targets-}
+fi
+build=$(realpath "${DEMO_BUILD:-$source_dir/build/gcc}")
+PATH=$build/tools:$build/integrations/locksmith:$build/daemons/simd:$PATH
+
+work=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-demo.XXXXXX")
+export PLEIAD_HOME=$work/.pleiad PYTHONDONTWRITEBYTECODE=1
+unset PLEIAD_SIM_SOCKET PLEIAD_SIM_FD PLEIAD_VAULT_LIST
+clean_up() { :; }
+finish() {
+    local status=$? log
+    trap - EXIT INT TERM
+    clean_up
+    if [[ $status == 0 && -n ${keep-} ]]; then exit 0; fi
+    pleiad dev down > /dev/null 2>&1 || true
+    for log in "$PLEIAD_HOME"/log/{registry,vault-*}.log; do
+        [[ $status != 1 || ! -f $log ]] || { echo "--- ${log##*/}" && tail -n 3 "$log"; }
+    done >&2
+    rm -rf "$work"
+    exit "$status"
+}
+trap finish EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+cd "$work"
+
+bold='' faint='' red='' plain='' step_number=0
+if [[ -t 1 && -z ${NO_COLOR-} && ${TERM-dumb} != dumb ]]; then
+    bold=$'\e[1m' faint=$'\e[2m' red=$'\e[31m' plain=$'\e[0m'
+fi
+# step TITLE: begins the next step.
+step() { printf '\n%s%2d  %s%s\n' "$bold" $((++step_number)) "$1" "$plain"; }
+# say SENTENCE...: explains something to the reader.
+say() { fold -s -w 112 <<< "$*" | sed 's/ $//; s/^/    /'; }
+# quote: shows its input as the output of a program.
+quote() { sed "s/^/    $faint|$plain /"; }
+die() { printf '    %sFAILED%s  %s\n' "$red" "$plain" "$1" >&2 && exit 1; }
+# quietly COMMAND...: it must succeed. Its output is left in $work/said, here and in the two functions below.
+quietly() { "$@" > "$work/said" 2>&1 || die "$*: $(cat "$work/said")"; }
+# expect_output STATUS REGEX COMMAND...: shows the command's output, and checks both status and output.
+expect_output() {
+    local status=$1 regex=$2 got=0
+    shift 2
+    "$@" > "$work/said" 2>&1 || got=$?
+    quote < "$work/said"
+    [[ $got == "$status" ]] || die "the status is $got, not $status"
+    grep -qE -e "$regex" "$work/said" || die "the output lacks: $regex"
+}
+# expect STATUS REGEX COMMAND...: the same, and shows the command first.
+expect() {
+    echo "    \$ ${*:3}"
+    expect_output "$@"
+}
