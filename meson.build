@@ -25,9 +25,6 @@ endif
 add_project_link_arguments(cc.get_supported_link_arguments([
   '-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', '-Wl,--build-id=sha1',
 ]), language: 'c')
-if get_option('ct_check')
-  add_project_arguments('-DPL_CT_CHECK', language: 'c')
-endif
 
 openssl = dependency('libcrypto', version: '>=3.0')
 libssl = dependency('libssl', version: '>=3.0')

@@ -3,6 +3,7 @@
 
 The suites of one tier run one after another. The tier `parallel` runs at the same time as the tier `check`,
 and the tier `long` after both."""
+import itertools
 import os
 import re
 import shutil
@@ -22,8 +23,8 @@ def table(name):
 
 
 def temporary(tier):
-    """A tier's TMPDIR. The name is short, because tests make sockets below it."""
-    return os.path.join(ROOT, 'build', 'par' if tier == 'parallel' else 'tmp')
+    """A tier's TMPDIR. The name is short, because tests make sockets below it. ./check may keep build/t in memory."""
+    return os.path.join(ROOT, 'build', {'check': 't/c', 'parallel': 't/p', 'long': 'tmp'}[tier])
 
 
 def mark(tier):
@@ -66,18 +67,24 @@ def kill_leftovers(tier):
     return names
 
 
-def skip_allowed(suite, reason):
-    """Is the reason in ci/skips.txt, and does its condition hold (a shell command, suite in $SUITE)?"""
-    return any(re.search(pattern, reason) and
-               subprocess.run(['bash', '-c', condition], cwd=ROOT, env={**environment(), 'SUITE': suite}).returncode == 0
-               for pattern, condition in table('skips.txt'))
+def skip_remedy(suite, reason):
+    """What makes a skipped test run. None unless ci/skips.txt has the reason and its condition holds."""
+    for pattern, condition, *remedy in table('skips.txt'):
+        if re.search(pattern, reason) and subprocess.run(['bash', '-c', condition], cwd=ROOT,
+                                                         env={**environment(), 'SUITE': suite}).returncode == 0:
+            return ''.join(remedy)
+    return None
 
 
 class Counts:
     def __init__(self, suite=''):
         self.suite = suite
-        self.passed = self.failed = self.skipped = 0
-        self.notes = []
+        self.passed = self.failed = 0
+        self.notes, self.skips = [], []  # a skip is (reason, remedy, test)
+
+    @property
+    def skipped(self):
+        return len(self.skips)
 
     def fail(self, note):
         self.failed += 1
@@ -87,7 +94,7 @@ class Counts:
         """Counts TAP; keeps the diagnostics that precede and follow a failure."""
         context, failed = [], False
         for line in lines + ['']:
-            m = re.match(r'(not )?ok\b(?:.*?# SKIP\s*(.*))?', line)
+            m = re.match(r'(not )?ok\b(?:[\s\d-]*(.*?)\s*# SKIP\s*(.*))?', line)
             if failed and not line.startswith('#'):
                 self.notes += context[:30]
                 context, failed = [], False
@@ -95,9 +102,9 @@ class Counts:
                 self.notes += context[-30:]
                 failed = True
                 self.fail(line)
-            elif m and m[2] is not None:
-                if skip_allowed(self.suite, m[2]):
-                    self.skipped += 1
+            elif m and m[3] is not None:
+                if (remedy := skip_remedy(self.suite, m[3])) is not None:
+                    self.skips.append((m[3], remedy, m[2]))
                 else:
                     self.fail(f'{line} (not in ci/skips.txt, or its condition does not hold)')
             elif m:
@@ -190,6 +197,11 @@ def choose(args):
     return [r for r in table('suites.tsv') if (r[0] in names if names else r[1] != 'long' or '--long' in args)]
 
 
+def print_skips(skips):
+    for (reason, remedy), group in itertools.groupby(sorted(skips), key=lambda skip: skip[:2]):
+        print(f'Skipped: {reason}; {remedy}'.rstrip('; '), *('    ' + test for _, _, test in group), sep='\n')
+
+
 def main(args):
     rows, total, before = choose(args), Counts(), git_status()
     os.makedirs(LOGS, exist_ok=True)
@@ -202,7 +214,8 @@ def main(args):
               *('    ' + note for note in counts.notes), sep='\n', flush=True)
         total.passed += counts.passed
         total.failed += counts.failed
-        total.skipped += counts.skipped
+        total.skips += counts.skips
+    print_skips(total.skips)
     if before == '' and git_status() != '':
         total.failed += 1
         print('The tree is not as it was:\n' + git_status())

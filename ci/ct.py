@@ -2,8 +2,9 @@
 """Constant time: the tests of suite ct under valgrind, built by gcc and clang at -O2 and -O3.
 
     ci/ct.py [CONFIG...]    of ct-gcc-O2 ct-gcc-O3 ct-clang-O2 ct-clang-O3; all without names
+    ci/ct.py gcc            in the build of ./check, whose objects are those of ct-gcc-O2
 
-A build with ct_check marks secrets as undefined memory; memcheck then reports every branch and
+The tests mark secrets as undefined memory; memcheck then reports every branch and
 every address that depends on one, and the test fails.
 """
 import sys
@@ -13,7 +14,7 @@ VALGRIND = 'valgrind -q --error-exitcode=99 --track-origins=yes'
 
 every = [c for c in CONFIGS if c.startswith('ct-')]
 wanted = sys.argv[1:] or every
-if set(wanted) - set(every):
+if set(wanted) - {*every, 'gcc'}:
     sys.exit(__doc__)
 failed = [config for config in wanted if not test(config, ['ct'], VALGRIND)]
 if failed:

@@ -3,7 +3,7 @@
 
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
     ci/meson.py product CONFIG           the same for all but tests and benchmarks
-    ci/meson.py programs [TARGET...]     what people run, linked from build/bin; says how far it is
+    ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; shows its progress
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct)
     ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
 
@@ -34,7 +34,8 @@ INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=gold -Wl,--rosegment', 
 CONFIGS = {
     'gcc': ('gcc', []),
     'clang': ('clang', ['-Ddebug=false']),
-    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED]),
+    # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
+    'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0']),
     'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED]),
     'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=1', '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
                            '-Dc_link_args=-fprofile-instr-generate']),
@@ -72,7 +73,7 @@ def configure(config, source=ROOT):
     cc, options = CONFIGS[config]
     if os.environ.get('CHECK_WERROR'):  # set by ./check; in any other build a new compiler's warning is only a warning
         # Line tables are enough for a test's backtrace, and save a quarter of the compiler's time.
-        options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dc_args=-g1'] if config == 'gcc' else [])]
+        options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dc_args=-g1', '-Dct_check=true'] if config == 'gcc' else [])]
     out = os.path.join(source, 'build', config)
     stamp = os.path.join(out, 'configured-as')
     wanted = ' '.join([cc] + options)
@@ -106,6 +107,11 @@ def programs():
     """name -> path of the programs that an installation would have, and of the examples."""
     return {os.path.basename(t['filename'][0]): t['filename'][0] for t in introspect('gcc', 'targets')
             if t['type'] == 'executable' and (t['installed'] or '/examples/' in t['filename'][0])}
+
+
+def libraries():
+    """The paths of the shared libraries and plugins that an installation would have."""
+    return [t['filename'][0] for t in introspect('gcc', 'targets') if t['type'] == 'shared library' and t['installed']]
 
 
 def link_programs():
@@ -168,7 +174,8 @@ def tap(entry):
     elif not ok:
         lines += ['# ' + line for line in (entry.get('stderr') or '').splitlines()[-40:]]
     elif not any(line.startswith('ok') for line in lines):
-        lines += [f'ok - {name}' + (' # SKIP by meson' if entry['result'] == 'SKIP' else '')]
+        reason = re.search(r'^1\.\.0 # SKIP (.*)', out, re.M)
+        lines += [f'ok - {name}' + (f' # SKIP {reason[1] if reason else "by meson"}' if entry['result'] == 'SKIP' else '')]
     return lines
 
 
@@ -241,7 +248,8 @@ def main(args):
         build_product(args[1])
         print(f'ok - {args[1]} builds the product')
     elif args[:1] == ['programs']:
-        build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in programs().values()), *args[1:])
+        paths = [*programs().values(), *libraries()]
+        build_aloud('gcc', *(os.path.relpath(path, folder('gcc')) for path in paths), *args[1:])
         link_programs()
     elif len(args) >= 2 and args[0] == 'test' and args[1] in CONFIGS:
         sys.exit(not test(args[1], args[2:]))

@@ -33,7 +33,7 @@ units_of() {
 
 # Installs what is missing; says what it does, and does nothing when nothing is missing.
 install_groups() {
-    local missing units=() sudo=''
+    local missing units=() options=() sudo=''
     mapfile -t missing < <(missing_packages "$@")
     [[ ${#missing[@]} == 0 ]] && return
     if [[ $(id -u) != 0 ]]; then
@@ -41,6 +41,11 @@ install_groups() {
         sudo='sudo'
     fi
     echo "Installing ${missing[*]}" >&2
+    [[ -n ${apt_is_updated-} ]] || $sudo apt-get update -qq >&2 < /dev/null ||
+        { echo "Could not update the package lists to install: ${missing[*]}" >&2; exit 1; }
+    apt_is_updated=1
+    # A machine of continuous integration is discarded afterwards, so dpkg need not sync each file.
+    [[ -z ${CI-} ]] || options=(-o Dpkg::Options::=--force-unsafe-io)
     [[ -d /run/systemd/system ]] && mapfile -t units < <(units_of "${missing[@]}")
     (
         set -o pipefail
@@ -48,8 +53,8 @@ install_groups() {
             $sudo systemctl -q mask --runtime "${units[@]}"
             trap '$sudo systemctl -q unmask --runtime "${units[@]}"; $sudo systemctl -q disable "${units[@]}"' EXIT
         fi
-        { $sudo apt-get update -qq && $sudo env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -qqy --no-install-recommends "${missing[@]}"; } 2>&1 </dev/null |
+        $sudo env DEBIAN_FRONTEND=noninteractive \
+            apt-get install -qqy --no-install-recommends "${options[@]}" "${missing[@]}" 2>&1 </dev/null |
             sed -u '/^(Reading\|^Selecting\|^Preparing\|^Unpacking/d' >&2
     ) || { echo "Could not install: ${missing[*]}" >&2; exit 1; }
 }

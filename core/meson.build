@@ -1,4 +1,6 @@
 # One static library a folder, in the order of their dependencies: a folder links only what it may.
+# The loops in which tests spend their time are optimised even when the rest of a sanitized build is not.
+hot_args = get_option('b_sanitize') != 'none' and get_option('optimization') == '0' ? ['-O1'] : []
 subdir('base')
 subdir('crypto')
 subdir('api')

@@ -93,14 +93,15 @@ static void keep(void *p)
 struct pl_span test_file(const char *path)
 {
     FILE *f = path ? fopen(path, "rb") : NULL;
-    uint8_t *p = f ? malloc(1 << 24) : NULL;
+    static uint8_t *room; /* kept, because ASan takes milliseconds to allocate this much */
+    room = room ? room : malloc(1 << 24);
+    uint8_t *p = f ? room : NULL;
     size_t n = p ? fread(p, 1, 1 << 24, f) : 0;
     if (f)
         fclose(f);
     uint8_t *exact = p ? malloc(n ? n : 1) : NULL; /* the exact size, so that ASan sees overreads */
     if (exact)
         memcpy(exact, p, n);
-    free(p);
     keep(exact);
     return pl_span(exact, n);
 }

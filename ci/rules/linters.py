@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits."""
+"""Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
+
+With --quick, as in ./check, clang's analyzer follows fewer paths through each function.
+"""
 import json
 import os
 import re
@@ -14,6 +17,11 @@ from rule import Tap, files
 BUILD = Path('build/gcc').absolute()
 # For headers, and for sources that only another configuration compiles.
 DEFAULT_FLAGS = ['-I.', '-Icore', '-Iinclude', '-Itests', '-D_GNU_SOURCE', '-DPL_VERSION=""', '-DPL_SOURCE_ROOT=""']
+# Starting clang-tidy costs as much as checking a header, so a quick run gives each process several files. The valist
+# checks of clang 14 keep state from one file to the next, and are left out.
+QUICK_FILES = 12
+QUICK_OPTIONS = ['--checks=-clang-analyzer-valist.*',
+                 *(f'--extra-arg={word}' for word in ('-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=4000'))]
 
 
 def run(command: list[str]) -> list[str]:
@@ -46,12 +54,17 @@ def compile_flags() -> dict[str, list[str]]:
     return flags
 
 
-def clang_tidy(names: list[str]) -> list[list[str]]:
+def clang_tidy(names: list[str], quick: bool) -> list[list[str]]:
     flags = compile_flags()
     # A header may need the include folders of any library.
     libraries = sorted({flag for own in flags.values() for flag in own if flag.startswith('-I/usr/')})
-    return [['clang-tidy-14', '--quiet', name, '--', '-xc', '-std=gnu17', '-w', '-fno-caret-diagnostics',
-             *flags.get(name, DEFAULT_FLAGS + libraries)] for name in names]
+    groups: dict[tuple[str, ...], list[str]] = {}
+    for name in names:
+        groups.setdefault(tuple(flags.get(name, DEFAULT_FLAGS + libraries)), []).append(name)
+    size, options = (QUICK_FILES, QUICK_OPTIONS) if quick else (1, [])
+    return [['clang-tidy-14', '--quiet', *options, *group[at:at + size],
+             '--', '-xc', '-std=gnu17', '-w', '-fno-caret-diagnostics', *own]
+            for own, group in groups.items() for at in range(0, len(group), size)]
 
 
 def is_python(name: str) -> bool:
@@ -80,7 +93,7 @@ def main() -> None:
     names = [name for name in files() if name not in unlinted]
     python = [name for name in names if is_python(name)]
     linters = {
-        'clang-tidy': clang_tidy([name for name in names if name.endswith(('.c', '.h'))]),
+        'clang-tidy': clang_tidy([name for name in names if name.endswith(('.c', '.h'))], '--quick' in sys.argv),
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
         'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
         **web(names),

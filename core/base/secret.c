@@ -1,9 +1,6 @@
 #include "base/secret.h"
 
 #include <string.h>
-#ifdef PL_CT_CHECK
-#include <valgrind/memcheck.h>
-#endif
 
 bool pl_ct_eq(const uint8_t *a, const uint8_t *b, size_t n)
 {
@@ -64,10 +61,5 @@ void pl_arena_release(struct pl_arena *a, size_t mark)
     a->used = mark;
 }
 
-#ifdef PL_CT_CHECK
-void pl_ct_poison(const void *p, size_t n) { (void)VALGRIND_MAKE_MEM_UNDEFINED(p, n); }
-void pl_ct_declassify(const void *p, size_t n) { (void)VALGRIND_MAKE_MEM_DEFINED(p, n); }
-#else
-void pl_ct_poison(const void *p, size_t n) { (void)p, (void)n; }
-void pl_ct_declassify(const void *p, size_t n) { (void)p, (void)n; }
-#endif
+__attribute__((weak)) void pl_ct_poison(const void *p, size_t n) { (void)p, (void)n; }
+__attribute__((weak)) void pl_ct_declassify(const void *p, size_t n) { (void)p, (void)n; }

@@ -25,8 +25,8 @@ void pl_arena_trim(struct pl_arena *a, const uint8_t *p, size_t n);
 size_t pl_arena_mark(const struct pl_arena *a);
 void pl_arena_release(struct pl_arena *a, size_t mark); /* wipes [mark, used) */
 
-/* Valgrind's view of secrecy, for the constant-time suite: no-ops unless built with PL_CT_CHECK.
- * PL_DECLASSIFY marks bytes that are public by design; each use says why. */
+/* Valgrind's view of secrecy, for the constant-time suite: no-ops that tests/ct/ct.h replaces.
+ * pl_ct_declassify marks bytes that are public by design; each use says why. */
 void pl_ct_poison(const void *p, size_t n);
 void pl_ct_declassify(const void *p, size_t n);
 

@@ -1,6 +1,6 @@
 /* Constant-time tests: secrets are marked as undefined memory, and valgrind's memcheck reports each
  * branch and each address that depends on undefined memory. Built with -Dct_check=true and run
- * under valgrind (ci/ct.py); elsewhere every test fails, for it would see nothing.
+ * under valgrind (ci/ct.py); elsewhere every test is skipped, for it would see nothing.
  *
  *     TEST(x) { CT_BEGIN(); ct_secret(key, n); work(key); CT_END(); CHECK(ct_is_secret(out, n)); }
  *
@@ -13,8 +13,16 @@
 
 #include <valgrind/memcheck.h>
 
+/* These replace the weak no-ops of core/base/secret.c, so the tests run the objects that ship.
+ * Only one file of a program may include this header. */
+void pl_ct_poison(const void *p, size_t n) { (void)VALGRIND_MAKE_MEM_UNDEFINED(p, n); }
+void pl_ct_declassify(const void *p, size_t n) { (void)VALGRIND_MAKE_MEM_DEFINED(p, n); }
+
 #define CT_BEGIN()                                                                                 \
-    NEED(CHECK(RUNNING_ON_VALGRIND));                                                              \
+    if (!RUNNING_ON_VALGRIND) {                                                                    \
+        test_skip("it needs Valgrind; run ci/ct.py");                                              \
+        return;                                                                                    \
+    }                                                                                              \
     unsigned long ct_errors_before = VALGRIND_COUNT_ERRORS
 #define CT_END() CHECK(VALGRIND_COUNT_ERRORS == ct_errors_before)
 
