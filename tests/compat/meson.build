@@ -18,6 +18,10 @@ test('compat_history', find_program('history.py'), env: compat_env, depends: com
   protocol: 'tap', timeout: 240)
 test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
+test('compat_post_quantum', find_program('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,
+  depends: compat_depends, suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 test('compat_unfinished', find_program('unfinished.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 test('compat_small_files', find_program('small_files.py'), env: compat_env + {'AGE_PLUGIN': age_plugin.full_path()},

@@ -347,6 +347,24 @@ TEST(a_relay_cannot_withhold_the_hybrid_key)
     stop();
 }
 
+/* The file is a create request for this target: the share of new_share(40) in a hybrid parcel. */
+TEST(a_parcel_of_commit_70870e05_opens)
+{
+    struct pl_api_released m;
+    const struct pl_span file = test_file(PL_SOURCE_ROOT "/tests/compat/70870e05/parcel.json");
+    start(MUTABLE NO_QUOTA);
+    CHECK(snprintf(create_body, sizeof(create_body), "%.*s", (int)file.n, (const char *)file.p) >
+          0);
+    if (!pl_has_post_quantum(target.c)) {
+        CHECK_ERR(receive(&target), NO_POST_QUANTUM);
+    } else if (CHECK_OK(receive(&target))) {
+        CHECK_OK(world_call(&target, &app, "POST", world_path(&target, "/export"), NULL, NULL));
+        read_answer(&target, PL_API_released, &m);
+        CHECK(m.share.n == 40 && m.share.p[39] == 1);
+    }
+    stop();
+}
+
 static void require_post_quantum(struct world *w)
 {
     struct pl_config *before = pl_vault_config(w->vault);
