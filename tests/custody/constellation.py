@@ -13,8 +13,8 @@ def vaults():
     return {v['vault_id']: v for v in json.loads(run(PLEIAD, 'dev', 'status', '--json').stdout)['vaults']}
 
 
-def holders(name):
-    file = json.loads(read(f'.pleiad/keys/{name}.key'))
+def holders(name, folder='.pleiad'):
+    file = json.loads(read(f'{folder}/keys/{name}.key'))
     return [v['vault_id'] for v in file.get('descriptor', file)['vaults']]
 
 

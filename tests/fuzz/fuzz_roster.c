@@ -1,0 +1,60 @@
+/* Requests for a roster, and chains of rosters. A roster that loads has an administrator's quorum
+ * that it can reach, and loads again as the same one. A chain only ever grows in its serial. */
+#include "fuzz.h"
+
+#include "client/team/request.h"
+
+#include <string.h>
+
+static void check_roster(struct pl_crypto *crypto, const struct pl_roster *r)
+{
+    struct pl_roster *again PL_CLEANUP(pl_roster_cleanup) = NULL;
+    uint32_t admins = 0;
+    for (size_t i = 0; i < r->m.members.n; i++) {
+        FUZZ_CHECK(pl_roster_named(r, pl_span_str(r->member[i].name)) == &r->member[i]);
+        admins |= r->member[i].admin_bit;
+    }
+    FUZZ_CHECK(pl_roster_is_quorum(r, admins) && !pl_roster_is_quorum(r, 0));
+    FUZZ_CHECK(pl_roster_same_admins(r, r) && pl_roster_follows(r, r) != PL_OK);
+    FUZZ_CHECK(pl_roster_load(&again, crypto, r->text, NULL) == PL_OK);
+    FUZZ_CHECK(memcmp(again->sha256, r->sha256, sizeof(r->sha256)) == 0);
+}
+
+static void read_request(struct pl_crypto *crypto, struct pl_span text)
+{
+    struct pl_roster_request r PL_CLEANUP(pl_roster_request_free) = {0};
+    if (pl_roster_request_read(&r, crypto, text) != PL_OK)
+        return;
+    check_roster(crypto, r.next);
+    FUZZ_CHECK(pl_roster_descends(r.current, r.next) == PL_OK);
+    for (size_t i = 0; i + 1 < r.display.n; i++)
+        FUZZ_CHECK(r.display.p[i] >= ' ' || r.display.p[i] == '\n');
+}
+
+static void read_chain(struct pl_crypto *crypto, struct pl_span text)
+{
+    struct pl_chain chain PL_CLEANUP(pl_chain_free) = {0};
+    struct pl_span one;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(text, "rosters"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &one);) {
+        struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
+        if (pl_roster_load(&r, crypto, one, NULL) == PL_OK && pl_chain_extend(&chain, r) == PL_OK)
+            check_roster(crypto, r);
+    }
+    for (size_t i = 0; i < chain.n; i++)
+        FUZZ_CHECK(pl_roster_follows(i ? chain.roster[i - 1] : NULL, chain.roster[i]) == PL_OK);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct pl_crypto *crypto;
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(size + 1);
+    if (!crypto)
+        FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
+    if (pl_jcs(&canonical, pl_span(data, size)) != PL_OK)
+        return 0;
+    (pl_is_roster_request(pl_wr_span(&canonical)) ? read_request
+                                                  : read_chain)(crypto, pl_wr_span(&canonical));
+    return 0;
+}

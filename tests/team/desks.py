@@ -1,0 +1,112 @@
+"""A team with a development constellation. Ann's folder is the default one, and each other member has their own."""
+import hashlib
+import json
+import os
+import signal
+import sys
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from contextlib import contextmanager
+
+from cryptography.hazmat.primitives import serialization
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custody'))
+from constellation import (PLEIAD, Agent, end, holders, ok, play, pleiad, read, run, said, stop, until,  # noqa: E402,F401
+                           vaults, write)
+
+
+def folder(member):
+    return '.pleiad' if member == 'ann' else member
+
+
+def key_of(member):
+    return folder(member) + '/identity.pem'
+
+
+def at(member, *args, **more):
+    return run(PLEIAD, *args, env={'PLEIAD_HOME': folder(member)}, **more)
+
+
+def does(member, *args, **more):
+    return pleiad(*args, env={'PLEIAD_HOME': folder(member)}, **more)
+
+
+def refused(name, done, *causes):
+    ok(name, done.returncode != 0 and all(cause in said(done) for cause in causes), done.returncode, said(done))
+
+
+def join(member):
+    pleiad('join', 'invitation.json', '--dir', member, '--no-passphrase')
+    return f'{member}={key_of(member)}.pub'
+
+
+def found(*options):
+    """Ann, Ben and Cy are administrators, and two of them are the quorum."""
+    pleiad('team', 'init', 'ann', '--no-passphrase')
+    pleiad('dev', 'up', *options)
+    pleiad('team', 'invite', '--out', 'invitation.json')
+    change('add', '--role', 'admin', '--quorum', '2', join('ben'), join('cy'))
+
+
+def change(*args):
+    return pleiad('team', *args, '--sign-with', key_of('ben'))
+
+
+def policy_of(name):
+    return json.loads(pleiad('policy', 'show', '--key', name, '--json'))[0]['policy']
+
+
+def policy_file(document):
+    return write('policy.json', json.dumps(document))
+
+
+def send(number, *to):
+    for vault in to:
+        os.kill(vault['vault_pid'], number)
+
+
+@contextmanager
+def paused(vault_ids):
+    """These vaults neither send nor answer."""
+    chosen = [vault for vault_id, vault in vaults().items() if vault_id in vault_ids]
+    send(signal.SIGSTOP, *chosen)
+    try:
+        yield
+    finally:
+        send(signal.SIGCONT, *chosen)
+
+
+# ---- Rosters, as a program that is not ours would read and write them
+
+def canonical(value):
+    return json.dumps(value, sort_keys=True, separators=(',', ':'))
+
+
+def digest(roster):
+    return hashlib.sha256(canonical(roster).encode()).hexdigest()
+
+
+def b64u(data):
+    return urlsafe_b64encode(data).decode().rstrip('=')
+
+
+def unb64u(text):
+    return urlsafe_b64decode(text + '==')
+
+
+def private_key(member):
+    return serialization.load_pem_private_key(read(key_of(member)).encode(), None)
+
+
+def http(endpoint, path, body=None):
+    sending = ['-X', 'PUT', '-H', 'content-type: application/json', '--data-binary', '@-'] if body else []
+    done = run('curl', '--silent', '--insecure', '--http2', *sending, f'https://{endpoint}{path}',
+               input=json.dumps(body) if body else '')
+    return json.loads(done.stdout)
+
+
+def chain_at(vault):
+    return http(vault['endpoint'], '/v1/team/rosters/1')['rosters']
+
+
+def serial_at(vault):
+    return chain_at(vault)[-1]['roster']['serial']

@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""Who creates, widens and moves a team's keys."""
+import json
+
+from desks import (Agent, at, change, does, end, found, holders, join, key_of, ok, play, pleiad, policy_file, policy_of, refused,
+                   run, said, vaults, write)
+
+ZEROS = '0' * 64
+KEYS = '.pleiad/keys/'
+
+
+def create(member, name, *options):
+    return at(member, 'key', 'create', '--type', 'ed25519', '--name', name, *options)
+
+
+def signs(member, name, *options):
+    return at(member, 'sign', '--key', f'{KEYS}{name}.key', '--json', *options, 'message').returncode == 0
+
+
+def approved(op, name, *options):
+    """Ann asks, and Ben agrees."""
+    request = f'{op}-{name}'
+    pleiad('approval', 'request', '--op', op, '--key', name, *options, '--out', request)
+    does('ben', 'approval', 'sign', '--yes', request, '--out', request + '.signed')
+    return '--approval', request + '.signed'
+
+
+def roles():
+    change('add', '--group', 'jobs', join('ci'))
+    change('add', '--role', 'creator', join('dev'))
+    refused('a user creates no key', create('ci', 'mine'), 'TEAM_ROLE')
+    join('stranger')
+    refused('nor does somebody who has only the invitation', create('stranger', 'mine'), 'TEAM_MEMBER')
+    done = create('dev', 'build')
+    ok('a creator does, with three replicas', done.returncode == 0 and len(holders('build', 'dev')) == 3, said(done))
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'release')
+    ok('only its creator uses a new key', signs('ann', 'release') and not signs('ben', 'release'))
+
+
+def groups():
+    policy = policy_of('release')
+    policy['principals']['clients']['jobs'] = {'kind': 'team', 'group': 'jobs', 'team': ZEROS}
+    policy['operations'].append({'id': 'jobs', 'to': ['clients/jobs'], 'allow': ['sign']})
+    setting = ('policy', 'set', '--yes', '--key', 'release', policy_file(policy))
+    refused('a wider policy needs the quorum', at('ann', *setting), 'takes 2 administrators')
+    pleiad(*setting, *approved('update-policy', 'release', '--policy', 'policy.json'))
+    ok('with it, a group signs', signs('ci', 'release') and not signs('dev', 'release'))
+    change('remove', '--group', 'jobs', 'ci')
+    change('add', '--group', 'jobs', 'dev')
+    ok('the roster decides who is in it', signs('dev', 'release') and not signs('ci', 'release'))
+    policy['operations'].pop()
+    does('cy', 'policy', 'set', '--yes', '--key', KEYS + 'release.key', policy_file(policy))
+    ok('one administrator takes a right away', not signs('dev', 'release'))
+    does('cy', 'key', 'freeze', '--key', KEYS + 'release.key')
+    refused('or freezes a key, but does not unfreeze it', at('ann', 'key', 'unfreeze', '--key', 'release'),
+            'takes 2 administrators')
+    pleiad('key', 'unfreeze', '--key', 'release', *approved('unfreeze', 'release'))
+    ok('the quorum does', signs('ann', 'release'))
+
+
+def lost_key():
+    pleiad('join', 'invitation.json', '--dir', 'laptop', '--no-passphrase')
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'shared', '--policy', policy_file(member_policy('dev')))
+    change('add', f'dev={key_of("laptop")}.pub')
+    ok('a member\'s rights follow their new key', signs('laptop', 'shared') and not signs('dev', 'shared'))
+
+
+def member_policy(member):
+    policy = policy_of('release')
+    policy['principals']['clients']['ann']['member'] = member
+    return policy
+
+
+def consent():
+    policy = policy_of('release')
+    policy['mutability'] = {guard: {'by': ['clients/ann']} for guard in policy['mutability']}
+    refused('one administrator cannot create a key that they could widen alone',
+            create('ann', 'own', '--policy', policy_file(policy)), 'TEAM_CONSENT')
+    policy = policy_of('release')
+    outsider = json.loads(pleiad('join', 'invitation.json', '--dir', 'stranger', '--json'))['spki_sha256']
+    policy['principals']['clients']['ann'] = {'kind': 'key', 'spki_sha256': outsider}
+    refused('nor one for a key that no roster could revoke', create('ann', 'own', '--policy', policy_file(policy)),
+            'TEAM_CONSENT')
+    policy = member_policy('ci')
+    policy['principals']['clients']['outsider'] = {'kind': 'key', 'spki_sha256': outsider}
+    policy['operations'][0]['to'].append('clients/outsider')
+    policy['lifecycle'] = {'replicas': 1}
+    change('add', '--policy', policy_file(policy), 'job')
+    options = ('--policy', 'policy.json', '--replicas', '1')
+    refused('an approved policy is not for an administrator', create('ann', 'job', *options), 'TEAM_CONSENT')
+    done = create('ci', 'job', *options)
+    ok('but for its own clients', done.returncode == 0, said(done))
+    change('remove', '--policy', 'job')
+    ok('until the approval is withdrawn', create('ci', 'job2', *options).returncode != 0)
+    change('remove', 'ci')
+    ok('no roster affects a principal that names a key',
+       at('stranger', 'sign', '--key', 'ci/keys/job.key', '--json', 'message').returncode == 0)
+
+
+def shares():
+    pleiad('key', 'split', '--name', 'secret', '-k', '2', '-n', '3', input='the secret')
+    source, spare = holders('secret')[0], next(v for v in vaults() if v not in holders('secret'))
+    moving = ('key', 'hand-over', '--key', 'secret', '--from', source, '--to', spare)
+    refused('one administrator cannot choose where a share goes', at('ann', *moving), 'takes 2 administrators')
+    at('ann', *moving, '--abort')
+    ok('the secret is unharmed', pleiad('key', 'recover', '--key', 'secret') == 'the secret')
+
+
+def lost_vault():
+    lost = next(v for v in holders('secret') if v in holders('release'))
+    pleiad('dev', 'up', '--replace', str(vaults()[lost]['number']), '--sign-with', key_of('ben'))
+    done = at('ann', 'repair', '--key', 'release')
+    ok('one administrator replaces a replica in a vault that the roster has dropped',
+       done.returncode == 0 and len(set(holders('release')) & set(vaults())) == 3, said(done))
+    done = at('ann', 'repair', '--key', 'secret')
+    ok('whoever may export a secret replaces its lost share', done.returncode == 0
+       and set(holders('secret')) <= set(vaults()) and pleiad('key', 'recover', '--key', 'secret') == 'the secret', said(done))
+
+
+def ssh_keys():
+    agent = Agent('untold')
+    ok('a member\'s agent offers no key over SSH by default', 'release' not in run('ssh-add', '-L', env=agent.env).stdout
+       and agent.events('ssh-keys-unset') and agent.stop())
+    agent = Agent('told', '--ssh-keys', 'release')
+    ok('but those that it is told to', 'release' in run('ssh-add', '-L', env=agent.env).stdout and agent.stop())
+
+
+def test():
+    found()
+    write('message', 'text')
+    for case in roles, groups, lost_key, consent, shares, lost_vault, ssh_keys:
+        case()
+
+
+play(test, end)
