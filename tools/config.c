@@ -457,7 +457,8 @@ static void tell_next(const struct making *m, const struct pl_config *next)
         tool_note(t, "configuration root, for profiles that pin it: %s", root);
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         if (memcmp(old->belief[i], next->belief[i], 32) != 0) {
-            tool_note(t, "%s will be frozen until their owners unfreeze them", keys[i]);
+            tool_note(t, "%s will be frozen until their owners unfreeze them%s", keys[i],
+                      old->authority.is_team ? ", except those that the team alone owns" : "");
             if (m->out_freezes)
                 *m->out_freezes = true;
         }

@@ -715,6 +715,8 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
         return nothing;
     if (c->serves_blob)
         return left(PL_LEFT_BLOB, c);
+    if (c->retained && pl_copy_is_live(c) && !may_serve(c))
+        return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
         return remove_copy(c, p->destroys);
     if (c->state == PL_COPY_ACTIVE && !has_failed(c, PL_DO_FREEZE) && survivors(p, c) >= p->needed)

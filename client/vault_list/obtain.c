@@ -107,7 +107,12 @@ static pl_err read_saved(struct search *s)
     snprintf(s->saved, sizeof(s->saved), "%.4000s/vault-list.%s.seen", s->app->list_folder, owner);
     if (s->anchor->team)
         PL_TRY(pl_team_chain_path(s->saved, s->app->list_folder, s->anchor->owner_sha256));
-    (void)!load(&list, s, s->saved);
+    /* An application's copy is only a cache. In a member's folder it may be the only one. */
+    const pl_err e = load(&list, s, s->saved);
+    if (e != PL_OK && s->anchor->team && s->anchor->is_folders) {
+        pl_app_say(s->app, s->saved, "`pleiad join` replaces this file");
+        return e;
+    }
     s->stored = list ? list->m.serial : 0;
     return consider(s, &list);
 }
@@ -170,6 +175,27 @@ static bool has_required_roster(const struct search *s)
 }
 
 /* Sets s->why to PL_OK if the anchor's list is current. It may instead adopt a newer one. */
+/* Whether the anchor's terms exclude the list, so that no vault need be asked. */
+static bool is_excluded(struct search *s)
+{
+    const struct pl_api_vault_list *m = &s->anchor->list->m;
+    const bool expired = m->has_not_after && pl_time_before(pl_app_now(), m->not_after) != PL_TRUE;
+    if (expired || m->serial < s->terms.min_serial) {
+        s->why = PL_FAIL(VAULT_LIST_OLD);
+        snprintf(s->detail, sizeof(s->detail), "list %llu %s", (unsigned long long)m->serial,
+                 expired ? "has expired" : "is below the anchor's minimum serial");
+        return true;
+    }
+    if (!has_required_roster(s) || m->vaults.n == 0) {
+        s->why = m->vaults.n ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_NONE);
+        snprintf(s->detail, sizeof(s->detail), "roster %llu %s", (unsigned long long)m->serial,
+                 m->vaults.n ? "does not descend from the one that the anchor names"
+                             : "lists no vault");
+        return true;
+    }
+    return false;
+}
+
 static pl_err confirm(struct search *s)
 {
     const struct pl_api_vault_list *m = &s->anchor->list->m;
@@ -178,20 +204,8 @@ static pl_err confirm(struct search *s)
     PL_REQUIRE(b, NO_MEMORY);
     for (size_t i = 0; i < m->vaults.n; i++)
         add_address(s, pl_span_str(m->vaults.v[i].endpoint));
-    const bool expired = m->has_not_after && pl_time_before(pl_app_now(), m->not_after) != PL_TRUE;
-    if (expired || m->serial < s->terms.min_serial) {
-        s->why = PL_FAIL(VAULT_LIST_OLD);
-        snprintf(s->detail, sizeof(s->detail), "list %llu %s", (unsigned long long)m->serial,
-                 expired ? "has expired" : "is below the anchor's minimum serial");
+    if (is_excluded(s))
         return PL_OK;
-    }
-    if (!has_required_roster(s) || m->vaults.n == 0) {
-        s->why = m->vaults.n ? PL_FAIL(ROSTER_FORK) : PL_FAIL(ROSTER_NONE);
-        snprintf(s->detail, sizeof(s->detail), "roster %llu %s", (unsigned long long)m->serial,
-                 m->vaults.n ? "does not descend from the one that the anchor names"
-                             : "lists no vault");
-        return PL_OK;
-    }
     b->anchor = s->anchor;
     b->places = pl_anchor_places(s->anchor, b->place);
     b->enough = m->quorum;

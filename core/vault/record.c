@@ -98,13 +98,23 @@ bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
     return r->birth.has_sponsor && memcmp(r->birth.sponsor, key, 32) == 0;
 }
 
+/* A team can consent only in a vault whose authority it is, and it stays that authority. So its
+ * quorum has signed every later configuration, and need not accept it again for each key. */
+static bool is_authoritys(const struct record *r)
+{
+    const struct pl_policy *p = r->policy->policy;
+    const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    return r->accepted != 0 && (owners & (owners - 1)) == 0 && (r->birth.consents & owners) &&
+           pl_policy_principal(p, (size_t)__builtin_ctzll(owners))->kind == PL_KIND_TEAM;
+}
+
 bool pl_record_stale(const struct record *r, const uint64_t since[static PL_BELIEFS])
 {
     bool stale = false;
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         stale |= (r->accepted < since[i] || r->accepted == 0) &&
                  pl_policy_hangs_on(r->policy->policy, (enum pl_belief)i);
-    return stale;
+    return stale && !is_authoritys(r);
 }
 
 enum pl_state pl_record_state(const struct record *r, const uint64_t since[static PL_BELIEFS])

@@ -140,7 +140,7 @@ static pl_err list_identities(struct pl_wr *out, const struct agent_client *c)
     }
     if (!c->agent->config->ssh_keys)
         pl_event(PL_LOG_WARN, "ssh-keys-unset", "uid", pl_num(c->user), "text",
-                 "an agent that is not the owner offers only the keys that --ssh-keys names", NULL);
+                 "the agent of a team's member offers only the keys that --ssh-keys names", NULL);
     if (n < offered.n)
         pl_event(PL_LOG_WARN, "ssh-list-truncated", "uid", pl_num(c->user), "listed", pl_num(n),
                  "keys", pl_num(offered.n), "first_omitted", offered.at[n]->name, "text",

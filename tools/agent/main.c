@@ -4,6 +4,7 @@
 #include "tools/console/send.h"
 #include "tools/input/input.h"
 #include "tools/noun_main.h"
+#include "pleiad/team.h"
 
 #include <limits.h>
 #include <pwd.h>
@@ -137,6 +138,9 @@ static bool acts_as_owner(const struct tool *t)
     return !tool_text(t, "anchor") && !tool_text(t, "identity") && !tool_text(t, "token");
 }
 
+/* A team's folder may be that of a server, whose keys are not all meant for SSH. */
+static bool offers_every_key(const struct tool *t) { return !pl_team_is_folder(folder_of(t)); }
+
 int tool_agent_run(struct tool *t)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = {0};
@@ -150,7 +154,7 @@ int tool_agent_run(struct tool *t)
                              .deadline_ms = (unsigned)tool_number(t, "deadline", 0)),
         .new_key = PL_HSM_KEY_SPEC(.replicas = tool_number(t, "replicas", 0)),
         .grant_file = tool_text(t, "grant"),
-        .ssh_keys = tool_text(t, "ssh-keys") ?: (acts_as_owner(t) ? "*" : NULL),
+        .ssh_keys = tool_text(t, "ssh-keys") ?: (offers_every_key(t) ? "*" : NULL),
         .kms_key = tool_text(t, "kms-key"),
         .listen = tool_text(t, "listen"),
         .token_file = tool_text(t, "listen-token"),

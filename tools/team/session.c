@@ -81,6 +81,17 @@ static pl_err absolute_name(char out[static PATH_MAX], const char *name)
     return PL_OK;
 }
 
+/* The key that the folder has or names, and otherwise a new one. */
+static pl_err own_key(char name[static PATH_MAX], const struct tool *t, const struct tool_home *h)
+{
+    PL_TRY(pl_folder_key_name(name, h->dir));
+    if (pl_team_is_folder(h->dir) && (!pl_signing_key_names_file(name) || tool_exists(name)))
+        return PL_OK;
+    tool_path(name, h, "identity.pem");
+    PL_TRY(tool_exists(name) ? PL_OK : tool_person_key_new(name, tool_flag(t, "no-passphrase")));
+    return pl_team_set_identity(h->dir, NULL);
+}
+
 int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX],
                     size_t *out_n)
 {
@@ -89,16 +100,7 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
     if (given && strstr(given, "pin-value="))
         return tool_usage(t,
                           "the key's name is stored, so it cannot contain a PIN; use pin-source");
-    pl_err e = given ? absolute_name(name, given) : PL_OK;
-    if (!given && pl_team_is_folder(h->dir))
-        e = pl_folder_key_name(name, h->dir);
-    else if (!given)
-        tool_path(name, h, "identity.pem");
-    if (e == PL_OK && !given && pl_signing_key_names_file(name) && !tool_exists(name)) {
-        tool_path(name, h, "identity.pem");
-        e = tool_exists(name) ? PL_OK : tool_person_key_new(name, tool_flag(t, "no-passphrase"));
-        e = e == PL_OK ? pl_team_set_identity(h->dir, NULL) : e;
-    }
+    pl_err e = given ? absolute_name(name, given) : own_key(name, t, h);
     if (e == PL_OK)
         e = pl_public_key_read(spki, out_n, name);
     if (e == PL_OK && given)

@@ -208,9 +208,8 @@ def reloads(agent, event='reloaded'):
 
 def daemons(ssh_agent_process):
     agent = Agent('untold', '--identity', uri('ed25519'))
-    ok('an agent with its own identity offers no key over SSH by default',
-       offered(agent) == [] and not ssh_signs(agent, 'release') and agent.events('ssh-keys-unset'), read(agent.log))
-    ok('but serves Transit from its token, also after a reload',
+    ok('an agent signs over SSH with an identity in a token', ssh_signs(agent, 'release'), read(agent.log))
+    ok('it serves Transit from its token, also after a reload',
        reloads(agent) and agent.put('sign/release', input='')[0] == 200 and agent.stop(), read(agent.log))
 
     write('once', read('passphrase'))
