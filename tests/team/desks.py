@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from cryptography.hazmat.primitives import serialization
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custody'))
-from constellation import (PLEIAD, Agent, end, holders, ok, play, pleiad, read, run, said, stop, until,  # noqa: E402,F401
-                           vaults, write)
+from constellation import (PLEIAD, Agent, end, holders, ok, play, pleiad, read, run, said, stop,  # noqa: E402,F401
+                           until, vaults, write)
 
 
 def folder(member):

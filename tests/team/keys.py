@@ -2,8 +2,8 @@
 """Who creates, widens and moves a team's keys."""
 import json
 
-from desks import (Agent, at, change, does, end, found, holders, join, key_of, ok, play, pleiad, policy_file, policy_of, refused,
-                   run, said, vaults, write)
+from desks import (Agent, at, change, does, end, found, holders, join, key_of, ok, play, pleiad, policy_file,
+                   policy_of, refused, run, said, vaults, write)
 
 ZEROS = '0' * 64
 KEYS = '.pleiad/keys/'
@@ -114,13 +114,14 @@ def lost_vault():
        done.returncode == 0 and len(set(holders('release')) & set(vaults())) == 3, said(done))
     done = at('ann', 'repair', '--key', 'secret')
     ok('whoever may export a secret replaces its lost share', done.returncode == 0
-       and set(holders('secret')) <= set(vaults()) and pleiad('key', 'recover', '--key', 'secret') == 'the secret', said(done))
+       and set(holders('secret')) <= set(vaults()) and pleiad('key', 'recover', '--key', 'secret') == 'the secret',
+       said(done))
 
 
 def ssh_keys():
     agent = Agent('untold')
-    ok('a member\'s agent offers no key over SSH by default', 'release' not in run('ssh-add', '-L', env=agent.env).stdout
-       and agent.events('ssh-keys-unset') and agent.stop())
+    ok('a member\'s agent offers no key over SSH by default',
+       'release' not in run('ssh-add', '-L', env=agent.env).stdout and agent.events('ssh-keys-unset') and agent.stop())
     agent = Agent('told', '--ssh-keys', 'release')
     ok('but those that it is told to', 'release' in run('ssh-add', '-L', env=agent.env).stdout and agent.stop())
 

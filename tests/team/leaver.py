@@ -5,8 +5,8 @@ import os
 import shutil
 import signal
 
-from desks import (at, change, does, end, found, holders, ok, paused, play, pleiad, policy_file, policy_of, refused, said,
-                   send, serial_at, stop, until, vaults, write)
+from desks import (at, change, does, end, found, holders, ok, paused, play, pleiad, policy_file, policy_of, refused,
+                   said, send, serial_at, stop, until, vaults, write)
 
 UNWITNESSED = 5
 QUICK = ('--deadline', '400')

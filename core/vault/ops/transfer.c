@@ -9,8 +9,7 @@
 #include <string.h>
 
 /* A signed offer cannot lose its hybrid key, but the target also signs offers without one, for
- * earlier releases. A caller that acts in its own name may choose such an offer. One that only
- * relays another's signed request may not. */
+ * callers of earlier releases. Only a configuration can rule those out. */
 static pl_err choose_kem(struct pl_turn *t, const struct pl_env *env,
                          const struct pl_api_import_key *key)
 {
@@ -22,8 +21,7 @@ static pl_err choose_kem(struct pl_turn *t, const struct pl_env *env,
     if (t->transfer.public_key.kem == PL_HPKE_HYBRID)
         return PL_OK;
     PL_REQUIRE(!key->hybrid_only, HYBRID_REQUIRED);
-    const bool withheld = target_can && pl_has_post_quantum(env->crypto);
-    PL_REQUIRE(!required && !(withheld && t->requests), TRANSFER_DOWNGRADE);
+    PL_REQUIRE(!required, TRANSFER_DOWNGRADE);
     return PL_OK;
 }
 
