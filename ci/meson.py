@@ -27,8 +27,9 @@ import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-# For builds that only tests run: a report needs lines, not variables, and gold links in half the time.
-INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=gold -Wl,--rosegment', '-Db_lundef=false', '-Doptimization=1',
+# For builds that only tests run: a report needs lines, not variables, and lld links fastest.
+INSTRUMENTED = ['-Ddebug=false', '-Dc_link_args=-fuse-ld=lld -Wl,--threads=1,--build-id=none', '-Db_lundef=false',
+                '-Doptimization=1',
                 '-Dc_args=-gline-tables-only -fno-sanitize-recover=all -fno-omit-frame-pointer']
 
 CONFIGS = {

@@ -16,10 +16,11 @@ ok "a full standard output is an error" bash -c '! "$0" --help > /dev/full 2> /d
 manual_is_whole() {
     page=$man_dir/pleiad-$1.1
     [ -f "$page" ] || { echo "# no manual page $page"; return 1; }
-    mandoc -Tutf8 "$page" | col -bx > "$work/page"
+    [ "$page" = "${shown_page-}" ] || page_text=$(mandoc -Tutf8 "$page" | col -bx)
+    shown_page=$page
     shift
     for word in "$@"; do
-        grep -qF -e "$word" "$work/page" || { echo "# $page does not mention $word"; return 1; }
+        [[ $page_text == *"$word"* ]] || { echo "# $page does not mention $word"; return 1; }
     done
 }
 
