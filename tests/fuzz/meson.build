@@ -29,7 +29,7 @@ fuzz_more = {
   'snp': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'tpm': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'runtime': {'libs': [lib_trust]},
-  'approval': {'any_signature': true},
+  'approval': {'deps': [client_sim_dep], 'any_signature': true},
   'config': {'any_signature': true},
   'jwt': {'any_signature': true},
   'note': {'any_signature': true},

@@ -31,7 +31,7 @@ unit_tests = {
   'webauthn': [],
   'passkey': [],
   'vault': [],
-  'approval': [],
+  'approval': [client_sim_dep],
   'params': [],
   'typed': [],
   'transfer': [],
