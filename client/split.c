@@ -5,6 +5,7 @@
  * with the vaults that are left. */
 #include "client/place.h"
 #include "client/split.h"
+#include "client/team/sync.h"
 #include "client/team/team.h"
 
 #include <stdio.h>
@@ -770,5 +771,5 @@ pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
 
 pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
 {
-    return pl_split_again(app, order, &(struct pl_resplit){0}, report);
+    return pl_split_recorded(app, order, report);
 }

@@ -3,7 +3,7 @@
 #include "policy/config.h"
 #include "tools/config.h"
 #include "tools/dev.h"
-#include "pleiad/team.h"
+#include "tools/team/team.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -555,6 +555,8 @@ static pl_err start_all(struct dev *d)
     }
     PL_TRY(registry(d));
     PL_TRY(d->team ? start_for_roster(d) : PL_OK);
+    const bool vaults_change =
+        d->members_change || memchr(d->unconfigured, true, sizeof(d->unconfigured));
     PL_TRY(config(d));
     PL_TRY(enrol(d));
     PL_TRY(vaults(d));
@@ -562,6 +564,8 @@ static pl_err start_all(struct dev *d)
     PL_TRY(all_listed(d));
     PL_TRY(profiles(d));
     PL_TRY(d->team ? sign_roster(d, true) : tool_dev_sign_list(d, true));
+    if (d->team && vaults_change)
+        tool_team_fill_vaults(d->t, &d->h);
     return tool_dev_stop_dropped(d);
 }
 

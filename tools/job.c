@@ -1,3 +1,4 @@
+#include "pleiad/key.h"
 #include "tools/job.h"
 #include "pleiad/key.h"
 
@@ -35,6 +36,24 @@ static void show(void *arg, const struct pl_report *r)
     tool_progress(arg, "waiting for vaults, answered", done, r->vaults);
 }
 
+/* A command that would change the key fails later if its record cannot be followed. */
+static int fetch_key(struct tool *t, const struct tool_job *j)
+{
+    const char *path =
+        tool_takes(t, "key") && tool_takes(t, "descriptor") ? tool_text(t, "descriptor") : NULL;
+    if (!path || (j->cached && tool_exists(path)))
+        return -1;
+    const pl_err e = pl_descriptor_sync(j->app, j->anchor, path);
+    if (!tool_text(t, "key") || tool_exists(path)) {
+        if (e != PL_OK)
+            tool_note(t, "the folder's descriptor is used: %s; %s", pl_error_text(e),
+                      pl_app_detail(j->app));
+        return -1;
+    }
+    return e == PL_OK ? tool_fail(t, tool_text(t, "key"), PL_FAIL(NAME_UNKNOWN))
+                      : tool_app_fail(t, j->app, tool_text(t, "key"), e);
+}
+
 int tool_job_begin(struct tool *t, struct tool_job *j, enum tool_who who)
 {
     pl_err e = tool_home(&j->h, t, false);
@@ -48,7 +67,7 @@ int tool_job_begin(struct tool *t, struct tool_job *j, enum tool_who who)
     pl_app_progress(j->app, show, t);
     e = open_anchor(t, j, who);
     if (e == PL_OK)
-        return -1;
+        return fetch_key(t, j);
     int code = tool_app_fail(t, j->app, tool_text(t, "anchor"), e);
     if (who == TOOL_APP_STRICT && pl_err_code(e) == PL_E_FILE_MISSING)
         tool_note(t, "start it with the anchor as measured input (pleiad sim run --measured), or "

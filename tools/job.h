@@ -9,6 +9,7 @@ enum { TOOL_FILE_MAX = 1 << 20 };
 struct tool_job {
     const char *identity, *token; /* --identity, --token, where there are such */
     bool identity_only;           /* TOOL_OWNER connects with --identity, and not as the owner */
+    bool cached;                  /* a team's record is fetched only if the folder lacks the key */
     struct tool_home h;
     struct pl_app *app;
     struct pl_anchor *anchor;

@@ -134,6 +134,8 @@ static pl_err do_split(struct tool *t, struct job *j, enum pl_resumed *how)
     PL_TRY(pl_split_resume(j->j.app, &o, how, &j->j.report));
     if (*how == PL_RESUMED_DONE)
         tool_note(t, "an interrupted split was completed");
+    if (*how == PL_RESUMED_DONE)
+        PL_TRY(pl_descriptor_sync(j->j.app, o.anchor, o.descriptor));
     if (*how == PL_RESUMED_DONE && tool_number(t, "generate", 0))
         return PL_FAIL(SPLIT_EARLIER);
     if (*how == PL_RESUMED_UNDONE)
@@ -219,10 +221,27 @@ static struct pl_recover_order recover_order(struct tool *t, const struct job *j
     };
 }
 
+/* Another desk may have reshared a team's secret. */
+static bool has_newer_shares(struct tool *t, struct job *j, struct pl_recover_order *o)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const char *path = tool_text(t, "descriptor");
+    if (!tool_text(t, "key") || pl_descriptor_sync(j->j.app, j->j.anchor, path) != PL_OK ||
+        tool_read(&text, path, TOOL_FILE_MAX) != PL_OK ||
+        pl_span_eq(pl_wr_span(&text), pl_wr_span(&j->descriptor)))
+        return false;
+    const struct pl_wr older = j->descriptor;
+    j->descriptor = text;
+    text = older;
+    o->descriptor = j->descriptor.p;
+    o->descriptor_bytes = j->descriptor.n;
+    return true;
+}
+
 static int recover(struct tool *t)
 {
     static struct pl_place places[TOOL_IDS_MAX];
-    struct job j PL_CLEANUP(job_end) = {0};
+    struct job j PL_CLEANUP(job_end) = {.j.cached = true};
     struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
     if (isatty(STDOUT_FILENO))
         return tool_usage(t, "standard output is a terminal: send the secret to a file or program");
@@ -241,6 +260,8 @@ static int recover(struct tool *t)
     if (e == PL_OK && registry)
         tool_places_newer(t, j.j.app, &j.j.h, &listed, places, &o.places);
     if (e == PL_OK)
+        e = pl_recover(j.j.app, &o, &secret, &j.j.report);
+    if (e != PL_OK && has_newer_shares(t, &j, &o))
         e = pl_recover(j.j.app, &o, &secret, &j.j.report);
     if (e == PL_OK)
         e = tool_out_bytes(pl_span(secret.p, secret.n), true);
@@ -372,7 +393,7 @@ static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl
  * same. question: to be agreed to before; may be NULL. */
 static int at_each(struct tool *t, enum pl_hsm_change change, const char *question)
 {
-    struct job j PL_CLEANUP(job_end) = {0};
+    struct job j PL_CLEANUP(job_end) = {.j.cached = change == PL_HSM_FREEZE};
     int code = begin_with_descriptor(t, &j);
     if (code >= 0)
         return code;

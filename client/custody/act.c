@@ -211,7 +211,7 @@ static pl_err rewrite(struct pl_custody *c, const struct pl_copy *added,
     PL_TRY(pl_descriptor_write(&text, d, vaults, n));
     PL_TRY(pl_custody_verify(c, pl_wr_span(&text)));
     PL_TRY(pl_custody_record(c));
-    PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, pl_wr_span(&text)), "%s", c->file));
+    PL_TRY(pl_custody_replace(c, pl_wr_span(&text)));
     if (added)
         memcpy(pl_location_of(c, added)->entry, added->vault_id, PL_ID_BYTES);
     return PL_OK;
@@ -303,6 +303,13 @@ static bool is_local(pl_err e)
            (pl_err_code(e) == PL_E_DISK_FULL && strncmp(pl_hsm_detail(), "vault ", 6) != 0);
 }
 
+static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
+{
+    if (c->order.dry_run || (a.kind == PL_DO_FREEZE && c->order.urgent))
+        return PL_OK;
+    return pl_custody_hold(c, rewrites || a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE);
+}
+
 static pl_err perform(struct pl_custody *c, struct pl_action a)
 {
     static pl_err (*const actions[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
@@ -313,6 +320,7 @@ static pl_err perform(struct pl_custody *c, struct pl_action a)
         [PL_DO_ADOPT] = change_holders,   [PL_DO_UPDATE_PROFILES] = update_profiles,
         [PL_DO_RELEASE] = change_holders};
     const bool rewrites = actions[a.kind] == change_holders;
+    PL_TRY(hold(c, a, rewrites));
     pl_hsm_enter();
     if (!c->order.dry_run && (a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE))
         return a.kind == PL_DO_TRANSFER ? transfer(c, a) : reshare(c, a);

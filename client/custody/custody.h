@@ -14,9 +14,10 @@
 #include "client/custody/stored.h"
 #include "client/custody/wanted.h"
 #include "client/replicas/survey.h"
+#include "client/team/sync.h"
 #include "client/team/team.h"
 
-enum { PL_KEY_VERSIONS_MAX = 1024 };
+enum { PL_KEY_VERSIONS_MAX = 1024, PL_CUSTODY_PATIENCE_MS = 3000 };
 
 /* ---- run.c: what the keys of one command share; any number of threads may use it ------------- */
 
@@ -33,6 +34,7 @@ struct pl_run {
         char detail[PL_DETAIL_SIZE];
     } * vault;                /* one for each place; NULL until pl_run_probe() */
     struct pl_claims *claims; /* likewise */
+    bool synced;              /* the folder has followed all of its team's records */
     bool scanned;
     char **file; /* the folder's files that no fixed suffix of a descriptor names, sorted */
     size_t files;
@@ -47,7 +49,8 @@ PL_CHECKED pl_err pl_run_probe(struct pl_run *run);
 bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
 /* The index of a listed vault, or run->places. */
 size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
-/* Calls `found` for each DESCRIPTOR.removed-ID, DESCRIPTOR.retired-ID and temporary file. */
+bool pl_is_claimed_file(const char *path);
+/* Calls `found` for each DESCRIPTOR.removed-ID, .retired-ID, .claimed-ID and temporary file. */
 typedef pl_err pl_run_file_fn(void *arg, const char *path, bool temporary);
 PL_CHECKED pl_err pl_run_files(struct pl_run *run, const char *descriptor, pl_run_file_fn *found,
                                void *arg);
@@ -83,6 +86,9 @@ struct pl_custody_order {
     const char *name;     /* that the key must have; NULL: any, or its name in the folder */
     const uint8_t *bound; /* that it must be bound to; NULL: anything */
     enum pl_custody_mode mode;
+    /* For a team's key, the lease on its record is taken at once unless one of these is set. */
+    bool lazy;    /* it is taken before the first write or action */
+    bool urgent;  /* likewise, and a freeze is made and noted in the folder even without it */
     bool pending; /* the descriptor is still DESCRIPTOR.pending */
     unsigned goals;
     bool insists;
@@ -121,6 +127,9 @@ struct pl_custody {
     char path[PL_HSM_PATH_SIZE], file[PL_HSM_PATH_SIZE]; /* `file` is where the descriptor is now */
     char name[PL_NAME_MAX + 1];
     struct pl_crypto *crypto;
+    struct pl_sync *record; /* NULL: the key is not in a team's folder, or it is only read */
+    bool leased;            /* to another desk */
+    bool outside;           /* it is known to have no record */
     struct pl_stored stored;
     struct pl_wanted wanted;
     bool records;     /* the caller is the owner, and holds the lock */
@@ -163,6 +172,19 @@ static inline struct pl_location *pl_location_of(const struct pl_custody *c,
 {
     return &c->location[copy - c->plan.copy];
 }
+
+/* ---- team.c: the record of a team's key ------------------------------------------------------ */
+
+/* For pl_custody_open(): makes the key's files those of its record, before they are read. */
+PL_CHECKED pl_err pl_custody_open_record(struct pl_custody *c);
+/* Before an action: makes sure that the team's record says what the files do, and that no other
+ * desk acts. `moves`: the descriptor will change, so the caller must be able to write the record.
+ */
+PL_CHECKED pl_err pl_custody_hold(struct pl_custody *c, bool moves);
+/* Replaces the descriptor, in its file and in the team's record. */
+PL_CHECKED pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text);
+/* Removes the team's record of a key whose recorded deletion has left no copy. */
+PL_CHECKED pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c);
 
 /* ---- files.c: the other files beside a descriptor -------------------------------------------- */
 

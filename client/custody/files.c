@@ -3,6 +3,8 @@
  *     DESCRIPTOR.removed-ID   a descriptor of a replica that a person has replaced
  *     DESCRIPTOR.retired-ID   the descriptor of superseded shares. It proves itself, so an
  *                             application, which cannot sign a wanted state, can leave one.
+ *     DESCRIPTOR.claimed-ID   one of those from a team's record that no administrator wrote; the
+ *                             loop leaves it to a person
  *     DESCRIPTOR.hand-over    "SOURCE TARGET\n" while a hand-over is unfinished, so that programs
  *                             of earlier releases that share the folder start no other
  *     DESCRIPTOR.replicate    "pleiad-replicate-1 C NN TARGET\n", which only those programs write:
@@ -52,7 +54,7 @@ static pl_err add_formers(void *arg, const char *path, bool temporary)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_custody *c = arg;
-    PL_TRY(temporary ? PL_OK : read_descriptor(&d, c, path));
+    PL_TRY(temporary || pl_is_claimed_file(path) ? PL_OK : read_descriptor(&d, c, path));
     if (d.m.vaults.n && d.m.generation < c->stored.d.m.generation)
         pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(&d), 16));
     for (size_t i = 0; i < d.m.vaults.n; i++) {
@@ -90,6 +92,7 @@ pl_err pl_custody_keep_descriptor(struct pl_custody *c, const char *kind,
         c->kept = pl_wr_heap(PL_DESCRIPTOR_MAX);
     pl_wr_bytes(&c->kept, pl_span(path, strlen(path) + 1));
     PL_TRY(pl_wr_end(&c->kept));
+    pl_sync_note(c->record, path);
     return pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path);
 }
 
@@ -112,10 +115,12 @@ static pl_err remove_file(void *arg, const char *path, bool temporary)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct removal *r = arg;
-    PL_TRY(temporary ? PL_OK : read_descriptor(&d, r->c, path));
+    PL_TRY(temporary || pl_is_claimed_file(path) ? PL_OK : read_descriptor(&d, r->c, path));
     bool settled = temporary || d.m.vaults.n > 0;
     for (size_t i = 0; i < d.m.vaults.n; i++)
         settled &= is_settled(r, &d.m.vaults.v[i]);
+    if (settled && !temporary && pl_custody_hold(r->c, false) != PL_OK)
+        return PL_OK; /* a later command removes it */
     return settled ? pl_hsm_explain(pl_remove_file(path), "%s", path) : PL_OK;
 }
 
@@ -172,7 +177,7 @@ pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c)
 pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m)
 {
     char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES], path[PL_HSM_PATH_SIZE];
-    if (c->marked == m->moves)
+    if (c->marked == m->moves || (c->record && m->moves)) /* no such program knows teams */
         return PL_OK;
     PL_TRY(pl_hsm_join(path, c->path, ".hand-over"));
     pl_hex(from, PL_ARR(m->leaving));

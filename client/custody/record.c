@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { FORMERS_MAX = 255, GONE_MAX = 32, DELETED_MAX = 64, PATIENCE_MS = 3000, RETRY_MS = 20 };
+enum { FORMERS_MAX = 255, GONE_MAX = 32, DELETED_MAX = 64, RETRY_MS = 20 };
 
 static void forget_copies(struct pl_custody *c)
 {
@@ -28,6 +28,7 @@ void pl_custody_close(struct pl_custody *c)
     free(c->plan.copy);
     free(c->location);
     pl_stored_close(&c->stored);
+    pl_sync_close(&c->record);
     pl_wr_free(&c->kept);
     pl_crypto_free(c->crypto);
     *c = (struct pl_custody){0};
@@ -271,7 +272,9 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
-    c->records = c->plan.owner && c->stored.locked;
+    c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
+    c->wanted.record = c->record;
+    c->wanted.urgent = c->order.urgent;
     struct pl_api_wanted m = c->wanted.m;
     if (*c->path)
         PL_TRY(pl_custody_read_journals(&m, c));
@@ -282,7 +285,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     take_wanted(c, &m);
     c->plan.resharing = c->plan.split && *c->path && pl_hsm_join(next, c->path, ".next") == PL_OK &&
                         pl_split_paths(&files, next) == PL_OK &&
-                        (pl_file_there(next) || pl_file_there(files.journal));
+                        (pl_file_there(next) || pl_file_there(files.journal) || c->leased);
     return PL_OK;
 }
 
@@ -294,7 +297,8 @@ static bool can_have_record(const char *path)
     struct stat st;
     const char *last = strrchr(path, '.');
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-           (!last || (strncmp(last, ".removed-", 9) != 0 && strncmp(last, ".retired-", 9) != 0));
+           (!last || (strncmp(last, ".removed-", 9) != 0 && strncmp(last, ".retired-", 9) != 0 &&
+                      strncmp(last, ".claimed-", 9) != 0));
 }
 
 static pl_err find_file(struct pl_custody *c)
@@ -304,7 +308,7 @@ static pl_err find_file(struct pl_custody *c)
     if (o->slot || o->pending || o->text.n)
         PL_TRY(o->key ? pl_hsm_join(c->path, o->key, "") : PL_OK);
     else
-        PL_TRY(pl_hsm_folder_find(c->path, &named, c->run->hsm->folder, o->key));
+        PL_TRY(pl_hsm_key_find(c->path, &named, c->run->hsm, o->key));
     c->order.name = named ? o->key : o->name;
     const pl_err e = o->slot || !o->key ? PL_OK : pl_follow_link(c->path);
     if (o->text.n && (e != PL_OK || !can_have_record(c->path)))
@@ -315,7 +319,8 @@ static pl_err find_file(struct pl_custody *c)
 
 static pl_err lock_file(struct pl_custody *c)
 {
-    const int64_t until_ms = pl_now_ms() + (c->order.mode == PL_CUSTODY_PATIENT ? PATIENCE_MS : 0);
+    const int64_t until_ms =
+        pl_now_ms() + (c->order.mode == PL_CUSTODY_PATIENT ? PL_CUSTODY_PATIENCE_MS : 0);
     for (;;) {
         const pl_err e = pl_stored_open(&c->stored, c->file, c->order.slot);
         if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
@@ -352,6 +357,7 @@ static pl_err read_descriptor(struct pl_custody *c)
         c->reshared = e == PL_OK && c->stored.d.m.generation > opened.m.generation;
     }
     pl_stored_close(&c->stored);
+    pl_sync_close(&c->record);
     c->path[0] = '\0';
     return pl_stored_read(&c->stored, NULL, NULL, o->text);
 }
@@ -364,6 +370,7 @@ pl_err pl_custody_open(struct pl_custody *c, struct pl_run *run,
     PL_REQUIRE(!pl_engine_is_current(run->hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_crypto_new(&c->crypto));
     PL_TRY(find_file(c));
+    PL_TRY(pl_custody_open_record(c));
     PL_TRY(read_descriptor(c));
     PL_TRY(pl_custody_verify(c, pl_wr_span(&c->stored.text)));
     snprintf(c->name, sizeof(c->name), "%s", c->stored.d.m.name);

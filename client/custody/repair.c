@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define COPIES_RECORDS "give the team's records to the vaults that lack them"
+
 struct repair {
     struct pl_run run;
     struct pl_repair_order order;
@@ -79,7 +81,9 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
     struct pl_hsm *hsm = j->repair->run.hsm;
     char path[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
     bool named;
-    *out_exists = pl_hsm_folder_find(path, &named, hsm->folder, name) == PL_OK;
+    const pl_err found = pl_hsm_key_find(path, &named, hsm, name);
+    PL_TRY(pl_err_code(found) == PL_E_NAME_UNKNOWN ? PL_OK : found);
+    *out_exists = found == PL_OK;
     if (*out_exists && (named || j->repair->order.key))
         return PL_OK;
     PL_REQUIRE(hsm->folder && pl_hsm_folder_new_key(path, hsm->folder, name) == PL_OK,
@@ -95,6 +99,28 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
     return PL_OK;
 }
 
+static pl_err spread_record(struct job *j, struct pl_custody *c)
+{
+    bool written;
+    PL_TRY(pl_sync_spread(&written, c->record));
+    if (written)
+        report(j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+    return PL_OK;
+}
+
+static pl_err report_claimed(void *arg, const char *path, bool temporary)
+{
+    char text[2 * PL_HSM_PATH_SIZE];
+    if (temporary || !pl_is_claimed_file(path))
+        return PL_OK;
+    snprintf(text, sizeof(text),
+             "no administrator recorded these former copies; check them, delete them with `pleiad "
+             "key delete --descriptor %s`, and remove that file",
+             path);
+    report(arg, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(KEYS_SOME));
+    return PL_OK;
+}
+
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
@@ -105,12 +131,13 @@ static pl_err repair_key(struct job *j, const char *key)
                                            .mode =
                                                dry_run ? PL_CUSTODY_READING : PL_CUSTODY_PATIENT,
                                            .goals = all ? PL_GOAL_ALL : PL_GOAL_POLICY,
+                                           .lazy = true,
                                            .searches = all,
                                            .as = PL_AS_OWNER,
                                            .acted = on_action,
                                            .arg = j,
                                            .dry_run = dry_run};
-    bool exists;
+    bool exists, removed;
     PL_TRY(finish_creation(&exists, j, key));
     if (!exists)
         return PL_OK;
@@ -118,14 +145,19 @@ static pl_err repair_key(struct job *j, const char *key)
     if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
         return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
     PL_TRY(e);
+    PL_TRY(spread_record(j, &c));
     PL_TRY(pl_custody_survey(&c));
     PL_EACH_COPY(copy, &c.plan)
         copy->serves_blob = c.stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
                             pl_copy_is_live(copy) && pl_run_has_blob(c.run, copy->vault_id);
     PL_TRY(pl_custody_settle(&c));
     PL_TRY(pl_custody_remove_files(&c, all));
-    report_left(j, &c);
-    return PL_OK;
+    PL_TRY(pl_custody_forget(&removed, &c));
+    if (removed)
+        report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
+    else
+        report_left(j, &c);
+    return removed ? PL_OK : pl_run_files(c.run, c.path, report_claimed, j);
 }
 
 static pl_err run_job(struct pl_each_key *each, const char *key)
@@ -141,6 +173,36 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
     return PL_OK;
 }
 
+/* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
+static bool repair_records(struct repair *r)
+{
+    struct pl_sync_order order = {
+        .fills = true, .accept_loss = r->order.accept_loss, .dry_run = r->order.dry_run};
+    struct job j = {r, {.key = "(records)"}};
+    struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
+    snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
+    r->run.synced = failure.error == PL_OK;
+    if (order.filled.copied)
+        report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
+    if (failure.error != PL_OK)
+        report_error(&j, "", &failure);
+    if (order.filled.unreadable)
+        report(&j, PL_REPAIR_LEFT, "", NULL,
+               "a vault has values that are no records of this team; --accept-loss removes them",
+               PL_FAIL(RECORD_ALTERED));
+    return j.event.left > 0;
+}
+
+static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
+{
+    if (r->order.records_only)
+        return PL_OK;
+    PL_TRY(pl_each_key_run(each));
+    if (!r->order.dry_run)
+        pl_run_remove_temporary(&r->run);
+    return PL_OK;
+}
+
 pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
 {
     struct repair r PL_CLEANUP(repair_free) = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -151,10 +213,14 @@ pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order)
     PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
     each.jobs = r.order.jobs;
     each.total = r.order.key != NULL;
-    PL_TRY(r.order.key ? run_job(&each, r.order.key) : pl_each_key_run(&each));
-    if (!r.order.key && !r.order.dry_run)
-        pl_run_remove_temporary(&r.run);
+    if (r.order.accept_loss && (r.order.key || r.order.dry_run))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a loss is accepted for all keys, and for real");
+    const bool records_left = !r.order.key && repair_records(&r);
+    PL_TRY(r.order.key ? run_job(&each, r.order.key) : repair_keys(&r, &each));
     pl_hsm_enter();
+    if (records_left && !r.left)
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "the team's records are not as wanted");
     return r.left ? pl_hsm_explain(PL_FAIL(KEYS_SOME), "%zu of %zu keys are not as wanted", r.left,
                                    each.total)
                   : PL_OK;

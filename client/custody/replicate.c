@@ -259,7 +259,7 @@ pl_err pl_custody_announce(const struct pl_hsm_key *key, const char *path, size_
     PL_TRY(read_wanted(&w, &crypto, key, path));
     w.m.copies = copies;
     w.m.creating = true;
-    return pl_wanted_write(&w);
+    return pl_wanted_write(&w); /* it reaches a team's record with DESCRIPTOR.pending */
 }
 
 static pl_err complete(struct pl_custody *c, size_t copies)
@@ -290,6 +290,8 @@ pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies, 
     const pl_err e = complete(&c, copies);
     if (pending)
         PL_TRY(pl_hsm_explain(pl_file_move(c.file, c.path), "%s", c.path));
+    if (pending)
+        PL_TRY(pl_sync_keep(c.record));
     return e;
 }
 

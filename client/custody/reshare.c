@@ -94,8 +94,9 @@ static pl_err abandon(const struct pl_reshare *r, const char *path)
 
 static pl_err commit(struct pl_reshare *r, struct pl_span next)
 {
+    PL_TRY(pl_custody_hold(r->c, true)); /* the record first gets DESCRIPTOR.next */
     PL_TRY(retire_shares(r, present(r)));
-    const pl_err e = pl_stored_replace(&r->c->stored, next);
+    const pl_err e = pl_custody_replace(r->c, next);
     if (pl_err_code(e) == PL_E_LUKS_SPACE) /* it will never fit, and would block a smaller one */
         PL_TRY(abandon(r, r->next.final));
     PL_TRY(e);
@@ -296,6 +297,7 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     PL_TRY(order.grant ? pl_reshare_check_grant(r, present(r))
                        : pl_agreed_policy_read(&policy, r, present(r), &r->report));
     PL_TRY(check_present(r));
+    PL_TRY(pl_custody_hold(r->c, true));
     PL_TRY(recover_secret(&secret, r));
     order.secret = &secret;
     order.policy = policy.text.p;

@@ -97,8 +97,11 @@ static size_t without_id(const char *name, const char *before, size_t digits)
 
 static size_t without_former(const char *name)
 {
-    return without_id(name, ".removed-", ID_DIGITS) + without_id(name, ".retired-", ID_DIGITS);
+    return without_id(name, ".removed-", ID_DIGITS) + without_id(name, ".retired-", ID_DIGITS) +
+           without_id(name, ".claimed-", ID_DIGITS);
 }
+
+bool pl_is_claimed_file(const char *path) { return without_id(path, ".claimed-", ID_DIGITS) > 0; }
 
 static int by_text(const void *a, const void *b)
 {

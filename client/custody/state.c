@@ -33,6 +33,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .text = pl_span(o->key->descriptor, o->key->descriptor_bytes),
         .name = o->key->name,
         .mode = mode,
+        .urgent = o->change == PL_HSM_FREEZE,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
         .searches = (removes(o->change) || o->change == PL_HSM_FREEZE) && has_own_name(o),
         .as = o->as,
@@ -88,14 +89,15 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     /* Without a record nothing is finished later, which is safe. */
     if (*out_wanted && change != PL_HSM_FREEZE && pl_custody_record(c) != PL_OK)
         c->records = false;
-    return PL_OK;
+    return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
 
 /* Other local failures do not keep a change from the vaults. */
 static bool forbids(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    return code == PL_E_DESCRIPTOR_BUSY || code == PL_E_JOURNAL_FORM || code == PL_E_STATE;
+    return code == PL_E_DESCRIPTOR_BUSY || code == PL_E_JOURNAL_FORM || code == PL_E_STATE ||
+           strncmp(pl_error_name(e), "RECORD", 6) == 0;
 }
 
 /* Returns whether a vault has refused the change. */
@@ -159,6 +161,18 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
     return left.at->state == PL_COPY_ACTIVE ? e : PL_OK;
 }
 
+static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
+{
+    char detail[PL_DETAIL_SIZE];
+    bool removed;
+    PL_TRY(outcome(c, change));
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (change == PL_HSM_DESTROY)
+        (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
+    pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", detail);
+    return PL_OK;
+}
+
 static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bool wanted,
                         const struct pl_api_wanted *before)
 {
@@ -170,7 +184,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
     if (!wanted || pl_plan_state_begun(&c->plan) || (o->change == PL_HSM_FREEZE && !refused)) {
         PL_TRY(pl_custody_settle(c));
         PL_TRY(pl_custody_remove_files(c, false));
-        return wanted ? outcome(c, o->change) : PL_OK;
+        return wanted ? conclude(c, o->change) : PL_OK;
     }
     /* No vault has made the change, so it is withdrawn. */
     pl_custody_take_state(c, before);

@@ -1,6 +1,7 @@
 #include "client/custody/wanted.h"
 #include "client/custody/stored.h"
 #include "client/lifecycle/signing_key.h"
+#include "client/team/sync.h"
 #include "platform/input/input.h"
 #include "client/team/team.h"
 
@@ -163,6 +164,13 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
 
 /* ---- Writing --------------------------------------------------------------------------------- */
 
+/* Before and after each change of the file. After a conflict, the file is the other desk's. */
+static pl_err keep_record(const struct pl_wanted *w)
+{
+    const pl_err e = pl_sync_keep(w->record);
+    return w->urgent && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
+}
+
 static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m, const char *path)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -172,6 +180,7 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m, const cha
     PL_TRY(pl_api_write_wanted(&wanted, m));
     if (pl_span_eq(pl_wr_span(&wanted), pl_wr_span(&w->written)))
         return PL_OK;
+    PL_TRY(keep_record(w));
     m->serial++;
     wanted.n = 0;
     PL_TRY(pl_api_write_wanted(&wanted, m));
@@ -182,12 +191,13 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m, const cha
                            pl_span(&signed_part, sizeof(signed_part))));
     PL_TRY(pl_api_write_wanted_file(&text, &file));
     pl_wr_u8(&text, '\n');
-    PL_TRY(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE));
+    PL_TRY(
+        pl_hsm_explain(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s", path));
     w->m.serial = m->serial;
     w->exists = true;
     w->written.n = 0;
     pl_wr_bytes(&w->written, file.wanted);
-    return PL_OK;
+    return keep_record(w);
 }
 
 /* Whether the record says no more than the descriptor and the vaults do. */
@@ -208,11 +218,13 @@ pl_err pl_wanted_write(struct pl_wanted *w)
     }
     PL_TRY(pl_hsm_join(path, w->descriptor, ".wanted"));
     if (pl_wanted_is_writable(w) && !is_empty(&m)) {
-        PL_TRY(pl_hsm_explain(write_file(w, &m, path), "%s", path));
+        PL_TRY(write_file(w, &m, path));
     } else if (pl_wanted_is_writable(w) && w->exists) {
+        PL_TRY(keep_record(w));
         PL_TRY(pl_hsm_explain(pl_remove_file(path), "%s", path));
         w->exists = false;
         w->written.n = 0;
+        PL_TRY(keep_record(w));
     }
     if (!w->has_old_journal || (!pl_wanted_is_writable(w) && m.has_change))
         return PL_OK;

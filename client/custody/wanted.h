@@ -8,6 +8,8 @@
 
 #include "client/hsm/hsm.h"
 
+struct pl_sync;
+
 struct pl_wanted {
     /* Set by pl_wanted_read(). */
     struct pl_crypto *crypto;
@@ -17,6 +19,10 @@ struct pl_wanted {
     bool exists, is_signed;
     struct pl_api_wanted m;              /* zero, apart from its id, if there is no record */
     struct pl_api_change_journal change; /* m.change, parsed */
+
+    /* For pl_wanted_write(), set by the caller. */
+    struct pl_sync *record; /* the team's record, which gets each change; may be NULL */
+    bool urgent;            /* the file is written even if the record cannot be */
 
     bool has_old_journal; /* `change` is from DESCRIPTOR.change */
     struct pl_wr text, change_text, written;

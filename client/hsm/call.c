@@ -63,6 +63,8 @@ pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
     return PL_OK;
 }
 
+enum { REFETCH_PATIENCE_MS = 3000 };
+
 /* ---- Operations on a key --------------------------------------------------------------------- */
 
 static void call_free(struct call *c)
@@ -81,6 +83,9 @@ static bool follow_key(struct pl_exchange *x, bool now)
     x->replica = c->located->replica;
     x->replicas = c->located->replicas;
     x->avoid = c->located->lagging;
+    /* A blocking call reads the record itself, unless it is kept waiting for a vault. */
+    if (now && c->located == before && (c->done != wake_waiter || x->failed))
+        pl_hsm_key_doubt(c->key);
     return c->located != before;
 }
 
@@ -259,6 +264,23 @@ static pl_err start(struct pl_hsm_key *key, const struct pl_hsm_call *calls, siz
     return start_encoded(key, &e, done, arg);
 }
 
+/* A team's key may have moved. An approval is for one vault, and a rotation is not repeated. */
+static struct pl_hsm_result *await_following(struct pl_hsm_key *key, const struct pl_encoded *e)
+{
+    const struct pl_hsm_key *newer = key->opened->newer;
+    struct pl_hsm_result *r = await_encoded(key, e);
+    if (r->error == PL_OK || pl_err_class(r->error) == PL_C_INVALID ||
+        pl_engine_is_current(key->hsm->engine) || !pl_register_exists(key->hsm))
+        return r;
+    if (pl_hsm_key_may_refetch(key))
+        pl_hsm_key_refetch(key, key->hsm, REFETCH_PATIENCE_MS);
+    pl_hsm_enter();
+    if (key->opened->newer == newer || e->options.approvals || e->op == PL_HSM_ROTATE)
+        return r;
+    pl_hsm_result_free(r);
+    return await_encoded(key, e);
+}
+
 static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_t n, bool batch,
                   struct pl_hsm_result **out)
 {
@@ -271,7 +293,7 @@ static pl_err run(struct pl_hsm_key *key, const struct pl_hsm_call *calls, size_
         return pl_custody_rotate(key, &e.options, out);
     if (e.op != PL_HSM_UNWRAP && makes(e.op))
         PL_TRY(pl_custody_before_use(key));
-    return pl_hsm_run_encoded(key, &e, out);
+    return pl_result_deliver(out, await_following(key, &e));
 }
 
 pl_err pl_hsm_start(struct pl_hsm_key *key, const struct pl_hsm_call *call, pl_hsm_done *done,

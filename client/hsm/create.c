@@ -15,6 +15,25 @@ struct files {
 
 static void free_places(struct pl_place **p) { free(*p); }
 
+/* Opens a team's record of the new key's name, if it is to have one, and waits for other desks. */
+static pl_err open_record(struct pl_sync **out, struct pl_hsm *hsm,
+                          const struct pl_hsm_key_spec *spec)
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = NULL;
+    if (!spec->descriptor && !pl_sync_has_cache(hsm))
+        return PL_OK;
+    PL_TRY(spec->descriptor ? PL_OK : pl_hsm_key_path(path, hsm->folder, spec->name));
+    PL_TRY(pl_sync_open(out, hsm, spec->descriptor ? spec->descriptor : path, hsm->deadline_ms));
+    if (*out && pl_sync_is_current(*out))
+        return PL_OK;
+    const pl_err e = pl_sync_await(*out, hsm->deadline_ms);
+    if (pl_err_code(e) != PL_E_DENIED)
+        return e;
+    pl_sync_close(out); /* the caller is no member, and the key's vault will judge the request */
+    return PL_OK;
+}
+
 static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
@@ -49,6 +68,14 @@ static pl_err activate(struct pl_hsm_key *key)
     return PL_OK;
 }
 
+/* Another member cannot activate the key, but may see that its creator has. */
+static bool is_active(struct pl_hsm_key *key)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    return key->anchor->team && pl_hsm_describe(key, NULL, &r) == PL_OK &&
+           pl_span_is(pl_json_member(pl_span(r->bytes, r->n), "state"), "\"active\"");
+}
+
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
  * set aside rather than removed, since a refusal does not prove that the key is gone. */
 pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
@@ -56,13 +83,18 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     char pending[PL_HSM_PATH_SIZE], lapsed[PL_HSM_PATH_SIZE];
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
+    PL_TRY(pl_sync_take(record, 0));
+    if (record && !pl_file_there(pending)) /* another desk has dealt with it */
+        return PL_OK;
     pl_err e = pl_file_read(&text, pending, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_hsm_key_load(&key, hsm, text.p, text.n, name);
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s", pending);
-    e = key->replicas > 1 ? PL_OK : activate(key);
+    e = key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
     const enum pl_class refusal = pl_err_class(e);
     if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
         return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
@@ -79,10 +111,12 @@ static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
 {
     enum pl_key_type type;
     struct files f;
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     PL_TRY(pl_hsm_explain(pl_key_type_parse(&type, pl_span_str(spec->type)), "%s",
                           spec->type ? spec->type : "no type is given"));
     if (type == PL_KEY_RAW_SHARE)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a raw_share is made by splitting");
+    PL_TRY(open_record(&record, hsm, spec));
     PL_TRY(find_files(&f, hsm, spec));
     if (!pl_file_there(f.pending))
         return PL_OK;
@@ -148,6 +182,14 @@ static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
     return pl_wr_end(out);
 }
 
+/* Waiting for the lease may bring another desk's key, or what is left of its creation. */
+static pl_err claim(struct pl_sync *record, struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const pl_err e = pl_sync_take(record, hsm->deadline_ms);
+    PL_TRY(record && pl_err_code(e) == PL_E_RECORD_DENIED ? PL_FAIL(NAME_TAKEN) : e);
+    return record ? check_spec(hsm, spec) : PL_OK;
+}
+
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
 static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
@@ -156,21 +198,26 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct files f;
     PL_TRY(write_descriptor(&text, hsm, spec, p, pl_span(created->bytes, created->n)));
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
+    PL_TRY(open_record(&record, hsm, spec));
+    PL_TRY(claim(record, hsm, spec));
     PL_TRY(find_files(&f, hsm, spec));
     PL_TRY(spec->replicas > 1 ? pl_custody_announce(key, f.final, spec->replicas) : PL_OK);
     const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
     PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
     PL_TRY(pl_hsm_explain(written, "%s", f.pending));
+    PL_TRY(pl_sync_keep(record));
     PL_TRY(activate(key));
     if (spec->replicas > 1) {
         PL_TRY(pl_custody_complete(hsm, f.final, spec->replicas, true));
         return pl_hsm_key_open(out, hsm, f.final);
     }
     PL_TRY(pl_hsm_explain(pl_file_move(f.pending, f.final), "%s", f.final));
+    PL_TRY(pl_sync_keep(record));
     pl_hsm_key_watch(key, f.final);
     *out = key;
     key = NULL;
@@ -250,6 +297,26 @@ static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return pl_hsm_key_open(out, hsm, f.final);
 }
 
+/* A key that the folder did not know may be another desk's answer to the same request. */
+static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                const struct pl_hsm_key_spec *spec)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_key_path(path, hsm->folder, spec->name));
+    const bool known = pl_file_there(path);
+    PL_TRY(open_record(&record, hsm, spec));
+    pl_err e = PL_FAIL(NAME_TAKEN);
+    if (known || !pl_file_there(path))
+        e = spec->replicas > 1 ? generate_replicas(out, hsm, spec) : generate(out, hsm, spec);
+    if (known || pl_err_code(e) != PL_E_NAME_TAKEN)
+        return e;
+    PL_TRY(pl_sync_await(record, hsm->deadline_ms));
+    if (!pl_file_there(path))
+        return pl_hsm_explain(e, "another member has begun to create it");
+    return pl_hsm_open_rival(out, record, spec);
+}
+
 pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                          const struct pl_hsm_key_spec *spec)
 {
@@ -260,7 +327,9 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
     PL_TRY(pl_hsm_count_replicas(&s, hsm));
-    PL_TRY(s.replicas > 1 ? generate_replicas(out, hsm, &s) : generate(out, hsm, &s));
+    PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
+           : s.replicas > 1                        ? generate_replicas(out, hsm, &s)
+                                                   : generate(out, hsm, &s));
     pl_hsm_key_watch(*out, s.descriptor);
     return PL_OK;
 }

@@ -39,6 +39,8 @@ struct pl_hsm {
     pthread_t refresher;
     bool has_refresher;
     _Atomic bool refresher_busy;
+    struct pl_hsm_key *_Atomic doubted; /* counted; the next refresh reads its record */
+    _Atomic bool records_synced;        /* pl_hsm_sync() has looked at every file once */
 };
 
 struct pl_known_version {
@@ -63,6 +65,8 @@ struct pl_hsm_key {
     _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
     _Atomic bool incomplete;           /* its creation has not made all its replicas */
     _Atomic int64_t complete_after_ms; /* when that is tried again */
+    bool fetched;                      /* from a team's record, without a file */
+    _Atomic int64_t refetch_ms;        /* when its record may be read again */
     struct pl_hsm_key *_Atomic newer;  /* see pl_hsm_key_follow(); NULL: this one is the newest */
     struct pl_hsm_key *older;          /* the others that `newer` has been */
 
@@ -128,6 +132,9 @@ bool pl_folder_is_trusted_path(const char *relative);
 PL_CHECKED pl_err pl_folder_write_trusted(const char *folder, const char *relative,
                                           struct pl_span content);
 PL_CHECKED pl_err pl_hsm_check_name(const char *name);
+/* FOLDER/keys/NAME.key. NAME_FORM. */
+PL_CHECKED pl_err pl_hsm_key_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
+                                  const char *name);
 /* FILE_KIND when the path does not fit. */
 PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
                               const char *second);
@@ -141,6 +148,7 @@ bool pl_hsm_has_anchor(const struct pl_hsm *hsm, const struct pl_anchor *anchor)
 bool pl_hsm_can_refresh(const struct pl_hsm *hsm); /* false if the anchor pins its vaults */
 /* Reads them again unless that was done recently. Blocks, and clears the thread's detail. */
 void pl_hsm_refresh(struct pl_hsm *hsm);
+void pl_hsm_refresh_now(struct pl_hsm *hsm); /* even if it was */
 /* The same for the I/O thread, without blocking. `urgent`: a call is waiting for it. */
 void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
 void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */
@@ -161,6 +169,10 @@ static inline const struct pl_type_row *pl_hsm_row(const struct pl_hsm_key *key)
 /* The key as its descriptor's file and the view have it now; that may be `key` itself. It is valid
  * until `key` is closed. Without `now`, the file is checked at most ten times a second. */
 struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *key, bool now);
+/* Makes it follow this descriptor, if that is valid and of the same key. */
+void pl_hsm_key_offer(struct pl_hsm_key *key, struct pl_span descriptor);
+/* For the I/O thread, when no replica serves a call: reads the key's record in the background. */
+void pl_hsm_key_doubt(struct pl_hsm_key *key);
 /* Names the descriptor's file of a key that was loaded from bytes, before anything else uses it.
  * NULL: the folder's file for its name. */
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path);

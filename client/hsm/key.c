@@ -187,19 +187,40 @@ void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path)
     key->path = NULL;
 }
 
-pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+static pl_err open_file(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *path,
+                        const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
+    PL_TRY(pl_hsm_key_load(out, hsm, text.p, text.n, name));
+    pl_hsm_key_watch(*out, path);
+    pl_custody_inform(*out);
+    return PL_OK;
+}
+
+static pl_err open_recorded(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_sync_fetch(&text, hsm, name));
+    PL_TRY(pl_hsm_key_load(out, hsm, text.p, text.n, name));
+    (*out)->fetched = true;
+    return PL_OK;
+}
+
+/* A damaged file in a team's folder is fetched again. */
+pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+{
     char path[PL_HSM_PATH_SIZE];
     bool named;
     *out = NULL;
-    PL_TRY(pl_hsm_folder_find(path, &named, hsm->folder, name_or_path));
-    pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
-    if (e == PL_OK)
-        e = pl_hsm_key_load(out, hsm, text.p, text.n, named ? name_or_path : NULL);
-    if (e == PL_OK) {
-        pl_hsm_key_watch(*out, path);
-        pl_custody_inform(*out);
+    pl_err e = pl_hsm_key_find(path, &named, hsm, name_or_path);
+    if (pl_sync_is_uncached(hsm, e))
+        return open_recorded(out, hsm, name_or_path);
+    PL_TRY(e);
+    e = open_file(out, hsm, path, named ? name_or_path : NULL);
+    if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_KIND && named && pl_sync_has_cache(hsm)) {
+        (void)!pl_hsm_sync(hsm, name_or_path);
+        e = open_file(out, hsm, path, name_or_path);
     }
     return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
                  : e;
@@ -242,6 +263,38 @@ static struct pl_hsm_key *reload(const struct pl_hsm_key *key, struct pl_span de
     return NULL;
 }
 
+static void supersede(struct pl_hsm_key *key, const struct pl_hsm_key *older,
+                      struct pl_hsm_key *next)
+{
+    next->opened = key;
+    pthread_mutex_lock(&key->lock);
+    if (key->newer != older) /* another thread was first, perhaps with an older file */
+        key->file = (struct stat){0};
+    next->older = key->newer;
+    key->newer = next;
+    pthread_mutex_unlock(&key->lock);
+}
+
+void pl_hsm_key_offer(struct pl_hsm_key *key, struct pl_span descriptor)
+{
+    const struct pl_hsm_key *older = key->newer, *current = older ? older : key;
+    struct pl_hsm_key *next =
+        pl_span_eq(descriptor, pl_wr_span(&current->descriptor)) ? NULL : reload(key, descriptor);
+    if (next)
+        supersede(key, older, next);
+}
+
+void pl_hsm_key_doubt(struct pl_hsm_key *key)
+{
+    struct pl_hsm_key *none = NULL;
+    if (!pl_hsm_key_may_refetch(key))
+        return;
+    key->opened->references++;
+    if (!atomic_compare_exchange_strong(&key->hsm->doubted, &none, key->opened))
+        key->opened->references--;
+    pl_hsm_refresh_start(key->hsm, true);
+}
+
 struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *any, bool now)
 {
     struct pl_hsm_key *key = any->opened;
@@ -252,16 +305,9 @@ struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *any, bool now)
         next = reload(key, pl_wr_span(&text));
     if (!next && current->anchor != key->hsm->anchor)
         next = reload(key, pl_wr_span(&current->descriptor));
-    if (!next)
-        return current;
-    next->opened = key;
-    pthread_mutex_lock(&key->lock);
-    if (key->newer != older) /* another thread was first, perhaps with an older file */
-        key->file = (struct stat){0};
-    next->older = key->newer;
-    key->newer = next;
-    pthread_mutex_unlock(&key->lock);
-    return next;
+    if (next)
+        supersede(key, older, next);
+    return next ? next : current;
 }
 
 /* ---- Public keys ----------------------------------------------------------------------------- */

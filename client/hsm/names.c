@@ -31,7 +31,7 @@ pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first, const c
     return PL_OK;
 }
 
-static pl_err key_path(char out[static PL_HSM_PATH_SIZE], const char *folder, const char *name)
+pl_err pl_hsm_key_path(char out[static PL_HSM_PATH_SIZE], const char *folder, const char *name)
 {
     char file[sizeof("/keys/") + PL_HSM_NAME_MAX + sizeof(suffix)];
     PL_TRY(pl_hsm_check_name(name));
@@ -43,7 +43,8 @@ pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_named, const cha
                           const char *name_or_path)
 {
     pl_hsm_enter();
-    *out_named = folder && key_path(out, folder, name_or_path) == PL_OK && pl_file_there(out);
+    *out_named =
+        folder && pl_hsm_key_path(out, folder, name_or_path) == PL_OK && pl_file_there(out);
     if (*out_named)
         return PL_OK;
     out[0] = '\0';
@@ -55,7 +56,7 @@ pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder, con
 {
     char keys[PL_HSM_PATH_SIZE];
     pl_hsm_enter();
-    PL_TRY(key_path(out, folder, name));
+    PL_TRY(pl_hsm_key_path(out, folder, name));
     if (pl_file_there(out))
         return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", out);
     PL_TRY(pl_hsm_join(keys, folder, "/keys"));

@@ -1,7 +1,10 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/hsm/hsm.h"
+#include "client/team/sync.h"
 #include "client/vault_list/list.h"
+
+#include <stdatomic.h>
 #include "policy/transfer.h"
 #include "client/team/team.h"
 
@@ -126,10 +129,33 @@ void pl_hsm_refresh(struct pl_hsm *hsm)
     pl_hsm_enter();
 }
 
+void pl_hsm_refresh_now(struct pl_hsm *hsm)
+{
+    if (pl_hsm_can_refresh(hsm))
+        refresh(hsm);
+}
+
+/* As a refresh does, it works without the engine, which may stop meanwhile. */
+static void refetch_doubted(struct pl_hsm *hsm)
+{
+    struct pl_hsm *borrowed = NULL;
+    if (!hsm->doubted)
+        return;
+    struct pl_app *app = pl_hsm_lock(hsm);
+    if (pl_hsm_key_may_refetch(hsm->doubted) &&
+        pl_hsm_borrow(&borrowed, app, hsm->anchor, hsm->given_place, hsm->given_places) == PL_OK)
+        pl_hsm_key_refetch(hsm->doubted, borrowed, 0);
+    pl_hsm_close(borrowed);
+    app->locked_in = hsm;
+    pl_hsm_unlock(hsm, PL_OK);
+    pl_hsm_key_close(atomic_exchange(&hsm->doubted, NULL));
+}
+
 static void *refresh_in_background(void *arg)
 {
     struct pl_hsm *hsm = arg;
     refresh(hsm);
+    refetch_doubted(hsm);
     hsm->refresher_busy = false;
     return NULL;
 }
@@ -174,5 +200,6 @@ void pl_hsm_views_free(struct pl_hsm *hsm)
     if (hsm->has_refresher)
         hsm->app->closing = true;
     join_refresher(hsm);
+    pl_hsm_key_close(hsm->doubted);
     view_free(&hsm->view);
 }

@@ -200,7 +200,7 @@ pl_err pl_admin_open(struct pl_admin **out, struct pl_hsm *hsm, const char *name
     char path[PL_HSM_PATH_SIZE];
     bool named;
     *out = NULL;
-    PL_TRY(pl_hsm_folder_find(path, &named, hsm->folder, name_or_path));
+    PL_TRY(pl_hsm_key_find(path, &named, hsm, name_or_path));
     pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = open_in(out, hsm, pl_wr_span(&text), named ? name_or_path : NULL, path);

@@ -2,9 +2,11 @@
  *
  * The request to each vault follows from the new document and the policy that the vault has, so an
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
+#include "client/custody/stored.h"
 #include "client/custody/wanted.h"
 #include "client/lifecycle/lifecycle.h"
 #include "client/split.h"
+#include "client/team/sync.h"
 #include "policy/change.h"
 
 #include <stdio.h>
@@ -110,7 +112,7 @@ static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted 
 enum stage { BEFORE, UNFINISHED, FINISHED };
 
 /* A change that every vault has refused is kept for a person to resume, but not for a repair. */
-static pl_err record(struct pl_admin *a, enum stage stage)
+static pl_err record(struct pl_admin *a, struct pl_sync *team, enum stage stage)
 {
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DOCUMENT_BYTES);
@@ -120,6 +122,7 @@ static pl_err record(struct pl_admin *a, enum stage stage)
     if (a->lock < 0 || !next)
         return PL_OK;
     PL_TRY(read_wanted(&w, a));
+    w.record = team;
     if (a->update.op != PL_OP_UPDATE_POLICY && !starts_from_wanted(a, &w, digest))
         return PL_OK;
     const bool refused = stage == UNFINISHED && !has_begun(&a->update);
@@ -139,9 +142,46 @@ static pl_err record(struct pl_admin *a, enum stage stage)
     return PL_OK;
 }
 
+/* The plan is for the vaults of the descriptor that was read. */
+static pl_err check_unmoved(const struct pl_admin *a)
+{
+    struct pl_stored now PL_CLEANUP(pl_stored_close) = {0};
+    PL_TRY(pl_hsm_explain(pl_stored_read(&now, a->path, NULL, (struct pl_span){0}), "%s", a->path));
+    bool same = now.d.m.vaults.n == a->info.vaults;
+    for (size_t i = 0; same && i < a->info.vaults; i++) {
+        const struct pl_place place = pl_stored_place(&now, a->key.anchor, i);
+        const uint8_t *known = a->info.vault[i].place.vault_id;
+        same = memcmp(now.d.m.vaults.v[i].handle, a->info.vault[i].handle, 16) == 0 &&
+               (memcmp(now.d.m.vaults.v[i].vault_id, known, PL_ID_BYTES) == 0 ||
+                memcmp(place.vault_id, known, PL_ID_BYTES) == 0);
+    }
+    return same ? PL_OK
+                : pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                                 "the key has moved; run the command again");
+}
+
+/* Leaves out->record NULL for a key that has no record, or one that the caller cannot write. */
+static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patient)
+{
+    pl_err e = pl_app_sync_open(out, a->app, a->key.anchor, a->path);
+    pl_sync_hurry(out->record, patient ? 0 : PL_SYNC_URGENT_MS);
+    if (e == PL_OK && pl_sync_is_writable(out->record))
+        e = pl_sync_pull(out->record);
+    if (!pl_sync_is_writable(out->record))
+        pl_sync_close(&out->record);
+    if (e == PL_OK && out->record)
+        e = check_unmoved(a);
+    if (e == PL_OK)
+        e = pl_sync_keep(out->record);
+    if (e != PL_OK && patient)
+        pl_app_say(a->app, pl_hsm_detail(), "");
+    return e;
+}
+
 /* If the progress cannot be recorded, the record from before still allows resuming. Retiring a
  * build waits neither for the lock nor for a disk. */
-static pl_err apply_recorded(struct pl_admin *a, const struct pl_admin_options *o)
+static pl_err apply_recorded(struct pl_admin *a, struct pl_sync *team,
+                             const struct pl_admin_options *o)
 {
     const bool required = a->update.op == PL_OP_UPDATE_POLICY;
     bool due = false;
@@ -151,13 +191,25 @@ static pl_err apply_recorded(struct pl_admin *a, const struct pl_admin_options *
         close(a->lock);
         a->lock = -1;
     }
-    const pl_err before = due ? record(a, BEFORE) : PL_OK;
+    const pl_err before = due ? record(a, team, BEFORE) : PL_OK;
     PL_TRY(required ? before : PL_OK);
     pl_err e = a->apply(a, o);
     e = e == PL_OK ? pl_admin_all_done(a) : e;
     if (e == PL_OK || due || has_begun(&a->update))
-        (void)!record(a, e == PL_OK ? FINISHED : UNFINISHED);
+        (void)!record(a, team, e == PL_OK ? FINISHED : UNFINISHED);
     return e;
+}
+
+/* Nor does it wait for a team's record for long. */
+static pl_err apply_leased(struct pl_admin *a, const struct pl_admin_options *o)
+{
+    struct pl_app_sync team PL_CLEANUP(pl_app_sync_close) = {0};
+    const bool required = a->update.op == PL_OP_UPDATE_POLICY;
+    const pl_err leased = take_lease(&team, a, required);
+    if (leased == PL_OK)
+        return apply_recorded(a, team.record, o);
+    PL_TRY(required ? leased : a->apply(a, o));
+    return pl_admin_all_done(a);
 }
 
 /* ---- Applying a new policy ------------------------------------------------------------------- */
@@ -292,7 +344,7 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     PL_TRY(pl_admin_enter(admin));
-    const pl_err e = apply_recorded(admin, &o);
+    const pl_err e = apply_leased(admin, &o);
     admin->apply = NULL;
     return pl_admin_leave(admin, e);
 }

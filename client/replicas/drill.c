@@ -71,6 +71,7 @@ static pl_err load(struct drill *d)
     if (!d->order.key == !d->order.descriptor.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "give either a key or a descriptor");
     if (d->order.key) {
+        (void)!pl_hsm_sync(d->hsm, d->order.key);
         PL_TRY(pl_hsm_folder_find(path, &named, d->hsm->folder, d->order.key));
         PL_TRY(pl_hsm_explain(pl_file_read(&file, path, PL_DESCRIPTOR_MAX), "%s", path));
     }

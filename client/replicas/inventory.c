@@ -139,6 +139,7 @@ pl_err pl_hsm_inventory(struct pl_health **out, struct pl_hsm *hsm, unsigned dea
     *out = NULL;
     if (!hsm->folder)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an inventory needs a folder");
+    (void)!pl_hsm_sync(hsm, NULL); /* without it, the keys that the folder knows are listed */
     PL_TRY(pl_hsm_folder_list(&names, hsm->folder));
     PL_TRY(pl_health_new(&h, hsm, names->items, deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)));
     for (size_t i = 0; i < names->items; i++)

@@ -38,6 +38,7 @@
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     ROSTER            vec the signed roster
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
+ *     RECORD            vec an operation on a register (register_state.c)
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
  *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
  *     BACKUP            32 vault id, u64 entries, u64 keys to come: pl_backup
@@ -214,6 +215,8 @@ static void code_change(struct coder *k, struct change *ch)
     pl_code_need(k, ch->charges.n % CHARGE_BYTES == 0);
     if (ch->kind == PL_ENTRY_COSIGNED)
         code_page(k, ch);
+    else if (ch->kind == PL_ENTRY_RECORD)
+        pl_code_vec(k, &ch->cell, CELL_BYTES);
     else if (ch->kind == PL_ENTRY_KEEP)
         pl_code_bytes(k, ch->child, sizeof(ch->child));
     else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE)

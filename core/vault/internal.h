@@ -148,6 +148,7 @@ struct change {
     struct pl_backup backup;         /* BACKUP */
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
     uint8_t log[32];
+    struct pl_span cell; /* RECORD: see register_state.c */
     struct pl_span
         config; /* CONFIG_CHANGE, CONFIG, ROSTER: the signed document; CONFIG: may be empty */
     uint8_t random[16]; /* BOOT */
@@ -375,6 +376,18 @@ void pl_code_uses(struct coder *k, void *value);
 PL_CHECKED pl_err pl_uses_write(struct pl_wr *w, const struct pl_vault *v,
                                 const uint8_t handle[static PL_HANDLE_BYTES]);
 
+/* ---- register_state.c: for state.c and snapshot.c -------------------------------------------- */
+
+enum { CELL_BYTES = PL_LIMIT_RECORD_BYTES + 256 };
+PL_CHECKED pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch);
+/* Before v->applied moves. */
+void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index);
+void pl_registers_free(struct pl_vault *v);
+/* Appends the item of the next cell that is older than entry `applied`. False if there is none. */
+bool pl_registers_take(struct pl_wr *out, const struct pl_vault *v, uint64_t *cursor,
+                       uint64_t applied);
+PL_CHECKED pl_err pl_registers_load(struct pl_vault *v, struct coder *k);
+
 /* ---- state.c ------------------------------------------------------------------------------------
  */
 
@@ -429,6 +442,7 @@ struct pl_vault {
     struct pl_map policies; /* digest -> struct policy_ref *, not counted */
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
     struct order order;
+    struct registers *registers;           /* NULL: there never was one */
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */
     uint32_t minute;                       /* how often they were told */
     uint64_t sweep_order;                  /* where the next sweep goes on */

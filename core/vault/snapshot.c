@@ -18,6 +18,7 @@ enum tag {
     TAG_PAGE,
     TAG_END,
     TAG_ROSTER, /* these follow the head */
+    TAG_CELL,   /* and these come before the end */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -29,6 +30,7 @@ struct pl_frozen {
     struct record *record[RECORDS_STEP]; /* counted */
     size_t records, next;
     uint64_t born; /* where the next step takes records */
+    uint64_t cell; /* and cells of registers */
     size_t part;   /* where it takes entries of a table */
     enum tag at;
     struct pl_wr item; /* being given out */
@@ -226,6 +228,17 @@ static bool take_records(struct pl_frozen *f, struct pl_vault *v)
     return true;
 }
 
+static bool take_cell(struct pl_frozen *f, const struct pl_vault *v)
+{
+    const size_t from = begin_item(&f->item, TAG_CELL);
+    const bool taken = pl_registers_take(&f->item, v, &f->cell, f->applied);
+    if (taken)
+        end_item(&f->item, from);
+    else
+        f->item.n = 0;
+    return taken;
+}
+
 static struct pl_span text_of(const struct pl_config *config)
 {
     return config ? config->text : pl_span(NULL, 0);
@@ -265,6 +278,8 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
     bool more = false;
     if (f->at == TAG_NONE)
         return false;
+    if (f->at == TAG_END && take_cell(f, v))
+        return true;
     if (f->at == TAG_HEAD)
         more = take_head(f);
     else if (f->at == TAG_RECORD)
@@ -394,6 +409,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
         PL_TRY(load_head(v, c, &k));
     else if (tag > TAG_RECORD && tag < TAG_END)
         PL_TRY(load_table(v, tag, &k));
+    else if (tag == TAG_CELL)
+        PL_TRY(pl_registers_load(v, &k));
     else if (tag == TAG_END)
         code_end(&k, &v->until, &v->floor_s, &v->archived, &v->backup);
     else

@@ -48,6 +48,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_map_free(&v->callers);
     pl_map_free(&v->owners);
     pl_uses_free(v);
+    pl_registers_free(v);
     pl_map_free(&v->policies);
     pl_map_free(&v->pages);
     pl_wr_free(&v->loading);
@@ -107,6 +108,7 @@ pl_err pl_vault_reserve(struct pl_vault *v, const struct change *ch, const struc
     if (ch->page.n)
         PL_TRY(pl_map_reserve(&v->pages, ch->log, 0));
     PL_TRY(pl_uses_reserve(v, ch));
+    PL_TRY(pl_registers_reserve(v, ch));
     if (ch->has_idem) {
         PL_TRY(pl_map_reserve(&v->idem, ch->idem, 0));
         PL_TRY(pl_map_reserve(&v->callers, ch->caller, 0));
@@ -312,6 +314,7 @@ void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
     spend(v, ch, index);
     pl_uses_apply(v, ch, index);
     count_wrap(v, ch);
+    pl_registers_apply(v, ch, index);
     v->applied = index >= v->applied ? index + 1 : v->applied;
     if (ch->kind == PL_ENTRY_LAPSE && ch->now.earliest_s > v->floor_s)
         v->floor_s = ch->now.earliest_s;

@@ -1,11 +1,13 @@
 /* An index of the folder's keys, so that a search costs the same however many there are. It is made
- * from local files and contacts no vault. Each lookup first applies the changes that inotify has
- * reported; the whole directory is read only at first, and when changes may have gone unreported.
+ * from local files, which a listing or a failed search first updates from a team's records. Each
+ * lookup first applies the changes that inotify has reported; the whole directory is read only at
+ * first, and when changes may have gone unreported.
  */
 #include "daemons/agent/internal.h"
 
 #include <pthread.h>
 #include <search.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +17,7 @@
 #include <unistd.h>
 
 enum { BUCKETS = 1 << 14, UNWATCHED_SCAN_MS = 1000, EVENT_BYTES = 4096 };
+enum { FETCH_MS = 1000, FETCH_AGAIN_MS = 30000 };
 
 /* One way to find an entry. */
 struct term {
@@ -335,9 +338,30 @@ static pl_err find(struct agent_matches *out, const struct agent *agent,
     return PL_OK;
 }
 
+/* A team's folder is a cache. While its vaults fail, the keys that it has are still served. Returns
+ * whether they were asked. */
+static bool fetch_changes(const struct agent_client *c)
+{
+    static _Atomic int64_t due_ms;
+    int64_t due = due_ms;
+    if (pl_clock_mono_ms() < due || !atomic_compare_exchange_strong(&due_ms, &due, INT64_MAX))
+        return false;
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    const pl_err e = agent_sdk(pl_hsm_sync(session->hsm, NULL));
+    agent_log_failure(c, "sync", "", e);
+    due_ms = pl_clock_mono_ms() + (e == PL_OK ? FETCH_MS : FETCH_AGAIN_MS);
+    return true;
+}
+
 pl_err agent_catalog_find(struct agent_matches *out, const struct agent_client *c,
                           enum agent_index index, struct pl_span value)
 {
+    const bool lists = index == AGENT_ALL || index == AGENT_CERTIFIED || index == AGENT_SSH_DUE;
+    if (lists)
+        fetch_changes(c);
+    PL_TRY(find(out, c->agent, c, index, value));
+    if (lists || out->n || !fetch_changes(c))
+        return PL_OK;
     return find(out, c->agent, c, index, value);
 }
 

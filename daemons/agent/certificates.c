@@ -78,7 +78,6 @@ pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key
 {
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(CERTIFICATE_FILE_MAX);
     struct pl_rd r = pl_rd(chain);
-    char path[PATH_MAX];
     for (size_t i = 0; pl_rd_left(&r) > 0; i++) {
         const struct pl_span der = pl_rd_vec(&r, PL_AGENT_REQUEST_MAX);
         X509 *certificate PL_CLEANUP(free_x509) = decode(der);
@@ -90,8 +89,7 @@ pl_err agent_certificates_store(const struct agent *agent, struct agent_key *key
         pl_wr_pem(&pem, der, "CERTIFICATE");
     }
     PL_TRY(pl_wr_end(&pem));
-    PL_TRY(agent_file_path(path, agent, key->name, "crt"));
-    return agent_file_write(path, pl_wr_span(&pem));
+    return agent_file_write(agent, key->name, "crt", pl_wr_span(&pem));
 }
 
 pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *name)
@@ -109,10 +107,9 @@ pl_err agent_id_read(struct pl_wr *out, const struct agent *agent, const char *n
 
 pl_err agent_id_store(const struct agent *agent, const char *name, struct pl_span id)
 {
-    char path[PATH_MAX], hex[2 * PL_AGENT_ID_MAX + 1];
+    char hex[2 * PL_AGENT_ID_MAX + 1];
     PL_ASSERT(id.n <= PL_AGENT_ID_MAX);
-    PL_TRY(agent_file_path(path, agent, name, "id"));
     pl_hex(hex, id);
     hex[2 * id.n] = '\n';
-    return agent_file_write(path, pl_span(hex, id.n ? 2 * id.n + 1 : 0));
+    return agent_file_write(agent, name, "id", pl_span(hex, id.n ? 2 * id.n + 1 : 0));
 }

@@ -24,7 +24,7 @@ pl_err agent_file_read(struct pl_wr *out, const char *path)
     return pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : agent_explain(e, "%s", path);
 }
 
-pl_err agent_file_write(const char *path, struct pl_span contents)
+static pl_err replace_file(const char *path, struct pl_span contents)
 {
     if (contents.n)
         return agent_explain(pl_file_write(path, contents, 0644, PL_FILE_REPLACE), "%s", path);
@@ -33,10 +33,33 @@ pl_err agent_file_write(const char *path, struct pl_span contents)
     return PL_OK;
 }
 
-bool agent_key_exists(const struct agent *agent, const char *name)
+static bool is_cached(const struct agent *agent, const char *name)
 {
     char path[PATH_MAX];
     return agent_file_path(path, agent, name, "key") == PL_OK && access(path, F_OK) == 0;
+}
+
+/* The files of a key that does not exist yet reach a team's record when it is created. */
+pl_err agent_file_write(const struct agent *agent, const char *name, const char *suffix,
+                        struct pl_span contents)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    char path[PATH_MAX];
+    const bool exists = is_cached(agent, name);
+    PL_TRY(agent_file_path(path, agent, name, suffix));
+    PL_TRY(replace_file(path, contents));
+    return exists ? agent_sdk(pl_hsm_sync(session->hsm, name)) : PL_OK;
+}
+
+pl_err agent_key_fetch(const struct agent *agent, const char *name)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    return is_cached(agent, name) ? PL_OK : agent_sdk(pl_hsm_sync(session->hsm, name));
+}
+
+bool agent_key_exists(const struct agent *agent, const char *name)
+{
+    return agent_key_fetch(agent, name) == PL_OK && is_cached(agent, name);
 }
 
 void agent_file_touch(const struct agent *agent, const char *name)
@@ -94,6 +117,7 @@ pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
     PL_TRY(e);
     PL_TRY(archive(archived, c->agent, key->name));
     agent_key_expire(key->name);
+    PL_TRY(agent_sdk(pl_hsm_key_forget(key->session->hsm, key->name)));
     pl_event(PL_LOG_INFO, "key-deleted", "key", key->name, "uid", pl_num(c->user), "descriptor",
              archived, NULL);
     return PL_OK;

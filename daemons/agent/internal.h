@@ -343,7 +343,10 @@ PL_CHECKED pl_err agent_file_path(char out[static PATH_MAX], const struct agent 
 /* Reads text into a heap writer. A missing file reads as an empty one. */
 PL_CHECKED pl_err agent_file_read(struct pl_wr *out, const char *path);
 /* Empty contents remove the file. */
-PL_CHECKED pl_err agent_file_write(const char *path, struct pl_span contents);
+PL_CHECKED pl_err agent_file_write(const struct agent *agent, const char *name, const char *suffix,
+                                   struct pl_span contents);
+/* Fetches a team's key that the folder lacks. It is no error if there is none. */
+PL_CHECKED pl_err agent_key_fetch(const struct agent *agent, const char *name);
 bool agent_key_exists(const struct agent *agent, const char *name);
 /* Tells every agent on this folder that the key has changed at its vaults. */
 void agent_file_touch(const struct agent *agent, const char *name);

@@ -169,6 +169,7 @@ static pl_err open_key(struct agent_key **out, const struct agent *agent, const 
     bool named = false;
     if (recall(out, name, NULL))
         return PL_OK;
+    PL_TRY(agent_key_fetch(agent, name));
     /* Only names count: a client must not choose a file. */
     const pl_err found = pl_hsm_folder_find(path, &named, agent->config->hsm.folder, name);
     PL_REQUIRE(found == PL_OK && named && stat(path, &file) == 0, NAME_UNKNOWN);

@@ -68,17 +68,15 @@ static pl_err store(const struct agent *agent, const char *name, const struct ag
 {
     json_auto_t *file = json_pack("{s[] ss*}", "labels", "certificate",
                                   *labels->certificate ? labels->certificate : NULL);
-    char path[PATH_MAX];
-    PL_TRY(agent_file_path(path, agent, name, "labels"));
     if (labels->n == 1 && strcmp(labels->label[0], name) == 0 && !*labels->certificate)
-        return agent_file_write(path, PL_LIT(""));
+        return agent_file_write(agent, name, "labels", PL_LIT(""));
     for (size_t i = 0; i < labels->n; i++)
         PL_REQUIRE(json_array_append_new(json_object_get(file, "labels"),
                                          json_string(labels->label[i])) == 0,
                    NO_MEMORY);
     char *text PL_CLEANUP(free_text) = json_dumps(file, JSON_INDENT(2));
     PL_REQUIRE(text, NO_MEMORY);
-    return agent_file_write(path, pl_span_str(text));
+    return agent_file_write(agent, name, "labels", pl_span_str(text));
 }
 
 /* ---- New keys -------------------------------------------------------------------------------- */
@@ -100,9 +98,7 @@ static bool is_automatic(const char *name)
 
 pl_err agent_labels_reset(const struct agent *agent, const char *name)
 {
-    char path[PATH_MAX];
-    PL_TRY(agent_file_path(path, agent, name, "labels"));
-    return agent_file_write(path, PL_LIT(""));
+    return agent_file_write(agent, name, "labels", PL_LIT(""));
 }
 
 /* ---- Changes --------------------------------------------------------------------------------- */

@@ -76,10 +76,13 @@ pl_err transit_settings_write(struct transit_exchange *x)
         NO_MEMORY);
     char *text PL_CLEANUP(free_text) = json_dumps(s->file, JSON_INDENT(2));
     PL_REQUIRE(text, NO_MEMORY);
-    if (!agent_key_exists(agent, x->request.name)) /* the first key also needs its directory */
-        PL_TRY(agent_sdk(pl_hsm_folder_new_key(path, agent->config->hsm.folder, x->request.name)));
-    PL_TRY(agent_file_path(path, agent, x->request.name, "transit"));
-    return agent_file_write(path, pl_span_str(json_object_size(s->file) ? text : ""));
+    bool named = false;
+    const char *folder = agent->config->hsm.folder;
+    /* The first key also needs its directory. */
+    if (pl_hsm_folder_find(path, &named, folder, x->request.name) != PL_OK || !named)
+        PL_TRY(agent_sdk(pl_hsm_folder_new_key(path, folder, x->request.name)));
+    return agent_file_write(agent, x->request.name, "transit",
+                            pl_span_str(json_object_size(s->file) ? text : ""));
 }
 
 const json_t *transit_older_version(const struct transit_settings *s, uint32_t version)

@@ -581,6 +581,28 @@ static void reissue(struct pl_conn *c, uint32_t stream, const struct pl_request 
     pthread_mutex_unlock(&w->vd->mutex);
 }
 
+static void records(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
+    const pl_err e =
+        crowds(c, w) || !pl_conn_budget(c, 0) ? PL_FAIL(PEER_BUDGET) : register_request(c, r, &p);
+    if (e == PL_OK) {
+        if (p.on.witnessed)
+            witnesses_want(w->vd, p.on.size);
+        park(w, c, stream, &p);
+        release_parked(w, pl_worker_now_ms(w->w));
+        return;
+    }
+    pl_wr_free(&p.body);
+    if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
+        hold(w, c, stream);
+        return;
+    }
+    pl_conn_budget(c, work_of(r->body.n));
+    answer_error(w, pl_conn_id_of(c), stream, e);
+}
+
 static void deliver(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
@@ -644,6 +666,8 @@ static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_reque
         reissue(c, stream, r);
     else if (delivery_has_route(r->path))
         deliver(c, stream, r);
+    else if (register_route(r->path))
+        records(c, stream, r);
     else
         keys(c, stream, r);
 }

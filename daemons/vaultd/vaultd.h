@@ -26,6 +26,7 @@
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
 #include "vault/cosign.h"
+#include "vault/register.h"
 #include "vault/team.h"
 #include "vault/wait.h"
 
@@ -430,6 +431,12 @@ void vaultd_put_away(struct vaultd *vd, struct pl_crypto *c);
 void upkeep(struct vaultd *vd);
 void upkeep_end(struct vaultd *vd);
 void vaultd_metrics(void *arg, struct pl_wr *w);
+
+/* ---- register.c ----------------------------------------------------------------------------- */
+
+enum pl_register_op register_route(struct pl_span path); /* 0: it is another route */
+/* Serves such a route. TIME_UNKNOWN: hold the request until witnesses have cosigned once more. */
+PL_CHECKED pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
 
 /* ---- reload.c ------------------------------------------------------------------------------- */
 

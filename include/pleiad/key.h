@@ -124,6 +124,29 @@ PL_API bool pl_hsm_anchor_measured(const struct pl_hsm *hsm);
 /* Whether it proves to vaults that it runs in a TEE. */
 PL_API bool pl_hsm_attested(const struct pl_hsm *hsm);
 
+/* ---- A team's records ------------------------------------------------------------------------
+ *
+ * A team's vaults keep the files of each named key, and keys/ in a member's folder is a cache of
+ * them. With any other anchor or folder, these functions contact no vault. All of them block. */
+
+/* pl_hsm_folder_find() in the pl_hsm's folder, which first fetches a key that it lacks. */
+PL_API_CHECKED pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named,
+                                      struct pl_hsm *hsm, const char *name_or_path);
+/* The descriptor that it finds, or without a folder the one in the name's record: for pl_recover().
+ * Call pl_hsm_sync() first if an earlier one no longer works. */
+PL_API_CHECKED pl_err pl_hsm_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                        const char *name_or_path);
+/* Fetches the record of this name, or with NULL every record that has changed, and uploads files
+ * that have changed in the folder. After one success with NULL, it looks for those only by name.
+ * DESCRIPTOR_BUSY if both sides of `name` have changed; the folder then has the record's files, and
+ * its own as FILE.kept-DIGEST. RECORD_*. */
+PL_API_CHECKED pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name);
+/* The same for the key whose descriptor is, or would be, FOLDER/keys/NAME.key. */
+PL_API_CHECKED pl_err pl_descriptor_sync(struct pl_app *app, const struct pl_anchor *anchor,
+                                         const char *path);
+/* Frees the name of a key that is deleted or destroyed. STATE if a vault still serves it. */
+PL_API_CHECKED pl_err pl_hsm_key_forget(struct pl_hsm *hsm, const char *name);
+
 /* ---- The constellation's folder; these functions contact no vault ---------------------------- */
 
 /* The names of the folder's keys, split keys included, in ascending order: one item each. */

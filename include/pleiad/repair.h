@@ -45,6 +45,11 @@ struct pl_repair_order {
     /* Calls come from several threads, one at a time, and must not use the pl_hsm. May be NULL. */
     void (*report)(void *arg, const struct pl_repair_event *event);
     void *arg;
+    /* For an administrator and every key: if most of the vaults that kept a team's records are
+     * lost, go on from the newest copies in the others and in the folder. Later changes may be
+     * lost. */
+    bool accept_loss;
+    bool records_only; /* without `key`: only give the team's records to vaults that lack them */
 };
 #define PL_REPAIR_ORDER(...)                                                                       \
     ((struct pl_repair_order){.size = sizeof(struct pl_repair_order), __VA_ARGS__})

@@ -92,7 +92,7 @@ def one_administrator():
     secret, key = ('--key', 'kept/secret.key'), ('--key', 'kept/exportable.key')
     refused('one administrator cannot recover a secret', at('ben', 'key', 'recover', *secret), 'denied')
     refused('nor export a key', at('ben', 'key', 'export', *key), 'denied')
-    refused('nor reshare a secret', at('ben', 'key', 'reshare', *secret, '-k', '2', '-n', '3'), 'denied')
+    refused('nor reshare a secret', at('ben', 'key', 'reshare', '--key', 'secret', '-k', '2', '-n', '3'), 'denied')
     policy = policy_of('model')
     policy['operations'][0]['to'].append('managers/admins')
     refused('nor give himself a right', at('ben', 'policy', 'set', '--yes', '--key', '.pleiad/keys/model.key',

@@ -180,10 +180,10 @@ static int repair(struct tool *t)
         return tool_fail(t, key, PL_FAIL(NO_MEMORY));
     tally->t = t;
     tally->output = PL_OK;
-    const pl_err e =
-        pl_hsm_repair(u.hsm, &PL_REPAIR_ORDER(.key = key, .dry_run = tool_flag(t, "dry-run"),
-                                              .jobs = (unsigned)tool_number(t, "jobs", 0),
-                                              .report = on_event, .arg = tally));
+    const pl_err e = pl_hsm_repair(
+        u.hsm, &PL_REPAIR_ORDER(.key = key, .dry_run = tool_flag(t, "dry-run"),
+                                .jobs = (unsigned)tool_number(t, "jobs", 0), .report = on_event,
+                                .arg = tally, .accept_loss = tool_flag(t, "accept-loss")));
     tool_progress_end(t);
     print_groups(tally);
     if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)
@@ -199,6 +199,10 @@ static const struct tool_opt repair_opts[] = {
      .help = "a key's name in the folder, or its descriptor"},
     {.name = "all", .arg = TOOL_FLAG, .help = "instead: every key in the folder"},
     {.name = "dry-run", .arg = TOOL_FLAG, .help = "change nothing, and show what would be done"},
+    {.name = "accept-loss",
+     .arg = TOOL_FLAG,
+     .help = "with --all: if most vaults that kept a team's records are lost, go on from the "
+             "newest copies"},
     {.name = "jobs",
      .arg = TOOL_NUMBER,
      .meta = "N",

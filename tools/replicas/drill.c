@@ -49,7 +49,7 @@ static pl_err examine(struct tool *t, struct drill *d)
         PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"));
     if (!key)
         return pl_hsm_inventory(&d->report, d->use.hsm, 0);
-    PL_TRY(pl_hsm_folder_find(path, &named, tool_home_name(t), key));
+    PL_TRY(pl_hsm_key_find(path, &named, d->use.hsm, key));
     if (!named && pl_luks_is_container(path))
         PL_TRY(read_container(d, &order, tool_text(t, "name")));
     return pl_hsm_drill(&d->report, d->use.hsm, &order);

@@ -30,6 +30,9 @@ PL_CHECKED pl_err tool_team_identify(uint8_t out_id[static 32], uint8_t out_oper
 
 /* pl_team_apply(), with a line for each vault that failed. */
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request);
+/* After a change of vaults, once they serve: gives them the team's records, or says that it could
+ * not. */
+void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h);
 /* Says who must still sign a request for a roster, or how to apply it. */
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
 void tool_team_print_difference(const struct pl_approval *request); /* on standard error */

@@ -1,0 +1,84 @@
+/* Where the custody loop meets the record of a team's key. */
+#include "client/custody/custody.h"
+
+/* What cannot be read now is read from the files as they are. */
+static pl_err only_pull(struct pl_custody *c)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (c->run->synced || pl_sync_open(&r, c->run->hsm, c->path, 0) != PL_OK)
+        return PL_OK;
+    pl_sync_hurry(r, c->order.urgent ? PL_SYNC_URGENT_MS : c->order.deadline_ms);
+    const pl_err e = pl_sync_pull(r);
+    c->leased = c->order.urgent && pl_sync_is_leased(r);
+    return pl_err_code(e) == PL_E_RECORD_OTHER_KEY && !c->order.urgent ? e : PL_OK;
+}
+
+static pl_err note_file(void *arg, const char *path, bool temporary)
+{
+    if (!temporary)
+        pl_sync_note(((struct pl_custody *)arg)->record, path);
+    return PL_OK;
+}
+
+static pl_err pull_and_take(struct pl_custody *c, unsigned patience_ms)
+{
+    const struct pl_custody_order *o = &c->order;
+    const pl_err e = pl_sync_await(c->record, patience_ms);
+    const enum pl_code code = pl_err_code(e);
+    /* The caller may be a principal of the key and no member. */
+    if (e != PL_OK && code != PL_E_DESCRIPTOR_BUSY && (o->urgent || code == PL_E_DENIED))
+        return PL_OK;
+    PL_TRY(e);
+    return o->lazy || o->urgent || !pl_sync_is_writable(c->record)
+               ? PL_OK
+               : pl_sync_take(c->record, patience_ms);
+}
+
+pl_err pl_custody_open_record(struct pl_custody *c)
+{
+    const struct pl_custody_order *o = &c->order;
+    const unsigned patience_ms = o->mode == PL_CUSTODY_PATIENT ? PL_CUSTODY_PATIENCE_MS : 0;
+    if (!*c->path || o->slot)
+        return PL_OK;
+    if (o->mode == PL_CUSTODY_READING)
+        return only_pull(c);
+    PL_TRY(pl_sync_open(&c->record, c->run->hsm, c->path, patience_ms));
+    if (!c->record)
+        return PL_OK;
+    pl_sync_hurry(c->record, o->urgent ? PL_SYNC_URGENT_MS : o->deadline_ms);
+    PL_TRY(pl_run_files(c->run, c->path, note_file, c));
+    const bool fresh = o->lazy && c->run->synced && !pl_sync_is_leased(c->record);
+    return fresh ? PL_OK : pull_and_take(c, patience_ms);
+}
+
+pl_err pl_custody_hold(struct pl_custody *c, bool moves)
+{
+    if (c->record)
+        return moves || pl_sync_is_writable(c->record) ? pl_sync_keep(c->record) : PL_OK;
+    if (!moves || c->outside || c->order.slot || !pl_register_exists(c->run->hsm))
+        return PL_OK;
+    PL_TRY(pl_sync_check_absent(c->run->hsm, &c->stored.d, pl_wr_span(&c->stored.text)));
+    c->outside = true;
+    return PL_OK;
+}
+
+pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text)
+{
+    PL_TRY(pl_custody_hold(c, true));
+    PL_TRY(pl_hsm_explain(pl_stored_replace(&c->stored, text), "%s", c->file));
+    return pl_sync_keep(c->record);
+}
+
+pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c)
+{
+    const struct pl_plan *p = &c->plan;
+    *out_removed = c->record && c->records && !c->order.dry_run &&
+                   (p->state == PL_HSM_DELETE || p->state == PL_HSM_DESTROY);
+    PL_EACH_COPY(copy, p) {
+        const bool destroyed = p->state == PL_HSM_DESTROY && !copy->state_due &&
+                               copy->role == PL_ROLE_HOLDER && !pl_copy_exists(copy);
+        *out_removed &= destroyed || copy->gone || copy->state == PL_COPY_ABSENT ||
+                        (copy->role == PL_ROLE_UNRECORDED && !pl_copy_exists(copy));
+    }
+    return *out_removed ? pl_sync_remove(c->record) : PL_OK;
+}

@@ -1,0 +1,210 @@
+/* The acceptor: who may read and write a register, and which ballots it takes. */
+#include "vault/register_state.h"
+
+#include <string.h>
+
+enum { PAGE_BYTES = 640 * 1024 };
+
+enum pl_register_op pl_register_op_of(struct pl_span word)
+{
+    static const char *const words[] = {"read", "list", "prepare", "accept", "drop"};
+    for (unsigned i = 0; i < sizeof(words) / sizeof(*words); i++)
+        if (pl_span_is(word, words[i]))
+            return (enum pl_register_op)(PL_REGISTER_READ + i);
+    return 0;
+}
+
+/* ---- Answers --------------------------------------------------------------------------------- */
+
+static void depend_on(struct pl_register_answer *out, const struct cell *c)
+{
+    if (c && c->last >= out->wait)
+        out->wait = c->last + 1;
+}
+
+/* Sets only the length of slot->value, since `values` may still move. */
+static void show(struct pl_api_record_slot *slot, struct pl_register_answer *out,
+                 const struct cell *c, const struct pl_register_call *call)
+{
+    const bool with_value = call->op <= PL_REGISTER_PREPARE && c->value.n;
+    *slot = (struct pl_api_record_slot){
+        .admin = c->by_admin,
+        .claim = c->claim,
+        .promised = c->promised.serial == call->by.serial ? c->promised.round : 0,
+        .round = c->accepted.round,
+        .serial = c->accepted.serial,
+        .has_value = with_value,
+        .value.n = with_value ? c->value.n : 0};
+    memcpy(slot->address, c->address, sizeof(slot->address));
+    memcpy(slot->maker, c->maker, sizeof(slot->maker));
+    if (with_value)
+        pl_wr_bytes(&out->values, c->value);
+    depend_on(out, c);
+}
+
+static void show_page(struct pl_register_answer *out, const struct pl_vault *v,
+                      const struct pl_register_call *call)
+{
+    const struct cell *mark = pl_cell_mark(v), *c = pl_cell_from(v, call->m.from);
+    /* A cursor beyond the log is from before the vault was set back. */
+    out->m.next = call->m.from <= v->applied ? call->m.from : 0;
+    for (; c && out->m.slots.n < PL_RECORD_PAGE && out->values.n + c->value.n <= PAGE_BYTES;
+         c = pl_cell_from(v, out->m.next)) {
+        if (c != mark)
+            show(&out->slot[out->m.slots.n++], out, c, call);
+        out->m.next = c->changed + 1;
+    }
+    out->m.more = c != NULL;
+    out->m.dropped = mark ? mark->dropped : 0;
+    if (!c && out->m.dropped && out->m.next <= out->m.dropped)
+        out->m.next = out->m.dropped + 1;
+}
+
+static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,
+                     const struct pl_register_call *call)
+{
+    const struct cell *mark = pl_cell_mark(v);
+    const struct cell *c = call->op == PL_REGISTER_LIST ? NULL : pl_cell_at(v, call->m.address);
+    if (mark && (!c || !c->value.n))
+        show(&out->mark, out, mark, call);
+    out->m.mark.n = mark && (!c || !c->value.n);
+    if (call->op == PL_REGISTER_LIST)
+        show_page(out, v, call);
+    else if (c)
+        show(&out->slot[out->m.slots.n++], out, c, call);
+    PL_TRY(pl_wr_end(&out->values));
+    out->mark.value.p = out->values.p;
+    for (size_t i = 0, at = out->mark.value.n; i < out->m.slots.n; i++) {
+        out->slot[i].value = pl_span_sub(pl_wr_span(&out->values), at, out->slot[i].value.n);
+        at += out->slot[i].value.n;
+    }
+    return PL_OK;
+}
+
+/* ---- Writes ---------------------------------------------------------------------------------- */
+
+static bool may_write(const struct cell *c, const struct pl_register_call *call)
+{
+    if (call->by.admin)
+        return true;
+    if (!call->by.creator || call->op == PL_REGISTER_DROP || call->m.round > PL_ROUND_CREATOR ||
+        pl_span_zero(PL_ARR(call->m.address)))
+        return false;
+    return !c || !c->value.n || memcmp(c->maker, call->by.maker, sizeof(c->maker)) == 0 ||
+           (c->claim && c->open_s <= call->now.earliest_s);
+}
+
+/* Creators leave a quarter of the room to administrators. A value can always be replaced by one
+ * that is no larger. */
+static pl_err check_room(const struct pl_vault *v, const struct cell *old,
+                         const struct pl_register_call *call)
+{
+    const struct registers *r = v->registers;
+    const uint64_t quarters = call->by.admin ? 4 : 3, had = old ? old->value.n : 0;
+    if (!r)
+        return PL_OK;
+    PL_REQUIRE(old || r->at.n < PL_LIMIT_RECORDS / 4 * quarters, RECORDS_FULL);
+    PL_REQUIRE(call->m.value.n <= had ||
+                   r->bytes + call->m.value.n - had <= PL_LIMIT_RECORDS_BYTES / 4 * quarters,
+               RECORDS_FULL);
+    return PL_OK;
+}
+
+static struct cell accepted_cell(const struct pl_register_call *call)
+{
+    const struct pl_api_record_request *m = &call->m;
+    struct cell c = {.promised = {call->by.serial, m->round + 1},
+                     .accepted = {call->by.serial, m->round},
+                     .open_s = m->hold_s ? pl_ends_after(call->now, (int64_t)m->hold_s) : INT64_MIN,
+                     .claim = m->has_hold_s,
+                     .by_admin = call->by.admin,
+                     .value = m->value};
+    memcpy(c.address, m->address, sizeof(c.address));
+    memcpy(c.maker, call->by.admin && m->has_maker ? m->maker : call->by.maker, sizeof(c.maker));
+    return c;
+}
+
+/* The roster in force is the promise for the mark's two rounds. */
+static pl_err accept_mark(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
+                          const struct pl_register_call *call)
+{
+    const struct cell *old = pl_cell_mark(v);
+    struct cell c = accepted_cell(call);
+    PL_REQUIRE(call->op == PL_REGISTER_ACCEPT && call->m.round < PL_ROUND_FIRST, RECORD_FORM);
+    *out_granted = true;
+    if (old && !pl_ballot_below(old->accepted, c.accepted))
+        return PL_OK;
+    c.promised = old ? old->promised : (struct ballot){0};
+    c.dropped = old ? old->dropped : 0;
+    return pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now);
+}
+
+/* `round` is the promise that the caller saw, so a cell that is in use again stays. */
+static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
+                   const struct pl_register_call *call)
+{
+    const struct cell *old = pl_cell_at(v, call->m.address), *mark = pl_cell_mark(v);
+    const struct ballot seen = {call->by.serial, call->m.round};
+    *out_granted = mark && mark->accepted.serial == call->by.serial &&
+                   (!old || !pl_ballot_below(seen, old->promised));
+    if (!*out_granted || !old)
+        return PL_OK;
+    struct cell c = {.promised = old->promised};
+    memcpy(c.address, old->address, sizeof(c.address));
+    return pl_cell_write(v, log, PL_REGISTER_DROP, c, call->now);
+}
+
+static pl_err vote(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
+                   const struct pl_register_call *call)
+{
+    const struct cell *old = pl_cell_at(v, call->m.address), *bound = old ? old : pl_cell_mark(v);
+    const struct ballot ballot = {call->by.serial, call->m.round};
+    const struct ballot promised = bound ? bound->promised : (struct ballot){0};
+    const bool accepts = call->op == PL_REGISTER_ACCEPT;
+    PL_REQUIRE(ballot.round >= PL_ROUND_FIRST, RECORD_FORM);
+    if (accepts && old && old->accepted.serial == ballot.serial &&
+        old->accepted.round == ballot.round) { /* its response was lost */
+        *out_granted = pl_span_eq(old->value, call->m.value) &&
+                       !pl_ballot_below((struct ballot){ballot.serial, ballot.round + 1}, promised);
+        return PL_OK;
+    }
+    *out_granted = accepts ? !pl_ballot_below(ballot, promised) : pl_ballot_below(promised, ballot);
+    if (!*out_granted)
+        return PL_OK;
+    PL_TRY(check_room(v, old, call));
+    struct cell c = accepts ? accepted_cell(call) : (struct cell){.promised = ballot};
+    memcpy(c.address, call->m.address, sizeof(c.address));
+    return pl_cell_write(v, log, call->op, c, call->now);
+}
+
+static pl_err change(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
+                     const struct pl_register_call *call)
+{
+    PL_REQUIRE(call->m.has_round && call->m.has_value == (call->op == PL_REGISTER_ACCEPT),
+               RECORD_FORM);
+    PL_REQUIRE(may_write(pl_cell_at(v, call->m.address), call), RECORD_DENIED);
+    if (pl_span_zero(PL_ARR(call->m.address)))
+        return accept_mark(out_granted, v, log, call);
+    return (call->op == PL_REGISTER_DROP ? drop : vote)(out_granted, v, log, call);
+}
+
+pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
+                         const struct pl_log *log, const struct pl_register_call *call)
+{
+    const struct pl_register_caller *by = &call->by;
+    const bool writes = call->op >= PL_REGISTER_PREPARE, fenced = writes || call->m.has_roster;
+    out->m = (struct pl_api_record_page){.slots.v = out->slot, .mark.v = &out->mark};
+    out->mark = (struct pl_api_record_slot){0};
+    out->values = pl_wr_heap((size_t)2 * PAGE_BYTES);
+    out->wait = 0;
+    PL_REQUIRE(by->serial && (by->member || (by->attested && call->op == PL_REGISTER_READ)),
+               DENIED);
+    PL_REQUIRE(call->m.has_address == (call->op != PL_REGISTER_LIST), RECORD_FORM);
+    PL_REQUIRE(!fenced || (by->vault_listed && memcmp(call->m.roster, by->roster, 32) == 0),
+               RECORD_ROSTER);
+    PL_TRY(writes ? change(&out->m.granted, v, log, call) : PL_OK);
+    out->m.serial = by->serial;
+    if (fenced && !writes) /* nobody may be able to undo the roster's entry either */
+        out->wait = v->applied;
+    return answer(out, v, call);
+}

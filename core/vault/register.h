@@ -1,0 +1,73 @@
+/* A team's records: one register for each 32-byte address, holding a value that the vault cannot
+ * read. The vault is an acceptor of CASPaxos (Rystsov, arXiv:1802.07000); client/team/register.h is
+ * the proposer.
+ *
+ * A ballot is a roster's serial and a round. The vault takes only ballots of the roster in force,
+ * so a new roster ends every older attempt and makes all rounds available again. A promise needs a
+ * round above the last one, so rounds need no proposer's id, by which vaults could pair records.
+ * Accepting a round also promises the next one to the same proposer.
+ *
+ * The value at the address of zeros is the mark. It stands for every address without a value. */
+#ifndef PL_VAULT_REGISTER_H
+#define PL_VAULT_REGISTER_H
+
+#include "api/api.h"
+#include "crypto/crypto.h"
+
+struct pl_log;
+struct pl_roster;
+struct pl_roster_member;
+struct pl_vault;
+
+enum pl_register_op {
+    PL_REGISTER_READ = 1,
+    PL_REGISTER_LIST,
+    PL_REGISTER_PREPARE,
+    PL_REGISTER_ACCEPT,
+    PL_REGISTER_DROP,
+};
+
+enum {
+    PL_RECORD_MAKER = 16, /* bytes of the SHA-256 of a member's name */
+    PL_RECORD_PAGE = 64,
+    PL_ROUND_FIRST = 2,            /* the rounds below it are the mark's */
+    PL_ROUND_CREATOR = 0x7fffffff, /* higher ones are reserved for administrators */
+};
+
+/* The roster in force, and what it says of the caller. */
+struct pl_register_caller {
+    uint64_t serial; /* 0: the vault has no team */
+    uint8_t roster[32];
+    bool vault_listed;
+    bool attested, member, creator, admin; /* each of the last three implies the one before it */
+    uint8_t maker[PL_RECORD_MAKER];
+};
+
+/* Sets all but `vault_listed` and `attested`. `roster` and `who` may be NULL. */
+PL_CHECKED pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
+                                     const struct pl_roster *roster,
+                                     const struct pl_roster_member *who);
+
+struct pl_register_call {
+    enum pl_register_op op;
+    struct pl_api_record_request m;
+    struct pl_register_caller by;
+    struct pl_interval now;
+};
+
+/* `m` borrows from the rest. */
+struct pl_register_answer {
+    struct pl_api_record_page m;
+    struct pl_api_record_slot slot[PL_RECORD_PAGE], mark;
+    struct pl_wr values;
+    uint64_t wait; /* the log entries that the answer depends on */
+};
+
+/* The operation whose route is /v1/team/records/WORD; 0 if there is none. */
+enum pl_register_op pl_register_op_of(struct pl_span word);
+/* Under the mutex. A ballot that is too low is no error: m.granted is false. Free out->values in
+ * any case. DENIED, RECORD_DENIED, RECORD_ROSTER, RECORD_FORM, RECORDS_FULL, LOG_FULL. */
+PL_CHECKED pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
+                                    const struct pl_log *log, const struct pl_register_call *call);
+
+#endif

@@ -1,0 +1,231 @@
+/* The registers in memory, in the log and in snapshots. A RECORD entry holds u8 the operation and a
+ * cell; a snapshot's item holds u64 changed, u64 last and a cell:
+ *
+ *     32 address, u64 serial and u64 round promised, the same accepted, u64 dropped,
+ *     flag {i64 the end of a claim}, flag by an administrator, 16 maker, vec value
+ *
+ * An ACCEPT holds the whole cell. A snapshot therefore leaves out the cells that change while it is
+ * taken, and replay makes them again. */
+#include "vault/register_state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const uint8_t mark_address[32];
+
+static void code_cell(struct coder *k, struct cell *c)
+{
+    pl_code_bytes(k, c->address, sizeof(c->address));
+    pl_code_u64(k, &c->promised.serial);
+    pl_code_u64(k, &c->promised.round);
+    pl_code_u64(k, &c->accepted.serial);
+    pl_code_u64(k, &c->accepted.round);
+    pl_code_u64(k, &c->dropped);
+    if (pl_code_flag(k, &c->claim))
+        pl_code_i64(k, &c->open_s);
+    pl_code_flag(k, &c->by_admin);
+    pl_code_bytes(k, c->maker, sizeof(c->maker));
+    pl_code_vec(k, &c->value, PL_LIMIT_RECORD_BYTES);
+}
+
+static pl_err read_entry(enum pl_register_op *out_op, struct cell *out, struct pl_span body)
+{
+    struct coder k = {.r = pl_rd(body)};
+    const uint8_t op = pl_rd_u8(&k.r);
+    *out = (struct cell){0};
+    code_cell(&k, out);
+    PL_REQUIRE(pl_rd_end(&k.r) == PL_OK && op >= PL_REGISTER_PREPARE && op <= PL_REGISTER_DROP &&
+                   (op == PL_REGISTER_ACCEPT) == (out->value.n > 0),
+               ENTRY_BODY);
+    *out_op = (enum pl_register_op)op;
+    return PL_OK;
+}
+
+/* ---- Finding --------------------------------------------------------------------------------- */
+
+struct cell *pl_cell_at(const struct pl_vault *v, const uint8_t address[static 32])
+{
+    struct cell **c = v->registers ? (struct cell **)pl_map_get(&v->registers->at, address) : NULL;
+    return c ? *c : NULL;
+}
+
+struct cell *pl_cell_mark(const struct pl_vault *v) { return pl_cell_at(v, mark_address); }
+
+static size_t position(const struct registers *r, uint64_t changed)
+{
+    size_t low = 0;
+    for (size_t high = r->n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (r->order[middle].changed < changed)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+const struct cell *pl_cell_from(const struct pl_vault *v, uint64_t changed)
+{
+    const struct registers *r = v->registers;
+    for (size_t i = r ? position(r, changed) : 0; r && i < r->n; i++)
+        if (r->order[i].cell)
+            return r->order[i].cell;
+    return NULL;
+}
+
+/* ---- Changing -------------------------------------------------------------------------------- */
+
+static pl_err reserve_order(struct registers *r)
+{
+    if (r->n < r->capacity)
+        return PL_OK;
+    size_t kept = 0;
+    for (size_t i = 0; i < r->n; i++)
+        if (r->order[i].cell)
+            r->order[kept++] = r->order[i];
+    r->n = kept;
+    if (2 * kept < r->capacity)
+        return PL_OK;
+    const size_t capacity = 2 * kept + 64;
+    struct listed *order = realloc(r->order, capacity * sizeof(*order));
+    PL_REQUIRE(order, NO_MEMORY);
+    r->order = order;
+    r->capacity = capacity;
+    return PL_OK;
+}
+
+static pl_err reserve(struct pl_vault *v, const struct cell *cell)
+{
+    if (!v->registers) {
+        v->registers = calloc(1, sizeof(*v->registers));
+        PL_REQUIRE(v->registers, NO_MEMORY);
+        pl_map_init(&v->registers->at, sizeof(struct cell *), v->records.seed);
+    }
+    struct registers *r = v->registers;
+    PL_TRY(pl_map_reserve(&r->at, cell->address, 0));
+    PL_TRY(reserve_order(r));
+    free(r->next);
+    r->next = malloc(sizeof(*cell) + cell->value.n);
+    PL_REQUIRE(r->next, NO_MEMORY);
+    return PL_OK;
+}
+
+static void remove_cell(struct registers *r, struct cell *cell)
+{
+    if (!cell)
+        return;
+    r->order[position(r, cell->changed)].cell = NULL;
+    r->bytes -= cell->value.n;
+    pl_map_remove(&r->at, cell->address);
+    free(cell);
+}
+
+static void put_cell(struct registers *r, const struct cell *from)
+{
+    struct cell *cell = r->next;
+    r->next = NULL;
+    *cell = *from;
+    if (from->value.n)
+        memcpy(cell + 1, from->value.p, from->value.n);
+    cell->value = pl_span(cell + 1, from->value.n);
+    *(struct cell **)pl_map_put(&r->at, cell->address) = cell;
+    r->order[r->n++] = (struct listed){cell->changed, cell};
+    r->bytes += cell->value.n;
+}
+
+static void promise(struct cell *cell, struct ballot ballot, uint64_t index)
+{
+    if (pl_ballot_below(cell->promised, ballot))
+        cell->promised = ballot;
+    if (cell->last < index)
+        cell->last = index;
+}
+
+pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch)
+{
+    enum pl_register_op op;
+    struct cell cell;
+    if (ch->kind != PL_ENTRY_RECORD)
+        return PL_OK;
+    PL_TRY(read_entry(&op, &cell, ch->cell));
+    return reserve(v, &cell);
+}
+
+void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index)
+{
+    enum pl_register_op op;
+    struct cell cell;
+    if (ch->kind != PL_ENTRY_RECORD || index < v->applied ||
+        read_entry(&op, &cell, ch->cell) != PL_OK)
+        return;
+    struct cell *old = pl_cell_at(v, cell.address), *mark = pl_cell_mark(v);
+    if (op == PL_REGISTER_PREPARE && old) {
+        promise(old, cell.promised, index);
+        return;
+    }
+    if (op == PL_REGISTER_DROP && mark) {
+        promise(mark, cell.promised, index);
+        mark->dropped = index;
+    }
+    remove_cell(v->registers, old);
+    cell.changed = cell.last = index;
+    if (op != PL_REGISTER_DROP)
+        put_cell(v->registers, &cell);
+}
+
+pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log, enum pl_register_op op,
+                     struct cell cell, struct pl_interval now)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(CELL_BYTES);
+    pl_wr_u8(&body, (uint8_t)op);
+    code_cell(&(struct coder){.w = &body}, &cell);
+    PL_TRY(pl_wr_end(&body));
+    struct change ch = {.kind = PL_ENTRY_RECORD, .now = now, .cell = pl_wr_span(&body)};
+    return pl_vault_write(v, log, &ch);
+}
+
+void pl_registers_free(struct pl_vault *v)
+{
+    struct registers *r = v->registers;
+    if (!r)
+        return;
+    for (size_t i = 0; i < r->n; i++)
+        free(r->order[i].cell);
+    pl_map_free(&r->at);
+    free(r->order);
+    free(r->next);
+    free(r);
+}
+
+/* ---- Snapshots ------------------------------------------------------------------------------- */
+
+static void code_item(struct coder *k, struct cell *cell)
+{
+    pl_code_u64(k, &cell->changed);
+    pl_code_u64(k, &cell->last);
+    code_cell(k, cell);
+}
+
+bool pl_registers_take(struct pl_wr *out, const struct pl_vault *v, uint64_t *cursor,
+                       uint64_t applied)
+{
+    const struct cell *found = pl_cell_from(v, *cursor);
+    if (!found || found->changed >= applied)
+        return false;
+    struct cell cell = *found;
+    code_item(&(struct coder){.w = out}, &cell);
+    *cursor = cell.changed + 1;
+    return true;
+}
+
+pl_err pl_registers_load(struct pl_vault *v, struct coder *k)
+{
+    struct cell cell = {0};
+    code_item(k, &cell);
+    PL_REQUIRE(!k->r.bad && cell.changed < v->applied && !pl_cell_from(v, cell.changed) &&
+                   !pl_cell_at(v, cell.address),
+               SNAPSHOT_STATE);
+    PL_TRY(reserve(v, &cell));
+    put_cell(v->registers, &cell);
+    return PL_OK;
+}

@@ -1,0 +1,178 @@
+#include "records/world.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { DISK_BYTES = 1 << 30 };
+
+struct world world;
+
+static pl_err room(void *ctx, size_t entries, size_t bytes)
+{
+    (void)ctx, (void)entries, (void)bytes;
+    return PL_OK;
+}
+
+static uint64_t append(void *ctx, enum pl_entry_kind kind, struct pl_span body)
+{
+    struct vault *v = ctx;
+    pl_wr_u8(&v->log, (uint8_t)kind);
+    pl_wr_vec(&v->log, body);
+    return v->entries++;
+}
+
+static void stop(struct vault *v)
+{
+    pl_frozen_free(v->frozen);
+    v->frozen = NULL;
+    pl_vault_free(v->state);
+}
+
+void vault_restart(size_t vault)
+{
+    struct vault *v = &world.vault[vault];
+    const struct pl_log log = {room, append, v};
+    stop(v);
+    CHECK_OK(pl_vault_new(&v->state, &(struct pl_vault_self){0}, (const uint8_t[16]){1}));
+    for (size_t at = 0; at < v->snapshot.n; at += 4096) {
+        const size_t n = v->snapshot.n - at < 4096 ? v->snapshot.n - at : 4096;
+        CHECK_OK(pl_vault_load(v->state, world.crypto, pl_span(v->snapshot.p + at, n),
+                               at + n == v->snapshot.n));
+    }
+    struct pl_rd r = pl_rd(pl_wr_span(&v->log));
+    for (struct pl_entry e = {0}; e.index < v->entries; e.index++) {
+        e.kind = (enum pl_entry_kind)pl_rd_u8(&r);
+        e.body = pl_rd_vec(&r, PL_ENTRY_BODY_MAX);
+        if (e.index >= v->snapshot_from)
+            CHECK_OK(pl_vault_replay(v->state, world.crypto, &e));
+    }
+    CHECK_OK(pl_vault_boot(v->state, &log, &(struct pl_boot){.now = {world.now_s, world.now_s}}));
+}
+
+bool vault_snapshot_step(size_t vault)
+{
+    struct vault *v = &world.vault[vault];
+    uint8_t chunk[4096];
+    size_t n = sizeof(chunk);
+    if (!v->frozen) {
+        CHECK_OK(pl_vault_freeze(v->state, &v->frozen));
+        v->taking.n = 0;
+        v->taking_from = v->entries;
+    }
+    /* The tables of a vault without keys take many steps that hold nothing. */
+    bool more = true;
+    for (const size_t before = v->taking.n; more && v->taking.n == before; n = sizeof(chunk)) {
+        more = pl_frozen_step(v->frozen, v->state);
+        while (more && n == sizeof(chunk) &&
+               pl_frozen_read(v->frozen, chunk, sizeof(chunk), &n) == PL_OK)
+            pl_wr_bytes(&v->taking, pl_span(chunk, n));
+    }
+    if (more)
+        return true;
+    pl_frozen_free(v->frozen);
+    v->frozen = NULL;
+    v->snapshot.n = 0;
+    pl_wr_bytes(&v->snapshot, pl_wr_span(&v->taking));
+    v->snapshot_from = v->taking_from;
+    return false;
+}
+
+void world_publish(uint64_t vaults, bool tell)
+{
+    world.roster[++world.serial] = vaults;
+    for (size_t i = 0; i < VAULTS; i++) {
+        if ((vaults >> i & 1) && !world.vault[i].state)
+            vault_restart(i);
+        if ((vaults >> i & 1) && (tell || !world.vault[i].serial))
+            world.vault[i].serial = world.serial;
+    }
+}
+
+void world_begin(uint64_t vaults)
+{
+    world = (struct world){.now_s = 1800000000};
+    CHECK_OK(pl_crypto_new(&world.crypto));
+    for (struct vault *v = world.vault; v < world.vault + VAULTS; v++)
+        v->log = v->taking = v->snapshot = pl_wr_heap(DISK_BYTES);
+    world_publish(vaults, true);
+}
+
+void world_end(void)
+{
+    for (struct vault *v = world.vault; v < world.vault + VAULTS; v++) {
+        stop(v);
+        pl_wr_free(&v->log);
+        pl_wr_free(&v->taking);
+        pl_wr_free(&v->snapshot);
+    }
+    pl_crypto_free(world.crypto);
+}
+
+static pl_err serve(struct pl_wr *out, size_t vault, struct pl_register_call *call,
+                    struct pl_span body)
+{
+    static struct pl_register_answer answer;
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct vault *v = &world.vault[vault];
+    PL_REQUIRE(!v->down, NET_CONNECT);
+    PL_TRY(pl_parse(&memory, PL_API_record_request, &call->m, body));
+    call->by.serial = call->by.roster[0] = (uint8_t)v->serial;
+    call->by.vault_listed = world.roster[v->serial] >> vault & 1;
+    pl_err e = pl_vault_register(&answer, v->state, &(struct pl_log){room, append, v}, call);
+    if (e == PL_OK && world.tamper)
+        world.tamper(vault, &answer.m);
+    if (e == PL_OK)
+        e = pl_api_write_record_page(out, &answer.m);
+    pl_wr_free(&answer.values);
+    return e;
+}
+
+struct pl_hsm_result *deliver(size_t vault, const struct pl_register_caller *by,
+                              enum pl_register_op op, struct pl_span body)
+{
+    struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RESPONSE_BYTES);
+    struct pl_register_call call = {.op = op, .by = *by, .now = {world.now_s, world.now_s}};
+    const pl_err e = serve(&out, vault, &call, body);
+    world.requests++;
+    return e == PL_OK ? pl_result_new(pl_wr_span(&out), 0) : pl_result_failed(e, "");
+}
+
+size_t vault_of(const struct pl_register *reg, size_t i) { return reg->vault_id[i][0]; }
+
+static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
+{
+    for (size_t i = 0; i < reg->n; i++)
+        if (x->vaults >> i & 1)
+            x->answer[i] = deliver(vault_of(reg, i), &reg->by, x->op, pl_wr_span(&x->body[i]));
+    return PL_OK;
+}
+
+static void no_pause(const struct pl_register *reg, unsigned attempt) { (void)reg, (void)attempt; }
+
+struct pl_register desk(enum role role, char name)
+{
+    struct pl_register reg = {.crypto = world.crypto,
+                              .team = {1},
+                              .instance = {2},
+                              .by = {.serial = world.serial,
+                                     .roster = {(uint8_t)world.serial},
+                                     .attested = role == APP,
+                                     .member = role >= USER,
+                                     .creator = role >= CREATOR,
+                                     .admin = role == ADMIN,
+                                     .maker = {(uint8_t)name}},
+                              .exchange = exchange,
+                              .pause = no_pause};
+    for (uint8_t i = 0; i < VAULTS; i++)
+        if (world.roster[world.serial] >> i & 1)
+            reg.vault_id[reg.n++][0] = i;
+    return reg;
+}
+
+pl_err fill(struct pl_filled *out, const struct pl_register *reg, enum pl_founding founding)
+{
+    struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
+    *out = (struct pl_filled){0};
+    PL_TRY(pl_register_list(reg, &listing));
+    return pl_register_fill(out, reg, &listing, founding);
+}
