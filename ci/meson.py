@@ -44,7 +44,9 @@ CONFIGS = {
     **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
        for cc in ('gcc', 'clang') for o in (2, 3)},
 }
-SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1',
+# Without intercept_tls_get_addr=0, the leak check of clang 14 crashes on the thread-local data of a library loaded on use.
+SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1:'
+                                f'intercept_tls_get_addr=0:suppressions={ROOT}/ci/asan.txt',
                 'UBSAN_OPTIONS': 'print_stacktrace=1', 'PL_ASAN': '1',
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
