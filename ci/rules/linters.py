@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
-With --quick, as in ./check, clang's analyzer follows fewer paths through each function.
+With --quick, as in ./check, clang's analyzer follows fewer paths through each function. That can change its
+findings, so a run without the option does both.
 """
 import json
 import os
@@ -92,8 +93,9 @@ def main() -> None:
     unlinted = set(Path('ci/rules/unlinted.txt').read_text().splitlines())
     names = [name for name in files() if name not in unlinted]
     python = [name for name in names if is_python(name)]
+    c = [name for name in names if name.endswith(('.c', '.h'))]
     linters = {
-        'clang-tidy': clang_tidy([name for name in names if name.endswith(('.c', '.h'))], '--quick' in sys.argv),
+        'clang-tidy': clang_tidy(c, quick=True) + ([] if '--quick' in sys.argv else clang_tidy(c, quick=False)),
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
         'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
         **web(names),

@@ -31,6 +31,7 @@ static int write_pins(const struct tool *t, const struct tool_each_key *key, siz
     for (size_t i = 0; i < n; i++) {
         if (key[i].outcome != TOOL_KEY_PLANNED)
             continue;
+        PL_ASSERT(name || key[i].health);
         pl_jw_open(&j, '{');
         put_text(&j, "id", key[i].id);
         put_text(&j, "key", name ? name : key[i].health->name);
