@@ -6,6 +6,7 @@
 #include "policy/policy.h"
 #include "tools/client.h"
 #include "tools/home.h"
+#include "tools/team/team.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -39,7 +40,8 @@ struct draft {
     struct tool *t;
     const struct purpose *purpose;
     struct pl_wr text;
-    char approvals[128]; /* the member that asks for approvals; empty without approvers */
+    struct tool_team team; /* open if the folder is a team's */
+    char approvals[128];   /* the member that asks for approvals; empty without approvers */
 };
 
 struct member {
@@ -47,7 +49,12 @@ struct member {
     const char *path;
 };
 
-static void draft_free(struct draft *d) { pl_wr_free(&d->text); }
+static void draft_free(struct draft *d)
+{
+    pl_wr_free(&d->text);
+    tool_team_close(&d->team);
+}
+
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
 
@@ -67,6 +74,12 @@ static unsigned count(const struct draft *d, const struct group *g)
     while (tool_nth(d->t, g->option, n))
         n++;
     return n;
+}
+
+/* A team's administrators look after the key. They are auditors, because managers approve. */
+static const char *admins(const struct draft *d)
+{
+    return d->team.team ? ", \"auditors/admins\"" : "";
 }
 
 /* Parses NAME=FILE, or FILE, whose base name up to the first dot is then the name. */
@@ -120,6 +133,11 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
         put(d, "{ \"kind\": \"tee\", \"profiles\": [\"%s-v1\"] }", m->name);
         return PL_OK;
     }
+    const char *kind = d->team.team ? tool_team_kind(&d->team, m->path) : NULL;
+    if (kind) {
+        put(d, "{ \"kind\": \"team\", \"%s\": \"%s\", \"team\": \"%064d\" }", kind, m->path, 0);
+        return PL_OK;
+    }
     if (is_principal(m->path))
         return put_file(d, m->path);
     PL_TRY(tool_key_digest(digest, m->path));
@@ -131,13 +149,19 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
 static int put_group(struct draft *d, const struct group *g)
 {
     const unsigned n = count(d, g);
+    const bool has_admins = g == &auditors && d->team.team;
+    if (n || has_admins)
+        put(d, ",\n    \"%s\": {", g->word);
+    if (has_admins)
+        put(d,
+            "\n      \"admins\": { \"kind\": \"team\", \"group\": \"admins\", \"team\": \"%064d\" "
+            "}%s",
+            0, n ? "," : "\n    }");
     for (unsigned i = 0; i < n; i++) {
         struct member m;
         const int code = parse_member(d, &m, g, i);
         if (code >= 0)
             return code;
-        if (i == 0)
-            put(d, ",\n    \"%s\": {", g->word);
         put(d, "\n      \"%s\": ", m.name);
         const pl_err e = put_principal(d, g, &m);
         if (e != PL_OK)
@@ -194,7 +218,8 @@ static void put_operations(struct draft *d)
         put(d, "] },\n");
     }
     if (d->purpose->rotates)
-        put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"] },\n");
+        put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"%s] },\n",
+            admins(d));
     if (has_users) { /* read_policy lets a user request approvals */
         put(d, "    { \"id\": \"find\", \"allow\": [\"describe\", \"list\", \"read_policy\"], "
                "\"to\": [");
@@ -205,14 +230,14 @@ static void put_operations(struct draft *d)
            "\"audit\"], \"to\": [\"owner/*\"");
     put_wildcard(d, &approvers, false);
     put_wildcard(d, &auditors, false);
-    put(d, "] }\n  ],\n");
+    put(d, "%s] }\n  ],\n", count(d, &auditors) ? "" : admins(d));
 }
 
 /* The owner may change everything, with the approvals that a use needs: otherwise the owner could
  * remove the approvers. Restricting the key needs no approval. */
 static void put_mutability(struct draft *d)
 {
-    put(d, "  \"staging\": { \"by\": [\"owner/*\"");
+    put(d, "  \"staging\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &apps, false);
     put(d, "] },\n  \"mutability\": {\n");
     static const char *const parts[] = {"principals.owner",
@@ -233,9 +258,23 @@ static void put_mutability(struct draft *d)
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
         put(d, "    \"%s\": { \"by\": [\"owner/*\"]%s%s },\n", parts[i],
             d->approvals[0] ? ", " : "", d->approvals);
-    put(d, "    \"narrow\": { \"by\": [\"owner/*\"");
+    if (d->team.team && !d->approvals[0])
+        put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"] },\n");
+    put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &approvers, false);
     put(d, "] }\n  }\n");
+}
+
+/* With approvers, a copy needs their approval: the quorum could otherwise accept a build and move
+ * the key past them. Such a key cannot get replicas as it is created. */
+static void put_placement(struct draft *d)
+{
+    const struct pl_bytes roster = pl_team_about(d->team.team)->roster;
+    const struct pl_span replicas = pl_json_member(pl_span(roster.p, roster.n), "replicas");
+    put(d, "  \"vault_profiles\": { \"team\": { \"team\": \"%064d\" } },\n", 0);
+    if (d->purpose->rotates && !d->approvals[0])
+        put(d, "  \"lifecycle\": { \"replicas\": %.*s },\n", (int)replicas.n,
+            (const char *)replicas.p);
 }
 
 static int write_policy(struct draft *d)
@@ -243,7 +282,9 @@ static int write_policy(struct draft *d)
     static const struct group *const groups[] = {&approvers, &auditors, &apps, &clients};
     put(d,
         "{\n  \"pleiad_policy\": 1,\n  \"salt\": \"AAAAAAAAAAAAAAAAAAAAAA\",\n  \"principals\": {\n"
-        "    \"owner\": {\n      \"me\": { \"kind\": \"key\", \"spki_sha256\": \"%064d\" }\n    }",
+        "    \"owner\": {\n      %s: \"%064d\" }\n    }",
+        d->team.team ? "\"team\": { \"kind\": \"team\", \"team\""
+                     : "\"me\": { \"kind\": \"key\", \"spki_sha256\"",
         0);
     for (size_t i = 0; i < sizeof(groups) / sizeof(*groups); i++) {
         const int code = put_group(d, groups[i]);
@@ -254,6 +295,8 @@ static int write_policy(struct draft *d)
     const int code = put_profiles(d);
     if (code >= 0)
         return code;
+    if (d->team.team)
+        put_placement(d);
     put_operations(d);
     put_mutability(d);
     put(d, "}");
@@ -331,6 +374,8 @@ int tool_policy_new_run(struct tool *t)
 {
     struct draft d PL_CLEANUP(draft_free) = {.t = t, .text = pl_wr_heap(2 * PL_POLICY_BYTES)};
     int code = read_options(&d);
+    if (code < 0 && pl_team_is_folder(tool_home_name(t)))
+        code = tool_team_begin(t, &d.team);
     if (code < 0)
         code = write_policy(&d);
     if (code < 0)
@@ -352,7 +397,8 @@ const struct tool_opt tool_policy_new_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "[NAME=]KEY",
      .repeats = true,
-     .help = "a client that may use the key: its public key, certificate or identity folder"},
+     .help = "a client that may use the key: its public key, certificate or folder, or a team's "
+             "member or group"},
     {.name = "approver",
      .arg = TOOL_TEXT,
      .meta = "[NAME=]KEY",
@@ -370,5 +416,6 @@ const struct tool_opt tool_policy_new_opts[] = {
      .repeats = true,
      .help = "a person who may read the policy and the audit log"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
+    TOOL_HOME_OPT,
     {0},
 };

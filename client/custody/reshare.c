@@ -138,7 +138,7 @@ static bool is_outdated(struct pl_reshare *r, struct pl_span next)
     struct pl_agreed_policy fresh PL_CLEANUP(pl_agreed_policy_free) = {0};
     if ((r->c->plan.state && r->c->plan.state != PL_HSM_UNFREEZE) || is_closed(r))
         return true;
-    if (r->o.grant)
+    if (r->o.grant && !r->o.anchor->team)
         return pl_err_code(pl_reshare_check_grant(r, present(r))) == PL_E_POLICY_VERSION ||
                pl_err_code(pl_reshare_check_grant(r, next)) == PL_E_POLICY_VERSION;
     const pl_err e = pl_agreed_policy_read(&old, r, present(r), &r->ignored);

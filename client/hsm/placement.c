@@ -114,10 +114,6 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
 static pl_err read_grant(struct pl_grant_file **out, struct pl_app *app,
                          const struct pl_anchor *anchor, struct pl_bytes text)
 {
-    if (anchor->team)
-        return pl_hsm_explain(PL_FAIL(SPLIT_GRANT),
-                              "a team has no grants; give a policy that `pleiad "
-                              "team add --policy` has approved");
     struct pl_grant_file *g = *out = malloc(sizeof(*g));
     PL_REQUIRE(g, NO_MEMORY);
     PL_TRY(
@@ -152,6 +148,12 @@ static pl_err place_by_grant(struct pl_placement *p, struct pl_app *app,
     struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
     if (spec->policy.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
+    if (anchor->team) { /* a policy that the roster approves takes the place of a grant */
+        struct pl_hsm_key_spec approved = *spec;
+        approved.policy = spec->grant;
+        approved.auto_migrate = true;
+        return place_as_owner(p, app, anchor, &approved);
+    }
     PL_TRY(read_grant(&g, app, anchor, spec->grant));
     const struct pl_grant_candidate *c = granted(g, &p->place);
     PL_REQUIRE(c, SPLIT_GRANT);
@@ -204,7 +206,7 @@ pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *
     struct pl_grant_file *g PL_CLEANUP(free_grant) = NULL;
     uint32_t first;
     *out_n = 0;
-    if (spec->grant.n) {
+    if (spec->grant.n && !hsm->anchor->team) {
         struct pl_app *app = pl_hsm_lock(hsm);
         PL_TRY(pl_hsm_unlock(hsm, read_grant(&g, app, hsm->anchor, spec->grant)));
     }

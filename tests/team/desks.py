@@ -97,10 +97,13 @@ def private_key(member):
     return serialization.load_pem_private_key(read(key_of(member)).encode(), None)
 
 
-def http(endpoint, path, body=None):
-    sending = ['-X', 'PUT', '-H', 'content-type: application/json', '--data-binary', '@-'] if body else []
-    done = run('curl', '--silent', '--insecure', '--http2', *sending, f'https://{endpoint}{path}',
-               input=json.dumps(body) if body else '')
+def http(endpoint, path, body=None, method='PUT', member=None):
+    options = ['-X', method, '-H', 'content-type: application/json', '--data-binary', '@-'] if body else []
+    if member:
+        run('openssl', 'req', '-x509', '-key', key_of(member), '-subj', '/CN=m', '-days', '1', '-out', 'member.crt')
+        options += ['--key', key_of(member), '--cert', 'member.crt']
+    done = run('curl', '--silent', '--insecure', '--http2', *options, f'https://{endpoint}{path}',
+               input=canonical(body) if body else '')
     return json.loads(done.stdout)
 
 

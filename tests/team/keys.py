@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Who creates, widens and moves a team's keys."""
+import glob
 import json
 
-from desks import (Agent, at, change, does, end, found, holders, join, key_of, ok, play, pleiad, policy_file,
-                   policy_of, refused, run, said, vaults, write)
+from desks import (PLEIAD, Agent, at, change, does, end, found, holders, http, join, key_of, ok, play, pleiad,
+                   policy_file, policy_of, read, refused, run, said, vaults, write)
 
 ZEROS = '0' * 64
 KEYS = '.pleiad/keys/'
@@ -97,6 +98,32 @@ def consent():
        at('stranger', 'sign', '--key', 'ci/keys/job.key', '--json', 'message').returncode == 0)
 
 
+def vouchers():
+    """Anybody can seal a parcel to a vault, so one administrator's word is not enough."""
+    policy = policy_of('release')
+    policy['lifecycle'] = {'replicas': 3}
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'single', '--replicas', '1', '--policy', policy_file(policy))
+    held, = json.loads(read(KEYS + 'single.key'))['vaults']
+    source, target = vaults()[held['vault_id']], next(v for v in vaults().values() if v['vault_id'] != held['vault_id'])
+
+    def post(vault, path, body, member='ann'):
+        return http(vault['endpoint'], path, body, 'POST', member)
+
+    def seal():
+        offer = http(target['endpoint'], '/v1/import-key')
+        return post(source, f'/v1/keys/{held["handle"]}/replicate', {'offer': offer, 'vault_id': target['vault_id']})
+
+    other, sealed = seal(), seal()
+    ok('a vault vouches for the parcel that it seals', 'voucher' in sealed, sealed)
+    bare = {member: sealed[member] for member in ('parcel', 'policy', 'type')}
+    for name, more, member in [('without a voucher', {}, 'ann'), ('with that of another', other, 'ann'),
+                               ('from a user', sealed, 'ci')]:
+        answer = post(target, '/v1/keys', {**bare, **({'voucher': more['voucher']} if more else {})}, member)
+        ok(f'a vault refuses a parcel {name}', answer.get('code') in ('parcel', 'denied', 'team-consent'), answer)
+    answer = post(target, '/v1/keys', {**bare, 'voucher': sealed['voucher']})
+    ok('and accepts it with its own', answer.get('handle') == held['handle'], answer)
+
+
 def shares():
     pleiad('key', 'split', '--name', 'secret', '-k', '2', '-n', '3', input='the secret')
     source, spare = holders('secret')[0], next(v for v in vaults() if v not in holders('secret'))
@@ -118,6 +145,38 @@ def lost_vault():
        said(done))
 
 
+def former_shares():
+    retired, = glob.glob(KEYS + 'secret.key.retired-*')
+    at('ann', 'approval', 'request', '--op', 'delete', '--key', retired, '--out', 'former')
+    does('ben', 'approval', 'sign', '--yes', 'former', '--out', 'former.signed')
+    done = at('ann', 'key', 'delete', '--key', retired, '--approval', 'former.signed')
+    ok('the quorum deletes the former shares', done.stdout.count('deleted') == 2, said(done))
+    ok('and the secret stays', pleiad('key', 'recover', '--key', 'secret') == 'the secret')
+
+
+def templates():
+    pleiad('policy', 'new', 'signing', '--client', 'jobs', '--client', 'ben', '--out', 'signing.json')
+    done = create('ann', 'templated', '--policy', 'signing.json')
+    ok('a starting policy names members and groups, and gives replicas', len(holders('templated')) == 3
+       and signs('ben', 'templated') and signs('laptop', 'templated') and not signs('ann', 'templated'), said(done))
+    pleiad('team', 'anchor', '--out', 'anchor.json')
+    app = ('--as', 'billing', '--measured', 'anchor.json', '--', PLEIAD)
+    write('billing.profile', pleiad('sim', 'measure', *app))
+    for kind in 'disk', 'encryption':
+        pleiad('policy', 'new', kind, '--app', 'billing.profile', '--out', kind + '.json')
+    formatting = ('sim', 'run', *app, 'luks', 'format', '--grant', 'disk.json', '--anchor', 'anchor.json', 'disk.img')
+    ok('an application creates no key before its policy is approved', at('ann', *formatting).returncode != 0)
+    for kind in 'disk', 'encryption':
+        change('add', '--policy', kind + '.json', kind)
+    pleiad(*formatting)
+    change('remove', 'cy')
+    done = at('ann', 'sim', 'run', *app, 'luks', 'open', '--anchor', 'anchor.json', 'disk.img')
+    ok('afterwards it formats a disk, and opens it under other administrators', done.returncode == 0, said(done))
+    done = at('ann', 'sim', 'run', *app, 'key', 'create', '--type', 'aes256_gcm', '--name', 'orders', '--grant',
+              'encryption.json', '--anchor', 'anchor.json', '--descriptor', 'orders.key')
+    ok('and creates a typed key', done.returncode == 0, said(done))
+
+
 def ssh_keys():
     agent = Agent('untold')
     ok('a member\'s agent offers no key over SSH by default',
@@ -129,7 +188,7 @@ def ssh_keys():
 def test():
     found()
     write('message', 'text')
-    for case in roles, groups, lost_key, consent, shares, lost_vault, ssh_keys:
+    for case in roles, groups, lost_key, vouchers, consent, shares, lost_vault, former_shares, templates, ssh_keys:
         case()
 
 

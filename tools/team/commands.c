@@ -181,26 +181,13 @@ static int add_one(struct tool *t, struct tool_team *team, const char *argument)
                         PL_TEAM_CHANGE(.policy_name = argument, .policy = {policy.p, policy.n}));
 }
 
-static bool names_group(const struct tool_team *team, const char *name)
-{
-    const struct pl_bytes roster = pl_team_about(team->team)->roster;
-    struct pl_span group;
-    struct pl_json j;
-    pl_json_init(&j, pl_json_member(pl_span(roster.p, roster.n), "groups"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &group);) {
-        const struct pl_span quoted = pl_json_member(group, "name");
-        if (pl_span_is(pl_span_sub(quoted, 1, quoted.n - 2), name))
-            return true;
-    }
-    return false;
-}
-
 static int remove_one(struct tool *t, struct tool_team *team, const char *name)
 {
     struct pl_team_change c = PL_TEAM_CHANGE(.remove = true, .group = tool_text(t, "group"));
+    const char *kind = tool_team_kind(team, name);
     if (tool_flag(t, "policy"))
         c.policy_name = name;
-    else if (!c.group && names_group(team, name))
+    else if (!c.group && kind && strcmp(kind, "group") == 0)
         c.group = name;
     else
         c.member = name;

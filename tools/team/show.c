@@ -137,6 +137,29 @@ static pl_err print_json(const struct tool *t, const struct pl_team_info *info)
     return tool_json(t, pl_wr_span(&w));
 }
 
+static bool lists_name(struct pl_span list, const char *name)
+{
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, list);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        const struct pl_span quoted = pl_json_member(item, "name");
+        if (pl_span_is(pl_span_sub(quoted, 1, quoted.n - 2), name))
+            return true;
+    }
+    return false;
+}
+
+const char *tool_team_kind(const struct tool_team *team, const char *name)
+{
+    const struct pl_bytes text = pl_team_about(team->team)->roster;
+    const struct pl_span roster = pl_span(text.p, text.n);
+    if (lists_name(pl_json_member(roster, "members"), name))
+        return "member";
+    const bool built_in = strcmp(name, "admins") == 0 || strcmp(name, "creators") == 0;
+    return built_in || lists_name(pl_json_member(roster, "groups"), name) ? "group" : NULL;
+}
+
 int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole)
 {
     struct page p PL_CLEANUP(page_free) = {.t = t};

@@ -47,6 +47,8 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
 
 /* show.c. Prints the roster, or unless `whole` only its serial, and returns an exit code. */
 int tool_team_print(const struct tool *t, const struct tool_team *team, bool whole);
+/* "member" or "group" if the roster has that name, and otherwise NULL. */
+const char *tool_team_kind(const struct tool_team *team, const char *name);
 
 #define TOOL_SIGN_WITH_OPT                                                                         \
     {                                                                                              \
