@@ -20,6 +20,7 @@ struct call {
     struct item {
         uint16_t index; /* in the caller's batch */
         bool versioned; /* it names the version to use */
+        bool searches;  /* the vault tries each version that it has */
         bool again;     /* another replica may do better */
     } item[];
 };
@@ -96,6 +97,24 @@ static bool is_outdated(const struct call *c, const struct item *item,
     return !item->versioned && r->version && r->version < c->newest;
 }
 
+static bool may_lack_version(const struct item *item, const struct pl_hsm_result *r)
+{
+    const enum pl_code code = pl_err_code(r->error);
+    const bool mismatch =
+        code == PL_E_BLOB_CONTEXT || code == PL_E_SIGNATURE || code == PL_E_MAC_MISMATCH;
+    return code == PL_E_KEY_VERSION || (item->searches && mismatch);
+}
+
+/* An RSA ciphertext does not name its version, and one that is wrongly refused may be discarded. A
+ * bad signature is common, so it goes to other replicas only if the key is known to have rotated.
+ */
+static bool searches_versions(const struct call *c)
+{
+    if (c->op == PL_HSM_UNWRAP)
+        return pl_hsm_row(c->key)->family == PL_FAMILY_RSA;
+    return (c->op == PL_HSM_VERIFY || c->op == PL_HSM_MAC_VERIFY) && c->newest > 1;
+}
+
 /* Leaves only those items in a batch's request that are to be sent again. */
 static pl_err narrow_batch(struct call *c)
 {
@@ -164,7 +183,7 @@ static pl_err judge_response(struct pl_exchange *x, struct pl_api_in *in)
     for (size_t i = 0; i < (c->batch ? r->items : 1); i++) {
         const struct pl_hsm_result *one = c->batch ? r->item[i] : r;
         const bool old = is_outdated(c, &c->item[i], one);
-        c->item[i].again = old || pl_err_code(one->error) == PL_E_KEY_VERSION;
+        c->item[i].again = old || may_lack_version(&c->item[i], one);
         outdated |= old;
         again |= c->item[i].again;
         current |= one->version >= c->newest;
@@ -208,6 +227,7 @@ static pl_err submit(struct call *c, const struct pl_encoded *e)
     x->follow = s.vault || stays ? NULL : follow_key;
     x->deadline_ms =
         pl_now_ms() + (e->options.deadline_ms ? e->options.deadline_ms : hsm->deadline_ms);
+    x->any_version = !c->batch && c->item[0].searches;
     x->judge = judge_response;
     x->done = on_call_done;
     return pl_engine_submit(hsm->engine, x);
@@ -229,6 +249,7 @@ static pl_err start_encoded(struct pl_hsm_key *key, const struct pl_encoded *e, 
                        .items = e->items};
     for (size_t i = 0; i < e->items; i++)
         c->item[i] = (struct item){.index = (uint16_t)i,
+                                   .searches = !e->item[i].has_version && searches_versions(c),
                                    .versioned = e->item[i].has_version || e->op == PL_HSM_UNWRAP ||
                                                 e->op == PL_HSM_ROTATE};
     key->references++;

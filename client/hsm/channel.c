@@ -275,7 +275,8 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     const bool locked = pl_err_class(seen->why) == PL_C_LOCKED;
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN && x->repeatable;
     /* It may have missed a rotation, or run with an older OpenSSL than the others. */
-    const bool outdated = code == PL_E_KEY_VERSION || code == PL_E_NO_POST_QUANTUM;
+    const bool outdated = code == PL_E_KEY_VERSION || code == PL_E_NO_POST_QUANTUM ||
+                          (x->any_version && code == PL_E_BLOB_CONTEXT);
     const bool absent =
         code == PL_E_REPLICA_LAGS || (code == PL_E_DENIED && x->replica[x->at].successor);
     if (absent && (size_t)__builtin_popcountll(x->absent) + 1 < x->replicas) {

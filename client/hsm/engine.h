@@ -38,6 +38,7 @@ struct pl_exchange {
     char idempotency_key[33]; /* empty: none */
     bool repeatable;          /* it may be sent again when its response was lost */
     bool no_redial;           /* fail at once when the last replica refuses the connection */
+    bool any_version;         /* a mismatch may mean that the replica lacks the version */
     const char *if_match;     /* NULL: none */
     int64_t deadline_ms;      /* on the clock of pl_now_ms() */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */

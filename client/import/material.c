@@ -280,7 +280,8 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
         return pl_pkix_read(key, text, passphrase);
     if (!is_text(text))
         return read_binary(key, file, passphrase);
-    if (key->type == PL_KEY_HMAC_SHA256)
+    const bool is_jwk = pl_json_member(text, "kty").n || pl_json_member(text, "keys").n;
+    if (key->type == PL_KEY_HMAC_SHA256 && !is_jwk)
         return read_hmac_text(key, text);
     if (key->type == PL_KEY_BIP32_SEED)
         return read_seed_text(key, pl_trimmed(text));

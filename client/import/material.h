@@ -70,6 +70,8 @@ bool pl_openssh_public(struct pl_wr *out, struct pl_span text);
  * IMPORT_KEY_FILE. */
 PL_CHECKED pl_err pl_openssh_decrypt(struct pl_wr *out, struct pl_span blob, struct pl_span cipher,
                                      struct pl_span passphrase);
+/* KEY_VALUE unless `pub` is the public key of this private key on an elliptic curve. */
+PL_CHECKED pl_err pl_pkix_check_pair(const struct pl_import_key *key, struct pl_span pub);
 /* Appends the EncryptedPrivateKeyInfo (RFC 5958) of a PKCS#8 key. */
 PL_CHECKED pl_err pl_pkix_encrypt(struct pl_wr *out, struct pl_span pkcs8,
                                   struct pl_span passphrase);

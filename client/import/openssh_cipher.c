@@ -48,7 +48,12 @@ pl_err pl_openssh_decrypt(struct pl_wr *out, struct pl_span blob, struct pl_span
                IMPORT_PASSPHRASE);
     const bool exported = export(key, NULL, NULL, NULL, &plain) == SSH_OK;
     free_key(key);
-    PL_REQUIRE(exported, IMPORT_KEY_FILE);
+    if (!exported) /* as libssh 0.10 does for RSA */
+        return pl_hsm_explain(
+            PL_FAIL(IMPORT_KEY_FILE),
+            "this version of libssh cannot hand over an encrypted OpenSSH key of this type; "
+            "copy it to a RAM disk, and run `ssh-keygen -p -m PKCS8 -f COPY`, which keeps it "
+            "encrypted");
     pl_wr_str(out, plain);
     pl_wipe(plain, strlen(plain));
     free_text(plain);

@@ -3,6 +3,7 @@
 
 #include <openssl/core_names.h>
 #include <openssl/decoder.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -58,10 +59,13 @@ static EVP_PKEY *decode_pkcs12(struct pl_span der, struct passphrase *p)
     char text[PEM_BUFSIZE + 1] = "";
     EVP_PKEY *key = NULL;
     PKCS12 *bag = d2i_PKCS12(NULL, &der.p, (long)der.n);
+    const bool has_mac = bag && PKCS12_mac_present(bag);
+    /* OpenSSL uses a passphrase only if it matches a MAC, so a file without one gets one. */
     if (bag && !PKCS12_parse(bag, text, &key, NULL, NULL) && !has_passphrase(bag, "") &&
-        give_passphrase(text, PEM_BUFSIZE, 0, p) > 0)
+        give_passphrase(text, PEM_BUFSIZE, 0, p) > 0 &&
+        (has_mac || PKCS12_set_mac(bag, text, -1, NULL, 0, 1, NULL)))
         (void)PKCS12_parse(bag, text, &key, NULL, NULL);
-    p->opened = bag && has_passphrase(bag, text);
+    p->opened = has_mac && has_passphrase(bag, text);
     PKCS12_free(bag);
     pl_wipe(text, sizeof(text));
     return key;
@@ -140,13 +144,22 @@ static pl_err take_rsa(struct pl_import_key *key, const EVP_PKEY *pkey, const ch
     PL_REQUIRE(pl_wr_take(&bytes, NUMBERS * room), NO_MEMORY);
     for (size_t i = 0; i < NUMBERS; i++) {
         BIGNUM *number = NULL;
-        if (EVP_PKEY_get_bn_param(pkey, names[i], &number) == 1 &&
-            BN_bn2binpad(number, bytes.p + i * room, (int)room) > 0)
-            v[i] = pl_span(bytes.p + i * room, room);
+        if (EVP_PKEY_get_bn_param(pkey, names[i], &number) != 1)
+            continue;
+        const bool fits = BN_bn2binpad(number, bytes.p + i * room, (int)room) > 0;
         BN_clear_free(number);
+        if (!fits)
+            return pl_hsm_explain(PL_FAIL(KEY_VALUE), "one of its numbers exceeds the modulus");
+        v[i] = pl_span(bytes.p + i * room, room);
     }
     return pl_material_store_rsa(key, &(struct pl_rsa_numbers){v[0], v[1], v[2], v[3], v[4]},
                                  source);
+}
+
+static pl_err mismatch(void)
+{
+    return pl_hsm_explain(PL_FAIL(KEY_VALUE),
+                          "the private key does not match the public key beside it");
 }
 
 static bool halves_match(EVP_PKEY *pkey)
@@ -155,6 +168,41 @@ static bool halves_match(EVP_PKEY *pkey)
     const bool match = ctx && EVP_PKEY_pairwise_check(ctx) == 1;
     EVP_PKEY_CTX_free(ctx);
     return match;
+}
+
+static bool has_point(const struct pl_import_key *key, const EVP_PKEY *public_key,
+                      struct pl_span pub)
+{
+    char name[64] = "";
+    uint8_t point[1 + PL_KEY_PUBLIC_MAX];
+    EVP_PKEY_get_group_name(public_key, name, sizeof(name), NULL);
+    EC_GROUP *group = EC_GROUP_new_by_curve_name(OBJ_txt2nid(name));
+    EC_POINT *product = group ? EC_POINT_new(group) : NULL;
+    BIGNUM *scalar = BN_bin2bn(key->raw, (int)key->n, NULL);
+    const bool same = product && scalar && EC_POINT_mul(group, product, scalar, NULL, NULL, NULL) &&
+                      EC_POINT_point2oct(group, product, POINT_CONVERSION_UNCOMPRESSED, point,
+                                         sizeof(point), NULL) == 1 + pub.n &&
+                      memcmp(point + 1, pub.p, pub.n) == 0;
+    BN_clear_free(scalar);
+    EC_POINT_free(product);
+    EC_GROUP_free(group);
+    return same;
+}
+
+pl_err pl_pkix_check_pair(const struct pl_import_key *key, struct pl_span pub)
+{
+    struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_KEY_PUBLIC_MAX);
+    EVP_PKEY *stated PL_CLEANUP(free_pkey) = NULL;
+    EVP_PKEY *own PL_CLEANUP(free_pkey) = NULL;
+    const bool ec = key->row->family == PL_FAMILY_EC;
+    if (pl_public_to_spki(&spki, key->row, pub) == PL_OK)
+        stated = d2i_PUBKEY(NULL, &(const uint8_t *){spki.p}, (long)spki.n);
+    if (stated && !ec)
+        own = EVP_PKEY_new_raw_private_key(EVP_PKEY_get_base_id(stated), NULL, key->raw, key->n);
+    const bool match =
+        ec ? stated && has_point(key, stated, pub) : own && EVP_PKEY_eq(own, stated) == 1;
+    ERR_clear_error();
+    return match ? PL_OK : mismatch();
 }
 
 static bool has_private_key(const EVP_PKEY *pkey)
@@ -171,10 +219,7 @@ static pl_err take(struct pl_import_key *key, EVP_PKEY *pkey, const char *source
     PL_TRY(expect_type(key, pkey));
     key->source = source;
     if (take_private(key, pkey))
-        return halves_match(pkey)
-                   ? PL_OK
-                   : pl_hsm_explain(PL_FAIL(KEY_VALUE),
-                                    "the private key does not match the public key beside it");
+        return halves_match(pkey) ? PL_OK : mismatch();
     if (key->row->family == PL_FAMILY_ML_DSA && has_private_key(pkey))
         return pl_hsm_explain(PL_FAIL(KEY_VALUE), "it is an expanded ML-DSA key without its seed, "
                                                   "which a vault needs; export it with the seed");

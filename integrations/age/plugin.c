@@ -180,17 +180,34 @@ static pl_err try_stanza(struct session *s, const struct stanza *stanza, struct 
     return e;
 }
 
-/* Tries each version that is not retired, newest first. */
+static bool has_work(const struct session *s)
+{
+    for (size_t i = 0; i < s->stanzas; i++)
+        if (!s->stanza[i].opened)
+            return true;
+    return false;
+}
+
+static pl_err try_version(struct session *s, struct pl_hsm_key *key, uint32_t *version)
+{
+    for (size_t i = 0; i < s->stanzas; i++)
+        if (!s->stanza[i].opened)
+            PL_TRY(try_stanza(s, &s->stanza[i], key, version));
+    return PL_OK;
+}
+
+/* Tries the newest version, and then the others from the first on. They may go beyond the newest of
+ * the replica that answered, and may be usable when that one is not. */
 static pl_err try_key(struct session *s, struct pl_hsm_key *key)
 {
-    uint32_t version = 0;
+    uint32_t newest = 0;
+    const pl_err first = try_version(s, key, &newest);
     pl_err e = PL_OK;
-    do {
-        for (size_t i = 0; e == PL_OK && i < s->stanzas; i++)
-            if (!s->stanza[i].opened)
-                e = try_stanza(s, &s->stanza[i], key, &version);
-    } while (e == PL_OK && version-- > 1);
-    return pl_err_code(e) == PL_E_KEY_VERSION_RETIRED ? PL_OK : e;
+    for (uint32_t version = 1; e == PL_OK && has_work(s); version++) {
+        e = version == newest ? PL_OK : try_version(s, key, &version);
+        e = pl_err_code(e) == PL_E_KEY_VERSION_RETIRED ? PL_OK : e;
+    }
+    return e == PL_OK || pl_err_code(e) == PL_E_KEY_VERSION ? first : e;
 }
 
 static pl_err try_identity(struct session *s, const char *next)
@@ -212,14 +229,6 @@ static pl_err try_identity(struct session *s, const char *next)
     return try_key(s, key);
 }
 
-static bool has_work(const struct session *s)
-{
-    for (size_t i = 0; i < s->stanzas; i++)
-        if (!s->stanza[i].opened)
-            return true;
-    return false;
-}
-
 /* An identity's failure is reported only if no other identity opens the file. */
 static void respond(struct session *s)
 {
@@ -231,8 +240,10 @@ static void respond(struct session *s)
             snprintf(message, sizeof(message), "%.200s: %s%s%s [%s]", name, pl_hsm_detail(),
                      *pl_hsm_detail() ? "; " : "", pl_error_text(e), pl_error_name(e));
     }
-    if (s->fault || (*message && has_work(s)))
-        send_command(s, "error internal", pl_span_str(s->fault ? s->fault : message));
+    if (s->fault)
+        send_command(s, "error internal", pl_span_str(s->fault));
+    else if (*message && has_work(s)) /* after an error, age would try no further identity */
+        send_command(s, "msg", pl_span_str(message));
     fputs("-> done\n\n", stdout);
 }
 

@@ -2,6 +2,7 @@
 """Key agreement against OpenSSL, its approvals, and age with the plugin. TAP."""
 import json
 import os
+import signal
 import sys
 
 sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
@@ -89,10 +90,42 @@ def age():
     pleiad('key', 'freeze', '--key', 'moved')
     done = run('age', '-d', '-i', 'identity', '-o', 'plain', 'other.age')
     ok("age shows the vault's refusal", done.returncode and 'frozen' in done.stderr, done.stderr)
+    write('identities', read('identity') + read('age.key'))
+    ok('and goes on to the next identity',
+       run('age', '-d', '-i', 'identities', '-o', 'plain', 'other.age').returncode == 0)
     damaged = read('age.key').rstrip()[:-1] + ('P' if read('age.key').rstrip().endswith('Q') else 'Q')
     refused('a damaged identity is named', 'checksum', 'key', 'import', '--type', 'x25519', '--name', 'no',
             write('damaged', damaged))
     refused('age needs X25519', 'x25519', 'key', 'public', '--key', 'p256_ecdh', '--format', 'age')
+
+
+def lagging_replica():
+    """The first replica misses a rotation, and the client does not know of it either."""
+    first = json.loads(pleiad('dev', 'status', '--json'))['vaults'][0]
+    for kind in 'x25519', 'rsa2048':
+        pleiad('key', 'create', '--type', kind, '--name', 'lag-' + kind, '--replicas', '2',
+               '--vault', first['vault_id'])
+    os.kill(first['vault_pid'], signal.SIGKILL)
+    for kind in 'x25519', 'rsa2048':
+        run(PLEIAD, 'key', 'rotate', '--key', 'lag-' + kind, '--deadline', '1500')
+    write('short', 'text')
+    must('age', '-r', pleiad('key', 'public', '--key', 'lag-x25519', '--format', 'age').strip(),
+         '-o', 'lag.age', 'short')
+    must('openssl', 'pkeyutl', '-encrypt', '-pubin', '-inkey', public('lag-rsa2048'), '-in', 'short', '-out', 'lag.rsa',
+         '-pkeyopt', 'rsa_padding_mode:oaep', '-pkeyopt', 'rsa_oaep_md:sha256')
+    pleiad('dev', 'up')
+    to_file('lag.sig', 'sign', '--key', 'lag-rsa2048', 'short')
+    done = run(PLEIAD, 'verify', '--key', 'lag-rsa2048', '--signature', 'lag.sig', 'short')
+    ok('a signature verifies although the first replica lacks its version', 'version 2' in done.stdout, done.stderr)
+    for kind in 'x25519', 'rsa2048':
+        os.remove(f'.pleiad/keys/lag-{kind}.key.wanted')
+    done = run(PLEIAD, 'unwrap', '--key', 'lag-rsa2048', 'lag.rsa')
+    ok('an RSA ciphertext opens although the first replica lacks its version', done.stdout == 'text', done.stderr)
+    write('identity', pleiad('key', 'public', '--key', 'lag-x25519', '--format', 'age-identity'))
+    done = run('age', '-d', '-i', 'identity', 'lag.age')
+    ok('so does an age file', done.stdout == 'text', done.stderr)
+    refused('a wrong one is still called that', 'BLOB_CONTEXT', 'unwrap', '--key', 'lag-rsa2048', '--context', 'other',
+            'lag.rsa')
 
 
 def derive_x25519(label, peer):
@@ -131,6 +164,7 @@ def test():
     approvals()
     age()
     pkcs11()
+    lagging_replica()
 
 
 play(test, end)

@@ -2,6 +2,7 @@
 """Key sets, recovery ids, the one encoding of a DER signature, and key files from other programs. TAP."""
 import base64
 import hashlib
+import hmac
 import json
 import os
 import sys
@@ -109,12 +110,17 @@ def key_files():
     pkcs12 = ('pkcs12', '-export', '-inkey', 'k.pem', '-in', 'c.pem')
     legacy = ('-provider', 'legacy', '-provider', 'default', '-in', 'k.pem', '-passout', 'file:pw')
     imports('pkcs12', openssl(*pkcs12, '-passout', 'file:pw'))
+    imports('pkcs12-without-mac', openssl(*pkcs12, '-nomac', '-passout', 'file:pw'))
+    named('its wrong passphrase', 'IMPORT_PASSPHRASE', 'made', passphrase=write('wrong', 'wrong\n', 0o600))
     imports('pkcs12-rc2-empty-passphrase', openssl(*pkcs12, '-legacy', '-passout', 'pass:'))
     imports('pkcs12-rc2', openssl(*pkcs12, '-legacy', '-passout', 'file:pw'))
     named('a wrong passphrase', 'IMPORT_PASSPHRASE', 'made', passphrase=write('wrong', 'wrong\n', 0o600))
     imports('pkcs8-des', openssl('pkcs8', '-topk8', '-v1', 'PBE-MD5-DES', *legacy))
     imports('traditional-des', openssl('rsa', '-traditional', '-des', *legacy))
     imports('rsa-public-key', openssl('rsa', '-in', 'k.pem', '-RSAPublicKey_out'))
+    refused('a public key is not rotated into a private one', 'KEY_PUBLIC_ONLY', 'key', 'rotate', '--key',
+            'rsa-public-key')
+    refused('RSA does not sign with ECDSA', 'SIGN_SCHEME', 'sign', '--key', 'pkcs12', '--scheme', 'ecdsa', 'pw')
     imports('after-a-certificate', write('made', read('c.pem') + read('k.pem')))
     imports('on-one-line', write('made', must('openssl', 'rsa', '-traditional', '-in', 'k.pem').replace('\n', '\\n')))
     named('a PKCS#12 file without a key', 'has no private key',
@@ -131,6 +137,19 @@ def key_files():
     named('a key set', 'set of JSON Web Keys', 'jwks.json')
     a, b = (contents(openssl('ecparam', '-genkey', '-noout', '-name', 'P-256', '-outform', 'der')) for _ in 'ab')
     named('a public half of another key', 'does not match', write('made', a[:-64] + b[-64:]), 'p256')
+    for kind, curve in ('p256', 'ES256'), ('ed25519', 'EdDSA'):
+        algorithm = jwt.algorithms.get_default_algorithms()[curve]
+        a, b = (json.loads(algorithm.to_jwk(algorithm.prepare_key(read(openssl(
+            'genpkey', '-algorithm', *(['ec', '-pkeyopt', 'group:P-256'] if kind == 'p256' else [kind]))))))
+            for _ in 'ab')
+        named(f'the same in a JWK for {curve}', 'does not match', write('made', json.dumps({**a, 'd': b['d']})), kind)
+        pleiad('key', 'import', '--type', kind, '--name', 'jwk-' + kind, write('made', json.dumps(a)))
+    secret = os.urandom(32)
+    write('made', json.dumps({'kty': 'oct', 'k': base64.urlsafe_b64encode(secret).decode().rstrip('=')}))
+    pleiad('key', 'import', '--type', 'hmac_sha256', '--name', 'oct', 'made')
+    ok('a symmetric JWK gives the key that it encodes',
+       pleiad('mac', '--key', 'oct', 'pw').strip() == hmac.new(secret, contents('pw'), 'sha256').hexdigest())
+    named('one for another type', 'symmetric', 'made', 'p256')
 
 
 def test():

@@ -451,6 +451,21 @@ TEST(every_type_keeps_its_versions)
     }
 }
 
+TEST(a_key_with_the_most_versions_still_moves)
+{
+    start(USES MUTABLE NO_QUOTA);
+    new_typed("p384_ecdh");
+    for (uint32_t version = 1; version < VERSIONS_MAX; version++)
+        NEED(CHECK_OK(post(&source, &owner, "/rotate", NULL)));
+    approve_target();
+    NEED(CHECK_OK(send("/hand_over")));
+    CHECK_OK(receive(&target));
+    restart(&target);
+    CHECK(pl_vault_find(target.vault, world_act(&source, key, PL_OP_SIGN, 1).handle)
+              ->birth.typed.versions == VERSIONS_MAX);
+    stop();
+}
+
 static void tag_of(uint8_t out[static 32], struct world *w)
 {
     struct pl_api_used m;

@@ -103,10 +103,12 @@ static int hash_input(struct tool *t, struct tool_use *u)
         e = pl_file_err(errno);
     if (path)
         fclose(in);
-    if (pl_err_code(e) == PL_E_INPUT_SIZE)
-        return tool_fail_with(
-            t, name, e, "a signed text has no NUL and no line above %d bytes; use --format openpgp",
-            LINE_MAX_BYTES);
+    if (pl_err_code(e) == PL_E_INPUT_SIZE) {
+        tool_fail_as(t, name, e,
+                     "a signed text has no NUL and no line above %d bytes; use --format openpgp",
+                     LINE_MAX_BYTES);
+        return TOOL_REFUSED;
+    }
     return e == PL_OK ? -1 : tool_fail(t, name, e);
 }
 

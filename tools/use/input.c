@@ -34,11 +34,15 @@ static uint32_t version_option(const struct tool *t, const char *name)
 static struct pl_hsm_options options_of(const struct tool *t, const struct tool_use *u)
 {
     const char *scheme = tool_use_option(t, "scheme");
+    const char *type = u->key ? pl_hsm_key_type(u->key) : "";
+    /* Earlier releases take `ecdsa` as the default of all their types. */
+    const bool has_schemes = strncmp(type, "rsa", 3) == 0 || strncmp(type, "ml_dsa", 6) == 0;
     const struct pl_span context = pl_span_str(tool_use_option(t, "context"));
     return PL_HSM_OPTIONS(.version = version_option(t, "key-version"),
                           .min_version = version_option(t, "min-version"),
                           .digest = tool_use_option(t, "digest") != NULL,
-                          .scheme = scheme && strcmp(scheme, "ecdsa") != 0 ? scheme : NULL,
+                          .scheme = scheme && (has_schemes || strcmp(scheme, "ecdsa") != 0) ? scheme
+                                                                                            : NULL,
                           .path = tool_use_option(t, "path"), .context = {context.p, context.n},
                           .approval = u->approvals.file, .approvals = u->approvals.n);
 }

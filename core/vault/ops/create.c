@@ -216,6 +216,10 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
     if (t->version)
         return PL_OK;
+    struct key_version newest;
+    PL_TRY(
+        pl_version_find(&newest, pl_span(t->record->sealed, t->record->sealed_n), typed->versions));
+    PL_REQUIRE(pl_version_secret_bytes(&newest) > 0, KEY_PUBLIC_ONLY);
     PL_REQUIRE(typed->versions < pl_versions_max(t->record->birth.type), KEY_VERSIONS_FULL);
     PL_REQUIRE(!t->next_version || t->next_version == typed->versions + 1, ROTATE_VERSION);
     PL_REQUIRE(!t->has_seed || typed->replicated, USE_MEMBER);

@@ -16,6 +16,7 @@
 enum {
     PARCEL_BYTES = 160 * 1024, /* with the policy, so that both fit one request */
     PARCEL_HEAD_BYTES = 512, /* the most that everything but holders, windows and material takes */
+    PARCEL_VERSION_BYTES = 4 + 8 + VERSION_SEED_BYTES + 4, /* besides its material */
     PARCEL_KEM_SHIFT = 56,
 };
 

@@ -98,13 +98,29 @@ static size_t head_bytes(const struct pl_turn *t)
     return PARCEL_HEAD_BYTES + pl_holders_span(&t->transfer.there).n;
 }
 
+/* A parcel has only the private key of a version, from which the target computes the rest. */
+static size_t material_bytes(const struct record *r)
+{
+    const size_t portable = PARCEL_VERSION_BYTES + pl_type_row(r->birth.type)->raw_max;
+    struct key_version v;
+    size_t n = 0;
+    if (r->birth.type == PL_KEY_RAW_SHARE || !pl_type_functions(r->birth.type)->import)
+        return r->sealed_n;
+    for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n)); pl_version_next(&in, &v);) {
+        const size_t stored = v.header.n + v.sealed.n;
+        const bool is_private = v.number != REPLICA_SECRET && pl_version_secret_bytes(&v) > 0;
+        n += is_private && portable < stored ? portable : stored;
+    }
+    return n;
+}
+
 pl_err pl_check_transfer(const struct pl_vault *v, struct pl_turn *t)
 {
     const struct record *r = t->record;
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
     PL_REQUIRE(!pl_record_stale(r, t->since), STATE);
     PL_TRY(pl_uses_write(&uses, v, r->handle));
-    const size_t parcel = head_bytes(t) + uses.n + CHARGES_BYTES + r->sealed_n +
+    const size_t parcel = head_bytes(t) + uses.n + CHARGES_BYTES + material_bytes(r) +
                           pl_hpke_overhead(t->transfer.public_key.kem) -
                           pl_hpke_overhead(PL_HPKE_X25519);
     PL_REQUIRE(parcel + t->document.n <= PARCEL_BYTES, TRANSFER_SIZE);
