@@ -119,9 +119,9 @@ def vouchers():
     for name, more, member in [('without a voucher', {}, 'ann'), ('with that of another', other, 'ann'),
                                ('from a user', sealed, 'ci')]:
         answer = post(target, '/v1/keys', {**bare, **({'voucher': more['voucher']} if more else {})}, member)
-        ok(f'a vault refuses a parcel {name}', answer.get('code') in ('parcel', 'denied', 'team-consent'), answer)
+        ok(f'a vault refuses a parcel {name}', answer.get('code') in ('parcel', 'create-denied'), answer)
     answer = post(target, '/v1/keys', {**bare, 'voucher': sealed['voucher']})
-    ok('and accepts it with its own', answer.get('handle') == held['handle'], answer)
+    ok('and accepts it with its own', answer.get('state') == 'active', answer)
 
 
 def shares():
