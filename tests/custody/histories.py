@@ -1,27 +1,40 @@
 #!/usr/bin/python3
 """A random history of a typed key and a split secret, with the real programs. Commands are killed at random
-moments, while vaults stop, return and are replaced. Usage: histories.py STEPS [SEED]"""
+moments, while vaults stop, return and are replaced. Usage: histories.py STEPS [SEED [team]]
+
+With `team` the keys are a team's, its vaults witness each other, and a second desk runs commands at the same time."""
 import json
 import os
 import random
+import subprocess
 import sys
 from base64 import urlsafe_b64decode
 
-from constellation import (PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, stop, stray_files,
-                           vaults, write)
+from constellation import (PLEIAD, copies, end, holders, ok, play, pleiad, replace, run, said, start, stop,
+                           stray_files, vaults, write)
 
 STEPS = int(sys.argv[1])
 SEED = int(sys.argv[2]) if len(sys.argv) > 2 else 1
-KILLED = -9
+TEAM = sys.argv[3:] == ['team']
+SECOND = {'PLEIAD_HOME': 'second'}
 dice = random.Random(SEED)
 history = []
+
+
+def second_desk(name):
+    """It has no intent of its own. It is not killed, since the first desk would then wait for its lease."""
+    return start(PLEIAD, 'repair', *dice.choice([['--key', name], ['--all']]), env={**os.environ, **SECOND}, text=True,
+                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def command(*args):
     """Runs it, and sometimes kills it before a change of a file or after a message."""
     kill = {dice.choice(['KILL_AT', 'KILL_AT_MESSAGE']): str(dice.choice([1, 2, 3, 4, 6, 9, 14, 20, 28])),
             'LD_PRELOAD': os.environ['KILL_LIBS']} if dice.random() < 0.5 else {}
+    rival = second_desk(args[args.index('--key') + 1]) if TEAM and dice.random() < 0.5 else None
     done = run(PLEIAD, *args, env=kill)
+    if rival:
+        history.append(f'second desk: {rival.communicate()[0][-200:]!r}')
     history.append(f'{" ".join(args)} {list(kill.items())[:1]}: {done.returncode} {said(done)[-200:]!r}')
     return done.returncode
 
@@ -137,7 +150,12 @@ def settle(key):
 
 
 def test():
-    pleiad('dev', 'up', '-n', '5')
+    if TEAM:
+        pleiad('team', 'init', '--no-passphrase', 'ann')
+    pleiad('dev', 'up', '-n', '5', *['--witnesses'] * TEAM)
+    if TEAM:
+        pleiad('join', write('invitation.json', pleiad('team', 'invite')), '--identity', '.pleiad/identity.pem',
+               env=SECOND)
     data, secret = keys = Typed(), Secret()
     for _ in range(STEPS):
         key = dice.choice([data, data, secret])
@@ -148,13 +166,17 @@ def test():
     pleiad('dev', 'up')
     for key in keys:
         settle(key)
+    if TEAM:
+        pleiad('key', 'list', env=SECOND)
+        ok('both desks have the same descriptors', all(holders(k.name) == holders(k.name, 'second') for k in keys))
     for vault in holders('data')[1:]:
         stop(vault)
     opened = {text: run(PLEIAD, 'unwrap', '--key', 'data', write('blob', urlsafe_b64decode(blob['blob'] + '=='))).stdout
               for text, blob in data.blobs.items()}
     ok('one replica opens all that was ever wrapped', opened and all(a == b for a, b in opened.items()), opened)
     pleiad('dev', 'up')
-    ok('no stray file is left', not stray_files(), stray_files())
+    stray = [name for name in stray_files() if not TEAM or (name != '.records' and '.kept-' not in name)]
+    ok('no stray file is left', not stray, stray)
     for key in keys:
         pleiad('key', 'delete', '--key', key.name)
         pleiad('key', 'destroy', '--yes', '--key', key.name)

@@ -11,6 +11,7 @@ foreach name, run : {
   'custody_guards': ['guards.py', [], ['plain']],
   'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain']],
+  'custody_histories_team': ['histories.py', ['100', '1', 'team'], ['plain', 'long']],
   'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
 }
   test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
