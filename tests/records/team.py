@@ -12,8 +12,8 @@ from base64 import urlsafe_b64decode
 
 BY_NAME = os.path.abspath(os.environ.get('BY_NAME', ''))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custody'))
-from constellation import (PLEIAD, Agent, end, ok, play, pleiad, read, replace, run, said, start, stop,  # noqa: E402,F401
-                           until, vaults, write)
+from constellation import (PLEIAD, Agent, end, ok, play, pleiad, read, replace, run, said,  # noqa: E402,F401
+                           start, stop, until, vaults, write)
 
 
 class Desk:
