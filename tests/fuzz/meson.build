@@ -8,6 +8,7 @@ fuzz_more = {
   'key_file': {'deps': [client_sim_dep]},
   'vault_list': {'deps': [client_sim_dep], 'any_signature': true},
   'roster': {'deps': [client_sim_dep], 'any_signature': true},
+  'record': {'deps': [client_sim_dep]},
   'pe': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources)},
   'grub': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources, grub_sources),
            'wraps': ['pl_input_read_bytes']},
@@ -46,7 +47,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'public_key',
-  'grub', 'h1', 'input', 'key_file', 'parcel', 'pe', 'roster', 'vault_list',
+  'grub', 'h1', 'input', 'key_file', 'parcel', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',

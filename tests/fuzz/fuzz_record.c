@@ -1,0 +1,30 @@
+/* The payload of a team's record, which any creator can choose. What is read and written again
+ * reads as the same, and what remains of a creator's record has no file that the loop deletes by.
+ */
+#include "fuzz.h"
+
+#include "client/team/sync_internal.h"
+
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct pl_crypto *c;
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_bundle again PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    FUZZ_CHECK(c || pl_crypto_new(&c) == PL_OK);
+    if (size > PL_LIMIT_RECORD_BYTES)
+        return 0;
+    FUZZ_CHECK(pl_bundle_parse(&b, c, pl_span(data, size)) == PL_OK);
+    FUZZ_CHECK(pl_bundle_write(&text, &b) == PL_OK);
+    FUZZ_CHECK(pl_bundle_parse(&again, c, pl_wr_span(&text)) == PL_OK);
+    FUZZ_CHECK(pl_bundle_equal(&b, &again) && b.version == again.version);
+    FUZZ_CHECK(pl_bundle_distrust(&b, c) == PL_OK);
+    for (size_t i = 0; i < b.n; i++) {
+        const char *suffix = b.file[i].suffix;
+        FUZZ_CHECK(pl_is_bundled(suffix) && !strchr(suffix, '/') && !strstr(suffix, "next") &&
+                   !strstr(suffix, "removed") && !strstr(suffix, "retired"));
+    }
+    return 0;
+}
