@@ -20,6 +20,7 @@ from scene import ok, play, work  # noqa: E402
 from write_fixture import snapshots  # noqa: E402
 
 ARCHIVE = os.path.join(HERE, "07bd20f5", "records.tar.gz")
+LATER = os.path.join(HERE, "15d13268")  # what that commit wrote for the same team
 
 
 def make_keys(c, when):
@@ -60,6 +61,11 @@ def test():
         ok(f"{when}-secret is recovered", f.must("key", "recover", "--key", f"{when}-secret").stdout == when.encode())
         done = f.run("key", "create", "--type", "p256", "--name", f"{when}-destroyed")
         ok(f"the name {when}-destroyed is free", done.returncode == 0, done.stderr)
+    f.must("join", os.path.join(LATER, "invitation.json"), "--dir", "joined", "--identity", "home/identity.pem")
+    done = f.run("key", "recover", "--key", "early-secret", "--dir", "joined")
+    ok("the invitation leads to the same keys", done.stdout == b"early", done.stderr)
+    done = f.run("approval", "verify", os.path.join(LATER, "request.json"), "--dir", "none")
+    ok("the request for a roster is shown", b"Add ben" in done.stdout and b"team/ann" in done.stdout, done.stderr)
 
 
 if sys.argv[1:] == ["--write"]:
