@@ -26,6 +26,7 @@ enum { LIST_FILES = 1024 };
 
 static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 static void close_key(struct pl_signing_key **k) { pl_signing_key_close(*k); }
+static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 static void free_bytes(void **p) { free(*p); }
 static void free_job(struct tool_job *j) { tool_job_end(j); }
 
@@ -205,16 +206,20 @@ static pl_err add_mine(const struct tool *t, struct pl_approval *a)
     return pl_approval_sign(a, key);
 }
 
-/* By a passkey on a stick. */
+/* By a passkey on a security key. */
 static pl_err add_tap(const struct tool *t, struct pl_approval *a)
 {
-    struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    const struct pl_approval_info *info = pl_approval_about(a);
-    PL_REQUIRE(pl_approval_target_at(a, 0), STATEMENT_PROOF);
-    PL_TRY(tool_fido2_carrier(&carrier, tool_span(pl_approval_target_at(a, 0)->policy),
-                              tool_text(t, "fido2"), tool_text(t, "fido2-device"),
-                              tool_span(info->statement), info->challenge));
-    return pl_approval_add_envelope(a, (struct pl_bytes){carrier.p, carrier.n});
+    struct pl_hsm_result *about PL_CLEANUP(free_result) = NULL;
+    struct tool_fido2_assertion s;
+    PL_TRY(pl_approval_describe(a, &about));
+    PL_TRY(tool_fido2_sign_as(
+        &s, pl_json_member(pl_span_str(pl_hsm_result_bytes(about, NULL)), "passkeys"),
+        tool_text(t, "fido2"), tool_text(t, "fido2-device"), pl_approval_about(a)->challenge));
+    return pl_approval_add_passkey(
+        a, &(struct pl_passkey_assertion){.credential_id = {s.credential_id, s.credential_n},
+                                          .authenticator_data = {s.tap.data, s.tap.data_n},
+                                          .client_data = {s.tap.client, s.tap.client_n},
+                                          .signature = {s.tap.sig, s.tap.sig_n}});
 }
 
 /* By having signed in for it. */
@@ -469,7 +474,8 @@ static const struct tool_opt sign_opts[] = {
     {.name = "fido2",
      .arg = TOOL_TEXT,
      .meta = "GROUP/NAME",
-     .help = "approve with this principal's passkey, on a FIDO2 security key"},
+     .help =
+         "approve with the passkey of this principal, or of team/MEMBER, on a FIDO2 security key"},
     {.name = "fido2-device",
      .arg = TOOL_TEXT,
      .meta = "PATH",

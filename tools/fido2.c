@@ -136,106 +136,52 @@ pl_err tool_fido2_sign(struct tool_fido2_tap *out, const struct tool_fido2_ask *
     return e;
 }
 
-/* ---- The principal of a policy -------------------------------------------------------------- */
+/* ---- The passkeys of a request --------------------------------------------------------------- */
 
-struct person {
-    char rp_id[256], origin[256];
-    uint8_t credential_id[1024];
-    size_t credential_n;
-    struct pl_span public_key; /* base64url */
-    bool passkey;
-};
+enum { TEXT_SIZE = 256 };
 
-/* The reader stands at the member's value then, or there is none. */
-static bool into(struct pl_json *j, struct pl_span name)
-{
-    struct pl_span key;
-    for (pl_json_object(j); pl_json_key(j, &key); pl_json_skip(j))
-        if (pl_span_eq(key, name))
-            return true;
-    return false;
-}
-
-/* The first of the origins; the array has been entered, and has one. */
-static void read_first(struct person *out, struct pl_json *j)
-{
-    pl_json_str(j, out->origin, sizeof(out->origin), 1, NULL);
-    while (pl_json_item(j))
-        pl_json_skip(j);
-}
-
-static void read_person(struct person *out, struct pl_json *j)
-{
-    struct pl_span key, kind;
-    for (pl_json_object(j); pl_json_key(j, &key);) {
-        if (pl_span_is(key, "kind"))
-            out->passkey = pl_json_plain(j, &kind) && pl_span_is(kind, "passkey");
-        else if (pl_span_is(key, "rp_id"))
-            pl_json_str(j, out->rp_id, sizeof(out->rp_id), 1, NULL);
-        else if (pl_span_is(key, "public_key"))
-            pl_json_plain(j, &out->public_key);
-        else if (pl_span_is(key, "credential_id"))
-            pl_json_b64u(j, out->credential_id, sizeof(out->credential_id), &out->credential_n);
-        else if (pl_span_is(key, "origins") && pl_json_array(j) && pl_json_item(j))
-            read_first(out, j);
-        else
-            pl_json_skip(j);
-    }
-}
-
-static pl_err find_person(struct person *out, struct pl_span policy, const char *principal)
+static bool read_text(char out[static TEXT_SIZE], struct pl_span json)
 {
     struct pl_json j;
-    const char *slash = strchr(principal, '/');
-    *out = (struct person){0};
-    pl_json_init(&j, policy);
-    PL_REQUIRE(slash, FIDO2_PERSON);
-    PL_REQUIRE(into(&j, PL_LIT("principals")), FIDO2_PERSON);
-    PL_REQUIRE(into(&j, pl_span(principal, (size_t)(slash - principal))), FIDO2_PERSON);
-    PL_REQUIRE(into(&j, pl_span_str(slash + 1)), FIDO2_PERSON);
-    read_person(out, &j);
-    PL_REQUIRE(out->passkey && out->origin[0] && out->public_key.n, FIDO2_PERSON);
-    return PL_OK;
+    pl_json_init(&j, json);
+    return pl_json_str(&j, out, TEXT_SIZE, 1, NULL);
 }
 
-/* ---- The carrier ---------------------------------------------------------------------------- */
-
-static void put_proof(struct pl_jw *j, const struct tool_fido2_tap *tap, const struct person *who)
+static pl_err sign_with(struct tool_fido2_assertion *out, struct pl_span passkey,
+                        const char *device, const uint8_t challenge[static 32])
 {
-    pl_jw_open(j, '{');
-    pl_jw_key(j, "passkey");
-    pl_jw_open(j, '{');
-    pl_jw_key(j, "authenticator_data");
-    pl_jw_b64u(j, pl_span(tap->data, tap->data_n));
-    pl_jw_key(j, "client_data");
-    pl_jw_b64u(j, pl_span(tap->client, tap->client_n));
-    pl_jw_key(j, "credential_id");
-    pl_jw_b64u(j, pl_span(who->credential_id, who->credential_n));
-    pl_jw_key(j, "public_key");
-    pl_jw_str(j, who->public_key);
-    pl_jw_key(j, "signature");
-    pl_jw_b64u(j, pl_span(tap->sig, tap->sig_n));
-    pl_jw_close(j, '}');
-    pl_jw_close(j, '}');
-}
-
-pl_err tool_fido2_carrier(struct pl_wr *out, struct pl_span policy, const char *principal,
-                          const char *device, struct pl_span statement,
-                          const uint8_t statement_sha256[static 32])
-{
-    struct person who;
-    struct tool_fido2_tap tap;
-    struct pl_jw j = pl_jw(out);
-    PL_TRY(find_person(&who, policy, principal));
+    char rp_id[TEXT_SIZE], origin[TEXT_SIZE];
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(passkey, "origins"));
+    PL_REQUIRE(pl_json_array(&j) && pl_json_item(&j) &&
+                   pl_json_str(&j, origin, sizeof(origin), 1, NULL),
+               FIDO2_PERSON);
+    pl_json_init(&j, pl_json_member(passkey, "credential_id"));
+    PL_REQUIRE(
+        pl_json_b64u(&j, out->credential_id, sizeof(out->credential_id), &out->credential_n) &&
+            read_text(rp_id, pl_json_member(passkey, "rp_id")),
+        FIDO2_PERSON);
     struct tool_fido2_ask ask = {
-        who.rp_id, who.origin, pl_span(who.credential_id, who.credential_n), {0}, device};
-    memcpy(ask.challenge, statement_sha256, sizeof(ask.challenge));
-    PL_TRY(tool_fido2_sign(&tap, &ask));
-    pl_jw_open(&j, '{');
-    pl_jw_key(&j, "proof");
-    put_proof(&j, &tap, &who);
-    pl_jw_key(&j, "statement");
-    pl_jw_raw(&j, statement);
-    pl_jw_close(&j, '}');
-    return pl_wr_end(out);
+        rp_id, origin, pl_span(out->credential_id, out->credential_n), {0}, device};
+    memcpy(ask.challenge, challenge, sizeof(ask.challenge));
+    return tool_fido2_sign(&out->tap, &ask);
+}
+
+pl_err tool_fido2_sign_as(struct tool_fido2_assertion *out, struct pl_span passkeys,
+                          const char *principal, const char *device,
+                          const uint8_t challenge[static 32])
+{
+    char name[TEXT_SIZE];
+    struct pl_span passkey;
+    struct pl_json j;
+    pl_err e = PL_FAIL(FIDO2_PERSON);
+    pl_json_init(&j, passkeys);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &passkey);) {
+        if (!read_text(name, pl_json_member(passkey, "principal")) || strcmp(name, principal) != 0)
+            continue;
+        e = sign_with(out, passkey, device, challenge);
+        if (pl_err_code(e) != PL_E_FIDO2_CREDENTIAL)
+            break;
+    }
+    return e;
 }

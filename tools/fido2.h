@@ -27,11 +27,16 @@ PL_CHECKED pl_err tool_fido2_sign(struct tool_fido2_tap *out, const struct tool_
 /* Client data as a browser would write it (WebAuthn 5.8.1.1). */
 PL_CHECKED pl_err tool_fido2_client(struct tool_fido2_tap *out, const struct tool_fido2_ask *ask);
 
-/* The carrier of this statement, proved by the passkey that is this principal ("managers/alice") of
- * the policy, at the first of its origins. FIDO2_PERSON when there is none of that name. */
-PL_CHECKED pl_err tool_fido2_carrier(struct pl_wr *out, struct pl_span policy,
+struct tool_fido2_assertion {
+    struct tool_fido2_tap tap;
+    uint8_t credential_id[TOOL_FIDO2_DATA];
+    size_t credential_n;
+};
+/* Signs with the first passkey of this principal ("managers/alice", "team/ann") that a security key
+ * has, at the first of its origins. `passkeys` is that member of pl_approval_describe().
+ * FIDO2_PERSON if it lists none of that name. */
+PL_CHECKED pl_err tool_fido2_sign_as(struct tool_fido2_assertion *out, struct pl_span passkeys,
                                      const char *principal, const char *device,
-                                     struct pl_span statement,
-                                     const uint8_t statement_sha256[static 32]);
+                                     const uint8_t challenge[static 32]);
 
 #endif

@@ -1,6 +1,7 @@
 /* Estimates how many signatures a request lacks, from the policy at its first vault. The policy is
  * canonical and was validated when the request was opened, which also bounds its depth. */
 #include "client/inbox/http.h"
+#include "client/lifecycle/approval.h"
 #include "policy/transfer.h"
 
 #include <stdio.h>
@@ -47,6 +48,77 @@ static bool covers(struct pl_span array, const char *principal)
     return lists(array, principal) || lists(array, group) || lists(array, "*");
 }
 
+/* ---- Teams; without pl_team_check() nobody is a member --------------------------------------- */
+
+/* Whether a list of principals covers this member, or with NULL the team's quorum. */
+static bool covers_team(const struct pl_approval *a, struct pl_span array,
+                        const struct pl_roster_member *member)
+{
+    const struct pl_policy *p = a->content->file.at[0].policy;
+    char name[2 * NAME_SIZE];
+    bool found = false;
+    for (size_t i = 0; a->team && !found && i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        snprintf(name, sizeof(name), "%s/%s", pl_group_word(who->group), who->name);
+        if (!covers(array, name) || memcmp(who->spki_sha256, a->team->team, 32) != 0)
+            continue;
+        if (!member)
+            found = who->kind == PL_KIND_TEAM;
+        else if (who->kind == PL_KIND_MEMBER)
+            found = pl_span_is(pl_principal_team_name(p, who), member->name);
+        else if (who->kind == PL_KIND_TEAM_GROUP)
+            found = pl_roster_in_group(a->team, member, pl_principal_team_name(p, who));
+    }
+    return found;
+}
+
+static const struct pl_roster_member *requesting_member(const struct pl_approval *a)
+{
+    return pl_roster_by_key(a->team, pl_approval_about(a)->requester);
+}
+
+/* The member who made signature i, or NULL. */
+static const struct pl_roster_member *signing_member(const struct pl_approval *a, size_t i)
+{
+    const struct pl_approval_signature *s = pl_approval_signature_at(a, i);
+    return s->error == PL_OK ? pl_roster_by_credential(a->team, s->authenticator) : NULL;
+}
+
+/* A member counts once, whatever keys and passkeys they sign with. */
+static bool counts_as_member(const struct pl_approval *a, struct pl_span approvals, size_t i)
+{
+    const struct pl_roster_member *member = signing_member(a, i);
+    for (size_t earlier = 0; earlier < i; earlier++)
+        if (signing_member(a, earlier) == member)
+            return false;
+    if (member == requesting_member(a) && !pl_span_is(pl_json_member(approvals, "self"), "true"))
+        return false;
+    return member && covers_team(a, pl_json_member(approvals, "of"), member);
+}
+
+/* Whether the requester is among these principals only together with other administrators. */
+static bool needs_quorum(const struct pl_approval *a, struct pl_span principals)
+{
+    const struct pl_roster_member *requester = requesting_member(a);
+    return covers_team(a, principals, NULL) &&
+           !(requester && covers_team(a, principals, requester));
+}
+
+/* The requester counts as one administrator. */
+static size_t missing_admins(const struct pl_approval *a, struct pl_span principals)
+{
+    if (!needs_quorum(a, principals))
+        return 0;
+    const struct pl_roster_member *member = requesting_member(a);
+    uint32_t admins = member ? member->admin_bit : 0;
+    for (size_t i = 0; i < pl_approval_about(a)->signatures; i++)
+        admins |= (member = signing_member(a, i)) ? member->admin_bit : 0;
+    const size_t agreeing = (size_t)__builtin_popcount(admins);
+    return agreeing < a->team->m.quorum ? (size_t)a->team->m.quorum - agreeing : 0;
+}
+
+/* ---- Conditions, rules and guards ------------------------------------------------------------ */
+
 /* Only a vault can tell whose an ID token is, so every token counts. */
 static size_t missing_of(const struct pl_approval *a, struct pl_span approvals)
 {
@@ -58,7 +130,9 @@ static size_t missing_of(const struct pl_approval *a, struct pl_span approvals)
         return 0;
     for (size_t i = 0; missing > 0 && (s = pl_approval_signature_at(a, i)); i++)
         missing -= s->error == PL_OK &&
-                   (s->iss[0] || covers(pl_json_member(approvals, "of"), s->principal));
+                   (s->iss[0] || (signing_member(a, i) && strncmp(s->principal, "team/", 5) == 0
+                                      ? counts_as_member(a, approvals, i)
+                                      : covers(pl_json_member(approvals, "of"), s->principal)));
     return (size_t)missing;
 }
 
@@ -77,6 +151,13 @@ static size_t missing_for(const struct pl_approval *a,
         any = i == 0 || missing < any ? missing : any;
     }
     return larger(all, any);
+}
+
+/* A guard that the policy leaves out is the owners'. */
+static size_t missing_at_guard(const struct pl_approval *a, struct pl_span guard)
+{
+    const struct pl_span by = guard.n ? pl_json_member(guard, "by") : PL_LIT("[\"owner/*\"]");
+    return larger(missing_for(a, guard), missing_admins(a, by));
 }
 
 /* The principal whose key is the requester's; false if the policy names no such key. */
@@ -109,10 +190,12 @@ static size_t missing_to_use(const struct pl_approval *a, struct pl_span policy,
     size_t least = SIZE_MAX;
     for (size_t i = 0; (rule = nth(pl_json_member(policy, "operations"), i, NULL)).n; i++) {
         const struct pl_span when = pl_json_member(rule, "when");
-        if (!lists(pl_json_member(rule, "allow"), op) || !mentions_approvals(when) ||
-            (known && !covers(pl_json_member(rule, "to"), requester)))
+        const struct pl_span to = pl_json_member(rule, "to");
+        const bool applies =
+            needs_quorum(a, to) || (mentions_approvals(when) && (!known || covers(to, requester)));
+        if (!applies || !lists(pl_json_member(rule, "allow"), op))
             continue;
-        const size_t missing = missing_for(a, when);
+        const size_t missing = larger(missing_for(a, when), missing_admins(a, to));
         least = missing < least ? missing : least;
     }
     return least == SIZE_MAX ? 0 : least;
@@ -132,11 +215,12 @@ static struct pl_span guarded(struct pl_span policy, const char *guard)
 static size_t missing_to_update(const struct pl_approval *a, struct pl_span was, struct pl_span is)
 {
     char name[NAME_SIZE];
+    const struct pl_span guards = pl_json_member(was, "mutability");
     struct pl_span guard;
-    size_t most = 0;
-    for (size_t i = 0; (guard = nth(pl_json_member(was, "mutability"), i, name)).n; i++)
+    size_t most = guards.n ? 0 : missing_at_guard(a, guards);
+    for (size_t i = 0; (guard = nth(guards, i, name)).n; i++)
         if (!pl_span_eq(guarded(was, name), guarded(is, name)))
-            most = larger(most, missing_for(a, guard));
+            most = larger(most, missing_at_guard(a, guard));
     return most;
 }
 
@@ -155,15 +239,17 @@ static size_t missing_by_policy(const struct pl_approval *a)
     if (strcmp(op, "update_policy") == 0)
         return missing_to_update(a, policy, pl_span_of(target->next));
     if (strcmp(op, "replicate") == 0 || strcmp(op, "hand_over") == 0)
-        return missing_for(a, pl_policy_transfer_entry(policy));
+        return missing_at_guard(a, pl_policy_transfer_entry(policy));
     for (size_t i = 0; i < sizeof(guards) / sizeof(guards[0]); i++)
         if (strcmp(op, guards[i].op) == 0)
-            return missing_for(
+            return missing_at_guard(
                 a, pl_json_member(pl_json_member(policy, "mutability"), guards[i].guard));
     return missing_to_use(a, policy, op);
 }
 
 size_t pl_approval_missing(const struct pl_approval *request)
 {
+    if (request->content->roster.next)
+        return pl_team_missing(request, NULL);
     return larger(missing_by_policy(request), pl_approval_about(request)->signatures == 0);
 }

@@ -103,6 +103,27 @@ static void name_members(struct pl_approval_content *c, const struct pl_roster *
     }
 }
 
+/* A roster stores only the proofs, and copies of a request exchange whole envelopes. */
+static pl_err fill_envelopes(struct pl_approval_content *c)
+{
+    const struct pl_roster *next = c->roster.next;
+    struct pl_wr *w = &c->roster.envelopes;
+    *w = pl_wr_heap((next->envelopes.n + 1) * PL_ROSTER_BYTES);
+    for (size_t i = 0; i < next->envelopes.n; i++) {
+        const size_t start = w->n;
+        pl_wr_str(w, "{\"proof\":");
+        pl_wr_bytes(w, next->envelopes.v[i]);
+        pl_wr_str(w, ",\"statement\":");
+        pl_wr_bytes(w, next->statement);
+        pl_wr_str(w, "}");
+        c->signature[i].envelope.n = w->n - start;
+    }
+    PL_TRY(pl_wr_end(w));
+    for (size_t i = 0, at = 0; i < next->envelopes.n; at += c->signature[i++].envelope.n)
+        c->signature[i].envelope.p = w->p + at;
+    return PL_OK;
+}
+
 static pl_err fill_roster(struct pl_approval_content *c, struct pl_crypto *crypto)
 {
     PL_TRY(pl_roster_request_read(&c->roster, crypto, pl_span(c->text.p, c->text.n - 1)));
@@ -125,7 +146,7 @@ static pl_err fill_roster(struct pl_approval_content *c, struct pl_crypto *crypt
     }
     name_members(c, c->roster.current);
     name_members(c, next);
-    return PL_OK;
+    return fill_envelopes(c);
 }
 
 static pl_err fill(struct pl_approval_content *c, struct pl_crypto *crypto, struct pl_span text)

@@ -15,6 +15,7 @@ void pl_roster_request_free(struct pl_roster_request *r)
 {
     pl_roster_put(r->current);
     pl_roster_put(r->next);
+    pl_wr_free(&r->envelopes);
     pl_wr_free(&r->display);
     pl_parsed_free(&r->memory);
 }

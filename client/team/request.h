@@ -7,7 +7,8 @@
 struct pl_roster_request {
     struct pl_api_roster_request m;
     struct pl_roster *current, *next;
-    struct pl_wr display; /* the difference, a line for each change, with a NUL */
+    struct pl_wr envelopes; /* each proof with the roster, as other requests have signatures */
+    struct pl_wr display;   /* the difference, a line for each change, with a NUL */
     char unsigned_admins[PL_ROSTER_ADMINS * 2 * (PL_POLICY_NAME + 3)];
     struct pl_parsed memory;
 };

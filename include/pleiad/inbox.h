@@ -59,7 +59,9 @@ PL_API void pl_inbox_close(struct pl_inbox *inbox, enum pl_inbox_outcome outcome
 
 /* Estimates from the policy how many more signatures the request needs; at least 1 while it has
  * none. It takes the least demanding rule that could apply to the requester, and ignores all other
- * conditions. A caller that can try the operation should do that instead. */
+ * conditions. A caller that can try the operation should do that instead. After
+ * pl_team_check() it counts a team's quorum, of which the requester is one. For a roster it is
+ * pl_team_missing(). */
 PL_API size_t pl_approval_missing(const struct pl_approval *request);
 
 /* Draws a text as a QR code, in lines of UTF-8 block characters that are light on a dark

@@ -161,8 +161,9 @@ struct reply session_create(const struct call *call)
 
 struct reply session_show(const struct call *call)
 {
-    return reply_ok(json_pack("{ss,ss,sb,sb}", "role", role_names[call->role], "name", call->person,
-                              "data_owners", call->console->config->data_owners != NULL, "owner",
+    return reply_ok(json_pack("{ss,ss,sb,sb,sb}", "role", role_names[call->role], "name",
+                              call->person, "team", call->console->roster != NULL, "data_owners",
+                              call->console->config->data_owners != NULL, "owner",
                               call->console->config->hsm.as_owner));
 }
 

@@ -9,6 +9,7 @@
  *   requester_name, current   as in the summary, but from a served policy; absent without one
  *
  * The page asks for the check, so that a silent vault does not delay a requester. */
+#include "integrations/console/roster.h"
 #include "integrations/console/vaults.h"
 #include "pleiad/policy.h"
 
@@ -122,7 +123,7 @@ static json_t *check_record(struct console *c, const json_t *record)
 static bool is_due(const json_t *record)
 {
     const json_t *check = json_object_get(record, "check");
-    if (strcmp(text_of(record, "state"), "waiting") != 0 ||
+    if (strcmp(text_of(record, "state"), "waiting") != 0 || is_roster_record(record) ||
         json_is_true(json_object_get(record, "own")))
         return false;
     return !check || (strcmp(text_of(check, "state"), "unknown") == 0 &&

@@ -1,10 +1,11 @@
 /* The console's pl_hsm, which all threads share. It keeps the anchor and the roots that it was
  * opened with, and is therefore replaced when the folder changes. */
 #include "integrations/console/vaults.h"
-#include "pleiad/signer.h"
+#include "pleiad/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 enum { PATIENCE_MAX_MS = 5000 };
@@ -12,7 +13,7 @@ enum { PATIENCE_MAX_MS = 5000 };
 struct handles {
     pthread_mutex_t lock;
     struct pl_signing_key *owner, *identity;
-    char own_key[PATH_MAX];
+    char own_key[PL_HSM_PATH_SIZE];
     struct handle *current;
     uint64_t stamp; /* of the folder, when that was opened */
     json_t *down;   /* as vaults_down() last found it */
@@ -149,20 +150,24 @@ uint64_t vaults_stamp(const struct console *c)
     return folder_stamp(c) + c->handles->changes;
 }
 
-/* The keys stay open, so that no passphrase or PIN is needed later. */
+/* The keys stay open, so that no passphrase or PIN is needed later. A team has no owner's key:
+ * the console connects as the folder's member. */
 static pl_err read_keys(struct console *c)
 {
     const struct pl_hsm_config *config = &c->config->hsm;
     struct handles *all = c->handles;
-    char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/owner.pem", config->folder);
-    if (config->as_owner)
+    char path[PL_HSM_PATH_SIZE];
+    const bool in_team = pl_team_is_folder(config->folder);
+    const char *identity = config->app->client_key;
+    PL_TRY(console_explain(pl_folder_key_name(path, config->folder), "%s", config->folder));
+    if (in_team && !identity)
+        identity = memcpy(all->own_key, path, sizeof(path));
+    if (config->as_owner && !in_team)
         PL_TRY(console_explain(pl_signing_key_open(&all->owner, path), "%s", path));
-    if (config->app->client_key)
-        PL_TRY(console_explain(pl_signing_key_open(&all->identity, config->app->client_key), "%s",
-                               pl_hsm_detail()));
+    const pl_err e = identity ? pl_signing_key_open(&all->identity, identity) : PL_OK;
+    PL_TRY(console_explain(e, "%s", pl_hsm_detail()));
     c->config->keys_read();
-    return config->app->client_key ? PL_OK : state_make_identity(all->own_key, c);
+    return identity ? PL_OK : state_make_identity(all->own_key, c);
 }
 
 pl_err handles_start(struct console *c)

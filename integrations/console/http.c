@@ -1,5 +1,6 @@
 /* The HTTP server: guards, routes and headers. A request is checked before its body is read. */
 #include "integrations/console/owners.h"
+#include "integrations/console/roster.h"
 #include "platform/input/input.h"
 
 #include <microhttpd.h>
@@ -28,6 +29,7 @@ static const struct route {
     {"POST", "/inbox/*", ROLE_REQUESTER, requester_close},
     {"POST", "/api/session", ROLE_NONE, session_create},
     {"GET", "/api/requests/*", ROLE_NONE, request_show},
+    {"GET", "/api/requests/*/file", ROLE_NONE, request_file},
     {"POST", "/api/requests/*/check", ROLE_NONE, request_check},
     {"POST", "/api/requests/*/approve", ROLE_NONE, request_approve},
     {"GET", "/api/session", ROLE_DATA_OWNER, session_show},
@@ -41,6 +43,7 @@ static const struct route {
     {"POST", "/api/requests/*/decline", ROLE_APPROVER, request_decline},
     {"POST", "/api/requests/*/retry", ROLE_APPROVER, request_retry},
     {"GET", "/api/overview", ROLE_APPROVER, overview_show},
+    {"GET", "/api/team", ROLE_APPROVER, roster_show},
     {"GET", "/api/keys", ROLE_APPROVER, key_list},
     {"GET", "/api/keys/*", ROLE_APPROVER, key_show},
     {"GET", "/api/keys/*/history", ROLE_APPROVER, key_history},

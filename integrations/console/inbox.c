@@ -1,15 +1,15 @@
 /* The store of requests. Each is one record, which is on disk before anyone is told about it:
  *
  *   id, from, received, expires   the SHA-256 of the statement, the sender's label, Unix times
- *   state, note                   waiting, declined, withdrawn, collected, partial, done or
- *                                 failed, and why
+ *   state, note                   waiting, declined, withdrawn, collected, partial, done, failed
+ *                                 or superseded, and why
  *   receipt                       the SHA-256 of the secret with which its sender may close it
  *   summary, key_known, own       what the page shows; `own` if the console made the request
  *   check                         how it compares with the vaults' policies; see check.c
  *   file, change                  while it waits: the approval file, and the console's own change
  *
  * A closed record stays until a day after it expires, so that it cannot be posted again. */
-#include "integrations/console/internal.h"
+#include "integrations/console/roster.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -87,13 +87,14 @@ static struct reply store_file(struct console *c, json_t *record, const struct p
 {
     return update(
         c, record,
-        json_pack("{ss,so}", "file", pl_approval_bytes(a).p, "summary", request_summary(a)));
+        json_pack("{ss,so}", "file", pl_approval_bytes(a).p, "summary", request_summary(c, a)));
 }
 
-static pl_err open_file(struct pl_approval **out, const json_t *record)
+static pl_err open_file(struct pl_approval **out, const struct console *c, const json_t *record)
 {
     const char *file = text_of(record, "file");
-    return pl_approval_open(out, file, strlen(file));
+    PL_TRY(pl_approval_open(out, file, strlen(file)));
+    return roster_check(c, *out);
 }
 
 /* Removes old records, and the oldest closed one if there are too many. Counts those that wait. */
@@ -129,7 +130,7 @@ static struct reply merge(struct console *c, json_t *record, const struct pl_app
     const struct reply r = inbox_check_waiting(record);
     if (r.status != 200)
         return r;
-    pl_err e = open_file(&known, record);
+    pl_err e = open_file(&known, c, record);
     for (size_t i = 0; e == PL_OK && (s = pl_approval_signature_at(request, i)); i++) {
         e = pl_approval_add_envelope(known, s->envelope);
         if (pl_err_code(e) == PL_E_APPROVAL_TWICE)
@@ -138,7 +139,7 @@ static struct reply merge(struct console *c, json_t *record, const struct pl_app
     return e == PL_OK ? store_file(c, record, known) : reply_error(e, "");
 }
 
-struct reply inbox_add(struct console *c, const struct pl_approval *request, const char *from,
+struct reply inbox_add(struct console *c, struct pl_approval *request, const char *from,
                        json_t *change)
 {
     const struct pl_approval_info *info = pl_approval_about(request);
@@ -146,13 +147,16 @@ struct reply inbox_add(struct console *c, const struct pl_approval *request, con
     uint8_t random[32];
     pl_err e = pl_approval_current(request);
     if (e == PL_OK)
+        e = roster_admit(c, request);
+    if (e == PL_OK)
         e = pl_entropy(random, sizeof(random));
     if (e != PL_OK)
         return reply_error(e, "");
-    if (info->expires_s > console_now() + LIFE_MAX_S)
+    if (info->expires_s > console_now() + LIFE_MAX_S && !is_roster_request(request))
         return reply_refuse(422, "LIFETIME", "the request is valid for longer than vaults accept");
     pl_hex(id, PL_ARR(info->challenge));
-    json_auto_t *key_known = request_key_known(c, request);
+    json_auto_t *key_known =
+        is_roster_request(request) ? json_true() : request_key_known(c, request);
     LOCK_INBOX(c);
     json_t *known = json_object_get(c->inbox, id);
     if (known)
@@ -185,15 +189,45 @@ struct reply inbox_add_passkey(struct console *c, const char *id,
     const struct reply r = inbox_check_waiting(record);
     if (r.status != 200)
         return r;
-    pl_err e = open_file(&a, record);
+    pl_err e = open_file(&a, c, record);
     if (e == PL_OK)
         e = pl_approval_add_passkey(a, assertion);
     if (e != PL_OK)
-        return reply_error(e, "");
+        return reply_error(e, pl_hsm_detail());
     const struct pl_approval_info *info = pl_approval_about(a);
     pl_event(PL_LOG_INFO, "approval", "code", info->code, "principal",
              pl_approval_signature_at(a, info->signatures - 1)->principal, NULL);
     return store_file(c, record, a);
+}
+
+static struct reply settle(struct console *c, json_t *record, const char *state, const char *note)
+{
+    pl_event(PL_LOG_INFO, "request-state", "code",
+             text_of(json_object_get(record, "summary"), "code"), "state", state, NULL);
+    return update(c, record, json_pack("{ss,ss}", "state", state, "note", note));
+}
+
+static void follow_roster(struct console *c, json_t *record)
+{
+    struct pl_approval *a PL_CLEANUP(approval_close) = NULL;
+    const bool done = roster_is(c, text_of(record, "id"));
+    if (open_file(&a, c, record) == PL_OK)
+        json_decref(store_file(c, record, a).body);
+    else if (is_roster_record(record))
+        json_decref(settle(c, record, done ? "done" : "superseded", "").body);
+}
+
+void inbox_follow_roster(struct console *c)
+{
+    const char *id;
+    json_t *record;
+    LOCK_INBOX(c);
+    json_auto_t *records = json_copy(c->inbox);
+    json_object_foreach(records, id, record)
+    {
+        if (is_waiting(record))
+            follow_roster(c, record);
+    }
 }
 
 struct reply inbox_settle(struct console *c, const char *id, const char *state, const char *note)
@@ -204,11 +238,7 @@ struct reply inbox_settle(struct console *c, const char *id, const char *state, 
     const bool continues = strcmp(state_of(record), "partial") == 0 &&
                            (strcmp(state, "done") == 0 || strcmp(state, "partial") == 0);
     const struct reply r = continues ? (struct reply){200, NULL} : inbox_check_waiting(record);
-    if (r.status != 200)
-        return r;
-    pl_event(PL_LOG_INFO, "request-state", "code",
-             text_of(json_object_get(record, "summary"), "code"), "state", state, NULL);
-    return update(c, record, json_pack("{ss,ss}", "state", state, "note", note));
+    return r.status == 200 ? settle(c, record, state, note) : r;
 }
 
 void inbox_set_check(struct console *c, const char *id, json_t *check)
@@ -231,8 +261,8 @@ json_t *inbox_get(struct console *c, const char *id)
 
 json_t *inbox_list(struct console *c)
 {
-    static const char *const brief[] = {"op",      "name",           "code",
-                                        "missing", "requester_name", "needed"};
+    static const char *const brief[] = {
+        "op", "name", "code", "missing", "requester_name", "needed", "requester_member", "reason"};
     json_t *list = json_array(), *record;
     const char *id;
     LOCK_INBOX(c);

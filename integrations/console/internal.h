@@ -29,6 +29,7 @@ struct console {
     struct pl_app *reader; /* parses descriptors for the inbox */
     struct handles *handles;
     struct overview *overview;
+    struct roster *roster; /* NULL unless the folder is a team's */
     struct server *server;
     /* Changes are made one at a time, but a freeze waits for no change of a policy. */
     pthread_mutex_t policy_lock, state_lock;
@@ -126,8 +127,10 @@ handler session_create, session_show, session_end, invitation_create;
 void inbox_load(struct console *c);
 /* Adds a request, or the new signatures of one that is waiting. `change` is what the console is to
  * apply once it is approved, or NULL. The reply has `id` and `link`. */
-struct reply inbox_add(struct console *c, const struct pl_approval *request, const char *from,
+struct reply inbox_add(struct console *c, struct pl_approval *request, const char *from,
                        json_t *change);
+/* Judges the waiting requests by a new roster. */
+void inbox_follow_roster(struct console *c);
 /* A copy of a record, in which `state` may be "expired"; NULL if there is none. */
 json_t *inbox_get(struct console *c, const char *id);
 void inbox_set_check(struct console *c, const char *id, json_t *check); /* takes over `check` */
@@ -139,8 +142,9 @@ struct reply inbox_settle(struct console *c, const char *id, const char *state, 
 /* 200 without a body if the record is waiting; otherwise the reason. NULL is allowed. */
 struct reply inbox_check_waiting(const json_t *record);
 
-/* summary.c: pl_approval_describe() with `needed`, `missing` and `requester_name`. */
-json_t *request_summary(const struct pl_approval *request);
+/* summary.c: pl_approval_describe() with `needed`, `missing`, `requester_name`, and in a team
+ * `requester_member`. The request has passed roster_check(). */
+json_t *request_summary(const struct console *c, const struct pl_approval *request);
 json_t *request_key_known(const struct console *c, const struct pl_approval *request);
 /* GROUP/NAME of the principal whose key has this hash, or null. */
 json_t *principal_with(const json_t *policy, const char *hash);
@@ -160,7 +164,7 @@ struct assertion {
 /* Decodes the result of approve() in webauthn.js. */
 bool assertion_read(struct assertion *out, const json_t *json);
 handler requester_post, requester_poll, requester_close;
-handler request_list, request_show, request_approve, request_decline, request_retry;
+handler request_list, request_show, request_file, request_approve, request_decline, request_retry;
 
 /* ---- keys.c, changes.c, passkeys.c, overview.c ----------------------------------------------- */
 

@@ -1,7 +1,8 @@
 /* The health of vaults and keys. A thread takes snapshots, and pages are cut from the newest one,
  * so that neither a silent vault nor the number of keys delays them. Between snapshots, that thread
- * finishes changes. */
+ * finishes changes and follows a team's roster. */
 #include "integrations/console/changes.h"
+#include "integrations/console/roster.h"
 #include "pleiad/drill.h"
 
 #include <stdlib.h>
@@ -104,12 +105,13 @@ static void *watch(void *arg)
         if (o->wanted)
             renew_snapshot(o);
         pthread_mutex_unlock(&o->lock);
+        const bool has_roster = roster_follow(o->console);
         const bool unfinished = unfinished_continue(o->console);
         const struct timespec next = {.tv_sec = time(NULL) + 1};
         pthread_mutex_lock(&o->lock);
         if (o->ending || o->wanted)
             continue;
-        if (unfinished)
+        if (unfinished || has_roster)
             pthread_cond_timedwait(&o->wake, &o->lock, &next);
         else
             pthread_cond_wait(&o->wake, &o->lock);

@@ -304,6 +304,11 @@ struct reply change_error(const struct key *key, const json_t *change, pl_err e)
         return r;
     json_decref(r.body);
     json_auto_t *command = change_command(change, false);
+    if (key->console->roster)
+        return reply_refuse(
+            r.status, "NOT_OWNER",
+            "The policy does not let this console's member do this. An administrator can run: %s",
+            command ? json_string_value(command) : "pleiad policy set");
     return reply_refuse(r.status, "NOT_OWNER",
                         "This console does not have the owner's key, and the policy does not let "
                         "the console do this. %s%s",

@@ -1,5 +1,5 @@
 /* The routes of the inbox, for requesters and for people. */
-#include "integrations/console/internal.h"
+#include "integrations/console/roster.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,6 +24,7 @@ struct reply requester_poll(const struct call *call)
 {
     json_auto_t *record = inbox_get(call->console, call->subject);
     const struct reply r = inbox_check_waiting(record);
+    roster_watch(call->console);
     return r.status == 200 ? reply_ok(json_incref(json_object_get(record, "file"))) : r;
 }
 
@@ -54,11 +55,28 @@ struct reply request_show(const struct call *call)
     json_t *record = inbox_get(call->console, call->subject);
     if (!record)
         return inbox_check_waiting(NULL);
+    roster_watch(call->console);
     json_object_set_new(record, "now", json_integer(console_now()));
     json_object_del(record, "file");
     json_object_del(record, "change");
     json_object_del(record, "receipt");
     return reply_ok(record);
+}
+
+/* For an administrator who signs at a terminal. A roster is no secret, unlike a key's policy. */
+struct reply request_file(const struct call *call)
+{
+    json_auto_t *record = inbox_get(call->console, call->subject);
+    return is_roster_record(record) ? requester_poll(call) : inbox_check_waiting(NULL);
+}
+
+/* Applies what needs no requester: a roster, or a change that the console asked for itself. */
+static void apply(const struct call *call, const json_t *record)
+{
+    if (is_roster_record(record))
+        roster_continue(call->console, call->subject);
+    else
+        change_continue(call->console, call->subject);
 }
 
 static bool decode(struct pl_bytes *out, uint8_t room[static ASSERTION_PART_MAX],
@@ -86,15 +104,15 @@ struct reply request_approve(const struct call *call)
         return r;
     json_decref(r.body);
     json_auto_t *record = inbox_get(call->console, call->subject);
-    if (json_object_get(record, "change") &&
-        json_integer_value(json_object_get(json_object_get(record, "summary"), "missing")) == 0)
-        change_continue(call->console, call->subject);
+    if (json_integer_value(json_object_get(json_object_get(record, "summary"), "missing")) == 0)
+        apply(call, record);
     return request_show(call);
 }
 
 struct reply request_retry(const struct call *call)
 {
-    change_continue(call->console, call->subject);
+    json_auto_t *record = inbox_get(call->console, call->subject);
+    apply(call, record);
     return request_show(call);
 }
 

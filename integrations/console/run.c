@@ -1,6 +1,7 @@
 /* The console's start and end. */
 #include "integrations/console/changes.h"
 #include "integrations/console/owners.h"
+#include "integrations/console/roster.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -64,6 +65,7 @@ static pl_err start(struct console *c)
     PL_TRY(record_write(c, ".", "address", address));
     PL_TRY(access_start(c));
     inbox_load(c);
+    PL_TRY(roster_start(c));
     PL_TRY(owners_start(c));
     PL_TRY(handles_start(c));
     PL_TRY(
@@ -89,6 +91,7 @@ static pl_err serve(struct console *c)
         continue;
     server_stop(c);
     overview_stop(c);
+    roster_stop(c);
     pl_app_close(c->reader);
     pl_app_close(c->app);
     json_decref(c->inbox);

@@ -1,5 +1,5 @@
 /* What the page shows of a request. */
-#include "integrations/console/internal.h"
+#include "integrations/console/roster.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -94,29 +94,33 @@ json_t *request_key_known(const struct console *c, const struct pl_approval *req
 }
 
 /* How many approvals the request lacks without any of its signatures. */
-static size_t count_needed(const struct pl_approval *request)
+static size_t count_needed(const struct console *c, const struct pl_approval *request)
 {
     struct pl_approval *bare PL_CLEANUP(approval_close) = NULL;
     const struct pl_bytes bytes = pl_approval_bytes(request);
     json_auto_t *file = json_loadb(bytes.p, bytes.n, 0, NULL);
     json_array_clear(json_object_get(file, "approvals"));
+    json_array_clear(json_object_get(json_object_get(file, "next"), "proofs"));
     char *text = json_dumps(file, JSON_COMPACT | JSON_SORT_KEYS);
-    const bool opened = text && pl_approval_open(&bare, text, strlen(text)) == PL_OK;
+    const bool opened = text && pl_approval_open(&bare, text, strlen(text)) == PL_OK &&
+                        roster_check(c, bare) == PL_OK;
     free(text);
     return pl_approval_missing(opened ? bare : request);
 }
 
-json_t *request_summary(const struct pl_approval *request)
+json_t *request_summary(const struct console *c, const struct pl_approval *request)
 {
     struct pl_hsm_result *result = NULL;
-    const struct pl_bytes text = pl_approval_target_at(request, 0)->policy;
-    json_auto_t *policy = json_loadb(text.p, text.n, 0, NULL);
+    const struct pl_approval_target *first = pl_approval_target_at(request, 0);
+    json_auto_t *policy = first ? json_loadb(first->policy.p, first->policy.n, 0, NULL) : NULL;
     if (pl_approval_describe(request, &result) != PL_OK)
         return NULL;
     json_t *summary = json_of(result);
     json_object_set_new(summary, "missing", json_integer((json_int_t)pl_approval_missing(request)));
-    json_object_set_new(summary, "needed", json_integer((json_int_t)count_needed(request)));
+    json_object_set_new(summary, "needed", json_integer((json_int_t)count_needed(c, request)));
     json_object_set_new(summary, "requester_name",
                         principal_with(policy, text_of(summary, "requester")));
+    json_object_set_new(summary, "requester_member",
+                        roster_member(c, pl_approval_about(request)->requester));
     return summary;
 }

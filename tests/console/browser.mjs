@@ -37,7 +37,7 @@ async function register(page, name) {
   await visit(page, 'passkeys', 'Register a passkey');
   await page.getByLabel('Your name').fill(name);
   await page.keyboard.press('Enter');
-  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Download' }).click()]);
+  const [download] = await Promise.all([page.waitForEvent('download'), click(page, 'Download')]);
   await download.saveAs(`${name}.json`);
   await look(page, 'principal');
   await click(page, 'Close');

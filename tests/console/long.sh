@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The console in Chromium, and the terminal's QR code. playwright-core comes from npm, as
-# package-lock.json pins it. Arguments select among browser, owners, qr and team.
+# package-lock.json pins it. Arguments select among browser, owners, qr, roster and team.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 if [[ -z ${PLEIAD-} ]]; then
@@ -14,7 +14,7 @@ cd "$work"
 cp "$here"/package*.json "$here"/*.mjs "$here/forge.py" \
     "$here/../../examples/notes/policy-passkey.json" .
 npm ci --cache cache --no-audit --no-fund --ignore-scripts >/dev/null
-(($#)) || set -- browser owners qr team
+(($#)) || set -- browser owners qr roster team
 for name; do
     export PLEIAD_HOME=$work/home-$name
     "$PLEIAD" dev up --vaults 4 >/dev/null

@@ -3,7 +3,7 @@ test('console', find_program('guards.py'), env: e2e_env, depends: typed_programs
   suite: 'e2e', protocol: 'tap', timeout: 180)
 test('console_owners', find_program('owners.py'), env: e2e_env, depends: typed_programs + [pleiad_console],
   suite: ['e2e', 'sweep'], protocol: 'tap', timeout: 180)
-foreach name : ['outages', 'team']
+foreach name : ['outages', 'roster', 'team']
   test('console_' + name, find_program(name + '.py'), env: e2e_env, depends: typed_programs + [pleiad_console],
     suite: ['e2e', 'long'], protocol: 'tap', timeout: 900)
 endforeach

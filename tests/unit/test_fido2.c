@@ -41,16 +41,15 @@ TEST(an_origin_too_long_is_cut_nowhere)
     CHECK_ERR(tool_fido2_client(&tap, &ask), NO_SPACE);
 }
 
-#define MANAGERS                                                                                   \
-    "{\"principals\":{\"managers\":{\"alice\":{\"credential_id\":\"aWQ\",\"kind\":\"passkey\","    \
-    "\"origins\":[\"https://a.example\",\"https://b.example\"],\"public_key\":\"pQ\","             \
-    "\"rp_id\":\"a.example\"},\"bob\":{\"kind\":\"key\",\"spki_sha256\":\"00\"}}}}"
-
-static pl_err carrier_of(const char *principal)
+static pl_err sign_as(const char *principal)
 {
-    static uint8_t text[4096];
-    struct pl_wr w = pl_wr_fixed(text, sizeof(text));
-    return tool_fido2_carrier(&w, PL_LIT(MANAGERS), principal, "/nonexistent/stick", PL_LIT("{}"),
+    static const char passkeys[] =
+        "[{\"credential_id\":\"aWQ\",\"origins\":[\"https://a.example\",\"https://b.example\"],"
+        "\"principal\":\"managers/alice\",\"rp_id\":\"a.example\"},"
+        "{\"credential_id\":\"aWU\",\"origins\":[\"https://a.example\"],"
+        "\"principal\":\"team/ann\",\"rp_id\":\"a.example\"}]";
+    struct tool_fido2_assertion assertion;
+    return tool_fido2_sign_as(&assertion, pl_span_str(passkeys), principal, "/nonexistent/stick",
                               (uint8_t[32]){0});
 }
 
@@ -60,8 +59,9 @@ TEST(a_passkey_of_the_policy_is_asked_for)
                                          "managers",       "managers/",      "/",     "",
                                          "managers/alic",  "managers/alice/"};
     for (size_t i = 0; i < sizeof(nobody) / sizeof(nobody[0]); i++)
-        test_err(carrier_of(nobody[i]), PL_E_FIDO2_PERSON, nobody[i], __FILE_NAME__, __LINE__);
-    CHECK_ERR(carrier_of("managers/alice"), FIDO2_OPEN); /* found; the stick is not there */
+        test_err(sign_as(nobody[i]), PL_E_FIDO2_PERSON, nobody[i], __FILE_NAME__, __LINE__);
+    CHECK_ERR(sign_as("managers/alice"), FIDO2_OPEN); /* found; the stick is not there */
+    CHECK_ERR(sign_as("team/ann"), FIDO2_OPEN);
 }
 
 /* Where there is a device that could be a stick, nobody would touch it. */

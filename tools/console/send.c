@@ -1,5 +1,5 @@
 #include "tools/console/send.h"
-#include "tools/client.h"
+#include "tools/team/team.h"
 
 #include <signal.h>
 #include <string.h>
@@ -30,7 +30,7 @@ void tool_console_announce(const struct pl_inbox *inbox, const struct pl_approva
 
 static size_t missing(const struct tool *t, const struct pl_approval *request)
 {
-    const size_t wanted = (size_t)tool_number(t, "signatures", 0);
+    const size_t wanted = tool_takes(t, "signatures") ? (size_t)tool_number(t, "signatures", 0) : 0;
     const size_t have = pl_approval_about(request)->signatures;
     if (wanted == 0)
         return pl_approval_missing(request);
@@ -65,32 +65,31 @@ static pl_err await(const struct tool *t, struct pl_inbox *inbox, struct pl_appr
     return PL_OK;
 }
 
-static int fail(const struct tool *t, const char *url, pl_err e)
+pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t, struct pl_approval *request)
 {
-    return *pl_hsm_detail() ? tool_fail_with(t, url, e, "%s", pl_hsm_detail())
-                            : tool_fail(t, url, e);
+    char token_path[PL_HSM_PATH_SIZE];
+    const struct pl_inbox_config console = tool_console_config(t, token_path);
+    PL_TRY(pl_inbox_post(out, &console, request));
+    tool_console_announce(*out, request);
+    return await(t, *out, request);
 }
 
 int tool_deliver_request(const struct tool *t, const char *text)
 {
     struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
     struct pl_inbox *inbox = NULL;
-    char token_path[PL_HSM_PATH_SIZE];
-    const struct pl_inbox_config console = tool_console_config(t, token_path);
-    const char *out = tool_text(t, "out");
-    if (!console.url)
+    const char *url = tool_text(t, "to"), *out = tool_text(t, "out");
+    if (!url)
         return tool_deliver(t, text);
     if (out && access(out, F_OK) == 0) /* before anyone is asked to approve */
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
     pl_err e = pl_approval_open(&request, text, strlen(text));
     if (e == PL_OK)
-        e = pl_inbox_post(&inbox, &console, request);
-    if (e == PL_OK) {
-        tool_console_announce(inbox, request);
-        e = await(t, inbox, request);
-    }
+        e = tool_team_check(t, request);
+    if (e == PL_OK)
+        e = tool_console_ask(&inbox, t, request);
     const int code =
-        e == PL_OK ? tool_deliver(t, pl_approval_bytes(request).p) : fail(t, console.url, e);
+        e == PL_OK ? tool_deliver(t, pl_approval_bytes(request).p) : tool_team_fail(t, url, e);
     pl_inbox_close(inbox, code == TOOL_DONE ? PL_INBOX_COLLECTED : PL_INBOX_WITHDRAWN);
     return code;
 }

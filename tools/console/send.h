@@ -10,6 +10,10 @@ struct pl_inbox_config tool_console_config(const struct tool *t,
                                            char token_path[static PL_HSM_PATH_SIZE]);
 /* Prints the link, its QR code on a terminal, and the short code, on standard error. */
 void tool_console_announce(const struct pl_inbox *inbox, const struct pl_approval *request);
+/* Posts the request to the console of --to, and adds signatures until none is missing. Close *out
+ * in any case. */
+PL_CHECKED pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t,
+                                   struct pl_approval *request);
 /* As tool_deliver(). With --to it first posts the request and waits for its signatures. */
 int tool_deliver_request(const struct tool *t, const char *text);
 

@@ -1,5 +1,6 @@
 /* pleiad team and pleiad join. */
 #include "platform/platform.h"
+#include "tools/console/send.h"
 #include "tools/input/input.h"
 #include "tools/team/team.h"
 
@@ -198,6 +199,8 @@ static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_tea
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     const unsigned replicas = one ? 0 : (unsigned)tool_number(t, "replicas", 0);
+    if (tool_text(t, "to") && tool_text(t, "out"))
+        return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
     for (unsigned i = 0; code < 0 && one && i < t->n_args; i++)
         code = one(t, &team, t->args[i]);
@@ -241,11 +244,11 @@ static int apply(struct tool *t)
     if (e != PL_OK)
         return tool_team_fail(t, path, e);
     const unsigned missing = request ? pl_team_missing(request, &who) : 0;
-    if (missing)
+    if (missing && !tool_text(t, "to"))
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
     int code = tool_team_begin(t, &team);
     if (code < 0)
-        code = tool_team_apply(t, &team, request);
+        code = missing ? tool_team_ask(t, &team, request) : tool_team_apply(t, &team, request);
     return code >= 0 ? code : tool_team_print(t, &team, false);
 }
 
@@ -267,7 +270,8 @@ static int apply(struct tool *t)
         .help = "write it to this new file (default: standard output)"                             \
     }
 #define CHANGE_OPTS                                                                                \
-    QUORUM_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT, TOOL_HOME_OPT
+    QUORUM_OPT, TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT,                   \
+        TOOL_CONSOLE_OPTS, TOOL_HOME_OPT
 
 static const struct tool_opt init_opts[] = {
     {.name = "name", .arg = TOOL_TEXT, .meta = "TEAM", .help = "the team's name (default: team)"},
@@ -310,6 +314,7 @@ static const struct tool_opt remove_opts[] = {
     {0},
 };
 static const struct tool_opt set_opts[] = {REPLICAS_OPT, CHANGE_OPTS, {0}};
+static const struct tool_opt apply_opts[] = {TOOL_CONSOLE_OPTS, TOOL_HOME_OPT, {0}};
 static const struct tool_opt home_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt anchor_opts[] = {
@@ -337,7 +342,7 @@ const struct tool_cmd tool_team[] = {
     {"set", "change the quorum or the default number of replicas", "", 0, 0, set_opts,
      "pleiad team set --quorum 2", set},
     {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
-     "[REQUEST]", 0, 1, home_opts, "pleiad team apply signed.json", apply},
+     "[REQUEST]", 0, 1, apply_opts, "pleiad team apply signed.json", apply},
     {"show", "show the members, vaults and builds", "", 0, 0, home_opts, "pleiad team show", show},
     {"invite", "write the file with which others join", "", 0, 0, invite_opts,
      "pleiad team invite --out invitation.json", invite},

@@ -1,5 +1,6 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
+#include "tools/console/send.h"
 #include "tools/input/input.h"
 #include "tools/team/team.h"
 
@@ -178,6 +179,38 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
     return e == PL_OK ? -1 : tool_team_fail(t, "roster", e);
 }
 
+/* The console applies a roster itself at the last tap, and then closes the request. */
+static int confirm_closed(struct tool *t, struct tool_team *team, const struct pl_approval *request)
+{
+    const uint64_t replaced = pl_team_about(team->team)->serial;
+    tool_team_close(team);
+    const int code = tool_team_begin(t, team);
+    if (code >= 0)
+        return code;
+    const struct pl_team_info *now = pl_team_about(team->team);
+    if (memcmp(now->roster_sha256, pl_approval_about(request)->challenge, 32) == 0)
+        return -1;
+    return tool_fail(t, "roster",
+                     now->serial > replaced ? PL_FAIL(ROSTER_STALE) : PL_FAIL(STATEMENT_SPENT));
+}
+
+int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *request)
+{
+    struct pl_inbox *inbox = NULL;
+    pl_err e = pl_team_check(team->team, request);
+    if (e != PL_OK)
+        return tool_team_fail(t, "roster", e);
+    e = tool_console_ask(&inbox, t, request);
+    const int code = e == PL_OK ? tool_team_apply(t, team, request)
+                     : pl_err_code(e) == PL_E_STATEMENT_SPENT
+                         ? confirm_closed(t, team, request)
+                         : tool_team_fail(t, tool_text(t, "to"), e);
+    pl_inbox_close(inbox, code < 0     ? PL_INBOX_DONE
+                          : e == PL_OK ? PL_INBOX_FAILED
+                                       : PL_INBOX_WITHDRAWN);
+    return code;
+}
+
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 {
     const char *who;
@@ -206,6 +239,7 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
     if (e != PL_OK)
         return tool_team_fail(t, "roster", e);
     if (request && pl_team_missing(request, NULL))
-        return leave_request(t, team, request);
+        return option(t, "to", 0) ? tool_team_ask(t, team, request)
+                                  : leave_request(t, team, request);
     return tool_team_apply(t, team, request);
 }

@@ -18,8 +18,9 @@ void tool_team_close(struct tool_team *team);
 int tool_team_fail(const struct tool *t, const char *what, pl_err e);
 
 /* Signs the draft with the member's key and with each --sign-with. Once the quorum has signed, it
- * brings the roster into force. Otherwise it writes the request to a file, says who signs next, and
- * returns an exit code. It returns -1 also if the draft changes nothing. */
+ * brings the roster into force. With --to it waits for that. Otherwise it writes the request to a
+ * file, says who signs next, and returns an exit code. It returns -1 also if the draft changes
+ * nothing. */
 int tool_team_commit(struct tool *t, struct tool_team *team);
 /* The same without output, for a caller that has every key: ROSTER_QUORUM otherwise. */
 PL_CHECKED pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team);
@@ -33,6 +34,8 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
 /* After a change of vaults, once they serve: gives them the team's records, or says that it could
  * not. */
 void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h);
+/* Has the console of --to collect the missing signatures, and brings the roster into force. */
+int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *request);
 /* Says who must still sign a request for a roster, or how to apply it. */
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
 void tool_team_print_difference(const struct pl_approval *request); /* on standard error */

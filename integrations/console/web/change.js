@@ -97,7 +97,8 @@ export async function reviewChange(view, key, change, subject) {
     const plan = await api(`${path}/review`, change);
     fill(body, el('p', '', effect), planView(plan),
       el('p', 'faint', view.session && view.session.owner ? 'If the key\u2019s policy asks for approvals, this goes to the inbox first.'
-        : 'This console is not the owner. It can do this only if the key\u2019s policy lets it.'), errors,
+        : `This console is not ${view.session && view.session.team ? 'an administrator' : 'the owner'}. ` +
+          'It can do this only if the key\u2019s policy lets it.'), errors,
       el('div', 'actions', button('Cancel', '', close), button(verb, style, () => make(plan.digest), errors)));
   } catch (error) {
     fill(body, problem(error), el('div', 'actions', button('Close', '', close)));

@@ -49,6 +49,7 @@ const ICONS = {
   upgrades: 'M12 17V4M6 10l6-6 6 6M5 21h14',
   audit: 'M5 3h14v18H5zM9 8h6M9 12h6M9 16h3',
   passkeys: 'M8 11a4.5 4.5 0 1 0 .01 0M11.3 12.2L20 3.5M16.5 7l3 3',
+  team: 'M9 4a3.5 3.5 0 1 0 .01 0M2.5 20c0-7.5 13-7.5 13 0M16 4.3a3.5 3.5 0 0 1 0 6.4M18 14.7c2.2.9 3.5 2.7 3.5 5.3',
   check: 'M5 12.5l4.5 4.5L19 7.5',
   lock: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4',
 };
@@ -141,6 +142,13 @@ export function copyButton(text) {
     fill(element, await navigator.clipboard.writeText(text).then(() => 'Copied', () => 'Select it to copy'));
   });
   return element;
+}
+
+/** @param {string} name @param {string} text JSON */
+export function download(name, text) {
+  const href = URL.createObjectURL(new Blob([text, '\n'], { type: 'application/json' }));
+  el('a', { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
 /**

@@ -25,7 +25,8 @@ function row(record) {
     el('div', 'grow', el('strong', '', requestTitle(record)),
       el('p', 'faint', `For ${beneficiary(record).replace(/^[A-Z]/, (first) => first.toLowerCase())}`,
         isWaiting(record) && record.from && ` \u00b7 from ${record.from} (claimed)`, ' \u00b7 ',
-        isWaiting(record) ? ['expires ', relative(record.expires)] : relative(record.received))),
+        isWaiting(record) ? ['expires ', relative(record.expires)] : relative(record.received)),
+      summary.reason && el('p', 'faint clipped', 'Reason (claimed): ', summary.reason)),
     el('code', 'faint wide-only', summary.code),
     differs ? badge('bad', 'Does not match') : isWaiting(record) ? badge('info', progress(summary)) : badge(...STATES[record.state]));
 }
@@ -36,8 +37,8 @@ export async function inboxPage(view) {
   const asked = new Set();
   let checks = Promise.resolve();
   /** @param {InboxRecord} record */
-  const check = ({ id, own, check: known }) => {
-    if (own || known || asked.has(id)) return;
+  const check = ({ id, own, summary, check: known }) => {
+    if (own || known || summary.op === 'roster' || asked.has(id)) return;
     asked.add(id);
     checks = checks.then(() => (view.active() ? api(`requests/${id}/check`, {}).then(() => refresh()) : undefined)).catch(() => {});
   };

@@ -8,11 +8,13 @@ import { keyPage } from './key.js';
 import { overviewPage } from './overview.js';
 import { passkeysPage } from './people.js';
 import { requestPage } from './request.js';
+import { teamPage } from './team.js';
 import { watchTrouble } from './trouble.js';
 import { upgradesPage } from './upgrades.js';
 
 /** @type {[Parameters<typeof icon>[0], string][]} */
-const TABS = [['inbox', 'Inbox'], ['overview', 'Overview'], ['upgrades', 'Upgrades'], ['audit', 'Audit'], ['passkeys', 'Passkeys']];
+const TABS = [['inbox', 'Inbox'], ['overview', 'Overview'], ['upgrades', 'Upgrades'], ['audit', 'Audit'], ['team', 'Team'],
+  ['passkeys', 'Passkeys']];
 
 /** @type {Map<string, {tab: string, show: (view: View, subject: string) => Promise<void>}>} */
 const PAGES = new Map(Object.entries({
@@ -22,6 +24,7 @@ const PAGES = new Map(Object.entries({
   key: { tab: 'overview', show: keyPage },
   upgrades: { tab: 'upgrades', show: upgradesPage },
   audit: { tab: 'audit', show: auditPage },
+  team: { tab: 'team', show: teamPage },
   passkeys: { tab: 'passkeys', show: passkeysPage },
 }));
 
@@ -53,7 +56,7 @@ function drawFrame(session, tab) {
   const tabs = session !== null && session.role !== 'data-owner';
   document.body.classList.toggle('signed-in', tabs);
   if (!tabs || !part('nav').firstChild) {
-    fill(part('nav'), tabs && TABS.map(([name, label]) =>
+    fill(part('nav'), tabs && TABS.filter(([name]) => name !== 'team' || session.team).map(([name, label]) =>
       el('a', { href: `#/${name}`, id: `tab-${name}` }, icon(name), el('span', '', label), el('span', 'count'))));
   }
   for (const link of part('nav').children) link.setAttribute('aria-current', link.id === `tab-${tab}` ? 'page' : 'false');

@@ -1,7 +1,7 @@
 // Registering passkeys, adding them to policies, and inviting people.
 import { api } from './api.js';
 import { mayChange, reviewChange } from './change.js';
-import { button, card, copyButton, date, dialog, drawing, el, field, fill, heading, select } from './dom.js';
+import { badge, button, card, copyButton, date, dialog, download, drawing, el, field, fill, heading, notice, select } from './dom.js';
 import { register } from './webauthn.js';
 
 const NAME = /^[a-z0-9][a-z0-9_-]{0,30}$/;
@@ -10,15 +10,38 @@ const NAME = /^[a-z0-9][a-z0-9_-]{0,30}$/;
 function showPrincipal(name, passkey) {
   const { element, body, close } = dialog(`The principal of ${name}`);
   const text = JSON.stringify(passkey.principal, null, 2);
-  const href = URL.createObjectURL(new Blob([text, '\n'], { type: 'application/json' }));
-  element.addEventListener('close', () => URL.revokeObjectURL(href));
   fill(body,
     el('p', '', 'The passkey counts once a key\u2019s policy names it. An administrator can add it to a key on this page, or give ',
       'this file to ', el('code', '', 'pleiad policy new --approver'), '. It holds no secret.'),
     el('pre', 'inset', text),
-    el('div', 'actions', copyButton(text), el('a', { class: 'button', href, download: `${name}.json` }, 'Download'),
+    el('div', 'actions', copyButton(text), button('Download', '', () => download(`${name}.json`, text)),
       button('Close', 'primary', close)));
   return element;
+}
+
+/**
+ * The command runs at a terminal, so that a member's own key asks for the passkey.
+ * @param {string} name @param {Passkey} passkey @param {Roster} roster
+ */
+function addToRoster(name, passkey, roster) {
+  const { element, body, close } = dialog(`Add ${name} to the roster`);
+  const names = roster.members.map((member) => member.name).filter((each) => `${name}-`.startsWith(`${each}-`));
+  const member = names.sort((a, b) => b.length - a.length)[0];
+  const command = `pleiad team add ${member || name} --passkey ${name}.json${roster.quorum > 1 ? ` --to ${location.origin}` : ''}`;
+  fill(body,
+    el('p', '', 'The passkey counts once the roster lists it. Download it, and run this in your own folder. The file holds no secret.'),
+    !member && notice('warn', `The team has no member ${name}, so this adds one. For a present member, put in their name.`),
+    el('pre', 'inset', command),
+    roster.quorum > 1 && el('p', 'faint', 'Unless the console runs in your folder, add ', el('code', '', '--to-token'), ' with a copy of its token.'),
+    el('div', 'actions', copyButton(command), button('Download', '', () => download(`${name}.json`, JSON.stringify(passkey.principal, null, 2))),
+      button('Close', 'primary', close)));
+  return element;
+}
+
+/** @param {string} name @param {Passkey} passkey @param {Roster} roster */
+function standing(name, passkey, roster) {
+  const listed = roster.passkeys.find((each) => each.credential_id === passkey.principal.credential_id);
+  return listed ? badge('good', `In the roster for ${listed.member}`) : button('Add to the roster', '', () => addToRoster(name, passkey, roster));
 }
 
 /** @param {View} view @param {string} name */
@@ -42,7 +65,7 @@ function remove(view, name) {
   const { body, close } = dialog(`Remove ${name} from this list?`);
   const errors = el('div', '');
   const confirm = () => api(`passkeys/${name}/remove`, {}).then(view.reload);
-  fill(body, el('p', '', 'Policies that name the passkey keep it. To end its rights, change those policies.'), errors,
+  fill(body, el('p', '', 'Policies and rosters that name the passkey keep it. To end its rights, change those.'), errors,
     el('div', 'actions', button('Cancel', '', close), button('Remove', 'danger', confirm, errors)));
 }
 
@@ -84,8 +107,8 @@ function teamInvitation() {
 const origin = ({ registered, by, invited_by: inviter }) => [date(registered),
   inviter && ` \u00b7 registered by ${by || 'an unnamed administrator'}, invited ${inviter === 'the command line' ? 'from' : 'by'} ${inviter}`];
 
-/** @param {View} view @param {string[]} taken */
-function registration(view, taken) {
+/** @param {View} view @param {string[]} taken @param {Roster | null} roster */
+function registration(view, taken, roster) {
   const name = el('input', { maxlength: '31', autocapitalize: 'none', autocomplete: 'off', spellcheck: 'false', placeholder: 'alice' });
   const errors = el('div', ''), own = view.session ? view.session.name : '';
   name.value = taken.includes(own) ? '' : own;
@@ -97,23 +120,28 @@ function registration(view, taken) {
       throw new Error(`You were invited as ${own}. Use that name, or one such as ${own}-phone.`);
     }
     if (taken.includes(chosen)) throw new Error(`There is a passkey named ${chosen}. Choose another name.`);
-    showPrincipal(chosen, await api('passkeys', await register(chosen))).addEventListener('close', view.reload);
+    /** @type {Passkey} */
+    const passkey = await api('passkeys', await register(chosen));
+    (roster ? addToRoster(chosen, passkey, roster) : showPrincipal(chosen, passkey)).addEventListener('close', view.reload);
   }, errors);
   name.addEventListener('keydown', (event) => event.key === 'Enter' && create.click());
   return el('section', 'card stack', el('div', '', el('h2', '', 'Register a passkey'),
     el('p', 'faint', `It works at ${location.host}. A password manager may copy it to your other devices; a security key does not.`)),
-  el('div', 'fields', field('Your name in policies', name), create), errors);
+  el('div', 'fields', field(roster ? 'Your name in the team' : 'Your name in policies', name), create), errors);
 }
 
 /** @param {View} view */
 export async function passkeysPage(view) {
   /** @type {{passkeys: Record<string, Passkey>}} */
   const { passkeys } = await api('passkeys');
+  /** @type {Team | null} */
+  const team = view.session && view.session.team ? await api('team') : null;
+  const roster = team && team.roster;
   const names = Object.keys(passkeys).sort(), errors = el('div', '');
-  fill(view.root, heading('Passkeys', 'Approve with a fingerprint, a face or a security key'), registration(view, names), errors,
+  fill(view.root, heading('Passkeys', 'Approve with a fingerprint, a face or a security key'), registration(view, names, roster), errors,
     names.length > 0 && card('Registered', names.map((name) => el('div', 'row wrap',
       el('div', 'grow', el('strong', '', name), el('p', 'faint', origin(passkeys[name]))),
-      el('div', 'actions', button('Principal', '', () => showPrincipal(name, passkeys[name])),
+      el('div', 'actions', roster && standing(name, passkeys[name], roster), button('Principal', '', () => showPrincipal(name, passkeys[name])),
         mayChange(view) && [button('Add to a key', '', () => addToKey(view, name), errors), button('Remove', 'quiet', () => remove(view, name))])))),
     mayChange(view) && teamInvitation(),
     mayChange(view) && view.session && view.session.data_owners && dataOwnerInvitation());

@@ -1,7 +1,7 @@
 // One request: what it asks for, who has approved, and the buttons.
 import { api } from './api.js';
 import { planView } from './change.js';
-import { back, badge, button, card, dialog, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
+import { back, badge, button, card, dialog, download, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
 import { approve, hex, usable } from './webauthn.js';
 import { beneficiary, count, keyName, progress, requestTitle, short, STATES } from './words.js';
 
@@ -13,6 +13,7 @@ const ENDINGS = {
   declined: 'This request was declined.',
   failed: 'The vaults did not carry this out.',
   expired: 'This request has expired and can no longer be approved. The requester must send a new one.',
+  superseded: 'Another roster has come into force. If the team still lacks this change, it must be requested again.',
   withdrawn: 'The requester no longer waits for this.',
 };
 
@@ -37,9 +38,46 @@ function input({ document }) {
 const batch = ({ document }) => document && document.items &&
   card('Items', el('ol', 'items', document.items.map((line) => el('li', '', el('code', '', line)))));
 
+/** @param {Summary} summary */
+const isRoster = (summary) => summary.op === 'roster';
+
+/**
+ * What the requester says about the request. Nobody has verified it.
+ * @param {Summary} summary
+ */
+const claims = ({ reason, file_name: file }) => (reason || file) &&
+  el('div', 'inset claims', el('h3', '', 'From the requester ', el('span', 'faint', '(claimed, not verified)')),
+    facts([['Reason', reason], ['File name', file]]));
+
+/**
+ * The console has computed these lines from the roster in force and the one that is signed.
+ * @param {InboxRecord} record
+ */
+function rosterDetails(record) {
+  const [title, ...lines] = record.summary.display.split('\n');
+  return [
+    card('What changes', el('p', 'faint', title), el('div', 'changes', lines.map((line) => el('p', '', line)))),
+    card('Request', facts([
+      ['Sent from', record.from && [record.from, ' ', el('span', 'faint', '(claimed)')]],
+      record.state === 'waiting' ? ['Expires', relative(record.expires)] : ['Received', relative(record.received)],
+    ]), claims(record.summary))];
+}
+
+/** @param {InboxRecord} record */
+function signAtTerminal({ id, summary }) {
+  const { body, close } = dialog('Sign at a terminal');
+  const name = `roster-${summary.code}.json`, errors = el('div', '');
+  const save = async () => download(name, JSON.stringify(await api(`requests/${id}/file`)));
+  fill(body, el('p', '', 'Download the request, and sign it with your own key. Your terminal shows the change independently of this page.'),
+    el('pre', 'inset', `pleiad approval sign ${name} --out signed.json\npleiad team apply signed.json`,
+      summary.missing > 1 && ` --to ${location.origin} --to-token TOKEN`), errors,
+    el('div', 'actions', button('Download', '', save, errors), button('Close', 'primary', close)));
+}
+
 /** @param {InboxRecord} record */
 function details(record) {
   const { summary } = record;
+  if (isRoster(summary)) return rosterDetails(record);
   const client = el('span', 'faint', 'client key ', el('code', '', summary.requester.slice(0, 16)));
   return card('Request', facts([
     ['Key', [keyName(record), ' ', !record.key_known && el('span', 'faint', '(claimed)')]],
@@ -50,7 +88,7 @@ function details(record) {
     ['Policy', record.state === 'waiting' && !record.own && (record.check ? POLICY[record.check.state] : 'Comparing with the vaults\u2026')],
     ['Valid at', count(summary.vaults.length, 'vault')],
     record.state === 'waiting' ? ['Expires', relative(record.expires)] : ['Received', relative(record.received)],
-  ]), el('details', '', el('summary', '', 'The exact statement that is signed'), el('p', 'statement', summary.display)));
+  ]), claims(summary), el('details', '', el('summary', '', 'The exact statement that is signed'), el('p', 'statement', summary.display)));
 }
 
 /**
@@ -112,9 +150,12 @@ function buttons(view, record, errors, refresh) {
     typeof record.key_known === 'string' && notice('bad', `This request acts on the key \u201c${record.key_known}\u201d, `,
       'although the requester gives it another name. Decline, unless you expect that.'),
     record.check && record.check.state === 'differs' && notice('bad', 'This request does not match the key\u2019s policy.'),
-    usable(summary).length === 0 ? notice('warn', `The key\u2019s policy names no passkey for ${location.origin}.`)
+    usable(summary).length === 0
+      ? notice('warn', `The ${isRoster(summary) ? 'roster' : 'key\u2019s policy'} names no passkey for ${location.origin}.`)
       : button([icon('passkeys'), 'Approve with passkey'], 'primary large', sign, errors),
-    view.session && record.own && summary.approvals.length > 0 && button('Apply with these approvals', '', retry, errors),
+    isRoster(summary) && button('Sign at a terminal', '', () => signAtTerminal(record)),
+    view.session && (isRoster(summary) ? summary.missing === 0 : record.own && summary.approvals.length > 0) &&
+      button('Apply with these approvals', '', retry, errors),
     view.session && button('Decline', '', () => decline(record, refresh)));
 }
 
@@ -137,7 +178,8 @@ export async function requestPage(view, id) {
         el('section', 'card stack decision',
           el('div', '', el('h2', '', 'Code'), el('p', 'code', summary.code),
             waiting && !record.own && el('p', 'faint', 'Approve only if the requester sees the same code.')),
-          el('div', '', el('h2', '', progress(summary)), signers(summary)),
+          el('div', '', el('h2', '', progress(summary)), signers(summary),
+            waiting && summary.requester_member && el('p', 'faint', `Others must approve this for ${summary.requester_member}.`)),
           errors, waiting && buttons(view, record, errors, () => refresh()))));
   };
   const refresh = await follow(view, load, draw, (record) => (['waiting', 'partial'].includes(record.state) ? 1000 : 60000));

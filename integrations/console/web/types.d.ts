@@ -10,7 +10,7 @@ interface View {
   active: () => boolean;
   reload: () => void;
 }
-interface Session { role: 'data-owner' | 'approver' | 'administrator'; name: string; owner: boolean; data_owners: boolean }
+interface Session { role: 'data-owner' | 'approver' | 'administrator'; name: string; owner: boolean; team: boolean; data_owners: boolean }
 
 interface Profile { measurements?: Record<string, string[]>; [member: string]: unknown }
 interface Proposal { app?: string; name: string; profile: Profile; claims?: string[]; note?: string }
@@ -26,6 +26,7 @@ interface Change { action: string; profile?: string; passkey?: string; group?: s
 interface Summary extends Plan {
   op: string; name: string; code: string; display: string; challenge: string; signs?: string;
   requester: string; requester_name: string | null; needed: number; missing: number;
+  requester_member?: string; reason?: string; file_name?: string;
   approvals: { form: string; error: string; principal?: string; sub?: string; authenticator: string }[];
   passkeys: { principal: string; credential_id: string; rp_id: string; origins: string[] }[];
   vaults: { vault_id: string }[];
@@ -35,6 +36,14 @@ interface InboxRecord {
   note?: string; own?: boolean; key_known?: boolean | string | null;
   check?: { state: string; reason?: string; requester_name?: string | null; current?: Record<string, Profile> };
 }
+
+interface Member { name: string; role: string; spki_sha256?: string }
+interface Roster {
+  name: string; serial: number; quorum: number; replicas: number; date: string; members: Member[]; vault_profiles: Profile[];
+  groups: { name: string; members: string[] }[]; policies: { name: string }[]; vaults: { vault_id: string; endpoint: string }[];
+  passkeys: { member: string; credential_id: string; rp_id: string }[];
+}
+interface Team { id: string; roster_sha256: string; confirmed: boolean; roster: Roster; own?: Member }
 
 interface Staged { id: string; by?: string; expires: string; staged_earliest: string; document: Proposal }
 interface Policy {

@@ -87,7 +87,7 @@ export async function approve(summary) {
       allowCredentials: passkeys.map((passkey) => ({ type: 'public-key', id: decode(passkey.credential_id) })),
       userVerification: 'required',
     },
-  }), 'Nothing was signed. It was cancelled, or this device has no passkey that the key\u2019s policy names.');
+  }), 'Nothing was signed. It was cancelled, or this device has no passkey that counts for this request.');
   const response = /** @type {AuthenticatorAssertionResponse} */ (credential.response);
   return {
     credential_id: encode(credential.rawId),

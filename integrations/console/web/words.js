@@ -8,14 +8,14 @@ const OPERATIONS = new Map(Object.entries({
   export: 'Release', describe: 'Describe', read_policy: 'Read the policy of', update_policy: 'Change the policy of',
   promote: 'Admit a new build to', revoke: 'Drop a staged build of', retire: 'Retire a build of',
   freeze: 'Freeze', unfreeze: 'Unfreeze', delete: 'Delete', restore: 'Restore', destroy: 'Destroy',
-  replicate: 'Replicate', hand_over: 'Move',
+  replicate: 'Replicate', hand_over: 'Move', roster: 'Change the team',
 }));
 
 /** @type {Record<string, [Tone, string]>} */
 export const STATES = {
   waiting: ['info', 'Waiting'], done: ['good', 'Done'], collected: ['good', 'Approved'],
   declined: ['bad', 'Declined'], failed: ['bad', 'Failed'], expired: ['plain', 'Expired'],
-  withdrawn: ['plain', 'Withdrawn'], partial: ['warn', 'Unfinished'],
+  withdrawn: ['plain', 'Withdrawn'], partial: ['warn', 'Unfinished'], superseded: ['plain', 'Superseded'],
 };
 
 /**
@@ -34,6 +34,8 @@ export const requestTitle = (record) =>
  */
 export function beneficiary({ own, check, summary }) {
   if (own) return 'This console';
+  if (summary.op === 'roster') return 'The team';
+  if (summary.requester_member) return `team/${summary.requester_member}`;
   if (check && check.state !== 'unknown') return check.requester_name || 'An unnamed client';
   return summary.requester_name ? `${summary.requester_name} (claimed)` : 'An unnamed client';
 }
