@@ -49,6 +49,11 @@ PL_CHECKED pl_err pl_approval_spec_fill(struct pl_approval_spec *spec,
 PL_CHECKED pl_err pl_approval_make(struct pl_wr *out, struct pl_crypto *c,
                                    const struct pl_approval_spec *spec);
 
+/* pl_approval_open() of a new request, then pl_approval_set_claims(). */
+struct pl_approval;
+PL_CHECKED pl_err pl_approval_open_claimed(struct pl_approval **out, const char *text,
+                                           const char *reason, const char *file_name);
+
 struct pl_approval_file {
     char name[PL_APPROVAL_NAME + 1];
     struct pl_statement statement; /* form and fields; proved by nobody */

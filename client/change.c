@@ -6,6 +6,7 @@
 #include "client/team/team.h"
 #include "platform/input/input.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* ---- update_policy ---- */
@@ -16,6 +17,33 @@ pl_err pl_change_update(struct pl_wr *out, const char *owner, struct pl_span pol
     PL_TRY(pl_jcs(&text, policy)); /* without the white space around and in it */
     const struct pl_api_policy_update m = {.owner = owner, .policy = pl_wr_span(&text)};
     return pl_api_write_policy_update(out, &m);
+}
+
+pl_err pl_json_with(struct pl_wr *out, struct pl_span object, const char *name,
+                    struct pl_span value)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    struct pl_jw copy = pl_jw(&w);
+    struct pl_json j;
+    struct pl_span key, kept;
+    char text[PL_JSON_KEY_BYTES + 1];
+    pl_json_init(&j, object.n ? object : PL_LIT("{}"));
+    pl_jw_open(&copy, '{');
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
+        (void)snprintf(text, sizeof(text), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&j, &kept) || strcmp(text, name) == 0)
+            continue;
+        pl_jw_key(&copy, text);
+        pl_jw_raw(&copy, kept);
+    }
+    PL_TRY(pl_json_end(&j));
+    if (value.n) {
+        pl_jw_key(&copy, name);
+        pl_jw_raw(&copy, value);
+    }
+    pl_jw_close(&copy, '}');
+    PL_TRY(pl_wr_end(&w));
+    return pl_jcs(out, pl_wr_span(&w));
 }
 
 const char *pl_owner_name(const struct pl_policy *p, const uint8_t key_sha256[static 32])

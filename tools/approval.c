@@ -6,6 +6,7 @@
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
+#include "tools/access/access.h"
 #include "tools/agent/command.h"
 #include "tools/approval_show.h"
 #include "tools/console/send.h"
@@ -21,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 enum { LIST_FILES = 1024 };
 
@@ -230,12 +232,26 @@ static pl_err add_token(const struct tool *t, struct pl_approval *a)
     return pl_approval_add_token(a, (struct pl_bytes){token.p, token.n});
 }
 
+static int sign_folder(struct tool *t)
+{
+    char own[PL_HSM_PATH_SIZE];
+    const char *key = tool_text(t, "identity");
+    if (tool_text(t, "fido2") || tool_text(t, "token"))
+        return tool_usage(t, "a passkey or a token approves one request at a time; name its file");
+    const pl_err e = key ? PL_OK : pl_folder_key_name(own, tool_home_name(t));
+    return e == PL_OK ? tool_sign_folder(t, t->args[0], key ? key : own)
+                      : tool_fail(t, tool_home_name(t), e);
+}
+
 static int sign(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
     const char *stick = tool_text(t, "fido2"), *token = tool_text(t, "token");
     if ((tool_text(t, "identity") != NULL) + (stick != NULL) + (token != NULL) > 1)
         return tool_usage(t, "name the approver with --identity, --fido2 or --token");
+    struct stat st;
+    if (stat(t->args[0], &st) == 0 && S_ISDIR(st.st_mode))
+        return sign_folder(t);
     pl_err e = read_and_show(&a, t, t->args[0]);
     if (e == PL_OK && !agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
@@ -261,6 +277,19 @@ static pl_err print_one(const struct tool *t, const struct pl_approval *a, const
     PL_TRY(tool_approval_json(&j, a, path));
     PL_TRY(pl_wr_end(&w));
     return tool_json(t, pl_wr_span(&w));
+}
+
+static int show(struct tool *t)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    pl_err e = read_one(&a, t->args[0]);
+    if (e == PL_OK)
+        e = tool_team_check(t, a);
+    if (e == PL_OK)
+        e = print_one(t, a, t->args[0]);
+    if (e == PL_OK && !t->json)
+        e = tool_approval_show_policy(stdout, a);
+    return e == PL_OK ? TOOL_DONE : tool_team_fail(t, t->args[0], e);
 }
 
 /* Fails for what does not fit together, an approval that proves nothing, an end that has come. */
@@ -451,6 +480,7 @@ static const struct tool_opt request_opts[] = {
      .min = 1,
      .max = 55,
      .help = "the validity period, plus five minutes for clock skew (default 5)"},
+    TOOL_CLAIM_OPTS,
     TOOL_CONSOLE_OPTS,
     {.name = "signatures",
      .arg = TOOL_NUMBER,
@@ -531,12 +561,20 @@ const struct tool_cmd tool_approval[] = {
      .run = nonce},
     {.verb = "sign",
      .summary = "show a request and approve it, offline",
-     .args = "FILE",
+     .args = "FILE|FOLDER",
      .min_args = 1,
      .max_args = 1,
      .opts = sign_opts,
      .example = "pleiad approval sign ask.json --identity alice.pem --out approved.json",
      .run = sign},
+    {.verb = "show",
+     .summary = "show a request, who has signed it, and the policy that it is about",
+     .args = "FILE",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = verify_opts,
+     .example = "pleiad approval show ask.json",
+     .run = show},
     {.verb = "verify",
      .summary = "verify an approval file, and show its scope, approvers and expiry",
      .args = "FILE",

@@ -47,6 +47,15 @@ static void show_items(FILE *out, struct pl_span document)
         (void)fprintf(out, "item %-5zu %s\n", ++n, line);
 }
 
+static void show_claim(FILE *out, const char *label, const char *text)
+{
+    if (!*text)
+        return;
+    (void)fprintf(out, "%-11sthe requester claims: ", label);
+    tool_put(out, text);
+    (void)fputc('\n', out);
+}
+
 void tool_approval_show(FILE *out, const struct pl_approval *a)
 {
     const struct pl_approval_info *info = pl_approval_about(a);
@@ -59,6 +68,8 @@ void tool_approval_show(FILE *out, const struct pl_approval *a)
     if (strcmp(info->op, "revoke") == 0) /* the sentence names the proposal only by its digest */
         (void)fprintf(out, "proposal   %.*s\n", (int)info->document.n,
                       (const char *)info->document.p);
+    show_claim(out, "reason", info->reason);
+    show_claim(out, "file", info->file_name);
     (void)fprintf(out, "code       %s\n", info->code);
     if (info->targets)
         (void)fprintf(out, "key        %s, as named by the requester\n", info->key);

@@ -111,6 +111,12 @@ int tool_key_describe(struct tool *t);
         .help =                                                                                    \
             "authenticate to every vault with this key: a file, ssh-agent:KEY or a PKCS#11 URI"    \
     }
+#define TOOL_CLAIM_OPTS                                                                            \
+    {.name = "reason", .arg = TOOL_TEXT, .meta = "TEXT", .help = "tell the approvers why"},        \
+    {                                                                                              \
+        .name = "file-name", .arg = TOOL_TEXT, .meta = "NAME",                                     \
+        .help = "tell the approvers which file the request is about"                               \
+    }
 #define TOOL_TOKEN_OPT                                                                             \
     {                                                                                              \
         .name = "token", .arg = TOOL_FILE, .meta = "FILE",                                         \

@@ -1,6 +1,7 @@
 /* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
  * are in use/keys.c. */
 #include "platform/platform.h"
+#include "tools/access/access.h"
 #include "tools/custody/custody.h"
 #include "tools/custody/each_key.h"
 #include "tools/import/import.h"
@@ -531,6 +532,24 @@ const struct tool_cmd tool_key[] = {
      .opts = tool_key_import_opts,
      .example = "pleiad key import --type ed25519 --name deploy key.pem",
      .run = tool_key_import},
+    {.verb = "allow",
+     .summary = "let somebody use a key",
+     .args = "",
+     .opts = tool_key_allow_opts,
+     .example = "pleiad key allow --key release --to ci --op sign",
+     .run = tool_key_allow},
+    {.verb = "disallow",
+     .summary = "take such a right away",
+     .args = "",
+     .opts = tool_key_allow_opts,
+     .example = "pleiad key disallow --all --to ci --op sign",
+     .run = tool_key_disallow},
+    {.verb = "access",
+     .summary = "show who can do what with a key",
+     .args = "",
+     .opts = tool_key_access_opts,
+     .example = "pleiad key access --all --who ci",
+     .run = tool_key_access},
     {.verb = "attest",
      .summary = "write the vault's proof of a key's origin, flags and policy",
      .args = "",

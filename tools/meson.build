@@ -17,6 +17,7 @@ subdir('input')
 tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')
 subdir('team')
+subdir('access')
 tool_sources += files('launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c', 'secret/launch.c')

@@ -6,31 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Appends a canonical object, which may be empty, with one member set to `value`. */
-static pl_err set_member(struct pl_wr *out, struct pl_span object, const char *name,
-                         struct pl_span value)
-{
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    const struct pl_span old = pl_json_member(object, name);
-    if (old.n) {
-        const size_t start = (size_t)(old.p - object.p), end = start + old.n;
-        pl_wr_bytes(&w, pl_span(object.p, start));
-        pl_wr_bytes(&w, value);
-        pl_wr_bytes(&w, pl_span_sub(object, end, object.n - end));
-    } else {
-        const bool empty = object.n <= strlen("{}");
-        pl_wr_str(&w, "{\"");
-        pl_wr_str(&w, name);
-        pl_wr_str(&w, "\":");
-        pl_wr_bytes(&w, value);
-        pl_wr_str(&w, empty ? "}" : ",");
-        if (!empty)
-            pl_wr_bytes(&w, pl_span_sub(object, 1, object.n - 1));
-    }
-    PL_TRY(pl_wr_end(&w));
-    return pl_jcs(out, pl_wr_span(&w));
-}
-
 static pl_err set_replicas(struct pl_wr *out, struct pl_span policy, size_t replicas)
 {
     struct pl_wr lifecycle PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
@@ -41,8 +16,8 @@ static pl_err set_replicas(struct pl_wr *out, struct pl_span policy, size_t repl
         snprintf(number, sizeof(number), "%.*s", (int)stated.n, (const char *)stated.p);
     if (strtoul(number, NULL, 10) < replicas)
         snprintf(number, sizeof(number), "%zu", replicas);
-    PL_TRY(set_member(&lifecycle, old, "replicas", pl_span_str(number)));
-    return set_member(out, policy, "lifecycle", pl_wr_span(&lifecycle));
+    PL_TRY(pl_json_with(&lifecycle, old, "replicas", pl_span_str(number)));
+    return pl_json_with(out, policy, "lifecycle", pl_wr_span(&lifecycle));
 }
 
 /* Adds a vault profile to a canonical policy that does not have it under any name. */
@@ -55,8 +30,8 @@ static pl_err add_profile(struct pl_wr *policy, const char *name, const char *te
     PL_TRY(pl_jcs(&profile, pl_span_str(text)));
     if (old.n && memmem(old.p, old.n, profile.p, profile.n))
         return PL_OK;
-    PL_TRY(set_member(&all, old, name, pl_wr_span(&profile)));
-    PL_TRY(set_member(&next, pl_wr_span(policy), "vault_profiles", pl_wr_span(&all)));
+    PL_TRY(pl_json_with(&all, old, name, pl_wr_span(&profile)));
+    PL_TRY(pl_json_with(&next, pl_wr_span(policy), "vault_profiles", pl_wr_span(&all)));
     const struct pl_wr previous = *policy;
     *policy = next;
     next = previous;
@@ -155,7 +130,7 @@ static pl_err follow_profile(struct following *f, struct pl_span name, struct pl
     struct pl_wr profile PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     bool gone;
     if (pl_json_member(text, "config_root").n && f->configurations.n > strlen("[]"))
-        PL_TRY(set_member(&profile, text, "config_root", pl_wr_span(&f->configurations)));
+        PL_TRY(pl_json_with(&profile, text, "config_root", pl_wr_span(&f->configurations)));
     else
         PL_TRY(pl_jcs(&profile, text));
     PL_TRY(is_gone(&gone, f->crypto, pl_wr_span(&profile), f->run));
@@ -187,5 +162,5 @@ pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, struct pl_c
     pl_wr_u8(&f.kept, '}');
     PL_TRY(pl_wr_end(&f.kept));
     *out_removed = f.removed;
-    return set_member(out, policy, "vault_profiles", pl_wr_span(&f.kept));
+    return pl_json_with(out, policy, "vault_profiles", pl_wr_span(&f.kept));
 }

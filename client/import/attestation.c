@@ -272,7 +272,8 @@ static pl_err report(struct pl_hsm_result **out, const struct attestation *a, st
     }
     report_key(&j, a);
     pl_report_offline_vault(&j, &a->vault);
-    PL_TRY(pl_report_policy(&j, c, a->file.policy, a->statement.exportable));
+    PL_TRY(pl_report_policy(&j, c, a->file.policy, a->statement.exportable,
+                            anchor ? pl_anchor_roster(anchor) : NULL));
     pl_jw_close(&j, '}');
     return pl_result_of(out, &text, (uint32_t)a->statement.version);
 }

@@ -318,7 +318,8 @@ pl_err pl_import_review(struct pl_hsm_result **out, struct pl_app *app,
     pl_jw_key(&j, "hybrid");
     pl_jw_bool(&j, is_hybrid(&m, app->crypto));
     pl_report_offline_vault(&j, &m.vault);
-    PL_TRY(pl_report_policy(&j, app->crypto, m.terms.policy, m.terms.exportable));
+    PL_TRY(pl_report_policy(&j, app->crypto, m.terms.policy, m.terms.exportable,
+                            pl_anchor_roster(anchor)));
     pl_jw_close(&j, '}');
     return pl_result_of(out, &report, 0);
 }

@@ -136,7 +136,7 @@ static void put_extraction(void *writer, const struct pl_extraction *way)
 }
 
 pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy,
-                        bool exportable)
+                        bool exportable, const struct pl_roster *roster)
 {
     static const char *const moves[] = {[PL_MOVES_NEVER] = "never",
                                         [PL_MOVES_AFTER_CHANGE] = "after_change",
@@ -160,7 +160,7 @@ pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span pol
     pl_jw_close(j, '}');
     pl_jw_key(j, "extraction");
     pl_jw_open(j, '[');
-    PL_TRY(pl_policy_extractions(p, exportable, NULL, put_extraction, j));
+    PL_TRY(pl_policy_extractions(p, exportable, roster, put_extraction, j));
     pl_jw_close(j, ']');
     pl_jw_key(j, "policy");
     pl_jw_raw(j, pl_policy_text(p));

@@ -3,6 +3,7 @@
 #ifndef PL_CLIENT_IMPORT_OFFLINE_H
 #define PL_CLIENT_IMPORT_OFFLINE_H
 
+#include "client/team/team.h"
 #include "client/import/material.h"
 
 struct pl_offline_vault {
@@ -34,6 +35,6 @@ void pl_document_free(struct pl_document *d);
  * `policy_text`, `mobility` and `extraction`. */
 void pl_report_offline_vault(struct pl_jw *j, const struct pl_offline_vault *v);
 PL_CHECKED pl_err pl_report_policy(struct pl_jw *j, struct pl_crypto *c, struct pl_span policy,
-                                   bool exportable);
+                                   bool exportable, const struct pl_roster *roster);
 
 #endif

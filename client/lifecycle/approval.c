@@ -11,6 +11,8 @@ enum {
     /* A later date could make a signature look newer than a freeze that is yet to come. */
     AHEAD_S = 60,
     CREDENTIAL_ID_MAX = 1024,
+    REASON_MAX = 1024,
+    FILE_NAME_MAX = 255,
     ROSTER_REQUEST_S = 30 * 86400, /* after that, it is no longer offered for signing */
 };
 _Static_assert((int)PL_APPROVAL_BYTES_MAX == (int)PL_APPROVAL_FILE, "the documented limit");
@@ -57,6 +59,8 @@ static void fill_info(struct pl_approval_content *c)
         .expires_s = s->exp_s,
         .targets = f->vaults,
         .signatures = f->approvals,
+        .reason = f->m.has_reason ? f->m.reason : "",
+        .file_name = f->m.has_file_name ? f->m.file_name : "",
     };
     memcpy(c->info.challenge, s->sha256, sizeof(c->info.challenge));
     memcpy(c->info.requester, s->requester, sizeof(c->info.requester));
@@ -135,7 +139,9 @@ static pl_err fill_roster(struct pl_approval_content *c, struct pl_crypto *crypt
                                         .statement = pl_bytes_of(next->statement),
                                         .issued_s = next->m.date,
                                         .expires_s = next->m.date + ROSTER_REQUEST_S,
-                                        .signatures = next->envelopes.n};
+                                        .signatures = next->envelopes.n,
+                                        .reason = c->roster.m.has_reason ? c->roster.m.reason : "",
+                                        .file_name = ""};
     memcpy(c->info.challenge, next->sha256, sizeof(c->info.challenge));
     pl_b64u(c->info.nonce, PL_ARR(next->sha256));
     write_code(c->info.code, next->sha256);
@@ -288,6 +294,39 @@ const char *pl_approval_state(const struct pl_approval *a)
         state = "claimed";
     }
     return state;
+}
+
+pl_err pl_approval_set_claims(struct pl_approval *a, const char *reason, const char *file_name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    struct pl_api_approval_file m = a->content->file.m;
+    pl_hsm_enter();
+    if (a->content->roster.next)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "pl_team_request() takes a roster's reason");
+    m.has_reason = reason && *reason;
+    m.reason = reason;
+    m.has_file_name = file_name && *file_name;
+    m.file_name = file_name;
+    if (!pl_utf8_ok(pl_span_str(reason)) || pl_span_str(reason).n > REASON_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a reason is at most %d bytes of UTF-8",
+                              REASON_MAX);
+    if (!pl_utf8_ok(pl_span_str(file_name)) || pl_span_str(file_name).n > FILE_NAME_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a file name is at most %d bytes of UTF-8",
+                              FILE_NAME_MAX);
+    PL_TRY(pl_api_write_approval_file(&text, &m));
+    return replace(a, pl_wr_span(&text));
+}
+
+pl_err pl_approval_open_claimed(struct pl_approval **out, const char *text, const char *reason,
+                                const char *file_name)
+{
+    PL_TRY(pl_approval_open(out, text, strlen(text)));
+    const pl_err e = reason || file_name ? pl_approval_set_claims(*out, reason, file_name) : PL_OK;
+    if (e != PL_OK) {
+        pl_approval_close(*out);
+        *out = NULL;
+    }
+    return e;
 }
 
 /* ---- Signing --------------------------------------------------------------------------------- */

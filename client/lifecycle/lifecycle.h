@@ -33,6 +33,9 @@ struct pl_admin {
     struct pl_admin_vault view[PL_VAULTS_MAX];
     struct pl_admin_plan plan;
     struct pl_wr document;
+    bool derived; /* the planned policy was computed from those that the vaults have */
+    bool remains; /* the plan leaves a right that was to be removed */
+    char summary[512];
     uint8_t id[32]; /* of the staged profile that the plan is about */
     /* Applies the plan; NULL: there is none, or it was applied. */
     pl_err (*apply)(struct pl_admin *a, const struct pl_admin_options *o);
@@ -70,6 +73,12 @@ PL_CHECKED pl_err pl_admin_compute(struct pl_admin *a, enum pl_op op);
 /* The `seen` of a policy. */
 PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
                                   const struct pl_policy *p);
+
+/* ---- policy.c -------------------------------------------------------------------------------- */
+
+/* Plans a policy that was computed from those in a->update. The descriptor must be locked. */
+PL_CHECKED pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner,
+                                        struct pl_span policy);
 
 /* ---- describe.c ------------------------------------------------------------------------------ */
 

@@ -109,6 +109,11 @@ static bool starts_from_wanted(const struct pl_admin *a, const struct pl_wanted 
     return current > 0 || (!w->m.has_change && (!w->m.has_policy || answering > 1));
 }
 
+static bool is_derived(const struct pl_admin *a)
+{
+    return a->derived || a->update.op != PL_OP_UPDATE_POLICY;
+}
+
 enum stage { BEFORE, UNFINISHED, FINISHED };
 
 /* A change that every vault has refused is kept for a person to resume, but not for a repair. */
@@ -123,7 +128,7 @@ static pl_err record(struct pl_admin *a, struct pl_sync *team, enum stage stage)
         return PL_OK;
     PL_TRY(read_wanted(&w, a));
     w.record = team;
-    if (a->update.op != PL_OP_UPDATE_POLICY && !starts_from_wanted(a, &w, digest))
+    if (is_derived(a) && !starts_from_wanted(a, &w, digest))
         return PL_OK;
     const bool refused = stage == UNFINISHED && !has_begun(&a->update);
     if (stage != FINISHED && (!refused || a->update.op == PL_OP_UPDATE_POLICY))
@@ -299,6 +304,13 @@ static bool changes_migration(const struct pl_policy *was, const struct pl_polic
     return by && !pl_span_eq(migration_rule(was), migration_rule(next));
 }
 
+static void offer_plan(struct pl_admin *a)
+{
+    a->plan.op = pl_op_row(PL_OP_UPDATE_POLICY)->word;
+    a->plan.document = pl_bytes_of(pl_wr_span(&a->document));
+    a->apply = apply_policy;
+}
+
 static pl_err plan_policy(struct pl_admin *a, const struct pl_policy_spec *spec)
 {
     if (a->path)
@@ -316,9 +328,16 @@ static pl_err plan_policy(struct pl_admin *a, const struct pl_policy_spec *spec)
         const struct pl_update_seat *s = &a->update.at[i];
         PL_REQUIRE(!pl_update_due(s) || !changes_migration(s->was, s->next), POLICY_MIGRATES);
     }
-    a->plan.op = pl_op_row(PL_OP_UPDATE_POLICY)->word;
-    a->plan.document = pl_bytes_of(pl_wr_span(&a->document));
-    a->apply = apply_policy;
+    offer_plan(a);
+    return PL_OK;
+}
+
+pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner, struct pl_span policy)
+{
+    PL_TRY(pl_change_update(&a->document, owner, policy));
+    PL_TRY(pl_admin_compute(a, PL_OP_UPDATE_POLICY));
+    a->derived = true;
+    offer_plan(a);
     return PL_OK;
 }
 
@@ -344,7 +363,11 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     PL_TRY(pl_admin_enter(admin));
-    const pl_err e = apply_leased(admin, &o);
+    pl_err e = apply_leased(admin, &o);
+    if (e == PL_OK && admin->remains) {
+        pl_app_say(admin->app, "", admin->summary);
+        e = PL_FAIL(ACCESS_REMAINS);
+    }
     admin->apply = NULL;
     return pl_admin_leave(admin, e);
 }

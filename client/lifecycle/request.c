@@ -51,5 +51,5 @@ pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *sp
     PL_TRY(pl_admin_enter(admin));
     PL_TRY(pl_admin_leave(admin, request(&json, admin, &s)));
     PL_ASSERT(json);
-    return pl_approval_open(out, json, strlen(json));
+    return pl_approval_open_claimed(out, json, s.reason, s.file_name);
 }

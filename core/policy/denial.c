@@ -127,6 +127,8 @@ uint64_t pl_policy_denial_of_caller(const struct pl_policy *p, const struct pl_f
     return attested && p->profiles && !f->profile_is ? PL_DENIAL_BIT(BUILD) : PL_DENIAL_BIT(CALLER);
 }
 
+unsigned pl_denial_approvals_needed(uint64_t denial) { return denial >> NEEDED_AT & 0xff; }
+
 void pl_denial_text(char out[static PL_DENIAL_TEXT], uint64_t denial)
 {
     static const char *const texts[32] = {

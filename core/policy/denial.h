@@ -24,4 +24,7 @@ enum { PL_DENIAL_TEXT = 1024 };
 /* The causes in words, separated by semicolons. */
 void pl_denial_text(char out[static PL_DENIAL_TEXT], uint64_t denial);
 
+/* The size of the set of approvals that a denial records; 0 if it records none. */
+unsigned pl_denial_approvals_needed(uint64_t denial);
+
 #endif

@@ -1,6 +1,6 @@
 #include "policy/extraction.h"
 #include "policy/internal.h"
-#include "policy/roster.h"
+#include "policy/rights.h"
 #include "policy/say.h"
 #include "policy/transfer.h"
 
@@ -10,10 +10,7 @@
 
 static bool is_always_denied(const struct pl_policy *p, enum pl_op op)
 {
-    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++)
-        if (r->deny && r->when == r->end && (r->ops & PL_OP_BIT(op)))
-            return true;
-    return false;
+    return (pl_policy_never(p) & PL_OP_BIT(op)) != 0;
 }
 
 static bool can_update(const struct pl_policy *p, enum pl_guard field)

@@ -1,5 +1,6 @@
 /* What a policy says of itself, and whom it recognises. */
 #include "policy/internal.h"
+#include "policy/rights.h"
 #include "policy/roster.h"
 
 #include <string.h>

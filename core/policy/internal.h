@@ -111,11 +111,6 @@ void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i)
 void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g, uint64_t view);
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i);
 void pl_render_release(struct pl_wr *w, const struct pl_policy *p);
-/* For readers who lack the policy: these say who a team's principals are. `roster` may be NULL. */
-void pl_describe_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who,
-                     const struct pl_roster *roster);
-void pl_describe_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g,
-                       const struct pl_roster *roster);
 
 /* What the policy says of the principal, profile, rule or quota that a pointer ends with, or of the
  * whole field of this guard: a space and a sentence for each; nothing of what is not there. The
@@ -150,10 +145,6 @@ uint64_t pl_policy_readers(const struct pl_policy *p);
 
 /* ---- team.c --------------------------------------------------------------------------------- */
 
-struct pl_roster_member;
-/* The members and groups among the principals that this member of the roster is. */
-uint64_t pl_member_principals(const struct pl_policy *p, const struct pl_roster *r,
-                              const struct pl_roster_member *who);
 /* Adds the principals that the caller is by the roster. */
 void pl_match_team(struct pl_facts *out, const struct pl_policy *p, const struct pl_caller *who);
 

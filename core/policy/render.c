@@ -1,7 +1,7 @@
 /* A policy in numbered English sentences. The text is stable: people compare it with what they saw
  * before, and snapshots of it are committed. */
 #include "policy/internal.h"
-#include "policy/roster.h"
+#include "policy/rights.h"
 #include "policy/say.h"
 
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* What a team's roster means for a policy that names the team. */
 #include "policy/internal.h"
-#include "policy/roster.h"
+#include "policy/rights.h"
 
 #include <string.h>
 

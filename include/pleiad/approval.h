@@ -34,7 +34,8 @@ struct pl_request_spec {
     const char *op;
     /* The 32-byte SPKI hash of the client key that will present it; default: the caller's own. */
     const uint8_t *requester;
-    int64_t life_s; /* as in struct pl_approval_order */
+    int64_t life_s;                 /* as in struct pl_approval_order */
+    const char *reason, *file_name; /* as for pl_approval_set_claims() */
 };
 #define PL_REQUEST_SPEC(...)                                                                       \
     ((struct pl_request_spec){.size = sizeof(struct pl_request_spec), __VA_ARGS__})
@@ -43,6 +44,11 @@ struct pl_request_spec {
  * plan; POLICY_SAME if every vault has the change; RECOVER_FEW. */
 PL_API_CHECKED pl_err pl_admin_request(struct pl_admin *admin, const struct pl_request_spec *spec,
                                        struct pl_approval **out);
+/* Tells approvers why the request is made and which file it is about, in at most 1024 and 255 bytes
+ * of UTF-8 (CALL_ARGUMENT). NULL or "" leaves one out. Nobody signs or verifies these claims, and
+ * programs that predate them cannot read a file that has any. */
+PL_API_CHECKED pl_err pl_approval_set_claims(struct pl_approval *a, const char *reason,
+                                             const char *file_name);
 /* Gives an app that has no `client_key` a new one, in memory only, so that it can be a requester.
  * All later connections use it. Does nothing if the app has one. */
 PL_API_CHECKED pl_err pl_app_make_client_key(struct pl_app *app);
@@ -77,6 +83,8 @@ struct pl_approval_info {
     uint8_t requester[32];
     int64_t issued_s, expires_s; /* Unix time */
     size_t targets, signatures;
+    /* The requester's claims, or "". They may hold any character: show them as text, as claims. */
+    const char *reason, *file_name;
 };
 PL_API const struct pl_approval_info *pl_approval_about(const struct pl_approval *a);
 

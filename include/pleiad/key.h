@@ -292,6 +292,8 @@ struct pl_hsm_options {
     /* With plain_gcm: the IV, which is then no part of the ciphertext. Only a key of type
      * "aes256_gcm_caller_iv" wraps under it, and the caller must never repeat one. */
     struct pl_bytes iv;
+    /* pl_hsm_approval_request(): as for pl_approval_set_claims() in pleiad/approval.h. */
+    const char *reason, *file_name;
 };
 #define PL_HSM_OPTIONS(...)                                                                        \
     ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})

@@ -99,6 +99,9 @@ struct pl_admin_plan {
     char id[65];              /* promote, revoke: the proposal's id in hex */
     char becomes[65];         /* promote: the `seen` of the resulting policy */
     bool resumable;           /* update_policy, after it was applied in part: it is recorded */
+    /* Set by the functions of pleiad/access.h; otherwise NULL and 0. */
+    const char *summary; /* the result in one sentence */
+    unsigned approvals;  /* how many others must sign, as far as the caller's key shows */
 };
 /* The last plan, also after it was applied; NULL if there is none. */
 PL_API const struct pl_admin_plan *pl_admin_planned(const struct pl_admin *admin);

@@ -74,18 +74,30 @@ pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t, struct pl_a
     return await(t, *out, request);
 }
 
+/* A request to sign a file names it, unless its name is no text. */
+pl_err tool_open_request(struct pl_approval **out, const struct tool *t, const char *text)
+{
+    const char *name = tool_text(t, "file-name");
+    PL_TRY(pl_approval_open(out, text, strlen(text)));
+    if (!name && t->n_args && strcmp(pl_approval_about(*out)->op, "sign") == 0 &&
+        strcmp(t->args[0], "-") != 0 && pl_utf8_ok(pl_span_str(t->args[0])))
+        name = strrchr(t->args[0], '/') ? strrchr(t->args[0], '/') + 1 : t->args[0];
+    return pl_approval_set_claims(*out, tool_text(t, "reason"), name);
+}
+
 int tool_deliver_request(const struct tool *t, const char *text)
 {
     struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
     struct pl_inbox *inbox = NULL;
     const char *url = tool_text(t, "to"), *out = tool_text(t, "out");
+    pl_err e = tool_open_request(&request, t, text);
+    if (e != PL_OK)
+        return tool_team_fail(t, "the request", e);
     if (!url)
-        return tool_deliver(t, text);
+        return tool_deliver(t, pl_approval_bytes(request).p);
     if (out && access(out, F_OK) == 0) /* before anyone is asked to approve */
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
-    pl_err e = pl_approval_open(&request, text, strlen(text));
-    if (e == PL_OK)
-        e = tool_team_check(t, request);
+    e = tool_team_check(t, request);
     if (e == PL_OK)
         e = tool_console_ask(&inbox, t, request);
     const int code =

@@ -14,20 +14,26 @@ void tool_console_announce(const struct pl_inbox *inbox, const struct pl_approva
  * in any case. */
 PL_CHECKED pl_err tool_console_ask(struct pl_inbox **out, const struct tool *t,
                                    struct pl_approval *request);
-/* As tool_deliver(). With --to it first posts the request and waits for its signatures. */
+/* As tool_deliver(), with the claims of TOOL_CLAIM_OPTS. With --to it first posts the request and
+ * waits for its signatures. */
 int tool_deliver_request(const struct tool *t, const char *text);
+/* Opens a new request, and gives it the claims of TOOL_CLAIM_OPTS. Close *out in any case. */
+PL_CHECKED pl_err tool_open_request(struct pl_approval **out, const struct tool *t,
+                                    const char *text);
 
-#define TOOL_CONSOLE_OPTS                                                                          \
-    {.name = "to",                                                                                 \
+#define TOOL_CONSOLE_OPTS TOOL_CONSOLE_OPTS_AS("to")
+/* `option` is "console" for a command whose --to names something else. */
+#define TOOL_CONSOLE_OPTS_AS(option)                                                               \
+    {.name = option,                                                                               \
      .arg = TOOL_TEXT,                                                                             \
      .meta = "URL",                                                                                \
      .help = "send requests for approval to this console, and wait for the signatures"},           \
-        {.name = "to-token",                                                                       \
+        {.name = option "-token",                                                                  \
          .arg = TOOL_FILE,                                                                         \
          .meta = "FILE",                                                                           \
          .help = "the console's token for requesters (default: DIR/console/token)"},               \
     {                                                                                              \
-        .name = "to-ca", .arg = TOOL_FILE, .meta = "FILE",                                         \
+        .name = option "-ca", .arg = TOOL_FILE, .meta = "FILE",                                    \
         .help = "the certificates that its https is verified with (default: the system's)"         \
     }
 

@@ -67,6 +67,7 @@ extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
      .help = "change nothing, and write the approval request for this step to a new file"}, \
     {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, \
      .help = "how long that request is valid (default 5)"}, \
+    TOOL_CLAIM_OPTS, \
     {.name = "approval", .arg = TOOL_FILE, .meta = "FILE", .repeats = true, \
      .help = "such a request, signed with `pleiad approval sign`"}, \
     {.name = "allow-unreachable", .arg = TOOL_FLAG, \

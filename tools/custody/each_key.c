@@ -48,7 +48,6 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
 int tool_each_begin(struct tool_each *e, struct tool *t)
 {
     const char *identity = tool_text(t, "identity");
-    *e = (struct tool_each){.t = t, .use = {.give_up = is_down, .give_up_arg = e}};
     if (tool_text(t, "descriptor"))
         return tool_usage(t, "give either --key or --all");
     if (tool_use_option(t, "approval"))
@@ -56,9 +55,30 @@ int tool_each_begin(struct tool_each *e, struct tool *t)
     if (!tool_takes(t, "app") && tool_use_option(t, "name"))
         return tool_usage(t, "--name goes with --key");
     const bool as_owner = tool_job_who(t, identity ? TOOL_APP : TOOL_OWNER) == TOOL_OWNER;
+    return tool_each_open(e, t, as_owner, identity);
+}
+
+static int add_named(struct tool_each *e)
+{
+    e->named = calloc(e->t->n_given, sizeof(*e->named));
+    e->key = calloc(e->t->n_given, sizeof(*e->key));
+    if (!e->named || !e->key)
+        return tool_fail(e->t, "--key", PL_FAIL(NO_MEMORY));
+    for (size_t i = 0; i < e->t->n_given && (e->named[i].name = tool_nth(e->t, "key", (unsigned)i));
+         i++)
+        add_key(e, &e->named[i]);
+    return -1;
+}
+
+int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity)
+{
+    *e = (struct tool_each){.t = t,
+                            .use = {.give_up = is_down, .give_up_arg = e, .own_approvals = true}};
     const int code = tool_use_connect(t, &e->use, as_owner, identity);
     if (code >= 0)
         return code;
+    if (!tool_flag(t, "all"))
+        return add_named(e);
     const pl_err failed =
         pl_hsm_inventory(&e->health, e->use.hsm, (unsigned)tool_number(t, "deadline", REQUEST_MS));
     if (failed != PL_OK)
@@ -77,6 +97,7 @@ void tool_each_end(struct tool_each *e)
         free(e->text[i]);
     free(e->text);
     free(e->key);
+    free(e->named);
     pl_health_free(e->health);
     tool_use_end(&e->use);
 }
@@ -222,8 +243,8 @@ static void put_text(struct pl_jw *j, const char *name, const char *text)
 
 static pl_err print_json(const struct tool_each *e)
 {
-    static const char *const words[TOOL_KEY_OUTCOMES] = {"skipped", "planned", "changed",
-                                                         "already", "skipped", "failed"};
+    static const char *const words[TOOL_KEY_OUTCOMES] = {
+        "skipped", "planned", "changed", "already", "skipped", "failed", "requested"};
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     struct pl_jw j = pl_jw(&w);
     pl_jw_open(&j, '[');
@@ -246,6 +267,7 @@ int tool_each_finish(const struct tool_each *e, const char *done)
 {
     const size_t failed = tool_each_count(e, TOOL_KEY_FAILED);
     const size_t already = tool_each_count(e, TOOL_KEY_ALREADY);
+    const size_t requested = tool_each_count(e, TOOL_KEY_REQUESTED);
     const size_t acted =
         tool_each_count(e, TOOL_KEY_CHANGED) + tool_each_count(e, TOOL_KEY_PLANNED);
     const pl_err printed = e->t->json ? print_json(e) : PL_OK;
@@ -253,11 +275,14 @@ int tool_each_finish(const struct tool_each *e, const char *done)
         return tool_fail(e->t, "standard output", printed);
     tool_each_show(e, TOOL_KEY_SKIPPED);
     tool_each_show(e, TOOL_KEY_FAILED);
+    if (!e->t->json && requested)
+        printf("%zu waiting for approval, ", requested);
     if (!e->t->json)
         printf("%zu %s, %zu already done, %zu not concerned, %zu failed\n", acted, done, already,
-               e->keys - acted - already - failed, failed);
+               e->keys - acted - already - failed - requested, failed);
     if (!failed)
-        return TOOL_DONE;
-    tool_note(e->t, "the command is safe to repeat; with --key it says more about one key");
+        return requested && !tool_text(e->t, "out") ? TOOL_REFUSED : TOOL_DONE;
+    if (!e->named)
+        tool_note(e->t, "the command is safe to repeat; with --key it says more about one key");
     return e->unreachable ? TOOL_UNREACHABLE : TOOL_REFUSED;
 }

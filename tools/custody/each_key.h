@@ -14,6 +14,7 @@ enum tool_outcome {
     TOOL_KEY_ALREADY,
     TOOL_KEY_SKIPPED, /* the change does not apply to it */
     TOOL_KEY_FAILED,
+    TOOL_KEY_REQUESTED, /* the change waits for approvals */
     TOOL_KEY_OUTCOMES,
 };
 
@@ -28,7 +29,8 @@ struct tool_each {
     struct tool *t;
     struct tool_use use;
     struct pl_health *health;
-    struct tool_each_key *key; /* sorted by name */
+    struct pl_key_health *named; /* instead, for the keys of --key: only their names */
+    struct tool_each_key *key;   /* sorted by name */
     size_t keys;
     char **text;
     size_t texts;
@@ -39,6 +41,9 @@ struct tool_each {
 
 /* Connects, and takes an inventory. Deleted keys are skipped. End *e in any case. */
 int tool_each_begin(struct tool_each *e, struct tool *t);
+/* The same for a command that takes --key, perhaps several times, as well as --all. The keys then
+ * stay in the order given. */
+int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity);
 void tool_each_end(struct tool_each *e);
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
 

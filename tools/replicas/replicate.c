@@ -95,6 +95,7 @@ const struct tool_opt tool_key_replicate_opts[] = {
      .min = 1,
      .max = 55,
      .help = "how long that request is valid (default 5)"},
+    TOOL_CLAIM_OPTS,
     {.name = "approval",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -1,6 +1,7 @@
 /* pleiad key hand-over. */
 #include "platform/platform.h"
 #include "pleiad/luks.h"
+#include "tools/console/send.h"
 #include "tools/custody/custody.h"
 
 #include <stdio.h>
@@ -63,14 +64,18 @@ int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_h
     return print_tally(&tally);
 }
 
+static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
+
 int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const char *subject,
                              pl_err e)
 {
-    struct pl_span text;
+    struct pl_approval *request PL_CLEANUP(close_approval) = NULL;
+    if (e == PL_OK)
+        e = tool_open_request(&request, t, pl_hsm_result_bytes(u->result, NULL));
     if (e != PL_OK)
         return tool_use_fail(t, subject, e);
-    text.p = pl_hsm_result_bytes(u->result, &text.n);
-    e = pl_file_write(tool_text(t, "request"), text, 0600, PL_FILE_NEW);
+    e = pl_file_write(tool_text(t, "request"), pl_span_str(pl_approval_bytes(request).p), 0600,
+                      PL_FILE_NEW);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
 }
 

@@ -37,7 +37,8 @@ int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const ch
         return tool_use_fail(t, NULL, e);
     if (anchor && !as_owner && !pl_hsm_anchor_measured(u->hsm))
         tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
-    return tool_takes(t, "approval") ? tool_approvals_read(t, &u->approvals) : -1;
+    return tool_takes(t, "approval") && !u->own_approvals ? tool_approvals_read(t, &u->approvals)
+                                                          : -1;
 }
 
 int tool_use_open_key(struct tool *t, struct tool_use *u, const char *name_or_path)

@@ -12,6 +12,7 @@
 struct tool_use {
     pl_give_up_callback *give_up; /* set before connecting; may be NULL */
     void *give_up_arg;
+    bool own_approvals; /* likewise: the command reads --approval itself */
     struct pl_hsm *hsm;
     struct pl_hsm_key *key;
     const char *subject; /* what errors are about: the key, as it was given */

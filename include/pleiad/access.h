@@ -1,0 +1,53 @@
+/* libpleiad: who may use a key, and giving or taking away one right. These functions read and plan
+ * as those of pleiad/policy.h do, and pl_admin_apply() makes the change.
+ *
+ *     pl_err e = pl_admin_plan_allow(admin, &PL_ACCESS_SPEC(.who = "ci", .operations = "sign"));
+ *     if (pl_ok(e) && pl_admin_planned(admin)->approvals == 0)
+ *         e = pl_admin_apply(admin, NULL);
+ */
+#ifndef PLEIAD_ACCESS_H
+#define PLEIAD_ACCESS_H
+
+#include "policy.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct pl_access_spec {
+    size_t size;
+    /* A member or group of the team, or a principal of the policy: "ci" or "clients/ci". With
+     * `key_sha256`, the name that a new principal gets; it may then be NULL. */
+    const char *who;
+    /* The 32-byte SPKI hash of a client's key. For a team's key it must be a member's. */
+    const uint8_t *key_sha256;
+    /* Separated by commas: "sign,verify". Those that the key's type lacks are left out. */
+    const char *operations;
+};
+#define PL_ACCESS_SPEC(...)                                                                        \
+    ((struct pl_access_spec){.size = sizeof(struct pl_access_spec), __VA_ARGS__})
+
+/* Plans to allow the operations, together with `describe` and `list`, and changes nothing else. No
+ * vault is `due` if they are allowed already. Errors: POLICY_NAME for an unknown name or operation;
+ * KEY_TYPE if the key has none of the operations; POLICY_UNUSABLE if the policy cannot be changed
+ * so, or denies them; POLICY_WEAK if a wildcard would give a new principal more; CHANGE_ALONE if
+ * the vaults' policies differ. */
+PL_API_CHECKED pl_err pl_admin_plan_allow(struct pl_admin *admin,
+                                          const struct pl_access_spec *spec);
+/* Plans the opposite, always as a change that only removes rights. If a right also comes through a
+ * group or a shared rule, the plan's `summary` says so, and pl_admin_apply() removes what it can
+ * and fails with ACCESS_REMAINS. */
+PL_API_CHECKED pl_err pl_admin_plan_disallow(struct pl_admin *admin,
+                                             const struct pl_access_spec *spec);
+
+/* Reads the policy, and returns a JSON array of rights; libpleiad-admin(3) lists their members. If
+ * `spec` is not NULL and names somebody, these are their rights only. Errors: POLICY_NAME,
+ * CHANGE_ALONE. */
+PL_API_CHECKED pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
+                                      struct pl_hsm_result **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
