@@ -108,7 +108,7 @@ pl_err pl_grantee_find(struct pl_grantee *out, struct pl_app *app, const struct 
                                                 ? pl_roster_by_key(roster, spec->key_sha256)
                                                 : pl_roster_named(roster, name);
     *out = (struct pl_grantee){0};
-    if (!member && (spec->key_sha256 || !pl_roster_has_group(roster, name)))
+    if (!roster || (!member && (spec->key_sha256 || !pl_roster_has_group(roster, name))))
         return find_in_policy(out, app, p, roster, spec);
     out->kind = member ? PL_KIND_MEMBER : PL_KIND_TEAM_GROUP;
     out->name = member ? member->name : spec->who;

@@ -24,7 +24,7 @@ PL_CHECKED pl_err tool_open_request(struct pl_approval **out, const struct tool 
 #define TOOL_CONSOLE_OPTS TOOL_CONSOLE_OPTS_AS("to")
 /* `option` is "console" for a command whose --to names something else. */
 #define TOOL_CONSOLE_OPTS_AS(option)                                                               \
-    {.name = option,                                                                               \
+    {.name = (option),                                                                             \
      .arg = TOOL_TEXT,                                                                             \
      .meta = "URL",                                                                                \
      .help = "send requests for approval to this console, and wait for the signatures"},           \
