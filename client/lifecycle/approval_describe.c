@@ -127,13 +127,8 @@ pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **
     pl_put_text(&j, "op", info->op);
     put_passkeys(&j, a);
     put_hex(&j, "requester", info->requester);
-    if (*info->reason || *info->file_name) {
-        pl_jw_key(&j, "requester_claims");
-        pl_jw_open(&j, '{');
-        pl_put_text(&j, "file_name", *info->file_name ? info->file_name : NULL);
-        pl_put_text(&j, "reason", *info->reason ? info->reason : NULL);
-        pl_jw_close(&j, '}');
-    }
+    pl_put_text(&j, "reason", *info->reason ? info->reason : NULL);
+    pl_put_text(&j, "file_name", *info->file_name ? info->file_name : NULL);
     pl_put_text(&j, "signs", info->signs[0] ? info->signs : NULL);
     pl_put_text(&j, "state", pl_approval_state(a));
     put_hex(&j, "statement_sha256", info->challenge);

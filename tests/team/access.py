@@ -24,8 +24,8 @@ def one_key():
     shown = pleiad('approval', 'show', request)
     ok('the reason is a claim, and stays text', 'the requester claims: new?job ?[2J' in shown, shown)
     at('ben', 'approval', 'sign', request, '--yes', '--out', 'ben.json')
-    claims = json.loads(pleiad('approval', 'show', '--json', 'ben.json'))['requester_claims']
-    ok('it survives signing', claims == {'reason': 'new\njob \x1b[2J'}, claims)
+    reason = json.loads(pleiad('approval', 'show', '--json', 'ben.json'))['reason']
+    ok('it survives signing', reason == 'new\njob \x1b[2J', reason)
     done = access('allow', 'ci', '--key', 'a', '--approval', 'ben.json')
     ok('with the approval the member signs, with that key only', signs('ci', 'a') and not signs('ci', 'b'), said(done))
     ok('repeating it needs nobody', '1 already done' in access('allow', 'ci', '--key', 'a').stdout)
