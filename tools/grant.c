@@ -3,6 +3,7 @@
 #include "pleiad/policy.h"
 #include "policy/statement.h"
 #include "tools/client.h"
+#include "tools/team/team.h"
 #include "tools/policy_set.h"
 #include "tools/use/use.h"
 
@@ -57,6 +58,9 @@ static int issue(struct tool *t)
     char first[TOOL_PROFILE_NAME] = "";
     const char *profile = tool_text(t, "profile"), *name = tool_text(t, "name"),
                *owner = tool_text(t, "owner");
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t, "a team has no grants; approve the policy with `pleiad team "
+                                    "add --policy FILE NAME`, and give the application that file");
     int code = tool_policy_set(t, tool_text(t, "policy"), &text, first);
     if (code >= 0)
         return code;

@@ -3,6 +3,7 @@
 #include "pleiad/key.h"
 #include "tools/client.h"
 #include "tools/input/input.h"
+#include "tools/team/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -67,6 +68,9 @@ static int new_(struct tool *t)
             encrypt ? tool_key_file_new(path, true, true) : tool_person_key_new(path, plain);
         return e == PL_OK ? tell_key(t, path) : tool_fail(t, path, e);
     }
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t,
+                                 "it has no owner's key; give --out for a person's or job's key");
     pl_err e = tool_home(&h, t, true);
     if (e == PL_OK)
         e = make_owner(&h, encrypt);
@@ -80,6 +84,10 @@ static int show(struct tool *t)
     struct tool_home h;
     if (tool_text(t, "identity"))
         return tell_key(t, tool_text(t, "identity"));
+    if (pl_team_is_folder(tool_home_name(t))) {
+        tool_note(t, "this is the member's key; `pleiad team show` shows the team");
+        return tell_key(t, tool_home_name(t));
+    }
     pl_err e = tool_home(&h, t, false);
     if (e == PL_OK)
         e = tell_owner(t, &h);

@@ -36,6 +36,8 @@ static bool answered(struct pl_round *r, size_t i)
     struct pl_broadcast *b = r->user;
     const struct pl_hsm_result *answer = r->answer[i];
     const enum pl_code code = pl_err_code(answer->error);
+    if (b->answer && answer->error == PL_OK)
+        pl_wr_bytes(b->answer, pl_span(answer->bytes, answer->n));
     if (b->owner && answer->error == PL_OK)
         pl_round_reject(r, i, take_list(b, pl_span(answer->bytes, answer->n)));
     /* A vault that has no list, or whose build stores none, knows no newer one. */

@@ -22,6 +22,8 @@ struct pl_broadcast {
     const uint8_t *shunned; /* the digest of a roster that is not taken; may be NULL */
     size_t same;            /* the vaults that have the anchor's newest roster */
 
+    struct pl_wr *answer; /* receives the body from a single vault; may be NULL */
+
     struct pl_report report; /* the outcome at each vault */
     struct pl_app *app;
     struct pl_replica vault[PL_VAULTS_MAX];

@@ -91,6 +91,10 @@ PL_API_CHECKED pl_err pl_app_owner_sha256(uint8_t out[PL_ID_BYTES], struct pl_ap
  * also if the vault has it already. CONFIG_* if the vault refuses it. */
 PL_API_CHECKED pl_err pl_vault_deliver_config(struct pl_app *app, const char *endpoint,
                                               const void *config, size_t bytes);
+/* The configuration of a team's vault. It is not verified: compare its root with the roster's.
+ * *out_json is malloc'ed. METHOD if no team is the vault's authority. */
+PL_API_CHECKED pl_err pl_vault_read_config(struct pl_app *app, const char *endpoint,
+                                           char **out_json);
 
 #ifdef __cplusplus
 }

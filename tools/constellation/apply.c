@@ -53,13 +53,7 @@ static pl_err commit(struct constellation *c)
 {
     struct record *r = &c->r;
     char path[PATH_MAX];
-    size_t kept = 0;
-    for (size_t i = 0; i < r->members; i++) {
-        r->member[i].joins = false;
-        if (!r->member[i].leaves)
-            memmove(&r->member[kept++], &r->member[i], sizeof(*r->member));
-    }
-    r->members = kept;
+    record_settle(r);
     PL_TRY(record_write(r, &c->h, RECORD_FILE));
     tool_path(path, &c->h, PENDING_FILE);
     if (unlink(path) != 0 && errno != ENOENT)
@@ -108,7 +102,7 @@ static pl_err advance(const struct constellation *c, const struct member *m)
     PL_TRY(h.error);
     if (strcmp(h.root, c->r.root) == 0)
         return health_serves(&h) ? PL_OK : PL_FAIL(WITNESSES_AWAY);
-    if (strcmp(h.state, "unborn") != 0) {
+    if (!c->team.team && strcmp(h.state, "unborn") != 0) {
         successor_path(path, &c->h, h.root);
         PL_REQUIRE(tool_exists(path), CONFIG_OTHER);
         PL_TRY(tool_read(&next, path, PL_CONFIG_BYTES));
@@ -137,7 +131,7 @@ static size_t advance_all(const struct constellation *c, pl_err *why)
     return waiting;
 }
 
-static int converge(struct constellation *c)
+int converge(struct constellation *c)
 {
     pl_err why[2 * MEMBERS_MAX];
     const size_t n = c->r.members;
@@ -162,7 +156,7 @@ static int converge(struct constellation *c)
 }
 
 /* They were needed as witnesses until now. */
-static void retire(const struct constellation *c)
+void retire(const struct constellation *c)
 {
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         if (!m->retires)
@@ -201,6 +195,8 @@ int apply(struct constellation *c)
     static struct pl_report report;
     if (c->r.config.n == 0)
         return -1;
+    if (c->team.team)
+        return roster_apply(c);
     pl_err e = c->pending ? begin(c) : PL_OK;
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, c->h.dir, e);

@@ -24,6 +24,30 @@ static pl_err create_folder(const struct tool *t, const struct tool_home *h, con
     return e;
 }
 
+static int say_how_to_start(const struct tool *t, const char *operator_id)
+{
+    if (t->json)
+        printf("{\"operator\":\"%s\"}\n", operator_id);
+    else
+        printf("On each of four or more hosts, run:\n"
+               "  pleiad-service enable vault --operator %s\n"
+               "Then, here:\n"
+               "  pleiad constellation add HOST...\n",
+               operator_id);
+    return TOOL_DONE;
+}
+
+/* A team's folder needs nothing more. */
+static int init_for_team(struct tool *t, const struct tool_home *h)
+{
+    char operator_id[HEX_SIZE], failed[PATH_MAX];
+    if (tool_text(t, "name") || tool_text(t, "replicas") || tool_flag(t, "pin-witnesses"))
+        return tool_usage(t, "a team's folder stores no settings; give --replicas to `pleiad team "
+                             "set`, and --pin-witnesses to `pleiad constellation add`");
+    const pl_err e = tool_operator(operator_id, h, NULL, failed);
+    return e == PL_OK ? say_how_to_start(t, operator_id) : tool_team_fail(t, h->dir, e);
+}
+
 static int init(struct tool *t)
 {
     char record[PATH_MAX], other[PATH_MAX], operator_id[HEX_SIZE];
@@ -34,6 +58,8 @@ static int init(struct tool *t)
     pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
+    if (pl_team_is_folder(h.dir))
+        return init_for_team(t, &h);
     tool_path(record, &h, RECORD_FILE);
     tool_path(other, &h, "vaults");
     const bool exists = tool_exists(record);
@@ -52,16 +78,9 @@ static int init(struct tool *t)
         tool_note(t, "whoever has operator.pem can replace the witnesses without freezing a key, "
                      "and then roll a vault back with its host's help; to prevent that, see "
                      "--pin-witnesses in pleiad-constellation(1)");
-    if (t->json)
-        printf("{\"operator\":\"%s\"}\n", operator_id);
-    else
-        printf("Keep a backup of this folder: it has the owner's and the operator's keys.\n"
-               "On each of four or more hosts, run:\n"
-               "  pleiad-service enable vault --operator %s\n"
-               "Then, here:\n"
-               "  pleiad constellation add HOST...\n",
-               operator_id);
-    return TOOL_DONE;
+    if (!t->json)
+        printf("Keep a backup of this folder: it has the owner's and the operator's keys.\n");
+    return say_how_to_start(t, operator_id);
 }
 
 /* ---- Changes --------------------------------------------------------------------------------- */
@@ -70,13 +89,20 @@ static int init(struct tool *t)
 static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 {
     int code = constellation_open(out, t);
+    if (code < 0 && (*out)->team.team)
+        code = roster_check(*out);
     if (code < 0)
         code = tcb_choose(*out); /* first: a new rating may be what holds up that change */
     *out_resumed = code < 0 && (*out)->pending;
     if (!*out_resumed)
         return code;
-    tool_note(t, "finishing the interrupted change first");
+    tool_note(t, "finishing the %s change first", (*out)->team.team ? "roster's" : "interrupted");
     return apply(*out);
+}
+
+static bool is_given(const struct tool *t, const char *option)
+{
+    return tool_takes(t, option) && tool_nth(t, option, 0);
 }
 
 static int finish(struct constellation *c, const char *with)
@@ -84,7 +110,11 @@ static int finish(struct constellation *c, const char *with)
     int code = tcb_check(c);
     if (code < 0 && c->pending)
         code = plan_configuration(c, with);
-    if (code < 0 && (c->pending || (tool_takes(c->t, "tcb") && tool_nth(c->t, "tcb", 0))))
+    const bool changes = c->pending || is_given(c->t, "tcb") || is_given(c->t, "succeeds") ||
+                         (c->team.team && is_given(c->t, "replicas"));
+    if (code < 0 && changes && c->team.team)
+        code = roster_propose(c);
+    if (code < 0 && changes)
         code = apply(c);
     return code < 0 ? status_print(c) : code;
 }
@@ -132,6 +162,19 @@ static int replace(struct constellation *c, const char *name, bool resumed)
     return m->leaves ? -1 : plan_removal(c, m, successor_for(&c->r, m));
 }
 
+/* The old vault stays. The roster lets one administrator move its shares to the new one. */
+static int succeed(struct constellation *c, const char *name, const char *address)
+{
+    struct member *old = record_find(&c->r, name);
+    const struct member *next = address ? record_find(&c->r, address) : NULL;
+    if (!old)
+        return unknown_member(c->t, name);
+    if (!next || next == old)
+        return tool_usage(c->t, "each --succeeds needs the address of another vault");
+    memcpy(old->successor, next->id, sizeof(next->id));
+    return -1;
+}
+
 static int add(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
@@ -141,7 +184,13 @@ static int add(struct tool *t)
         code = plan_additions(c);
     for (unsigned i = 0; code < 0 && tool_nth(t, "replace", i); i++)
         code = replace(c, tool_nth(t, "replace", i), resumed);
-    return code < 0 ? finish(c, NULL) : code;
+    for (unsigned i = 0; code < 0 && tool_nth(t, "succeeds", i); i++)
+        code = succeed(c, tool_nth(t, "succeeds", i), i < t->n_args ? t->args[i] : NULL);
+    if (code >= 0)
+        return code;
+    c->pending |= tool_flag(t, "pin-witnesses") && !c->r.pin_witnesses;
+    c->r.pin_witnesses |= tool_flag(t, "pin-witnesses");
+    return finish(c, NULL);
 }
 
 static int remove_vaults(struct tool *t)
@@ -190,12 +239,14 @@ static int change_creators(struct constellation *c, const char *option, bool all
     return -1;
 }
 
-/* The vaults are not involved. */
 static int set_replicas(const struct constellation *c)
 {
     if (c->r.members && tool_number(c->t, "replicas", 0) > c->r.members)
         return tool_usage(c->t, "--replicas exceeds the number of vaults, %zu", c->r.members);
-    const pl_err e = tool_replicas_write(&c->h, c->t);
+    const struct pl_team_change change =
+        PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(c->t, "replicas", 0));
+    const pl_err e =
+        c->team.team ? pl_team_change(c->team.team, &change) : tool_replicas_write(&c->h, c->t);
     return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
 }
 
@@ -212,7 +263,7 @@ static int set(struct tool *t)
     int code = begin(&c, t, &resumed);
     if (code < 0)
         code = set_replicas(c);
-    if (code < 0 && !configures && !tool_nth(t, "tcb", 0))
+    if (code < 0 && !configures && !tool_nth(t, "tcb", 0) && !c->team.team)
         return TOOL_DONE;
     if (code < 0)
         code = change_creators(c, "allow", true);
@@ -225,11 +276,24 @@ static int set(struct tool *t)
     return finish(c, tool_text(t, "with"));
 }
 
+/* The roster names a configuration that was lost before any vault had it. */
+static int configure_again(struct constellation *c)
+{
+    const pl_err e = derive_from_previous(c);
+    if (e != PL_OK)
+        return tool_fail_with(c->t, c->h.dir, e, "all vaults must answer, and be as they were");
+    return finish(c, NULL);
+}
+
 static int resume(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     const char *name;
     int code = constellation_open(&c, t);
+    if (code < 0 && c->lacks_config && tool_flag(t, "force"))
+        return configure_again(c);
+    if (code < 0 && c->team.team)
+        code = roster_check(c);
     if (code >= 0)
         return code;
     for (unsigned i = 0; (name = tool_nth(t, "skip", i)); i++) {
@@ -274,6 +338,7 @@ static int status(struct tool *t)
         .help =                                                                                    \
             "accept fewer than four vaults, a quorum that needs new ones, and the loss of keys"    \
     }
+#define ROSTER_OPTS TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT
 
 static const struct tool_opt init_opts[] = {
     TOOL_HOME_OPT,
@@ -297,7 +362,14 @@ static const struct tool_opt add_opts[] = {
      .meta = "VAULT",
      .repeats = true,
      .help = "remove this vault, named by address or id, in the same change"},
+    {.name = "succeeds",
+     .arg = TOOL_TEXT,
+     .meta = "VAULT",
+     .repeats = true,
+     .help = "in a team, let one administrator hand this vault's shares over to the new one"},
     TCB_OPT,
+    PIN_OPT,
+    ROSTER_OPTS,
     YES_OPT,
     FORCE_OPT,
     WAIT_OPT,
@@ -309,6 +381,7 @@ static const struct tool_opt remove_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "VAULT",
      .help = "the vault to which its keys were handed over"},
+    ROSTER_OPTS,
     YES_OPT,
     FORCE_OPT,
     WAIT_OPT,
@@ -333,6 +406,7 @@ static const struct tool_opt set_opts[] = {
     TCB_OPT,
     TOOL_DEFAULT_REPLICAS_OPT,
     PIN_OPT,
+    ROSTER_OPTS,
     YES_OPT,
     WAIT_OPT,
     {0},
@@ -344,6 +418,14 @@ static const struct tool_opt resume_opts[] = {
      .meta = "VAULT",
      .repeats = true,
      .help = "do not wait for this vault"},
+    {.name = "close",
+     .arg = TOOL_FLAG,
+     .help = "ask the team's quorum to stop accepting the previous configuration"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "if the configuration that the team's roster names is lost, make another"},
+    ROSTER_OPTS,
+    YES_OPT,
     WAIT_OPT,
     {0},
 };
@@ -357,7 +439,8 @@ const struct tool_cmd tool_constellation[] = {
      .example = "pleiad constellation init",
      .run = init},
     {.verb = "add",
-     .summary = "verify new vaults, configure all vaults, and publish the vault list",
+     .summary =
+         "verify new vaults, configure all vaults, and list them in the roster or vault list",
      .args = "ADDRESS...",
      .min_args = 1,
      .max_args = MEMBERS_MAX,

@@ -2,15 +2,19 @@
  *
  * DIR/constellation.json is the record. A change is planned without side effects, written whole to
  * DIR/constellation.next.json, carried out, and committed by rewriting the record. Every step in
- * between can be repeated. config.json, vaults, the profiles and the vault list are derived. */
+ * between can be repeated. config.json, vaults, the profiles and the vault list are derived.
+ *
+ * A team's folder has none of these files: see derive.c and roster.c. */
 #ifndef PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
 #include "tools/config.h"
 #include "tools/constellation/vault_list.h"
+#include "tools/team/team.h"
 
 #define RECORD_FILE  "constellation.json"
 #define PENDING_FILE "constellation.next.json"
+#define NO_ROOT      "0000000000000000000000000000000000000000000000000000000000000000"
 
 enum {
     MEMBERS_MAX = PL_WITNESSES_MAX,
@@ -18,6 +22,7 @@ enum {
     CREATORS_MAX = 256,
     EVIDENCE_BYTES = 8192,
     HEX_SIZE = 65,
+    PROFILES_MAX = 8,
 };
 
 struct member {
@@ -28,6 +33,9 @@ struct member {
     bool retires;             /* it leaves and was running, so it is told to stop serving */
     char successor[HEX_SIZE]; /* of one that leaves; "": none */
     bool skipped;             /* this command does not wait for it; never stored */
+    /* Only for a team: */
+    bool listed;   /* in the roster */
+    pl_err unseen; /* why `evidence` is empty */
 };
 
 struct record {
@@ -47,10 +55,12 @@ struct record {
 struct constellation {
     struct tool *t;
     struct tool_home h;
-    struct pl_app *app; /* the owner */
+    struct pl_app *app; /* the owner, or that of `team` */
     int lock;
     struct record r;
-    bool pending; /* r is a planned or unfinished change */
+    bool pending;          /* r is a planned or unfinished change */
+    struct tool_team team; /* team.team is NULL for a sole owner */
+    bool lacks_config;     /* r.config is empty, although the roster names r.root */
 };
 
 /* Functions that return int give -1 to go on, or else the exit code of an error that they have
@@ -63,6 +73,10 @@ int constellation_open(struct constellation **out, struct tool *t);
 void constellation_close(struct constellation **c);
 PL_CHECKED pl_err record_write(const struct record *r, const struct tool_home *h, const char *file);
 PL_CHECKED pl_err record_set_config(struct record *r, struct pl_span config);
+/* A member of the configuration; empty if there is none. */
+struct pl_span record_setting(const struct record *r, const char *name);
+/* Ends a change: forgets the vaults that left. */
+void record_settle(struct record *r);
 size_t record_staying(const struct record *r);
 /* The member at this address, or whose id starts with these 8 or more digits; else NULL. */
 struct member *record_find(struct record *r, const char *name);
@@ -76,6 +90,26 @@ struct health {
 };
 struct health member_health(const struct constellation *c, const struct member *m);
 bool health_serves(const struct health *h);
+/* Sets the evidence and the id from the vault at m->endpoint. */
+PL_CHECKED pl_err member_inspect(struct member *m, struct pl_app *app);
+/* Whether its evidence shows this configuration. */
+bool member_has_root(const struct member *m, const char *root);
+int member_must_answer(const struct constellation *c, const struct member *m, pl_err why);
+
+/* ---- configs.c ---- */
+
+PL_CHECKED pl_err configs_keep(const struct tool_home *h, struct pl_span document);
+/* Looks in the folder, and then asks the members. Free *out in any case. */
+bool configs_find(struct pl_wr *out, const struct constellation *c, const char *root);
+
+/* ---- derive.c ---- */
+
+/* A member of the roster's JSON; empty if there is none. */
+struct pl_span roster_member(const struct constellation *c, const char *name);
+/* Sets c->r, c->pending and c->lacks_config. */
+PL_CHECKED pl_err derive_record(struct constellation *c);
+/* For c->lacks_config: takes the configuration that the vaults still have instead. */
+PL_CHECKED pl_err derive_from_previous(struct constellation *c);
 
 /* ---- profiles.c ---- */
 
@@ -83,6 +117,19 @@ bool health_serves(const struct health *h);
  * `transition` it accepts the previous configuration too. With h NULL it only checks. */
 PL_CHECKED pl_err profiles_write(const struct record *r, const struct tool_home *h,
                                  bool transition);
+
+struct profiles {
+    struct pl_wr memory[PROFILES_MAX];
+    const char *text[PROFILES_MAX];
+    size_t n;
+};
+void profiles_free(struct profiles *p);
+/* The same profiles in memory. */
+PL_CHECKED pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition);
+/* Those of a canonical JSON array. With `root` they accept only that configuration. */
+PL_CHECKED pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root);
+/* Whether one in a canonical JSON array names the build that the member's evidence shows. */
+bool profiles_accept(struct pl_span array, const struct member *m);
 
 /* ---- tcb.c ---- */
 
@@ -108,6 +155,18 @@ int plan_configuration(struct constellation *c, const char *with);
 
 /* Carries out a pending change, or else brings lagging vaults and the vault list up to date. */
 int apply(struct constellation *c);
+/* Its steps: bringing every vault that stays to the record's configuration, and then the others. */
+int converge(struct constellation *c);
+void retire(const struct constellation *c);
+
+/* ---- roster.c: only for a team ---- */
+
+/* Refuses if the team's vaults cannot be changed from this folder now. */
+int roster_check(const struct constellation *c);
+/* Puts the record into the next roster. It returns an exit code also if others must sign that. */
+int roster_propose(struct constellation *c);
+/* apply(), once the roster says what the record does. */
+int roster_apply(struct constellation *c);
 
 /* ---- status.c ---- */
 

@@ -49,16 +49,6 @@ static int confirm(struct tool *t, const char *question)
 
 /* ---- Additions ------------------------------------------------------------------------------- */
 
-static pl_err inspect(struct member *m, struct pl_app *app)
-{
-    char *json PL_CLEANUP(tool_text_free) = NULL;
-    PL_TRY(pl_vault_show(app, m->endpoint, &json));
-    PL_REQUIRE(strlen(json) < sizeof(m->evidence), VAULT_ANSWER);
-    snprintf(m->evidence, sizeof(m->evidence), "%s", json);
-    tool_json_text(m->id, sizeof(m->id), pl_span_str(json), "vault_id");
-    return PL_OK;
-}
-
 static pl_err check_newcomer(const struct member *m, const char *operator_id)
 {
     PL_REQUIRE(pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"),
@@ -78,6 +68,9 @@ static int add_known(struct constellation *c, struct member *known, const struct
     tool_note(c->t, "vault %.8s has moved from %s to %s", known->id, known->endpoint,
               seen->endpoint);
     memcpy(known->endpoint, seen->endpoint, sizeof(known->endpoint));
+    if (known->unseen != PL_OK)
+        memcpy(known->evidence, seen->evidence, sizeof(known->evidence));
+    known->unseen = PL_OK;
     c->pending = true;
     return -1;
 }
@@ -91,7 +84,7 @@ static int add_one(struct constellation *c, const char *address, const char *ope
     *m = (struct member){.joins = true};
     if (!endpoint_of(m->endpoint, address))
         return tool_usage(c->t, "%s is not an address; give HOST or HOST:PORT", address);
-    pl_err e = inspect(m, c->app);
+    pl_err e = member_inspect(m, c->app);
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, m->endpoint, e);
     struct member *known = record_find(r, m->id);
@@ -166,7 +159,7 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     if (successor && (!next || next == m))
         return refuse(c, successor, "a successor must be another vault of this constellation");
     m->leaves = true;
-    m->retires = member_health(c, m).error == PL_OK;
+    m->retires = m->unseen == PL_OK && member_health(c, m).error == PL_OK;
     snprintf(m->successor, sizeof(m->successor), "%s", next ? next->id : "");
     c->pending = true;
     return -1;
@@ -243,8 +236,8 @@ static void warn_of_anchors(struct constellation *c)
         tool_note(c->t,
                   "this removes the last address that %s names. An application that has not saved "
                   "a recent vault list then needs a vault's address in PLEIAD_VAULT_LIST, or a new "
-                  "anchor from pleiad vault-list anchor",
-                  path);
+                  "anchor from pleiad %s anchor",
+                  path, c->team.team ? "team" : "vault-list");
 }
 
 /* ---- The result ------------------------------------------------------------------------------ */
@@ -263,9 +256,8 @@ static int check_member(struct constellation *c, const struct member *m)
     if (m->joins)
         return -1;
     const struct health h = member_health(c, m);
-    if (h.error != PL_OK)
-        return tool_fail_with(c->t, m->endpoint, h.error,
-                              "every vault that stays must answer; start it, or remove it too");
+    if (h.error != PL_OK || m->unseen != PL_OK)
+        return member_must_answer(c, m, h.error != PL_OK ? h.error : m->unseen);
     if (strcmp(h.root, c->r.root) != 0)
         return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONSTELLATION_PENDING),
                               "it has another configuration");
@@ -330,8 +322,7 @@ static void put_creator(struct pl_jw *j, const char *hash)
 static pl_err put_create(struct pl_jw *j, const struct constellation *c)
 {
     static const char *const limits[] = {"keys_per_owner", "keys_of_anyone"};
-    const struct pl_span before =
-        pl_json_member(pl_json_member(pl_wr_span(&c->r.config), "config"), "create");
+    const struct pl_span before = record_setting(&c->r, "create");
     pl_jw_key(j, "create");
     pl_jw_open(j, '{');
     for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
@@ -343,7 +334,8 @@ static pl_err put_create(struct pl_jw *j, const struct constellation *c)
     pl_jw_open(j, '[');
     for (size_t i = 0; i < c->r.creators; i++)
         put_creator(j, c->r.creator[i]);
-    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+    for (size_t i = 0; !c->team.team && i < c->r.members; i++) {
+        const struct member *m = &c->r.member[i];
         uint8_t id[PL_ID_BYTES], hash[PL_ID_BYTES];
         char hex[HEX_SIZE];
         PL_TRY(pl_unhex(id, sizeof(id), pl_span_str(m->id)));
@@ -380,6 +372,8 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     struct pl_jw j = pl_jw(out);
     for (size_t i = 0; i < r->members; i++) {
         const struct member *m = &r->member[i];
+        if (m->unseen != PL_OK)
+            continue; /* it leaves */
         PL_TRY(tool_witness_of(&d->all[i], m->endpoint, pl_span_str(m->evidence)));
         if (!m->leaves)
             d->staying.of[d->staying.n++] = d->all[i];
@@ -402,6 +396,23 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     return pl_wr_end(out);
 }
 
+/* Whether each setting of one configuration is the same in another. Both are canonical. */
+static bool settings_are_in(struct pl_span document, struct pl_span other)
+{
+    char name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, value;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(document, "config"));
+    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        const bool exempt =
+            pl_span_is(key, "serial") || pl_span_is(key, "replaces") || pl_span_is(key, "retired");
+        if (!exempt && !pl_span_eq(value, pl_json_member(pl_json_member(other, "config"), name)))
+            return false;
+    }
+    return true;
+}
+
 static pl_err sign(struct constellation *c, const char *with, char failed[static PATH_MAX],
                    bool *out_freezes)
 {
@@ -415,7 +426,11 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
                                             .defaults = pl_wr_span(&changes),
                                             .out_freezes = out_freezes};
     PL_TRY(tool_config_make(c->t, &c->h, &d.staying, &files, &config, failed));
-    return record_set_config(&c->r, pl_wr_span(&config));
+    /* A team repeats a command once its request is signed, which must not need another. */
+    c->pending = !c->team.team || c->lacks_config ||
+                 !settings_are_in(pl_wr_span(&config), files.previous) ||
+                 !settings_are_in(files.previous, pl_wr_span(&config));
+    return c->pending ? record_set_config(&c->r, pl_wr_span(&config)) : PL_OK;
 }
 
 static const char *question(const struct constellation *c, bool first, bool freezes)
@@ -428,7 +443,7 @@ static const char *question(const struct constellation *c, bool first, bool free
     if (!c->r.pin_witnesses && tool_takes(c->t, "allow") && tool_nth(c->t, "allow", 0))
         return "Without --pin-witnesses, you could roll back another owner's key and its quota "
                "without freezing it. Has that owner agreed?";
-    return first && !tool_nth(c->t, "measurement", 0)
+    return first && tool_takes(c->t, "measurement") && !tool_nth(c->t, "measurement", 0)
                ? "Is this the measurement of the build that you trust?"
                : NULL;
 }
@@ -461,6 +476,8 @@ int plan_configuration(struct constellation *c, const char *with)
     e = sign(c, with, failed, &freezes);
     if (e != PL_OK)
         return tool_fail(c->t, failed, e);
+    if (!c->pending)
+        return -1;
     code = first ? -1 : check_growth(c);
     const char *ask = question(c, first, freezes);
     return code < 0 && ask ? confirm(c->t, ask) : code;

@@ -96,7 +96,7 @@ static pl_err find_first(const struct member **out, const struct record *r, cons
 {
     *out = NULL;
     for (const struct member *m = r->member; m < r->member + r->members; m++) {
-        PL_REQUIRE(kind_of(m), TEE_UNSUPPORTED);
+        PL_REQUIRE(m->leaves || kind_of(m), TEE_UNSUPPORTED);
         if (!counts(m, kind))
             continue;
         *out = *out ? *out : m;
@@ -134,4 +134,93 @@ pl_err profiles_write(const struct record *r, const struct tool_home *h, bool tr
         has_main |= first != NULL;
     }
     return PL_OK;
+}
+
+/* ---- A roster's profiles --------------------------------------------------------------------- */
+
+void profiles_free(struct profiles *p)
+{
+    for (size_t i = 0; i < PROFILES_MAX; i++)
+        pl_wr_free(&p->memory[i]);
+}
+
+static struct pl_wr *begin_profile(struct profiles *p)
+{
+    p->memory[p->n] = pl_wr_heap(PROFILE_BYTES);
+    return &p->memory[p->n];
+}
+
+static pl_err end_profile(struct profiles *p)
+{
+    pl_wr_u8(&p->memory[p->n], 0);
+    PL_TRY(pl_wr_end(&p->memory[p->n]));
+    p->text[p->n] = (const char *)p->memory[p->n].p;
+    p->n++;
+    return PL_OK;
+}
+
+pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition)
+{
+    for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
+        const struct member *first;
+        PL_TRY(find_first(&first, r, kind));
+        if (!first)
+            continue;
+        struct pl_jw j = pl_jw(begin_profile(out));
+        put_profile(&j, r, first, transition);
+        PL_TRY(end_profile(out));
+    }
+    return PL_OK;
+}
+
+pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root)
+{
+    struct pl_span text;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &text);) {
+        const struct pl_span old = pl_json_member(text, "config_root");
+        PL_REQUIRE(out->n < PROFILES_MAX && old.n, JSON_LENGTH);
+        struct pl_wr *w = begin_profile(out);
+        if (root) {
+            const size_t start = (size_t)(old.p - text.p), end = start + old.n;
+            pl_wr_bytes(w, pl_span(text.p, start));
+            pl_wr_str(w, "[\"");
+            pl_wr_str(w, root);
+            pl_wr_str(w, "\"]");
+            text = pl_span_sub(text, end, text.n - end);
+        }
+        pl_wr_bytes(w, text);
+        PL_TRY(end_profile(out));
+    }
+    return pl_json_end(&j);
+}
+
+static bool lists(struct pl_span array, struct pl_span quoted)
+{
+    return array.n && quoted.n && memmem(array.p, array.n, quoted.p, quoted.n);
+}
+
+static bool names_build(struct pl_span profile, const struct member *m, const struct kind *kind)
+{
+    const struct pl_span roots = pl_json_member(profile, "roots");
+    const struct pl_span measurements = pl_json_member(profile, "measurements");
+    bool same = pl_span_eq(pl_json_member(profile, "tee"), fact(m, "tee")) &&
+                (!roots.n || lists(roots, fact(m, "root_spki_sha256"))) &&
+                (pl_span_is(pl_json_member(profile, "memory"), "\"host_readable\"") ||
+                 !pl_span_is(fact(m, "memory"), "\"host_readable\""));
+    for (size_t i = 0; same && i < CLAIMS_MAX && kind->claim[i]; i++)
+        same = lists(pl_json_member(measurements, kind->claim[i]), fact(m, kind->claim[i]));
+    return same;
+}
+
+bool profiles_accept(struct pl_span array, const struct member *m)
+{
+    struct pl_span profile;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); kind_of(m) && pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        if (names_build(profile, m, kind_of(m)))
+            return true;
+    return false;
 }

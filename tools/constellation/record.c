@@ -31,6 +31,11 @@ pl_err record_set_config(struct record *r, struct pl_span config)
     return pl_wr_end(&r->config);
 }
 
+struct pl_span record_setting(const struct record *r, const char *name)
+{
+    return pl_json_member(pl_json_member(pl_wr_span(&r->config), "config"), name);
+}
+
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 static bool is_true(struct pl_span object, const char *name)
@@ -88,9 +93,42 @@ static pl_err read_record(struct record *r, const char *path)
     return config.n ? record_set_config(r, config) : PL_OK;
 }
 
+static int open_for_team(struct constellation *c)
+{
+    pl_err e = tool_team_open(&c->team, &c->h);
+    if (e != PL_OK)
+        return tool_team_fail(c->t, c->h.dir, e);
+    c->app = c->team.app;
+    e = derive_record(c);
+    return e == PL_OK ? -1 : tool_fail(c->t, "the team's configuration", e);
+}
+
+static int open_for_owner(struct constellation *c)
+{
+    char path[PATH_MAX];
+    tool_path(path, &c->h, PENDING_FILE);
+    c->pending = tool_exists(path);
+    tool_path(path, &c->h, c->pending ? PENDING_FILE : RECORD_FILE);
+    pl_err e = read_record(&c->r, path);
+    if (e != PL_OK)
+        return tool_fail(c->t, path, e);
+    e = tool_sole_owner(&c->app, &c->h);
+    return e == PL_OK ? -1 : tool_app_fail(c->t, NULL, c->h.dir, e);
+}
+
+static int refuse_team_options(struct tool *t)
+{
+    static const char *const names[] = {"sign-with", "reason", "out", "succeeds"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        if (tool_takes(t, names[i]) && tool_nth(t, names[i], 0))
+            return tool_usage(t, "--%s is for a team's folder", names[i]);
+    return -1;
+}
+
 int constellation_open(struct constellation **out, struct tool *t)
 {
     char path[PATH_MAX];
+    const bool of_team = pl_team_is_folder(tool_home_name(t));
     struct constellation *c = *out = calloc(1, sizeof(*c));
     if (!c)
         return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
@@ -99,28 +137,24 @@ int constellation_open(struct constellation **out, struct tool *t)
     pl_err e = tool_home(&c->h, t, false);
     if (e == PL_OK)
         tool_path(path, &c->h, RECORD_FILE);
-    if (pl_err_code(e) == PL_E_DEV_NONE || (e == PL_OK && !tool_exists(path)))
+    if (pl_err_code(e) == PL_E_DEV_NONE || (e == PL_OK && !of_team && !tool_exists(path)))
         return tool_usage(t, "%s is not a constellation's folder; run: pleiad constellation init",
                           tool_home_name(t));
     if (e == PL_OK)
         e = tool_home_lock(&c->lock, &c->h);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    tool_path(path, &c->h, PENDING_FILE);
-    c->pending = tool_exists(path);
-    tool_path(path, &c->h, c->pending ? PENDING_FILE : RECORD_FILE);
-    e = read_record(&c->r, path);
-    if (e != PL_OK)
-        return tool_fail(t, path, e);
-    e = tool_caller(&c->app, &c->h, true, (struct pl_app_config){0});
-    return e == PL_OK ? -1 : tool_app_fail(t, NULL, c->h.dir, e);
+    const int code = of_team ? open_for_team(c) : refuse_team_options(t);
+    return of_team || code >= 0 ? code : open_for_owner(c);
 }
 
 void constellation_close(struct constellation **c)
 {
     if (!*c)
         return;
-    pl_app_close((*c)->app);
+    if ((*c)->app != (*c)->team.app)
+        pl_app_close((*c)->app);
+    tool_team_close(&(*c)->team);
     pl_wr_free(&(*c)->r.config);
     if ((*c)->lock >= 0)
         close((*c)->lock);
@@ -189,6 +223,17 @@ pl_err record_write(const struct record *r, const struct tool_home *h, const cha
 
 /* ---- Members --------------------------------------------------------------------------------- */
 
+void record_settle(struct record *r)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < r->members; i++) {
+        r->member[i].joins = false;
+        if (!r->member[i].leaves)
+            memmove(&r->member[kept++], &r->member[i], sizeof(*r->member));
+    }
+    r->members = kept;
+}
+
 size_t record_staying(const struct record *r)
 {
     size_t n = 0;
@@ -226,6 +271,29 @@ struct member *record_find(struct record *r, const char *name)
             found = m;
     }
     return found;
+}
+
+pl_err member_inspect(struct member *m, struct pl_app *app)
+{
+    char *json PL_CLEANUP(tool_text_free) = NULL;
+    PL_TRY(pl_vault_show(app, m->endpoint, &json));
+    PL_REQUIRE(strlen(json) < sizeof(m->evidence), VAULT_ANSWER);
+    snprintf(m->evidence, sizeof(m->evidence), "%s", json);
+    tool_json_text(m->id, sizeof(m->id), pl_span_str(json), "vault_id");
+    return PL_OK;
+}
+
+bool member_has_root(const struct member *m, const char *root)
+{
+    char shown[HEX_SIZE];
+    tool_json_text(shown, sizeof(shown), pl_span_str(m->evidence), "config_root");
+    return *shown && strcmp(shown, root) == 0;
+}
+
+int member_must_answer(const struct constellation *c, const struct member *m, pl_err why)
+{
+    return tool_fail_with(c->t, m->endpoint, why,
+                          "every vault that stays must answer; start it, or remove it too");
 }
 
 struct health member_health(const struct constellation *c, const struct member *m)

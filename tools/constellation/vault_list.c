@@ -2,7 +2,7 @@
 #include "tools/constellation/vault_list.h"
 #include "platform/platform.h"
 #include "pleiad/key.h"
-#include "pleiad/team.h"
+#include "tools/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +26,22 @@ void tool_report_failures(const struct tool *t, const struct pl_report *report)
             pl_report_line(line, &report->vault[i]);
             tool_note(t, "%s", line);
         }
+}
+
+pl_err tool_sole_owner(struct pl_app **out, const struct tool_home *h)
+{
+    char key[PATH_MAX];
+    tool_path(key, h, "owner.pem");
+    PL_TRY(
+        pl_hsm_folder_app(out, &(struct pl_app_config){.owner_key = key, .no_tee = true}, h->dir));
+    return pl_process_harden();
+}
+
+bool tool_has_owner_key(const struct tool_home *h)
+{
+    char key[PATH_MAX];
+    tool_path(key, h, "owner.pem");
+    return tool_exists(key);
 }
 
 /* ---- anchor ---------------------------------------------------------------------------------- */
@@ -83,6 +99,8 @@ static int anchor(struct tool *t)
     struct tool_anchor_terms terms = {.k = (unsigned)tool_number(t, "k", 0),
                                       .min_serial = tool_number(t, "min-serial", 0)};
     struct tool_home h;
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t, "a team has a roster instead; use `pleiad team anchor`");
     if (tool_nth(t, "source", TOOL_SOURCES_MAX))
         return tool_usage(t, "at most %d times --source", (int)TOOL_SOURCES_MAX);
     for (; tool_nth(t, "source", (unsigned)terms.sources); terms.sources++)
@@ -151,6 +169,8 @@ static int show(struct tool *t)
     struct pl_anchor *a PL_CLEANUP(anchor_free) = NULL;
     const char *path = tool_text(t, "anchor"), *what = path ? path : tool_home_name(t);
     struct tool_home h;
+    if (!path && pl_team_is_folder(what))
+        return tool_not_for_team(t, "a team has a roster instead; use `pleiad team show`");
     pl_err e = tool_home(&h, t, false);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
@@ -159,6 +179,9 @@ static int show(struct tool *t)
         e = read_anchor(&a, app, &h, path);
     if (e != PL_OK)
         return tool_app_fail(t, app, what, e);
+    if (pl_anchor_vault_list(a) &&
+        pl_json_member(pl_span_str(pl_anchor_vault_list(a)), "rosters").n)
+        return tool_usage(t, "%s follows a team's roster; use `pleiad team show`", path);
     if (!pl_anchor_vault_list(a) && path)
         return tool_usage(t, "%s pins its vaults and follows no list", path);
     e = pl_anchor_vault_list(a) ? print_list(t, pl_anchor_vault_list(a)) : PL_FAIL(VAULT_LIST_NONE);
@@ -212,6 +235,9 @@ static int sign(struct tool *t)
         PL_VAULT_LIST_SPEC(.succession = succession,
                            .quorum = (unsigned)tool_number(t, "quorum", 0));
     struct tool_home h;
+    if (pl_team_is_folder(tool_home_name(t)))
+        return tool_not_for_team(t, "a team's roster lists its vaults; change them with `pleiad "
+                                    "constellation`, which also signs an adopted owner's list");
     const int64_t days = (int64_t)tool_number(t, "days", 0);
     spec.valid_s = tool_text(t, "days") && days == 0 ? -1 : days * DAY_S;
     pl_err e = tool_home(&h, t, false);

@@ -23,6 +23,9 @@ PL_CHECKED pl_err tool_keep_anchor(struct pl_app *app, const struct tool_home *h
 PL_CHECKED pl_err tool_update_list(struct pl_app *app, const struct tool_home *h,
                                    const struct pl_vault_list_spec *spec, unsigned deadline_ms,
                                    struct pl_report *report);
+/* The app of the folder's owner.pem, also after a team has adopted the folder. */
+PL_CHECKED pl_err tool_sole_owner(struct pl_app **out, const struct tool_home *h);
+bool tool_has_owner_key(const struct tool_home *h);
 /* Prints a line for each vault that failed. */
 void tool_report_failures(const struct tool *t, const struct pl_report *report);
 /* Copies the string member `name` of a JSON object; "" if it has none, or if it does not fit. */

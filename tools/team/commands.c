@@ -232,6 +232,19 @@ static int remove_(struct tool *t)
 
 static int set(struct tool *t) { return change_each(t, NULL); }
 
+static int enact(struct tool *t, struct tool_team *team, struct pl_approval *request,
+                 unsigned missing)
+{
+    size_t configs = 0;
+    const pl_err e = request ? tool_keep_configs(&configs, &team->h, request) : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, team->h.dir, e);
+    const int code = missing ? tool_team_ask(t, team, request) : tool_team_apply(t, team, request);
+    if (code < 0 && configs)
+        tool_note(t, "now give the vaults their configuration with `pleiad constellation resume`");
+    return code;
+}
+
 static int apply(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
@@ -248,7 +261,7 @@ static int apply(struct tool *t)
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);
     int code = tool_team_begin(t, &team);
     if (code < 0)
-        code = missing ? tool_team_ask(t, &team, request) : tool_team_apply(t, &team, request);
+        code = enact(t, &team, request, missing);
     return code >= 0 ? code : tool_team_print(t, &team, false);
 }
 

@@ -28,6 +28,11 @@ int tool_team_fail(const struct tool *t, const char *what, pl_err e)
     return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
 }
 
+int tool_not_for_team(struct tool *t, const char *instead)
+{
+    return tool_usage(t, "%s is a team's folder: %s", tool_home_name(t), instead);
+}
+
 int tool_team_begin(struct tool *t, struct tool_team *out)
 {
     struct tool_home h;

@@ -40,6 +40,12 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
 void tool_team_print_difference(const struct pl_approval *request); /* on standard error */
 
+/* Refuses a sole owner's command in a team's folder, and returns the exit code. */
+int tool_not_for_team(struct tool *t, const char *instead);
+/* Saves the configurations that come with a request, for `pleiad constellation resume`. */
+PL_CHECKED pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
+                                    const struct pl_approval *request);
+
 /* If the command's folder is a team's, pl_team_check(). */
 PL_CHECKED pl_err tool_team_check(const struct tool *t, struct pl_approval *request);
 

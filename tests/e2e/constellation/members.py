@@ -296,4 +296,5 @@ def test():
         remove(operator, members)
 
 
-play(test, end)
+if __name__ == "__main__":
+    play(test, end)

@@ -8,6 +8,8 @@ test('constellation_ratings', find_program('members.py'), args: '--ratings', dep
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
 test('constellation_long', find_program('members.py'), args: '--long', depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
+test('constellation_team', find_program('team.py'), depends: typed_programs,
+  suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('deployment_guide', find_program('guide.py'), depends: [pleiad, vaultd], suite: ['e2e', 'plain', 'long'],
   env: {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
   protocol: 'tap', timeout: 900)

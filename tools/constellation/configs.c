@@ -1,0 +1,85 @@
+/* A team's configurations. A roster names one by its root, so any source will do: the folder keeps
+ * those that it has seen in configs/ROOT.json, and each vault shows the one that it serves under.
+ */
+#include "platform/platform.h"
+#include "policy/config.h"
+#include "tools/constellation/constellation.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+static pl_err root_of(char out[static HEX_SIZE], struct pl_span document)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    uint8_t root[32];
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_config_root(c, root, pl_json_member(document, "config")));
+    pl_hex(out, PL_ARR(root));
+    return PL_OK;
+}
+
+static bool has_root(struct pl_span document, const char *root)
+{
+    char found[HEX_SIZE];
+    return root_of(found, document) == PL_OK && strcmp(found, root) == 0;
+}
+
+pl_err configs_keep(const struct tool_home *h, struct pl_span document)
+{
+    char path[PATH_MAX], root[HEX_SIZE];
+    PL_TRY(root_of(root, document));
+    tool_path(path, h, "configs");
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        return pl_file_err(errno);
+    tool_path(path, h, "configs/%s.json", root);
+    return pl_file_write(path, document, 0600, PL_FILE_REPLACE);
+}
+
+pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
+                         const struct pl_approval *request)
+{
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
+    const struct pl_bytes text = pl_approval_bytes(request);
+    struct pl_span config;
+    struct pl_json j;
+    pl_json_init(&j, pl_json_member(pl_span(text.p, text.n), "configs"));
+    *out_n = 0;
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &config); ++*out_n) {
+        document.n = 0;
+        pl_wr_str(&document, "{\"config\":");
+        pl_wr_bytes(&document, config);
+        pl_wr_str(&document, ",\"signatures\":[]}");
+        PL_TRY(pl_wr_end(&document));
+        PL_TRY(configs_keep(h, pl_wr_span(&document)));
+    }
+    return PL_OK;
+}
+
+static bool ask(struct pl_wr *out, const struct constellation *c, const struct member *m,
+                const char *root)
+{
+    char *json PL_CLEANUP(tool_text_free) = NULL;
+    if (!member_has_root(m, root) || pl_vault_read_config(c->app, m->endpoint, &json) != PL_OK ||
+        !has_root(pl_span_str(json), root))
+        return false;
+    pl_wr_free(out);
+    *out = pl_wr_heap(PL_CONFIG_BYTES);
+    pl_wr_str(out, json);
+    return pl_wr_end(out) == PL_OK;
+}
+
+bool configs_find(struct pl_wr *out, const struct constellation *c, const char *root)
+{
+    char path[PATH_MAX];
+    tool_path(path, &c->h, "configs/%s.json", root);
+    if (tool_exists(path) && tool_read(out, path, PL_CONFIG_BYTES) == PL_OK &&
+        has_root(pl_wr_span(out), root))
+        return true;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        if (ask(out, c, m, root))
+            return true;
+    return false;
+}

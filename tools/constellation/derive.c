@@ -1,0 +1,138 @@
+/* The record of a team's constellation. No desk stores one: it follows from the roster, from the
+ * configuration that the roster names, and from the evidence that the vaults show now. */
+#include "policy/config.h"
+#include "tools/constellation/constellation.h"
+
+#include <string.h>
+
+struct pl_span roster_member(const struct constellation *c, const char *name)
+{
+    const struct pl_bytes roster = pl_team_about(c->team.team)->roster;
+    return pl_json_member(pl_span(roster.p, roster.n), name);
+}
+
+static bool mentions(struct pl_span json, const char *text)
+{
+    return json.n && memmem(json.p, json.n, text, strlen(text));
+}
+
+static pl_err read_vaults(struct constellation *c)
+{
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, roster_member(c, "vaults"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        PL_REQUIRE(c->r.members < MEMBERS_MAX, JSON_LENGTH);
+        struct member *m = &c->r.member[c->r.members++];
+        char id[HEX_SIZE];
+        tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
+        tool_json_text(id, sizeof(id), item, "vault_id");
+        m->unseen = member_inspect(m, c->app);
+        if (m->unseen == PL_OK && strcmp(id, m->id) != 0)
+            m->unseen = PL_FAIL(VAULT_OTHER);
+        if (m->unseen != PL_OK)
+            *m->evidence = '\0';
+        memcpy(m->id, id, sizeof(id));
+        m->listed = true;
+        m->joins = member_has_root(m, NO_ROOT);
+        c->pending |= m->unseen == PL_OK && !member_has_root(m, c->r.root);
+    }
+    return pl_json_end(&j);
+}
+
+static pl_err read_statuses(struct constellation *c)
+{
+    struct pl_span profile;
+    struct pl_json j;
+    pl_json_init(&j, roster_member(c, "vault_profiles"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        PL_TRY(tcb_read(&c->r, pl_json_member(profile, "tcb")));
+    return PL_OK;
+}
+
+static pl_err read_settings(struct record *r, struct pl_span document)
+{
+    const struct pl_span config = pl_json_member(document, "config");
+    struct pl_span item;
+    struct pl_json j;
+    PL_TRY(record_set_config(r, document));
+    tool_json_text(r->name, sizeof(r->name), config, "name");
+    r->pin_witnesses = !pl_span_is(pl_json_member(config, "vault_witnesses"), "\"rotating\"");
+    pl_json_init(&j, pl_json_member(pl_json_member(config, "create"), "allow"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        PL_REQUIRE(r->creators < CREATORS_MAX, JSON_LENGTH);
+        tool_json_text(r->creator[r->creators], HEX_SIZE, item, "spki_sha256");
+        r->creators += *r->creator[r->creators] != '\0';
+    }
+    return PL_OK;
+}
+
+/* Adds the vault at a former witness's address, if it is retired and has not heard of it yet. */
+static void find_retiree(struct constellation *c, struct pl_span witness, struct pl_span retired)
+{
+    static const char scheme[] = "https://";
+    struct member *m = &c->r.member[c->r.members];
+    char url[160], log[512];
+    tool_json_text(url, sizeof(url), witness, "url");
+    tool_json_text(log, sizeof(log), witness, "log");
+    if (!*log || !mentions(retired, log) || strncmp(url, scheme, strlen(scheme)) != 0)
+        return;
+    const char *address = url + strlen(scheme);
+    *m = (struct member){.leaves = true, .retires = true};
+    snprintf(m->endpoint, sizeof(m->endpoint), "%.*s", (int)strcspn(address, "/"), address);
+    if (member_inspect(m, c->app) == PL_OK && mentions(pl_span_str(m->evidence), log) &&
+        member_has_root(m, c->r.replaces) && member_health(c, m).error == PL_OK) {
+        c->r.members++;
+        c->pending = true;
+    }
+}
+
+static void find_retirees(struct constellation *c)
+{
+    struct pl_wr before PL_CLEANUP(pl_wr_free) = {0};
+    const struct pl_span retired = record_setting(&c->r, "retired");
+    struct pl_span witness;
+    struct pl_json j;
+    if (retired.n <= strlen("[]") || !configs_find(&before, c, c->r.replaces))
+        return;
+    const struct pl_span config = pl_json_member(pl_wr_span(&before), "config");
+    pl_json_init(&j, pl_json_member(pl_json_member(config, "witnesses"), "list"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &witness);)
+        if (c->r.members < 2 * MEMBERS_MAX)
+            find_retiree(c, witness, retired);
+}
+
+pl_err derive_record(struct constellation *c)
+{
+    struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
+    const struct pl_bytes roster = pl_team_about(c->team.team)->roster;
+    snprintf(c->r.name, sizeof(c->r.name), "production");
+    tool_json_text(c->r.root, sizeof(c->r.root), pl_span(roster.p, roster.n), "config");
+    PL_TRY(read_vaults(c));
+    PL_TRY(read_statuses(c));
+    c->lacks_config = *c->r.root && !configs_find(&config, c, c->r.root);
+    if (!*c->r.root || c->lacks_config)
+        return PL_OK;
+    PL_TRY(read_settings(&c->r, pl_wr_span(&config)));
+    find_retirees(c);
+    return PL_OK;
+}
+
+/* The roster's profiles accept the previous configuration until the change is over. */
+pl_err derive_from_previous(struct constellation *c)
+{
+    struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
+    char root[HEX_SIZE] = "";
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        PL_TRY(m->unseen);
+        if (!m->joins)
+            tool_json_text(root, sizeof(root), pl_span_str(m->evidence), "config_root");
+    }
+    if (*root) {
+        PL_REQUIRE(mentions(roster_member(c, "vault_profiles"), root) &&
+                       configs_find(&config, c, root),
+                   CONFIG_OTHER);
+        PL_TRY(read_settings(&c->r, pl_wr_span(&config)));
+    }
+    return PL_OK;
+}

@@ -1,0 +1,198 @@
+/* Carrying out a change for a team. One roster decides it: it lists the vaults that stay, names
+ * their next configuration, and accepts that one and the previous. Anybody can do the rest:
+ *
+ *  1. Deliver the configuration, and wait until all vaults serve under it.
+ *  2. Retire the vaults that leave.
+ *
+ * A closing roster then accepts only the new configuration. If this desk cannot sign it alone, it
+ * is left to the next change of the vaults. */
+#include "policy/config.h"
+#include "tools/constellation/constellation.h"
+
+#include <string.h>
+
+enum { SUCCESSIONS_MAX = 192 };
+
+struct listing {
+    struct pl_place place[PL_VAULTS_MAX];
+    struct pl_succession succession[SUCCESSIONS_MAX];
+    struct profiles profiles;
+    struct pl_vault_list_spec spec;
+};
+
+static void listing_free(struct listing *l) { profiles_free(&l->profiles); }
+
+static pl_err add_succession(struct listing *l, const char *from, const char *to)
+{
+    PL_REQUIRE(l->spec.successions < SUCCESSIONS_MAX, JSON_LENGTH);
+    struct pl_succession *s = &l->succession[l->spec.successions++];
+    PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(from)));
+    return pl_unhex(s->to, PL_ID_BYTES, pl_span_str(to));
+}
+
+/* The vaults that stay, with the profiles that are in l->profiles. */
+static pl_err list_vaults(struct listing *l, const struct record *r)
+{
+    l->spec =
+        PL_VAULT_LIST_SPEC(.place = l->place, .succession = l->succession,
+                           .vault_profile = l->profiles.text, .vault_profiles = l->profiles.n);
+    for (const struct member *m = r->member; m < r->member + r->members; m++) {
+        if (m->leaves)
+            continue;
+        struct pl_place *p = &l->place[l->spec.places++];
+        PL_TRY(pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(m->id)));
+        memcpy(p->endpoint, m->endpoint, sizeof(m->endpoint));
+    }
+    return PL_OK;
+}
+
+/* ---- Proposing ------------------------------------------------------------------------------- */
+
+int roster_check(const struct constellation *c)
+{
+    if (roster_member(c, "adopted").n && !*c->r.root)
+        return tool_fail_with(c->t, c->h.dir, PL_FAIL(TEAM_FOLDER),
+                              "the adoption is unfinished; repeat `pleiad team init --adopt`");
+    if (c->lacks_config)
+        return tool_fail_with(
+            c->t, c->h.dir, PL_FAIL(CONSTELLATION_PENDING),
+            "neither this folder nor a vault that answers has the configuration %.16s, which the "
+            "roster names. Run `pleiad team apply` here with the signed request, or resume at the "
+            "desk that made it; if both are lost, `resume --force` makes another",
+            c->r.root);
+    if (strcmp(c->r.name, "development") == 0 && !record_setting(&c->r, "retired").n)
+        return tool_usage(c->t, "the team has development vaults; change them with pleiad dev up");
+    return -1;
+}
+
+/* The new profiles are drafted from evidence, which must not bring in a build unasked. */
+static int check_builds(const struct constellation *c)
+{
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        if (m->leaves || !m->listed)
+            continue;
+        if (m->unseen != PL_OK)
+            return member_must_answer(c, m, m->unseen);
+        if (!profiles_accept(roster_member(c, "vault_profiles"), m))
+            return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),
+                                  "the roster does not accept the build that it runs now; "
+                                  "remove or replace this vault");
+    }
+    return -1;
+}
+
+static pl_err draft(struct constellation *c)
+{
+    struct listing l PL_CLEANUP(listing_free) = {0};
+    struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec);
+    PL_TRY(profiles_draft(&l.profiles, &c->r, c->pending));
+    PL_TRY(list_vaults(&l, &c->r));
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);
+    if (c->pending) {
+        change.config = (struct pl_bytes){c->r.config.p, c->r.config.n};
+        PL_TRY(configs_keep(&c->h, pl_wr_span(&c->r.config)));
+    }
+    if (c->pending && configs_find(&previous, c, c->r.replaces)) {
+        change.replaced_config = (struct pl_bytes){previous.p, previous.n};
+        PL_TRY(configs_keep(&c->h, pl_wr_span(&previous)));
+    }
+    return pl_team_change(c->team.team, &change);
+}
+
+int roster_propose(struct constellation *c)
+{
+    const int code = check_builds(c);
+    if (code >= 0)
+        return code;
+    const pl_err e = draft(c);
+    return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_team_fail(c->t, "roster", e);
+}
+
+/* ---- The list of an adopted owner ------------------------------------------------------------ */
+
+static pl_err list_successions(struct listing *l, struct constellation *c)
+{
+    char from[HEX_SIZE], to[HEX_SIZE];
+    struct pl_span item;
+    struct pl_json j;
+    pl_json_init(&j, roster_member(c, "successors"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        tool_json_text(from, sizeof(from), item, "from");
+        tool_json_text(to, sizeof(to), item, "to");
+        const struct member *old = record_find(&c->r, from);
+        PL_TRY(!old || old->leaves ? add_succession(l, from, to) : PL_OK);
+    }
+    return PL_OK;
+}
+
+/* Anchors from before the adoption follow this list instead of the roster. */
+static pl_err update_owners_list(struct constellation *c, bool transition)
+{
+    struct listing l PL_CLEANUP(listing_free) = {0};
+    struct pl_app *owner PL_CLEANUP(tool_app_close) = NULL;
+    if (!roster_member(c, "adopted").n || !tool_has_owner_key(&c->h))
+        return PL_OK;
+    PL_TRY(profiles_copy(&l.profiles, roster_member(c, "vault_profiles"),
+                         transition ? NULL : c->r.root));
+    PL_TRY(list_vaults(&l, &c->r));
+    PL_TRY(list_successions(&l, c));
+    PL_TRY(tool_sole_owner(&owner, &c->h));
+    const pl_err e = tool_update_list(owner, &c->h, &l.spec, 0, NULL);
+    return transition && pl_err_code(e) == PL_E_VAULT_LIST_UNCONFIRMED ? PL_OK : e;
+}
+
+/* ---- Finishing ------------------------------------------------------------------------------- */
+
+static pl_err draft_closing(struct constellation *c)
+{
+    struct listing l PL_CLEANUP(listing_free) = {0};
+    PL_TRY(profiles_copy(&l.profiles, roster_member(c, "vault_profiles"), c->r.root));
+    PL_TRY(list_vaults(&l, &c->r));
+    return pl_team_change(c->team.team, &PL_TEAM_CHANGE(.vaults = &l.spec));
+}
+
+static int close_change(struct constellation *c)
+{
+    const struct pl_span profiles = roster_member(c, "vault_profiles");
+    const unsigned quorum = pl_team_about(c->team.team)->quorum;
+    if (strcmp(c->r.replaces, NO_ROOT) == 0 ||
+        !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
+        return -1;
+    pl_err e = draft_closing(c);
+    if (e == PL_OK && tool_takes(c->t, "close") && tool_flag(c->t, "close"))
+        return tool_team_commit(c->t, &c->team);
+    if (e == PL_OK)
+        e = quorum == 1 || tool_nth(c->t, "sign-with", quorum - 2)
+                ? tool_team_commit_now(c->t, &c->team)
+                : PL_FAIL(ROSTER_QUORUM);
+    if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
+        return e == PL_OK ? -1 : tool_team_fail(c->t, "roster", e);
+    tool_note(c->t, "the roster accepts the previous configuration too, until the vaults next "
+                    "change or the quorum signs `pleiad constellation resume --close`");
+    return -1;
+}
+
+int roster_apply(struct constellation *c)
+{
+    const bool changes = c->pending;
+    /* A vault adopts only the configuration that its own roster names. One that does not get the
+     * roster is reported below. */
+    (void)!pl_team_apply(c->team.team, NULL, NULL);
+    pl_err e = changes ? update_owners_list(c, true) : PL_OK;
+    const int code = e == PL_OK ? converge(c) : tool_fail(c->t, "the owner's vault list", e);
+    if (code >= 0)
+        return code;
+    retire(c);
+    record_settle(&c->r);
+    c->pending = false;
+    e = update_owners_list(c, false);
+    if (e != PL_OK)
+        return tool_fail(c->t, "the owner's vault list", e);
+    if (changes && roster_member(c, "adopted").n && !tool_has_owner_key(&c->h))
+        tool_note(c->t, "if an application still has an anchor from before the adoption, run "
+                        "`pleiad constellation resume` now in the folder that has owner.pem");
+    e = tool_keep_anchor(c->app, &c->h);
+    return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
+}
