@@ -655,3 +655,19 @@ pl_err tool_config_make(const struct tool *t, const struct tool_home *h, struct 
     pl_crypto_free(m.c);
     return e;
 }
+
+pl_err tool_config_for_team(const struct tool *t, const struct tool_home *h,
+                            struct pl_span previous, struct pl_wr *out,
+                            char out_failed[static PATH_MAX])
+{
+    static struct tool_witnesses unchanged;
+    uint8_t id[PL_ID_BYTES], operator_id[32];
+    char hex[65], change[128];
+    bool freezes = false;
+    PL_TRY(tool_team_identify(id, operator_id, h));
+    pl_hex(hex, PL_ARR(id));
+    snprintf(change, sizeof(change), "{\"authority\":{\"team\":\"%s\"}}", hex);
+    const struct tool_config_files files = {
+        .previous = previous, .defaults = pl_span_str(change), .out_freezes = &freezes};
+    return tool_config_make(t, h, &unchanged, &files, out, out_failed);
+}

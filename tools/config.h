@@ -49,6 +49,11 @@ PL_CHECKED pl_err tool_config_make(const struct tool *t, const struct tool_home 
                                    struct tool_witnesses *ws, const struct tool_config_files *files,
                                    struct pl_wr *out, char out_failed[static PATH_MAX]);
 
+/* The configuration with which the operator's key makes the folder's team the authority. */
+PL_CHECKED pl_err tool_config_for_team(const struct tool *t, const struct tool_home *h,
+                                       struct pl_span previous, struct pl_wr *out,
+                                       char out_failed[static PATH_MAX]);
+
 /* What a vault's first start is told, in hex: who signs this configuration, a file; NULL: the
  * operator.pem of this home, made when there is none. out_failed: what an error is about. */
 PL_CHECKED pl_err tool_operator(char out[static 65], const struct tool_home *h, const char *config,

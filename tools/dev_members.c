@@ -254,7 +254,9 @@ pl_err tool_dev_sign_list(struct dev *d, bool final)
     struct pl_succession succession[TOOL_DEV_VAULTS_MAX];
     struct pl_vault_list_spec spec = PL_VAULT_LIST_SPEC(.succession = succession);
     PL_TRY(final ? add_successions(succession, &spec.successions, d) : PL_OK);
-    pl_err e = tool_caller(&app, &d->h, true, (struct pl_app_config){0});
+    if (d->team && !tool_has_owner_key(&d->h)) /* only an adopted owner has a list */
+        return PL_OK;
+    pl_err e = tool_sole_owner(&app, &d->h);
     if (e == PL_OK)
         e = tool_keep_anchor(app, &d->h);
     if (e == PL_OK)

@@ -386,8 +386,8 @@ static pl_err next_config(struct dev *d, const char *path, const struct pl_confi
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
     /* Applications accept the new configuration before they can meet it. */
     PL_TRY(profiles_for(d, pl_wr_span(&text), true));
-    PL_TRY(d->team ? tool_dev_sign_roster(d, false, pl_wr_span(&text), old->text)
-                   : tool_dev_sign_list(d, false));
+    PL_TRY(d->team ? tool_dev_sign_roster(d, false, pl_wr_span(&text), old->text) : PL_OK);
+    PL_TRY(tool_dev_sign_list(d, false));
     memset(d->unconfigured, 0, sizeof(d->unconfigured));
     for (unsigned i = 1; i <= d->n; i++)
         if (!d->dropped[i])
@@ -513,6 +513,26 @@ static pl_err start_for_roster(struct dev *d)
     return PL_OK;
 }
 
+/* The vaults of an adopted folder restart under a configuration that names the team. */
+static pl_err hand_to_team(struct dev *d)
+{
+    struct pl_wr old PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
+    char path[PATH_MAX];
+    unsigned stopped = 0;
+    tool_path(path, &d->h, "config.json");
+    if (!d->team || !tool_exists(path))
+        return PL_OK;
+    PL_TRY(tool_dev_about(d, path, tool_read(&old, path, PL_CONFIG_BYTES)));
+    const struct pl_span config = pl_json_member(pl_wr_span(&old), "config");
+    if (pl_json_member(pl_json_member(config, "authority"), "team").n)
+        return PL_OK;
+    PL_TRY(tool_config_for_team(d->t, &d->h, pl_wr_span(&old), &next, d->failed));
+    for (unsigned i = 1; i <= d->n; i++)
+        PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
+    return tool_dev_about(d, path, pl_file_write(path, pl_wr_span(&next), 0600, PL_FILE_REPLACE));
+}
+
 static pl_err sign_roster(struct dev *d, bool final)
 {
     char path[PATH_MAX];
@@ -554,6 +574,7 @@ static pl_err start_all(struct dev *d)
             PL_TRY(machine(d, i));
     }
     PL_TRY(registry(d));
+    PL_TRY(hand_to_team(d));
     PL_TRY(d->team ? start_for_roster(d) : PL_OK);
     const bool vaults_change =
         d->members_change || memchr(d->unconfigured, true, sizeof(d->unconfigured));
@@ -563,7 +584,8 @@ static pl_err start_all(struct dev *d)
     PL_TRY(tool_dev_members_write(d));
     PL_TRY(all_listed(d));
     PL_TRY(profiles(d));
-    PL_TRY(d->team ? sign_roster(d, true) : tool_dev_sign_list(d, true));
+    PL_TRY(d->team ? sign_roster(d, true) : PL_OK);
+    PL_TRY(tool_dev_sign_list(d, true));
     if (d->team && vaults_change)
         tool_team_fill_vaults(d->t, &d->h);
     return tool_dev_stop_dropped(d);

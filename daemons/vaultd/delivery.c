@@ -99,16 +99,31 @@ static pl_err read_list(struct list *out, struct pl_crypto *c, struct pl_span ca
     return pl_api_read_vault_list(&out->m, &in);
 }
 
-/* The caller must be the list's owner at this vault, and be allowed to create keys here. */
-static pl_err check_caller(const struct vaultd *vd, const struct pl_peer *peer,
-                           const struct pl_api_vault_list *m)
+static bool is_adopted(struct worker *w, const uint8_t owner[static 32])
 {
+    uint8_t digest[32];
+    pthread_mutex_lock(&w->vd->mutex);
+    const struct pl_roster *r = pl_chain_head(pl_vault_rosters(w->vd->vault));
+    const bool known =
+        r && r->m.has_adopted && pl_sha256_one(w->env.crypto, digest, r->m.adopted) == PL_OK;
+    pthread_mutex_unlock(&w->vd->mutex);
+    return known && memcmp(digest, owner, sizeof(digest)) == 0;
+}
+
+/* The caller must be the list's owner at this vault. That owner must be allowed to create keys
+ * here, or have been adopted by the vault's team. */
+static pl_err check_caller(struct worker *w, const struct pl_peer *peer, const struct list *list)
+{
+    const struct vaultd *vd = w->vd;
+    const struct pl_api_vault_list *m = &list->m;
     bool is_owner = false;
     for (size_t i = 0; i < m->vaults.n; i++)
         is_owner |= memcmp(m->vaults.v[i].vault_id, vd->self.vault_id, 32) == 0 &&
                     memcmp(m->vaults.v[i].owner, peer->spki_sha256, 32) == 0;
     PL_REQUIRE(peer->has_key && is_owner && vd->config, DENIED);
-    PL_REQUIRE(vd->config->anyone || pl_config_lists(vd->config, peer->spki_sha256), DENIED);
+    PL_REQUIRE(vd->config->anyone || pl_config_lists(vd->config, peer->spki_sha256) ||
+                   is_adopted(w, list->signer_sha256),
+               DENIED);
     return PL_OK;
 }
 
@@ -145,7 +160,7 @@ static pl_err put_list(struct pl_conn *c, const char *path, const uint8_t owner[
     struct list list PL_CLEANUP(list_free) = {0};
     PL_TRY(read_list(&list, w->env.crypto, body));
     PL_REQUIRE(memcmp(list.signer_sha256, owner, 32) == 0, VAULT_LIST_FORM);
-    PL_TRY(check_caller(w->vd, &client->peer, &list.m));
+    PL_TRY(check_caller(w, &client->peer, &list));
     PL_TRY(check_newer(w, path, list.m.serial, body));
     return pl_file_write(path, body, 0600, PL_FILE_REPLACE);
 }

@@ -135,7 +135,8 @@ int converge(struct constellation *c)
 {
     pl_err why[2 * MEMBERS_MAX];
     const size_t n = c->r.members;
-    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)tool_number(c->t, "wait", WAIT_S);
+    const uint64_t wait_s = tool_takes(c->t, "wait") ? tool_number(c->t, "wait", WAIT_S) : WAIT_S;
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
     size_t failed = 0;
     for (size_t i = 0; i < n; i++)
         why[i] = c->r.member[i].leaves || c->r.member[i].skipped ? PL_OK : PL_FAIL(NET_DEADLINE);

@@ -35,7 +35,7 @@ struct member {
     bool skipped;             /* this command does not wait for it; never stored */
     /* Only for a team: */
     bool listed;   /* in the roster */
-    pl_err unseen; /* why `evidence` is empty */
+    pl_err unseen; /* why `evidence` is empty; 0 if it is not */
 };
 
 struct record {
@@ -70,6 +70,8 @@ struct constellation {
 
 /* Locks the folder and reads the pending change, or else the record. Close *out in any case. */
 int constellation_open(struct constellation **out, struct tool *t);
+/* The same with the sole owner's record, in a folder that a team is adopting. */
+int constellation_open_record(struct constellation **out, struct tool *t);
 void constellation_close(struct constellation **c);
 PL_CHECKED pl_err record_write(const struct record *r, const struct tool_home *h, const char *file);
 PL_CHECKED pl_err record_set_config(struct record *r, struct pl_span config);

@@ -27,15 +27,17 @@ static pl_err read_vaults(struct constellation *c)
         char id[HEX_SIZE];
         tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
         tool_json_text(id, sizeof(id), item, "vault_id");
-        m->unseen = member_inspect(m, c->app);
-        if (m->unseen == PL_OK && strcmp(id, m->id) != 0)
-            m->unseen = PL_FAIL(VAULT_OTHER);
-        if (m->unseen != PL_OK)
+        pl_err e = member_inspect(m, c->app);
+        if (e == PL_OK && strcmp(id, m->id) != 0)
+            e = PL_FAIL(VAULT_OTHER);
+        if (e != PL_OK) {
+            m->unseen = e;
             *m->evidence = '\0';
+        }
         memcpy(m->id, id, sizeof(id));
         m->listed = true;
         m->joins = member_has_root(m, NO_ROOT);
-        c->pending |= m->unseen == PL_OK && !member_has_root(m, c->r.root);
+        c->pending |= !m->unseen && !member_has_root(m, c->r.root);
     }
     return pl_json_end(&j);
 }
@@ -124,7 +126,8 @@ pl_err derive_from_previous(struct constellation *c)
     struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
     char root[HEX_SIZE] = "";
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        PL_TRY(m->unseen);
+        if (m->unseen)
+            return m->unseen;
         if (!m->joins)
             tool_json_text(root, sizeof(root), pl_span_str(m->evidence), "config_root");
     }

@@ -68,9 +68,9 @@ static int add_known(struct constellation *c, struct member *known, const struct
     tool_note(c->t, "vault %.8s has moved from %s to %s", known->id, known->endpoint,
               seen->endpoint);
     memcpy(known->endpoint, seen->endpoint, sizeof(known->endpoint));
-    if (known->unseen != PL_OK)
+    if (known->unseen)
         memcpy(known->evidence, seen->evidence, sizeof(known->evidence));
-    known->unseen = PL_OK;
+    known->unseen = 0;
     c->pending = true;
     return -1;
 }
@@ -159,7 +159,7 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     if (successor && (!next || next == m))
         return refuse(c, successor, "a successor must be another vault of this constellation");
     m->leaves = true;
-    m->retires = m->unseen == PL_OK && member_health(c, m).error == PL_OK;
+    m->retires = !m->unseen && member_health(c, m).error == PL_OK;
     snprintf(m->successor, sizeof(m->successor), "%s", next ? next->id : "");
     c->pending = true;
     return -1;
@@ -256,7 +256,7 @@ static int check_member(struct constellation *c, const struct member *m)
     if (m->joins)
         return -1;
     const struct health h = member_health(c, m);
-    if (h.error != PL_OK || m->unseen != PL_OK)
+    if (h.error != PL_OK || m->unseen)
         return member_must_answer(c, m, h.error != PL_OK ? h.error : m->unseen);
     if (strcmp(h.root, c->r.root) != 0)
         return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONSTELLATION_PENDING),
@@ -372,7 +372,7 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     struct pl_jw j = pl_jw(out);
     for (size_t i = 0; i < r->members; i++) {
         const struct member *m = &r->member[i];
-        if (m->unseen != PL_OK)
+        if (m->unseen)
             continue; /* it leaves */
         PL_TRY(tool_witness_of(&d->all[i], m->endpoint, pl_span_str(m->evidence)));
         if (!m->leaves)
@@ -403,10 +403,11 @@ static bool settings_are_in(struct pl_span document, struct pl_span other)
     struct pl_span key, value;
     struct pl_json j;
     pl_json_init(&j, pl_json_member(document, "config"));
-    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
         snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
         const bool exempt =
             pl_span_is(key, "serial") || pl_span_is(key, "replaces") || pl_span_is(key, "retired");
+        pl_json_raw(&j, &value);
         if (!exempt && !pl_span_eq(value, pl_json_member(pl_json_member(other, "config"), name)))
             return false;
     }

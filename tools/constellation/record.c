@@ -125,10 +125,9 @@ static int refuse_team_options(struct tool *t)
     return -1;
 }
 
-int constellation_open(struct constellation **out, struct tool *t)
+static int open_as(struct constellation **out, struct tool *t, bool of_team)
 {
     char path[PATH_MAX];
-    const bool of_team = pl_team_is_folder(tool_home_name(t));
     struct constellation *c = *out = calloc(1, sizeof(*c));
     if (!c)
         return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
@@ -146,6 +145,16 @@ int constellation_open(struct constellation **out, struct tool *t)
         return tool_fail(t, tool_home_name(t), e);
     const int code = of_team ? open_for_team(c) : refuse_team_options(t);
     return of_team || code >= 0 ? code : open_for_owner(c);
+}
+
+int constellation_open(struct constellation **out, struct tool *t)
+{
+    return open_as(out, t, pl_team_is_folder(tool_home_name(t)));
+}
+
+int constellation_open_record(struct constellation **out, struct tool *t)
+{
+    return open_as(out, t, false);
 }
 
 void constellation_close(struct constellation **c)

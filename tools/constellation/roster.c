@@ -11,11 +11,9 @@
 
 #include <string.h>
 
-enum { SUCCESSIONS_MAX = 192 };
-
 struct listing {
     struct pl_place place[PL_VAULTS_MAX];
-    struct pl_succession succession[SUCCESSIONS_MAX];
+    struct pl_succession succession[TOOL_SUCCESSIONS_MAX];
     struct profiles profiles;
     struct pl_vault_list_spec spec;
 };
@@ -24,7 +22,7 @@ static void listing_free(struct listing *l) { profiles_free(&l->profiles); }
 
 static pl_err add_succession(struct listing *l, const char *from, const char *to)
 {
-    PL_REQUIRE(l->spec.successions < SUCCESSIONS_MAX, JSON_LENGTH);
+    PL_REQUIRE(l->spec.successions < TOOL_SUCCESSIONS_MAX, JSON_LENGTH);
     struct pl_succession *s = &l->succession[l->spec.successions++];
     PL_TRY(pl_unhex(s->from, PL_ID_BYTES, pl_span_str(from)));
     return pl_unhex(s->to, PL_ID_BYTES, pl_span_str(to));
@@ -71,7 +69,7 @@ static int check_builds(const struct constellation *c)
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         if (m->leaves || !m->listed)
             continue;
-        if (m->unseen != PL_OK)
+        if (m->unseen)
             return member_must_answer(c, m, m->unseen);
         if (!profiles_accept(roster_member(c, "vault_profiles"), m))
             return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),

@@ -44,6 +44,27 @@ bool tool_has_owner_key(const struct tool_home *h)
     return tool_exists(key);
 }
 
+pl_err tool_listed_successions(struct pl_succession out[static TOOL_SUCCESSIONS_MAX], size_t *out_n,
+                               const struct tool_home *h)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX], from[65], to[65];
+    struct pl_span item;
+    struct pl_json j;
+    *out_n = 0;
+    tool_path(path, h, "vault-list.json");
+    PL_TRY(tool_exists(path) ? tool_read(&text, path, FILE_MAX) : PL_OK);
+    pl_json_init(&j, pl_json_member(pl_json_member(pl_wr_span(&text), "statement"), "successors"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item); ++*out_n) {
+        PL_REQUIRE(*out_n < TOOL_SUCCESSIONS_MAX, VAULT_LIST_FORM);
+        tool_json_text(from, sizeof(from), item, "from");
+        tool_json_text(to, sizeof(to), item, "to");
+        PL_TRY(pl_unhex(out[*out_n].from, PL_ID_BYTES, pl_span_str(from)));
+        PL_TRY(pl_unhex(out[*out_n].to, PL_ID_BYTES, pl_span_str(to)));
+    }
+    return PL_OK;
+}
+
 /* ---- anchor ---------------------------------------------------------------------------------- */
 
 static pl_err read_owner(uint8_t spki[static PL_SPKI_MAX], size_t *out_n, const struct tool_home *h)

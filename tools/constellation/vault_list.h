@@ -5,7 +5,7 @@
 #include "pleiad/vault_list.h"
 #include "tools/client.h"
 
-enum { TOOL_SOURCES_MAX = 16 };
+enum { TOOL_SOURCES_MAX = 16, TOOL_SUCCESSIONS_MAX = 192 };
 
 struct tool_anchor_terms {
     const char *source[TOOL_SOURCES_MAX]; /* none: the addresses of the folder's vaults */
@@ -23,6 +23,9 @@ PL_CHECKED pl_err tool_keep_anchor(struct pl_app *app, const struct tool_home *h
 PL_CHECKED pl_err tool_update_list(struct pl_app *app, const struct tool_home *h,
                                    const struct pl_vault_list_spec *spec, unsigned deadline_ms,
                                    struct pl_report *report);
+/* The successions in the folder's vault-list.json, if there is one. */
+PL_CHECKED pl_err tool_listed_successions(struct pl_succession out[static TOOL_SUCCESSIONS_MAX],
+                                          size_t *out_n, const struct tool_home *h);
 /* The app of the folder's owner.pem, also after a team has adopted the folder. */
 PL_CHECKED pl_err tool_sole_owner(struct pl_app **out, const struct tool_home *h);
 bool tool_has_owner_key(const struct tool_home *h);

@@ -45,6 +45,11 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
         tool_each_set(e, key, TOOL_KEY_SKIPPED, "deleted");
 }
 
+void tool_each_init(struct tool_each *e, struct tool *t)
+{
+    *e = (struct tool_each){.t = t, .use = {.give_up = is_down, .give_up_arg = e}};
+}
+
 int tool_each_begin(struct tool_each *e, struct tool *t)
 {
     const char *identity = tool_text(t, "identity");
@@ -72,15 +77,21 @@ static int add_named(struct tool_each *e)
 
 int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity)
 {
-    *e = (struct tool_each){.t = t,
-                            .use = {.give_up = is_down, .give_up_arg = e, .own_approvals = true}};
+    tool_each_init(e, t);
+    e->use.own_approvals = true;
     const int code = tool_use_connect(t, &e->use, as_owner, identity);
     if (code >= 0)
         return code;
     if (!tool_flag(t, "all"))
         return add_named(e);
+    return tool_each_list(e, (unsigned)tool_number(t, "deadline", 0));
+}
+
+int tool_each_list(struct tool_each *e, unsigned deadline_ms)
+{
+    struct tool *t = e->t;
     const pl_err failed =
-        pl_hsm_inventory(&e->health, e->use.hsm, (unsigned)tool_number(t, "deadline", REQUEST_MS));
+        pl_hsm_inventory(&e->health, e->use.hsm, deadline_ms ? deadline_ms : REQUEST_MS);
     if (failed != PL_OK)
         return tool_use_fail(t, tool_home_name(t), failed);
     e->key = calloc(pl_health_keys(e->health) + 1, sizeof(*e->key));

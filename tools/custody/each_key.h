@@ -44,6 +44,9 @@ int tool_each_begin(struct tool_each *e, struct tool *t);
 /* The same for a command that takes --key, perhaps several times, as well as --all. The keys then
  * stay in the order given. */
 int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity);
+/* The same in two steps, between which the caller opens e->use.hsm. */
+void tool_each_init(struct tool_each *e, struct tool *t);
+int tool_each_list(struct tool_each *e, unsigned deadline_ms); /* 0: the default */
 void tool_each_end(struct tool_each *e);
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
 

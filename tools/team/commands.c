@@ -2,7 +2,7 @@
 #include "platform/platform.h"
 #include "tools/console/send.h"
 #include "tools/input/input.h"
-#include "tools/team/team.h"
+#include "tools/team/adopt.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +25,7 @@ static bool has_file(const struct tool_home *h, const char *name)
 static int init(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_spec spec =
         PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
                      .member = t->args[0], .key = {spki, 0},
@@ -34,15 +34,23 @@ static int init(struct tool *t)
     pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    if (pl_team_is_folder(h.dir) || has_file(&h, "owner.pem"))
-        return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s already",
-                              pl_team_is_folder(h.dir) ? "a team" : "a sole owner");
-    int code = tool_member_key(t, &h, spki, &spec.key.n);
+    const bool adopts = tool_flag(t, "adopt"), exists = pl_team_is_folder(h.dir);
+    if (adopts && exists)
+        return adopt(t, &h);
+    if (exists || (!adopts && has_file(&h, "owner.pem")))
+        return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
+                              exists ? "a team already"
+                                     : "a sole owner, whose vaults and keys --adopt takes over");
+    int code = adopts ? adopt_prepare(t, &h, &spec, owner) : -1;
+    if (code < 0)
+        code = tool_member_key(t, &h, spki, &spec.key.n);
     if (code >= 0)
         return code;
     e = pl_team_create(h.dir, &spec);
     if (e != PL_OK)
         return tool_team_fail(t, h.dir, e);
+    if (adopts)
+        return adopt(t, &h);
     code = tool_team_begin(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, true);
 }
@@ -288,6 +296,9 @@ static int apply(struct tool *t)
 
 static const struct tool_opt init_opts[] = {
     {.name = "name", .arg = TOOL_TEXT, .meta = "TEAM", .help = "the team's name (default: team)"},
+    {.name = "adopt",
+     .arg = TOOL_FLAG,
+     .help = "take over this sole owner's folder, with its vaults and keys; repeat it to resume"},
     REPLICAS_OPT,
     TOOL_MEMBER_KEY_OPT,
     TOOL_NO_PASSPHRASE_OPT,

@@ -1,1 +1,1 @@
-tool_sources += files('commands.c', 'records.c', 'session.c', 'show.c')
+tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'records.c', 'session.c', 'show.c')

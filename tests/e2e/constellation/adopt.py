@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""`pleiad team init --adopt`: a sole owner's hosts, and the development folder that release 49fe2ed wrote."""
+import json
+import os
+import subprocess
+
+from members import SECRET, SIMD, Host, c, changes, end, usable
+from scene import ok, play, until
+
+ADOPT = ["team", "init", "ann", "--adopt", "--no-passphrase", "--json"]
+
+
+def outcomes(done):
+    return {row["key"]: row["outcome"] for row in json.loads(done.stdout or "[]")}
+
+
+def policy(name):
+    return c.json("policy", "show", "--key", name)[0]["policy"]
+
+
+def key_of(person):
+    return {"kind": "key", "spki_sha256": c.json("identity", "new", "--out", person + ".pem")["spki_sha256"]}
+
+
+def signs(key, *options):
+    return c.run("sign", "--key", key, *options, "message").returncode == 0
+
+
+def make_keys():
+    c.write("message", b"release 1.0")
+    c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
+    c.must("key", "create", "--type", "ed25519", "--name", "plain")
+    shared = policy("plain")
+    shared["principals"].update(clients={"ci": key_of("ci")}, managers={"mia": key_of("mia")})
+    shared["operations"] += [
+        {"id": "ci", "to": ["clients/*"], "allow": ["sign", "describe"]},
+        {"id": "gated", "to": ["clients/ci"], "allow": ["rotate"],
+         "when": {"approvals": {"of": ["managers/*"], "at_least": 1, "fresh_for": "15m"}}}]
+    fixed = policy("plain")
+    del fixed["mutability"]["principals.owner"]
+    for name, document in ("shared", shared), ("fixed", fixed):
+        c.write("policy.json", json.dumps(document).encode())
+        c.must("key", "create", "--type", "ed25519", "--name", name, "--policy", "policy.json")
+
+
+def old_application():
+    """It has the anchor and the descriptor from before the adoption, and nothing else."""
+    return signs("shared.key", "--dir", "app", "--anchor", "old-anchor.json", "--identity", "ci.pem")
+
+
+def set_up():
+    operator = c.json("constellation", "init", "--replicas", "2")["operator"]
+    done = c.run(*ADOPT)
+    ok("a folder without vaults is not adopted", done.returncode == 2 and b"cannot be" in done.stderr, done.stderr)
+    subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
+    four = [Host(operator) for _ in range(4)]
+    c.must("constellation", "add", *[h.address for h in four], "--yes")
+    make_keys()
+    os.mkdir(c.path("app"), 0o700)
+    os.symlink(c.path("home", "authority"), c.path("app", "authority"))
+    c.write("old-anchor.json", c.read("home/anchor.json"))
+    c.write("shared.key", c.read("home/keys/shared.key"))
+    ok("a team is not founded there without --adopt", b"--adopt" in c.run("team", "init", "ann").stderr)
+    four[3].stop()
+    done = c.run(*ADOPT)
+    ok("a vault that is down stops the adoption before it begins",
+       b"must serve" in done.stderr and not os.path.exists(c.path("home", "team.json")), done.stderr)
+    four[3].revive()
+    until(lambda: c.run("constellation", "status").returncode == 0)
+    return four
+
+
+def adopt(four):
+    four[0].restarts = False
+    with subprocess.Popen([c.pleiad, *ADOPT], env=c.env, cwd=c.directory, stderr=subprocess.DEVNULL) as first:
+        four[0].vault.wait()
+        first.kill()
+    four[0].revive()
+    ok("an unfinished adoption allows no other change", b"--adopt" in c.run("constellation", "resume").stderr)
+    descriptor = c.read("home/keys/plain.key")
+    done = c.run(*ADOPT)
+    ok("the same command finishes it, and names the key whose owner cannot change", done.returncode == 0 and
+       outcomes(done) == {"db": "changed", "plain": "changed", "shared": "changed", "fixed": "skipped"}, done)
+    done = c.run(*ADOPT)
+    ok("it can be repeated", done.returncode == 0 and "changed" not in outcomes(done).values(), done)
+    ok("descriptors stay as they were", c.read("home/keys/plain.key") == descriptor)
+    usable("the member recovers a split key")
+    ok("and signs", signs("plain"))
+    ok("an application with the old anchor signs", old_application())
+    ok("owner.pem has lost its power over adopted keys", not signs("plain", "--dir", "home/former-owner"))
+    ok("and keeps the other", signs("fixed", "--dir", "home/former-owner"))
+    rules = {rule["id"]: rule for rule in policy("shared")["operations"]}
+    ok("wildcards do not take in the team",
+       rules["ci"]["to"] == ["clients/ci"] and rules["gated"]["when"]["approvals"]["of"] == ["managers/mia"], rules)
+    c.must("key", "create", "--type", "ed25519", "--name", "new")
+    ok("new keys have the folder's number of replicas", len(json.loads(c.read("home/keys/new.key"))["vaults"]) == 2)
+
+
+def maintain(members):
+    os.remove(c.path("home", "operator.pem"))
+    operator = c.json("constellation", "init")["operator"]
+    c.must("team", "invite", "--out", "invitation.json")
+    c.must("join", "invitation.json", "--dir", "other", "--identity", "home/identity.pem")
+    holder = json.loads(c.read("home/keys/plain.key"))["vaults"][0]["vault_id"]
+    lost, new = next(h for h in members if h.id == holder), Host(operator)
+    lost.stop()
+    members = [h for h in members if h is not lost] + [new]
+    changes("the team replaces a vault", members, "add", new.address, "--replace", lost.address)
+    ok("the old anchor follows", old_application())
+    ok("and the new vault has the owner's list", any(n.startswith("vault-list.") for n in os.listdir(new.dir + "/vault")))
+    done = c.run("repair", "--key", "plain")
+    ok("an adopted key is repaired", done.returncode == 0 and new.id.encode() in c.read("home/keys/plain.key"), done)
+    c.write("limits.json", b'{"limits": {"log_days": 90}}')
+    done = c.must("constellation", "set", "--with", "limits.json", "--dir", "other")
+    ok("a desk without owner.pem says that old anchors need it", b"owner.pem" in done.stderr and not old_application())
+    changes("resume at the other desk signs the list", members, "resume")
+    ok("and the old anchor works again", old_application())
+    os.remove(c.path("home", "owner.pem"))
+    c.must("join", "invitation.json", "--dir", "ben", "--no-passphrase")
+    c.must("team", "add", "--role", "admin", "ben=ben/identity.pem.pub", "--quorum", "2", "--sign-with",
+           "ben/identity.pem")
+    ok("without owner.pem, and with a quorum of two, the member still signs", signs("plain"))
+    done = c.run("key", "freeze", "--key", "home/keys/plain.key", "--dir", "ben")
+    ok("and any administrator freezes the key", done.returncode == 0 and not signs("plain"), done)
+
+
+def test():
+    four = set_up()
+    adopt(four)
+    maintain(four)
+
+
+play(test, end)
