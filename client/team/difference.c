@@ -216,10 +216,11 @@ static void tell_members(const struct page *p, struct pl_span of, struct pl_span
     struct pl_span key, value;
     struct pl_json j;
     pl_json_init(&j, of);
-    for (pl_json_object(&j); pl_json_key(&j, &key) && pl_json_raw(&j, &value);) {
+    for (pl_json_object(&j); pl_json_key(&j, &key);) {
         (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        pl_json_raw(&j, &value); /* which overwrites `key` */
         const struct pl_span there = pl_json_member(other, name);
-        if (pl_span_is(key, "serial") || pl_span_is(key, "replaces") ||
+        if (strcmp(name, "serial") == 0 || strcmp(name, "replaces") == 0 ||
             (values ? pl_span_eq(value, there) : there.n > 0))
             continue;
         say(p, "    %s: %s", name, values ? "" : "removed");

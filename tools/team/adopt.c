@@ -16,6 +16,7 @@
 
 static void free_anchor(struct pl_anchor **a) { pl_anchor_free(*a); }
 static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
+static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
 
 static bool has_file(const struct tool_home *h, const char *name)
@@ -207,7 +208,15 @@ static bool is_at_owners(const struct pl_key_health *key)
     return false;
 }
 
-/* The member connects, and so consents for the team, while the owner signs the request. */
+/* The member connects, and so consents for the team. The owner's signature comes with a request. */
+static pl_err apply(struct pl_admin *admin)
+{
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    PL_TRY(pl_admin_request(admin, &PL_REQUEST_SPEC(.op = NULL), &request));
+    const struct pl_bytes file = pl_approval_bytes(request);
+    return pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
+}
+
 static pl_err adopt_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                         void *arg)
 {
@@ -219,7 +228,7 @@ static pl_err adopt_key(struct tool_each *e, struct tool_each_key *key, struct p
         return tool_each_set(e, key, TOOL_KEY_SKIPPED,
                              "the policy lets nobody change principals.owner");
     if (why == PL_OK)
-        why = pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.client_key = true));
+        why = apply(admin);
     /* The vaults that an earlier run reached refuse the owner now. */
     PL_TRY(why == PL_OK || is_adopted(k, key->health->name) ? PL_OK : why);
     return tool_each_set(e, key, TOOL_KEY_CHANGED, "");

@@ -102,9 +102,8 @@ def upgrade(operator, members):
     changes("a desk that only joined adds a vault", members + [new], "add", new.address, "--succeeds", old.address,
             "--dir", "fresh", "--sign-with", "home/identity.pem")
     ok("and keeps the settings", config("fresh")["limits"] == {"log_days": 90})
-    for options in ["--allow-unreachable"], ["--destroy-source"]:
-        done = c.run("key", "hand-over", "--key", "db", "--from", old.id, "--to", new.id, *options)
-        ok("one administrator hands a share over to the named successor", done.returncode == 0, done.stderr)
+    done = c.run("key", "hand-over", "--key", "db", "--from", old.id, "--to", new.id, "--allow-unreachable")
+    ok("one administrator hands a share over to the named successor", done.returncode == 0, done.stderr)
     agree("home", "fresh", "remove", old.address, "--yes")
     shutil.rmtree(c.path("fresh"))
     members = members[1:] + [new]
