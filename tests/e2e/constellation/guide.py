@@ -40,7 +40,8 @@ esac''',
     "systemd-sysusers": "",
     "systemd-tmpfiles": "",
 }
-env = {"PATH": path("bin") + ":/usr/sbin:/usr/bin:/sbin:/bin", "SCENE": path()}
+env = {"PATH": path("bin") + ":/usr/sbin:/usr/bin:/sbin:/bin", "SCENE": path(),
+       "PLEIAD_PASSPHRASE_FILE": path("passphrase")}
 
 
 def run(command, **options):
@@ -68,6 +69,8 @@ def make_desk():
         os.chmod(path("bin", name), 0o700)
     for program in os.environ["PLEIAD"], os.environ["VAULTD"], os.path.join(ROOT, "packaging", "pleiad-service"):
         os.symlink(os.path.abspath(program), path("bin", os.path.basename(program)))
+    write(path("passphrase"), "a long passphrase\n")
+    os.chmod(path("passphrase"), 0o600)
     shutil.copy("/etc/ld.so.cache", path("etc"))
     write(path("etc", "nsswitch.conf"), "hosts: files\n")
     write(path("etc", "hosts"), "".join(f"192.0.2.{i} {host}\n" for i, host in enumerate(HOSTS, 1)))
@@ -115,8 +118,9 @@ def check_result():
                "openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in secret -sigfile raw")
     ok("OpenSSL verifies a signature", done.returncode == 0, done)
     done = run("cmp anchor-0 .pleiad/anchor.json; mkdir -m 700 app; cp -r .pleiad/roots app;"
-               "pleiad vault-list show --dir app --anchor anchor-0")
-    ok("the first anchor finds the current vaults", "host6:8443" in done.stdout and "host1:" not in done.stdout, done)
+               "pleiad sign --dir app --anchor anchor-0 --identity .pleiad/identity.pem --key .pleiad/keys/release.key"
+               " secret | cmp - signature")
+    ok("the first anchor finds the current vaults", done.returncode == 0, done)
     before = must("cat .pleiad/*.json")
     for address in "host2", "host3:1", "host7":
         done = run("pleiad constellation add " + address)

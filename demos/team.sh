@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# team: three administrators own the keys together, and neither a lost laptop nor a leaver puts them at risk
+. "$(dirname "$0")/lib.sh"
+
+# Each person has a folder, which stands for their machine. Ann's first is the default one, which runs the vaults.
+join() { quietly pleiad join invitation.json --dir "$1" --no-passphrase; }
+# agrees NAME: signs request.json, which becomes signed.json.
+agrees() {
+    rm -f signed.json
+    quietly pleiad approval sign request.json --dir "$1" --yes --out signed.json
+    rm request.json
+}
+# enacts NAME: signs a change of the roster, and sends it to the vaults.
+enacts() {
+    agrees "$1"
+    quietly pleiad team apply signed.json --dir "$1"
+    say "${1^} has signed the request too, and the new roster is in force."
+}
+signs() { pleiad sign --key release --dir "$1" app.txt | cmp -s - app.sig || die "$1 cannot sign"; }
+
+step "Ann founds a team, with four vaults and two signing keys"
+quietly pleiad team init ann --name acme --no-passphrase
+quietly pleiad dev up --witnesses
+quietly pleiad team invite --out invitation.json
+expect 0 created pleiad key create --type ed25519 --name release
+quietly pleiad key create --type ed25519 --name firmware
+echo 'release 1.0' > app.txt
+pleiad sign --key release app.txt > app.sig
+
+step "Ben and Cy become administrators, and from now on two of the three must agree"
+join ben
+join cy
+expect 0 QUORUM pleiad team add --role admin --quorum 2 ben=ben/identity.pem.pub cy=cy/identity.pem.pub \
+    --out request.json
+enacts ben
+
+step "A CI job gets the right to sign with one key"
+join ci
+quietly pleiad team add ci=ci/identity.pem.pub --out request.json
+enacts ben
+say "The job is a member now. Ann alone cannot give it a right, so her command writes a request."
+expect 0 . pleiad key allow --key release --to ci --op sign --out request.json
+agrees ben
+expect 0 . pleiad key allow --key release --to ci --op sign --approval signed.json
+signs ci
+say "The job has found the key by its name, and signed. It can do nothing else."
+expect 1 DENIED pleiad sign --key firmware --dir ci app.txt
+expect 1 TEAM_ROLE pleiad key create --type ed25519 --name other --dir ci
+
+step "Ann loses her laptop"
+join ann
+say "She has joined again with a new key. Ben asks to put it in the place of the old one."
+expect 0 ann pleiad team add ann=ann/identity.pem.pub --reason 'lost laptop' --dir ben --out request.json
+enacts cy
+signs ann
+say "Ann signs again without any backup, because the vaults keep the descriptors. The old laptop is refused."
+expect 1 'DENIED|TEAM_MEMBER' pleiad sign --key release app.txt
+
+step "Cy leaves, and keeps the whole folder"
+expect 0 'Remove cy' pleiad team remove cy --reason 'has left' --dir ann --out request.json
+enacts ben
+expect 1 'DENIED|TEAM_MEMBER' pleiad key freeze --key release --dir cy
+signs ci
+say "No key's policy had to change, and the CI job still signs."
+expect 0 ci pleiad key access --all --dir ann
+printf '\nThe keys belong to the team, and have depended on no one laptop or person.\n'
