@@ -123,6 +123,15 @@ static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct 
     return pl_any_signed_make(c, out, key, pl_typ_word(d.typ), pl_wr_span(&text));
 }
 
+pl_err pl_owner_request_now(struct pl_wr *out, const struct pl_app *app,
+                            const struct pl_approval_seat *at)
+{
+    struct pl_statement like = {0};
+    PL_TRY(pl_clock_wall(&like.iat_s));
+    like.exp_s = like.iat_s + PL_CLOCK_SKEW_S + PL_STATEMENT_LIFE_S;
+    return sign_request(out, app->crypto, app, at, &like);
+}
+
 pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
                         const struct pl_approval_file *f, const uint8_t vault_id[static 32])
 {

@@ -3,6 +3,7 @@
  * that owner key alone and the commitment that follows from key id, split id, generation and
  * `bound`. */
 #include "client/ask.h"
+#include "client/approval.h"
 #include "client/hsm/round.h"
 #include "client/update.h"
 #include "client/vault_list/list.h"
@@ -186,6 +187,7 @@ struct asking {
     struct pl_key_vaults key;
     struct pl_app *app;
     const struct pl_ask *ask;
+    const uint8_t *team; /* the anchor's; NULL for a sole owner's */
     struct pl_answer *answer;
     struct pl_round_request request[PL_VAULTS_MAX];
     struct {
@@ -205,10 +207,28 @@ static void asking_free(struct asking **a)
     free(*a);
 }
 
+/* A team consents to a new key through its member's connection, so a sole owner who hands a key to
+ * it must sign the request. Leaves `out` empty for any other change. */
+static pl_err sign_adoption(struct pl_wr *out, const struct asking *a,
+                            const struct pl_update_seat *s)
+{
+    const struct pl_app *app = a->app;
+    if (!a->team || !s->next || a->key.files || !app->owner || !app->own_key ||
+        app->owner_connects || pl_policy_team_owner(s->was, a->team) ||
+        !pl_policy_team_owner(s->next, a->team))
+        return PL_OK;
+    pl_wr_u8(out, '[');
+    PL_TRY(pl_owner_request_now(
+        out, app, &(struct pl_approval_seat){.act = s->act, .policy = s->was, .next = s->next}));
+    pl_wr_u8(out, ']');
+    return pl_wr_end(out);
+}
+
 /* With `meant`, the vault notices a change since its policy was read. */
 static pl_err prepare(struct asking *a, size_t i)
 {
     const struct pl_update_seat *s = a->ask->meant ? &a->ask->meant->at[i] : NULL;
+    struct pl_wr statements PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES + 2);
     struct pl_member member[PL_MEMBERS];
     memcpy(member, a->ask->member, sizeof(member));
     for (size_t m = 0; s && m < PL_MEMBERS && member[m].name; m++) {
@@ -222,7 +242,10 @@ static pl_err prepare(struct asking *a, size_t i)
         PL_REQUIRE(s->version, NET_DEADLINE); /* it did not answer when the policies were read */
         snprintf(a->at[i].version, sizeof(a->at[i].version), "%" PRIu64, s->version);
         a->request[i].if_match = a->at[i].version;
+        PL_TRY(sign_adoption(&statements, a, s));
     }
+    if (statements.n) /* the policy is the only other member */
+        member[1] = (struct pl_member){.name = "statements", .value = pl_wr_span(&statements)};
     if (a->key.files || *a->ask->rest)
         PL_TRY(pl_key_vaults_body(&a->at[i].body, &a->key, a->app, i, member));
     a->request[i].body = pl_wr_span(&a->at[i].body);
@@ -288,6 +311,7 @@ pl_err pl_ask_each(struct pl_app *app, const struct pl_recover_order *order,
     pl_app_say(app, "", "");
     a->app = app;
     a->ask = ask;
+    a->team = order->anchor && order->anchor->team ? order->anchor->owner_sha256 : NULL;
     a->answer = answer;
     PL_TRY(pl_key_vaults_read(&a->key, app, order));
     const size_t k = a->key.d.m.k;

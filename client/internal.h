@@ -121,6 +121,10 @@ struct pl_approval_file;
 PL_CHECKED pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
                                    const struct pl_approval_file *f,
                                    const uint8_t vault_id[static 32]);
+/* The same without a file, for one seat. */
+struct pl_approval_seat;
+PL_CHECKED pl_err pl_owner_request_now(struct pl_wr *out, const struct pl_app *app,
+                                       const struct pl_approval_seat *at);
 /* The error of a code that came over the wire. */
 pl_err pl_told_err(enum pl_code code);
 

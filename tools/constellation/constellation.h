@@ -165,6 +165,8 @@ void retire(const struct constellation *c);
 
 /* Refuses if the team's vaults cannot be changed from this folder now. */
 int roster_check(const struct constellation *c);
+/* Brings the folder's keys up to date with the team's records. */
+int roster_fetch_keys(const struct constellation *c);
 /* Puts the record into the next roster. It returns an exit code also if others must sign that. */
 int roster_propose(struct constellation *c);
 /* apply(), once the roster says what the record does. */

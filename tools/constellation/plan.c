@@ -305,7 +305,8 @@ static int check_members(struct constellation *c)
     if (code >= 0 || record_staying(&c->r) == c->r.members)
         return code;
     warn_of_anchors(c);
-    return check_keys(c);
+    code = c->team.team ? roster_fetch_keys(c) : -1;
+    return code < 0 ? check_keys(c) : code;
 }
 
 static void put_creator(struct pl_jw *j, const char *hash)

@@ -63,6 +63,20 @@ int roster_check(const struct constellation *c)
     return -1;
 }
 
+int roster_fetch_keys(const struct constellation *c)
+{
+    struct pl_hsm *hsm;
+    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true));
+    if (e == PL_OK)
+        e = pl_hsm_sync(hsm, NULL);
+    pl_hsm_close(hsm);
+    if (e == PL_OK || tool_flag(c->t, "force"))
+        return -1;
+    return tool_fail_with(c->t, c->h.dir, e,
+                          "without the team's records, it is unknown which keys would be lost; "
+                          "run `pleiad repair --all`, or give --force");
+}
+
 /* The new profiles are drafted from evidence, which must not bring in a build unasked. */
 static int check_builds(const struct constellation *c)
 {
@@ -191,6 +205,8 @@ int roster_apply(struct constellation *c)
     if (changes && roster_member(c, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
+    if (changes)
+        tool_team_fill_vaults(c->t, &c->h);
     e = tool_keep_anchor(c->app, &c->h);
     return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

@@ -1,6 +1,7 @@
 #include "tools/team/adopt.h"
 #include "platform/platform.h"
 #include "pleiad/policy.h"
+#include "policy/change.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/custody/each_key.h"
 #include "tools/seats.h"
@@ -16,7 +17,6 @@
 
 static void free_anchor(struct pl_anchor **a) { pl_anchor_free(*a); }
 static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
-static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
 
 static bool has_file(const struct tool_home *h, const char *name)
@@ -157,6 +157,7 @@ static int adopt_vaults(struct tool *t, struct tool_team *team)
 
 struct keys {
     struct adoption adoption;
+    struct pl_crypto *crypto;
     struct pl_app *owner;
     struct pl_hsm *as_member;
 };
@@ -180,24 +181,58 @@ static bool is_adopted(const struct keys *k, const char *name)
     return all;
 }
 
-/* All vaults that show the owner a policy must show the same. */
-static pl_err plan(struct pl_admin *admin, const struct keys *k)
+struct target {
+    struct pl_wr policy;
+    char owner[32];
+    uint8_t digest[32]; /* without the salt and the owner's key */
+};
+
+static void target_free(struct target *t) { pl_wr_free(&t->policy); }
+
+static pl_err target_at(struct target *out, const struct pl_admin *admin, size_t i,
+                        const struct keys *k, enum adoption_step step)
 {
-    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
-    char name[32] = "", hex[65], seen[65];
-    const struct pl_admin_vault *v;
     uint8_t key[PL_ID_BYTES];
-    size_t i = 0;
-    PL_TRY(pl_admin_read_policy(admin));
-    while ((v = pl_admin_vault_at(admin, i)) && !v->policy.n)
-        i++;
-    PL_REQUIRE(v, RECOVER_FEW);
-    memcpy(seen, v->seen, sizeof(seen));
+    char hex[65];
+    target_free(out);
     PL_TRY(pl_app_owner_sha256(key, k->owner, pl_admin_key(admin)->vault[i].place.vault_id));
     pl_hex(hex, PL_ARR(key));
-    PL_TRY(adopted_policy(&policy, name, tool_span(v->policy), hex, &k->adoption));
-    return pl_admin_plan_policy(
-        admin, &PL_POLICY_SPEC(.policy = {policy.p, policy.n}, .owner_name = name, .seen = seen));
+    PL_TRY(adopted_policy(&out->policy, out->owner, tool_span(pl_admin_vault_at(admin, i)->policy),
+                          hex, &k->adoption, step));
+    return pl_policy_common(k->crypto, out->digest, pl_wr_span(&out->policy));
+}
+
+/* Every policy that the owner still has must lead to the same one, or that of a lagging vault could
+ * spread. In the second step the member connects, and so consents for the team. */
+static pl_err change(struct pl_admin *admin, const struct keys *k, enum adoption_step step)
+{
+    struct target t PL_CLEANUP(target_free) = {0};
+    const struct pl_admin_vault *v;
+    uint8_t first[32];
+    size_t found = 0, due = 0;
+    PL_TRY(pl_admin_read_policy(admin));
+    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++) {
+        if (!v->policy.n || is_teams(k, v->policy))
+            continue;
+        PL_TRY(target_at(&t, admin, i, k, step));
+        PL_REQUIRE(!found++ || memcmp(first, t.digest, sizeof(first)) == 0, POLICY_VERSION);
+        memcpy(first, t.digest, sizeof(first));
+        due += !pl_span_eq(pl_wr_span(&t.policy), tool_span(v->policy));
+    }
+    if (!due)
+        return found ? PL_OK : PL_FAIL(KEYS_SOME);
+    PL_TRY(pl_admin_plan_policy(
+        admin, &PL_POLICY_SPEC(.policy = {t.policy.p, t.policy.n}, .owner_name = t.owner)));
+    return pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.client_key = step == ADOPT_OWNER));
+}
+
+/* The owner could not see that the vaults of an earlier run have the change too. */
+static void record_as_finished(const struct keys *k, const char *name)
+{
+    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    if (pl_admin_open(&admin, k->as_member, name) == PL_OK &&
+        pl_admin_plan_policy(admin, &PL_POLICY_SPEC(.seen = NULL)) == PL_OK)
+        (void)!pl_admin_apply(admin, NULL);
 }
 
 static bool is_at_owners(const struct pl_key_health *key)
@@ -208,29 +243,22 @@ static bool is_at_owners(const struct pl_key_health *key)
     return false;
 }
 
-/* The member connects, and so consents for the team. The owner's signature comes with a request. */
-static pl_err apply(struct pl_admin *admin)
-{
-    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
-    PL_TRY(pl_admin_request(admin, &PL_REQUEST_SPEC(.op = NULL), &request));
-    const struct pl_bytes file = pl_approval_bytes(request);
-    return pl_admin_apply(admin, &PL_ADMIN_OPTIONS(.approval = &file, .approvals = 1));
-}
-
 static pl_err adopt_key(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
                         void *arg)
 {
     const struct keys *k = arg;
     if (!is_at_owners(key->health) && is_adopted(k, key->health->name))
         return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
-    pl_err why = plan(admin, k);
+    pl_err why = change(admin, k, ADOPT_PREPARE);
     if (pl_err_code(why) == PL_E_TEAM_CHANGE)
         return tool_each_set(e, key, TOOL_KEY_SKIPPED,
                              "the policy lets nobody change principals.owner");
     if (why == PL_OK)
-        why = apply(admin);
-    /* The vaults that an earlier run reached refuse the owner now. */
-    PL_TRY(why == PL_OK || is_adopted(k, key->health->name) ? PL_OK : why);
+        why = change(admin, k, ADOPT_OWNER);
+    if (why != PL_OK) {
+        PL_TRY(is_adopted(k, key->health->name) ? PL_OK : why);
+        record_as_finished(k, key->health->name);
+    }
     return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
 }
 
@@ -243,6 +271,7 @@ static pl_err connect_twice(struct tool_each *e, struct keys *k, const struct to
                       .give_up = e->use.give_up, .give_up_arg = e);
     tool_path(owner, h, "owner.pem");
     PL_TRY(pl_folder_key_name(member, h->dir));
+    PL_TRY(pl_crypto_new(&k->crypto));
     PL_TRY(tool_sole_owner(&k->owner, h));
     PL_TRY(pl_hsm_open(&k->as_member, &config));
     config.app = &both;
@@ -253,6 +282,7 @@ static void keys_end(struct keys *k)
 {
     close_hsm(&k->as_member);
     tool_app_close(&k->owner);
+    pl_crypto_free(k->crypto);
 }
 
 static void advise(const struct tool_each *e, const struct tool_home *h)
@@ -287,6 +317,9 @@ static int adopt_keys(struct tool *t, const struct tool_team *team)
         return code;
     tool_each_run(&e, "adopting keys", TOOL_KEY_OPEN, adopt_key, &k);
     code = tool_each_finish(&e, "adopted");
+    why = pl_hsm_sync(k.as_member, NULL);
+    if (why != PL_OK)
+        return tool_team_fail(t, "the team's records", why);
     if (code == TOOL_DONE)
         advise(&e, &team->h);
     else if (pl_team_about(team->team)->quorum > 1)
@@ -302,5 +335,8 @@ int adopt(struct tool *t, const struct tool_home *h)
         return tool_usage(t, "%s is a team's folder, and has no sole owner to adopt", h->dir);
     if (code < 0)
         code = adopt_vaults(t, &team);
-    return code < 0 ? adopt_keys(t, &team) : code;
+    if (code >= 0)
+        return code;
+    tool_team_fill_vaults(t, h);
+    return adopt_keys(t, &team);
 }

@@ -26,12 +26,14 @@ struct adoption {
     char team[65];      /* its id in hex */
     const char *member; /* who adopts */
 };
+/* Two changes, because the owner must sign the second, and a signed change has to be short. */
+enum adoption_step { ADOPT_PREPARE, ADOPT_OWNER };
 /* adopt_policy.c. `owner_key` is the owner's SPKI hash in that policy, in hex, and out_owner
  * becomes the name that it has there. TEAM_CHANGE if that owner cannot be replaced. Free *out in
  * any case.
  */
 PL_CHECKED pl_err adopted_policy(struct pl_wr *out, char out_owner[static 32],
                                  struct pl_span policy, const char *owner_key,
-                                 const struct adoption *a);
+                                 const struct adoption *a, enum adoption_step step);
 
 #endif

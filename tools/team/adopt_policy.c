@@ -196,28 +196,43 @@ static size_t find_owner(struct pl_span *out, char out_name[static 32], const st
     return n;
 }
 
+static void prepare(struct editor *e, const struct adoption *a, size_t owners)
+{
+    char profiles[128];
+    snprintf(profiles, sizeof(profiles), "{\"team\":{\"team\":\"%s\"}}", a->team);
+    if (may_change(e, "vault_profiles"))
+        set(e, pl_wr_span(&e->text), "vault_profiles", profiles);
+    if (owners > 1 || mentions(get(e, "principals", NULL), a->team))
+        return;
+    add_member(e, a);
+    add_administrators(e, a);
+}
+
+/* The entry is renamed to "team" unless something refers to its name. */
+static void replace_owner(struct editor *e, const struct adoption *a, struct pl_span entry,
+                          const char *name, size_t owners)
+{
+    char text[256];
+    snprintf(text, sizeof(text), "\"owner/%s\"", name);
+    const bool keeps_name = owners > 1 || mentions(pl_wr_span(&e->text), text);
+    snprintf(text, sizeof(text), "\"%s\":{\"kind\":\"team\",\"team\":\"%s\"}",
+             keeps_name ? name : "team", a->team);
+    splice(e, entry, pl_span_str(text));
+}
+
 pl_err adopted_policy(struct pl_wr *out, char out_owner[static 32], struct pl_span policy,
-                      const char *owner_key, const struct adoption *a)
+                      const char *owner_key, const struct adoption *a, enum adoption_step step)
 {
     struct editor e = {.text = pl_wr_heap(TEXT_BYTES)};
     struct pl_span entry = {0};
-    char text[256];
     e.error = pl_jcs(&e.text, policy);
     const size_t owners = find_owner(&entry, out_owner, &e, owner_key);
-    if (e.error == PL_OK && (!entry.n || !may_change(&e, "principals.owner")))
+    if (!entry.n || !may_change(&e, "principals.owner"))
         e.error = PL_FAIL(TEAM_CHANGE);
-    snprintf(text, sizeof(text), "\"owner/%s\"", entry.n ? out_owner : "");
-    const bool keeps_name = owners > 1 || mentions(pl_wr_span(&e.text), text);
-    snprintf(text, sizeof(text), "\"%s\":{\"kind\":\"team\",\"team\":\"%s\"}",
-             keeps_name && entry.n ? out_owner : "team", a->team);
-    splice(&e, entry, pl_span_str(text));
-    snprintf(text, sizeof(text), "{\"team\":{\"team\":\"%s\"}}", a->team);
-    if (may_change(&e, "vault_profiles"))
-        set(&e, pl_wr_span(&e.text), "vault_profiles", text);
-    if (owners == 1) {
-        add_member(&e, a);
-        add_administrators(&e, a);
-    }
+    else if (step == ADOPT_PREPARE)
+        prepare(&e, a, owners);
+    else
+        replace_owner(&e, a, entry, out_owner, owners);
     *out = e.text;
     return e.error;
 }

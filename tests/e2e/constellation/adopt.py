@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""`pleiad team init --adopt`: a sole owner's hosts, and the development folder that release 49fe2ed wrote."""
+"""`pleiad team init --adopt`: a team takes over a sole owner's hosts and keys."""
 import json
 import os
+import shutil
 import subprocess
 
 from members import SECRET, SIMD, Host, c, changes, end, usable
@@ -78,11 +79,20 @@ def adopt(four):
     four[0].revive()
     ok("an unfinished adoption allows no other change", b"--adopt" in c.run("constellation", "resume").stderr)
     descriptor = c.read("home/keys/plain.key")
+    os.rename(c.path("home", "keys"), c.path("keys"))
+    c.must(*ADOPT)
+    shutil.copytree(c.path("keys"), c.path("home", "keys"), dirs_exist_ok=True)
+    four[1].stop()
+    done = c.run(*ADOPT)
+    ok("a key whose vault is down is left for later", done.returncode == 3 and outcomes(done)["db"] == "failed", done)
+    four[1].revive()
+    until(lambda: c.run("constellation", "status").returncode == 0)
     done = c.run(*ADOPT)
     ok("the same command finishes it, and names the key whose owner cannot change", done.returncode == 0 and
-       outcomes(done) == {"db": "changed", "plain": "changed", "shared": "changed", "fixed": "skipped"}, done)
+       outcomes(done)["db"] == "changed" and outcomes(done)["fixed"] == "skipped", done)
     done = c.run(*ADOPT)
-    ok("it can be repeated", done.returncode == 0 and "changed" not in outcomes(done).values(), done)
+    ok("it can be repeated", done.returncode == 0 and
+       outcomes(done) == {"db": "already", "plain": "already", "shared": "already", "fixed": "skipped"}, done)
     ok("descriptors stay as they were", c.read("home/keys/plain.key") == descriptor)
     usable("the member recovers a split key")
     ok("and signs", signs("plain"))
@@ -120,8 +130,8 @@ def maintain(members):
     c.must("team", "add", "--role", "admin", "ben=ben/identity.pem.pub", "--quorum", "2", "--sign-with",
            "ben/identity.pem")
     ok("without owner.pem, and with a quorum of two, the member still signs", signs("plain"))
-    done = c.run("key", "freeze", "--key", "home/keys/plain.key", "--dir", "ben")
-    ok("and any administrator freezes the key", done.returncode == 0 and not signs("plain"), done)
+    done = c.run("key", "freeze", "--key", "plain", "--dir", "ben")
+    ok("and any administrator finds the key by name, and freezes it", done.returncode == 0 and not signs("plain"), done)
 
 
 def test():
