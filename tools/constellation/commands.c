@@ -24,16 +24,16 @@ static pl_err create_folder(const struct tool *t, const struct tool_home *h, con
     return e;
 }
 
-static int say_how_to_start(const struct tool *t, const char *operator_id)
+static int say_how_to_start(const struct tool *t, const char *operator_id, const char *lead)
 {
     if (t->json)
         printf("{\"operator\":\"%s\"}\n", operator_id);
     else
-        printf("On each of four or more hosts, run:\n"
+        printf("%sOn each of four or more hosts, run:\n"
                "  pleiad-service enable vault --operator %s\n"
                "Then, here:\n"
                "  pleiad constellation add HOST...\n",
-               operator_id);
+               lead, operator_id);
     return TOOL_DONE;
 }
 
@@ -45,7 +45,7 @@ static int init_for_team(struct tool *t, const struct tool_home *h)
         return tool_usage(t, "a team's folder stores no settings; give --replicas to `pleiad team "
                              "set`, and --pin-witnesses to `pleiad constellation add`");
     const pl_err e = tool_operator(operator_id, h, NULL, failed);
-    return e == PL_OK ? say_how_to_start(t, operator_id) : tool_team_fail(t, h->dir, e);
+    return e == PL_OK ? say_how_to_start(t, operator_id, "") : tool_team_fail(t, h->dir, e);
 }
 
 static int init(struct tool *t)
@@ -78,9 +78,9 @@ static int init(struct tool *t)
         tool_note(t, "whoever has operator.pem can replace the witnesses without freezing a key, "
                      "and then roll a vault back with its host's help; to prevent that, see "
                      "--pin-witnesses in pleiad-constellation(1)");
-    if (!t->json)
-        printf("Keep a backup of this folder: it has the owner's and the operator's keys.\n");
-    return say_how_to_start(t, operator_id);
+    return say_how_to_start(
+        t, operator_id,
+        "Keep a backup of this folder: it has the owner's and the operator's keys.\n");
 }
 
 /* ---- Changes --------------------------------------------------------------------------------- */
