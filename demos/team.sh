@@ -50,14 +50,14 @@ expect 1 TEAM_ROLE pleiad key create --type ed25519 --name other --dir ci
 step "Ann loses her laptop"
 join ann
 say "She has joined again with a new key. Ben asks to put it in the place of the old one."
-expect 0 ann pleiad team add ann=ann/identity.pem.pub --reason 'lost laptop' --dir ben --out request.json
+expect 0 ann pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben --out request.json
 enacts cy
 signs ann
 say "Ann signs again without any backup, because the vaults keep the descriptors. The old laptop is refused."
 expect 1 'DENIED|TEAM_MEMBER' pleiad sign --key release app.txt
 
 step "Cy leaves, and keeps the whole folder"
-expect 0 'Remove cy' pleiad team remove cy --reason 'has left' --dir ann --out request.json
+expect 0 'Remove cy' pleiad team remove cy --reason resigned --dir ann --out request.json
 enacts ben
 expect 1 'DENIED|TEAM_MEMBER' pleiad key freeze --key release --dir cy
 signs ci
