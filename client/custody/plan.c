@@ -708,6 +708,11 @@ static struct pl_action plan_transfer(const struct pl_plan *p)
 
 /* ---- Former copies --------------------------------------------------------------------------- */
 
+static bool is_kept_frozen(const struct pl_copy *c)
+{
+    return c->retained && pl_copy_is_live(c) && !may_serve(c);
+}
+
 static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 {
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
@@ -715,7 +720,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
         return nothing;
     if (c->serves_blob)
         return left(PL_LEFT_BLOB, c);
-    if (c->retained && pl_copy_is_live(c) && !may_serve(c))
+    if (is_kept_frozen(c))
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
         return remove_copy(c, p->destroys);

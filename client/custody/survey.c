@@ -240,6 +240,12 @@ static bool suits_a_share(const struct pl_custody *c, const struct pl_policy *po
     return !has_profiles(policy);
 }
 
+/* The roster does that for a team. */
+static bool follows_vaults(const struct pl_policy *policy)
+{
+    return policy && !pl_policy_names_team(policy) && can_change_profiles(policy);
+}
+
 pl_err pl_custody_assess(struct pl_custody *c)
 {
     struct pl_policy *updated PL_CLEANUP(free_policy) = NULL;
@@ -251,7 +257,7 @@ pl_err pl_custody_assess(struct pl_custody *c)
     c->profiles = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     c->plan.profiles_gone = false;
     c->plan.limit = policy ? pl_policy_lifecycle(policy)->replicas : 0;
-    if (policy && !pl_policy_names_team(policy) && can_change_profiles(policy))
+    if (follows_vaults(policy))
         PL_TRY(pl_policy_follow_vaults(&c->profiles, &c->plan.profiles_gone, c->crypto,
                                        pl_policy_text(policy), run));
     if (c->profiles.n && !pl_span_eq(pl_wr_span(&c->profiles), pl_policy_text(policy)) &&

@@ -3,7 +3,6 @@
 
 #include <openssl/core_names.h>
 #include <openssl/decoder.h>
-#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -170,23 +169,27 @@ static bool halves_match(EVP_PKEY *pkey)
     return match;
 }
 
-static bool has_point(const struct pl_import_key *key, const EVP_PKEY *public_key,
-                      struct pl_span pub)
+static bool has_scalar(EVP_PKEY *public_key, const struct pl_import_key *key)
 {
-    char name[64] = "";
-    uint8_t point[1 + PL_KEY_PUBLIC_MAX];
-    EVP_PKEY_get_group_name(public_key, name, sizeof(name), NULL);
-    EC_GROUP *group = EC_GROUP_new_by_curve_name(OBJ_txt2nid(name));
-    EC_POINT *product = group ? EC_POINT_new(group) : NULL;
+    uint8_t native[PL_KEY_SECRET_MAX];
+    EVP_PKEY *pair PL_CLEANUP(free_pkey) = NULL;
+    OSSL_PARAM *stated = NULL, *all = NULL;
+    const OSSL_PARAM secret[] = {OSSL_PARAM_BN(OSSL_PKEY_PARAM_PRIV_KEY, native, key->n),
+                                 OSSL_PARAM_END};
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, public_key, NULL);
     BIGNUM *scalar = BN_bin2bn(key->raw, (int)key->n, NULL);
-    const bool same = product && scalar && EC_POINT_mul(group, product, scalar, NULL, NULL, NULL) &&
-                      EC_POINT_point2oct(group, product, POINT_CONVERSION_UNCOMPRESSED, point,
-                                         sizeof(point), NULL) == 1 + pub.n &&
-                      memcmp(point + 1, pub.p, pub.n) == 0;
+    if (scalar && BN_bn2nativepad(scalar, native, (int)key->n) > 0 &&
+        EVP_PKEY_todata(public_key, EVP_PKEY_PUBLIC_KEY, &stated) == 1)
+        all = OSSL_PARAM_merge(stated, secret);
+    const bool match = ctx && all && EVP_PKEY_fromdata_init(ctx) == 1 &&
+                       EVP_PKEY_fromdata(ctx, &pair, EVP_PKEY_KEYPAIR, all) == 1 &&
+                       halves_match(pair);
+    pl_wipe(native, sizeof(native));
     BN_clear_free(scalar);
-    EC_POINT_free(product);
-    EC_GROUP_free(group);
-    return same;
+    OSSL_PARAM_free(all);
+    OSSL_PARAM_free(stated);
+    EVP_PKEY_CTX_free(ctx);
+    return match;
 }
 
 pl_err pl_pkix_check_pair(const struct pl_import_key *key, struct pl_span pub)
@@ -200,7 +203,7 @@ pl_err pl_pkix_check_pair(const struct pl_import_key *key, struct pl_span pub)
     if (stated && !ec)
         own = EVP_PKEY_new_raw_private_key(EVP_PKEY_get_base_id(stated), NULL, key->raw, key->n);
     const bool match =
-        ec ? stated && has_point(key, stated, pub) : own && EVP_PKEY_eq(own, stated) == 1;
+        ec ? stated && has_scalar(stated, key) : own && EVP_PKEY_eq(own, stated) == 1;
     ERR_clear_error();
     return match ? PL_OK : mismatch();
 }

@@ -9,6 +9,11 @@
 
 enum { ANCHOR_BYTES = 64 * 1024 };
 
+const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
+{
+    return a->list ? pl_chain_head(&a->list->chain) : NULL;
+}
+
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a, const struct pl_app *app)
 {
     return app->own_key ? pl_roster_by_key(pl_anchor_roster(a), app->spki_sha256) : NULL;

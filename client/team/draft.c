@@ -361,10 +361,12 @@ static pl_err load_draft(struct pl_roster **out, const struct pl_team *team,
     if (pl_api_write_roster(&text, m) != PL_OK ||
         pl_api_write_signed_roster(
             &whole, &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}) != PL_OK)
-        return refuse("the roster would exceed 70 KiB, or a key is malformed", "");
+        PL_TRY(refuse("the roster would exceed 70 KiB, or a key is malformed", ""));
     const pl_err e = pl_roster_load(out, team->app->crypto, pl_wr_span(&whole), &why);
-    return pl_err_code(e) == PL_E_ROSTER_FORM ? pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "%s", why.text)
-                                              : pl_hsm_explain(e, "%s", why.text);
+    PL_TRY(pl_hsm_explain(pl_err_code(e) == PL_E_ROSTER_FORM ? PL_FAIL(TEAM_CHANGE) : e, "%s",
+                          why.text));
+    PL_ASSERT(*out);
+    return PL_OK;
 }
 
 /* *next is the draft under the present serial, and becomes the roster that follows `now`. */

@@ -98,7 +98,9 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
     PL_TRY(pl_api_write_signed_roster(&whole,
                                       &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
     const pl_err e = pl_roster_load(out, c, pl_wr_span(&whole), &why);
-    return pl_hsm_explain(e, "%s", why.text);
+    PL_TRY(pl_hsm_explain(e, "%s", why.text));
+    PL_ASSERT(*out);
+    return PL_OK;
 }
 
 static pl_err choose_instance(uint8_t out[static 32], const char *folder)

@@ -85,7 +85,9 @@ pl_err pl_team_rivals(uint8_t out[static PL_RIVALS_MAX][32], size_t *out_n,
     r.path = path;
     r.deadline_ms = SURVEY_MS;
     *out_n = 0;
-    PL_TRY(r.vaults ? pl_round_run_as(&r, team->app, NULL) : PL_OK);
+    if (!r.vaults)
+        return PL_OK;
+    PL_TRY(pl_round_run_as(&r, team->app, NULL));
     for (size_t i = 0; i < d->vaults && *out_n < PL_RIVALS_MAX; i++) {
         const struct pl_hsm_result *a = r.answer[i];
         bool is_new = a->error == PL_OK && find_rival(out[*out_n], team, pl_span(a->bytes, a->n));

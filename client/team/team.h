@@ -35,10 +35,7 @@ PL_CHECKED pl_err pl_folder_list_of_team(struct pl_wr *out, struct pl_app *app, 
                                          const struct pl_vault_list *previous);
 
 /* NULL unless the anchor is a team's. */
-static inline const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a)
-{
-    return a->list ? pl_chain_head(&a->list->chain) : NULL;
-}
+const struct pl_roster *pl_anchor_roster(const struct pl_anchor *a);
 /* The member whose key the app has, or NULL. */
 const struct pl_roster_member *pl_anchor_member(const struct pl_anchor *a,
                                                 const struct pl_app *app);

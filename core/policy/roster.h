@@ -128,11 +128,8 @@ struct pl_chain {
     struct pl_roster **roster;
     size_t n, capacity;
 };
-static inline struct pl_roster *pl_chain_head(const struct pl_chain *chain)
-{
-    return chain->n ? chain->roster[chain->n - 1] : NULL;
-}
-PL_CHECKED pl_err pl_chain_reserve(struct pl_chain *chain); /* NO_MEMORY, LIST_LONG */
+struct pl_roster *pl_chain_head(const struct pl_chain *chain); /* NULL if it is empty */
+PL_CHECKED pl_err pl_chain_reserve(struct pl_chain *chain);    /* NO_MEMORY, LIST_LONG */
 /* Adds a reference to a roster that follows the head, after pl_chain_reserve(). */
 void pl_chain_append(struct pl_chain *chain, struct pl_roster *r);
 /* Whether the roster is the head, or follows it (*out_new). The errors of pl_roster_follows(). */

@@ -88,14 +88,22 @@ pl_err pl_roster_follows(const struct pl_roster *now, const struct pl_roster *ne
 
 /* ---- Chains ---------------------------------------------------------------------------------- */
 
+struct pl_roster *pl_chain_head(const struct pl_chain *chain)
+{
+    return chain->n ? chain->roster[chain->n - 1] : NULL;
+}
+
 pl_err pl_chain_reserve(struct pl_chain *chain)
 {
     PL_REQUIRE(chain->n < PL_CHAIN_ROSTERS, LIST_LONG);
     if (chain->n < chain->capacity)
         return PL_OK;
     const size_t capacity = 2 * chain->capacity + 4;
-    struct pl_roster **more = realloc(chain->roster, capacity * sizeof(struct pl_roster *));
+    struct pl_roster **more = calloc(capacity, sizeof(struct pl_roster *));
     PL_REQUIRE(more, NO_MEMORY);
+    for (size_t i = 0; i < chain->n; i++)
+        more[i] = chain->roster[i];
+    free(chain->roster);
     chain->roster = more;
     chain->capacity = capacity;
     return PL_OK;
