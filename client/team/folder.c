@@ -98,9 +98,7 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
     PL_TRY(pl_api_write_signed_roster(&whole,
                                       &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
     const pl_err e = pl_roster_load(out, c, pl_wr_span(&whole), &why);
-    PL_TRY(pl_hsm_explain(e, "%s", why.text));
-    PL_ASSERT(*out);
-    return PL_OK;
+    return pl_hsm_explain(e, "%s", why.text);
 }
 
 static pl_err choose_instance(uint8_t out[static 32], const char *folder)
@@ -128,6 +126,7 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(first_roster(&r, c, &spec));
+    PL_ASSERT(r);
     PL_TRY(choose_instance(anchor.instance_id, folder));
     PL_TRY(pl_team_list_extend(&list, NULL, r));
     PL_TRY(pl_hsm_explain(pl_team_list_save(list, c, folder), "%s", folder));
