@@ -117,7 +117,8 @@ def maintain(members):
     members = [h for h in members if h is not lost] + [new]
     changes("the team replaces a vault", members, "add", new.address, "--replace", lost.address)
     ok("the old anchor follows", old_application())
-    ok("and the new vault has the owner's list", any(n.startswith("vault-list.") for n in os.listdir(new.dir + "/vault")))
+    ok("and the new vault has the owner's list",
+       any(n.startswith("vault-list.") for n in os.listdir(new.dir + "/vault")))
     done = c.run("repair", "--key", "plain")
     ok("an adopted key is repaired", done.returncode == 0 and new.id.encode() in c.read("home/keys/plain.key"), done)
     c.write("limits.json", b'{"limits": {"log_days": 90}}')
