@@ -75,8 +75,8 @@ static pl_err change_state(struct pl_custody *c, struct pl_action a)
     r.round.path = a.kind == PL_DO_DELETE ? "" : path;
     r.round.repeatable = s.n == 0;
     const pl_err e = exchange(&m, PL_API_receipt, &r, c, a.at, &s);
-    a.at->retained |= pl_err_code(e) == PL_E_DENIED && a.kind == PL_DO_DELETE &&
-                      c->run->anchor->team && s.n == 0 && !c->plan.insists;
+    a.at->retained |= pl_err_code(e) == PL_E_DENIED && a.kind == PL_DO_DELETE && c->plan.of_team &&
+                      s.n == 0 && !c->plan.insists;
     PL_TRY(e);
     a.at->pending = m.pending;
     return PL_OK;

@@ -713,6 +713,13 @@ static bool is_kept_frozen(const struct pl_copy *c)
     return c->retained && pl_copy_is_live(c) && !may_serve(c);
 }
 
+/* A source that was handed over can repeat that, under the policy that it had then. */
+static bool could_revive(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return p->of_team && c->state == PL_COPY_HANDED_OVER && !has_failed(c, PL_DO_FREEZE) &&
+           survivors(p, c) >= p->needed;
+}
+
 static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 {
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
@@ -736,7 +743,9 @@ static struct pl_action plan_formers(const struct pl_plan *p)
     struct pl_action a = nothing;
     PL_EACH_COPY(c, p) {
         const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !is_being_removed(p);
-        struct pl_action here = retires ? retire(p, c) : nothing;
+        struct pl_action here = !retires             ? nothing
+                                : could_revive(p, c) ? act(PL_DO_FREEZE, c, NULL)
+                                                     : retire(p, c);
         if (c->role == PL_ROLE_UNRECORDED && pl_copy_is_live(c))
             here = left(PL_LEFT_STRAY, c);
         if (here.kind)

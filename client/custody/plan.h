@@ -101,6 +101,7 @@ struct pl_plan {
     unsigned needed; /* copies that give the key: k, or 1 */
     unsigned limit;  /* lifecycle.replicas */
     bool split;
+    bool of_team;
     bool resharing;     /* a reshare was interrupted */
     bool changing;      /* a change of policy is unfinished */
     bool reviewed;      /* it results in `policy`, so the owner has signed it */

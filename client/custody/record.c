@@ -272,6 +272,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(pl_wanted_read(&c->wanted, c->crypto, c->run->hsm->app, c->run->anchor,
                           *c->path ? c->path : NULL, pl_wr_span(&c->ids)));
     c->plan.owner = c->wanted.manages;
+    c->plan.of_team = c->run->anchor->team;
     c->records = c->plan.owner && c->stored.locked && pl_sync_is_writable(c->record);
     c->wanted.record = c->record;
     c->wanted.urgent = c->order.urgent;

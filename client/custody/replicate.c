@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/split.h"
 #include "pleiad/replicas.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -91,6 +92,19 @@ static pl_err mark_replaced(struct replication *r)
                                 r->order.replace);
 }
 
+/* Only the quorum could bring the frozen copy back, or delete it to make room. */
+static pl_err check_not_fewer(const struct replication *r)
+{
+    const struct pl_roster *roster = pl_anchor_roster(r->run.anchor);
+    const struct pl_copy *holder = pl_custody_holder(&r->c, r->order.replace);
+    if (!holder || !pl_roster_vault(roster, holder->vault_id) || roster->m.quorum == 1 ||
+        !r->order.replicas || r->order.replicas > pl_plan_staying(&r->c.plan))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(TEAM_ROLE),
+                          "one administrator does not give up a replica in a vault "
+                          "of the roster; move it with `pleiad key hand-over`");
+}
+
 /* A hand-over is settled first, unless its source is being given up. */
 static pl_err check_no_move(struct replication *r)
 {
@@ -135,6 +149,7 @@ static pl_err begin(struct replication *r, struct pl_hsm *hsm, const char *key,
                               o->to);
     PL_TRY(check_no_move(r));
     PL_TRY(mark_replaced(r));
+    PL_TRY(check_not_fewer(r));
     return pl_custody_survey(&r->c);
 }
 

@@ -8,6 +8,7 @@
 #include "client/split.h"
 #include "client/team/sync.h"
 #include "policy/change.h"
+#include "client/custody/custody.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -64,6 +65,14 @@ static const struct pl_policy *result_of(uint8_t out[static 32], const struct pl
             return next;
     }
     return NULL;
+}
+
+static bool is_due(const struct pl_update *u)
+{
+    for (size_t i = 0; i < u->vaults; i++)
+        if (pl_update_due(&u->at[i]))
+            return true;
+    return false;
 }
 
 static bool has_begun(const struct pl_update *u)
@@ -183,24 +192,54 @@ static pl_err take_lease(struct pl_app_sync *out, struct pl_admin *a, bool patie
     return e;
 }
 
+/* A refusal is routine where changes need a quorum, and other desks would take its record for an
+ * unfinished change. Nobody resumes a derived one. */
+static bool leaves_no_record(const struct pl_admin *a)
+{
+    bool refused = false;
+    for (size_t i = 0; i < a->report.vaults; i++)
+        refused |= a->report.vault[i].why && pl_is_refusal(a->report.vault[i].why);
+    return refused && !has_begun(&a->update) && (a->derived || a->key.anchor->team);
+}
+
+static pl_err restore(struct pl_admin *a, struct pl_sync *team, const struct pl_wanted *before)
+{
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
+    PL_TRY(read_wanted(&w, a));
+    w.record = team;
+    PL_TRY(pl_wanted_set_change(&w, before->m.has_change ? before->m.change : (struct pl_span){0}));
+    w.m.reviewed = before->m.reviewed;
+    w.m.has_policy = before->m.has_policy;
+    memcpy(w.m.policy, before->m.policy, sizeof(w.m.policy));
+    a->plan.resumable = false;
+    return pl_wanted_write(&w);
+}
+
+static void try_lock(struct pl_admin *a)
+{
+    if (a->lock < 0 && a->path && pl_update_lock(&a->lock, a->path) != PL_OK && a->lock >= 0) {
+        close(a->lock);
+        a->lock = -1;
+    }
+}
+
 /* If the progress cannot be recorded, the record from before still allows resuming. Retiring a
  * build waits neither for the lock nor for a disk. */
 static pl_err apply_recorded(struct pl_admin *a, struct pl_sync *team,
                              const struct pl_admin_options *o)
 {
     const bool required = a->update.op == PL_OP_UPDATE_POLICY;
-    bool due = false;
-    for (size_t i = 0; i < a->update.vaults; i++)
-        due |= pl_update_due(&a->update.at[i]);
-    if (a->lock < 0 && a->path && pl_update_lock(&a->lock, a->path) != PL_OK && a->lock >= 0) {
-        close(a->lock);
-        a->lock = -1;
-    }
+    struct pl_wanted earlier PL_CLEANUP(pl_wanted_free) = {0};
+    const bool due = is_due(&a->update);
+    try_lock(a);
+    const bool known = due && a->lock >= 0 && read_wanted(&earlier, a) == PL_OK;
     const pl_err before = due ? record(a, team, BEFORE) : PL_OK;
     PL_TRY(required ? before : PL_OK);
     pl_err e = a->apply(a, o);
     e = e == PL_OK ? pl_admin_all_done(a) : e;
-    if (e == PL_OK || due || has_begun(&a->update))
+    if (e != PL_OK && known && leaves_no_record(a))
+        (void)!restore(a, team, &earlier);
+    else if (e == PL_OK || due || has_begun(&a->update))
         (void)!record(a, team, e == PL_OK ? FINISHED : UNFINISHED);
     return e;
 }
@@ -241,10 +280,7 @@ static pl_err confirm_vaults(struct pl_admin *a)
 
 static pl_err apply_policy(struct pl_admin *a, const struct pl_admin_options *o)
 {
-    bool due = false;
-    for (size_t i = 0; i < a->update.vaults; i++)
-        due |= pl_update_due(&a->update.at[i]);
-    const pl_err e = due ? change_vaults(a, o) : confirm_vaults(a);
+    const pl_err e = is_due(&a->update) ? change_vaults(a, o) : confirm_vaults(a);
     for (size_t i = 0; i < a->update.vaults; i++) {
         const struct pl_update_seat *s = &a->update.at[i];
         if (s->next && !pl_update_due(s))

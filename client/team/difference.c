@@ -70,7 +70,8 @@ static void tell_member(const struct page *p, const struct pl_api_team_member *i
 {
     const struct pl_api_team_member *was = member_in(p->was, is->name);
     if (!was)
-        say(p, "Add %s as %s.", is->name, role_text(is->role));
+        say(p, "Add %s as %s, with any rights that a policy gives that name.", is->name,
+            role_text(is->role));
     else if (was->role != is->role)
         say(p, "Make %s %s instead of %s.", is->name, role_text(is->role), role_text(was->role));
     if (was && was->has_key && !pl_span_eq(was->key, is->key))

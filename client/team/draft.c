@@ -269,8 +269,8 @@ static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct
     if (e == PL_OK)
         e = pl_policy_check_new(p, NULL, UINT64_MAX, &why);
     PL_TRY(pl_hsm_explain(e, "policy at %s: %s", why.pointer, why.text));
-    if (!pl_policy_team_owner(p, team->info.id))
-        return refuse("the team is not among the policy's owners", "");
+    if (pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
+        return refuse("the team must be the policy's only owner", "");
     if (d->policy_texts == REQUEST_POLICIES)
         return refuse("one change approves at most 8 policies", "");
     d->policy_text[d->policy_texts++] = keep(d, pl_policy_text(p));

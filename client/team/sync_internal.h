@@ -103,6 +103,7 @@ PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);
 /* Whether `next` describes the key of `known`, or later shares of it. True if `known` is damaged.
  */
 bool pl_is_same_key(struct pl_span known, struct pl_span next);
+bool pl_is_reshared(struct pl_span known, struct pl_span next);
 /* Checks a descriptor against the anchor and the record's name. */
 PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor);
 /* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.

@@ -128,8 +128,9 @@ static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
         if (!older)
             return other_key(r, gone);
     }
-    if (!older)
-        return install(r, s, false);
+    if (!older) /* nothing proves that new shares are of the same secret, so the old ones are noted
+                 */
+        return install(r, s, pl_is_reshared(key_in(&s->local), key_in(&s->next)));
     r->lacking = r->reg.accept_loss && r->cell.newest;
     return r->lacking ? PL_OK : rolled_back(r, s);
 }

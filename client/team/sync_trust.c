@@ -86,6 +86,15 @@ bool pl_is_same_key(struct pl_span known, struct pl_span next)
             memcmp(a.m.bound, b.m.bound, sizeof(a.m.bound)) == 0);
 }
 
+bool pl_is_reshared(struct pl_span known, struct pl_span next)
+{
+    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
+    return pl_descriptor_read(&a, NULL, known) == PL_OK &&
+           pl_descriptor_read(&b, NULL, next) == PL_OK && a.type == PL_KEY_RAW_SHARE &&
+           b.m.generation != a.m.generation;
+}
+
 pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor)
 {
     const struct pl_recover_order order = {.descriptor = descriptor.p,

@@ -464,6 +464,9 @@ PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c,
                                        struct pl_span text);
 /* Whether the roster could let this caller create a key, before its policy is compiled. */
 bool pl_team_could_create(const struct pl_turn *t);
+bool pl_team_manages(const struct pl_turn *t); /* the caller is a creator or an administrator */
+/* Whether the caller is only a creator, and this transfer is no part of creating the key. */
+bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created);
 /* For a create, once the facts are known: adds the team's consent if the roster gives it. */
 PL_CHECKED pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env,
                                   const struct pl_api_create *m);

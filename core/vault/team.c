@@ -141,6 +141,18 @@ static const struct pl_roster_member *caller_of(const struct pl_turn *t)
     return t->peer.has_key ? pl_roster_by_key(t->roster, t->peer.spki_sha256) : NULL;
 }
 
+bool pl_team_manages(const struct pl_turn *t) { return pl_member_creates(caller_of(t)); }
+
+/* A creator who could move an older key would keep a parcel, and so outlast a freeze or deletion.
+ */
+bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created)
+{
+    const struct pl_roster_member *member = caller_of(t);
+    return pl_member_creates(member) && !member->admin_bit &&
+           (t->call.op == PL_OP_HAND_OVER ||
+            t->change.now.earliest_s > pl_ends_after(created, PL_PREPARED_S));
+}
+
 bool pl_team_could_create(const struct pl_turn *t)
 {
     const struct pl_roster_member *member = caller_of(t);
@@ -171,10 +183,13 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     bool consents = (t->facts.is & owner) != 0;
     if (!owner)
         return PL_OK;
-    if (!consents && creates && m->has_parcel)
+    if (!consents && creates && m->has_parcel) {
+        PL_REQUIRE(!pl_team_limits_creator(t, t->change.created), TEAM_ROLE);
         PL_TRY(check_voucher(t, env, m));
+    }
     consents |= creates && (m->has_parcel || pl_policy_is_teams_alone(p, t->roster->team));
-    if (!consents && !m->has_parcel)
+    /* The digest of an approved policy does not cover the keys of other owners. */
+    if (!consents && !m->has_parcel && owner == pl_policy_group(p, PL_GROUP_OWNER))
         PL_TRY(is_approved(&consents, t, env->crypto));
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;

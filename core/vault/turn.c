@@ -208,5 +208,8 @@ struct pl_told pl_turn_problem(struct pl_turn *t, pl_err e)
         explain(t, &told);
     if (t->principal || (birth && t->peer.has_key) || (about_the_request(code) && !shows))
         return told;
-    return (struct pl_told){.code = PL_E_DENIED, .pointer = "", .detail = "", .hidden = hidden};
+    /* Those who repair a team's keys must not take one that excludes them for one that is gone. */
+    const char *detail =
+        t->record && pl_team_manages(t) ? "the key's policy does not name you" : "";
+    return (struct pl_told){.code = PL_E_DENIED, .pointer = "", .detail = detail, .hidden = hidden};
 }

@@ -67,7 +67,7 @@ await step('a change of the roster is shown in words, and a tap brings it into f
   await visit(bob, 'inbox', '1 request waiting');
   await look(bob, 'roster-inbox');
   await bob.locator('a.row').first().click();
-  for (const text of ['Add ci as a user.', 'Add ci to the group jobs.', '1 of 2 approvals', await job.find(/Code +(\S+)/)]) await see(bob, text);
+  for (const text of ['Add ci as a user', 'Add ci to the group jobs.', '1 of 2 approvals', await job.find(/Code +(\S+)/)]) await see(bob, text);
   await look(bob, 'roster-request');
   await click(bob, 'Approve with passkey');
   await see(bob, 'the vaults have carried it out');

@@ -3,7 +3,7 @@
 import glob
 import json
 
-from desks import (PLEIAD, Agent, at, change, does, end, found, holders, http, join, key_of, ok, play, pleiad,
+from desks import (PLEIAD, Agent, at, change, does, end, folder, found, holders, http, join, key_of, ok, play, pleiad,
                    policy_file, policy_of, read, refused, run, said, vaults, write)
 
 ZEROS = '0' * 64
@@ -44,6 +44,8 @@ def groups():
     policy['operations'].append({'id': 'jobs', 'to': ['clients/jobs'], 'allow': ['sign']})
     setting = ('policy', 'set', '--yes', '--key', 'release', policy_file(policy))
     refused('a wider policy needs the quorum', at('ann', *setting), 'takes 2 administrators')
+    done = at('ben', 'drill', '--key', 'release')
+    ok('and the refusal leaves nothing unfinished', 'unfinished' not in said(done) and 'DEGRADED' not in said(done), said(done))
     pleiad(*setting, *approved('update-policy', 'release', '--policy', 'policy.json'))
     ok('with it, a group signs', signs('ci', 'release') and not signs('dev', 'release'))
     change('remove', '--group', 'jobs', 'ci')
@@ -124,6 +126,46 @@ def vouchers():
     ok('and accepts it with its own', answer.get('state') == 'active', answer)
 
 
+def second_lines():
+    """A copy that no descriptor names would escape a later freeze."""
+    def seal(member, name, op, source, target):
+        handle = json.loads(read(f'{folder(member)}/keys/{name}.key'))['vaults'][0]['handle']
+        body = {'offer': http(vaults()[target]['endpoint'], '/v1/import-key'), 'vault_id': target}
+        return http(vaults()[source]['endpoint'], f'/v1/keys/{handle}/{op}', body, 'POST', member)
+
+    does('laptop', 'key', 'create', '--type', 'ed25519', '--name', 'young', '--replicas', '2')
+    spare = next(v for v in vaults() if v not in holders('young', 'laptop'))
+    answer = seal('laptop', 'young', 'hand_over', holders('young', 'laptop')[0], spare)
+    ok('a creator hands no key over', answer.get('code') == 'denied', answer)
+
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'moved', '--replicas', '2')
+    source, (first, second) = holders('moved')[0], [v for v in vaults() if v not in holders('moved')]
+    pleiad('key', 'hand-over', '--key', 'moved', '--from', source, '--to', first)
+    sealed = seal('ann', 'moved', 'hand_over', source, second)
+    parcel = {member: sealed.get(member) for member in ('parcel', 'policy', 'type', 'voucher')}
+    answer = http(vaults()[second]['endpoint'], '/v1/keys', parcel, 'POST', 'ann')
+    ok('a finished hand-over leaves a source whose copies are frozen', answer.get('state') == 'frozen', sealed, answer)
+
+
+def fewer_replicas():
+    refused('one administrator does not give up a replica',
+            at('ben', 'key', 'replicate', '--key', 'release', '--replace', holders('release')[0], '--replicas', '2'),
+            'TEAM_ROLE')
+    does('ben', 'key', 'split', '--name', 'his', '-k', '2', '-n', '3', input='his secret')
+    done = at('ben', 'key', 'reshare', '--key', 'his', '-k', '2', '-n', '4')
+    ok('a desk that has only joined reshares', len(holders('his', 'ben')) == 4, said(done))
+
+
+def hidden_key():
+    policy = member_policy('ann')
+    del policy['principals']['managers'], policy['staging'], policy['operations'][1], policy['lifecycle']
+    policy['mutability'].update(narrow={'by': ['owner/*']}, transfer={'by': ['owner/*']})
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'private', '--policy', policy_file(policy))
+    done = at('ben', 'key', 'destroy', '--yes', '--key', 'private')
+    ok('a key that excludes an administrator is not taken for gone',
+       done.returncode and holders('private', 'ben') == holders('private'), said(done))
+
+
 def shares():
     pleiad('key', 'split', '--name', 'secret', '-k', '2', '-n', '3', input='the secret')
     source, spare = holders('secret')[0], next(v for v in vaults() if v not in holders('secret'))
@@ -139,7 +181,12 @@ def lost_vault():
     done = at('ann', 'repair', '--key', 'release')
     ok('one administrator replaces a replica in a vault that the roster has dropped',
        done.returncode == 0 and len(set(holders('release')) & set(vaults())) == 3, said(done))
+    does('ben', 'key', 'list')
+    before = read('ben/keys/secret.key')
     done = at('ann', 'repair', '--key', 'secret')
+    does('ben', 'key', 'list')
+    ok('another desk keeps the descriptor of the former shares',
+       [read(name) for name in glob.glob('ben/keys/secret.key.kept-*')] == [before])
     ok('whoever may export a secret replaces its lost share', done.returncode == 0
        and set(holders('secret')) <= set(vaults()) and pleiad('key', 'recover', '--key', 'secret') == 'the secret',
        said(done))
@@ -188,7 +235,8 @@ def ssh_keys():
 def test():
     found()
     write('message', 'text')
-    for case in roles, groups, lost_key, vouchers, consent, shares, lost_vault, former_shares, templates, ssh_keys:
+    for case in (roles, groups, lost_key, vouchers, second_lines, fewer_replicas, hidden_key, consent, shares,
+                 lost_vault, former_shares, templates, ssh_keys):
         case()
 
 

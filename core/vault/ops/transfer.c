@@ -71,6 +71,14 @@ static pl_err choose_owner(const char **out, const struct pl_turn *t)
     return PL_OK;
 }
 
+/* Otherwise one member could gather a team's shares in one vault. */
+static bool is_beyond_one_member(const struct pl_turn *t, const struct pl_env *env)
+{
+    return pl_team_limits_creator(t, t->record->created) ||
+           (t->record->birth.type == PL_KEY_RAW_SHARE &&
+            !pl_roster_succeeds(t->roster, env->self->vault_id, t->act.params.to_vault));
+}
+
 pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
 {
     const struct pl_policy *p = t->policy->policy;
@@ -78,10 +86,7 @@ pl_err pl_prepare_transfer(struct pl_turn *t, const struct pl_env *env)
     uint8_t salt[PL_SALT_BYTES];
     const char *owner = NULL;
     memcpy(t->change.to_vault, t->act.params.to_vault, sizeof(t->change.to_vault));
-    /* Otherwise one administrator could gather a team's shares in one vault. */
-    t->facts.beyond_transfer =
-        t->record->birth.type == PL_KEY_RAW_SHARE && pl_policy_names_team(p) &&
-        !pl_roster_succeeds(t->roster, env->self->vault_id, t->act.params.to_vault);
+    t->facts.beyond_transfer = pl_policy_names_team(p) && is_beyond_one_member(t, env);
     PL_TRY(pl_prepare_holders(t, env->self->vault_id));
     PL_TRY(choose_owner(&owner, t));
     PL_TRY(verify_target(t, env));

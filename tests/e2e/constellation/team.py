@@ -54,6 +54,11 @@ def set_up():
     ok("and without a sole owner's files", not {"owner.pem", "operator.pem", "vault-list.json", "constellation.json",
                                                 "vaults"} & set(os.listdir(c.path("home"))))
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
+    policy = c.json("policy", "show", "--key", "db")[0]["policy"]
+    policy["principals"]["owner"]["other"] = {"kind": "key", "spki_sha256": "ab" * 32}
+    c.write("shared.json", json.dumps({**policy, "owner_quorum": 1}).encode())
+    c.must("key", "split", "--name", "shared", "-k", "2", "-n", "4", stdin=SECRET)
+    c.must("policy", "set", "--yes", "--key", "shared", "shared.json")
     c.write("limits.json", b'{"limits": {"log_days": 90}}')
     changes("one administrator changes a setting", four, "set", "--with", "limits.json")
     ok("and the roster then accepts only the new configuration", accepted_configurations() == {roster()["config"]})
@@ -135,7 +140,9 @@ def settings(members):
     changes("and stays so when another desk sets the replicas", members, "set", "--replicas", "2", "--dir", "last",
             "--sign-with", "home/identity.pem")
     ok("in the roster", roster("last")["replicas"] == 2)
-    usable("the key is usable at the end")
+    changes("the quorum changes whom the vaults trust", members, "set", "--pin-witnesses", "--yes", *both)
+    usable("which freezes no key that only the team owns")
+    ok("but one with a second owner", b"frozen" in c.run("key", "status", "--key", "shared").stdout)
 
 
 def test():
