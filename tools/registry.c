@@ -1,6 +1,7 @@
 #include "tools/registry.h"
 #include "pleiad/vault_list.h"
 #include "platform/platform.h"
+#include "pleiad/team.h"
 
 #include <string.h>
 
@@ -168,7 +169,8 @@ static pl_err add_shown(struct tool *t, struct pl_app *app, const struct tool_ho
 bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, struct pl_place *out,
                         size_t *out_n)
 {
-    const bool follows = tool_text(t, "anchor") && pl_anchor_vault_list(anchor);
+    const bool follows = (tool_text(t, "anchor") || pl_team_is_folder(tool_home_name(t))) &&
+                         pl_anchor_vault_list(anchor);
     if (!follows || tool_text(t, "registry"))
         return false;
     *out_n = pl_anchor_places(anchor, out);

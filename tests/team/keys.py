@@ -153,7 +153,7 @@ def fewer_replicas():
             'TEAM_ROLE')
     does('ben', 'key', 'split', '--name', 'his', '-k', '2', '-n', '3', input='his secret')
     done = at('ben', 'key', 'reshare', '--key', 'his', '-k', '2', '-n', '4')
-    ok('a desk that has only joined reshares', len(holders('his', 'ben')) == 4, said(done))
+    ok('a desk that has only joined reshares', len(holders('his', 'ben')) == 4 and not done.stderr, said(done))
 
 
 def hidden_key():

@@ -31,7 +31,7 @@ static pl_err list_vaults(struct constellation *c)
     struct pl_succession succession[TOOL_SUCCESSIONS_MAX];
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         PL_TRY(pl_unhex(place[spec.places].vault_id, PL_ID_BYTES, pl_span_str(m->id)));
-        snprintf(place[spec.places++].endpoint, sizeof(place->endpoint), "%s", m->endpoint);
+        snprintf(place[spec.places++].endpoint, sizeof(place->endpoint), "%.255s", m->endpoint);
     }
     PL_TRY(tool_listed_successions(succession, &spec.successions, &c->h));
     spec.succession = succession;
