@@ -171,7 +171,7 @@ bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, st
 {
     const bool follows = (tool_text(t, "anchor") || pl_team_is_folder(tool_home_name(t))) &&
                          pl_anchor_vault_list(anchor);
-    if (!follows || tool_text(t, "registry"))
+    if (!follows || (tool_takes(t, "registry") && tool_text(t, "registry")))
         return false;
     *out_n = pl_anchor_places(anchor, out);
     return true;

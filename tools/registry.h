@@ -26,7 +26,8 @@ void tool_ids_add(struct tool_ids *ids, const uint8_t id[static PL_ID_BYTES]);
  * list is added to it and only entries of these vaults are read; without, all that it shows. */
 PL_CHECKED pl_err tool_registry(struct tool *t, struct pl_app *app, const struct tool_home *h,
                                 struct tool_ids *listed, struct pl_registry_list *out);
-/* The vaults of the list that --anchor follows. False if it follows none, or with --registry. */
+/* The vaults of the list that --anchor follows, or of a team's roster. False if there is neither,
+ * or with --registry. */
 bool tool_places_listed(const struct tool *t, const struct pl_anchor *anchor, struct pl_place *out,
                         size_t *out_n);
 /* The home's list of vaults. With --registry: these and those of `listed` that it shows, where it
