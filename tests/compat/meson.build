@@ -14,6 +14,8 @@ test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depe
   suite: 'e2e', protocol: 'tap', timeout: 240)
 test('compat_copies', find_program('copies.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
+test('compat_co_owners', find_program('co_owners.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_records', find_program('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_history', find_program('history.py'), env: compat_env, depends: compat_depends, suite: 'e2e',

@@ -1,5 +1,6 @@
 /* pleiad key reshare. */
 #include "tools/custody/custody.h"
+#include "pleiad/team.h"
 
 #include <inttypes.h>
 
@@ -123,7 +124,10 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
     if (o->old_recoverable)
         tool_note(t,
                   "WARNING: the old shares may still recover the secret, under their old policy");
-    if (o->old_left)
+    if (o->old_left && pl_team_is_folder(tool_home_name(t)))
+        tool_note(t, "the quorum deletes them with `pleiad key delete --key %s.retired-*`",
+                  r->order.descriptor);
+    else if (o->old_left)
         tool_note(t,
                   "the owner deletes them with `pleiad %s reshare --retire` once their vaults "
                   "answer; %s.retired-* lists them",
