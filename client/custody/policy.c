@@ -155,8 +155,9 @@ pl_err pl_policy_follow_vaults(struct pl_wr *out, bool *out_removed, struct pl_c
     *out_removed = false;
     PL_TRY(list_configurations(&f.configurations, run->anchor));
     pl_json_init(&j, pl_json_member(policy, "vault_profiles"));
+    /* Reading a value overwrites its key, which the canonical text has right before it. */
     for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &text);)
-        PL_TRY(follow_profile(&f, name, text));
+        PL_TRY(follow_profile(&f, pl_span(text.p - strlen("\":") - name.n, name.n), text));
     if (!f.kept.n)
         return PL_OK;
     pl_wr_u8(&f.kept, '}');

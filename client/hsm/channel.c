@@ -267,13 +267,6 @@ static void on_lost(struct connection *c, struct pl_exchange *x, pl_err why)
         fail(all, x, why);
 }
 
-/* It may have missed a rotation, or run with an older OpenSSL than the others. */
-static bool is_outdated(const struct pl_exchange *x, enum pl_code code)
-{
-    return code == PL_E_KEY_VERSION || code == PL_E_NO_POST_QUANTUM ||
-           (x->any_version && code == PL_E_BLOB_CONTEXT);
-}
-
 /* Another replica is tried only if the cause lies with this vault and not with the request. */
 static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
                        const struct pl_report_vault *seen)
@@ -287,7 +280,7 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
         x->absent |= UINT64_C(1) << x->at;
         x->failed = x->absent; /* the outcome is that of the other replicas */
         pl_channels_route(ch->all, x);
-    } else if (x->replicas > 1 && is_outdated(x, code)) {
+    } else if (x->replicas > 1 && pl_replica_is_outdated(x, code)) {
         x->refusal = seen->why;
         x->refused_at = x->at;
         fail_over(ch->all, x, seen);

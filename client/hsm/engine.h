@@ -76,6 +76,13 @@ struct pl_exchange {
     struct pl_pub signer; /* the attestation key of the vault that it was sent to */
 };
 
+/* The replica may have missed a rotation, or run with an older OpenSSL than the others. */
+static inline bool pl_replica_is_outdated(const struct pl_exchange *x, enum pl_code code)
+{
+    return code == PL_E_KEY_VERSION || code == PL_E_NO_POST_QUANTUM ||
+           (x->any_version && code == PL_E_BLOB_CONTEXT);
+}
+
 /* Names a vault and what it said, for an error's detail. */
 void pl_vault_detail(char out[static PL_DETAIL_SIZE], const struct pl_report_vault *seen);
 

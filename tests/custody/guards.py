@@ -141,6 +141,21 @@ def moved_key():
        said(done))
 
 
+def profile_names():
+    """A replaced witness changes the configuration, which a repair writes into the vault profiles."""
+    home = ('--dir', 'witnessed')
+    try:
+        pleiad('dev', 'up', '--witnesses', *home)
+        pleiad('key', 'create', '--type', 'ed25519', '--name', 'named', '--replicas', '4', *home)
+        before = json.loads(pleiad('policy', 'show', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
+        pleiad('dev', 'up', '--replace', '2', *home)
+        pleiad('repair', '--key', 'named', *home)
+        after = json.loads(pleiad('policy', 'show', '--key', 'named', '--json', *home))[0]['policy']['vault_profiles']
+        ok('a repair keeps the names of vault profiles', after != before and list(after) == list(before), after)
+    finally:
+        run(PLEIAD, 'dev', 'down', *home)
+
+
 def refused_vault():
     other, = (v for v, about in vaults().items() if about['tee'] == 'sim-snp')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '2')
@@ -172,6 +187,7 @@ def test():
     moved_key()
     for case in reshares, changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
         case()
+    profile_names()
 
 
 play(test, end)
