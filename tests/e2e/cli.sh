@@ -15,6 +15,7 @@ ok "a full standard output is an error" bash -c '! "$0" --help > /dev/full 2> /d
 # The manual page of a noun must name every verb and every option that the table has.
 manual_is_whole() {
     page=$man_dir/pleiad-$1.1
+    case "$1 $2" in "key allow" | "key disallow" | "key access") page=$man_dir/pleiad-key-access.1 ;; esac
     [ -f "$page" ] || { echo "# no manual page $page"; return 1; }
     [ "$page" = "${shown_page-}" ] || page_text=$(mandoc -Tutf8 "$page" | col -bx)
     shown_page=$page

@@ -163,9 +163,9 @@ struct pl_register desk(enum role role, char name)
                                      .maker = {(uint8_t)name}},
                               .exchange = exchange,
                               .pause = no_pause};
-    for (uint8_t i = 0; i < VAULTS; i++)
+    for (int i = 0; i < VAULTS; i++)
         if (world.roster[world.serial] >> i & 1)
-            reg.vault_id[reg.n++][0] = i;
+            reg.vault_id[reg.n++][0] = (uint8_t)i;
     return reg;
 }
 
