@@ -61,7 +61,7 @@ pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e,
                     pl_health_text(h, "it has %u of the %u copies that are wanted", e->key.holders,
                                    (unsigned)w.m.copies));
-    if (w.m.has_change)
+    if (w.m.has_change && (w.m.reviewed || !w.is_signed)) /* not one that every vault has refused */
         warn_of_gap(h, e, "a change of its policy is unfinished");
     if (w.m.state_due.n)
         warn_of_gap(h, e, "a change of its state is unfinished");

@@ -141,8 +141,8 @@ def settle(key):
     key.frozen = False
     run(PLEIAD, 'key', 'unfreeze', '--key', key.name)
     done = run(PLEIAD, 'repair', '--key', key.name)
-    if 'policy set' in done.stdout:
-        pleiad('policy', 'set', '--yes', '--key', key.name, write('policy.json', json.dumps(
+    if 'policy set' in done.stdout:  # it fails at the successor of a lost vault, which has no copy yet
+        run(PLEIAD, 'policy', 'set', '--yes', '--key', key.name, write('policy.json', json.dumps(
             max(key.policies(), key=lambda p: len(p['operations'])))))
         done = run(PLEIAD, 'repair', '--key', key.name)
     ok(f'in the end {key.name} is whole', done.returncode == 0 and key.check_repaired() and key.use(),
