@@ -60,7 +60,7 @@ class Key:
 
     def set_policy(self):
         """Each policy has one rule more than the one before."""
-        policy = (self.policies() or [self.policy])[0]
+        policy = dict((self.policies() or [self.policy])[0])
         self.asked += 1
         policy['operations'] = self.policy['operations'] + [
             {'id': f'rule{i}', 'allow': ['describe'], 'to': ['owner/*']} for i in range(self.asked)]
