@@ -44,6 +44,12 @@ static const char *state_after(const char *change)
                                            : NULL;
 }
 
+/* A change that every vault has refused is recorded, but has not begun. */
+static bool is_changing(const struct pl_wanted *w)
+{
+    return w->m.has_change && (w->m.reviewed || !w->is_signed);
+}
+
 pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
                              const struct pl_descriptor *d, const char *path)
 {
@@ -61,7 +67,7 @@ pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e,
                     pl_health_text(h, "it has %u of the %u copies that are wanted", e->key.holders,
                                    (unsigned)w.m.copies));
-    if (w.m.has_change && (w.m.reviewed || !w.is_signed)) /* not one that every vault has refused */
+    if (is_changing(&w))
         warn_of_gap(h, e, "a change of its policy is unfinished");
     if (w.m.state_due.n)
         warn_of_gap(h, e, "a change of its state is unfinished");
