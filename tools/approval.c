@@ -258,7 +258,7 @@ static int sign(struct tool *t)
     if (e == PL_OK)
         e = (stick ? add_tap : token ? add_token : add_mine)(t, a);
     if (e != PL_OK)
-        return tool_team_fail(t, t->args[0], e);
+        return tool_use_fail(t, t->args[0], e);
     tool_team_say_next(t, a);
     return tool_deliver(t, pl_approval_bytes(a).p);
 }
@@ -289,7 +289,7 @@ static int show(struct tool *t)
         e = print_one(t, a, t->args[0]);
     if (e == PL_OK && !t->json)
         e = tool_approval_show_policy(stdout, a);
-    return e == PL_OK ? TOOL_DONE : tool_team_fail(t, t->args[0], e);
+    return e == PL_OK ? TOOL_DONE : tool_use_fail(t, t->args[0], e);
 }
 
 /* Fails for what does not fit together, an approval that proves nothing, an end that has come. */

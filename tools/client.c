@@ -52,6 +52,12 @@ int tool_app_fail(const struct tool *t, struct pl_app *app, const char *what, pl
     return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
 }
 
+int tool_use_fail(const struct tool *t, const char *subject, pl_err e)
+{
+    const char *detail = pl_hsm_detail();
+    return *detail ? tool_fail_with(t, subject, e, "%s", detail) : tool_fail(t, subject, e);
+}
+
 pl_err tool_instance(const struct tool_home *h, uint8_t out[static 32])
 {
     char path[PATH_MAX];

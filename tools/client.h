@@ -17,6 +17,8 @@ void tool_app_close(struct pl_app **app);
 void tool_text_free(char **text);
 /* As tool_fail, with what the library says beside it. */
 int tool_app_fail(const struct tool *t, struct pl_app *app, const char *what, pl_err e);
+/* Reports an error of the SDK and returns the exit code. */
+int tool_use_fail(const struct tool *t, const char *subject, pl_err e);
 /* The home's instance id. */
 PL_CHECKED pl_err tool_instance(const struct tool_home *h, uint8_t out[static 32]);
 /* To the file of --out (new, mode 0600), else to standard output. */

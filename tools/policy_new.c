@@ -269,8 +269,7 @@ static void put_mutability(struct draft *d)
  * the key past them. Such a key cannot get replicas as it is created. */
 static void put_placement(struct draft *d)
 {
-    const struct pl_bytes roster = pl_team_about(d->team.team)->roster;
-    const struct pl_span replicas = pl_json_member(pl_span(roster.p, roster.n), "replicas");
+    const struct pl_span replicas = tool_roster_field(&d->team, "replicas");
     put(d, "  \"vault_profiles\": { \"team\": { \"team\": \"%064d\" } },\n", 0);
     if (d->purpose->rotates && !d->approvals[0])
         put(d, "  \"lifecycle\": { \"replicas\": %.*s },\n", (int)replicas.n,

@@ -45,13 +45,11 @@ static pl_err ask(struct reply *out, const struct pl_custody *c, const struct pl
 
 /* ---- The owner ------------------------------------------------------------------------------- */
 
-static bool is_teams(const struct pl_custody *c) { return c->run->hsm->anchor->team; }
-
 static pl_err owner_at(uint8_t out[static 32], const struct pl_custody *c, const uint8_t *vault_id)
 {
     PL_REQUIRE(c->plan.owner, TRANSFER_OWNER);
     struct pl_app *app = pl_hsm_lock(c->run->hsm);
-    if (is_teams(c)) { /* a member has one key for all vaults */
+    if (c->plan.of_team) { /* a member has one key for all vaults */
         memcpy(out, app->spki_sha256, sizeof(app->spki_sha256));
         return pl_hsm_unlock(c->run->hsm, PL_OK);
     }
@@ -74,7 +72,7 @@ pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
     const struct pl_policy *policy;
     uint8_t key[32];
     PL_TRY(policy_at(&policy, c, copy));
-    if (is_teams(c)) {
+    if (c->plan.of_team) {
         const uint64_t team = pl_policy_team_owner(policy, c->run->hsm->anchor->owner_sha256);
         PL_REQUIRE(team, TRANSFER_OWNER);
         *out = pl_policy_principal(policy, (size_t)__builtin_ctzll(team))->name;
@@ -139,7 +137,7 @@ pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c
     memcpy(vault.handle, copy->handle, sizeof(vault.handle));
     if (target) {
         memcpy(to.to_vault, target, sizeof(to.to_vault));
-        PL_TRY(is_teams(c) ? PL_OK : owner_at(to.to_owner, c, target));
+        PL_TRY(c->plan.of_team ? PL_OK : owner_at(to.to_owner, c, target));
         PL_TRY(pl_target_document_write(&document, &to));
     }
     struct pl_approval_spec spec = {
@@ -221,7 +219,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
     struct declaration d PL_CLEANUP(declaration_free) = {0};
     struct pl_api_transfer m = {
-        .offer = offer, .has_owner = !is_teams(c), .has_owner_name = !is_teams(c)};
+        .offer = offer, .has_owner = !c->plan.of_team, .has_owner_name = !c->plan.of_team};
     PL_TRY(pl_custody_owner_name(&m.owner_name, c, source));
     PL_TRY(owner_at(m.owner, c, target->vault_id));
     PL_TRY(pl_custody_statements(&s, c, source, PL_DO_TRANSFER));
@@ -233,7 +231,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     const pl_err e = send_request(out, c, source, &m);
     if (pl_err_code(e) == PL_E_JSON_UNKNOWN && !c->plan.moves)
         m.has_holders = m.has_replaces = false; /* the source is of a release that keeps no count */
-    else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && is_teams(c))
+    else if (pl_err_code(e) == PL_E_REPLICA_DECLARATION && c->plan.of_team)
         m.has_replaces = false; /* the roster still lists that vault */
     else if (pl_err_code(e) == PL_E_REPLICA_LIMIT && !c->plan.moves)
         PL_TRY(declare_outdated(&m, &d, c, source));
@@ -316,7 +314,7 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
                    memcmp(out->handle, copy->handle, sizeof(out->handle)) == 0,
                ANCHOR_STATEMENT);
     memcpy(out->vault_id, copy->vault_id, sizeof(out->vault_id));
-    if (is_teams(c)) {
+    if (c->plan.of_team) {
         out->certificate = pl_span_str(c->run->hsm->anchor->certificate);
         return PL_OK;
     }

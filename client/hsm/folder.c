@@ -139,19 +139,13 @@ static pl_err add_profile(struct profiles *p, struct pl_app *app, const char *fo
     return PL_OK;
 }
 
-static bool has_file(const char *folder, const char *file)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_hsm_join(path, folder, file) == PL_OK && pl_file_there(path);
-}
-
 /* vaults.profile, vaults-TEE.profile for each further TEE that the vaults run on, and
  * vaults-next.profile for a second build. They are what the next list will be signed with, so a
  * build that the owner removes loses their trust at once. Without them, those of the list. */
 static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char *folder,
                             const struct pl_vault_list *list)
 {
-    if (list && !has_file(folder, "/vaults.profile")) {
+    if (list && !pl_hsm_has_file(folder, "/vaults.profile")) {
         for (; out->n < list->m.vault_profiles.n; out->n++) {
             struct pl_wr *w = &out->file[out->n];
             *w = pl_wr_heap(PROFILE_BYTES + 1);
@@ -165,11 +159,11 @@ static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char
     for (unsigned tee = PL_TEE_NONE + 1; tee < PL_TEE_COUNT; tee++) {
         char file[64];
         snprintf(file, sizeof(file), "/vaults-%s.profile", pl_tee_text((enum pl_tee)tee));
-        if (has_file(folder, file))
+        if (pl_hsm_has_file(folder, file))
             PL_TRY(add_profile(out, app, folder, file));
     }
     static const char next[] = "/vaults-next.profile";
-    return has_file(folder, next) ? add_profile(out, app, folder, next) : PL_OK;
+    return pl_hsm_has_file(folder, next) ? add_profile(out, app, folder, next) : PL_OK;
 }
 
 static pl_err read_list(struct pl_vault_list **out, struct pl_app *app, const struct pl_pub *owner,
@@ -302,7 +296,7 @@ pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *fol
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
     uint64_t n = 0;
     *out = 0;
-    if (!folder || !has_file(folder, "/replicas"))
+    if (!folder || !pl_hsm_has_file(folder, "/replicas"))
         return PL_OK;
     PL_TRY(pl_hsm_explain(read_text(&text, app, folder, "/replicas"), "%s/replicas", folder));
     if (pl_undecimal(&n, pl_trimmed(pl_span(text.p, text.n - 1))) != PL_OK || n < 1 ||

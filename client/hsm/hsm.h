@@ -138,6 +138,8 @@ PL_CHECKED pl_err pl_hsm_key_path(char out[static PL_HSM_PATH_SIZE], const char 
 /* FILE_KIND when the path does not fit. */
 PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
                               const char *second);
+/* Whether there is a file at the path that pl_hsm_join() gives. */
+bool pl_hsm_has_file(const char *first, const char *second);
 
 /* ---- view.c ---------------------------------------------------------------------------------- */
 

@@ -31,6 +31,12 @@ pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first, const c
     return PL_OK;
 }
 
+bool pl_hsm_has_file(const char *first, const char *second)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(path, first, second) == PL_OK && pl_file_there(path);
+}
+
 pl_err pl_hsm_key_path(char out[static PL_HSM_PATH_SIZE], const char *folder, const char *name)
 {
     char file[sizeof("/keys/") + PL_HSM_NAME_MAX + sizeof(suffix)];

@@ -30,12 +30,6 @@ static void warn_of_gap(struct pl_health *h, struct pl_health_entry *e, const ch
     e->key.repairable = true;
 }
 
-static bool has_file(const char *descriptor, const char *suffix)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_hsm_join(path, descriptor, suffix) == PL_OK && pl_file_there(path);
-}
-
 static const char *state_after(const char *change)
 {
     return strcmp(change, "destroy") == 0  ? "destroyed"
@@ -73,8 +67,8 @@ pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e, "a change of its state is unfinished");
     if (w.m.versions_due.n)
         warn_of_gap(h, e, "a change of its versions is unfinished");
-    if (w.m.has_incoming || w.m.has_leaving || has_file(path, ".hand-over") ||
-        has_file(path, ".replicate") || has_file(path, ".next"))
+    if (w.m.has_incoming || w.m.has_leaving || pl_hsm_has_file(path, ".hand-over") ||
+        pl_hsm_has_file(path, ".replicate") || pl_hsm_has_file(path, ".next"))
         warn_of_gap(h, e, "a move or copy to another vault is unfinished");
     return PL_OK;
 }

@@ -11,12 +11,6 @@ enum { REPLICAS = 3, TEXT_BYTES = 64 * 1024, SOURCES_MAX = 16, INVITATION_BYTES 
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
-static bool has_file(const char *folder, const char *name)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_hsm_join(path, folder, name) == PL_OK && pl_file_there(path);
-}
-
 static pl_err write_line(const char *folder, const char *name, struct pl_span text)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
@@ -41,7 +35,10 @@ static pl_err read_line(struct pl_span *out_line, struct pl_wr *out, const char 
     return PL_OK;
 }
 
-bool pl_team_is_folder(const char *folder) { return folder && has_file(folder, PL_TEAM_FILE); }
+bool pl_team_is_folder(const char *folder)
+{
+    return folder && pl_hsm_has_file(folder, PL_TEAM_FILE);
+}
 
 pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder)
 {
@@ -49,7 +46,7 @@ pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char *folder)
     struct pl_span line;
     if (!pl_team_is_folder(folder))
         return pl_hsm_join(out, folder, "/owner.pem");
-    if (!has_file(folder, "/identity"))
+    if (!pl_hsm_has_file(folder, "/identity"))
         return pl_hsm_join(out, folder, "/identity.pem");
     PL_TRY(read_line(&line, &text, folder, "/identity"));
     if (line.n == 0 || line.n >= PL_HSM_PATH_SIZE || memchr(line.p, '\n', line.n))
@@ -105,7 +102,7 @@ static pl_err choose_instance(uint8_t out[static 32], const char *folder)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     struct pl_span line;
-    if (!has_file(folder, "/instance"))
+    if (!pl_hsm_has_file(folder, "/instance"))
         return pl_entropy(out, 32);
     PL_TRY(read_line(&line, &text, folder, "/instance"));
     return pl_hsm_explain(pl_unhex(out, 32, line), "%s/instance", folder);
@@ -290,7 +287,7 @@ pl_err pl_team_join(const char *folder, struct pl_bytes invitation)
     pl_hsm_enter();
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(read_invitation(&i, invitation));
-    if (!pl_team_is_folder(folder) && has_file(folder, "/owner.pem"))
+    if (!pl_team_is_folder(folder) && pl_hsm_has_file(folder, "/owner.pem"))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s is a sole owner's folder", folder);
     if (pl_team_is_folder(folder) && pl_team_folder_list(&i.known, c, folder) == PL_OK &&
         memcmp(pl_chain_head(&i.known->chain)->team, i.anchor.team, 32) != 0)

@@ -29,12 +29,6 @@ static _Thread_local struct pl_sync *innermost;
 
 /* ---- Which folders are caches ---------------------------------------------------------------- */
 
-static bool has_file(const char *folder, const char *file)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_hsm_join(path, folder, file) == PL_OK && pl_file_there(path);
-}
-
 /* A sole owner's folder, or another team's, may be in use with this team's anchor. */
 static bool is_cache(const struct pl_hsm *hsm, const char *folder)
 {
@@ -45,9 +39,9 @@ static bool is_cache(const struct pl_hsm *hsm, const char *folder)
     pl_hex(team, PL_ARR(hsm->anchor->owner_sha256));
     if (pl_file_read(&text, path, ANCHOR_BYTES) == PL_OK)
         return text.n && memmem(text.p, text.n, team, strlen(team));
-    return !has_file(folder, "/owner.pem") && !has_file(folder, "/owner.pub") &&
+    return !pl_hsm_has_file(folder, "/owner.pem") && !pl_hsm_has_file(folder, "/owner.pub") &&
            ((hsm->folder && strcmp(folder, hsm->folder) == 0) ||
-            has_file(folder, "/keys/" PL_RECORDS_DIR));
+            pl_hsm_has_file(folder, "/keys/" PL_RECORDS_DIR));
 }
 
 bool pl_sync_has_cache(const struct pl_hsm *hsm)

@@ -265,9 +265,8 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));
     PL_TRY(read_cursors(&cursors, s));
     s->files = order->only_listed ? 0 : scandir(s->cache.keys, &s->file, NULL, by_bytes);
-    const enum pl_founding founding = order->first_vaults ? PL_FOUND_NOW
-                                      : order->fills      ? pl_cache_founding(&s->reg, &s->cache)
-                                                          : PL_FOUND_NEVER;
+    const enum pl_founding founding =
+        order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
     PL_TRY(list(s));
     if (order->fills)
         note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));

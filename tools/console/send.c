@@ -92,7 +92,7 @@ int tool_deliver_request(const struct tool *t, const char *text)
     const char *url = tool_text(t, "to"), *out = tool_text(t, "out");
     pl_err e = tool_open_request(&request, t, text);
     if (e != PL_OK)
-        return tool_team_fail(t, "the request", e);
+        return tool_use_fail(t, "the request", e);
     if (!url)
         return tool_deliver(t, pl_approval_bytes(request).p);
     if (out && access(out, F_OK) == 0) /* before anyone is asked to approve */
@@ -101,7 +101,7 @@ int tool_deliver_request(const struct tool *t, const char *text)
     if (e == PL_OK)
         e = tool_console_ask(&inbox, t, request);
     const int code =
-        e == PL_OK ? tool_deliver(t, pl_approval_bytes(request).p) : tool_team_fail(t, url, e);
+        e == PL_OK ? tool_deliver(t, pl_approval_bytes(request).p) : tool_use_fail(t, url, e);
     pl_inbox_close(inbox, code == TOOL_DONE ? PL_INBOX_COLLECTED : PL_INBOX_WITHDRAWN);
     return code;
 }

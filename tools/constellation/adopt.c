@@ -69,9 +69,9 @@ int constellation_hand_to_team(struct tool *t, const struct tool_home *h)
     if (code >= 0)
         return code;
     pl_err e = tool_team_open(&c->team, h);
-    if (e == PL_OK && !roster_member(c, "config").n)
+    if (e == PL_OK && !tool_roster_field(&c->team, "config").n)
         e = list_vaults(c);
     if (e == PL_OK)
         e = forget_record(h);
-    return e == PL_OK ? -1 : tool_team_fail(t, h->dir, e);
+    return e == PL_OK ? -1 : tool_use_fail(t, h->dir, e);
 }

@@ -45,7 +45,7 @@ static int init_for_team(struct tool *t, const struct tool_home *h)
         return tool_usage(t, "a team's folder stores no settings; give --replicas to `pleiad team "
                              "set`, and --pin-witnesses to `pleiad constellation add`");
     const pl_err e = tool_operator(operator_id, h, NULL, failed);
-    return e == PL_OK ? say_how_to_start(t, operator_id, "") : tool_team_fail(t, h->dir, e);
+    return e == PL_OK ? say_how_to_start(t, operator_id, "") : tool_use_fail(t, h->dir, e);
 }
 
 static int init(struct tool *t)

@@ -106,8 +106,6 @@ bool configs_find(struct pl_wr *out, const struct constellation *c, const char *
 
 /* ---- derive.c ---- */
 
-/* A member of the roster's JSON; empty if there is none. */
-struct pl_span roster_member(const struct constellation *c, const char *name);
 /* Sets c->r, c->pending and c->lacks_config. */
 PL_CHECKED pl_err derive_record(struct constellation *c);
 /* For c->lacks_config: takes the configuration that the vaults still have instead. */

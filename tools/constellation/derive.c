@@ -5,12 +5,6 @@
 
 #include <string.h>
 
-struct pl_span roster_member(const struct constellation *c, const char *name)
-{
-    const struct pl_bytes roster = pl_team_about(c->team.team)->roster;
-    return pl_json_member(pl_span(roster.p, roster.n), name);
-}
-
 static bool mentions(struct pl_span json, const char *text)
 {
     return json.n && memmem(json.p, json.n, text, strlen(text));
@@ -20,7 +14,7 @@ static pl_err read_vaults(struct constellation *c)
 {
     struct pl_span item;
     struct pl_json j;
-    pl_json_init(&j, roster_member(c, "vaults"));
+    pl_json_init(&j, tool_roster_field(&c->team, "vaults"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
         PL_REQUIRE(c->r.members < MEMBERS_MAX, JSON_LENGTH);
         struct member *m = &c->r.member[c->r.members++];
@@ -46,7 +40,7 @@ static pl_err read_statuses(struct constellation *c)
 {
     struct pl_span profile;
     struct pl_json j;
-    pl_json_init(&j, roster_member(c, "vault_profiles"));
+    pl_json_init(&j, tool_roster_field(&c->team, "vault_profiles"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
         PL_TRY(tcb_read(&c->r, pl_json_member(profile, "tcb")));
     return PL_OK;
@@ -107,9 +101,8 @@ static void find_retirees(struct constellation *c)
 pl_err derive_record(struct constellation *c)
 {
     struct pl_wr config PL_CLEANUP(pl_wr_free) = {0};
-    const struct pl_bytes roster = pl_team_about(c->team.team)->roster;
     snprintf(c->r.name, sizeof(c->r.name), "production");
-    tool_json_text(c->r.root, sizeof(c->r.root), pl_span(roster.p, roster.n), "config");
+    tool_json_text(c->r.root, sizeof(c->r.root), tool_roster(&c->team), "config");
     PL_TRY(read_vaults(c));
     PL_TRY(read_statuses(c));
     c->lacks_config = *c->r.root && !configs_find(&config, c, c->r.root);
@@ -132,7 +125,7 @@ pl_err derive_from_previous(struct constellation *c)
             tool_json_text(root, sizeof(root), pl_span_str(m->evidence), "config_root");
     }
     if (*root) {
-        PL_REQUIRE(mentions(roster_member(c, "vault_profiles"), root) &&
+        PL_REQUIRE(mentions(tool_roster_field(&c->team, "vault_profiles"), root) &&
                        configs_find(&config, c, root),
                    CONFIG_OTHER);
         PL_TRY(read_settings(&c->r, pl_wr_span(&config)));

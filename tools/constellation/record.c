@@ -97,7 +97,7 @@ static int open_for_team(struct constellation *c)
 {
     pl_err e = tool_team_open(&c->team, &c->h);
     if (e != PL_OK)
-        return tool_team_fail(c->t, c->h.dir, e);
+        return tool_use_fail(c->t, c->h.dir, e);
     c->app = c->team.app;
     e = derive_record(c);
     return e == PL_OK ? -1 : tool_fail(c->t, "the team's configuration", e);

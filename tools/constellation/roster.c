@@ -48,7 +48,7 @@ static pl_err list_vaults(struct listing *l, const struct record *r)
 
 int roster_check(const struct constellation *c)
 {
-    if (roster_member(c, "adopted").n && !*c->r.root)
+    if (tool_roster_field(&c->team, "adopted").n && !*c->r.root)
         return tool_fail_with(c->t, c->h.dir, PL_FAIL(TEAM_FOLDER),
                               "the adoption is unfinished; repeat `pleiad team init --adopt`");
     if (c->lacks_config)
@@ -85,7 +85,7 @@ static int check_builds(const struct constellation *c)
             continue;
         if (m->unseen)
             return member_must_answer(c, m, m->unseen);
-        if (!profiles_accept(roster_member(c, "vault_profiles"), m))
+        if (!profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m))
             return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),
                                   "the roster does not accept the build that it runs now; "
                                   "remove or replace this vault");
@@ -119,7 +119,7 @@ int roster_propose(struct constellation *c)
     if (code >= 0)
         return code;
     const pl_err e = draft(c);
-    return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_team_fail(c->t, "roster", e);
+    return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, "roster", e);
 }
 
 /* ---- The list of an adopted owner ------------------------------------------------------------ */
@@ -129,7 +129,7 @@ static pl_err list_successions(struct listing *l, struct constellation *c)
     char from[HEX_SIZE], to[HEX_SIZE];
     struct pl_span item;
     struct pl_json j;
-    pl_json_init(&j, roster_member(c, "successors"));
+    pl_json_init(&j, tool_roster_field(&c->team, "successors"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
         tool_json_text(from, sizeof(from), item, "from");
         tool_json_text(to, sizeof(to), item, "to");
@@ -144,9 +144,9 @@ static pl_err update_owners_list(struct constellation *c, bool transition)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
     struct pl_app *owner PL_CLEANUP(tool_app_close) = NULL;
-    if (!roster_member(c, "adopted").n || !tool_has_owner_key(&c->h))
+    if (!tool_roster_field(&c->team, "adopted").n || !tool_has_owner_key(&c->h))
         return PL_OK;
-    PL_TRY(profiles_copy(&l.profiles, roster_member(c, "vault_profiles"),
+    PL_TRY(profiles_copy(&l.profiles, tool_roster_field(&c->team, "vault_profiles"),
                          transition ? NULL : c->r.root));
     PL_TRY(list_vaults(&l, &c->r));
     PL_TRY(list_successions(&l, c));
@@ -160,14 +160,14 @@ static pl_err update_owners_list(struct constellation *c, bool transition)
 static pl_err draft_closing(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
-    PL_TRY(profiles_copy(&l.profiles, roster_member(c, "vault_profiles"), c->r.root));
+    PL_TRY(profiles_copy(&l.profiles, tool_roster_field(&c->team, "vault_profiles"), c->r.root));
     PL_TRY(list_vaults(&l, &c->r));
     return pl_team_change(c->team.team, &PL_TEAM_CHANGE(.vaults = &l.spec));
 }
 
 static int close_change(struct constellation *c)
 {
-    const struct pl_span profiles = roster_member(c, "vault_profiles");
+    const struct pl_span profiles = tool_roster_field(&c->team, "vault_profiles");
     const unsigned quorum = pl_team_about(c->team.team)->quorum;
     if (strcmp(c->r.replaces, NO_ROOT) == 0 ||
         !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
@@ -180,7 +180,7 @@ static int close_change(struct constellation *c)
                 ? tool_team_commit_now(c->t, &c->team)
                 : PL_FAIL(ROSTER_QUORUM);
     if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
-        return e == PL_OK ? -1 : tool_team_fail(c->t, "roster", e);
+        return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
     tool_note(c->t, "the roster accepts the previous configuration too, until the vaults next "
                     "change or the quorum signs `pleiad constellation resume --close`");
     return -1;
@@ -202,7 +202,7 @@ int roster_apply(struct constellation *c)
     e = update_owners_list(c, false);
     if (e != PL_OK)
         return tool_fail(c->t, "the owner's vault list", e);
-    if (changes && roster_member(c, "adopted").n && !tool_has_owner_key(&c->h))
+    if (changes && tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
         tool_note(c->t, "if an application still has an anchor from before the adoption, run "
                         "`pleiad constellation resume` now in the folder that has owner.pem");
     if (changes)

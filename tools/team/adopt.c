@@ -130,19 +130,13 @@ static pl_err keep_owners_folder(const struct tool_home *h)
     return PL_OK;
 }
 
-static struct pl_span in_roster(const struct tool_team *team, const char *name)
-{
-    const struct pl_bytes roster = pl_team_about(team->team)->roster;
-    return pl_json_member(pl_span(roster.p, roster.n), name);
-}
-
 static int adopt_vaults(struct tool *t, struct tool_team *team)
 {
     const struct tool_home h = team->h;
     int code = -1;
     if (has_file(&h, "constellation.json"))
         code = constellation_hand_to_team(t, &h);
-    else if (!in_roster(team, "config").n)
+    else if (!tool_roster_field(team, "config").n)
         code = restart_development_vaults(t, &h);
     if (code >= 0)
         return code;
@@ -150,7 +144,7 @@ static int adopt_vaults(struct tool *t, struct tool_team *team)
     pl_err e = keep_owners_folder(&h);
     if (e == PL_OK)
         e = tool_team_open(team, &h);
-    return e == PL_OK ? tool_team_apply(t, team, NULL) : tool_team_fail(t, h.dir, e);
+    return e == PL_OK ? tool_team_apply(t, team, NULL) : tool_use_fail(t, h.dir, e);
 }
 
 /* ---- The keys -------------------------------------------------------------------------------- */
@@ -307,7 +301,7 @@ static int adopt_keys(struct tool *t, const struct tool_team *team)
     if (why == PL_OK)
         why = connect_twice(&e, &k, &team->h);
     if (why != PL_OK)
-        return tool_team_fail(t, team->h.dir, why);
+        return tool_use_fail(t, team->h.dir, why);
     pl_hex(k.adoption.team, PL_ARR(pl_team_about(team->team)->id));
     k.adoption.member = pl_team_member(team->team, digest);
     if (!k.adoption.member)
@@ -319,7 +313,7 @@ static int adopt_keys(struct tool *t, const struct tool_team *team)
     code = tool_each_finish(&e, "adopted");
     why = pl_hsm_sync(k.as_member, NULL);
     if (why != PL_OK)
-        return tool_team_fail(t, "the team's records", why);
+        return tool_use_fail(t, "the team's records", why);
     if (code == TOOL_DONE)
         advise(&e, &team->h);
     else if (pl_team_about(team->team)->quorum > 1)
@@ -331,7 +325,7 @@ int adopt(struct tool *t, const struct tool_home *h)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     int code = tool_team_begin(t, &team);
-    if (code < 0 && !(in_roster(&team, "adopted").n && tool_has_owner_key(h)))
+    if (code < 0 && !(tool_roster_field(&team, "adopted").n && tool_has_owner_key(h)))
         return tool_usage(t, "%s is a team's folder, and has no sole owner to adopt", h->dir);
     if (code < 0)
         code = adopt_vaults(t, &team);

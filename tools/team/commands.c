@@ -1,6 +1,7 @@
 /* pleiad team and pleiad join. */
 #include "platform/platform.h"
 #include "tools/console/send.h"
+#include "tools/constellation/vault_list.h"
 #include "tools/input/input.h"
 #include "tools/team/adopt.h"
 
@@ -14,13 +15,6 @@ static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 /* ---- init, join, invite ---------------------------------------------------------------------- */
-
-static bool has_file(const struct tool_home *h, const char *name)
-{
-    char path[PATH_MAX];
-    tool_path(path, h, "%s", name);
-    return tool_exists(path);
-}
 
 static int init(struct tool *t)
 {
@@ -37,7 +31,7 @@ static int init(struct tool *t)
     const bool adopts = tool_flag(t, "adopt"), exists = pl_team_is_folder(h.dir);
     if (adopts && exists)
         return adopt(t, &h);
-    if (exists || (!adopts && has_file(&h, "owner.pem")))
+    if (exists || (!adopts && tool_has_owner_key(&h)))
         return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
                               exists ? "a team already"
                                      : "a sole owner, whose vaults and keys --adopt takes over");
@@ -48,7 +42,7 @@ static int init(struct tool *t)
         return code;
     e = pl_team_create(h.dir, &spec);
     if (e != PL_OK)
-        return tool_team_fail(t, h.dir, e);
+        return tool_use_fail(t, h.dir, e);
     if (adopts)
         return adopt(t, &h);
     code = tool_team_begin(t, &team);
@@ -75,7 +69,7 @@ static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_s
     if (e == PL_OK)
         e = pl_folder_key_name(name, team->h.dir);
     if (e != PL_OK)
-        return tool_team_fail(t, team->h.dir, e);
+        return tool_use_fail(t, team->h.dir, e);
     pl_hex(id, PL_ARR(info->id));
     pl_hex(key, PL_ARR(digest));
     if (t->json)
@@ -105,7 +99,7 @@ static int join(struct tool *t)
         return tool_fail(t, tool_home_name(t), e);
     e = pl_team_join(h.dir, (struct pl_bytes){text.p, text.n});
     if (e != PL_OK)
-        return tool_team_fail(t, t->args[0], e);
+        return tool_use_fail(t, t->args[0], e);
     int code = tool_member_key(t, &h, spki, &n);
     if (code < 0)
         code = tool_team_begin(t, &team);
@@ -119,8 +113,7 @@ static int write_document(struct tool *t, bool invitation)
     const int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    const struct pl_bytes roster = pl_team_about(team.team)->roster;
-    if (pl_span_is(pl_json_member(pl_span(roster.p, roster.n), "vaults"), "[]"))
+    if (pl_span_is(tool_roster_field(&team, "vaults"), "[]"))
         return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
                               "the team has no vaults yet; first run `pleiad constellation add` or "
                               "`pleiad dev up`");
@@ -128,7 +121,7 @@ static int write_document(struct tool *t, bool invitation)
                          ? pl_team_invite(team.team, &text)
                          : pl_team_anchor(team.team, (unsigned)tool_number(t, "k", 0), &text);
     return e == PL_OK ? tool_deliver(t, pl_hsm_result_bytes(text, NULL))
-                      : tool_team_fail(t, team.h.dir, e);
+                      : tool_use_fail(t, team.h.dir, e);
 }
 
 static int invite(struct tool *t) { return write_document(t, true); }
@@ -146,7 +139,7 @@ static int show(struct tool *t)
 static int change(struct tool *t, struct tool_team *team, const char *what, struct pl_team_change c)
 {
     const pl_err e = pl_team_change(team->team, &c);
-    return e == PL_OK ? -1 : tool_team_fail(t, what, e);
+    return e == PL_OK ? -1 : tool_use_fail(t, what, e);
 }
 
 static int read_document(struct tool *t, struct pl_wr *out, const char *path)
@@ -166,7 +159,7 @@ static int add_member(struct tool *t, struct tool_team *team, const char *argume
     snprintf(name, sizeof(name), "%.*s", (int)strcspn(argument, "="), argument);
     const pl_err e = key ? pl_public_key_read(spki, &n, key + 1) : PL_OK;
     int code = e == PL_OK ? read_document(t, &passkey, tool_text(t, "passkey"))
-                          : tool_team_fail(t, key + 1, e);
+                          : tool_use_fail(t, key + 1, e);
     if (code < 0)
         code = change(t, team, name,
                       PL_TEAM_CHANGE(.member = name, .role = tool_text(t, "role"), .key = {spki, n},
@@ -263,7 +256,7 @@ static int apply(struct tool *t)
     if (e == PL_OK && path)
         e = pl_approval_open(&request, text.p, text.n);
     if (e != PL_OK)
-        return tool_team_fail(t, path, e);
+        return tool_use_fail(t, path, e);
     const unsigned missing = request ? pl_team_missing(request, &who) : 0;
     if (missing && !tool_text(t, "to"))
         return tool_fail_with(t, path, PL_FAIL(ROSTER_QUORUM), "%u more of %s", missing, who);

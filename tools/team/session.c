@@ -1,6 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
 #include "tools/console/send.h"
+#include "tools/constellation/vault_list.h"
 #include "tools/input/input.h"
 #include "tools/team/team.h"
 
@@ -22,12 +23,6 @@ pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
     return pl_team_open(&out->team, out->app, h->dir);
 }
 
-int tool_team_fail(const struct tool *t, const char *what, pl_err e)
-{
-    const char *detail = pl_hsm_detail();
-    return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
-}
-
 int tool_not_for_team(struct tool *t, const char *instead)
 {
     return tool_usage(t, "%s is a team's folder: %s", tool_home_name(t), instead);
@@ -36,13 +31,13 @@ int tool_not_for_team(struct tool *t, const char *instead)
 int tool_team_begin(struct tool *t, struct tool_team *out)
 {
     struct tool_home h;
-    if (tool_home(&h, t, false) != PL_OK && !tool_exists(tool_home_name(t)))
+    pl_err e = tool_home(&h, t, false);
+    if (e != PL_OK && !tool_exists(tool_home_name(t)))
         return tool_fail_with(t, tool_home_name(t), PL_FAIL(TEAM_FOLDER),
                               "it does not exist; `pleiad team init` or `pleiad join` makes one");
-    pl_err e = tool_home(&h, t, false);
     if (e == PL_OK)
         e = tool_team_open(out, &h);
-    return e == PL_OK ? -1 : tool_team_fail(t, tool_home_name(t), e);
+    return e == PL_OK ? -1 : tool_use_fail(t, tool_home_name(t), e);
 }
 
 void tool_team_close(struct tool_team *team)
@@ -50,6 +45,17 @@ void tool_team_close(struct tool_team *team)
     pl_team_close(team->team);
     tool_app_close(&team->app);
     team->team = NULL;
+}
+
+struct pl_span tool_roster(const struct tool_team *team)
+{
+    const struct pl_bytes roster = pl_team_about(team->team)->roster;
+    return pl_span(roster.p, roster.n);
+}
+
+struct pl_span tool_roster_field(const struct tool_team *team, const char *name)
+{
+    return pl_json_member(tool_roster(team), name);
 }
 
 pl_err tool_team_identify(uint8_t out_id[static 32], uint8_t out_operator[static 32],
@@ -111,7 +117,7 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
         e = pl_public_key_read(spki, out_n, name);
     if (e == PL_OK && given)
         e = pl_team_set_identity(h->dir, name);
-    return e == PL_OK ? -1 : tool_team_fail(t, given ? given : name, e);
+    return e == PL_OK ? -1 : tool_use_fail(t, given ? given : name, e);
 }
 
 /* ---- Committing ------------------------------------------------------------------------------ */
@@ -174,14 +180,9 @@ static int leave_request(struct tool *t, const struct tool_team *team,
 int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     static struct pl_report report;
-    char line[PL_REPORT_LINE];
     const pl_err e = pl_team_apply(team->team, request, &report);
-    for (size_t i = 0; i < report.vaults; i++)
-        if (report.vault[i].why) {
-            pl_report_line(line, &report.vault[i]);
-            tool_note(t, "%s", line);
-        }
-    return e == PL_OK ? -1 : tool_team_fail(t, "roster", e);
+    tool_report_failures(t, &report);
+    return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
 }
 
 /* The console applies a roster itself at the last tap, and then closes the request. */
@@ -204,12 +205,12 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
     struct pl_inbox *inbox = NULL;
     pl_err e = pl_team_check(team->team, request);
     if (e != PL_OK)
-        return tool_team_fail(t, "roster", e);
+        return tool_use_fail(t, "roster", e);
     e = tool_console_ask(&inbox, t, request);
     const int code = e == PL_OK ? tool_team_apply(t, team, request)
                      : pl_err_code(e) == PL_E_STATEMENT_SPENT
                          ? confirm_closed(t, team, request)
-                         : tool_team_fail(t, tool_text(t, "to"), e);
+                         : tool_use_fail(t, tool_text(t, "to"), e);
     pl_inbox_close(inbox, code < 0     ? PL_INBOX_DONE
                           : e == PL_OK ? PL_INBOX_FAILED
                                        : PL_INBOX_WITHDRAWN);
@@ -228,21 +229,16 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
         tool_note(t, "the quorum has signed; `pleiad team apply` brings the result into force");
 }
 
-void tool_team_print_difference(const struct pl_approval *request)
-{
-    fprintf(stderr, "%s\n", pl_approval_about(request)->display);
-}
-
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
     pl_err e = pl_team_request(team->team, option(t, "reason", 0), &request);
     if (e == PL_OK && request) {
-        tool_team_print_difference(request);
+        fprintf(stderr, "%s\n", pl_approval_about(request)->display);
         e = sign_all(request, t, team);
     }
     if (e != PL_OK)
-        return tool_team_fail(t, "roster", e);
+        return tool_use_fail(t, "roster", e);
     if (request && pl_team_missing(request, NULL))
         return option(t, "to", 0) ? tool_team_ask(t, team, request)
                                   : leave_request(t, team, request);

@@ -152,8 +152,7 @@ static bool lists_name(struct pl_span list, const char *name)
 
 const char *tool_team_kind(const struct tool_team *team, const char *name)
 {
-    const struct pl_bytes text = pl_team_about(team->team)->roster;
-    const struct pl_span roster = pl_span(text.p, text.n);
+    const struct pl_span roster = tool_roster(team);
     if (lists_name(pl_json_member(roster, "members"), name))
         return "member";
     const bool built_in = strcmp(name, "admins") == 0 || strcmp(name, "creators") == 0;

@@ -15,7 +15,9 @@ struct tool_team {
 PL_CHECKED pl_err tool_team_open(struct tool_team *out, const struct tool_home *h);
 int tool_team_begin(struct tool *t, struct tool_team *out); /* in the command's folder */
 void tool_team_close(struct tool_team *team);
-int tool_team_fail(const struct tool *t, const char *what, pl_err e);
+/* The roster in force as JSON, and one of its fields, which is empty if the roster lacks it. */
+struct pl_span tool_roster(const struct tool_team *team);
+struct pl_span tool_roster_field(const struct tool_team *team, const char *name);
 
 /* Signs the draft with the member's key and with each --sign-with. Once the quorum has signed, it
  * brings the roster into force. With --to it waits for that. Otherwise it writes the request to a
@@ -38,7 +40,6 @@ void tool_team_fill_vaults(const struct tool *t, const struct tool_home *h);
 int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *request);
 /* Says who must still sign a request for a roster, or how to apply it. */
 void tool_team_say_next(const struct tool *t, const struct pl_approval *request);
-void tool_team_print_difference(const struct pl_approval *request); /* on standard error */
 
 /* Refuses a sole owner's command in a team's folder, and returns the exit code. */
 int tool_not_for_team(struct tool *t, const char *instead);

@@ -13,12 +13,6 @@ const char *tool_use_option(const struct tool *t, const char *name)
     return tool_takes(t, name) ? tool_text(t, name) : NULL;
 }
 
-int tool_use_fail(const struct tool *t, const char *subject, pl_err e)
-{
-    const char *detail = pl_hsm_detail();
-    return *detail ? tool_fail_with(t, subject, e, "%s", detail) : tool_fail(t, subject, e);
-}
-
 int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity)
 {
     const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");

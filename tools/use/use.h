@@ -40,8 +40,6 @@ int tool_use_begin(struct tool *t, struct tool_use *u);
 int tool_use_prepare(struct tool *t, struct tool_use *u, enum pl_hsm_op op);
 void tool_use_end(struct tool_use *u);
 const struct pl_type_row *tool_use_row(const struct tool_use *u);
-/* Reports an error of the SDK and returns the exit code. */
-int tool_use_fail(const struct tool *t, const char *subject, pl_err e);
 enum pl_hsm_format tool_use_format(const struct tool *t, enum pl_hsm_format otherwise);
 
 /* How a result is printed. With --json it is the member `field`; bytes are then base64url. */

@@ -1,9 +1,10 @@
 /* A key on its way from one vault to another:
  *
- *     u8 enum pl_hpke_kem, be56 expiry of the target's import key, then sealed to that key with
- * HPKE: u8 1, 32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation, flag
- * frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version u32
- * number, i64 time of creation, 16 seed, vec its material
+ *     u8 enum pl_hpke_kem, be56 expiry of the target's import key,
+ *     then sealed to that key with HPKE:
+ *     u8 1, 32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation,
+ *     flag frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version
+ *     u32 number, i64 time of creation, 16 seed, vec its material
  *
  * HPKE's info names the target, and its associated data is the digest of the policy there.
  */
