@@ -76,6 +76,16 @@ static void call_free(struct call *c)
     free(c);
 }
 
+/* NULL if the calls are not to be spread, and without memory. */
+static struct pl_spread *spread_of(struct pl_hsm_key *key, enum pl_hsm_op op)
+{
+    if (key->replicas == 1 || key->hsm->borrowed)
+        return NULL;
+    if (!key->spread)
+        key->spread = calloc(PL_HSM_OPS, sizeof(*key->spread));
+    return key->spread ? &key->spread[op] : NULL;
+}
+
 static bool follow_key(struct pl_exchange *x, bool now)
 {
     struct call *c = (struct call *)(void *)x;
@@ -84,6 +94,7 @@ static bool follow_key(struct pl_exchange *x, bool now)
     x->replica = c->located->replica;
     x->replicas = c->located->replicas;
     x->avoid = c->located->lagging;
+    x->spread = spread_of(c->located, c->op);
     /* A blocking call reads the record itself, unless it is kept waiting for a vault. */
     if (now && c->located == before && (c->done != wake_waiter || x->failed))
         pl_hsm_key_doubt(c->key);

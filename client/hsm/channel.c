@@ -20,45 +20,6 @@ enum {
     LIST_AGE_MS = 3600 * 1000, /* after which the vault list is read again in any case */
 };
 
-struct connection {
-    struct connection *next;
-    struct pl_channel *channel;
-    struct pl_link *link;
-    struct pl_session_state session;
-    struct pl_vault_self self;
-    int64_t opened_ms, used_ms;
-    int64_t heard_ms; /* its last response, or the first request after it was idle */
-    bool retired;     /* it takes no more requests, and closes after its last response */
-    bool suspected;   /* a round has waited long enough on it to have the vault probed */
-    size_t streams, body_bytes;
-    struct {
-        uint32_t id;
-        struct pl_exchange *exchange; /* NULL: it has moved to another replica */
-    } stream[PL_NET_STREAMS_MAX];
-};
-
-/* A connection that is being opened. */
-struct attempt {
-    struct pl_fan fan;
-    struct pl_report report;
-    int64_t begun_ms;
-};
-
-struct pl_channel {
-    struct pl_channel *next;
-    struct pl_channels *all;
-    struct pl_place place;
-    enum pl_connect_as as;
-    struct pl_silence *silence; /* shared by the channels to one endpoint */
-    bool watches;               /* it connects again and again while that lasts */
-    struct pl_queue waiting;
-    struct connection *first;
-    struct attempt *attempt;
-    int64_t backoff_until_ms, failed_ms;
-    bool down;  /* requests prefer other replicas, until a new connection is bound */
-    bool probe; /* a request has avoided it: connect in the background */
-};
-
 static struct pl_queue take_all(struct pl_queue *q)
 {
     const struct pl_queue all = *q;
@@ -87,7 +48,7 @@ static void fail(struct pl_channels *all, struct pl_exchange *x, pl_err why)
     fail_with(all, x, (struct pl_report_vault){.why = why});
 }
 
-static struct pl_channel *channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i)
+struct pl_channel *pl_channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i)
 {
     const struct pl_place *place = &x->replica[i].place;
     const bool two_keys = all->app->own_key && all->app->owner;
@@ -121,7 +82,7 @@ static size_t next_replica(struct pl_channels *all, const struct pl_exchange *x,
         const bool last = x->replica[i].successor || x->avoid >> i & 1;
         if (x->failed >> i & 1 || last != (n >= x->replicas))
             continue;
-        struct pl_channel *ch = up ? channel_of(all, x, i) : NULL;
+        struct pl_channel *ch = up ? pl_channel_of(all, x, i) : NULL;
         if (!ch || !ch->down)
             return i;
         ch->probe = true;
@@ -137,7 +98,7 @@ static bool has_alternative(struct pl_channels *all, const struct pl_exchange *x
     if (next_replica(all, x, true) < x->replicas)
         return true;
     for (size_t i = 0; i < x->replicas; i++) {
-        struct pl_channel *ch = channel_of(all, x, i);
+        struct pl_channel *ch = pl_channel_of(all, x, i);
         if (ch && ch->backoff_until_ms > ch->failed_ms + BACKOFF_MS)
             ch->backoff_until_ms = ch->failed_ms + BACKOFF_MS;
     }
@@ -168,7 +129,8 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
         const size_t up = next_replica(all, x, true);
         x->at = up < x->replicas ? up : next_replica(all, x, false);
     }
-    struct pl_channel *ch = channel_of(all, x, x->at);
+    pl_spread_choose(all, x);
+    struct pl_channel *ch = pl_channel_of(all, x, x->at);
     if (ch && x->timeout_ms)
         pl_silence_watch(ch->silence, x->timeout_ms);
     if (all->stopping)
@@ -339,6 +301,10 @@ static void on_response(struct pl_link *l, uint32_t id, const struct pl_response
         return;
     if (!r) {
         on_lost(c, x, why);
+        return;
+    }
+    if (!pl_spread_accepts(c->channel, x, r)) {
+        pl_channels_route(all, x);
         return;
     }
     struct pl_api_in in = {.body = r->body, .scratch = &all->scratch};
@@ -533,6 +499,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     c->stream[c->streams++].exchange = x;
     c->body_bytes += x->body.n;
     x->step = PL_STEP_REQUEST;
+    x->sent_ms = now_ms;
     return PL_OK;
 }
 
@@ -562,7 +529,7 @@ static void probe_while_silent(struct pl_channel *ch, int64_t now_ms)
 static void connect_if_needed(struct pl_channel *ch, int64_t now_ms)
 {
     const size_t usable = usable_connections(ch);
-    const bool probe = ch->probe && ch->down && now_ms >= ch->backoff_until_ms;
+    const bool probe = ch->probe && now_ms >= ch->backoff_until_ms;
     ch->probe = false;
     if (probe && usable > 0) /* it was locked; only a request can tell whether it still is */
         ch->down = false;

@@ -7,9 +7,50 @@
 
 struct pl_queue {
     struct pl_exchange *first, *last;
+    size_t n;
 };
 void pl_queue_push(struct pl_queue *q, struct pl_exchange *x);
 struct pl_exchange *pl_queue_pop(struct pl_queue *q); /* NULL when it is empty */
+
+struct connection {
+    struct connection *next;
+    struct pl_channel *channel;
+    struct pl_link *link;
+    struct pl_session_state session;
+    struct pl_vault_self self;
+    int64_t opened_ms, used_ms;
+    int64_t heard_ms; /* its last response, or the first request after it was idle */
+    bool retired;     /* it takes no more requests, and closes after its last response */
+    bool suspected;   /* a round has waited long enough on it to have the vault probed */
+    size_t streams, body_bytes;
+    struct {
+        uint32_t id;
+        struct pl_exchange *exchange; /* NULL: it has moved to another replica */
+    } stream[PL_NET_STREAMS_MAX];
+};
+
+/* A connection that is being opened. */
+struct attempt {
+    struct pl_fan fan;
+    struct pl_report report;
+    int64_t begun_ms;
+};
+
+struct pl_channel {
+    struct pl_channel *next;
+    struct pl_channels *all;
+    struct pl_place place;
+    enum pl_connect_as as;
+    struct pl_silence *silence; /* shared by the channels to one endpoint */
+    bool watches;               /* it connects again and again while that lasts */
+    struct pl_queue waiting;
+    struct connection *first;
+    struct attempt *attempt;
+    int64_t backoff_until_ms, failed_ms;
+    bool down;  /* requests prefer other replicas, until a new connection is bound */
+    bool probe; /* a request could have used it: connect in the background */
+    int64_t latency_us, measured_ms; /* of uses of keys, smoothed; when the last one ended */
+};
 
 /* All channels of an engine. */
 struct pl_channels {
@@ -25,6 +66,8 @@ struct pl_channels {
     bool stopping;
 };
 
+/* Finds or adds the channel to replica i of the exchange. NULL without memory. */
+struct pl_channel *pl_channel_of(struct pl_channels *all, const struct pl_exchange *x, size_t i);
 /* Queues an exchange for its current replica. */
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x);
 /* Connects, sends and expires whatever is due, without blocking on the network. */
@@ -35,5 +78,12 @@ int pl_channels_timeout_ms(const struct pl_channels *all);
 void pl_channels_rest(struct pl_channels *all);
 /* Closes every connection and completes every exchange with NET_CANCELLED. */
 void pl_channels_close(struct pl_channels *all);
+
+/* ---- spread.c -------------------------------------------------------------------------------- */
+
+/* x->at is the preferred replica. Changes it to another one if the call is to be spread. */
+void pl_spread_choose(struct pl_channels *all, struct pl_exchange *x);
+/* Learns from a response. False if it is to be dropped, and the call routed again. */
+bool pl_spread_accepts(struct pl_channel *ch, struct pl_exchange *x, const struct pl_response *r);
 
 #endif

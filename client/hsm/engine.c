@@ -35,13 +35,16 @@ void pl_queue_push(struct pl_queue *q, struct pl_exchange *x)
     else
         q->first = x;
     q->last = x;
+    q->n++;
 }
 
 struct pl_exchange *pl_queue_pop(struct pl_queue *q)
 {
     struct pl_exchange *x = q->first;
-    if (x)
+    if (x) {
         q->first = x->next;
+        q->n--;
+    }
     return x;
 }
 

@@ -26,6 +26,17 @@ enum pl_connect_as {
     PL_AS_OBSERVER,
 };
 
+/* What spread.c knows about one operation of a key. Only the I/O thread uses it. */
+struct pl_spread {
+    uint32_t mark;     /* of the preferred replica's last response; 0: calls stay with it */
+    uint8_t preferred; /* the replica that sent `mark` */
+    uint8_t last;      /* the replica that got the last call */
+    uint16_t calls;    /* answered so far, up to a limit */
+    int64_t asked_ms;  /* when a call last went to the preferred replica */
+    uint64_t excluded; /* the replicas that get no calls until `excluded_until_ms` */
+    int64_t excluded_until_ms;
+};
+
 /* One request and its response. The submitter fills the first part, zeroes the rest, and keeps the
  * struct and what it points to alive until `done` is called. */
 struct pl_exchange {
@@ -55,7 +66,8 @@ struct pl_exchange {
     /* Judges a successful response before `done`. With REPLICA_LAGS the request goes on to other
      * replicas until its deadline, and with KEY_VERSION to those that are up. */
     pl_err (*judge)(struct pl_exchange *x, struct pl_api_in *in);
-    uint64_t avoid; /* the replicas to ask last, one bit each */
+    uint64_t avoid;           /* the replicas to ask last, one bit each */
+    struct pl_spread *spread; /* for these replicas; NULL: it goes to the preferred one */
 
     struct pl_exchange *next;
     size_t at;          /* the replica in use */
@@ -71,7 +83,10 @@ struct pl_exchange {
     int64_t due_ms;      /* while it is delayed */
     pl_err delay_reason; /* the error to report if the deadline passes first */
     enum pl_step step;   /* how far it has come */
-    int status;          /* of the last response; 0: none */
+    bool routed;         /* only its first attempt can be spread */
+    bool diverted;       /* `at` is not the preferred replica, although that is up */
+    int64_t sent_ms;
+    int status; /* of the last response; 0: none */
     _Atomic bool cancelled;
     struct pl_pub signer; /* the attestation key of the vault that it was sent to */
 };

@@ -43,6 +43,8 @@ struct pl_hsm {
     _Atomic bool records_synced;        /* pl_hsm_sync() has looked at every file once */
 };
 
+enum { PL_HSM_OPS = PL_HSM_AGREE + 1 };
+
 struct pl_known_version {
     uint32_t version;
     uint8_t pub[PL_KEY_PUBLIC_MAX]; /* as many bytes as the type's row says */
@@ -62,6 +64,7 @@ struct pl_hsm_key {
     uint8_t handle[16];                /* the same at every replica */
     const struct pl_anchor *anchor;    /* with which the replicas were located */
     _Atomic uint64_t lagging;          /* the replicas whose last answer had an old version */
+    struct pl_spread *spread;          /* one for each operation; NULL until it is used */
     _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
     _Atomic bool incomplete;           /* its creation has not made all its replicas */
     _Atomic int64_t complete_after_ms; /* when that is tried again */

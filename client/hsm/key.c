@@ -17,6 +17,7 @@ static void key_free(struct pl_hsm_key *key)
     free(key->path);
     free(key->replica);
     free(key->known);
+    free(key->spread);
     free(key);
 }
 

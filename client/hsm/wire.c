@@ -13,7 +13,7 @@ enum { PATH_TEXT_MAX = 193, VERSION_MAX = 1024 };
 static const struct operation {
     enum pl_op op;
     const char *path, *batch_path; /* the second is NULL unless it is a use of the key */
-} operations[] = {
+} operations[PL_HSM_OPS] = {
     [PL_HSM_SIGN] = USE(SIGN, "sign"),
     [PL_HSM_VERIFY] = USE(VERIFY, "verify"),
     [PL_HSM_WRAP] = USE(WRAP, "wrap"),

@@ -95,6 +95,18 @@ uint32_t pl_turn_ahead(const struct pl_turn *t)
     return most;
 }
 
+/* Each replica counts its own quotas, and a condition on the vault may exclude some of them. */
+uint32_t pl_turn_spread(const struct pl_turn *t)
+{
+    if (!pl_op_is_use(t->call.op) || !t->record)
+        return 0;
+    const struct pl_policy *p = t->record->policy->policy;
+    const struct typed *typed = &t->record->birth.typed;
+    if (!typed->replicated || pl_policy_quotas(p) || pl_policy_hangs_on(p, PL_BELIEF_LABELS))
+        return 0;
+    return typed->min_version * 10000 + typed->versions;
+}
+
 bool pl_call_rereads(const struct pl_call *call)
 {
     return call->explain || call->profiles || call->op == PL_OP_PROMOTE ||

@@ -321,6 +321,9 @@ PL_CHECKED pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const st
 /* After a commit that was allowed: how many acts that only show something may be ahead of witnesses
  * when this one is answered. */
 uint32_t pl_turn_ahead(const struct pl_turn *t);
+/* After a use that was allowed: a number that is equal at replicas with the same usable versions,
+ * for the header `pleiad-spread`. 0 if the key's calls should stay with one replica. */
+uint32_t pl_turn_spread(const struct pl_turn *t);
 /* Uses the permit; appends the response body. On error nothing of the key is in it; the caller then
  * commits a FAILED entry with pl_turn_failed. */
 PL_CHECKED pl_err pl_turn_finish(struct pl_turn *t, const struct pl_env *env, struct pl_wr *body,

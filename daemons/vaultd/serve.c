@@ -12,23 +12,21 @@ enum { TRIES = 3 };
 
 /* ---- answering ---- */
 
-static void send_typed(struct worker *w, pl_conn_id conn, uint32_t stream, int status,
-                       const char *type, struct pl_span body)
+static struct pl_response response_of(int status, bool problem, struct pl_span body)
 {
-    const struct pl_response r = {
+    return (struct pl_response){
         .status = status,
-        .content_type = pl_span_str(type),
+        .content_type = problem ? PL_LIT("application/problem+json") : PL_LIT("application/json"),
         .retry_after_s = status == 429 || status == 503 ? 1 : 0,
         .body = body,
     };
-    pl_answer(w->w, conn, stream, &r);
 }
 
 static void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, bool problem,
                       struct pl_span body)
 {
-    send_typed(w, conn, stream, status, problem ? "application/problem+json" : "application/json",
-               body);
+    const struct pl_response r = response_of(status, problem, body);
+    pl_answer(w->w, conn, stream, &r);
 }
 
 static pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index)
@@ -151,10 +149,11 @@ static void release(struct worker *w, struct parked_list *list, const struct pl_
         const enum pl_leaves now = pl_wait_over(&p->on, k);
         if (now == PL_STAYS && !locked && p->due_ms > now_ms)
             break;
-        if (now == PL_LEAVES && p->type)
-            send_typed(w, p->conn, p->stream, p->status, p->type, pl_wr_span(&p->body));
-        else if (now == PL_LEAVES)
-            send_body(w, p->conn, p->stream, p->status, p->problem, pl_wr_span(&p->body));
+        struct pl_response r = response_of(p->status, p->problem, pl_wr_span(&p->body));
+        r.content_type = p->type ? pl_span_str(p->type) : r.content_type;
+        r.spread = p->problem ? 0 : p->spread;
+        if (now == PL_LEAVES)
+            pl_answer(w->w, p->conn, p->stream, &r);
         else
             send_unknown(w, p);
     }
@@ -379,6 +378,7 @@ static pl_err show(struct worker *w, struct parked *p)
         pthread_mutex_unlock(&w->vd->mutex);
         PL_TRY(e);
     }
+    p->spread = pl_turn_spread(w->turn);
     return pl_turn_finish(w->turn, &w->env, &p->body, &p->status);
 }
 

@@ -294,6 +294,7 @@ struct parked {
     uint32_t stream;
     int status;
     const char *type; /* of the body; NULL: JSON */
+    uint32_t spread;  /* see pl_turn_spread() */
     bool problem, hidden;
     bool held;         /* no answer: a request that waits to be decided; the body is for too late */
     struct pl_wait on; /* hidden answers wait for the clock alone */

@@ -312,7 +312,8 @@ typedef void pl_hsm_done(void *arg, struct pl_hsm_result *result);
 
 /* Performs an operation and waits for it. It goes to the key's first replica that is available, and
  * moves on when that vault is down, is locked, lacks the key version or is silent for a second. A
- * refusal is final. A call with approvals goes only to the replica that they name. `out` may be
+ * refusal is final. The calls of a busy key without quotas are spread over the replicas that agree
+ * with the first. A call with approvals goes only to the replica that they name. `out` may be
  * NULL. Errors: CALL_ARGUMENT, INPUT_SIZE, CALL_QUEUE, NET_*, a vault that does not satisfy the
  * anchor, or the vault's refusal, such as DENIED or SIGNATURE. */
 PL_API_CHECKED pl_err pl_hsm_run(struct pl_hsm_key *key, const struct pl_hsm_call *call,

@@ -56,23 +56,31 @@ static pl_err set_body(struct pl_h2 *h, struct h2_stream *s, struct pl_span body
     return PL_OK;
 }
 
+enum { DIGITS = 24 };
+
+static struct pl_span decimal(char text[static DIGITS], uint64_t n)
+{
+    struct pl_wr w = pl_wr_fixed(text, DIGITS);
+    pl_wr_decimal(&w, n);
+    return pl_wr_span(&w);
+}
+
 static pl_err submit_response(struct pl_h2 *h, struct h2_stream *s, const struct pl_response *r)
 {
-    char status[12], length[24], retry[12];
+    char status[DIGITS], length[DIGITS], retry[DIGITS], spread[DIGITS];
     struct nv_list l = {.n = 0};
     nghttp2_data_provider body = {.source.ptr = s, .read_callback = pl_h2_read_cb};
-    snprintf(status, sizeof(status), "%d", r->status);
-    snprintf(length, sizeof(length), "%zu", r->body.n);
-    snprintf(retry, sizeof(retry), "%u", (unsigned)r->retry_after_s);
-    put(&l, ":status", pl_span_str(status), false);
+    put(&l, ":status", decimal(status, (uint64_t)r->status), false);
     if (r->body.n)
         put(&l, "content-type", r->content_type.n ? r->content_type : PL_LIT("application/json"),
             false);
-    put(&l, "content-length", pl_span_str(length), false);
+    put(&l, "content-length", decimal(length, r->body.n), false);
     put_optional(&l, "etag", r->etag, false);
     put_optional(&l, "cache-control", r->cache, false);
-    put_optional(&l, "retry-after", r->retry_after_s ? pl_span_str(retry) : (struct pl_span){0},
-                 false);
+    if (r->retry_after_s)
+        put(&l, "retry-after", decimal(retry, r->retry_after_s), false);
+    if (r->spread)
+        put(&l, "pleiad-spread", decimal(spread, r->spread), false);
     PL_TRY(set_body(h, s, r->body));
     int e = nghttp2_submit_response(h->ng, s->id, l.nv, l.n, r->body.n ? &body : NULL);
     PL_REQUIRE(e == 0, NET_RESPONSE);

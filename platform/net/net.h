@@ -46,6 +46,7 @@ struct pl_response {
     struct pl_span etag;         /* empty: none */
     struct pl_span cache;        /* cache-control; empty: none. A client does not read it */
     uint32_t retry_after_s;      /* 0: none */
+    uint32_t spread;             /* pleiad-spread, at most 9 digits; 0: none. HTTP/2 only */
     struct pl_span body;
 };
 

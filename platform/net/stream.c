@@ -124,6 +124,7 @@ static const struct {
     [H2_CONTENT_LENGTH] = {"content-length", true, true},
     [H2_RETRY_AFTER] = {"retry-after", false, true},
     [H2_ETAG] = {"etag", false, true},
+    [H2_SPREAD] = {"pleiad-spread", false, true},
 };
 
 /* Decimal, at most 9 digits; -1 otherwise. */
@@ -211,11 +212,13 @@ bool pl_h2_response_of(const struct h2_stream *s, struct pl_response *out)
 {
     int64_t status = decimal(s->field[H2_STATUS]);
     int64_t retry = decimal(s->field[H2_RETRY_AFTER]);
+    int64_t spread = decimal(s->field[H2_SPREAD]);
     *out = (struct pl_response){
         .status = (int)status,
         .content_type = s->field[H2_CONTENT_TYPE],
         .etag = s->field[H2_ETAG],
         .retry_after_s = retry > 0 ? (uint32_t)retry : 0,
+        .spread = spread > 0 ? (uint32_t)spread : 0,
         .body = pl_span(s->in.p, s->in.n),
     };
     return status >= 200 && status <= 599;

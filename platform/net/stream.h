@@ -22,6 +22,7 @@ enum h2_field {
     H2_CONTENT_LENGTH,
     H2_RETRY_AFTER,
     H2_ETAG,
+    H2_SPREAD,
     H2_FIELDS
 };
 

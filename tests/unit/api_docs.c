@@ -342,7 +342,10 @@ static void openapi(struct pl_wr *out, bool registry)
                "signed by vaults, and whoever reads them verifies them. Unknown fields and "
                "repeated keys are refused. Lengths of text count UTF-8 bytes."
              : "JSON over HTTP/2 over attested TLS 1.3. Unknown fields and repeated keys are "
-               "refused. Lengths of text count UTF-8 bytes.");
+               "refused. Lengths of text count UTF-8 bytes. A successful use of a replicated key "
+               "has "
+               "the header pleiad-spread if its calls may go to any replica. The value is a number "
+               "that is equal at replicas with the same usable versions.");
     pl_jw_close(&j, '}');
     paths(&j, registry);
     object(&j, "components");
