@@ -1,5 +1,6 @@
 #include "policy/config_internal.h"
 #include "policy/statement.h"
+#include "policy/unlock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -526,6 +527,7 @@ static pl_err load(struct loading *l, struct pl_span signed_doc, char *out_point
                             PL_FAIL(CONFIG_SIGNATURES)));
     PL_TRY(
         pl_sha256_one(l->c, l->cfg->operator_id, pl_json_member(pl_wr_span(&canon), "authority")));
+    PL_TRY(pl_unlock_operator(l->c, l->cfg->unlock_id, l->cfg->operator_id));
     for (unsigned i = 0; i < PL_BELIEFS; i++)
         PL_TRY(digest_belief(l->c, l->cfg, pl_wr_span(&canon), (enum pl_belief)i));
     uint8_t *text = malloc(signed_doc.n);
@@ -593,6 +595,11 @@ pl_err pl_config_follows(struct pl_crypto *c, const struct pl_config *now,
     PL_REQUIRE(memcmp(next->operator_id, now->operator_id, sizeof(now->operator_id)) == 0,
                CONFIG_AUTHORITY);
     return PL_OK;
+}
+
+bool pl_config_unlocks(const struct pl_config *cfg, const struct pl_vault_self *self)
+{
+    return cfg && cfg->authority.is_team && memcmp(cfg->unlock_id, self->operator_id, 32) == 0;
 }
 
 void pl_config_get(struct pl_config *cfg) { cfg->refs++; }

@@ -52,6 +52,7 @@
 #define PL_POLICY_CONFIG_H
 
 #include "attest/attest.h"
+#include "attest/identity.h"
 #include "ledger/witness.h"
 #include "policy/jwt.h"
 #include "policy/policy.h"
@@ -105,6 +106,7 @@ struct pl_config {
     uint64_t serial;
     struct pl_config_authority authority;
     uint8_t operator_id[32]; /* SHA-256 of that member, canonical: struct pl_vault_self */
+    uint8_t unlock_id[32];   /* pl_unlock_operator() of it */
     char name[64];
     enum pl_time_source time;
     bool post_quantum; /* sessions and requests about keys need a hybrid key exchange */
@@ -149,6 +151,8 @@ PL_CHECKED pl_err pl_config_signed(struct pl_crypto *c, const struct pl_config *
  * also find next->root in its roster. */
 PL_CHECKED pl_err pl_config_follows(struct pl_crypto *c, const struct pl_config *now,
                                     const struct pl_config *next);
+/* Whether peers and custodians can open this vault (policy/unlock.h). `cfg` may be NULL. */
+bool pl_config_unlocks(const struct pl_config *cfg, const struct pl_vault_self *self);
 void pl_config_get(struct pl_config *cfg);
 void pl_config_put(struct pl_config *cfg); /* NULL allowed */
 /* The key of the log with this origin, of a vault in the list or a retired one; NULL: none. */

@@ -31,6 +31,19 @@ static void load_recoverable(struct load *l, struct pl_json *j)
 
 static void load_sealed(struct load *l, struct pl_json *j) { pl_json_bool(j, &l->p.life.sealed); }
 
+static void load_unlock(struct load *l, struct pl_json *j)
+{
+    struct pl_lifecycle *life = &l->p.life;
+    struct pl_span key;
+    for (pl_json_object(j); pl_json_key(j, &key);)
+        if (pl_span_is(key, "team"))
+            life->has_unlock = pl_json_hex_exact(j, life->unlock, sizeof(life->unlock));
+        else
+            pl_load_unknown(l->why, j, key, "it takes team");
+    if (!life->has_unlock)
+        pl_load_refuse(l->why, j, PL_FAIL(JSON_MISSING), "it needs `team`");
+}
+
 static void load_time_source(struct load *l, struct pl_json *j)
 {
     struct pl_span s;
@@ -99,6 +112,7 @@ static const struct {
     {"recoverable", load_recoverable},
     {"sealed", load_sealed},
     {"time", load_time_source},
+    {"unlock", load_unlock},
     {"unwitnessed_max", load_unwitnessed_max},
     {"auto_migrate_to_next_attestation_profile", load_release},
 };
@@ -113,7 +127,7 @@ void pl_load_lifecycle(struct load *l, struct pl_json *j)
         if (m == n)
             pl_load_unknown(l->why, j, key,
                             "`lifecycle` takes auto_migrate_to_next_attestation_profile, expires, "
-                            "recoverable, replicas, sealed, time and unwitnessed_max");
+                            "recoverable, replicas, sealed, time, unlock and unwitnessed_max");
         else
             life_members[m].load(l, j);
     }

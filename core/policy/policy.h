@@ -149,7 +149,9 @@ struct pl_lifecycle {
     int64_t expires_s; /* INT64_MAX: never */
     bool recoverable;  /* may be in backups */
     uint32_t replicas; /* vaults that may hold a typed key; 1 forbids replicate */
-    bool sealed;       /* nobody changes this policy */
+    bool has_unlock;   /* it may be in vaults that the peers and custodians of this team can open */
+    uint8_t unlock[32];
+    bool sealed; /* nobody changes this policy */
     /* WITNESSED: a vault whose time is its host's clock must refuse to create the key. */
     enum pl_policy_time time;
     /* The shortest fresh_for of the policy; 0: it has none. Whoever knows the time less well can

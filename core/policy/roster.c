@@ -290,6 +290,23 @@ static pl_err load_people(const struct loader *l)
     return PL_OK;
 }
 
+static pl_err load_custodians(const struct loader *l)
+{
+    const struct pl_api_roster *m = &l->r->m;
+    if (m->has_custodian_quorum != (m->custodians.n > 0) || m->custodian_quorum > m->custodians.n)
+        return refuse(l, "/custodian_quorum", "it must be from 2 to the number of custodians", "");
+    for (size_t i = 0; i < m->custodians.n; i++) {
+        const struct pl_api_team_custodian *one = &m->custodians.v[i];
+        bool repeated = pl_roster_vault(l->r, one->key) != NULL;
+        for (const struct pl_api_team_custodian *other = m->custodians.v; other < one; other++)
+            repeated |=
+                same(other->key, one->key) || strcmp(other->fingerprint, one->fingerprint) == 0;
+        if (repeated)
+            return refuse(l, "/custodians", "is listed twice", one->name);
+    }
+    return PL_OK;
+}
+
 static pl_err load_vaults(const struct loader *l)
 {
     const struct pl_api_roster *m = &l->r->m;
@@ -395,6 +412,7 @@ static pl_err load(const struct loader *l, struct pl_span text)
     PL_REQUIRE(r->member && r->credential && r->build && r->proof, NO_MEMORY);
     PL_TRY(load_identity(l));
     PL_TRY(load_people(l));
+    PL_TRY(load_custodians(l));
     PL_TRY(load_vaults(l));
     for (size_t i = 0; i < r->envelopes.n; i++)
         PL_TRY(load_proof(l, r->envelopes.v[i]));

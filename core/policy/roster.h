@@ -6,8 +6,9 @@
  *
  * A roster follows another if it has a higher serial, both their quorums signed it, and either
  * `previous` names the other or, when serials were skipped, both have the same `basis`. The basis
- * is the last roster that changed the administrators. A verifier therefore needs only those and the
- * newest roster, however many changes of members and vaults there were: that is a chain.
+ * is the last roster that changed the administrators or custodians. A verifier therefore needs only
+ * those and the newest roster, however many changes of members and vaults there were: that is a
+ * chain.
  *
  * Rosters are immutable. References are counted without a lock, so a vault takes them under its
  * mutex. */
@@ -69,6 +70,7 @@ bool pl_roster_is_quorum(const struct pl_roster *of, uint32_t admins);
 /* How proof i was made, and the SPKI hash of its key. */
 enum pl_proof_form pl_roster_proof(uint8_t out_spki_sha256[static 32], const struct pl_roster *r,
                                    size_t i);
+/* Custodians count too. */
 bool pl_roster_same_admins(const struct pl_roster *a, const struct pl_roster *b);
 /* Whether `next` may replace `now`, apart from its signatures: ROSTER_TEAM, ROSTER_STALE,
  * ROSTER_FORK, ROSTER_GAP, ROSTER_FORM. */
@@ -142,6 +144,7 @@ PL_CHECKED pl_err pl_chain_copy(struct pl_chain *out, const struct pl_chain *cha
 /* Appends a roster_chain with the rosters from this index on: one, and more while they fit. */
 PL_CHECKED pl_err pl_chain_write(struct pl_wr *out, const struct pl_chain *chain, size_t from,
                                  size_t bytes);
+bool pl_chain_has_basis(const struct pl_chain *chain, const uint8_t basis[static 32]);
 /* The index of the first roster with at least this serial; chain->n if there is none. */
 size_t pl_chain_from(const struct pl_chain *chain, uint64_t serial);
 void pl_chain_free(struct pl_chain *chain);

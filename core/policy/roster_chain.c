@@ -47,9 +47,17 @@ static bool keeps_admins(const struct pl_roster *a, const struct pl_roster *b)
     return true;
 }
 
+static bool same_custodians(const struct pl_roster *a, const struct pl_roster *b)
+{
+    return a->m.custodian_quorum == b->m.custodian_quorum &&
+           pl_span_eq(pl_json_member(a->statement, "custodians"),
+                      pl_json_member(b->statement, "custodians"));
+}
+
 bool pl_roster_same_admins(const struct pl_roster *a, const struct pl_roster *b)
 {
-    return a->m.quorum == b->m.quorum && keeps_admins(a, b) && keeps_admins(b, a);
+    return a->m.quorum == b->m.quorum && keeps_admins(a, b) && keeps_admins(b, a) &&
+           same_custodians(a, b);
 }
 
 static bool names_previous(const struct pl_roster *next, const struct pl_roster *now)
@@ -157,6 +165,14 @@ pl_err pl_chain_copy(struct pl_chain *out, const struct pl_chain *chain)
         out->roster[out->n++] = chain->roster[i];
     }
     return PL_OK;
+}
+
+bool pl_chain_has_basis(const struct pl_chain *chain, const uint8_t basis[static 32])
+{
+    for (size_t i = 0; i < chain->n; i++)
+        if (memcmp(chain->roster[i]->basis, basis, 32) == 0)
+            return true;
+    return false;
 }
 
 size_t pl_chain_from(const struct pl_chain *chain, uint64_t serial)

@@ -1,6 +1,7 @@
 /* Keys out of a copy of another vault's directory. They come frozen: what the copy missed since, an
  * owner who is none any more among it, is not known here, so whoever may unfreeze decides. */
 #include "vault/internal.h"
+#include "vault/unlock.h"
 
 #include <string.h>
 
@@ -24,7 +25,8 @@ static bool comes(const struct pl_vault *v, const struct record *r)
 {
     return (r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
             r->state == PL_STATE_HANDED_OVER) &&
-           pl_policy_lifecycle(r->policy->policy)->recoverable && !pl_vault_find(v, r->handle);
+           pl_policy_lifecycle(r->policy->policy)->recoverable &&
+           pl_vault_admits(v, r->policy->policy) && !pl_vault_find(v, r->handle);
 }
 
 /* The next one that comes, from this place in its log on; NULL: none. */

@@ -72,7 +72,9 @@ pl_err pl_vault_may_adopt(bool *out_new, const struct pl_vault *v, struct pl_cry
     if (last)
         PL_TRY(pl_config_follows(c, last, config));
     else
-        PL_REQUIRE(memcmp(config->operator_id, v->self.operator_id, 32) == 0, CONFIG_OPERATOR);
+        PL_REQUIRE(memcmp(config->operator_id, v->self.operator_id, 32) == 0 ||
+                       pl_config_unlocks(config, &v->self),
+                   CONFIG_OPERATOR);
     const struct pl_roster *roster = pl_chain_head(&v->rosters);
     if ((last ? last : config)->authority.is_team)
         PL_REQUIRE(roster && roster->m.has_config &&

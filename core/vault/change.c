@@ -39,6 +39,7 @@
  *     ROSTER            vec the signed roster
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
  *     RECORD            vec an operation on a register (register_state.c)
+ *     PART              32 id of the locked vault; the caller is its evidence
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
  *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
  *     BACKUP            32 vault id, u64 entries, u64 keys to come: pl_backup
@@ -106,6 +107,8 @@ static void code_start(struct coder *k, struct change *ch)
         pl_code_bytes(k, ch->random, sizeof(ch->random));
         pl_code_u64(k, &ch->count);
     }
+    if (ch->kind == PL_ENTRY_PART)
+        pl_code_bytes(k, ch->to_vault, sizeof(ch->to_vault));
     if (ch->kind == PL_ENTRY_ARCHIVE)
         pl_code_archived(k, &ch->archived);
     if (ch->kind == PL_ENTRY_BACKUP)

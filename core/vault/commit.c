@@ -1,6 +1,7 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
 #include "vault/ops/ops.h"
+#include "vault/unlock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -163,6 +164,8 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_update(v, t));
     if (t->answered)
         return PL_OK;
+    if (t->asked == PL_OP_CREATE || t->next)
+        PL_REQUIRE(pl_vault_admits(v, (t->next ? t->next : t->policy)->policy), UNLOCK_POLICY);
     if (t->keeps)
         PL_TRY(pl_check_keep(t));
     PL_TRY(t->unfit);

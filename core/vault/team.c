@@ -1,6 +1,7 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. */
 #include "vault/team.h"
 #include "policy/change.h"
+#include "policy/unlock.h"
 #include "vault/ops/ops.h"
 
 #include <string.h>
@@ -21,10 +22,11 @@ uint64_t pl_vault_roster_wait(const struct pl_vault *v) { return v->roster_wait;
 static pl_err check_team(const struct pl_vault *v, struct pl_crypto *c, const struct pl_roster *r)
 {
     const struct pl_config *last = v->next ? v->next : v->config;
-    uint8_t operator_id[32];
-    PL_TRY(pl_team_operator(c, operator_id, r->team));
-    PL_REQUIRE(memcmp(operator_id, last ? last->operator_id : v->self.operator_id, 32) == 0,
-               ROSTER_TEAM);
+    const uint8_t *own = last ? last->operator_id : v->self.operator_id;
+    uint8_t sealed[32], unlockable[32];
+    PL_TRY(pl_team_operator(c, sealed, r->team));
+    PL_TRY(pl_unlock_operator(c, unlockable, sealed));
+    PL_REQUIRE(memcmp(own, sealed, 32) == 0 || memcmp(own, unlockable, 32) == 0, ROSTER_TEAM);
     return PL_OK;
 }
 

@@ -40,6 +40,42 @@ static pl_err derive_public(struct pl_hpke_public *out, const struct pl_env *env
     return e;
 }
 
+pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env *env, bool hybrid,
+                         int64_t not_after_s)
+{
+    struct import_pair *k = NULL;
+    PL_TRY(derive_pair(&k, env, hybrid ? PL_HPKE_HYBRID : PL_HPKE_X25519, not_after_s));
+    *out = &k->priv;
+    return PL_OK;
+}
+
+/* The evidence names the vault, the vault's identity signs its key list, and a key on that list
+ * signs the import key. */
+pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,
+                            const struct pl_env *env, const uint8_t vault_id[static 32],
+                            struct pl_span text)
+{
+    struct pl_api_in in = {.body = text, .scratch = env->secrets};
+    struct pl_api_import_offer offer;
+    struct pl_vault_self target;
+    struct pl_pub signer;
+    PL_TRY(pl_api_read_import_offer(&offer, &in));
+    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
+    PL_TRY(env->vault_claims(env->vault_claims_arg, out_claims, offer.certificate));
+    PL_REQUIRE(out_claims->has_pleiad && memcmp(out_claims->pleiad.vault_id, vault_id, 32) == 0 &&
+                   out_claims->pleiad.epoch > 0 && memcmp(vault_id, env->self->vault_id, 32) != 0,
+               TRANSFER_TARGET);
+    PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
+    PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
+    const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
+    PL_REQUIRE(signer.type == attestation->type &&
+                   memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
+               TRANSFER_TARGET);
+    PL_TRY(pl_api_read_import_key(out, &in));
+    PL_REQUIRE(memcmp(out->vault_id, vault_id, 32) == 0, TRANSFER_TARGET);
+    return PL_OK;
+}
+
 pl_err pl_import_key(struct pl_wr *out, const struct pl_env *env, enum pl_offer offer)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);

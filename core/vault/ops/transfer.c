@@ -25,32 +25,12 @@ static pl_err choose_kem(struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
-/* The evidence names the vault, the vault's identity signs its key list, and a key on that list
- * signs the import key. */
 static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
 {
-    struct pl_api_in in = {.body = t->transfer.offer, .scratch = env->secrets};
-    struct pl_api_import_offer offer;
     struct pl_api_import_key key;
     struct pl_claims claims;
-    struct pl_vault_self target;
-    struct pl_pub signer;
-    const uint8_t *vault_id = t->act.params.to_vault;
-    PL_TRY(pl_api_read_import_offer(&offer, &in));
-    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
-    PL_TRY(env->vault_claims(env->vault_claims_arg, &claims, offer.certificate));
-    PL_REQUIRE(claims.has_pleiad && memcmp(claims.pleiad.vault_id, vault_id, 32) == 0 &&
-                   memcmp(vault_id, env->self->vault_id, 32) != 0,
-               TRANSFER_TARGET);
+    PL_TRY(pl_import_offer_read(&key, &claims, env, t->act.params.to_vault, t->transfer.offer));
     PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
-    PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
-    PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
-    const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
-    PL_REQUIRE(signer.type == attestation->type &&
-                   memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
-               TRANSFER_TARGET);
-    PL_TRY(pl_api_read_import_key(&key, &in));
-    PL_REQUIRE(memcmp(key.vault_id, vault_id, 32) == 0, TRANSFER_TARGET);
     PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
     t->transfer.not_after_s = key.not_after;
     return choose_kem(t, env, &key);
