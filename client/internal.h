@@ -127,6 +127,9 @@ PL_CHECKED pl_err pl_owner_request_now(struct pl_wr *out, const struct pl_app *a
                                        const struct pl_approval_seat *at);
 /* The error of a code that came over the wire. */
 pl_err pl_told_err(enum pl_code code);
+/* The object of pl_vault_show(). */
+void pl_show_claims(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_claims *c,
+                    const struct pl_vault_self *self);
 
 /* ---- anchor ---- */
 

@@ -194,8 +194,8 @@ static void show_keys(struct pl_jw *j, struct pl_crypto *crypto, const struct pl
 }
 
 /* From the silicon's root down to the connection. */
-static void show_claims(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_claims *c,
-                        const struct pl_vault_self *self)
+void pl_show_claims(struct pl_jw *j, struct pl_crypto *crypto, const struct pl_claims *c,
+                    const struct pl_vault_self *self)
 {
     pl_jw_open(j, '{');
     pl_jw_key(j, "tee");
@@ -280,7 +280,7 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
         pl_jw_open(&j, '{');
         pl_jw_key(&j, "evidence");
     }
-    show_claims(&j, app->crypto, &claims, &self);
+    pl_show_claims(&j, app->crypto, &claims, &self);
     if (health) {
         pl_jw_key(&j, "post_quantum");
         pl_jw_bool(&j, post_quantum);

@@ -14,6 +14,7 @@ subdir('import')
 subdir('inbox')
 subdir('replicas')
 subdir('team')
+subdir('unlock')
 subdir('vault_list')
 subdir('lifecycle')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,

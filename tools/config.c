@@ -488,7 +488,8 @@ static pl_err check_operators(const struct making *m, struct pl_span text)
         pl_hex(last, PL_ARR(m->old->root));
     for (unsigned i = 0; i < m->ws->n; i++) {
         const struct tool_witness *w = &m->ws->of[i];
-        if (*w->operator_id && strcmp(w->root, last) != 0 && strcmp(w->operator_id, hex) != 0) {
+        if (*w->operator_id && strcmp(w->root, last) != 0 &&
+            !tool_operator_fits(w->operator_id, hex)) {
             snprintf(m->failed, PATH_MAX, "%s", w->at);
             return PL_FAIL(CONFIG_OPERATOR);
         }

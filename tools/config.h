@@ -59,6 +59,11 @@ PL_CHECKED pl_err tool_config_for_team(const struct tool *t, const struct tool_h
 PL_CHECKED pl_err tool_operator(char out[static 65], const struct tool_home *h, const char *config,
                                 char out_failed[static PATH_MAX]);
 
+/* Turns a team's operator into that of a vault which its peers and custodians can open. */
+PL_CHECKED pl_err tool_operator_unlockable(char hex[static 65]);
+/* Whether a vault that shows this operator may take a configuration of `authority`. */
+bool tool_operator_fits(const char *shown, const char authority[static 65]);
+
 int tool_vault_config(struct tool *t);
 int tool_vault_operator(struct tool *t);
 int tool_vault_backup(struct tool *t); /* vault_backup.c */

@@ -318,6 +318,60 @@ static int down(struct tool *t)
     return TOOL_DONE;
 }
 
+static int build(struct tool *t)
+{
+    struct dev *d PL_CLEANUP(end) = NULL;
+    struct pl_wr profiles PL_CLEANUP(pl_wr_free) = {0};
+    int fd PL_CLEANUP(unlock) = -1;
+    pl_err e = open_dev(&d, t, false, &fd);
+    if (e == PL_OK && !pl_team_is_folder(d->h.dir))
+        return tool_usage(t, "only a team's vaults survive an update; begin with pleiad team init");
+    if (e == PL_OK)
+        e = tool_dev_build(d, &profiles);
+    if (e == PL_OK)
+        e = tool_dev_about(d, "standard output", pl_fd_write(STDOUT_FILENO, pl_wr_span(&profiles)));
+    return e == PL_OK ? TOOL_DONE : d ? fail_up(d, e) : tool_fail(t, NULL, e);
+}
+
+static unsigned vault_named(const struct dev *d, const char *name)
+{
+    for (unsigned i = 1; i <= d->n; i++) {
+        char number[16];
+        snprintf(number, sizeof(number), "%u", i);
+        if (!d->dropped[i] &&
+            (strcmp(name, number) == 0 || strcmp(name, d->v[i - 1].endpoint) == 0))
+            return i;
+    }
+    return 0;
+}
+
+static int update(struct tool *t)
+{
+    struct dev *d PL_CLEANUP(end) = NULL;
+    int fd PL_CLEANUP(unlock) = -1;
+    bool chosen[TOOL_DEV_VAULTS_MAX + 1] = {false};
+    pl_err e = open_dev(&d, t, false, &fd);
+    if (e != PL_OK)
+        return tool_fail(t, d ? d->failed : NULL, e);
+    if (!tool_dev_has_updates(d))
+        return tool_usage(t, "there is no new build; make one with pleiad dev build");
+    for (unsigned i = 0; i < t->n_args; i++) {
+        chosen[vault_named(d, t->args[i])] = true;
+        if (chosen[0])
+            return tool_usage(t, "%s: no vault has this number or address", t->args[i]);
+    }
+    e = tool_dev_update(d, chosen);
+    return e == PL_OK ? TOOL_DONE : fail_up(d, e);
+}
+
+static const struct tool_opt build_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "program",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "use this program (default: a copy of pleiad-vaultd-sim with another measurement)"},
+    {0},
+};
 static const struct tool_opt up_opts[] = {
     TOOL_HOME_OPT,
     {.name = "vaults",
@@ -368,6 +422,9 @@ static const struct tool_opt up_opts[] = {
     {.name = "witnesses",
      .arg = TOOL_FLAG,
      .help = "at the first start: make the vaults cosign each other's logs, to detect rollback"},
+    {.name = "sealed",
+     .arg = TOOL_FLAG,
+     .help = "give a team new vaults that neither peers nor custodians can open"},
     TOOL_SIGN_WITH_OPT,
     {.name = "issuers",
      .arg = TOOL_FILE,
@@ -385,6 +442,20 @@ const struct tool_cmd tool_dev[] = {
      .opts = up_opts,
      .example = "pleiad dev up --vaults 4",
      .run = up},
+    {.verb = "build",
+     .summary = "make a new build for a team's vaults, and print its profiles",
+     .args = "",
+     .opts = build_opts,
+     .example = "pleiad dev build > next.profile",
+     .run = build},
+    {.verb = "update",
+     .summary = "reboot these vaults into the new build, as an update of their hosts would",
+     .args = "VAULT...",
+     .min_args = 1,
+     .max_args = TOOL_DEV_VAULTS_MAX,
+     .opts = dir_opts,
+     .example = "pleiad dev update 2",
+     .run = update},
     {.verb = "status",
      .summary = "show the vaults, registry and processes; exit 3 if one is not running",
      .args = "",

@@ -52,6 +52,9 @@ struct dev {
 /* Makes what is missing and starts what does not run. After an error no process that it started is
  * left. DEV_*, FILE_*. */
 PL_CHECKED pl_err tool_dev_up(struct dev *d);
+/* Starts the chosen vaults, which are stopped, and changes nothing else. */
+PL_CHECKED pl_err tool_dev_start_vaults(struct dev *d,
+                                        const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 /* The pid file of "vault" or "machine" i (from 1), or of "registry" 0. */
 void tool_dev_pid(char out[static PATH_MAX], const struct dev *d, const char *kind, unsigned i);
 
@@ -67,6 +70,8 @@ PL_CHECKED pl_err tool_dev_run(struct dev *d, const char *const *argv, const cha
                                const char *log);
 /* True if this command started vault i and it has not yet said that it serves. */
 bool tool_dev_is_starting(const struct dev *d, unsigned i);
+/* True if this command started vault i, and its seal did not open. */
+bool tool_dev_was_locked(const struct dev *d, unsigned i);
 /* For a vault that is not running: DEV_START if this command started it and it ended for any reason
  * other than a change of configuration. */
 PL_CHECKED pl_err tool_dev_may_restart(struct dev *d, unsigned i);
@@ -98,6 +103,15 @@ PL_CHECKED pl_err tool_dev_sign_list(struct dev *d, bool final);
  * replaces `previous` unless that is empty. */
 PL_CHECKED pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
                                        struct pl_span previous);
+
+/* ---- dev/update.c ---- */
+
+bool tool_dev_has_updates(const struct dev *d); /* `dev build` has run in the folder */
+bool tool_dev_is_updating(const struct dev *d); /* and some vaults, but not all, run a new build */
+/* Makes the next build, and a JSON array of its profiles, which the caller frees. */
+PL_CHECKED pl_err tool_dev_build(struct dev *d, struct pl_wr *out_profiles);
+/* Restarts the chosen vaults with it. */
+PL_CHECKED pl_err tool_dev_update(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 
 /* ---- dev_tees.c ---- */
 

@@ -107,21 +107,34 @@ pl_err tool_dev_run(struct dev *d, const char *const *argv, const char *out, con
     return tool_dev_about(d, log, e);
 }
 
-static void find_ready(void *found, struct pl_span line)
+struct search {
+    const char *event; /* as JSON */
+    bool found;
+};
+
+static void find_event(void *arg, struct pl_span line)
 {
-    *(bool *)found |= pl_span_is(tool_dev_member(line, "event"), "\"ready\"");
+    struct search *s = arg;
+    s->found |= pl_span_is(tool_dev_member(line, "event"), s->event);
+}
+
+static bool has_logged(const struct dev *d, unsigned i, const char *event)
+{
+    char log[PATH_MAX];
+    struct search s = {event, false};
+    tool_path(log, &d->h, "log/vault-%u.log", i);
+    read_log(log, d->started[TOOL_DEV_VAULT][i].log_from, find_event, &s);
+    return s.found;
 }
 
 bool tool_dev_is_starting(const struct dev *d, unsigned i)
 {
-    char log[PATH_MAX];
-    const struct tool_dev_process *p = &d->started[TOOL_DEV_VAULT][i];
-    bool ready = false;
-    if (p->proc.pid == 0)
-        return false;
-    tool_path(log, &d->h, "log/vault-%u.log", i);
-    read_log(log, p->log_from, find_ready, &ready);
-    return !ready;
+    return d->started[TOOL_DEV_VAULT][i].proc.pid != 0 && !has_logged(d, i, "\"ready\"");
+}
+
+bool tool_dev_was_locked(const struct dev *d, unsigned i)
+{
+    return d->started[TOOL_DEV_VAULT][i].proc.pid != 0 && has_logged(d, i, "\"locked\"");
 }
 
 pl_err tool_dev_may_restart(struct dev *d, unsigned i)

@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "policy/config.h"
 #include "tools/config.h"
+#include "tools/constellation/constellation.h"
 #include "tools/dev.h"
 #include "tools/team/team.h"
 
@@ -99,9 +100,10 @@ static pl_err chosen_program(struct dev *d, const char *name, const char *genuin
 
 static pl_err vault_program(struct dev *d, unsigned i, char out[static PATH_MAX])
 {
-    char name[16];
+    char name[16], path[PATH_MAX];
     snprintf(name, sizeof(name), "%u", i);
-    return chosen_program(d, name, "pleiad-vaultd-sim", out);
+    tool_path(path, &d->h, "program-%u", i);
+    return chosen_program(d, tool_exists(path) ? name : "vault", "pleiad-vaultd-sim", out);
 }
 
 /* An address of its own from then on: below the ports that outgoing connections take, so that it is
@@ -196,8 +198,12 @@ static pl_err run_vault(struct dev *d, unsigned i, bool configured)
         .argv = argv, .log = log, .pid_file = pid, .vault_id = v->id};
     PL_TRY(tool_dev_record_running(d, i));
     pl_err e = tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
-    if (e == PL_OK || strcmp(d->reason_code, pl_code_name(PL_E_ROOT_SEAL)) != 0)
+    const bool unsealed = e == PL_OK ? tool_dev_was_locked(d, i)
+                                     : strcmp(d->reason_code, pl_code_name(PL_E_ROOT_SEAL)) == 0;
+    unsigned stopped = 0;
+    if (!unsealed || tool_dev_has_updates(d))
         return e;
+    PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
     PL_TRY(tool_dev_reseal(d, i));
     return tool_dev_start(d, &d->started[TOOL_DEV_VAULT][i], &how);
 }
@@ -315,6 +321,13 @@ static pl_err profiles(struct dev *d)
 
 /* ---- the configuration ---- */
 
+static pl_err find_operator(struct dev *d)
+{
+    PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
+    const bool sealed = !d->team || (tool_takes(d->t, "sealed") && tool_flag(d->t, "sealed"));
+    return sealed ? PL_OK : tool_operator_unlockable(d->operator_id);
+}
+
 /* A new vault starts once without one, and shows the keys that it will have as a witness. */
 static pl_err ask_witness(struct dev *d, struct tool_witnesses *ws, struct pl_app *app, unsigned i)
 {
@@ -337,7 +350,7 @@ static pl_err gather_witnesses(struct dev *d, struct tool_witnesses *ws,
                                const struct pl_config *old, bool *out_changed)
 {
     struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
-    PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
+    PL_TRY(find_operator(d));
     PL_TRY(tool_app(&app, &d->h, false));
     *out_changed = !old || old->vaults != tool_dev_members(d);
     for (unsigned i = 1; i <= d->n; i++) {
@@ -421,7 +434,7 @@ static pl_err measure_programs(struct dev *d)
     for (unsigned i = 1; i <= d->n; i++) {
         struct tool_dev_build *genuine = &d->genuine[d->tee[i]];
         if (!*genuine->profile) {
-            PL_TRY(program(d, path, "pleiad-vaultd-sim"));
+            PL_TRY(vault_program(d, 0, path));
             PL_TRY(tool_dev_measure(d, genuine, path, d->tee[i]));
         }
         d->build[i] = *genuine;
@@ -501,7 +514,7 @@ static pl_err all_listed(struct dev *d)
  * adopt the configuration that it names. */
 static pl_err start_for_roster(struct dev *d)
 {
-    PL_TRY(tool_operator(d->operator_id, &d->h, NULL, d->failed));
+    PL_TRY(find_operator(d));
     for (unsigned i = 1; i <= d->n; i++) {
         char pid[PATH_MAX];
         tool_dev_pid(pid, d, "vault", i);
@@ -542,6 +555,14 @@ static pl_err sign_roster(struct dev *d, bool final)
     return tool_dev_sign_roster(d, final, pl_wr_span(&text), (struct pl_span){0});
 }
 
+static pl_err await_parts(struct dev *d)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    PL_TRY(tool_team_open(&team, &d->h));
+    parts_await(&team);
+    return PL_OK;
+}
+
 static pl_err enrol(struct dev *d)
 {
     unsigned stopped = 0;
@@ -566,6 +587,16 @@ static pl_err folders_and_keys(struct dev *d)
     return tool_dev_about(d, d->h.dir, tool_owner_ensure(&d->h));
 }
 
+static bool has_locked_vault(const struct dev *d)
+{
+    unsigned i = 1;
+    while (i <= d->n && !tool_dev_was_locked(d, i))
+        i++;
+    if (i <= d->n)
+        tool_note(d->t, "vault-%u has started locked; see `pleiad constellation status`", i);
+    return i <= d->n;
+}
+
 static pl_err start_all(struct dev *d)
 {
     for (unsigned i = 0; i <= d->n; i++) { /* 0: the apps' */
@@ -582,13 +613,28 @@ static pl_err start_all(struct dev *d)
     PL_TRY(enrol(d));
     PL_TRY(vaults(d));
     PL_TRY(tool_dev_members_write(d));
+    if (has_locked_vault(d))
+        return PL_OK;
     PL_TRY(all_listed(d));
+    if (tool_dev_is_updating(d)) /* the roster has to keep both builds */
+        return PL_OK;
     PL_TRY(profiles(d));
     PL_TRY(d->team ? sign_roster(d, true) : PL_OK);
     PL_TRY(tool_dev_sign_list(d, true));
     if (d->team && vaults_change)
         tool_team_fill_vaults(d->t, &d->h);
+    PL_TRY(d->team ? await_parts(d) : PL_OK);
     return tool_dev_stop_dropped(d);
+}
+
+pl_err tool_dev_start_vaults(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1])
+{
+    PL_TRY(measure_programs(d));
+    for (unsigned i = 1; i <= d->n; i++) {
+        PL_TRY(chosen[i] ? machine(d, i) : PL_OK);
+        PL_TRY(chosen[i] ? run_vault(d, i, true) : PL_OK);
+    }
+    return PL_OK;
 }
 
 pl_err tool_dev_up(struct dev *d)
@@ -597,7 +643,9 @@ pl_err tool_dev_up(struct dev *d)
     PL_TRY(folders_and_keys(d));
     PL_TRY(measure_programs(d));
     PL_TRY(tool_dev_record_builds(d));
-    PL_TRY(tool_dev_stop_outdated(d));
+    if (tool_dev_is_updating(d) && d->members_change)
+        return tool_dev_about(d, "an update is unfinished", PL_FAIL(UNLOCK_UNSAFE));
+    PL_TRY(tool_dev_has_updates(d) ? PL_OK : tool_dev_stop_outdated(d));
     pl_err e = start_all(d);
     if (e != PL_OK)
         tool_dev_stop_started(d);

@@ -12,7 +12,7 @@ subdir('collateral')
 subdir('replicas')
 subdir('boot')
 subdir('constellation')
-tool_sources += files('dev_members.c')
+tool_sources += files('dev/update.c', 'dev_members.c')
 subdir('input')
 tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')

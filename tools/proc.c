@@ -230,7 +230,8 @@ static bool ready_line(struct pl_span line, const struct tool_proc_start *how)
             pl_json_str(&j, id, sizeof(id), 0, NULL);
         else
             pl_json_skip(&j);
-    bool waits = strcmp(event, "waiting-for-witnesses") == 0; /* others have to start first */
+    bool waits = strcmp(event, "waiting-for-witnesses") == 0 || /* others have to start first */
+                 strcmp(event, "locked") == 0;
     if (pl_json_end(&j) != PL_OK || (strcmp(event, "ready") != 0 && !waits))
         return false;
     if (how->vault_id && *id)

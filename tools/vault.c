@@ -434,6 +434,9 @@ static const struct tool_opt operator_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "for a vault that joins an existing configuration: use its current authority"},
+    {.name = "sealed",
+     .arg = TOOL_FLAG,
+     .help = "for a team's vault that neither peers nor custodians can open"},
     {0},
 };
 static const struct tool_opt config_opts[] = {

@@ -1,5 +1,7 @@
 /* pleiad vault config: one document for all vaults of an operator, in which they are each other's
  * witnesses. They are asked before they are born: then they show their keys, and nothing else. */
+#include "pleiad/team.h"
+#include "policy/unlock.h"
 #include "tools/config.h"
 
 #include <stdio.h>
@@ -95,6 +97,27 @@ static int misuse(const struct tool *t)
     return -1;
 }
 
+pl_err tool_operator_unlockable(char hex[static 65])
+{
+    struct pl_crypto *c;
+    uint8_t sealed[32], unlockable[32];
+    PL_TRY(pl_unhex(sealed, sizeof(sealed), pl_span_str(hex)));
+    PL_TRY(pl_crypto_new(&c));
+    const pl_err e = pl_unlock_operator(c, unlockable, sealed);
+    pl_crypto_free(c);
+    PL_TRY(e);
+    pl_hex(hex, PL_ARR(unlockable));
+    return PL_OK;
+}
+
+bool tool_operator_fits(const char *shown, const char authority[static 65])
+{
+    char other[65];
+    memcpy(other, authority, sizeof(other));
+    return strcmp(shown, authority) == 0 ||
+           (tool_operator_unlockable(other) == PL_OK && strcmp(shown, other) == 0);
+}
+
 int tool_vault_operator(struct tool *t)
 {
     char failed[PATH_MAX] = "", digest[65];
@@ -103,6 +126,9 @@ int tool_vault_operator(struct tool *t)
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
     e = tool_operator(digest, &h, tool_text(t, "config"), failed);
+    if (e == PL_OK && pl_team_is_folder(h.dir) && !tool_text(t, "config") &&
+        !tool_flag(t, "sealed"))
+        e = tool_operator_unlockable(digest);
     if (e != PL_OK)
         return tool_fail(t, failed, e);
     printf(t->json ? "{\"operator\":\"%s\"}\n" : "%s\n", digest);

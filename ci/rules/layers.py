@@ -80,7 +80,8 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
               'client/ask.h', 'client/text.h', 'client/owner_grant.h', 'client/update.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h',
-              'integrations/luks/plugin/settings.h', 'platform/net/lookup.h'}
+              'integrations/luks/plugin/settings.h', 'platform/net/lookup.h',
+              'core/policy/unlock.h', 'core/vault/unlock.h', 'platform/net/calls.h'}
 
 
 def public(path):

@@ -171,7 +171,8 @@ static bool is_unexpected(const struct pl_report_vault *seen)
 static bool is_restarting(const struct pl_report_vault *seen)
 {
     const enum pl_code code = pl_err_code(seen->why);
-    return code == PL_E_NET_CONNECT || code == PL_E_NET_CLOSED || code == PL_E_WITNESSES_AWAITED;
+    return code == PL_E_NET_CONNECT || code == PL_E_NET_CLOSED || code == PL_E_WITNESSES_AWAITED ||
+           code == PL_E_VAULT_LOCKED;
 }
 
 /* After every replica has failed: is there reason to expect more from another round? An unexpected

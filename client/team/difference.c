@@ -180,20 +180,64 @@ static bool has_build(const struct pl_roster *r, struct pl_span profile, const c
     return false;
 }
 
+/* A profile of `r` that has the same kinds of measurement, and differs at most in their values. */
+static struct pl_span twin_in(const struct pl_roster *r, struct pl_span profile)
+{
+    for (size_t i = 0; i < r->m.vault_profiles.n; i++) {
+        const struct pl_span other = r->m.vault_profiles.v[i];
+        const struct pl_span a = pl_json_member(profile, "measurements");
+        const struct pl_span b = pl_json_member(other, "measurements");
+        bool same = a.n && same_but(other, profile, "measurements");
+        for (unsigned claim = 1; same && claim < PL_CLAIM_COUNT; claim++)
+            same = !pl_json_member(a, pl_claim_text(claim)).n ==
+                   !pl_json_member(b, pl_claim_text(claim)).n;
+        if (same)
+            return other;
+    }
+    return (struct pl_span){0};
+}
+
+static void tell_values(const struct page *p, const char *words, struct pl_span of,
+                        struct pl_span other)
+{
+    for (unsigned claim = 1; claim < PL_CLAIM_COUNT; claim++) {
+        const char *name = pl_claim_text(claim);
+        const struct pl_span there = pl_json_member(pl_json_member(other, "measurements"), name);
+        struct pl_span value;
+        struct pl_json j;
+        pl_json_init(&j, pl_json_member(pl_json_member(of, "measurements"), name));
+        for (pl_json_array(&j); there.n && pl_json_item(&j) && pl_json_raw(&j, &value);)
+            if (!memmem(there.p, there.n, value.p, value.n))
+                say(p, "%s%s %.*s", words, name, (int)value.n, (const char *)value.p);
+    }
+}
+
 static void tell_builds(const struct page *p)
 {
-    for (size_t i = 0; i < p->was->m.vault_profiles.n; i++)
-        if (!has_build(p->is, p->was->m.vault_profiles.v[i], "config_root")) {
-            say(p, "Withdraw the build ");
-            put_text(p, p->was->m.vault_profiles.v[i]);
+    static const char withdraw[] = "Withdraw the build ",
+                      accept[] =
+                          "Accept a BUILD, which can then receive and read the team's keys: ";
+    for (size_t i = 0; i < p->was->m.vault_profiles.n; i++) {
+        const struct pl_span profile = p->was->m.vault_profiles.v[i],
+                             twin = twin_in(p->is, profile);
+        if (has_build(p->is, profile, "config_root"))
+            continue;
+        tell_values(p, withdraw, profile, twin);
+        if (!twin.n) {
+            say(p, "%s", withdraw);
+            put_text(p, profile);
         }
+    }
     for (size_t i = 0; i < p->is->m.vault_profiles.n; i++) {
-        const struct pl_span profile = p->is->m.vault_profiles.v[i];
+        const struct pl_span profile = p->is->m.vault_profiles.v[i],
+                             twin = twin_in(p->was, profile);
         const bool known = has_build(p->was, profile, "config_root");
         if (has_build(p->was, profile, ""))
             continue;
-        say(p, known ? "Accept a present build under the configurations "
-                     : "Accept a BUILD, which can then receive and read the team's keys: ");
+        tell_values(p, accept, profile, twin);
+        if (twin.n)
+            continue;
+        say(p, "%s", known ? "Accept a present build under the configurations " : accept);
         put_text(p, known ? pl_json_member(profile, "config_root") : profile);
     }
 }

@@ -57,7 +57,8 @@ static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creato
     put_operations(w, ops | looks);
     PUT(w, "]},{\"id\":\"maintain\",\"to\":[\"managers/admins\"],\"allow\":[");
     put_operations(w, looks | (ops & PL_OP_BIT(PL_OP_ROTATE)));
-    PUT(w, "]}],\"staging\":{\"by\":[\"managers/admins\"]},\"mutability\":{");
+    PUT(w, "]}],\"lifecycle\":{\"recoverable\":true},\"staging\":{\"by\":[\"managers/"
+           "admins\"]},\"mutability\":{");
     for (size_t i = 0; i < sizeof(quorum_guards) / sizeof(*quorum_guards); i++)
         PUT(w, "\"", quorum_guards[i], "\":{\"by\":[\"owner/*\"]},");
     PUT(w, "\"narrow\":{\"by\":[\"managers/admins\"]},\"transfer\":{\"by\":[\"managers/admins\"");

@@ -226,6 +226,9 @@ struct pl_vault_root {
     uint8_t operator_id[32]; /* struct pl_vault_self */
     uint64_t lives;          /* 1: an entry became durable once, so there has to be a log */
     struct pl_log_secret log[PL_LOG_SECRETS];
+    /* Of a vault that peers can open: its roster when log[0] was generated. Serial 0: none. */
+    uint64_t roster_serial;
+    uint8_t roster_basis[32];
 };
 /* That of this epoch; NULL when it was forgotten: the zeros in its place are everybody's key. */
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
@@ -234,11 +237,14 @@ const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
  * each secret u64 from, i64 made, 32 || tag 16. Key = HKDF(seal key, salt), nonce 0 (the salt is
  * fresh each time), AAD = the first 56 bytes. `sealer` names what the seal key comes from (a TEE
  * back end, "peers", ...), padded with zeros: it is shown when the blob does not open.
- * That has room for two secrets. With more, the magic is "PLROOT02" and each adds 48 bytes. */
+ * That has room for two secrets. With more, the magic is "PLROOT02" and each adds 48 bytes.
+ * With a roster it is "PLROOT03", and u64 serial and 32 basis follow the secrets. */
 enum {
     PL_ROOT_BLOB_BYTES = 240,
     PL_ROOT_SECRET_BYTES = 48,
-    PL_ROOT_BLOB_MAX = PL_ROOT_BLOB_BYTES + (PL_LOG_SECRETS - 2) * PL_ROOT_SECRET_BYTES,
+    PL_ROOT_ROSTER_BYTES = 40,
+    PL_ROOT_BLOB_MAX =
+        PL_ROOT_BLOB_BYTES + (PL_LOG_SECRETS - 2) * PL_ROOT_SECRET_BYTES + PL_ROOT_ROSTER_BYTES,
     PL_SEALER_BYTES = 16,
 };
 

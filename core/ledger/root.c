@@ -1,29 +1,36 @@
 #include "ledger/internal.h"
 
-static const char magic[2][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
-                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '2'}};
+static const char magic[3][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
+                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '2'},
+                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '3'}};
 enum {
     CLEAR = sizeof(magic[0]) + PL_SEALER_BYTES + PL_EPOCH_SALT_BYTES,
     PLAIN_MAX = PL_ROOT_BLOB_MAX - CLEAR - PL_GCM_TAG_BYTES,
 };
 
+static bool has_roster(size_t blob_bytes)
+{
+    return blob_bytes > PL_ROOT_BLOB_BYTES &&
+           (blob_bytes - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES == PL_ROOT_ROSTER_BYTES;
+}
+
 static struct pl_span magic_of(size_t blob_bytes)
 {
-    return PL_ARR(magic[blob_bytes > PL_ROOT_BLOB_BYTES]);
+    return PL_ARR(magic[has_roster(blob_bytes) ? 2 : blob_bytes > PL_ROOT_BLOB_BYTES]);
 }
 
 /* The places for secrets in a blob of this size; 0: no blob has it. */
 static size_t places_in(size_t n)
 {
     if (n < PL_ROOT_BLOB_BYTES || n > PL_ROOT_BLOB_MAX ||
-        (n - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES != 0)
+        ((n - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES != 0 && !has_roster(n)))
         return 0;
     return 2 + (n - PL_ROOT_BLOB_BYTES) / PL_ROOT_SECRET_BYTES;
 }
 
 size_t pl_root_blob_bytes(const struct pl_vault_root *root)
 {
-    size_t n = PL_ROOT_BLOB_BYTES;
+    size_t n = PL_ROOT_BLOB_BYTES + (root->roster_serial ? PL_ROOT_ROSTER_BYTES : 0);
     for (size_t i = 2; i < PL_LOG_SECRETS && root->log[i].from != 0; i++)
         n += PL_ROOT_SECRET_BYTES;
     return n;
@@ -58,6 +65,10 @@ static void write_plain(struct pl_wr *w, const struct pl_vault_root *r, size_t p
         pl_wr_be64(w, (uint64_t)r->log[i].made_s);
         pl_wr_bytes(w, PL_ARR(r->log[i].secret));
     }
+    if (!r->roster_serial)
+        return;
+    pl_wr_be64(w, r->roster_serial);
+    pl_wr_bytes(w, PL_ARR(r->roster_basis));
 }
 
 static void read_plain(struct pl_vault_root *out, struct pl_span in, size_t places)
@@ -71,6 +82,10 @@ static void read_plain(struct pl_vault_root *out, struct pl_span in, size_t plac
         out->log[i].made_s = (int64_t)pl_rd_be64(&r);
         pl_rd_copy(&r, out->log[i].secret, sizeof(out->log[i].secret));
     }
+    if (pl_rd_left(&r) == 0)
+        return;
+    out->roster_serial = pl_rd_be64(&r);
+    pl_rd_copy(&r, out->roster_basis, sizeof(out->roster_basis));
 }
 
 pl_err pl_root_seal(struct pl_crypto *c, uint8_t *out, const struct pl_vault_root *root,

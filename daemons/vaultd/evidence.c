@@ -72,9 +72,11 @@ static pl_err put_extensions(struct vaultd *vd, struct pl_crypto *c, const struc
     memcpy(full.spki_sha256, m->spki_sha256, sizeof(full.spki_sha256));
     PL_TRY(pl_ratls_report_data_for(c, tee, report_data, claims));
     PL_TRY(pl_tee_evidence(vd->tee, &quote, report_data, QUOTE_TIMEOUT_MS));
+    pl_ratls_put_evidence(w, pl_wr_span(&quote), claims);
+    if (!vd->opened) /* a locked vault has no identity to prove */
+        return pl_wr_end(w);
     PL_TRY(pl_leaf_proof_make(c, &proof, pl_wr_span(&vd->key_list),
                               &vd->keys->use[PL_USE_ATTESTATION], &full));
-    pl_ratls_put_evidence(w, pl_wr_span(&quote), claims);
     pl_ratls_put_extension(w, pl_leaf_oid(), pl_wr_span(&proof));
     return pl_wr_end(w);
 }
@@ -116,13 +118,18 @@ static pl_err make_leaf(struct vaultd *vd, struct pl_crypto *c, struct making *m
     return make_ctx(vd, c, m, pl_wr_span(&out->der), &out->ctx);
 }
 
-/* The key exists in locked memory for as long as this takes; TLS keeps its own copy. */
-static pl_err renew_leaf(struct vaultd *vd, struct pl_crypto *c)
+/* The key exists in locked memory for as long as this takes; TLS keeps its own copy. `out` may be
+ * NULL. */
+static pl_err renew_and_sign(struct vaultd *vd, struct pl_crypto *c, struct pl_wr *out,
+                             const char *typ, struct pl_span statement)
 {
     struct pl_locked locked;
     struct leaf fresh = {0}, old;
     PL_TRY(pl_locked_map(&locked, sizeof(struct making)));
-    pl_err e = make_leaf(vd, c, (struct making *)(void *)locked.base, &fresh);
+    struct making *m = (void *)locked.base;
+    pl_err e = make_leaf(vd, c, m, &fresh);
+    if (e == PL_OK && out)
+        e = pl_signed_make(c, out, &m->key, typ, statement);
     pl_locked_unmap(&locked);
     if (e == PL_OK) {
         pthread_mutex_lock(&vd->quote_mutex);
@@ -135,6 +142,17 @@ static pl_err renew_leaf(struct vaultd *vd, struct pl_crypto *c)
     pl_wr_free(&fresh.der);
     pl_tls_ctx_free(fresh.ctx);
     return e;
+}
+
+static pl_err renew_leaf(struct vaultd *vd, struct pl_crypto *c)
+{
+    return renew_and_sign(vd, c, NULL, NULL, (struct pl_span){0});
+}
+
+pl_err evidence_sign(struct vaultd *vd, struct pl_wr *out, const char *typ,
+                     struct pl_span statement)
+{
+    return renew_and_sign(vd, vd->crypto, out, typ, statement);
 }
 
 /* ---- sessions ---- */

@@ -1,7 +1,7 @@
 /* The history of a key: a thread reads the log, which may take a while, for one request at a time.
  * Each entry leaves with what proves it to anybody: its payload, its salt, and a receipt.
  * Between requests, the thread does the work of storage.c. */
-#include "vaultd.h"
+#include "unlock.h"
 
 #include "api/api.h"
 #include "ledger/receipt.h"
@@ -198,6 +198,8 @@ static void *run(void *arg)
         const bool ready = c || pl_crypto_new(&c) == PL_OK;
         if (job)
             run_job(vd, c, job);
+        if (ready)
+            parts_step(vd, c);
         if (ready && storage_step(vd, c))
             job_queue_wake(&vd->history);
     }

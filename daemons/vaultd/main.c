@@ -188,6 +188,7 @@ static pl_err open_up(struct vaultd *vd)
     PL_TRY(history_start(vd));
     PL_TRY(generator_start(vd));
     atomic_store(&vd->open, true);
+    job_queue_wake(&vd->history); /* for the parts of the root */
     PL_TRY(advertise_start(vd));
     say_ready(vd);
     return PL_OK;
@@ -247,6 +248,7 @@ static int exit_status(const struct vaultd *vd, pl_err e)
 
 static int run(struct vaultd *vd, int signals)
 {
+    vd->signals = signals;
     pl_err e = vaultd_start(vd);
     if (e == PL_OK)
         e = evidence_leaf(vd);
@@ -275,7 +277,7 @@ static int run(struct vaultd *vd, int signals)
     job_queue_stop(&vd->generator);
     verdicts_free(vd);
     vaultd_stop(vd);
-    return exit_status(vd, e);
+    return !vd->opened && pl_err_code(e) == PL_E_NET_CANCELLED ? 0 : exit_status(vd, e);
 }
 
 int main(int argc, char **argv)
@@ -302,6 +304,7 @@ int main(int argc, char **argv)
     pthread_mutex_init(&vd.wake_mutex, NULL);
     pthread_mutex_init(&vd.advert.mutex, NULL);
     pthread_mutex_init(&vd.heads.mutex, NULL);
+    pthread_mutex_init(&vd.parts.mutex, NULL);
     pthread_mutex_init(&vd.history.mutex, NULL);
     pthread_cond_init(&vd.history.cond, NULL);
     pthread_mutex_init(&vd.generator.mutex, NULL);

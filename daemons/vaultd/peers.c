@@ -59,16 +59,22 @@ bool peers_known(void *arg, const uint8_t leaf_sha256[static 32])
 }
 
 /* Not cached, so that a key is never sealed to a vault that newer collateral has revoked. */
-pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate)
+pl_err vaultd_claims(struct vaultd *vd, struct pl_crypto *c, struct pl_chain_cache *chains,
+                     struct pl_claims *out, struct pl_span certificate)
 {
-    struct worker *w = arg;
     struct pl_ratls cert;
-    PL_TRY(pl_ratls_parse(w->env.crypto, &cert, certificate, PL_RATLS_CHANNEL));
-    struct pl_trust_set *trust = pl_trust_hold(&w->vd->trust);
-    const struct pl_verifier v = pl_trust_verifier(trust, w->env.crypto, &w->chains, w->env.now);
+    PL_TRY(pl_ratls_parse(c, &cert, certificate, PL_RATLS_CHANNEL));
+    struct pl_trust_set *trust = pl_trust_hold(&vd->trust);
+    const struct pl_verifier v = pl_trust_verifier(trust, c, chains, vaultd_now(vd));
     pl_err e = pl_ratls_verify(&v, out, &cert);
     pl_trust_free(trust);
     return e;
+}
+
+pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate)
+{
+    struct worker *w = arg;
+    return vaultd_claims(w->vd, w->env.crypto, &w->chains, out, certificate);
 }
 
 static struct worker *worker_of(struct pl_conn *c) { return pl_worker_arg(pl_conn_worker(c)); }

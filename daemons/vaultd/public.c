@@ -1,5 +1,5 @@
 /* What anybody may read: the vault's status, identity, evidence, import key and schema. */
-#include "vaultd.h"
+#include "unlock.h"
 
 #include "api/api.h"
 #include "crypto/lattice.h"
@@ -34,7 +34,7 @@ static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struc
         .tee = tee->tee,
         .time = witnessed ? PL_API_TIME_WITNESSED : PL_API_TIME_HOST,
         .has_unlock = true,
-        .unlock = PL_API_UNLOCK_SEAL,
+        .unlock = vd->opened,
         .version = PL_VERSION,
         .has_witnesses = quorum.n > 0,
         .witnesses = quorum.n,
@@ -142,6 +142,7 @@ const struct public_page *public_page_at(struct pl_span path)
         {"/v1/identity", read_identity, false},
         {"/v1/attestation", read_attestation, false},
         {"/v1/import-key", read_import_key, true},
+        {UNLOCK_PATH, parts_status, true},
         {"/v1/openapi.json", read_openapi, false},
         {"/v1/status?post_quantum", read_post_quantum_status, false},
         {"/v1/import-key?hybrid", read_hybrid_import_key, true},

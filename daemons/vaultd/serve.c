@@ -1,6 +1,6 @@
 /* Requests: public reads at once, operations on keys as turns of the vault, and answers that leave
  * when the log is durable. */
-#include "vaultd.h"
+#include "unlock.h"
 
 #include "api/api.h"
 #include "daemons/common/service.h"
@@ -9,61 +9,6 @@
 #include <string.h>
 
 enum { TRIES = 3 };
-
-/* ---- answering ---- */
-
-static struct pl_response response_of(int status, bool problem, struct pl_span body)
-{
-    return (struct pl_response){
-        .status = status,
-        .content_type = problem ? PL_LIT("application/problem+json") : PL_LIT("application/json"),
-        .retry_after_s = status == 429 || status == 503 ? 1 : 0,
-        .body = body,
-    };
-}
-
-static void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, bool problem,
-                      struct pl_span body)
-{
-    const struct pl_response r = response_of(status, problem, body);
-    pl_answer(w->w, conn, stream, &r);
-}
-
-static pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index)
-{
-    struct pl_api_problem p;
-    struct pl_problem_text text;
-    pl_api_problem(&p, &text, told.code);
-    p.has_request_id = true;
-    if (told.numbered)
-        memcpy(p.request_id, told.number, sizeof(p.request_id));
-    else
-        PL_TRY(pl_entropy(p.request_id, sizeof(p.request_id)));
-    p.has_detail = told.detail && *told.detail;
-    p.detail = told.detail;
-    p.has_pointer = told.pointer && *told.pointer;
-    p.pointer = told.pointer;
-    p.has_trace = told.trace.n > 0;
-    p.trace = told.trace;
-    p.has_index = index != NULL;
-    p.index = index ? *index : 0;
-    return pl_api_write_problem(out, &p);
-}
-
-static void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_told told,
-                         const uint64_t *index)
-{
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
-    pl_err e = write_problem(&body, told, index);
-    if (e != PL_OK)
-        pl_event_error("problem", NULL, e);
-    send_body(w, conn, stream, pl_code_http(told.code), true, pl_wr_span(&body));
-}
-
-static void answer_error(struct worker *w, pl_conn_id conn, uint32_t stream, pl_err e)
-{
-    send_problem(w, conn, stream, (struct pl_told){.code = pl_err_code(e)}, NULL);
-}
 
 /* ---- parked answers ---- */
 
@@ -614,13 +559,13 @@ static void deliver(struct pl_conn *c, uint32_t stream, const struct pl_request 
         answer_error(w, pl_conn_id_of(c), stream, e);
 }
 
-/* Requests for a cosignature or a roster, which need no caller and no serving vault. */
+/* Requests for a cosignature, a roster or a part, which need no caller and no session. */
 static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p;
     pl_err e = PL_OK;
-    if (!cosign_request(c, r, &p) && !team_request(c, r, &p, &e))
+    if (!cosign_request(c, r, &p) && !release_request(c, r, &p, &e) && !team_request(c, r, &p, &e))
         return false;
     if (e != PL_OK) {
         pl_wr_free(&p.body);

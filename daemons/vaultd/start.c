@@ -1,7 +1,7 @@
 /* From a directory to a vault that could serve: each step is done once, in this order, and none is
  * skipped. */
-#include "vaultd.h"
 #include "platform/input/input.h"
+#include "unlock.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -161,7 +161,7 @@ static unsigned reseal_days(struct vaultd *vd)
 static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
 {
     uint8_t salt[PL_EPOCH_SALT_BYTES], *fresh = pl_arena_take(&vd->secrets, PL_ROOT_KEY_BYTES);
-    const int64_t was = vd->root->log[0].made_s;
+    const uint64_t was = vd->root->log[0].from;
     struct pl_store_renewal how = {.seal_key = seal_key,
                                    .salt = salt,
                                    .fresh = fresh,
@@ -173,8 +173,9 @@ static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
     PL_REQUIRE(fresh, NO_MEMORY);
     PL_TRY(pl_entropy(salt, sizeof(salt)));
     PL_TRY(pl_entropy(fresh, PL_ROOT_KEY_BYTES));
+    parts_choose_renewal(vd, &how);
     PL_TRY(pl_store_root_renew(vd->dir, vd->root, &how));
-    vd->resealed = vd->root->log[0].made_s != was;
+    vd->resealed = vd->root->log[0].from != was;
     if (vd->resealed)
         pl_event(PL_LOG_INFO, "resealed", "from_epoch", pl_num(vd->root->log[0].from), NULL);
     return PL_OK;
@@ -189,14 +190,18 @@ static pl_err reseal_root(struct vaultd *vd, const uint8_t *seal_key)
     return pl_store_root_reseal(vd->dir, vd->root, seal_key, salt, vd->sealer);
 }
 
-/* with_seal_key, where nobody else tells what failed. */
-static pl_err with_root(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, const uint8_t *key))
+static pl_err tell_root(const struct vaultd *vd, pl_err e)
 {
     char what[48];
-    pl_err e = with_seal_key(vd, use);
     snprintf(what, sizeof(what), "root.sealed, sealed by %s",
              *vd->sealer ? vd->sealer : "an unknown build");
     return e == PL_OK ? e : fail_tee("sealed-root", what, e);
+}
+
+/* with_seal_key, where nobody else tells what failed. */
+static pl_err with_root(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, const uint8_t *key))
+{
+    return tell_root(vd, with_seal_key(vd, use));
 }
 
 static void warn_about_directory(const char *dir)
@@ -221,6 +226,30 @@ static pl_err check_sealing(const struct vaultd *vd, bool is_new)
     return PL_OK;
 }
 
+/* The root will be sealed again, so a key that others could derive is refused as for a new one. */
+static pl_err open_by_parts(struct vaultd *vd)
+{
+    PL_TRY(check_sealing(vd, pl_err_code(pl_tee_check_sealing(vd->tee)) == PL_E_TEE_WEAK_SEALING));
+    pl_tee_sealer(vd->tee, vd->sealer, "");
+    return locked_wait(vd);
+}
+
+static pl_err open_existing(struct vaultd *vd)
+{
+    pl_store_root_sealer(vd->dir, vd->sealer);
+    const pl_err e = with_seal_key(vd, load_root);
+    const enum pl_code code = pl_err_code(e);
+    if (vd->copy)
+        return tell_root(vd, e);
+    parts_load(vd);
+    if (vd->parts.now.memory &&
+        (code == PL_E_ROOT_SEAL || code == PL_E_ROOT_FORMAT || code == PL_E_TEE_DOWNGRADED))
+        return open_by_parts(vd);
+    PL_TRY(tell_root(vd, e));
+    vd->opened = PL_API_UNLOCK_SEAL;
+    return check_sealing(vd, false);
+}
+
 static pl_err open_root(struct vaultd *vd)
 {
     enum pl_store_found found;
@@ -232,11 +261,9 @@ static pl_err open_root(struct vaultd *vd)
         return fail_at("directory", &place, e);
     if (!vd->copy)
         warn_about_directory(vd->opt.dir);
-    if (found == PL_FOUND_VAULT) {
-        pl_store_root_sealer(vd->dir, vd->sealer);
-        PL_TRY(with_root(vd, load_root));
-        return vd->copy ? PL_OK : check_sealing(vd, false);
-    }
+    if (found == PL_FOUND_VAULT)
+        return open_existing(vd);
+    vd->opened = PL_API_UNLOCK_SEAL;
     PL_TRY(first_operator(vd));
     PL_TRY(check_sealing(vd, true));
     pl_tee_sealer(vd->tee, vd->sealer, "");
@@ -305,7 +332,12 @@ static pl_err on_replayed(void *ctx, struct pl_store_report *report)
     PL_TRY(check_first(vd, report));
     vd->first_epoch = report->first_epoch;
     vd->next_epoch = report->next_epoch;
-    return vd->copy ? PL_OK : with_seal_key(vd, renew_root);
+    if (vd->copy)
+        return PL_OK;
+    if (vd->opened != PL_API_UNLOCK_SEAL)
+        PL_TRY(with_seal_key(vd, reseal_root));
+    PL_TRY(with_seal_key(vd, renew_root));
+    return parts_start(vd);
 }
 
 static pl_err open_log(struct vaultd *vd, struct pl_store_report *report)
@@ -410,6 +442,8 @@ pl_err vaultd_retire(struct vaultd *vd)
     if (e == PL_OK)
         e = pl_file_write(path, pl_wr_span(&note), 0644, PL_FILE_REPLACE);
     if (e == PL_OK)
+        e = parts_erase(vd);
+    if (e == PL_OK)
         e = pl_store_root_erase(vd->dir);
     if (e != PL_OK)
         return fail("retire", path, e);
@@ -510,6 +544,7 @@ void vaultd_stop(struct vaultd *vd)
     pl_trust_free(vd->trust);
     pl_tee_close(vd->tee);
     pl_wr_free(&vd->key_list);
+    parts_free(vd);
     pl_crypto_free(vd->crypto);
     pl_locked_unmap(&vd->locked);
     if (vd->wake_fd >= 0)

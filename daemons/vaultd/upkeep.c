@@ -1,5 +1,5 @@
 /* What is done now and then, by the main thread: lapses, the time for a snapshot, metrics. */
-#include "vaultd.h"
+#include "unlock.h"
 
 #include <string.h>
 
@@ -224,6 +224,7 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         pl_metric(w, rows[i].name, rows[i].kind, rows[i].help, rows[i].v);
+    parts_metrics(vd, w);
     pl_metric_disk(w, vd->opt.dir);
     pl_metric_collateral(w, &vd->trust);
 }

@@ -25,6 +25,7 @@
 #include "platform/store/store.h"
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
+#include "policy/unlock.h"
 #include "vault/cosign.h"
 #include "vault/register.h"
 #include "vault/team.h"
@@ -165,6 +166,17 @@ struct storage {
     atomic_uint_fast64_t packed;
 };
 
+/* The file root.parts. The start writes it, and then the history thread. */
+struct parts {
+    pthread_mutex_t mutex; /* over the next three, for other threads */
+    struct pl_wr file;
+    struct pl_parts now; /* zeroed: there are none */
+    struct pl_span root; /* sealed under their key */
+    _Atomic enum pl_code problem;
+    uint64_t serial; /* of the roster at the last look */
+    int64_t due_ms, pause_ms, refresh_ms;
+};
+
 struct vaultd {
     struct options opt;
     struct pl_locked locked;
@@ -208,6 +220,9 @@ struct vaultd {
     struct witnesses witnesses;
     struct job_queue history, generator;
     struct storage storage;
+    struct parts parts;
+    enum pl_api_unlock opened; /* how this start got the root; 0: it has not yet */
+    int signals;
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];
@@ -260,6 +275,9 @@ void vaultd_stop(struct vaultd *vd);
 
 /* evidence.c */
 PL_CHECKED pl_err evidence_leaf(struct vaultd *vd); /* the first one; logs its error */
+/* Makes a leaf before that, and appends a statement that its key has signed. */
+PL_CHECKED pl_err evidence_sign(struct vaultd *vd, struct pl_wr *out, const char *typ,
+                                struct pl_span statement);
 /* The thread, once the time is known: after a leaf that has it. */
 PL_CHECKED pl_err evidence_start(struct vaultd *vd);
 void evidence_stop(struct vaultd *vd);
@@ -278,6 +296,10 @@ struct client {
 };
 pl_err peers_established(struct pl_conn *c, bool *out_resumable);
 void peers_closed(struct pl_conn *c, pl_err why);
+/* Verifies a vault's certificate. `chains` may be NULL. */
+PL_CHECKED pl_err vaultd_claims(struct vaultd *vd, struct pl_crypto *c,
+                                struct pl_chain_cache *chains, struct pl_claims *out,
+                                struct pl_span certificate);
 /* For pl_env.vault_claims; arg is the worker. */
 pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate);
 bool peers_known(void *arg, const uint8_t leaf_sha256[static 32]);
@@ -327,6 +349,17 @@ struct worker {
 };
 extern const struct pl_handler vaultd_handler;
 struct pl_span vaultd_openapi(void); /* docs/openapi.json, as it was when this was built */
+
+/* answer.c. These use only w->w. `index` may be NULL. */
+struct pl_response response_of(int status, bool problem, struct pl_span body);
+void send_typed(struct worker *w, pl_conn_id conn, uint32_t stream, int status, const char *type,
+                struct pl_span body);
+void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, bool problem,
+               struct pl_span body);
+PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index);
+void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_told told,
+                  const uint64_t *index);
+void answer_error(struct worker *w, pl_conn_id conn, uint32_t stream, pl_err e);
 
 /* jobs.c: a queue that one thread serves. A job needs a place before it is pushed. */
 PL_CHECKED pl_err job_queue_start(struct job_queue *q, void *(*run)(void *), struct vaultd *vd);

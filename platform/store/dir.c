@@ -295,7 +295,7 @@ pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
 {
     const size_t needed = secrets_needed(root, how->first_epoch);
     const bool gone = needed < PL_LOG_SECRETS && root->log[needed].from != 0;
-    const bool due = how->now_s - root->log[0].made_s >= how->every_s &&
+    const bool due = (how->at_once || how->now_s - root->log[0].made_s >= how->every_s) &&
                      how->next_epoch > root->log[0].from && needed < PL_LOG_SECRETS;
     if (!gone && !due)
         return PL_OK;
@@ -304,6 +304,10 @@ pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
         memmove(root->log + 1, root->log, needed * sizeof(*root->log));
         root->log[0] = (struct pl_log_secret){.from = how->next_epoch, .made_s = how->now_s};
         memcpy(root->log[0].secret, how->fresh, sizeof(root->log[0].secret));
+    }
+    if (due && how->roster_serial) {
+        root->roster_serial = how->roster_serial;
+        memcpy(root->roster_basis, how->roster_basis, sizeof(root->roster_basis));
     }
     return pl_store_root_reseal(d, root, how->seal_key, how->salt, how->sealer);
 }

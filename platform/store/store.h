@@ -1,6 +1,7 @@
 /* A vault's directory: the sealed root, the log and its snapshots in files, and the log thread.
  *
  *     root.sealed          core/ledger's blob, written beside, synced, renamed
+ *     root.parts           the same root for peers and custodians: daemons/vaultd/parts.c
  *     log.<epoch>          a segment: zero-filled ahead, then frames; one epoch each; never reused
  *     log.<first>-<last>   a pack (ledger/pack.h) that has replaced these segments; never modified
  *     snapshot.<index>     the last two
@@ -95,6 +96,9 @@ struct pl_store_renewal {
     const char *sealer;
     int64_t now_s, every_s;
     uint64_t first_epoch, next_epoch; /* the report's: the host may have moved files since */
+    bool at_once;                     /* the last secret is due however young it is */
+    uint64_t roster_serial;           /* recorded with a new secret, unless it is 0 */
+    const uint8_t *roster_basis;
 };
 /* In on_replayed: forgets the log's older secrets that no file needs, and generates another for the
  * epochs to come when the last is older than every_s, was used, and fewer than PL_LOG_SECRETS are

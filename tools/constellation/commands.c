@@ -44,7 +44,9 @@ static int init_for_team(struct tool *t, const struct tool_home *h)
     if (tool_text(t, "name") || tool_text(t, "replicas") || tool_flag(t, "pin-witnesses"))
         return tool_usage(t, "a team's folder stores no settings; give --replicas to `pleiad team "
                              "set`, and --pin-witnesses to `pleiad constellation add`");
-    const pl_err e = tool_operator(operator_id, h, NULL, failed);
+    pl_err e = tool_operator(operator_id, h, NULL, failed);
+    if (e == PL_OK)
+        e = tool_operator_unlockable(operator_id);
     return e == PL_OK ? say_how_to_start(t, operator_id, "") : tool_use_fail(t, h->dir, e);
 }
 
@@ -429,6 +431,39 @@ static const struct tool_opt resume_opts[] = {
     WAIT_OPT,
     {0},
 };
+static const struct tool_opt update_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "build",
+     .arg = TOOL_FILE,
+     .meta = "PROFILE",
+     .repeats = true,
+     .help = "a new build, from your own build or a host's prediction"},
+    {.name = "measurement",
+     .arg = TOOL_TEXT,
+     .meta = "HEX",
+     .repeats = true,
+     .help = "a new build's pcr_digest, mrenclave or launch measurement"},
+    {.name = "unverified",
+     .arg = TOOL_FLAG,
+     .help = "accept the builds that locked vaults show, without comparing them"},
+    {.name = "reboot",
+     .arg = TOOL_FLAG,
+     .help = "go through the hosts even if their build stays, as for new microcode"},
+    {.name = "run",
+     .arg = TOOL_TEXT,
+     .meta = "COMMAND",
+     .help = "a shell command that updates and reboots $PLEIAD_HOST (default: ask)"},
+    {.name = "close",
+     .arg = TOOL_FLAG,
+     .help = "ask the quorum to withdraw the builds that no vault runs"},
+    {.name = "wait",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .max = 86400,
+     .help = "how long to wait for each host (default 1800)"},
+    ROSTER_OPTS,
+    {0},
+};
 static const struct tool_opt status_opts[] = {TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_constellation[] = {
@@ -461,6 +496,13 @@ const struct tool_cmd tool_constellation[] = {
      .opts = set_opts,
      .example = "pleiad constellation set --with limits.json",
      .run = set},
+    {.verb = "update",
+     .summary = "accept a new build, and update a team's hosts in place, one by one",
+     .args = "[VAULT...]",
+     .max_args = MEMBERS_MAX,
+     .opts = update_opts,
+     .example = "pleiad constellation update --build next.profile",
+     .run = constellation_update},
     {.verb = "resume",
      .summary = "finish an interrupted change, and update vaults that missed one",
      .args = "",

@@ -8,6 +8,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
+#include "pleiad/unlock.h"
 #include "tools/config.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/team/team.h"
@@ -23,6 +24,8 @@ enum {
     EVIDENCE_BYTES = 8192,
     HEX_SIZE = 65,
     PROFILES_MAX = 8,
+    CLAIMS_MAX = 3,
+    BUILDS_MAX = 2 * MEMBERS_MAX,
 };
 
 struct member {
@@ -89,6 +92,8 @@ bool endpoint_of(char out[static 128], const char *address);
 struct health {
     pl_err error; /* PL_OK if this very vault answered */
     char root[HEX_SIZE], state[16], tcb[48];
+    char evidence[EVIDENCE_BYTES];
+    uint64_t epoch;
 };
 struct health member_health(const struct constellation *c, const struct member *m);
 bool health_serves(const struct health *h);
@@ -113,6 +118,13 @@ PL_CHECKED pl_err derive_from_previous(struct constellation *c);
 
 /* ---- profiles.c ---- */
 
+/* The claims that identify a vault's program. The first one tells which TEE they are from. */
+struct kind {
+    const char *tee, *claim[CLAIMS_MAX];
+};
+/* Of evidence, or of a profile's `measurements`; NULL if it is none. */
+const struct kind *kind_in(struct pl_span object);
+
 /* Writes one profile for each kind of TEE, which accepts the programs of the vaults that stay. In
  * `transition` it accepts the previous configuration too. With h NULL it only checks. */
 PL_CHECKED pl_err profiles_write(const struct record *r, const struct tool_home *h,
@@ -124,12 +136,52 @@ struct profiles {
     size_t n;
 };
 void profiles_free(struct profiles *p);
+/* Appends `text` with `with` in place of `part`, which lies within it. */
+void put_replaced(struct pl_wr *out, struct pl_span text, struct pl_span part, struct pl_span with);
+PL_CHECKED pl_err profiles_add(struct profiles *p, struct pl_span text);
 /* The same profiles in memory. */
 PL_CHECKED pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition);
 /* Those of a canonical JSON array. With `root` they accept only that configuration. */
 PL_CHECKED pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root);
 /* Whether one in a canonical JSON array names the build that the member's evidence shows. */
 bool profiles_accept(struct pl_span array, const struct member *m);
+
+/* ---- builds.c ---- */
+
+/* Compared as bytes, so it starts zeroed. */
+struct build {
+    const struct kind *kind;
+    char value[CLAIMS_MAX][129];
+};
+struct builds {
+    struct build build[BUILDS_MAX];
+    size_t n;
+};
+bool build_set_value(struct build *out, size_t claim, struct pl_span hex); /* false: it is no hex */
+bool builds_have(const struct builds *set, const struct build *one);
+PL_CHECKED pl_err builds_add(struct builds *set, const struct build *one);
+/* Adds those of evidence, or of a profile's `measurements`. JSON_MISSING, JSON_VALUE. */
+PL_CHECKED pl_err builds_read(struct builds *set, struct pl_span object);
+/* Whether a profile in a canonical JSON array has the build's measurements. */
+bool profiles_list(struct pl_span array, const struct build *one);
+/* Those profiles with these builds too, or `only` with these. */
+PL_CHECKED pl_err profiles_with_builds(struct profiles *out, struct pl_span array,
+                                       const struct builds *set, bool only);
+
+/* ---- parts.c: only for a team ---- */
+
+PL_CHECKED pl_err parts_ask(struct pl_unlock_info *out, const struct pl_team *team, const char *id);
+bool parts_are_current(const struct pl_unlock_info *info);
+/* Gives the vaults a few seconds to follow a change of the roster. */
+void parts_await(const struct tool_team *team);
+const char *parts_ways(const struct pl_unlock_info *info); /* who would open it after an update */
+/* Says why the vault is locked or its parts are not current, and what to do; else nothing. */
+void parts_explain(const struct constellation *c, const struct member *m,
+                   const struct pl_unlock_info *info, size_t serving);
+
+/* ---- update.c ---- */
+
+int constellation_update(struct tool *t);
 
 /* ---- tcb.c ---- */
 
@@ -167,6 +219,11 @@ int roster_check(const struct constellation *c);
 int roster_fetch_keys(const struct constellation *c);
 /* Puts the record into the next roster. It returns an exit code also if others must sign that. */
 int roster_propose(struct constellation *c);
+/* Puts other profiles into the draft. */
+PL_CHECKED pl_err roster_set_profiles(struct constellation *c, const struct profiles *profiles);
+/* Commits a draft that only withdraws something. Unless --close is given, it does not ask others to
+ * sign, and says what the roster `still` accepts. */
+int roster_close(struct constellation *c, const char *still);
 /* apply(), once the roster says what the record does. */
 int roster_apply(struct constellation *c);
 

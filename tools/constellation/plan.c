@@ -53,7 +53,7 @@ static pl_err check_newcomer(const struct member *m, const char *operator_id)
 {
     PL_REQUIRE(pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"),
                PROFILE_DEBUG);
-    PL_REQUIRE(strcmp(fact(m, "operator").text, operator_id) == 0, CONFIG_OPERATOR);
+    PL_REQUIRE(tool_operator_fits(fact(m, "operator").text, operator_id), CONFIG_OPERATOR);
     return PL_OK;
 }
 

@@ -7,13 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { PROFILE_BYTES = 16 * 1024, CLAIMS_MAX = 3 };
+enum { PROFILE_BYTES = 16 * 1024 };
 
-/* The claims that identify a vault's program. The first one tells which TEE the evidence is from.
- */
-static const struct kind {
-    const char *tee, *claim[CLAIMS_MAX];
-} kinds[] = {
+static const struct kind kinds[] = {
     {"tpm", {"pcr_digest"}},
     {"sgx", {"mrenclave"}},
     {"tdx", {"mrtd", "rtmr1", "rtmr2"}},
@@ -27,12 +23,17 @@ static struct pl_span fact(const struct member *m, const char *name)
     return pl_json_member(pl_span_str(m->evidence), name);
 }
 
-static const struct kind *kind_of(const struct member *m)
+const struct kind *kind_in(struct pl_span object)
 {
     for (size_t i = 0; i < KINDS; i++)
-        if (fact(m, kinds[i].claim[0]).n)
+        if (pl_json_member(object, kinds[i].claim[0]).n)
             return &kinds[i];
     return NULL;
+}
+
+static const struct kind *kind_of(const struct member *m)
+{
+    return kind_in(pl_span_str(m->evidence));
 }
 
 static bool counts(const struct member *m, const struct kind *kind)
@@ -159,6 +160,13 @@ static pl_err end_profile(struct profiles *p)
     return PL_OK;
 }
 
+pl_err profiles_add(struct profiles *p, struct pl_span text)
+{
+    PL_REQUIRE(p->n < PROFILES_MAX, JSON_LENGTH);
+    pl_wr_bytes(begin_profile(p), text);
+    return end_profile(p);
+}
+
 pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition)
 {
     for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
@@ -173,6 +181,14 @@ pl_err profiles_draft(struct profiles *out, const struct record *r, bool transit
     return PL_OK;
 }
 
+void put_replaced(struct pl_wr *out, struct pl_span text, struct pl_span part, struct pl_span with)
+{
+    const size_t start = (size_t)(part.p - text.p), end = start + part.n;
+    pl_wr_bytes(out, pl_span(text.p, start));
+    pl_wr_bytes(out, with);
+    pl_wr_bytes(out, pl_span_sub(text, end, text.n - end));
+}
+
 pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root)
 {
     struct pl_span text;
@@ -181,16 +197,9 @@ pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *roo
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &text);) {
         const struct pl_span old = pl_json_member(text, "config_root");
         PL_REQUIRE(out->n < PROFILES_MAX && old.n, JSON_LENGTH);
-        struct pl_wr *w = begin_profile(out);
-        if (root) {
-            const size_t start = (size_t)(old.p - text.p), end = start + old.n;
-            pl_wr_bytes(w, pl_span(text.p, start));
-            pl_wr_str(w, "[\"");
-            pl_wr_str(w, root);
-            pl_wr_str(w, "\"]");
-            text = pl_span_sub(text, end, text.n - end);
-        }
-        pl_wr_bytes(w, text);
+        char list[HEX_SIZE + 4];
+        snprintf(list, sizeof(list), "[\"%s\"]", root ? root : "");
+        put_replaced(begin_profile(out), text, old, root ? pl_span_str(list) : old);
         PL_TRY(end_profile(out));
     }
     return pl_json_end(&j);

@@ -317,6 +317,8 @@ struct health member_health(const struct constellation *c, const struct member *
     if (strcmp(id, m->id) != 0)
         return (struct health){.error = PL_FAIL(VAULT_OTHER)};
     tool_json_text(h.root, sizeof(h.root), evidence, "config_root");
+    snprintf(h.evidence, sizeof(h.evidence), "%.*s", (int)evidence.n, (const char *)evidence.p);
+    (void)!pl_undecimal(&h.epoch, pl_json_member(evidence, "epoch"));
     tool_json_text(h.tcb, sizeof(h.tcb), evidence, "tcb");
     tool_json_text(h.state, sizeof(h.state), pl_json_member(pl_span_str(json), "status"), "state");
     return h;

@@ -157,33 +157,46 @@ static pl_err update_owners_list(struct constellation *c, bool transition)
 
 /* ---- Finishing ------------------------------------------------------------------------------- */
 
-static pl_err draft_closing(struct constellation *c)
+pl_err roster_set_profiles(struct constellation *c, const struct profiles *profiles)
 {
-    struct listing l PL_CLEANUP(listing_free) = {0};
-    PL_TRY(profiles_copy(&l.profiles, tool_roster_field(&c->team, "vault_profiles"), c->r.root));
+    struct listing l = {.profiles = *profiles};
     PL_TRY(list_vaults(&l, &c->r));
     return pl_team_change(c->team.team, &PL_TEAM_CHANGE(.vaults = &l.spec));
 }
 
-static int close_change(struct constellation *c)
+int roster_close(struct constellation *c, const char *still)
 {
-    const struct pl_span profiles = tool_roster_field(&c->team, "vault_profiles");
     const unsigned quorum = pl_team_about(c->team.team)->quorum;
-    if (strcmp(c->r.replaces, NO_ROOT) == 0 ||
-        !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
-        return -1;
-    pl_err e = draft_closing(c);
-    if (e == PL_OK && tool_takes(c->t, "close") && tool_flag(c->t, "close"))
+    struct pl_approval *request;
+    if (tool_takes(c->t, "close") && tool_flag(c->t, "close"))
         return tool_team_commit(c->t, &c->team);
-    if (e == PL_OK)
+    pl_err e = pl_team_request(c->team.team, NULL, &request);
+    const bool changes = request != NULL;
+    pl_approval_close(request);
+    if (e == PL_OK && changes)
         e = quorum == 1 || tool_nth(c->t, "sign-with", quorum - 2)
                 ? tool_team_commit_now(c->t, &c->team)
                 : PL_FAIL(ROSTER_QUORUM);
     if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
         return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
-    tool_note(c->t, "the roster accepts the previous configuration too, until the vaults next "
-                    "change or the quorum signs `pleiad constellation resume --close`");
+    tool_note(c->t, "the roster accepts %s", still);
     return -1;
+}
+
+static int close_change(struct constellation *c)
+{
+    struct profiles closed PL_CLEANUP(profiles_free) = {0};
+    const struct pl_span profiles = tool_roster_field(&c->team, "vault_profiles");
+    if (strcmp(c->r.replaces, NO_ROOT) == 0 ||
+        !memmem(profiles.p, profiles.n, c->r.replaces, HEX_SIZE - 1))
+        return -1;
+    pl_err e = profiles_copy(&closed, profiles, c->r.root);
+    if (e == PL_OK)
+        e = roster_set_profiles(c, &closed);
+    return e == PL_OK
+               ? roster_close(c, "the previous configuration too, until the vaults next "
+                                 "change or the quorum signs `pleiad constellation resume --close`")
+               : tool_use_fail(c->t, "roster", e);
 }
 
 int roster_apply(struct constellation *c)
@@ -207,6 +220,7 @@ int roster_apply(struct constellation *c)
                         "`pleiad constellation resume` now in the folder that has owner.pem");
     if (changes)
         tool_team_fill_vaults(c->t, &c->h);
+    parts_await(&c->team);
     e = tool_keep_anchor(c->app, &c->h);
     return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

@@ -9,6 +9,8 @@ struct row {
     const struct member *m;
     char tee[TEE_SIZE], measurement[MEASUREMENT_SIZE];
     const char *state, *error; /* error: a code's name, or "" */
+    const char *opens, *parts; /* in a team: who opens it after an update, and if all can */
+    struct pl_unlock_info unlock;
 };
 
 struct summary {
@@ -17,8 +19,11 @@ struct summary {
     size_t spare; /* further vaults that may fail before the rest lack witnesses */
 };
 
-static const char *state_of(const struct record *r, const struct health *h)
+static const char *state_of(const struct constellation *c, const struct health *h)
 {
+    const struct record *r = &c->r;
+    if (pl_err_code(h->error) == PL_E_VAULT_LOCKED)
+        return "locked";
     if (pl_err_code(h->error) == PL_E_WITNESSES_AWAITED)
         return "waiting";
     if (h->error != PL_OK)
@@ -27,7 +32,21 @@ static const char *state_of(const struct record *r, const struct health *h)
         return "outdated";
     if (!tcb_accepted(r, h->tcb))
         return "unaccepted";
-    return health_serves(h) ? "serving" : "locked";
+    return health_serves(h) ? "serving" : c->team.team ? "waiting" : "locked";
+}
+
+static void ask_parts(struct row *row, const struct constellation *c, const struct health *h)
+{
+    const bool is_locked = pl_err_code(h->error) == PL_E_VAULT_LOCKED;
+    row->opens = row->parts = "";
+    if (!c->team.team || (h->error != PL_OK && !is_locked) ||
+        parts_ask(&row->unlock, c->team.team, row->m->id) != PL_OK)
+        return;
+    row->opens = parts_ways(&row->unlock);
+    if (row->unlock.unlockable)
+        row->parts = parts_are_current(&row->unlock) ? "current" : "outdated";
+    if (is_locked)
+        row->error = "";
 }
 
 static void gather(struct summary *s, const struct constellation *c)
@@ -36,11 +55,14 @@ static void gather(struct summary *s, const struct constellation *c)
         if (m->leaves)
             continue;
         const struct health h = member_health(c, m);
-        const struct pl_span evidence = pl_span_str(m->evidence);
         struct row *row = &s->row[s->vaults++];
         *row = (struct row){.m = m,
-                            .state = state_of(&c->r, &h),
+                            .state = state_of(c, &h),
                             .error = h.error == PL_OK ? "" : pl_error_name(h.error)};
+        ask_parts(row, c, &h);
+        const struct pl_span evidence = pl_span_str(row->unlock.locked ? row->unlock.evidence
+                                                    : h.error == PL_OK ? h.evidence
+                                                                       : m->evidence);
         tool_json_text(row->tee, sizeof(row->tee), evidence, "tee");
         tool_json_text(row->measurement, sizeof(row->measurement), evidence, "main_measurement");
         if (strcmp(row->state, "unaccepted") == 0)
@@ -49,15 +71,18 @@ static void gather(struct summary *s, const struct constellation *c)
                       m->endpoint, h.tcb);
         s->serving += strcmp(row->state, "serving") == 0;
     }
+    for (const struct row *row = s->row; row < s->row + s->vaults; row++)
+        parts_explain(c, row->m, &row->unlock, s->serving);
     const size_t needed = c->r.witnesses_needed + 1;
     s->spare = s->serving > needed ? s->serving - needed : 0;
 }
 
 static void put_row(struct pl_jw *j, const struct row *row)
 {
-    const char *const text[][2] = {{"vault_id", row->m->id}, {"endpoint", row->m->endpoint},
-                                   {"tee", row->tee},        {"measurement", row->measurement},
-                                   {"state", row->state},    {"error", row->error}};
+    const char *const text[][2] = {{"vault_id", row->m->id},  {"endpoint", row->m->endpoint},
+                                   {"tee", row->tee},         {"measurement", row->measurement},
+                                   {"state", row->state},     {"error", row->error},
+                                   {"opened_by", row->opens}, {"parts", row->parts}};
     pl_jw_open(j, '{');
     for (size_t i = 0; i < sizeof(text) / sizeof(*text); i++)
         if (*text[i][1]) {
@@ -94,14 +119,17 @@ static pl_err print_json(const struct summary *s, const struct constellation *c)
 
 static pl_err print_table(const struct summary *s, const struct constellation *c)
 {
-    static const char *const heads[] = {"VAULT", "ENDPOINT", "TEE", "MEASUREMENT", "STATE"};
-    struct tool_table table = tool_table(5, heads);
+    static const char *const heads[] = {"VAULT",       "ENDPOINT", "TEE",
+                                        "MEASUREMENT", "STATE",    "OPENED BY"};
+    struct tool_table table = tool_table(c->team.team ? 6 : 5, heads);
     for (const struct row *row = s->row; row < s->row + s->vaults; row++) {
         tool_cellf(&table, "%.16s", row->m->id);
         tool_cell(&table, row->m->endpoint);
         tool_cell(&table, row->tee);
         tool_cellf(&table, "%.16s", row->measurement);
         tool_cellf(&table, *row->error ? "%s [%s]" : "%s%s", row->state, row->error);
+        if (c->team.team)
+            tool_cell(&table, row->opens);
     }
     PL_TRY(tool_table_print(c->t, &table));
     printf("%zu of %zu vaults are serving, and %zu more may fail.\n", s->serving, s->vaults,
@@ -113,7 +141,8 @@ static pl_err print_table(const struct summary *s, const struct constellation *c
 
 int status_print(struct constellation *c)
 {
-    struct summary s = {0};
+    static struct summary s;
+    memset(&s, 0, sizeof(s));
     gather(&s, c);
     const pl_err e = c->t->json ? print_json(&s, c) : print_table(&s, c);
     if (e != PL_OK)

@@ -152,8 +152,9 @@ pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team)
     return pl_team_apply(team->team, request, NULL);
 }
 
+/* `then` is the command that takes the signed request. */
 static int leave_request(struct tool *t, const struct tool_team *team,
-                         const struct pl_approval *request)
+                         const struct pl_approval *request, const char *then)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
     const char *given = option(t, "out", 0), *who;
@@ -168,12 +169,16 @@ static int leave_request(struct tool *t, const struct tool_team *team,
         pl_file_write(path, pl_wr_span(&text), 0644, given ? PL_FILE_NEW : PL_FILE_REPLACE);
     if (e != PL_OK)
         return tool_fail(t, path, e);
+    if (!missing) {
+        tool_note(t, "the signed request is in %s; next, %s %s`", path, then, path);
+        return given ? TOOL_DONE : TOOL_REFUSED;
+    }
     tool_note(t, "nothing has changed yet: %u more of %s must sign request %s", missing, who,
               pl_approval_about(request)->code);
     tool_note(t,
               "each of them runs `pleiad approval sign %s --out SIGNED` and passes SIGNED on; then "
-              "anybody runs `pleiad team apply SIGNED`",
-              path);
+              "%s SIGNED`",
+              path, then);
     return given ? TOOL_DONE : TOOL_REFUSED;
 }
 
@@ -229,18 +234,40 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
         tool_note(t, "the quorum has signed; `pleiad team apply` brings the result into force");
 }
 
+static pl_err show_and_sign(struct pl_approval **out, const struct tool *t, struct tool_team *team)
+{
+    const char *given = option(t, "reason", 0), *caveat = team->caveat;
+    char reason[2048];
+    snprintf(reason, sizeof(reason), "%s%s%s", caveat ? caveat : "", caveat && given ? " " : "",
+             given ? given : "");
+    PL_TRY(pl_team_request(team->team, reason, out));
+    if (!*out)
+        return PL_OK;
+    fprintf(stderr, "%s\n%s%s", pl_approval_about(*out)->display, caveat ? caveat : "",
+            caveat ? "\n" : "");
+    return sign_all(*out, t, team);
+}
+
+int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team)
+{
+    struct pl_approval *request PL_CLEANUP(close_request) = NULL;
+    const pl_err e = show_and_sign(&request, t, team);
+    if (e != PL_OK || !request)
+        return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
+    tool_note(t, "too few vaults are open to log this roster, or to open the others");
+    return leave_request(t, team, request,
+                         "each custodian runs `pleiad constellation recover --roster");
+}
+
 int tool_team_commit(struct tool *t, struct tool_team *team)
 {
     struct pl_approval *request PL_CLEANUP(close_request) = NULL;
-    pl_err e = pl_team_request(team->team, option(t, "reason", 0), &request);
-    if (e == PL_OK && request) {
-        fprintf(stderr, "%s\n", pl_approval_about(request)->display);
-        e = sign_all(request, t, team);
-    }
+    const pl_err e = show_and_sign(&request, t, team);
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     if (request && pl_team_missing(request, NULL))
-        return option(t, "to", 0) ? tool_team_ask(t, team, request)
-                                  : leave_request(t, team, request);
+        return option(t, "to", 0)
+                   ? tool_team_ask(t, team, request)
+                   : leave_request(t, team, request, "anybody runs `pleiad team apply");
     return tool_team_apply(t, team, request);
 }

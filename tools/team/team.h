@@ -10,6 +10,7 @@ struct tool_team {
     struct tool_home h;
     struct pl_app *app; /* it has no identity: rosters are public, and prove themselves */
     struct pl_team *team;
+    const char *caveat; /* goes before the reason of the next request; may be NULL */
 };
 /* Close a zeroed *out in any case. */
 PL_CHECKED pl_err tool_team_open(struct tool_team *out, const struct tool_home *h);
@@ -24,7 +25,9 @@ struct pl_span tool_roster_field(const struct tool_team *team, const char *name)
  * file, says who signs next, and returns an exit code. It returns -1 also if the draft changes
  * nothing. */
 int tool_team_commit(struct tool *t, struct tool_team *team);
-/* The same without output, for a caller that has every key: ROSTER_QUORUM otherwise. */
+/* For vaults that cannot log a roster: writes the request to a file, however many have signed. */
+int tool_team_leave_for_custodians(struct tool *t, struct tool_team *team);
+/* tool_team_commit() without output, for a caller that has every key: ROSTER_QUORUM otherwise. */
 PL_CHECKED pl_err tool_team_commit_now(const struct tool *t, struct tool_team *team);
 
 /* What the vaults of a team's folder are told at their first start. */

@@ -1,0 +1,41 @@
+/* The daemon's side of policy/unlock.h: parts.c keeps a vault's parts current, release.c answers a
+ * locked peer, and locked.c is the vault while its own root is closed. */
+#ifndef PL_DAEMONS_VAULTD_UNLOCK_H
+#define PL_DAEMONS_VAULTD_UNLOCK_H
+
+#include "platform/net/calls.h"
+#include "vault/unlock.h"
+#include "vaultd.h"
+
+#define UNLOCK_PATH         "/v1/unlock"
+#define UNLOCK_REQUEST_PATH "/v1/unlock/request"
+#define UNLOCK_PART_PATH    "/v1/unlock/part"
+
+/* ---- parts.c --------------------------------------------------------------------------------- */
+
+/* Reads root.parts into vd->parts. A file that is missing or damaged counts as none. */
+void parts_load(struct vaultd *vd);
+/* Whether the newest log secret should be replaced at this start, and if so sets the roster that
+ * `how` records with it. After the replay. */
+void parts_choose_renewal(struct vaultd *vd, struct pl_store_renewal *how);
+/* Makes new parts for the root as it is now, before the log uses a new secret. Logs its error. */
+PL_CHECKED pl_err parts_start(struct vaultd *vd);
+/* In the history thread: follows changes of the peers, the custodians and the configuration. */
+void parts_step(struct vaultd *vd, struct pl_crypto *c);
+PL_CHECKED pl_err parts_erase(const struct vaultd *vd);
+PL_CHECKED pl_err parts_status(struct worker *w, struct pl_wr *body);
+void parts_metrics(struct vaultd *vd, struct pl_wr *w);
+void parts_free(struct vaultd *vd);
+
+/* ---- release.c ------------------------------------------------------------------------------- */
+
+/* As team_request(). */
+bool release_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
+
+/* ---- locked.c -------------------------------------------------------------------------------- */
+
+/* Serves on the vault's address until a quorum of shares has opened vd->root, and sets vd->opened.
+ * NET_CANCELLED if a signal ends the wait. Logs any other error. */
+PL_CHECKED pl_err locked_wait(struct vaultd *vd);
+
+#endif

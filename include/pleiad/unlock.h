@@ -1,0 +1,45 @@
+/* libpleiad: whether a team's vaults would survive their update, and what a locked one waits for.
+ *
+ * A vault's root is sealed to its build and machine. An *unlockable* vault also keeps it encrypted
+ * under a key whose parts its peers and the team's custodians hold. After an update it is locked
+ * until a quorum of either has sent their parts. The conventions of pleiad/key.h apply. */
+#ifndef PLEIAD_UNLOCK_H
+#define PLEIAD_UNLOCK_H
+
+#include "team.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct pl_unlock_holders {
+    unsigned holding;  /* of the roster's vaults or custodians, those that have a part */
+    unsigned quorum;   /* how many must send theirs; 0: none can */
+    unsigned received; /* by a locked vault, on its own word */
+    bool current;      /* all whom the roster names have a part, and nobody else */
+};
+
+struct pl_unlock_info {
+    size_t size;
+    bool unlockable, locked;
+    struct pl_unlock_holders peers, custodians;
+    /* What the vault says has last kept it locked, or kept it from renewing its parts; or NULL. */
+    pl_err problem;
+    /* Only for a locked vault. `verdict` is success if the roster lets holders send their parts,
+     * and otherwise UNLOCK_BUILD or UNLOCK_MACHINE. `evidence` is verified, and has the form of
+     * pl_vault_show(). */
+    pl_err verdict;
+    char evidence[8192];
+};
+#define PL_UNLOCK_INFO ((struct pl_unlock_info){.size = sizeof(struct pl_unlock_info)})
+
+/* Asks one of the roster's vaults. Errors: UNLOCK_UNLISTED, VAULT_OTHER, UNLOCK_PARTS, and those of
+ * the network and of evidence. */
+PL_API_CHECKED pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
+                                       const uint8_t vault_id[PL_ID_BYTES]);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,173 @@
+/* The builds that a roster accepts, as sets of measurements. */
+#include "tools/constellation/constellation.h"
+
+#include <ctype.h>
+#include <string.h>
+
+enum { TEXT_BYTES = 16 * 1024 };
+
+bool builds_have(const struct builds *set, const struct build *one)
+{
+    for (size_t i = 0; i < set->n; i++)
+        if (memcmp(&set->build[i], one, sizeof(*one)) == 0)
+            return true;
+    return false;
+}
+
+pl_err builds_add(struct builds *set, const struct build *one)
+{
+    if (builds_have(set, one))
+        return PL_OK;
+    PL_REQUIRE(set->n < BUILDS_MAX, JSON_LENGTH);
+    set->build[set->n++] = *one;
+    return PL_OK;
+}
+
+bool build_set_value(struct build *out, size_t claim, struct pl_span hex)
+{
+    memset(out->value[claim], 0, sizeof(out->value[claim]));
+    for (size_t i = 0; i < hex.n; i++) {
+        if (i == sizeof(out->value[claim]) - 1 || !isxdigit(hex.p[i]))
+            return false;
+        out->value[claim][i] = (char)tolower(hex.p[i]);
+    }
+    return hex.n >= HEX_SIZE - 1;
+}
+
+/* Element i of an array of strings, or its last one; a string counts as an array of itself. Returns
+ * whether there are more. */
+static bool nth_value(struct pl_span *out, struct pl_span values, size_t i)
+{
+    struct pl_json j;
+    size_t n = 0;
+    pl_json_init(&j, values);
+    *out = (struct pl_span){0};
+    if (values.n && values.p[0] != '[') {
+        pl_json_plain(&j, out);
+        return false;
+    }
+    for (pl_json_array(&j); pl_json_item(&j); n++)
+        if (n <= i)
+            pl_json_plain(&j, out);
+        else
+            return true;
+    return false;
+}
+
+pl_err builds_read(struct builds *set, struct pl_span object)
+{
+    const struct kind *kind = kind_in(object);
+    bool more = true;
+    PL_REQUIRE(kind, JSON_MISSING);
+    for (size_t i = 0; more; i++) {
+        struct build one;
+        struct pl_span hex;
+        memset(&one, 0, sizeof(one));
+        one.kind = kind;
+        more = false;
+        for (size_t k = 0; k < CLAIMS_MAX && kind->claim[k]; k++) {
+            more |= nth_value(&hex, pl_json_member(object, kind->claim[k]), i);
+            PL_REQUIRE(build_set_value(&one, k, hex), JSON_VALUE);
+        }
+        PL_TRY(builds_add(set, &one));
+    }
+    return PL_OK;
+}
+
+static bool lists(struct pl_span values, const char *hex)
+{
+    return values.n && memmem(values.p, values.n, hex, strlen(hex));
+}
+
+bool profiles_list(struct pl_span array, const struct build *one)
+{
+    struct pl_span profile;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
+        const struct pl_span measurements = pl_json_member(profile, "measurements");
+        bool all = true;
+        for (size_t k = 0; k < CLAIMS_MAX && one->kind->claim[k]; k++)
+            all = all && lists(pl_json_member(measurements, one->kind->claim[k]), one->value[k]);
+        if (all)
+            return true;
+    }
+    return false;
+}
+
+static bool is_used(const struct builds *set, const struct kind *kind, size_t claim,
+                    struct pl_span hex)
+{
+    for (size_t i = 0; i < set->n; i++)
+        if (set->build[i].kind == kind && pl_span_is(hex, set->build[i].value[claim]))
+            return true;
+    return false;
+}
+
+/* Values keep their order, so that an unchanged set is an unchanged roster. */
+static size_t put_values(struct pl_wr *out, struct pl_span old, const struct builds *set,
+                         const struct kind *kind, size_t claim, bool only)
+{
+    struct pl_jw w = pl_jw(out);
+    struct pl_span hex;
+    size_t n = 0;
+    pl_jw_open(&w, '[');
+    for (bool more = true; more; n++) {
+        char text[sizeof(set->build->value[0])];
+        more = nth_value(&hex, old, n);
+        snprintf(text, sizeof(text), "%.*s", (int)hex.n, (const char *)hex.p);
+        if (!only || is_used(set, kind, claim, hex))
+            pl_jw_text(&w, text);
+    }
+    for (const struct build *b = set->build; b < set->build + set->n; b++)
+        if (b->kind == kind && !lists(pl_wr_span(out), b->value[claim]))
+            pl_jw_text(&w, b->value[claim]);
+    pl_jw_close(&w, ']');
+    return out->n - strlen("[]");
+}
+
+/* Appends nothing if no build of the profile's kind is left. */
+static pl_err rewrite(struct pl_wr *out, struct pl_span profile, const struct builds *set,
+                      bool only)
+{
+    struct pl_wr now PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    pl_wr_bytes(&now, pl_json_member(profile, "measurements"));
+    const struct kind *kind = kind_in(pl_wr_span(&now));
+    if (!kind) {
+        pl_wr_bytes(out, profile);
+        return pl_wr_end(out);
+    }
+    for (size_t k = 0; k < CLAIMS_MAX && kind->claim[k]; k++) {
+        struct pl_wr values PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+        struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+        const struct pl_span old = pl_json_member(pl_wr_span(&now), kind->claim[k]);
+        if (old.n == 0) /* the profile accepts any value */
+            continue;
+        if (put_values(&values, old, set, kind, k, only) == 0)
+            return PL_OK;
+        PL_TRY(pl_wr_end(&values));
+        put_replaced(&next, pl_wr_span(&now), old, pl_wr_span(&values));
+        PL_TRY(pl_wr_end(&next));
+        now.n = 0;
+        pl_wr_bytes(&now, pl_wr_span(&next));
+    }
+    put_replaced(out, profile, pl_json_member(profile, "measurements"), pl_wr_span(&now));
+    return pl_wr_end(out);
+}
+
+pl_err profiles_with_builds(struct profiles *out, struct pl_span array, const struct builds *set,
+                            bool only)
+{
+    struct pl_span profile;
+    struct pl_json j;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+        PL_TRY(rewrite(&text, profile, set, only));
+        bool skip = text.n == 0;
+        for (size_t i = 0; i < out->n; i++)
+            skip |= pl_span_is(pl_wr_span(&text), out->text[i]);
+        PL_TRY(skip ? PL_OK : profiles_add(out, pl_wr_span(&text)));
+    }
+    return pl_json_end(&j);
+}

@@ -1,0 +1,388 @@
+/* pleiad constellation update. It keeps no record: the roster and the vaults' evidence say what is
+ * left, so an interrupted update is simply run again.
+ *
+ *  1. The quorum accepts the new builds beside the present ones.
+ *  2. Each host is updated in turn, and only while all the other vaults serve.
+ *  3. Builds that no vault runs are withdrawn, now or with the next update. */
+#include "platform/platform.h"
+#include "tools/constellation/constellation.h"
+#include "tools/input/input.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { POLL_MS = 200, WAIT_S = 1800, FILE_BYTES = 256 * 1024, SSH_DISCONNECTED = 255 };
+
+/* One vault as it is now. */
+struct sight {
+    struct health health;
+    struct pl_unlock_info unlock;
+    struct builds runs; /* empty if it does not answer */
+};
+
+struct update {
+    struct constellation *c;
+    struct builds wanted;
+    struct sight sight[MEMBERS_MAX];
+    bool named[MEMBERS_MAX];
+    size_t serving, locked;
+};
+
+static void update_free(struct update **u)
+{
+    if (*u)
+        constellation_close(&(*u)->c);
+    free(*u);
+}
+
+static bool serves(const struct sight *s)
+{
+    return s->health.error == PL_OK && health_serves(&s->health);
+}
+
+static void look(struct update *u, size_t i)
+{
+    struct member *m = &u->c->r.member[i];
+    struct sight *s = &u->sight[i];
+    s->runs.n = 0;
+    s->health = member_health(u->c, m);
+    const bool answers = s->health.error == PL_OK;
+    if ((!answers && pl_err_code(s->health.error) != PL_E_VAULT_LOCKED) ||
+        parts_ask(&s->unlock, u->c->team.team, m->id) != PL_OK)
+        s->unlock = PL_UNLOCK_INFO;
+    if (answers || s->unlock.locked)
+        (void)!builds_read(&s->runs,
+                           pl_span_str(answers ? s->health.evidence : s->unlock.evidence));
+}
+
+static void look_at_all(struct update *u)
+{
+    u->serving = u->locked = 0;
+    for (size_t i = 0; i < u->c->r.members; i++) {
+        look(u, i);
+        u->serving += serves(&u->sight[i]);
+        u->locked += u->sight[i].unlock.locked;
+    }
+}
+
+/* ---- The builds ------------------------------------------------------------------------------ */
+
+/* A profile, or an array of them. */
+static pl_err read_build(struct builds *out, const char *path)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    struct pl_span profile;
+    struct pl_json j;
+    PL_TRY(tool_read(&file, path, FILE_BYTES));
+    PL_TRY(pl_jcs(&canonical, pl_wr_span(&file)));
+    if (canonical.p[0] != '[')
+        return builds_read(out, pl_json_member(pl_wr_span(&canonical), "measurements"));
+    pl_json_init(&j, pl_wr_span(&canonical));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        PL_TRY(builds_read(out, pl_json_member(profile, "measurements")));
+    return PL_OK;
+}
+
+/* A bare value is for the one kind of TEE here whose builds are a single value of that length. A
+ * locked vault that shows it settles any doubt. */
+static int read_measurement(struct update *u, const char *hex)
+{
+    struct build one;
+    bool ambiguous = false;
+    memset(&one, 0, sizeof(one));
+    if (!build_set_value(&one, 0, pl_span_str(hex)))
+        return tool_usage(u->c->t, "--measurement takes 64 or more hex digits");
+    for (const struct sight *s = u->sight; s < u->sight + u->c->r.members; s++) {
+        const struct build *runs = s->runs.build;
+        if (s->runs.n && strcmp(runs->value[0], one.value[0]) == 0 && !runs->kind->claim[1]) {
+            one = *runs;
+            ambiguous = false;
+            break;
+        }
+        if (!s->runs.n || runs->kind->claim[1] || strlen(runs->value[0]) != strlen(hex))
+            continue;
+        ambiguous |= one.kind && one.kind != runs->kind;
+        one.kind = runs->kind;
+    }
+    if (!one.kind || ambiguous)
+        return tool_usage(u->c->t,
+                          "%.16s... does not identify a build for one of the vaults' "
+                          "kinds of TEE; give its profile with --build",
+                          hex);
+    return builds_add(&u->wanted, &one) == PL_OK ? -1 : tool_usage(u->c->t, "too many builds");
+}
+
+static int read_wanted(struct update *u)
+{
+    struct tool *t = u->c->t;
+    const char *given;
+    int code = -1;
+    for (unsigned i = 0; (given = tool_nth(t, "build", i)); i++) {
+        const pl_err e = read_build(&u->wanted, given);
+        if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
+            return tool_usage(t,
+                              "%s: /measurements does not name a vault's build; give a profile "
+                              "with pcr_digest, mrenclave or measurement",
+                              given);
+        if (e != PL_OK)
+            return tool_fail(t, given, e);
+    }
+    for (unsigned i = 0; code < 0 && (given = tool_nth(t, "measurement", i)); i++)
+        code = read_measurement(u, given);
+    for (size_t i = 0; code < 0 && tool_flag(t, "unverified") && i < u->c->r.members; i++) {
+        const struct sight *s = &u->sight[i];
+        if (!s->runs.n ||
+            pl_err_code(s->unlock.locked ? s->unlock.verdict : PL_OK) != PL_E_UNLOCK_BUILD)
+            continue;
+        u->c->team.caveat = "UNVERIFIED: the build was taken from a locked vault's own evidence.";
+        if (builds_add(&u->wanted, s->runs.build) != PL_OK)
+            code = tool_usage(t, "too many builds");
+    }
+    return code;
+}
+
+static bool wants_kind(const struct update *u, const struct kind *kind)
+{
+    for (size_t i = 0; i < u->wanted.n; i++)
+        if (u->wanted.build[i].kind == kind)
+            return true;
+    return false;
+}
+
+static bool runs_wanted(const struct update *u, const struct sight *s)
+{
+    return s->runs.n &&
+           (!wants_kind(u, s->runs.build->kind) || builds_have(&u->wanted, s->runs.build));
+}
+
+/* Whether its host has yet to be updated. */
+static bool is_due(const struct update *u, size_t i)
+{
+    const struct sight *s = &u->sight[i];
+    return u->named[i] && !s->unlock.locked &&
+           (tool_flag(u->c->t, "reboot") || (u->wanted.n && !runs_wanted(u, s)));
+}
+
+/* ---- The roster ------------------------------------------------------------------------------ */
+
+/* The roster then accepts `more` and what the vaults run. A build is withdrawn only if all vaults
+ * serve, since one that is locked or silent may have to go back to it. */
+static pl_err draft(struct update *u, const struct builds *more)
+{
+    struct profiles profiles PL_CLEANUP(profiles_free) = {0};
+    struct builds *all = malloc(sizeof(*all));
+    const struct pl_span now = tool_roster_field(&u->c->team, "vault_profiles");
+    PL_REQUIRE(all, NO_MEMORY);
+    *all = *more;
+    pl_err e = PL_OK;
+    for (const struct sight *s = u->sight; e == PL_OK && s < u->sight + u->c->r.members; s++)
+        if (s->runs.n && profiles_list(now, s->runs.build))
+            e = builds_add(all, s->runs.build);
+    if (e == PL_OK)
+        e = profiles_with_builds(&profiles, now, all, u->serving == u->c->r.members);
+    free(all);
+    PL_TRY(e);
+    return roster_set_profiles(u->c, &profiles);
+}
+
+static int accept_builds(struct update *u)
+{
+    struct constellation *c = u->c;
+    const struct pl_span now = tool_roster_field(&c->team, "vault_profiles");
+    bool is_new = false;
+    for (const struct build *b = u->wanted.build; b < u->wanted.build + u->wanted.n; b++)
+        is_new |= !profiles_list(now, b);
+    if (!is_new)
+        return -1;
+    const pl_err e = draft(u, &u->wanted);
+    if (e != PL_OK)
+        return tool_use_fail(c->t, "roster", e);
+    if (u->locked && 2 * (c->r.members - u->locked) <= c->r.members)
+        return tool_team_leave_for_custodians(c->t, &c->team);
+    return tool_team_commit(c->t, &c->team);
+}
+
+static int withdraw_builds(struct update *u)
+{
+    static const struct builds none;
+    struct constellation *c = u->c;
+    bool all_done = u->serving == c->r.members && (u->wanted.n || tool_flag(c->t, "close"));
+    for (size_t i = 0; i < c->r.members; i++)
+        all_done = all_done && runs_wanted(u, &u->sight[i]);
+    if (!all_done)
+        return -1;
+    c->team.caveat = NULL;
+    const pl_err e = draft(u, &none);
+    return e == PL_OK ? roster_close(c, "the previous build too, until the next update or until "
+                                        "the quorum signs `pleiad constellation update --close`")
+                      : tool_use_fail(c->t, "roster", e);
+}
+
+/* ---- The hosts ------------------------------------------------------------------------------- */
+
+static int refuse(const struct update *u, size_t i, const char *why)
+{
+    return tool_fail_with(u->c->t, u->c->r.member[i].endpoint, PL_FAIL(UNLOCK_UNSAFE), "%s", why);
+}
+
+static int check_vault(const struct update *u, size_t i)
+{
+    const struct pl_unlock_info *info = &u->sight[i].unlock;
+    if (u->sight[i].health.error != PL_OK)
+        return member_must_answer(u->c, &u->c->r.member[i], u->sight[i].health.error);
+    if (!info->unlockable)
+        return refuse(u, i,
+                      "only its seal opens this vault, so an update would destroy it; hand "
+                      "its keys over to a new vault instead");
+    return -1;
+}
+
+/* Every other vault must serve: they open this one, and witness each other meanwhile. */
+static int check_ready(struct update *u, size_t i)
+{
+    const struct pl_unlock_info *info = &u->sight[i].unlock;
+    parts_await(&u->c->team);
+    look_at_all(u);
+    const int code = check_vault(u, i);
+    for (size_t k = 0; code < 0 && k < u->c->r.members; k++)
+        if (!serves(&u->sight[k]))
+            return refuse(u, k, "it does not serve, so no other host may be updated now");
+    if (code >= 0)
+        return code;
+    parts_explain(u->c, &u->c->r.member[i], info, u->serving);
+    if (u->c->r.members - 1 <= u->c->r.witnesses_needed || info->peers.holding < info->peers.quorum)
+        return refuse(u, i, "too few other vaults could open it");
+    return parts_are_current(info) ? -1 : refuse(u, i, "the parts of its root are not current");
+}
+
+/* Names reach the command only through its environment. */
+static int run_command(const struct constellation *c, const struct member *m)
+{
+    char shell[] = "sh", option[] = "-c", host[sizeof(m->endpoint)];
+    char *command PL_CLEANUP(tool_text_free) = strdup(tool_text(c->t, "run"));
+    char *const argv[] = {shell, option, command, NULL};
+    const bool bracketed = *m->endpoint == '[';
+    int status = 0;
+    pid_t pid;
+    snprintf(host, sizeof(host), "%.*s",
+             (int)(strrchr(m->endpoint, ':') - m->endpoint) - 2 * bracketed,
+             m->endpoint + bracketed);
+    if (!command || setenv("PLEIAD_HOST", host, 1) != 0 ||
+        setenv("PLEIAD_ENDPOINT", m->endpoint, 1) != 0 ||
+        posix_spawn(&pid, "/bin/sh", NULL, NULL, argv, environ) != 0)
+        return tool_fail(c->t, "--run", PL_FAIL(LAUNCH_PROGRAM));
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    if (WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == SSH_DISCONNECTED))
+        return -1;
+    tool_note(c->t, "%s: the command of --run failed; correct that, and run the update again",
+              m->endpoint);
+    return TOOL_REFUSED;
+}
+
+/* `epoch` is that of the start which is to end, or 0. */
+static int await_vault(struct update *u, size_t i, uint64_t epoch)
+{
+    struct tool *t = u->c->t;
+    const struct member *m = &u->c->r.member[i];
+    const struct sight *s = &u->sight[i];
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)tool_number(t, "wait", WAIT_S);
+    for (;; (void)poll(NULL, 0, POLL_MS)) {
+        look(u, i);
+        if (serves(s) && s->health.epoch > epoch && (!epoch || runs_wanted(u, s)))
+            break;
+        const bool is_stuck =
+            s->unlock.locked && (s->unlock.verdict != PL_OK || u->serving < s->unlock.peers.quorum);
+        if (!is_stuck && pl_clock_mono_ms() < until_ms)
+            continue;
+        parts_explain(u->c, m, &s->unlock, u->serving);
+        if (!s->unlock.locked)
+            tool_note(t, "%s %s; run the update again to go on waiting", m->endpoint,
+                      serves(s) ? "has not been rebooted into the new build" : "is not back yet");
+        return TOOL_UNREACHABLE;
+    }
+    tool_note(t, "%s serves again, with the build %.16s", m->endpoint, s->runs.build->value[0]);
+    return -1;
+}
+
+static int update_host(struct update *u, size_t i)
+{
+    const struct member *m = &u->c->r.member[i];
+    int code = check_ready(u, i);
+    if (code >= 0 || !is_due(u, i))
+        return code;
+    const uint64_t epoch = u->sight[i].health.epoch;
+    const bool runs = tool_text(u->c->t, "run") != NULL;
+    tool_note(u->c->t, runs ? "updating %s" : "update and reboot the host of %s now, and no other",
+              m->endpoint);
+    code = runs ? run_command(u->c, m) : -1;
+    return code < 0 ? await_vault(u, i, epoch) : code;
+}
+
+/* A vault that does not serve is in the middle of its update, and comes first. */
+static int update_hosts(struct update *u)
+{
+    int code = -1;
+    look_at_all(u);
+    for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
+        if (!serves(&u->sight[i])) {
+            tool_note(u->c->t, "waiting for %s", u->c->r.member[i].endpoint);
+            code = await_vault(u, i, 0);
+        }
+    for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
+        code = is_due(u, i) ? update_host(u, i) : -1;
+    if (code < 0)
+        look_at_all(u);
+    return code;
+}
+
+static int begin(struct update *u, struct tool *t)
+{
+    const int code = constellation_open(&u->c, t);
+    struct constellation *c = u->c;
+    if (code >= 0)
+        return code;
+    if (!c->team.team)
+        return tool_usage(t, "only a team's vaults are updated in place; a sole owner hands the "
+                             "keys over to a vault of the new build");
+    if (c->pending || c->r.members == 0)
+        return tool_fail(t, c->h.dir, PL_FAIL(CONSTELLATION_PENDING));
+    close(c->lock); /* the update takes long, and writes nothing in the folder but rosters */
+    c->lock = -1;
+    memset(u->named, t->n_args == 0, sizeof(u->named));
+    for (unsigned i = 0; i < t->n_args; i++) {
+        const struct member *m = record_find(&c->r, t->args[i]);
+        if (!m)
+            return tool_fail_with(t, t->args[i], PL_FAIL(CONSTELLATION_MEMBER),
+                                  "no vault of this constellation has this address or id");
+        u->named[m - c->r.member] = true;
+    }
+    look_at_all(u);
+    if (u->serving == c->r.members && !tool_nth(t, "build", 0) && !tool_nth(t, "measurement", 0) &&
+        !tool_flag(t, "reboot") && !tool_flag(t, "close") && !tool_flag(t, "unverified"))
+        return tool_usage(t, "name the new build with --build or --measurement, or give --reboot");
+    return read_wanted(u);
+}
+
+int constellation_update(struct tool *t)
+{
+    struct update *u PL_CLEANUP(update_free) = calloc(1, sizeof(*u));
+    if (!u)
+        return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
+    int code = begin(u, t);
+    for (size_t i = 0; code < 0 && i < u->c->r.members; i++)
+        code = is_due(u, i) && u->sight[i].health.error == PL_OK ? check_vault(u, i) : -1;
+    if (code < 0)
+        code = accept_builds(u);
+    if (code < 0)
+        code = update_hosts(u);
+    if (code < 0)
+        code = withdraw_builds(u);
+    return code < 0 ? status_print(u->c) : code;
+}
