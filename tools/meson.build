@@ -20,19 +20,21 @@ subdir('team')
 subdir('access')
 tool_sources += files('launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
-tool_sources += files('secret/commands.c', 'secret/launch.c')
+tool_sources += files('secret/commands.c')
+subdir('custodian')
 tool_sources += files('import/attestation.c', 'import/commands.c', 'import/input.c', 'import/offline.c')
-pleiad = executable('pleiad', tool_sources, collateral_tool_sources, include_directories: root_inc,
-  link_with: core_libs + [lib_platform],
-  dependencies: crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
-    libcurl_headers], install: true)
-# `pleiad secret` executes this program, which must lie beside it.
+tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
+  libcurl_headers]
+pleiad = executable('pleiad', tool_sources, collateral_tool_sources, 'secret/launch.c', include_directories: root_inc,
+  link_with: core_libs + [lib_platform], dependencies: tool_deps, install: true)
+# Commands that need OpenPGP execute this program, which must lie beside it.
 if get_option('locksmith')
-  pleiad_secret = executable('pleiad-secret', tool_input_parts, 'args.c', 'help.c', 'output.c', 'prompt.c',
-    'secret/add.c', 'secret/commands.c', 'secret/enclave.c', 'secret/files.c', 'secret/gnupg.c', 'secret/inspect.c',
-    'secret/keymaker.c', 'secret/main.c', 'secret/new.c', 'secret/send.c', 'secret/verify.c',
+  pleiad_secret = executable('pleiad-secret',
+    'secret/add.c', 'secret/custodian.c', 'secret/enclave.c', 'secret/files.c', 'secret/gnupg.c', 'secret/inspect.c',
+    'secret/keymaker.c', 'secret/new.c', 'secret/run.c', 'secret/send.c', 'secret/verify.c',
+    objects: pleiad.extract_objects(tool_sources, collateral_tool_sources),
     include_directories: root_inc, link_with: core_libs,
-    dependencies: [locksmith_dep, trust_dep, dependency('gpgme'), dependency('libcurl')], install: true)
+    dependencies: tool_deps + [locksmith_dep, trust_dep, dependency('gpgme'), dependency('libcurl')], install: true)
 endif
 # So does `pleiad agent`.
 if get_option('agent')

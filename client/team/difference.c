@@ -1,6 +1,7 @@
 /* What a roster changes, in words. Each member of `roster` in api.def that has an effect must show
  * here, because administrators sign what they read here. */
 #include "client/team/request.h"
+#include "client/unlock/custodian.h"
 #include "policy/change.h"
 #include "policy/config.h"
 
@@ -128,6 +129,49 @@ static void tell_people(const struct page *p)
     if (p->was->m.quorum != p->is->m.quorum)
         say(p, "Change the QUORUM of administrators from %u to %u.", (unsigned)p->was->m.quorum,
             (unsigned)p->is->m.quorum);
+}
+
+/* ---- Custodians ------------------------------------------------------------------------------ */
+
+static bool same_custodian(const struct pl_api_team_custodian *a,
+                           const struct pl_api_team_custodian *b)
+{
+    return strcmp(a->name, b->name) == 0 && memcmp(a->key, b->key, sizeof(a->key)) == 0 &&
+           memcmp(a->signing_key, b->signing_key, sizeof(a->signing_key)) == 0 &&
+           pl_span_eq(a->hybrid_key, b->hybrid_key) && pl_span_eq(a->sealed, b->sealed) &&
+           pl_span_eq(a->signature, b->signature);
+}
+
+static void tell_custodian(const struct page *p, const struct pl_api_team_custodian *is)
+{
+    const struct pl_api_team_custodian *was = pl_roster_custodian(&p->was->m, is->fingerprint);
+    if (was && same_custodian(was, is))
+        return;
+    say(p,
+        was ? "Give the CUSTODIAN %s (%s) the new recovery key %.16s."
+            : "Add %s (%s) as a CUSTODIAN, with the recovery key %.16s.",
+        is->name, is->fingerprint, hex(is->key).text);
+    say(p, is->has_signature
+               ? "    It is marked as generated and signed by that custodian. Ask them before you "
+                 "sign; their next drill verifies it."
+               : "    It was generated at the requester's desk, so the requester could have kept "
+                 "it and act as this custodian.");
+}
+
+static void tell_custodians(const struct page *p)
+{
+    const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
+    for (size_t i = 0; i < was->custodians.n; i++)
+        if (!pl_roster_custodian(is, was->custodians.v[i].fingerprint))
+            say(p, "Remove the custodian %s (%s), who keeps their part of earlier backups.",
+                was->custodians.v[i].name, was->custodians.v[i].fingerprint);
+    for (size_t i = 0; i < is->custodians.n; i++)
+        tell_custodian(p, &is->custodians.v[i]);
+    if (is->custodians.n &&
+        (was->custodian_quorum != is->custodian_quorum || was->custodians.n != is->custodians.n))
+        say(p,
+            "Let any %u of the %zu custodians together open the vaults and read the team's keys.",
+            (unsigned)is->custodian_quorum, is->custodians.n);
 }
 
 /* ---- Vaults ---------------------------------------------------------------------------------- */
@@ -353,6 +397,7 @@ pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
     say(&p, "Replace roster %llu of the team %s (%.16s):", (unsigned long long)p.was->m.serial,
         p.was->m.name, hex(p.was->team).text);
     tell_people(&p);
+    tell_custodians(&p);
     tell_vaults(&p);
     tell_successors(&p, p.was, p.is, "No longer let");
     tell_successors(&p, p.is, p.was, "Let");

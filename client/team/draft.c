@@ -1,5 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/team/request.h"
+#include "client/unlock/custodian.h"
 #include "policy/change.h"
 #include "policy/config.h"
 
@@ -16,6 +17,7 @@ struct pl_roster_draft {
     struct pl_span in_group[LIST_MAX][MEMBERS_MAX];
     struct pl_api_team_policy policy[LIST_MAX];
     struct pl_api_team_vault vault[PL_VAULTS_MAX];
+    struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
     struct pl_span policy_text[REQUEST_POLICIES], config[2];
     size_t policy_texts, configs;
     struct pl_wr kept; /* pointers to free */
@@ -87,6 +89,7 @@ static pl_err begin(struct pl_team *team)
     COPY_LIST(d->passkey, d->m.passkeys);
     COPY_LIST(d->group, d->m.groups);
     COPY_LIST(d->policy, d->m.policies);
+    COPY_LIST(d->custodian, d->m.custodians);
     for (size_t g = 0; g < d->m.groups.n; g++)
         COPY_LIST(d->in_group[g], d->group[g].members);
     return PL_OK;
@@ -254,6 +257,79 @@ static pl_err change_people(struct pl_roster_draft *d, const struct pl_team_chan
     return c->group ? join_group(d, c->group, c->member) : PL_OK;
 }
 
+/* ---- Custodians ------------------------------------------------------------------------------ */
+
+static pl_err new_custodian(struct pl_api_team_custodian *out, struct pl_team *team,
+                            struct pl_custodian_name who, const struct pl_openpgp *openpgp,
+                            bool signs)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    PL_TRY(pl_custodian_generate(&text, team, who, openpgp, signs));
+    return parse_kept(team->draft, PL_API_team_custodian, out, pl_wr_span(&text));
+}
+
+static int by_fingerprint(const void *a, const void *b)
+{
+    return strcmp(((const struct pl_api_team_custodian *)a)->fingerprint,
+                  ((const struct pl_api_team_custodian *)b)->fingerprint);
+}
+
+/* They are sorted, so that the order of a keyring changes nothing. */
+static pl_err set_custodians(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    struct pl_api_team_custodian next[PL_CUSTODIANS_MAX];
+    if (c->custodians > PL_CUSTODIANS_MAX)
+        return refuse("a team has at most 16 custodians", "");
+    for (size_t i = 0; i < c->custodians; i++) {
+        const struct pl_custodian_name who = c->custodian[i];
+        PL_REQUIRE(who.name && who.fingerprint, CALL_ARGUMENT);
+        const struct pl_api_team_custodian *stays = pl_roster_custodian(&d->m, who.fingerprint);
+        if (stays)
+            next[i] = *stays;
+        PL_TRY(stays ? pl_custodian_verify(team, stays, c->openpgp)
+                     : new_custodian(&next[i], team, who, c->openpgp, false));
+    }
+    qsort(next, c->custodians, sizeof(*next), by_fingerprint);
+    memcpy(d->custodian, next, c->custodians * sizeof(*next));
+    d->m.custodians.n = c->custodians;
+    d->m.has_custodians = true;
+    return PL_OK;
+}
+
+static pl_err renew_custodian(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    struct pl_api_team_custodian next;
+    const struct pl_api_team_custodian *old = pl_roster_custodian(&d->m, c->renew_custodian);
+    if (!old)
+        return refuse("this is not one of the present custodians", c->renew_custodian);
+    PL_TRY(new_custodian(&next, team, (struct pl_custodian_name){old->name, old->fingerprint},
+                         c->openpgp, true));
+    d->custodian[old - d->custodian] = next;
+    return PL_OK;
+}
+
+static pl_err change_custodians(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_api_roster *m = &team->draft->m;
+    const size_t n = c->custodians ? c->custodians : m->custodians.n;
+    const uint64_t quorum = c->custodian_quorum ? c->custodian_quorum : m->custodian_quorum;
+    if (!c->custodians && !c->custodian_quorum && !c->renew_custodian)
+        return PL_OK;
+    PL_REQUIRE(c->openpgp || (!c->custodians && !c->renew_custodian), CALL_ARGUMENT);
+    if (quorum < 2)
+        return refuse("with a quorum below 2, one custodian alone could read every key", "");
+    if (quorum > n)
+        return pl_hsm_explain(PL_FAIL(TEAM_CHANGE),
+                              "a quorum of %u needs that many custodians, and there would be %zu",
+                              (unsigned)quorum, n);
+    PL_TRY(c->custodians ? set_custodians(team, c) : PL_OK);
+    m->custodian_quorum = quorum;
+    m->has_custodian_quorum = true;
+    return c->renew_custodian ? renew_custodian(team, c) : PL_OK;
+}
+
 /* ---- Policies, vaults and the configuration -------------------------------------------------- */
 
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
@@ -341,6 +417,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     d->m.quorum = c.quorum ? c.quorum : d->m.quorum;
     d->m.replicas = c.replicas ? c.replicas : d->m.replicas;
     PL_TRY(change_people(d, &c));
+    PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);
     PL_TRY(c.vaults ? change_vaults(team, c.vaults) : PL_OK);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);

@@ -1,1 +1,2 @@
 client_sources += files('status.c')
+client_sources += files('custodian.c')

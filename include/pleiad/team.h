@@ -81,6 +81,10 @@ PL_API_CHECKED pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_r
 
 /* ---- Changes --------------------------------------------------------------------------------- */
 
+enum { PL_CUSTODIANS_MAX = 16 };
+struct pl_custodian_name;
+struct pl_openpgp;
+
 /* Members that are zero change nothing. */
 struct pl_team_change {
     size_t size;
@@ -105,6 +109,15 @@ struct pl_team_change {
     const struct pl_vault_list_spec *vaults;
     /* The configuration that the vaults may adopt, and the one that it replaces, if any. */
     struct pl_bytes config, replaced_config;
+
+    /* See pleiad/custodian.h. These replace the custodians. Those who stay keep their recovery
+     * keys, and the others' are generated in this process. */
+    const struct pl_custodian_name *custodian;
+    size_t custodians;
+    unsigned custodian_quorum; /* at least 2 */
+    /* The fingerprint of a custodian who generates and signs a new recovery key in this process. */
+    const char *renew_custodian;
+    const struct pl_openpgp *openpgp;
 };
 #define PL_TEAM_CHANGE(...)                                                                        \
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})

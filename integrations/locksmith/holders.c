@@ -45,7 +45,8 @@ void pl_ls_holders_free(struct pl_ls_holders *holders)
     }
 }
 
-static struct pl_ls_holder *find(const struct pl_ls_holders *holders, const char *fingerprint)
+struct pl_ls_holder *pl_ls_holders_find(const struct pl_ls_holders *holders,
+                                        const char *fingerprint)
 {
     for (size_t i = 0; i < holders->n; i++)
         if (strcmp(holders->at[i]->cert.key[0].fingerprint, fingerprint) == 0)
@@ -58,7 +59,7 @@ pl_err pl_ls_holders_refresh(struct pl_ls_holders *holders, struct pl_span keyri
     struct pl_ls_holders newer PL_CLEANUP(pl_ls_holders_free) = {0};
     PL_TRY(pl_ls_holders_add(&newer, keyring));
     for (size_t i = 0; i < newer.n; i++) {
-        struct pl_ls_holder *h = find(holders, newer.at[i]->cert.key[0].fingerprint);
+        struct pl_ls_holder *h = pl_ls_holders_find(holders, newer.at[i]->cert.key[0].fingerprint);
         PL_LS_REQUIRE(h, HOLDER_UNKNOWN, "%s", newer.at[i]->name);
         PL_TRY(pl_pgp_cert_load(&h->cert, pl_wr_span(&newer.at[i]->bytes)));
     }

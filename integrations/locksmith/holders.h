@@ -25,6 +25,9 @@ struct pl_ls_holders {
 /* Appends every certificate of a keyring, which is binary or any number of armors. */
 PL_CHECKED pl_err pl_ls_holders_add(struct pl_ls_holders *holders, struct pl_span keyring);
 void pl_ls_holders_free(struct pl_ls_holders *holders);
+/* The holder whose primary key has this fingerprint, or NULL. */
+struct pl_ls_holder *pl_ls_holders_find(const struct pl_ls_holders *holders,
+                                        const char *fingerprint);
 /* Merges newer copies of the holders' certificates. HOLDER_UNKNOWN for any other certificate. */
 PL_CHECKED pl_err pl_ls_holders_refresh(struct pl_ls_holders *holders, struct pl_span keyring);
 /* Concatenates the binary certificates into a new writer, which the caller frees. */

@@ -8,14 +8,13 @@ sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..', 'e2e'))
 import sender  # noqa: E402
+from gnupg import ALGORITHMS, LONG_AGO, Holder, Home, keyring, stop_agents, write  # noqa: E402,F401
 from scene import event, events, ok, path, play, until, work  # noqa: E402
 
 BUILD = os.path.abspath(os.environ['BUILD'])
 V0 = '.caution/secrets/bundle.json'
 ROOT = path('.pleiad/authority/root.pem')
-LONG_AGO = ('--faked-system-time', '20200101T000000!')
-ALGORITHMS = {'ed25519': ('ed25519', 'cv25519'), 'rsa': ('rsa2048', 'rsa2048'), 'nist': ('nistp256', 'nistp256')}
-processes, homes = [], []
+processes = []
 
 os.chdir(work)
 for variable in [v for v in os.environ if v.startswith(('PLEIAD_', 'KEYMAKER_', 'LOCKSMITH_'))]:
@@ -28,45 +27,6 @@ os.environ['no_proxy'] = '*'
 def read(name):
     with open(name, newline='') as f:
         return f.read()
-
-
-def write(name, data):
-    os.makedirs(os.path.dirname(name) or '.', exist_ok=True)
-    with open(name, 'wb') as f:
-        f.write(data if isinstance(data, bytes) else data.encode())
-    return name
-
-
-class Home:
-    """An empty GnuPG."""
-
-    def __init__(self, name):
-        self.name, self.home = name, path('gnupg-' + name)
-        os.mkdir(self.home, 0o700)
-        write(self.home + '/gpg.conf', 'disable-dirmngr\ntrust-model always\n')
-        write(self.home + '/gpg-agent.conf', 'disable-scdaemon\ns2k-count 65536\n')
-        homes.append(self.home)
-
-    def gpg(self, *args, **more):
-        return sender.gpg(self.home, *args, **more)
-
-
-class Holder(Home):
-    """A key made in 2020, with `subkeys` for encryption."""
-
-    def __init__(self, name, kind='ed25519', expires='never', subkeys=1, usage='sign'):
-        super().__init__(name)
-        made = self.generate('--quick-generate-key', f'{name} <{name.lower()}@example.org>', ALGORITHMS[kind][0], usage,
-                             expires)
-        self.fingerprint = made.stdout.decode().split('KEY_CREATED')[1].split()[1]
-        for _ in range(subkeys):
-            self.generate('--quick-add-key', self.fingerprint, ALGORITHMS[kind][1], 'encr', 'never')
-
-    def generate(self, *args):
-        return self.gpg(*LONG_AGO, '--status-fd', '1', '--passphrase', '', *args)
-
-    def cert(self):
-        return self.gpg('--export', '--armor', self.fingerprint).stdout.decode()
 
 
 def run(*args, data=b'', holder=None, env=None):
@@ -92,10 +52,6 @@ def fails(name, done, *words):
 
 def rejected(name, answer, *words):
     return ok(name, 'Rejected' in answer and all(w in answer['Rejected']['reason'] for w in words), answer)
-
-
-def keyring(name, *holders):
-    return write(name, ''.join(h.cert() for h in holders))
 
 
 def start(args, log, **more):
@@ -200,9 +156,7 @@ def combine(a, b):
 def clean_up():
     for process in reversed(processes):
         stop(process)
-    for home in homes:
-        subprocess.run(['gpgconf', '--homedir', home, '--kill', 'gpg-agent'])
-        subprocess.run(['gpgconf', '--homedir', home, '--remove-socketdir'], capture_output=True)
+    stop_agents()
 
 
 def main(test):

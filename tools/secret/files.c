@@ -56,7 +56,7 @@ pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct 
     return PL_OK;
 }
 
-static pl_err read_keyring(struct pl_ls_holders *holders, const char *path)
+pl_err secret_keyring_read(struct pl_ls_holders *holders, const char *path)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     PL_TRY(pl_ls_read_text(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, PL_LS_KEYRING_MAX));
@@ -71,7 +71,7 @@ pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holder
                   "with threshold 1 every holder has the whole secret; raise it, or add "
                   "--insecure-single-holder");
     for (unsigned i = 0; i < t->n_args; i++)
-        PL_TRY(PL_LS_EXPLAIN(read_keyring(holders, t->args[i]), "%s", t->args[i]));
+        PL_TRY(PL_LS_EXPLAIN(secret_keyring_read(holders, t->args[i]), "%s", t->args[i]));
     PL_TRY(pl_clock_wall(&out->now_s));
     return PL_LS_EXPLAIN(pl_ls_holders_qualify(holders, out->threshold, out->now_s), "%s%s",
                          t->args[0], t->n_args > 1 ? " and following" : "");

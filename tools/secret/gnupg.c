@@ -28,12 +28,17 @@ static ssize_t append(void *writer, const void *bytes, size_t n)
     return w->bad ? -1 : (ssize_t)n;
 }
 
+static pl_err open_sink(gpgme_data_t *sink, struct pl_wr *out)
+{
+    static struct gpgme_data_cbs callbacks = {.write = append};
+    return status_of(gpgme_data_new_from_cbs(sink, &callbacks, out));
+}
+
 static pl_err open_streams(gpgme_data_t *source, gpgme_data_t *sink, struct pl_wr *out,
                            struct pl_span in)
 {
-    static struct gpgme_data_cbs callbacks = {.write = append};
     GPG_TRY(gpgme_data_new_from_mem(source, (const char *)in.p, in.n, 0));
-    return status_of(gpgme_data_new_from_cbs(sink, &callbacks, out));
+    return open_sink(sink, out);
 }
 
 static void add_name(struct pl_wr *names, const char *name)
@@ -59,7 +64,7 @@ static void listing_free(struct listing *l)
 
 static void consider_key(struct secret_gnupg *g, struct listing *l, gpgme_key_t key)
 {
-    const struct pl_ls_holders *holders = &g->bundle->holders;
+    const struct pl_ls_holders *holders = g->holders;
     char name[256];
     for (size_t i = 0; key->fpr && i < holders->n; i++) {
         const struct pl_ls_holder *h = holders->at[i];
@@ -80,6 +85,8 @@ static void consider_key(struct secret_gnupg *g, struct listing *l, gpgme_key_t 
 static pl_err new_context(struct secret_gnupg *g)
 {
     char terminal[64];
+    if (g->context)
+        return PL_OK;
     /* GPGME finds the terminal for the PIN prompt only through standard output. */
     if (ttyname_r(STDERR_FILENO, terminal, sizeof(terminal)) == 0)
         (void)setenv("GPG_TTY", terminal, 0);
@@ -91,14 +98,26 @@ static pl_err new_context(struct secret_gnupg *g)
     return PL_OK;
 }
 
-pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_bundle *bundle,
-                         const char *wanted)
+pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                           const char *fingerprint)
+{
+    struct pl_wr cert PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LS_KEYRING_MAX);
+    gpgme_data_t sink PL_CLEANUP(free_data) = NULL;
+    PL_TRY(new_context(g));
+    PL_TRY(open_sink(&sink, &cert));
+    GPG_TRY(gpgme_op_export(g->context, fingerprint, 0, sink));
+    PL_TRY(pl_wr_end(&cert));
+    return cert.n ? pl_ls_holders_add(holders, pl_wr_span(&cert)) : PL_OK;
+}
+
+pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *holders,
+                         const char *role, const char *wanted)
 {
     struct listing l PL_CLEANUP(listing_free) = {wanted, 0, pl_wr_heap(NAMES_MAX),
                                                  pl_wr_heap(NAMES_MAX)};
     gpgme_key_t key = NULL;
     gpgme_error_t error;
-    g->bundle = bundle;
+    g->holders = holders;
     PL_TRY(new_context(g));
     GPG_TRY(gpgme_op_keylist_start(g->context, NULL, 1));
     while (!(error = gpgme_op_keylist_next(g->context, &key))) {
@@ -106,10 +125,10 @@ pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_bundle *bund
         gpgme_key_unref(key);
     }
     GPG_TRY(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
-    PL_LS_REQUIRE(l.matches < 2, GNUPG, "it has the keys of %.*s; choose one with --holder",
-                  (int)l.holders.n, (const char *)l.holders.p);
+    PL_LS_REQUIRE(l.matches < 2, GNUPG, "it has the keys of %.*s; choose one with --%s",
+                  (int)l.holders.n, (const char *)l.holders.p, role);
     PL_LS_REQUIRE(l.matches || !wanted, HOLDER_UNKNOWN,
-                  "GnuPG has no secret key of a holder that matches %s", wanted);
+                  "GnuPG has no secret key of a %s that matches %s", role, wanted);
     PL_LS_REQUIRE(l.matches || l.others.n, HOLDER_UNKNOWN,
                   "GnuPG has no secret key; check GNUPGHOME, or run `gpg --card-status`");
     PL_LS_REQUIRE(l.matches, HOLDER_UNKNOWN, "%.*s", (int)l.others.n, (const char *)l.others.p);
@@ -123,46 +142,59 @@ void secret_gnupg_close(struct secret_gnupg *g)
     g->context = NULL;
 }
 
-/* Addresses a private copy of the message to the holder's keys, so that gpg does not try, and ask
- * the PIN of, every other key. Message 0 lists its recipients in the holders' order. */
-static pl_err decrypt(struct pl_wr *out, const struct secret_gnupg *g, size_t number,
+static pl_err decrypt(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span message,
                       gpgme_decrypt_flags_t flags)
 {
-    const struct pl_pgp_cert *cert = &g->bundle->holders.at[g->holder]->cert;
-    struct pl_wr addressed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BUNDLE_BYTES);
     gpgme_data_t source PL_CLEANUP(free_data) = NULL, sink PL_CLEANUP(free_data) = NULL;
+    PL_TRY(open_streams(&source, &sink, out, message));
+    GPG_TRY(gpgme_op_decrypt_ext(g->context, flags, source, sink));
+    return pl_wr_end(out);
+}
+
+pl_err secret_gnupg_decrypt(struct pl_wr *out, const struct secret_gnupg *g, struct pl_span message)
+{
+    return decrypt(out, g, message, 0);
+}
+
+/* Addresses a private copy of the message to the holder's keys, so that gpg does not try, and ask
+ * the PIN of, every other key. Message 0 lists its recipients in the holders' order. */
+static pl_err decrypt_hidden(struct pl_wr *out, const struct secret_gnupg *g,
+                             const struct pl_ls_bundle *bundle, size_t number,
+                             gpgme_decrypt_flags_t flags)
+{
+    const struct pl_pgp_cert *cert = &g->holders->at[g->holder]->cert;
+    struct pl_wr addressed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BUNDLE_BYTES);
     struct pl_pgp_key_id ids[PL_PGP_KEYS_MAX];
     size_t n = 0;
     for (size_t i = 0; i < cert->keys; i++)
         if (cert->key[i].encrypts)
             ids[n++] = cert->key[i].id;
-    PL_TRY(pl_pgp_name_recipients(&addressed, g->bundle->shardfile.message[number], ids, n,
+    PL_TRY(pl_pgp_name_recipients(&addressed, bundle->shardfile.message[number], ids, n,
                                   number ? 0 : g->holder));
-    PL_TRY(open_streams(&source, &sink, out, pl_wr_span(&addressed)));
-    PL_TRY(PL_LS_EXPLAIN(status_of(gpgme_op_decrypt_ext(g->context, flags, source, sink)),
-                         "decrypting message %zu of the shardfile", number));
-    return pl_wr_end(out);
+    return PL_LS_EXPLAIN(decrypt(out, g, pl_wr_span(&addressed), flags),
+                         "decrypting message %zu of the shardfile", number);
 }
 
-pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g)
+pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g,
+                          const struct pl_ls_bundle *bundle)
 {
     struct pl_wr metadata PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BUNDLE_BYTES);
     struct pl_wr signed_share PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNED_SHARE_MAX);
     struct pl_wr share = pl_wr_fixed(out->share.bytes, sizeof(out->share.bytes));
     struct pl_span signer;
-    PL_TRY(decrypt(&metadata, g, 0, 0));
+    PL_TRY(decrypt_hidden(&metadata, g, bundle, 0, 0));
     PL_TRY(pl_ls_shardfile_metadata(&out->threshold, &signer, pl_wr_span(&metadata)));
-    PL_LS_REQUIRE(!g->bundle->threshold || g->bundle->threshold == out->threshold, BUNDLE_FORMAT,
+    PL_LS_REQUIRE(!bundle->threshold || bundle->threshold == out->threshold, BUNDLE_FORMAT,
                   "it states the threshold %zu, but its shards were made for %zu",
-                  g->bundle->threshold, out->threshold);
-    PL_TRY(decrypt(&signed_share, g, 1 + g->holder, GPGME_DECRYPT_UNWRAP));
+                  bundle->threshold, out->threshold);
+    PL_TRY(decrypt_hidden(&signed_share, g, bundle, 1 + g->holder, GPGME_DECRYPT_UNWRAP));
     PL_TRY(pl_pgp_verify_inline(&share, signer, pl_wr_span(&signed_share)));
     PL_LS_REQUIRE(share.n == sizeof(out->share.bytes) && out->share.bytes[0] == 1 + g->holder,
                   SHARD_CORRUPT, "message %zu of the shardfile holds another shard", 1 + g->holder);
     return PL_OK;
 }
 
-/* The newest usable signing key that the bundle lists. gpg would prefer a subkey added since, which
+/* The newest usable signing key in our certificate. gpg would prefer a subkey added since, which
  * the enclave does not know. NULL if there is none. */
 static const char *known_signing_key(gpgme_key_t key, const struct pl_pgp_cert *cert)
 {
@@ -182,7 +214,7 @@ pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g, struct
 {
     gpgme_data_t source PL_CLEANUP(free_data) = NULL, sink PL_CLEANUP(free_data) = NULL;
     gpgme_key_t key PL_CLEANUP(free_key) = NULL;
-    const struct pl_ls_holder *holder = g->bundle->holders.at[g->holder];
+    const struct pl_ls_holder *holder = g->holders->at[g->holder];
     GPG_TRY(gpgme_get_key(g->context, holder->cert.key[0].fingerprint, &key, 1));
     gpgme_signers_clear(g->context);
     GPG_TRY(gpgme_signers_add(g->context, key));

@@ -1,5 +1,5 @@
 /* What the files of pleiad-secret share. A command returns an error with a description
- * (PL_LS_EXPLAIN), which main.c prints. */
+ * (PL_LS_EXPLAIN), which run.c prints. */
 #ifndef PL_TOOLS_SECRET_INTERNAL_H
 #define PL_TOOLS_SECRET_INTERNAL_H
 
@@ -29,6 +29,8 @@ const char *secret_bundle_path(const struct tool *t);
 /* Reads the bundle. The proof of a V1 bundle is verified if the keymaker's profile is available,
  * and *proven tells whether it was. */
 PL_CHECKED pl_err secret_bundle_load(struct pl_ls_bundle **out, bool *proven, const struct tool *t);
+/* Appends the certificates in a file; "-" is standard input. */
+PL_CHECKED pl_err secret_keyring_read(struct pl_ls_holders *holders, const char *path);
 /* Reads the keyrings that the arguments name and --threshold, and checks that they qualify. */
 PL_CHECKED pl_err secret_quorum_load(struct pl_ls_quorum *out, struct pl_ls_holders *holders,
                                      const struct tool *t);
@@ -73,16 +75,24 @@ PL_CHECKED pl_err secret_keymaker_generate(struct pl_wr *out, const struct tool 
 struct gpgme_context;
 struct secret_gnupg {
     struct gpgme_context *context;
-    const struct pl_ls_bundle *bundle;
+    const struct pl_ls_holders *holders;
     size_t holder;
 };
+/* Appends GnuPG's copy of this certificate, if it has one. It may precede secret_gnupg_open(). */
+PL_CHECKED pl_err secret_gnupg_export(struct pl_ls_holders *holders, struct secret_gnupg *g,
+                                      const char *fingerprint);
 /* Finds the one holder whose secret key GnuPG has, among those that match `wanted` (NULL: all).
- * *g must be zeroed; close it after an error too. */
-PL_CHECKED pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_bundle *bundle,
-                                    const char *wanted);
+ * `role` is what messages call a holder, and the option that gives `wanted`. *g must be zeroed;
+ * close it after an error too. */
+PL_CHECKED pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *holders,
+                                    const char *role, const char *wanted);
 void secret_gnupg_close(struct secret_gnupg *g);
 /* Decrypts and checks the holder's share and the threshold. */
-PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g);
+PL_CHECKED pl_err secret_gnupg_shard(struct pl_ls_shard *out, const struct secret_gnupg *g,
+                                     const struct pl_ls_bundle *bundle);
+/* Appends the plaintext of a message that names its recipients. Discard `out` after an error. */
+PL_CHECKED pl_err secret_gnupg_decrypt(struct pl_wr *out, const struct secret_gnupg *g,
+                                       struct pl_span message);
 /* Appends an armored detached signature. */
 PL_CHECKED pl_err secret_gnupg_sign(struct pl_wr *out, const struct secret_gnupg *g,
                                     struct pl_span text);

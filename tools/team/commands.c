@@ -2,6 +2,7 @@
 #include "platform/platform.h"
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
+#include "tools/custodian/custodian.h"
 #include "tools/input/input.h"
 #include "tools/team/adopt.h"
 
@@ -16,9 +17,17 @@ static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 /* ---- init, join, invite ---------------------------------------------------------------------- */
 
-static int init(struct tool *t)
+static int present_new(struct tool *t, struct tool_pgp *custodians)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    int code = tool_team_begin(t, &team);
+    if (code < 0 && custodians)
+        code = tool_custodians_found(t, &team, custodians);
+    return code >= 0 ? code : tool_team_print(t, &team, true);
+}
+
+static int found(struct tool *t, struct tool_pgp *custodians)
+{
     uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
     struct pl_team_spec spec =
         PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
@@ -43,10 +52,17 @@ static int init(struct tool *t)
     e = pl_team_create(h.dir, &spec);
     if (e != PL_OK)
         return tool_use_fail(t, h.dir, e);
-    if (adopts)
-        return adopt(t, &h);
-    code = tool_team_begin(t, &team);
-    return code >= 0 ? code : tool_team_print(t, &team, true);
+    return adopts ? adopt(t, &h) : present_new(t, custodians);
+}
+
+static int init(struct tool *t)
+{
+    struct tool_pgp *custodians PL_CLEANUP(tool_pgp_close) = NULL;
+    const bool adopts = tool_flag(t, "adopt");
+    if (adopts && (tool_text(t, "custodians") || tool_text(t, "custodian-quorum")))
+        return tool_usage(t, "after --adopt, add the custodians with `pleiad team custodians`");
+    const int code = adopts ? -1 : tool_custodians_ask(&custodians, t);
+    return code >= 0 ? code : found(t, custodians);
 }
 
 static pl_err find_member(const char **out, const struct tool_team *team, struct pl_span spki,
@@ -278,6 +294,11 @@ static int apply(struct tool *t)
         .name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
         .help = "keep each new typed key in this many vaults (at first 3)"                         \
     }
+#define CUSTODIAN_QUORUM_OPT(word)                                                                 \
+    {                                                                                              \
+        .name = (word), .arg = TOOL_NUMBER, .meta = "N", .min = 2, .max = PL_CUSTODIANS_MAX,       \
+        .help = "this many custodians can open the vaults together (at first 2)"                   \
+    }
 #define OUT_OPT                                                                                    \
     {                                                                                              \
         .name = "out", .arg = TOOL_FILE, .meta = "FILE",                                           \
@@ -292,6 +313,12 @@ static const struct tool_opt init_opts[] = {
     {.name = "adopt",
      .arg = TOOL_FLAG,
      .help = "take over this sole owner's folder, with its vaults and keys; repeat it to resume"},
+    {.name = "custodians",
+     .arg = TOOL_FILE,
+     .meta = "KEYRING",
+     .repeats = true,
+     .help = "the OpenPGP certificates of the custodians (default: ask, on a terminal)"},
+    CUSTODIAN_QUORUM_OPT("custodian-quorum"),
     REPLICAS_OPT,
     TOOL_MEMBER_KEY_OPT,
     TOOL_NO_PASSPHRASE_OPT,
@@ -331,6 +358,19 @@ static const struct tool_opt remove_opts[] = {
     {0},
 };
 static const struct tool_opt set_opts[] = {REPLICAS_OPT, CHANGE_OPTS, {0}};
+static const struct tool_opt custodians_opts[] = {
+    CUSTODIAN_QUORUM_OPT("quorum"),
+    {.name = "renew",
+     .arg = TOOL_FLAG,
+     .help = "as a custodian, generate and sign your own new recovery key on this machine"},
+    TOOL_CUSTODIAN_OPT,
+    TOOL_ROSTER_REASON_OPT,
+    TOOL_ROSTER_OUT_OPT,
+    TOOL_SIGN_WITH_OPT,
+    TOOL_CONSOLE_OPTS,
+    TOOL_HOME_OPT,
+    {0},
+};
 static const struct tool_opt apply_opts[] = {TOOL_CONSOLE_OPTS, TOOL_HOME_OPT, {0}};
 static const struct tool_opt home_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
@@ -358,6 +398,9 @@ const struct tool_cmd tool_team[] = {
      remove_},
     {"set", "change the quorum or the default number of replicas", "", 0, 0, set_opts,
      "pleiad team set --quorum 2", set},
+    {"custodians", "set or replace the people who can open the vaults after a disaster",
+     "[KEYRING...]", 0, 64, custodians_opts, "pleiad team custodians --quorum 2 custodians.asc",
+     tool_custodians_set},
     {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
      "[REQUEST]", 0, 1, apply_opts, "pleiad team apply signed.json", apply},
     {"show", "show the members, vaults and builds", "", 0, 0, home_opts, "pleiad team show", show},

@@ -1,6 +1,6 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
-#include "tools/team/team.h"
+#include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -168,8 +168,12 @@ int tool_team_print(const struct tool *t, const struct tool_team *team, bool who
         e = t->json ? print_json(t, info) : print_page(&p, info);
     else if (e == PL_OK)
         printf("roster %llu is in force\n", (unsigned long long)info->serial);
+    if (e == PL_OK && whole && !t->json)
+        e = tool_custodians_print(t, team->team);
     if (e != PL_OK)
         return tool_fail(t, "roster", e);
+    if (whole)
+        tool_custodians_warn(t, team->team);
     if (!info->confirmed && p.m.vaults.n)
         tool_note(t, "too few vaults answer to confirm that this is the newest roster");
     if (info->quorum == count_admins(&p.m))

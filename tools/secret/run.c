@@ -1,12 +1,7 @@
+/* Runs a command of `pleiad secret`. */
 #include "tools/secret/internal.h"
 
 #include <string.h>
-
-const struct tool_noun tool_nouns[] = {
-    {"secret", "manage secrets that a quorum of people unlocks in an enclave",
-     tool_secret_commands},
-    {0},
-};
 
 static const struct {
     const char *verb;
@@ -36,14 +31,4 @@ int tool_secret_run(struct tool *t)
         fprintf(stderr, " (%s:%d)", e->file, e->line);
     fputc('\n', stderr);
     return tool_exit_of(pl_err_code(e));
-}
-
-int main(int argc, char **argv)
-{
-    struct tool t = {0};
-    int code = tool_parse(&t, argc, argv);
-    if (code < 0)
-        code = t.cmd->run(&t);
-    pl_err e = tool_out_end();
-    return e == PL_OK ? code : tool_fail(&t, "standard output", e);
 }

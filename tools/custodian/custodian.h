@@ -1,0 +1,59 @@
+/* The commands that involve a team's custodians. Functions that return int give -1 to go on, or
+ * else the exit code of an error that they have reported. */
+#ifndef PL_TOOLS_CUSTODIAN_CUSTODIAN_H
+#define PL_TOOLS_CUSTODIAN_CUSTODIAN_H
+
+#include "pleiad/custodian.h"
+#include "tools/team/team.h"
+
+/* ---- OpenPGP, which only pleiad-secret has: see tools/secret/custodian.c --------------------- */
+
+struct tool_pgp {
+    struct pl_openpgp openpgp;
+    /* Reads the certificates of new custodians into `who`, and checks that they qualify. */
+    int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
+    /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
+    int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
+    /* Reports an error of libpleiad, which may come from `openpgp`. */
+    int (*fail)(const struct tool_pgp *pgp, const char *what, pl_err e);
+    void (*close)(struct tool_pgp *pgp);
+    struct pl_custodian_name who[PL_CUSTODIANS_MAX];
+    size_t n;
+};
+/* In `pleiad` this starts the command again in pleiad-secret, so call it before any other effect.
+ */
+int tool_pgp_open(struct tool_pgp **out, struct tool *t);
+void tool_pgp_close(struct tool_pgp **pgp);
+
+/* ---- session.c ------------------------------------------------------------------------------- */
+
+/* A custodian at their own desk. */
+struct tool_custodian {
+    struct tool_pgp *pgp;
+    struct tool_team team;
+    struct pl_custodian *custodian;
+};
+/* Begins with tool_pgp_open(). The command needs TOOL_CUSTODIAN_OPT and TOOL_HOME_OPT. Close a
+ * zeroed *out in any case. */
+int tool_custodian_begin(struct tool *t, struct tool_custodian *out);
+void tool_custodian_close(struct tool_custodian *c);
+
+#define TOOL_CUSTODIAN_OPT                                                                         \
+    {                                                                                              \
+        .name = "custodian", .arg = TOOL_TEXT, .meta = "WHO",                                      \
+        .help = "fingerprint or part of the user id, if GnuPG has the keys of several custodians"  \
+    }
+
+/* ---- appoint.c ------------------------------------------------------------------------------- */
+
+int tool_custodians_set(struct tool *t); /* pleiad team custodians */
+/* For `pleiad team init`: reads the keyrings of --custodians, or of the answer at a terminal. *out
+ * stays NULL if there are none. Call it before any other effect. */
+int tool_custodians_ask(struct tool_pgp **out, struct tool *t);
+/* Makes those the custodians of the new team. */
+int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp);
+/* Their part of `pleiad team show`: a table, and warnings. */
+PL_CHECKED pl_err tool_custodians_print(const struct tool *t, const struct pl_team *team);
+void tool_custodians_warn(const struct tool *t, const struct pl_team *team);
+
+#endif

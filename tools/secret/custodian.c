@@ -1,0 +1,182 @@
+/* OpenPGP for a team's custodians, who are treated as the holders of a quorum are. */
+#include "tools/custodian/custodian.h"
+#include "tools/secret/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { NAME_SIZE = PL_PGP_NAME_MAX, SIGNATURE_MAX = 16 * 1024 };
+
+struct session {
+    struct tool_pgp pgp; /* first, so that one pointer serves for both */
+    const struct tool *t;
+    struct pl_ls_holders holders;
+    struct secret_gnupg gnupg;
+    char name[PL_CUSTODIANS_MAX][NAME_SIZE];
+};
+
+/* ---- For libpleiad --------------------------------------------------------------------------- */
+
+static const struct pl_ls_holder *find(const struct session *s, const char *fingerprint)
+{
+    const struct pl_ls_holder *h = pl_ls_holders_find(&s->holders, fingerprint);
+    PL_ASSERT(h);
+    return h;
+}
+
+static pl_err check_usable(const struct pl_ls_holder *h, int64_t *out_now_s)
+{
+    PL_TRY(pl_clock_wall(out_now_s));
+    const char *defect = pl_ls_holder_defect(h, *out_now_s);
+    PL_LS_REQUIRE(!defect, HOLDER_CERT, "%s %s; renew the certificate with gpg", h->name, defect);
+    return PL_OK;
+}
+
+static pl_err encrypt_seed(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
+                           size_t *n)
+{
+    const struct pl_ls_holder *h = find(arg, fingerprint);
+    struct pl_pgp_encryption how = {.recipients = pl_wr_span(&h->bytes)};
+    struct pl_wr w = pl_wr_fixed(out, *n);
+    PL_TRY(check_usable(h, &how.now_s));
+    const pl_err e = pl_pgp_encrypt(&w, &how, pl_span(in.p, in.n));
+    PL_LS_REQUIRE(!w.bad, HOLDER_CERT,
+                  "%s has too many encryption keys for a roster; let the unused ones expire",
+                  h->name);
+    *n = w.n;
+    return PL_LS_EXPLAIN(e, "%s", h->name);
+}
+
+static pl_err decrypt_seed(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
+                           size_t *n)
+{
+    const struct session *s = arg;
+    struct pl_wr w = pl_wr_fixed(out, *n);
+    const pl_err e = secret_gnupg_decrypt(&w, &s->gnupg, pl_span(in.p, in.n));
+    *n = w.n;
+    return PL_LS_EXPLAIN(e, "decrypting as %s", find(s, fingerprint)->name);
+}
+
+static pl_err sign_entry(void *arg, const char *fingerprint, struct pl_bytes in, uint8_t *out,
+                         size_t *n)
+{
+    const struct session *s = arg;
+    struct pl_wr armor PL_CLEANUP(pl_wr_free) = pl_wr_heap(SIGNATURE_MAX);
+    struct pl_wr binary PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(secret_gnupg_sign(&armor, &s->gnupg, pl_span(in.p, in.n)));
+    PL_TRY(pl_pgp_dearmor(&binary, pl_wr_span(&armor)));
+    PL_LS_REQUIRE(binary.n <= *n, HOLDER_CERT,
+                  "the signatures of %s are too long for a roster; sign with a shorter key",
+                  find(s, fingerprint)->name);
+    memcpy(out, binary.p, binary.n);
+    *n = binary.n;
+    return PL_OK;
+}
+
+static pl_err verify_entry(void *arg, const char *fingerprint, struct pl_bytes text,
+                           struct pl_bytes signature)
+{
+    const struct pl_pgp_cert *cert = &find(arg, fingerprint)->cert;
+    for (size_t i = 0; i < cert->keys; i++)
+        if (cert->key[i].signs &&
+            pl_pgp_verify_detached(cert, i, pl_span(text.p, text.n),
+                                   pl_span(signature.p, signature.n)) == PL_OK)
+            return PL_OK;
+    pl_ls_forget();
+    return PL_FAIL(CUSTODIAN_SIGNATURE);
+}
+
+/* ---- For commands ---------------------------------------------------------------------------- */
+
+static int fail(const struct tool_pgp *pgp, const char *what, pl_err e)
+{
+    const struct tool *t = ((const struct session *)pgp)->t;
+    const char *detail = pl_ls_detail(e);
+    if (!*detail)
+        return tool_use_fail(t, what, e);
+    if (pl_err_code(e) != PL_E_HOLDER_CERT) /* whose text speaks of shards */
+        return tool_fail_with(t, what, e, "%s", detail);
+    tool_fail_as(t, what, e, "%s", detail);
+    return tool_exit_of(pl_err_code(e));
+}
+
+/* A roster is public, so the address is left out of a user id that also has a name. */
+static void add_name(struct session *s, const struct pl_pgp_cert *cert)
+{
+    const char *id = cert->user_id, *address = strstr(id, " <");
+    char *name = s->name[s->pgp.n];
+    pl_ls_printable(name, NAME_SIZE, pl_span(id, address ? (size_t)(address - id) : strlen(id)));
+    s->pgp.who[s->pgp.n++] =
+        (struct pl_custodian_name){*name ? name : "(no name)", cert->key[0].fingerprint};
+}
+
+static int read_keyrings(struct tool_pgp *pgp, const char *const *paths, size_t n)
+{
+    struct session *s = (struct session *)pgp;
+    int64_t now_s;
+    for (size_t i = 0; i < n; i++) {
+        const pl_err e = secret_keyring_read(&s->holders, paths[i]);
+        if (e != PL_OK)
+            return fail(pgp, paths[i], e);
+    }
+    const char *what = n == 1 ? paths[0] : "the keyrings";
+    if (s->holders.n > PL_CUSTODIANS_MAX)
+        return tool_fail_with(s->t, what, PL_FAIL(TEAM_CHANGE),
+                              "%zu certificates, but a team has at most %d custodians",
+                              s->holders.n, PL_CUSTODIANS_MAX);
+    pl_err e = pl_clock_wall(&now_s);
+    if (e == PL_OK)
+        e = pl_ls_holders_qualify(&s->holders, 1, now_s);
+    for (size_t i = 0; e == PL_OK && i < s->holders.n; i++)
+        add_name(s, &s->holders.at[i]->cert);
+    return e == PL_OK ? -1 : fail(pgp, what, e);
+}
+
+/* Looks among the present custodians, or else among the former ones. */
+static pl_err find_own(struct session *s, const struct pl_team *team, bool former)
+{
+    struct pl_custodian_info c;
+    pl_ls_holders_free(&s->holders);
+    for (size_t i = 0; pl_custodian_at(team, i, &c); i++)
+        if (c.former == former)
+            PL_TRY(secret_gnupg_export(&s->holders, &s->gnupg, c.who.fingerprint));
+    return secret_gnupg_open(&s->gnupg, &s->holders, "custodian", tool_text(s->t, "custodian"));
+}
+
+static int identify(struct tool_pgp *pgp, const struct pl_team *team)
+{
+    struct session *s = (struct session *)pgp;
+    pl_err e = find_own(s, team, false);
+    if (pl_err_code(e) == PL_E_HOLDER_UNKNOWN)
+        e = find_own(s, team, true);
+    if (pl_err_code(e) == PL_E_HOLDER_UNKNOWN)
+        return tool_fail_with(s->t, "GnuPG", PL_FAIL(CUSTODIAN_UNKNOWN), "%s", pl_ls_detail(e));
+    if (e != PL_OK)
+        return fail(pgp, "GnuPG", e);
+    add_name(s, &s->holders.at[s->gnupg.holder]->cert);
+    return -1;
+}
+
+static void close_session(struct tool_pgp *pgp)
+{
+    struct session *s = (struct session *)pgp;
+    secret_gnupg_close(&s->gnupg);
+    pl_ls_holders_free(&s->holders);
+    free(s);
+}
+
+int tool_pgp_open(struct tool_pgp **out, struct tool *t)
+{
+    const pl_err e = pl_ls_protect_memory();
+    struct session *s = e == PL_OK ? calloc(1, sizeof(*s)) : NULL;
+    if (!s)
+        return tool_fail(t, "this process", e == PL_OK ? PL_FAIL(NO_MEMORY) : e);
+    s->t = t;
+    s->pgp = (struct tool_pgp){.openpgp = {s, encrypt_seed, decrypt_seed, sign_entry, verify_entry},
+                               .read_keyrings = read_keyrings,
+                               .identify = identify,
+                               .fail = fail,
+                               .close = close_session};
+    *out = &s->pgp;
+    return -1;
+}
