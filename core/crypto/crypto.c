@@ -1,12 +1,10 @@
 #include "crypto/internal.h"
+#include "crypto/signer.h"
 
-#include <openssl/core_names.h>
-#include <openssl/params.h>
+#include <openssl/sha.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-
-static const uint8_t no_key[1];
 
 static bool fetch(struct pl_crypto *c)
 {
@@ -15,19 +13,12 @@ static bool fetch(struct pl_crypto *c)
     c->sha512 = EVP_MD_fetch(NULL, "SHA2-512", NULL);
     c->gcm = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
     c->block = EVP_CIPHER_fetch(NULL, "AES-256-ECB", NULL);
-    c->hmac = EVP_MAC_fetch(NULL, "HMAC", NULL);
     c->group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
     c->md = EVP_MD_CTX_new();
     c->cipher = EVP_CIPHER_CTX_new();
-    c->mac = c->hmac ? EVP_MAC_CTX_new(c->hmac) : NULL;
     c->bn = BN_CTX_secure_new();
-    char digest[] = OSSL_DIGEST_NAME_SHA2_256; /* named once: each naming is a search */
-    const OSSL_PARAM params[] = {
-        OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
-        OSSL_PARAM_construct_end(),
-    };
-    return c->sha256 && c->sha384 && c->sha512 && c->gcm && c->block && c->hmac && c->group &&
-           c->md && c->cipher && c->mac && c->bn && EVP_MAC_CTX_set_params(c->mac, params) == 1;
+    return c->sha256 && c->sha384 && c->sha512 && c->gcm && c->block && c->group && c->md &&
+           c->cipher && c->bn;
 }
 
 void pl_crypto_skip_exit_cleanup(void)
@@ -65,12 +56,10 @@ void pl_crypto_free(struct pl_crypto *c)
     for (size_t i = 0; i < PL_KEPT_BLINDINGS; i++)
         pl_kept_blinding_free(&c->blindings[i]);
     BN_CTX_free(c->bn);
-    EVP_MAC_CTX_free(c->mac);
     EVP_CIPHER_CTX_free(c->cipher);
     EVP_MD_CTX_free(c->md);
     EC_GROUP_free(c->group);
     EC_GROUP_free(c->p384);
-    EVP_MAC_free(c->hmac);
     EVP_CIPHER_free(c->gcm);
     EVP_CIPHER_free(c->block);
     EVP_MD_free(c->sha512);
@@ -96,10 +85,26 @@ static pl_err digest(struct pl_crypto *c, const EVP_MD *md, uint8_t *out,
     return PL_OK;
 }
 
+/* SHA-256 of `first` and the parts. For inputs of a few blocks, EVP's allocation and dispatch cost
+ * more than the hash, and every log entry needs several. */
+static pl_err sha256_after(uint8_t *out, struct pl_span first, const struct pl_span *parts,
+                           size_t n)
+{
+    SHA256_CTX state;
+    bool ok = SHA256_Init(&state) == 1 && SHA256_Update(&state, first.p, first.n) == 1;
+    for (size_t i = 0; ok && i < n; i++)
+        ok = SHA256_Update(&state, parts[i].p, parts[i].n) == 1;
+    ok = ok && SHA256_Final(out, &state) == 1;
+    pl_wipe(&state, sizeof(state));
+    PL_REQUIRE(ok, CRYPTO_FAILED);
+    return PL_OK;
+}
+
 pl_err pl_sha256(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                  const struct pl_span *parts, size_t n)
 {
-    return digest(c, c->sha256, out, parts, n);
+    (void)c;
+    return sha256_after(out, (struct pl_span){0}, parts, n);
 }
 
 pl_err pl_sha384(struct pl_crypto *c, uint8_t out[static PL_SHA384_BYTES],
@@ -122,35 +127,44 @@ pl_err pl_insecure_sha1(struct pl_crypto *c, uint8_t out[static PL_SHA1_BYTES],
 
 pl_err pl_sha256_one(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span in)
 {
-    return digest(c, c->sha256, out, &in, 1);
+    (void)c;
+    return sha256_after(out, in, NULL, 0);
 }
 
 pl_err pl_sha2(struct pl_crypto *c, uint8_t *out, size_t bytes, struct pl_span in)
 {
     PL_ASSERT(bytes == PL_SHA256_BYTES || bytes == PL_SHA384_BYTES || bytes == PL_SHA512_BYTES);
     if (bytes == PL_SHA256_BYTES)
-        return digest(c, c->sha256, out, &in, 1);
+        return pl_sha256_one(c, out, in);
     return digest(c, bytes == PL_SHA384_BYTES ? c->sha384 : c->sha512, out, &in, 1);
 }
 
-static pl_err hmac(struct pl_crypto *c, uint8_t *out, struct pl_span key,
-                   const struct pl_span *parts, size_t n)
+/* RFC 2104. `pad` starts as zeros, and it and `inner` are left for the caller to wipe. */
+static pl_err hmac(uint8_t *out, uint8_t pad[static SHA256_CBLOCK], uint8_t *inner,
+                   struct pl_span key, const struct pl_span *parts, size_t n)
 {
-    size_t got = 0;
-    PL_REQUIRE(EVP_MAC_init(c->mac, key.n ? key.p : no_key, key.n, NULL) == 1, CRYPTO_FAILED);
-    for (size_t i = 0; i < n; i++)
-        PL_REQUIRE(EVP_MAC_update(c->mac, parts[i].p, parts[i].n) == 1, CRYPTO_FAILED);
-    PL_REQUIRE(EVP_MAC_final(c->mac, out, &got, PL_SHA256_BYTES) == 1, CRYPTO_FAILED);
-    PL_REQUIRE(got == PL_SHA256_BYTES, CRYPTO_FAILED);
-    return PL_OK;
+    enum { IPAD = 0x36, OPAD = 0x5c };
+    if (key.n > SHA256_CBLOCK)
+        PL_TRY(sha256_after(pad, key, NULL, 0));
+    else if (key.n)
+        memcpy(pad, key.p, key.n);
+    for (size_t i = 0; i < SHA256_CBLOCK; i++)
+        pad[i] ^= IPAD;
+    PL_TRY(sha256_after(inner, pl_span(pad, SHA256_CBLOCK), parts, n));
+    for (size_t i = 0; i < SHA256_CBLOCK; i++)
+        pad[i] ^= IPAD ^ OPAD;
+    return sha256_after(out, pl_span(pad, SHA256_CBLOCK), &(struct pl_span){inner, PL_SHA256_BYTES},
+                        1);
 }
 
-/* The context is kept, and would keep the key: it gets another one. */
 pl_err pl_hmac(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES], struct pl_span key,
                const struct pl_span *parts, size_t n)
 {
-    pl_err e = hmac(c, out, key, parts, n);
-    PL_REQUIRE(EVP_MAC_init(c->mac, no_key, sizeof(no_key), NULL) == 1, CRYPTO_FAILED);
+    uint8_t pad[SHA256_CBLOCK] = {0}, inner[PL_SHA256_BYTES];
+    (void)c;
+    const pl_err e = hmac(out, pad, inner, key, parts, n);
+    pl_wipe(pad, sizeof(pad));
+    pl_wipe(inner, sizeof(inner));
     return e;
 }
 
@@ -175,8 +189,44 @@ pl_err pl_hkdf(struct pl_crypto *c, uint8_t *out, size_t out_n, struct pl_span i
     return e;
 }
 
+void pl_gcm_hold(struct pl_crypto *c, const uint8_t *key)
+{
+    pl_gcm_release(c);
+    c->held_key = key;
+}
+
+static void reset_cipher(struct pl_crypto *c)
+{
+    EVP_CIPHER_CTX_reset(c->cipher);
+    c->has_held_key = false;
+}
+
+void pl_gcm_release(struct pl_crypto *c)
+{
+    if (c->has_held_key)
+        reset_cipher(c);
+    c->held_key = NULL;
+}
+
+static bool can_hold(const struct pl_crypto *c, const struct pl_gcm_params *p)
+{
+    return p->key == c->held_key && p->iv.n == PL_GCM_IV_BYTES;
+}
+
+static void gcm_end(struct pl_crypto *c, const struct pl_gcm_params *p, bool ok)
+{
+    if (ok && can_hold(c, p))
+        c->has_held_key = true;
+    else
+        reset_cipher(c);
+}
+
 static bool gcm_init(struct pl_crypto *c, int seal, const struct pl_gcm_params *p)
 {
+    if (c->has_held_key && can_hold(c, p))
+        return EVP_CipherInit_ex2(c->cipher, NULL, NULL, p->iv.p, seal, NULL) == 1;
+    if (c->has_held_key)
+        reset_cipher(c);
     if (p->iv.n == PL_GCM_IV_BYTES)
         return EVP_CipherInit_ex2(c->cipher, c->gcm, p->key, p->iv.p, seal, NULL) == 1;
     return p->iv.n <= INT32_MAX &&
@@ -215,7 +265,7 @@ pl_err pl_gcm_encrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_par
               EVP_CIPHER_CTX_ctrl(c->cipher, EVP_CTRL_AEAD_GET_TAG, PL_GCM_TAG_BYTES, tag) == 1;
     if (!ok)
         pl_wipe(out, in.n);
-    EVP_CIPHER_CTX_reset(c->cipher);
+    gcm_end(c, p, ok);
     PL_REQUIRE(ok, CRYPTO_FAILED);
     return PL_OK;
 }
@@ -233,7 +283,7 @@ pl_err pl_gcm_decrypt(struct pl_crypto *c, uint8_t *out, const struct pl_gcm_par
     bool authentic = ok && EVP_CipherFinal_ex(c->cipher, end, &n) == 1;
     if (!authentic)
         pl_wipe(out, in.n);
-    EVP_CIPHER_CTX_reset(c->cipher);
+    gcm_end(c, p, authentic);
     PL_REQUIRE(ok, CRYPTO_FAILED);
     PL_REQUIRE(authentic, DECRYPT);
     return PL_OK;
@@ -258,6 +308,7 @@ pl_err pl_aes_block(struct pl_crypto *c, uint8_t out[static PL_AES_BLOCK_BYTES],
                     const uint8_t in[static PL_AES_BLOCK_BYTES], bool back)
 {
     int n = 0;
+    reset_cipher(c);
     bool ok = EVP_CipherInit_ex2(c->cipher, c->block, key, NULL, !back, NULL) == 1 &&
               EVP_CIPHER_CTX_set_padding(c->cipher, 0) == 1 &&
               EVP_CipherUpdate(c->cipher, out, &n, in, PL_AES_BLOCK_BYTES) == 1;

@@ -3,7 +3,8 @@
 #define PL_CRYPTO_INTERNAL_H
 
 /* EC_KEY and ECDSA_do_* open a P-256 key nearly twice as fast as EVP_PKEY_fromdata (docs/
- * DEPENDENCIES.md); OpenSSL 3.0 marks them deprecated, and this folder alone may use them. */
+ * DEPENDENCIES.md), and SHA256_* hash short inputs faster than EVP; OpenSSL 3.0 marks them
+ * deprecated, and this folder alone may use them. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "crypto/crypto.h"
 
@@ -23,11 +24,11 @@ struct pl_kept_signature {
 struct pl_crypto {
     EVP_MD *sha256, *sha384, *sha512;
     EVP_CIPHER *gcm, *block;
-    EVP_MAC *hmac;
     EC_GROUP *group, *p384; /* P-256, and P-384 once it has been used */
     EVP_MD_CTX *md;
     EVP_CIPHER_CTX *cipher;
-    EVP_MAC_CTX *mac;
+    const uint8_t *held_key; /* see pl_gcm_hold() */
+    bool has_held_key;       /* `cipher` is set up with it */
     BN_CTX *bn;
     /* The public keys that pl_spki_verify used last: decoding one costs several RSA signatures. */
     struct pl_kept_key {

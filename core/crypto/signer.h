@@ -1,5 +1,5 @@
-/* Ed25519 and P-256 for many signatures with one key. Unlike pl_ed25519_sign() and pl_p256_sign(),
- * these neither recompute the public key nor verify their result. */
+/* Many operations with one key. Unlike pl_ed25519_sign() and pl_p256_sign(), the signatures
+ * neither recompute the public key nor verify their result. */
 #ifndef PL_CRYPTO_SIGNER_H
 #define PL_CRYPTO_SIGNER_H
 
@@ -23,5 +23,10 @@ PL_CHECKED pl_err pl_p256_signer_sign(struct pl_p256_signer *signer,
                                       const uint8_t digest[static PL_SHA256_BYTES]);
 void pl_p256_signer_free(struct pl_crypto *c, struct pl_p256_signer *signer); /* NULL allowed */
 bool pl_p256_on_curve(struct pl_crypto *c, const uint8_t pub[static PL_P256_PUB_BYTES]);
+
+/* Until pl_gcm_release() or the next pl_gcm_hold(), pl_gcm_encrypt() and pl_gcm_decrypt() keep
+ * OpenSSL's schedule of the key at this address between calls. Its bytes must not change. */
+void pl_gcm_hold(struct pl_crypto *c, const uint8_t *key);
+void pl_gcm_release(struct pl_crypto *c); /* wipes the schedule */
 
 #endif

@@ -6,6 +6,7 @@
  *
  * Blobs are encrypted under the subkey. Under the key itself, a caller of the raw operations could
  * supply the AAD above and so open or forge a blob for any context. */
+#include "crypto/signer.h"
 #include "key/internal.h"
 
 #include <string.h>
@@ -41,6 +42,7 @@ static pl_err blob_params(struct pl_open_key *k, struct pl_gcm_params *out,
         const struct pl_span label = PL_LIT("pleiad wrap 1");
         PL_TRY(pl_hmac(k->crypto, cache->subkey, k->secret, &label, 1));
         cache->ready = 1;
+        pl_gcm_hold(k->crypto, cache->subkey);
     }
     struct pl_wr aad = pl_wr_fixed(cache->aad, sizeof(cache->aad));
     pl_wr_bytes(&aad, MAGIC);
@@ -108,10 +110,12 @@ static pl_err unwrap_raw(struct pl_open_key *k, uint8_t *out, struct pl_span iv,
     return decrypt(k, out, &params, sealed);
 }
 
+static void close_key(struct pl_open_key *k) { pl_gcm_release(k->crypto); }
+
 #define FUNCTIONS                                                                                  \
     {                                                                                              \
         .generate = generate, .import = import, .export = pl_export_secret, .wrap = wrap,          \
-        .unwrap = unwrap, .wrap_raw = wrap_raw, .unwrap_raw = unwrap_raw                           \
+        .unwrap = unwrap, .wrap_raw = wrap_raw, .unwrap_raw = unwrap_raw, .close = close_key       \
     }
 const struct pl_type_functions pl_functions_AES256_GCM = FUNCTIONS;
 const struct pl_type_functions pl_functions_AES256_GCM_CALLER_IV = FUNCTIONS;

@@ -1,29 +1,17 @@
 #include "ledger/internal.h"
 
 static const struct {
-    unsigned number;
     const char *name, *text;
 } kinds[] = {
-#define PL_ENTRY(name, number, text) {number, #name, text},
+#define PL_ENTRY(name, number, text) [number] = {#name, text},
 #include "ledger/entry.def"
 #undef PL_ENTRY
 };
+enum { KINDS = sizeof(kinds) / sizeof(*kinds) };
 
-const char *pl_entry_name(unsigned kind)
-{
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-        if (kinds[i].number == kind)
-            return kinds[i].name;
-    return NULL;
-}
+const char *pl_entry_name(unsigned kind) { return kind < KINDS ? kinds[kind].name : NULL; }
 
-const char *pl_entry_text(unsigned kind)
-{
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-        if (kinds[i].number == kind)
-            return kinds[i].text;
-    return NULL;
-}
+const char *pl_entry_text(unsigned kind) { return kind < KINDS ? kinds[kind].text : NULL; }
 
 /* A key of the epoch, told apart from its others by the label. */
 static pl_err derive(struct pl_crypto *c, uint8_t out[static 32], const uint8_t *root,

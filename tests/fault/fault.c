@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <openssl/ec.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -87,21 +88,14 @@ WRAP(FAULT_SYSTEM, int, mprotect, (void *p, size_t n, int prot), (p, n, prot), -
 WRAP(FAULT_SYSTEM, int, madvise, (void *p, size_t n, int advice), (p, n, advice), -1)
 WRAP(FAULT_CRYPTO, EVP_MD *, EVP_MD_fetch, (OSSL_LIB_CTX * c, const char *name, const char *query),
      (c, name, query), NULL)
-WRAP(FAULT_CRYPTO, EVP_MAC *, EVP_MAC_fetch,
-     (OSSL_LIB_CTX * c, const char *name, const char *query), (c, name, query), NULL)
 WRAP(FAULT_CRYPTO, EVP_CIPHER *, EVP_CIPHER_fetch,
      (OSSL_LIB_CTX * c, const char *name, const char *query), (c, name, query), NULL)
 WRAP(FAULT_CRYPTO, EVP_MD_CTX *, EVP_MD_CTX_new, (void), (), NULL)
-WRAP(FAULT_CRYPTO, EVP_MAC_CTX *, EVP_MAC_CTX_new, (EVP_MAC * mac), (mac), NULL)
 WRAP(FAULT_CRYPTO, EVP_CIPHER_CTX *, EVP_CIPHER_CTX_new, (void), (), NULL)
 WRAP(FAULT_CRYPTO, EC_GROUP *, EC_GROUP_new_by_curve_name, (int nid), (nid), NULL)
-WRAP(FAULT_CRYPTO, int, EVP_MAC_init,
-     (EVP_MAC_CTX * c, const unsigned char *key, size_t n, const OSSL_PARAM *params),
-     (c, key, n, params), 0)
-WRAP(FAULT_CRYPTO, int, EVP_MAC_update, (EVP_MAC_CTX * c, const unsigned char *p, size_t n),
-     (c, p, n), 0)
-WRAP(FAULT_CRYPTO, int, EVP_MAC_final, (EVP_MAC_CTX * c, unsigned char *out, size_t *n, size_t cap),
-     (c, out, n, cap), 0)
+WRAP(FAULT_CRYPTO, int, SHA256_Init, (SHA256_CTX * c), (c), 0)
+WRAP(FAULT_CRYPTO, int, SHA256_Update, (SHA256_CTX * c, const void *p, size_t n), (c, p, n), 0)
+WRAP(FAULT_CRYPTO, int, SHA256_Final, (unsigned char *out, SHA256_CTX *c), (out, c), 0)
 
 void *__real_malloc(size_t n);
 void *__wrap_malloc(size_t n);

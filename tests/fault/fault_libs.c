@@ -33,7 +33,6 @@ CRYPTO(int, EVP_CipherUpdate,
 CRYPTO(int, EVP_CipherFinal_ex, (EVP_CIPHER_CTX * c, unsigned char *out, int *n), (c, out, n), 0)
 CRYPTO(int, EVP_CIPHER_CTX_ctrl, (EVP_CIPHER_CTX * c, int type, int arg, void *p),
        (c, type, arg, p), 0)
-CRYPTO(int, EVP_MAC_CTX_set_params, (EVP_MAC_CTX * c, const OSSL_PARAM p[]), (c, p), 0)
 
 /* numbers, curves, signatures */
 CRYPTO(BIGNUM *, BN_secure_new, (void), (), NULL)

@@ -16,9 +16,9 @@ endforeach
 
 # Calls that fail at the k-th time, by the linker (fault.h).
 fault_wraps = ['malloc', 'calloc', 'realloc', 'strdup', 'free', 'getrandom', 'open64', 'read', 'write', 'fsync', 'fchmod',
-  'mkdir', 'renameat2', 'mlock', 'mprotect', 'madvise', 'EVP_MD_fetch', 'EVP_MAC_fetch',
-  'EVP_CIPHER_fetch', 'EVP_MD_CTX_new', 'EVP_MAC_CTX_new', 'EVP_CIPHER_CTX_new',
-  'EC_GROUP_new_by_curve_name', 'EVP_MAC_init', 'EVP_MAC_update', 'EVP_MAC_final']
+  'mkdir', 'renameat2', 'mlock', 'mprotect', 'madvise', 'EVP_MD_fetch',
+  'EVP_CIPHER_fetch', 'EVP_MD_CTX_new', 'EVP_CIPHER_CTX_new',
+  'EC_GROUP_new_by_curve_name', 'SHA256_Init', 'SHA256_Update', 'SHA256_Final']
 fault_link_args = []
 foreach name : fault_wraps
   fault_link_args += '-Wl,--wrap=' + name
@@ -31,7 +31,7 @@ test('fault', exe, suite: 'fault', protocol: 'tap', timeout: 120)
 # The same under crypto, policies, evidence, TLS, HTTP/2, the vault, the client's files.
 lib_wraps = [
   'EVP_DigestInit_ex2', 'EVP_DigestUpdate', 'EVP_DigestFinal_ex', 'EVP_CipherInit_ex2',
-  'EVP_CipherUpdate', 'EVP_CipherFinal_ex', 'EVP_CIPHER_CTX_ctrl', 'EVP_MAC_CTX_set_params',
+  'EVP_CipherUpdate', 'EVP_CipherFinal_ex', 'EVP_CIPHER_CTX_ctrl',
   'BN_secure_new', 'BN_CTX_secure_new', 'BN_dup', 'BN_bin2bn', 'BN_bn2binpad', 'BN_div',
   'EC_KEY_new', 'EC_KEY_set_group', 'EC_KEY_set_private_key', 'EC_KEY_oct2key', 'EC_POINT_new',
   'EC_POINT_mul', 'EC_POINT_point2oct', 'ECDSA_SIG_new', 'ECDSA_SIG_set0', 'ECDSA_do_sign',

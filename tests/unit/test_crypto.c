@@ -1,6 +1,6 @@
 #include "test.h"
 #include "base/der.h"
-#include "crypto/crypto.h"
+#include "crypto/signer.h"
 
 #include <string.h>
 
@@ -82,6 +82,31 @@ TEST(gcm_round_trip_and_every_flipped_bit)
     CHECK_ERR(pl_gcm_open(c, back, key, iv, PL_LIT("aad"), pl_span(out, 15)), DECRYPT);
     CHECK_OK(pl_gcm_seal(c, out, key, iv, pl_span(NULL, 0), pl_span(NULL, 0)));
     CHECK_OK(pl_gcm_open(c, out, key, iv, pl_span(NULL, 0), pl_span(out, PL_GCM_TAG_BYTES)));
+}
+
+TEST(a_held_gcm_key_gives_the_same_results)
+{
+    uint8_t key[32] = {1}, other[32] = {2}, iv[12] = {3}, block[16] = {0};
+    uint8_t want[2][20], got[20], plain[4];
+    const struct pl_span text = PL_LIT("text"), aad = PL_LIT("aad");
+    CHECK_OK(pl_gcm_seal(c, want[0], key, iv, aad, text));
+    CHECK_OK(pl_gcm_seal(c, want[1], other, iv, aad, text));
+    pl_gcm_hold(c, key);
+    for (unsigned i = 0; i < 12; i++) {
+        const bool held = i % 4 != 2;
+        CHECK_OK(pl_gcm_seal(c, got, held ? key : other, iv, aad, text));
+        CHECK_BYTES(PL_ARR(got), PL_ARR(want[!held]));
+        CHECK_OK(pl_gcm_open(c, plain, key, iv, aad, PL_ARR(want[0])));
+        CHECK_BYTES(PL_ARR(plain), text);
+        if (i % 3 == 0)
+            CHECK_ERR(pl_gcm_open(c, plain, key, iv, aad, PL_ARR(want[1])), DECRYPT);
+        if (i % 5 == 4)
+            CHECK_OK(pl_aes_block(c, block, other, block, false));
+    }
+    pl_gcm_release(c);
+    memcpy(key, other, sizeof(key));
+    CHECK_OK(pl_gcm_seal(c, got, key, iv, aad, text));
+    CHECK_BYTES(PL_ARR(got), PL_ARR(want[1]));
 }
 
 TEST(p256_sign_verify)
