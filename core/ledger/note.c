@@ -151,6 +151,15 @@ static bool next_line(struct pl_span *rest, struct line *out)
            pl_unb64_start(out->raw, sizeof(out->raw), &out->n, line) && out->n > ID_BYTES;
 }
 
+uint64_t pl_cosignature_time(struct pl_span text)
+{
+    struct line line;
+    if (!next_line(&text, &line) || line.n != LINE_BYTES)
+        return 0;
+    struct pl_rd r = pl_rd(pl_span(line.raw + ID_BYTES, TIME_BYTES));
+    return pl_rd_be64(&r);
+}
+
 static bool text_ok(struct pl_span in)
 {
     for (size_t i = 0; i < in.n; i++)

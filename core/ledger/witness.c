@@ -144,6 +144,19 @@ pl_err pl_witness_recall(struct pl_witnessed *log, const struct pl_note_key *sel
     return PL_OK;
 }
 
+pl_err pl_witness_recall_sealed(struct pl_witnessed *log, struct pl_span page)
+{
+    struct pl_note note;
+    struct pl_checkpoint k;
+    const uint64_t time_s = pl_cosignature_time(pl_witness_answer(page));
+    PL_REQUIRE(pl_note_read(&note, page) == PL_OK && pl_checkpoint_read(&k, note.text) == PL_OK &&
+                   pl_span_eq(k.origin, log->origin) && time_s > 0,
+               WITNESS_STATE);
+    log->head = k.head;
+    log->time_s = time_s;
+    return PL_OK;
+}
+
 struct pl_span pl_witness_answer(struct pl_span page)
 {
     size_t at = page.n ? page.n - 1 : 0;

@@ -91,6 +91,8 @@ PL_CHECKED pl_err pl_witness_page_read(struct pl_witnessed *out, const struct pl
 /* Head and time of this log as its page has them; WITNESS_STATE for another's. */
 PL_CHECKED pl_err pl_witness_recall(struct pl_witnessed *log, const struct pl_note_key *self,
                                     struct pl_span page);
+/* The same without verifying the signature, for a page from storage that is authenticated. */
+PL_CHECKED pl_err pl_witness_recall_sealed(struct pl_witnessed *log, struct pl_span page);
 struct pl_span pl_witness_answer(struct pl_span page); /* the last line */
 enum { PL_WITNESS_PATH = 1 + 2 * PL_SHA256_BYTES + 11 };
 void pl_witness_path(char out[static PL_WITNESS_PATH + 1], const uint8_t id[static 32]);

@@ -14,10 +14,11 @@
 #include "vault/vault.h"
 
 struct pl_cosign {
-    struct pl_witness_request r; /* borrows the body */
-    struct pl_witnessed log;     /* what is kept of it */
-    uint8_t id[PL_SHA256_BYTES]; /* of its origin */
-    struct pl_wr before, after;  /* pages; empty: none */
+    struct pl_witness_request r;    /* borrows the body */
+    struct pl_witnessed log;        /* what is kept of it */
+    uint8_t id[PL_SHA256_BYTES];    /* of its origin */
+    struct pl_wr before, after;     /* pages; empty: none */
+    uint8_t line[PL_NOTE_LINE_MAX]; /* the log's signature */
     uint8_t mem[2][PL_WITNESS_PAGE_MAX];
 };
 /* config: the one in force, NULL: none; self: this vault's own key as a witness. WITNESS_FORM,

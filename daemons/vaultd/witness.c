@@ -19,7 +19,9 @@
 enum {
     LOOK_MS = 1000, /* how often there is a look at witnesses that were away */
     RETRY_AFTER_MAX_S = 600,
-    SOON_MS = 100, /* the same before the vault serves: they may have started at the same time */
+    BUSY_ROUNDS = 3, /* in a row, at whose end requests were already waiting for the next */
+    GATHER_MS = 5,   /* from the start of one round to the next, at least, after so many */
+    SOON_MS = 100,   /* the same before the vault serves: they may have started at the same time */
 };
 
 struct round;
@@ -49,6 +51,8 @@ struct round {
     struct pl_store_view view;
     struct pl_wr note; /* the head, signed by the log */
     bool public;       /* everybody sees that head, else witnesses alone */
+    unsigned busy;     /* see BUSY_ROUNDS */
+    int gathering_ms;  /* until the next round may begin */
     struct team_claim claim;
     struct pl_rounds of;
     struct seat seat[PL_WITNESSES_MAX];
@@ -198,12 +202,22 @@ static pl_err next_head(struct round *r, bool *out_made)
     return pl_store_view(vd->store, &r->view, r->c);
 }
 
+/* A round costs every vault signatures and a durable write, however few requests it serves. With
+ * nearby witnesses, a steady stream of requests would spend whole cores on rounds, so these are
+ * spaced. Callers who wait for their responses fall into step, which ends the spacing. */
+static int gathering_ms(const struct round *r, int64_t now_ms)
+{
+    const int64_t left_ms = r->of.began_ms + GATHER_MS - now_ms;
+    return r->busy == BUSY_ROUNDS && !r->of.under_way && left_ms > 0 ? (int)left_ms : 0;
+}
+
 /* Once the last one has its quorum or had its time. One for everybody is asked for until it has. */
 static pl_err begin(struct round *r)
 {
     const int64_t now_ms = pl_clock_mono_ms();
     bool made = false;
-    if (!pl_rounds_due(&r->of, now_ms))
+    r->gathering_ms = gathering_ms(r, now_ms);
+    if (!pl_rounds_due(&r->of, now_ms) || r->gathering_ms)
         return PL_OK;
     if (!r->of.under_way || !r->public)
         PL_TRY(next_head(r, &made));
@@ -241,6 +255,7 @@ static void settle(struct round *r)
     show(r);
     if (atomic_load(&ws->size) == r->of.cosigned)
         return;
+    r->busy = atomic_load(&ws->wanted) > r->of.cosigned ? r->busy + (r->busy < BUSY_ROUNDS) : 0;
     /* In this order: who reads the earliest has a latest, and who reads the size has both. */
     atomic_store(&ws->latest_s, r->of.time.latest_s);
     atomic_store(&ws->earliest_s, r->of.time.earliest_s);
@@ -295,7 +310,7 @@ static void tell_lost(const struct round *r)
 static void wait_for_news(struct round *r)
 {
     struct pollfd fds[1 + PL_WITNESSES_MAX] = {{.fd = r->vd->witnesses.fd, .events = POLLIN}};
-    const int due = heads_due_ms(r->vd);
+    const int due = r->gathering_ms ? r->gathering_ms : heads_due_ms(r->vd);
     int wait_ms, look = look_ms(r) < due ? look_ms(r) : due;
     uint64_t n;
     size_t links = pl_client_poll(r->client, fds + 1, PL_WITNESSES_MAX, &wait_ms);
