@@ -271,7 +271,8 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     c->retired |= expired;
     if (r->status == 429 && pl_code_retry(code) && delay(all, x, retry_ms, seen.why))
         return;
-    if ((expired || (unknown && x->idempotency_key[0])) && x->repeats++ < REPEATS_MAX)
+    if ((expired || (unknown && (x->idempotency_key[0] || x->idempotent))) &&
+        x->repeats++ < REPEATS_MAX)
         pl_channels_route(all, x);
     else
         on_refusal(c->channel, x, &seen);

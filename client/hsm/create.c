@@ -59,6 +59,8 @@ static pl_err activate(struct pl_hsm_key *key)
                             .replicas = 1,
                             .method = "POST",
                             .path = "/activate",
+                            .repeatable = true,
+                            .idempotent = true,
                             .body = PL_LIT("{}")};
     struct pl_api_receipt m;
     PL_TRY(pl_hsm_exchange(key->hsm, &x, &r));

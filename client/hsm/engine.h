@@ -48,6 +48,7 @@ struct pl_exchange {
     struct pl_span body;
     char idempotency_key[33]; /* empty: none */
     bool repeatable;          /* it may be sent again when its response was lost */
+    bool idempotent;          /* without a key, it is repeated like a request that has one */
     bool no_redial;           /* fail at once when the last replica refuses the connection */
     bool any_version;         /* a mismatch may mean that the replica lacks the version */
     const char *if_match;     /* NULL: none */

@@ -76,6 +76,18 @@ static pl_err choose_template(struct pl_span *template, struct pl_wr *memory, st
     return PL_OK;
 }
 
+/* Keys with the default policy have one salt at each vault, as those of one grant do, so that the
+ * vault compiles and holds that policy once. */
+static pl_err choose_salt(uint8_t out[static PL_SHA256_BYTES], const struct pl_placement *p,
+                          struct pl_app *app, const struct pl_anchor *anchor, bool is_default)
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad default policy salt 1"),
+                                    PL_ARR(p->place.vault_id)};
+    if (!is_default || !anchor->has_instance)
+        return pl_entropy(out, PL_SALT_BYTES);
+    return pl_hmac(app->crypto, out, PL_ARR(anchor->id), parts, 2);
+}
+
 static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
                              const struct pl_anchor *anchor, const struct pl_hsm_key_spec *spec)
 {
@@ -85,7 +97,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     struct pl_span template = pl_without_bom(pl_span_of(spec->policy));
     const char *owner_name = spec->policy.n && spec->owner_name ? spec->owner_name : "me";
     struct pl_refusal why = {0};
-    uint8_t salt[PL_SALT_BYTES], owner[32] = {0};
+    uint8_t salt[PL_SHA256_BYTES], owner[32] = {0};
     PL_TRY(choose_template(&template, &fallback, app, anchor, spec));
     /* The template is loaded first because the loader says where a mistake is. */
     pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
@@ -101,7 +113,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
         PL_TRY(pl_policy_with_replicas(&replicated, template, anchor, spec->replicas, true));
         template = pl_wr_span(&replicated);
     }
-    PL_TRY(pl_entropy(salt, sizeof(salt)));
+    PL_TRY(choose_salt(salt, p, app, anchor, spec->policy.n == 0));
     PL_TRY(anchor->team ? PL_OK : pl_owner_sha256_at(owner, app, p->place.vault_id));
     PL_TRY(pl_hsm_explain(
         pl_grant_policy(&p->policy, template, anchor->team ? NULL : owner_name, salt, owner),

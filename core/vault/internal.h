@@ -624,6 +624,7 @@ struct pl_turn {
     int64_t believed_s;
     struct policy_ref *policy; /* of the record, the new one of a create, or the decoy; counted */
     struct policy_ref *next;   /* update: the policy that is asked for; counted */
+    struct policy_ref *recent; /* create: of the newest key, which may be the same; counted */
     uint64_t replaces, agreed; /* update: which version; owners in `next` who signed or ask */
     struct pl_wr document;     /* stage: canonical */
     bool staged;               /* stage: it waits already */

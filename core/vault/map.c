@@ -54,7 +54,14 @@ static uint64_t hash(const struct pl_map *m, const uint8_t *key)
 
 static size_t home(struct part t, const uint8_t *key)
 {
-    return (size_t)(hash(t.m, key) / PL_MAP_PARTS) & (t.p->cap - 1);
+    return (size_t)((uint64_t)(uint32_t)(hash(t.m, key) / PL_MAP_PARTS) * t.p->cap >> 32);
+}
+
+static size_t after(struct part t, size_t i) { return i + 1 < t.p->cap ? i + 1 : 0; }
+
+static size_t distance(struct part t, size_t from, size_t to)
+{
+    return to >= from ? to - from : to + t.p->cap - from;
 }
 
 static struct part part_of(const struct pl_map *m, const uint8_t *key)
@@ -68,17 +75,18 @@ static size_t probe(struct part t, const uint8_t *key)
 {
     size_t i = home(t, key);
     while (*slot_at(t, i) && memcmp(slot_key(slot_at(t, i)), key, PL_MAP_KEY_BYTES) != 0)
-        i = (i + 1) & (t.p->cap - 1);
+        i = after(t, i);
     return i;
 }
 
-/* At most three quarters full, so that every probe ends. */
+/* At most three quarters full, so that every probe ends. A part grows by a quarter, since doubling
+ * would leave a large table half empty. */
 pl_err pl_map_reserve(struct pl_map *m, const uint8_t key[static PL_MAP_KEY_BYTES], size_t more)
 {
     struct part t = part_of(m, key);
     struct pl_map_part bigger = {.n = t.p->n, .cap = t.p->cap ? t.p->cap : 4};
     while (bigger.cap / 4 * 3 < t.p->n + 1 + more)
-        bigger.cap *= 2;
+        bigger.cap += (bigger.cap / 16 + 1) * 4;
     if (bigger.cap == t.p->cap)
         return PL_OK;
     bigger.slots = calloc(bigger.cap, m->slot_bytes);
@@ -106,7 +114,7 @@ void *pl_map_near(const struct pl_map *m, const uint8_t key[static PL_MAP_KEY_BY
     struct part t = part_of(m, key);
     for (size_t looks = 0; looks < NEAR; looks++) {
         for (size_t i = 0; t.p->n && i < t.p->cap && i < NEAR; i++) {
-            uint8_t *slot = slot_at(t, (home(t, key) + i) & (t.p->cap - 1));
+            uint8_t *slot = slot_at(t, (home(t, key) + i) % t.p->cap);
             if (*slot)
                 return slot_value(slot);
         }
@@ -132,10 +140,9 @@ void *pl_map_put(struct pl_map *m, const uint8_t key[static PL_MAP_KEY_BYTES])
 /* Empties the slot at `hole`, moving back what probing would no longer reach behind it. */
 static void empty(struct pl_map *m, struct part t, size_t hole)
 {
-    size_t mask = t.p->cap - 1;
-    for (size_t i = (hole + 1) & mask; *slot_at(t, i); i = (i + 1) & mask) {
+    for (size_t i = after(t, hole); *slot_at(t, i); i = after(t, i)) {
         size_t want = home(t, slot_key(slot_at(t, i)));
-        if (((i - want) & mask) < ((i - hole) & mask))
+        if (distance(t, want, i) < distance(t, hole, i))
             continue;
         memcpy(slot_at(t, hole), slot_at(t, i), m->slot_bytes);
         hole = i;

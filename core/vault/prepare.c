@@ -238,6 +238,17 @@ static pl_err could_create(const struct pl_turn *t)
     return PL_FAIL(CREATE_DENIED);
 }
 
+/* Keys are often created in series, with one policy. */
+static pl_err load_new_policy(struct pl_turn *t, struct pl_crypto *c, struct pl_span text)
+{
+    const struct pl_span recent = t->recent ? pl_policy_text(t->recent->policy) : PL_LIT("");
+    if (!t->recent || recent.n != text.n || !pl_ct_eq(recent.p, text.p, text.n))
+        return pl_policy_ref_load(&t->policy, c, text, &t->why);
+    t->policy = t->recent;
+    t->recent = NULL;
+    return PL_OK;
+}
+
 static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m)
 {
@@ -246,7 +257,7 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(t->config, UNBORN);
     PL_TRY(could_create(t));
     PL_TRY(pl_key_type_parse(&ch->birth.type, pl_span_str(m->type)));
-    pl_err e = pl_policy_ref_load(&t->policy, env->crypto, m->policy, &t->why);
+    pl_err e = load_new_policy(t, env->crypto, m->policy);
     if (e != PL_OK) {
         pl_point_into_policy(&t->why);
         return e;

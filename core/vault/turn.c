@@ -69,6 +69,11 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
         pl_config_get(t->config);
     if (call->op == PL_OP_LIST)
         pl_begin_list(v, t);
+    if (call->op == PL_OP_CREATE && v->order.chunks) {
+        const struct chunk *newest = v->order.chunk[v->order.chunks - 1];
+        t->recent = newest->at[newest->n - 1]->policy;
+        t->recent->refs++;
+    }
     if (!call->has_handle)
         return;
     t->record = pl_vault_find_called(v, call);
@@ -141,7 +146,8 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     t->record = NULL;
     pl_policy_put(t->policy);
     pl_policy_put(t->next);
-    t->policy = t->next = NULL;
+    pl_policy_put(t->recent);
+    t->policy = t->next = t->recent = NULL;
     pl_config_put(t->config);
     t->config = NULL;
     pl_roster_put(t->roster);
