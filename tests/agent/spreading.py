@@ -71,7 +71,8 @@ def healthy(agent):
 
 def silent(agent):
     holder = json.loads(read('.pleiad/keys/busy.key'))['vaults'][1]['vault_id']
-    pid = next(v['vault_pid'] for v in json.loads(pleiad('dev', 'status', '--json'))['vaults'] if v['vault_id'] == holder)
+    vaults = json.loads(pleiad('dev', 'status', '--json'))['vaults']
+    pid = next(v['vault_pid'] for v in vaults if v['vault_id'] == holder)
     os.kill(pid, signal.SIGSTOP)
     try:
         ok('a silent second replica fails no call', succeed(calls(agent, WARM, 'encrypt/busy')))
