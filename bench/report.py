@@ -3,8 +3,10 @@ others as they were. The page's prose is in methods.md, under the name of each r
 import collections
 import os
 import platform
+import re
 import statistics
 import subprocess
+import textwrap
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TSV, MARKDOWN, NOTES = (os.path.join(HERE, n) for n in ('results.tsv', '../docs/BENCHMARKS.md', 'methods.md'))
@@ -38,6 +40,35 @@ LABELS = {
     'a key like others': 'an ordinary key',
     'a public read right behind it': 'a public read that follows it',
 }
+# The page opens with these, and their rows leave them out: (row, workload, what to call it there).
+MAIN = [
+    ('typed-operations', 'Ed25519 sign', 'Ed25519 signatures'),
+    ('typed-operations', 'P-256 sign', 'P-256 signatures'),
+    ('typed-operations', 'AES-256-GCM wrap', 'AES-256-GCM wraps'),
+    ('typed-operations', 'HMAC-SHA-256', 'HMAC-SHA-256 tags'),
+    ('typed-batches', 'AES-256-GCM wrap', 'Wraps in batches of 256'),
+    ('agent-busy', 'encryptions', 'Encryptions through one agent'),
+    ('typed-creation', 'Ed25519 keys', 'New Ed25519 keys'),
+    ('growth-memory', '100,000 keys', 'Memory with 100,000 keys'),
+    ('growth-log', 'a use', 'Disk for one use'),
+    ('cold-start', "the same without simulated hardware, the vaults cosign each other's logs",
+     'A new process recovers a disk key'),
+]
+# Workloads and variants that are only in results.tsv.
+DETAILS = {
+    'cold-start': r'is only started|quote takes',
+    'evidence': r'event|collateral loaded|platform',
+    'hostile-peers': r'^(?!.*(own requests|sign for nothing|bursts|slow disk|idle conn|one address))',
+    'refusal-timing': r'^mean',
+    'durable-writes': r'turned by hand',
+    'hand-over': r'^1,000 keys: (?!hand-over)|share of',
+    'repair': r'^1,000 keys: (?!repair)|share of|that need',
+    'console-overview': r"console's start",
+    'console-silent': r'^all answer|history|unfreez',
+    'scale': r'p50|after the start',
+    'shamir': r'check',
+    'share-creation': r'p50|for a second',
+}
 
 
 class Row:
@@ -46,6 +77,7 @@ class Row:
     def __init__(self, key: str, title: str, commands: list[str], targets: str = '') -> None:
         self.key, self.title, self.commands, self.targets = key, title, commands, targets
         self.values = []
+        self.profiles: list[str] = []
 
     def put(self, workload: str, contender: str, unit: str, samples: list[float]) -> None:
         s = sorted(samples)
@@ -87,10 +119,7 @@ def save(rows):
 
 
 def facts_of(row, compiler):
-    facts = {'title': [row.title], 'command': row.commands, 'machine': machine(compiler)}
-    if row.targets:
-        facts['target'] = [row.targets]
-    return facts
+    return {'title': [row.title], 'machine': machine(compiler), 'profile': row.profiles}
 
 
 def grouped(values):
@@ -112,26 +141,47 @@ def figure(value):
 
 
 def comparison(ours, others):
-    """Two cells: the other contenders' figures, and the ratio of ours to each."""
-    names = [v[1].removeprefix('floor').lstrip(': ') for v in others]
-    return ['<br>'.join(f'{name}: {figure(v)}' if name else figure(v) for name, v in zip(names, others)),
-            '<br>'.join(f'{ours[3] / v[3]:.2g}' if ours[3] < v[3] / 10 else f'{ours[3] / v[3]:.2f}' for v in others)]
+    """The other contenders' figures, each with the ratio of ours to it."""
+    return '<br>'.join(f'{v[1].removeprefix("floor: ")}: {number(v[3])} (×{ours[3] / v[3]:.{2 if ours[3] < v[3] else 3}g})'
+                       for v in others)
 
 
-def table(values):
-    """A line for each variant of ours. Columns without any figure are left out."""
-    lines = [['Workload', 'Unit', 'Pleiad', 'Peer', 'Ratio to peer', 'Floor', 'Ratio to floor']]
+def lines_of(values):
+    """A line for each variant of ours: workload, figure, comparison."""
     for (workload, unit), group in grouped(values).items():
         floors = [v for v in group if v[1].startswith('floor')]
         ours = [v for v in group if v[1].startswith('pleiad')] or [v for v in group if v not in floors]
-        peers = [v for v in group if v not in ours + floors]
         for v in ours:
             variant = label(v[1]).removeprefix('pleiad').lstrip(',: ')
-            lines.append([label(workload) + (f', {variant}' if variant else ''), UNITS.get(unit, unit), figure(v),
-                          *comparison(v, peers), *comparison(v, floors)])
-    used = [i for i in range(len(lines[0])) if any(line[i] for line in lines[1:])]
-    lines.insert(1, ['---', '---'] + ['--:'] * 5)
-    return '\n'.join('| ' + ' | '.join(line[i] for i in used) + ' |' for line in lines)
+            yield [label(workload) + (f', {variant}' if variant else ''), f'{figure(v)} {UNITS.get(unit, unit)}'.strip(),
+                   comparison(v, [other for other in group if other not in ours + floors] + floors)]
+
+
+def layout(lines):
+    """The last column is left out if it is empty."""
+    columns = 3 if any(line[2] for line in lines) else 2
+    lines = [['Workload', 'Pleiad', 'For comparison'], ['---', '--:', '--:'], *lines]
+    return '\n'.join('| ' + ' | '.join(line[:columns]) + ' |' for line in lines) if lines[2:] else ''
+
+
+def table(values):
+    return layout(list(lines_of(values)))
+
+
+def is_detail(key, value):
+    return key in DETAILS and re.search(DETAILS[key], f'{value[0]} {value[1]}')
+
+
+def main_table(rows):
+    lines = []
+    for key, workload, name in MAIN:
+        facts, values = rows.get(key, ({}, []))
+        for line in lines_of([v for v in values if v[0] == workload and not is_detail(key, v)]):
+            title = facts['title'][0]
+            anchor = re.sub(r'[^\w -]', '', title.lower()).replace(' ', '-')
+            alone = '' if 'with witnesses' in title or 'cosign' in workload else ', without witnesses'
+            lines.append([f'[{name}](#{anchor}){alone}', *line[1:]])
+    return layout(lines)
 
 
 def notes():
@@ -153,9 +203,13 @@ def machine(compiler):
 
 
 def section(key, facts, values, method, hardware):
-    target = f'Target: {facts["target"][0]}.' if 'target' in facts else ''
-    how = f'`bench/run {key}` on machine {hardware} runs ' + ', '.join(f'`{c}`' for c in facts['command']) + '.'
-    return '\n\n'.join(part for part in (f'## {facts["title"][0]}', table(values), method, target, how) if part)
+    above = [workload for row, workload, _ in MAIN if row == key]
+    shown = table([v for v in values if v[0] not in above and not is_detail(key, v)])
+    profiles = '\n'.join('* ' + line for line in facts.get('profile', []))
+    how = textwrap.fill(f'{method or ""} Row `{key}`, machine {hardware}.'.strip(), 120, break_on_hyphens=False,
+                        break_long_words=False)
+    return '\n\n'.join(filter(None, [f'## {facts["title"][0]}', shown, how, profiles and 'Processor time, by `perf`:',
+                                     profiles]))
 
 
 def write(measured, order, compiler):
@@ -167,9 +221,11 @@ def write(measured, order, compiler):
     save(rows)
     machines = list(dict.fromkeys(tuple(facts['machine']) for facts, _ in rows.values()))
     text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
-            methods['introduction']]
+            main_table(rows), methods['introduction']]
     text += [section(key, facts, values, methods.get(key), machines.index(tuple(facts['machine'])) + 1)
              for key, (facts, values) in rows.items()]
-    text += ['## Hardware', '\n'.join(f'{i}. ' + '; '.join(lines) for i, lines in enumerate(machines, 1))]
+    parts = [', '.join(lines).split(', ') for lines in machines]
+    text += ['## Machines', '\n'.join([f'1. {", ".join(parts[0])}'] + [
+        f'{i}. As 1, but ' + ', '.join(p for p in others if p not in parts[0]) for i, others in enumerate(parts[1:], 2)])]
     with open(MARKDOWN, 'w') as f:
         f.write('\n\n'.join(text) + '\n')

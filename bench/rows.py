@@ -10,6 +10,7 @@ import time
 
 import console
 import custody
+import growth
 import locksmith as quorum
 import registry
 import typed
@@ -650,6 +651,7 @@ def locksmith(b):
 # In the order of the page.
 ROWS = {
     **typed.ROWS,
+    **growth.ROWS,
     **custody.ROWS,
     **console.ROWS,
     'cold-start': p1,

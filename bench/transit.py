@@ -112,6 +112,12 @@ class Transit:
         with open(self.w.path('transit.token'), 'w') as f:
             f.write(token['auth']['client_token'])
 
+    def audit_bytes_of_use(self, uses: int = 100) -> float:
+        before = os.path.getsize(f'{self.dir}/audit.log')
+        for _ in range(uses):
+            self.call('transit/encrypt/wrap', {'plaintext': 'aGk='})
+        return (os.path.getsize(f'{self.dir}/audit.log') - before) / uses
+
     def close(self) -> None:
         self.w.stop(self.process, patience=2)
         shutil.rmtree(self.dir)

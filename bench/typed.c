@@ -5,13 +5,15 @@
  *     bench_typed floor   ADDRESS OP BATCH CONNECTIONS MS PID   bench_floor h2; BATCH is 1
  *     bench_typed transit ADDRESS OP BATCH CONNECTIONS MS PID   Vault's Transit engine
  *     bench_typed transit SOCKET  OP BATCH CONNECTIONS MS PID   the agent's; SOCKET starts with /
- *     bench_typed pkcs11  MODULE  OP BATCH CONNECTIONS MS PID   $PLEIAD_AGENT; p256 only, BATCH is
- * 1 bench_typed bare OP MS                                    the library alone, in this process
- *     bench_typed fill FOLDER KEYS [POLICY]                     creates keys, and prints nothing
+ *     bench_typed pkcs11  MODULE  OP BATCH CONNECTIONS MS PID   $PLEIAD_AGENT; p256, BATCH is 1
+ *     bench_typed bare OP MS                                    the library alone, in this process
+ *     bench_typed repeat FOLDER OP BATCH CONNECTIONS REQUESTS   at least so many, as for sdk
+ *     bench_typed fill FOLDER KEYS                              creates keys, and prints nothing
  *
  * OP is ed25519, p256, rsa2048, rsa3072, wrap, mac or create. PID is the server, whose processor
  * time is read around the MS milliseconds that are counted; PID+PID adds up several, and 0 is this
- * process. Any failed request ends the program with an error. */
+ * process. The file $BENCH_STARTED is created when they begin. Any failed request ends the program
+ * with an error. */
 #include "bench/typed.h"
 #include "bench/load.h"
 
@@ -116,6 +118,8 @@ static void measure(const struct typed_load *load, unsigned ms, const char *pids
         pause_ms(10);
     }
     pause_ms(WARM_MS);
+    if (getenv("BENCH_STARTED"))
+        MUST(pl_file_write(getenv("BENCH_STARTED"), PL_LIT(""), 0600, PL_FILE_REPLACE));
     const uint64_t cpu_before_ns = servers_cpu_ns(pids);
     const int64_t began_ns = pl_clock_mono_ns();
     counting = true;
@@ -146,6 +150,19 @@ static void measure_bare(enum typed_op op, unsigned ms)
            (double)(kit_cpu_ns(getpid()) - cpu_before_ns) / 1e9);
 }
 
+static void repeat(char **argv)
+{
+    static struct typed_load load;
+    load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
+                               kit_number(argv[5])};
+    kit_need(load.op < TYPED_OPS && load.connections <= TYPED_CONNECTIONS_MAX, "the arguments");
+    counting = true;
+    typed_start_sdk(&load);
+    for (const unsigned wanted = kit_number(argv[6]); requests < wanted;)
+        pause_ms(1);
+    printf("{\"operations\":%zu}\n", (size_t)requests * load.batch);
+}
+
 static bool run_load(char **argv)
 {
     static const struct {
@@ -174,10 +191,12 @@ int main(int argc, char **argv)
 {
     if (argc == 4 && strcmp(argv[1], "bare") == 0 && typed_op_of(argv[2]) < TYPED_CREATE) {
         measure_bare(typed_op_of(argv[2]), kit_number(argv[3]));
-    } else if ((argc == 4 || argc == 5) && strcmp(argv[1], "fill") == 0) {
-        typed_fill(argv[2], kit_number(argv[3]), argv[4]);
+    } else if (argc == 7 && strcmp(argv[1], "repeat") == 0) {
+        repeat(argv);
+    } else if (argc == 4 && strcmp(argv[1], "fill") == 0) {
+        typed_fill(argv[2], kit_number(argv[3]));
     } else if (argc != 8 || !run_load(argv)) {
-        fputs("usage: bench_typed sdk|threads|floor|transit|pkcs11|bare|fill ...: see "
+        fputs("usage: bench_typed sdk|threads|floor|transit|pkcs11|bare|repeat|fill ...: see "
               "bench/typed.c\n",
               stderr);
         return 2;

@@ -37,9 +37,8 @@ void typed_start_sdk(const struct typed_load *load);
 void typed_start_threads(const struct typed_load *load); /* blocking signatures on one pl_hsm */
 void typed_start_pkcs11(const struct typed_load *load);
 void typed_start_transit(const struct typed_load *load);
-/* Creates so many Ed25519 keys through the SDK: under one grant with this policy, as
- * FOLDER/client.pem, or if that is NULL as the owner, with the default policy. */
-void typed_fill(const char *folder, unsigned keys, const char *policy_file);
+/* Creates so many Ed25519 keys with the default policy, as the owner, in the first vault. */
+void typed_fill(const char *folder, unsigned keys);
 
 /* Counts a successful request that began at this time of pl_clock_mono_ns(). Any thread. */
 void typed_count(int64_t began_ns);

@@ -1,23 +1,19 @@
 """The rows of typed keys: a vault through the SDK, beside Vault's Transit engine and the floor program."""
-import glob
-import http.client
 import json
 import os
 import shutil
-import socket
 import subprocess
 import tempfile
-import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from typing import Any
 
+import profiles
 import transit
 from report import Row
-from world import WAIT_S, memory_kib
 
 SERVER_CPU, LOAD_CPU = 0, 1
-ROUNDS, ROUND_MS, CONNECTIONS, BATCH, BATCH_CONNECTIONS, GRANTS = 3, 1000, 64, 256, 4, 8
+ROUNDS, ROUND_MS, CONNECTIONS, BATCH, BATCH_CONNECTIONS = 3, 1000, 64, 256, 4
 MODULE_THREADS, IN_FLIGHT = 16, 256
 OPERATIONS = {'ed25519': ('Ed25519 sign', 'ed25519'), 'p256': ('P-256 sign', 'p256'),
               'wrap': ('AES-256-GCM wrap', 'aes256_gcm'), 'mac': ('HMAC-SHA-256', 'hmac_sha256')}
@@ -25,14 +21,14 @@ Contenders = dict[str, Callable[[], float]]
 
 
 class Servers:
-    """Four new vaults that witness each other, or one alone, with a key for each operation at the first;
+    """Four new vaults that witness each other, with a key for each operation at the first;
     the floor program; and Vault if it can run."""
 
-    def __init__(self, bench: Any, with_peer: bool, witnessed: bool) -> None:
+    def __init__(self, bench: Any, with_peer: bool) -> None:
         self.b, self.w = bench, bench.w
         self.ms = 200 if bench.quick else ROUND_MS
         self.home = tempfile.mkdtemp(prefix='typed.', dir=self.w.dir)
-        self.start_vaults(witnessed)
+        self.start_vaults()
         self.floor, self.floor_port = self.w.floor('bench_floor', 'h2', self.w.dir, '1', cpu=bench.cpu(SERVER_CPU))
         self.peer = None
         if with_peer and not bench.quick:
@@ -44,11 +40,11 @@ class Servers:
     def pleiad(self, *args: str) -> str:
         return str(self.w.run(['pleiad', *args, '--dir', self.home]))
 
-    def start_vaults(self, witnessed: bool) -> None:
+    def start_vaults(self) -> None:
         self.w.authority()
         shutil.copytree(self.w.path('authority'), f'{self.home}/authority')
         self.w.homes.add(self.home)
-        self.up(*(['--witnesses'] if witnessed else ['--vaults', '1']))
+        self.up('--witnesses')
         for name, (_, key_type) in OPERATIONS.items():
             self.create(key_type, name)
 
@@ -92,11 +88,19 @@ class Servers:
             found['floor'] = load('floor', f'127.0.0.1:{self.floor_port}', self.floor.pid)
         return found
 
+    def profile(self, row: Row, workload: str, load: tuple[object, ...], agent_pid: str = '') -> None:
+        """Samples the servers during one more round. `load` is the arguments of bench_typed before MS."""
+        roles = {pid: 'the other vaults' for pid in self.pids.split('+')}
+        roles.update({str(self.pid): 'the first vault', **({agent_pid: 'the agent'} if agent_pid else {})})
+        if not self.b.quick:
+            profiles.take(self.w, row, workload, roles,
+                          lambda ms, started: self.client(*load, ms, self.pid, env=('BENCH_STARTED=' + started,)))
+
 
 @contextmanager
-def servers(bench: Any, with_peer: bool = True, witnessed: bool = True) -> Iterator[Servers]:
+def servers(bench: Any, with_peer: bool = True) -> Iterator[Servers]:
     rounds, bench.rounds = bench.rounds, min(bench.rounds, ROUNDS)
-    s = Servers(bench, with_peer, witnessed)
+    s = Servers(bench, with_peer)
     try:
         yield s
     finally:
@@ -115,10 +119,6 @@ def agent(s: Servers) -> Iterator[dict[str, str]]:
         s.w.stop(process)
 
 
-def resident_mib(pid: int) -> float:
-    return float(memory_kib(pid)) / 1024  # type: ignore[no-untyped-call]
-
-
 def median_latency(got: Any) -> float:
     return float(got['p50_us'])
 
@@ -135,16 +135,19 @@ def operations(bench: Any) -> Row:
     with servers(bench) as s:
         for op, (workload, _) in OPERATIONS.items():
             bench.turns(row, workload, '1/cpu-s', s.contenders(per_cpu_second, op, 1, CONNECTIONS))
+            s.profile(row, workload, ('sdk', s.home, op, 1, CONNECTIONS))
     return row
 
 
 def batches(bench: Any) -> Row:
     row = Row('typed-batches', 'Sign, wrap and MAC in batches of 256, with witnesses',
               [f'bench_typed sdk|transit TARGET OP {BATCH} {BATCH_CONNECTIONS} MS PID', 'bench_typed bare OP MS'],
-              "15 times Vault's rate, and for signing 0.7 of the library's")
+              "for wrap and MAC, 15 times Vault's rate")
     with servers(bench) as s:
         for op, (workload, _) in OPERATIONS.items():
             bench.turns(row, workload, '1/cpu-s', s.contenders(per_cpu_second, op, BATCH, BATCH_CONNECTIONS))
+            if op in ('wrap', 'mac'):
+                s.profile(row, workload, ('sdk', s.home, op, BATCH, BATCH_CONNECTIONS))
     return row
 
 
@@ -156,6 +159,7 @@ def rsa(bench: Any) -> Row:
         def speed(key_type: str) -> Callable[[], float]:
             command = ['openssl', 'speed', '-mr', '-seconds', '1', key_type]
             return lambda: float(s.w.run(command, cpu=bench.cpu(SERVER_CPU)).split('+F2:')[1].split(':')[2])
+        s.ms = ROUND_MS  # a shorter round could end before any response
         for key_type in 'rsa2048', 'rsa3072':
             s.create(key_type, key_type)
             contenders = s.contenders(per_cpu_second, key_type, 1, CONNECTIONS)
@@ -176,6 +180,20 @@ def creation(bench: Any) -> Row:
               [f'bench_typed sdk|transit TARGET create 1 {CONNECTIONS} MS PID'], "8 times Vault's rate")
     with servers(bench) as s:
         bench.turns(row, 'Ed25519 keys', '1/cpu-s', s.contenders(per_cpu_second, 'create', 1, CONNECTIONS))
+        s.profile(row, 'Ed25519 keys', ('sdk', s.home, 'create', 1, CONNECTIONS))
+    return row
+
+
+def replicas(bench: Any) -> Row:
+    row = Row('typed-replicas', 'Signatures with one and three replicas, with witnesses',
+              [f'bench_typed threads FOLDER ed25519 1 {CONNECTIONS} MS PID'], 'nearly 3 times as many with three')
+    with servers(bench, with_peer=False) as s:
+        def load() -> float:
+            return per_cpu_second(json.loads(s.client('threads', s.home, 'ed25519', 1, CONNECTIONS, 2 * s.ms, s.pid)))
+        bench.turns(row, 'one replica, by the time of the first vault', '1/cpu-s', {'pleiad': load})
+        os.remove(f'{s.home}/keys/ed25519.key')
+        s.pleiad('key', 'create', '--type', 'ed25519', '--name', 'ed25519', '--vault', s.first, '--replicas', '3')
+        bench.turns(row, 'three replicas, by the time of the first vault', '1/cpu-s', {'pleiad': load})
     return row
 
 
@@ -209,54 +227,7 @@ def agent_busy(bench: Any) -> Row:
             row.put('encryptions', name, '1/s', [r['operations'] / r['seconds'] for r in runs])
             row.put('median latency', name, 'us', [r['p50_us'] for r in runs])
             row.put('99th percentile', name, 'us', [r['p99_us'] for r in runs])
-    return row
-
-
-def encrypt(s: Servers, requests: int, batch: int) -> None:
-    """One request after another, so that each has a frame of its own."""
-    body = json.dumps({'batch_input': [{'plaintext': 'aGk='}] * batch})
-    with agent(s) as variables, closing(http.client.HTTPConnection('localhost')) as connection:
-        connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.connect(variables['VAULT_ADDR'].removeprefix('unix://'))
-        for _ in range(requests):
-            connection.request('POST', '/v1/transit/encrypt/wrap', body)
-            response = connection.getresponse()
-            text = response.read()
-            if response.status != 200:
-                raise RuntimeError(f'encrypt: {text!r}')
-
-
-def restart(s: Servers) -> float:
-    """The MiB that the first vault reads to start."""
-    s.pleiad('dev', 'down')
-    s.up()
-    with open(f'/proc/{s.pid}/io') as f:
-        return int(f.read().split()[1]) / (1 << 20)
-
-
-def packed_bytes(s: Servers) -> int:
-    """Of the first vault's packs and tree, once only its open segment is not packed."""
-    folder, deadline = f'{s.home}/vault-1', time.monotonic() + WAIT_S
-    while len(glob.glob(f'{folder}/log.' + '?' * 16)) > 1:
-        if time.monotonic() > deadline:
-            raise RuntimeError('the vault did not pack its log')
-        time.sleep(0.1)
-    return sum(os.stat(f).st_blocks * 512 for f in glob.glob(f'{folder}/log.*-*') + glob.glob(f'{folder}/tree.*'))
-
-
-def log_growth(bench: Any) -> Row:
-    row = Row('log-growth', 'The size of the log, and what a start reads, with witnesses',
-              ['pleiad agent', 'pleiad dev up'],
-              '300 bytes for a use, and 1.3 times the bytes for a start after ten times as many uses')
-    uses, batches = (300, 1) if bench.quick else (20000, 100)
-    with servers(bench, with_peer=False) as s:
-        encrypt(s, uses, 1)
-        restart(s)
-        row.put('a use, with its hash in the tree', 'pleiad', 'bytes', [packed_bytes(s) / uses])
-        for more in batches, 9 * batches:
-            encrypt(s, more, 1000)
-            uses += 1000 * more
-            row.put(f'a start after {uses:,} uses', 'pleiad', 'MiB', [restart(s)])
+        s.profile(row, 'encryptions', ('transit', path, 'wrap', 1, IN_FLIGHT), str(variables['PLEIAD_AGENT_PID']))
     return row
 
 
@@ -275,38 +246,6 @@ def agent_pkcs11(bench: Any) -> Row:
     return row
 
 
-def fill_under_grants(s: Servers, keys: int) -> None:
-    """Each grant goes to a new client key."""
-    policy, client_key = f'{s.home}/policy.json', f'{s.home}/client.pem'
-    with open(policy, 'w') as f:
-        json.dump(json.loads(s.pleiad('key', 'attest', '--key', 'ed25519'))['policy'], f)
-    for _ in range(GRANTS):
-        s.w.run(['bench_load', 'key', client_key])
-        s.client('fill', s.home, keys // GRANTS, policy, pinned=False)
-        os.remove(client_key)
-
-
-def memory(bench: Any) -> Row:
-    row = Row('typed-memory', 'Memory of a vault with typed keys', ['bench_typed fill FOLDER KEYS'], '15 MiB idle')
-    keys = bench.keys // 10
-    with servers(bench, witnessed=False) as s:
-        row.put('idle', 'pleiad', 'MiB', [resident_mib(s.pid)])
-        if s.peer:
-            row.put('idle', s.peer.name, 'MiB', [resident_mib(s.peer.pid)])
-        s.client('fill', s.home, keys, pinned=False)
-        row.put(f'{keys:,} keys with a policy each', 'pleiad', 'MiB', [resident_mib(s.pid)])
-    return row
-
-
-def many_keys(bench: Any) -> Row:
-    row = Row('many-keys', 'Memory with 100,000 typed keys', ['bench_typed fill FOLDER KEYS POLICY'], '100 MiB')
-    with servers(bench, with_peer=False, witnessed=False) as s:
-        fill_under_grants(s, bench.keys)
-        row.put(f'{bench.keys:,} keys under {GRANTS} grants', 'pleiad', 'MiB', [resident_mib(s.pid)])
-    return row
-
-
-ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-latency': latency,
-        'typed-rsa': rsa, 'typed-creation': creation, 'typed-memory': memory, 'many-keys': many_keys,
-        'agent-transit': agent_transit, 'agent-busy': agent_busy, 'agent-pkcs11': agent_pkcs11,
-        'log-growth': log_growth}
+ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-creation': creation,
+        'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa,
+        'agent-busy': agent_busy, 'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

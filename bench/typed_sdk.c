@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FILLERS = 32, FILE_MAX = 1 << 20 };
+enum { FILLERS = 64 };
 
 struct client {
     const struct typed_load *load;
@@ -25,7 +25,7 @@ struct client {
 
 static struct client clients[TYPED_CONNECTIONS_MAX];
 static struct pl_hsm_call calls[PL_HSM_BATCH_MAX];
-static struct pl_bytes grant;
+static char first_vault[2 * PL_ID_BYTES + 1];
 static atomic_uint keys_begun, keys_wanted, threads_done;
 
 /* Gives each connection a loopback address of its own, as clients on separate hosts would have, so
@@ -95,9 +95,10 @@ static void *create_keys(void *arg)
         char name[64];
         snprintf(name, sizeof(name), "key-%d-%u", (int)getpid(), i);
         c->began_ns = pl_clock_mono_ns();
-        const pl_err e = pl_hsm_key_create(
-            &key, c->hsm,
-            &PL_HSM_KEY_SPEC(.name = name, .type = "ed25519", .descriptor = name, .grant = grant));
+        const pl_err e =
+            pl_hsm_key_create(&key, c->hsm,
+                              &PL_HSM_KEY_SPEC(.name = name, .type = "ed25519", .descriptor = name,
+                                               .vault = first_vault));
         require(e, pl_hsm_detail());
         pl_hsm_key_close(key);
         unlink(name);
@@ -109,6 +110,10 @@ static void *create_keys(void *arg)
 
 static void open_clients(const struct pl_hsm_config *config, unsigned n)
 {
+    static struct pl_place vaults[PL_VAULTS_MAX];
+    size_t listed;
+    require(pl_hsm_folder_vaults(vaults, &listed, config->folder), pl_hsm_detail());
+    pl_hex(first_vault, PL_ARR(vaults[0].vault_id));
     for (unsigned i = 0; i < n; i++) {
         const pl_err e = pl_hsm_open(&clients[i].hsm, config);
         require(e, pl_hsm_detail());
@@ -160,47 +165,10 @@ void typed_start_threads(const struct typed_load *load)
         typed_thread(sign_forever, &clients[i]);
 }
 
-/* Issues the owner's grant for the client key, at the folder's first vault. */
-static void make_grant(const struct pl_app_config *client, const char *policy_file, unsigned keys)
+void typed_fill(const char *folder, unsigned keys)
 {
-    struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
-    struct pl_wr instance_hex PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
-    uint8_t instance[PL_ID_BYTES];
-    struct pl_place vault;
-    struct pl_app *app;
-    char *text;
-    size_t vaults;
-    MUST(pl_file_read(&policy, policy_file, FILE_MAX));
-    MUST(pl_file_read(&instance_hex, "folder/instance", FILE_MAX));
-    MUST(pl_unhex(instance, sizeof(instance),
-                  pl_span_sub(pl_wr_span(&instance_hex), 0, 2 * sizeof(instance))));
-    MUST(pl_places_file(&vault, 1, &vaults, "folder/vaults"));
-    MUST(pl_app_open(&app, client));
-    const struct pl_grant_spec spec = {.name = "bench",
-                                       .owner_name = "me",
-                                       .policy = policy.p,
-                                       .policy_bytes = policy.n,
-                                       .instance_id = instance,
-                                       .requester = pl_app_key_sha256(app),
-                                       .count = keys,
-                                       .vault_id = (const uint8_t(*)[PL_ID_BYTES])vault.vault_id,
-                                       .vaults = 1,
-                                       .owner_key = "folder/owner.pem"};
-    MUST(pl_hsm_grant_make(&text, app, &spec, "ed25519"));
-    pl_app_close(app);
-    grant = (struct pl_bytes){text, strlen(text)};
-}
-
-void typed_fill(const char *folder, unsigned keys, const char *policy_file)
-{
-    const struct pl_app_config client = {.no_tee = true, .client_key = "folder/client.pem"};
-    kit_need(symlink(folder, "folder") == 0, "a link to the folder");
-    if (policy_file)
-        make_grant(&client, policy_file, keys);
     keys_wanted = keys;
-    open_clients(&PL_HSM_CONFIG(.folder = folder, .as_owner = !policy_file,
-                                .app = policy_file ? &client : NULL, .connections = 1),
-                 FILLERS);
+    open_clients(&PL_HSM_CONFIG(.folder = folder, .as_owner = true, .connections = 1), FILLERS);
     for (unsigned i = 0; i < FILLERS; i++)
         typed_thread(create_keys, &clients[i]);
     while (threads_done < FILLERS)
