@@ -99,4 +99,21 @@ ok "this one is" run 0 pleiad wrap --key kek --context a --approval wrap-approve
 edit kek.json bad.json "p['operations'][0]['allow'] = ['warp']"
 ok "a mistake in a policy is located" refused 'bad.json:1:[0-9]*: .*/operations/0/allow/0' \
     pleiad key create --type p256 --name bad --policy bad.json
+
+# ---- Keys with the default policy share it at a vault
+first=$(head -c 8 home/vaults) second=$(tail -n 1 home/vaults | head -c 8)
+digest() { python3 -c "import json; print(json.load(open('home/keys/$1.key'))['vaults'][0]['policy_sha256'])"; }
+policy_of() { pleiad policy show --key "$1" --json | python3 -c "import json, sys; print(json.dumps(json.load(sys.stdin)[0]['policy']))"; }
+salt() { policy_of "$1" | grep -o '"salt": "[^"]*"'; }
+for name in one two; do pleiad key create --type hmac_sha256 --name $name --vault "$first" > /dev/null; done
+pleiad key create --type hmac_sha256 --name elsewhere --vault "$second" > /dev/null
+policy_of one > default.json
+pleiad key create --type hmac_sha256 --name own --vault "$first" --policy default.json > /dev/null
+ok "two default keys have one policy" test "$(digest one)" = "$(digest two)"
+ok "another vault sees another salt" test "$(salt one)" != "$(salt elsewhere)"
+ok "a policy from a file gets a salt of its own" test "$(salt one)" != "$(salt own)"
+edit default.json narrow.json "p['operations'][0]['allow'] = ['mac_verify']"
+ok "one key's policy is narrowed" run 0 pleiad policy set --key one --yes narrow.json
+ok "which stops that key" refused DENIED pleiad mac --key one app.tar.gz
+ok "and not the other" run 0 pleiad mac --key two app.tar.gz
 finish
