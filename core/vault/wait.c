@@ -40,12 +40,9 @@ bool pl_wait_timed(const struct pl_turn *t)
     return lasts && pl_turn_timed(t);
 }
 
-/* A new key or copy gives nobody a right that the current roster does not. */
 bool pl_wait_roster(const struct pl_turn *t)
 {
-    const struct pl_op_row *op = pl_op_row(t->call.op);
-    return t->roster && t->principal && op->changes && !op->narrows &&
-           op->ruled != PL_RULED_BIRTH && t->call.op != PL_OP_REPLICATE &&
+    return t->roster && (t->principal || t->team_consents) && pl_op_row(t->call.op)->changes &&
            pl_policy_names_team(t->policy->policy);
 }
 
@@ -83,10 +80,18 @@ static void add(struct pl_looks *l, uint64_t size)
     l->size[l->n++ % PL_UNWITNESSED_MAX] = size > last ? size : last;
 }
 
+void pl_wait_suspend(struct pl_looks *looks, const struct pl_turn *t, const struct pl_known *k)
+{
+    if (pl_op_row(t->call.op)->narrows && looks->suspended_until <= k->shown)
+        looks->suspended_until = k->shown + 1;
+}
+
 pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const struct pl_turn *t,
                     const struct pl_known *k)
 {
-    const uint32_t most = t->witnessed || k->alone_ms > PL_UNWITNESSED_MS ? 0 : pl_turn_ahead(t);
+    const bool suspended = looks->suspended_until > k->cosigned && pl_op_is_use(t->call.op);
+    const bool waits = t->witnessed || suspended || k->alone_ms > PL_UNWITNESSED_MS;
+    const uint32_t most = waits ? 0 : pl_turn_ahead(t);
     const size_t acts = t->permit.items ? t->permit.items : 1;
     const uint64_t oldest = looks->n + PL_UNWITNESSED_MAX - most + acts - 1;
     if (!pl_wait_ahead(w, k))

@@ -56,7 +56,8 @@ PL_CHECKED pl_err pl_wait_begin(struct pl_wait *out, enum pl_op op, bool away);
 /* Where the latest that it can be is only assumed: must it be proved first? */
 bool pl_wait_timed(const struct pl_turn *t);
 /* Would it make a lasting change by a roster's authority? Then witnesses must first confirm that
- * the roster is current, or a former member's host could keep the new one away meanwhile. */
+ * the roster is current, or a former member's host could keep the new one away meanwhile. This
+ * includes changes that only take away; see pl_wait_suspend. */
 bool pl_wait_roster(const struct pl_turn *t);
 /* After commit: the value for struct pl_wait. */
 uint64_t pl_turn_roster(const struct pl_turn *t);
@@ -71,7 +72,12 @@ bool pl_wait_proved(const struct pl_wait *w, const struct pl_known *k, struct pl
  * before it. */
 struct pl_looks {
     uint64_t size[PL_UNWITNESSED_MAX], n;
+    uint64_t suspended_until; /* no use runs ahead of witnesses until this size is cosigned */
 };
+/* For a request that waits because of pl_wait_roster. If it takes away, as a freeze does, no key is
+ * used ahead of witnesses until their next round. That stops a key at once while they are away,
+ * and leaves nothing behind if the caller turns out to have left the team. */
+void pl_wait_suspend(struct pl_looks *looks, const struct pl_turn *t, const struct pl_known *k);
 /* Is what it shows ahead of witnesses? Only then pl_wait_show has anything to do. */
 bool pl_wait_ahead(const struct pl_wait *w, const struct pl_known *k);
 /* What is shown may be ahead, but not by much, nor for longer than PL_UNWITNESSED_MS: a host that

@@ -123,10 +123,13 @@ static void release_parked(struct worker *w, uint64_t now_ms)
 /* ---- requests that hang on how late it is: vault/wait.h ---- */
 
 /* Until a head that nobody has seen yet is cosigned. */
-static void hold(struct worker *w, struct pl_conn *c, uint32_t stream)
+static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narrows)
 {
-    const struct pl_told told = {.code = vaultd_witnessed(w->vd) ? PL_E_TIME_UNKNOWN
-                                                                 : PL_E_WITNESSES_AWAY};
+    const struct pl_told told = {
+        .code = vaultd_witnessed(w->vd) ? PL_E_TIME_UNKNOWN : PL_E_WITNESSES_AWAY,
+        .detail = narrows ? "a team's key is not changed until witnesses confirm the roster; this "
+                            "vault uses no key until they return, so repeat the command then"
+                          : NULL};
     const struct pl_known k = vaultd_known(w->vd);
     struct parked p = {.held = true,
                        .status = pl_code_http(told.code),
@@ -173,7 +176,7 @@ static bool assumed(const struct worker *w) { return !w->proved && vaultd_witnes
 static bool needs_round(const struct worker *w)
 {
     return !w->proved && w->vd->witnesses.running &&
-           (pl_wait_roster(w->turn) || (assumed(w) && pl_wait_timed(w->turn)));
+           (team_awaits_round(w->vd, w->turn) || (assumed(w) && pl_wait_timed(w->turn)));
 }
 
 /* ---- turns ---- */
@@ -244,7 +247,7 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     if (pl_err_code(*e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream);
+        hold(w, c, stream, pl_op_row(call->op)->narrows);
         return true;
     }
     if (pl_err_code(*e) == PL_E_KEY_GENERATING) {
@@ -541,7 +544,7 @@ static void records(struct pl_conn *c, uint32_t stream, const struct pl_request 
     }
     pl_wr_free(&p.body);
     if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream);
+        hold(w, c, stream, false);
         return;
     }
     pl_conn_budget(c, work_of(r->body.n));

@@ -196,3 +196,15 @@ pl_err team_catch_up(struct vaultd *vd, struct pl_crypto *c, struct pl_span answ
     PL_REQUIRE(out_theirs->n > 0, ROSTER_FORK);
     return pl_wr_end(out_theirs);
 }
+
+/* A locked log can have no round, and keeps no change beyond the restart that it needs. */
+bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t)
+{
+    if (!pl_wait_roster(t) || pl_store_state(vd->store) == PL_STORE_LOCKED)
+        return false;
+    const struct pl_known k = vaultd_known(vd);
+    pthread_mutex_lock(&vd->mutex);
+    pl_wait_suspend(&vd->witnesses.looks, t, &k);
+    pthread_mutex_unlock(&vd->mutex);
+    return true;
+}

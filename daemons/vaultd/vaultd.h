@@ -429,6 +429,9 @@ struct team_claim {
 };
 PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *claim,
                              const struct pl_head *head);
+/* Whether witnesses must confirm the roster before this prepared request is decided. If so, it
+ * calls pl_wait_suspend(). */
+bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t);
 /* As a witness: whether the requester claims another roster. *p is then the answer. */
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p);

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """Cy leaves with her whole folder, and the host of one vault is on her side. It keeps the new roster from that vault,
 which it can do only by cutting the vault off from its witnesses."""
+import json
 import os
 import shutil
 import signal
 
-from desks import (at, change, does, end, found, holders, ok, paused, play, pleiad, policy_file, policy_of, refused,
-                   said, send, serial_at, stop, until, vaults, write)
+from desks import (at, change, does, end, found, holders, http, ok, paused, play, pleiad, policy_file, policy_of,
+                   read, refused, said, send, serial_at, stop, until, vaults, write)
 
 UNWITNESSED = 5
 QUICK = ('--deadline', '400')
@@ -15,7 +16,7 @@ QUICK = ('--deadline', '400')
 def set_up():
     found('--witnesses')
     write('message', 'text')
-    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model')
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'model', '--replicas', '4')
     policy = policy_of('model')
     policy['lifecycle'] = {'replicas': 4, 'unwitnessed_max': UNWITNESSED}
     policy['principals']['clients']['ann']['member'] = 'cy'
@@ -24,13 +25,24 @@ def set_up():
     does('cy', 'key', 'split', '--name', 'secret', '-k', '2', '-n', '4', input='the secret')
     ok('Cy uses her keys', signs() and does('cy', 'key', 'recover', '--key', 'secret') == 'the secret')
     shutil.copytree('cy/keys', 'kept')
+    shutil.copy('.pleiad/keys/model.key', 'kept')
     narrower = policy_of('model')
     del narrower['operations'][0]
     os.rename(policy_file(narrower), 'narrower.json')
 
 
-def signs():
-    return at('cy', 'sign', '--key', 'cy/keys/hers.key', '--json', *QUICK, 'message').returncode == 0
+def signs(member='cy', key='cy/keys/hers.key'):
+    return at(member, 'sign', '--key', key, '--json', *QUICK, 'message').returncode == 0
+
+
+def handle_at(vault, name):
+    return next(v['handle'] for v in json.loads(read(f'kept/{name}.key'))['vaults']
+                if v['vault_id'] == vault['vault_id'])
+
+
+def keys_at(vault):
+    listed = http(vault['endpoint'], '/v1/keys', member='ann')['keys']
+    return [(key['handle'], key['state'], key['policy_version']) for key in listed]
 
 
 def attempts(when):
@@ -44,27 +56,41 @@ def attempts(when):
         ('change a policy', 'policy', 'set', '--yes', '--key', '.pleiad/keys/model.key', 'narrower.json'),
         ('create a key', 'key', 'create', '--type', 'ed25519', '--name', 'late', '--replicas', '1'),
         ('delete a key', 'key', 'delete', *hers),
+        ('freeze a key', 'key', 'freeze', '--key', 'cy/keys/exportable.key'),
     ]:
         done = at('cy', *command, *QUICK)
         ok(f'{when}, she cannot {name}', done.returncode not in (0, 2) and 'the secret' not in done.stdout, said(done))
 
 
 def while_cut_off(ally, others):
+    creation = {'type': 'ed25519', 'policy': policy_of('hers')}
+    ok('she can create a key at her vault', 'statement' in http(ally['endpoint'], '/v1/keys', creation, 'POST', 'cy'))
+    before = keys_at(ally)
     with paused([ally['vault_id']]):
         change('remove', 'cy')
         for vault in others:
             stop(vault)
     ok('her vault does not know that she has left', serial_at(ally) == 3)
+    answer = http(ally['endpoint'], '/v1/keys', creation, 'POST', 'cy')
+    ok('it creates no key, even before it has missed its witnesses', answer.get('code') == 'witnesses-away', answer)
     uses = sum(signs() for _ in range(UNWITNESSED + 3))
     ok(f'it signs for her at most {UNWITNESSED} times', 0 < uses <= UNWITNESSED, uses)
+    ok('it still signs with a key that allows more', signs('ann', 'model'))
+    answer = http(ally['endpoint'], f'/v1/keys/{handle_at(ally, "hers")}/freeze', {'statements': []}, 'POST', 'cy')
+    ok('it freezes no key, and says when to try again', 'repeat the command' in answer.get('detail', ''), answer)
+    ok('but the attempt suspends its keys, since she might be an administrator', not signs('ann', 'model'))
     attempts('while it is cut off')
     pleiad('dev', 'up')
+    return before
 
 
-def reconnected(ally):
+def reconnected(ally, before):
     ok('the witnesses give it the roster', until(lambda: serial_at(ally) == 4))
-    ok('it signs no more', not signs())
+    signing = f'/v1/keys/{handle_at(ally, "model")}/sign', {'data': ''}, 'POST', 'ann'
+    ok('it signs for others again', until(lambda: 'data' in http(ally['endpoint'], *signing)))
+    ok('but no more for her', not signs())
     attempts('afterwards')
+    ok('it has the same keys as before, in the same states', keys_at(ally) == before, before, keys_at(ally))
     for name, *command in [('a policy', 'policy', 'show'), ('a log', 'audit', 'read')]:
         done = at('cy', *command, '--key', 'cy/keys/hers.key', *QUICK)
         ok(f'she cannot read {name}', done.returncode not in (0, 2), said(done))
@@ -109,8 +135,7 @@ def test():
     directory = f'.pleiad/vault-{ally["number"]}'
     with paused([ally['vault_id']]):
         shutil.copytree(directory, 'before')
-    while_cut_off(ally, set(everyone) - {ally['vault_id']})
-    reconnected(ally)
+    reconnected(ally, while_cut_off(ally, set(everyone) - {ally['vault_id']}))
     one_administrator()
     rolled_back(ally, directory)
 
