@@ -76,6 +76,20 @@ static void report_left(struct job *j, struct pl_custody *c)
     }
 }
 
+/* Only the split itself can go on, since nobody else has its secret. */
+static pl_err report_split(struct job *j, const char *path)
+{
+    char journal[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_join(journal, path, ".journal"));
+    PL_REQUIRE(pl_file_there(journal), NAME_UNKNOWN);
+    if (!j->repair->order.changes_only)
+        report(j, PL_REPAIR_LEFT, "", NULL,
+               "its split has not finished, and vaults may hold shares of it; unless the split is "
+               "still running, repeat `pleiad key split`",
+               PL_FAIL(KEYS_SOME));
+    return PL_OK;
+}
+
 static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
 {
     struct pl_hsm *hsm = j->repair->run.hsm;
@@ -89,7 +103,8 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
     PL_REQUIRE(hsm->folder && pl_hsm_folder_new_key(path, hsm->folder, name) == PL_OK,
                NAME_UNKNOWN);
     PL_TRY(pl_hsm_join(pending, path, ".pending"));
-    PL_REQUIRE(pl_file_there(pending), NAME_UNKNOWN);
+    if (!pl_file_there(pending))
+        return report_split(j, path);
     if (!pl_hsm_manages(hsm)) /* a refusal would be taken for a creation that has lapsed */
         return pl_hsm_explain(PL_FAIL(DENIED), "only the owner finishes an interrupted creation");
     const pl_err e = j->repair->order.dry_run ? PL_OK : pl_hsm_resume_creation(hsm, path, name);

@@ -232,7 +232,8 @@ static pl_err open_spool(struct batch *b)
 static void spool_name(struct batch *b, int dir, char *file)
 {
     char *dot = strrchr(file, '.');
-    if (dot && b->each->with_pending && strcmp(dot, ".pending") == 0) {
+    if (dot && b->each->with_pending &&
+        (strcmp(dot, ".pending") == 0 || strcmp(dot, ".journal") == 0)) {
         *dot = '\0';
         dot = faccessat(dir, file, F_OK, 0) == 0 ? NULL : strrchr(file, '.');
     }

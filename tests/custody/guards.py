@@ -39,6 +39,19 @@ def interrupted_reshare(name):
             return shutil.copy(path(name, '.next'), name + '.next')
 
 
+def interrupted_split():
+    splitting = ('key', 'split', '--name', 'half', '-k', '2', '-n', '3')
+    for at in range(1, 100):
+        run(PLEIAD, *splitting, input='secret', env={'LD_PRELOAD': os.environ['KILL_LIBS'], 'KILL_AT': str(at)})
+        if os.path.exists(path('half', '.journal')):
+            break
+    for done in repair('half'), run(PLEIAD, 'repair', '--all'):
+        ok('a repair reports a split that was killed', done.returncode == 3 and 'half' in said(done)
+           and 'repeat `pleiad key split`' in said(done), said(done))
+    pleiad(*splitting, input='secret')
+    ok('until it is repeated', run(PLEIAD, 'repair', '--all').returncode == 0)
+
+
 def reshares():
     unused = interrupted_reshare('split')
     with open(path('split')) as locked:
@@ -183,6 +196,7 @@ def another_caller():
 
 def test():
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,sgx,sgx,sgx,snp')
+    interrupted_split()
     refused_vault()
     moved_key()
     for case in reshares, changes_without_a_witness, former_copies, another_caller, lagging_policy, outdated_descriptor:
