@@ -76,25 +76,32 @@ def quiet(members, client):
     ok("to have cosigned asks for no cosignature", False, before, kept(c, b))
 
 
-def strangers_ask(members):
+def strangers_ask(members, client):
     """Whoever asks proves nothing about himself: the log's signature counts, and what is public already changes nothing."""
     a, b = members[:2]
     ok("also a witness whom the quorum did not need cosigns", until(lambda: kept(b, a).startswith("pleiad/vault/")), kept(b, a))
-    head = curl(f"https://{a.at}/log/checkpoint")
-    size, signed = head.split("\n")[1], head.split("\n\n")[1].split("\n")[0]
-    ask = lambda note, old=size: curl(f"https://{b.at}/witness/add-checkpoint", "--data-binary", f"old {old}\n\n{note}",
-                                      "--write-out", "%{http_code}")
-    good = head.split("\n\n")[0] + "\n\n" + signed + "\n"
-    page = kept(b, a)
-    if page.split("\n")[1] != size:  # a newer one was made for somebody since: then this one is an older head
-        ok("an older head is refused", ask(good).endswith("409"), ask(good))
-    else:
-        ok("a head that it knows is answered as before", all(ask(good) == page.split("\n")[-2] + "\n200" for _ in range(9)), page)
+    size_of = lambda page: page.split("\n")[1]
+    as_sent = lambda page: page.split("\n\n")[0] + "\n\n" + page.split("\n\n")[1].split("\n")[0] + "\n"
+    ask = lambda note, old: curl(f"https://{b.at}/witness/add-checkpoint", "--data-binary", f"old {old}\n\n{note}",
+                                 "--write-out", "%{http_code}")
+    older = kept(b, a)
+    ok("and keeps up with the log", until(lambda: make_keys(a, client) and kept(b, a) != older), older)
+    a.now.p.send_signal(signal.SIGSTOP)  # a running vault may send a newer head at any time
+    for _ in range(2):  # one may be on its way
+        page = kept(b, a)
+        good, size = as_sent(page), size_of(page)
+        answers = [ask(good, size) for _ in range(9)]
+        if kept(b, a) == page:
+            break
+    ok("a head that it knows is answered as before", answers == [page.split("\n")[-2] + "\n200"] * 9, page, *answers)
+    answer = ask(as_sent(older), size_of(older))
+    ok("an older head is refused", answer.endswith("409"), answer)
     forged = good.replace(f"\n{size}\n", "\n999999\n")
     ok("a head that the log did not sign is refused", ask(forged, 0).endswith("403"), ask(forged, 0))
-    ok("so is a log that is not in the configuration", ask(good.replace("pleiad/vault/", "pleiad/vaults/")).endswith("404"))
-    ok("and its own", ask(curl(f"https://{b.at}/log/checkpoint")).endswith("404"))
-    ok("what they sent has changed nothing", kept(b, a) == page or int(kept(b, a).split("\n")[1]) > int(page.split("\n")[1]))
+    ok("so is a log that is not in the configuration", ask(good.replace("pleiad/vault/", "pleiad/vaults/"), size).endswith("404"))
+    ok("and its own", ask(curl(f"https://{b.at}/log/checkpoint"), size).endswith("404"))
+    ok("what they sent has changed nothing", kept(b, a) == page)
+    a.now.p.send_signal(signal.SIGCONT)
 
 
 def some_away(members, client):
@@ -203,7 +210,7 @@ def test(members):
     birth(members)
     stranger(members)
     together(members, "the first time")
-    strangers_ask(members)
+    strangers_ask(members, client)
     quiet(members, client)
     some_away(members, client)
     older_copy(members, client)
