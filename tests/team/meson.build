@@ -1,5 +1,10 @@
 # A team's rosters and keys, with the real programs.
-foreach name, suites : {'access': ['plain'], 'agent': ['long'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain']}
+foreach name, suites : {'access': ['plain'], 'rosters': [], 'keys': ['plain'], 'leaver': ['plain']}
   test('team_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
 endforeach
+test('team_parcels', find_program('parcels.py'), env: custody_env + {'VAULTD': vaultd_clock.full_path(),
+  'SIMD': simd.full_path(), 'REGISTRYD': registryd.full_path()},
+  suite: ['e2e', 'plain'], depends: typed_programs + [vaultd_clock], protocol: 'tap', timeout: 120)
+test('team_events', find_program('events.py'), args: ['1000'], env: custody_env, suite: ['e2e', 'plain', 'long'],
+  depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)
