@@ -7,6 +7,7 @@
 #include "platform/input/input.h"
 
 #include <stdio.h>
+#include <stdio.h>
 #include <string.h>
 
 /* ---- update_policy ---- */
@@ -131,7 +132,15 @@ static pl_err next_update(struct pl_policy **out, struct pl_crypto *c, struct pl
     struct pl_api_in in = {.body = document, .scratch = &scratch};
     struct pl_api_policy_update m;
     PL_TRY(pl_api_read_policy_update(&m, &in));
-    PL_TRY(localise(&text, &m, was));
+    const pl_err e = localise(&text, &m, was);
+    if (why && pl_err_code(e) == PL_E_POLICY_NAME) {
+        snprintf(why->pointer, sizeof(why->pointer), "/principals/owner");
+        snprintf(why->text, sizeof(why->text),
+                 "the present and the new policy must both call your key `%s`; use the same name "
+                 "in both, and give it with --owner if it is another",
+                 m.owner);
+    }
+    PL_TRY(e);
     PL_TRY(pl_policy_load(out, c, pl_wr_span(&text), why));
     memcpy(params->policy_sha256, pl_policy_sha256(*out), 32);
     return pl_policy_common(c, params->document_sha256, pl_policy_text(*out));

@@ -1,4 +1,5 @@
 /* Errors for callers that see only the installed header, secrets, random bytes. */
+#include "base/message.h"
 #include "client/internal.h"
 
 #include <stdlib.h>
@@ -9,6 +10,15 @@ bool pl_ok(pl_err e) { return e == PL_OK; }
 const char *pl_error_name(pl_err e) { return pl_code_name(pl_err_code(e)); }
 
 const char *pl_error_text(pl_err e) { return pl_code_text(pl_err_code(e)); }
+
+const char *pl_error_message(pl_err e, const char *detail)
+{
+    static _Thread_local char latest[PL_MESSAGE_SIZE];
+    char text[PL_MESSAGE_SIZE]; /* the detail may be the latest message */
+    pl_message(text, sizeof(text), pl_err_code(e), detail ? detail : "");
+    memcpy(latest, text, strlen(text) + 1);
+    return latest;
+}
 
 const char *pl_error_class(pl_err e) { return pl_class_name(pl_err_class(e)); }
 

@@ -1,4 +1,5 @@
 /* For people: what happened at a vault. */
+#include "base/message.h"
 #include "client/hsm/engine.h"
 
 #include <stdio.h>
@@ -20,30 +21,23 @@ size_t pl_answered(const struct pl_report *r)
     return n;
 }
 
-/* What else is to say of a failure: the vault's words; or, where it has none for a stranger, the
- * number that its owner can ask about. */
-static void say_detail(char out[384], const struct pl_report_vault *v)
-{
-    bool mute = !*v->detail && *v->request_id && pl_err_code(v->why) == PL_E_DENIED;
-    snprintf(out, 384, "%s%s%s",
-             *v->detail ? ": "
-             : mute     ? "; the key's owner can see why with pleiad policy explain --refused "
-                        : "",
-             v->detail, mute ? v->request_id : "");
-}
-
 void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v)
 {
-    char detail[384] = "";
-    bool bad = v->why && !pl_ok(v->why);
+    char message[PL_REPORT_LINE - 384]; /* leaves room for the vault and the error's name */
+    const bool bad = v->why && !pl_ok(v->why);
+    /* A caller that the policy does not name gets no reason, only an id to give to the owner. */
+    if (bad && !*v->detail && *v->request_id && pl_err_code(v->why) == PL_E_DENIED)
+        snprintf(message, sizeof(message),
+                 "denied; the key's owner can see why with pleiad policy explain --refused %s",
+                 v->request_id);
+    else if (bad)
+        pl_message(message, sizeof(message), pl_err_code(v->why), v->detail);
     const char *what = v->wrong  ? "FAULTY: its share is not the one that was stored"
-                       : bad     ? pl_error_text(v->why)
+                       : bad     ? message
                        : v->used ? "verified, used"
                                  : pl_step_text(v->step);
-    if (bad)
-        say_detail(detail, v);
-    snprintf(out, PL_REPORT_LINE, "vault %02x%02x%02x%02x %s %u ms: %s%s%s%s%s", v->vault_id[0],
-             v->vault_id[1], v->vault_id[2], v->vault_id[3], v->endpoint, v->ms, what, detail,
+    snprintf(out, PL_REPORT_LINE, "vault %02x%02x%02x%02x %s %u ms: %s%s%s%s", v->vault_id[0],
+             v->vault_id[1], v->vault_id[2], v->vault_id[3], v->endpoint, v->ms, what,
              bad ? " [" : "", bad ? pl_error_name(v->why) : "", bad ? "]" : "");
 }
 

@@ -39,7 +39,7 @@ int main(int argc, char **argv)
     else if (pl_ok(e))
         perror("sign: standard input");
     else
-        fprintf(stderr, "sign: %s [%s] %s\n", pl_error_text(e), pl_error_name(e), pl_hsm_detail());
+        fprintf(stderr, "sign: %s [%s]\n", pl_error_message(e, pl_hsm_detail()), pl_error_name(e));
     pl_hsm_result_free(signature);
     pl_hsm_key_close(key);
     pl_hsm_close(hsm);

@@ -287,6 +287,10 @@ static int status(struct tool *t)
     struct dev *d PL_CLEANUP(end) = NULL;
     int fd PL_CLEANUP(unlock) = -1;
     pl_err e = open_dev(&d, t, false, &fd);
+    if (pl_err_code(e) == PL_E_DEV_NONE)
+        return tool_fail_with(
+            t, tool_home_name(t), e,
+            "there is no development constellation here; create one with `pleiad dev up`");
     if (e != PL_OK)
         return tool_fail(t, d ? d->failed : NULL, e);
     bool all = running(d, "registry", 0);

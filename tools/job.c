@@ -1,5 +1,6 @@
 #include "pleiad/key.h"
 #include "tools/job.h"
+#include "base/message.h"
 #include "pleiad/key.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@ static pl_err open_anchor(struct tool *t, struct tool_job *j, enum tool_who who)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     if (who == TOOL_APP_STRICT || pl_app_measured(j->app, name, &measured, &n))
         return pl_anchor_measured(&j->anchor, j->app, name);
-    if (who == TOOL_APP)
+    if (who == TOOL_APP && (pl_app_attested(j->app) || !j->identity))
         tool_note(t, "%s is not measured input of this process: trusted as a file", path);
     PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
     return pl_anchor_read(&j->anchor, j->app, text.p, text.n);
@@ -46,8 +47,8 @@ static int fetch_key(struct tool *t, const struct tool_job *j)
     const pl_err e = pl_descriptor_sync(j->app, j->anchor, path);
     if (!tool_text(t, "key") || tool_exists(path)) {
         if (e != PL_OK)
-            tool_note(t, "the folder's descriptor is used: %s; %s", pl_error_text(e),
-                      pl_app_detail(j->app));
+            tool_note(t, "the folder's descriptor is used: %s",
+                      pl_error_message(e, pl_app_detail(j->app)));
         return -1;
     }
     return e == PL_OK ? tool_fail(t, tool_text(t, "key"), PL_FAIL(NAME_UNKNOWN))
@@ -119,6 +120,14 @@ static struct tally count_failures(const struct pl_report *r)
     return n;
 }
 
+static bool is_outage(char out[static PL_OUTAGE_SIZE], const struct pl_report *r)
+{
+    struct pl_outage o = {0};
+    for (size_t i = 0; i < r->vaults; i++)
+        pl_outage_add(&o, r->vault[i].endpoint, pl_err_code(r->vault[i].why));
+    return pl_outage_detail(out, &o);
+}
+
 /* The fewest vaults with which the call could have succeeded. */
 static size_t vaults_needed(const struct tool *t, const struct tool_job *j, enum pl_code code)
 {
@@ -143,6 +152,9 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
                      n.denied ? "denied" : "refused", n.refused, all, colon, detail);
         return TOOL_REFUSED;
     }
+    char outage[PL_OUTAGE_SIZE];
+    if (too_few && code != PL_E_KEYS_SOME && !*detail && is_outage(outage, &j->report))
+        detail = outage;
     if (code != PL_E_KEYS_SOME || !n.failed)
         return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
     tool_fail_as(t, what, e,

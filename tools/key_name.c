@@ -36,6 +36,17 @@ void tool_key_changed(const struct tool *t)
         utimensat(AT_FDCWD, path, NULL, 0);
 }
 
+static int fail_to_find(const struct tool *t, const char *name, pl_err e)
+{
+    if (pl_err_code(e) != PL_E_NAME_UNKNOWN || tool_exists(tool_home_name(t)))
+        return tool_fail(t, name, e);
+    return tool_fail_with(
+        t, name, e,
+        "there is no such descriptor file, and no folder %s with named keys; name "
+        "the constellation's folder with --dir or PLEIAD_HOME",
+        tool_home_name(t));
+}
+
 static int resolve_key(struct tool *t)
 {
     static char path[PL_HSM_PATH_SIZE];
@@ -49,7 +60,8 @@ static int resolve_key(struct tool *t)
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN && pl_team_is_folder(tool_home_name(t)) &&
         pl_hsm_folder_new_key(path, tool_home_name(t), tool_text(t, "key")) == PL_OK)
         e = PL_OK;
-    return e == PL_OK ? tool_default(t, "descriptor", path) : tool_fail(t, tool_text(t, "key"), e);
+    return e == PL_OK ? tool_default(t, "descriptor", path)
+                      : fail_to_find(t, tool_text(t, "key"), e);
 }
 
 /* Commands that write a new descriptor have no --key. */
@@ -105,6 +117,29 @@ static bool has_owner_key(const struct tool *t)
     return !is_encrypted(path);
 }
 
+static bool folder_has(char out[static PL_HSM_PATH_SIZE], const struct tool *t, const char *file)
+{
+    (void)snprintf(out, PL_HSM_PATH_SIZE, "%s/%s", tool_home_name(t), file);
+    return tool_exists(out);
+}
+
+/* A client's folder has no owner's key from which an anchor could be derived. */
+static int default_anchor(struct tool *t)
+{
+    static char path[PL_HSM_PATH_SIZE];
+    if (is_given(t, "anchor") || !(is_given(t, "identity") || is_given(t, "token")) ||
+        pl_team_is_folder(tool_home_name(t)) || folder_has(path, t, "owner.pem") ||
+        folder_has(path, t, "owner.pub"))
+        return -1;
+    if (folder_has(path, t, "anchor.json"))
+        return tool_default(t, "anchor", path);
+    tool_fail_as(t, NULL,
+                 tool_exists(tool_home_name(t)) ? PL_FAIL(FILE_MISSING) : PL_FAIL(DEV_NONE),
+                 "a client needs an anchor, which says what vaults it trusts; give --anchor with a "
+                 "copy of anchor.json from the owner's folder");
+    return TOOL_REFUSED;
+}
+
 static int default_caller(struct tool *t)
 {
     if (is_given(t, "as") || is_given(t, "identity") || is_given(t, "token"))
@@ -155,6 +190,8 @@ int tool_apply_defaults(struct tool *t)
         code = resolve_container(t);
     if (code >= 0 || !tool_takes(t, "anchor") || !tool_takes(t, "as"))
         return code;
-    code = default_caller(t);
+    code = default_anchor(t);
+    if (code < 0)
+        code = default_caller(t);
     return code >= 0 ? code : default_requester(t);
 }

@@ -1,5 +1,6 @@
 /* What a person or a script sees: errors, tables, JSON, colour, progress. */
 #include "tools/tool.h"
+#include "base/message.h"
 #include "platform/platform.h"
 #include "tools/input/input.h"
 
@@ -86,28 +87,6 @@ static void clear_progress(const struct tool *t)
         fputs("\r\033[K", stderr);
 }
 
-/* Joins an error's text, "cause; remedy", and its detail. A detail that gives a place in a
- * document and its own cause, "at /pointer: cause", replaces the text; one that gives only the
- * place goes between cause and remedy. */
-static void put_message(enum pl_code c, const char *detail)
-{
-    const char *text = pl_code_text(c);
-    const bool has_place = strncmp(detail, "at /", strlen("at /")) == 0 ||
-                           strncmp(detail, "at the document", strlen("at the document")) == 0;
-    const bool has_cause = strstr(detail, ": ") != NULL;
-    if (has_place && !has_cause) {
-        const int n = (int)strcspn(text, ";");
-        const bool has_pointer = strchr(detail, '/') != NULL;
-        fprintf(stderr, "%.*s%s", n, text, has_pointer ? " " : "");
-        tool_put(stderr, has_pointer ? detail : "");
-        fputs(text + n, stderr);
-        return;
-    }
-    if (!has_place || c == PL_E_POLICY_MIGRATES) /* only its text names the flag to give */
-        fprintf(stderr, "%s%s", text, *detail ? ": " : "");
-    tool_put(stderr, detail);
-}
-
 static void put_code(const struct tool *t, pl_err e)
 {
     fprintf(stderr, " [%s]", pl_code_name(pl_err_code(e)));
@@ -140,12 +119,13 @@ static int fail(const struct tool *t, const char *what, pl_err e, const char *mo
 {
     enum pl_code c = pl_err_code(e);
     struct pl_input_fault fault;
-    char detail[sizeof(fault.cause)] = "";
+    char detail[sizeof(fault.cause)] = "", message[PL_MESSAGE_SIZE];
     if (more)
         vsnprintf(detail, sizeof(detail), more, *ap);
     tool_blame(&fault, t, e, what, detail);
     put_subject(t, fault.where);
-    put_message(c, fault.cause);
+    pl_message(message, sizeof(message), c, fault.cause);
+    tool_put(stderr, message);
     put_code(t, e);
     return tool_exit_of(c);
 }

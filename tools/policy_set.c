@@ -1,4 +1,5 @@
 #include "tools/policy_set.h"
+#include "platform/input/input.h"
 #include "tools/client.h"
 
 #include <stdio.h>
@@ -96,6 +97,12 @@ int tool_policy_set(struct tool *t, const char *file, struct pl_wr *out,
     pl_err e = tool_read(out, file, PL_POLICY_BYTES);
     if (e != PL_OK)
         return tool_fail(t, file, e);
+    const struct pl_span text = pl_trimmed(pl_wr_span(out));
+    if (text.n && text.p[0] == '[')
+        return tool_fail_with(
+            t, file, PL_FAIL(JSON_TYPE),
+            "this is a list, as `pleiad policy show --json` prints for the vaults, "
+            "and not one policy; extract one with `jq '.[0].policy'`");
     for (unsigned i = 0; (value = tool_nth(t, "set", i)); i++) {
         const char *path = split_set(value, name);
         struct pl_wr next = pl_wr_heap(PL_POLICY_BYTES);

@@ -102,7 +102,7 @@ const char *tool_nth(const struct tool *t, const char *name, unsigned i);
  * site. `what` names the thing that failed (a path, a vault); control characters in it are shown as
  * '?'. Each returns the exit code, so that a command ends with `return tool_fail(...)`. */
 int tool_fail(const struct tool *t, const char *what, pl_err e);
-/* The same with words of the command's own behind the sentence: which file, which share. */
+/* The same with a detail, in one of the forms that base/message.h describes. */
 int tool_fail_with(const struct tool *t, const char *what, pl_err e, const char *more, ...)
     __attribute__((format(printf, 4, 5)));
 /* Prints `text` in place of the error's own. The caller chooses the exit code. */

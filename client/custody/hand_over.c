@@ -91,8 +91,10 @@ static pl_err refuse_other_transfer(const struct pl_custody *c)
     if (!c->plan.moves)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
                               "a replica in vault %s is unfinished; first run `pleiad repair`", to);
-    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
-                          "first repeat the hand-over --from %s --to %s, or --abort it", from, to);
+    return pl_hsm_explain(
+        PL_FAIL(DESCRIPTOR_BUSY),
+        "a hand-over is unfinished; first repeat the hand-over --from %s --to %s, or --abort it",
+        from, to);
 }
 
 /* Whatever can be refused is refused before the hand-over is recorded. */

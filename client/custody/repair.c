@@ -54,8 +54,7 @@ static void on_action(void *arg, struct pl_action a)
 static void report_error(struct job *j, const char *what, const struct pl_left *left)
 {
     char text[2 * PL_DETAIL_SIZE];
-    snprintf(text, sizeof(text), "%s%s%s%s", what, pl_error_text(left->error),
-             *left->text ? ": " : "", left->text);
+    snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
     report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
 }
 

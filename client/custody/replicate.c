@@ -173,7 +173,8 @@ static pl_err count_replicas(struct replication *r)
 static pl_err check_limit(const struct pl_plan *p, const struct pl_replicate_order *o)
 {
     if (p->limit == 1 && p->copies == 1 && !o->replicas && !o->replace)
-        return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS), "use --replicas N --update-policy");
+        return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS),
+                              "lifecycle.replicas is 1; use --replicas N --update-policy");
     if (p->copies > pl_plan_staying(p) && p->limit && (p->copies > p->limit || p->limit == 1) &&
         !o->update_policy)
         return pl_hsm_explain(PL_FAIL(TRANSFER_REPLICAS),

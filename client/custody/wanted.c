@@ -156,7 +156,7 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
     memcpy(out->m.id, ids.p, ID_BYTES);
     if (pl_err_code(e) == PL_E_JOURNAL_FORM)
         return pl_hsm_explain(
-            e, "move %s away, not the descriptor: it is damaged, or not signed by the owner", path);
+            e, "it is damaged, or not signed by the owner; move %s away, not the descriptor", path);
     if (pl_err_code(e) != PL_E_FILE_MISSING)
         PL_TRY(pl_hsm_explain(e, "%s", path));
     return read_old_journal(out);

@@ -64,7 +64,15 @@ pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
     return PL_OK;
 }
 
-enum { REFETCH_PATIENCE_MS = 3000 };
+enum { REFETCH_PATIENCE_MS = 3000, RESTART_MS = 4000 };
+
+/* In an outage, vaults get the time for a restart, unless the caller chose a deadline. */
+static void set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms)
+{
+    const int64_t now_ms = pl_now_ms();
+    x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
+    x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + RESTART_MS : 0;
+}
 
 /* ---- Operations on a key --------------------------------------------------------------------- */
 
@@ -236,8 +244,7 @@ static pl_err submit(struct call *c, const struct pl_encoded *e)
     x->replica = s.vault ? s.vault : c->located->replica;
     x->replicas = s.vault ? 1 : c->located->replicas;
     x->follow = s.vault || stays ? NULL : follow_key;
-    x->deadline_ms =
-        pl_now_ms() + (e->options.deadline_ms ? e->options.deadline_ms : hsm->deadline_ms);
+    set_deadline(x, hsm, e->options.deadline_ms);
     x->any_version = !c->batch && c->item[0].searches;
     x->judge = judge_response;
     x->done = on_call_done;
@@ -400,7 +407,7 @@ static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_
     c->exchange.repeatable = true;
     c->exchange.done = on_raw_done;
     if (!x->deadline_ms)
-        c->exchange.deadline_ms = pl_now_ms() + hsm->deadline_ms;
+        set_deadline(&c->exchange, hsm, 0);
     if (strcmp(x->method, "GET") != 0 && !x->repeatable)
         PL_TRY(pl_hsm_idempotency_key(&c->exchange));
     PL_TRY(waiter_init(&c->waiter, hsm));

@@ -1,6 +1,7 @@
 /* Connections to vaults. client/vault.c opens and verifies each one; it is taken over here once the
  * session is bound in both directions, so no request can reach an unverified vault. */
 #include "client/hsm/channel.h"
+#include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
 
@@ -35,7 +36,8 @@ static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_
     const struct pl_place *place = &x->replica[x->at].place;
     memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
     memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
-    pl_vault_detail(detail, &seen);
+    if (!pl_redial_explain(detail, x, seen.why))
+        pl_vault_detail(detail, &seen);
     seen.step = seen.step ? seen.step : x->step ? x->step : PL_STEP_CONNECT;
     if (x->seen)
         *x->seen = seen;
@@ -110,7 +112,7 @@ static bool follow(struct pl_exchange *x, bool now)
 {
     if (!x->follow || !x->follow(x, now))
         return false;
-    x->at = x->failed = x->absent = 0;
+    x->at = x->failed = x->absent = x->silent = x->unwitnessed = x->unconfirmed = 0;
     x->refusal = NULL;
     return true;
 }
@@ -154,59 +156,18 @@ static bool delay(struct pl_channels *all, struct pl_exchange *x, int64_t ms, pl
     return true;
 }
 
-/* The error code is that of any frozen key, so only the vault's explanation shows this. */
-static bool is_handed_over(const struct pl_report_vault *seen)
-{
-    return pl_err_code(seen->why) == PL_E_STATE && strstr(seen->detail, "handed over");
-}
-
-/* Whether a newer vault list could explain the failure. */
-static bool is_unexpected(const struct pl_report_vault *seen)
-{
-    const enum pl_code code = pl_err_code(seen->why);
-    return strncmp(pl_code_name(code), "PROFILE_", 8) == 0 || code == PL_E_VAULT_OTHER ||
-           code == PL_E_VAULT_UNLISTED || is_handed_over(seen);
-}
-
-static bool is_restarting(const struct pl_report_vault *seen)
-{
-    const enum pl_code code = pl_err_code(seen->why);
-    return code == PL_E_NET_CONNECT || code == PL_E_NET_CLOSED || code == PL_E_WITNESSES_AWAITED ||
-           code == PL_E_VAULT_LOCKED;
-}
-
-/* After every replica has failed: is there reason to expect more from another round? An unexpected
- * vault is final only in a round that began after the list was read again. */
-static bool deserves_another_round(struct pl_hsm *hsm, struct pl_exchange *x)
-{
-    const bool doubts = x->unexpected && !x->list_checked && pl_hsm_can_refresh(hsm);
-    if (x->no_redial || !(doubts || x->restarting))
-        return false;
-    if (doubts && !x->doubted_ms)
-        x->doubted_ms = pl_now_ms();
-    x->list_checked = doubts && hsm->refreshed_ms >= x->doubted_ms;
-    if (x->list_checked)
-        x->doubted_ms = 0;
-    else
-        pl_hsm_refresh_start(hsm, doubts);
-    x->unexpected = x->restarting = false;
-    return pl_now_ms() + 2 * (int64_t)PL_REDIAL_MS < x->deadline_ms;
-}
-
 /* The current replica has certainly not performed the request: try the next one. After the last
  * one, start over after a pause if that may help, until the deadline. */
 static void fail_over(struct pl_channels *all, struct pl_exchange *x,
                       const struct pl_report_vault *seen)
 {
-    x->failed |= UINT64_C(1) << x->at;
-    x->restarting |= is_restarting(seen);
-    x->unexpected |= is_unexpected(seen);
+    pl_redial_note(x, seen);
     if (next_replica(all, x, x->refusal != NULL) < x->replicas || follow(x, true)) {
         pl_channels_route(all, x);
     } else if (x->refusal) {
         x->at = x->refused_at;
         fail(all, x, x->refusal);
-    } else if (deserves_another_round(all->hsm, x) && delay(all, x, PL_REDIAL_MS, seen->why)) {
+    } else if (pl_redial_is_due(all->hsm, x) && delay(all, x, PL_REDIAL_MS, seen->why)) {
         x->failed = x->absent;
     } else {
         fail_with(all, x, *seen);
@@ -247,7 +208,7 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
         x->refusal = seen->why;
         x->refused_at = x->at;
         fail_over(ch->all, x, seen);
-    } else if (locked || unknown || is_handed_over(seen)) {
+    } else if (locked || unknown || pl_is_handed_over(seen)) {
         if (x->replicas > 1)
             mark_down(ch, SILENT_BACKOFF_MS);
         fail_over(ch->all, x, seen);

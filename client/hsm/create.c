@@ -3,6 +3,7 @@
  * no active key lacks a descriptor, and nobody can open a key that is still getting its replicas.
  */
 #include "client/hsm/create.h"
+#include "base/message.h"
 #include "client/custody/custody.h"
 #include "client/split.h"
 
@@ -261,10 +262,14 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_REQUIRE(place, NO_MEMORY);
     PL_TRY(pl_hsm_candidates(place, &n, hsm, spec));
     pl_err e = PL_FAIL(BUG);
+    struct pl_outage outage = {0};
+    char detail[PL_OUTAGE_SIZE];
     bool next = true;
-    for (size_t i = 0; next && i < n; i++)
+    for (size_t i = 0; next && i < n; i++) {
         e = generate_at(out, &next, hsm, spec, &place[i], i + 1 == n);
-    return e;
+        pl_outage_add(&outage, place[i].endpoint, pl_err_code(e));
+    }
+    return next && pl_outage_detail(detail, &outage) ? pl_hsm_explain(e, "%s", detail) : e;
 }
 
 pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
@@ -276,8 +281,10 @@ pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
     if (spec->replicas > 1 && !pl_hsm_manages(hsm))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
     if (spec->replicas > 1 && hsm->places < spec->replicas)
-        return pl_hsm_explain(PL_FAIL(REPLICA_FEW), "%zu vaults are listed; no key was created",
-                              (size_t)hsm->places);
+        return pl_hsm_explain(
+            PL_FAIL(REPLICA_FEW),
+            "only %zu vaults are listed, so no key was created; ask for at most that many replicas",
+            (size_t)hsm->places);
     return PL_OK;
 }
 

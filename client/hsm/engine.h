@@ -53,6 +53,7 @@ struct pl_exchange {
     bool any_version;         /* a mismatch may mean that the replica lacks the version */
     const char *if_match;     /* NULL: none */
     int64_t deadline_ms;      /* on the clock of pl_now_ms() */
+    int64_t redial_until_ms;  /* it fails then in an outage of all replicas; 0: at the deadline */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
     /* Each of these is filled in before `done` is called, unless it is NULL. */
     struct pl_report_vault *seen; /* if it fails */
@@ -71,14 +72,15 @@ struct pl_exchange {
     struct pl_spread *spread; /* for these replicas; NULL: it goes to the preferred one */
 
     struct pl_exchange *next;
-    size_t at;          /* the replica in use */
-    uint64_t failed;    /* the replicas that could not perform it in this round */
-    uint64_t absent;    /* of those, the ones that lack the key or a version that is known */
-    bool restarting;    /* one of them seemed to be restarting */
-    bool unexpected;    /* one of them was not what the vault list says */
-    int64_t doubted_ms; /* when that was first so; 0: never */
-    bool list_checked;  /* this round began after a later refresh of the list */
-    pl_err refusal;     /* of a replica that lacks the key version; NULL: none */
+    size_t at;       /* the replica in use */
+    uint64_t failed; /* the replicas that could not perform it in this round */
+    uint64_t absent; /* of those, the ones that lack the key or a version that is known */
+    uint64_t silent, unwitnessed, unconfirmed; /* why each last failed; see struct pl_outage */
+    bool restarting;                           /* one of them seemed to be restarting */
+    bool unexpected;                           /* one of them was not what the vault list says */
+    int64_t doubted_ms;                        /* when that was first so; 0: never */
+    bool list_checked; /* this round began after a later refresh of the list */
+    pl_err refusal;    /* of a replica that lacks the key version; NULL: none */
     size_t refused_at;
     unsigned repeats;    /* after lost responses and expired sessions */
     int64_t due_ms;      /* while it is delayed */

@@ -127,6 +127,7 @@ static pl_err open_hsm(struct pl_hsm *hsm, const struct pl_hsm_config *given)
     if (config.folder)
         PL_TRY(pl_hsm_explain(open_folder(hsm, config.folder), "%s", config.folder));
     hsm->deadline_ms = config.deadline_ms ? config.deadline_ms : DEADLINE_MS;
+    hsm->default_deadline = config.deadline_ms == 0;
     hsm->patience_ms = config.patience_ms;
     PL_TRY(open_apps(hsm, &config));
     PL_TRY(open_view(hsm, &config));

@@ -18,6 +18,7 @@ struct pl_hsm {
     struct pl_engine *engine;
     char *folder; /* absolute; NULL: none */
     unsigned deadline_ms, patience_ms;
+    bool default_deadline;              /* the caller chose none */
     struct pl_silence *_Atomic silence; /* a list that only grows; see silence.h */
     bool anchor_measured;
     bool borrowed; /* `app` and `anchor` are the caller's, and there is no `io_app` */

@@ -30,7 +30,10 @@ static pl_err add_file(struct pl_statements *s, struct pl_crypto *c, struct pl_s
             PL_TRY(add_carrier(s, f->by[i].carrier));
     if (s->n > before)
         return PL_OK;
-    return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "nobody has signed approval %zu yet", s->files);
+    return pl_hsm_explain(
+        PL_FAIL(CALL_ARGUMENT),
+        "nobody has signed approval %zu yet; have an approver run `pleiad approval sign` on it",
+        s->files);
 }
 
 /* If the file names none of the key's vaults, the first one will say so. */

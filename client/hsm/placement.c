@@ -117,7 +117,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     PL_TRY(anchor->team ? PL_OK : pl_owner_sha256_at(owner, app, p->place.vault_id));
     PL_TRY(pl_hsm_explain(
         pl_grant_policy(&p->policy, template, anchor->team ? NULL : owner_name, salt, owner),
-        "the policy needs the key principals.owner.%s", owner_name));
+        "the policy has no key at principals.owner.%s; give your own entry that name", owner_name));
     return certify(p, app, anchor);
 }
 

@@ -92,8 +92,9 @@ static pl_err obtain_pin(struct token_key *key, const struct pl_token_uri *uri, 
         return PL_OK;
     if (pl_identity_ask(key->pin.base, &key->pin_n, name) == PL_OK)
         return PL_OK;
-    return pl_hsm_explain(PL_FAIL(IMPORT_PIN),
-                          "type the PIN at a terminal, or add pin-source=FILE to the URI's query");
+    return pl_hsm_explain(
+        PL_FAIL(IMPORT_PIN),
+        "no PIN is given; type the PIN at a terminal, or add pin-source=FILE to the URI's query");
 }
 
 static pl_err read_type(struct token_key *key, struct pl_pub *out)

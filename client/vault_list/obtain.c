@@ -162,7 +162,7 @@ static void explain_failure(struct search *s, const struct pl_report *report, co
     for (size_t i = 0; !*line && i < report->vaults; i++)
         if (report->vault[i].why)
             pl_report_line(line, &report->vault[i]);
-    snprintf(s->detail, sizeof(s->detail), "%.90s%s%.300s", lead, *line ? "; " : "", line);
+    snprintf(s->detail, sizeof(s->detail), "%.90s%s%.300s", lead, *lead && *line ? ": " : "", line);
 }
 
 static bool has_required_roster(const struct search *s)
@@ -236,7 +236,7 @@ static pl_err discover(struct search *s)
     b->places = s->addresses;
     PL_TRY(request_list(s, b));
     if (!s->anchor->list && pl_err_class(s->why) == pl_code_class(PL_E_VAULT_LIST_NONE))
-        explain_failure(s, &b->report, "no vault gave one");
+        explain_failure(s, &b->report, "");
     return consider(s, &b->newer);
 }
 

@@ -41,7 +41,8 @@ struct pl_json {
     const uint8_t *begin, *p, *end;
     pl_err err;
     unsigned depth;
-    bool pending; /* a value comes next and has not been read */
+    bool pending;               /* a value comes next and has not been read */
+    enum pl_json_type expected; /* after JSON_TYPE; NONE if the caller raised it */
     struct pl_json_level {
         bool object;
         bool comma;         /* a comma must come before the next member or element */

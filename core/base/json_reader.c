@@ -33,6 +33,7 @@ void pl_json_init(struct pl_json *j, struct pl_span in)
     j->depth = 0;
     j->keys = 0;
     j->pending = true;
+    j->expected = PL_JSON_NONE;
     if (in.n >= UINT32_MAX)
         fail(j, PL_FAIL(JSON_LENGTH));
 }
@@ -81,9 +82,10 @@ static bool want(struct pl_json *j, enum pl_json_type type)
 {
     PL_ASSERT(j->err != PL_OK || j->pending);
     enum pl_json_type t = pl_json_peek(j);
-    if (t != PL_JSON_NONE && t != type)
-        return fail(j, PL_FAIL(JSON_TYPE));
-    return t == type;
+    if (t == PL_JSON_NONE || t == type)
+        return t == type;
+    j->expected = type;
+    return fail(j, PL_FAIL(JSON_TYPE));
 }
 
 /* Strings. */

@@ -2,6 +2,7 @@
  * that the evaluator left in its trace. */
 #include "api/api.h"
 #include "policy/internal.h"
+#include "policy/rights.h"
 #include "policy/say.h"
 
 #include <string.h>
@@ -62,9 +63,9 @@ static void tell_condition(struct story *s, unsigned i, unsigned depth, bool wan
     if (heads[n->kind])
         pl_wr_str(&w, heads[n->kind]);
     else
-        pl_render_condition(&w, s->p, i);
+        pl_render_condition(&w, s->p, i, r.value != PL_TRUE);
     if (n->kind == PL_COND_APPROVALS && r.value != PL_TRUE)
-        pl_say(&w, "; received: %u", (unsigned)s->t->have[PL_GUARD_COUNT + i]);
+        pl_say(&w, ", and has %u", (unsigned)s->t->have[PL_GUARD_COUNT + i]);
     add_line(s, &w, r);
     for (unsigned part = i + 1; part < n->end; part = s->p->node[part].end)
         tell_condition(s, part, depth + 1, wanted && n->kind != PL_COND_NOT);
@@ -187,7 +188,7 @@ static void tell_guard(struct story *s, enum pl_guard g, bool wanted)
         if (pl_demand(s->p, &one, i) && s->t->have[i] < fewest)
             fewest = s->t->have[i];
     if (fewest < UINT8_MAX)
-        pl_say(&w, "; received: %u", fewest);
+        pl_say(&w, " (received: %u)", fewest);
     if (s->t->by[g] != PL_TRUE && lacks_quorum(s, one.by))
         say_quorum(&w, s);
     wanted = wanted && value != PL_TRUE;
@@ -285,8 +286,12 @@ void pl_policy_say_thaw(struct pl_wr *out, const struct pl_policy *p, const stru
 {
     if (pl_policy_view(p, f) != UINT64_MAX)
         return;
-    pl_wr_str(out, "; ");
-    pl_render_guard(out, p, PL_GUARD_THAW, UINT64_MAX);
+    if (pl_guard_of(p, PL_GUARD_THAW).by == 0) {
+        pl_wr_str(out, "; nobody may unfreeze it");
+        return;
+    }
+    pl_wr_str(out, "; run `pleiad key unfreeze` as ");
+    pl_describe_guard(out, p, PL_GUARD_THAW, NULL);
 }
 
 /* Allow rules that name the caller, or the others as far as he may know of them. */
@@ -363,7 +368,7 @@ static bool keep_first(void *arg, const struct pl_reason *r)
     w->cap -= strlen(r->next) + 2;
     pl_say(w, "%s", r->text);
     w->cap = cap;
-    pl_say(w, ": %s", r->next);
+    pl_say(w, "; %s", r->next);
     return false;
 }
 
@@ -373,7 +378,7 @@ void pl_policy_advice(char out[static PL_ADVICE_TEXT], const struct pl_policy *p
     struct pl_wr w = pl_wr_fixed(out, PL_ADVICE_TEXT - 1);
     pl_policy_explain(p, f, t, pl_policy_view(p, f), keep_first, &w);
     if (w.n == 0)
-        pl_say(&w, "no rule of the policy lets you %s: ask an owner of the key",
+        pl_say(&w, "no rule of the policy lets you %s; ask an owner of the key",
                pl_op_row(f->op)->word);
     out[w.n] = '\0';
 }

@@ -106,7 +106,7 @@ static void find_exports(struct search *s)
         pl_say(&s->how, "exporting it under the rule `%s`%s", r->id,
                r->when < r->end ? ", if " : "");
         if (r->when < r->end)
-            pl_render_condition(&s->how, p, r->when);
+            pl_render_condition(&s->how, p, r->when, false);
         tell_way(s, "export");
     }
     if (!widened)

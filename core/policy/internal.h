@@ -106,7 +106,7 @@ _Static_assert((int)PL_GUARD_OWNER == (int)PL_GROUP_OWNER &&
 
 /* Parts of the policy's sentences. */
 void pl_render_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who);
-void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i);
+void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i, bool unmet);
 /* Of who may do it, those in `view` are named. */
 void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g, uint64_t view);
 void pl_render_quota(struct pl_wr *w, const struct pl_policy *p, unsigned i);

@@ -36,7 +36,14 @@ pl_err pl_load_refuse_at(struct pl_refusal *why, pl_err e, const char *pointer, 
 
 pl_err pl_load_error(struct pl_refusal *why, const struct pl_json *j)
 {
+    static const char *const types[] = {
+        [PL_JSON_OBJECT] = "an object in braces", [PL_JSON_ARRAY] = "a list in square brackets",
+        [PL_JSON_STRING] = "a string in quotes",  [PL_JSON_NUMBER] = "a number without quotes",
+        [PL_JSON_BOOL] = "true or false",         [PL_JSON_NULL] = "null"};
     pl_json_pointer(j, why->pointer, sizeof(why->pointer));
+    if (why->text[0] == '\0' && j->expected != PL_JSON_NONE)
+        pl_say_text(why->text, sizeof(why->text), "a value has the wrong JSON type; write %s",
+                    types[j->expected]);
     if (why->text[0] == '\0')
         pl_say_text(why->text, sizeof(why->text), "%s", pl_code_text(pl_err_code(j->err)));
     return j->err;

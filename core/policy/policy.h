@@ -435,7 +435,7 @@ enum { PL_ADVICE_TEXT = 256 };
 void pl_policy_advice(char out[static PL_ADVICE_TEXT], const struct pl_policy *p,
                       const struct pl_facts *f, const struct pl_trace *t);
 
-/* "; `unfreeze`: " and who may, to whoever has the whole view; to others nothing. */
+/* How to unfreeze and who may, to whoever has the whole view; to others nothing. */
 void pl_policy_say_thaw(struct pl_wr *out, const struct pl_policy *p, const struct pl_facts *f);
 
 /* ---- Words ---------------------------------------------------------------------------------- */

@@ -16,6 +16,7 @@ struct page {
     uint64_t about;  /* else 0: sentences stay that name one of these */
     bool names;      /* this sentence does */
     size_t from;     /* where it begins */
+    bool unmet;      /* approvals are worded as a need; never in text that is signed */
     /* Principals of a team are described instead of named, with the roster if there is one. */
     bool describes_team;
     const struct pl_roster *roster;
@@ -404,7 +405,7 @@ static void say_quorum(struct page *g, const struct quorum *q)
 
 static void say_approvals(struct page *g, const struct node *n)
 {
-    say(g, "there %s ", n->approvals.at_least == 1 ? "is" : "are");
+    say(g, "%s ", g->unmet ? "this needs" : n->approvals.at_least == 1 ? "there is" : "there are");
     say_quorum(g, &n->approvals);
 }
 
@@ -710,9 +711,9 @@ void pl_render_who(struct pl_wr *w, const struct pl_policy *p, uint64_t who)
     say_who(&(struct page){.w = w, .p = p}, who);
 }
 
-void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i)
+void pl_render_condition(struct pl_wr *w, const struct pl_policy *p, unsigned i, bool unmet)
 {
-    say_condition(&(struct page){.w = w, .p = p}, i);
+    say_condition(&(struct page){.w = w, .p = p, .unmet = unmet}, i);
 }
 
 void pl_render_guard(struct pl_wr *w, const struct pl_policy *p, enum pl_guard g, uint64_t view)

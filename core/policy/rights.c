@@ -45,5 +45,5 @@ uint64_t pl_policy_approvers(const struct pl_policy *p)
 void pl_describe_condition(struct pl_wr *w, const struct pl_policy *p, size_t i)
 {
     PL_ASSERT(pl_policy_rule(p, i).conditional);
-    pl_render_condition(w, p, p->rule[i].when);
+    pl_render_condition(w, p, p->rule[i].when, false);
 }

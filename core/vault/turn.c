@@ -172,7 +172,12 @@ static void explain_refusal(struct pl_turn *t, struct pl_told *told)
     const struct pl_policy *p = t->policy->policy;
     uint64_t view = pl_policy_view(p, &t->facts);
     struct pl_wr why = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
-    if (pl_tell_quota(t, &why))
+    const bool unexportable =
+        view == UINT64_MAX && t->record &&
+        pl_err_code(pl_record_fits(t->record, t->asked)) == PL_E_KEY_NOT_EXPORTABLE;
+    if (unexportable) /* no change of the policy would help */
+        pl_wr_str(&why, pl_code_text(PL_E_KEY_NOT_EXPORTABLE));
+    if (unexportable || pl_tell_quota(t, &why))
         t->why.text[why.n] = 0;
     else
         pl_policy_advice(t->why.text, p, &t->facts, &t->trace);

@@ -271,8 +271,8 @@ static pl_err request_and_await(struct wait *w)
     snprintf(denial, sizeof(denial), "%s", agent_detail());
     pl_err e = publish(w);
     if (e != PL_OK)
-        return agent_explain(PL_FAIL(DENIED), "%s; the agent could not request it: %s: %s [%s]",
-                             denial, pl_error_text(e), agent_detail(), pl_error_name(e));
+        return agent_explain(PL_FAIL(DENIED), "%s; the agent could not request it: %s [%s]", denial,
+                             pl_error_message(e, agent_detail()), pl_error_name(e));
     e = await(w);
     remove_files(w->dir, w->id);
     const enum pl_inbox_outcome failure = w->done ? PL_INBOX_FAILED : PL_INBOX_WITHDRAWN;

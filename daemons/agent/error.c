@@ -62,6 +62,6 @@ void agent_message(char out[static AGENT_DETAIL_SIZE], pl_err e)
     else if (code == PL_E_CALL_ARGUMENT && *thread_detail)
         snprintf(out, AGENT_DETAIL_SIZE, "%s", thread_detail);
     else
-        snprintf(out, AGENT_DETAIL_SIZE, "%s%s%.800s [%s]", pl_error_text(e),
-                 *thread_detail ? ": " : "", thread_detail, pl_error_name(e));
+        snprintf(out, AGENT_DETAIL_SIZE, "%.900s [%s]", pl_error_message(e, thread_detail),
+                 pl_error_name(e));
 }

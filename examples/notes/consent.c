@@ -45,8 +45,8 @@ int main(int argc, char **argv)
     if (pl_ok(e))
         (void)fputs(agreed ? "promoted\n" : "declined\n", stderr);
     else
-        (void)fprintf(stderr, "consent: %s [%s] %s\n", pl_error_text(e), pl_error_name(e),
-                      pl_hsm_detail());
+        (void)fprintf(stderr, "consent: %s [%s]\n", pl_error_message(e, pl_hsm_detail()),
+                      pl_error_name(e));
     pl_admin_close(key);
     pl_hsm_close(hsm);
     return pl_ok(e) ? 0 : 1;

@@ -104,8 +104,8 @@ int main(int argc, char **argv)
     if (pl_ok(e))
         e = enrolling ? enrol(hsm, argv[3]) : use_key(hsm, argv[3], writing);
     if (!pl_ok(e))
-        (void)fprintf(stderr, "notes " NOTES_VERSION ": %s: %s [%s] %s\n", argv[3],
-                      pl_error_text(e), pl_error_name(e), pl_hsm_detail());
+        (void)fprintf(stderr, "notes " NOTES_VERSION ": %s: %s [%s]\n", argv[3],
+                      pl_error_message(e, pl_hsm_detail()), pl_error_name(e));
     pl_hsm_close(hsm);
     return pl_ok(e) ? 0 : 1;
 }

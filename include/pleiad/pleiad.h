@@ -50,6 +50,9 @@ PL_API const char *pl_error_text(pl_err e);                /* a sentence: what t
 PL_API const char *pl_error_class(pl_err e);               /* "PEER", "DENIED", "INVALID", ... */
 PL_API const char *pl_error_file(pl_err e, int *out_line); /* where it was found */
 PL_API const char *pl_library_version(void);
+/* Joins an error and its detail, such as pl_app_detail(), into one message: the specific cause,
+ * then one remedy. `detail` may be NULL. The result is valid until this thread's next such call. */
+PL_API const char *pl_error_message(pl_err e, const char *detail);
 
 /* ---- This process ---------------------------------------------------------------------------- */
 

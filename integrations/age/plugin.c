@@ -237,8 +237,8 @@ static void respond(struct session *s)
         const char *name = (const char *)s->identity[i].p;
         const pl_err e = try_identity(s, name);
         if (e != PL_OK && !*message)
-            snprintf(message, sizeof(message), "%.200s: %s%s%s [%s]", name, pl_hsm_detail(),
-                     *pl_hsm_detail() ? "; " : "", pl_error_text(e), pl_error_name(e));
+            snprintf(message, sizeof(message), "%.200s: %s [%s]", name,
+                     pl_error_message(e, pl_hsm_detail()), pl_error_name(e));
     }
     if (s->fault)
         send_command(s, "error internal", pl_span_str(s->fault));

@@ -110,7 +110,7 @@ void change_continue(struct console *c, const char *id)
     if (!is_waiting(c, id)) /* it may have been closed while this call waited for the lock */
         return;
     if (e != PL_OK) {
-        keep_waiting(c, id, json_sprintf("%s [%s]", pl_error_text(e), pl_error_name(e)));
+        keep_waiting(c, id, json_string(pl_error_text(e)));
         return;
     }
     struct outcome o PL_CLEANUP(outcome_free) =

@@ -154,7 +154,7 @@ static json_t *add_to_key(struct console *c, const char *key_name, json_t *princ
     char seen[ID_SIZE] = "";
     pl_err e = key_open(&key, c, key_name);
     if (e != PL_OK)
-        return json_sprintf("%s [%s]", pl_error_text(e), pl_error_name(e));
+        return json_string(pl_error_text(e));
     e = pl_admin_read_policy(key.admin);
     for (size_t i = 0; !policy && (vault = pl_admin_vault_at(key.admin, i)); i++)
         policy = edited(c, vault, principal);
@@ -163,7 +163,7 @@ static json_t *add_to_key(struct console *c, const char *key_name, json_t *princ
         e = policy_plan(key.admin, policy, vault);
     }
     if (e != PL_OK)
-        return json_sprintf("%s [%s] %s", pl_error_text(e), pl_error_name(e), pl_hsm_detail());
+        return json_string(pl_error_message(e, pl_hsm_detail()));
     struct outcome o PL_CLEANUP(outcome_free) =
         policy ? change_apply(&key, change, PL_OK, "") : outcome_of_reading(key.admin);
     if (o.lacks_approvals)

@@ -133,6 +133,5 @@ struct reply reply_refuse(unsigned status, const char *code, const char *format,
 struct reply reply_error(pl_err e, const char *detail)
 {
     const bool temporary = strcmp(pl_error_class(e), "AGAIN") == 0;
-    return reply_refuse(temporary ? 503 : 422, pl_error_name(e), "%s%s%s%s", pl_error_text(e),
-                        *detail ? " (" : "", detail, *detail ? ")" : "");
+    return reply_refuse(temporary ? 503 : 422, pl_error_name(e), "%s", pl_error_message(e, detail));
 }

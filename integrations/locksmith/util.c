@@ -1,4 +1,5 @@
 #include "integrations/locksmith/util.h"
+#include "base/message.h"
 
 #include <iconv.h>
 #include <malloc.h>
@@ -35,10 +36,9 @@ const char *pl_ls_detail(pl_err e) { return e != PL_OK && e == latest.error ? la
 const char *pl_ls_message(pl_err e)
 {
     static _Thread_local char text[PL_LS_DETAIL_MAX + 400];
-    const char *detail = pl_ls_detail(e), *sentence = pl_code_text(pl_err_code(e));
-    size_t split = strcspn(sentence, ";");
-    snprintf(text, sizeof(text), "%.*s%s%s%s [%s]", (int)split, sentence, *detail ? ": " : "",
-             detail, strchr(detail, ';') ? "" : sentence + split, pl_code_name(pl_err_code(e)));
+    char message[PL_LS_DETAIL_MAX + 320];
+    pl_message(message, sizeof(message), pl_err_code(e), pl_ls_detail(e));
+    snprintf(text, sizeof(text), "%s [%s]", message, pl_code_name(pl_err_code(e)));
     return text;
 }
 

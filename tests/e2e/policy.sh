@@ -54,7 +54,7 @@ ok "which is said" says POLICY_VERSION
 ok "key status" run 0 "$PLEIAD" key status --as owner --json --anchor anchor.json --descriptor paper.key
 ok "shows the version at each" json '[v["policy_version"] for v in d] == [2, 2, 2]'
 ok "the owner recovers no more" run 1 "$PLEIAD" key recover --as owner --anchor anchor.json --descriptor paper.key
-ok "and is told who may" says 'apps/billing may export: connect as one of these'
+ok "and is told who may" says 'apps/billing may export; connect as one of these'
 explain() { run "$1" "$PLEIAD" policy explain "${@:2}" --anchor anchor.json --descriptor paper.key; }
 ok "it can be explained" explain 0 export
 ok "with every rule" prints '\[boot\] apps/billing may export'

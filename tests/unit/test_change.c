@@ -480,7 +480,7 @@ TEST(a_step_up_is_signed_by_somebody_of_the_rules_groups)
 static bool hear(void *arg, const struct pl_reason *r)
 {
     bool *heard = arg;
-    *heard |= strstr(r->text, "; received: 1") != NULL;
+    *heard |= strstr(r->text, ", and has 1") != NULL;
     return true;
 }
 

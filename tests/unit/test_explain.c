@@ -188,11 +188,11 @@ TEST(a_refusal_says_what_to_do)
     struct pl_peer owner = world_peer(&w, &w.owner, NULL);
     struct pl_peer app = world_peer(&w, &w.app, &w.app_claims);
     CHECK_ERR(world_call(&w, &owner, "POST", world_join(path, "/export"), NULL, NULL), DENIED);
-    CHECK(strcmp(w.told.detail, "apps/app may export: connect as one of these principals") == 0);
+    CHECK(strcmp(w.told.detail, "apps/app may export; connect as one of these principals") == 0);
     CHECK(says(w.told.trace, "\"op\":\"export\"") && says(w.told.trace, "secret-rule"));
     CHECK_ERR(world_call(&w, &app, "GET", path, NULL, NULL), DENIED);
     CHECK(strcmp(w.told.detail,
-                 "no rule of the policy lets you describe: ask an owner of the key") == 0);
+                 "no rule of the policy lets you describe; ask an owner of the key") == 0);
     CHECK(says(w.told.trace, "\"code\":\"denied\"") && !says(w.told.trace, "boss"));
     world_close(&w);
 }

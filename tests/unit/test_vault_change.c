@@ -110,7 +110,7 @@ TEST(a_frozen_key_serves_nobody_until_it_is_unfrozen)
     CHECK(w.body.n == 0);
     CHECK(strcmp(w.told.detail, "it is frozen") == 0);
     CHECK_ERR(ask(&owner, path, "/restore"), STATE);
-    CHECK(strcmp(w.told.detail, "it is frozen; `unfreeze`: owner/me") == 0);
+    CHECK(strcmp(w.told.detail, "it is frozen; run `pleiad key unfreeze` as owner/me") == 0);
     CHECK_OK(world_call(&w, &owner, "GET", path, NULL, NULL));
     CHECK_OK(world_call(&w, &owner, "GET", world_join(path, "/policy"), NULL, NULL));
     CHECK_OK(ask(&owner, path, "/freeze")); /* twice is once */

@@ -58,7 +58,8 @@ int tcb_check(const struct constellation *c)
         if (!pl_tcb_nameable(pl_tcb_parse(pl_span_str(h.tcb))))
             return tool_fail(c->t, m->endpoint, PL_FAIL(PROFILE_REVOKED));
         return tool_fail_with(c->t, m->endpoint, PL_FAIL(PROFILE_TCB),
-                              "to accept this vault, give --tcb %s to add or set", h.tcb);
+                              "it is %s; to accept this vault, give --tcb %s to add or set", h.tcb,
+                              h.tcb);
     }
     return -1;
 }

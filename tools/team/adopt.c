@@ -107,9 +107,10 @@ static int restart_development_vaults(struct tool *t, const struct tool_home *h)
     pl_err e = tool_program(self, "pleiad");
     if (e == PL_OK)
         e = tool_proc_wait(argv, NULL, log);
-    return e == PL_OK
-               ? -1
-               : tool_fail_with(t, log, e, "run `pleiad dev up`, and then this command again");
+    return e == PL_OK ? -1
+                      : tool_fail_with(t, log, e,
+                                       "the vaults did not restart; run `pleiad dev up`, and then "
+                                       "this command again");
 }
 
 /* A sole owner's folder of links, for the keys that the owner keeps. */

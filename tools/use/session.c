@@ -29,7 +29,7 @@ int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const ch
         e = pl_process_harden(); /* after the TEE has measured this process */
     if (e != PL_OK)
         return tool_use_fail(t, NULL, e);
-    if (anchor && !as_owner && !pl_hsm_anchor_measured(u->hsm))
+    if (anchor && pl_hsm_attested(u->hsm) && !pl_hsm_anchor_measured(u->hsm))
         tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
     return tool_takes(t, "approval") && !u->own_approvals ? tool_approvals_read(t, &u->approvals)
                                                           : -1;

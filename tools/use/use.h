@@ -94,7 +94,7 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
 /* clang-format off */
 #define TOOL_CALL_DEADLINE_OPT \
     {.name = "deadline", .arg = TOOL_NUMBER, .meta = "MS", .min = 100, .max = 600000, \
-     .help = "give up after this time (default 15000)"}
+     .help = "give up after this time (default 15000, or 4000 if all vaults are down)"}
 #define TOOL_CALLER_OPTS \
     TOOL_OWN_ANCHOR_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, \
     TOOL_CALL_DEADLINE_OPT, TOOL_HOME_OPT

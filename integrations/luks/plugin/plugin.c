@@ -47,8 +47,8 @@ __attribute__((format(printf, 3, 4))) static void say(struct crypt_device *cd, i
 /* Either result lets libcryptsetup go on to other tokens, and its caller to a passphrase. */
 static int fail(struct crypt_device *cd, const char *what, pl_err e, const char *detail)
 {
-    say(cd, CRYPT_LOG_ERROR, "pleiad: %s: %s%s%s [%s]", what, pl_error_text(e), *detail ? ": " : "",
-        detail, pl_error_name(e));
+    say(cd, CRYPT_LOG_ERROR, "pleiad: %s: %s [%s]", what, pl_error_message(e, detail),
+        pl_error_name(e));
     return strcmp(pl_error_class(e), "AGAIN") == 0 ? -EAGAIN : -ENOENT;
 }
 
