@@ -127,7 +127,7 @@ await step('one approval is not enough, and cannot be given twice', async () => 
   await approve(alice, signing.link, '1 of 2 approvals');
   await signing.find(/(Waiting for 1 more)/);
   await look(alice, 'request-sign');
-  await approve(alice, signing.link, 'APPROVAL_TWICE');
+  await approve(alice, signing.link, 'has already approved');
   assert.equal(signing.child.exitCode, null);
 });
 
@@ -135,7 +135,7 @@ await step('an assertion that is replayed for another request is refused', async
   await bob.goto(promotion.link);
   await see(bob, digest('v2'));
   await bob.route('**/approve', (route) => route.continue({ url: `${server.url}/api/requests/${signing.link.slice(-64)}/approve` }), { times: 1 });
-  await approve(bob, promotion.link, 'PASSKEY_CHALLENGE');
+  await approve(bob, promotion.link, 'challenge is not the SHA-256 of this statement');
   await look(bob, 'request-refused');
 });
 

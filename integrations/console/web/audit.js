@@ -1,7 +1,7 @@
 // A key's history across its vaults.
 import { api } from './api.js';
 import { badge, button, date, el, empty, field, fill, heading, loading, notice, problem, select, table } from './dom.js';
-import { count, short } from './words.js';
+import { count, failure, short } from './words.js';
 
 const PAGE = 50;
 const READS = new Set(['describe', 'list', 'read_policy', 'audit']);
@@ -23,7 +23,7 @@ function verdicts(logs) {
   return [
     logs.filter((log) => log.error).map((log) => (log.error.startsWith('NET_')
       ? notice('warn', `Vault ${short(log.vault_id)} (${log.endpoint}) is down, so its entries are missing.`)
-      : notice('bad', `The log of vault ${short(log.vault_id)} was refused or did not verify. `, el('code', '', log.error)))),
+      : notice('bad', `The log of vault ${short(log.vault_id)} was refused or did not verify. `, failure(log.error)))),
     good.length > 0 && notice('good', logs.length === 1 ? 'The vault\u2019s log verified.'
       : `The logs of ${good.length} of ${count(logs.length, 'vault')} verified.`,
       pending > 0 && ` Entries too new to have a receipt: ${pending}.`, omitted > 0 && ` Older entries not shown: ${omitted}.`)];

@@ -31,8 +31,11 @@ export function comparison(proposal, current) {
     el('span', 'faint', name), ...old.map((each) => el('code', '', each.get(name) || 'not set')),
     el('mark', '', el('code', '', proposed.get(name) || 'not set'))]);
   return [
+    proposal.app === '@vault' && notice('warn', el('strong', '', 'This is a build of the vault. '),
+      'Once it is promoted, the key can be moved to that build, which can read it.'),
     rows.length > 0 && table(['', ...Object.keys(current).map((name) => `Now: ${name}`), `New: ${proposal.name}`], rows, 'compare'),
-    same.length > 0 && el('p', 'faint', 'Unchanged: ', same.map((name, i) => [i > 0 && '; ', `${name} `, el('code', '', proposed.get(name))]))];
+    same.length > 0 && el('details', 'faint', el('summary', '', `Unchanged: ${same.join(', ')}`),
+      same.map((name) => el('p', '', `${name} `, el('code', '', proposed.get(name)))))];
 }
 
 /** @param {Proposal} proposal */

@@ -67,8 +67,9 @@ export const notice = (tone, ...children) =>
 /** @param {unknown} error */
 export function problem(error) {
   const text = error instanceof Error ? error.message : String(error);
-  return notice('bad', text.charAt(0).toUpperCase() + text.slice(1), ' ',
-    error instanceof Refusal && el('code', 'faint', error.code));
+  const shown = notice('bad', text.charAt(0).toUpperCase() + text.slice(1));
+  if (error instanceof Refusal) shown.dataset.code = error.code;
+  return shown;
 }
 
 /** @param {Child} title @param {Child} [subtitle] @param {Child} [actions] */

@@ -3,7 +3,7 @@ import { api } from './api.js';
 import { mayChange, reviewChange } from './change.js';
 import { back, badge, button, card, el, facts, fill, follow, heading, loading, notice, problem, table } from './dom.js';
 import { policyOf, stagedCards } from './upgrades.js';
-import { custody, isFrozen, keyState, margin, short } from './words.js';
+import { custody, failure, isFrozen, keyState, margin, short } from './words.js';
 
 /** @param {View} view @param {KeyHealth} key @param {Vault[]} vaults */
 function health(view, key, vaults) {
@@ -27,7 +27,8 @@ function health(view, key, vaults) {
       el('code', '', 'pleiad key replicate'), '.'),
     el('section', 'card flush', table(['Vault', 'Address', 'State'], holders.map((holder) => [name(holder), holder.endpoint,
       holder.ready ? badge('good', 'Ready') : holder.state === 'frozen' ? badge('info', 'Frozen')
-        : holder.error.startsWith('NET_') ? badge('bad', 'Not answering') : [badge('bad', 'Not ready'), ' ', holder.detail || holder.error]])))];
+        : holder.error.startsWith('NET_') ? badge('bad', 'Not answering')
+          : [badge('bad', 'Not ready'), ' ', holder.detail || failure(holder.error)]])))];
 }
 
 /** @param {View} view @param {KeyDetail} key */

@@ -1,15 +1,53 @@
 // Vaults, keys, and which vault holds which key.
 import { api, now } from './api.js';
 import { badge, button, el, empty, facts, fill, follow, heading, loading, notice, relative, seconds, table } from './dom.js';
-import { count, custody, keyState, margin, short } from './words.js';
+import { count, custody, failure, keyState, margin, rating, short } from './words.js';
 
 const DAY = 86400;
+
+/** @type {Record<string, {badge: [Tone, string], advice: string}>} */
+const STATES = {
+  serving: { badge: ['good', 'Serving'], advice: '' },
+  draining: { badge: ['warn', 'No new keys'], advice: 'It serves its keys, and is configured to accept no more.' },
+  unborn: { badge: ['bad', 'Not set up'], advice: 'It has no configuration yet. Add it with pleiad constellation add.' },
+  locked: { badge: ['bad', 'Locked'],
+    advice: 'It cannot write its log, so it allows only reads and restrictions. Free space on its disk, and restart it.' },
+  rolled_back: { badge: ['bad', 'Rolled back'],
+    advice: 'It runs from an older copy of its directory, or runs twice. Restore the newest copy, or stop the other.' },
+};
+
+/** @param {NonNullable<Vault['status']>} status */
+const lacksQuorum = ({ state, witnesses }) => state === 'locked' && Boolean(witnesses);
 
 /** @param {Vault} vault @returns {[Tone, string]} */
 function vaultState({ status, trusted, error }) {
   if (!status) return ['bad', error === 'NET_CONNECT' ? 'Down' : error.startsWith('NET_') ? 'Not answering' : 'Not verified'];
   if (!trusted) return ['bad', 'Not trusted'];
-  return status.state === 'serving' ? ['good', 'Serving'] : [status.state === 'draining' ? 'warn' : 'bad', status.state.replace('_', ' ')];
+  if (lacksQuorum(status)) return ['bad', 'No quorum'];
+  return (STATES[status.state] || STATES.locked).badge;
+}
+
+/**
+ * What a vault's state means, and what to do about it.
+ * @param {Vault} vault
+ */
+function advice({ status, error, reason }) {
+  if (error) return error.startsWith('NET_') || !reason ? failure(error) : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
+  if (!status) return '';
+  return lacksQuorum(status) ? 'Too few of its witnesses answer, so it allows only reads and restrictions. It resumes when they return.'
+    : (STATES[status.state] || STATES.locked).advice;
+}
+
+/** @param {Vault[]} vaults @param {boolean} unusable whether some key is */
+function outage(vaults, unusable) {
+  const down = vaults.filter(({ status }) => !status).map(({ endpoint }) => endpoint);
+  const start = down.length > 0 ? `Start ${down.join(', ')}.` : 'Start their witnesses.';
+  if (vaults.some(({ status }) => status && lacksQuorum(status))) {
+    return notice('bad', el('strong', '', `The vaults have lost their quorum: ${vaults.length - down.length} of ${vaults.length} answer. `),
+      start, ' The others then resume by themselves. Do not empty any vault\u2019s directory.');
+  }
+  return unusable && vaults.length > 0 && !vaults.some((vault) => vaultState(vault)[0] === 'good') &&
+    notice('bad', el('strong', '', 'No vault is serving, so no key can be used. '), 'Each vault below says what to do.');
 }
 
 /** @param {number | string} time @param {number} warning seconds before the end */
@@ -33,11 +71,11 @@ function vaultCard(vault, index, entries) {
   return el('section', 'card vault',
     el('div', 'between', el('h3', '', `Vault ${index + 1}`), badge(...vaultState(vault))),
     el('p', 'faint', el('code', '', short(vault.vault_id)), ' \u00b7 ', vault.endpoint),
+    advice(vault) && el('p', '', advice(vault)),
     facts([
-      ['Error', vault.error && el('span', { title: vault.error }, vault.reason || vault.error)],
-      ['Locked', status && status.state === 'locked' && (status.witnesses ? 'Too few witnesses answer' : 'It cannot write its log')],
       ['TEE', evidence && evidence.tee],
-      ['TCB', evidence && evidence.tcb && evidence.tcb !== 'NotRated' && el('span', evidence.tcb === 'UpToDate' ? '' : 'text-warn', evidence.tcb)],
+      ['Firmware', evidence && evidence.tcb && evidence.tcb !== 'NotRated' &&
+        el('span', evidence.tcb === 'UpToDate' ? '' : 'text-warn', rating(evidence.tcb))],
       ['Witnesses', witnesses(status)],
       ['Collateral', evidence && evidence.collateral_next_update && expiry(evidence.collateral_next_update, 7 * DAY)],
       ['Registry', entry ? expiry(entry, DAY) : entries && el('span', 'text-warn', 'no entry')],
@@ -52,7 +90,7 @@ function holders(key, vaults) {
   /** @param {Holder | undefined} holder @param {string} name @param {Child} label */
   const mark = (holder, name, label) => {
     const state = holder && (holder.ready ? 'ready' : holder.state === 'frozen' ? 'frozen' : 'lost');
-    const text = `${name}: ${holder ? (holder.ready ? 'ready' : holder.error || holder.state) : 'does not hold it'}`;
+    const text = `${name}: ${holder ? (holder.ready ? 'ready' : holder.error ? failure(holder.error) : holder.state) : 'does not hold it'}`;
     return el('span', { class: `holder ${state || 'absent'}`, role: 'img', title: text, 'aria-label': text }, holder && label);
   };
   const unlisted = key.vaults.filter((holder) => !vaults.some((vault) => vault.vault_id === holder.vault_id));
@@ -69,8 +107,7 @@ function totals({ vaults, keys, counts, expiries, error }) {
   return [
     error && notice('bad', `The keys could not be listed: ${error}`),
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
-    vaults.length > 0 && serving === 0 && counts.unavailable > 0 && notice('bad', el('strong', '', 'No vault is serving, so no key can be used. '),
-      'Start the vaults that are down. Those that are locked for lack of witnesses resume by themselves.'),
+    outage(vaults, counts.unavailable > 0),
     keys.some((key) => key.repairable) &&
       notice('warn', 'Some keys lack a copy or a change. ', el('code', '', 'pleiad repair --all'), ' restores it.'),
     expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),

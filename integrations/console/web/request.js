@@ -116,7 +116,7 @@ function change({ own, check, summary }) {
 
 /** @param {Summary} summary */
 const signers = (summary) => summary.approvals.length > 0 && el('ul', 'signers', summary.approvals.map((approval) =>
-  el('li', '', approval.error ? badge('bad', `Invalid: ${approval.error}`) : approval.principal && icon('check'),
+  el('li', '', approval.error ? badge('bad', 'Invalid signature') : approval.principal && icon('check'),
     approval.principal || (approval.sub ? `${approval.sub} (unverified token)` : `Unknown key ${short(approval.authenticator)}`))));
 
 /** @param {InboxRecord} record @param {() => unknown} refresh */

@@ -41,7 +41,7 @@ export function watchTrouble(view, root, recovered) {
     const cards = now.unfinished.map((change) => unfinishedCard(view, change, refresh));
     const open = root.querySelector('details[open]') !== null;
     fill(root, now.down.length > 0 && notice('warn', el('strong', '', 'Not answering: '), `${now.down.join(', ')}. `,
-      'The console goes on with the other vaults.'), cards.length <= UNFOLDED_MAX ? cards
+      'Start what is down. The overview shows whether keys are affected.'), cards.length <= UNFOLDED_MAX ? cards
       : el('details', open ? { class: 'card unfinished', open: '' } : 'card unfinished',
         el('summary', '', `${cards.length} changes are unfinished`), el('div', 'stack', cards)));
     if (before && (now.down.length < before.down.length || now.unfinished.length < before.unfinished.length)) recovered();

@@ -40,6 +40,34 @@ export function beneficiary({ own, check, summary }) {
   return summary.requester_name ? `${summary.requester_name} (claimed)` : 'An unnamed client';
 }
 
+/** @type {[RegExp, string][]} */
+const FAILURES = [
+  [/^NET_/, 'The vault does not answer. Start it, or check the network.'],
+  [/^WITNESSES_|^OUTCOME_UNKNOWN$/, 'The vault has lost its quorum. Start the vaults or witnesses that are down.'],
+  [/^DENIED$/, 'The vault does not show the key to this console. Ask the key\u2019s owner to add the console as an auditor.'],
+  [/^LOG_LOCKED$|^DISK_FULL$/, 'The vault cannot write its log. Free space on its disk, and restart it.'],
+  [/^AUDIT_(SMALLER|FORKED|ROOT)$|^LOG_(ROLLED_BACK|FORKED)$/, 'The log contradicts what the vault signed before. Do not trust this vault.'],
+  [/^AUDIT_|^LOG_|^TREE_|^NOTE_|^RECEIPT_/, 'Check the log with pleiad audit verify, which gives the cause.'],
+  [/^PROFILE_|^VAULT_|^ANCHOR_|^COLLATERAL_|ROOT/, 'The vault\u2019s evidence is not accepted. Check it with pleiad vault verify.'],
+  [/^REPLICA_/, 'This copy lacks a change. Run pleiad repair.'],
+];
+
+/**
+ * What an error's code means, where the server sends no sentence with it.
+ * @param {string} code
+ */
+export const failure = (code) => (FAILURES.find(([pattern]) => pattern.test(code)) || [null, 'Run pleiad drill for the cause.'])[1];
+
+/** @type {Record<string, string>} */
+const RATINGS = {
+  UpToDate: 'Up to date', SWHardeningNeeded: 'Needs software hardening', ConfigurationNeeded: 'Needs a change of its settings',
+  ConfigurationAndSWHardeningNeeded: 'Needs hardening and a change of its settings', OutOfDate: 'Out of date',
+  OutOfDateConfigurationNeeded: 'Out of date, and needs a change of its settings', Revoked: 'Revoked',
+};
+
+/** @param {string} status the vendor's TCB status */
+export const rating = (status) => RATINGS[status] || status;
+
 /** @param {number} n @param {string} noun */
 export const count = (n, noun) => `${n.toLocaleString('en')} ${noun}${n === 1 ? '' : 's'}`;
 
