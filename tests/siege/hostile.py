@@ -1,6 +1,6 @@
 """Hostile peers against a real vault, and an honest one beside them whose every request must be answered
 within its deadline. Attackers come from many addresses (all of 127/8 is here), since one address has its
-share. Memory stays within what docs/LIMITS.md allows; each limit answers with its own code.
+share. Memory stays within what core/api/limit.def allows; each limit answers with its own code.
 
     hostile.py [--long]     the long run has 10,000 connections and the attacks that take 20 seconds"""
 import contextlib

@@ -2,6 +2,9 @@
  * docs/LIMITS.md (`limits`), the seeds of the message fuzzer (`seeds DIR`) and its dictionary
  * (`dictionary`). */
 #include "api_sample.h"
+#include "pleiad/key.h"
+#include "policy/roster.h"
+#include "shamir/shamir.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -361,47 +364,56 @@ static void openapi(struct pl_wr *out, bool registry)
     indent(out, pl_wr_span(&w));
 }
 
-static void limit(struct pl_wr *w, long long v, const char *unit, const char *what,
-                  const char *past)
+/* A size is given in the largest unit that divides it. Each list ends with a size of 1. */
+struct unit {
+    long long size;
+    const char *one, *several;
+};
+static const struct unit counts[] = {{1, "", ""}};
+static const struct unit bytes[] = {
+    {1 << 20, " MiB", " MiB"}, {1 << 10, " KiB", " KiB"}, {1, " byte", " bytes"}};
+static const struct unit seconds[] = {{86400, " day", " days"},
+                                      {3600, " hour", " hours"},
+                                      {60, " minute", " minutes"},
+                                      {1, " second", " seconds"}};
+
+static void thousands(struct pl_wr *w, long long n)
 {
-    char line[512];
-    snprintf(line, sizeof(line), "| %lld %s | %s | %s |\n", v, unit, what, past);
-    pl_wr_str(w, line);
+    char digits[32];
+    const int length = snprintf(digits, sizeof(digits), "%lld", n);
+    for (int i = 0; i < length; i++) {
+        pl_wr_str(w, i > 0 && (length - i) % 3 == 0 ? "," : "");
+        pl_wr_u8(w, (uint8_t)digits[i]);
+    }
 }
 
-static void field_limit(struct pl_wr *w, const char *message, const struct pl_api_field *f)
+static void limit(struct pl_wr *w, const char *what, long long n, const struct unit *unit,
+                  const char *remark)
 {
-    char what[160];
-    bool array = f->kind >= PL_F_HEXES;
-    bool sized = f->kind == PL_F_STR || f->kind == PL_F_B64U || f->kind == PL_F_RAW ||
-                 f->kind == PL_F_STRS || f->kind == PL_F_RAWS;
-    snprintf(what, sizeof(what), "%s`%s.%s`", array && sized ? "each of " : "", message, f->name);
-    if (sized)
-        limit(w, (long long)f->max, "bytes", what, "400 json-length");
-    snprintf(what, sizeof(what), "`%s.%s`", message, f->name);
-    if (array)
-        limit(w, f->count, "elements", what, "400 json-length");
+    while (n % unit->size != 0)
+        unit++;
+    pl_wr_str(w, "| ");
+    pl_wr_str(w, what);
+    pl_wr_str(w, " | ");
+    thousands(w, n / unit->size);
+    pl_wr_str(w, n == unit->size ? unit->one : unit->several);
+    pl_wr_str(w, " | ");
+    pl_wr_str(w, remark);
+    pl_wr_str(w, *remark ? " |\n" : "|\n");
 }
 
 static void limits(struct pl_wr *w)
 {
-    static const char head[] = "|---|---|---|\n";
-    pl_wr_str(w, "# Limits\n\nThis page lists sizes, counts, rates and timeouts. `ninja docs` "
-                 "generates it from\n"
-                 "`core/api/limit.def` and `core/api/api.def`. An address is an IPv4 address or an "
-                 "IPv6 /64.\n\n"
-                 "| Limit | Applies to | Beyond it |\n");
-    pl_wr_str(w, head);
-#define PL_LIMIT(name, value, unit, what, past) limit(w, value, unit, what, past);
-#include "api/limit.def"
-#undef PL_LIMIT
-    pl_wr_str(w, "\n## Message fields\n\n| Limit | Applies to | Beyond it |\n");
-    pl_wr_str(w, head);
-    for (int k = 1; k < PL_API_COUNT; k++) {
-        const struct pl_api_row *row = pl_api_row((enum pl_api_msg)k);
-        for (size_t i = 0; i < row->fields; i++)
-            field_limit(w, row->name, &row->field[i]);
-    }
+    pl_wr_str(w, "# Limits\n\n"
+                 "These are the limits that people meet. [`limit.def`](../core/api/limit.def) also "
+                 "has those of the protocol, with what\nhappens beyond each, and "
+                 "[openapi.json](openapi.json) has the size of every message field.\n");
+#define GROUP(heading)                                                                             \
+    pl_wr_str(w, "\n## " heading "\n\n| What | At most | Remark |\n|---|--:|---|\n");
+#define COUNT(what, value, remark)   limit(w, what, value, counts, remark);
+#define BYTES(what, value, remark)   limit(w, what, value, bytes, remark);
+#define SECONDS(what, value, remark) limit(w, what, value, seconds, remark);
+#include "limits_docs.def"
 }
 
 /* Names and words for libFuzzer: one "entry" a line. */

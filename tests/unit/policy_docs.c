@@ -107,7 +107,7 @@ static void conditions(void)
 
 static void guards(void)
 {
-    static const char FIELD[] = "Changes to this field", ACT[] = "Delete, restore and destroy",
+    static const char FIELD[] = "Changes to that field", ACT[] = "Delete, restore and destroy",
                       NARROW[] = "Freeze, retire, revoke, and "
                                  "changes that only remove rights",
                       DERIVED[] = "Unfreeze; cannot be listed, and follows `profiles`",
@@ -117,55 +117,28 @@ static void guards(void)
                       STRICTEST[] = "The owners' quorum, with the largest sets of approvals "
                                     "that the policy requires anywhere";
     head("Entry | Governs | If it is not listed", 3);
-#define PL_GUARD(name, word, kind, absent) printf("| `%s` | %s | %s |\n", word, kind, absent);
+    const struct {
+        const char *word, *governs, *absent;
+    } rows[] = {
+#define PL_GUARD(name, word, kind, absent) {word, kind, absent},
 #include "policy/guard.def"
 #undef PL_GUARD
+    };
+    const size_t n = sizeof(rows) / sizeof(*rows);
+    for (size_t i = 0; i < n; i++) { /* neighbours that differ only in their name share a row */
+        const bool joins = i > 0 && rows[i - 1].governs == rows[i].governs;
+        printf("%s`%s`", joins ? ", " : "| ", rows[i].word);
+        if (i + 1 == n || rows[i + 1].governs != rows[i].governs)
+            printf(" | %s | %s |\n", rows[i].governs, rows[i].absent);
+    }
 }
 
 /* ---- keys ---- */
 
-/* A path with zeros for each {name}, as base64url: 32 bytes for {id}, a profile's, else 16. */
-static void fill_in(char *out, size_t cap, const char *path)
-{
-    struct pl_wr w = pl_wr_fixed((uint8_t *)out, cap - 1);
-    for (const char *p = path; *p; p++) {
-        if (*p != '{') {
-            pl_wr_u8(&w, (uint8_t)*p);
-            continue;
-        }
-        pl_wr_str(&w, strncmp(p, "{id}", 4) == 0 ? "AAAAAAAAAAAAAAAAAAAAA" : "");
-        pl_wr_str(&w, "AAAAAAAAAAAAAAAAAAAAAA");
-        p = strchr(p, '}');
-    }
-    out[w.n] = 0;
-}
-
-/* Does a call of the wire reach this operation? */
-static bool reached(enum pl_op op)
-{
-    static const struct {
-        const char *method, *path;
-    } routes[] = {
-#define PL_ROUTE(method, path, request, answer, who, text) {method, path},
-#include "api/route.def"
-#undef PL_ROUTE
-    };
-    op = op == PL_OP_KEEP ? PL_OP_DERIVE : op; /* a member of that request asks for it */
-    for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++) {
-        char path[128];
-        struct pl_call call = {0};
-        fill_in(path, sizeof(path), routes[i].path);
-        if (pl_call_route(&call, pl_span_str(routes[i].method), pl_span_str(path)) == PL_OK &&
-            call.op == op)
-            return true;
-    }
-    return false;
-}
-
 static void operations(void)
 {
     static const char *const ruled[PL_RULED_COUNT] = {
-        [PL_RULED_BIRTH] = "the owners' quorum, by request or grant",
+        [PL_RULED_BIRTH] = "the owners' quorum",
         [PL_RULED_OPERATIONS] = "`operations`",
         [PL_RULED_CHANGED] = "`mutability` of each field that changes, or `narrow`",
         [PL_RULED_STAGING] = "`staging`",
@@ -175,11 +148,10 @@ static void operations(void)
         [PL_RULED_VAULT_PROFILES] = "`mutability.transfer`",
         [PL_RULED_LIFECYCLE] = "`mutability.lifecycle_acts`",
     };
-    head("Operation | Effect | Governed by | Available", 4);
+    head("Operation | Effect | Governed by", 3);
     for (unsigned op = 1; op < PL_OP_COUNT; op++) {
         const struct pl_op_row *row = pl_op_row((enum pl_op)op);
-        printf("| `%s` | %s | %s | %s |\n", row->word, says("operation", row->word),
-               ruled[row->ruled], reached((enum pl_op)op) ? "yes" : "no; policies may name it");
+        printf("| `%s` | %s | %s |\n", row->word, says("operation", row->word), ruled[row->ruled]);
     }
 }
 
