@@ -2,7 +2,7 @@
 pkcs11_api = executable('test_pkcs11_api', 'api.c', include_directories: test_inc,
   c_args: test_args, objects: pkcs11_module.extract_all_objects(recursive: false), link_with: [lib_test, lib_key, lib_base],
   dependencies: [pkcs11_header, openssl, threads])
-foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'long']}
+foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'long'], 'provider': ['plain', 'long']}
   test('pkcs11_' + part, find_program('run.py'), args: part,
     env: {'PLEIAD': pleiad.full_path(), 'MODULE': pkcs11_module.full_path(), 'API': pkcs11_api.full_path(),
           'MODULE_FILE': meson.project_build_root() / 'integrations/pkcs11/pleiad.module',

@@ -4,6 +4,7 @@
     run.py api        api.c, which can run under the sanitizers
     run.py programs   Debian's programs, which cannot load a sanitized module
     run.py java       keytool and a Java program, likewise
+    run.py provider   OpenSSL's pkcs11-provider, likewise
 """
 import os
 import sys
@@ -14,6 +15,7 @@ for name in ('MODULE', 'MODULE_FILE', 'API'):
 
 import jvm  # noqa: E402
 import nginx  # noqa: E402
+import provider  # noqa: E402
 import tools  # noqa: E402
 from world import Agent, end, ok, play, pleiad, read, run, write  # noqa: E402
 
@@ -38,4 +40,4 @@ def programs():
     nginx.test(agent)
 
 
-play({'api': api, 'programs': programs, 'java': jvm.test}[sys.argv[1]], end)
+play({'api': api, 'programs': programs, 'java': jvm.test, 'provider': provider.test}[sys.argv[1]], end)
