@@ -7,11 +7,12 @@ client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/c
   'hsm/create.c', 'hsm/engine.c', 'hsm/folder.c', 'hsm/format.c', 'hsm/hsm.c', 'hsm/key.c',
   'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
   'hsm/folder_export.c', 'hsm/names.c', 'hsm/redial.c', 'hsm/round.c', 'hsm/silence.c', 'hsm/spread.c',
-  'hsm/ssh.c', 'hsm/view.c', 'hsm/wire.c')
+  'hsm/spare_apps.c', 'hsm/ssh.c', 'hsm/view.c', 'hsm/wire.c')
 subdir('custody')
 subdir('identity')
 subdir('import')
 subdir('inbox')
+subdir('kv')
 subdir('replicas')
 subdir('team')
 subdir('unlock')

@@ -248,6 +248,10 @@ static pl_err list_members(struct split *s, unsigned n)
 
 static pl_err journal_targets(struct split *s)
 {
+    if (s->resplit.record)
+        return PL_OK;
+    if (s->journal.fd < 0)
+        PL_TRY(pl_journal_make(&s->journal, s->files.journal));
     for (size_t i = 0; i < s->w.fan.n; i++)
         if (s->c[i].chosen)
             PL_TRY(pl_journal_target(&s->journal, &s->w.fan.vc[i].place));
@@ -265,8 +269,6 @@ static pl_err begin_create(struct split *s, unsigned n)
     for (size_t i = 0; i < s->w.fan.n; i++)
         if (s->c[i].chosen)
             PL_TRY(make_create(s, &s->w.fan.vc[i]));
-    if (s->journal.fd < 0)
-        PL_TRY(pl_journal_make(&s->journal, s->files.journal));
     PL_TRY(journal_targets(s));
     s->phase = CREATE;
     phase_deadline(s);
@@ -316,7 +318,8 @@ static pl_err take_created(struct pl_vc *vc, struct pl_api_in *in)
     struct pl_api_created m;
     PL_TRY(pl_api_read_created(&m, in));
     PL_TRY(check_created(s, vc, m.statement));
-    PL_TRY(pl_journal_prepared(&s->journal, vc->place.vault_id, c->handle));
+    PL_TRY(s->resplit.record ? PL_OK
+                             : pl_journal_prepared(&s->journal, vc->place.vault_id, c->handle));
     pl_wr_free(&c->statement);
     c->statement = pl_wr_heap(PL_STATEMENT_BYTES * 2);
     c->prepared = true;
@@ -400,6 +403,8 @@ static pl_err write_descriptor(struct split *s)
     PL_TRY(pl_descriptor_mac(s->w.app->crypto, m.mac, pl_span(s->mac_key, PL_MAC_KEY_BYTES),
                              m.descriptor));
     PL_TRY(pl_api_write_descriptor_file(&file, &m));
+    if (s->resplit.record)
+        return s->resplit.record(s->resplit.arg, pl_wr_span(&file));
     return pl_file_write(s->files.fresh, pl_wr_span(&file), 0600, PL_FILE_NEW);
 }
 
@@ -479,7 +484,7 @@ static pl_err after_activate(struct split *s)
     }
     /* Otherwise the descriptor stays: resume leads on. */
     PL_REQUIRE(active >= s->o.k && active >= pl_split_least(&s->o, s->s.n), SPLIT_STUCK);
-    PL_TRY(pl_split_commit(&s->files));
+    PL_TRY(s->resplit.record ? PL_OK : pl_split_commit(&s->files));
     pl_work_result(&s->w, PL_OK);
     return PL_OK;
 }
@@ -506,6 +511,8 @@ static bool step(struct pl_work *w)
     pl_fan_step(&w->fan);
     if (s->phase == FIND || chosen_settled(s)) {
         pl_err e = after[s->phase](s);
+        if (e == PL_OK && s->phase == UNDO && chosen_settled(s)) /* no answer would wake it */
+            e = after_undo(s);
         if (e != PL_OK)
             pl_work_result(w, e);
     }
@@ -689,7 +696,7 @@ static pl_err find(struct split *s)
 static pl_err open_split(struct split *s)
 {
     PL_TRY(check_order(&s->o));
-    PL_TRY(check_files(s));
+    PL_TRY(s->resplit.record ? PL_OK : check_files(s));
     if (s->o.bound)
         memcpy(s->bound, s->o.bound, sizeof(s->bound));
     s->w.fan.anchor = s->o.anchor;

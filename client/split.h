@@ -43,12 +43,16 @@ PL_CHECKED pl_err pl_split_forget(const struct pl_split_files *f); /* removes th
  * by all of them together. */
 size_t pl_split_least(const struct pl_split_order *o, size_t n);
 
-/* What distinguishes a further split of a secret from its first. */
+/* What distinguishes a further split of a secret from its first, or one without files. */
 struct pl_resplit {
     uint64_t generation;
     /* Of the order's places, the first `required` are chosen before all others, and the first
      * `preferred` before the rest. */
     size_t required, preferred;
+    /* Stores the descriptor durably, before any share is activated. With it no file is written,
+     * and shares that were only prepared are left to expire. May be NULL. */
+    pl_err (*record)(void *arg, struct pl_span descriptor);
+    void *arg;
 };
 PL_CHECKED pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
                                  const struct pl_resplit *resplit, struct pl_report *report);

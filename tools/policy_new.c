@@ -22,6 +22,7 @@ static const struct purpose {
 } purposes[] = {
     {"disk", "\"export\"", false},
     {"secret", "\"export\"", false},
+    {"kv", "\"export\"", false},
     {"signing", "\"sign\"", true},
     {"encryption", "\"wrap\", \"unwrap\"", true},
     {"mac", "\"mac\", \"mac_verify\"", true},
@@ -201,9 +202,14 @@ static void put_users(struct draft *d)
     put_wildcard(d, &clients, count(d, &apps) == 0);
 }
 
+/* The values behind the agent's KV mounts are many, so no vault lists them, and their users destroy
+ * them. */
+static bool is_kv(const struct draft *d) { return strcmp(d->purpose->word, "kv") == 0; }
+
 static void put_operations(struct draft *d)
 {
     const bool has_users = count(d, &apps) + count(d, &clients) > 0;
+    const char *list = is_kv(d) ? "" : "\"list\", ";
     put(d, "  \"operations\": [\n    { \"id\": \"use\", \"allow\": [%s], \"to\": [%s",
         d->purpose->uses, has_users ? "" : "\"owner/*\"");
     put_users(d);
@@ -221,13 +227,17 @@ static void put_operations(struct draft *d)
         put(d, "    { \"id\": \"rotate\", \"allow\": [\"rotate\"], \"to\": [\"owner/*\"%s] },\n",
             admins(d));
     if (has_users) { /* read_policy lets a user request approvals */
-        put(d, "    { \"id\": \"find\", \"allow\": [\"describe\", \"list\", \"read_policy\"], "
-               "\"to\": [");
+        put(d,
+            "    { \"id\": \"find\", \"allow\": [\"describe\", %s\"read_policy\"], "
+            "\"to\": [",
+            list);
         put_users(d);
         put(d, "] },\n");
     }
-    put(d, "    { \"id\": \"inspect\", \"allow\": [\"describe\", \"list\", \"read_policy\", "
-           "\"audit\"], \"to\": [\"owner/*\"");
+    put(d,
+        "    { \"id\": \"inspect\", \"allow\": [\"describe\", %s\"read_policy\", "
+        "\"audit\"], \"to\": [\"owner/*\"",
+        list);
     put_wildcard(d, &approvers, false);
     put_wildcard(d, &auditors, false);
     put(d, "%s] }\n  ],\n", count(d, &auditors) ? "" : admins(d));
@@ -253,11 +263,14 @@ static void put_mutability(struct draft *d)
                                         "staging",
                                         "quotas",
                                         "lifecycle",
-                                        "mutability",
-                                        "lifecycle_acts"};
+                                        "mutability"};
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
         put(d, "    \"%s\": { \"by\": [\"owner/*\"]%s%s },\n", parts[i],
             d->approvals[0] ? ", " : "", d->approvals);
+    put(d, "    \"lifecycle_acts\": { \"by\": [\"owner/*\"%s", is_kv(d) ? ", " : "");
+    if (is_kv(d))
+        put_users(d);
+    put(d, "]%s%s },\n", d->approvals[0] ? ", " : "", d->approvals);
     if (d->team.team && !d->approvals[0])
         put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"] },\n");
     put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
@@ -349,7 +362,7 @@ static int read_options(struct draft *d)
         if (strcmp(t->args[0], purposes[i].word) == 0)
             d->purpose = &purposes[i];
     if (!d->purpose)
-        return tool_usage(t, "KIND is owner, disk, secret, signing, encryption or mac");
+        return tool_usage(t, "KIND is owner, disk, secret, kv, signing, encryption or mac");
     if (strcmp(d->purpose->word, "disk") == 0 && count(d, &apps) == 0)
         return tool_usage(
             t, "a disk needs --app NAME=PROFILE, the profile of the machine that opens it");
@@ -357,6 +370,9 @@ static int read_options(struct draft *d)
         return tool_usage(t, "only the owner uses a key under this policy; for --app and --client, "
                              "choose the kind disk, secret, signing, encryption or mac");
     const unsigned have = count(d, &approvers);
+    if (is_kv(d) && (have || !count(d, &clients)))
+        return tool_usage(t, "kv needs --client, the team's group or member that runs the agents, "
+                             "and takes no --approver");
     const uint64_t need = tool_number(t, "approvals", have < 2 ? have : 2);
     if (need > have)
         return tool_usage(t, "--approvals is %u, but --approver names only %u", (unsigned)need,

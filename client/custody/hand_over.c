@@ -313,7 +313,7 @@ pl_err pl_hsm_hand_over_all(struct pl_hsm *hsm, const struct pl_hand_over_order 
     PL_REQUIRE(done, CALL_ARGUMENT);
     if (m.o.slot || m.o.approvals)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a slot or an approval is for one key");
-    PL_TRY(pl_hsm_sync(hsm, NULL));
+    PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.values = true}));
     PL_TRY(pl_each_key_run(
         &(struct pl_each_key){.run = &m.run, .jobs = m.o.jobs, .job = run_job, .arg = &m}));
     if (m.source_named || pl_find_place(m.run.place, m.run.places, m.o.from))

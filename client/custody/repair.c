@@ -2,6 +2,7 @@
 #include "pleiad/repair.h"
 #include "client/custody/custody.h"
 #include "client/hsm/create.h"
+#include "client/kv/kv.h"
 #include "client/split.h"
 
 #include <stdio.h>
@@ -174,10 +175,23 @@ static pl_err repair_key(struct job *j, const char *key)
     return removed ? PL_OK : pl_run_files(c.run, c.path, report_claimed, j);
 }
 
+/* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
+static pl_err repair_value(struct job *j, const char *name)
+{
+    enum pl_kv_part part;
+    if (j->repair->order.accept_loss)
+        return repair_key(j, name);
+    PL_TRY(pl_kv_collect_part(&part, j->repair->run.hsm, name, j->repair->order.dry_run));
+    if (part == PL_KV_GARBAGE)
+        report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has", NULL);
+    return part == PL_KV_IN_USE ? repair_key(j, name) : PL_OK;
+}
+
 static pl_err run_job(struct pl_each_key *each, const char *key)
 {
     struct job j = {each->arg, {.key = key, .keys = each->total}};
-    struct pl_left failure = {.error = repair_key(&j, key)};
+    const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
+    struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
     if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
         return failure.error;
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
@@ -187,12 +201,27 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
     return PL_OK;
 }
 
+/* A write in the meantime, or the next repair, does what fails here. */
+static void collect_entry(void *arg, const struct pl_cell *cell)
+{
+    struct job *j = arg;
+    bool found;
+    if (pl_kv_collect_entry(&found, j->repair->run.hsm, cell, j->repair->order.dry_run) == PL_OK &&
+        found)
+        report(j, PL_REPAIR_ACTION, "record", NULL, "discard an interrupted write of a secret",
+               NULL);
+}
+
 /* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
 static bool repair_records(struct repair *r)
 {
-    struct pl_sync_order order = {
-        .fills = true, .accept_loss = r->order.accept_loss, .dry_run = r->order.dry_run};
     struct job j = {r, {.key = "(records)"}};
+    struct pl_sync_order order = {.fills = true,
+                                  .accept_loss = r->order.accept_loss,
+                                  .dry_run = r->order.dry_run,
+                                  .values = !r->order.records_only,
+                                  .entry = r->order.records_only ? NULL : collect_entry,
+                                  .arg = &j};
     struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     r->run.synced = failure.error == PL_OK;

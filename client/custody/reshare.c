@@ -303,7 +303,9 @@ static pl_err make_shares(struct pl_reshare *r, struct candidates *c)
     order.policy = policy.text.p;
     order.policy_bytes = policy.text.n;
     order.owner_name = policy.owner_name;
-    const struct pl_resplit resplit = {r->c->stored.d.m.generation + 1, c->added, c->preferred};
+    const struct pl_resplit resplit = {.generation = r->c->stored.d.m.generation + 1,
+                                       .required = c->added,
+                                       .preferred = c->preferred};
     return pl_split_again(r->app, &order, &resplit, &r->report);
 }
 

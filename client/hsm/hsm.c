@@ -48,6 +48,28 @@ static pl_err open_app(struct pl_app **out, const struct pl_app_config *cfg, con
     return pl_hsm_explain(e, "%s", pl_app_detail(NULL));
 }
 
+static pl_err open_spare_apps(struct pl_hsm *hsm, const struct pl_app_config *cfg, unsigned n)
+{
+    struct pl_spare_apps *s = &hsm->spare;
+    if (n > PL_SPARE_APPS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d parallel values",
+                              PL_SPARE_APPS_MAX);
+    *s = (struct pl_spare_apps){.lock = PTHREAD_MUTEX_INITIALIZER,
+                                .returned = PTHREAD_COND_INITIALIZER};
+    for (; s->n < n; s->idle = ++s->n) {
+        PL_TRY(open_app(&s->app[s->n], cfg, hsm->folder));
+        s->app[s->n]->tee = hsm->app->tee;
+    }
+    return PL_OK;
+}
+
+static void close_borrower(struct pl_app *app)
+{
+    if (app)
+        app->tee = NULL;
+    pl_app_close(app);
+}
+
 static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
 {
     char owner[PL_HSM_PATH_SIZE];
@@ -67,6 +89,7 @@ static pl_err open_apps(struct pl_hsm *hsm, const struct pl_hsm_config *config)
     cfg.must_attest = false;
     PL_TRY(open_app(&hsm->io_app, &cfg, hsm->folder));
     hsm->io_app->tee = hsm->app->tee;
+    PL_TRY(open_spare_apps(hsm, &cfg, config->parallel_values));
     hsm->app->give_up = config->give_up;
     hsm->app->give_up_arg = config->give_up_arg;
     if (!config->owner)
@@ -180,9 +203,9 @@ void pl_hsm_close(struct pl_hsm *hsm)
         return;
     pl_engine_stop(hsm->engine);
     pl_hsm_views_free(hsm);
-    if (hsm->io_app)
-        hsm->io_app->tee = NULL;
-    pl_app_close(hsm->io_app);
+    close_borrower(hsm->io_app);
+    for (size_t i = 0; i < hsm->spare.n; i++)
+        close_borrower(hsm->spare.app[i]);
     pl_wr_free(&hsm->anchor_text);
     if (!hsm->borrowed)
         pl_app_close(hsm->app);

@@ -10,11 +10,22 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+enum { PL_SPARE_APPS_MAX = 64 };
+
+/* They borrow the TEE of the pl_hsm's app. */
+struct pl_spare_apps {
+    pthread_mutex_t lock;
+    pthread_cond_t returned;
+    struct pl_app *app[PL_SPARE_APPS_MAX]; /* the first `idle` are not in use */
+    size_t n, idle, long_calls;
+};
+
 struct pl_hsm {
     pthread_mutex_t lock; /* guards `app`; recursive; never held while waiting for the engine */
     unsigned lock_depth;
     struct pl_app *app;    /* for the callers' threads */
     struct pl_app *io_app; /* for the engine; it borrows the TEE of `app` */
+    struct pl_spare_apps spare;
     struct pl_engine *engine;
     char *folder; /* absolute; NULL: none */
     unsigned deadline_ms, patience_ms;
@@ -127,6 +138,9 @@ PL_CHECKED pl_err pl_hsm_borrow(struct pl_hsm **out, struct pl_app *app,
 struct pl_app *pl_hsm_lock(struct pl_hsm *hsm);
 /* Releases the lock and returns `e`, with the app's detail as the thread's if there is one. */
 pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
+/* spare_apps.c: waits for an app on which to split or recover. */
+struct pl_app *pl_hsm_take_app(struct pl_hsm *hsm, bool is_long);
+void pl_hsm_return_app(struct pl_hsm *hsm, struct pl_app *app, bool is_long);
 /* The number in the folder's file `replicas`; 0 without that file or without a folder. */
 PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder);
 /* folder_export.c: the files that say which hardware a folder trusts. Paths start with a slash. */
@@ -154,7 +168,8 @@ bool pl_hsm_has_anchor(const struct pl_hsm *hsm, const struct pl_anchor *anchor)
 bool pl_hsm_can_refresh(const struct pl_hsm *hsm); /* false if the anchor pins its vaults */
 /* Reads them again unless that was done recently. Blocks, and clears the thread's detail. */
 void pl_hsm_refresh(struct pl_hsm *hsm);
-void pl_hsm_refresh_now(struct pl_hsm *hsm); /* even if it was */
+void pl_hsm_refresh_now(struct pl_hsm *hsm);      /* even if it was */
+void pl_hsm_refresh_urgently(struct pl_hsm *hsm); /* for a call that would fail otherwise */
 /* The same for the I/O thread, without blocking. `urgent`: a call is waiting for it. */
 void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent);
 void pl_hsm_views_free(struct pl_hsm *hsm); /* after the engine has stopped */

@@ -1,5 +1,6 @@
 /* The names of a folder's keys: keys/NAME.key. */
 #include "client/hsm/hsm.h"
+#include "client/kv/names.h"
 #include "client/split.h"
 
 #include <dirent.h>
@@ -82,7 +83,11 @@ static struct pl_span name_in(const struct dirent *entry)
     return pl_span(entry->d_name, is_key ? n - tail : 0);
 }
 
-static int is_key_file(const struct dirent *entry) { return name_in(entry).n > 0; }
+static int is_key_file(const struct dirent *entry)
+{
+    const struct pl_span name = name_in(entry);
+    return name.n > 0 && pl_kv_name_kind(name) == PL_KV_OTHER;
+}
 
 static int by_name(const struct dirent **a, const struct dirent **b)
 {

@@ -135,6 +135,15 @@ void pl_hsm_refresh_now(struct pl_hsm *hsm)
         refresh(hsm);
 }
 
+void pl_hsm_refresh_urgently(struct pl_hsm *hsm)
+{
+    pl_hsm_lock(hsm); /* which a refresh that is under way holds */
+    const bool due = is_due(hsm, true);
+    pl_hsm_unlock(hsm, PL_OK);
+    if (due)
+        refresh(hsm);
+}
+
 /* As a refresh does, it works without the engine, which may stop meanwhile. */
 static void refetch_doubted(struct pl_hsm *hsm)
 {

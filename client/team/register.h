@@ -156,6 +156,9 @@ bool pl_register_exists(const struct pl_hsm *hsm);
  * again before that. deadline_ms is that of one round, or 0. */
 PL_CHECKED pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm,
                                    unsigned deadline_ms);
+/* After this error: looks for a newer roster. If there is one, opens *reg again, forgets the cell's
+ * promises and returns true. Otherwise the thread's detail stays. */
+bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why);
 void pl_register_close(struct pl_register *reg);
 
 /* ---- register_value.c: for the files above --------------------------------------------------- */

@@ -80,6 +80,25 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
     return pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app));
 }
 
+bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+{
+    struct pl_hsm *hsm = reg->arg;
+    const enum pl_code code = pl_err_code(why);
+    char detail[PL_DETAIL_SIZE];
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (code == PL_E_RECORD_ROSTER && reg->anchor == hsm->anchor)
+        pl_hsm_refresh_now(hsm);
+    else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST)
+        pl_hsm_refresh_urgently(hsm);
+    if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {
+        pl_hsm_explain(why, "%s", detail);
+        return false;
+    }
+    memset(cell->promised, 0, sizeof(cell->promised));
+    cell->round = 0;
+    return true;
+}
+
 void pl_register_close(struct pl_register *reg)
 {
     pl_crypto_free(reg->crypto);

@@ -5,6 +5,7 @@
  *
  * The key and the address differ at each vault. The associated data are the address and the ballot,
  * so a vault can neither move a value nor make an old one look new. */
+#include "client/kv/names.h"
 #include "client/owner_grant.h"
 #include "client/team/register.h"
 
@@ -160,7 +161,9 @@ pl_err pl_value_make(struct pl_value *out, const struct pl_value *v, const char 
     pl_wr_bytes(w, PL_ARR(v->maker));
     pl_wr_vec(w, sets);
     pl_wr_vec(w, v->payload);
-    size_t size = v->payload.n <= SMALL_PAYLOAD ? SMALL_BYTES : USUAL_BYTES;
+    const bool small =
+        v->payload.n <= SMALL_PAYLOAD || pl_kv_name_kind(pl_span_str(name)) == PL_KV_ENTRY;
+    size_t size = small ? SMALL_BYTES : USUAL_BYTES;
     while (size < w->n + OVERHEAD)
         size *= 2;
     pl_wr_zeros(w, (size < PL_LIMIT_RECORD_BYTES ? size : PL_LIMIT_RECORD_BYTES) - OVERHEAD - w->n);

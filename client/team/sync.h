@@ -58,6 +58,10 @@ struct pl_sync_order {
     bool accept_loss;
     bool dry_run;     /* write to no vault */
     bool only_listed; /* do not look for files that have changed */
+    bool values;      /* also the split keys that hold the values of pleiad/kv.h */
+    /* With `values`: hears of each entry of pleiad/kv.h that all vaults agree on. May be NULL. */
+    void (*entry)(void *arg, const struct pl_cell *cell);
+    void *arg;
     struct pl_filled filled;
 };
 /* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
@@ -65,6 +69,8 @@ struct pl_sync_order {
 PL_CHECKED pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order);
 /* Appends the descriptor in the record of this name, without using a folder. NAME_UNKNOWN. */
 PL_CHECKED pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name);
+/* Gives an unused name a record with this descriptor, without using a folder. DESCRIPTOR_BUSY. */
+PL_CHECKED pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor);
 
 /* ---- sync_keys.c ----------------------------------------------------------------------------- */
 

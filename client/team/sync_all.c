@@ -1,5 +1,6 @@
 /* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
  * list goes on. */
+#include "client/kv/names.h"
 #include "client/split.h"
 #include "client/team/sync_internal.h"
 #include "client/team/team.h"
@@ -56,7 +57,7 @@ static pl_err read_cursors(struct pl_wr *out, struct pass *s)
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_cache_path(path, &s->cache, ".cursors", NULL));
-    if (pl_file_read(out, path, CURSORS_BYTES) != PL_OK || s->order->fills)
+    if (pl_file_read(out, path, CURSORS_BYTES) != PL_OK || s->order->fills || s->order->values)
         return PL_OK;
     for (struct pl_rd r = pl_rd(pl_wr_span(out)); pl_rd_left(&r);) {
         const struct pl_span id = pl_rd_bytes(&r, PL_ID_BYTES);
@@ -138,12 +139,23 @@ static struct glance glance_at(struct pass *s, const char *name, const uint8_t *
     return g;
 }
 
+/* There may be very many secrets, and using one needs no file. */
+static bool gets_files(const struct pass *s, const char *name)
+{
+    const enum pl_kv_name kind = pl_kv_name_kind(pl_span_str(name));
+    return kind == PL_KV_OTHER || (kind == PL_KV_PART && s->order->values);
+}
+
 /* A value from the list is taken only if it is the next that this folder sees. A command may have
  * written a later one since the list was read; then the pull below looks again. */
 static void take_agreed(void *arg, struct pl_cell *cell)
 {
     struct pass *s = arg;
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (s->order->entry && pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY)
+        s->order->entry(s->order->arg, cell);
+    if (!gets_files(s, cell->name))
+        return;
     const struct glance g = glance_at(s, cell->name, cell->value.id);
     if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
         r->depth > 1)
@@ -159,6 +171,8 @@ static void take_agreed(void *arg, struct pl_cell *cell)
 static pl_err sync_name(struct pass *s, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (!gets_files(s, name))
+        return PL_OK;
     const struct pl_listed *listed = pl_listing_find(&s->listing, name);
     const struct glance g = glance_at(s, name, listed ? listed->id : NULL);
     const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
@@ -292,4 +306,25 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
     PL_REQUIRE(key, NAME_UNKNOWN);
     pl_wr_bytes(out, pl_wr_span(&key->bytes));
     return pl_wr_end(out);
+}
+
+pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
+    struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_bundle_put(&b, reg.crypto, "key", descriptor));
+    PL_TRY(pl_bundle_write(&payload, &b));
+    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
+    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
+    next.payload = pl_wr_span(&payload);
+    const pl_err e = pl_register_swap(&reg, &cell, &next);
+    if (e == PL_OK || !pl_register_reopen(&reg, &cell, e))
+        return e;
+    memset(cell.value.id, 0, sizeof(cell.value.id));
+    return pl_register_swap(&reg, &cell, &next);
 }

@@ -5,6 +5,7 @@
  * keys/.records/NAME has a magic line, 32 team, 16 the value's id, u8 committed, and the same with
  * the SHA-256 of each file for its contents. */
 #include "client/custody/stored.h"
+#include "client/kv/names.h"
 #include "client/split.h"
 #include "client/team/sync_internal.h"
 
@@ -297,7 +298,9 @@ pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
     const struct pl_bundled *key = pl_bundle_find(next, "key");
     char path[PL_HSM_PATH_SIZE];
     r->changed |= !pl_bundle_equal(local, next);
-    PL_TRY(set_aside(r, local, next, other_key));
+    /* Values come and go all the time, and their records are the only copies that count. */
+    if (pl_kv_name_kind(pl_span_str(r->cell.name)) != PL_KV_PART)
+        PL_TRY(set_aside(r, local, next, other_key));
     for (const struct pl_bundled *f = next->file; f < next->file + next->n; f++)
         PL_TRY(f == key || pl_bundle_has(local, f) ? PL_OK : write_file(r, f, false));
     PL_TRY(!key || pl_bundle_has(local, key) ? PL_OK : write_file(r, key, false));

@@ -15,15 +15,16 @@ enum { AGENT_RULES_MAX = 65, AGENT_DETAIL_SIZE = 1280 };
 /* Lets a local user use some keys. */
 struct agent_rule {
     uid_t user;
-    const char *keys; /* shell patterns, separated by commas */
+    const char *keys; /* shell patterns, separated by commas; those with a slash are for secrets */
     bool manage;      /* also create and rotate them, and store their certificates */
 };
 
-/* A path at which Transit is served. */
+/* A path at which Transit or KV is served. */
 struct agent_mount {
     const char *path; /* below /v1/, of path_n bytes without a slash at either end */
     size_t path_n;
-    const char *prefix; /* that the names of its keys have in the folder */
+    const char *prefix;  /* that the names of its keys have in the folder */
+    unsigned kv_version; /* 0: it is Transit */
 };
 
 struct agent_config {
@@ -35,11 +36,12 @@ struct agent_config {
     size_t rules;
     struct agent_mount mount[AGENT_RULES_MAX];
     size_t mounts;
-    const char *ssh_keys;   /* patterns, as in a rule; NULL: none */
-    const char *kms_key;    /* for Kubernetes; NULL: no socket for it */
-    const char *listen;     /* an address for Transit, loopback without TLS; NULL: none */
-    const char *token_file; /* for `listen`; NULL: `token` in the socket directory */
-    uid_t listen_user;      /* whose keys the holder of the token may use */
+    struct pl_bytes kv_policy; /* of new values; empty: none can be written */
+    const char *ssh_keys;      /* patterns, as in a rule; NULL: none */
+    const char *kms_key;       /* for Kubernetes; NULL: no socket for it */
+    const char *listen;        /* an address for Transit, loopback without TLS; NULL: none */
+    const char *token_file;    /* for `listen`; NULL: `token` in the socket directory */
+    uid_t listen_user;         /* whose keys the holder of the token may use */
     const char
         *clients_file; /* for `listen`; with it, there is no token unless token_file is set */
     const char *tls_cert, *tls_key, *tls_client_ca;

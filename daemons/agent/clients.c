@@ -15,20 +15,26 @@ enum { STRANGER_EVENTS_MAX = 60, STRANGER_PERIOD_MS = 60000 };
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct agent_client *clients;
 
-bool agent_name_matches(const char *patterns, const char *name)
+/* Only a pattern with a slash matches a path, so that `*` gives keys and no secrets. */
+static bool any_matches(const char *patterns, const char *name, bool is_path)
 {
-    char pattern[2 * PL_HSM_NAME_MAX];
+    char pattern[PL_KV_PATH_MAX];
     for (const char *p = patterns; *p; p += strspn(p, ", ")) {
         const size_t n = strcspn(p, ", ");
         if (n < sizeof(pattern)) {
             memcpy(pattern, p, n);
             pattern[n] = '\0';
-            if (fnmatch(pattern, name, 0) == 0)
+            if ((!is_path || strchr(pattern, '/')) && fnmatch(pattern, name, 0) == 0)
                 return true;
         }
         p += n;
     }
     return false;
+}
+
+bool agent_name_matches(const char *patterns, const char *name)
+{
+    return any_matches(patterns, name, false);
 }
 
 /* A NULL name asks whether the client may use any key. */
@@ -46,6 +52,19 @@ bool agent_permits(const struct agent_client *c, const char *name, bool manage)
             (!name || agent_name_matches(rule->keys, name)))
             return true;
     }
+    return false;
+}
+
+bool agent_permits_path(const struct agent_client *c, const char *path, const char *right)
+{
+    const struct agent_config *config = c->agent->config;
+    const bool manage = strcmp(right, "read") != 0 && strcmp(right, "list") != 0;
+    if (c->peer)
+        return agent_peer_permits_path(c->peer, path, right);
+    for (const struct agent_rule *rule = config->rule; rule < config->rule + config->rules; rule++)
+        if (rule->user == c->user && (rule->manage || !manage) &&
+            any_matches(rule->keys, path, true))
+            return true;
     return false;
 }
 

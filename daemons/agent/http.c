@@ -1,4 +1,4 @@
-/* HTTP/1.1 for the Transit API, through libmicrohttpd with a thread for each connection. */
+/* HTTP/1.1 for Vault's API, through libmicrohttpd with a thread for each connection. */
 #include "daemons/agent/transit.h"
 
 #include <gnutls/abstract.h>
@@ -14,7 +14,6 @@ enum {
     ANONYMOUS_BODY_MAX = 4096, /* no more is kept of a request without the token */
     DISCARD_MAX = 32 << 20,    /* of a body with a stated length */
     DISCARD_CHUNKED_MAX = 4 << 20,
-    RESPONSE_MAX = 16 << 20,
 };
 
 struct upload {
@@ -71,23 +70,21 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **st
         agent_client_deadline(c, IDLE_PERIODS);
 }
 
-static int append_text(const char *text, size_t n, void *buffer)
-{
-    pl_wr_bytes(buffer, pl_span(text, n));
-    return ((struct pl_wr *)buffer)->bad ? -1 : 0;
-}
-
 static enum MHD_Result send_response(struct MHD_Connection *connection, struct transit_response r)
 {
     json_auto_t *body = r.body;
     struct pl_wr *text = malloc(sizeof(*text));
     struct MHD_Response *response = NULL;
-    if (!text)
+    if (!text) {
+        pl_wr_free(&r.text);
         return MHD_NO;
-    *text = pl_wr_heap(RESPONSE_MAX);
-    if (r.status == TRANSIT_NO_CONTENT ||
-        (body && json_dump_callback(body, append_text, text, JSON_COMPACT) == 0 &&
-         append_text("\n", 1, text) == 0))
+    }
+    *text = body ? pl_wr_heap(TRANSIT_RESPONSE_MAX) : r.text;
+    const bool empty = r.status == TRANSIT_NO_CONTENT;
+    const bool written = !empty && (body ? transit_json_write(text, body) : text->n > 0);
+    if (written)
+        pl_wr_u8(text, '\n');
+    if (empty || (written && !text->bad))
         response = MHD_create_response_from_buffer_with_free_callback_cls(text->n, text->p,
                                                                           free_buffer, text);
     if (!response) {
@@ -238,13 +235,19 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return send_response(
             connection,
             transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
-    const struct transit_http http = {method_of(connection, method), path,
-                                      argument(connection, "after"), argument(connection, "limit"),
-                                      pl_wr_span(&u->body)};
+    const struct transit_http http = {.method = method_of(connection, method),
+                                      .path = path,
+                                      .after = argument(connection, "after"),
+                                      .limit = argument(connection, "limit"),
+                                      .version = argument(connection, "version"),
+                                      .depth = argument(connection, "depth"),
+                                      .content_type =
+                                          header(connection, MHD_HTTP_HEADER_CONTENT_TYPE),
+                                      .body = pl_wr_span(&u->body)};
     return send_response(connection, transit_respond(c, &http));
 }
 
-/* Escapes stay as they are: no route needs one, and %00 would cut a key's name short. */
+/* Escapes stay as they are, since %00 would cut a path short. Only KV decodes them. */
 static size_t keep_escapes(void *arg, struct MHD_Connection *connection, char *text)
 {
     (void)arg, (void)connection;

@@ -10,6 +10,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "pleiad/import.h"
+#include "pleiad/kv.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -104,6 +105,8 @@ const char *agent_client_name(const struct agent_client *c); /* from --clients, 
 bool agent_name_matches(const char *patterns, const char *name);
 /* Whether the client may use the key with this name, or also manage it. */
 bool agent_permits(const struct agent_client *c, const char *name, bool manage);
+/* Whether it has this right of --clients to a secret's path. */
+bool agent_permits_path(const struct agent_client *c, const char *path, const char *right);
 
 /* ---- peers.c --------------------------------------------------------------------------------- */
 
@@ -114,6 +117,7 @@ void agent_peers_forget(void);
 json_t *agent_peer_of_token(const char *token);
 json_t *agent_peer_of_certificate(const json_t *names);
 bool agent_peer_permits(const json_t *peer, const char *name, const char *operation);
+bool agent_peer_permits_path(const json_t *peer, const char *path, const char *right);
 
 /* ---- tls.c ----------------------------------------------------------------------------------- */
 
@@ -168,6 +172,7 @@ void agent_path(char out[static PATH_MAX], const struct agent *agent, const char
 
 struct agent_session {
     struct pl_hsm *hsm;
+    struct pl_kv *kv;               /* NULL without a KV mount */
     struct pl_hsm_key_spec new_key; /* that of the configuration, with `grant` */
     struct pl_wr grant;
     _Atomic unsigned references;

@@ -2,6 +2,7 @@
 #include "daemons/agent/transit.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <string.h>
@@ -36,13 +37,19 @@ static bool is_list_of_strings(const json_t *list)
 
 static pl_err check_rule(json_t *rule)
 {
-    static const char known[] =
+    static const char of_paths[] = "read, list, write, delete, destroy, configure";
+    static const char of_keys[] =
         "encrypt, decrypt, rewrap, datakey, sign, verify, hmac, read, list, "
         "create, rotate, configure, delete, restore";
     const json_t *operations = json_object_get(rule, "operations");
-    PL_TRY(check_members(rule, "keys, operations"));
-    if (!is_list_of_strings(json_object_get(rule, "keys")) || !is_list_of_strings(operations))
-        return TRANSIT_INVALID("keys and operations must be lists of strings");
+    const json_t *keys = json_object_get(rule, "keys"), *paths = json_object_get(rule, "paths");
+    const char *known = paths ? of_paths : of_keys;
+    PL_TRY(check_members(rule, "keys, paths, operations"));
+    if (keys && paths)
+        return TRANSIT_INVALID("give keys and paths in separate rules");
+    if (!is_list_of_strings(paths ? paths : keys) || !is_list_of_strings(operations))
+        return TRANSIT_INVALID("%s and operations must be lists of strings",
+                               paths ? "paths" : "keys");
     for (size_t i = 0; i < json_array_size(operations); i++) {
         const char *operation = json_string_value(json_array_get(operations, i));
         if (!agent_name_matches(known, operation))
@@ -179,6 +186,21 @@ bool agent_peer_permits(const json_t *peer, const char *name, const char *operat
         if (any_matches(json_object_get(rule, "operations"), operation) &&
             any_matches(json_object_get(rule, "keys"), name))
             return true;
+    }
+    return false;
+}
+
+/* A path may have commas and spaces, so each string is one pattern. */
+bool agent_peer_permits_path(const json_t *peer, const char *path, const char *right)
+{
+    const json_t *rules = json_object_get(peer, "allow");
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        const json_t *rule = json_array_get(rules, i), *paths = json_object_get(rule, "paths");
+        if (!any_matches(json_object_get(rule, "operations"), right))
+            continue;
+        for (size_t k = 0; k < json_array_size(paths); k++)
+            if (fnmatch(json_string_value(json_array_get(paths, k)), path, 0) == 0)
+                return true;
     }
     return false;
 }

@@ -32,6 +32,7 @@ struct agent_session *agent_session_get(void)
 void agent_session_put(struct agent_session **session)
 {
     if (*session && --(*session)->references == 0) {
+        pl_kv_close((*session)->kv);
         pl_hsm_close((*session)->hsm);
         pl_wr_free(&(*session)->grant);
         free(*session);
@@ -96,6 +97,9 @@ static pl_err open_session(const struct agent_config *config)
     session->references = 1;
     PL_TRY(read_new_key(session, config));
     PL_TRY(open_hsm(&session->hsm, config->hsm));
+    if (config->hsm.parallel_values)
+        PL_TRY(agent_sdk(
+            pl_kv_open(&session->kv, session->hsm, &PL_KV_CONFIG(.policy = config->kv_policy))));
     if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
         pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
                  "it is not measured input of this process, and is trusted as a file", NULL);

@@ -1,5 +1,5 @@
 /* Dispatches requests of Vault's HTTP API, and puts results and errors into its envelopes. */
-#include "daemons/agent/transit.h"
+#include "daemons/agent/kv.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -7,61 +7,12 @@
 
 enum { PATH_BYTES_MAX = 512 };
 
-/* ---- Mounts ---------------------------------------------------------------------------------- */
-
-/* Writes the path as it would be below /v1/transit, and returns its mount. NULL if it has none. */
-static const struct agent_mount *find_mount(char out[static PATH_BYTES_MAX],
-                                            const struct agent_config *config, const char *path)
-{
-    const struct agent_mount *found = NULL;
-    if (strncmp(path, "/v1/", 4) != 0)
-        return NULL;
-    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++)
-        if (strncmp(path + 4, m->path, m->path_n) == 0 && path[4 + m->path_n] == '/' &&
-            (!found || m->path_n >= found->path_n))
-            found = m;
-    const int n = found ? snprintf(out, PATH_BYTES_MAX, "/v1/transit%s", path + 4 + found->path_n)
-                        : PATH_BYTES_MAX;
-    return n < PATH_BYTES_MAX ? found : NULL;
-}
-
 pl_err transit_name_key(struct transit_exchange *x, const char *name)
 {
     char full[2 * PL_HSM_NAME_MAX + 2];
     PL_REQUIRE(*name, NAME_FORM);
     snprintf(full, sizeof(full), "%s%s", x->prefix, name);
     return agent_name_read(x->request.name, pl_span_str(full));
-}
-
-static pl_err list_mounts(struct transit_exchange *x)
-{
-    const struct agent_config *config = x->client->agent->config;
-    x->data = json_object();
-    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++) {
-        char path[PATH_BYTES_MAX];
-        snprintf(path, sizeof(path), "%.*s/", (int)m->path_n, m->path);
-        json_t *mount = json_pack("{ss ss sb sb sn s{si si}}", "type", "transit", "description", "",
-                                  "local", false, "seal_wrap", false, "options", "config",
-                                  "default_lease_ttl", 0, "max_lease_ttl", 0);
-        PL_REQUIRE(json_object_set_new(x->data, path, mount) == 0, NO_MEMORY);
-    }
-    return PL_OK;
-}
-
-/* Set-up scripts enable the engine before they use it. */
-static pl_err enable_mount(struct transit_exchange *x)
-{
-    const struct agent_config *config = x->client->agent->config;
-    struct pl_span wanted = pl_span_str(x->http->path + strlen("/v1/sys/mounts/"));
-    const char *type = "";
-    wanted.n -= wanted.p[wanted.n - 1] == '/';
-    PL_TRY(transit_text(&type, x->request.body, "type"));
-    x->status = TRANSIT_NO_CONTENT;
-    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++)
-        if (pl_span_eq(wanted, pl_span(m->path, m->path_n)) && strcmp(type, "transit") == 0)
-            return PL_OK;
-    return TRANSIT_INVALID(
-        "the agent has only transit engines, at the paths of its --mount option");
 }
 
 /* ---- One change to a key's settings at a time ------------------------------------------------ */
@@ -170,20 +121,25 @@ struct transit_response transit_failure(pl_err e)
             status = special[i].status;
             message = special[i].message ? special[i].message : text;
         }
-    return (struct transit_response){status ? status : 400, json_pack("{s[s]}", "errors", message)};
+    return (struct transit_response){.status = status ? status : 400,
+                                     .body = json_pack("{s[s]}", "errors", message)};
 }
 
 bool transit_is_public(const char *path)
 {
-    return strncmp(path, "/v1/sys/", 8) == 0 && strncmp(path + 8, "mounts", 6) != 0;
+    return strncmp(path, "/v1/sys/", 8) == 0 && strncmp(path + 8, "mounts", 6) != 0 &&
+           strncmp(path + 8, "internal", 8) != 0;
 }
 
-static pl_err read_route(struct transit_exchange *x)
+/* Routes name a Transit path as it would be below /v1/transit. */
+static pl_err read_route(struct transit_exchange *x, const struct agent_mount *mount)
 {
     char path[PATH_BYTES_MAX], name[PL_HSM_NAME_MAX + 1];
-    const struct agent_mount *mount = find_mount(path, x->client->agent->config, x->http->path);
-    x->prefix = mount ? mount->prefix : "";
-    PL_TRY(transit_route_read(&x->request, x->http->method, mount ? path : x->http->path));
+    const char *rest = mount ? x->http->path + strlen("/v1/") + mount->path_n : "";
+    const bool mounted =
+        mount && snprintf(path, sizeof(path), "/v1/transit%s", rest) < PATH_BYTES_MAX;
+    x->prefix = mounted ? mount->prefix : "";
+    PL_TRY(transit_route_read(&x->request, x->http->method, mounted ? path : x->http->path));
     memcpy(name, x->request.name, sizeof(name));
     return *name ? transit_name_key(x, name) : PL_OK;
 }
@@ -191,12 +147,20 @@ static pl_err read_route(struct transit_exchange *x)
 static pl_err perform(struct transit_exchange *x)
 {
     static pl_err (*const handlers[])(struct transit_exchange *) = {
-        [TRANSIT_TOKEN_LOOKUP] = look_up_token, [TRANSIT_MOUNTS] = list_mounts,
-        [TRANSIT_ENABLE] = enable_mount,        [TRANSIT_RANDOM] = transit_random,
-        [TRANSIT_HASH] = transit_hash,          [TRANSIT_LIST] = transit_list,
-        [TRANSIT_READ] = transit_read,          [TRANSIT_CREATE] = transit_create,
-        [TRANSIT_ROTATE] = transit_rotate,      [TRANSIT_CONFIGURE] = transit_configure,
-        [TRANSIT_DELETE] = transit_delete,      [TRANSIT_RESTORE] = transit_restore,
+        [TRANSIT_TOKEN_LOOKUP] = look_up_token,
+        [TRANSIT_MOUNTS] = transit_list_mounts,
+        [TRANSIT_READ_MOUNT] = transit_read_mount,
+        [TRANSIT_FIND_MOUNT] = transit_find_mount,
+        [TRANSIT_ENABLE] = transit_enable_mount,
+        [TRANSIT_RANDOM] = transit_random,
+        [TRANSIT_HASH] = transit_hash,
+        [TRANSIT_LIST] = transit_list,
+        [TRANSIT_READ] = transit_read,
+        [TRANSIT_CREATE] = transit_create,
+        [TRANSIT_ROTATE] = transit_rotate,
+        [TRANSIT_CONFIGURE] = transit_configure,
+        [TRANSIT_DELETE] = transit_delete,
+        [TRANSIT_RESTORE] = transit_restore,
     };
     const enum transit_op op = x->request.op;
     PL_TRY(transit_body_read(&x->request, x->http->body));
@@ -208,20 +172,26 @@ static pl_err perform(struct transit_exchange *x)
 static struct transit_response success(const struct transit_exchange *x)
 {
     if (!x->data)
-        return (struct transit_response){x->status, json_pack("{s[]}", "errors")};
+        return (struct transit_response){.status = x->status, .body = json_pack("{s[]}", "errors")};
     json_t *body =
         json_pack("{ss ss sb si so sn sn sn}", "request_id", "", "lease_id", "", "renewable", false,
                   "lease_duration", 0, "data", x->data, "wrap_info", "warnings", "auth");
-    if (body && x->request.op == TRANSIT_MOUNTS) /* Vault repeats these for its older clients */
+    /* Vault repeats these for its older clients. */
+    if (body && (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT))
         json_object_update_missing(body, x->data);
-    return (struct transit_response){x->status, body};
+    return (struct transit_response){.status = x->status, .body = body};
 }
 
 struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http)
 {
     struct transit_exchange x = {.client = c, .http = http};
+    const struct agent_mount *mount = strncmp(http->path, "/v1/", 4) == 0
+                                          ? transit_mount_of(c->agent->config, http->path + 4)
+                                          : NULL;
     agent_detail_clear();
-    pl_err e = read_route(&x);
+    if (mount && mount->kv_version)
+        return kv_respond(c, http, mount);
+    pl_err e = read_route(&x, mount);
     if (e == PL_OK && transit_is_public(http->path))
         return (struct transit_response){.body = status_document(x.request.op)};
     if (e == PL_OK && x.request.op == TRANSIT_TOKEN_RENEW)

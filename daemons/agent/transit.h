@@ -7,6 +7,7 @@
 enum {
     TRANSIT_BODY_MAX = 1 << 20,
     TRANSIT_PLAINTEXT_MAX = 760 * 1024, /* so that a request can also hold its ciphertext */
+    TRANSIT_RESPONSE_MAX = 16 << 20,
     TRANSIT_NO_CONTENT = 204,
     TRANSIT_ITEMS_MAX = 4096,
     /* A parsed value takes a hundred times as much memory as its shortest text, and more if it is
@@ -28,6 +29,8 @@ enum transit_op {
     TRANSIT_LEADER,
     TRANSIT_INIT,
     TRANSIT_MOUNTS,
+    TRANSIT_READ_MOUNT,
+    TRANSIT_FIND_MOUNT,
     TRANSIT_ENABLE,
     TRANSIT_RANDOM,
     TRANSIT_HASH,
@@ -69,6 +72,12 @@ struct transit_request {
 PL_CHECKED pl_err transit_route_read(struct transit_request *out, const char *method,
                                      const char *path);
 PL_CHECKED pl_err transit_body_read(struct transit_request *request, struct pl_span text);
+/* A body without its byte order mark and the space around it. */
+struct pl_span transit_json_text(struct pl_span body);
+/* Parses a body with these further flags of jansson's. *out stays NULL if it is empty. */
+PL_CHECKED pl_err transit_json_read(json_t **out, struct pl_span body, size_t flags);
+/* Appends compact JSON. False if it does not fit. */
+bool transit_json_write(struct pl_wr *out, const json_t *value);
 
 /* Fields of an object. They leave *out as it is when the field is absent, null or "". Numbers and
  * booleans may be strings, as the `vault` command sends them. */
@@ -196,13 +205,15 @@ PL_CHECKED pl_err transit_older_decrypt(struct pl_wr *out, const struct transit_
 
 struct transit_http {
     const char *method, *path;
-    const char *after, *limit; /* from the query; NULL if absent */
+    const char *after, *limit, *version, *depth; /* from the query; NULL if absent */
+    const char *content_type;                    /* likewise, of the header */
     struct pl_span body;
 };
 
 struct transit_response {
     unsigned status; /* 0: 200 */
     json_t *body;
+    struct pl_wr text; /* instead of `body`, if that is NULL */
 };
 
 struct transit_exchange {
@@ -229,6 +240,12 @@ void transit_end_exclusion(struct transit_exchange *x);
 /* The response for an error with the thread's detail. */
 struct transit_response transit_failure(pl_err e);
 
+/* The mount of a path below /v1/, or NULL. */
+const struct agent_mount *transit_mount_of(const struct agent_config *config, const char *path);
+PL_CHECKED pl_err transit_list_mounts(struct transit_exchange *x);
+PL_CHECKED pl_err transit_read_mount(struct transit_exchange *x);
+PL_CHECKED pl_err transit_find_mount(struct transit_exchange *x);
+PL_CHECKED pl_err transit_enable_mount(struct transit_exchange *x);
 PL_CHECKED pl_err transit_list(struct transit_exchange *x);
 PL_CHECKED pl_err transit_read(struct transit_exchange *x);
 PL_CHECKED pl_err transit_create(struct transit_exchange *x);

@@ -12,7 +12,8 @@ enum { KEY_VERSION_MAX = 2048, TAG_BYTES = 32 };
 
 /* ---- Routes ---------------------------------------------------------------------------------- */
 
-/* In a pattern, `@` is the key's name and `*` the argument. PUT stands for POST too. */
+/* In a pattern, `@` is the key's name, `*` the argument and `#` all the rest. PUT stands for POST
+ * too. */
 static const struct route {
     const char *method, *pattern, *operation;
     enum transit_op op;
@@ -42,8 +43,9 @@ static const struct route {
     {"PUT", "transit/hash/*", "hash", TRANSIT_HASH},
     {"GET", "sys/init", "init", TRANSIT_INIT},
     {"GET", "sys/mounts", "mounts", TRANSIT_MOUNTS},
-    {"PUT", "sys/mounts/*", "mounts", TRANSIT_ENABLE},
-    {"PUT", "sys/mounts/*/*", "mounts", TRANSIT_ENABLE},
+    {"GET", "sys/mounts/#", "mounts", TRANSIT_READ_MOUNT},
+    {"PUT", "sys/mounts/#", "mounts", TRANSIT_ENABLE},
+    {"GET", "sys/internal/ui/mounts/#", "mounts", TRANSIT_FIND_MOUNT},
     {"GET", "sys/health", "health", TRANSIT_HEALTH},
     {"HEAD", "sys/health", "health", TRANSIT_HEALTH},
     {"GET", "sys/seal-status", "seal-status", TRANSIT_SEAL_STATUS},
@@ -57,6 +59,8 @@ static bool matches(const char *pattern, const char *path, struct pl_span *name,
                     struct pl_span *argument)
 {
     for (; *pattern; pattern++) {
+        if (*pattern == '#')
+            return *path != '\0';
         const bool variable = *pattern == '@' || *pattern == '*';
         const size_t n = variable ? strcspn(path, "/") : *path == *pattern;
         if (n == 0)
@@ -112,20 +116,40 @@ pl_err transit_check_value_count(struct pl_span json)
     return PL_OK;
 }
 
-pl_err transit_body_read(struct transit_request *request, struct pl_span text)
+struct pl_span transit_json_text(struct pl_span body)
 {
-    const size_t bom = text.n >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    const struct pl_span json = pl_trimmed(bom ? pl_span_sub(text, bom, text.n - bom) : text);
+    const size_t bom = body.n >= 3 && memcmp(body.p, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    return pl_trimmed(bom ? pl_span_sub(body, bom, body.n - bom) : body);
+}
+
+pl_err transit_json_read(json_t **out, struct pl_span body, size_t flags)
+{
+    const struct pl_span json = transit_json_text(body);
     json_error_t error;
     if (json.n == 0 || pl_span_is(json, "null"))
         return PL_OK;
     PL_TRY(transit_check_value_count(json));
-    request->body = json_loadb((const char *)json.p, json.n, JSON_DECODE_ANY, &error);
-    if (!request->body) /* jansson's message quotes the input, which may be a plaintext */
+    *out = json_loadb((const char *)json.p, json.n, JSON_DECODE_ANY | flags, &error);
+    if (!*out) /* jansson's message quotes the input, which may be a plaintext */
         return TRANSIT_INVALID("failed to parse JSON input at line %d, column %d", error.line,
                                error.column);
-    return json_is_object(request->body) ? PL_OK
-                                         : TRANSIT_INVALID("the body must be a JSON object");
+    return json_is_object(*out) ? PL_OK : TRANSIT_INVALID("the body must be a JSON object");
+}
+
+pl_err transit_body_read(struct transit_request *request, struct pl_span text)
+{
+    return transit_json_read(&request->body, text, 0);
+}
+
+static int append_text(const char *text, size_t n, void *out)
+{
+    pl_wr_bytes(out, pl_span(text, n));
+    return ((struct pl_wr *)out)->bad ? -1 : 0;
+}
+
+bool transit_json_write(struct pl_wr *out, const json_t *value)
+{
+    return json_dump_callback(value, append_text, out, JSON_COMPACT | JSON_ENCODE_ANY) == 0;
 }
 
 static const json_t *field_of(const json_t *object, const char *field)

@@ -108,6 +108,9 @@ struct pl_hsm_config {
     /* Such calls go on without a vault that has been silent for this long, or for four times as
      * long as it usually takes to connect. 0: for their deadline. See pl_hsm_unreachable(). */
     unsigned patience_ms;
+    /* How many values of pleiad/kv.h may be split or recovered at a time, up to 64. Each takes its
+     * own connections and 260 KiB of locked memory. 0: one, which other calls may wait for. */
+    unsigned parallel_values;
 };
 #define PL_HSM_CONFIG(...)                                                                         \
     ((struct pl_hsm_config){.size = sizeof(struct pl_hsm_config), __VA_ARGS__})
@@ -149,7 +152,8 @@ PL_API_CHECKED pl_err pl_hsm_key_forget(struct pl_hsm *hsm, const char *name);
 
 /* ---- The constellation's folder; these functions contact no vault ---------------------------- */
 
-/* The names of the folder's keys, split keys included, in ascending order: one item each. */
+/* The names of the folder's keys, split keys included, in ascending order: one item each. The
+ * values of pleiad/kv.h are left out. */
 PL_API_CHECKED pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder);
 /* The descriptor of an existing key: keys/NAME.key in the folder, or else the file `name_or_path`.
  * *out_named tells which. `folder` may be NULL. NAME_UNKNOWN when there is neither. */

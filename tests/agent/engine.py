@@ -31,7 +31,8 @@ def mounts(agent, client):
     pages = [agent.http('GET', f'/v1/shop/keys/keys?list=true&limit=2&after={after}') for after in ('', 'b', 'c')]
     ok('its listing is paged', [page.get('data', status) for status, page in pages]
        == [{'keys': ['a', 'b']}, {'keys': ['c']}, 404], pages)
-    refused('no other engine is enabled', agent.http('PUT', '/v1/sys/mounts/pki', '{"type": "pki"}'), 'only transit')
+    refused('no other engine is enabled', agent.http('PUT', '/v1/sys/mounts/pki', '{"type": "pki"}'),
+            'only the engines')
     refused('random bytes are limited', agent.put('random/131073'), 'bytes must be')
     ok('a mount cannot hide sys', run(PLEIAD, 'agent', '--socket-dir', 'r', '--mount', 'sys/x').returncode == 2)
 

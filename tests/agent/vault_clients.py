@@ -5,31 +5,17 @@ They are optional (conda-forge: vault, go-sops, cosign, kubernetes-server). They
 and for cloud metadata, so they run only in a network namespace that has nothing but loopback.
 """
 import base64
-import ctypes
 import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 
 import hvac
 
 import migration
-from world import Agent, b64, end, must, ok, path, play, pleiad, read, run, skip, start, until, write
-
-CLONE_NEWNET = 0x40000000
-QUIET = {'SNOWFLAKE_DISABLE_PLATFORM_DETECTION': 'true', 'CHECKPOINT_DISABLE': '1',
-         'AWS_EC2_METADATA_DISABLED': 'true', 'SOPS_DISABLE_VERSION_CHECK': '1'}
-
-
-def isolate():
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
-        return False
-    must('ip', 'link', 'set', 'lo', 'up')
-    os.environ.update(QUIET)
-    return [name for _, name in socket.if_nameindex()] == ['lo']
+from world import Agent, b64, end, isolate, must, ok, path, play, pleiad, read, run, skip, start, until, write
 
 
 def vault_command(agent):

@@ -1,5 +1,6 @@
 """A development constellation, agents in front of it, and clients for their sockets."""
 import base64
+import ctypes
 import http.client
 import json
 import os
@@ -15,6 +16,9 @@ PLEIAD = os.path.abspath(os.environ['PLEIAD'])
 AGENT = os.path.join(os.path.dirname(PLEIAD), 'pleiad-agent')
 LATER = os.path.abspath(os.environ.get('LATER', AGENT))  # see later.c
 EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'examples')
+CLONE_NEWNET = 0x40000000
+QUIET = {'SNOWFLAKE_DISABLE_PLATFORM_DETECTION': 'true', 'CHECKPOINT_DISABLE': '1',
+         'AWS_EC2_METADATA_DISABLED': 'true', 'SOPS_DISABLE_VERSION_CHECK': '1'}
 processes = []
 
 os.chdir(work)
@@ -54,6 +58,15 @@ def must(*command, **more):
     if done.returncode:
         raise RuntimeError(f'{command}: {done.stderr}')
     return done.stdout
+
+
+def isolate():
+    """Moves this process into a network namespace that has nothing but loopback. False if it cannot."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        return False
+    must('ip', 'link', 'set', 'lo', 'up')
+    os.environ.update(QUIET)
+    return [name for _, name in socket.if_nameindex()] == ['lo']
 
 
 def pleiad(*args, **more):

@@ -1,7 +1,7 @@
 /* A request of the agent's Transit API: the method, a space, the path, a newline and the body. */
 #include "fuzz.h"
 
-#include "daemons/agent/transit.h"
+#include "daemons/agent/kv.h"
 
 #include <string.h>
 
@@ -50,6 +50,16 @@ static void read_backup(const json_t *body)
         FUZZ_CHECK(backup.type->transit && backup.version[backup.versions - 1].key.n > 0);
 }
 
+/* A KV value is stored as it was given, apart from its spelling. */
+static void check_exact(struct pl_span text, const json_t *body)
+{
+    struct pl_wr stored PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
+    json_auto_t *exact = kv_exact_read(transit_json_text(text));
+    FUZZ_CHECK(kv_exact_write(&stored, exact) == PL_OK);
+    json_auto_t *again = json_loadb((const char *)stored.p, stored.n, 0, NULL);
+    FUZZ_CHECK(json_equal(body, again));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;
@@ -64,8 +74,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!path || transit_route_read(&request, method, path) != PL_OK)
         return 0;
     FUZZ_CHECK(!strchr(request.name, '/') && request.name[0] != '.');
-    if (transit_body_read(&request, pl_span(end + 1, size - n - 1)) == PL_OK &&
-        request.op >= TRANSIT_ENCRYPT)
+    const struct pl_span text = pl_span(end + 1, size - n - 1);
+    const bool valid = transit_body_read(&request, text) == PL_OK;
+    if (valid && request.body)
+        check_exact(text, request.body);
+    if (valid && request.op >= TRANSIT_ENCRYPT)
         for (unsigned number = 1; pl_type_row_of_agent(number)->agent; number++)
             read_items(&request, pl_type_row_of_agent(number));
     if (request.op == TRANSIT_RESTORE)

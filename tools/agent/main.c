@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { APPROVAL_WAIT_S = 120, CLIENT_TIMEOUT_S = 10, DOCUMENT_MAX = 1 << 20 };
+enum { APPROVAL_WAIT_S = 120, CLIENT_TIMEOUT_S = 10, DOCUMENT_MAX = 1 << 20, PARALLEL_VALUES = 6 };
 
 const struct tool_noun tool_nouns[] = {
     {"agent", "serve keys to ssh, Transit and PKCS#11 clients", tool_agent},
@@ -74,7 +74,7 @@ static int read_access(const struct tool *t, struct agent_config *config)
     const char *user = tool_text(t, "listen-user");
     if ((user || config->token_file) && !config->listen)
         return tool_usage(t, "--listen-user and --listen-token go with --listen");
-    config->rule[config->rules++] = (struct agent_rule){geteuid(), "*", true};
+    config->rule[config->rules++] = (struct agent_rule){geteuid(), "*,*/*", true};
     config->listen_user = geteuid();
     int code = user ? read_user(t, &config->listen_user, user, strlen(user)) : -1;
     if (code < 0)
@@ -82,27 +82,75 @@ static int read_access(const struct tool *t, struct agent_config *config)
     return code < 0 ? read_rules(t, config, "manage") : code;
 }
 
-static int read_mounts(const struct tool *t, struct agent_config *config)
+static bool is_within(const struct agent_mount *inner, const struct agent_mount *outer)
+{
+    return inner->path_n >= outer->path_n &&
+           strncmp(inner->path, outer->path, outer->path_n) == 0 &&
+           (inner->path_n == outer->path_n || inner->path[outer->path_n] == '/');
+}
+
+static bool parse_mount(struct agent_mount *m, const char *text)
 {
     static const char allowed[] =
         "./_-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
-    const char *text;
-    config->mount[config->mounts++] = (struct agent_mount){"transit", strlen("transit"), ""};
-    for (unsigned i = 0; (text = tool_nth(t, "mount", i)); i++) {
-        const char *path = text + strspn(text, "/"), *end = path + strspn(path, allowed);
-        struct agent_mount m = {path, (size_t)(end - path), *end ? end + 1 : ""};
-        const struct pl_span first = pl_span(path, strcspn(path, "/="));
-        while (m.path_n && path[m.path_n - 1] == '/')
-            m.path_n--;
-        if (!m.path_n || m.path_n > PL_HSM_NAME_MAX || (*end && *end != '=') ||
-            pl_span_is(first, "sys") || pl_span_is(first, "auth") || strchr(m.prefix, '/') ||
-            m.prefix[strspn(m.prefix, allowed)] || strspn(m.prefix, "._-"))
-            return tool_usage(t, "--mount takes a path outside sys and auth, and optionally the "
-                                 "start of a key name, such as billing/transit=billing-");
+    const char *path = text + strspn(text, "/"), *end = path + strspn(path, allowed);
+    const struct pl_span first = pl_span(path, strcspn(path, "/="));
+    m->path = path;
+    m->path_n = (size_t)(end - path);
+    m->prefix = *end ? end + 1 : "";
+    while (m->path_n && path[m->path_n - 1] == '/')
+        m->path_n--;
+    return m->path_n && m->path_n <= PL_HSM_NAME_MAX &&
+           (!*end || (*end == '=' && !m->kv_version)) && !pl_span_is(first, "sys") &&
+           !pl_span_is(first, "auth") && !strchr(m->prefix, '/') &&
+           !m->prefix[strspn(m->prefix, allowed)] && !strspn(m->prefix, "._-");
+}
+
+static int read_mounts(const struct tool *t, struct agent_config *config, unsigned kv_version)
+{
+    static const char *const options[] = {"mount", "kv-v1", "kv"};
+    const char *text, *option = options[kv_version];
+    for (unsigned i = 0; (text = tool_nth(t, option, i)); i++) {
+        struct agent_mount m = {.kv_version = kv_version};
+        if (!parse_mount(&m, text))
+            return tool_usage(t, "--%s takes a path outside sys and auth, %s", option,
+                              kv_version ? "such as secret"
+                                         : "and optionally the start of a key name, such as "
+                                           "billing/transit=billing-");
+        for (size_t k = 0; kv_version && k < config->mounts; k++)
+            if (is_within(&m, &config->mount[k]) || is_within(&config->mount[k], &m))
+                return tool_usage(t, "--%s %s overlaps another mount", option, text);
         PL_ASSERT(config->mounts < AGENT_RULES_MAX); /* the parser takes fewer options */
         config->mount[config->mounts++] = m;
+        config->hsm.parallel_values = kv_version ? PARALLEL_VALUES : 0;
     }
     return -1;
+}
+
+static int read_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr *text,
+                       const char *path)
+{
+    if (!path)
+        return -1;
+    const pl_err e = tool_document_read(text, path, DOCUMENT_MAX);
+    if (e != PL_OK)
+        return tool_fail(t, path, e);
+    if (text->n == 0) /* the SDK would take it for the default policy */
+        return tool_fail_with(t, path, PL_FAIL(TRUNCATED), "the file is empty");
+    *out = (struct pl_bytes){text->p, text->n};
+    return -1;
+}
+
+static int read_engines(const struct tool *t, struct agent_config *config, struct pl_wr *policy)
+{
+    int code = -1;
+    config->mount[config->mounts++] =
+        (struct agent_mount){.path = "transit", .path_n = strlen("transit"), .prefix = ""};
+    for (unsigned kv_version = 0; code < 0 && kv_version <= 2; kv_version++)
+        code = read_mounts(t, config, kv_version);
+    if (code < 0 && tool_text(t, "kv-policy") && !config->hsm.parallel_values)
+        return tool_usage(t, "--kv-policy goes with --kv or --kv-v1");
+    return code < 0 ? read_policy(t, &config->kv_policy, policy, tool_text(t, "kv-policy")) : code;
 }
 
 static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
@@ -113,15 +161,7 @@ static int read_new_key(const struct tool *t, struct pl_hsm_key_spec *spec, stru
     if (grant && spec->replicas > 1)
         return tool_usage(t,
                           "only the owner creates replicas: --replicas does not go with --grant");
-    if (!policy)
-        return -1;
-    const pl_err e = tool_document_read(text, policy, DOCUMENT_MAX);
-    if (e != PL_OK)
-        return tool_fail(t, policy, e);
-    if (text->n == 0) /* the SDK would take it for the default policy */
-        return tool_fail_with(t, policy, PL_FAIL(TRUNCATED), "the file is empty");
-    spec->policy = (struct pl_bytes){text->p, text->n};
-    return -1;
+    return read_policy(t, &spec->policy, text, policy);
 }
 
 static const char *folder_of(const struct tool *t)
@@ -144,6 +184,7 @@ static bool offers_every_key(const struct tool *t) { return !pl_team_is_folder(f
 int tool_agent_run(struct tool *t)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr kv_policy PL_CLEANUP(pl_wr_free) = {0};
     char detail[AGENT_DETAIL_SIZE], token_path[PL_HSM_PATH_SIZE];
     const struct pl_app_config app = {.client_key = tool_text(t, "identity"),
                                       .token = tool_text(t, "token")};
@@ -169,7 +210,7 @@ int tool_agent_run(struct tool *t)
     if (code < 0)
         code = read_network(t, &config);
     if (code < 0)
-        code = read_mounts(t, &config);
+        code = read_engines(t, &config, &kv_policy);
     if (code < 0)
         code = read_new_key(t, &config.new_key, &document);
     if (code >= 0)

@@ -1,0 +1,282 @@
+/* Opening the store, and reading and changing one path. */
+#include "client/kv/kv.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { ABANDONED_S = 300, PAUSES = 5 };
+
+pl_err pl_kv_open(struct pl_kv **out, struct pl_hsm *hsm, const struct pl_kv_config *given)
+{
+    struct pl_kv_config config;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&config, sizeof(config), given));
+    if (!pl_register_exists(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_FOLDER),
+                              "only a team's vaults keep secrets by path; see `pleiad team init`");
+    struct pl_kv *kv = calloc(1, sizeof(*kv));
+    PL_REQUIRE(kv, NO_MEMORY);
+    kv->hsm = hsm;
+    kv->listing = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    for (size_t i = 0; i < PL_KV_LOCKS; i++)
+        kv->writing[i] = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    kv->policy = pl_wr_heap(config.policy.n);
+    pl_wr_bytes(&kv->policy, pl_span_of(config.policy));
+    const pl_err e = pl_wr_end(&kv->policy);
+    if (e == PL_OK)
+        *out = kv;
+    else
+        pl_kv_close(kv);
+    return e;
+}
+
+void pl_kv_close(struct pl_kv *kv)
+{
+    if (!kv)
+        return;
+    pl_kv_index_free(kv->index);
+    pl_wr_free(&kv->policy);
+    free(kv);
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+pl_err pl_kv_read(struct pl_kv_entry **out, struct pl_kv *kv, const char *path)
+{
+    struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_kv_entry_new(&e, kv->hsm, path, NULL));
+    PL_TRY(pl_kv_entry_load(e));
+    *out = e;
+    e = NULL;
+    return PL_OK;
+}
+
+static const struct pl_kv_slot *slot_of(const struct pl_kv_entry *e, uint32_t version)
+{
+    for (size_t i = 0; version && i < e->slots.n; i++)
+        if (e->slots.at[i].version == version)
+            return &e->slots.at[i];
+    return NULL;
+}
+
+/* Vaults refuse a value that is being destroyed as they would any other. */
+static pl_err unless_dropped(pl_err error, const struct pl_kv_entry *entry,
+                             const struct pl_sealed *sealed)
+{
+    struct pl_kv_entry *now PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
+        pl_result_failed(error, pl_hsm_detail());
+    PL_TRY(pl_kv_entry_new(&now, entry->hsm, entry->path, NULL));
+    PL_TRY(pl_kv_entry_load(now));
+    PL_REQUIRE(pl_kv_slots_find(&now->slots, sealed->id), NAME_UNKNOWN);
+    if (pl_err_code(error) == PL_E_NAME_UNKNOWN)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the value's record");
+    return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+}
+
+pl_err pl_kv_value(struct pl_hsm_result **out, const struct pl_kv_entry *entry, uint32_t version)
+{
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
+    const struct pl_kv_slot *slot = slot_of(entry, version);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(slot, NAME_UNKNOWN);
+    const pl_err e = pl_unseal(&value, entry->hsm, entry->cell.name, &slot->sealed);
+    return e == PL_OK ? pl_result_of(out, &value, version)
+                      : unless_dropped(e, entry, &slot->sealed);
+}
+
+/* ---- Editing --------------------------------------------------------------------------------- */
+
+pl_err pl_kv_add(struct pl_kv_entry *entry, uint32_t version)
+{
+    PL_REQUIRE(entry->adding && version && !slot_of(entry, version), CALL_ARGUMENT);
+    const struct pl_kv_slot slot = {.version = version, .sealed = *entry->adding};
+    entry->adding = NULL;
+    return pl_kv_slots_add(&entry->slots, slot);
+}
+
+void pl_kv_drop(struct pl_kv_entry *entry, uint32_t first, uint32_t last)
+{
+    for (size_t i = entry->slots.n; i-- > 0;) {
+        struct pl_kv_slot *slot = &entry->slots.at[i];
+        if (slot->version && slot->version >= first && slot->version <= last)
+            pl_kv_slots_remove(&entry->slots, slot);
+    }
+}
+
+/* ---- Changing -------------------------------------------------------------------------------- */
+
+struct change {
+    struct pl_kv *kv;
+    struct pl_kv_entry *entry;
+    pl_kv_edit *edit;
+    void *arg;
+    struct pl_sealed sealed;
+    bool stored; /* the entry is as this call has just written it */
+    /* The values that the entry had when it was edited. Those that it lacks in the end are garbage,
+     * also if it is unknown whose write has dropped them. */
+    struct pl_kv_slots dropped;
+};
+
+static void change_free(struct change *c)
+{
+    pl_kv_entry_free(c->entry);
+    free(c->dropped.at);
+}
+
+static void free_slots(struct pl_kv_slots *s) { free(s->at); }
+
+static pl_err note_dropped(struct change *c, struct pl_sealed sealed)
+{
+    if (pl_kv_slots_find(&c->dropped, sealed.id))
+        return PL_OK;
+    return pl_kv_slots_add(&c->dropped, (struct pl_kv_slot){.sealed = sealed});
+}
+
+typedef pl_err step_fn(struct change *c);
+
+static pl_err apply(struct change *c, step_fn *step)
+{
+    struct pl_kv_slots before PL_CLEANUP(free_slots) = {0};
+    const struct pl_kv_slots *now = &c->entry->slots;
+    for (size_t i = 0; i < now->n; i++)
+        PL_TRY(pl_kv_slots_add(&before, now->at[i]));
+    PL_TRY(step(c));
+    for (size_t i = 0; i < before.n; i++)
+        if (!pl_kv_slots_find(now, before.at[i].sealed.id))
+            PL_TRY(note_dropped(c, before.at[i].sealed));
+    return PL_OK;
+}
+
+static pl_err swap_locked(struct change *c, step_fn *step)
+{
+    const struct pl_register *reg = &c->entry->reg;
+    const int64_t until_ms = pl_now_ms() + c->kv->hsm->deadline_ms;
+    for (unsigned attempt = 0;; attempt++) {
+        const bool current = c->stored;
+        c->stored = false;
+        PL_TRY(current ? PL_OK : pl_kv_entry_load(c->entry));
+        PL_TRY(apply(c, step));
+        const pl_err e = pl_kv_entry_store(c->entry);
+        c->stored = e == PL_OK;
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+            return e;
+        if (pl_now_ms() >= until_ms)
+            return pl_hsm_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way");
+        if (!current)
+            reg->pause(reg, attempt < PAUSES ? attempt : PAUSES);
+    }
+}
+
+/* Applies a step to the newest entry and writes that, until no other writer is in between. */
+static pl_err swap(struct change *c, step_fn *step)
+{
+    const char *digits = c->entry->cell.name + PL_KV_ENTRY_NAME - 2;
+    pthread_mutex_t *lock = &c->kv->writing[strtoul(digits, NULL, 16) % PL_KV_LOCKS];
+    pthread_mutex_lock(lock);
+    const pl_err e = swap_locked(c, step);
+    pthread_mutex_unlock(lock);
+    return e;
+}
+
+static pl_err only_edit(struct change *c)
+{
+    pl_kv_entry_expire(c->entry);
+    return c->edit(c->arg, c->entry);
+}
+
+static pl_err edit_with_value(struct change *c)
+{
+    c->entry->adding = &c->sealed;
+    PL_TRY(only_edit(c));
+    PL_REQUIRE(!c->entry->adding, CALL_ARGUMENT);
+    return PL_OK;
+}
+
+/* The edit is tried first, so that a write that it refuses costs no shares. */
+static pl_err announce(struct change *c)
+{
+    struct pl_kv_entry *e = c->entry;
+    PL_TRY(edit_with_value(c));
+    PL_TRY(pl_kv_entry_parse(e, &e->cell.value));
+    if (pl_kv_slots_find(&e->slots, c->sealed.id))
+        return PL_OK;
+    return pl_kv_slots_add(
+        &e->slots, (struct pl_kv_slot){.until_s = time(NULL) + ABANDONED_S, .sealed = c->sealed});
+}
+
+static pl_err commit(struct change *c)
+{
+    struct pl_kv_slot *slot = pl_kv_slots_find(&c->entry->slots, c->sealed.id);
+    if (!slot)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                              "the write took too long, or was replaced before it was confirmed");
+    if (slot->version) /* the previous attempt has succeeded after all */
+        return PL_OK;
+    pl_kv_slots_remove(&c->entry->slots, slot);
+    return edit_with_value(c);
+}
+
+static pl_err withdraw(struct change *c)
+{
+    struct pl_kv_slot *slot = pl_kv_slots_find(&c->entry->slots, c->sealed.id);
+    pl_kv_slots_remove(&c->entry->slots, slot && !slot->version ? slot : NULL);
+    return PL_OK;
+}
+
+/* Leaves a detail if something remains. */
+static void discard_dropped(const struct change *c)
+{
+    pl_err first = PL_OK;
+    for (size_t i = 0; i < c->dropped.n; i++) {
+        const struct pl_sealed *sealed = &c->dropped.at[i].sealed;
+        const pl_err e = pl_kv_slots_find(&c->entry->slots, sealed->id)
+                             ? PL_OK
+                             : pl_sealed_discard(c->kv->hsm, c->entry->cell.name, sealed);
+        first = first == PL_OK ? e : first;
+    }
+    pl_hsm_enter();
+    pl_hsm_explain(first, "shares of a dropped value remain until `pleiad repair --all` [%s]",
+                   pl_error_name(first));
+}
+
+static pl_err give_up(struct change *c, pl_err error)
+{
+    struct pl_hsm_result *failure PL_CLEANUP(pl_result_cleanup) =
+        pl_result_failed(error, pl_hsm_detail());
+    c->stored = false;
+    if (note_dropped(c, c->sealed) == PL_OK && swap(c, withdraw) == PL_OK)
+        discard_dropped(c);
+    return pl_hsm_explain(error, "%s", pl_hsm_result_detail(failure));
+}
+
+static pl_err write_value(struct change *c, struct pl_span value)
+{
+    if (!c->kv->policy.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "no policy for new values is given");
+    PL_TRY(pl_sealed_new(&c->sealed, value.n));
+    PL_TRY(swap(c, announce));
+    pl_err e =
+        pl_seal(c->kv->hsm, c->entry->cell.name, &c->sealed, pl_wr_span(&c->kv->policy), value);
+    if (e == PL_OK)
+        e = swap(c, commit);
+    return e == PL_OK ? PL_OK : give_up(c, e);
+}
+
+pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, pl_kv_edit *edit,
+                    void *arg)
+{
+    struct change c PL_CLEANUP(change_free) = {.kv = kv, .edit = edit, .arg = arg};
+    pl_hsm_enter();
+    if (value.n > PL_KV_VALUE_MAX)
+        return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
+    PL_TRY(pl_kv_entry_new(&c.entry, kv->hsm, path, NULL));
+    PL_TRY(value.n ? write_value(&c, pl_span_of(value)) : swap(&c, only_edit));
+    discard_dropped(&c);
+    return PL_OK;
+}

@@ -1,0 +1,1 @@
+client_sources += files('collect.c', 'entry.c', 'kv.c', 'list.c', 'names.c', 'seal.c')

@@ -1,0 +1,200 @@
+/* A value as split keys of up to 64 KiB each. They have ordinary records, so the custody loop looks
+ * after them, but they get files in a folder only while that loop needs them. */
+#include "client/kv/seal.h"
+#include "client/hsm/round.h"
+#include "client/split.h"
+#include "client/team/sync.h"
+#include "pleiad/admin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { METHOD_SPLIT = 1, PART_BYTES = 64 * 1024, SPARE_SHARES = 2, LINGER_MS = 200 };
+
+pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes)
+{
+    *out = (struct pl_sealed){.method = METHOD_SPLIT,
+                              .parts = (uint8_t)((bytes + PART_BYTES - 1) / PART_BYTES)};
+    return pl_entropy(out->id, sizeof(out->id));
+}
+
+static void free_report(struct pl_report **r) { free(*r); }
+
+/* A refusal explains more than a vault that does not answer. */
+static pl_err explain(pl_err e, const struct pl_app *app, const struct pl_report *report)
+{
+    char line[PL_REPORT_LINE] = "";
+    for (size_t i = 0; e != PL_OK && i < report->vaults; i++) {
+        const pl_err why = report->vault[i].why;
+        const enum pl_class c = why ? pl_err_class(why) : PL_C_PEER;
+        if (why)
+            pl_report_line(line, &report->vault[i]);
+        if (c == PL_C_DENIED || c == PL_C_LIMIT || (why && pl_err_code(why) == PL_E_STATE))
+            return pl_hsm_explain(why, "%s", line);
+    }
+    return pl_hsm_explain(e, "%s", *line ? line : pl_app_detail(app));
+}
+
+/* ---- Sealing --------------------------------------------------------------------------------- */
+
+struct part {
+    struct pl_hsm *hsm;
+    char name[PL_HSM_NAME_MAX + 1];
+};
+
+static pl_err record_part(void *arg, struct pl_span descriptor)
+{
+    const struct part *p = arg;
+    return pl_sync_create(p->hsm, p->name, descriptor);
+}
+
+/* A new value survives the loss of a vault, if the team has a vault to spare. */
+static struct pl_split_order order_for(const struct pl_hsm *hsm)
+{
+    struct pl_split_order o = {.anchor = hsm->anchor,
+                               .place = hsm->place,
+                               .places = hsm->places,
+                               .deadline_ms = pl_round_ms(hsm, 0)};
+    o.k = o.anchor->k > 2 ? o.anchor->k : 2;
+    o.n = o.places < o.k + SPARE_SHARES ? (unsigned)o.places : o.k + SPARE_SHARES;
+    o.min_vaults = o.n > o.k ? o.k + 1 : o.n;
+    return o;
+}
+
+static pl_err split_part(struct part *p, struct pl_app *app, struct pl_span policy,
+                         struct pl_span bytes)
+{
+    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    const struct pl_secret secret = {.p = (uint8_t *)(uintptr_t)bytes.p, .n = bytes.n};
+    struct pl_split_order o = order_for(p->hsm);
+    PL_REQUIRE(report, NO_MEMORY);
+    o.name = p->name;
+    o.secret = &secret;
+    o.policy = policy.p;
+    o.policy_bytes = policy.n;
+    const struct pl_resplit how = {.record = record_part, .arg = p};
+    const pl_err e = pl_split_again(app, &o, &how, report);
+    return e == PL_OK || *pl_hsm_detail() ? e : explain(e, app, report);
+}
+
+pl_err pl_seal(struct pl_hsm *hsm, const char *entry, const struct pl_sealed *s,
+               struct pl_span policy, struct pl_span value)
+{
+    struct part p = {.hsm = hsm};
+    for (unsigned i = 0; i < s->parts; i++) {
+        const size_t at = (size_t)i * PART_BYTES, left = value.n - at;
+        pl_kv_part_name(p.name, entry, s->id, i);
+        struct pl_app *app = pl_hsm_take_app(hsm, true);
+        const pl_err e = split_part(&p, app, policy,
+                                    pl_span_sub(value, at, left < PART_BYTES ? left : PART_BYTES));
+        pl_hsm_return_app(hsm, app, true);
+        PL_TRY(e);
+    }
+    return PL_OK;
+}
+
+/* ---- Unsealing ------------------------------------------------------------------------------- */
+
+static pl_err recover_part(struct pl_wr *out, struct pl_hsm *hsm, const char *name,
+                           struct pl_span descriptor)
+{
+    struct pl_report *report PL_CLEANUP(free_report) = malloc(sizeof(*report));
+    struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
+    PL_REQUIRE(report, NO_MEMORY);
+    /* A recovery closes the connections of the vaults that it does not wait for, and new ones cost
+     * more than all the rest of a read. */
+    pl_hsm_unreachable(hsm, report);
+    const unsigned linger_ms = report->vaults ? 0 : LINGER_MS;
+    struct pl_app *app = pl_hsm_take_app(hsm, false);
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .anchor = hsm->anchor,
+                                           .name = name,
+                                           .place = hsm->place,
+                                           .places = hsm->places,
+                                           .deadline_ms = pl_round_ms(hsm, 0),
+                                           .linger_ms = linger_ms};
+    const pl_err e = explain(pl_recover(app, &order, &secret, report), app, report);
+    pl_hsm_return_app(hsm, app, false);
+    PL_TRY(e);
+    pl_wr_bytes(out, pl_span(secret.p, secret.n));
+    return pl_wr_end(out);
+}
+
+/* A repair may have replaced the shares, or the vaults, since the descriptor was fetched. */
+static pl_err unseal_part(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_wr first PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_wr again PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    const struct pl_anchor *anchor = hsm->anchor;
+    char detail[PL_DETAIL_SIZE];
+    PL_TRY(pl_sync_fetch(&first, hsm, name));
+    const pl_err e = recover_part(out, hsm, name, pl_wr_span(&first));
+    if (e == PL_OK)
+        return PL_OK;
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (pl_err_code(e) == PL_E_RECOVER_FEW)
+        pl_hsm_refresh_urgently(hsm);
+    PL_TRY(pl_sync_fetch(&again, hsm, name));
+    if (anchor == hsm->anchor && pl_span_eq(pl_wr_span(&first), pl_wr_span(&again)))
+        return pl_hsm_explain(e, "%s", detail);
+    return recover_part(out, hsm, name, pl_wr_span(&again));
+}
+
+pl_err pl_unseal(struct pl_wr *out, struct pl_hsm *hsm, const char *entry,
+                 const struct pl_sealed *s)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    if (s->method != METHOD_SPLIT)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a later release has written this value");
+    for (unsigned i = 0; i < s->parts; i++) {
+        pl_kv_part_name(name, entry, s->id, i);
+        PL_TRY(unseal_part(out, hsm, name));
+    }
+    return PL_OK;
+}
+
+/* ---- Discarding ------------------------------------------------------------------------------ */
+
+static void close_admin(struct pl_admin **admin) { pl_admin_close(*admin); }
+
+static bool all_refuse(const struct pl_report *report)
+{
+    bool all = report->vaults > 0;
+    for (size_t i = 0; i < report->vaults; i++)
+        all &= report->vault[i].why && pl_err_code(report->vault[i].why) == PL_E_DENIED;
+    return all;
+}
+
+pl_err pl_sealed_discard_part(struct pl_hsm *hsm, const char *name)
+{
+    struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
+    char path[PL_HSM_PATH_SIZE];
+    PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
+    PL_TRY(pl_hsm_key_path(path, hsm->folder, name));
+    PL_TRY(pl_hsm_sync(hsm, name));
+    if (!pl_file_there(path))
+        return PL_OK;
+    PL_TRY(pl_admin_open(&admin, hsm, name));
+    /* The vaults that have deleted their shares can destroy them, whatever the others say. */
+    (void)!pl_admin_change(admin, PL_HSM_DELETE, NULL);
+    const pl_err e = pl_admin_change(admin, PL_HSM_DESTROY, NULL);
+    if (!pl_file_there(path))
+        return PL_OK;
+    if (all_refuse(pl_admin_report(admin))) /* shares that were never activated expire */
+        return pl_hsm_key_forget(hsm, name);
+    return e == PL_OK ? PL_FAIL(KEYS_SOME) : e;
+}
+
+pl_err pl_sealed_discard(struct pl_hsm *hsm, const char *entry, const struct pl_sealed *s)
+{
+    char name[PL_HSM_NAME_MAX + 1];
+    pl_err first = PL_OK;
+    for (unsigned i = 0; i < s->parts; i++) {
+        pl_kv_part_name(name, entry, s->id, i);
+        const pl_err e = pl_sealed_discard_part(hsm, name);
+        first = first == PL_OK ? e : first;
+    }
+    return first;
+}

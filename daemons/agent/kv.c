@@ -1,0 +1,160 @@
+/* Requests to a KV mount: their routes, paths, rights and responses. */
+#include "daemons/agent/kv.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* PUT stands for POST too. */
+static const struct route {
+    unsigned version;
+    const char *method, *segment; /* that follows the mount's path */
+    const char *right;
+    pl_err (*perform)(struct kv_exchange *x);
+} routes[] = {
+    {1, "GET", "", "read", kv_read_v1},
+    {1, "PUT", "", "write", kv_write_v1},
+    {1, "DELETE", "", "delete", kv_remove},
+    {1, "LIST", "", "list", kv_list},
+    {2, "GET", "/data", "read", kv_read},
+    {2, "PUT", "/data", "write", kv_write},
+    {2, "PATCH", "/data", "write", kv_patch},
+    {2, "DELETE", "/data", "delete", kv_delete_latest},
+    {2, "GET", "/subkeys", "read", kv_read_subkeys},
+    {2, "PUT", "/delete", "delete", kv_delete},
+    {2, "PUT", "/undelete", "delete", kv_undelete},
+    {2, "PUT", "/destroy", "destroy", kv_destroy},
+    {2, "LIST", "/metadata", "list", kv_list},
+    {2, "GET", "/metadata", "list", kv_read_metadata},
+    {2, "PUT", "/metadata", "configure", kv_write_metadata},
+    {2, "PATCH", "/metadata", "configure", kv_patch_metadata},
+    {2, "DELETE", "/metadata", "destroy", kv_remove},
+    {2, "GET", "/config", "list", kv_read_config},
+    {2, "PUT", "/config", "configure", kv_write_config},
+};
+
+static bool is_config(const struct route *r) { return strcmp(r->segment, "/config") == 0; }
+
+static pl_err find_route(const struct route **out, const struct kv_exchange *x, const char *rest)
+{
+    const char *method = strcmp(x->http->method, "POST") == 0 ? "PUT" : x->http->method;
+    bool known = false;
+    for (*out = routes; *out < routes + sizeof(routes) / sizeof(*routes); ++*out) {
+        const size_t n = strlen((*out)->segment);
+        if ((*out)->version != x->mount->kv_version || strncmp(rest, (*out)->segment, n) != 0 ||
+            (rest[n] && (rest[n] != '/' || is_config(*out))))
+            continue;
+        if (strcmp(method, (*out)->method) == 0)
+            return PL_OK;
+        known |= x->mount->kv_version == 1 || strcmp(method, "LIST") != 0;
+    }
+    *out = NULL;
+    return agent_explain(known ? PL_FAIL(METHOD) : PL_FAIL(NO_ROUTE), "%.16s %.200s", method,
+                         x->http->path);
+}
+
+/* ---- Paths ----------------------------------------------------------------------------------- */
+
+static pl_err unescape(struct pl_wr *out, const char *text)
+{
+    for (; *text; text++) {
+        uint8_t c = (uint8_t)*text;
+        if (c == '%' && (strnlen(text, 3) < 3 || pl_unhex(&c, 1, pl_span(text + 1, 2)) != PL_OK))
+            return TRANSIT_INVALID("the path has a %% that two hex digits do not follow");
+        text += *text == '%' ? 2 : 0;
+        if (c < ' ' || c == 0x7f)
+            return TRANSIT_INVALID("the path has a control character");
+        pl_wr_u8(out, c);
+    }
+    return PL_OK;
+}
+
+/* Rights are matched against this path, so no other spelling may reach the same secret. */
+static pl_err read_path(struct kv_exchange *x, const struct route *route, const char *rest)
+{
+    struct pl_wr w = pl_wr_fixed(x->path, PL_KV_PATH_MAX);
+    const bool lists = route->perform == kv_list;
+    pl_wr_bytes(&w, pl_span(x->mount->path, x->mount->path_n));
+    PL_TRY(unescape(&w, rest + strlen(route->segment)));
+    if (x->path[w.n - 1] != '/' && (lists || w.n == x->mount->path_n))
+        pl_wr_u8(&w, '/');
+    if (w.bad || !pl_utf8_ok(pl_wr_span(&w)))
+        return TRANSIT_INVALID("a path must be UTF-8 of at most %d bytes", PL_KV_PATH_MAX);
+    for (const char *p = x->path + x->mount->path_n; *p && p[1]; p += 1 + strcspn(p + 1, "/")) {
+        const size_t n = strcspn(p + 1, "/");
+        if (n <= 2 && strspn(p + 1, ".") >= n)
+            return TRANSIT_INVALID("a path may have no segment that is empty, . or ..");
+    }
+    if (!lists && !is_config(route) && x->path[w.n - 1] == '/')
+        return TRANSIT_INVALID("the path of a secret cannot end in a slash");
+    return PL_OK;
+}
+
+/* ---- Responses ------------------------------------------------------------------------------- */
+
+pl_err kv_put(struct kv_exchange *x, json_t *value)
+{
+    json_auto_t *own = value;
+    PL_REQUIRE(own && transit_json_write(&x->data, own), NO_MEMORY);
+    return PL_OK;
+}
+
+/* The data are spliced in as text, since parsing them would change their numbers. */
+static struct transit_response success(const struct kv_exchange *x)
+{
+    struct transit_response r = {.status = x->status, .text = pl_wr_heap(TRANSIT_RESPONSE_MAX)};
+    if (x->status == TRANSIT_NO_CONTENT)
+        return r;
+    if (x->status == KV_NOT_FOUND && !x->data.n) {
+        pl_wr_str(&r.text, strcmp(x->http->method, "PATCH") == 0 ? "{}" : "{\"errors\":[]}");
+        return r;
+    }
+    json_auto_t *warnings = x->warning ? json_pack("[s]", x->warning) : NULL;
+    pl_wr_str(&r.text,
+              "{\"request_id\":\"\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":");
+    pl_wr_decimal(&r.text, x->lease_s);
+    pl_wr_str(&r.text, ",\"data\":");
+    pl_wr_bytes(&r.text, x->data.n ? pl_wr_span(&x->data) : PL_LIT("null"));
+    pl_wr_str(&r.text, ",\"wrap_info\":null,\"warnings\":");
+    transit_json_write(&r.text, warnings ? warnings : json_null());
+    pl_wr_str(&r.text, ",\"auth\":null,\"mount_type\":\"kv\"}");
+    return r;
+}
+
+static pl_err perform(struct kv_exchange *x, const struct route *route, const char *rest)
+{
+    static const char patch[] = "application/merge-patch+json";
+    const char *type = x->http->content_type;
+    PL_TRY(read_path(x, route, rest));
+    if (!agent_permits_path(x->client, x->path, route->right))
+        return agent_explain(PL_FAIL(DENIED), "the client has no such right to this path");
+    if (strcmp(route->method, "PATCH") == 0 && (!type || strncmp(type, patch, strlen(patch)) != 0))
+        return TRANSIT_INVALID("a PATCH needs the Content-Type %s", patch);
+    PL_TRY(transit_json_read(&x->body, x->http->body, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL));
+    PL_TRY(route->perform(x));
+    return pl_wr_end(&x->data);
+}
+
+struct transit_response kv_respond(struct agent_client *c, const struct transit_http *http,
+                                   const struct agent_mount *mount)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    struct kv_exchange x = {.client = c,
+                            .http = http,
+                            .mount = mount,
+                            .store = session->kv,
+                            .data = pl_wr_heap(TRANSIT_RESPONSE_MAX)};
+    const char *rest = http->path + strlen("/v1/") + mount->path_n;
+    const struct route *route;
+    pl_err e = find_route(&route, &x, rest);
+    const char *operation = route ? route->right : "unknown";
+    if (e == PL_OK)
+        e = perform(&x, route, rest);
+    json_decref(x.body);
+    if (e == PL_OK)
+        agent_log_success(c, operation, x.path);
+    else
+        agent_log_failure(c, operation, pl_utf8_ok(pl_span_str(x.path)) ? x.path : "", e);
+    const struct transit_response r = e == PL_OK ? success(&x) : transit_failure(e);
+    pl_wr_free(&x.data);
+    return r;
+}

@@ -1,0 +1,113 @@
+/* Vault's KV secrets engine, versions 1 and 2, on the store of pleiad/kv.h. */
+#ifndef PL_DAEMONS_AGENT_KV_H
+#define PL_DAEMONS_AGENT_KV_H
+
+#include "daemons/agent/transit.h"
+
+enum { KV_NOT_FOUND = 404, KV_VERSIONS_MAX = 1000 };
+
+struct kv_exchange {
+    struct agent_client *client;
+    const struct transit_http *http;
+    const struct agent_mount *mount;
+    struct pl_kv *store;
+    char path[PL_KV_PATH_MAX + 1]; /* with the mount's */
+    json_t *body;                  /* its numbers are reals; NULL: there is none */
+
+    unsigned status;   /* 0: 200 */
+    struct pl_wr data; /* the JSON text of the response's member; empty: it has none */
+    uint32_t lease_s;
+    const char *warning;
+};
+
+/* ---- kv.c ------------------------------------------------------------------------------------ */
+
+struct transit_response kv_respond(struct agent_client *c, const struct transit_http *http,
+                                   const struct agent_mount *mount);
+/* Appends a value to x->data, and releases it. NO_MEMORY if it is NULL. */
+PL_CHECKED pl_err kv_put(struct kv_exchange *x, json_t *value);
+
+/* ---- kv_json.c: values, whose numbers keep their digits -------------------------------------- */
+
+/* Parses valid JSON so that every name and string has `s` before it, and every number is a string
+ * of `n` and its digits. NULL without memory. */
+json_t *kv_exact_read(struct pl_span text);
+PL_CHECKED pl_err kv_exact_write(struct pl_wr *out, const json_t *value);
+/* Applies a merge patch (RFC 7386) to an object. */
+PL_CHECKED pl_err kv_merge(json_t *target, json_t *patch);
+/* Replaces by null everything but the objects with members in the first `depth` levels. */
+void kv_keep_names(json_t *object, uint32_t depth);
+
+/* ---- kv_secret.c: what is known of a secret apart from its values ---------------------------- */
+
+/* Those of a mount or of a secret. */
+struct kv_settings {
+    uint32_t max_versions, delete_after_s;
+    bool cas_required;
+};
+
+struct kv_version {
+    uint32_t number;
+    int64_t created_us, deleted_us; /* 0: it is not to be deleted */
+    bool destroyed;
+};
+
+struct kv_secret {
+    bool exists;
+    bool unversioned; /* a mount of version 1 wrote it last */
+    int64_t created_us, updated_us;
+    uint32_t current, oldest;
+    struct kv_settings settings;
+    json_t *custom;             /* NULL or an object of strings */
+    struct kv_version *version; /* ascending, with room for one more */
+    size_t versions;
+};
+void kv_secret_free(struct kv_secret *s);
+static inline void kv_entry_free(struct pl_kv_entry **e) { pl_kv_entry_free(*e); }
+
+/* Free both results in any case. */
+PL_CHECKED pl_err kv_secret_read(struct kv_secret *out, struct pl_kv_entry **out_entry,
+                                 const struct kv_exchange *x, const char *path);
+PL_CHECKED pl_err kv_mount_settings(struct kv_settings *out, const struct kv_exchange *x);
+/* As pl_kv_edit. The secret is stored afterwards, or removed unless it exists. */
+typedef pl_err kv_edit(void *arg, struct kv_secret *s, struct pl_kv_entry *entry);
+PL_CHECKED pl_err kv_secret_change(const struct kv_exchange *x, struct pl_span value, kv_edit *edit,
+                                   void *arg);
+/* Makes it exist. */
+void kv_secret_create(struct kv_secret *s);
+struct kv_version *kv_version_find(const struct kv_secret *s, uint32_t number);
+bool kv_version_is_readable(const struct kv_version *v);
+/* When a version that is written or undeleted now will be deleted, or 0. */
+int64_t kv_deletion_us(const struct kv_secret *s, const struct kv_settings *mount, int64_t now_us);
+int64_t kv_now_us(void);
+json_t *kv_time(int64_t us);
+/* Its times and whether it is destroyed, as responses have them. */
+json_t *kv_version_json(const struct kv_version *v);
+json_t *kv_custom_json(const struct kv_secret *s);
+
+/* ---- kv_data.c ------------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err kv_read_v1(struct kv_exchange *x);
+PL_CHECKED pl_err kv_write_v1(struct kv_exchange *x);
+PL_CHECKED pl_err kv_read(struct kv_exchange *x);
+PL_CHECKED pl_err kv_read_subkeys(struct kv_exchange *x);
+PL_CHECKED pl_err kv_write(struct kv_exchange *x);
+PL_CHECKED pl_err kv_patch(struct kv_exchange *x);
+/* Refuses to let a mount of version 1 drop the history that one of version 2 has kept. */
+PL_CHECKED pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s);
+
+/* ---- kv_metadata.c --------------------------------------------------------------------------- */
+
+PL_CHECKED pl_err kv_list(struct kv_exchange *x);
+PL_CHECKED pl_err kv_remove(struct kv_exchange *x);
+PL_CHECKED pl_err kv_delete_latest(struct kv_exchange *x);
+PL_CHECKED pl_err kv_delete(struct kv_exchange *x);
+PL_CHECKED pl_err kv_undelete(struct kv_exchange *x);
+PL_CHECKED pl_err kv_destroy(struct kv_exchange *x);
+PL_CHECKED pl_err kv_read_metadata(struct kv_exchange *x);
+PL_CHECKED pl_err kv_write_metadata(struct kv_exchange *x);
+PL_CHECKED pl_err kv_patch_metadata(struct kv_exchange *x);
+PL_CHECKED pl_err kv_read_config(struct kv_exchange *x);
+PL_CHECKED pl_err kv_write_config(struct kv_exchange *x);
+
+#endif

@@ -1,0 +1,281 @@
+/* Reading, writing and patching the values of secrets. */
+#include "daemons/agent/kv.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    DEFAULT_VERSIONS = 10,
+    DEFAULT_LEASE_S = 768 * 3600,
+    READ_ATTEMPTS = 16,
+    PATCH_ATTEMPTS = 32,
+    PATCH_PAUSE_MS = 20,
+};
+
+#define CAS_MISMATCH "check-and-set parameter did not match the current version"
+
+static json_t *describe(const struct kv_secret *s, const struct kv_version *v)
+{
+    json_auto_t *more = json_pack("{so sI}", "custom_metadata", kv_custom_json(s), "version",
+                                  (json_int_t)v->number);
+    json_auto_t *all = kv_version_json(v);
+    return json_object_update(all, more) == 0 ? json_incref(all) : NULL;
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+struct found {
+    struct kv_secret secret;
+    const struct kv_version *version; /* NULL: there is none */
+    struct pl_hsm_result *value;      /* NULL unless that is readable */
+};
+
+static void found_free(struct found *f)
+{
+    kv_secret_free(&f->secret);
+    pl_hsm_result_free(f->value);
+    *f = (struct found){0};
+}
+
+/* Version 0 is the current one. Another agent may drop a value after its metadata has been read. */
+static pl_err find(struct found *out, const struct kv_exchange *x, uint32_t number)
+{
+    for (unsigned attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+        struct pl_kv_entry *entry PL_CLEANUP(kv_entry_free) = NULL;
+        found_free(out);
+        PL_TRY(kv_secret_read(&out->secret, &entry, x, x->path));
+        out->version = kv_version_find(&out->secret, number ? number : out->secret.current);
+        if (!kv_version_is_readable(out->version))
+            return PL_OK;
+        const pl_err e = pl_kv_value(&out->value, entry, out->version->number);
+        if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
+            return agent_sdk(e);
+    }
+    return agent_explain(PL_FAIL(RECORD_FEW), "the secret changes faster than it can be read");
+}
+
+/* Vault takes a negative number for 0. */
+static pl_err query_number(uint32_t *out, const char *text, const char *name)
+{
+    uint64_t n = 0;
+    const bool negative = text && *text == '-';
+    if (text && *text && pl_undecimal(&n, pl_span_str(text + negative)) != PL_OK)
+        return TRANSIT_INVALID("%s must be an integer", name);
+    *out = negative ? 0 : n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+    return PL_OK;
+}
+
+/* The lease only tells the client when to read the secret again. */
+static uint32_t lease_of(struct pl_span value)
+{
+    const bool named = memmem(value.p, value.n, "\"ttl\"", strlen("\"ttl\"")) ||
+                       memmem(value.p, value.n, "\"lease\"", strlen("\"lease\""));
+    json_auto_t *data = named ? json_loadb((const char *)value.p, value.n,
+                                           JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL)
+                              : NULL;
+    uint32_t lease_s = DEFAULT_LEASE_S;
+    (void)!transit_duration(&lease_s, data, json_object_get(data, "lease") ? "lease" : "ttl");
+    return lease_s;
+}
+
+pl_err kv_read_v1(struct kv_exchange *x)
+{
+    struct found f PL_CLEANUP(found_free) = {0};
+    PL_TRY(find(&f, x, 0));
+    x->status = f.value ? 0 : KV_NOT_FOUND;
+    if (f.value) {
+        pl_wr_bytes(&x->data, agent_result_span(f.value));
+        x->lease_s = lease_of(agent_result_span(f.value));
+    }
+    return PL_OK;
+}
+
+static pl_err put_subkeys(struct kv_exchange *x, struct pl_span value, uint32_t depth)
+{
+    json_auto_t *names = kv_exact_read(value);
+    kv_keep_names(names, depth ? depth : UINT32_MAX);
+    return kv_exact_write(&x->data, names);
+}
+
+static pl_err read_version(struct kv_exchange *x, bool subkeys)
+{
+    struct found f PL_CLEANUP(found_free) = {0};
+    uint32_t number = 0, depth = 0;
+    PL_TRY(query_number(&number, x->http->version, "version"));
+    PL_TRY(query_number(&depth, x->http->depth, "depth"));
+    PL_TRY(find(&f, x, number));
+    x->status = f.value ? 0 : KV_NOT_FOUND;
+    if (!f.version)
+        return PL_OK;
+    pl_wr_str(&x->data, subkeys ? "{\"subkeys\":" : "{\"data\":");
+    if (f.value && subkeys)
+        PL_TRY(put_subkeys(x, agent_result_span(f.value), depth));
+    else
+        pl_wr_bytes(&x->data, f.value ? agent_result_span(f.value) : PL_LIT("null"));
+    pl_wr_str(&x->data, ",\"metadata\":");
+    PL_TRY(kv_put(x, describe(&f.secret, f.version)));
+    pl_wr_u8(&x->data, '}');
+    return PL_OK;
+}
+
+pl_err kv_read(struct kv_exchange *x) { return read_version(x, false); }
+
+pl_err kv_read_subkeys(struct kv_exchange *x) { return read_version(x, true); }
+
+/* ---- Writing --------------------------------------------------------------------------------- */
+
+struct write {
+    const struct kv_exchange *x;
+    struct kv_settings mount;
+    bool has_cas;
+    uint32_t cas;
+    json_t *data;                  /* as kv_exact_read() gives it */
+    const struct kv_version *base; /* of a patch */
+    bool overtaken;                /* that is no longer the current version */
+    json_t *written;               /* the description of the new version */
+};
+
+static void write_free(struct write *w)
+{
+    json_decref(w->data);
+    json_decref(w->written);
+}
+
+static pl_err check_cas(const struct write *w, const struct kv_secret *s)
+{
+    if (w->has_cas && w->cas != s->current)
+        return TRANSIT_INVALID(CAS_MISMATCH);
+    if (!w->has_cas && (w->mount.cas_required || s->settings.cas_required))
+        return TRANSIT_INVALID("check-and-set parameter required for this call");
+    return PL_OK;
+}
+
+pl_err kv_check_mount(const struct kv_exchange *x, const struct kv_secret *s)
+{
+    if (x->mount->kv_version == 1 && s->exists && !s->unversioned)
+        return TRANSIT_INVALID("this secret has versions; serve its mount with --kv");
+    return PL_OK;
+}
+
+/* As in Vault, the larger of the two limits applies. */
+static void drop_oldest(struct kv_secret *s, struct pl_kv_entry *entry, const struct write *w)
+{
+    const uint32_t own = s->settings.max_versions, all = w->mount.max_versions;
+    const uint32_t larger = own > all ? own : all;
+    const uint32_t kept = s->unversioned ? 1 : larger ? larger : DEFAULT_VERSIONS;
+    size_t gone = 0;
+    if (s->current - s->oldest < kept)
+        return;
+    s->oldest = s->current - kept + 1;
+    while (s->version[gone].number < s->oldest)
+        gone++;
+    s->versions -= gone;
+    memmove(s->version, s->version + gone, s->versions * sizeof(*s->version));
+    pl_kv_drop(entry, 1, s->oldest - 1);
+}
+
+static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *entry)
+{
+    struct write *w = arg;
+    const struct kv_version *current = kv_version_find(s, s->current);
+    w->overtaken =
+        w->base && (!kv_version_is_readable(current) || current->number != w->base->number ||
+                    current->created_us != w->base->created_us);
+    if (w->overtaken)
+        return TRANSIT_INVALID(CAS_MISMATCH);
+    PL_TRY(kv_check_mount(w->x, s));
+    PL_TRY(check_cas(w, s));
+    kv_secret_create(s);
+    s->unversioned = w->x->mount->kv_version == 1;
+    s->updated_us = kv_now_us();
+    const struct kv_version v = {.number = ++s->current,
+                                 .created_us = s->updated_us,
+                                 .deleted_us = kv_deletion_us(s, &w->mount, s->updated_us)};
+    PL_TRY(pl_kv_add(entry, v.number));
+    s->version[s->versions++] = v;
+    drop_oldest(s, entry, w);
+    json_decref(w->written);
+    w->written = describe(s, &v);
+    PL_REQUIRE(w->written, NO_MEMORY);
+    return PL_OK;
+}
+
+static pl_err store(struct write *w, const json_t *data)
+{
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
+    PL_TRY(kv_exact_write(&value, data));
+    return kv_secret_change(w->x, pl_wr_span(&value), add_version, w);
+}
+
+pl_err kv_write_v1(struct kv_exchange *x)
+{
+    struct write w PL_CLEANUP(write_free) = {.x = x};
+    if (!json_object_size(x->body))
+        return TRANSIT_INVALID("missing data fields");
+    json_object_clear(x->body);
+    w.data = kv_exact_read(transit_json_text(x->http->body));
+    x->status = TRANSIT_NO_CONTENT;
+    return store(&w, w.data);
+}
+
+static pl_err read_request(struct write *w, struct kv_exchange *x)
+{
+    const json_t *data = json_object_get(x->body, "data");
+    const json_t *options = json_object_get(x->body, "options");
+    const json_t *cas = json_object_get(options, "cas");
+    if (!json_is_object(data))
+        return data && !json_is_null(data) ? TRANSIT_INVALID("data must be an object")
+                                           : TRANSIT_INVALID("no data provided");
+    if (options && !json_is_null(options) && !json_is_object(options))
+        return TRANSIT_INVALID("options must be an object");
+    w->has_cas = cas != NULL;
+    PL_TRY(transit_number(&w->cas, options, "cas"));
+    json_object_clear(x->body);
+    json_auto_t *body = kv_exact_read(transit_json_text(x->http->body));
+    w->data = json_incref(json_object_get(body, "sdata"));
+    PL_REQUIRE(w->data, NO_MEMORY);
+    return kv_mount_settings(&w->mount, x);
+}
+
+pl_err kv_write(struct kv_exchange *x)
+{
+    struct write w PL_CLEANUP(write_free) = {.x = x};
+    PL_TRY(read_request(&w, x));
+    PL_TRY(store(&w, w.data));
+    return kv_put(x, json_incref(w.written));
+}
+
+static pl_err patch_current(struct write *w, struct kv_exchange *x)
+{
+    struct found f PL_CLEANUP(found_free) = {0};
+    w->overtaken = false;
+    PL_TRY(find(&f, x, 0));
+    PL_TRY(f.secret.exists ? check_cas(w, &f.secret) : PL_OK);
+    if (!f.value) {
+        x->status = KV_NOT_FOUND;
+        return f.version ? kv_put(x, describe(&f.secret, f.version)) : PL_OK;
+    }
+    json_auto_t *data = kv_exact_read(agent_result_span(f.value));
+    PL_REQUIRE(data, NO_MEMORY);
+    PL_TRY(kv_merge(data, w->data));
+    w->base = f.version;
+    const pl_err e = store(w, data);
+    w->base = NULL;
+    return e == PL_OK ? kv_put(x, json_incref(w->written)) : e;
+}
+
+pl_err kv_patch(struct kv_exchange *x)
+{
+    struct write w PL_CLEANUP(write_free) = {.x = x};
+    PL_TRY(read_request(&w, x));
+    for (unsigned attempt = 1; attempt <= PATCH_ATTEMPTS; attempt++) {
+        uint16_t chance = 0;
+        const pl_err e = patch_current(&w, x);
+        if (!w.overtaken)
+            return e;
+        (void)!pl_random(&chance, sizeof(chance));
+        poll(NULL, 0, (int)(chance % (PATCH_PAUSE_MS * attempt)));
+    }
+    return agent_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way");
+}

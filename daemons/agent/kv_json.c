@@ -1,0 +1,90 @@
+/* The JSON of a secret's value. jansson would round numbers, or refuse large ones. */
+#include "daemons/agent/kv.h"
+
+#include <string.h>
+
+/* The length of the string at the start of `text`, with its quotes. */
+static size_t string_length(struct pl_span text)
+{
+    size_t n = 1;
+    while (n < text.n && text.p[n] != '"')
+        n += text.p[n] == '\\' ? 2 : 1;
+    return n < text.n ? n + 1 : text.n;
+}
+
+static size_t number_length(struct pl_span text)
+{
+    size_t n = 0;
+    if (text.p[0] == '-' || (text.p[0] >= '0' && text.p[0] <= '9'))
+        while (n < text.n && text.p[n] && strchr("+-.0123456789Ee", text.p[n]))
+            n++;
+    return n;
+}
+
+json_t *kv_exact_read(struct pl_span text)
+{
+    struct pl_wr marked PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
+    for (size_t n; text.n; text = pl_span_sub(text, n, text.n - n)) {
+        if (text.p[0] == '"') {
+            n = string_length(text);
+            pl_wr_str(&marked, "\"s");
+            pl_wr_bytes(&marked, pl_span_sub(text, 1, n - 1));
+        } else if ((n = number_length(text)) > 0) {
+            pl_wr_str(&marked, "\"n");
+            pl_wr_bytes(&marked, pl_span(text.p, n));
+            pl_wr_u8(&marked, '"');
+        } else {
+            n = 1;
+            pl_wr_u8(&marked, text.p[0]);
+        }
+    }
+    return marked.bad ? NULL : json_loadb((const char *)marked.p, marked.n, JSON_ALLOW_NUL, NULL);
+}
+
+pl_err kv_exact_write(struct pl_wr *out, const json_t *value)
+{
+    struct pl_wr marked PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
+    PL_REQUIRE(value && transit_json_write(&marked, value), NO_MEMORY);
+    struct pl_span text = pl_wr_span(&marked);
+    for (size_t n; text.n; text = pl_span_sub(text, n, text.n - n)) {
+        n = text.p[0] == '"' ? string_length(text) : 1;
+        const bool number = n > 1 && text.p[1] == 'n';
+        if (!number)
+            pl_wr_u8(out, text.p[0]);
+        if (n > 1)
+            pl_wr_bytes(out, pl_span_sub(text, 2, n - 2 - number));
+    }
+    if (out->bad)
+        return TRANSIT_INVALID("a secret may have at most 1 MiB");
+    return PL_OK;
+}
+
+/* jansson's parser limits the depth of both recursions. */
+pl_err kv_merge(json_t *target, json_t *patch) // NOLINT(misc-no-recursion)
+{
+    for (void *it = json_object_iter(patch); it; it = json_object_iter_next(patch, it)) {
+        const char *name = json_object_iter_key(it);
+        json_t *value = json_object_iter_value(it);
+        if (json_is_null(value)) {
+            json_object_del(target, name);
+        } else if (!json_is_object(value)) {
+            PL_REQUIRE(json_object_set(target, name, value) == 0, NO_MEMORY);
+        } else {
+            if (!json_is_object(json_object_get(target, name)))
+                PL_REQUIRE(json_object_set_new(target, name, json_object()) == 0, NO_MEMORY);
+            PL_TRY(kv_merge(json_object_get(target, name), value));
+        }
+    }
+    return PL_OK;
+}
+
+void kv_keep_names(json_t *object, uint32_t depth) // NOLINT(misc-no-recursion)
+{
+    for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it)) {
+        json_t *value = json_object_iter_value(it);
+        if (depth > 1 && json_object_size(value))
+            kv_keep_names(value, depth - 1);
+        else
+            json_object_iter_set_new(object, it, json_null());
+    }
+}

@@ -1,0 +1,134 @@
+#!/usr/bin/python3
+"""Vault's KV engine in the agent: answers as recorded from a real Vault, hvac, several agents, and rights. TAP."""
+import hashlib
+import json
+import os
+
+import hvac
+
+import comparison
+from store import (PLEIAD, RECORDED, Store, at, differences, does, end, found, join, ok, parts, play, pleiad, read,
+                   run, said, write)
+
+RIGHTS = 'read', 'list', 'write', 'delete', 'destroy', 'configure'
+
+
+def token(right):
+    return 'the-token-with-the-right-' + right
+
+
+def clients(**rule):
+    return write('clients.json', json.dumps({'clients': {right: {
+        'token_sha256': hashlib.sha256(token(right).encode()).hexdigest(),
+        'allow': [rule or {'paths': ['secret/web/*', 'old/web, too'], 'operations': [right]},
+                  {'keys': ['*'], 'operations': ['read', 'list', 'delete', 'configure']}]} for right in RIGHTS}}))
+
+
+def attempt(call, *args, **more):
+    try:
+        return call(*args, **more) or True
+    except hvac.exceptions.Forbidden:
+        return False
+
+
+def rights(agent, second):
+    def client(right):
+        return hvac.Client('http://' + agent.events('listening')[0]['address'], token(right))
+    uses = {'write': lambda kv, name: kv.create_or_update_secret(name, {'value': 'hunter2'}),
+            'read': lambda kv, name: kv.read_secret_version(name),
+            'list': lambda kv, name: kv.list_secrets(os.path.dirname(name)) and kv.read_secret_metadata(name),
+            'configure': lambda kv, name: kv.update_metadata(name, max_versions=5),
+            'delete': lambda kv, name: kv.delete_latest_version_of_secret(name),
+            'destroy': lambda kv, name: kv.destroy_secret_versions(name, [1])}
+    for needed, use in uses.items():
+        allowed = [right for right in RIGHTS if attempt(use, client(right).secrets.kv.v2, 'web/db')]
+        ok(f'only the right `{needed}` allows that, and only on its paths', allowed == [needed]
+           and not attempt(use, client(needed).secrets.kv.v2, 'website/db'), allowed)
+        if needed == 'write':
+            ok('a second agent reads and lists what hvac has written', second.value('web/db') == 'hunter2'
+               and second.names('web') == ['db'], second.value('web/db'))
+    served = agent.events('served')[-1]
+    ok('the log has the client and the path, and no value', 'hunter2' not in read(agent.log)
+       and (served['client'], served['operation'], served['key']) == ('destroy', 'destroy', 'secret/web/db'), served)
+    client('write').secrets.kv.v1.create_or_update_secret('web, too', {'a': 'b'}, method='POST', mount_point='old')
+    ok('hvac uses version 1', client('read').secrets.kv.v1.read_secret('web, too', 'old')['data'] == {'a': 'b'})
+    ok("a mount's settings need a right to the whole mount", not attempt(client('configure').secrets.kv.v2.configure))
+    anonymous = hvac.Client(client('read').url, 'no-such-token-exists')
+    ok('an unknown client learns nothing of the mounts', not attempt(anonymous.read, 'sys/internal/ui/mounts/secret')
+       and not attempt(anonymous.read, 'sys/mounts/secret/tune'))
+
+
+def bad_input(agent):
+    for name in 'web/../x', 'web/%2e%2e/x', 'web//x', 'web/.', 'a%00b', 'a%0ab', 'a%', 'a%zz', '%ff', 'x' * 1020, '':
+        ok(f'the path "{name[:20]}" is refused', agent.store(name, 1)[0] == 400, agent.store(name, 1))
+    ok('so is a path that would be the settings of a mount', agent.call('DELETE', 'secret/metadata/')[0] == 400)
+    ok('so are malformed JSON and too many versions', agent.send('PUT', '/v1/secret/data/x', '{"data":{')[0] == 400
+       and 'at most 1000' in str(agent.call('PUT', 'secret/metadata/x', max_versions=1001)))
+    text = '{"n":123456789012345678901234567890,"f":1.50,"s":"1 \\" 2"}'
+    agent.send('PUT', '/v1/secret/data/exact', ('\ufeff{"data":\r\n' + text + '}').encode())
+    agent.call('PATCH', 'secret/data/exact', data={'more': -1})
+    ok('numbers keep their digits, also in a patch',
+       text[:-1] + ',"more":-1}' in agent.send('GET', '/v1/secret/data/exact')[1])
+    ok('only the mounts of the options can be enabled',
+       [agent.call('PUT', 'sys/mounts/' + name, type=kind)[0] for name, kind in
+        (('secret', 'kv-v2'), ('old', 'kv'), ('secret', 'kv'), ('new', 'kv'))] == [204, 204, 400, 400])
+
+
+def options():
+    def refusal(*more):
+        return said(run(PLEIAD, 'agent', '--socket-dir', 'refused', *more))
+    ok('mounts must not overlap', 'overlaps' in refusal('--kv', 'a', '--kv-v1', 'a/b')
+       and 'overlaps' in refusal('--kv', 'transit'))
+    ok('a rule for paths takes only their operations', 'no operation "sign"' in refusal(
+        '--listen', '127.0.0.1:0', '--clients', clients(paths=['secret/*'], operations=['sign'])))
+    ok('the policy of values needs a client', 'kv needs --client' in said(run(PLEIAD, 'policy', 'new', 'kv')))
+    reader = Store('reader', 'app2', policy=())
+    ok('an agent without a policy reads, and says why it does not write',
+       reader.call('GET', 'secret/data/a')[0] == 200 and '--kv-policy' in str(reader.store('b', 1)) and reader.stop())
+    swapped = Store('swapped', 'app2', '--kv-v1', 'mixed')
+    swapped.call('PUT', 'mixed/a', value='plain')
+    upgraded = Store('upgraded', 'app', '--kv', 'mixed')
+    ok('a mount of version 1 can become one of version 2',
+       upgraded.call('PATCH', 'mixed/data/a', data={'b': 1})[1].get('version') == 2
+       and upgraded.call('GET', 'mixed/data/a?version=1')[1]['data'] == {'value': 'plain'})
+    ok('after which version 1 does not drop the history', swapped.call('PUT', 'mixed/a', value='x')[0] == 400
+       and swapped.call('DELETE', 'mixed/a')[0] == 400 and swapped.stop() and upgraded.stop())
+
+
+def custody(agent):
+    done = at('app2', 'repair', '--all')
+    ok('a repair finds nothing left of dropped values', done.returncode == 0 and 'destroy' not in said(done),
+       said(done))
+    before = parts('app2')
+    agent.store('frozen', 'ice')
+    does('app2', 'repair', '--all')
+    part, = set(parts('app2')) - set(before)
+    ok('no listing of keys has the values', 'kv-' not in does('app2', 'key', 'list') + pleiad('key', 'list')
+       and not parts('.pleiad') and not parts('app'))
+    pleiad('key', 'freeze', '--key', part)
+    ok('the vaults decide each read', agent.value('frozen')[0] == 403, agent.value('frozen'))
+    admin = Store('admin', '.pleiad')
+    ok('an administrator outside the group sees paths, but reads no value',
+       'exact' in admin.names() and admin.value('exact')[0] == 403 and admin.stop())
+    pleiad('team', 'add', '--role', 'creator', join('other'))
+    other = Store('others', 'other')
+    ok('another creator writes none', 'not approved' in str(other.store('new', 1)) and 'new' not in agent.names(),
+       read(other.log))
+    ok("nor removes the member's secrets", other.call('DELETE', 'secret/metadata/exact')[0] == 403 and other.stop()
+       and 'exact' in agent.names(), read(other.log))
+
+
+def test():
+    found()
+    agent = Store('first', 'app', '--listen', '127.0.0.1:0', '--clients', clients())
+    second = Store('second', 'app2')
+    wrong = differences(json.loads(read(RECORDED)), list(comparison.answers(agent.send)))
+    ok(f'{len(comparison.REQUESTS)} requests get the answers that Vault gave', not wrong, *wrong[:12])
+    rights(agent, second)
+    bad_input(second)
+    options()
+    custody(agent)
+    ok('both agents end cleanly', agent.stop() and second.stop() and not agent.events('shares-left'), read(agent.log))
+
+
+play(test, end)
