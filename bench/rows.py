@@ -11,6 +11,7 @@ import time
 import console
 import custody
 import growth
+import kv
 import locksmith as quorum
 import registry
 import typed
@@ -654,6 +655,7 @@ ROWS = {
     **growth.ROWS,
     **custody.ROWS,
     **console.ROWS,
+    **kv.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,
     'two-silent-vaults': p3,

@@ -1,0 +1,203 @@
+"""The rows of the agent's KV engine. Four vaults witness each other, and their time counts with the agent's."""
+import http.client
+import json
+import os
+import random
+import signal
+import ssl
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import profiles
+import transit
+from report import Row
+
+CONNECTIONS, LARGE, FILLERS = 16, 32, 6
+FEW, MANY, READS, ROUNDS = 100, 10000, 400, 3
+POLICY = 'path "secret/*" { capabilities = ["create", "update", "read", "list"] }'
+
+
+def cpu_s(pid: int) -> float:
+    """Of all its threads, also those that have ended."""
+    return time.clock_gettime((~pid << 3) | 2)
+
+
+class Server:
+    """Either server, over TLS and with a token."""
+
+    def __init__(self, address: str, certificate: str, token: str, pids: list[int], n: int = CONNECTIONS) -> None:
+        self.address, self.token, self.pids = address, token, pids
+        self.context = ssl.create_default_context(cafile=certificate)
+        self.connections = [http.client.HTTPSConnection(address, context=self.context) for _ in range(n)]
+
+    def request(self, i: int, method: str, path: str, body: Any = None) -> Any:
+        self.connections[i].request(method, '/v1/' + path, body and json.dumps(body),
+                                    {'X-Vault-Token': self.token})
+        response = self.connections[i].getresponse()
+        text = response.read()
+        if response.status != 200:
+            raise RuntimeError(f'{method} {path}: {response.status} {text[:300]!r}')
+        return json.loads(text)['data']
+
+    def write(self, i: int, n: int) -> None:
+        self.request(i, 'POST', f'secret/data/{n % 100}/{n}', {'data': {'password': f'{n:032}'}})
+
+    def read(self, i: int, n: int) -> None:
+        if self.request(i, 'GET', f'secret/data/{n % 100}/{n}')['data'] != {'password': f'{n:032}'}:
+            raise RuntimeError(f'secret {n} has another value')
+
+    def rate(self, job: Callable[[int, int], object], numbers: Iterable[int]) -> float:
+        """Requests for each second of the servers' processor time, without the handshakes."""
+        todo, threads = list(numbers), len(self.connections)
+        for connection in self.connections:
+            connection.close()
+            connection.connect()
+
+        def work(i: int) -> None:
+            for n in todo[i::threads]:
+                job(i, n)
+        before = sum(map(cpu_s, self.pids))
+        with ThreadPoolExecutor(threads) as pool:
+            list(pool.map(work, range(threads)))
+        return len(todo) / (sum(map(cpu_s, self.pids)) - before)
+
+    def read_rate(self, secrets: int, reads: int) -> float:
+        return self.rate(self.read, (random.randrange(secrets) for _ in range(reads)))
+
+
+def start_agent(w: Any, name: str, connections: int = CONNECTIONS) -> tuple[Server, Any]:
+    with open(w.path(name + '.log'), 'w') as log:
+        agent = w.start(['pleiad-agent', '--dir', 'kv-home', '--socket-dir', 'kv-home/' + name, '--json', '--kv',
+                         'secret', '--kv-policy', 'kv.json', '--listen', '127.0.0.1:0', '--tls-cert', 'kv.crt',
+                         '--tls-key', 'kv.key'], stdout=subprocess.PIPE, stderr=log)
+    address = json.loads(agent.stdout.readline())['VAULT_ADDR'].removeprefix('https://')
+    status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', 'kv-home']))
+    pids = [agent.pid, *(vault['vault_pid'] for vault in status['vaults'])]
+    with open(w.path('kv-home', name, 'token')) as token:
+        return Server(address, w.path('kv.crt'), token.read().strip(), pids, connections), agent
+
+
+def start_pleiad(w: Any, connections: int = CONNECTIONS) -> tuple[Server, Any]:
+    w.homes.add(w.path('kv-home'))
+    for command in ('team init ann --no-passphrase', 'dev up', 'policy new kv --client ann --out kv.json',
+                    'team add --policy kv.json kv'):
+        w.run(['pleiad', *command.split(), '--dir', 'kv-home'])
+    w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
+           '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', 'kv.key', '-out', 'kv.crt'])
+    return start_agent(w, 'kv-agent', connections)
+
+
+def fill(w: Any, numbers: range) -> None:
+    """Through several agents, since each splits only a few values at a time."""
+    agents = [start_agent(w, f'kv-filler-{i}', 6) for i in range(FILLERS)]
+    with ThreadPoolExecutor(FILLERS) as pool:
+        list(pool.map(lambda i: agents[i][0].rate(agents[i][0].write, numbers[i::FILLERS]), range(FILLERS)))
+    for _, agent in agents:
+        w.stop(agent, signal.SIGKILL)
+
+
+def start_vault(w: Any) -> tuple[Server, transit.Transit]:
+    vault = transit.Transit(w, None)
+    vault.call('sys/mounts/secret', {'type': 'kv', 'options': {'version': '2'}})
+    vault.wait_for('secret/config')
+    vault.call('sys/policies/acl/kv', {'policy': POLICY})
+    token = vault.call('auth/token/create', {'policies': ['kv'], 'no_default_policy': True})['auth']['client_token']
+    return Server(vault.address, os.path.join(vault.dir, 'cert.pem'), token, [vault.pid]), vault
+
+
+def close(w: Any, agent: Any) -> None:
+    w.stop(agent, signal.SIGKILL)
+    w.run(['pleiad', 'dev', 'down', '--dir', w.path('kv-home')])
+    w.homes.remove(w.path('kv-home'))
+    w.run(['rm', '-r', 'kv-home', 'kv.json'])
+
+
+def profile_reads(w: Any, row: Row, server: Server, secrets: int) -> None:
+    def load(ms: int, started: str) -> None:
+        def read(i: int, _: int) -> None:
+            end = time.monotonic() + ms / 1000
+            open(started, 'w').close()
+            while time.monotonic() < end:
+                server.read(i, random.randrange(secrets))
+        server.rate(read, range(CONNECTIONS))
+    roles = {str(pid): 'the vaults' if i else 'the agent' for i, pid in enumerate(server.pids)}
+    profiles.take(w, row, 'read', roles, load)
+
+
+def against_vault(b: Any) -> Row:
+    row = Row('kv-requests', 'KV secrets through the agent', ['pleiad-agent --kv secret'],
+              'at least as many reads as Vault for each CPU-second of the agent and its vaults together')
+    few, reads = (10, 20) if b.quick else (FEW, READS)
+    ours, agent = start_pleiad(b.w)
+    servers, vault = {'pleiad': ours}, None
+    if b.quick or transit.why_not():
+        print('  without Vault: ' + (transit.why_not() or 'this is a quick run'), file=sys.stderr)
+    else:
+        theirs, vault = start_vault(b.w)
+        servers[vault.name] = theirs
+    writes: dict[str, list[float]] = {name: [] for name in servers}
+    got: dict[str, list[float]] = {name: [] for name in servers}
+    for server in servers.values():
+        server.rate(server.write, range(few))
+    for n in range(1, 2 if b.quick else 1 + ROUNDS):
+        for name, server in servers.items():
+            got[name].append(server.read_rate(few, reads))
+            writes[name].append(server.rate(server.write, range(n * few, (n + 1) * few)))
+    for name in servers:
+        row.put('read', name, '1/cpu-s', got[name])
+        row.put('write a new secret', name, '1/cpu-s', writes[name])
+    if not b.quick:
+        profile_reads(b.w, row, ours, few)
+    if vault:
+        vault.close()
+    close(b.w, agent)
+    return row
+
+
+def growth(b: Any) -> Row:
+    row = Row('kv-growth', 'KV reads among many secrets', ['pleiad-agent --kv secret'],
+              'with 10,000 secrets, a read costs at most 1.5 times what it does with 100')
+    few, many, reads = (10, 30, 20) if b.quick else (FEW, MANY, READS)
+    server, agent = start_pleiad(b.w)
+    costs = {}
+    for start, end in (0, few), (few, many):
+        fill(b.w, range(start, end))
+        server.read_rate(end, reads // 4)
+        costs[end] = [1e6 / server.read_rate(end, reads) for _ in range(1 if b.quick else ROUNDS)]
+    row.put('processor time of a read', f'pleiad, {many:,} secrets', 'us', costs[many])
+    row.put('processor time of a read', f'{few:,} secrets', 'us', costs[few])
+    for which in 'first', 'next':
+        begin = time.monotonic()
+        if len(server.request(0, 'LIST', 'secret/metadata/1')['keys']) != len(range(1, many, 100)):
+            raise RuntimeError('a listing is incomplete')
+        row.put(f'{which} listing of a folder', 'pleiad', 'ms', [(time.monotonic() - begin) * 1000])
+        row.put(f'{which} `pleiad key list`', 'pleiad', 'ms',
+                [b.w.timed(['pleiad', 'key', 'list', '--json', '--dir', b.w.path('kv-home')])])
+    close(b.w, agent)
+    return row
+
+
+def large_requests(b: Any) -> Row:
+    row = Row('kv-memory', 'The agent with 32 large requests at once', ['pleiad-agent --kv secret'], 'under 256 MiB')
+    size, n = (70000, 2) if b.quick else (1000000, LARGE)
+    server, agent = start_pleiad(b.w, n)
+    text = os.urandom(size // 2).hex()
+    server.request(0, 'POST', 'transit/keys/large', {'type': 'aes256-gcm96'})
+    jobs = {'Transit encryptions': ('POST', 'transit/encrypt/large', {'plaintext': text}),
+            'KV writes': ('POST', 'secret/data/large-{}', {'data': {'value': text}}),
+            'KV reads': ('GET', 'secret/data/large-{}', None)}
+    for name, (method, path, body) in jobs.items():
+        with open(f'/proc/{agent.pid}/clear_refs', 'w') as f:
+            f.write('5')  # resets the peak
+        server.rate(lambda i, _: server.request(i, method, path.format(i), body), range(n))
+        with open(f'/proc/{agent.pid}/status') as f:
+            row.put(f'peak memory, {name}', 'pleiad', 'MiB', [int(f.read().split('VmHWM:')[1].split()[0]) / 1024])
+    close(b.w, agent)
+    return row
+
+
+ROWS = {'kv-requests': against_vault, 'kv-growth': growth, 'kv-memory': large_requests}
