@@ -13,7 +13,7 @@ struct binding {
     struct pl_hpke_binding hpke;
 };
 
-static void bind(struct binding *out, const char *purpose, const struct pl_api_root_parts *m,
+static void bind_share(struct binding *out, const char *purpose, const struct pl_api_root_parts *m,
                  const uint8_t holder[static 32])
 {
     struct pl_wr w = pl_wr_fixed(out->info, sizeof(out->info));
@@ -104,7 +104,7 @@ static pl_err deal(struct holders *to, struct pl_crypto *c, const struct pl_api_
     for (size_t i = 0; i < to->n; i++) {
         struct pl_api_root_part *part = &to->part[i];
         struct binding b;
-        bind(&b, held, m, part->holder);
+        bind_share(&b, held, m, part->holder);
         PL_TRY(
             pl_hpke_seal(c, to->sealed[i], &to->key[i], d->entropy[i], &b.hpke, PL_ARR(d->y[i])));
         PL_TRY(hash_share(c, part->sha256, m, d->y[i]));
@@ -260,7 +260,7 @@ pl_err pl_part_open(uint8_t out[static PL_PART_BYTES], struct pl_crypto *c,
 {
     struct binding b;
     PL_REQUIRE(!part->hybrid || pl_has_post_quantum(c), NO_POST_QUANTUM);
-    bind(&b, held, &parts->m, part->holder);
+    bind_share(&b, held, &parts->m, part->holder);
     PL_TRY(open_share(out, c, key, &b, part->sealed));
     return check_share(out, c, parts, part);
 }
@@ -277,7 +277,7 @@ pl_err pl_part_send(struct pl_wr *out, struct pl_crypto *c, const struct pl_part
         .sealed = pl_span(sealed, PL_PART_BYTES + pl_hpke_overhead(to->key.kem))};
     struct binding b;
     memcpy(m.holder, part->holder, sizeof(m.holder));
-    bind(&b, forwarded, &parts->m, part->holder);
+    bind_share(&b, forwarded, &parts->m, part->holder);
     PL_TRY(pl_hpke_seal(c, sealed, &to->key, to->entropy, &b.hpke, pl_span(share, PL_PART_BYTES)));
     return pl_api_write_unlock_part(out, &m);
 }
@@ -294,7 +294,7 @@ pl_err pl_shares_take(struct pl_shares *shares, struct pl_crypto *c, const struc
     const size_t i = (size_t)(part - (of_peer ? m->peers.v : m->custodians.v));
     if (set->have >> i & 1)
         return PL_OK;
-    bind(&b, forwarded, m, sent->holder);
+    bind_share(&b, forwarded, m, sent->holder);
     PL_TRY(open_share(set->y[i], c, key, &b, sent->sealed));
     PL_TRY(check_share(set->y[i], c, parts, part));
     set->have |= 1U << i;
