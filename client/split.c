@@ -4,6 +4,7 @@
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
 #include "client/place.h"
+#include "client/unlock/unlock.h"
 #include "client/split.h"
 #include "client/team/sync.h"
 #include "client/team/team.h"
@@ -453,6 +454,11 @@ static pl_err after_find(struct split *s)
         return PL_OK;
     unsigned least = s->o.min_vaults ? s->o.min_vaults : s->o.n;
     PL_REQUIRE(n >= least && n >= s->o.k && n >= s->o.vendors, SPLIT_FEW);
+    for (size_t i = 0; i < s->w.fan.n; i++) {
+        const unsigned enough =
+            pl_opened_by_peers(s->w.fan.anchor, s->w.app->crypto, s->w.fan.vc[i].self.operator_id);
+        PL_REQUIRE(!s->c[i].chosen || !enough || s->o.k <= enough, UNLOCK_THRESHOLD);
+    }
     return begin_create(s, n);
 }
 

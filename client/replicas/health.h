@@ -16,6 +16,7 @@ struct pl_health_vault {
     const char *detail;
     unsigned witnesses, witnesses_needed;
     bool witnessed_by_peers;
+    uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;
     /* inventory.c */

@@ -1,5 +1,6 @@
 /* From what the vaults said of a key's copies to its margin and status. */
 #include "client/custody/wanted.h"
+#include "client/unlock/unlock.h"
 #include "client/replicas/health.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
@@ -180,6 +181,24 @@ static void follow_refusals(struct pl_health_entry *e)
         }
 }
 
+/* A split is refused with such a threshold, but the team may have had more vaults then. */
+static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
+{
+    const struct pl_app *app = e->key.needed > 2 ? pl_hsm_lock(h->hsm) : NULL;
+    unsigned enough = 0;
+    for (size_t i = 0; app && !enough && i < e->key.holders; i++)
+        if (e->copy[i].vault)
+            enough = pl_opened_by_peers(h->hsm->anchor, app->crypto, e->copy[i].vault->operator_id);
+    if (app)
+        pl_hsm_unlock(h->hsm, PL_OK);
+    if (enough && enough < e->key.needed)
+        pl_health_warn(
+            h, e,
+            pl_health_text(
+                h, "its effective threshold is %u, because so many vaults can open the others",
+                enough));
+}
+
 static void conclude(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_key_health *k = &e->key;
@@ -194,6 +213,7 @@ static void conclude(struct pl_health *h, struct pl_health_entry *e)
     }
     if (strcmp(k->custody, pl_api_custody_word(PL_API_CUSTODY_REPLICATED)) == 0)
         follow_refusals(e);
+    check_threshold(h, e);
     warn_of_expiry(h, e, "the vault list", h->expiries.vault_list_s, EXPIRY_WARNING_S);
     warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s,
                    COLLATERAL_WARNING_S);

@@ -1,5 +1,6 @@
 /* The vaults of a report: whether they serve, and how many of them their witnesses can spare. */
 #include "client/replicas/health.h"
+#include "client/unlock/unlock.h"
 #include "ledger/note.h"
 
 #include <stdio.h>
@@ -35,6 +36,8 @@ static bool answered(struct pl_round *r, size_t i)
     const struct asking *a = r->user;
     struct pl_health_vault *v = a->vault[i];
     v->path[0] = '\0';
+    if (r->answer[i]->error == PL_OK)
+        memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
     v->error = ++v->requests > REQUESTS_MAX ? PL_FAIL(LIST_LONG) : a->take(a->arg, v, r->answer[i]);
     if (v->error != PL_OK && r->answer[i]->error != PL_OK)
         v->detail = pl_health_text(a->report, "%s", pl_hsm_result_detail(r->answer[i]));
@@ -45,7 +48,8 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
 {
     struct pl_replica *replica = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*replica));
     struct pl_round_request each[PL_VAULTS_MAX] = {0};
-    PL_REQUIRE(replica, NO_MEMORY);
+    struct pl_vault_self *self = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*self));
+    PL_REQUIRE(replica && self, NO_MEMORY);
     for (size_t first = 0; first < h->vaults; first += PL_VAULTS_MAX) {
         struct asking a = {.report = h, .vault = &h->vault[first], .take = take, .arg = arg};
         struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = replica,
@@ -54,6 +58,7 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
                                                        .deadline_ms = h->deadline_ms,
                                                        .as = PL_AS_OWNER,
                                                        .answered = answered,
+                                                       .self = self,
                                                        .user = &a};
         for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {
             replica[i] = (struct pl_replica){.place = a.vault[i]->place};

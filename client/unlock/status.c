@@ -72,6 +72,17 @@ void pl_unlock_view_free(struct pl_unlock_view *view)
     pl_wr_free(&view->text);
 }
 
+unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
+                            const uint8_t operator_id[static 32])
+{
+    const struct pl_roster *roster = a ? pl_anchor_roster(a) : NULL;
+    uint8_t sealed[32], unlockable[32];
+    if (!roster || pl_team_operator(c, sealed, roster->team) != PL_OK ||
+        pl_unlock_operator(c, unlockable, sealed) != PL_OK)
+        return 0;
+    return memcmp(operator_id, unlockable, 32) == 0 ? pl_peer_quorum(roster->m.vaults.n) : 0;
+}
+
 static void count_holders(struct pl_unlock_info *out, const struct pl_unlock_view *view,
                           const struct pl_roster *roster)
 {

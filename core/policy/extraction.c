@@ -159,12 +159,47 @@ static void find_open_profile(struct search *s, const struct profile *one)
     }
 }
 
-static void find_team_builds(struct search *s, const struct profile *one)
+static const struct pl_roster *roster_of(const struct search *s, const uint8_t *team)
 {
-    if (s->roster && memcmp(s->roster->team, s->p->packed + one->packed_at, 32) == 0)
-        pl_say(&s->who, "%u of the team's administrators", (unsigned)s->roster->m.quorum);
+    return s->roster && memcmp(s->roster->team, team, 32) == 0 ? s->roster : NULL;
+}
+
+static void say_administrators(struct search *s, const struct pl_roster *roster)
+{
+    if (roster)
+        pl_say(&s->who, "%u of the team's administrators", (unsigned)roster->m.quorum);
     else
         pl_wr_str(&s->who, "a quorum of the team's administrators");
+}
+
+/* These need no operation on the key, so no rule or guard of its policy applies. */
+static void find_unlocks(struct search *s)
+{
+    const struct pl_policy *p = s->p;
+    const uint8_t *team = p->life.has_unlock ? p->life.unlock : NULL;
+    for (unsigned i = 0; i < p->vault_profiles; i++)
+        team = p->vault_profile[i].of_team ? p->packed + p->vault_profile[i].packed_at : team;
+    if (!team)
+        return;
+    const struct pl_roster *roster = roster_of(s, team);
+    say_administrators(s, roster);
+    pl_wr_str(&s->how,
+              "accepting a build, if the host of an unlockable vault with the key boots it");
+    tell_way(s, "update_vault");
+    if (roster && roster->m.custodians.n == 0)
+        return;
+    if (roster)
+        pl_say(&s->who, "%u of the team's custodians", (unsigned)roster->m.custodian_quorum);
+    else
+        pl_wr_str(&s->who, "a quorum of the team's custodians");
+    pl_say(&s->how, "opening the disk%s of such a vault",
+           p->life.recoverable ? " or a backup" : "");
+    tell_way(s, "open_vault");
+}
+
+static void find_team_builds(struct search *s, const struct profile *one)
+{
+    say_administrators(s, roster_of(s, s->p->packed + one->packed_at));
     pl_wr_str(&s->how, "accepting a build");
     say_movers(s);
     tell_way(s, "accept_build");
@@ -202,6 +237,7 @@ pl_err pl_policy_extractions(const struct pl_policy *p, bool exportable,
         find_exports(&s);
     if (moves)
         find_builds(&s);
+    find_unlocks(&s);
     /* Those who can add a build and move the key need no other way. */
     const bool told = moves && can_change(p, PL_GUARD_VAULT_PROFILES) && allows_transfer(p) &&
                       movers_govern(p, PL_GUARD_VAULT_PROFILES);

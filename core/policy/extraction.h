@@ -15,8 +15,8 @@ enum pl_mobility {
 enum pl_mobility pl_policy_mobility(const struct pl_policy *p);
 
 struct pl_extraction {
-    /* "export", "allow_export", "add_build", "accept_build", "sign_build", "debug_build" or
-     * "change_mutability" */
+    /* "export", "allow_export", "add_build", "accept_build", "sign_build", "debug_build",
+     * "update_vault", "open_vault" or "change_mutability" */
     const char *act;
     struct pl_span who, how; /* "owner/me", "exporting it" */
 };

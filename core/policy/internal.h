@@ -252,4 +252,10 @@ void pl_load_mutability(struct load *l, struct pl_json *j);
 /* What only the whole can show: weak guards, keys nobody could use. */
 PL_CHECKED pl_err pl_load_whole(struct load *l);
 
+/* unlock.c: what `lifecycle.unlock` adds to the sentence about a key's life; "" without it. */
+struct pl_clause {
+    char text[160];
+};
+struct pl_clause pl_unlock_clause(const struct pl_lifecycle *life);
+
 #endif

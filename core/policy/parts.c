@@ -14,7 +14,7 @@ struct binding {
 };
 
 static void bind_share(struct binding *out, const char *purpose, const struct pl_api_root_parts *m,
-                 const uint8_t holder[static 32])
+                       const uint8_t holder[static 32])
 {
     struct pl_wr w = pl_wr_fixed(out->info, sizeof(out->info));
     pl_wr_str(&w, purpose);

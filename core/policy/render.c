@@ -657,10 +657,7 @@ static void render_life(struct page *g)
     say(g, "%s%s%s", phrase(g, SAY_THE_KEY),
         life->expires_s == INT64_MAX ? "never expires" : "expires at ", text);
     say(g, "%s", life->recoverable ? "; it may be in backups" : phrase(g, SAY_NO_BACKUP));
-    char team[65];
-    pl_hex(team, PL_ARR(life->unlock));
-    if (life->has_unlock)
-        say(g, "; the team %s may open its vaults with a new build", team);
+    say(g, "%s", pl_unlock_clause(life).text);
     if (life->replicas > 1)
         say(g, "; it may have %u replicas, each of which counts its own quotas", life->replicas);
     say(g, "%s", life->time == PL_POLICY_TIME_WITNESSED ? phrase(g, SAY_WITNESSED_TIME) : "");

@@ -2,6 +2,7 @@
 #include "policy/unlock.h"
 #include "attest/ratls.h"
 #include "policy/internal.h"
+#include "policy/say.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,17 @@ bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[stat
          one++)
         accepts |= one->of_team && memcmp(p->packed + one->packed_at, team, 32) == 0;
     return accepts;
+}
+
+struct pl_clause pl_unlock_clause(const struct pl_lifecycle *life)
+{
+    struct pl_clause clause = {""};
+    char team[65];
+    pl_hex(team, PL_ARR(life->unlock));
+    if (life->has_unlock)
+        pl_say_text(clause.text, sizeof(clause.text),
+                    "; the team %s may open its vaults with a new build", team);
+    return clause;
 }
 
 unsigned pl_peer_quorum(size_t vaults)

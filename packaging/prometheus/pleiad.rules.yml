@@ -37,6 +37,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no quorum of witnesses and releases nothing. Start the other vaults."
 
+      - alert: PleiadVaultLocked
+        expr: pleiad_root_locked == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is locked after an update. pleiad constellation status says what opens it."
+
+      - alert: PleiadRootPartsOutdated
+        expr: pleiad_root_parts_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} may not survive an update. Its root-parts events name the cause."
+
       - alert: PleiadDiskTooSmall
         expr: predict_linear(pleiad_disk_free_bytes[3d], 28 * 86400) < 0
         for: 6h

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'e2e'))
-from scene import WAIT_S, events, ok, path, play, until, work  # noqa: E402,F401
+from scene import WAIT_S, events, free_port, ok, path, play, until, work  # noqa: E402,F401
 
 PLEIAD = os.path.abspath(os.environ['PLEIAD'])
 AGENT = os.path.join(os.path.dirname(PLEIAD), 'pleiad-agent')
