@@ -278,15 +278,18 @@ static void put_mutability(struct draft *d)
     put(d, "] }\n  }\n");
 }
 
-/* With approvers, a copy needs their approval: the quorum could otherwise accept a build and move
- * the key past them. Such a key cannot get replicas as it is created. */
+/* With approvers, a copy needs their approval, so such a key cannot get replicas as it is created.
+ * It still accepts updates in place, without which the team's vaults would refuse it. */
 static void put_placement(struct draft *d)
 {
     const struct pl_span replicas = tool_roster_field(&d->team, "replicas");
     put(d, "  \"vault_profiles\": { \"team\": { \"team\": \"%064d\" } },\n", 0);
-    if (d->purpose->rotates && !d->approvals[0])
-        put(d, "  \"lifecycle\": { \"replicas\": %.*s },\n", (int)replicas.n,
-            (const char *)replicas.p);
+    put(d, "  \"lifecycle\": { \"recoverable\": true");
+    if (d->approvals[0])
+        put(d, ", \"unlock\": { \"team\": \"%064d\" }", 0);
+    else if (d->purpose->rotates)
+        put(d, ", \"replicas\": %.*s", (int)replicas.n, (const char *)replicas.p);
+    put(d, " },\n");
 }
 
 static int write_policy(struct draft *d)
@@ -397,6 +400,10 @@ int tool_policy_new_run(struct tool *t)
         code = check_policy(&d);
     if (code >= 0)
         return code;
+    if (d.team.team && d.approvals[0])
+        tool_note(t, "The policy accepts updates in place, so the administrators and a vault's "
+                     "host together can bypass the approvers. To prevent that, remove "
+                     "lifecycle.unlock and create the key in sealed vaults.");
     pl_wr_u8(&d.text, 0);
     const pl_err e = pl_wr_end(&d.text);
     return e == PL_OK ? tool_deliver(t, (const char *)d.text.p) : tool_fail(t, "the new policy", e);

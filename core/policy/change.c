@@ -256,7 +256,7 @@ struct pl_policy_change pl_policy_change(const struct pl_policy *was, const stru
 {
     struct walk w = {.tell = tell, .arg = arg, .was = was, .needed = pl_guards_need(was)};
     each(&w, pl_policy_text(was), pl_policy_text(is), field);
-    w.changes |= pl_keep_guards(was, is);
+    w.changes |= pl_keep_guards(was, is) | pl_unlock_guards(was, is);
     return (struct pl_policy_change){w.changes, w.changes != 0 && !w.widens};
 }
 

@@ -3,6 +3,7 @@
 #include "policy/rights.h"
 #include "policy/say.h"
 #include "policy/transfer.h"
+#include "policy/unlock.h"
 
 #include <string.h>
 
@@ -177,8 +178,10 @@ static void find_unlocks(struct search *s)
 {
     const struct pl_policy *p = s->p;
     const uint8_t *team = p->life.has_unlock ? p->life.unlock : NULL;
-    for (unsigned i = 0; i < p->vault_profiles; i++)
-        team = p->vault_profile[i].of_team ? p->packed + p->vault_profile[i].packed_at : team;
+    for (const struct profile *one = p->vault_profile; one < p->vault_profile + p->vault_profiles;
+         one++)
+        if (one->of_team && pl_policy_accepts_unlock(p, p->packed + one->packed_at))
+            team = p->packed + one->packed_at;
     if (!team)
         return;
     const struct pl_roster *roster = roster_of(s, team);

@@ -158,6 +158,11 @@ enum pl_tri pl_keep_implied(const struct pl_policy *p, const struct pl_facts *f)
 /* The first rule for `keep` lifts quotas and the limit on replicas, so it needs their guards. */
 uint32_t pl_keep_guards(const struct pl_policy *was, const struct pl_policy *is);
 
+/* ---- unlock.c ------------------------------------------------------------------------------- */
+
+/* To add `lifecycle.unlock` admits new builds, so it needs the guard of `vault_profiles`. */
+uint32_t pl_unlock_guards(const struct pl_policy *was, const struct pl_policy *is);
+
 /* ---- Loading -------------------------------------------------------------------------------- */
 
 enum pl_field {

@@ -2,6 +2,7 @@
 #include "policy/unlock.h"
 #include "attest/ratls.h"
 #include "policy/internal.h"
+#include "policy/rights.h"
 #include "policy/say.h"
 
 #include <stdlib.h>
@@ -14,13 +15,34 @@ pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
     return pl_sha256(c, out, text, 2);
 }
 
+/* Whether the team needs nobody else to hand the key over. */
+static bool team_can_move(const struct pl_policy *p, const uint8_t team[static 32])
+{
+    const struct guard movers = pl_guard_of(p, PL_GUARD_TRANSFER);
+    unsigned owners = 0, others = 0;
+    for (unsigned i = 0; i < p->principals; i++) {
+        const struct pl_principal *pr = &p->principal[i];
+        if ((movers.by >> i & 1) && pl_is_of_team(pr) && memcmp(pr->spki_sha256, team, 32) == 0)
+            ++*(pr->group == PL_GROUP_OWNER ? &owners : &others);
+    }
+    return (others > 0 || owners >= p->owner_quorum) && movers.approvals.at_least == 0 &&
+           !(pl_policy_never(p) & PL_OP_BIT(PL_OP_HAND_OVER));
+}
+
 bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[static 32])
 {
-    bool accepts = p->life.has_unlock && memcmp(p->life.unlock, team, 32) == 0;
+    bool names_builds = false;
     for (const struct profile *one = p->vault_profile; one < p->vault_profile + p->vault_profiles;
          one++)
-        accepts |= one->of_team && memcmp(p->packed + one->packed_at, team, 32) == 0;
-    return accepts;
+        names_builds |= one->of_team && memcmp(p->packed + one->packed_at, team, 32) == 0;
+    return (p->life.has_unlock && memcmp(p->life.unlock, team, 32) == 0) ||
+           (names_builds && team_can_move(p, team));
+}
+
+uint32_t pl_unlock_guards(const struct pl_policy *was, const struct pl_policy *is)
+{
+    const bool gains = is->life.has_unlock && !pl_policy_accepts_unlock(was, is->life.unlock);
+    return (uint32_t)gains << PL_GUARD_VAULT_PROFILES;
 }
 
 struct pl_clause pl_unlock_clause(const struct pl_lifecycle *life)

@@ -29,7 +29,8 @@ enum {
  * vault's keys before they are first shown, so no configuration can change the ways to its root. */
 PL_CHECKED pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
                                      const uint8_t team_operator[static 32]);
-/* Whether the policy lets a key be in such a vault of this team. */
+/* Whether the policy lets a key be in such a vault of this team: it says so in `lifecycle.unlock`,
+ * or the team can already hand the key over to its builds without anybody else. */
 bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[static 32]);
 /* How many peers open a vault: a majority of the roster's vaults. Fewer never have a quorum of
  * witnesses, so a lower number would not make an update more available. */

@@ -26,6 +26,13 @@ def test():
     refused('a policy that pins its builds is refused', create('pinned', pinned), 'UNLOCK_POLICY')
     refused("so is one that accepts another team's ways",
             create('pinned', {**pinned, 'lifecycle': {'unlock': {'team': 'ab' * 32}}}), 'UNLOCK_POLICY')
+    write('lea.pub', pleiad('identity', 'new', 'lea.pem'))
+    guarded = json.loads(pleiad('policy', 'new', 'signing', '--approver', 'lea=lea.pub'))
+    done = create('guarded', guarded)
+    ok('a generated policy with approvers accepts updates', done.returncode == 0, said(done))
+    del guarded['lifecycle']['unlock']
+    refused("naming the team's builds is not enough where a hand-over needs approval", create('approved', guarded),
+            'UNLOCK_POLICY')
     done = create('consenting', {**pinned, 'lifecycle': {'unlock': {'team': team}}})
     ok('lifecycle.unlock accepts them', done.returncode == 0, said(done))
     ok('the policy says so', 'may open its vaults with a new build' in
@@ -41,7 +48,12 @@ def test():
     ok('status shows which vaults are sealed', [v['opened_by'] for v in status()] == ['peers'] * 4 + ['seal only'] * 2)
     done = create('pinned', pinned, '--vault', sealed)
     ok('a sealed vault takes the key', done.returncode == 0 and 'update_vault' not in ways('pinned'), said(done))
-    refused('which cannot be handed over to an unlockable one',
+    fixed = {**pinned, 'mutability': {k: v for k, v in pinned['mutability'].items() if k != 'vault_profiles'}}
+    create('fixed', fixed, '--vault', sealed).check_returncode()
+    widened = {**policy_of('fixed'), 'lifecycle': {**fixed['lifecycle'], 'unlock': {'team': team}}}
+    refused('where the builds are immutable, lifecycle.unlock cannot be added',
+            at('ann', 'policy', 'set', '--yes', '--key', 'fixed', policy_file(widened)), 'IMMUTABLE')
+    refused('a pinned key cannot be handed over to an unlockable one',
             at('ann', 'key', 'hand-over', '--key', 'pinned', '--from', sealed, '--to', list(vaults())[0]), 'UNLOCK_POLICY')
     new_build()
     before = pleiad('team', 'show')
