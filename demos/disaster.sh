@@ -46,9 +46,9 @@ expect 0 'peers, custodians' pleiad constellation status
 step "An application gets an encrypted disk, and Ann a signing key and an encryption key"
 cp .pleiad/anchor.json .
 measure > billing.profile
-pleiad policy new disk --profile billing.profile > disk.json
-quietly pleiad team add --policy disk=disk.json
-expect 0 2-of-4 app luks format --policy disk.json -k 2 -n 4 --size 17 disk.img
+pleiad policy new disk --app billing.profile > disk.json
+quietly pleiad team add --policy disk.json disk
+expect 0 2-of-4 app luks format --grant disk.json -k 2 -n 4 --size 17 disk.img
 quietly pleiad key create --type ed25519 --name release
 quietly pleiad key create --type aes256_gcm --name orders
 echo 'order 1' > message
@@ -67,7 +67,7 @@ everything_works
 step "Two hosts are lost. The others have no quorum until Ann confirms the loss"
 lose 1 2
 quietly pleiad repair --all
-quietly app luks reshare --replace --policy disk.json disk.img
+quietly app luks reshare --grant disk.json disk.img
 expect 0 OK pleiad drill --all
 everything_works
 

@@ -26,8 +26,8 @@ def test():
     refused('a policy that pins its builds is refused', create('pinned', pinned), 'UNLOCK_POLICY')
     refused("so is one that accepts another team's ways",
             create('pinned', {**pinned, 'lifecycle': {'unlock': {'team': 'ab' * 32}}}), 'UNLOCK_POLICY')
-    write('lea.pub', pleiad('identity', 'new', 'lea.pem'))
-    guarded = json.loads(pleiad('policy', 'new', 'signing', '--approver', 'lea=lea.pub'))
+    pleiad('identity', 'new', '--out', 'lea.pem')
+    guarded = json.loads(pleiad('policy', 'new', 'signing', '--approver', 'lea=lea.pem.pub'))
     done = create('guarded', guarded)
     ok('a generated policy with approvers accepts updates', done.returncode == 0, said(done))
     del guarded['lifecycle']['unlock']
@@ -52,7 +52,7 @@ def test():
     create('fixed', fixed, '--vault', sealed).check_returncode()
     widened = {**policy_of('fixed'), 'lifecycle': {**fixed['lifecycle'], 'unlock': {'team': team}}}
     refused('where the builds are immutable, lifecycle.unlock cannot be added',
-            at('ann', 'policy', 'set', '--yes', '--key', 'fixed', policy_file(widened)), 'IMMUTABLE')
+            at('ann', 'policy', 'set', '--yes', '--key', 'fixed', policy_file(widened)), '`vault_profiles`: nobody')
     refused('a pinned key cannot be handed over to an unlockable one',
             at('ann', 'key', 'hand-over', '--key', 'pinned', '--from', sealed, '--to', list(vaults())[0]), 'UNLOCK_POLICY')
     new_build()

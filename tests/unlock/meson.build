@@ -5,3 +5,7 @@ foreach name, how : {'peers': ['peers.py', [], []], 'peers_long': ['peers.py', [
   test('unlock_' + name, find_program(how[0]), args: how[1], env: unlock_env, suite: ['e2e'] + how[2],
     depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 600)
 endforeach
+foreach name, how : {'year': [['simulator', '5', '1'], []], 'deployment_guide': [['hosts', '200', '12'], ['long']]}
+  test(name, find_program('year.py'), args: how[0], env: unlock_env + {'VAULTD': vaultd.full_path()},
+    suite: ['e2e', 'plain'] + how[1], depends: typed_programs + [pleiad_agent, vaultd], protocol: 'tap', timeout: 3600)
+endforeach

@@ -12,6 +12,3 @@ test('constellation_team', find_program('team.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_adopt', find_program('adopt.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
-test('deployment_guide', find_program('guide.py'), depends: [pleiad, vaultd], suite: ['e2e', 'plain', 'long'],
-  env: {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
-  protocol: 'tap', timeout: 900)

@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""A year in operation: updates, a power cut, lost people and lost hosts, while an application keeps an agent busy.
+
+usage: year.py simulator|hosts KEYS UPDATES
+
+With `hosts`, it follows the deployment guide in new PID, mount and network namespaces, which end with the test.
+"""
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import contextmanager
+
+ON_HOSTS, KEYS, UPDATES = sys.argv[1] == 'hosts', int(sys.argv[2]), int(sys.argv[3])
+if ON_HOSTS and os.getppid() != 1:
+    isolate = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc', '--net']
+    if subprocess.run([*isolate, 'true']).returncode:
+        print('1..0 # SKIP this user cannot create namespaces')
+        sys.exit(0)
+    os.execvp('unshare', [*isolate, 'bash', '-c', '"$@"; exit', 'init', sys.executable, *sys.argv])
+os.environ['VAULTD'] = os.path.abspath(os.environ['VAULTD'])
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custodians'))
+from hosts import Hosts  # noqa: E402
+from people import Custodian, end, keyring, ok, play, pleiad, refused, said, until, write  # noqa: E402
+from simulator import Simulator  # noqa: E402
+from updates import all_serve, states  # noqa: E402
+
+from application import HELLO, Application  # noqa: E402
+from desks import Agent, at, does, join, key_of  # noqa: E402
+
+
+class Estate:
+    """The keys, what they produced on the first day, and the application that uses them."""
+
+    def __init__(self):
+        typed = range(KEYS * 9 // 20)
+        self.signers, self.ciphers = [f'signer-{i}' for i in typed], [f'data-{i}' for i in typed]
+        self.secrets = [f'secret-{i}' for i in range(KEYS - 2 * len(typed))]
+        pleiad('team', 'add', join('app'))
+        for purpose, kind, names in ('signing', 'ed25519', self.signers), ('encryption', 'aes256_gcm', self.ciphers):
+            write('policy.json', pleiad('policy', 'new', purpose, '--client', 'app'))
+            for name in names:
+                pleiad('key', 'create', '--type', kind, '--name', name, '--policy', 'policy.json')
+        for name in self.secrets:
+            pleiad('key', 'split', '--name', name, '-k', '2', '-n', '4', input=name)
+        self.agent = Agent('agent', '--dir', 'app')
+        self.signatures = self.sign()
+        self.ciphertexts = [self.agent.put('encrypt/' + name, plaintext=HELLO)[1]['ciphertext'] for name in self.ciphers]
+        self.application = Application(self.agent, self.ciphers, self.signers)
+
+    def sign(self):
+        return [self.agent.put('sign/' + name, input=HELLO)[1].get('signature') for name in self.signers]
+
+    def damage(self):
+        drill = at('ann', 'drill', '--all')
+        return [name for name, now, then in zip(self.signers, self.sign(), self.signatures) if not now or now != then] + \
+            [name for name, text in zip(self.ciphers, self.ciphertexts)
+             if self.agent.put('decrypt/' + name, ciphertext=text)[1].get('plaintext') != HELLO] + \
+            [name for name in self.secrets if at('ann', 'key', 'recover', '--key', name).stdout != name] + \
+            ([said(drill)] if drill.returncode else [])
+
+    @contextmanager
+    def event(self, name, outage=False):
+        """Calls may fail only in an outage, in which fewer than three vaults run."""
+        yield
+        ok(f'{name}: all vaults serve', all_serve(), states())
+        failures = self.application.failures
+        if outage:
+            until(self.application.has_recovered)
+        ok(f'{name}: the application ' + ('goes on by itself' if outage else 'has had no failed call'),
+           self.application.goes_on(), len(failures), *failures[:3])
+        failures.clear()
+        damage = self.damage()
+        ok(f'{name}: every key works and has all its copies', not damage, damage)
+
+
+def leaver():
+    pleiad('team', 'remove', 'cy')
+    refused('the leaver can change nothing', at('cy', 'key', 'freeze', '--key', 'signer-0'))
+
+
+def lost_laptop(site):
+    shutil.copytree('.pleiad', 'found', ignore=shutil.ignore_patterns('*.sock', 'vault-*'))
+    if ON_HOSTS:
+        shutil.rmtree('.pleiad')
+    else:
+        for name in key_of('ann'), key_of('ann') + '.pub':
+            os.remove(name)
+    pleiad('join', write('invitation.json', does('ben', 'team', 'invite')), '--no-passphrase')
+    does('ben', 'team', 'add', f'ann={key_of("ann")}.pub')
+    site.new_laptop()
+    refused('the finder of the laptop gets nothing', at('found', 'key', 'recover', '--key', 'secret-0'))
+
+
+def test():
+    dee, eli, fay = custodians = Custodian('Dee'), Custodian('Eli'), Custodian('Fay')
+    keyring('custodians.asc', *custodians)
+    site = Hosts() if ON_HOSTS else Simulator()
+    site.set_up()
+    pleiad('team', 'add', '--role', 'admin', '--quorum', '1', join('ben'), join('cy'))
+    for custodian in custodians:
+        custodian.join()
+    estate = Estate()
+    others = [
+        ('a power cut', True, site.power_cut),
+        ('a surprise update of one host', False, lambda: surprise(site, 1, site.accept)),
+        ('a surprise update of all hosts', True, lambda: surprise(site, 4, lambda: site.open_locked(dee, eli))),
+        ('a dead host', False, site.replace_one),
+        ('a leaver', False, leaver),
+        ('a lost laptop', False, lambda: lost_laptop(site)),
+        ('two dead hosts', True, site.replace_two),
+        ('a restore', True, lambda: (site.back_up(), site.restore(fay, dee))),
+    ]
+    updates = [(f'update {month + 1}', False, site.update) for month in range(UPDATES)]
+    while updates or others:
+        for name, outage, happen in [events.pop(0) for events in (updates, others) if events]:
+            with estate.event(name, outage):
+                happen()
+    ok(f'the agent has served {estate.application.rounds} rounds without a restart', estate.application.end())
+    site.check_end()
+
+
+def surprise(site, count, remedy):
+    site.surprise(count)
+    ok(f'{count} of the vaults are locked', until(lambda: states().count('locked') == count), states())
+    remedy()
+
+
+play(test, end)
