@@ -1,4 +1,6 @@
 /* The builds that a roster accepts, as sets of measurements. */
+#include "attest/tpm/eventlog.h"
+#include "attest/tpm/tpm.h"
 #include "tools/constellation/constellation.h"
 
 #include <ctype.h>
@@ -72,6 +74,45 @@ pl_err builds_read(struct builds *set, struct pl_span object)
         PL_TRY(builds_add(set, &one));
     }
     return PL_OK;
+}
+
+/* The registers that a TPM's profile lists, with one value each. 0: it lists none, or otherwise. */
+static uint32_t read_registers(struct pl_wr *values, struct pl_span measurements)
+{
+    uint32_t mask = 0;
+    for (unsigned i = 0; i < PL_TPM_PCRS; i++) {
+        uint8_t value[PL_SHA256_BYTES];
+        struct pl_span hex;
+        char name[8];
+        snprintf(name, sizeof(name), "pcr%u", i);
+        const struct pl_span listed = pl_json_member(measurements, name);
+        if (listed.n == 0)
+            continue;
+        if (nth_value(&hex, listed, 0) || pl_unhex(value, sizeof(value), hex) != PL_OK)
+            return 0;
+        pl_wr_bytes(values, PL_ARR(value));
+        mask |= UINT32_C(1) << i;
+    }
+    return mask;
+}
+
+pl_err builds_read_profile(struct builds *set, struct pl_span profile)
+{
+    uint8_t memory[PL_TPM_PCRS * PL_SHA256_BYTES], digest[PL_SHA256_BYTES];
+    char hex[HEX_SIZE], object[HEX_SIZE + 32];
+    struct pl_wr values = pl_wr_fixed(memory, sizeof(memory));
+    const struct pl_span measurements = pl_json_member(profile, "measurements");
+    const uint32_t mask = read_registers(&values, measurements);
+    if (!mask || pl_json_member(measurements, "pcr_digest").n)
+        return builds_read(set, measurements);
+    struct pl_crypto *c;
+    PL_TRY(pl_crypto_new(&c));
+    const pl_err e = pl_tpm_pcr_digest(c, digest, PL_TPM_SHA256, mask, pl_wr_span(&values));
+    pl_crypto_free(c);
+    PL_TRY(e);
+    pl_hex(hex, PL_ARR(digest));
+    snprintf(object, sizeof(object), "{\"pcr_digest\":\"%s\"}", hex);
+    return builds_read(set, pl_span_str(object));
 }
 
 static bool lists(struct pl_span values, const char *hex)

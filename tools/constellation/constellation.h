@@ -162,6 +162,8 @@ bool builds_have(const struct builds *set, const struct build *one);
 PL_CHECKED pl_err builds_add(struct builds *set, const struct build *one);
 /* Adds those of evidence, or of a profile's `measurements`. JSON_MISSING, JSON_VALUE. */
 PL_CHECKED pl_err builds_read(struct builds *set, struct pl_span object);
+/* Adds the builds of a profile. A TPM's may list the registers in place of their digest. */
+PL_CHECKED pl_err builds_read_profile(struct builds *set, struct pl_span profile);
 /* Whether a profile in a canonical JSON array has the build's measurements. */
 bool profiles_list(struct pl_span array, const struct build *one);
 /* Those profiles with these builds too, or `only` with these. */

@@ -82,10 +82,10 @@ static pl_err read_build(struct builds *out, const char *path)
     PL_TRY(tool_read(&file, path, FILE_BYTES));
     PL_TRY(pl_jcs(&canonical, pl_wr_span(&file)));
     if (canonical.p[0] != '[')
-        return builds_read(out, pl_json_member(pl_wr_span(&canonical), "measurements"));
+        return builds_read_profile(out, pl_wr_span(&canonical));
     pl_json_init(&j, pl_wr_span(&canonical));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
-        PL_TRY(builds_read(out, pl_json_member(profile, "measurements")));
+        PL_TRY(builds_read_profile(out, profile));
     return PL_OK;
 }
 
@@ -128,7 +128,7 @@ static int read_wanted(struct update *u)
         if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
             return tool_usage(t,
                               "%s: /measurements does not name a vault's build; give a profile "
-                              "with pcr_digest, mrenclave or measurement",
+                              "with a TPM's registers, pcr_digest, mrenclave or measurement",
                               given);
         if (e != PL_OK)
             return tool_fail(t, given, e);
