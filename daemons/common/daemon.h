@@ -114,7 +114,7 @@ static inline bool pl_leaf_is_old(int64_t not_after_s, int64_t now_s)
 PL_CHECKED pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w),
                                    void *arg);
 /* Once it returns, `write` does not run: the page is empty. Also where none was started. */
-void pl_metrics_stop(void);
+void pl_metrics_stop(void); /* a later start keeps the listener, and replaces the page */
 /* One sample with its help text. */
 void pl_metric(struct pl_wr *w, const char *name, const char *kind, const char *help, uint64_t v);
 /* The size and free space of the file system that holds `path`; nothing if they are unknown. */

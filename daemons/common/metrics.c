@@ -19,6 +19,7 @@ struct metrics {
 };
 
 static pthread_mutex_t page_mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct metrics *listening;
 static bool stopped;
 
 void pl_metrics_stop(void)
@@ -122,6 +123,14 @@ pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_
     pthread_t thread;
     int one = 1;
     PL_REQUIRE(parse(address, &a), DAEMON_METRICS);
+    if (listening) {
+        pthread_mutex_lock(&page_mutex);
+        listening->write = write;
+        listening->arg = arg;
+        stopped = false;
+        pthread_mutex_unlock(&page_mutex);
+        return PL_OK;
+    }
     struct metrics *m = malloc(sizeof(*m));
     PL_REQUIRE(m, NO_MEMORY);
     *m = (struct metrics){socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), write, arg};
@@ -130,6 +139,7 @@ pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_
               pthread_create(&thread, NULL, run, m) == 0;
     if (ok) {
         pthread_detach(thread);
+        listening = m;
         return PL_OK;
     }
     if (m->fd >= 0)

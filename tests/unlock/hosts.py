@@ -50,7 +50,7 @@ ip link set eth0 down''',
 
 
 def shell(command, env=None, **more):
-    return subprocess.run(['bash', '-euo', 'pipefail', '-c', command], text=True, capture_output=True, timeout=1800,
+    return subprocess.run(['bash', '-euo', 'pipefail', '-c', command], text=True, capture_output=True, timeout=600,
                           env={**os.environ, **(env or {})}, **more)
 
 
@@ -146,6 +146,7 @@ class Hosts:
         self.release()
         block, done = follow('Update')
         ok('it took two commands for all hosts', len(block.splitlines()) == 2 and done.stderr.count('updating') == 4)
+        ok('an opened vault has its metrics', 'pleiad_log_' in must('ssh host1 curl --noproxy 127.0.0.1 -s 127.0.0.1:9443/metrics'))
 
     def power_cut(self):
         on(HOSTS[:4], 'power-off KILL')
