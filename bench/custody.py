@@ -1,6 +1,7 @@
-"""The rows that act on every key of a folder: a hand-over to a second vault, and a repair."""
+"""The rows that act on every key of a folder: a hand-over to a second vault, a repair, and an update."""
 import contextlib
 import json
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -12,6 +13,7 @@ from report import Row
 
 SIZES, QUICK_SIZES, POLL_S = (1000, 10000), (100,), 0.01
 REPLICAS = 3
+UPDATE_SIZES, UPDATES = (100, 10000), 5
 
 
 def write_policy(w: Any, home: str) -> str:
@@ -127,4 +129,35 @@ def repair(bench: Any) -> Row:
     return row
 
 
-ROWS = {'hand-over': hand_over, 'repair': repair}
+def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
+    """Seconds for each host, from the command's start until the vault serves with a new build."""
+    home = tempfile.mkdtemp(prefix='update.', dir=w.dir)
+    here, seconds = ['--dir', home], []
+    w.run(['pleiad', 'team', 'init', 'ann', '--no-passphrase', *here])
+    w.homes.add(home)
+    w.run(['pleiad', 'dev', 'up', '--witnesses', *here])
+    w.run(['bench_custody', home, str(keys), '4'])
+    endpoint = json.loads(w.run(['pleiad', 'dev', 'status', '--json', *here]))['vaults'][0]['endpoint']
+    for _ in range(rounds):
+        with open(f'{home}/next.profile', 'w') as f:
+            f.write(w.run(['pleiad', 'dev', 'build', *here]))
+        began = time.monotonic()
+        w.run(['pleiad', 'constellation', 'update', '--build', f.name, *here, endpoint,
+               '--run', f'pleiad dev update --dir {shlex.quote(home)} {endpoint}'])
+        seconds.append(time.monotonic() - began)
+    w.run(['pleiad', 'dev', 'down', *here])
+    w.homes.remove(home)
+    shutil.rmtree(home)
+    return seconds
+
+
+def update(bench: Any) -> Row:
+    row = Row('update', 'Update of one host, with witnesses',
+              ['bench_custody FOLDER KEYS 4', "pleiad constellation update --build FILE --run 'pleiad dev update …' VAULT"],
+              'at most 1.5 times as long with 10,000 keys as with 100')
+    for keys in QUICK_SIZES if bench.quick else UPDATE_SIZES:
+        row.put(f'{keys:,} keys', 'pleiad', 's', measure_update(bench.w, keys, 1 if bench.quick else UPDATES))
+    return row
+
+
+ROWS = {'hand-over': hand_over, 'repair': repair, 'update': update}

@@ -19,8 +19,8 @@ class Application(threading.Thread):
     def call(self, route, **body):
         try:
             status, data = self.agent.put(route, **body)
-        except TimeoutError:
-            status, data = 'timeout', {}
+        except OSError as error:
+            status, data = error, {}
         if status != 200:
             self.failures.append((route, status, data))
         return data

@@ -32,6 +32,7 @@ fuzz_more = {
   'runtime': {'libs': [lib_trust]},
   'approval': {'deps': [client_sim_dep], 'any_signature': true},
   'config': {'any_signature': true},
+  'parts': {'any_signature': true},
   'jwt': {'any_signature': true},
   'note': {'any_signature': true},
   'receipt': {'any_signature': true},
@@ -47,7 +48,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'public_key',
-  'grub', 'h1', 'input', 'key_file', 'parcel', 'pe', 'record', 'roster', 'vault_list',
+  'grub', 'h1', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',

@@ -24,7 +24,7 @@ exec nsenter -t "$(cat "$host/pid")" -n -m env -C "$host" PLEIAD_TPM="swtpm:path
 touch enabled running; : > start.log
 (while [ -e running ] && { sh -c 'echo $$ > vault.pid; exec pleiad-vaultd --system'; [ $? = 75 ]; }; do :; done) \\
     < /dev/null 2>&1 | tee -a vault.log start.log > /dev/null 2>&1 &
-for _ in $(seq 600); do grep -qE '"event":"(ready|locked)"' start.log && exit; sleep 0.1; done
+for _ in $(seq 600); do grep -qE '"event":"(ready|locked|waiting-for-witnesses)"' start.log && exit; sleep 0.1; done
 exit 1''',
     'systemd-sysusers': '',
     'systemd-tmpfiles': '',

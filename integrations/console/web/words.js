@@ -44,6 +44,7 @@ export function beneficiary({ own, check, summary }) {
 const FAILURES = [
   [/^NET_/, 'The vault does not answer. Start it, or check the network.'],
   [/^WITNESSES_|^OUTCOME_UNKNOWN$/, 'The vault has lost its quorum. Start the vaults or witnesses that are down.'],
+  [/^VAULT_LOCKED$/, 'The vault\u2019s host was updated, and it waits to be opened. Run pleiad constellation status.'],
   [/^DENIED$/, 'The vault does not show the key to this console. Ask the key\u2019s owner to add the console as an auditor.'],
   [/^LOG_LOCKED$|^DISK_FULL$/, 'The vault cannot write its log. Free space on its disk, and restart it.'],
   [/^AUDIT_(SMALLER|FORKED|ROOT)$|^LOG_(ROLLED_BACK|FORKED)$/, 'The log contradicts what the vault signed before. Do not trust this vault.'],
