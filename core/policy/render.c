@@ -654,10 +654,9 @@ static void render_life(struct page *g)
     if (life->expires_s != INT64_MAX)
         pl_time_format(text, life->expires_s);
     begin(g);
-    say(g, "%s%s%s", phrase(g, SAY_THE_KEY),
-        life->expires_s == INT64_MAX ? "never expires" : "expires at ", text);
-    say(g, "%s", life->recoverable ? "; it may be in backups" : phrase(g, SAY_NO_BACKUP));
-    say(g, "%s", pl_unlock_clause(life).text);
+    say(g, "%s%s%s%s%s", phrase(g, SAY_THE_KEY), *text ? "expires at " : "never expires", text,
+        life->recoverable ? "; it may be in backups" : phrase(g, SAY_NO_BACKUP),
+        pl_unlock_clause(life).text);
     if (life->replicas > 1)
         say(g, "; it may have %u replicas, each of which counts its own quotas", life->replicas);
     say(g, "%s", life->time == PL_POLICY_TIME_WITNESSED ? phrase(g, SAY_WITNESSED_TIME) : "");
