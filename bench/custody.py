@@ -153,7 +153,8 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
 
 def update(bench: Any) -> Row:
     row = Row('update', 'Update of one host, with witnesses',
-              ['bench_custody FOLDER KEYS 4', "pleiad constellation update --build FILE --run 'pleiad dev update …' VAULT"],
+              ['bench_custody FOLDER KEYS 4',
+               "pleiad constellation update --build FILE --run 'pleiad dev update …' VAULT"],
               'at most 1.5 times as long with 10,000 keys as with 100')
     for keys in QUICK_SIZES if bench.quick else UPDATE_SIZES:
         row.put(f'{keys:,} keys', 'pleiad', 's', measure_update(bench.w, keys, 1 if bench.quick else UPDATES))

@@ -54,7 +54,8 @@ def test():
     refused('where the builds are immutable, lifecycle.unlock cannot be added',
             at('ann', 'policy', 'set', '--yes', '--key', 'fixed', policy_file(widened)), '`vault_profiles`: nobody')
     refused('a pinned key cannot be handed over to an unlockable one',
-            at('ann', 'key', 'hand-over', '--key', 'pinned', '--from', sealed, '--to', list(vaults())[0]), 'UNLOCK_POLICY')
+            at('ann', 'key', 'hand-over', '--key', 'pinned', '--from', sealed, '--to', list(vaults())[0]),
+            'UNLOCK_POLICY')
     new_build()
     before = pleiad('team', 'show')
     done = update('--build', 'next.profile', '--run', REBOOT, signer=None)
@@ -64,7 +65,8 @@ def test():
     pleiad('key', 'split', '--name', 'db', '-k', '4', '-n', '6', input='secret')
     pleiad('dev', 'up', '--drop', '6')
     done = at('ann', 'drill', '--key', 'db')
-    ok('with fewer vaults, a drill shows the effective threshold', 'effective threshold is 3' in done.stdout, said(done))
+    ok('with fewer vaults, a drill shows the effective threshold', 'effective threshold is 3' in done.stdout,
+       said(done))
 
 
 play(test, end)

@@ -117,7 +117,8 @@ def follow(section, number=0, custodian=None, codes=(0,)):
     os.close(keyboard)
     os.close(terminal)
     if done.returncode not in codes:
-        raise RuntimeError(f'{block}{done.stdout}{done.stderr}' + shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout)
+        logs = shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout
+        raise RuntimeError(block + done.stdout + done.stderr + logs)
     return block, done
 
 
@@ -146,7 +147,8 @@ class Hosts:
         self.release()
         block, done = follow('Update')
         ok('it took two commands for all hosts', len(block.splitlines()) == 2 and done.stderr.count('updating') == 4)
-        ok('an opened vault has its metrics', 'pleiad_log_' in must('ssh host1 curl --noproxy 127.0.0.1 -s 127.0.0.1:9443/metrics'))
+        ok('an opened vault has its metrics',
+           'pleiad_log_' in must('ssh host1 curl --noproxy 127.0.0.1 -s 127.0.0.1:9443/metrics'))
 
     def power_cut(self):
         on(HOSTS[:4], 'power-off KILL')

@@ -24,8 +24,9 @@ def released():
 
 
 def keys_work(when):
-    ok(f'{when}, the keys are the same', pleiad('sign', '--key', 'signer', '--format', 'ssh', 'message') == read('signature')
-       and pleiad('key', 'recover', '--key', 'db') == 'the secret')
+    signature = pleiad('sign', '--key', 'signer', '--format', 'ssh', 'message')
+    ok(f'{when}, the keys are the same',
+       signature == read('signature') and pleiad('key', 'recover', '--key', 'db') == 'the secret')
 
 
 def set_up():
@@ -34,7 +35,8 @@ def set_up():
     pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'data')
     pleiad('key', 'split', '--name', 'db', '-k', '3', '-n', '4', input='the secret')
     write('signature', pleiad('sign', '--key', 'signer', '--format', 'ssh', write('message', 'text')))
-    ok('every vault has dealt its parts', [(v['opened_by'], v['parts']) for v in status()] == [('peers', 'current')] * 4,
+    ok('every vault has dealt its parts',
+       [(v['opened_by'], v['parts']) for v in status()] == [('peers', 'current')] * 4,
        status())
 
 
@@ -87,8 +89,10 @@ def gets_nothing(name, directory, machine, program, code):
 
 def guards():
     current = read('.pleiad/program-vault')
-    gets_nothing('a copy of the disk on another machine gets nothing', copy_of(1, 'moved'), 2, current, 'UNLOCK_MACHINE')
-    gets_nothing('nor does the withdrawn build on the same machine', 'moved', 1, os.environ['VAULTD_SIM'], 'UNLOCK_BUILD')
+    gets_nothing('a copy of the disk on another machine gets nothing', copy_of(1, 'moved'), 2, current,
+                 'UNLOCK_MACHINE')
+    gets_nothing('nor does the withdrawn build on the same machine', 'moved', 1, os.environ['VAULTD_SIM'],
+                 'UNLOCK_BUILD')
     shutil.copy('first-root', 'moved/root.sealed')
     process, log = run_copy('moved', 1, os.environ['VAULTD_SIM'])
     ok('with its own sealed root, that build cannot read what was logged since',
@@ -111,7 +115,8 @@ def surprise():
     ok('it refuses an invented share', answer.get('code') == 'unlock-part', answer)
     refused('no other host is updated meanwhile', update('--reboot', '--run', REBOOT, wait=1), 'does not accept')
     done = update('--unverified', '--out', 'unverified.json', signer=None)
-    ok('a request for its own measurement says that it is unverified', 'UNVERIFIED' in read('unverified.json'), said(done))
+    ok('a request for its own measurement says that it is unverified', 'UNVERIFIED' in read('unverified.json'),
+       said(done))
     ok('one administrator has opened nothing', states() == ['serving', 'locked', 'serving', 'serving']
        and released() == before)
     done = update('--measurement', new.upper(), vault(2)['endpoint'])
@@ -156,7 +161,8 @@ def kill_at_rename(count):
     new_build()
     pleiad('dev', 'update', '1')
     tracer = start('strace', '-f', '-o', '/dev/null', '-e', 'trace=/^rename', '-e',
-                   f'inject=/^rename:signal=KILL:when={count}', '-p', str(vault(1)['vault_pid']), stderr=subprocess.PIPE)
+                   f'inject=/^rename:signal=KILL:when={count}', '-p', str(vault(1)['vault_pid']),
+                   stderr=subprocess.PIPE)
     if b'attached' not in tracer.stderr.readline():
         return None
     update('--build', 'next.profile', vault(1)['endpoint'], wait=0)
@@ -203,14 +209,16 @@ def replaced():
 
     pleiad('dev', 'up', '--drop', '2', '--add', '1', '--sign-with', key_of('ben'))
     ok('after a replacement, the parts follow the roster', until(lambda: {v['parts'] for v in status()} == {'current'}))
-    start(os.environ['SIMD'], '--dir', '.pleiad/machine-2', '--authority', '.pleiad/authority', stderr=subprocess.DEVNULL)
+    start(os.environ['SIMD'], '--dir', '.pleiad/machine-2', '--authority', '.pleiad/authority',
+          stderr=subprocess.DEVNULL)
     until(lambda: os.path.exists('.pleiad/machine-2/simd.sock'))
     write('removed/root.sealed', os.urandom(240))
     gets_nothing('a vault that has left the roster gets nothing', 'removed', 2, read('.pleiad/program-vault'),
                  'UNLOCK_UNLISTED')
     new_build()
     done = update('--build', 'next.profile', '--run', REBOOT)
-    ok('the new vault helps to open the others', done.returncode == 0 and len(logged(5, 'part-released')) >= 3, said(done))
+    ok('the new vault helps to open the others', done.returncode == 0 and len(logged(5, 'part-released')) >= 3,
+       said(done))
 
 
 def test():

@@ -45,7 +45,9 @@ class Estate:
             pleiad('key', 'split', '--name', name, '-k', '2', '-n', '4', input=name)
         self.agent = Agent('agent', '--dir', 'app')
         self.signatures = self.sign()
-        self.ciphertexts = [self.agent.put('encrypt/' + name, plaintext=HELLO)[1]['ciphertext'] for name in self.ciphers]
+        ok('the application signs with every key', all(self.signatures))
+        self.ciphertexts = [self.agent.put('encrypt/' + name, plaintext=HELLO)[1]['ciphertext']
+                            for name in self.ciphers]
         self.application = Application(self.agent, self.ciphers, self.signers)
 
     def sign(self):
@@ -53,7 +55,7 @@ class Estate:
 
     def damage(self):
         drill = at('ann', 'drill', '--all')
-        return [name for name, now, then in zip(self.signers, self.sign(), self.signatures) if not now or now != then] + \
+        return [name for name, now, then in zip(self.signers, self.sign(), self.signatures) if now != then] + \
             [name for name, text in zip(self.ciphers, self.ciphertexts)
              if self.agent.put('decrypt/' + name, ciphertext=text)[1].get('plaintext') != HELLO] + \
             [name for name in self.secrets if at('ann', 'key', 'recover', '--key', name).stdout != name] + \

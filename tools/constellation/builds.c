@@ -11,7 +11,8 @@ enum { TEXT_BYTES = 16 * 1024 };
 bool builds_have(const struct builds *set, const struct build *one)
 {
     for (size_t i = 0; i < set->n; i++)
-        if (memcmp(&set->build[i], one, sizeof(*one)) == 0)
+        if (set->build[i].kind == one->kind &&
+            memcmp(set->build[i].value, one->value, sizeof(one->value)) == 0)
             return true;
     return false;
 }

@@ -148,7 +148,7 @@ bool profiles_accept(struct pl_span array, const struct member *m);
 
 /* ---- builds.c ---- */
 
-/* Compared as bytes, so it starts zeroed. */
+/* The values are compared as bytes, so they start zeroed. */
 struct build {
     const struct kind *kind;
     char value[CLAIMS_MAX][129];
