@@ -191,7 +191,11 @@ pl_err pl_approval_use_roster(struct pl_approval *a, const struct pl_roster *ros
         PL_REQUIRE(memcmp(replaced->team, roster->team, sizeof(roster->team)) == 0, ROSTER_TEAM);
         return pl_hsm_explain(
             replaced->m.serial < roster->m.serial ? PL_FAIL(ROSTER_STALE) : PL_FAIL(ROSTER_FORK),
-            "the request replaces a roster %llu, and roster %llu is in force",
+            replaced->m.serial > roster->m.serial
+                ? "the request replaces a roster %llu, and this folder knows only roster %llu; if "
+                  "the vaults are locked, first run `pleiad join` with a new invitation from the "
+                  "requester"
+                : "the request replaces a roster %llu, and roster %llu is in force",
             (unsigned long long)replaced->m.serial, (unsigned long long)roster->m.serial);
     }
     pl_roster_put(a->team);

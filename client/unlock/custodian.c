@@ -74,6 +74,13 @@ unsigned pl_custodian_quorum(const struct pl_team *team)
     return (unsigned)pl_anchor_roster(team->anchor)->m.custodian_quorum;
 }
 
+struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault)
+{
+    struct pl_custodian_vault row = {.endpoint = vault->endpoint};
+    memcpy(row.vault_id, vault->vault_id, sizeof(row.vault_id));
+    return row;
+}
+
 /* ---- New entries ----------------------------------------------------------------------------- */
 
 /* What a custodian signs: a label, the team's id and the entry without a signature, one a line. */

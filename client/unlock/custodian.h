@@ -17,6 +17,9 @@ struct pl_custodian {
 const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
                                                         const char *fingerprint);
 
+/* A row of a vault that has not been asked yet. It borrows from `vault`. */
+struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault);
+
 /* Appends a team_custodian with a new seed. With `signs`, the custodian signs it. */
 PL_CHECKED pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
                                         struct pl_custodian_name who,

@@ -103,7 +103,7 @@ static void count_holders(struct pl_unlock_info *out, const struct pl_unlock_vie
     }
 }
 
-static void free_view(struct pl_unlock_view **view)
+void pl_unlock_view_cleanup(struct pl_unlock_view **view)
 {
     if (*view)
         pl_unlock_view_free(*view);
@@ -123,7 +123,7 @@ pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
 {
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
     const struct pl_api_team_vault *vault = pl_roster_vault(roster, vault_id);
-    struct pl_unlock_view *view PL_CLEANUP(free_view) = calloc(1, sizeof(*view));
+    struct pl_unlock_view *view PL_CLEANUP(pl_unlock_view_cleanup) = calloc(1, sizeof(*view));
     pl_hsm_enter();
     PL_REQUIRE(out->size >= sizeof(*out), CALL_ARGUMENT);
     *out = (struct pl_unlock_info){.size = out->size};

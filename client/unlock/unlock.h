@@ -27,5 +27,6 @@ struct pl_unlock_view {
 PL_CHECKED pl_err pl_unlock_look(struct pl_unlock_view *out, struct pl_app *app,
                                  const struct pl_api_team_vault *vault);
 void pl_unlock_view_free(struct pl_unlock_view *view);
+void pl_unlock_view_cleanup(struct pl_unlock_view **view); /* for PL_CLEANUP of an allocated one */
 
 #endif

@@ -134,6 +134,29 @@ PL_CHECKED pl_err pl_unlock_request_read(struct pl_unlock_request *out, const st
 PL_CHECKED pl_err pl_unlock_check(struct pl_crypto *c, const struct pl_unlock_request *request,
                                   const struct pl_roster *roster, struct pl_interval now);
 
+/* ---- Custodians' drills ---------------------------------------------------------------------- */
+
+#define PL_DRILL_TYP   "pleiad-custodian-drill-1"
+#define PL_DRILLS_PATH "/v1/team/drills"
+
+/* The newest custodian_drill of each custodian of one roster, in its order. Zeroed: none. */
+struct pl_drills {
+    struct pl_drill_of {
+        struct pl_span envelope; /* borrowed */
+        int64_t date_s;
+        unsigned vaults; /* those of the roster that it names */
+    } of[PL_PARTS_HOLDERS];
+};
+/* An older drill changes nothing. CUSTODIAN_DRILL unless one of the roster's custodians signed it,
+ * with a date of at most latest_s. */
+PL_CHECKED pl_err pl_drills_add(struct pl_drills *drills, struct pl_crypto *c,
+                                const struct pl_roster *roster, struct pl_span envelope,
+                                int64_t latest_s);
+/* Adds those of a custodian_drills, and skips whatever is not valid. */
+void pl_drills_merge(struct pl_drills *drills, struct pl_crypto *c, const struct pl_roster *roster,
+                     struct pl_span list, int64_t latest_s);
+PL_CHECKED pl_err pl_drills_write(struct pl_wr *out, const struct pl_drills *drills);
+
 /* ---- The vault that receives shares ---------------------------------------------------------- */
 
 /* The shares of one statement that have arrived. Zeroed: none. */

@@ -568,7 +568,8 @@ static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_requ
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p;
     pl_err e = PL_OK;
-    if (!cosign_request(c, r, &p) && !release_request(c, r, &p, &e) && !team_request(c, r, &p, &e))
+    if (!cosign_request(c, r, &p) && !release_request(c, r, &p, &e) &&
+        !team_request(c, r, &p, &e) && !drills_request(c, r, &p, &e))
         return false;
     if (e != PL_OK) {
         pl_wr_free(&p.body);

@@ -32,6 +32,11 @@ void parts_free(struct vaultd *vd);
 /* As team_request(). */
 bool release_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
 
+/* ---- drills.c -------------------------------------------------------------------------------- */
+
+/* As team_request(). */
+bool drills_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
+
 /* ---- locked.c -------------------------------------------------------------------------------- */
 
 /* Serves on the vault's address until a quorum of shares has opened vd->root, and sets vd->opened.

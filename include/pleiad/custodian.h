@@ -52,6 +52,79 @@ PL_API_CHECKED pl_err pl_custodian_open(struct pl_custodian **out, struct pl_tea
                                         const char *fingerprint, const struct pl_openpgp *openpgp);
 PL_API void pl_custodian_close(struct pl_custodian *custodian); /* NULL is allowed */
 
+enum pl_custodian_state {
+    PL_CUSTODIAN_UNKNOWN = 0, /* it did not answer, or its answer does not verify */
+    PL_CUSTODIAN_OPEN,
+    PL_CUSTODIAN_LOCKED,
+    PL_CUSTODIAN_SEALED, /* it is open, and custodians have no part of it */
+};
+
+/* What a recovery or a drill found at one vault. Apart from the evidence and the parts, this is the
+ * unauthenticated word of whoever answers at its address. */
+struct pl_custodian_vault {
+    uint8_t vault_id[PL_ID_BYTES];
+    const char *endpoint;
+    pl_err error;
+    enum pl_custodian_state state;
+    unsigned quorum;
+    /* Only in a recovery, and for a vault that was locked: */
+    const char *evidence; /* verified, in the form of pl_vault_show() */
+    unsigned received;    /* custodians' parts that it has */
+    bool has_own;         /* this custodian's is one of them */
+};
+
+/* ---- Opening locked vaults ------------------------------------------------------------------- */
+
+struct pl_recovery;
+
+/* Verifies each locked vault, and sends nothing. A vault passes if it is on its own machine, runs a
+ * build that the roster accepts, has had no roster that the folder lacks, and has a part for this
+ * custodian. Otherwise its error is UNLOCK_MACHINE, UNLOCK_BUILD, UNLOCK_ROSTER or UNLOCK_HOLDER.
+ *
+ * Locked vaults cannot log a roster. So `request` may be a signed request that follows the folder's
+ * roster, which then judges the builds; or NULL. It and `custodian` must outlive the result.
+ * Errors: ROSTER_*, UNLOCK_ROSTER. */
+PL_API_CHECKED pl_err pl_recovery_open(struct pl_recovery **out, struct pl_custodian *custodian,
+                                       const struct pl_approval *request);
+PL_API void pl_recovery_close(struct pl_recovery *recovery); /* NULL is allowed */
+
+/* What the custodian should see before they agree. Later versions may add members. */
+struct pl_recovery_info {
+    uint64_t serial; /* of the roster that judges the builds */
+    uint8_t roster_sha256[32];
+    int64_t date_s;
+    const char *signers; /* the names of the administrators, separated by commas */
+    bool in_force;       /* false: it is the request's, and has not been applied */
+    const struct pl_custodian_vault *vault;
+    size_t vaults;
+};
+PL_API const struct pl_recovery_info *pl_recovery_about(const struct pl_recovery *recovery);
+
+/* Sends each vault that passed its own part, and waits for those that then have a quorum to open.
+ * Once most vaults are open it applies the request. It updates the rows; a vault's failure, or the
+ * need for more custodians, is no error. Errors: CUSTODIAN_KEY, OpenPGP's, ROSTER_*. */
+PL_API_CHECKED pl_err pl_recovery_send(struct pl_recovery *recovery, unsigned wait_ms);
+
+/* ---- Drills ---------------------------------------------------------------------------------- */
+
+/* Decrypts the seed, verifies the entry's signature, and opens this custodian's part of each vault
+ * against its hash. A vault whose parts are not for the present custodians has the error
+ * CUSTODIAN_PARTS. No part leaves the process. The vaults get a signed statement that names those
+ * which passed. It fails if none passed or none stored that, and with CUSTODIAN_* or OpenPGP's
+ * errors. The rows are valid until the roster changes. */
+PL_API_CHECKED pl_err pl_custodian_drill(struct pl_custodian *custodian,
+                                         struct pl_custodian_vault out[PL_VAULTS_MAX],
+                                         size_t *out_n);
+
+struct pl_custodian_drilled {
+    int64_t date_s;  /* 0: there has been no drill with the present recovery key */
+    unsigned vaults; /* of the present ones, those that passed it */
+};
+/* The newest drill of each present custodian that any vault has, in the order of pl_custodian_at().
+ * It fails only if no vault answers. */
+PL_API_CHECKED pl_err pl_custodian_drills(const struct pl_team *team,
+                                          struct pl_custodian_drilled out[PL_CUSTODIANS_MAX]);
+
 #ifdef __cplusplus
 }
 #endif

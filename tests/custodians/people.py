@@ -43,6 +43,8 @@ def roster():
 
 def sign(request):
     """Has Ben sign a request, after Ann if she has not made it. Returns the signed file."""
+    # Locked vaults cannot bring his folder up to date.
+    desks.does('ben', 'join', write('ben-invitation.json', pleiad('team', 'invite')))
     for member in ('ben',) if json.loads(read(request))['next']['proofs'] else ('ann', 'ben'):
         desks.does(member, 'approval', 'sign', request, '--yes', '--out', f'{member}-{request}')
         request = f'{member}-{request}'

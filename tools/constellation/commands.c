@@ -1,6 +1,7 @@
 /* pleiad constellation: the verbs. */
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
+#include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -503,6 +504,18 @@ const struct tool_cmd tool_constellation[] = {
      .opts = update_opts,
      .example = "pleiad constellation update --build next.profile",
      .run = constellation_update},
+    {.verb = "recover",
+     .summary = "as a custodian, verify the locked vaults and send each your part",
+     .args = "",
+     .opts = tool_recover_opts,
+     .example = "pleiad constellation recover --roster signed.json",
+     .run = tool_recover},
+    {.verb = "drill",
+     .summary = "as a custodian, check that you could open the vaults, and record that",
+     .args = "",
+     .opts = tool_custodian_drill_opts,
+     .example = "pleiad constellation drill",
+     .run = tool_custodian_drill},
     {.verb = "resume",
      .summary = "finish an interrupted change, and update vaults that missed one",
      .args = "",

@@ -198,6 +198,8 @@ int tcb_check(const struct constellation *c);
 
 /* ---- plan.c: these change only c->r ---- */
 
+/* Asks at the terminal, unless --yes is given. */
+int constellation_confirm(struct tool *t, const char *question);
 /* Verifies the vaults at the command's arguments and makes them members. */
 int plan_additions(struct constellation *c);
 /* Marks a member as leaving. `successor` may be NULL. */

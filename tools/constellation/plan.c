@@ -32,7 +32,7 @@ static int refuse(const struct constellation *c, const char *what, const char *w
     return tool_fail_with(c->t, what, PL_FAIL(CONSTELLATION_MEMBER), "%s", why);
 }
 
-static int confirm(struct tool *t, const char *question)
+int constellation_confirm(struct tool *t, const char *question)
 {
     char answer[8] = "";
     if (tool_flag(t, "yes"))
@@ -435,6 +435,18 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
     return c->pending ? record_set_config(&c->r, pl_wr_span(&config)) : PL_OK;
 }
 
+static const char *first_question(const struct constellation *c)
+{
+    const bool unverified = tool_takes(c->t, "measurement") && !tool_nth(c->t, "measurement", 0);
+    if (!c->team.team || tool_roster_field(&c->team, "custodians").n)
+        return unverified ? "Is this the measurement of the build that you trust?" : NULL;
+    tool_note(c->t, "the team has no custodians, so updating two hosts at once can destroy every "
+                    "key, and there can be no backup; appoint them with `pleiad team custodians`");
+    return unverified ? "Is this the measurement of the build that you trust, and do you accept "
+                        "the risk of having no custodians?"
+                      : "Go on without custodians?";
+}
+
 static const char *question(const struct constellation *c, bool first, bool freezes)
 {
     for (size_t i = 0; i < c->r.members; i++)
@@ -445,9 +457,7 @@ static const char *question(const struct constellation *c, bool first, bool free
     if (!c->r.pin_witnesses && tool_takes(c->t, "allow") && tool_nth(c->t, "allow", 0))
         return "Without --pin-witnesses, you could roll back another owner's key and its quota "
                "without freezing it. Has that owner agreed?";
-    return first && tool_takes(c->t, "measurement") && !tool_nth(c->t, "measurement", 0)
-               ? "Is this the measurement of the build that you trust?"
-               : NULL;
+    return first ? first_question(c) : NULL;
 }
 
 static int check_with(const struct constellation *c, const char *with)
@@ -482,5 +492,5 @@ int plan_configuration(struct constellation *c, const char *with)
         return -1;
     code = first ? -1 : check_growth(c);
     const char *ask = question(c, first, freezes);
-    return code < 0 && ask ? confirm(c->t, ask) : code;
+    return code < 0 && ask ? constellation_confirm(c->t, ask) : code;
 }

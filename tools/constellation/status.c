@@ -1,5 +1,6 @@
 /* The state of a constellation, for people and for monitoring. */
 #include "tools/constellation/constellation.h"
+#include "tools/custodian/custodian.h"
 
 #include <string.h>
 
@@ -112,6 +113,7 @@ static pl_err print_json(const struct summary *s, const struct constellation *c)
     for (size_t i = 0; i < s->vaults; i++)
         put_row(&j, &s->row[i]);
     pl_jw_close(&j, ']');
+    tool_drills_put(&j, c->team.team);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(c->t, pl_wr_span(&w));
@@ -136,7 +138,7 @@ static pl_err print_table(const struct summary *s, const struct constellation *c
            s->spare);
     if (c->pending)
         printf("A change is unfinished; run: pleiad constellation resume\n");
-    return PL_OK;
+    return tool_drills_print(c->t, c->team.team);
 }
 
 int status_print(struct constellation *c)

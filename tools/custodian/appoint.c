@@ -1,5 +1,6 @@
 /* Appointing custodians: pleiad team custodians, and its part in `team init` and `team show`. */
 #include "platform/input/input.h"
+#include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
 #include <string.h>
@@ -94,6 +95,7 @@ int tool_custodians_set(struct tool *t)
     const int code = renews ? renew(t, &c) : replace(t, &c);
     if (code >= 0)
         return code;
+    parts_await(&c.team);
     tool_custodians_warn(t, c.team.team);
     return tool_team_print(t, &c.team, false);
 }

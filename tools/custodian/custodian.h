@@ -56,4 +56,17 @@ int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pg
 PL_CHECKED pl_err tool_custodians_print(const struct tool *t, const struct pl_team *team);
 void tool_custodians_warn(const struct tool *t, const struct pl_team *team);
 
+/* ---- recover.c, drill.c, report.c ------------------------------------------------------------ */
+
+extern const struct tool_opt tool_recover_opts[], tool_custodian_drill_opts[];
+int tool_recover(struct tool *t);
+int tool_custodian_drill(struct tool *t);
+/* The custodians' last drills for `pleiad constellation status`, as members of an open JSON object
+ * or as a table. There is no output if `team` is NULL or has no custodians. */
+void tool_drills_put(struct pl_jw *j, const struct pl_team *team);
+PL_CHECKED pl_err tool_drills_print(const struct tool *t, const struct pl_team *team);
+/* Prints the rows of a recovery or a drill, and each error. Returns the exit code. */
+int tool_custodian_report(const struct tool *t, const struct pl_custodian_vault *vault, size_t n,
+                          bool drill);
+
 #endif

@@ -48,7 +48,9 @@ def set_up():
     stranger = Host("ab" * 32)
     refused("another operator's vault", "CONFIG_OPERATOR", "add", *[h.address for h in four + [stranger]], *trusted)
     stranger.stop()
-    changes("a team of one sets up its vaults", four, "add", *[h.address for h in four], *trusted)
+    refused("a set-up without custodians, unless that is confirmed", "can destroy every key", "add",
+            *[h.address for h in four], *trusted)
+    changes("a team of one sets up its vaults", four, "add", *[h.address for h in four], *trusted, "--yes")
     changes("which can be repeated", four, "add", *[h.address for h in four])
     ok("with one roster", roster()["serial"] == 2, roster())
     ok("and without a sole owner's files", not {"owner.pem", "operator.pem", "vault-list.json", "constellation.json",
