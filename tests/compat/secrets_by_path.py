@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""The KV secrets that the agent of commit 01d6de57 stored still open. TAP.
+
+    secrets_by_path.py            opens 01d6de57/kv.tar.gz
+    secrets_by_path.py --write    wrote it, with the programs of that commit; never write it again
+"""
+import contextlib
+import http.client
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+from released import Commands, Folder  # noqa: E402
+from scene import ok, play, work  # noqa: E402
+
+ARCHIVE = os.path.join(HERE, "01d6de57", "kv.tar.gz")
+LARGE = {"text": "two parts " * 6600}
+
+
+@contextlib.contextmanager
+def agent(c):
+    def call(method, path, **body):
+        connection = http.client.HTTPConnection("localhost")
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.connect(c.path("run/transit.sock"))
+        connection.request(method, "/v1/" + path, json.dumps(body))
+        return json.loads(connection.getresponse().read() or "{}").get("data")
+    with subprocess.Popen([c.pleiad, "agent", "--socket-dir", "run", "--json", "--kv", "secret", "--kv-v1", "old",
+                           "--kv-policy", "kv.json"], cwd=c.directory, env=c.env, stdout=subprocess.PIPE) as process:
+        try:
+            process.stdout.readline()
+            yield call
+        finally:
+            process.terminate()
+
+
+def write(c):
+    c.must("team", "init", "--no-passphrase", "ann")
+    c.must("dev", "up", "--vaults", "2")
+    c.must("policy", "new", "kv", "--client", "ann", "--out", "kv.json")
+    c.must("team", "add", "--policy", "kv.json", "kv")
+    with agent(c) as call:
+        call("PUT", "secret/config", max_versions=7)
+        for data in {"n": 1}, {"n": 2}, LARGE:
+            call("PUT", "secret/data/app/db", data=data)
+        call("PUT", "secret/destroy/app/db", versions=[1])
+        call("PUT", "secret/delete/app/db", versions=[2])
+        call("PUT", "secret/metadata/app/db", custom_metadata={"owner": "ann"})
+        call("PUT", "old/note", text="kept")
+        metadata = call("GET", "secret/metadata/app/db")
+    c.must("dev", "down")
+    c.write("manifest.json", json.dumps({"written": int(time.time()), "metadata": metadata}).encode())
+    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
+                    "--exclude=./run", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+
+
+def test():
+    f.must("dev", "up")
+    with agent(f) as call:
+        ok("the metadata and settings are the same", call("GET", "secret/metadata/app/db") == f.manifest["metadata"]
+           and call("GET", "secret/config")["max_versions"] == 7)
+        ok("the paths are listed", call("LIST", "secret/metadata/app") == {"keys": ["db"]})
+        call("PUT", "secret/undelete/app/db", versions=[1, 2])
+        ok("the values are recovered", call("GET", "old/note") == {"text": "kept"} and
+           [call("GET", f"secret/data/app/db?version={n}")["data"] for n in (1, 2, 3)] == [None, {"n": 2}, LARGE])
+    done = f.run("repair", "--all")
+    ok("a repair takes none for garbage", done.returncode == 0 and b"destroy" not in done.stdout, done.stdout,
+       done.stderr)
+
+
+if sys.argv[1:] == ["--write"]:
+    with Commands(work, os.environ["PLEIAD"]) as commands:
+        write(commands)
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))
