@@ -236,6 +236,7 @@ struct pl_fan {
     struct pl_app *app;
     const struct pl_anchor *anchor; /* NULL: show only, nothing is asked */
     bool by_client_key;             /* connections are made with app->own_key */
+    bool inspects;                  /* see PL_AS_INSPECTOR */
     const struct pl_fan_events *events;
     void *user;
     struct pl_report *report;

@@ -254,9 +254,13 @@ static pl_err ask_status(struct pl_round *r, struct pl_app *app, const struct pl
     return ask_one(r, app, NULL, place);
 }
 
-static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsigned deadline_ms,
+enum shown { EVIDENCE, EVIDENCE_OF_ANY, HEALTH };
+
+static pl_err show(struct pl_app *app, const char *endpoint, enum shown what, unsigned deadline_ms,
                    char **out_json)
 {
+    const bool health = what == HEALTH;
+    const enum pl_connect_as as = what == EVIDENCE_OF_ANY ? PL_AS_INSPECTOR : PL_AS_OBSERVER;
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
     struct pl_jw j = pl_jw(&w);
     struct pl_place place = {0};
@@ -266,7 +270,7 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
     struct pl_round r PL_CLEANUP(pl_round_free) = {.method = health ? "GET" : NULL,
                                                    .path = "/v1/status?post_quantum",
                                                    .deadline_ms = deadline_ms,
-                                                   .as = PL_AS_OBSERVER,
+                                                   .as = as,
                                                    .claims = &claims,
                                                    .self = &self,
                                                    .post_quantum = &post_quantum};
@@ -297,22 +301,27 @@ static pl_err show(struct pl_app *app, const char *endpoint, bool health, unsign
 
 pl_err pl_vault_show(struct pl_app *app, const char *endpoint, char **out_json)
 {
-    return show(app, endpoint, false, 0, out_json);
+    return show(app, endpoint, EVIDENCE, 0, out_json);
+}
+
+pl_err pl_vault_inspect(struct pl_app *app, const char *endpoint, char **out_json)
+{
+    return show(app, endpoint, EVIDENCE_OF_ANY, 0, out_json);
 }
 
 pl_err pl_vault_health(struct pl_app *app, const char *endpoint, char **out_json)
 {
-    return show(app, endpoint, true, 0, out_json);
+    return show(app, endpoint, HEALTH, 0, out_json);
 }
 
 pl_err pl_vault_show_within(struct pl_app *app, const char *endpoint, unsigned deadline_ms,
                             char **out_json)
 {
-    return show(app, endpoint, false, deadline_ms, out_json);
+    return show(app, endpoint, EVIDENCE, deadline_ms, out_json);
 }
 
 pl_err pl_vault_health_within(struct pl_app *app, const char *endpoint, unsigned deadline_ms,
                               char **out_json)
 {
-    return show(app, endpoint, true, deadline_ms, out_json);
+    return show(app, endpoint, HEALTH, deadline_ms, out_json);
 }

@@ -310,7 +310,7 @@ static void on_answer(struct pl_vc *vc, const struct pl_response *r)
     bool good = r->status >= 200 && r->status < 300;
     if (vc->state == PL_VC_BINDING) {
         pl_err e = read_body(vc, r->body, good ? take_session : take_problem);
-        if (e == PL_OK)
+        if (e == PL_OK || (vc->fan->inspects && pl_err_code(e) == PL_E_WITNESSES_AWAITED))
             pl_vc_ready(vc);
         else if (good || !(busy(vc, r, e) || expired(vc, e)))
             pl_vc_fail(vc, e);

@@ -38,8 +38,9 @@ struct dev {
     bool team;                                 /* the folder is a team's */
     bool unconfigured[TOOL_VAULTS_MAX + 1];    /* vault i runs only to receive the roster */
     bool members_change;                       /* this command adds or drops a vault */
-    char registry[128];                        /* host:port; "" until it first ran */
-    char operator_id[65];                      /* tool_operator */
+    bool quorum_lost;      /* a team's vaults are replaced without their quorum */
+    char registry[128];    /* host:port; "" until it first ran */
+    char operator_id[65];  /* tool_operator */
     char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
     char reason[1024];     /* with DEV_START: why the program failed, from its log */
     char reason_code[64];  /* the error code in that reason, or "" */
@@ -93,6 +94,11 @@ PL_CHECKED pl_err tool_dev_members_write(struct dev *d);
 unsigned tool_dev_members(const struct dev *d); /* vaults that are not dropped */
 /* Applies --drop, --replace and --successor. Returns 0, or the exit code of a usage error. */
 int tool_dev_members_choose(struct dev *d);
+/* For a team, before any vault is started: sets d->quorum_lost if too few vaults remain to agree to
+ * their replacement. Each new one then gets the address of the lost one. */
+PL_CHECKED pl_err tool_dev_find_lost(struct dev *d);
+/* Appends a JSON object with the member `survivors` for the next configuration. */
+PL_CHECKED pl_err tool_dev_survivors(struct dev *d, struct pl_wr *out);
 /* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
 /* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. Only a

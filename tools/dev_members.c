@@ -2,6 +2,7 @@
  * unless it was replaced. The file `dropped` has a line "NUMBER VAULT_ID [REPLACED_BY]" for each,
  * and `vaults` lists the others in order. */
 #include "platform/platform.h"
+#include "policy/config.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/dev.h"
 #include "tools/team/team.h"
@@ -181,6 +182,74 @@ pl_err tool_dev_stop_dropped(struct dev *d)
     return PL_OK;
 }
 
+/* ---- a lost quorum ---- */
+
+static bool is_running(const struct dev *d, unsigned i)
+{
+    char pid[PATH_MAX];
+    tool_dev_pid(pid, d, "vault", i);
+    return tool_proc_find(pid).pid != 0;
+}
+
+/* How many other vaults must cosign a vault's log. */
+static pl_err witnesses_needed(struct dev *d, unsigned *out)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_config *config;
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "config.json");
+    PL_TRY(tool_dev_about(d, path, tool_read(&text, path, PL_CONFIG_BYTES)));
+    PL_TRY(tool_dev_about(d, path, pl_config_load(&config, d->c, pl_wr_span(&text), NULL)));
+    *out = config->quorum.w;
+    pl_config_put(config);
+    return PL_OK;
+}
+
+/* A dropped vault still has its address until the command that drops it has listed the others. */
+pl_err tool_dev_find_lost(struct dev *d)
+{
+    unsigned alive = 0, lost = 0, needed = 0;
+    for (unsigned i = 1; d->team && i <= d->n; i++) {
+        if (!*d->v[i - 1].endpoint)
+            continue;
+        *(d->dropped[i] && !is_running(d, i) ? &lost : &alive) += 1;
+    }
+    if (lost == 0)
+        return PL_OK;
+    PL_TRY(witnesses_needed(d, &needed));
+    d->quorum_lost = alive <= lost || alive <= needed;
+    for (unsigned i = 1; d->quorum_lost && i <= d->n; i++)
+        if (d->replaced_by[i] && !*d->v[d->replaced_by[i] - 1].endpoint && !is_running(d, i))
+            memcpy(d->v[d->replaced_by[i] - 1].endpoint, d->v[i - 1].endpoint,
+                   sizeof(d->v->endpoint));
+    if (d->quorum_lost)
+        tool_note(d->t,
+                  "%u of %u vaults are lost, and with them the quorum; the roster declares that",
+                  lost, alive + lost);
+    return PL_OK;
+}
+
+pl_err tool_dev_survivors(struct dev *d, struct pl_wr *out)
+{
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    char *json PL_CLEANUP(tool_text_free) = NULL;
+    struct pl_place place[TOOL_DEV_VAULTS_MAX] = {0};
+    size_t n = 0;
+    for (unsigned i = 1; i <= d->n; i++) {
+        if (d->dropped[i] || d->unconfigured[i])
+            continue;
+        PL_TRY(pl_unhex(place[n].vault_id, PL_ID_BYTES, pl_span_str(d->v[i - 1].id)));
+        snprintf(place[n++].endpoint, sizeof(place->endpoint), "%s", d->v[i - 1].endpoint);
+    }
+    PL_TRY(tool_app(&app, &d->h, false));
+    const pl_err e = pl_team_survivors(app, place, n, &json);
+    PL_TRY(tool_dev_about(d, *pl_hsm_detail() ? pl_hsm_detail() : "the surviving vaults", e));
+    pl_wr_str(out, "{\"survivors\":");
+    pl_wr_str(out, json);
+    pl_wr_u8(out, '}');
+    return pl_wr_end(out);
+}
+
 /* ---- the vault list ---- */
 
 /* A replacement is stated at every `up`, in case the command that made it was interrupted. */
@@ -233,7 +302,9 @@ pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
     const struct pl_team_change change =
         PL_TEAM_CHANGE(.vaults = &spec, .config = {config.p, config.n},
                        .replaced_config = {previous.p, previous.n},
-                       .replicas = (unsigned)tool_number(d->t, "replicas", 0));
+                       .replicas = (unsigned)tool_number(d->t, "replicas", 0),
+                       .quorum_lost = d->quorum_lost);
+    final |= d->quorum_lost; /* the lost vaults witness nothing */
     PL_TRY(final ? add_successions(succession, &spec.successions, d) : PL_OK);
     PL_TRY(add_places(place, &spec.places, d, final));
     pl_err e = tool_team_open(&team, &d->h);

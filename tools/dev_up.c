@@ -354,7 +354,8 @@ static pl_err gather_witnesses(struct dev *d, struct tool_witnesses *ws,
     PL_TRY(tool_app(&app, &d->h, false));
     *out_changed = !old || old->vaults != tool_dev_members(d);
     for (unsigned i = 1; i <= d->n; i++) {
-        if (d->dropped[i] || (old && tool_witness_keep(ws, old, d->v[i - 1].endpoint)))
+        const bool is_new = !old || (d->quorum_lost && d->unconfigured[i]);
+        if (d->dropped[i] || (!is_new && tool_witness_keep(ws, old, d->v[i - 1].endpoint)))
             continue;
         *out_changed = true;
         PL_TRY(ask_witness(d, ws, app, i));
@@ -390,15 +391,18 @@ static pl_err next_config(struct dev *d, const char *path, const struct pl_confi
     static struct tool_witnesses ws;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     bool changed = false, freezes = false;
-    const struct tool_config_files files = {.previous = old->text, .out_freezes = &freezes};
+    struct pl_wr survivors PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     unsigned stopped = 0;
     if (old->vaults)
         PL_TRY(gather_witnesses(d, &ws, old, &changed));
     if (!changed)
         return PL_OK;
+    PL_TRY(d->quorum_lost ? tool_dev_survivors(d, &survivors) : PL_OK);
+    const struct tool_config_files files = {
+        .previous = old->text, .defaults = pl_wr_span(&survivors), .out_freezes = &freezes};
     PL_TRY(tool_config_make(d->t, &d->h, &ws, &files, &text, d->failed));
     /* Applications accept the new configuration before they can meet it. */
-    PL_TRY(profiles_for(d, pl_wr_span(&text), true));
+    PL_TRY(profiles_for(d, pl_wr_span(&text), !d->quorum_lost));
     PL_TRY(d->team ? tool_dev_sign_roster(d, false, pl_wr_span(&text), old->text) : PL_OK);
     PL_TRY(tool_dev_sign_list(d, false));
     memset(d->unconfigured, 0, sizeof(d->unconfigured));
@@ -645,6 +649,7 @@ pl_err tool_dev_up(struct dev *d)
     PL_TRY(tool_dev_record_builds(d));
     if (tool_dev_is_updating(d) && d->members_change)
         return tool_dev_about(d, "an update is unfinished", PL_FAIL(UNLOCK_UNSAFE));
+    PL_TRY(tool_dev_find_lost(d));
     PL_TRY(tool_dev_has_updates(d) ? PL_OK : tool_dev_stop_outdated(d));
     pl_err e = start_all(d);
     if (e != PL_OK)

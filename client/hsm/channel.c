@@ -357,7 +357,7 @@ static bool by_client_key(const struct pl_channel *ch)
 
 static const struct pl_anchor *anchor_of(const struct pl_channel *ch)
 {
-    return ch->as == PL_AS_OBSERVER ? NULL : ch->all->hsm->anchor;
+    return pl_only_observes(ch->as) ? NULL : ch->all->hsm->anchor;
 }
 
 static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
@@ -376,6 +376,7 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         return;
     }
     a->fan.by_client_key = by_client_key(ch);
+    a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->begun_ms = pl_now_ms();
     ch->attempt = a;
     pl_fan_place(&a->fan, 0, &ch->place);
@@ -434,7 +435,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
                     memcmp(replica->signer.raw, x->signer.raw, sizeof(x->signer.raw)) == 0),
                ANCHOR_STATEMENT);
     c->used_ms = now_ms;
-    c->retired = c->channel->as == PL_AS_OBSERVER; /* the next one is to see fresh evidence */
+    c->retired = pl_only_observes(c->channel->as); /* the next one is to see fresh evidence */
     if (!x->method) {
         c->channel->all->pending--;
         x->done(x, PL_OK, &(struct pl_api_in){0}, "");

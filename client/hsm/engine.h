@@ -24,7 +24,12 @@ enum pl_connect_as {
     /* To look at whatever vault is at the endpoint. Its evidence is verified, but no anchor
      * applies, so it is shown no token and no owner's key. */
     PL_AS_OBSERVER,
+    /* The same, also at a vault that waits for its witnesses. Such a vault binds no session, so
+     * only its certificate's evidence is verified. It may be an older copy, and confirms nothing.
+     */
+    PL_AS_INSPECTOR,
 };
+static inline bool pl_only_observes(enum pl_connect_as as) { return as >= PL_AS_OBSERVER; }
 
 /* What spread.c knows about one operation of a key. Only the I/O thread uses it. */
 struct pl_spread {

@@ -246,7 +246,7 @@ pl_err pl_round_run_as(struct pl_round *r, struct pl_app *app, const struct pl_a
         r->as = PL_AS_OWNER;
     if (app->no_redial)
         r->need = 0;
-    if (hsm && (pl_hsm_has_anchor(hsm, anchor) || r->as == PL_AS_OBSERVER))
+    if (hsm && (pl_hsm_has_anchor(hsm, anchor) || pl_only_observes(r->as)))
         return run_round(r, hsm, true);
     PL_TRY(pl_hsm_borrow(&borrowed, app, anchor, NULL, 0));
     const pl_err e = pl_round_run(r, borrowed);

@@ -193,6 +193,14 @@ static void tell_vaults(const struct page *p)
     }
 }
 
+static void tell_lost(const struct page *p)
+{
+    for (size_t i = 0; i < p->is->m.lost.n; i++)
+        if (!pl_roster_has_lost(p->was, p->is->m.lost.v[i].p))
+            say(p, "Declare the vault %.16s LOST, with any change that only it knows of.",
+                hex(p->is->m.lost.v[i].p).text);
+}
+
 static void tell_successors(const struct page *p, const struct pl_roster *of,
                             const struct pl_roster *other, const char *verb)
 {
@@ -328,6 +336,10 @@ static pl_err tell_config(const struct page *p, struct pl_spans given)
         was.n ? "which differs in" : "with");
     tell_members(p, is, was, true);
     tell_members(p, was, is, false);
+    const struct pl_span survivors = pl_json_member(is, "survivors");
+    if (survivors.n > strlen("[]") && !pl_span_eq(survivors, pl_json_member(was, "survivors")))
+        say(p, "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
+               "they run from older copies, freezes and deletions since then are undone.");
     return PL_OK;
 }
 
@@ -399,6 +411,7 @@ pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
     tell_people(&p);
     tell_custodians(&p);
     tell_vaults(&p);
+    tell_lost(&p);
     tell_successors(&p, p.was, p.is, "No longer let");
     tell_successors(&p, p.is, p.was, "Let");
     tell_builds(&p);

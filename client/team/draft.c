@@ -18,6 +18,7 @@ struct pl_roster_draft {
     struct pl_api_team_policy policy[LIST_MAX];
     struct pl_api_team_vault vault[PL_VAULTS_MAX];
     struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
+    struct pl_span lost[PL_VAULTS_MAX];
     struct pl_span policy_text[REQUEST_POLICIES], config[2];
     size_t policy_texts, configs;
     struct pl_wr kept; /* pointers to free */
@@ -395,6 +396,33 @@ static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spe
     return PL_OK;
 }
 
+static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        if (memcmp(d->vault[i].vault_id, id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* A loss is stated until the vaults next change with their quorum, since the team's records may
+ * still name the lost ones. */
+static void change_lost(struct pl_team *team, bool quorum_lost)
+{
+    const struct pl_api_roster *now = &pl_anchor_roster(team->anchor)->m;
+    struct pl_roster_draft *d = team->draft;
+    size_t n = 0;
+    for (size_t i = 0; i < now->vaults.n; i++)
+        if (!keeps_vault(d, now->vaults.v[i].vault_id))
+            d->lost[n++] = PL_ARR(now->vaults.v[i].vault_id);
+    if (!quorum_lost && (n > 0 || d->m.vaults.n != now->vaults.n))
+        n = 0;
+    else
+        for (size_t i = 0; i < now->lost.n && n < PL_VAULTS_MAX; i++)
+            d->lost[n++] = now->lost.v[i];
+    d->m.has_lost = n > 0;
+    d->m.lost = (struct pl_spans){d->lost, n};
+}
+
 static pl_err change_config(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
@@ -420,6 +448,8 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);
     PL_TRY(c.vaults ? change_vaults(team, c.vaults) : PL_OK);
+    if (c.vaults)
+        change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;

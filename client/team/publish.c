@@ -50,7 +50,7 @@ static struct pl_round round_of(struct delivery *d, uint64_t vaults)
     return (struct pl_round){.replica = d->vault,
                              .vaults = vaults,
                              .deadline_ms = PL_RECOVER_MS,
-                             .as = PL_AS_OBSERVER,
+                             .as = PL_AS_INSPECTOR,
                              .repeatable = true,
                              .report = &d->last};
 }
@@ -163,11 +163,23 @@ static bool is_outdated(const struct pl_team *team, const struct pl_roster *next
     return r->m.serial >= next->m.serial && memcmp(r->sha256, next->sha256, 32) != 0;
 }
 
+/* The old vaults decide, except those that the next roster declares lost. */
+static uint64_t add_deciding(struct delivery *d, const struct pl_roster *now,
+                             const struct pl_roster *next)
+{
+    const uint64_t old = add_vaults(d, now);
+    uint64_t surviving = old;
+    for (size_t i = 0; i < d->vaults; i++)
+        if (pl_roster_has_lost(next, d->vault[i].place.vault_id))
+            surviving &= ~(UINT64_C(1) << i);
+    return old && !surviving ? add_vaults(d, next) : surviving;
+}
+
 static pl_err publish(struct delivery *d, const struct pl_vault_list *list)
 {
     const struct pl_roster *now = pl_anchor_roster(d->team->anchor);
     const struct pl_roster *next = pl_chain_head(&list->chain);
-    d->deciding = add_vaults(d, now);
+    d->deciding = add_deciding(d, now, next);
     uint64_t left = d->deciding | add_vaults(d, next);
     if (next != now)
         PL_TRY(deliver_first(d, &list->chain, &left));

@@ -36,6 +36,7 @@ struct pl_register {
     /* Goes on without a set whose majority has left the roster, if every vault answers. The newest
      * value may then be lost. */
     bool accept_loss;
+    bool keeps_unreadable; /* despite accept_loss */
     /* Sets an answer for each selected vault. The failure of a vault is no error. */
     pl_err (*exchange)(const struct pl_register *reg, struct pl_asked *x);
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */

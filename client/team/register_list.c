@@ -342,7 +342,8 @@ static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
     if (s->altered && is_replaced(f, s))
         return PL_OK;
-    if (s->promised > DROPPED_ROUND_MAX || (s->altered && !f->reg->accept_loss)) {
+    if (s->promised > DROPPED_ROUND_MAX ||
+        (s->altered && (!f->reg->accept_loss || f->reg->keeps_unreadable))) {
         f->out->unreadable += s->altered;
         return PL_OK;
     }

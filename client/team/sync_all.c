@@ -263,6 +263,17 @@ static pl_err list(struct pass *s)
     return pl_register_list(&s->reg, &s->listing);
 }
 
+/* The quorum that declared vaults lost has accepted what the records lose with them. That holds
+ * until the vaults have a mark that they can be a majority for. */
+static void accept_signed_loss(struct pass *s)
+{
+    const struct pl_roster *roster = pl_anchor_roster(s->reg.anchor);
+    if (s->order->accept_loss || roster->m.lost.n == 0 ||
+        pl_sets_covered(&s->reg, s->listing.mark.sets, UINT64_MAX))
+        return;
+    s->order->accept_loss = s->reg.accept_loss = s->reg.keeps_unreadable = true;
+}
+
 pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
 {
     struct pl_wr cursors PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
@@ -282,8 +293,10 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     const enum pl_founding founding =
         order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
     PL_TRY(list(s));
-    if (order->fills)
+    if (order->fills) {
+        accept_signed_loss(s);
         note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));
+    }
     PL_TRY(sync_names(s));
     note(s, write_cursors(s, pl_wr_span(&cursors)));
     pl_hsm_enter();

@@ -104,7 +104,8 @@ static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
     const bool known = r->cached.exists && pl_bundle_find(&r->cached.bundle, "key");
     if (!r->cell.newest)
         return PL_OK;
-    const bool doubted = (known && !r->reg.accept_loss) || s->next.version > 0;
+    const bool doubted = s->next.version > 0 ||
+                         (known && !r->reg.accept_loss && !pl_key_is_lost(r, key_in(&s->local)));
     const enum pl_tri gone = doubted ? pl_key_is_gone(r, key_in(&s->local)) : PL_FALSE;
     if (gone == PL_TRUE)
         return install(r, s, true);

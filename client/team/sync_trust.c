@@ -133,6 +133,15 @@ static enum pl_tri is_gone_at(const struct pl_round *round, size_t i)
 
 static void free_report(struct pl_report **r) { free(*r); }
 
+bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    bool lost = pl_descriptor_read(&d, NULL, descriptor) == PL_OK;
+    for (size_t i = 0; lost && i < d.m.vaults.n; i++)
+        lost = pl_roster_has_lost(pl_anchor_roster(r->reg.anchor), d.m.vaults.v[i].vault_id);
+    return lost;
+}
+
 enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};

@@ -12,6 +12,7 @@ struct pl_broadcast {
     struct pl_place place[PL_VAULTS_MAX];
     size_t places;
     size_t enough;        /* the call ends after this many good answers; 0: all */
+    bool inspects;        /* without an anchor: connects PL_AS_INSPECTOR */
     bool redial;          /* wait for vaults that refuse the connection, while they are needed */
     unsigned deadline_ms; /* 0: 5000 */
     /* When a list is requested: the anchor that it is for, and the highest serial that is known. A

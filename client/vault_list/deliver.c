@@ -49,6 +49,7 @@ static pl_err call_config(struct pl_app *app, const char *endpoint, struct pl_sp
     b->path = "/v1/config";
     b->body = body;
     b->answer = answer;
+    b->inspects = true;
     PL_TRY(pl_broadcast_run(b, app));
     const pl_err e = b->report.vault[0].why;
     return e ? e : PL_OK;

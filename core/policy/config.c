@@ -295,6 +295,7 @@ static const struct {
     {"draining", pl_config_read_draining, true, PL_BELIEFS},
     {"retired", pl_config_read_retired, true, PL_BELIEFS},
     {"backups", pl_config_read_backups, true, PL_BELIEFS},
+    {"survivors", pl_config_read_survivors, true, PL_BELIEF_MACHINES},
     {"roots", read_roots, true, PL_BELIEF_MACHINES},
     {"limits", read_limits, true, PL_BELIEFS},
     {"issuers", read_issuers, true, PL_BELIEF_ISSUERS},
@@ -338,6 +339,8 @@ static pl_err read_config(struct loading *l, struct pl_span text, char *out_poin
             e = PL_FAIL(JSON_MISSING);
     if (e == PL_OK && l->cfg->time == PL_TIME_WITNESSED && l->cfg->quorum.n == 0)
         e = PL_FAIL(CONFIG_TIME);
+    if (e == PL_OK && l->cfg->survivors && !l->cfg->authority.is_team)
+        e = PL_FAIL(CONFIG_VALUE);
     /* a vault that may still serve must not have a second life */
     for (unsigned i = 0; e == PL_OK && i < l->cfg->backups; i++)
         e = pl_config_retires(l->cfg, l->cfg->backup[i].log) ? PL_OK : PL_FAIL(CONFIG_BACKUP);
@@ -450,12 +453,17 @@ pl_err pl_config_root(struct pl_crypto *c, uint8_t out[static 32], struct pl_spa
     return pl_sha256_one(c, out, pl_wr_span(&leaves));
 }
 
+/* New witnesses must not be able to set the time, or to outvote an external witness. */
+bool pl_config_pins_witnesses(const struct pl_config *cfg)
+{
+    return !cfg->vault_witnesses_rotate || cfg->time != PL_TIME_HOST ||
+           cfg->vaults != cfg->witnesses;
+}
+
 /* Another address of a witness changes nobody's trust. */
 static void say_witnesses(struct pl_wr *w, const struct pl_config *cfg)
 {
-    /* New witnesses must not be able to set the time, or to outvote an external witness. */
-    const bool rotate =
-        cfg->vault_witnesses_rotate && cfg->time == PL_TIME_HOST && cfg->vaults == cfg->witnesses;
+    const bool rotate = !pl_config_pins_witnesses(cfg);
     /* No pinned quorum has f = 255, so the two forms always differ. */
     pl_wr_u8(w, rotate ? UINT8_MAX : (uint8_t)cfg->quorum.f);
     pl_wr_u8(w, rotate ? (uint8_t)(cfg->quorum.n > 0) : (uint8_t)cfg->quorum.w);

@@ -16,7 +16,8 @@
  *      "labels":["NAME=VALUE"], "post_quantum":true,
  *      "draining":["name+id+key"],
  *      "retired":["name+id+key"],
- *      "backups":[{"log":"name+id+key", "size":812, "root":HEX}]}
+ *      "backups":[{"log":"name+id+key", "size":812, "root":HEX}],
+ *      "survivors":[{"log":"name+id+key", "size":812, "root":HEX}]}
  *
  * witnesses (ledger/witness.h): w of those in the list must have cosigned the log before the vault
  * serves, and before it answers what gives, makes or changes something; f of them may lie, forget
@@ -42,6 +43,9 @@
  * backups: of retired vaults; keys may be restored from a copy of the directory whose log has this
  * head, or grew from it (vault/vault.h). Whoever was an owner then decides what becomes of a key,
  * so it should be the newest that there is.
+ * survivors: only of a team; the vaults that went on from these checkpoints when their quorum of
+ * witnesses was lost (vault/survivor.h). Changing it is a change of trust, so later configurations
+ * repeat it.
  *
  * config_root = SHA-256("pleiad config root 1\0" || for each leaf in the order of names: u8 length
  * of the name, name, SHA-256(canonical value)). Leaves are the top-level members. Clients pin the
@@ -86,7 +90,7 @@ struct pl_config_witness {
 };
 
 struct pl_config_backup {
-    uint8_t log[PL_ED25519_PUB_BYTES]; /* its key; it is among the retired ones */
+    uint8_t log[PL_ED25519_PUB_BYTES]; /* its key; that of a backup is among the retired ones */
     struct pl_head head;
 };
 
@@ -126,8 +130,8 @@ struct pl_config {
     struct pl_note_key retired[PL_WITNESSES_MAX];
     unsigned drained;
     uint8_t draining[PL_WITNESSES_MAX][PL_ED25519_PUB_BYTES];
-    unsigned backups;
-    struct pl_config_backup backup[PL_WITNESSES_MAX];
+    unsigned backups, survivors;
+    struct pl_config_backup backup[PL_WITNESSES_MAX], survivor[PL_WITNESSES_MAX];
     struct pl_quorum quorum;    /* of the witnesses that one log has; n is 0 without any */
     unsigned witnesses, vaults; /* in the list; how many of them are vaults */
     struct pl_config_witness witness[PL_WITNESSES_MAX];
@@ -164,6 +168,11 @@ bool pl_config_retires(const struct pl_config *cfg, const uint8_t log[static PL_
 /* The backup that it names of the log with this key; NULL: none. */
 const struct pl_config_backup *pl_config_backup(const struct pl_config *cfg,
                                                 const uint8_t log[static PL_ED25519_PUB_BYTES]);
+/* The checkpoint with which it lists the log with this key as a survivor; NULL: none. */
+const struct pl_head *pl_config_survivor(const struct pl_config *cfg,
+                                         const uint8_t log[static PL_ED25519_PUB_BYTES]);
+/* Whether any change of its witnesses is a change of trust. */
+bool pl_config_pins_witnesses(const struct pl_config *cfg);
 /* Is it in create.allow by its hash? `anyone` is not asked. */
 bool pl_config_lists(const struct pl_config *cfg, const uint8_t spki_sha256[static 32]);
 

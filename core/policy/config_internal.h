@@ -16,5 +16,6 @@ void pl_config_read_witnesses(struct pl_json *j, struct loading *l);
 void pl_config_read_retired(struct pl_json *j, struct loading *l);
 void pl_config_read_draining(struct pl_json *j, struct loading *l);
 void pl_config_read_backups(struct pl_json *j, struct loading *l);
+void pl_config_read_survivors(struct pl_json *j, struct loading *l);
 
 #endif

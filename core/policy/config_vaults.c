@@ -136,14 +136,15 @@ void pl_config_read_draining(struct pl_json *j, struct loading *l)
     }
 }
 
-static void read_backup(struct pl_json *j, struct loading *l)
+/* Appends {"log":KEY,"size":N,"root":HEX} to a list of *n. */
+static void read_checkpoint(struct pl_json *j, const struct loading *l,
+                            struct pl_config_backup list[static PL_WITNESSES_MAX], unsigned *n)
 {
-    struct pl_config *cfg = l->cfg;
-    struct pl_config_backup *b = &cfg->backup[cfg->backups];
+    struct pl_config_backup *b = &list[*n];
     struct pl_note_key key;
     struct pl_span name, log = {0};
     bool has_root = false;
-    if (cfg->backups == PL_WITNESSES_MAX) {
+    if (*n == PL_WITNESSES_MAX) {
         pl_json_refuse(j, PL_FAIL(CONFIG_VALUE));
         return;
     }
@@ -161,11 +162,32 @@ static void read_backup(struct pl_json *j, struct loading *l)
         pl_json_refuse(j, PL_FAIL(CONFIG_VALUE));
     else
         memcpy(b->log, key.pub, sizeof(b->log));
-    cfg->backups++;
+    ++*n;
 }
 
 void pl_config_read_backups(struct pl_json *j, struct loading *l)
 {
     for (pl_json_array(j); pl_json_item(j);)
-        read_backup(j, l);
+        read_checkpoint(j, l, l->cfg->backup, &l->cfg->backups);
+}
+
+const struct pl_head *pl_config_survivor(const struct pl_config *cfg,
+                                         const uint8_t log[static PL_ED25519_PUB_BYTES])
+{
+    for (unsigned i = 0; i < cfg->survivors; i++)
+        if (memcmp(cfg->survivor[i].log, log, sizeof(cfg->survivor[i].log)) == 0)
+            return &cfg->survivor[i].head;
+    return NULL;
+}
+
+/* A log is listed once, so that administrators sign the checkpoint that counts. */
+void pl_config_read_survivors(struct pl_json *j, struct loading *l)
+{
+    struct pl_config *cfg = l->cfg;
+    for (pl_json_array(j); pl_json_item(j);) {
+        read_checkpoint(j, l, cfg->survivor, &cfg->survivors);
+        const struct pl_config_backup *last = &cfg->survivor[cfg->survivors - 1];
+        if (pl_config_survivor(cfg, last->log) != &last->head)
+            pl_json_refuse(j, PL_FAIL(CONFIG_VALUE));
+    }
 }

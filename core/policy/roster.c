@@ -148,6 +148,14 @@ const struct pl_api_team_vault *pl_roster_vault(const struct pl_roster *r,
     return NULL;
 }
 
+bool pl_roster_has_lost(const struct pl_roster *r, const uint8_t vault_id[static 32])
+{
+    for (size_t i = 0; r && i < r->m.lost.n; i++)
+        if (pl_span_eq(r->m.lost.v[i], pl_span(vault_id, 32)))
+            return true;
+    return false;
+}
+
 bool pl_roster_succeeds(const struct pl_roster *r, const uint8_t from[static 32],
                         const uint8_t to[static 32])
 {

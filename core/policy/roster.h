@@ -101,6 +101,8 @@ static inline bool pl_member_creates(const struct pl_roster_member *who)
 }
 const struct pl_api_team_vault *pl_roster_vault(const struct pl_roster *r,
                                                 const uint8_t vault_id[static 32]);
+/* Whether the quorum has declared the vault lost. */
+bool pl_roster_has_lost(const struct pl_roster *r, const uint8_t vault_id[static 32]);
 bool pl_roster_succeeds(const struct pl_roster *r, const uint8_t from[static 32],
                         const uint8_t to[static 32]);
 /* PL_OK if these are the claims of a listed vault that runs an accepted build. Otherwise

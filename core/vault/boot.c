@@ -38,7 +38,7 @@ pl_err pl_vault_archive(struct pl_vault *v, const struct pl_log *log,
 }
 
 /* With the keys that it has: the others would not know it by any else. */
-static bool is_listed(const struct pl_vault *v, const struct pl_config *config)
+bool pl_vault_is_listed(const struct pl_vault *v, const struct pl_config *config)
 {
     char origin[PL_ORIGIN_LEN + 1];
     pl_vault_origin(origin, v->self.vault_id);
@@ -46,6 +46,12 @@ static bool is_listed(const struct pl_vault *v, const struct pl_config *config)
     const struct pl_pub *use = v->self.use;
     return w && memcmp(w->log.pub, use[PL_USE_LOG].raw, sizeof(w->log.pub)) == 0 &&
            memcmp(w->key.pub, use[PL_USE_WITNESS].raw, sizeof(w->key.pub)) == 0;
+}
+
+bool pl_vault_roster_names(const struct pl_vault *v, const struct pl_config *config)
+{
+    const struct pl_roster *roster = pl_chain_head(&v->rosters);
+    return roster && roster->m.has_config && memcmp(roster->m.config, config->root, 32) == 0;
 }
 
 bool pl_vault_retires(const struct pl_vault *v, const struct pl_config *config)
@@ -75,16 +81,13 @@ pl_err pl_vault_may_adopt(bool *out_new, const struct pl_vault *v, struct pl_cry
         PL_REQUIRE(memcmp(config->operator_id, v->self.operator_id, 32) == 0 ||
                        pl_config_unlocks(config, &v->self),
                    CONFIG_OPERATOR);
-    const struct pl_roster *roster = pl_chain_head(&v->rosters);
     if ((last ? last : config)->authority.is_team)
-        PL_REQUIRE(roster && roster->m.has_config &&
-                       memcmp(roster->m.config, config->root, 32) == 0,
-                   CONFIG_AUTHORITY);
+        PL_REQUIRE(pl_vault_roster_names(v, config), CONFIG_AUTHORITY);
     if (v->next) /* one after the other */
         return PL_OK;
     const bool ends = pl_vault_retires(v, config);
     PL_REQUIRE(last || !ends, CONFIG_VAULTS);
-    PL_REQUIRE(ends || config->vaults == 0 || is_listed(v, config), CONFIG_VAULTS);
+    PL_REQUIRE(ends || config->vaults == 0 || pl_vault_is_listed(v, config), CONFIG_VAULTS);
     *out_new = true;
     return PL_OK;
 }

@@ -497,6 +497,9 @@ PL_CHECKED pl_err pl_vault_reserve(struct pl_vault *v, const struct change *ch,
  * reserved. */
 void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
                     struct record *fresh);
+/* Whether it lists this vault among the witnesses, and whether the newest roster names it. */
+bool pl_vault_is_listed(const struct pl_vault *v, const struct pl_config *config);
+bool pl_vault_roster_names(const struct pl_vault *v, const struct pl_config *config);
 /* A configuration is in force from this entry on; its reference is taken over. */
 void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t index,
                       struct pl_interval now);

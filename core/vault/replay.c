@@ -1,6 +1,7 @@
 /* The log's entries back into state. Everything is checked again: a frame that opens was written by
  * this vault, but perhaps by another build of it. */
 #include "vault/internal.h"
+#include "vault/survivor.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -106,9 +107,12 @@ static pl_err replay_config(struct pl_vault *v, struct pl_crypto *c, const struc
 {
     struct pl_config *cfg = v->next;
     const bool later = ch->kind == PL_ENTRY_CONFIG_CHANGE, born = v->config;
-    if (ch->config.n || later) {
-        PL_REQUIRE(born == later && !v->next, ENTRY_BODY);
+    PL_REQUIRE(!later || (born && !v->next), ENTRY_BODY);
+    if (ch->config.n || later)
         PL_TRY(pl_config_load(&cfg, c, ch->config, NULL));
+    if (ch->config.n && born && !later && !pl_vault_is_survivor(v, cfg)) {
+        pl_config_put(cfg);
+        return PL_FAIL(ENTRY_BODY);
     }
     PL_REQUIRE(cfg, ENTRY_BODY);
     if (later)

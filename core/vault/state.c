@@ -237,7 +237,9 @@ void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t ind
         }
     pl_config_put(v->config);
     v->config = config;
-    v->next = NULL; /* it was this one, or none */
+    if (v->next != config) /* a survivor drops the one that was pending */
+        pl_config_put(v->next);
+    v->next = NULL;
 }
 
 /* Time to live in the state that begins: a deleted key can be restored for a week. */

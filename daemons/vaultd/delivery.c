@@ -31,14 +31,25 @@ static bool has_own_file(const struct vaultd *vd)
     return vd->opt.config && !pl_service_absent(vd->opt.config);
 }
 
+static pl_err check_config(bool *out_new, struct worker *w, const struct pl_config *config)
+{
+    struct vaultd *vd = w->vd;
+    *out_new = survivor_is_listed(vd, config);
+    if (*out_new)
+        return survivor_check(vd, w->env.crypto, config);
+    PL_REQUIRE(vd->open, WITNESSES_AWAITED);
+    pthread_mutex_lock(&vd->mutex);
+    const pl_err e = pl_vault_may_adopt(out_new, vd->vault, w->env.crypto, config);
+    pthread_mutex_unlock(&vd->mutex);
+    return e;
+}
+
 static pl_err store_config(struct worker *w, const struct pl_config *config)
 {
     struct vaultd *vd = w->vd;
     char path[PATH_MAX];
     bool is_new;
-    pthread_mutex_lock(&vd->mutex);
-    const pl_err e = pl_vault_may_adopt(&is_new, vd->vault, w->env.crypto, config);
-    pthread_mutex_unlock(&vd->mutex);
+    const pl_err e = check_config(&is_new, w, config);
     if (e != PL_OK || !is_new)
         return e;
     PL_REQUIRE(!has_own_file(vd), CONFIG_FROM_FILE);
@@ -186,6 +197,11 @@ static bool is_list_route(struct pl_span path)
 bool delivery_has_route(struct pl_span path)
 {
     return is_list_route(path) || pl_span_is(path, "/v1/config");
+}
+
+bool delivery_is_early(const struct vaultd *vd, const struct pl_request *r)
+{
+    return vd->config && vd->config->authority.is_team && pl_span_is(r->path, "/v1/config");
 }
 
 pl_err delivery_request(struct pl_conn *c, const struct pl_request *r, struct pl_wr *out)

@@ -596,7 +596,7 @@ static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_reque
     pl_conn_id id = pl_conn_id_of(c);
     if (public_read(c, stream, r) || signed_call(c, stream, r))
         return;
-    if (!w->vd->open) {
+    if (!w->vd->open && !delivery_is_early(w->vd, r)) {
         answer_error(w, id, stream, PL_FAIL(WITNESSES_AWAITED));
         return;
     }

@@ -420,7 +420,9 @@ static pl_err adopt(struct vaultd *vd)
             pl_config_get(cfg);
         }
         if (e == PL_OK)
-            e = pl_vault_adopt(vd->vault, vd->crypto, &vd->log, cfg, vaultd_now(vd));
+            e = survivor_is_listed(vd, cfg)
+                    ? survivor_adopt(vd, cfg)
+                    : pl_vault_adopt(vd->vault, vd->crypto, &vd->log, cfg, vaultd_now(vd));
         pl_config_put(cfg);
         if (e != PL_OK)
             return fail("configuration", pointer, e);

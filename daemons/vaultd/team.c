@@ -111,6 +111,8 @@ bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *
     *p = (struct parked){.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     if (skip(&rest, chain_route))
         *out = get ? get_chain(c, rest, p) : PL_FAIL(METHOD);
+    else if (skip(&rest, "/v1/team/survivor/"))
+        *out = get ? survivor_status(c, rest, &p->body) : PL_FAIL(METHOD);
     else if (pl_span_is(r->path, TEAM_ROSTER_PATH))
         *out = pl_span_is(r->method, "PUT") ? put_roster(c, r->body, p) : PL_FAIL(METHOD);
     else if (get && pl_span_is(r->path, "/v1/config"))

@@ -481,9 +481,24 @@ PL_CHECKED pl_err register_request(struct pl_conn *c, const struct pl_request *r
  */
 void vaultd_reload(struct vaultd *vd);
 
+/* ---- survivor.c ----------------------------------------------------------------------------- */
+
+/* Whether the configuration lists this vault as a survivor. The next two are only for such a one.
+ */
+bool survivor_is_listed(struct vaultd *vd, const struct pl_config *config);
+/* While running: whether the next start would adopt it. `c` is the caller's thread's. */
+PL_CHECKED pl_err survivor_check(struct vaultd *vd, struct pl_crypto *c,
+                                 const struct pl_config *config);
+/* At the start, before anything else is logged: puts it in force. */
+PL_CHECKED pl_err survivor_adopt(struct vaultd *vd, struct pl_config *config);
+/* Appends the survivor_status for the size in a request's path. */
+PL_CHECKED pl_err survivor_status(struct pl_conn *c, struct pl_span size_text, struct pl_wr *out);
+
 /* ---- delivery.c ----------------------------------------------------------------------------- */
 
 bool delivery_has_route(struct pl_span path);
+/* Whether a vault that waits for its witnesses takes the request too: it may be a survivor. */
+bool delivery_is_early(const struct vaultd *vd, const struct pl_request *r);
 /* Serves such a route, and writes the response's body to `out`. */
 PL_CHECKED pl_err delivery_request(struct pl_conn *c, const struct pl_request *r,
                                    struct pl_wr *out);

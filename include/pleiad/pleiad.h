@@ -450,6 +450,9 @@ PL_API_CHECKED pl_err pl_vault_call(struct pl_app *app, const struct pl_call_ord
 /* What a vault's verified evidence says, for people: JSON, malloc'ed. Any profile: nothing is
  * accepted by this call, it shows who answers. */
 PL_API_CHECKED pl_err pl_vault_show(struct pl_app *app, const char *endpoint, char **out_json);
+/* The same, also for a vault that waits for its witnesses. Of such a vault only the certificate's
+ * evidence is verified, and it may run from an older copy of its directory. */
+PL_API_CHECKED pl_err pl_vault_inspect(struct pl_app *app, const char *endpoint, char **out_json);
 /* The same as "evidence", and what it answers to GET /v1/status as "status"; what both say must
  * agree, else VAULT_ANSWER. The rest of the status is the vault's unsigned word. "post_quantum"
  * says whether this connection's key exchange was X25519MLKEM768. */

@@ -109,6 +109,9 @@ struct pl_team_change {
     const struct pl_vault_list_spec *vaults;
     /* The configuration that the vaults may adopt, and the one that it replaces, if any. */
     struct pl_bytes config, replaced_config;
+    /* With `vaults`: declares the vaults that it removes lost. The roster then comes into force
+     * without them, and the team's records go on from what the others have. */
+    bool quorum_lost;
 
     /* See pleiad/custodian.h. These replace the custodians. Those who stay keep their recovery
      * keys, and the others' are generated in this process. */
@@ -123,6 +126,11 @@ struct pl_team_change {
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})
 /* Changes the draft of the next roster. CALL_ARGUMENT. */
 PL_API_CHECKED pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *change);
+/* The member `survivors` of a configuration that these vaults adopt without their quorum of
+ * witnesses: a JSON array with the newest checkpoint of each, which is malloc'ed. There may be
+ * none. CONFIG_SURVIVOR if one lacks what another has cosigned for it; CONFIG_PINNED. */
+PL_API_CHECKED pl_err pl_team_survivors(struct pl_app *app, const struct pl_place *vault, size_t n,
+                                        char **out_json);
 /* A request for the draft that nobody has signed; *out is NULL if the roster says the same already.
  * `reason` may be NULL. ROSTER_FORM. */
 PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
@@ -135,9 +143,9 @@ PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approv
 /* How many more administrators must sign a request for a roster, at least. *out_who, unless it is
  * NULL, becomes their possible names, valid until a signature is added. */
 PL_API unsigned pl_team_missing(const struct pl_approval *request, const char **out_who);
-/* Sends the roster to the vaults, and saves it once most of the old ones have logged it. With NULL
- * it sends the present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*.
- */
+/* Sends the roster to the vaults, and saves it once most of the old ones have logged it. Vaults
+ * that it declares lost do not count, and if all are, the new ones do. With NULL it sends the
+ * present roster to the vaults that lack it. `report` may be NULL. Errors: ROSTER_*. */
 PL_API_CHECKED pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
                                     struct pl_report *report);
 

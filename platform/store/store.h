@@ -223,6 +223,10 @@ struct pl_store_view {
 };
 /* LOG_HEAD before the first cut of this start. */
 PL_CHECKED pl_err pl_store_view(struct pl_store *s, struct pl_store_view *out, struct pl_crypto *c);
+/* The tree as the start found it, with the blank leaves that the log has reserved. It contains
+ * every checkpoint of earlier starts. Only before the first append. */
+PL_CHECKED pl_err pl_store_view_opened(struct pl_store *s, struct pl_store_view *out,
+                                       struct pl_crypto *c);
 /* The log as it was read at the start, and that it grew from the head of this size, where it did.
  */
 PL_CHECKED pl_err pl_store_grown(struct pl_store *s, struct pl_crypto *c, struct pl_head *out,

@@ -280,6 +280,13 @@ pl_err pl_store_view(struct pl_store *s, struct pl_store_view *out, struct pl_cr
     return pl_frontier_root(c, &out->head.root, &out->f);
 }
 
+pl_err pl_store_view_opened(struct pl_store *s, struct pl_store_view *out, struct pl_crypto *c)
+{
+    *out = (struct pl_store_view){
+        .store = s, .crypto = c, .f = s->tree.f, .head.size = s->tree.f.size};
+    return pl_frontier_root(c, &out->head.root, &out->f);
+}
+
 pl_err pl_store_grown(struct pl_store *s, struct pl_crypto *c, struct pl_head *out,
                       struct pl_proof *out_grown, uint64_t from)
 {

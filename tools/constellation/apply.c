@@ -99,6 +99,8 @@ static pl_err advance(const struct constellation *c, const struct member *m)
     struct pl_span config = pl_wr_span(&c->r.config);
     char path[PATH_MAX];
     const struct health h = member_health(c, m);
+    if (pl_err_code(h.error) == PL_E_WITNESSES_AWAITED && record_setting(&c->r, "survivors").n)
+        PL_TRY(pl_vault_deliver_config(c->app, m->endpoint, config.p, config.n));
     PL_TRY(h.error);
     if (strcmp(h.root, c->r.root) == 0)
         return health_serves(&h) ? PL_OK : PL_FAIL(WITNESSES_AWAY);

@@ -93,11 +93,13 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 {
     int code = constellation_open(out, t);
     if (code < 0 && (*out)->team.team)
+        code = lost_detect(*out);
+    if (code < 0 && (*out)->team.team)
         code = roster_check(*out);
     if (code < 0)
         code = tcb_choose(*out); /* first: a new rating may be what holds up that change */
     *out_resumed = code < 0 && (*out)->pending;
-    if (!*out_resumed)
+    if (!*out_resumed || (*out)->quorum_lost) /* nothing can finish that change now */
         return code;
     tool_note(t, "finishing the %s change first", (*out)->team.team ? "roster's" : "interrupted");
     return apply(*out);

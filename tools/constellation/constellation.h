@@ -64,6 +64,7 @@ struct constellation {
     bool pending;          /* r is a planned or unfinished change */
     struct tool_team team; /* team.team is NULL for a sole owner */
     bool lacks_config;     /* r.config is empty, although the roster names r.root */
+    bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
 };
 
 /* Functions that return int give -1 to go on, or else the exit code of an error that they have
@@ -97,8 +98,9 @@ struct health {
 };
 struct health member_health(const struct constellation *c, const struct member *m);
 bool health_serves(const struct health *h);
-/* Sets the evidence and the id from the vault at m->endpoint. */
-PL_CHECKED pl_err member_inspect(struct member *m, struct pl_app *app);
+/* Sets the evidence and the id from the vault at m->endpoint. With `waiting`, also from one that
+ * waits for its witnesses. */
+PL_CHECKED pl_err member_inspect(struct member *m, struct pl_app *app, bool waiting);
 /* Whether its evidence shows this configuration. */
 bool member_has_root(const struct member *m, const char *root);
 int member_must_answer(const struct constellation *c, const struct member *m, pl_err why);
@@ -113,8 +115,19 @@ bool configs_find(struct pl_wr *out, const struct constellation *c, const char *
 
 /* Sets c->r, c->pending and c->lacks_config. */
 PL_CHECKED pl_err derive_record(struct constellation *c);
+/* Makes a configuration the record's, with its settings. */
+PL_CHECKED pl_err derive_settings(struct record *r, struct pl_span document);
 /* For c->lacks_config: takes the configuration that the vaults still have instead. */
 PL_CHECKED pl_err derive_from_previous(struct constellation *c);
+
+/* ---- lost.c: only for a team ---- */
+
+/* Sets c->quorum_lost if the command replaces vaults, and too few answer to witness that. */
+int lost_detect(struct constellation *c);
+/* Checks the vaults that stay against each other, and writes the member `survivors`. */
+PL_CHECKED pl_err lost_put_survivors(struct pl_jw *j, const struct constellation *c);
+/* Says what the change risks, and returns the question to confirm. */
+const char *lost_warn(const struct constellation *c);
 
 /* ---- profiles.c ---- */
 

@@ -21,7 +21,7 @@ static pl_err read_vaults(struct constellation *c)
         char id[HEX_SIZE];
         tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
         tool_json_text(id, sizeof(id), item, "vault_id");
-        pl_err e = member_inspect(m, c->app);
+        pl_err e = member_inspect(m, c->app, true);
         if (e == PL_OK && strcmp(id, m->id) != 0)
             e = PL_FAIL(VAULT_OTHER);
         if (e != PL_OK) {
@@ -46,7 +46,7 @@ static pl_err read_statuses(struct constellation *c)
     return PL_OK;
 }
 
-static pl_err read_settings(struct record *r, struct pl_span document)
+pl_err derive_settings(struct record *r, struct pl_span document)
 {
     const struct pl_span config = pl_json_member(document, "config");
     struct pl_span item;
@@ -76,7 +76,7 @@ static void find_retiree(struct constellation *c, struct pl_span witness, struct
     const char *address = url + strlen(scheme);
     *m = (struct member){.leaves = true, .retires = true};
     snprintf(m->endpoint, sizeof(m->endpoint), "%.*s", (int)strcspn(address, "/"), address);
-    if (member_inspect(m, c->app) == PL_OK && mentions(pl_span_str(m->evidence), log) &&
+    if (member_inspect(m, c->app, false) == PL_OK && mentions(pl_span_str(m->evidence), log) &&
         member_has_root(m, c->r.replaces) && member_health(c, m).error == PL_OK) {
         c->r.members++;
         c->pending = true;
@@ -108,7 +108,7 @@ pl_err derive_record(struct constellation *c)
     c->lacks_config = *c->r.root && !configs_find(&config, c, c->r.root);
     if (!*c->r.root || c->lacks_config)
         return PL_OK;
-    PL_TRY(read_settings(&c->r, pl_wr_span(&config)));
+    PL_TRY(derive_settings(&c->r, pl_wr_span(&config)));
     find_retirees(c);
     return PL_OK;
 }
@@ -128,7 +128,7 @@ pl_err derive_from_previous(struct constellation *c)
         PL_REQUIRE(mentions(tool_roster_field(&c->team, "vault_profiles"), root) &&
                        configs_find(&config, c, root),
                    CONFIG_OTHER);
-        PL_TRY(read_settings(&c->r, pl_wr_span(&config)));
+        PL_TRY(derive_settings(&c->r, pl_wr_span(&config)));
     }
     return PL_OK;
 }

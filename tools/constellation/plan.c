@@ -84,7 +84,7 @@ static int add_one(struct constellation *c, const char *address, const char *ope
     *m = (struct member){.joins = true};
     if (!endpoint_of(m->endpoint, address))
         return tool_usage(c->t, "%s is not an address; give HOST or HOST:PORT", address);
-    pl_err e = member_inspect(m, c->app);
+    pl_err e = member_inspect(m, c->app, c->team.team != NULL);
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, m->endpoint, e);
     struct member *known = record_find(r, m->id);
@@ -115,6 +115,8 @@ static bool runs_trusted_program(const struct constellation *c, const struct mem
 {
     if (tool_nth(c->t, "measurement", 0))
         return is_expected(c->t, m);
+    if (c->quorum_lost) /* no member may be left to compare it with */
+        return profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m);
     for (const struct member *other = c->r.member; other <= m; other++)
         if ((!other->joins || other == c->r.member) && same_fact(other, m, "main_measurement"))
             return true;
@@ -194,7 +196,7 @@ static pl_err read_exposure(struct exposure *out, struct constellation *c, const
 static int check_keys(struct constellation *c)
 {
     struct pl_hsm_result *names;
-    size_t weakened = 0;
+    size_t weakened = 0, lost = 0;
     pl_err e = pl_hsm_folder_list(&names, c->h.dir);
     int code = e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
     for (size_t i = 0; code < 0 && i < pl_hsm_result_count(names); i++) {
@@ -203,6 +205,8 @@ static int check_keys(struct constellation *c)
         e = read_exposure(&key, c, name);
         if (e != PL_OK)
             code = tool_fail(c->t, name, e);
+        else if (key.leaving && key.staying < key.needed && c->quorum_lost)
+            lost++;
         else if (key.leaving && key.staying < key.needed && !tool_flag(c->t, "force"))
             code = refuse(c, name,
                           "this key would be lost; hand it over first, or give --force if it is "
@@ -210,7 +214,12 @@ static int check_keys(struct constellation *c)
         weakened += key.leaving > 0;
     }
     pl_hsm_result_free(names);
-    if (code < 0 && weakened)
+    if (code < 0 && lost)
+        tool_note(c->t,
+                  "%zu of this folder's keys have too few surviving vaults, and can come back only "
+                  "from a backup",
+                  lost);
+    if (code < 0 && weakened && !c->quorum_lost)
         tool_note(c->t,
                   "%zu of this folder's keys will lack a vault; restore them with pleiad key "
                   "reshare or pleiad key replicate",
@@ -253,7 +262,7 @@ static int check_member(struct constellation *c, const struct member *m)
         if (!other->leaves && strcmp(other->endpoint, m->endpoint) == 0)
             return refuse(c, m->endpoint,
                           "a new vault answers at a member's address; name that with --replace");
-    if (m->joins)
+    if (m->joins || (c->quorum_lost && !m->unseen))
         return -1;
     const struct health h = member_health(c, m);
     if (h.error != PL_OK || m->unseen)
@@ -277,8 +286,12 @@ static int check_counts(const struct constellation *c)
         return refuse(c, c->r.name,
                       "with fewer than 4 vaults, losing one stops the others for good; add "
                       "another, or give --force");
-    if (c->r.config.n && running <= c->r.witnesses_needed)
-        return refuse(c, c->r.name, "too few vaults are running to witness the change");
+    if (c->r.config.n && running <= c->r.witnesses_needed && !c->quorum_lost)
+        return refuse(c, c->r.name,
+                      c->team.team
+                          ? "too few vaults are running to witness the change; if the others are "
+                            "lost, name them all with `pleiad constellation add --replace`"
+                          : "too few vaults are running to witness the change");
     return -1;
 }
 
@@ -305,7 +318,7 @@ static int check_members(struct constellation *c)
     if (code >= 0 || record_staying(&c->r) == c->r.members)
         return code;
     warn_of_anchors(c);
-    code = c->team.team ? roster_fetch_keys(c) : -1;
+    code = c->team.team && !c->quorum_lost ? roster_fetch_keys(c) : -1;
     return code < 0 ? check_keys(c) : code;
 }
 
@@ -376,6 +389,8 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
         if (m->unseen)
             continue; /* it leaves */
         PL_TRY(tool_witness_of(&d->all[i], m->endpoint, pl_span_str(m->evidence)));
+        if (c->quorum_lost && !m->joins) /* it is the team's, under whichever configuration */
+            *d->all[i].operator_id = '\0';
         if (!m->leaves)
             d->staying.of[d->staying.n++] = d->all[i];
     }
@@ -388,6 +403,7 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     pl_jw_key(&j, "vault_witnesses");
     pl_jw_text(&j, r->pin_witnesses ? "pinned" : "rotating");
     put_retired(&j, r, d->all);
+    PL_TRY(c->quorum_lost ? lost_put_survivors(&j, c) : PL_OK);
     if (r->config.n == 0) { /* a new constellation; later configurations keep what they have */
         pl_jw_key(&j, "limits");
         pl_jw_raw(&j, PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
@@ -449,6 +465,8 @@ static const char *first_question(const struct constellation *c)
 
 static const char *question(const struct constellation *c, bool first, bool freezes)
 {
+    if (c->quorum_lost)
+        return lost_warn(c);
     for (size_t i = 0; i < c->r.members; i++)
         if (c->r.member[i].retires)
             return "A removed vault never serves its keys again. Remove it?";
@@ -462,7 +480,8 @@ static const char *question(const struct constellation *c, bool first, bool free
 
 static int check_with(const struct constellation *c, const char *with)
 {
-    static const char *const managed[] = {"witnesses", "vault_witnesses", "authority", "name"};
+    static const char *const managed[] = {"witnesses", "vault_witnesses", "authority", "name",
+                                          "survivors"};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
     const pl_err e = with ? tool_read(&text, with, PL_CONFIG_BYTES) : PL_OK;
     for (size_t i = 0; with && e == PL_OK && i < sizeof(managed) / sizeof(*managed); i++)
@@ -487,10 +506,10 @@ int plan_configuration(struct constellation *c, const char *with)
         return refuse(c, c->r.name, "the vaults on one kind of TEE must have one root of trust");
     e = sign(c, with, failed, &freezes);
     if (e != PL_OK)
-        return tool_fail(c->t, failed, e);
+        return c->quorum_lost ? tool_use_fail(c->t, failed, e) : tool_fail(c->t, failed, e);
     if (!c->pending)
         return -1;
-    code = first ? -1 : check_growth(c);
+    code = first || c->quorum_lost ? -1 : check_growth(c);
     const char *ask = question(c, first, freezes);
     return code < 0 && ask ? constellation_confirm(c->t, ask) : code;
 }

@@ -282,10 +282,10 @@ struct member *record_find(struct record *r, const char *name)
     return found;
 }
 
-pl_err member_inspect(struct member *m, struct pl_app *app)
+pl_err member_inspect(struct member *m, struct pl_app *app, bool waiting)
 {
     char *json PL_CLEANUP(tool_text_free) = NULL;
-    PL_TRY(pl_vault_show(app, m->endpoint, &json));
+    PL_TRY((waiting ? pl_vault_inspect : pl_vault_show)(app, m->endpoint, &json));
     PL_REQUIRE(strlen(json) < sizeof(m->evidence), VAULT_ANSWER);
     snprintf(m->evidence, sizeof(m->evidence), "%s", json);
     tool_json_text(m->id, sizeof(m->id), pl_span_str(json), "vault_id");

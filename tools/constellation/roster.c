@@ -97,8 +97,9 @@ static pl_err draft(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec);
-    PL_TRY(profiles_draft(&l.profiles, &c->r, c->pending));
+    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost);
+    /* Without a quorum nothing serves under the previous configuration. */
+    PL_TRY(profiles_draft(&l.profiles, &c->r, c->pending && !c->quorum_lost));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);
@@ -221,6 +222,9 @@ int roster_apply(struct constellation *c)
     if (changes)
         tool_team_fill_vaults(c->t, &c->h);
     parts_await(&c->team);
+    if (changes && tool_roster_field(&c->team, "lost").n)
+        tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
+                        "of the keys that survived");
     e = tool_keep_anchor(c->app, &c->h);
     return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

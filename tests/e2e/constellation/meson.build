@@ -12,3 +12,7 @@ test('constellation_team', find_program('team.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_adopt', find_program('adopt.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
+foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed']
+  test('lost_quorum_' + name, find_program('lost.py'), args: name, depends: typed_programs,
+    suite: ['e2e', 'plain'] + (name == 'dev' ? [] : ['long']), env: members_env, protocol: 'tap', timeout: 600)
+endforeach
