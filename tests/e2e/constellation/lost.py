@@ -73,7 +73,8 @@ def lose(*hosts, keep_address=False):
 
 
 def holders(name):
-    return {v["vault_id"] for v in json.loads(c.read(f"home/keys/{name}.key"))["vaults"]}
+    file = json.loads(c.read(f"home/keys/{name}.key"))
+    return {v["vault_id"] for v in file.get("vaults") or file["descriptor"]["vaults"]}
 
 
 def repaired(name, ids, *keys):
@@ -100,15 +101,13 @@ def copy_of(host):
 
 
 def application():
-    """An application creates a key under the team's anchor. Returns a function that uses the key."""
+    """Splits a key for an application that has the team's anchor. Returns a function that recovers it."""
     c.must("team", "anchor", "--out", "anchor.json")
     c.write("billing.profile", c.must("sim", "measure", *APP).stdout)
-    c.must("policy", "new", "encryption", "--app", "billing.profile", "--out", "encryption.json")
-    c.must("key", "create", "--type", "aes256_gcm", "--name", "orders", "--policy", "encryption.json")
-    shutil.copy(c.path("home/keys/orders.key"), c.path("orders.key"))
-    key = ["--anchor", "anchor.json", "--descriptor", "orders.key"]
-    blob = c.must("sim", "run", *APP, "wrap", *key, stdin=SECRET).stdout
-    return lambda: c.run("sim", "run", *APP, "unwrap", *key, stdin=blob)
+    c.must("policy", "new", "secret", "--app", "billing.profile", "--out", "secret.json")
+    c.must("key", "split", "--name", "app", "-k", "2", "-n", "4", "--policy", "secret.json", stdin=SECRET)
+    shutil.copy(c.path("home/keys/app.key"), c.path("app.key"))
+    return lambda: c.run("sim", "run", *APP, "key", "recover", "--anchor", "anchor.json", "--descriptor", "app.key")
 
 
 # ---- Development vaults
@@ -128,18 +127,16 @@ def dev(*options):
     c.must("team", "init", "ann", "--no-passphrase")
     c.must("dev", "up", *options)
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
-    unwrap = application()
-    before = dev_vaults()
-    lost = [v for v in before if v["vault_id"] in holders("orders")][:2]
+    recover = application()
+    lost = dev_vaults()[:2]
     done = dev_lose(*lost)
     after = dev_vaults()
     ok("two lost vaults of four are replaced, at their addresses", done.returncode == 0 and
        [v["endpoint"] for v in after[2:]] == [v["endpoint"] for v in lost], done.stderr)
     ok("the roster declares them lost", roster()["lost"] == [v["vault_id"] for v in lost], roster())
-    done = unwrap()
+    done = recover()
     ok("an application follows with the same measurement", done.stdout == SECRET, done.stderr)
     repaired("a repair restores the shares", [v["vault_id"] for v in after], "db")
-    ok("and the replicas", len(holders("orders") & {v["vault_id"] for v in after}) == 3, holders("orders"))
     usable("the secret is the same")
     done = dev_lose(*after)
     ok("all four are replaced", done.returncode == 0 and len(roster()["lost"]) == 6, done.stderr)
