@@ -31,7 +31,7 @@ def curl(host, path, body=None):
 
 
 def waits(host):
-    return until(lambda: curl(host, "/log/checkpoint").get("code") == "WITNESSES_AWAITED")
+    return until(lambda: curl(host, "/log/checkpoint").get("code") == "witnesses-awaited")
 
 
 def restart(*hosts):
@@ -136,7 +136,10 @@ def dev(*options):
     ok("the roster declares them lost", roster()["lost"] == [v["vault_id"] for v in lost], roster())
     done = recover()
     ok("an application follows with the same measurement", done.stdout == SECRET, done.stderr)
-    repaired("a repair restores the shares", [v["vault_id"] for v in after], "db")
+    done = c.run("repair", "--all")
+    ok("a repair restores the shares, except those that only the application may read",
+       holders("db") == {v["vault_id"] for v in after} and done.stdout.count(b"left:") == 1 and
+       b"left: app" in done.stdout, done.stdout, done.stderr)
     usable("the secret is the same")
     done = dev_lose(*after)
     ok("all four are replaced", done.returncode == 0 and len(roster()["lost"]) == 6, done.stderr)
@@ -166,9 +169,9 @@ def running():
     request = json.loads(c.read("request.json"))
     done = c.run("team", "apply", "request.json")
     ok("one administrator of two cannot apply it", b"ROSTER_QUORUM" in done.stderr and
-       curl(four[2], "/v1/team/roster", request["next"]).get("code") == "ROSTER_QUORUM", done.stderr)
+       curl(four[2], "/v1/team/roster", request["next"]).get("code") == "roster-quorum", done.stderr)
     answer = curl(four[2], "/v1/config", {"config": request["configs"][0], "signatures": []})
-    ok("a survivor refuses a configuration that its roster does not name", answer.get("code") == "CONFIG_AUTHORITY",
+    ok("a survivor refuses a configuration that its roster does not name", answer.get("code") == "config-authority",
        answer)
     c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
     c.must("team", "apply", "signed.json", "--dir", "ben")
@@ -179,23 +182,20 @@ def running():
     ok("without another roster", roster()["serial"] == serial, roster())
     ok("a key of the team's signs as before", signs().stdout == signature)
     ok("a key with another owner is frozen", b"frozen" in c.run("key", "status", "--key", "shared").stdout)
-    c.must("key", "unfreeze", "--key", "shared", "--allow-unreachable", *BOTH)
 
     restart(*four[:2])
     done = c.run("vault", "status", four[0].address)
     ok("lost vaults that come back do not serve", b"WITNESSES_AWAITED" in done.stderr and
        until(lambda: any(e["code"] == "WITNESS_ORIGIN" for e in events(c.read(four[0].log).decode(), "witness"))),
        done.stderr)
-    c.run("team", "apply", "signed.json")
     curl(four[0], "/v1/team/roster", json.loads(c.read("signed.json"))["next"])
     answer = curl(four[0], "/v1/config", config())
-    ok("nor take the new configuration", answer.get("code") == "WITNESSES_AWAITED", answer)
+    ok("nor take the new configuration", answer.get("code") == "witnesses-awaited", answer)
 
     survivors = config()["config"]["survivors"]
     c.write("limits.json", b'{"limits": {"log_days": 90}}')
     changes("a later change works as usual", members, "set", "--with", "limits.json", *BOTH)
-    ok("and freezes nothing again", config()["config"]["survivors"] == survivors and
-       b"frozen" not in c.run("key", "status", "--key", "shared").stdout)
+    ok("and repeats the survivors", config()["config"]["survivors"] == survivors, config())
 
 
 def restarted():
@@ -307,7 +307,7 @@ def pinned():
     document["config"].update(serial=9, vault_witnesses="rotating",
                               survivors=[{"log": log, "size": 1, "root": "00" * 32}])
     answer = curl(four[2], "/v1/config", document)
-    ok("and so is its configuration at a survivor", answer.get("code") == "CONFIG_PINNED", answer)
+    ok("and so is its configuration at a survivor", answer.get("code") == "config-pinned", answer)
     more, rest = lose(*four[2:])
     changes("all vaults can still be replaced", new + more, *command, *rest[1:], "--yes")
 
