@@ -324,6 +324,17 @@ static void read_member(struct pl_json *j, struct pl_span key, struct loading *l
     l->seen |= 1u << i;
 }
 
+/* The rules that concern several members. */
+static pl_err check_together(const struct pl_config *cfg)
+{
+    PL_REQUIRE(cfg->time != PL_TIME_WITNESSED || cfg->quorum.n > 0, CONFIG_TIME);
+    PL_REQUIRE(cfg->survivors == 0 || cfg->authority.is_team, CONFIG_VALUE);
+    /* a vault that may still serve must not have a second life */
+    for (unsigned i = 0; i < cfg->backups; i++)
+        PL_REQUIRE(pl_config_retires(cfg, cfg->backup[i].log), CONFIG_BACKUP);
+    return PL_OK;
+}
+
 static pl_err read_config(struct loading *l, struct pl_span text, char *out_pointer)
 {
     struct pl_json j;
@@ -337,14 +348,7 @@ static pl_err read_config(struct loading *l, struct pl_span text, char *out_poin
     for (unsigned i = 0; e == PL_OK && i < MEMBERS; i++)
         if (!members[i].optional && !(l->seen >> i & 1))
             e = PL_FAIL(JSON_MISSING);
-    if (e == PL_OK && l->cfg->time == PL_TIME_WITNESSED && l->cfg->quorum.n == 0)
-        e = PL_FAIL(CONFIG_TIME);
-    if (e == PL_OK && l->cfg->survivors && !l->cfg->authority.is_team)
-        e = PL_FAIL(CONFIG_VALUE);
-    /* a vault that may still serve must not have a second life */
-    for (unsigned i = 0; e == PL_OK && i < l->cfg->backups; i++)
-        e = pl_config_retires(l->cfg, l->cfg->backup[i].log) ? PL_OK : PL_FAIL(CONFIG_BACKUP);
-    return e;
+    return e == PL_OK ? check_together(l->cfg) : e;
 }
 
 /* ---- signatures ---- */

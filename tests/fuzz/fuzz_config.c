@@ -22,7 +22,10 @@ static void check(struct pl_crypto *c, const struct pl_config *cfg)
         FUZZ_CHECK(pl_config_backup(cfg, cfg->backup[i].log) &&
                    pl_config_retires(cfg, cfg->backup[i].log));
     FUZZ_CHECK(!pl_config_retires(cfg, nobody) && !pl_config_backup(cfg, nobody));
-    FUZZ_CHECK(pl_config_signed(c, cfg, cfg) == PL_OK && pl_config_follows(c, cfg, cfg) != PL_OK);
+    for (unsigned i = 0; i < cfg->survivors; i++)
+        FUZZ_CHECK(pl_config_survivor(cfg, cfg->survivor[i].log) == &cfg->survivor[i].head);
+    FUZZ_CHECK((pl_config_signed(c, cfg, cfg) == PL_OK) != cfg->authority.is_team);
+    FUZZ_CHECK(pl_config_follows(c, cfg, cfg) != PL_OK);
     struct pl_config *again;
     FUZZ_CHECK(pl_config_load(&again, c, cfg->text, NULL) == PL_OK);
     FUZZ_CHECK(memcmp(again->root, cfg->root, 32) == 0);

@@ -88,6 +88,23 @@ static int init(struct tool *t)
 
 /* ---- Changes --------------------------------------------------------------------------------- */
 
+/* A team's vault that cannot take the roster's configuration must not hold up its own removal. */
+static void skip_if_outdated(struct constellation *c, const char *name)
+{
+    struct member *m = c->team.team ? record_find(&c->r, name) : NULL;
+    if (m && !m->unseen && !m->joins && !member_has_root(m, c->r.root))
+        m->skipped = true;
+}
+
+static void skip_outdated_leavers(struct constellation *c)
+{
+    const bool removes = tool_takes(c->t, "successor");
+    for (unsigned i = 0; removes && i < c->t->n_args; i++)
+        skip_if_outdated(c, c->t->args[i]);
+    for (unsigned i = 0; tool_takes(c->t, "replace") && tool_nth(c->t, "replace", i); i++)
+        skip_if_outdated(c, tool_nth(c->t, "replace", i));
+}
+
 /* Opens the folder, and finishes an interrupted change. */
 static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 {
@@ -102,6 +119,7 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
     if (!*out_resumed || (*out)->quorum_lost) /* nothing can finish that change now */
         return code;
     tool_note(t, "finishing the %s change first", (*out)->team.team ? "roster's" : "interrupted");
+    skip_outdated_leavers(*out);
     return apply(*out);
 }
 

@@ -203,11 +203,12 @@ static int check_keys(struct constellation *c)
         const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
         struct exposure key = {0};
         e = read_exposure(&key, c, name);
+        const bool is_lost = key.leaving && key.staying < key.needed;
         if (e != PL_OK)
             code = tool_fail(c->t, name, e);
-        else if (key.leaving && key.staying < key.needed && c->quorum_lost)
+        else if (is_lost && c->quorum_lost)
             lost++;
-        else if (key.leaving && key.staying < key.needed && !tool_flag(c->t, "force"))
+        else if (is_lost && !tool_flag(c->t, "force"))
             code = refuse(c, name,
                           "this key would be lost; hand it over first, or give --force if it is "
                           "lost already");

@@ -292,8 +292,10 @@ def rolled_back():
     four[2].revive()
     ok("also if its host provides the file", four[2].vault.wait() == 1 and
        four[2].event("configuration")["code"] == "CONFIG_SURVIVOR")
-    last, command = lose(four[2])
-    changes("the others have a quorum, and replace it", four[3:] + new + last, *command, "--yes")
+    old_copy()
+    last = Host(four[2].operator)
+    changes("the others have a quorum, and replace it", four[3:] + new + [last], "add", last.address,
+            "--replace", four[2].address, "--force")
     ok("the freeze has survived", signs().returncode != 0 and
        b"frozen" in c.run("key", "status", "--key", "release").stdout)
 
