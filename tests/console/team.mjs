@@ -101,7 +101,7 @@ await step('the overview shows each vault\'s witnesses, which limit what a key c
   await visit(ann, 'overview', '4 of 4');
   await ann.locator('tr', { hasText: 'release' }).waitFor();
   const cards = await ann.locator('.vault').allInnerTexts();
-  assert.deepEqual(cards.map((text) => /Witnesses\s+3, needs 2/.test(text)), Array(4).fill(true), cards.join());
+  assert.deepEqual(cards.map((text) => /Witnesses\s+needs 2 of 3/.test(text)), Array(4).fill(true), cards.join());
   assert.match(await ann.locator('tr', { hasText: 'billing-disk' }).innerText(), /1 vault\s+Healthy/);
   await look(ann, 'team-overview');
 });

@@ -150,7 +150,7 @@ ok "the platform proposes a release" run 0 release stage --app billing --name bi
 ok "sees what waits" run 0 release list --json
 new=$(python3 -c 'import base64, json; print(base64.urlsafe_b64decode(json.load(open("out"))[0]["pending"][0]["id"] + "=").hex())')
 ok "and has to wait itself" run 1 release promote --yes --seen "$(seen released.key "$new")" "$new"
-ok "for an hour" says 'only replaces `mrenclave`, 1 hour after both its proposal .* must be platforms/ci: wait until then'
+ok "for an hour" says 'only replaces `mrenclave`, 1 hour after both its proposal .* must be platforms/ci; wait until then'
 ok "the owner sees from when on it could" run 0 "$PLEIAD" profile review --anchor anchor.json --descriptor released.key billing-v2
 ok "at each vault" test "$(grep -c 'from 20.*, its proposer may promote it' out)" = 3
 "$PLEIAD" policy show --json --anchor anchor.json --descriptor released.key | python3 -c 'import json, sys

@@ -61,7 +61,7 @@ function witnesses(status) {
   if (!status) return null;
   const { witnesses: have = 0, witnesses_needed: needed, witnesses_lying: faulty } = status;
   if (!needed) return 'None';
-  return el('span', have < needed || faulty ? 'text-bad' : '', `${have}, needs ${needed}`, faulty ? `, ${faulty} faulty` : '');
+  return el('span', have < needed || faulty ? 'text-bad' : '', `needs ${needed} of ${have}`, faulty ? `, ${faulty} faulty` : '');
 }
 
 /** @param {Vault} vault @param {number} index @param {Snapshot['expiries']['entries']} entries */
