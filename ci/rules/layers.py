@@ -75,6 +75,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h',
               'core/ledger/note.h', 'core/ledger/pack.h', 'core/ledger/receipt.h',
               'core/ledger/rounds.h', 'core/ledger/tree.h', 'core/ledger/witness.h',
+              'core/policy/backup.h', 'core/vault/backup.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
               'core/vault/survivor.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h', 'client/approval.h',

@@ -2,6 +2,7 @@
  * here, because administrators sign what they read here. */
 #include "client/team/request.h"
 #include "client/unlock/custodian.h"
+#include "policy/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"
 
@@ -212,6 +213,27 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
     }
 }
 
+/* A vault acts only on the date of the backup that it has restored, so a false one has no effect.
+ */
+static void tell_restored(const struct page *p)
+{
+    char date[PL_TIME_LEN + 1];
+    bool any = false;
+    for (size_t i = 0; i < p->is->m.restored.n; i++) {
+        const struct pl_api_team_restore *is = &p->is->m.restored.v[i];
+        const struct pl_api_team_restore *was = pl_roster_restored(p->was, is->vault_id);
+        if (was && was->date == is->date && was->log_size == is->log_size)
+            continue;
+        pl_time_format(date, is->date);
+        say(p, "UNFREEZE the team's keys that the vault %.16s has restored from a backup of %s.",
+            hex(is->vault_id).text, date);
+        any = true;
+    }
+    if (any)
+        say(p, "    This undoes each later freeze, deletion and change of policy that the "
+               "requester has not found.");
+}
+
 /* Whether two profiles are the same, apart from `skipped`. Both are canonical. */
 static bool same_but(struct pl_span a, struct pl_span b, const char *skipped)
 {
@@ -414,6 +436,7 @@ pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
     tell_lost(&p);
     tell_successors(&p, p.was, p.is, "No longer let");
     tell_successors(&p, p.is, p.was, "Let");
+    tell_restored(&p);
     tell_builds(&p);
     PL_TRY(tell_config(&p, r->m.configs));
     PL_TRY(tell_policies(&p, r->m.policies));

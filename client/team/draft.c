@@ -1,6 +1,7 @@
 /* The draft of a team's next roster. */
 #include "client/team/request.h"
 #include "client/unlock/custodian.h"
+#include "pleiad/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"
 
@@ -19,6 +20,7 @@ struct pl_roster_draft {
     struct pl_api_team_vault vault[PL_VAULTS_MAX];
     struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
     struct pl_span lost[PL_VAULTS_MAX];
+    struct pl_api_team_restore restore[PL_VAULTS_MAX];
     struct pl_span policy_text[REQUEST_POLICIES], config[2];
     size_t policy_texts, configs;
     struct pl_wr kept; /* pointers to free */
@@ -433,6 +435,38 @@ static pl_err change_config(struct pl_team *team, const struct pl_team_change *c
     return pl_config_root(team->app->crypto, d->m.config, d->config[0]);
 }
 
+static bool is_confirmed_by(const struct pl_team_change *c, const uint8_t *vault_id)
+{
+    for (size_t i = 0; i < c->restores; i++)
+        if (memcmp(c->restored[i].vault_id, vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* It also forgets the confirmations of vaults that have left. */
+static pl_err change_restored(struct pl_team *team, const struct pl_team_change *c)
+{
+    struct pl_roster_draft *d = team->draft;
+    const struct pl_roster *now = pl_anchor_roster(team->anchor);
+    size_t n = 0;
+    for (size_t i = 0; i < d->m.restored.n; i++) {
+        const struct pl_api_team_restore old = d->m.restored.v[i];
+        if (pl_roster_vault(now, old.vault_id) && !is_confirmed_by(c, old.vault_id))
+            d->restore[n++] = old;
+    }
+    d->m.restored.v = d->restore;
+    d->m.restored.n = n;
+    for (const struct pl_restored *r = c->restored; r < c->restored + c->restores; r++) {
+        if (n == PL_VAULTS_MAX || !pl_roster_vault(now, r->vault_id))
+            return refuse("only a vault of the roster can have restored a backup", "");
+        d->restore[n] = (struct pl_api_team_restore){.date = r->date_s, .log_size = r->log_size};
+        memcpy(d->restore[n++].vault_id, r->vault_id, PL_ID_BYTES);
+    }
+    d->m.restored.n = n;
+    d->m.has_restored = true;
+    return PL_OK;
+}
+
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 {
     struct pl_team_change c;
@@ -451,6 +485,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     if (c.vaults)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
+    PL_TRY(c.restores ? change_restored(team, &c) : PL_OK);
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
 }

@@ -120,9 +120,19 @@ struct pl_listing {
         size_t vault;
         uint8_t address[32];
         uint64_t promised;
-        bool altered; /* otherwise it has only a promise */
+        bool altered; /* otherwise it has only a promise, or is a confirmed backup's */
     } * stray;
     size_t strays;
+    /* The records that vaults have restored from a backup, sorted by name. */
+    struct pl_inherited {
+        char name[PL_HSM_NAME_MAX + 1];
+        size_t vault;
+        const uint8_t *from; /* its predecessor */
+        uint8_t address[32], id[PL_VALUE_ID], maker[PL_RECORD_MAKER];
+        struct pl_ballot ballot;
+        bool admin, claim, removed;
+    } * inherited;
+    size_t inheritances;
     pl_err failure; /* of a vault; NULL: none */
     char detail[PL_DETAIL_SIZE];
     void *tree;
@@ -140,6 +150,7 @@ enum pl_founding {
 };
 struct pl_filled {
     size_t copied, dropped; /* records */
+    size_t inherited;       /* records from a backup, which the listing does not have */
     size_t unreadable;      /* values that belong to no name; accept_loss drops them */
     bool marked;
 };
@@ -148,6 +159,26 @@ struct pl_filled {
  * is nothing to do. RECORD_*. */
 PL_CHECKED pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
                                    const struct pl_listing *l, enum pl_founding founding);
+
+/* ---- register_inherit.c ---------------------------------------------------------------------- */
+
+/* Adds a slot to l->inherited. RECORD_ALTERED unless it is a record of the vault's predecessor. */
+PL_CHECKED pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg,
+                                    size_t vault, const struct pl_api_record_slot *slot);
+void pl_inherited_sort(struct pl_listing *l);
+/* The one that counts among those with the name of l->inherited[*at]; *at moves past them. */
+const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at);
+/* Free *out in any case. */
+PL_CHECKED pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
+                                    const struct pl_inherited *record);
+/* Makes it the value of its name, unless that has changed since it was `listed`, which may be NULL.
+ */
+PL_CHECKED pl_err pl_inherited_write(const struct pl_register *reg,
+                                     const struct pl_inherited *record,
+                                     const struct pl_listed *listed);
+/* For pl_register_fill(): writes those for which the vaults have nothing newer, and counts them. */
+PL_CHECKED pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg,
+                                      const struct pl_listing *l);
 
 /* ---- register_net.c -------------------------------------------------------------------------- */
 

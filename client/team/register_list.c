@@ -1,6 +1,8 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
 #include "client/team/register.h"
+#include "client/team/team.h"
+#include "policy/backup.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -29,6 +31,7 @@ void pl_listing_free(struct pl_listing *l)
     tdestroy(l->tree, free);
     free((void *)l->name);
     free(l->stray);
+    free(l->inherited);
     pl_value_free(&l->mark);
 }
 
@@ -69,6 +72,20 @@ static pl_err add_stray(struct pl_listing *l, size_t vault, const struct pl_api_
     return PL_OK;
 }
 
+/* A record from a backup stays until the restore is confirmed, since the review reads it. */
+static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                              const struct pl_api_record_slot *slot)
+{
+    const pl_err e = pl_inherited_take(l, reg, vault, slot);
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED)
+        return add_stray(l, vault, slot);
+    if (e != PL_OK || !pl_roster_restored(pl_anchor_roster(reg->anchor), reg->vault_id[vault]))
+        return e;
+    PL_TRY(add_stray(l, vault, slot));
+    l->stray[l->strays - 1].altered = false;
+    return PL_OK;
+}
+
 static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                         const struct pl_api_record_slot *slot)
 {
@@ -77,7 +94,7 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     struct pl_listed *listed;
     const pl_err e = pl_value_open(&cell.value, reg, vault, slot);
     if (pl_err_code(e) == PL_E_RECORD_ALTERED || (e == PL_OK && !*v->name))
-        return add_stray(l, vault, slot);
+        return take_unreadable(l, reg, vault, slot);
     PL_TRY(e);
     PL_TRY(find_or_add(&listed, l, v->name));
     listed->promised = slot->promised > listed->promised ? slot->promised : listed->promised;
@@ -196,6 +213,7 @@ pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
     l->restarted &= l->vaults;
     if (l->names)
         qsort((void *)l->name, l->names, sizeof(struct pl_listed *), by_listed);
+    pl_inherited_sort(l);
     return l->vaults ? PL_OK : listing_failure(l, reg);
 }
 
@@ -391,5 +409,6 @@ pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
     out->marked = !pl_sets_are_current(reg, l->mark.sets) || (f.complete & ~l->marked);
     if (out->marked || (drops && l->mark.ballot.serial != reg->by.serial))
         PL_TRY(mark(&f, pl_wr_span(&sets)));
+    PL_TRY(pl_register_inherit(&out->inherited, reg, l));
     return drops && f.complete == all ? drop_garbage(&f) : PL_OK;
 }

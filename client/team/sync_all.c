@@ -248,6 +248,13 @@ pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache
     return pl_register_fill(&filled, reg, &listing, pl_cache_founding(reg, cache));
 }
 
+static pl_err list_again(struct pass *s)
+{
+    pl_listing_free(&s->listing);
+    s->listing = (struct pl_listing){.agreed = take_agreed, .arg = s};
+    return pl_register_list(&s->reg, &s->listing);
+}
+
 static pl_err list(struct pass *s)
 {
     s->listing.agreed = take_agreed;
@@ -258,9 +265,7 @@ static pl_err list(struct pass *s)
         return e;
     note(s, e); /* it may still be read without the witnesses */
     s->order->fills = false;
-    pl_listing_free(&s->listing);
-    s->listing = (struct pl_listing){.agreed = take_agreed, .arg = s};
-    return pl_register_list(&s->reg, &s->listing);
+    return list_again(s);
 }
 
 /* The quorum that declared vaults lost has accepted what the records lose with them. That holds
@@ -297,6 +302,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
         accept_signed_loss(s);
         note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));
     }
+    PL_TRY(order->filled.inherited ? list_again(s) : PL_OK);
     PL_TRY(sync_names(s));
     note(s, write_cursors(s, pl_wr_span(&cursors)));
     pl_hsm_enter();

@@ -1,6 +1,6 @@
 /* Keys out of a copy of another vault's directory. They come frozen: what the copy missed since, an
  * owner who is none any more among it, is not known here, so whoever may unfreeze decides. */
-#include "vault/internal.h"
+#include "vault/backup_internal.h"
 #include "vault/unlock.h"
 
 #include <string.h>
@@ -21,11 +21,15 @@ static pl_err allowed(const struct pl_vault *v, struct pl_crypto *c, const struc
     return PL_OK;
 }
 
+bool pl_record_is_live(const struct record *r)
+{
+    return r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
+           r->state == PL_STATE_HANDED_OVER;
+}
+
 static bool comes(const struct pl_vault *v, const struct record *r)
 {
-    return (r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
-            r->state == PL_STATE_HANDED_OVER) &&
-           pl_policy_lifecycle(r->policy->policy)->recoverable &&
+    return pl_record_is_live(r) && pl_policy_lifecycle(r->policy->policy)->recoverable &&
            pl_vault_admits(v, r->policy->policy) && !pl_vault_find(v, r->handle);
 }
 
@@ -49,26 +53,40 @@ static uint64_t count(const struct pl_vault *v, const struct pl_restore *r)
     return n;
 }
 
-/* Under this vault's keys instead of the other one's. */
-static pl_err reseal(struct pl_crypto *c, const struct pl_restore *r, const struct record *k,
-                     uint8_t *out)
+pl_err pl_record_reseal(uint8_t *out, const struct resealing *how, const struct record *r)
 {
-    if (k->birth.type != PL_KEY_RAW_SHARE || k->birth.received_share) {
-        struct pl_wr w = pl_wr_fixed(out, k->sealed_n);
-        const struct version_seal to = {c, r->keys, k->handle}, from = {c, r->from_keys, k->handle};
-        return pl_versions_reseal(&w, &to, &from, pl_span(k->sealed, k->sealed_n), r->secrets);
+    struct pl_crypto *c = how->crypto;
+    if (r->birth.type != PL_KEY_RAW_SHARE || r->birth.received_share) {
+        struct pl_wr w = pl_wr_fixed(out, r->sealed_n);
+        const struct version_seal to = {c, how->to, r->handle}, from = {c, how->from, r->handle};
+        return pl_versions_reseal(&w, &to, &from, pl_span(r->sealed, r->sealed_n), how->secrets);
     }
-    const size_t n = k->sealed_n - PL_GCM_TAG_BYTES, mark = pl_arena_mark(r->secrets);
-    uint8_t *plain = pl_arena_take(r->secrets, n);
-    pl_err e = plain ? pl_record_open(c, plain, r->from_keys, k) : PL_FAIL(NO_MEMORY);
+    const size_t n = r->sealed_n - PL_GCM_TAG_BYTES, mark = pl_arena_mark(how->secrets);
+    uint8_t *plain = pl_arena_take(how->secrets, n);
+    pl_err e = plain ? pl_record_open(c, plain, how->from, r) : PL_FAIL(NO_MEMORY);
     if (e == PL_OK)
-        e = pl_record_seal(c, out, r->keys, k->handle, pl_span(plain, n));
-    pl_arena_release(r->secrets, mark);
+        e = pl_record_seal(c, out, how->to, r->handle, pl_span(plain, n));
+    pl_arena_release(how->secrets, mark);
     return e;
 }
 
-static pl_err append(struct pl_vault *v, const struct pl_log *log, struct change *ch,
-                     struct record *fresh)
+/* What is staged stays behind: it was proposed to the other vault. */
+struct change pl_change_returning(const struct record *r, struct pl_interval now)
+{
+    struct change ch = {.kind = PL_ENTRY_RETURNED,
+                        .op = PL_OP_RECEIVE,
+                        .now = now,
+                        .has_handle = true,
+                        .birth = r->birth,
+                        .created = r->created,
+                        .copies = pl_record_copies(r),
+                        .policy = pl_policy_text(r->policy->policy)};
+    memcpy(ch.handle, r->handle, sizeof(ch.handle));
+    return ch;
+}
+
+pl_err pl_vault_return(struct pl_vault *v, const struct pl_log *log, struct change *ch,
+                       struct record *fresh)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     struct pl_wr m PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
@@ -83,25 +101,17 @@ static pl_err append(struct pl_vault *v, const struct pl_log *log, struct change
     return PL_OK;
 }
 
-/* What is staged stays behind: it was proposed to the other vault. */
 static pl_err take(struct pl_vault *v, struct pl_crypto *c, const struct pl_log *log,
                    const struct pl_restore *r, const struct record *k)
 {
     struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(k->sealed_n);
     struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
     struct policy_ref *policy;
-    struct change ch = {.kind = PL_ENTRY_RETURNED,
-                        .op = PL_OP_RECEIVE,
-                        .now = r->now,
-                        .has_handle = true,
-                        .birth = k->birth,
-                        .created = k->created,
-                        .copies = pl_record_copies(k),
-                        .policy = pl_policy_text(k->policy->policy)};
-    memcpy(ch.handle, k->handle, sizeof(ch.handle));
+    const struct resealing how = {c, r->from_keys, r->keys, r->secrets};
+    struct change ch = pl_change_returning(k, r->now);
     uint8_t *out = pl_wr_take(&sealed, k->sealed_n);
     PL_REQUIRE(out, NO_MEMORY);
-    PL_TRY(reseal(c, r, k, out));
+    PL_TRY(pl_record_reseal(out, &how, k));
     ch.sealed = pl_span(out, k->sealed_n);
     PL_TRY(pl_sha256_one(c, ch.sealed_sha256, ch.sealed));
     PL_TRY(pl_uses_write(&uses, r->from, k->handle));
@@ -111,7 +121,7 @@ static pl_err take(struct pl_vault *v, struct pl_crypto *c, const struct pl_log 
     if (!fresh)
         pl_policy_put(policy);
     PL_REQUIRE(fresh, NO_MEMORY);
-    pl_err e = append(v, log, &ch, fresh);
+    pl_err e = pl_vault_return(v, log, &ch, fresh);
     if (e != PL_OK)
         pl_record_put(fresh);
     return e;

@@ -42,7 +42,10 @@
  *     PART              32 id of the locked vault; the caller is its evidence
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
  *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
- *     BACKUP            32 vault id, u64 entries, u64 keys to come: pl_backup
+ *     BACKUP            32 vault id, u64 entries, u64 keys to come; for a backup in pages, 32
+ *                       digest of its parts, i64 its date, u64 pages, 32 digest of the last, u64
+ *                       keys, flag complete, flag confirmed: pl_backup
+ *     BACKED_UP         nothing; `request` is the digest of the backup's parts
  *
  * Words and names, not numbers of tables, so that a later build reads an older log. The material
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry

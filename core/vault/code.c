@@ -54,6 +54,17 @@ void pl_code_backup(struct coder *k, struct pl_backup *b)
     pl_code_bytes(k, b->vault_id, sizeof(b->vault_id));
     pl_code_u64(k, &b->size);
     pl_code_u64(k, &b->left);
+    if (!k->w)
+        b->online = pl_rd_left(&k->r) > 0;
+    if (!b->online)
+        return;
+    pl_code_bytes(k, b->parts, sizeof(b->parts));
+    pl_code_i64(k, &b->date_s);
+    pl_code_u64(k, &b->pages);
+    pl_code_bytes(k, b->page, sizeof(b->page));
+    pl_code_u64(k, &b->keys);
+    pl_code_flag(k, &b->complete);
+    pl_code_flag(k, &b->confirmed);
 }
 
 bool pl_code_flag(struct coder *k, bool *v)
@@ -129,13 +140,15 @@ void pl_code_birth(struct coder *k, struct birth *b)
     pl_code_u64(k, &b->generation);
     pl_code_bytes(k, b->commitment, 32);
     pl_code_bytes(k, b->tag, 32);
-    uint8_t by = (uint8_t)((b->has_sponsor ? 2 : b->by_anyone) | (b->received_share ? 4 : 0));
+    uint8_t by = (uint8_t)((b->has_sponsor ? 2 : b->by_anyone) | (b->received_share ? 4 : 0) |
+                           (b->awaits_confirmation ? 8 : 0));
     pl_code_u8(k, &by);
-    pl_code_need(k, by < 8 && (by & 3) != 3);
+    pl_code_need(k, by < 16 && (by & 3) != 3);
     if (!k->w) {
         b->by_anyone = (by & 1) != 0;
         b->has_sponsor = (by & 2) != 0;
         b->received_share = (by & 4) != 0;
+        b->awaits_confirmation = (by & 8) != 0;
     }
     if (b->has_sponsor)
         pl_code_bytes(k, b->sponsor, 32);

@@ -64,6 +64,8 @@ struct birth {
     /* A share from a parcel. Its handle may have sealed another share here before, so it is sealed
      * as version 1 of versions.h, under a salt. */
     bool received_share;
+    /* It was active in the backup from which it came. Its next change clears this. */
+    bool awaits_confirmation;
     bool by_anyone;   /* the configuration's `anyone` alone let it be made */
     bool has_sponsor; /* else this key of `create.allow` did, and counts it as his for good */
     uint8_t sponsor[32];
@@ -72,9 +74,9 @@ struct birth {
     uint64_t consents; /* the policy's principals that are owners and agreed */
 };
 /* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}; plus 4: a
- * received share), flag {flag is a profile, 32 subject}, u64 consents. For every type but raw_share
- * then: flags exportable, fault check and replicated, origin word, u32 versions, u32 minimum
- * version, u64 wraps. */
+ * received share; plus 8: it awaits confirmation), flag {flag is a profile, 32 subject}, u64
+ * consents. For every type but raw_share then: flags exportable, fault check and replicated, origin
+ * word, u32 versions, u32 minimum version, u64 wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
@@ -426,7 +428,8 @@ struct pl_vault {
     uint64_t boots, keys, prepared, deleted, by_anyone;
     struct pl_archived archived;
     struct pl_backup backup;
-    uint64_t snapshot; /* that the log says was written last: not part of any */
+    uint64_t confirm_order; /* where pl_restore_confirm() goes on; not part of a snapshot */
+    uint64_t snapshot;      /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
      * the clock says later. It never goes back. */
     int64_t floor_s;

@@ -38,6 +38,8 @@ static inline bool pl_ballot_below(struct ballot a, struct ballot b)
     return a.serial != b.serial ? a.serial < b.serial : a.round < b.round;
 }
 
+void pl_code_cell(struct coder *k, struct cell *c);
+
 /* Each returns NULL if there is none. */
 struct cell *pl_cell_at(const struct pl_vault *v, const uint8_t address[static 32]);
 struct cell *pl_cell_mark(const struct pl_vault *v);

@@ -286,6 +286,7 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
         copy = pl_record_rotate(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
+    copy->birth.awaits_confirmation = false;
     copy->birth.typed.replicated |= ch->op == PL_OP_REPLICATE;
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */

@@ -200,7 +200,10 @@ static void explain_state(struct pl_turn *t)
     if (t->record->state == PL_STATE_HANDED_OVER)
         pl_wr_str(&why, " because it was handed over to another vault; use it there, or repeat an "
                         "interrupted `pleiad key hand-over` or `pleiad luks hand-over`");
-    if (s == PL_STATE_FROZEN && stale)
+    if (t->record->birth.awaits_confirmation)
+        pl_wr_str(&why, " because it was restored from a backup; `pleiad constellation confirm` "
+                        "unfreezes the team's keys");
+    else if (s == PL_STATE_FROZEN && stale)
         pl_wr_str(&why, "; the vault's trust settings changed, and an owner accepts the change "
                         "by unfreezing the key");
     if (s == PL_STATE_FROZEN && s == t->record->state)

@@ -143,11 +143,17 @@ struct pl_archived {
 PL_CHECKED pl_err pl_vault_archive(struct pl_vault *v, const struct pl_log *log,
                                    const struct pl_archived *what, struct pl_interval now);
 
-/* Keys of a vault that ended, from a copy of its directory. */
+/* Keys of a vault that ended, from a copy of its directory or from its pages. */
 struct pl_backup {
     uint8_t vault_id[32];
     uint64_t size; /* entries of that log; 0: there was no backup */
     uint64_t left; /* keys that are still to come: until then the vault must serve nobody */
+
+    /* Instead of `left`, for one that arrives over the network (vault/backup.h). */
+    bool online, complete, confirmed;
+    uint8_t parts[32], page[32]; /* the digests of its parts, and of the last page in the log */
+    uint64_t pages, keys;
+    int64_t date_s;
 };
 struct pl_restore {
     const struct pl_vault *from; /* replayed from the copy */

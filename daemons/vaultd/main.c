@@ -302,6 +302,7 @@ int main(int argc, char **argv)
     pthread_mutex_init(&vd.quote_mutex, NULL);
     pthread_mutex_init(&vd.verdict_mutex, NULL);
     pthread_mutex_init(&vd.wake_mutex, NULL);
+    pthread_mutex_init(&vd.restore.mutex, NULL);
     pthread_mutex_init(&vd.advert.mutex, NULL);
     pthread_mutex_init(&vd.heads.mutex, NULL);
     pthread_mutex_init(&vd.parts.mutex, NULL);

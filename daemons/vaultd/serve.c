@@ -533,8 +533,9 @@ static void records(struct pl_conn *c, uint32_t stream, const struct pl_request 
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p = {.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
-    const pl_err e =
-        crowds(c, w) || !pl_conn_budget(c, 0) ? PL_FAIL(PEER_BUDGET) : register_request(c, r, &p);
+    const pl_err e = crowds(c, w) || !pl_conn_budget(c, 0) ? PL_FAIL(PEER_BUDGET)
+                     : backup_has_route(r->path)           ? backup_request(c, r, &p)
+                                                           : register_request(c, r, &p);
     if (e == PL_OK) {
         if (p.on.witnessed)
             witnesses_want(w->vd, p.on.size);
@@ -615,7 +616,7 @@ static void on_request(struct pl_conn *c, uint32_t stream, const struct pl_reque
         reissue(c, stream, r);
     else if (delivery_has_route(r->path))
         deliver(c, stream, r);
-    else if (register_route(r->path))
+    else if (register_route(r->path) || backup_has_route(r->path))
         records(c, stream, r);
     else
         keys(c, stream, r);

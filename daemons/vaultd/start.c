@@ -538,6 +538,7 @@ void vaultd_stop(struct vaultd *vd)
 {
     for (unsigned i = 0; i < WORKERS_MAX; i++)
         jobs_free(vd->finished[i]); /* of workers that had ended */
+    backup_stop(vd);
     pl_store_close(vd->store);
     pl_store_dir_close(vd->dir);
     pl_config_put(vd->config);

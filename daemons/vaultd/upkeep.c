@@ -146,6 +146,7 @@ void upkeep(struct vaultd *vd)
     heads(vd);
     if (!vd->config)
         return;
+    backup_upkeep(vd);
     snapshot(vd);
     job_queue_wake(&vd->history);
     if (pl_clock_mono_ms() >= vd->refusals_at_ms)

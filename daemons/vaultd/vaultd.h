@@ -26,6 +26,7 @@
 #include "platform/tee/tee.h"
 #include "platform/trust/trust.h"
 #include "policy/unlock.h"
+#include "vault/backup.h"
 #include "vault/cosign.h"
 #include "vault/register.h"
 #include "vault/team.h"
@@ -223,6 +224,11 @@ struct vaultd {
     struct parts parts;
     enum pl_api_unlock opened; /* how this start got the root; 0: it has not yet */
     int signals;
+    struct {
+        pthread_mutex_t mutex; /* over both; taken before the state's */
+        struct pl_locked locked;
+        struct pl_restoring state;
+    } restore;
 
     pthread_mutex_t verdict_mutex;
     struct verdict *verdicts[VERDICTS];
@@ -474,6 +480,13 @@ void vaultd_metrics(void *arg, struct pl_wr *w);
 enum pl_register_op register_route(struct pl_span path); /* 0: it is another route */
 /* Serves such a route. TIME_UNKNOWN: hold the request until witnesses have cosigned once more. */
 PL_CHECKED pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
+
+/* ---- backup.c ------------------------------------------------------------------------------- */
+
+bool backup_has_route(struct pl_span path);
+PL_CHECKED pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p);
+void backup_upkeep(struct vaultd *vd); /* unfreezes restored keys once the roster confirms them */
+void backup_stop(struct vaultd *vd);
 
 /* ---- reload.c ------------------------------------------------------------------------------- */
 

@@ -27,8 +27,9 @@ struct pl_holder_health {
     uint32_t version;        /* of a typed key: its newest version here; 0 when it is not known */
     uint64_t policy_version; /* counted by each vault on its own; 0 when it is not known */
     uint8_t handle[16];      /* the vault's name for the key */
-    /* Why a frozen copy is frozen: "request", "hand_over", or "configuration" if it only waits for
-     * its owners to accept a change of the vault's configuration. "" when it is not known. */
+    /* Why a frozen copy is frozen: "request", "hand_over", "restore" until a restored backup is
+     * confirmed, or "configuration" if it only waits for its owners to accept a change of the
+     * vault's configuration. "" when it is not known. */
     const char *frozen_by;
 };
 

@@ -84,6 +84,7 @@ PL_API_CHECKED pl_err pl_team_invite(const struct pl_team *team, struct pl_hsm_r
 enum { PL_CUSTODIANS_MAX = 16 };
 struct pl_custodian_name;
 struct pl_openpgp;
+struct pl_restored;
 
 /* Members that are zero change nothing. */
 struct pl_team_change {
@@ -121,6 +122,10 @@ struct pl_team_change {
     /* The fingerprint of a custodian who generates and signs a new recovery key in this process. */
     const char *renew_custodian;
     const struct pl_openpgp *openpgp;
+
+    /* See pleiad/backup.h. It confirms the backups that these vaults have restored. */
+    const struct pl_restored *restored;
+    size_t restores;
 };
 #define PL_TEAM_CHANGE(...)                                                                        \
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})

@@ -37,6 +37,7 @@ fuzz_more = {
   'note': {'any_signature': true},
   'receipt': {'any_signature': true},
   'witness': {'any_signature': true},
+  'backup': {'any_signature': true},
   'carrier': {'any_signature': true},
   'state': {'any_signature': true},
   'statement': {'any_signature': true},
@@ -47,7 +48,7 @@ fuzz_more = {
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
-  'agent_messages', 'agent_transit', 'public_key',
+  'agent_messages', 'agent_transit', 'backup', 'public_key',
   'grub', 'h1', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',

@@ -1,5 +1,6 @@
 /* pleiad constellation: the verbs. */
 #include "platform/platform.h"
+#include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
@@ -548,5 +549,19 @@ const struct tool_cmd tool_constellation[] = {
      .opts = status_opts,
      .example = "pleiad constellation status",
      .run = status},
+    {.verb = "backup",
+     .summary = "add a backup of a team's vaults to a folder, which may be public",
+     .args = "FOLDER",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = tool_backup_opts,
+     .example = "pleiad constellation backup /srv/backups",
+     .run = tool_backup},
+    {.verb = "confirm",
+     .summary = "have the quorum unfreeze the keys that custodians have restored from a backup",
+     .args = "",
+     .opts = tool_confirm_opts,
+     .example = "pleiad constellation confirm",
+     .run = tool_confirm_restore},
     {0},
 };

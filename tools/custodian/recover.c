@@ -1,4 +1,5 @@
 /* pleiad constellation recover. */
+#include "tools/constellation/backup.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
@@ -10,6 +11,11 @@ const struct tool_opt tool_recover_opts[] = {
      .arg = TOOL_FILE,
      .meta = "REQUEST",
      .help = "a signed request that accepts the vaults' build; it is applied once they are open"},
+    {.name = "backup",
+     .arg = TOOL_DIR,
+     .meta = "FOLDER",
+     .help = "restore the lost vaults of this backup in their successors"},
+    {.name = "force", .arg = TOOL_FLAG, .help = "with --backup: restore whatever is intact"},
     TOOL_CUSTODIAN_OPT,
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
     {.name = "wait",
@@ -135,6 +141,9 @@ int tool_recover(struct tool *t)
 {
     struct recovery r PL_CLEANUP(recovery_free) = {0};
     const char *path = tool_text(t, "roster");
+    const bool restores = tool_text(t, "backup") != NULL;
+    if (restores ? path != NULL : tool_flag(t, "force"))
+        return tool_usage(t, "--backup goes without --roster, and --force only with --backup");
     int code = tool_custodian_begin(t, &r.c);
     if (code < 0 && path)
         code = read_request(&r.request, t, path);
@@ -143,6 +152,10 @@ int tool_recover(struct tool *t)
     pl_err e = pl_recovery_open(&r.r, r.c.custodian, r.request);
     if (e != PL_OK)
         return tool_use_fail(t, path ? path : r.c.team.h.dir, e);
+    if (restores) {
+        show_roster(&r);
+        return tool_backup_restore(t, &r.c);
+    }
     code = show_and_confirm(t, &r);
     if (code >= 0)
         return code;

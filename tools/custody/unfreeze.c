@@ -9,6 +9,10 @@ static const struct cause {
     const char *word, *skipped, *planned;
 } causes[] = {
     {"hand_over", "frozen by a hand-over, which `pleiad repair` finishes", NULL},
+    {"restore",
+     "restored from a backup; `pleiad constellation confirm` unfreezes the team's keys, and "
+     "--include-deliberate the others",
+     "RESTORED FROM A BACKUP, so it lacks any later change."},
     {"request", "frozen on request; --include-deliberate unfreezes such keys too",
      "FROZEN ON REQUEST, and not just by a change of the vaults' configuration."},
     {"", "a vault does not say why it is frozen; --include-deliberate unfreezes such keys too",

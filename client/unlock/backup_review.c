@@ -1,0 +1,344 @@
+/* What precedes the confirmation of a restore: the team's records, and the keys that have changed
+ * since the backup. */
+#include "client/custody/custody.h"
+#include "client/team/sync_internal.h"
+#include "client/hsm/round.h"
+#include "client/unlock/backup.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+/* ---- The vaults ------------------------------------------------------------------------------ */
+
+static pl_err take_status(struct pl_restored *out, size_t *n, const struct pl_place *place,
+                          const struct pl_hsm_result *a)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_restore_status m;
+    PL_TRY(pl_hsm_explain(a->error, "the vault at %s may know of later changes", place->endpoint));
+    PL_REQUIRE(pl_parse(&memory, PL_API_restore_status, &m, pl_span(a->bytes, a->n)) == PL_OK,
+               VAULT_ANSWER);
+    if (m.has_parts && !m.complete)
+        return pl_hsm_explain(PL_FAIL(BACKUP_UNRESTORED), "the vault at %s waits for %s",
+                              place->endpoint, m.opened ? "pages" : "further custodians");
+    if (!m.complete)
+        return PL_OK;
+    out[*n] = (struct pl_restored){
+        .date_s = m.date, .log_size = m.log_size, .keys = m.keys, .confirmed = m.confirmed};
+    memcpy(out[(*n)++].vault_id, place->vault_id, PL_ID_BYTES);
+    return PL_OK;
+}
+
+pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out[PL_VAULTS_MAX],
+                          size_t *out_n)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    *out_n = 0;
+    pl_hsm_enter();
+    PL_REQUIRE(anchor && anchor->team, TEAM_FOLDER);
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    struct pl_replica *vault PL_CLEANUP(free_replicas) = pl_backup_vaults(hsm, roster);
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = vault,
+                                                   .vaults = pl_first_vaults(roster->m.vaults.n),
+                                                   .method = "GET",
+                                                   .path = "/v1/restore"};
+    PL_REQUIRE(vault, NO_MEMORY);
+    PL_TRY(r.vaults ? pl_round_run(&r, hsm) : PL_OK);
+    for (size_t i = 0; i < roster->m.vaults.n; i++) {
+        const pl_err e = take_status(out, out_n, &vault[i].place, r.answer[i]);
+        PL_TRY(force ? PL_OK : e);
+    }
+    pl_hsm_enter();
+    return PL_OK;
+}
+
+/* ---- One key --------------------------------------------------------------------------------- */
+
+struct review {
+    struct pl_run run;
+    struct pl_review_order order;
+    pthread_mutex_t lock; /* guards `failed`, and calls of order.report */
+    size_t failed;
+};
+
+static void review_free(struct review *r) { pl_run_end(&r->run); }
+
+static void report(struct review *r, const char *key, const char *text, pl_err e)
+{
+    pthread_mutex_lock(&r->lock);
+    r->failed += e != PL_OK;
+    if (r->order.report)
+        r->order.report(r->order.arg, key, text, e == PL_OK ? NULL : e);
+    pthread_mutex_unlock(&r->lock);
+}
+
+static bool is_restored(const struct review *r, const struct pl_copy *copy)
+{
+    for (size_t i = 0; i < r->order.vaults; i++)
+        if (memcmp(r->order.vault[i].vault_id, copy->vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
+{
+    return !pl_span_zero(PL_ARR(copy->policy)) && !pl_span_zero(pl_span(policy, 32)) &&
+           memcmp(copy->policy, policy, sizeof(copy->policy)) != 0;
+}
+
+/* The next three return why a restored copy stays frozen, or NULL. */
+
+static const char *by_survivor(const struct pl_copy *survivor, const struct pl_copy *copy)
+{
+    if (survivor->state == PL_COPY_DELETED || survivor->state == PL_COPY_ABSENT)
+        return "stays frozen, because a surviving vault has deleted it; delete it again";
+    if (has_other_policy(copy, survivor->policy))
+        return "stays frozen, because a surviving vault has another policy; repeat that change";
+    if (copy->min_version && survivor->min_version > copy->min_version)
+        return "stays frozen, because a surviving vault has retired versions that it allows";
+    return survivor->state == PL_COPY_FROZEN ? "stays frozen, as it is in a surviving vault" : NULL;
+}
+
+/* The plan would give way to two restored copies that agree, so this reads the file itself. */
+static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const enum pl_hsm_change state = c->plan.state;
+    if (state == PL_HSM_DELETE || state == PL_HSM_DESTROY)
+        return "stays frozen, because the team's record says that it was deleted; delete it again";
+    if (has_other_policy(copy, c->wanted.m.policy))
+        return "stays frozen, because the team's record has another policy; repeat that change";
+    if (copy->min_version && c->wanted.m.min_version > copy->min_version)
+        return "stays frozen, because the team's record retires versions that it allows";
+    return state && state != PL_HSM_UNFREEZE ? "stays frozen, as the team's record says" : NULL;
+}
+
+static const char *judge(const struct review *r, const struct pl_custody *c,
+                         const struct pl_copy *copy)
+{
+    const char *why = NULL;
+    PL_EACH_COPY(survivor, &c->plan)
+        if (!why && survivor->role == PL_ROLE_HOLDER && !is_restored(r, survivor))
+            why = by_survivor(survivor, copy);
+    return why ? why : by_wanted(c, copy);
+}
+
+static bool awaits(const struct review *r, const struct pl_copy *copy)
+{
+    return is_restored(r, copy) && (copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_HIDDEN);
+}
+
+/* It is frozen already. A freeze of its own keeps the confirmation from ending that. */
+static pl_err freeze(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = &pl_location_of(c, copy)->replica,
+                                                       .vaults = 1,
+                                                       .method = "POST",
+                                                       .path = "/freeze",
+                                                       .body = PL_LIT("{\"statements\":[]}"),
+                                                       .as = PL_AS_OWNER,
+                                                       .repeatable = true};
+    PL_TRY(pl_round_run(&round, c->run->hsm));
+    const struct pl_hsm_result *a = round.answer[0];
+    PL_TRY(pl_hsm_explain(a->error, "it must stay frozen, and vault %s refuses that",
+                          pl_short_id(&round.replica->place).text));
+    PL_REQUIRE(pl_span_is(pl_json_member(pl_span(a->bytes, a->n), "pending"), "false"),
+               WITNESSES_AWAY);
+    return PL_OK;
+}
+
+static pl_err survey(struct pl_custody *c, struct review *r, const char *name, struct pl_span text)
+{
+    const struct pl_custody_order order = {.key = text.n ? NULL : name,
+                                           .text = text,
+                                           .name = name,
+                                           .mode = PL_CUSTODY_READING,
+                                           .searches = true,
+                                           .insists = true,
+                                           .as = PL_AS_OWNER};
+    PL_TRY(pl_custody_open(c, &r->run, &order));
+    PL_TRY(pl_custody_survey(c));
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_location *at = pl_location_of(c, copy);
+        const bool matters = copy->role == PL_ROLE_HOLDER || is_restored(r, copy);
+        if (matters && copy->state == PL_COPY_UNKNOWN && !copy->gone)
+            return pl_hsm_explain(at->seen.error, "vault %s", pl_short_id(&at->replica.place).text);
+    }
+    return PL_OK;
+}
+
+static const char *verdict(const struct review *r, const struct pl_custody *c)
+{
+    const char *why = NULL;
+    PL_EACH_COPY(copy, &c->plan)
+        why = why || !awaits(r, copy) ? why : judge(r, c, copy);
+    return why;
+}
+
+static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const char *why)
+{
+    bool any = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        PL_TRY(why && awaits(r, copy) ? freeze(c, copy) : PL_OK);
+        any |= why && awaits(r, copy);
+    }
+    if (any)
+        report(r, c->name, why, PL_OK);
+    return PL_OK;
+}
+
+static pl_err review_key(struct pl_each_key *each, const char *name)
+{
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct review *r = each->arg;
+    pl_hsm_enter();
+    pl_err e = survey(&c, r, name, (struct pl_span){0});
+    if (e == PL_OK)
+        e = keep_frozen(r, &c, verdict(r, &c));
+    if (e != PL_OK)
+        report(r, name, pl_hsm_detail(), e);
+    return PL_OK;
+}
+
+/* ---- Descriptors that only the backup has ---------------------------------------------------- */
+
+static bool is_usable(const struct pl_custody *c)
+{
+    unsigned live = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        live += copy->role == PL_ROLE_HOLDER && pl_copy_is_live(copy);
+    return live >= c->plan.needed;
+}
+
+/* Leaves the backup's descriptor beside the key's, for a person. */
+static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span text,
+                              const char *why)
+{
+    char key[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE], note[PL_HSM_PATH_SIZE + 160];
+    PL_TRY(pl_hsm_key_path(key, r->run.hsm->folder, name));
+    PL_TRY(pl_hsm_join(path, key, ".restored"));
+    PL_TRY(pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path));
+    snprintf(note, sizeof(note), "%s; the descriptor of the restored copies is %s", why, path);
+    report(r, name, note, PL_OK);
+    return PL_OK;
+}
+
+/* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
+static pl_err review_earlier(struct review *r, const char *name, struct pl_span known,
+                             struct pl_span text)
+{
+    struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
+    PL_TRY(survey(&then, r, name, text));
+    if (!known.n || !pl_is_same_key(text, known)) {
+        PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
+        return keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name");
+    }
+    if (!then.plan.split)
+        return PL_OK;
+    PL_TRY(survey(&now, r, name, (struct pl_span){0}));
+    const bool reshared = pl_is_reshared(text, known);
+    const char *why = reshared && is_usable(&now) ? "has newer shares, so the restored ones stay "
+                                                    "frozen"
+                      : reshared                  ? verdict(r, &then)
+                                                  : NULL;
+    PL_EACH_COPY(copy, &then.plan)
+        why = why || !awaits(r, copy) ? why : judge(r, &now, copy);
+    PL_TRY(keep_frozen(r, &then, why));
+    if (!reshared || is_usable(&now))
+        return PL_OK;
+    return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
+}
+
+/* The desk that replaced the lost vaults gave their successors its own files, however old. */
+static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *name,
+                          const struct pl_bundle *backup, struct pl_span known)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_span text = pl_wr_span(&pl_bundle_find(backup, "key")->bytes);
+    *out = false;
+    if (!known.n || !pl_is_same_key(known, text))
+        return PL_OK;
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_read(reg, &cell));
+    struct pl_rd payload = pl_rd(cell.value.payload);
+    *out = pl_rd_be64(&payload) <= backup->version;
+    return PL_OK;
+}
+
+static pl_err review_record(struct review *r, const struct pl_register *reg,
+                            const struct pl_inherited *record, const struct pl_listed *listed)
+{
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_bundle bundle PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_wr known PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_inherited_read(&value, reg, record));
+    PL_TRY(pl_bundle_parse(&bundle, reg->crypto, value.payload));
+    const struct pl_bundled *key = pl_bundle_find(&bundle, "key");
+    PL_TRY(pl_hsm_key_path(path, r->run.hsm->folder, record->name));
+    const pl_err e = pl_file_read(&known, path, PL_DESCRIPTOR_MAX);
+    PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : pl_hsm_explain(e, "%s", path));
+    if (!key || pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))
+        return PL_OK;
+    bool outdated;
+    PL_TRY(is_outdated(&outdated, reg, record->name, &bundle, pl_wr_span(&known)));
+    r->run.synced &= !outdated;
+    if (outdated)
+        return pl_inherited_write(reg, record, listed);
+    return review_earlier(r, record->name, pl_wr_span(&known), pl_wr_span(&key->bytes));
+}
+
+/* Only a record that was written again since the backup can have another descriptor. */
+static pl_err review_records(struct review *r)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_listing l PL_CLEANUP(pl_listing_free) = {0};
+    PL_TRY(pl_register_open(&reg, r->run.hsm, 0));
+    PL_TRY(pl_register_list(&reg, &l));
+    if (l.failure)
+        return pl_hsm_explain(l.failure, "%s", l.detail);
+    for (size_t at = 0; at < l.inheritances;) {
+        const struct pl_inherited *record = pl_inherited_next(&l, &at);
+        const struct pl_listed *listed = pl_listing_find(&l, record->name);
+        if (record->removed || (listed && memcmp(listed->id, record->id, PL_VALUE_ID) == 0))
+            continue;
+        pl_hsm_enter();
+        const pl_err e = review_record(r, &reg, record, listed);
+        if (e != PL_OK)
+            report(r, record->name, pl_hsm_detail(), e);
+    }
+    return PL_OK;
+}
+
+/* ---- All keys -------------------------------------------------------------------------------- */
+
+static bool is_admin(const struct pl_hsm *hsm)
+{
+    const struct pl_roster_member *who = pl_anchor_member(hsm->anchor, hsm->app);
+    return who && who->admin_bit;
+}
+
+pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
+{
+    struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    struct pl_each_key each = {.run = &r.run, .job = review_key, .arg = &r};
+    struct pl_sync_order sync = {.fills = true, .accept_loss = true};
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    pl_run_begin(&r.run, hsm);
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&r.order, sizeof(r.order), order));
+    PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
+    if (!is_admin(hsm))
+        return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator confirms a restore");
+    const pl_err e = pl_sync_all(hsm, &sync);
+    if (e != PL_OK)
+        report(&r, "(records)", pl_hsm_detail(), e);
+    r.run.synced = e == PL_OK;
+    PL_TRY(review_records(&r));
+    PL_TRY(pl_each_key_run(&each));
+    pl_hsm_enter();
+    return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
+                          "a confirmation could unfreeze keys that must stay frozen");
+}

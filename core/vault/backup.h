@@ -1,0 +1,103 @@
+/* Backups over the network (policy/backup.h), and restoring one in a new vault.
+ *
+ * A vault keeps no session for a backup. Its key follows from the newest log secret and the salt of
+ * the parts, and each request returns the last signed header, which says where to go on.
+ *
+ * The plaintext of a batch of pages is a list of items, each a byte and then:
+ *
+ *     1   a cell, as in register_state.c
+ *     2   vec the body of a RETURNED entry, vec the material, sealed under a key of the backup
+ *
+ * Records come before keys, so that a backup has the key of each descriptor in it. */
+#ifndef PL_VAULT_BACKUP_H
+#define PL_VAULT_BACKUP_H
+
+#include "policy/backup.h"
+#include "vault/vault.h"
+
+enum { PL_BACKUP_S = 6 * 3600 }; /* after its start, in which its pages can be fetched */
+
+/* ---- Taking a backup ------------------------------------------------------------------------- */
+
+/* One request. Zero it, and set the first members. */
+struct pl_backup_call {
+    const struct pl_env *env; /* with fresh entropy */
+    const struct pl_peer *peer;
+    const struct pl_api_backup_request *m;
+    const uint8_t *log_secret;
+    struct pl_span key_list;
+    int64_t now_s;
+
+    uint64_t wait, roster_serial; /* for struct pl_wait, after pl_backup_end() */
+
+    /* Private. */
+    struct pl_page page; /* the last so far */
+    struct pl_roster *roster;
+    uint8_t config_root[32];
+    struct pl_wr items, uses;
+    struct record *key[PL_LIST_PAGE];
+    size_t keys;
+};
+PL_CHECKED pl_err pl_backup_prepare(struct pl_backup_call *call);
+/* Under the mutex: checks the caller, and takes one batch. Errors: DENIED, BACKUP_SEALED,
+ * BACKUP_CUSTODIANS, BACKUP_EXPIRED. */
+PL_CHECKED pl_err pl_backup_collect(struct pl_backup_call *call, struct pl_vault *v);
+/* Appends a backup_batch. */
+PL_CHECKED pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out);
+/* Under the mutex, in any case: frees the call, and logs the start of a backup unless `e` is an
+ * error, which it returns. The answer must wait for witnesses. */
+PL_CHECKED pl_err pl_backup_end(struct pl_backup_call *call, struct pl_vault *v,
+                                const struct pl_log *log, pl_err e);
+
+/* ---- Restoring ------------------------------------------------------------------------------- */
+
+/* What a vault keeps in memory only; after a restart the custodians send their shares again. One
+ * thread at a time may use it. Zeroed: nothing has arrived. */
+struct pl_restoring {
+    struct pl_restore_secrets {
+        struct pl_shares shares;
+        uint8_t key[PL_PART_BYTES];
+    } * secrets; /* zeroed and locked memory of the caller */
+    struct pl_parts parts;
+    bool opened;
+
+    struct pl_page_chain chain; /* the pages in the log and in `batch` */
+    struct pl_wr batch;
+    struct pl_page page; /* the one that ends the batch */
+    struct pl_rd unread;
+    struct returning *item;
+};
+void pl_restoring_free(struct pl_restoring *r);
+
+/* Under the mutex: whether this vault may restore that backup. Errors: BACKUP_SEALED,
+ * BACKUP_SUCCESSOR, BACKUP_RESTORED, HYBRID_REQUIRED. */
+PL_CHECKED pl_err pl_restore_allowed(const struct pl_vault *v, const struct pl_parts *parts,
+                                     const struct pl_api_unlock_part *sent);
+/* Takes a custodian's share, and on success may take *parts over. A valid share of another backup
+ * displaces those that are waiting. UNLOCK_PART. */
+PL_CHECKED pl_err pl_restore_share(struct pl_restoring *r, const struct pl_env *env,
+                                   struct pl_parts *parts, const struct pl_api_unlock_part *sent);
+/* Under the mutex, after a share: once they suffice, commits the vault to that backup. */
+PL_CHECKED pl_err pl_restore_begin(struct pl_restoring *r, struct pl_vault *v,
+                                   const struct pl_log *log, struct pl_interval now);
+
+/* Takes a backup_page; an earlier one changes nothing. If it ends a batch, *out_batch is set, and
+ * the caller alternates the next two functions until *out_more is false. After an error the same
+ * page may be sent again. Errors: BACKUP_CLOSED, BACKUP_DAMAGED, BACKUP_PARTIAL, BACKUP_MIXED. */
+PL_CHECKED pl_err pl_restore_page(bool *out_batch, struct pl_restoring *r, const struct pl_env *env,
+                                  struct pl_span text);
+PL_CHECKED pl_err pl_restore_prepare(struct pl_restoring *r, const struct pl_env *env);
+/* Under the mutex: logs one key or record, or else the end of the batch. */
+PL_CHECKED pl_err pl_restore_commit(bool *out_more, struct pl_restoring *r, struct pl_vault *v,
+                                    const struct pl_log *log, struct pl_interval now);
+
+/* Under the mutex: appends a restore_status, which is durable once *out_wait entries are. */
+PL_CHECKED pl_err pl_restore_status(struct pl_wr *out, uint64_t *out_wait,
+                                    const struct pl_restoring *r, const struct pl_vault *v);
+
+/* Under the mutex: if the roster confirms the restored backup, unfreezes a few more of the keys
+ * that the team alone owns, that were active in the backup and that nobody has changed since. */
+PL_CHECKED pl_err pl_restore_confirm(bool *out_more, struct pl_vault *v, const struct pl_log *log,
+                                     struct pl_interval now);
+
+#endif

@@ -1,0 +1,287 @@
+/* Taking a backup: see vault/backup.h. */
+#include "vault/backup_internal.h"
+#include "vault/ops/ops.h"
+
+#include <string.h>
+
+enum { ITEM_OVERHEAD = 2048, CLOCK_SKEW_S = 600 };
+
+/* ---- Keys of a backup ------------------------------------------------------------------------ */
+
+static pl_err derive_key(uint8_t **out, const struct pl_backup_call *call)
+{
+    *out = pl_arena_take(call->env->secrets, PL_PART_BYTES);
+    PL_REQUIRE(*out, NO_MEMORY);
+    return pl_hkdf(call->env->crypto, *out, PL_PART_BYTES,
+                   pl_span(call->log_secret, PL_ROOT_KEY_BYTES), PL_ARR(call->page.m.salt),
+                   PL_LIT("pleiad backup key 1"));
+}
+
+pl_err pl_backup_material_keys(const struct pl_vault_keys **out, const struct pl_env *env,
+                               const uint8_t key[static PL_PART_BYTES])
+{
+    struct pl_vault_keys *keys = (void *)pl_arena_take(env->secrets, sizeof(*keys));
+    *out = keys;
+    PL_REQUIRE(keys, NO_MEMORY);
+    return pl_hkdf(env->crypto, keys->record, sizeof(keys->record), pl_span(key, PL_PART_BYTES),
+                   pl_span(NULL, 0), PL_LIT("pleiad backup material 1"));
+}
+
+pl_err pl_backup_page_key(const uint8_t **out, const struct pl_env *env,
+                          const uint8_t key[static PL_PART_BYTES],
+                          const struct pl_api_backup_header *header)
+{
+    uint8_t *page_key = pl_arena_take(env->secrets, PL_AES_KEY_BYTES);
+    *out = page_key;
+    PL_REQUIRE(page_key, NO_MEMORY);
+    return pl_hkdf(env->crypto, page_key, PL_AES_KEY_BYTES, pl_span(key, PL_PART_BYTES),
+                   PL_ARR(header->nonce), PL_LIT("pleiad backup page 1"));
+}
+
+/* ---- Under the mutex ------------------------------------------------------------------------- */
+
+static void take_cells(struct pl_backup_call *call, const struct pl_vault *v)
+{
+    struct pl_api_backup_header *h = &call->page.m;
+    const struct cell *mark = pl_cell_mark(v);
+    for (size_t n = 0; n < PL_LIST_PAGE; n++) {
+        const struct cell *found = pl_cell_from(v, h->cursor);
+        if (!found) {
+            h->in_keys = true;
+            h->cursor = 0;
+            return;
+        }
+        if (call->items.n + found->value.n + ITEM_OVERHEAD > BATCH_BYTES)
+            return;
+        h->cursor = found->changed + 1;
+        if (found == mark || !found->value.n)
+            continue;
+        struct cell cell = *found;
+        pl_wr_u8(&call->items, ITEM_CELL);
+        pl_code_cell(&(struct coder){.w = &call->items}, &cell);
+        h->records++;
+    }
+}
+
+static pl_err take_keys(struct pl_backup_call *call, const struct pl_vault *v)
+{
+    struct pl_api_backup_header *h = &call->page.m;
+    struct pl_wr uses PL_CLEANUP(pl_wr_free) = pl_wr_heap(USES_BYTES);
+    struct record *found[PL_LIST_PAGE];
+    const size_t n = pl_order_from(&v->order, found, PL_LIST_PAGE, h->cursor);
+    size_t bytes = call->items.n;
+    for (size_t i = 0; i < n; h->cursor = found[i++]->born + 1) {
+        struct record *r = found[i];
+        if (!pl_record_is_live(r))
+            continue;
+        if (!pl_policy_lifecycle(r->policy->policy)->recoverable) {
+            h->left_out++;
+            continue;
+        }
+        uses.n = 0;
+        PL_TRY(pl_uses_write(&uses, v, r->handle));
+        bytes += r->sealed_n + pl_policy_text(r->policy->policy).n + uses.n + ITEM_OVERHEAD;
+        if (bytes > BATCH_BYTES)
+            return PL_OK;
+        pl_wr_u8(&call->uses, pl_record_state(r, v->since) == PL_STATE_ACTIVE);
+        pl_wr_vec(&call->uses, pl_wr_span(&uses));
+        pl_record_get(r);
+        call->key[call->keys++] = r;
+        h->keys++;
+    }
+    h->last = n < PL_LIST_PAGE;
+    return PL_OK;
+}
+
+/* Another start of the vault may have another log secret, and so another key. */
+static bool is_current(const struct pl_backup_call *call, const struct pl_vault *v)
+{
+    const struct pl_api_backup_header *h = &call->page.m;
+    return h->epoch == v->boots && !h->last && !h->continues &&
+           memcmp(h->basis, call->roster->basis, sizeof(h->basis)) == 0 &&
+           memcmp(h->caller, call->peer->spki_sha256, sizeof(h->caller)) == 0 &&
+           call->now_s >= h->date - CLOCK_SKEW_S && call->now_s <= h->date + PL_BACKUP_S;
+}
+
+pl_err pl_backup_collect(struct pl_backup_call *call, struct pl_vault *v)
+{
+    call->roster = pl_vault_roster(v);
+    PL_REQUIRE(call->peer->has_key && pl_roster_by_key(call->roster, call->peer->spki_sha256),
+               DENIED);
+    PL_REQUIRE(pl_config_unlocks(v->config, &v->self), BACKUP_SEALED);
+    PL_REQUIRE(call->roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
+    call->wait = v->applied;
+    call->roster_serial = call->roster->m.serial;
+    if (!call->m->has_after) {
+        call->page.m.epoch = v->boots;
+        memcpy(call->config_root, v->config->root, sizeof(call->config_root));
+        return PL_OK;
+    }
+    PL_REQUIRE(is_current(call, v), BACKUP_EXPIRED);
+    if (!call->page.m.in_keys)
+        take_cells(call, v);
+    PL_TRY(call->page.m.in_keys ? take_keys(call, v) : PL_OK);
+    return pl_wr_end(&call->uses);
+}
+
+pl_err pl_backup_end(struct pl_backup_call *call, struct pl_vault *v, const struct pl_log *log,
+                     pl_err e)
+{
+    struct change ch = {.kind = PL_ENTRY_BACKED_UP, .now = call->env->now, .has_key = true};
+    for (size_t i = 0; i < call->keys; i++)
+        pl_record_put(call->key[i]);
+    pl_roster_put(call->roster);
+    pl_wr_free(&call->items);
+    pl_wr_free(&call->uses);
+    if (e != PL_OK || call->m->has_after)
+        return e;
+    memcpy(ch.caller, call->peer->spki_sha256, sizeof(ch.caller));
+    memcpy(ch.request, call->page.m.parts, sizeof(ch.request));
+    PL_TRY(pl_vault_write(v, log, &ch));
+    call->wait = v->applied;
+    return PL_OK;
+}
+
+/* ---- Without it ------------------------------------------------------------------------------ */
+
+pl_err pl_backup_prepare(struct pl_backup_call *call)
+{
+    call->items = pl_wr_heap(BATCH_BYTES);
+    call->uses = pl_wr_heap(BATCH_BYTES);
+    PL_REQUIRE(call->m->has_after != call->m->has_manifest, JSON_MISSING);
+    if (!call->m->has_after)
+        return PL_OK;
+    return pl_page_header_read(&call->page, call->env->crypto, call->env->self, call->m->after);
+}
+
+static pl_err write_key(struct pl_backup_call *call, const struct resealing *how,
+                        const struct record *r, struct pl_rd *taken)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ENTRY_BODY_MAX);
+    struct change ch = pl_change_returning(r, call->env->now);
+    ch.birth.awaits_confirmation = pl_rd_u8(taken) != 0;
+    ch.uses = pl_rd_vec(taken, USES_BYTES);
+    PL_TRY(pl_change_write(&body, &ch));
+    pl_wr_u8(&call->items, ITEM_KEY);
+    pl_wr_vec(&call->items, pl_wr_span(&body));
+    pl_wr_be32(&call->items, r->sealed_n);
+    uint8_t *sealed = pl_wr_take(&call->items, r->sealed_n);
+    PL_REQUIRE(sealed, NO_MEMORY);
+    return pl_record_reseal(sealed, how, r);
+}
+
+/* Makes call->page the header of the next page, and appends that page. */
+static pl_err write_page(struct pl_wr *out, struct pl_backup_call *call, const uint8_t *key,
+                         struct pl_span plain)
+{
+    struct pl_wr data PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PAGE_BYTES);
+    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr header PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    const struct pl_env *env = call->env;
+    struct pl_api_backup_header *h = &call->page.m;
+    const uint8_t zero_iv[PL_GCM_IV_BYTES] = {0}, *page_key;
+    uint8_t *sealed = pl_wr_take(&data, plain.n + PL_GCM_TAG_BYTES);
+    PL_REQUIRE(sealed, NO_MEMORY);
+    h->number++;
+    memcpy(h->previous, call->page.sha256, sizeof(h->previous));
+    /* A page may be requested twice, with other contents, so its number would not do. */
+    PL_TRY(pl_hkdf(env->crypto, h->nonce, sizeof(h->nonce), PL_ARR(env->entropy),
+                   PL_ARR(h->previous), PL_LIT("pleiad backup nonce 1")));
+    PL_TRY(pl_backup_page_key(&page_key, env, key, h));
+    PL_TRY(pl_gcm_seal(env->crypto, sealed, page_key, zero_iv, PL_ARR(h->parts), plain));
+    PL_TRY(pl_sha256_one(env->crypto, h->data, pl_wr_span(&data)));
+    PL_TRY(pl_api_write_backup_header(&statement, h));
+    PL_TRY(pl_sha256_one(env->crypto, call->page.sha256, pl_wr_span(&statement)));
+    PL_TRY(pl_signed_make(env->crypto, &header, &env->keys->use[PL_USE_ATTESTATION],
+                          PL_BACKUP_PAGE_TYP, pl_wr_span(&statement)));
+    return pl_api_write_backup_page(
+        out, &(struct pl_api_backup_page){pl_wr_span(&data), pl_wr_span(&header)});
+}
+
+struct batch {
+    struct pl_wr parts, page[PL_BATCH_PAGES];
+    struct pl_span text[PL_BATCH_PAGES];
+    size_t pages;
+};
+
+static void batch_free(struct batch *b)
+{
+    pl_wr_free(&b->parts);
+    for (size_t i = 0; i < b->pages; i++)
+        pl_wr_free(&b->page[i]);
+}
+
+static pl_err write_pages(struct batch *b, struct pl_backup_call *call, const uint8_t *key)
+{
+    struct pl_api_backup_header *h = &call->page.m;
+    struct pl_rd items = pl_rd(pl_wr_span(&call->items));
+    const bool last = h->last;
+    PL_TRY(pl_wr_end(&call->items));
+    do {
+        const size_t i = b->pages++, left = pl_rd_left(&items);
+        h->continues = left > PL_PAGE_PLAIN;
+        h->last = last && !h->continues;
+        b->page[i] = pl_wr_heap(PL_PAGE_BYTES);
+        PL_TRY(write_page(&b->page[i], call, key,
+                          pl_rd_bytes(&items, h->continues ? PL_PAGE_PLAIN : left)));
+        b->text[i] = pl_wr_span(&b->page[i]);
+    } while (h->continues);
+    return PL_OK;
+}
+
+/* The first page is empty. It only gives the caller a header to go on from. */
+static pl_err write_start(struct batch *b, struct pl_backup_call *call)
+{
+    const struct pl_env *env = call->env;
+    struct pl_api_backup_header *h = &call->page.m;
+    struct pl_parts parts PL_CLEANUP(pl_parts_free) = {0};
+    uint8_t *key, *entropy = pl_arena_take(env->secrets, 32);
+    PL_REQUIRE(entropy, NO_MEMORY);
+    PL_TRY(pl_random_secret(entropy, 32, env, "backup parts"));
+    PL_TRY(pl_random_secret(h->salt, sizeof(h->salt), env, "backup salt"));
+    PL_TRY(derive_key(&key, call));
+    struct pl_parts_order order = {.self = env->self,
+                                   .attestation = &env->keys->use[PL_USE_ATTESTATION],
+                                   .key_list = call->key_list,
+                                   .roster = call->roster,
+                                   .config_root = call->config_root,
+                                   .log_size = call->wait,
+                                   .date_s = call->now_s,
+                                   .key = key,
+                                   .entropy = entropy};
+    memcpy(order.salt, h->salt, sizeof(order.salt));
+    PL_TRY(pl_parts_make(&b->parts, env->crypto, &order, env->secrets));
+    PL_TRY(pl_parts_load(&parts, env->crypto, pl_wr_span(&b->parts)));
+    h->date = call->now_s;
+    memcpy(h->basis, call->roster->basis, sizeof(h->basis));
+    memcpy(h->caller, call->peer->spki_sha256, sizeof(h->caller));
+    memcpy(h->manifest, call->m->manifest, sizeof(h->manifest));
+    memcpy(h->parts, parts.sha256, sizeof(h->parts));
+    return write_pages(b, call, key);
+}
+
+static pl_err write_batch(struct batch *b, struct pl_backup_call *call)
+{
+    const struct pl_env *env = call->env;
+    struct resealing how = {.crypto = env->crypto, .from = env->keys, .secrets = env->secrets};
+    struct pl_rd taken = pl_rd(pl_wr_span(&call->uses));
+    uint8_t *key;
+    PL_TRY(derive_key(&key, call));
+    PL_TRY(pl_backup_material_keys(&how.to, env, key));
+    for (size_t i = 0; i < call->keys; i++)
+        PL_TRY(write_key(call, &how, call->key[i], &taken));
+    return write_pages(b, call, key);
+}
+
+pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out)
+{
+    struct batch b PL_CLEANUP(batch_free) = {.parts = pl_wr_heap(PL_PARTS_BYTES)};
+    const size_t mark = pl_arena_mark(call->env->secrets);
+    const pl_err e = call->m->has_after ? write_batch(&b, call) : write_start(&b, call);
+    pl_arena_release(call->env->secrets, mark);
+    PL_TRY(e);
+    return pl_api_write_backup_batch(out,
+                                     &(struct pl_api_backup_batch){.pages = {b.text, b.pages},
+                                                                   .has_parts = b.parts.n > 0,
+                                                                   .parts = pl_wr_span(&b.parts)});
+}

@@ -1,0 +1,165 @@
+/* The routes that take a backup and restore one: see vault/backup.h. */
+#include "vaultd.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SIGNED_WORK = 16, CONFIRM_STEPS = 256 };
+
+static void wipe_entropy(struct worker **w) { pl_wipe((*w)->env.entropy, PL_TURN_ENTROPY); }
+
+static pl_err parse(void *out, enum pl_api_msg kind, struct worker *w, struct pl_span text)
+{
+    return pl_api_read(kind, out, &(struct pl_api_in){.body = text, .scratch = &w->secrets});
+}
+
+/* ---- Taking ---------------------------------------------------------------------------------- */
+
+static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
+{
+    struct worker *w PL_CLEANUP(wipe_entropy) = pl_worker_arg(pl_conn_worker(c));
+    struct vaultd *vd = w->vd;
+    const struct client *cl = pl_conn_user(c);
+    struct pl_api_backup_request m;
+    struct pl_backup_call call = {.env = &w->env,
+                                  .peer = &cl->peer,
+                                  .m = &m,
+                                  .log_secret = vd->root->log[0].secret,
+                                  .key_list = pl_wr_span(&vd->key_list)};
+    PL_TRY(parse(&m, PL_API_backup_request, w, body));
+    PL_REQUIRE(!witnesses_away(vd), WITNESSES_AWAY);
+    PL_TRY(vaultd_about(vd, &call.now_s));
+    PL_TRY(pl_entropy(w->env.entropy, sizeof(w->env.entropy)));
+    pl_err e = pl_backup_prepare(&call);
+    pthread_mutex_lock(&vd->mutex);
+    if (e == PL_OK)
+        e = pl_backup_collect(&call, vd->vault);
+    pthread_mutex_unlock(&vd->mutex);
+    if (e == PL_OK)
+        e = pl_backup_write(&call, &p->body);
+    pthread_mutex_lock(&vd->mutex);
+    e = pl_backup_end(&call, vd->vault, &vd->log, e);
+    pthread_mutex_unlock(&vd->mutex);
+    p->on.size = call.wait;
+    p->on.roster = call.roster_serial;
+    p->on.witnessed = true;
+    if (!m.has_after || e != PL_OK)
+        pl_conn_budget(c, SIGNED_WORK);
+    if (!m.has_after && e == PL_OK)
+        pl_event(PL_LOG_INFO, "backup", "entries", pl_num(call.wait), NULL);
+    return e;
+}
+
+/* ---- Restoring: under vd->restore.mutex ------------------------------------------------------ */
+
+static pl_err take_part(struct worker *w, struct pl_span body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_parts parts PL_CLEANUP(pl_parts_free) = {0};
+    struct pl_api_restore_part m;
+    struct pl_api_unlock_part sent;
+    PL_TRY(parse(&m, PL_API_restore_part, w, body));
+    PL_TRY(parse(&sent, PL_API_unlock_part, w, m.part));
+    PL_TRY(pl_parts_load(&parts, w->env.crypto, m.parts));
+    pthread_mutex_lock(&vd->mutex);
+    pl_err e = pl_restore_allowed(vd->vault, &parts, &sent);
+    pthread_mutex_unlock(&vd->mutex);
+    PL_TRY(e);
+    PL_TRY(pl_restore_share(&vd->restore.state, &w->env, &parts, &sent));
+    pthread_mutex_lock(&vd->mutex);
+    e = pl_restore_begin(&vd->restore.state, vd->vault, &vd->log, w->env.now);
+    pthread_mutex_unlock(&vd->mutex);
+    return e;
+}
+
+static pl_err take_page(struct worker *w, struct pl_span body)
+{
+    struct vaultd *vd = w->vd;
+    struct pl_restoring *r = &vd->restore.state;
+    bool more;
+    PL_TRY(pl_restore_page(&more, r, &w->env, body));
+    const bool ends_batch = more;
+    while (more) {
+        PL_TRY(pl_restore_prepare(r, &w->env));
+        pthread_mutex_lock(&vd->mutex);
+        const pl_err e = pl_restore_commit(&more, r, vd->vault, &vd->log, w->env.now);
+        pthread_mutex_unlock(&vd->mutex);
+        PL_TRY(e);
+    }
+    if (ends_batch && r->chain.complete)
+        pl_event(PL_LOG_INFO, "restored", "pages", pl_num(r->chain.pages), "keys",
+                 pl_num(r->page.m.keys), NULL);
+    return PL_OK;
+}
+
+static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct vaultd *vd = w->vd;
+    struct pl_restoring *state = &vd->restore.state;
+    const uint64_t pages = state->chain.pages;
+    pl_err e = PL_OK;
+    if (!state->secrets) {
+        PL_TRY(pl_locked_map(&vd->restore.locked, sizeof(*state->secrets)));
+        state->secrets = (void *)vd->restore.locked.base;
+    }
+    if (pl_span_is(r->path, "/v1/restore/part"))
+        e = take_part(w, r->body);
+    else if (pl_span_is(r->path, "/v1/restore/page"))
+        e = take_page(w, r->body);
+    const bool advanced = state->chain.pages != pages;
+    if (r->body.n && !advanced)
+        pl_conn_budget(c, SIGNED_WORK);
+    PL_TRY(e);
+    p->on.witnessed = advanced && state->chain.complete;
+    pthread_mutex_lock(&vd->mutex);
+    e = pl_restore_status(&p->body, &p->on.size, state, vd->vault);
+    pthread_mutex_unlock(&vd->mutex);
+    return e;
+}
+
+/* ---- The rest -------------------------------------------------------------------------------- */
+
+bool backup_has_route(struct pl_span path)
+{
+    return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/restore") ||
+           pl_span_is(path, "/v1/restore/part") || pl_span_is(path, "/v1/restore/page");
+}
+
+pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    const size_t mark = pl_arena_mark(&w->secrets);
+    pl_err e;
+    PL_REQUIRE(pl_span_is(r->method, pl_span_is(r->path, "/v1/restore") ? "GET" : "POST"), METHOD);
+    w->env.now = vaultd_now(w->vd);
+    p->on = (struct pl_wait){.now = {0, INT64_MAX}};
+    if (pl_span_is(r->path, "/v1/backup")) {
+        e = take(c, r->body, p);
+    } else {
+        pthread_mutex_lock(&w->vd->restore.mutex);
+        e = restore(c, r, p);
+        pthread_mutex_unlock(&w->vd->restore.mutex);
+    }
+    pl_arena_release(&w->secrets, mark);
+    return e;
+}
+
+void backup_upkeep(struct vaultd *vd)
+{
+    bool more = true;
+    pl_err e = PL_OK;
+    for (int i = 0; more && e == PL_OK && i < CONFIRM_STEPS; i++) {
+        pthread_mutex_lock(&vd->mutex);
+        e = pl_restore_confirm(&more, vd->vault, &vd->log, vaultd_now(vd));
+        pthread_mutex_unlock(&vd->mutex);
+    }
+    if (e != PL_OK && pl_err_code(e) != PL_E_LOG_FULL && pl_err_code(e) != PL_E_LOG_LOCKED)
+        pl_event_error("restore-confirm", NULL, e);
+}
+
+void backup_stop(struct vaultd *vd)
+{
+    pl_restoring_free(&vd->restore.state);
+    pl_locked_unmap(&vd->restore.locked);
+}

@@ -1,0 +1,194 @@
+/* pleiad constellation backup. */
+#include "tools/constellation/backup.h"
+#include "tools/constellation/constellation.h"
+
+#include <string.h>
+
+enum { JSON_BYTES = 64 << 20, ANCHOR_BYTES = 64 * 1024 };
+
+const struct tool_opt tool_backup_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "verify",
+     .arg = TOOL_FLAG,
+     .help = "only check the backups in the folder; this needs no vault and no key"},
+    {.name = "keep",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 10000,
+     .help = "how many backups stay in the folder (default: 7)"},
+    {0},
+};
+
+static void put_number(struct pl_jw *j, const char *name, uint64_t value)
+{
+    pl_jw_key(j, name);
+    pl_jw_u64(j, value);
+}
+
+static void put_id(struct pl_jw *j, const char *name, const uint8_t *id)
+{
+    if (!id)
+        return;
+    pl_jw_key(j, name);
+    pl_jw_hex(j, pl_span(id, PL_ID_BYTES));
+}
+
+static void put_json(struct tool_backup_output *out, const struct pl_backup_event *event)
+{
+    pl_wr_str(&out->json, out->json.n > 1 ? "," : "");
+    struct pl_jw j = pl_jw(&out->json);
+    pl_jw_open(&j, '{');
+    pl_jw_key(&j, "backup");
+    pl_jw_text(&j, event->path);
+    put_id(&j, "team", event->team);
+    put_id(&j, "vault_id", event->vault_id);
+    put_id(&j, "successor", event->successor);
+    if (event->error) {
+        pl_jw_key(&j, "error");
+        pl_jw_text(&j, pl_error_name(event->error));
+    } else {
+        pl_jw_key(&j, "date");
+        pl_jw_time(&j, event->date_s);
+        put_number(&j, "keys", event->keys);
+        put_number(&j, "left_out", event->left_out);
+        put_number(&j, "records", event->records);
+        put_number(&j, "custodian_quorum", event->quorum);
+    }
+    if (out->pgp && !event->error) {
+        put_number(&j, "parts", event->shares);
+        pl_jw_key(&j, "restored");
+        pl_jw_bool(&j, event->restored);
+    }
+    pl_jw_close(&j, '}');
+}
+
+static void print_line(const struct tool_backup_output *out, const struct pl_backup_event *event,
+                       const char *id)
+{
+    char date[PL_TIME_LEN + 1], successor[65];
+    pl_time_format(date, event->date_s);
+    printf("  vault %.16s  %s  %llu keys, %llu records", id, date, (unsigned long long)event->keys,
+           (unsigned long long)event->records);
+    if (event->left_out)
+        printf(", %llu keys left out", (unsigned long long)event->left_out);
+    if (out->pgp) {
+        pl_hex(successor, pl_span(event->successor, PL_ID_BYTES));
+        if (event->restored)
+            printf(": restored in %.16s", successor);
+        else
+            printf(": %.16s has %u of %u parts", successor, event->shares, event->quorum);
+    }
+    printf("\n");
+}
+
+static void begin_backup(struct tool_backup_output *out, const struct pl_backup_event *event)
+{
+    char team[65];
+    snprintf(out->path, sizeof(out->path), "%s", event->path);
+    pl_hex(team, pl_span(event->team, 32));
+    if (!out->t->json) {
+        tool_put(stdout, event->path);
+        printf(", of the team %.16s:\n", team);
+    }
+    if (pl_span_zero(PL_ARR(out->team)) || memcmp(out->team, event->team, 32) == 0)
+        return;
+    out->foreign = true;
+    tool_fail_as(out->t, event->path, PL_FAIL(ROSTER_TEAM),
+                 "it is a backup of another team than that of %s", tool_home_name(out->t));
+}
+
+static void on_event(void *arg, const struct pl_backup_event *event)
+{
+    struct tool_backup_output *out = arg;
+    char id[65] = "", what[32];
+    if (event->vault_id)
+        pl_hex(id, pl_span(event->vault_id, PL_ID_BYTES));
+    snprintf(what, sizeof(what), "vault %.16s", id);
+    if (out->t->json)
+        put_json(out, event);
+    if (event->error) {
+        (void)fflush(stdout);
+        if (*event->detail)
+            tool_fail_with(out->t, *id ? what : event->path, event->error, "%s", event->detail);
+        else
+            tool_fail(out->t, *id ? what : event->path, event->error);
+        return;
+    }
+    if (strcmp(out->path, event->path) != 0)
+        begin_backup(out, event);
+    out->left_out += event->left_out;
+    out->waiting += !event->restored;
+    if (!out->t->json)
+        print_line(out, event, id);
+}
+
+struct pl_backup_order tool_backup_order(struct tool_backup_output *out, struct tool *t,
+                                         const char *folder)
+{
+    *out = (struct tool_backup_output){.t = t, .declined = -1, .json = pl_wr_heap(JSON_BYTES)};
+    pl_wr_u8(&out->json, '[');
+    return PL_BACKUP_ORDER(.folder = folder, .report = on_event, .arg = out);
+}
+
+int tool_backup_end(struct tool_backup_output *out, const char *folder, pl_err e)
+{
+    (void)fflush(stdout);
+    int code = out->declined >= 0 ? out->declined : out->foreign ? TOOL_REFUSED : TOOL_DONE;
+    if (e != PL_OK)
+        code = out->pgp ? out->pgp->fail(out->pgp, folder, e) : tool_use_fail(out->t, folder, e);
+    pl_wr_u8(&out->json, ']');
+    pl_err written = pl_wr_end(&out->json);
+    if (written == PL_OK && out->t->json)
+        written = tool_json(out->t, pl_wr_span(&out->json));
+    pl_wr_free(&out->json);
+    return written == PL_OK ? code : tool_fail(out->t, "standard output", written);
+}
+
+static pl_err read_team(uint8_t out[static 32], const struct tool_home *h)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX], id[65];
+    tool_path(path, h, "team.json");
+    PL_TRY(tool_read(&text, path, ANCHOR_BYTES));
+    tool_json_text(id, sizeof(id), pl_wr_span(&text), "team");
+    return pl_unhex(out, 32, pl_span_str(id));
+}
+
+static int verify(struct tool *t)
+{
+    struct tool_backup_output out;
+    struct tool_home h;
+    const struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
+    const pl_err e = tool_home(&h, t, false) == PL_OK && pl_team_is_folder(h.dir)
+                         ? read_team(out.team, &h)
+                         : PL_OK;
+    const int code = tool_backup_end(&out, order.folder, e == PL_OK ? pl_backup_verify(&order) : e);
+    if (code == TOOL_DONE && !t->json)
+        printf("Each is complete, and is what its vaults signed.\n");
+    return code;
+}
+
+int tool_backup(struct tool *t)
+{
+    struct tool_backup_output out;
+    struct pl_hsm *hsm;
+    if (tool_flag(t, "verify"))
+        return tool_text(t, "keep") ? tool_usage(t, "--verify removes nothing, so omit --keep")
+                                    : verify(t);
+    const pl_err e =
+        pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
+    if (e != PL_OK)
+        return tool_use_fail(t, tool_home_name(t), e);
+    struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
+    order.keep = (unsigned)tool_number(t, "keep", 0);
+    const pl_err taken = pl_backup_take(hsm, &order);
+    const int code = tool_backup_end(&out, order.folder, taken);
+    pl_hsm_close(hsm);
+    if (out.left_out)
+        tool_note(t,
+                  "%llu shares or replicas are left out, because their policies do not set "
+                  "lifecycle.recoverable; they are lost with their vaults",
+                  (unsigned long long)out.left_out);
+    return pl_err_code(taken) == PL_E_BACKUP_PARTIAL ? TOOL_UNREACHABLE : code;
+}

@@ -1,0 +1,36 @@
+/* The commands of pleiad/backup.h. Each returns an exit code. */
+#ifndef PL_TOOLS_CONSTELLATION_BACKUP_H
+#define PL_TOOLS_CONSTELLATION_BACKUP_H
+
+#include "pleiad/backup.h"
+#include "tools/custodian/custodian.h"
+
+/* ---- backup.c -------------------------------------------------------------------------------- */
+
+extern const struct tool_opt tool_backup_opts[];
+int tool_backup(struct tool *t);
+
+/* Prints events as they come: errors on standard error, and the others as lines or JSON. */
+struct tool_backup_output {
+    struct tool *t;
+    const struct tool_pgp *pgp; /* NULL unless a custodian restores */
+    int declined;               /* the exit code if they did not agree; otherwise -1 */
+    char path[PATH_MAX];        /* of the backup that was named last */
+    uint8_t team[32];           /* that the backups must be of; zeros: any */
+    bool foreign;               /* one was of another */
+    uint64_t left_out;          /* keys */
+    size_t waiting;             /* vaults that need further custodians */
+    struct pl_wr json;
+};
+struct pl_backup_order tool_backup_order(struct tool_backup_output *out, struct tool *t,
+                                         const char *folder);
+/* Ends the output, and reports the call's result. */
+int tool_backup_end(struct tool_backup_output *out, const char *folder, pl_err e);
+
+/* ---- restore.c ------------------------------------------------------------------------------- */
+
+int tool_backup_restore(struct tool *t, const struct tool_custodian *c); /* recover --backup */
+extern const struct tool_opt tool_confirm_opts[];
+int tool_confirm_restore(struct tool *t);
+
+#endif

@@ -1,0 +1,162 @@
+/* pleiad constellation recover --backup, and pleiad constellation confirm. */
+#include "tools/constellation/backup.h"
+#include "platform/platform.h"
+#include "tools/constellation/constellation.h"
+
+#include <poll.h>
+#include <string.h>
+
+enum { WAIT_S = 120, POLL_MS = 200 };
+
+static void show_vault(void *arg, const struct pl_backup_event *event)
+{
+    char id[17], successor[17], date[PL_TIME_LEN + 1];
+    (void)arg;
+    pl_hex(id, pl_span(event->vault_id, 8));
+    pl_hex(successor, pl_span(event->successor, 8));
+    pl_time_format(date, event->date_s);
+    fprintf(stderr, "vault      %s at ", successor);
+    tool_put(stderr, event->endpoint);
+    fprintf(stderr, ", with an accepted build, gets the backup of %s from %s\n", id, date);
+}
+
+static bool agrees(void *arg)
+{
+    struct tool_backup_output *out = arg;
+    out->declined = constellation_confirm(
+        out->t, "These vaults will be able to read the keys in the backup. Send them your parts?");
+    return out->declined < 0;
+}
+
+int tool_backup_restore(struct tool *t, const struct tool_custodian *c)
+{
+    struct tool_backup_output out;
+    struct pl_backup_order order = tool_backup_order(&out, t, tool_text(t, "backup"));
+    out.pgp = c->pgp;
+    order.show = show_vault;
+    order.agrees = agrees;
+    order.force = tool_flag(t, "force");
+    const int code = tool_backup_end(&out, order.folder, pl_backup_restore(c->custodian, &order));
+    if (code == TOOL_DONE && out.waiting)
+        tool_note(t, "further custodians must run this command with the same backup; a vault that "
+                     "restarts before then needs your part again");
+    else if (code == TOOL_DONE)
+        tool_note(t, "the keys stay frozen until an administrator runs `pleiad constellation "
+                     "confirm` and the quorum signs that");
+    return code;
+}
+
+/* ---- Confirming ------------------------------------------------------------------------------ */
+
+const struct tool_opt tool_confirm_opts[] = {
+    TOOL_HOME_OPT,
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "confirm although a vault is down or still restoring, or a key cannot be checked"},
+    TOOL_ROSTER_REASON_OPT,
+    TOOL_ROSTER_OUT_OPT,
+    TOOL_SIGN_WITH_OPT,
+    {.name = "wait",
+     .arg = TOOL_NUMBER,
+     .meta = "SECONDS",
+     .min = 1,
+     .max = 86400,
+     .help = "how long to wait for the vaults to unfreeze the keys (default: 120)"},
+    {0},
+};
+
+struct confirmation {
+    struct tool *t;
+    struct tool_team team;
+    struct pl_hsm *hsm;
+    struct pl_restored vault[PL_VAULTS_MAX]; /* those that are not confirmed */
+    size_t vaults, confirmed;
+};
+
+static void confirmation_free(struct confirmation *c)
+{
+    pl_hsm_close(c->hsm);
+    tool_team_close(&c->team);
+}
+
+static pl_err ask_vaults(struct confirmation *c)
+{
+    struct pl_restored all[PL_VAULTS_MAX];
+    size_t n;
+    PL_TRY(pl_backup_restored(c->hsm, tool_flag(c->t, "force"), all, &n));
+    c->vaults = 0;
+    for (size_t i = 0; i < n; i++)
+        if (!all[i].confirmed)
+            c->vault[c->vaults++] = all[i];
+    c->confirmed = n - c->vaults;
+    return PL_OK;
+}
+
+static void on_key(void *arg, const char *key, const char *text, pl_err e)
+{
+    struct confirmation *c = arg;
+    if (e)
+        tool_fail_with(c->t, key, e, "%s", text);
+    else
+        tool_note(c->t, "%s %s", key, text);
+}
+
+static int propose(struct confirmation *c)
+{
+    pl_err e = pl_backup_review(c->hsm, &PL_REVIEW_ORDER(.vault = c->vault, .vaults = c->vaults,
+                                                         .report = on_key, .arg = c));
+    const bool some = pl_err_code(e) == PL_E_KEYS_SOME;
+    if (some && !tool_flag(c->t, "force"))
+        return tool_fail_with(c->t, c->team.h.dir, e,
+                              "nothing was confirmed, because that could unfreeze keys which must "
+                              "stay frozen; --force accepts that");
+    if (e == PL_OK || some)
+        e = pl_team_change(c->team.team,
+                           &PL_TEAM_CHANGE(.restored = c->vault, .restores = c->vaults));
+    return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, c->team.h.dir, e);
+}
+
+static int await_vaults(struct confirmation *c)
+{
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)tool_number(c->t, "wait", WAIT_S);
+    for (;; poll(NULL, 0, POLL_MS)) {
+        const pl_err e = ask_vaults(c);
+        if (e != PL_OK)
+            return tool_use_fail(c->t, c->team.h.dir, e);
+        if (c->vaults == 0)
+            return -1;
+        if (pl_clock_mono_ms() >= until_ms)
+            return tool_fail_with(c->t, c->team.h.dir, PL_FAIL(NET_DEADLINE),
+                                  "%zu vaults are still unfreezing keys; run the command again",
+                                  c->vaults);
+    }
+}
+
+int tool_confirm_restore(struct tool *t)
+{
+    struct confirmation c PL_CLEANUP(confirmation_free) = {.t = t};
+    int code = tool_team_begin(t, &c.team);
+    if (code >= 0)
+        return code;
+    pl_err e = pl_hsm_open(&c.hsm, &PL_HSM_CONFIG(.folder = c.team.h.dir, .as_owner = true));
+    if (e == PL_OK)
+        e = ask_vaults(&c);
+    if (e == PL_OK && c.vaults + c.confirmed == 0)
+        e = PL_FAIL(BACKUP_UNRESTORED);
+    if (e != PL_OK)
+        return tool_use_fail(t, c.team.h.dir, e);
+    if (c.vaults)
+        code = propose(&c);
+    if (code < 0)
+        code = await_vaults(&c);
+    if (code >= 0)
+        return code;
+    if (t->json)
+        printf("{\"confirmed\":%zu}\n", c.confirmed);
+    else
+        printf("The restore of %zu vaults is confirmed. Run `pleiad repair --all` next.\n"
+               "Keys with a later change or another owner stay frozen; `pleiad key list` shows "
+               "them.\n",
+               c.confirmed);
+    return TOOL_DONE;
+}
