@@ -1,5 +1,6 @@
 /* A custodian's drill, and the vaults' record of it. */
 #include "attest/carrier.h"
+#include "base/message.h"
 #include "client/hsm/round.h"
 #include "client/unlock/custodian.h"
 #include "client/unlock/unlock.h"
@@ -23,7 +24,7 @@ static void exchange_free(struct exchange **x)
     free(*x);
 }
 
-/* A PUT of `body`, or a GET. Returns the first vault's error if none succeeds. */
+/* A PUT of `body`, or a GET. If none succeeds, a refusal says more than a silence. */
 static pl_err exchange(struct exchange **out, const struct pl_team *team, struct pl_span body)
 {
     const struct pl_roster *roster = pl_anchor_roster(team->anchor);
@@ -45,10 +46,11 @@ static pl_err exchange(struct exchange **out, const struct pl_team *team, struct
     if (!x->round.vaults)
         return PL_OK;
     PL_TRY(pl_round_run_as(&x->round, team->app, NULL));
-    for (size_t i = 0; i < roster->m.vaults.n; i++)
-        if (x->round.answer[i]->error == PL_OK)
-            return PL_OK;
-    return x->round.answer[0]->error;
+    pl_err e = x->round.answer[0]->error;
+    for (size_t i = 1; e != PL_OK && i < roster->m.vaults.n; i++)
+        if (!pl_code_is_silence(pl_err_code(x->round.answer[i]->error)))
+            e = x->round.answer[i]->error;
+    return e;
 }
 
 pl_err pl_custodian_drills(const struct pl_team *team,

@@ -1,8 +1,10 @@
-/* Requests for a roster, and chains of rosters. A roster that loads has an administrator's quorum
- * that it can reach, and loads again as the same one. A chain only ever grows in its serial. */
+/* Requests for a roster, and chains of rosters with drills. A roster that loads has an
+ * administrator's quorum that it can reach, and loads again as the same one. A chain only ever
+ * grows in its serial. */
 #include "fuzz.h"
 
 #include "client/team/request.h"
+#include "policy/unlock.h"
 
 #include <string.h>
 
@@ -31,6 +33,21 @@ static void read_request(struct pl_crypto *crypto, struct pl_span text)
         FUZZ_CHECK(r.display.p[i] >= ' ' || r.display.p[i] == '\n');
 }
 
+/* Each drill that counts is a present custodian's, and counts again after it was stored. */
+static void read_drills(struct pl_crypto *crypto, const struct pl_roster *r, struct pl_span list)
+{
+    struct pl_wr stored PL_CLEANUP(pl_wr_free) = pl_wr_heap(list.n + 64);
+    struct pl_drills drills = {0}, again = {0};
+    pl_drills_merge(&drills, crypto, r, list, INT64_MAX);
+    FUZZ_CHECK(pl_drills_write(&stored, &drills) == PL_OK);
+    pl_drills_merge(&again, crypto, r, pl_wr_span(&stored), INT64_MAX);
+    for (size_t i = 0; i < PL_PARTS_HOLDERS; i++) {
+        FUZZ_CHECK(!drills.of[i].envelope.n ||
+                   (i < r->m.custodians.n && drills.of[i].vaults <= r->m.vaults.n));
+        FUZZ_CHECK(drills.of[i].date_s == again.of[i].date_s);
+    }
+}
+
 static void read_chain(struct pl_crypto *crypto, struct pl_span text)
 {
     struct pl_chain chain PL_CLEANUP(pl_chain_free) = {0};
@@ -44,6 +61,8 @@ static void read_chain(struct pl_crypto *crypto, struct pl_span text)
     }
     for (size_t i = 0; i < chain.n; i++)
         FUZZ_CHECK(pl_roster_follows(i ? chain.roster[i - 1] : NULL, chain.roster[i]) == PL_OK);
+    if (chain.n)
+        read_drills(crypto, pl_chain_head(&chain), pl_json_member(text, "stored"));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
