@@ -76,8 +76,15 @@ static void show_roster(const struct recovery *r)
             r->c.pgp->who[0].fingerprint, (unsigned long long)info->serial, digest, date,
             info->in_force ? "the newest that this folder knows" : "not yet in force",
             info->signers);
-    if (!info->in_force)
-        fprintf(stderr, "%s\n", pl_approval_about(r->request)->display);
+    if (info->in_force)
+        return;
+    const char *reason = pl_approval_about(r->request)->reason;
+    if (reason && *reason) {
+        fputs("reason     (not signed) ", stderr);
+        tool_put(stderr, reason);
+        fputc('\n', stderr);
+    }
+    fprintf(stderr, "%s\n", pl_approval_about(r->request)->display);
 }
 
 static void show_vault(const struct pl_custodian_vault *v)
