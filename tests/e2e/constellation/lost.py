@@ -48,7 +48,7 @@ def found(*options):
     operator = c.json("constellation", "init")["operator"]
     subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
     four = [Host(operator) for _ in range(4)]
-    c.must("constellation", "add", *[h.address for h in four], "--measurement", measurement(four[0]), *options)
+    c.must("constellation", "add", *[h.address for h in four], "--measurement", measurement(four[0]), "--yes", *options)
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
     c.must("key", "create", "--type", "ed25519", "--name", "release", "--replicas", "4")
     c.must("team", "invite", "--out", "invitation.json")
