@@ -12,6 +12,9 @@ fuzz_more = {
   'pe': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources)},
   'grub': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(pe_sources, grub_sources),
            'wraps': ['pl_input_read_bytes']},
+  'lukstab': {'deps': [platform_dep], 'sources': 'silent_tool.c', 'objects': pleiad.extract_objects(lukstab_sources)},
+  'sshsig': {'deps': [client_sim_dep]},
+  'client_text': {'deps': [client_sim_dep, pkcs11_header]},
   'anchor': {'deps': [client_sim_dep]},
   'public_key': {'deps': [client_sim_dep]},
   'descriptor': {'deps': [client_sim_dep], 'any_signature': true},
@@ -48,7 +51,7 @@ fuzz_more = {
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
-  'agent_messages', 'agent_transit', 'backup', 'public_key',
+  'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
   'grub', 'h1', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
