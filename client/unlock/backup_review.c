@@ -45,7 +45,9 @@ pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out
                                                    .method = "GET",
                                                    .path = "/v1/restore"};
     PL_REQUIRE(vault, NO_MEMORY);
-    PL_TRY(r.vaults ? pl_round_run(&r, hsm) : PL_OK);
+    if (!r.vaults)
+        return PL_OK;
+    PL_TRY(pl_round_run(&r, hsm));
     for (size_t i = 0; i < roster->m.vaults.n; i++) {
         const pl_err e = take_status(out, out_n, &vault[i].place, r.answer[i]);
         PL_TRY(force ? PL_OK : e);
