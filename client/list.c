@@ -1,5 +1,6 @@
 /* What vaults hold for this caller: listed page after page, and described. */
 #include "client/hsm/round.h"
+#include "client/vault_list/list.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@ struct shelf {
     bool listed;
     size_t asked; /* which key is being described */
     char path[96];
+    char at_successor[PL_KEY_PREFIX_SIZE]; /* the key's path, if the descriptor's vault has gone */
 };
 
 struct list {
@@ -50,12 +52,14 @@ static pl_err add(struct list *l, struct shelf *v, struct pl_key_info **out)
     return PL_OK;
 }
 
-/* Is this the vault that signed for the handle? */
+/* Is this the vault that signed for the handle? At a successor, the path names the owner instead.
+ */
 static pl_err check_signer(const struct list *l, size_t i)
 {
     uint8_t sha256[32];
     PL_TRY(pl_pub_sha256(l->crypto, sha256, &l->self[i].use[PL_USE_ATTESTATION]));
-    PL_REQUIRE(memcmp(sha256, l->o->only->vault[i].signer_sha256, 32) == 0, ANCHOR_STATEMENT);
+    PL_REQUIRE(*l->v[i].at_successor || memcmp(sha256, l->o->only->vault[i].signer_sha256, 32) == 0,
+               ANCHOR_STATEMENT);
     return PL_OK;
 }
 
@@ -130,6 +134,8 @@ static bool next_request(struct list *l, size_t i)
     struct shelf *v = &l->v[i];
     if (!v->listed)
         snprintf(v->path, sizeof(v->path), "/v1/keys?page=%" PRIu64, v->page);
+    else if (*v->at_successor && v->asked < v->n)
+        memcpy(v->path, v->at_successor, sizeof(v->at_successor));
     else if ((l->o->only || l->o->describe) && v->asked < v->n)
         pl_key_path(v->path, v->key[v->asked].handle, "");
     else
@@ -179,9 +185,14 @@ static pl_err open_list(struct list *l, struct pl_app *app, const struct pl_list
     pl_app_say(app, "", "");
     l->crypto = app->crypto;
     for (size_t i = 0; i < n; i++) {
-        l->vault[i].place = o->only ? o->only->vault[i].place : o->place[i];
-        if (!o->only)
+        if (!o->only) {
+            l->vault[i].place = o->place[i];
             continue;
+        }
+        const struct pl_api_listed_vault *successor =
+            pl_anchor_locate_info(&l->vault[i].place, o->anchor, o->only, i);
+        if (successor)
+            pl_key_prefix(l->v[i].at_successor, o->only->vault[i].handle, successor);
         l->request[i].only_connect = l->v[i].listed = true;
         PL_TRY(add(l, &l->v[i], &k));
         memcpy(k->vault_id, l->vault[i].place.vault_id, sizeof(k->vault_id));

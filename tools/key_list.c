@@ -187,17 +187,20 @@ static pl_err only(struct tool *t, struct tool_job *j, struct pl_wr *text,
     return pl_descriptor_verify(out, j->app, &key);
 }
 
-static pl_err read_versions(struct shown *s, struct tool_job *j, const struct pl_descriptor_info *d)
+static pl_err read_versions(struct shown *s, struct tool_job *j)
 {
     const size_t room = pl_api_scratch(PL_API_key) + 64;
-    const struct pl_descriptor_place *at = d->vault;
+    const struct pl_report_vault *at = j->report.vault;
+    struct pl_place place;
     char handle[PL_B64U_LEN(16) + 1], path[64];
-    while (memcmp(at->place.vault_id, s->key->vault_id, PL_ID_BYTES) != 0)
+    while (memcmp(at->vault_id, s->key->vault_id, PL_ID_BYTES) != 0)
         at++;
-    pl_b64u(handle, PL_ARR(at->handle));
+    memcpy(place.vault_id, at->vault_id, PL_ID_BYTES);
+    memcpy(place.endpoint, at->endpoint, sizeof(place.endpoint));
+    pl_b64u(handle, PL_ARR(s->key->handle));
     snprintf(path, sizeof(path), "/v1/keys/%s", handle);
     const struct pl_call_order order = {
-        .place = &at->place, .anchor = j->anchor, .method = "GET", .path = path};
+        .place = &place, .anchor = j->anchor, .method = "GET", .path = path};
     PL_TRY(pl_vault_call(j->app, &order, &s->answer, NULL));
     s->scratch = malloc(room);
     PL_REQUIRE(s->scratch, NO_MEMORY);
@@ -228,7 +231,7 @@ static pl_err look(struct tool *t, struct tool_job *j, struct shown *s, bool des
                               (struct pl_bytes){text.p, text.n}));
     PL_TRY(tool_key_rows(&s->rows, t, s->key, s->n));
     if (describe && o.only && s->n && strcmp(s->key->type, "raw_share") != 0)
-        PL_TRY(read_versions(s, j, &info));
+        PL_TRY(read_versions(s, j));
     if (t->json)
         return print_json(t, s);
     return describe ? print_described(t, s) : tool_key_rows_print(t, &s->rows);

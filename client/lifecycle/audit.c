@@ -31,7 +31,11 @@ static pl_err prepare(struct pl_audit_reader *r)
     a->report.vaults = vaults;
     for (size_t i = 0; i < vaults; i++) {
         struct pl_place *place = &r->vault[i].place;
-        *place = a->info.vault[i].place;
+        const struct pl_api_listed_vault *successor =
+            pl_anchor_locate_info(place, a->key.anchor, &a->info, i);
+        pl_key_prefix(r->vault[i].prefix, a->info.vault[i].handle, successor);
+        r->vault[i].successor = successor != NULL;
+        memcpy(r->vault[i].position.vault_id, place->vault_id, PL_ID_BYTES);
         for (size_t k = 0; k < a->key.places; k++)
             if (memcmp(a->key.place[k].vault_id, place->vault_id, PL_ID_BYTES) == 0)
                 *place = a->key.place[k];
@@ -104,7 +108,8 @@ static pl_err get(const struct visit *x, const char *path, struct pl_answer *out
 }
 
 /* Reads the log's key from the vault's signed key list. The vault must be the one that signed for
- * the handle, or the log would be that of whichever key somebody wrote into the descriptor. */
+ * the handle, or the log would be that of whichever key somebody wrote into the descriptor. At a
+ * successor, the path names the key's owner instead. */
 static pl_err learn_key(const struct visit *x)
 {
     struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
@@ -121,7 +126,8 @@ static pl_err learn_key(const struct visit *x)
     PL_REQUIRE(memcmp(m.vault_id, v->place.vault_id, PL_ID_BYTES) == 0, VAULT_ANSWER);
     PL_TRY(pl_key_list_read(x->c, &self, v->place.vault_id, m.key_list));
     PL_TRY(pl_pub_sha256(x->c, signer, &self.use[PL_USE_ATTESTATION]));
-    PL_REQUIRE(memcmp(signer, x->reader->admin->info.vault[x->i].signer_sha256, 32) == 0,
+    PL_REQUIRE(v->successor ||
+                   memcmp(signer, x->reader->admin->info.vault[x->i].signer_sha256, 32) == 0,
                ANCHOR_STATEMENT);
     pl_vault_origin(v->origin, v->place.vault_id);
     PL_TRY(pl_note_key(x->c, &v->trust.log[0], PL_NOTE_SIGN, pl_span_str(v->origin),
@@ -196,9 +202,8 @@ static pl_err read_page(const struct visit *x, bool *out_more)
     struct pl_answer answer PL_CLEANUP(pl_answer_free) = {0};
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_key_log m;
-    char path[96], query[40];
-    (void)snprintf(query, sizeof(query), "/audit?page=%" PRIu64, x->v->page);
-    pl_key_path(path, x->reader->admin->info.vault[x->i].handle, query);
+    char path[PL_KEY_PREFIX_SIZE + 40];
+    (void)snprintf(path, sizeof(path), "%s/audit?page=%" PRIu64, x->v->prefix, x->v->page);
     PL_TRY(get(x, path, &answer));
     PL_TRY(pl_parse(&parsed, PL_API_key_log, &m, pl_span(answer.body, answer.n)));
     return take_page(x, &m, out_more);

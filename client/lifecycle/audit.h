@@ -3,11 +3,14 @@
 #define PL_CLIENT_LIFECYCLE_AUDIT_H
 
 #include "client/lifecycle/lifecycle.h"
+#include "client/vault_list/list.h"
 #include "ledger/receipt.h"
 #include "pleiad/audit.h"
 
 struct pl_audit_vault {
     struct pl_place place;
+    char prefix[PL_KEY_PREFIX_SIZE];
+    bool successor; /* of the vault that the descriptor names */
     char origin[PL_ORIGIN_LEN + 1];
     struct pl_log_trust trust; /* the vault's own log; empty until it has answered */
     uint64_t delivered;        /* entries below this index were delivered */

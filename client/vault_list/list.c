@@ -130,33 +130,58 @@ const struct pl_api_listed_vault *pl_vault_list_successor(const struct pl_vault_
     return NULL;
 }
 
+/* The ids of a descriptor's vaults. */
+struct holders {
+    const uint8_t *id[PL_VAULTS_MAX];
+    size_t n;
+};
+
 /* A vault holds a key once, so it cannot stand for a second entry of the descriptor. */
-static bool is_taken(const struct pl_vault_list *list, const struct pl_descriptor *d, size_t i,
+static bool is_taken(const struct pl_vault_list *list, const struct holders *all, size_t i,
                      const struct pl_api_listed_vault *successor)
 {
-    for (size_t j = 0; j < d->m.vaults.n; j++) {
-        const uint8_t *id = d->m.vaults.v[j].vault_id;
-        if (memcmp(id, successor->vault_id, PL_ID_BYTES) == 0 ||
-            (j < i && pl_vault_list_successor(list, id) == successor))
+    for (size_t j = 0; j < all->n; j++)
+        if (memcmp(all->id[j], successor->vault_id, PL_ID_BYTES) == 0 ||
+            (j < i && pl_vault_list_successor(list, all->id[j]) == successor))
             return true;
-    }
     return false;
+}
+
+/* `place` begins as the descriptor has it. */
+static const struct pl_api_listed_vault *follow(struct pl_place *place, const struct pl_anchor *a,
+                                                const struct holders *all, size_t i)
+{
+    const struct pl_api_listed_vault *listed = pl_vault_list_find(a->list, all->id[i]);
+    const struct pl_api_listed_vault *next =
+        listed ? NULL : pl_vault_list_successor(a->list, all->id[i]);
+    if (listed && a->follows)
+        pl_listed_place(place, listed);
+    if (!next || is_taken(a->list, all, i, next))
+        return NULL;
+    pl_listed_place(place, next);
+    return next;
 }
 
 const struct pl_api_listed_vault *pl_anchor_locate(struct pl_place *out, const struct pl_anchor *a,
                                                    const struct pl_descriptor *d, size_t i)
 {
-    const struct pl_api_descriptor_vault *v = &d->m.vaults.v[i];
-    const struct pl_api_listed_vault *listed = pl_vault_list_find(a->list, v->vault_id);
-    const struct pl_api_listed_vault *next =
-        listed ? NULL : pl_vault_list_successor(a->list, v->vault_id);
-    pl_place_of(out, v);
-    if (listed && a->follows)
-        pl_listed_place(out, listed);
-    if (!next || is_taken(a->list, d, i, next))
-        return NULL;
-    pl_listed_place(out, next);
-    return next;
+    struct holders all = {.n = d->m.vaults.n};
+    for (size_t j = 0; j < all.n; j++)
+        all.id[j] = d->m.vaults.v[j].vault_id;
+    pl_place_of(out, &d->m.vaults.v[i]);
+    return follow(out, a, &all, i);
+}
+
+const struct pl_api_listed_vault *pl_anchor_locate_info(struct pl_place *out,
+                                                        const struct pl_anchor *a,
+                                                        const struct pl_descriptor_info *info,
+                                                        size_t i)
+{
+    struct holders all = {.n = info->vaults};
+    for (size_t j = 0; j < all.n; j++)
+        all.id[j] = info->vault[j].place.vault_id;
+    *out = info->vault[i].place;
+    return follow(out, a, &all, i);
 }
 
 void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],

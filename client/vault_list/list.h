@@ -60,6 +60,10 @@ void pl_vault_list_path(char out[static 96], const uint8_t owner_sha256[static 3
  * that vault. Returns the successor, or NULL if the key is still where the descriptor says. */
 const struct pl_api_listed_vault *pl_anchor_locate(struct pl_place *out, const struct pl_anchor *a,
                                                    const struct pl_descriptor *d, size_t i);
+const struct pl_api_listed_vault *pl_anchor_locate_info(struct pl_place *out,
+                                                        const struct pl_anchor *a,
+                                                        const struct pl_descriptor_info *info,
+                                                        size_t i);
 /* "/v1/keys/HANDLE", qualified by the owner if the key is at a `successor`. */
 enum { PL_KEY_PREFIX_SIZE = 64 };
 void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],
