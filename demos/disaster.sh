@@ -82,7 +82,7 @@ pleiad team invite > invitation.json
 for name in dee fay; do
     quietly as "$name" join invitation.json --no-passphrase
     echo "    $name\$ pleiad constellation recover --backup backups"
-    expect_output "$([[ $name == dee ]] && echo 3 || echo 0)" . as "$name" constellation recover --backup backups --yes
+    expect_output 0 . as "$name" constellation recover --backup backups --yes
 done
 say "The keys are back, but frozen until the team's quorum has confirmed the backup's date."
 expect 0 backup pleiad constellation confirm

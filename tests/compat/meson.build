@@ -66,3 +66,5 @@ if get_option('console')
   test('compat_console', find_program('console.py'), env: compat_env, depends: compat_depends + [pleiad_console],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif
+test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compat_depends + [pleiad_secret], suite: ['e2e', 'plain'],
+  protocol: 'tap', timeout: 240)

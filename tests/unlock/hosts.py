@@ -105,7 +105,7 @@ def lose(*hosts):
         install(host)
 
 
-def follow(section, number=0, custodian=None, codes=(0,)):
+def follow(section, number=0, custodian=None):
     """Runs a block of the guide at a terminal, where the user answers yes."""
     guide = read(os.path.join(ROOT, 'docs', 'guides', 'deployment.md'))
     text = re.search(rf'^## {section}\n(.*?)^## ', guide, re.M | re.S)[1]
@@ -116,7 +116,7 @@ def follow(section, number=0, custodian=None, codes=(0,)):
     done = shell(functions + block, custodian and custodian.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
-    if done.returncode not in codes:
+    if done.returncode:
         logs = shell('tail -n 6 host*/vault.log | cut -c 1-240').stdout
         raise RuntimeError(block + done.stdout + done.stderr + logs)
     return block, done
@@ -164,7 +164,7 @@ class Hosts:
 
     def open_locked(self, first, second):
         follow('Open several locked vaults')
-        follow('Open several locked vaults', 1, first, codes=(3,))
+        follow('Open several locked vaults', 1, first)
         follow('Open several locked vaults', 1, second)
 
     def new_laptop(self):
@@ -186,7 +186,7 @@ class Hosts:
     def restore(self, first, second):
         lose(*HOSTS[:4])
         follow('Restore a backup')
-        follow('Restore a backup', 1, first, codes=(3,))
+        follow('Restore a backup', 1, first)
         follow('Restore a backup', 1, second)
         follow('Restore a backup', 2)
 
@@ -206,7 +206,7 @@ class Hosts:
                      'pleiad sign --key release --format raw secret > raw;'
                      'openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in secret -sigfile raw')
         ok("the guide's keys work, and OpenSSL verifies a signature", done.returncode == 0, done)
-        done = shell('cmp first-anchor.json .pleiad/anchor.json; mkdir -m 700 bare; cp -r .pleiad/roots bare;'
+        done = shell('mkdir -m 700 bare; cp -r .pleiad/roots bare;'
                      'pleiad sign --dir bare --anchor first-anchor.json --identity .pleiad/identity.pem'
                      ' --key .pleiad/keys/release.key secret | cmp - signature')
         ok('the first anchor finds the current vaults', done.returncode == 0, done)

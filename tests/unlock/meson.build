@@ -7,5 +7,5 @@ foreach name, how : {'peers': ['peers.py', [], []], 'peers_long': ['peers.py', [
 endforeach
 foreach name, how : {'year': [['simulator', '5', '1'], []], 'deployment_guide': [['hosts', '200', '12'], ['long']]}
   test(name, find_program('year.py'), args: how[0], env: unlock_env + {'VAULTD': vaultd.full_path()},
-    suite: ['e2e', 'plain'] + how[1], depends: typed_programs + [pleiad_agent, vaultd], protocol: 'tap', timeout: 3600)
+    suite: ['e2e', 'plain'] + how[1], depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd], protocol: 'tap', timeout: 3600)
 endforeach

@@ -7,8 +7,7 @@ from desks import pleiad, stop, vaults, write
 def send_parts(first, second, *options):
     for custodian in first, second:
         custodian.join()
-    first.at('constellation', 'recover', '--yes', *options)
-    second.does('constellation', 'recover', '--yes', *options)
+        custodian.does('constellation', 'recover', '--yes', *options)
 
 
 def replace(count):
@@ -61,7 +60,7 @@ class Simulator:
     def restore(self, first, second):
         replace(4)
         send_parts(first, second, '--backup', 'backups')
-        pleiad('constellation', 'confirm', '--yes')
+        pleiad('constellation', 'confirm')
         pleiad('repair', '--all')
 
     def check_end(self):

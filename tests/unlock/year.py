@@ -119,6 +119,9 @@ def test():
             with estate.event(name, outage):
                 happen()
     ok(f'the agent has served {estate.application.rounds} rounds without a restart', estate.application.end())
+    for command in ('audit', 'verify'), ('key', 'describe'):
+        done = at('ann', *command, '--key', 'signer-0')
+        ok(f'{" ".join(command)} finds the restored copies', done.returncode == 0, said(done))
     site.check_end()
 
 
