@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { FORMAT = 1 };
+enum { FORMAT = 1, REREADS = 3 };
 
 /* ---- Slots ----------------------------------------------------------------------------------- */
 
@@ -150,12 +150,9 @@ static pl_err write_payload(struct pl_wr *out, const struct pl_kv_entry *e)
     return PL_OK;
 }
 
-/* A value that only a minority has is written to all before anybody relies on it. A caller who may
- * not write it takes it as it is. */
 static pl_err read_newest(struct pl_kv_entry *e)
 {
     const struct pl_cell *cell = &e->cell;
-    const struct pl_register_caller *by = &e->reg.by;
     PL_TRY(pl_register_read(&e->reg, &e->cell));
     const bool unfounded = !cell->value.ballot.serial;
     if (!cell->newest && !(unfounded && 2 * (size_t)__builtin_popcountll(cell->holders) > e->reg.n))
@@ -163,18 +160,32 @@ static pl_err read_newest(struct pl_kv_entry *e)
                               __builtin_popcountll(cell->holders | cell->lacking), e->reg.n);
     if (unfounded) /* a team that has never had a record has no mark */
         return PL_FAIL(RECORD_UNFILLED);
+    return PL_OK;
+}
+
+/* A value that only a minority has is written to all before anybody relies on it. Its writer is
+ * usually about to finish, so it is first read again. A caller who may not write it takes it as it
+ * is. */
+static pl_err read_committed(struct pl_kv_entry *e)
+{
+    const struct pl_value *v = &e->cell.value;
+    const struct pl_register_caller *by = &e->reg.by;
+    for (unsigned attempt = 1; attempt <= REREADS; attempt++) {
+        PL_TRY(read_newest(e));
+        if (e->cell.committed || !*v->name)
+            return PL_OK;
+        e->reg.pause(&e->reg, attempt);
+    }
     const bool writable =
-        by->admin || (by->creator && memcmp(cell->value.maker, by->maker, sizeof(by->maker)) == 0);
-    if (cell->committed || !*cell->value.name || !writable)
-        return PL_OK;
-    return pl_register_swap(&e->reg, &e->cell, NULL);
+        by->admin || (by->creator && memcmp(v->maker, by->maker, sizeof(by->maker)) == 0);
+    return writable ? pl_register_swap(&e->reg, &e->cell, NULL) : PL_OK;
 }
 
 pl_err pl_kv_entry_load(struct pl_kv_entry *e)
 {
-    pl_err error = read_newest(e);
+    pl_err error = read_committed(e);
     if (error != PL_OK && pl_register_reopen(&e->reg, &e->cell, error))
-        error = read_newest(e);
+        error = read_committed(e);
     PL_TRY(error);
     return pl_kv_entry_parse(e, &e->cell.value);
 }

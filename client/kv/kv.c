@@ -164,9 +164,12 @@ static pl_err swap_locked(struct change *c, step_fn *step)
         PL_TRY(apply(c, step));
         const pl_err e = pl_kv_entry_store(c->entry);
         c->stored = e == PL_OK;
-        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+        /* A swap that was outbid too often also ends with RECORD_FEW. If vaults are the cause, the
+         * next load says so. */
+        const bool busy = pl_err_code(e) == PL_E_DESCRIPTOR_BUSY, late = pl_now_ms() >= until_ms;
+        if (!busy && (late || pl_err_code(e) != PL_E_RECORD_FEW))
             return e;
-        if (pl_now_ms() >= until_ms)
+        if (late)
             return pl_hsm_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way");
         if (!current)
             reg->pause(reg, attempt < PAUSES ? attempt : PAUSES);
