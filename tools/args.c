@@ -248,6 +248,11 @@ const char *tool_nth(const struct tool *t, const char *name, unsigned i)
     return given(t, own(t, name), i);
 }
 
+const char *tool_nth_if_taken(const struct tool *t, const char *name, unsigned i)
+{
+    return tool_takes(t, name) ? tool_nth(t, name, i) : NULL;
+}
+
 uint64_t tool_number(const struct tool *t, const char *name, uint64_t absent)
 {
     const char *value = given(t, own(t, name), 0);

@@ -69,12 +69,6 @@ pl_err tool_witnesses_count(struct tool_witnesses *ws, int f)
 
 /* ---- the document ---- */
 
-/* As tool_nth, for an option that not every command has. */
-static const char *option(const struct tool *t, const char *name, unsigned i)
-{
-    return tool_takes(t, name) ? tool_nth(t, name, i) : NULL;
-}
-
 static void write_witness(struct pl_jw *j, const struct tool_witness *w)
 {
     char url[160];
@@ -191,7 +185,7 @@ static void write_labels(const struct tool *t, struct pl_jw *j)
     const char *label;
     pl_jw_key(j, "labels");
     pl_jw_open(j, '[');
-    for (unsigned i = 0; (label = option(t, "label", i)); i++)
+    for (unsigned i = 0; (label = tool_nth_if_taken(t, "label", i)); i++)
         pl_jw_text(j, label);
     pl_jw_close(j, ']');
 }
@@ -326,7 +320,7 @@ bool tool_witness_keep(struct tool_witnesses *ws, const struct pl_config *config
 static bool retires(const struct tool *t, const char *log)
 {
     const char *one;
-    for (unsigned i = 0; (one = option(t, "retire", i)); i++)
+    for (unsigned i = 0; (one = tool_nth_if_taken(t, "retire", i)); i++)
         if (strcmp(one, log) == 0)
             return true;
     return false;
@@ -342,7 +336,7 @@ static void write_retired(const struct making *m, struct pl_jw *j)
         key_text(text, sizeof(text), &m->old->retired[i]);
         pl_jw_text(j, text);
     }
-    for (unsigned i = 0; (one = option(m->t, "retire", i)); i++)
+    for (unsigned i = 0; (one = tool_nth_if_taken(m->t, "retire", i)); i++)
         pl_jw_text(j, one);
     pl_jw_close(j, ']');
 }
@@ -352,7 +346,7 @@ static pl_err remaining(const struct making *m)
 {
     struct tool_witnesses *ws = m->ws;
     unsigned ended = 0, asked = 0;
-    while (option(m->t, "retire", asked))
+    while (tool_nth_if_taken(m->t, "retire", asked))
         asked++;
     for (unsigned i = 0; i < m->old->witnesses; i++) {
         const struct pl_config_witness *w = &m->old->witness[i];
@@ -391,7 +385,7 @@ static bool starts_rotation(const struct making *m)
 static pl_err write_own(const struct making *m, struct pl_wr *w)
 {
     struct pl_jw j = pl_jw(w);
-    const bool ends = option(m->t, "retire", 0);
+    const bool ends = tool_nth_if_taken(m->t, "retire", 0);
     if (ends && m->ws->n == 0)
         PL_TRY(remaining(m));
     pl_jw_open(&j, '{');
@@ -403,7 +397,7 @@ static pl_err write_own(const struct making *m, struct pl_wr *w)
     pl_jw_hex(&j, PL_ARR(m->old->root));
     if (m->ws->n || ends)
         write_witnesses(&j, m->ws);
-    if (option(m->t, "label", 0))
+    if (tool_nth_if_taken(m->t, "label", 0))
         write_labels(m->t, &j);
     if (starts_rotation(m)) {
         pl_jw_key(&j, "issuer_keys");

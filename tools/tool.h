@@ -97,6 +97,8 @@ int64_t tool_time(const struct tool *t, const char *name, int64_t absent);
 int tool_default(struct tool *t, const char *name, const char *value);
 /* The i-th value of an option that repeats; NULL when there is none. */
 const char *tool_nth(const struct tool *t, const char *name, unsigned i);
+/* The same for an option that not every command has. */
+const char *tool_nth_if_taken(const struct tool *t, const char *name, unsigned i);
 
 /* Errors go to stderr as one line, `pleiad: <what>: <sentence> [CODE]`, and with --verbose the
  * site. `what` names the thing that failed (a path, a vault); control characters in it are shown as

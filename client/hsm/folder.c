@@ -75,7 +75,8 @@ static pl_err read_text(struct pl_wr *out, struct pl_app *app, const char *folde
 {
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, file));
-    pl_app_say(app, path, "");
+    if (app)
+        pl_app_say(app, path, "");
     PL_TRY(pl_file_read(out, path, out->max - 1));
     pl_input_text(out);
     while (out->n && out->p[out->n - 1] <= ' ')
@@ -291,19 +292,18 @@ pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, c
     return list ? merge_list(out, out_n, list) : PL_OK;
 }
 
-pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder)
+pl_err pl_hsm_folder_replicas(unsigned *out, const char *folder)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
     uint64_t n = 0;
     *out = 0;
     if (!folder || !pl_hsm_has_file(folder, "/replicas"))
         return PL_OK;
-    PL_TRY(pl_hsm_explain(read_text(&text, app, folder, "/replicas"), "%s/replicas", folder));
+    PL_TRY(pl_hsm_explain(read_text(&text, NULL, folder, "/replicas"), "%s/replicas", folder));
     if (pl_undecimal(&n, pl_trimmed(pl_span(text.p, text.n - 1))) != PL_OK || n < 1 ||
         n > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "%s/replicas must hold a number from 1 to %d",
                               folder, PL_HSM_REPLICAS_MAX);
-    pl_app_say(app, "", "");
     *out = (unsigned)n;
     return PL_OK;
 }

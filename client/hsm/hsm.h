@@ -142,7 +142,7 @@ pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
 struct pl_app *pl_hsm_take_app(struct pl_hsm *hsm, bool is_long);
 void pl_hsm_return_app(struct pl_hsm *hsm, struct pl_app *app, bool is_long);
 /* The number in the folder's file `replicas`; 0 without that file or without a folder. */
-PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, struct pl_app *app, const char *folder);
+PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, const char *folder);
 /* folder_export.c: the files that say which hardware a folder trusts. Paths start with a slash. */
 typedef pl_err pl_trusted_file_fn(void *arg, const char *relative, struct pl_span content);
 PL_CHECKED pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn *found, void *arg);

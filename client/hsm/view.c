@@ -71,7 +71,7 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
                                           : pl_hsm_folder_anchor(&v->anchor, hsm->app, hsm->folder);
     PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
     PL_TRY(read_places(v, hsm));
-    PL_TRY(pl_hsm_folder_replicas(&replicas, hsm->app, hsm->folder));
+    PL_TRY(pl_hsm_folder_replicas(&replicas, hsm->folder));
     const struct pl_roster *roster = pl_anchor_roster(v->anchor);
     if (roster)
         replicas = (unsigned)(roster->m.replicas < v->places ? roster->m.replicas : v->places);

@@ -13,6 +13,14 @@ bool pl_span_eq(struct pl_span a, struct pl_span b)
 
 bool pl_span_is(struct pl_span a, const char *s) { return pl_span_eq(a, pl_span_str(s)); }
 
+bool pl_span_contains(struct pl_span a, const char *s)
+{
+    const struct pl_span part = pl_span_str(s);
+    while (a.n >= part.n && !pl_span_eq(pl_span_sub(a, 0, part.n), part))
+        a = pl_span_sub(a, 1, a.n - 1);
+    return a.n >= part.n;
+}
+
 bool pl_span_zero(struct pl_span a)
 {
     return a.n == 0 || (a.p[0] == 0 && memcmp(a.p, a.p + 1, a.n - 1) == 0);

@@ -142,13 +142,6 @@ static void parts_or_gone(struct walk *w, struct pl_span name, struct pl_span wa
         gone(w, name, was, is);
 }
 
-static bool mentions(struct pl_span text, struct pl_span what)
-{
-    while (text.n >= what.n && memcmp(text.p, what.p, what.n) != 0)
-        text = pl_span_sub(text, 1, text.n - 1);
-    return text.n >= what.n;
-}
-
 static void rule(struct walk *w, struct pl_span name, struct pl_span was, struct pl_span is)
 {
     (void)name;
@@ -159,7 +152,7 @@ static void rule(struct walk *w, struct pl_span name, struct pl_span was, struct
     /* What asks for the most may guard an act that is not listed. */
     bool guards = (pl_guard_of(w->was, PL_GUARD_THAW).strictest ||
                    pl_guard_of(w->was, PL_GUARD_LIFECYCLE_ACTS).strictest) &&
-                  mentions(was, PL_LIT("\"approvals\":"));
+                  pl_span_contains(was, "\"approvals\":");
     differ(w, was, is, !is.n && pl_json_member(was, "allow").n && !guards);
 }
 

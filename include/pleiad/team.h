@@ -36,7 +36,7 @@ struct pl_team_spec {
     size_t size;
     const char *name, *member; /* of the team, and of its first administrator */
     struct pl_bytes key;       /* that administrator's SubjectPublicKeyInfo */
-    unsigned replicas;         /* of a new typed key; 0: three */
+    unsigned replicas;         /* of a new typed key; 0: the folder's default, or three */
     struct pl_bytes adopted;   /* the SubjectPublicKeyInfo of a sole owner, or empty */
 };
 #define PL_TEAM_SPEC(...) ((struct pl_team_spec){.size = sizeof(struct pl_team_spec), __VA_ARGS__})

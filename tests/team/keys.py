@@ -65,7 +65,15 @@ def groups():
 def lost_key():
     pleiad('join', 'invitation.json', '--dir', 'laptop', '--no-passphrase')
     pleiad('key', 'create', '--type', 'ed25519', '--name', 'shared', '--policy', policy_file(member_policy('dev')))
+    switching = ('join', 'invitation.json', '--identity', key_of('laptop'))
+    refused('a folder does not give up a member\'s key for an unlisted one', at('dev', *switching),
+            'acts as dev', 'team add dev=KEY')
+    ok('and keeps working', signs('dev', 'shared'))
     change('add', f'dev={key_of("laptop")}.pub')
+    does('stranger', 'join', 'invitation.json', '--dir', 'spare', '--identity', key_of('ben'))
+    done = at('spare', *switching)
+    ok('it says so if it becomes another member\'s', done.returncode == 0 and 'no longer as ben' in done.stderr,
+       said(done))
     ok('a member\'s rights follow their new key', signs('laptop', 'shared') and not signs('dev', 'shared'))
 
 

@@ -5,11 +5,6 @@
 
 #include <string.h>
 
-static bool mentions(struct pl_span json, const char *text)
-{
-    return json.n && memmem(json.p, json.n, text, strlen(text));
-}
-
 static pl_err read_vaults(struct constellation *c)
 {
     struct pl_span item;
@@ -71,13 +66,14 @@ static void find_retiree(struct constellation *c, struct pl_span witness, struct
     char url[160], log[512];
     tool_json_text(url, sizeof(url), witness, "url");
     tool_json_text(log, sizeof(log), witness, "log");
-    if (!*log || !mentions(retired, log) || strncmp(url, scheme, strlen(scheme)) != 0)
+    if (!*log || !pl_span_contains(retired, log) || strncmp(url, scheme, strlen(scheme)) != 0)
         return;
     const char *address = url + strlen(scheme);
     *m = (struct member){.leaves = true, .retires = true};
     snprintf(m->endpoint, sizeof(m->endpoint), "%.*s", (int)strcspn(address, "/"), address);
-    if (member_inspect(m, c->app, false) == PL_OK && mentions(pl_span_str(m->evidence), log) &&
-        member_has_root(m, c->r.replaces) && member_health(c, m).error == PL_OK) {
+    if (member_inspect(m, c->app, false) == PL_OK &&
+        pl_span_contains(pl_span_str(m->evidence), log) && member_has_root(m, c->r.replaces) &&
+        member_health(c, m).error == PL_OK) {
         c->r.members++;
         c->pending = true;
     }
@@ -125,7 +121,7 @@ pl_err derive_from_previous(struct constellation *c)
             tool_json_text(root, sizeof(root), pl_span_str(m->evidence), "config_root");
     }
     if (*root) {
-        PL_REQUIRE(mentions(tool_roster_field(&c->team, "vault_profiles"), root) &&
+        PL_REQUIRE(pl_span_contains(tool_roster_field(&c->team, "vault_profiles"), root) &&
                        configs_find(&config, c, root),
                    CONFIG_OTHER);
         PL_TRY(derive_settings(&c->r, pl_wr_span(&config)));

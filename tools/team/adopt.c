@@ -66,17 +66,6 @@ static int check_vaults(struct tool *t, const struct tool_home *h)
     return code;
 }
 
-/* 0 if the folder has no default. */
-static unsigned default_replicas(const struct tool_home *h)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char path[PATH_MAX];
-    tool_path(path, h, "replicas");
-    if (!tool_exists(path) || tool_read(&text, path, 64) != PL_OK)
-        return 0;
-    return (unsigned)strtoul((const char *)text.p, NULL, 10);
-}
-
 int adopt_prepare(struct tool *t, const struct tool_home *h, struct pl_team_spec *spec,
                   uint8_t owner[static PL_PUBLIC_KEY_SPKI_MAX])
 {
@@ -92,7 +81,6 @@ int adopt_prepare(struct tool *t, const struct tool_home *h, struct pl_team_spec
     tool_path(path, h, "owner.pem");
     const pl_err e = pl_public_key_read(owner, &spec->adopted.n, path);
     spec->adopted.p = owner;
-    spec->replicas = spec->replicas ? spec->replicas : default_replicas(h);
     return e == PL_OK ? check_vaults(t, h) : tool_fail(t, path, e);
 }
 

@@ -17,11 +17,6 @@ struct editor {
     pl_err error;
 };
 
-static bool mentions(struct pl_span json, const char *text)
-{
-    return json.n && memmem(json.p, json.n, text, strlen(text));
-}
-
 /* A field, or with `name` one of its members; empty if there is none. */
 static struct pl_span get(const struct editor *e, const char *field, const char *name)
 {
@@ -100,9 +95,10 @@ static bool has_room(const struct editor *e, const char *group)
     snprintf(guard, sizeof(guard), "principals.%s", group);
     snprintf(all, sizeof(all), "\"%s/*\"", group);
     bool room = may_change(e, guard) && may_change(e, "operations") &&
-                !mentions(rules, "\"role\":") && !mentions(rules, "\"step_up\":");
+                !pl_span_contains(rules, "\"role\":") && !pl_span_contains(rules, "\"step_up\":");
     for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
-        room = room && (may_change(e, fields[i]) || !mentions(get(e, fields[i], NULL), all));
+        room =
+            room && (may_change(e, fields[i]) || !pl_span_contains(get(e, fields[i], NULL), all));
     return room;
 }
 
@@ -137,25 +133,26 @@ static struct pl_span rule_at(const struct editor *e, size_t index)
 static void add_member(struct editor *e, const struct adoption *a)
 {
     char who[NAME_SIZE];
-    if (!has_room(e, "clients") || mentions(get(e, "quotas", NULL), "\"owner/"))
+    if (!has_room(e, "clients") || pl_span_contains(get(e, "quotas", NULL), "\"owner/"))
         return;
     add_principal(who, e, "clients", "member", a->member, a->team);
     for (size_t i = 0; rule_at(e, i).n; i++)
-        if (mentions(pl_json_member(rule_at(e, i), "to"), "\"owner/"))
+        if (pl_span_contains(pl_json_member(rule_at(e, i), "to"), "\"owner/"))
             append(e, pl_json_member(rule_at(e, i), "to"), who);
 }
 
 /* Whether the owner could act under this guard without anybody's approval. */
 static bool is_owners(struct pl_span guard)
 {
-    return mentions(pl_json_member(guard, "by"), "\"owner/") &&
+    return pl_span_contains(pl_json_member(guard, "by"), "\"owner/") &&
            !pl_json_member(guard, "approvals").n;
 }
 
 static void add_administrators(struct editor *e, const struct adoption *a)
 {
     char who[NAME_SIZE], text[256];
-    if (!has_room(e, "managers") || mentions(get(e, "operations", NULL), "\"id\":\"team-admins\""))
+    if (!has_room(e, "managers") ||
+        pl_span_contains(get(e, "operations", NULL), "\"id\":\"team-admins\""))
         return;
     add_principal(who, e, "managers", "group", "admins", a->team);
     snprintf(text, sizeof(text),
@@ -187,7 +184,7 @@ static size_t find_owner(struct pl_span *out, char out_name[static 32], const st
     size_t n = 0;
     pl_json_init(&j, get(e, "principals", "owner"));
     for (pl_json_object(&j); pl_json_key(&j, &name) && pl_json_raw(&j, &value); n++) {
-        if (!mentions(pl_json_member(value, "spki_sha256"), key))
+        if (!pl_span_contains(pl_json_member(value, "spki_sha256"), key))
             continue;
         const size_t before = name.n + strlen("\"\":");
         *out = pl_span(value.p - before, before + value.n);
@@ -202,7 +199,7 @@ static void prepare(struct editor *e, const struct adoption *a, size_t owners)
     snprintf(profiles, sizeof(profiles), "{\"team\":{\"team\":\"%s\"}}", a->team);
     if (may_change(e, "vault_profiles"))
         set(e, pl_wr_span(&e->text), "vault_profiles", profiles);
-    if (owners > 1 || mentions(get(e, "principals", NULL), a->team))
+    if (owners > 1 || pl_span_contains(get(e, "principals", NULL), a->team))
         return;
     add_member(e, a);
     add_administrators(e, a);
@@ -214,7 +211,7 @@ static void replace_owner(struct editor *e, const struct adoption *a, struct pl_
 {
     char text[256];
     snprintf(text, sizeof(text), "\"owner/%s\"", name);
-    const bool keeps_name = owners > 1 || mentions(pl_wr_span(&e->text), text);
+    const bool keeps_name = owners > 1 || pl_span_contains(pl_wr_span(&e->text), text);
     snprintf(text, sizeof(text), "\"%s\":{\"kind\":\"team\",\"team\":\"%s\"}",
              keeps_name ? name : "team", a->team);
     splice(e, entry, pl_span_str(text));

@@ -13,7 +13,6 @@ enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
 
 static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 /* ---- init, join, invite ---------------------------------------------------------------------- */
 
@@ -65,23 +64,13 @@ static int init(struct tool *t)
     return code >= 0 ? code : found(t, custodians);
 }
 
-static pl_err find_member(const char **out, const struct tool_team *team, struct pl_span spki,
-                          uint8_t digest[static 32])
-{
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    PL_TRY(pl_crypto_new(&c));
-    PL_TRY(pl_sha256_one(c, digest, spki));
-    *out = pl_team_member(team->team, digest);
-    return PL_OK;
-}
-
 static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_span spki)
 {
     const struct pl_team_info *info = pl_team_about(team->team);
     char id[65], key[65], name[PL_HSM_PATH_SIZE];
     const char *member = NULL;
     uint8_t digest[32];
-    pl_err e = find_member(&member, team, spki, digest);
+    pl_err e = tool_team_member(&member, team, spki, digest);
     if (e == PL_OK)
         e = pl_folder_key_name(name, team->h.dir);
     if (e != PL_OK)

@@ -10,11 +10,7 @@
 
 static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
-
-static const char *option(const struct tool *t, const char *name, unsigned i)
-{
-    return tool_takes(t, name) ? tool_nth(t, name, i) : NULL;
-}
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
 pl_err tool_team_open(struct tool_team *out, const struct tool_home *h)
 {
@@ -104,6 +100,48 @@ static pl_err own_key(char name[static PATH_MAX], const struct tool *t, const st
     return pl_team_set_identity(h->dir, NULL);
 }
 
+pl_err tool_team_member(const char **out, const struct tool_team *team, struct pl_span spki,
+                        uint8_t out_sha256[static 32])
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_sha256_one(c, out_sha256, spki));
+    *out = pl_team_member(team->team, out_sha256);
+    return PL_OK;
+}
+
+/* A folder does not give up a member's key for one that the roster does not list. A key that can no
+ * longer be read is replaced. */
+static int check_replacement(struct tool *t, const struct tool_home *h, struct pl_span next_spki)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], sha256[32];
+    char name[PL_HSM_PATH_SIZE];
+    const char *member = NULL, *next = NULL;
+    size_t n = 0;
+    if (!pl_team_is_folder(h->dir) || pl_folder_key_name(name, h->dir) != PL_OK ||
+        pl_public_key_read(spki, &n, name) != PL_OK)
+        return -1;
+    pl_err e = tool_team_open(&team, h);
+    if (e == PL_OK)
+        e = tool_team_member(&member, &team, pl_span(spki, n), sha256);
+    if (e == PL_OK)
+        e = tool_team_member(&next, &team, next_spki, sha256);
+    if (e != PL_OK)
+        return tool_use_fail(t, h->dir, e);
+    if (member && !next) {
+        tool_fail_as(
+            t, h->dir, PL_FAIL(TEAM_MEMBER),
+            "it acts as %s with %s, and the new key is no member's; first run `pleiad team "
+            "add %s=KEY`, or name another folder with --dir",
+            member, name, member);
+        return TOOL_REFUSED;
+    }
+    if (member && strcmp(member, next) != 0)
+        tool_note(t, "the folder now acts as %s, and no longer as %s with %s", next, member, name);
+    return -1;
+}
+
 int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX],
                     size_t *out_n)
 {
@@ -115,6 +153,9 @@ int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_P
     pl_err e = given ? absolute_name(name, given) : own_key(name, t, h);
     if (e == PL_OK)
         e = pl_public_key_read(spki, out_n, name);
+    const int code = e == PL_OK && given ? check_replacement(t, h, pl_span(spki, *out_n)) : -1;
+    if (code >= 0)
+        return code;
     if (e == PL_OK && given)
         e = pl_team_set_identity(h->dir, name);
     return e == PL_OK ? -1 : tool_use_fail(t, given ? given : name, e);
@@ -139,7 +180,7 @@ static pl_err sign_all(struct pl_approval *request, const struct tool *t,
     PL_TRY(pl_folder_key_name(own, team->h.dir));
     const pl_err e = sign_with(request, own);
     PL_TRY(pl_err_code(e) == PL_E_TEAM_ROLE ? PL_OK : e);
-    for (unsigned i = 0; (name = option(t, "sign-with", i)); i++)
+    for (unsigned i = 0; (name = tool_nth_if_taken(t, "sign-with", i)); i++)
         PL_TRY(sign_with(request, name));
     return PL_OK;
 }
@@ -157,7 +198,7 @@ static int leave_request(struct tool *t, const struct tool_team *team,
                          const struct pl_approval *request, const char *then)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_BYTES_MAX + 1);
-    const char *given = option(t, "out", 0), *who;
+    const char *given = tool_nth_if_taken(t, "out", 0), *who;
     const unsigned missing = pl_team_missing(request, &who);
     char name[64];
     snprintf(name, sizeof(name), "roster-%llu.json",
@@ -236,7 +277,7 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 
 static pl_err show_and_sign(struct pl_approval **out, const struct tool *t, struct tool_team *team)
 {
-    const char *given = option(t, "reason", 0), *caveat = team->caveat;
+    const char *given = tool_nth_if_taken(t, "reason", 0), *caveat = team->caveat;
     char reason[2048];
     snprintf(reason, sizeof(reason), "%s%s%s", caveat ? caveat : "", caveat && given ? " " : "",
              given ? given : "");
@@ -266,7 +307,7 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     if (request && pl_team_missing(request, NULL))
-        return option(t, "to", 0)
+        return tool_nth_if_taken(t, "to", 0)
                    ? tool_team_ask(t, team, request)
                    : leave_request(t, team, request, "anybody runs `pleiad team apply");
     return tool_team_apply(t, team, request);

@@ -53,6 +53,9 @@ PL_CHECKED pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
 /* If the command's folder is a team's, pl_team_check(). */
 PL_CHECKED pl_err tool_team_check(const struct tool *t, struct pl_approval *request);
 
+/* The name of the member who has this key, or NULL, and the key's digest. */
+PL_CHECKED pl_err tool_team_member(const char **out, const struct tool_team *team,
+                                   struct pl_span spki, uint8_t out_sha256[static 32]);
 /* Uses --identity, or else the folder's key, which is created if there is none. Writes its
  * SubjectPublicKeyInfo. */
 int tool_member_key(struct tool *t, const struct tool_home *h, uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX],
