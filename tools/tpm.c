@@ -1,6 +1,7 @@
 /* pleiad tpm: enrol a machine's TPM, and measure an application's input into it. */
 #include "crypto/crypto.h"
 #include "platform/platform.h"
+#include "tools/boot/boot.h"
 #include "tools/client.h"
 #include "tools/tee.h"
 #include "tools/tpm_ca.h"
@@ -132,5 +133,7 @@ const struct tool_cmd tool_tpm[] = {
      "pleiad tpm certify --name host1 --out tpm.pem host1.pub", certify},
     {"measure", "extend a PCR with the digest of an application's measured input", "FILE...", 1,
      PL_TEE_MEASURED_MAX, NULL, "pleiad tpm measure anchor.json", measure},
+    {"predict", "print the build that this machine's vault will have after the next boot", "", 0, 0,
+     boot_build_opts, "pleiad tpm predict --out next.profile", boot_build_command},
     {0},
 };

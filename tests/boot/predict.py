@@ -2,6 +2,7 @@
 """pleiad luks predict on swtpm, from events.bin: the event log of boot.py's guest (OVMF, systemd-boot 252, Linux 6.1).
 
 boot.py shows that real boots have the predicted values. This test covers the input and the refusals."""
+import hashlib
 import json
 import os
 import shutil
@@ -12,6 +13,7 @@ from fleet import Machine, desk, refused, stop_all, write
 from scene import ok, path, play, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+HOLD = os.path.join(HERE, "../../packaging/pleiad-hold")
 TCTI = "swtpm:path=" + path("socket")
 machine = Machine(PLEIAD_TPM=TCTI, TPM2TOOLS_TCTI=TCTI, PLEIAD_TPM_CERTIFICATE="tpm.pem")
 with open(os.path.join(HERE, "events.bin"), "rb") as stored:
@@ -96,6 +98,46 @@ def values():
        pcrs("--kernel", "esp/linux", "--initrd", "both", "--cmdline", "initrd=\\ucode initrd=\\initrd quiet ro  x"))
 
 
+def build(*options):
+    return json.loads(machine.must("tpm", "predict", "--root", path(), "--event-log", "events", *options))
+
+
+def pcr_digest():
+    """What a vault would show now."""
+    return json.loads(machine.must("tee", "show", "--json"))["measurements"]["pcr_digest"]
+
+
+def vault_build():
+    ok("a vault's build is this boot's pcr_digest", build("--this-boot")["measurements"] == {"pcr_digest": [pcr_digest()]})
+    refused("two kinds of input are refused for it too",
+            machine.pleiad("tpm", "predict", "--this-boot", "--cmdline", "ro"), "only one of")
+
+
+def package_hook():
+    """pleiad-hold on a team's host whose default entry is a.conf."""
+    root = path("host")
+    for folder in "boot", "sys/kernel/security/tpm0", "var/lib/pleiad-vaultd", "var/lib/dpkg/updates", "etc/pleiad":
+        os.makedirs(os.path.join(root, folder))
+    save("host/sys/kernel/security/tpm0/binary_bios_measurements", LOG)
+    for name in "var/lib/dpkg/status", "var/lib/pleiad-vaultd/root.parts", "var/lib/pleiad-vaultd/log.01":
+        write("host/" + name, "")
+    write("host/etc/pleiad/vaultd.env", f'# The TPM\r\nPLEIAD_TPM = "{TCTI}"\r\nPLEIAD_TPM_CERTIFICATE=tpm.pem\r\n')
+    programs = [path("bin"), os.path.dirname(os.environ["PLEIAD"]), os.environ["PATH"]]
+    host = Machine(DPKG_ROOT=root, PATH=":".join(programs))
+    host.run(HOLD, "set", "tpm").check_returncode()
+    write("host/boot/vmlinuz-6.2", "new")
+    done, expected = host.run(HOLD, "check"), build("--entry", "esp/loader/entries/a.conf")
+    ok("the package hook says that the vault will wait, and what to accept",
+       done.returncode == 1 and "will wait, locked" in done.stderr
+       and "update --measurement " + expected["measurements"]["pcr_digest"][0] in done.stderr, done)
+    ok("and prints the next boot's profile", json.loads(done.stdout) == expected != build("--this-boot"), done)
+    write("host/etc/pleiad/vaultd.env", f"PLEIAD_TPM={TCTI}\nPLEIAD_TPM_CERTIFICATE=tpm.pem\nPLEIAD_TPM_PCRS=0,7\n")
+    done = host.run(HOLD, "check")
+    ok("it is silent about files that the vault's PCRs do not cover", done.returncode == 0 and not done.stdout, done)
+    os.utime(path("host/var/lib/pleiad-vaultd/log.01"), (0, 0))
+    ok("unless the vault is locked already", "will wait, locked" in host.run(HOLD, "check").stderr)
+
+
 def newer_systemd_boot():
     """After version 256, bootctl describes the partition, and the loader pads each initramfs."""
     os.makedirs(path("sys/firmware/efi/efivars"))
@@ -131,14 +173,33 @@ def refusals():
     shutil.copy(path("esp/loader/entries/a.conf"), path())
     refused("an entry outside a boot partition is refused", predict("--entry", "a.conf"), "loader/entries")
     refused("a change of the way to boot is refused", predict("--uki", "esp/linux"), "separate kernel.*unified")
-    machine.run("tpm2_pcrextend", "7:sha256=" + "ee" * 32).check_returncode()
-    refused("a log that does not explain the PCRs is refused", predict("--cmdline", "ro"), "PCR 7.*EVENTLOG_MISMATCH")
+    reboot()  # after which the log is that of another boot
+    refused("a log that does not explain the PCRs is refused", predict("--cmdline", "ro"), "PCR 9.*EVENTLOG_MISMATCH")
+
+
+def reboot():
+    """The TPM starts again, and measures the same boot with another initramfs."""
+    predicted = build("--initrd", "esp/initrd")["measurements"]["pcr_digest"]
+    before, measured = pcr_digest(), list(events())
+    initrd = max(at for at, (pcr, _) in enumerate(measured) if pcr == 9)
+    with open(path("esp/initrd"), "rb") as f:
+        measured[initrd] = 9, hashlib.sha256(f.read()).digest()
+    with socket.socket(socket.AF_UNIX) as s:
+        s.connect(path("socket.ctrl"))
+        s.sendall(struct.pack(">II", 2, 0))  # CMD_INIT
+        s.recv(4)
+    machine.run("tpm2_startup", "--clear").check_returncode()
+    machine.run("tpm2_pcrextend", *[f"{pcr}:sha256={digest.hex()}" for pcr, digest in measured]).check_returncode()
+    machine.must("tpm", "measure", "home/anchor.json")
+    ok("after a reboot, a vault has the predicted build", [pcr_digest()] == predicted != [before])
 
 
 def test():
     set_up()
     values()
+    vault_build()
     newer_systemd_boot()
+    package_hook()
     devices()
     refusals()
 

@@ -107,6 +107,8 @@ extern const struct tool_opt boot_unlock_opts[], boot_predict_opts[], boot_stage
 int boot_unlock_command(struct tool *t);
 int boot_predict_command(struct tool *t);
 int boot_stage_command(struct tool *t);
+extern const struct tool_opt boot_build_opts[]; /* pleiad tpm predict */
+int boot_build_command(struct tool *t);
 
 #define BOOT_DIR_OPT                                                                               \
     {                                                                                              \

@@ -1,5 +1,6 @@
 /* The TPM profile of the next boot: this boot's event log, replayed with other images. */
 #include "tools/boot/predict.h"
+#include "attest/tpm/tpm.h"
 #include "platform/platform.h"
 #include "tools/tee.h"
 #include "tools/tpm_ca.h"
@@ -54,13 +55,16 @@ static void list_values(struct boot_prediction *p, struct values *out, int pcr)
     }
 }
 
+/* Sets p->phase. */
 static bool is_explained(struct boot_prediction *p, const struct pl_tee_measurement *pcr)
 {
     struct values values;
     list_values(p, &values, pcr_of(pcr));
     for (size_t i = 0; i < values.n; i++)
-        if (memcmp(values.sha256[i], pcr->bytes, PL_SHA256_BYTES) == 0)
+        if (memcmp(values.sha256[i], pcr->bytes, PL_SHA256_BYTES) == 0) {
+            p->phase = values.n > 1 ? i : p->phase;
             return true;
+        }
     return false;
 }
 
@@ -214,37 +218,92 @@ static int repeat_this_boot(struct boot_prediction *p, unsigned input_pcr)
     return p->status;
 }
 
+static int check_target(const struct tool *t)
+{
+    if (read_target(t).given + tool_flag(t, "this-boot") > 1)
+        return tool_usage(t, "give only one of --this-boot, --entry, --uki, --grub-config, and the "
+                             "group of --kernel, --initrd and --cmdline");
+    return -1;
+}
+
+/* Opens the TPM, and reads this boot's log. Close *out_tpm in any case. */
+static int begin(struct boot_prediction *p, struct pl_tee_device **out_tpm, unsigned *out_input_pcr)
+{
+    const char *root = tool_text(p->t, "root");
+    p->root = root ? root : "";
+    *p->images = (struct boot_images){0};
+    pl_err e = pl_crypto_new(&p->crypto);
+    if (e == PL_OK)
+        e = pl_tee_open(out_tpm, "tpm");
+    if (e == PL_OK)
+        e = pl_tee_tpm_input_pcr(out_input_pcr);
+    return e == PL_OK ? read_log(p, pl_tee_self(*out_tpm), *out_input_pcr)
+                      : tool_tee_fail(p->t, "this machine", e);
+}
+
+static int predict_pcrs(struct boot_prediction *p, unsigned input_pcr)
+{
+    return tool_flag(p->t, "this-boot") ? repeat_this_boot(p, input_pcr)
+                                        : predict_target(p, read_target(p->t));
+}
+
 int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot_images *images,
                  struct pl_wr *out)
 {
-    const char *root = tool_text(t, "root");
-    struct boot_prediction p PL_CLEANUP(prediction_end) = {
-        .t = t, .root = root ? root : "", .status = -1, .images = images};
+    struct boot_prediction p PL_CLEANUP(prediction_end) = {.t = t, .status = -1, .images = images};
     struct pl_tee_device *tpm PL_CLEANUP(close_tpm) = NULL;
-    const struct target target = read_target(t);
     uint8_t input[PL_TEE_DIGEST_BYTES];
     unsigned input_pcr = 0;
-    *images = (struct boot_images){0};
-    const bool this_boot = tool_flag(t, "this-boot");
-    if (target.given + this_boot > 1)
-        return tool_usage(t, "give only one of --this-boot, --entry, --uki, --grub-config, and the "
-                             "group of --kernel, --initrd and --cmdline");
-    pl_err e = pl_crypto_new(&p.crypto);
-    if (e == PL_OK)
-        e = boot_machine_input(m, input);
-    if (e == PL_OK)
-        e = pl_tee_open(&tpm, "tpm");
-    if (e == PL_OK)
-        e = pl_tee_tpm_input_pcr(&input_pcr);
-    if (e != PL_OK)
-        return tool_tee_fail(t, "this machine", e);
-    const int code = read_log(&p, pl_tee_self(tpm), input_pcr);
+    int code = check_target(t);
     if (code >= 0)
         return code;
-    if (check_coverage(&p, pl_tee_self(tpm)) >= 0 ||
-        (this_boot ? repeat_this_boot(&p, input_pcr) : predict_target(&p, target)) >= 0 ||
+    pl_err e = boot_machine_input(m, input);
+    code = e == PL_OK ? begin(&p, &tpm, &input_pcr) : tool_tee_fail(t, "this machine", e);
+    if (code >= 0)
+        return code;
+    if (check_coverage(&p, pl_tee_self(tpm)) >= 0 || predict_pcrs(&p, input_pcr) >= 0 ||
         boot_extend(&p, input_pcr, input) >= 0)
         return p.status;
     e = put_profile(out, &p, tpm);
     return e == PL_OK ? p.status : tool_tee_fail(t, "this machine", e);
+}
+
+/* ---- A vault's build ---- */
+
+/* The vault is taken to start in the present phase, and with the present measured input. */
+static pl_err digest_pcrs(uint8_t out[static PL_SHA256_BYTES], struct boot_prediction *p,
+                          const struct pl_tee_self *self, unsigned input_pcr)
+{
+    uint8_t selected[PL_TEE_MEASUREMENTS_MAX][PL_SHA256_BYTES];
+    uint32_t mask = 0;
+    size_t n = 0;
+    for (size_t i = 0; i < self->measurements; i++) {
+        const int pcr = pcr_of(&self->measurement[i]);
+        struct values values;
+        if (pcr < 0)
+            continue;
+        list_values(p, &values, pcr);
+        const uint8_t *next = values.sha256[values.n > 1 ? p->phase : 0];
+        memcpy(selected[n++], (unsigned)pcr == input_pcr ? self->measurement[i].bytes : next,
+               PL_SHA256_BYTES);
+        mask |= 1U << pcr;
+    }
+    return pl_tpm_pcr_digest(p->crypto, out, PL_TPM_SHA256, mask,
+                             pl_span(selected, n * PL_SHA256_BYTES));
+}
+
+int boot_predict_vault(const struct tool *t, uint8_t out[static PL_SHA256_BYTES])
+{
+    struct boot_images images;
+    struct boot_prediction p PL_CLEANUP(prediction_end) = {.t = t, .status = -1, .images = &images};
+    struct pl_tee_device *tpm PL_CLEANUP(close_tpm) = NULL;
+    unsigned input_pcr = 0;
+    int code = check_target(t);
+    if (code < 0)
+        code = begin(&p, &tpm, &input_pcr);
+    if (code < 0)
+        code = predict_pcrs(&p, input_pcr);
+    return code >= 0
+               ? code
+               : boot_check(&p, "this process", digest_pcrs(out, &p, pl_tee_self(tpm), input_pcr));
 }

@@ -35,7 +35,8 @@ struct boot_prediction {
     size_t events;
     enum boot_kind kind;
     bool systemd_boot;
-    const struct pl_event *image;           /* the last application before the stub or GRUB began */
+    size_t phase;                 /* which of the stub's PCR's possible values it has now */
+    const struct pl_event *image; /* the last application before the stub or GRUB began */
     struct pl_span kernel, initrd, cmdline; /* their digests; empty if they were not measured */
     /* The next boot. */
     struct boot_images *images;
@@ -47,6 +48,9 @@ struct boot_prediction {
 /* Appends the profile of the boot that the options describe, or else of the default entry. */
 int boot_predict(const struct tool *t, const struct boot_machine *m, struct boot_images *images,
                  struct pl_wr *out);
+
+/* The pcr_digest that a vault on this machine will have in that boot. */
+int boot_predict_vault(const struct tool *t, uint8_t out[static PL_SHA256_BYTES]);
 
 /* ---- events.c: after an error, these do nothing, and all return p->status ---- */
 

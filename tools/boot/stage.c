@@ -65,6 +65,22 @@ int boot_predict_command(struct tool *t)
     return e == PL_OK ? tool_deliver(t, (const char *)p.profile.p) : tool_fail(t, "profile", e);
 }
 
+int boot_build_command(struct tool *t)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    char hex[2 * sizeof(digest) + 1];
+    char profile[256];
+    const int code = boot_predict_vault(t, digest);
+    if (code >= 0)
+        return code;
+    pl_hex(hex, PL_ARR(digest));
+    (void)snprintf(profile, sizeof(profile),
+                   "{\"tee\":\"custom-tpm\",\"measurements\":{\"pcr_digest\":[\"%s\"]},"
+                   "\"memory\":\"host_readable\",\"platforms\":\"any\"}",
+                   hex);
+    return tool_deliver(t, profile);
+}
+
 /* The default name follows from the profile, so repeating the command stages nothing new. */
 static pl_err choose_name(const struct tool *t, struct proposal *p)
 {
@@ -226,7 +242,7 @@ int boot_stage_command(struct tool *t)
 }
 
 /* clang-format off */
-#define IMAGE_OPTS                                                                                 \
+#define NEXT_BOOT_OPTS                                                                             \
     {.name = "entry", .arg = TOOL_FILE, .meta = "FILE",                                            \
      .help = "the systemd-boot entry that will be booted (default: the default entry)"},           \
     {.name = "uki", .arg = TOOL_FILE, .meta = "FILE",                                              \
@@ -241,17 +257,24 @@ int boot_stage_command(struct tool *t)
      .help = "the next /proc/cmdline, with its initrd= words (default: that of this boot)"},       \
     {.name = "this-boot", .arg = TOOL_FLAG,                                                        \
      .help = "repeat this boot, whatever its boot loader, instead of reading files"},              \
-    {.name = "any-machine", .arg = TOOL_FLAG,                                                      \
-     .help = "accept every enrolled machine that boots so, not only this one"},                    \
     {.name = "event-log", .arg = TOOL_FILE, .meta = "FILE",                                        \
      .help = "this boot's event log (default: the kernel's)"},                                     \
     {.name = "root", .arg = TOOL_DIR, .meta = "DIR",                                               \
-     .help = "look for /boot, /efi and the EFI variables under this folder"},                      \
+     .help = "look for /boot, /efi and the EFI variables under this folder"}
+#define IMAGE_OPTS                                                                                 \
+    NEXT_BOOT_OPTS,                                                                                \
+    {.name = "any-machine", .arg = TOOL_FLAG,                                                      \
+     .help = "accept every enrolled machine that boots so, not only this one"},                    \
     BOOT_DIR_OPT
 /* clang-format on */
 
 const struct tool_opt boot_predict_opts[] = {
     IMAGE_OPTS,
+    {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
+    {0},
+};
+const struct tool_opt boot_build_opts[] = {
+    NEXT_BOOT_OPTS,
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     {0},
 };
