@@ -86,6 +86,34 @@ groups:
         annotations:
           summary: "A log file of {{ $labels.instance }} is damaged. The log-damaged event names it; restore it from a backup."
 
+  # These need the files that pleiad-hold and pleiad-ratings.timer write for a textfile collector.
+  - name: pleiad-hosts
+    rules:
+      - alert: PleiadNextBootDiffers
+        expr: pleiad_next_boot_differs == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A reboot would lock the vault on {{ $labels.instance }}. Run pleiad-hold check there first."
+
+      - alert: PleiadRatingUnaccepted
+        expr: pleiad_rating_accepted{stream="standard"} == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients with current collateral refuse {{ $labels.vault }}. Run pleiad collateral preview."
+
+      - alert: PleiadRatingFalling
+        expr: pleiad_rating_accepted{stream="early"} == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Intel's next rating will make clients refuse {{ $labels.vault }}. Run pleiad collateral preview."
+
+      - alert: PleiadRatingStale
+        expr: time() - pleiad_rating_timestamp_seconds > 3 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The vaults have not been rated for three days. Check pleiad-ratings.service on {{ $labels.instance }}."
+
   # These need the file of `pleiad drill --all --metrics`, which pleiad-drill.timer writes for a textfile collector.
   - name: pleiad-keys
     rules:

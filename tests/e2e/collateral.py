@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """`pleiad collateral` against a local server that serves the vectors as a PCCS and AMD's KDS do.
 
-Every fetch goes through fetch(), which passes --url, so no vendor is ever contacted. TAP."""
+Every fetch goes through fetch() or preview(), which pass --url, so no vendor is ever contacted. TAP."""
 import base64
 import http.server
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -15,6 +16,9 @@ import threading
 import time
 import urllib.parse
 from pathlib import Path
+
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 pleiad = os.environ["PLEIAD"]
 vectors = Path(os.environ.get("PL_SHARED") or sys.argv[1]) / "vectors"
@@ -37,6 +41,8 @@ class Service(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.asked.append(self.path)
         path = self.path.split("?")[0]
+        if self.path.endswith("update=early") and path + "?early" in self.routes:
+            path += "?early"
         body, headers = self.routes.get(path, (b"", {}))
         status = 200 if path in self.routes else 404
         if self.before:
@@ -77,6 +83,10 @@ def run(*args):
 def fetch(folder, *args, url=None):
     return run("collateral", "fetch", "--url", url or f"http://127.0.0.1:{server.server_port}",
                "--collateral", folder, *args)
+
+
+def preview(*args):
+    return run("collateral", "preview", "--url", f"http://127.0.0.1:{server.server_port}", *args)
 
 
 def verify(evidence, folder, at, *args):
@@ -225,11 +235,56 @@ def vlek(work):
     check(got[0] == 0 and (work / "vlek/snp-Milan/asvk.pem").exists(), "a VLEK's report fetches its chain", got)
 
 
+def recorded_ratings(work):
+    source = vectors / "sgx/phala-v3-00a067-cfg-swhard"
+    want = serve_intel(source, "sgx")
+    args = ["--evidence", source / "quote.bin", "--at", want["verification_time"], "--collateral", work / "unused"]
+    got = preview(*args)
+    check(got[0] == 1 and "current collateral refuse" in got[2] and "--tcb " + want["tcb_status"] in got[2],
+          "a preview names a status that clients refuse", got)
+    got = preview(*args, "--tcb", want["tcb_status"], "--evidence", vectors / "snp/genoa-v5-oak/report.bin", "--json")
+    check(got[0] == 0 and [row["early"]["rating"] for row in json.loads(got[1])] == [want["tcb_status"], "NotRated"]
+          and not (work / "unused").exists(), "unless it is accepted; AMD rates nothing, and nothing is stored", got)
+    check(preview(*args, "--tcb", "Revoked")[0] == 2, "Revoked cannot be accepted")
+
+
+def announce(authority, status):
+    """The early stream gives this status to the platforms that are up to date."""
+    route = "/sgx/certification/v4/tcb"
+    document, headers = Service.routes[route]
+    body = document[document.index(b"{", 1):document.rindex(b',"signature"')].replace(b"UpToDate", status.encode())
+    key = serialization.load_pem_private_key((authority / "tcb.key").read_bytes(), None)
+    r, s = utils.decode_dss_signature(key.sign(body, ec.ECDSA(hashes.SHA256())))
+    Service.routes[route + "?early"] = b'{"tcbInfo":%s,"signature":"%064x%064x"}' % (body, r, s), headers
+
+
+def coming_ratings(work, home, address):
+    metrics = work / "ratings.prom"
+    args = ["--roots", work / "dev-roots", "--metrics", metrics, *home]
+    accepted = 'pleiad_rating_accepted{vault="%s",stream="%s"} %d\n'
+    got = preview(*args)
+    check(got[0] == 0 and accepted % (address, "early", 1) in metrics.read_text(), "a team's vault is rated", got)
+    announce(work / "home/authority", "OutOfDate")
+    got, written = preview(*args), metrics.read_text()
+    check(got[0] == 1 and f"will refuse {address}" in got[2] and accepted % (address, "early", 0) in written
+          and accepted % (address, "standard", 1) in written, "the next rating raises a warning", (got, written))
+    rules = (Path(__file__).parents[2] / "packaging/prometheus/pleiad.rules.yml").read_text()
+    check(all(f"\n{name}" in written for name in re.findall(r"pleiad_rating_\w+", rules)), "for the alert rules")
+    Service.before[:] = [(503, {})]
+    got = preview(*args, "--retries", 0)
+    check(got[0] == 3 and metrics.read_text() == written, "an outage of the service does not end the alert", got)
+    check(preview(*args, "--tcb", "OutOfDate")[0] == 0, "accepting that status does")
+    announce(work / "home/authority", "Revoked")
+    got = preview(*args, "--tcb", "OutOfDate")
+    check(got[0] == 1 and "another host" in got[2], "a coming revocation has no such remedy", got)
+
+
 def running_vault(work):
     home = ["--dir", work / "home"]
+    run("team", "init", "ann", "--no-passphrase", *home)
     run("dev", "up", "--vaults", 1, *home)
     try:
-        address = (work / "home/vaults").read_text().split("@")[1].split()[0]
+        address = json.loads(run("dev", "status", "--json", *home)[1])["vaults"][0]["endpoint"]
         served = shutil.copytree(work / "home/authority/collateral", work / "served")
         (served / "expected.json").write_text("{}")
         (served / "pck_crl_issuer_chain.pem").write_bytes(
@@ -240,6 +295,7 @@ def running_vault(work):
         got = fetch(work / "for-vault", "--vault", address, "--roots", work / "dev-roots")
         check(got[0] == 0 and [p.read_bytes() for p in (work / "for-vault").glob("sgx-*/tcb_info.json")] ==
               [(served / "tcb_info.json").read_bytes()], "fetch for a running vault", got)
+        coming_ratings(work, home, address)
     finally:
         run("dev", "down", *home)
     got = fetch(work / "for-vault", "--vault", address, "--roots", work / "dev-roots")
@@ -256,6 +312,7 @@ with tempfile.TemporaryDirectory() as directory:
     rollback(Path(directory))
     amd(Path(directory))
     vlek(Path(directory))
+    recorded_ratings(Path(directory))
     running_vault(Path(directory))
 print(f"1..{checks}")
 sys.exit(failures > 0)

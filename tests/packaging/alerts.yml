@@ -124,3 +124,35 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="PleiadDrillStale", alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_next_boot_differs{job="node", instance="bad"}', values: 1+0x40}
+      - {series: 'pleiad_next_boot_differs{job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadNextBootDiffers", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_rating_accepted{stream="standard", vault="a", job="node", instance="bad"}', values: 0+0x40}
+      - {series: 'pleiad_rating_accepted{stream="standard", vault="a", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRatingUnaccepted", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_rating_accepted{stream="early", vault="a", job="node", instance="bad"}', values: 0+0x40}
+      - {series: 'pleiad_rating_accepted{stream="early", vault="a", job="node", instance="good"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRatingFalling", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'pleiad_rating_timestamp_seconds{job="node", instance="bad"}', values: -300000+0x40}
+      - {series: 'pleiad_rating_timestamp_seconds{job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadRatingStale", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

@@ -211,7 +211,7 @@ def test():
     other_services()
     environment_files()
     with open(SOURCE + "/packaging/prometheus/pleiad.rules.yml") as f:
-        used = set(re.findall(r"\bpleiad_\w+", f.read().split("name: pleiad-keys")[0]))  # drill.sh has the rest
+        used = set(re.findall(r"\bpleiad_\w+", f.read().split("name: pleiad-hosts")[0]))  # the rest come from files
     ok("the alert rules use only metrics that exist", used and used <= seen_metrics, used - seen_metrics)
 
 

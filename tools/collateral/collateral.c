@@ -137,7 +137,7 @@ static int job_begin(struct collateral_job **out, struct tool *t, bool may_be_em
 
 /* ---- What to fetch ---- */
 
-static int outcome(const struct collateral_job *j, pl_err e)
+int collateral_outcome(const struct collateral_job *j, pl_err e)
 {
     if (e == PL_OK)
         return TOOL_DONE;
@@ -163,41 +163,39 @@ static pl_err hardware_evidence(struct collateral_job *j, struct pl_span *out, s
     return PL_OK;
 }
 
-/* `origin` is the path or address that `file` came from. */
-static int fetch_for(struct collateral_job *j, const char *origin, struct pl_wr *file)
+int collateral_read_evidence(struct collateral_job *j, struct pl_span *out, struct pl_wr *file,
+                             const char *origin, bool is_vault)
 {
-    struct pl_collateral_info want;
-    struct pl_span evidence = {0};
-    snprintf(j->failed, sizeof(j->failed), "%s", origin);
-    pl_err e = hardware_evidence(j, &evidence, file);
-    if (e != PL_OK)
-        return tool_fail(j->t, origin, e);
-    const enum pl_tee tee = pl_evidence_tee(evidence);
-    if (tee == PL_TEE_SNP && evidence.n >= PL_SNP_REPORT_BYTES)
-        return outcome(j, collateral_fetch_amd(j, tool_text(j->t, "product"),
-                                               pl_span(evidence.p, PL_SNP_REPORT_BYTES)));
-    if (tee != PL_TEE_SGX && tee != PL_TEE_TDX)
-        return tool_usage(j->t, "%s evidence has no collateral to fetch", pl_tee_text(tee));
-    e = pl_collateral_wanted(&want, evidence);
-    return outcome(j, e == PL_OK ? collateral_fetch_intel(j, &want) : e);
+    const unsigned timeout_ms = 1000 * (unsigned)tool_number(j->t, "timeout", TIMEOUT_S);
+    char endpoint[128];
+    if (is_vault && !endpoint_of(endpoint, origin))
+        return tool_usage(j->t, "%s is not an address; give HOST or HOST:PORT", origin);
+    snprintf(j->failed, sizeof(j->failed), "%s", is_vault ? endpoint : origin);
+    *file = is_vault ? pl_wr_heap(FILE_BYTES) : (struct pl_wr){0};
+    pl_err e = is_vault ? collateral_vault_certificate(j, file, endpoint, timeout_ms)
+                        : pl_input_read_bytes(file, origin, FILE_BYTES);
+    if (e == PL_OK)
+        e = hardware_evidence(j, out, file);
+    return e == PL_OK ? -1 : tool_fail(j->t, j->failed, e);
 }
 
-static int fetch_for_evidence(struct collateral_job *j, const char *path)
+static int fetch_for(struct collateral_job *j, const char *origin, bool is_vault)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
-    const pl_err e = pl_input_read_bytes(&file, path, FILE_BYTES);
-    return e == PL_OK ? fetch_for(j, path, &file) : tool_fail(j->t, path, e);
-}
-
-static int fetch_for_vault(struct collateral_job *j, const char *address)
-{
-    struct pl_wr certificate PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
-    char endpoint[128];
-    if (!endpoint_of(endpoint, address))
-        return tool_usage(j->t, "%s is not an address; give HOST or HOST:PORT", address);
-    const pl_err e = collateral_vault_certificate(
-        j, &certificate, endpoint, 1000 * (unsigned)tool_number(j->t, "timeout", TIMEOUT_S));
-    return e == PL_OK ? fetch_for(j, endpoint, &certificate) : tool_fail(j->t, endpoint, e);
+    struct pl_collateral_info want;
+    struct pl_span evidence = {0};
+    const int code = collateral_read_evidence(j, &evidence, &file, origin, is_vault);
+    if (code >= 0)
+        return code;
+    const enum pl_tee tee = pl_evidence_tee(evidence);
+    if (tee == PL_TEE_SNP && evidence.n >= PL_SNP_REPORT_BYTES)
+        return collateral_outcome(j,
+                                  collateral_fetch_amd(j, tool_text(j->t, "product"),
+                                                       pl_span(evidence.p, PL_SNP_REPORT_BYTES)));
+    if (tee != PL_TEE_SGX && tee != PL_TEE_TDX)
+        return tool_usage(j->t, "%s evidence has no collateral to fetch", pl_tee_text(tee));
+    const pl_err e = pl_collateral_wanted(&want, evidence);
+    return collateral_outcome(j, e == PL_OK ? collateral_fetch_intel(j, &want) : e);
 }
 
 static int fetch_family(struct collateral_job *j, const char *fmspc)
@@ -211,7 +209,7 @@ static int fetch_family(struct collateral_job *j, const char *fmspc)
     want.tee = pl_tee_parse(pl_span_str(tee));
     for (size_t i = 0; i < FMSPC_DIGITS; i++)
         want.family[i] = (char)tolower((unsigned char)fmspc[i]);
-    return outcome(j, collateral_fetch_intel(j, &want));
+    return collateral_outcome(j, collateral_fetch_intel(j, &want));
 }
 
 static bool selected(const struct collateral_job *j, enum pl_tee tee)
@@ -230,17 +228,17 @@ static int renew_all(struct collateral_job *j)
         const struct pl_collateral_info want =
             pl_collateral_info(pl_trust_entry_collateral(j->stored->read[i]));
         if (selected(j, want.tee))
-            code = worse(code, outcome(j, collateral_fetch_intel(j, &want)));
+            code = worse(code, collateral_outcome(j, collateral_fetch_intel(j, &want)));
     }
     for (size_t i = 0; i < AMD_PRODUCTS && selected(j, PL_TEE_SNP); i++) {
         snprintf(name, sizeof(name), "snp-%s", amd_products[i]);
         if (collateral_path(folder, j->dir, name) == PL_OK && tool_exists(folder))
-            code =
-                worse(code, outcome(j, collateral_fetch_amd(j, amd_products[i], pl_span(NULL, 0))));
+            code = worse(code, collateral_outcome(
+                                   j, collateral_fetch_amd(j, amd_products[i], pl_span(NULL, 0))));
     }
     if (!tool_text(j->t, "tee") && collateral_path(folder, j->dir, OWN_EVIDENCE) == PL_OK &&
         tool_exists(folder))
-        code = worse(code, fetch_for_evidence(j, folder));
+        code = worse(code, fetch_for(j, folder, false));
     if (code < 0)
         return tool_usage(j->t,
                           "%s has nothing to renew; name a platform with --vault, --evidence, "
@@ -259,34 +257,46 @@ static int fetch(struct collateral_job *j)
         return tool_usage(j->t, "--vault excludes --evidence and --fmspc");
     int code = -1;
     for (unsigned i = 0; tool_nth(j->t, "vault", i); i++)
-        code = worse(code, fetch_for_vault(j, tool_nth(j->t, "vault", i)));
+        code = worse(code, fetch_for(j, tool_nth(j->t, "vault", i), true));
     if (code >= 0)
         return code;
     if (evidence)
-        return fetch_for_evidence(j, evidence);
+        return fetch_for(j, evidence, false);
     if (fmspc)
         return fetch_family(j, fmspc);
     if (!product)
         return renew_all(j);
-    return outcome(j, collateral_fetch_amd(j, product, pl_span(NULL, 0)));
+    return collateral_outcome(j, collateral_fetch_amd(j, product, pl_span(NULL, 0)));
 }
 
-static int run_fetch(struct tool *t)
+static int begin_online(struct collateral_job **out, struct tool *t)
 {
-    struct collateral_job *j PL_CLEANUP(job_end) = NULL;
     const char *url = tool_text(t, "url");
     const struct http_options options = {.ca_file = tool_text(t, "tls-ca"),
                                          .retries = (unsigned)tool_number(t, "retries", 4),
                                          .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
     if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         return tool_usage(t, "--url starts with https:// or http://");
-    int code = job_begin(&j, t, true);
+    const int code = job_begin(out, t, true);
     if (code != TOOL_DONE)
         return code;
-    const pl_err e = http_open(&j->http, t, options);
-    if (e != PL_OK)
-        return tool_fail(t, "collateral fetch", e);
-    code = fetch(j);
+    const pl_err e = http_open(&(*out)->http, t, options);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, "collateral", e);
+}
+
+static int run_preview(struct tool *t)
+{
+    struct collateral_job *j PL_CLEANUP(job_end) = NULL;
+    const int code = begin_online(&j, t);
+    return code == TOOL_DONE ? collateral_preview(j) : code;
+}
+
+static int run_fetch(struct tool *t)
+{
+    struct collateral_job *j PL_CLEANUP(job_end) = NULL;
+    int code = begin_online(&j, t);
+    if (code == TOOL_DONE)
+        code = fetch(j);
     if (code == TOOL_DONE)
         code = load_stored(j, false);
     if (code == TOOL_DONE && collateral_status(j, 0) != TOOL_DONE)
@@ -316,6 +326,29 @@ static int run_status(struct tool *t)
          .meta = "TIME",                                                                           \
          .help = "judge validity at this time; default: now"},                                     \
         TOOL_HOME_OPT
+
+/* clang-format off */
+#define SERVICE_OPTS                                                                               \
+    {.name = "url",                                                                                \
+     .arg = TOOL_TEXT,                                                                             \
+     .meta = "URL",                                                                                \
+     .help = "send every request to this PCCS or KDS cache instead of the vendor"},                \
+    {.name = "tls-ca",                                                                             \
+     .arg = TOOL_FILE,                                                                             \
+     .meta = "FILE",                                                                               \
+     .help = "CA certificates for HTTPS instead of the system's"},                                 \
+    {.name = "retries",                                                                            \
+     .arg = TOOL_NUMBER,                                                                           \
+     .meta = "N",                                                                                  \
+     .max = 20,                                                                                    \
+     .help = "further attempts for each request; default: 4"},                                     \
+    {.name = "timeout",                                                                            \
+     .arg = TOOL_NUMBER,                                                                           \
+     .meta = "SECONDS",                                                                            \
+     .min = 1,                                                                                     \
+     .max = 600,                                                                                   \
+     .help = "limit for one attempt; default: 30"}
+/* clang-format on */
 
 static const struct tool_opt fetch_opts[] = {
     {.name = "vault",
@@ -352,25 +385,32 @@ static const struct tool_opt fetch_opts[] = {
      .choices = "Milan,Genoa,Turin",
      .help = "fetch for this AMD product; needed with a version 2 report"},
     {.name = "vlek", .arg = TOOL_FLAG, .help = "also fetch AMD's chain for VLEKs"},
-    {.name = "url",
+    SERVICE_OPTS,
+    FOLDER_OPTS,
+    {0},
+};
+
+static const struct tool_opt preview_opts[] = {
+    {.name = "vault",
      .arg = TOOL_TEXT,
-     .meta = "URL",
-     .help = "send every request to this PCCS or KDS cache instead of the vendor"},
-    {.name = "tls-ca",
+     .meta = "ADDRESS",
+     .repeats = true,
+     .help = "rate this running vault; default: those of the folder's constellation"},
+    {.name = "evidence",
      .arg = TOOL_FILE,
      .meta = "FILE",
-     .help = "CA certificates for HTTPS instead of the system's"},
-    {.name = "retries",
-     .arg = TOOL_NUMBER,
-     .meta = "N",
-     .max = 20,
-     .help = "further attempts for each request; default: 4"},
-    {.name = "timeout",
-     .arg = TOOL_NUMBER,
-     .meta = "SECONDS",
-     .min = 1,
-     .max = 600,
-     .help = "limit for one attempt; default: 30"},
+     .repeats = true,
+     .help = "rate this quote or certificate"},
+    {.name = "tcb",
+     .arg = TOOL_TEXT,
+     .meta = "STATUS",
+     .repeats = true,
+     .help = "count this status as accepted; default: what the constellation accepts"},
+    {.name = "metrics",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "also write the result for node_exporter's textfile collector"},
+    SERVICE_OPTS,
     FOLDER_OPTS,
     {0},
 };
@@ -392,6 +432,12 @@ const struct tool_cmd tool_collateral[] = {
      .opts = fetch_opts,
      .example = "pleiad collateral fetch --evidence quote.bin --collateral /etc/pleiad/collateral",
      .run = run_fetch},
+    {.verb = "preview",
+     .summary = "say whether Intel's next rating of the vaults' hosts will lock clients out",
+     .args = "",
+     .opts = preview_opts,
+     .example = "pleiad collateral preview --vault host1 --vault host2",
+     .run = run_preview},
     {.verb = "status",
      .summary = "list the collateral in a folder and when it expires",
      .args = "",

@@ -43,6 +43,21 @@ PL_CHECKED pl_err collateral_fetch_intel(struct collateral_job *j,
 PL_CHECKED pl_err collateral_fetch_amd(struct collateral_job *j, const char *product,
                                        struct pl_span report);
 
+struct collateral_rating {
+    enum pl_tcb status; /* NONE: the evidence is refused outright, with this error */
+    pl_err error;
+};
+/* Rates a quote by one of Intel's streams, "standard" or "early", and stores nothing. */
+PL_CHECKED pl_err collateral_rate_intel(struct collateral_job *j, struct collateral_rating *out,
+                                        struct pl_span quote, const char *update);
+
+/* `origin` is a vault's address, or else a path. *out is the quote or report inside *file, which
+ * the caller frees. Returns -1, or the exit code of an error that it has reported. */
+int collateral_read_evidence(struct collateral_job *j, struct pl_span *out, struct pl_wr *file,
+                             const char *origin, bool is_vault);
+/* Reports an error about j->failed, if there is one, and returns the exit code. */
+int collateral_outcome(const struct collateral_job *j, pl_err e);
+
 /* Appends the DER certificate that the vault at host:port presents, without verifying it. */
 PL_CHECKED pl_err collateral_vault_certificate(struct collateral_job *j, struct pl_wr *out,
                                                const char *endpoint, unsigned timeout_ms);
@@ -50,5 +65,8 @@ PL_CHECKED pl_err collateral_vault_certificate(struct collateral_job *j, struct 
 /* Prints what j->stored holds. TOOL_REFUSED when something is not valid for margin_s more seconds.
  */
 int collateral_status(struct collateral_job *j, int64_t margin_s);
+
+/* Prints how Intel rates the vaults now and next. TOOL_REFUSED if clients will refuse one. */
+int collateral_preview(struct collateral_job *j);
 
 #endif

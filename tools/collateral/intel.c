@@ -41,10 +41,9 @@ static pl_err get_with_chain(struct collateral_job *j, const char *path, struct 
 }
 
 static pl_err download(struct collateral_job *j, struct pl_wr file[static FILES],
-                       const struct pl_collateral_info *want)
+                       const struct pl_collateral_info *want, const char *update)
 {
-    const char *tee = pl_tee_text(want->tee), *chosen = tool_text(j->t, "update");
-    const char *update = chosen ? chosen : "standard";
+    const char *tee = pl_tee_text(want->tee);
     char path[128];
     snprintf(path, sizeof(path), "/%s/certification/v4/tcb?fmspc=%s&update=%s", tee, want->family,
              update);
@@ -100,20 +99,53 @@ static pl_err choose_folder(struct collateral_job *j, char out[static PATH_MAX],
     return collateral_path(out, j->dir, name);
 }
 
+enum { NAME_BYTES = 64 };
+
+static pl_err fetch(struct collateral_job *j, struct fetched *out, char out_name[static NAME_BYTES],
+                    const struct pl_collateral_info *want, const char *update)
+{
+    out->collateral = malloc(pl_collateral_size());
+    PL_REQUIRE(out->collateral, NO_MEMORY);
+    for (size_t i = 0; i < FILES; i++)
+        out->file[i] = pl_wr_heap(i == CRL_CHAIN ? PL_PCK_CHAIN_MAX : pl_collateral_file[i].max);
+    PL_TRY(download(j, out->file, want, update));
+    snprintf(out_name, NAME_BYTES, "%s-%s-%s", pl_tee_text(want->tee), want->family, ca_of(want));
+    snprintf(j->failed, sizeof(j->failed), "the collateral received for %s", out_name);
+    return verify(j, out, want);
+}
+
 pl_err collateral_fetch_intel(struct collateral_job *j, const struct pl_collateral_info *want)
 {
-    struct fetched f PL_CLEANUP(fetched_free) = {.collateral = malloc(pl_collateral_size())};
+    struct fetched f PL_CLEANUP(fetched_free) = {0};
     struct collateral_file files[FILES];
-    char name[64], folder[PATH_MAX];
-    PL_REQUIRE(f.collateral, NO_MEMORY);
-    for (size_t i = 0; i < FILES; i++)
-        f.file[i] = pl_wr_heap(i == CRL_CHAIN ? PL_PCK_CHAIN_MAX : pl_collateral_file[i].max);
-    PL_TRY(download(j, f.file, want));
-    snprintf(name, sizeof(name), "%s-%s-%s", pl_tee_text(want->tee), want->family, ca_of(want));
-    snprintf(j->failed, sizeof(j->failed), "the collateral received for %s", name);
-    PL_TRY(verify(j, &f, want));
+    char name[NAME_BYTES], folder[PATH_MAX];
+    const char *update = tool_text(j->t, "update");
+    PL_TRY(fetch(j, &f, name, want, update ? update : "standard"));
     PL_TRY(choose_folder(j, folder, f.collateral, name));
     for (size_t i = 0; i < FILES; i++)
         files[i] = (struct collateral_file){file_name(i), pl_wr_span(&f.file[i])};
     return collateral_store(j, folder, files, FILES);
+}
+
+pl_err collateral_rate_intel(struct collateral_job *j, struct collateral_rating *out,
+                             struct pl_span quote, const char *update)
+{
+    struct fetched f PL_CLEANUP(fetched_free) = {0};
+    struct pl_collateral_info want;
+    struct pl_claims claims;
+    char name[NAME_BYTES];
+    PL_TRY(pl_collateral_wanted(&want, quote));
+    PL_TRY(fetch(j, &f, name, &want, update));
+    /* The service dates its documents by its own clock, which may be ahead of this one. */
+    const int64_t at_s = j->now_s + 600;
+    const struct pl_verifier v = {.crypto = j->crypto,
+                                  .roots = &j->intel.roots,
+                                  .collateral = f.collateral,
+                                  .collateral_n = 1,
+                                  .now = {at_s, at_s}};
+    const pl_err e = pl_evidence_verify(&v, &claims, quote, pl_report_data_unchecked());
+    *out = (struct collateral_rating){.error = e};
+    if (e == PL_OK)
+        out->status = claims.tcb.status;
+    return PL_OK;
 }
