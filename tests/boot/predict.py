@@ -108,7 +108,8 @@ def pcr_digest():
 
 
 def vault_build():
-    ok("a vault's build is this boot's pcr_digest", build("--this-boot")["measurements"] == {"pcr_digest": [pcr_digest()]})
+    ok("a vault's build is this boot's pcr_digest",
+       build("--this-boot")["measurements"] == {"pcr_digest": [pcr_digest()]})
     refused("two kinds of input are refused for it too",
             machine.pleiad("tpm", "predict", "--this-boot", "--cmdline", "ro"), "only one of")
 

@@ -184,6 +184,16 @@ def unified():
     refused("a credential is refused", predict("--uki", name), "a.cred")
     machine.run("tpm2_pcrextend", "11:sha256=" + sha256(b"other").hex()).check_returncode()
     refused("a measurement that is no phase is refused", predict("--uki", name), "PCR 11.*EVENTLOG_MISMATCH")
+    os.remove(path("root/efi/loader/credentials/a.cred"))
+    phases = [f"11:sha256={sha256(phase).hex()}" for phase in (b"sysinit", b"ready")]
+    boot(header, events)
+    machine.run("tpm2_pcrextend", *phases).check_returncode()
+    build = json.loads(machine.must("tpm", "predict", "--root", "root", "--event-log", "events", "--uki", name))
+    boot(header, after)
+    machine.run("tpm2_pcrextend", *phases).check_returncode()
+    shown = json.loads(machine.must("tee", "show", "--json"))["measurements"]["pcr_digest"]
+    ok("a vault that starts after the last phase has the predicted build",
+       build["measurements"]["pcr_digest"] == [shown], build, shown)
 
 
 def hook():

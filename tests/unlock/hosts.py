@@ -28,6 +28,7 @@ for _ in $(seq 600); do grep -qE '"event":"(ready|locked|waiting-for-witnesses)"
 exit 1''',
     'systemd-sysusers': '',
     'systemd-tmpfiles': '',
+    'pleiad-hold': '',  # these hosts have no packages to hold
     'apt-get': 'cp "$SCENE/archive" image',
     'power-on': '''swtpm socket --tpm2 --tpmstate dir=chip --flags not-need-init,startup-clear \\
     --server "type=unixio,path=$PWD/tpm" --ctrl "type=unixio,path=$PWD/tpm.ctrl" < /dev/null > /dev/null 2>&1 &

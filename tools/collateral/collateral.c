@@ -275,8 +275,10 @@ static int begin_online(struct collateral_job **out, struct tool *t)
     const struct http_options options = {.ca_file = tool_text(t, "tls-ca"),
                                          .retries = (unsigned)tool_number(t, "retries", 4),
                                          .timeout_s = (long)tool_number(t, "timeout", TIMEOUT_S)};
-    if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
-        return tool_usage(t, "--url starts with https:// or http://");
+    if (url && strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) {
+        tool_usage(t, "--url starts with https:// or http://");
+        return TOOL_USAGE;
+    }
     const int code = job_begin(out, t, true);
     if (code != TOOL_DONE)
         return code;
