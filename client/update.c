@@ -48,6 +48,7 @@ pl_err pl_update_begin(struct pl_update *u, struct pl_app *app, const struct pl_
     PL_REQUIRE(info, NO_MEMORY);
     pl_err e = pl_descriptor_info(info, app, key->descriptor, key->descriptor_bytes);
     if (e == PL_OK) {
+        pl_descriptor_follow(info, key->anchor);
         *u = (struct pl_update){.k = info->k, .n = info->n, .vaults = info->vaults};
         snprintf(u->name, sizeof(u->name), "%s", info->name);
     }

@@ -21,7 +21,7 @@ int audit_key_open(struct audit_key *k, struct tool *t)
     k->info = pl_admin_key(k->s.admin);
     k->s.j.report.vaults = k->info->vaults;
     for (size_t i = 0; i < k->info->vaults; i++) {
-        pl_hex(k->vault[i].id, PL_ARR(pl_audit_tell(k->reader, i)->vault_id));
+        pl_hex(k->vault[i].id, PL_ARR(k->info->vault[i].place.vault_id));
         pl_b64u(k->vault[i].handle, PL_ARR(k->info->vault[i].handle));
     }
     return -1;

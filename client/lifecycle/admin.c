@@ -132,14 +132,18 @@ static pl_err read_descriptor(struct pl_admin *a, const char *path)
     PL_REQUIRE(a->key.anchor, CALL_ARGUMENT);
     a->path = path ? strdup(path) : NULL;
     PL_REQUIRE(a->path || !path, NO_MEMORY);
-    if (!a->hsm)
-        return pl_descriptor_info(&a->info, a->app, a->key.descriptor, a->key.descriptor_bytes);
+    if (!a->hsm) {
+        PL_TRY(pl_descriptor_info(&a->info, a->app, a->key.descriptor, a->key.descriptor_bytes));
+        pl_descriptor_follow(&a->info, a->key.anchor);
+        return PL_OK;
+    }
     a->descriptor = pl_wr_heap(PL_DESCRIPTOR_MAX);
     PL_REQUIRE(a->key.descriptor_bytes <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
     pl_wr_bytes(&a->descriptor, pl_span(a->key.descriptor, a->key.descriptor_bytes));
     PL_TRY(pl_wr_end(&a->descriptor));
     a->key.descriptor = a->descriptor.p;
     PL_TRY(pl_descriptor_verify(&a->info, a->app, &a->key));
+    pl_descriptor_follow(&a->info, a->key.anchor);
     a->key.name = a->info.name;
     return PL_OK;
 }

@@ -35,11 +35,11 @@ static pl_err prepare(struct pl_audit_reader *r)
             pl_anchor_locate_info(place, a->key.anchor, &a->info, i);
         pl_key_prefix(r->vault[i].prefix, a->info.vault[i].handle, successor);
         r->vault[i].successor = successor != NULL;
-        memcpy(r->vault[i].position.vault_id, place->vault_id, PL_ID_BYTES);
         for (size_t k = 0; k < a->key.places; k++)
             if (memcmp(a->key.place[k].vault_id, place->vault_id, PL_ID_BYTES) == 0)
                 *place = a->key.place[k];
     }
+    pl_descriptor_follow(&a->info, a->key.anchor);
     return r->options.log_policy.n
                ? pl_trust_read(a->app->crypto, &r->log_policy, pl_span_of(r->options.log_policy))
                : PL_OK;

@@ -226,10 +226,35 @@ static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span
     return PL_OK;
 }
 
+/* Other desks follow, since no vault has the key that their descriptor names. */
+static pl_err reinstate(struct review *r, const char *name, const struct pl_bundle *backup)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    char key[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_key_path(key, r->run.hsm->folder, name));
+    PL_TRY(pl_sync_open(&record, r->run.hsm, key, 0));
+    PL_TRY(pl_sync_take(record, 0));
+    PL_TRY(pl_files_read(&local, record));
+    PL_TRY(pl_files_replace(record, &local, backup, true));
+    PL_TRY(pl_sync_keep(record));
+    report(r, name, "has the backup's shares again, because its newer ones are lost", PL_OK);
+    return PL_OK;
+}
+
+static bool is_all_known(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_HOLDER && !copy->gone && !pl_copy_is_known(copy))
+            return false;
+    return true;
+}
+
 /* A typed key has one handle, so review_key() has found all its copies. Shares may have moved. */
 static pl_err review_earlier(struct review *r, const char *name, struct pl_span known,
-                             struct pl_span text)
+                             const struct pl_bundle *backup)
 {
+    const struct pl_span text = pl_wr_span(&pl_bundle_find(backup, "key")->bytes);
     struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
     struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(survey(&then, r, name, text));
@@ -250,6 +275,8 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
     PL_TRY(keep_frozen(r, &then, why));
     if (!reshared || is_usable(&now))
         return PL_OK;
+    if (!why && is_all_known(&now))
+        return reinstate(r, name, backup);
     return keep_descriptor(r, name, text, "got new shares after the backup, and too few remain");
 }
 
@@ -289,7 +316,8 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     r->run.synced &= !outdated;
     if (outdated)
         return pl_inherited_write(reg, record, listed);
-    return review_earlier(r, record->name, pl_wr_span(&known), pl_wr_span(&key->bytes));
+    PL_TRY(value.vouched ? PL_OK : pl_bundle_distrust(&bundle, reg->crypto));
+    return review_earlier(r, record->name, pl_wr_span(&known), &bundle);
 }
 
 /* Only a record that was written again since the backup can have another descriptor. */

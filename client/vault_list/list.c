@@ -184,6 +184,17 @@ const struct pl_api_listed_vault *pl_anchor_locate_info(struct pl_place *out,
     return follow(out, a, &all, i);
 }
 
+void pl_descriptor_follow(struct pl_descriptor_info *info, const struct pl_anchor *anchor)
+{
+    const struct pl_api_listed_vault *successor[PL_VAULTS_MAX];
+    struct pl_place place;
+    for (size_t i = 0; i < info->vaults; i++)
+        successor[i] = anchor ? pl_anchor_locate_info(&place, anchor, info, i) : NULL;
+    for (size_t i = 0; i < info->vaults; i++)
+        if (successor[i])
+            pl_listed_place(&info->vault[i].place, successor[i]);
+}
+
 void pl_key_prefix(char out[static PL_KEY_PREFIX_SIZE], const uint8_t handle[static 16],
                    const struct pl_api_listed_vault *successor)
 {

@@ -75,7 +75,6 @@ struct pl_audit_position {
     uint64_t entries, unproved; /* delivered so far, and those of them without a receipt */
     int64_t archived_s;         /* the vault says that it archived what is older; 0: nothing */
     char log_key[160];          /* its verifier key (C2SP signed-note); "" until it has answered */
-    uint8_t vault_id[32];       /* the descriptor's vault, or the successor that has its copy */
 };
 /* The position at one vault, which changes with each call; NULL when `vault` is out of range. */
 PL_API const struct pl_audit_position *pl_audit_tell(const struct pl_audit_reader *reader,

@@ -347,6 +347,9 @@ PL_API_CHECKED pl_err pl_descriptor_info(struct pl_descriptor_info *out, struct 
  * key where signer_sha256 is the vault's own attestation key. */
 PL_API_CHECKED pl_err pl_descriptor_verify(struct pl_descriptor_info *out, struct pl_app *app,
                                            const struct pl_recover_order *order);
+/* Replaces each vault that has left the anchor's list by its successor, which then has the copy and
+ * is the vault that approvals must name. `anchor` may be NULL. */
+PL_API void pl_descriptor_follow(struct pl_descriptor_info *info, const struct pl_anchor *anchor);
 
 /* ---- Every vault of a descriptor ------------------------------------------------------------- */
 

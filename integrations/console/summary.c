@@ -32,8 +32,8 @@ size_t target_position(const struct pl_descriptor_info *key,
 }
 
 /* How many of the request's targets belong to the folder's key `name`; -1 without such a key. */
-static int count_held(struct pl_app *app, const char *folder, const char *name,
-                      const struct pl_approval *request)
+static int count_held(struct pl_app *app, const struct pl_anchor *anchor, const char *folder,
+                      const char *name, const struct pl_approval *request)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTOR_MAX);
     const struct pl_approval_target *target;
@@ -46,13 +46,15 @@ static int count_held(struct pl_app *app, const char *folder, const char *name,
         pl_file_read(&text, path, DESCRIPTOR_MAX) != PL_OK ||
         pl_descriptor_info(&key, app, text.p, text.n) != PL_OK)
         return -1;
+    pl_descriptor_follow(&key, anchor);
     for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
         held += target_position(&key, target) < key.vaults;
     return held;
 }
 
 /* The name of another key of the folder that the request acts on, or NULL. */
-static json_t *other_key(struct pl_app *app, const char *folder, const struct pl_approval *request)
+static json_t *other_key(struct pl_app *app, const struct pl_anchor *anchor, const char *folder,
+                         const struct pl_approval *request)
 {
     struct pl_hsm_result *list = NULL;
     json_t *found = NULL;
@@ -61,20 +63,24 @@ static json_t *other_key(struct pl_app *app, const char *folder, const struct pl
     for (size_t i = 0; !found && i < pl_hsm_result_count(list); i++) {
         const char *name = pl_hsm_result_bytes(pl_hsm_result_item(list, i), NULL);
         if (strcmp(name, pl_approval_about(request)->key) != 0 &&
-            count_held(app, folder, name, request) > 0)
+            count_held(app, anchor, folder, name, request) > 0)
             found = json_string(name);
     }
     pl_hsm_result_free(list);
     return found;
 }
 
+static void anchor_free(struct pl_anchor **anchor) { pl_anchor_free(*anchor); }
+
 static json_t *check_name(struct pl_app *app, const char *folder, const struct pl_approval *request)
 {
     const struct pl_approval_info *info = pl_approval_about(request);
-    const int held = count_held(app, folder, info->key, request);
+    struct pl_anchor *anchor PL_CLEANUP(anchor_free) = NULL;
+    (void)!pl_hsm_folder_anchor(&anchor, app, folder); /* without it, successors are unknown */
+    const int held = count_held(app, anchor, folder, info->key, request);
     if (held == (int)info->targets)
         return json_true();
-    json_t *other = other_key(app, folder, request);
+    json_t *other = other_key(app, anchor, folder, request);
     if (other)
         return other;
     return held < 0 ? json_null() : json_false();

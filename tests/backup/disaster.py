@@ -10,6 +10,7 @@ from people import (PLEIAD, Custodian, appoint, desks, end, key_of, ok, play, pl
                     roster, run, said, sign, three, until, write)
 
 BEN = '--sign-with', key_of('ben')
+APP = '--as', 'billing', '--measured', 'anchor.json', '--', PLEIAD
 stop, vaults = desks.stop, desks.vaults
 
 
@@ -82,3 +83,15 @@ def approved(op, name, *options):
 def fresh_desk(name):
     pleiad('join', write(name + '.json', pleiad('team', 'invite')), '--dir', name, '--identity', key_of('ann'))
     return name
+
+
+def luks(verb, *args):
+    return ann('sim', 'run', *APP, 'luks', verb, '--anchor', 'anchor.json', 'disk.img', *args)
+
+
+def format_disk():
+    pleiad('team', 'anchor', '--out', 'anchor.json')
+    write('billing.profile', pleiad('sim', 'measure', *APP))
+    desks.change('add', '--policy', write('disk.json', pleiad('policy', 'new', 'disk', '--app', 'billing.profile')),
+                 'disk')
+    ok('an application formats a disk', luks('format', '--grant', 'disk.json').returncode == 0)

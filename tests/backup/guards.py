@@ -1,15 +1,16 @@
 #!/usr/bin/python3
 """What vaults and custodians refuse. The test sends some requests itself, and signs some rosters."""
 import copy
+import glob
 import json
 import os
 import shutil
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
-from disaster import (BEN, Custodian, ann, appoint, backup, create, desks, end, files, fresh_desk, lose, ok, play,
-                      pleiad, read, recover, recovers, refused, roster, said, signature, split, statuses, stop, three,
-                      until, untouched, vaults, verify)
+from disaster import (BEN, Custodian, ann, appoint, backup, create, desks, end, files, format_disk, fresh_desk, lose,
+                      luks, ok, play, pleiad, read, recover, recovers, refused, roster, said, signature, split,
+                      statuses, stop, three, until, untouched, vaults, verify)
 
 MANIFEST = {'manifest': '00' * 32}
 
@@ -92,12 +93,15 @@ def test():
     create('signing')
     split('secret')
     split('reshared')
+    format_disk()
     signed, old = signature('signing'), backup('old')
     shutil.copytree('.pleiad/keys', 'stale-keys')
     pleiad('key', 'reshare', '--key', 'secret')
     taking(dee, eli, gus)
     path = backup()
     pleiad('key', 'reshare', '--key', 'reshared')
+    luks('reshare', '--grant', 'disk.json').check_returncode()
+    desks.does('ben', 'key', 'list')
     for name in 'secret.key', '.records/secret':  # Ann's desk has missed the first reshare
         shutil.copy('stale-keys/' + name, '.pleiad/keys/' + name)
     for name in os.listdir('.pleiad/keys'):
@@ -136,8 +140,15 @@ def test():
     ok('the true one does', done.returncode == 0 and signature('signing') == signed, said(done))
     ok("a desk's outdated descriptor gives way to the backup's", recovers('secret', fresh_desk('laptop')) and
        recovers('secret'))
-    ok('a secret that was reshared after the backup opens with its earlier descriptor', 'reshared.key.restored' in
-       reviewed.stderr and recovers('reshared', key='.pleiad/keys/reshared.key.restored'), said(reviewed))
+    ok('a secret that was reshared after the backup opens by its name', "backup's shares again" in reviewed.stderr and
+       recovers('reshared') and recovers('reshared', 'laptop'), said(reviewed))
+    done = desks.at('ben', 'repair', '--all')
+    ok('and a desk that knew the newer shares follows', done.returncode == 0 and
+       read('ben/keys/reshared.key') == read('.pleiad/keys/reshared.key'), said(done))
+    refused('a disk that was reshared after the backup does not open', luks('open'))
+    refused("it takes no other secret's descriptor", luks('set-descriptor', '.pleiad/keys/secret.key'))
+    done = [luks('set-descriptor', *glob.glob('disk.img.token0.retired-*')), luks('open')]
+    ok('but opens with its retired one', not any(d.returncode for d in done), *map(said, done))
 
 
 play(test, end)

@@ -3,24 +3,11 @@
 import json
 import os
 
-from disaster import (BEN, PLEIAD, ann, approved, backup, create, desks, end, files, fresh_desk, lose, ok, play, pleiad,
-                      read, recover, recovers, refused, roster, said, signature, split, three, vaults, write)
+from disaster import (BEN, ann, approved, backup, create, desks, end, files, format_disk, fresh_desk, lose, luks, ok,
+                      play, pleiad, read, recover, recovers, refused, roster, said, signature, split, three, vaults,
+                      write)
 
 EVERYWHERE = 'ed25519', '--replicas', '4'
-APP = '--as', 'billing', '--measured', 'anchor.json', '--', PLEIAD
-
-
-def luks(*args):
-    return ann('sim', 'run', *APP, 'luks', *args, '--anchor', 'anchor.json', 'disk.img')
-
-
-def format_disk():
-    pleiad('team', 'anchor', '--out', 'anchor.json')
-    write('billing.profile', pleiad('sim', 'measure', *APP))
-    policy = json.loads(pleiad('policy', 'new', 'disk', '--app', 'billing.profile'))
-    policy['lifecycle'] = {**policy.get('lifecycle', {}), 'recoverable': True}
-    desks.change('add', '--policy', write('disk.json', json.dumps(policy)), 'disk')
-    ok('an application formats a disk', luks('format', '--grant', 'disk.json').returncode == 0)
 
 
 def states(name):
@@ -87,6 +74,14 @@ def test():
     done = luks('open')
     ok('a LUKS token finds the successors', done.returncode == 0, said(done))
     ok('a key that was not recoverable is lost', not signature('fleeting'))
+    refused('a key that exists cannot be given up', ann('repair', '--key', 'same', '--give-up'), 'may still have')
+    refused('a repair says how to give up a lost one', ann('repair', '--key', 'fleeting'), '--give-up')
+    done = [ann('repair', '--key', 'fleeting', '--give-up'),
+            ann('key', 'create', '--type', 'p256', '--name', 'fleeting')]
+    ok('which frees its name', not any(d.returncode for d in done), *map(said, done))
+    done = ann('key', 'unfreeze', '--key', 'frozen', *approved('unfreeze', 'frozen'))
+    ok('the quorum approves acts on restored copies', done.returncode == 0 and states('frozen') == ['active'] * 4,
+       said(done))
     done = ann('repair', '--key', 'rotated')
     ok('a repair gives the restored copies a later version', done.returncode == 0 and
        signature('rotated') == rotated and

@@ -106,14 +106,26 @@ int tool_luks_hand_over(struct tool *t)
 
 /* ---- set-descriptor -------------------------------------------------------------------------- */
 
+/* Other shares, such as those in a backup from before a reshare, must open the token's keyslot. */
+static pl_err check_opens(struct tool_job *j, const struct token *k,
+                          const struct pl_recover_order *next)
+{
+    struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
+    PL_TRY(pl_recover(j->app, next, &secret, &j->report));
+    return pl_luks_open_with(k->disk.luks, pl_luks_token_keyslots(k->disk.luks, k->id), &secret,
+                             NULL, 0);
+}
+
 /* A hand-over keeps every handle, so equal handles mean the same shares and the same secret. */
-static pl_err check_same_shares(struct tool_job *j, const struct token *k,
+static pl_err check_same_secret(struct tool_job *j, const struct token *k,
                                 const struct pl_recover_order *next)
 {
     struct pl_descriptor_info *info PL_CLEANUP(free_info) = malloc(2 * sizeof(*info));
     PL_REQUIRE(info, NO_MEMORY);
     PL_TRY(pl_descriptor_verify(&info[0], j->app, next));
     PL_TRY(pl_descriptor_info(&info[1], j->app, k->slot.descriptor, k->slot.descriptor_bytes));
+    if (info[0].generation != info[1].generation)
+        return check_opens(j, k, next);
     PL_REQUIRE(info[0].vaults == info[1].vaults, ANCHOR_COMMITMENT);
     for (size_t i = 0; i < info->vaults; i++)
         PL_REQUIRE(!memcmp(info[0].vault[i].handle, info[1].vault[i].handle, 16),
@@ -146,7 +158,7 @@ int tool_luks_set_descriptor(struct tool *t)
                                           .bound = k.bound,
                                           .deadline_ms = (unsigned)tool_number(t, "deadline", 0)};
     if (e == PL_OK)
-        e = check_same_shares(&j, &k, &next);
+        e = check_same_secret(&j, &k, &next);
     code = tool_job_done(t, &j, t->args[1], e);
     if (e != PL_OK)
         return code;

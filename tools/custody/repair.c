@@ -1,6 +1,7 @@
 /* pleiad repair. */
 #include "pleiad/repair.h"
 #include "pleiad/luks.h"
+#include "pleiad/team.h"
 #include "tools/custody/custody.h"
 
 #include <stdlib.h>
@@ -159,8 +160,23 @@ static void print_summary(const struct tally *tally)
                tally->keys == 1 ? "key" : "keys", tally->keys - tally->repaired - tally->left,
                tally->repaired, dry_run ? "to repair" : "repaired", tally->left);
     if (tally->reshared && !dry_run)
-        tool_note(tally->t, "a reshared secret needs its new descriptor: replace the copies that "
-                            "applications keep outside this folder");
+        tool_note(tally->t,
+                  "a reshared secret needs its new descriptor: replace the copies that "
+                  "applications keep outside this folder%s",
+                  pl_team_is_folder(tool_home_name(tally->t)) ? ", and take a new backup" : "");
+}
+
+static int give_up(struct tool *t, struct pl_hsm *hsm, const char *key)
+{
+    if (!key || tool_flag(t, "dry-run"))
+        return tool_usage(t, "--give-up needs --key, and has no dry run");
+    if (!pl_team_is_folder(tool_home_name(t)))
+        return tool_usage(t, "only the folder records this key; move its files out of keys/");
+    const pl_err e = pl_hsm_key_forget(hsm, key);
+    if (e != PL_OK)
+        return tool_use_fail(t, key, e);
+    tool_note(t, "the name %s is free; its descriptor stays in keys/ with the suffix .kept-", key);
+    return TOOL_DONE;
 }
 
 static int repair(struct tool *t)
@@ -175,6 +191,8 @@ static int repair(struct tool *t)
         tool_use_connect(t, &u, tool_job_who(t, TOOL_APP) == TOOL_OWNER, tool_text(t, "identity"));
     if (code >= 0)
         return code;
+    if (tool_flag(t, "give-up"))
+        return give_up(t, u.hsm, key);
     struct tally *tally PL_CLEANUP(free_tally) = calloc(1, sizeof(*tally));
     if (!tally)
         return tool_fail(t, key, PL_FAIL(NO_MEMORY));
@@ -203,6 +221,9 @@ static const struct tool_opt repair_opts[] = {
      .arg = TOOL_FLAG,
      .help = "with --all: if most vaults that kept a team's records are lost, go on from the "
              "newest copies"},
+    {.name = "give-up",
+     .arg = TOOL_FLAG,
+     .help = "with --key: free the name of a team's key that no vault has"},
     {.name = "jobs",
      .arg = TOOL_NUMBER,
      .meta = "N",

@@ -121,6 +121,10 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
     if (!o->changed && r->order.replaced)
         tool_note(t,
                   "no vault of --replace holds a share; `pleiad key status` shows those that do");
+    if (o->changed && pl_team_is_folder(tool_home_name(t)))
+        tool_note(
+            t,
+            "earlier backups have only the old shares, so take a new one before those are deleted");
     if (o->old_recoverable)
         tool_note(t,
                   "WARNING: the old shares may still recover the secret, under their old policy");

@@ -272,7 +272,8 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
     if (missing)
         tool_note(t, "%u more of %s must sign the result", missing, who);
     else
-        tool_note(t, "the quorum has signed; `pleiad team apply` brings the result into force");
+        tool_note(t, "the quorum has signed; `pleiad team apply` brings the result into force, or "
+                     "if the vaults are locked, `pleiad constellation recover --roster`");
 }
 
 static pl_err show_and_sign(struct pl_approval **out, const struct tool *t, struct tool_team *team)
