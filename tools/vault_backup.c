@@ -21,6 +21,7 @@
 
 #define ROOT "root.sealed"
 enum { BLOCK = 4096, NAMES_MAX = 1 << 21, ROOT_MAX = 4096, TRIES = 10, HELD = 256 };
+enum { SNAPSHOTS = 2 };
 
 struct copying {
     struct tool *t;
@@ -28,7 +29,7 @@ struct copying {
     int in, out; /* the folders */
     char **name;
     size_t names;
-    int snapshot, held[HELD]; /* the snapshot, and the last files from the end; -1: not open */
+    int snapshot[SNAPSHOTS], held[HELD]; /* and the last files from the end; -1: not open */
     uint64_t bytes;
     char at[PATH_MAX]; /* what an error is about */
 };
@@ -61,8 +62,9 @@ static void release_files(struct copying *k)
     for (size_t i = 0; i < HELD; i++)
         if (k->held[i] >= 0)
             close(k->held[i]);
-    if (k->snapshot >= 0)
-        close(k->snapshot);
+    for (size_t i = 0; i < SNAPSHOTS; i++)
+        if (k->snapshot[i] >= 0)
+            close(k->snapshot[i]);
 }
 
 static void forget(struct copying *k)
@@ -91,11 +93,12 @@ static pl_err list(struct copying *k)
     return PL_OK;
 }
 
-/* The first ones but the newest are left out: a start needs that alone. */
+/* The number that are left out. A start needs only the newest, but once the beginning of the log is
+ * archived, nothing but the one before can stand in for it if it is damaged. */
 static size_t old_snapshots(const struct copying *k)
 {
     size_t n = 0;
-    while (n + 1 < k->names && rank(k->name[n + 1]) == 1)
+    while (n + SNAPSHOTS < k->names && rank(k->name[n + SNAPSHOTS]) == 1)
         n++;
     return n;
 }
@@ -143,9 +146,9 @@ static pl_err hold_newest(struct copying *k)
 {
     struct copying again = {.from = k->from};
     const size_t first = old_snapshots(k);
-    if (first < k->names)
-        k->snapshot = open_file(k, k->name[first]);
-    for (size_t i = 0; i < HELD && first + 1 + i < k->names; i++)
+    for (size_t i = 0; i < SNAPSHOTS && first + i < k->names; i++)
+        k->snapshot[i] = open_file(k, k->name[first + i]);
+    for (size_t i = 0; i < HELD && first + SNAPSHOTS + i < k->names; i++)
         k->held[i] = open_file(k, k->name[k->names - 1 - i]);
     bool same = list(&again) == PL_OK && again.names == k->names;
     for (size_t i = 0; same && i < k->names; i++)
@@ -158,8 +161,9 @@ static pl_err hold_newest(struct copying *k)
 static pl_err copy(struct copying *k, size_t i)
 {
     const char *name = k->name[i];
-    const size_t from_end = k->names - 1 - i;
-    const int held = i == old_snapshots(k) ? k->snapshot : from_end < HELD ? k->held[from_end] : -1;
+    const size_t from_start = i - old_snapshots(k), from_end = k->names - 1 - i;
+    const int last = from_end < HELD ? k->held[from_end] : -1;
+    const int held = from_start < SNAPSHOTS ? k->snapshot[from_start] : last;
     const int in = held >= 0 ? held : open_file(k, name);
     if (in < 0)
         return fail(k, k->from, name);
@@ -217,7 +221,7 @@ static pl_err try_again(struct copying *k)
 {
     pl_err e = PL_OK;
     for (int i = 0; i < TRIES; i++) {
-        k->snapshot = -1;
+        k->snapshot[0] = k->snapshot[1] = -1;
         for (size_t held = 0; held < HELD; held++)
             k->held[held] = -1;
         e = copy_all(k);

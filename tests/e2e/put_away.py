@@ -87,6 +87,20 @@ def away(machine, folder, config, names, *more):
     return said
 
 
+def damaged_snapshot(machine, folder, config, client, key):
+    """With the start of the log archived, only the older snapshot can stand in for a damaged one."""
+    copy = path("backup")
+    subprocess.run([vaultd.PLEIAD, "vault", "backup", folder, copy], check=True, capture_output=True)
+    newest = files(copy, "snapshot.")[-1]
+    os.truncate(os.path.join(copy, newest), os.path.getsize(os.path.join(copy, newest)) - 1)
+    ok("a backup's damaged snapshot is refused", *refused(machine, copy, config, newest, "SNAPSHOT_"))
+    os.unlink(os.path.join(copy, newest))
+    vault = start(machine, copy, config)
+    ok("without it, the backup serves the key",
+       vault.url and client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200, vault.text())
+    vault.end(signal.SIGTERM)
+
+
 def test():
     os.environ["PL_CLOCK"] = path("clock")
     ahead(0)
@@ -124,6 +138,7 @@ def test():
     ok("the key serves", client.call("POST", f"{vault.url}keys/{key}/export", {})[0] == 200)
     vault.end(signal.SIGTERM)
 
+    damaged_snapshot(machine, folder, config, client, key)
     away(machine, folder, config, files(folder, "snapshot.")[-1:] + files(folder, "log.0"))
     kept = shutil.move(os.path.join(folder, files(folder, "archived")[0]), work)
     vault = start(machine, folder, config)
