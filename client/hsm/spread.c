@@ -10,6 +10,7 @@
 enum {
     WARM_CALLS = 64,     /* before which no further connections are opened */
     CONFIRM_MS = 250,    /* at most, between calls to the preferred replica */
+    PAUSE_MS = 500,      /* without such a call, after which its mark is forgotten */
     EXCLUDED_MS = 5000,  /* for a replica that has answered differently */
     DEADLINE_MS = 2000,  /* that a call needs to get away from a silent replica */
     SLACK_US = 2000,     /* latencies that differ by less are equal */
@@ -86,6 +87,8 @@ void pl_spread_choose(struct pl_channels *all, struct pl_exchange *x)
     const int64_t now_ms = pl_now_ms();
     if (now_ms >= s->excluded_until_ms)
         s->excluded = 0;
+    if (now_ms - s->asked_ms >= PAUSE_MS)
+        s->mark = 0;
     if (s->mark && s->preferred == preferred && s->calls == WARM_CALLS &&
         now_ms - s->asked_ms < CONFIRM_MS && x->deadline_ms - now_ms >= DEADLINE_MS)
         x->at = least_loaded(all, x, now_ms);

@@ -6,6 +6,7 @@ Each vault logs the uses that it performs, so the audit logs show where the call
 import json
 import os
 import signal
+import time
 
 from world import Agent, UnixHTTP, b64, end, ok, play, pleiad, read, until, write
 
@@ -33,6 +34,14 @@ def calls(agent, n, route, body=HELLO):
         response = connection.getresponse()
         results.append((response.status, json.load(response).get('data')))
     return results
+
+
+def burst(agent, n, route):
+    """The statuses of calls that are all sent before the first response is read."""
+    connections = [UnixHTTP(agent.dir + '/transit.sock') for _ in range(n)]
+    for connection in connections:
+        connection.request('PUT', '/v1/transit/' + route, json.dumps(HELLO))
+    return [connection.getresponse().status for connection in connections]
 
 
 def succeed(results):
@@ -107,11 +116,23 @@ def lagging(agent):
     ok('a refusal by another replica fails no call', refused and succeed(results), wraps('thawed'))
 
 
+def paused(agent):
+    create('paused')
+    ok('a key spreads before a pause', spreads(agent, 'paused'))
+    pleiad('key', 'freeze', '--key', replica('paused', 0))
+    before = wraps('paused')[1:]
+    time.sleep(0.5)  # the client's trust in the first replica's last response ends
+    statuses = burst(agent, 48, 'encrypt/paused')
+    ok('a freeze during a pause lets no call reach the others', 200 not in statuses and wraps('paused')[1:] == before,
+       statuses, before, wraps('paused'))
+
+
 def main():
     pleiad('dev', 'up', '--vaults', '3')
     agent = Agent('run')
     healthy(agent)
     lagging(agent)
+    paused(agent)
     ok('calls still spread', spreads(agent, 'busy'))
     silent(agent)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
