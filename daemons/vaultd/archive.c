@@ -1,6 +1,6 @@
 /* The log is kept as long as the configuration says. What is older, and no start needs, is archived
  * after a snapshot: the log says so first, so that nobody else can take it. Archived files are
- * removed some days later, so that a clock that jumps ahead destroys nothing at once. */
+ * removed some days later, but a start before then may erase the secret that opens them. */
 #include "vaultd.h"
 
 #include <time.h>
