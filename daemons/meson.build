@@ -2,6 +2,7 @@
 subdir('simd')
 subdir('common')
 subdir('vaultd')
+subdir('image')
 if get_option('registry')
   subdir('registryd')
 endif

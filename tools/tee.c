@@ -293,18 +293,20 @@ static uint32_t cpu_signature(const char *name)
     return (uint32_t)hex_number(name, 8);
 }
 
-/* Reads the files into `launch` for this call. *out_failed is the path that an error is about. */
+/* Reads the kernel and initramfs of `paths` into `launch`. *out_failed is the path that an error is
+ * about. */
 static pl_err measure_launch(const struct tool *t, uint8_t out[static PL_SHA384_BYTES],
-                             struct pl_snp_launch launch, const char **out_failed)
+                             struct pl_snp_launch launch, const char *const paths[static 2],
+                             const char **out_failed)
 {
     struct pl_wr image PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr kernel PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr initrd PL_CLEANUP(pl_wr_free) = {0};
     struct pl_snp_firmware firmware;
     struct pl_crypto *c = NULL;
-    *out_failed = tool_text(t, "kernel");
+    *out_failed = paths[0];
     PL_TRY(pl_input_read_bytes(&kernel, *out_failed, IMAGE_BYTES));
-    *out_failed = tool_text(t, "initrd");
+    *out_failed = paths[1];
     if (*out_failed)
         PL_TRY(pl_input_read_bytes(&initrd, *out_failed, IMAGE_BYTES));
     *out_failed = tool_text(t, "firmware");
@@ -319,24 +321,33 @@ static pl_err measure_launch(const struct tool *t, uint8_t out[static PL_SHA384_
     return e;
 }
 
-static int predict(struct tool *t)
+int tool_snp_predict(const struct tool *t, uint8_t out[static PL_SHA384_BYTES], const char *kernel,
+                     const char *initrd, const char *cmdline)
 {
     const char *features = tool_text(t, "features");
-    const struct pl_snp_launch launch = {.cmdline = pl_span_str(tool_text(t, "cmdline")),
+    const struct pl_snp_launch launch = {.cmdline = pl_span_str(cmdline),
                                          .vcpus = (unsigned)tool_number(t, "vcpus", 1),
                                          .cpu_signature = cpu_signature(tool_text(t, "cpu")),
                                          .features = features ? hex_number(features, 16) : 1};
-    uint8_t measurement[PL_SHA384_BYTES];
-    char hex[2 * sizeof(measurement) + 1];
+    const char *const paths[] = {kernel, initrd};
     const char *failed = NULL;
     if (!launch.cpu_signature)
         return tool_usage(t, "--cpu takes EPYC, EPYC-Rome, EPYC-Milan, EPYC-Genoa or EPYC-Turin, "
                              "or a CPUID signature such as 0xa10f11");
     if (!(launch.features & 1))
         return tool_usage(t, "--features takes a mask that has bit 0 for SNP, such as 0x21");
-    const pl_err e = measure_launch(t, measurement, launch, &failed);
-    if (e != PL_OK)
-        return tool_fail(t, failed, e);
+    const pl_err e = measure_launch(t, out, launch, paths, &failed);
+    return e == PL_OK ? -1 : tool_fail(t, failed, e);
+}
+
+static int predict(struct tool *t)
+{
+    uint8_t measurement[PL_SHA384_BYTES];
+    char hex[2 * sizeof(measurement) + 1];
+    const int code = tool_snp_predict(t, measurement, tool_text(t, "kernel"),
+                                      tool_text(t, "initrd"), tool_text(t, "cmdline"));
+    if (code >= 0)
+        return code;
     pl_hex(hex, PL_ARR(measurement));
     printf(t->json ? "{\"measurement\":\"%s\"}\n" : "%s\n", hex);
     return TOOL_DONE;

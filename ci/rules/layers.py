@@ -27,6 +27,7 @@ SEES = {
     'daemons/vaultd': CORE | {'platform', 'daemons/common'},
     'daemons/registryd': CORE | {'platform', 'daemons/common'},
     'daemons/witnessd': LEVEL2 | {'ledger', 'platform', 'daemons/common'},
+    'daemons/image': LEVEL2 | {'attest', 'platform', 'daemons/common'},
     'daemons/simd': CORE | {'platform'},
     'daemons/agent': INTEGRATION | {'daemons/common', 'integrations'},
     'client': CLIENT | {'platform', 'vault'},  # vault: to read entries of a log

@@ -113,6 +113,9 @@ static inline bool pl_leaf_is_old(int64_t not_after_s, int64_t now_s)
  * loopback or cannot be bound. The thread ends with the process. */
 PL_CHECKED pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w),
                                    void *arg);
+/* Before that call: lets the page have any IPv4 address, and serves it only to this list of at most
+ * 8 IPv4 addresses. NULL changes nothing. False after it printed an error. */
+bool pl_metrics_allow(const char *addresses);
 /* Once it returns, `write` does not run: the page is empty. Also where none was started. */
 void pl_metrics_stop(void); /* a later start keeps the listener, and replaces the page */
 /* One sample with its help text. */

@@ -4,13 +4,14 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
 
-enum { REQUEST_MAX = 2048, PAGE_MAX = 64 * 1024, SLOW_S = 2 };
+enum { REQUEST_MAX = 2048, PAGE_MAX = 64 * 1024, SLOW_S = 2, READERS_MAX = 8 };
 
 struct metrics {
     int fd;
@@ -21,6 +22,33 @@ struct metrics {
 static pthread_mutex_t page_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct metrics *listening;
 static bool stopped;
+static struct in_addr readers[READERS_MAX];
+static size_t reader_count; /* 0: the page is on loopback, for everybody there */
+
+bool pl_metrics_allow(const char *addresses)
+{
+    static const char separators[] = ", ";
+    for (const char *p = addresses; p && *(p += strspn(p, separators));) {
+        char one[INET_ADDRSTRLEN];
+        const size_t n = strcspn(p, separators);
+        snprintf(one, sizeof(one), "%s", p);
+        one[n < sizeof(one) ? n : 0] = '\0';
+        if (reader_count == READERS_MAX || inet_pton(AF_INET, one, &readers[reader_count++]) != 1) {
+            fprintf(stderr, "--metrics-from takes at most %d IPv4 addresses\n", READERS_MAX);
+            return false;
+        }
+        p += n;
+    }
+    return true;
+}
+
+static bool may_read(struct in_addr peer)
+{
+    for (size_t i = 0; i < reader_count; i++)
+        if (readers[i].s_addr == peer.s_addr)
+            return true;
+    return reader_count == 0;
+}
 
 void pl_metrics_stop(void)
 {
@@ -90,16 +118,18 @@ static void *run(void *arg)
 {
     struct metrics *m = arg;
     for (;;) {
-        int fd = accept4(m->fd, NULL, NULL, SOCK_CLOEXEC);
+        struct sockaddr_in peer = {0};
+        int fd = accept4(m->fd, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}, SOCK_CLOEXEC);
         if (fd < 0)
             continue;
-        serve(m, fd);
+        if (may_read(peer.sin_addr))
+            serve(m, fd);
         close(fd);
     }
     return NULL;
 }
 
-/* "127.0.0.1:9100" and nothing but loopback: the page tells how busy the vault is. */
+/* Only loopback, unless the readers are listed: the page tells how busy the vault is. */
 static bool parse(const char *address, struct sockaddr_in *out)
 {
     char host[32];
@@ -114,7 +144,7 @@ static bool parse(const char *address, struct sockaddr_in *out)
     *out = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     return *end == 0 && end != colon + 1 && port <= 65535 &&
            inet_pton(AF_INET, host, &out->sin_addr) == 1 &&
-           (ntohl(out->sin_addr.s_addr) >> 24) == 127;
+           (reader_count || (ntohl(out->sin_addr.s_addr) >> 24) == 127);
 }
 
 pl_err pl_metrics_start(const char *address, void (*write)(void *arg, struct pl_wr *w), void *arg)

@@ -43,6 +43,8 @@ static struct pl_dopt opts[] = {
     {"reseal-every", "DAYS", "at startup, rotate the log and snapshot keys if they are this old",
      "90", false},
     {"metrics", "HOST:PORT", "loopback address of the metrics page", NULL, false},
+    {"metrics-from", "ADDRESS,...", "serve that page on any address, but only to these", NULL,
+     false},
     {"advertise", "HOST:PORT,...", "where clients reach this vault: writes DIR/entry.json", NULL,
      false},
     {"label", "NAME=VALUE,...", "a label in the vault's registry entry, for searching", NULL,
@@ -88,7 +90,7 @@ static bool read_options(struct options *o)
         .snapshot_every = pl_daemon_number(opts, "snapshot-every", 16, 1000000000, &ok),
         .reseal_days = (unsigned)pl_daemon_number(opts, "reseal-every", 1, 36500, &ok),
     };
-    return ok;
+    return ok && pl_metrics_allow(pl_daemon_opt(opts, "metrics-from"));
 }
 
 static pl_err serve(struct vaultd *vd)

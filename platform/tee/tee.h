@@ -140,10 +140,17 @@ PL_CHECKED pl_err pl_tee_measured(struct pl_tee_device *t, struct pl_tee_files *
 PL_CHECKED pl_err pl_tee_snp_report(struct pl_wr *out,
                                     const uint8_t report_data[static PL_TEE_REPORT_DATA_BYTES]);
 
-/* --- TPM enrolment; neither call needs a certificate or an open device --- */
+/* --- TPM enrolment; no call needs a certificate or an open device --- */
 
 /* Appends the TPM's attestation key as a DER SubjectPublicKeyInfo. */
 PL_CHECKED pl_err pl_tee_tpm_key(struct pl_wr *out_spki);
+/* Appends the same key as a TPMT_PUBLIC. */
+PL_CHECKED pl_err pl_tee_tpm_public(struct pl_wr *out);
+/* Appends the certificate of the RSA 2048 endorsement key as the TPM stores it. */
+PL_CHECKED pl_err pl_tee_tpm_endorsement(struct pl_wr *out);
+/* Appends the secret of a TPM2B_ID_OBJECT and a TPM2B_ENCRYPTED_SECRET that were made for that
+ * endorsement key and the attestation key. TPM_FORMAT, or TEE_DEVICE if they are for others. */
+PL_CHECKED pl_err pl_tee_tpm_activate(struct pl_wr *out, struct pl_span credential);
 /* Extends the PCR for measured input with a digest of pl_tee_files_digest, unless it already holds
  * that digest. Returns TEE_SETUP and leaves the PCR alone if it holds anything else. */
 PL_CHECKED pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES]);

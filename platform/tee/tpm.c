@@ -32,6 +32,8 @@ enum {
     RUNTIME_PCR = 15, /* attest/runtime.h */
     QUOTE_ATTEMPTS = 3,
     CERTIFICATES_BYTES = 16 * 1024,
+    ENDORSEMENT_INDEX = 0x01c00002, /* of the RSA 2048 certificate */
+    NV_READ_BYTES = 512,
     COORDINATE_BYTES = PL_P256_PUB_BYTES / 2,
 };
 
@@ -521,6 +523,104 @@ pl_err pl_tee_tpm_key(struct pl_wr *out_spki)
     PL_TRY(connect_tpm(&t));
     PL_TRY(open_key(t));
     return put_spki(out_spki, &t->key_public);
+}
+
+pl_err pl_tee_tpm_public(struct pl_wr *out)
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    uint8_t bytes[sizeof(TPMT_PUBLIC)];
+    size_t n = 0;
+    PL_TRY(connect_tpm(&t));
+    PL_TRY(open_key(t));
+    PL_TRY(
+        pl_tss_check(&t->tss, "marshal",
+                     t->tss.Tss2_MU_TPMT_PUBLIC_Marshal(&t->key_public, bytes, sizeof(bytes), &n)));
+    pl_wr_bytes(out, pl_span(bytes, n));
+    return pl_wr_end(out);
+}
+
+pl_err pl_tee_tpm_endorsement(struct pl_wr *out)
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    ESYS_TR index = ESYS_TR_NONE;
+    TPM2B_NV_PUBLIC *public = NULL;
+    PL_TRY(connect_tpm(&t));
+    PL_TRY(PL_TSS(&t->tss, TR_FromTPMPublic, ENDORSEMENT_INDEX, NO_SESSIONS, &index));
+    PL_TRY(PL_TSS(&t->tss, NV_ReadPublic, index, NO_SESSIONS, &public, NULL));
+    const size_t size = public->nvPublic.dataSize;
+    free(public);
+    for (size_t at = 0; at < size; at += NV_READ_BYTES) {
+        const size_t n = size - at < NV_READ_BYTES ? size - at : NV_READ_BYTES;
+        TPM2B_MAX_NV_BUFFER *part = NULL;
+        PL_TRY(
+            PL_TSS(&t->tss, NV_Read, index, index, EMPTY_PASSWORD, (UINT16)n, (UINT16)at, &part));
+        pl_wr_bytes(out, pl_span(part->buffer, part->size));
+        free(part);
+    }
+    return pl_wr_end(out);
+}
+
+/* Template L-1 of the TCG EK Credential Profile. `session` is made to satisfy its policy. */
+static pl_err create_endorsement_key(struct tpm *t, ESYS_TR *out, ESYS_TR session)
+{
+    TPMT_PUBLIC template = {
+        .type = TPM2_ALG_RSA,
+        .nameAlg = TPM2_ALG_SHA256,
+        .objectAttributes = (FIXED_KEY & ~TPMA_OBJECT_NODA) | TPMA_OBJECT_ADMINWITHPOLICY |
+                            TPMA_OBJECT_RESTRICTED | TPMA_OBJECT_DECRYPT,
+        .parameters.rsaDetail = {.symmetric = {TPM2_ALG_AES, {.aes = 128}, {.aes = TPM2_ALG_CFB}},
+                                 .scheme.scheme = TPM2_ALG_NULL,
+                                 .keyBits = 2048},
+        .unique.rsa.size = 256};
+    TPM2B_DIGEST *policy = NULL;
+    PL_TRY(PL_TSS(&t->tss, PolicySecret, ESYS_TR_RH_ENDORSEMENT, session, EMPTY_PASSWORD, NULL,
+                  NULL, NULL, 0, NULL, NULL));
+    PL_TRY(PL_TSS(&t->tss, PolicyGetDigest, session, NO_SESSIONS, &policy));
+    template.authPolicy = *policy;
+    free(policy);
+    return create_primary(t, out, ESYS_TR_RH_ENDORSEMENT, &template);
+}
+
+static pl_err read_credential(TPM2B_ID_OBJECT *out_object, TPM2B_ENCRYPTED_SECRET *out_seed,
+                              struct pl_span credential)
+{
+    struct pl_rd r = pl_rd(credential);
+    out_object->size = pl_rd_be16(&r);
+    PL_REQUIRE(out_object->size <= sizeof(out_object->credential), TPM_FORMAT);
+    pl_rd_copy(&r, out_object->credential, out_object->size);
+    out_seed->size = pl_rd_be16(&r);
+    PL_REQUIRE(out_seed->size <= sizeof(out_seed->secret), TPM_FORMAT);
+    pl_rd_copy(&r, out_seed->secret, out_seed->size);
+    PL_REQUIRE(pl_rd_end(&r) == PL_OK, TPM_FORMAT);
+    return PL_OK;
+}
+
+pl_err pl_tee_tpm_activate(struct pl_wr *out, struct pl_span credential)
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    TPM2B_ID_OBJECT object = {0};
+    TPM2B_ENCRYPTED_SECRET seed = {0};
+    TPM2B_DIGEST *secret = NULL;
+    ESYS_TR session = ESYS_TR_NONE;
+    ESYS_TR endorsement = ESYS_TR_NONE;
+    ESYS_TR loaded = ESYS_TR_NONE;
+    PL_TRY(read_credential(&object, &seed, credential));
+    PL_TRY(connect_tpm(&t));
+    PL_TRY(open_key(t));
+    PL_TRY(start_policy_session(t, &session));
+    pl_err e = create_endorsement_key(t, &endorsement, session);
+    if (e == PL_OK && t->saved_key)
+        e = PL_TSS(&t->tss, ContextLoad, t->saved_key, &loaded);
+    if (e == PL_OK)
+        e = PL_TSS(&t->tss, ActivateCredential, t->saved_key ? loaded : t->persistent_key,
+                   endorsement, ESYS_TR_PASSWORD, session, ESYS_TR_NONE, &object, &seed, &secret);
+    if (secret)
+        pl_wr_bytes(out, pl_span(secret->buffer, secret->size));
+    free(secret);
+    pl_tss_flush(&t->tss, loaded);
+    pl_tss_flush(&t->tss, endorsement);
+    pl_tss_flush(&t->tss, session);
+    return e == PL_OK ? pl_wr_end(out) : e;
 }
 
 pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES])

@@ -11,6 +11,7 @@
 #include <tss2/tss2_tctildr.h>
 
 #define PL_TSS_FUNCTIONS(X)                                                                        \
+    X(ESYS, Esys_ActivateCredential)                                                               \
     X(ESYS, Esys_ContextLoad)                                                                      \
     X(ESYS, Esys_ContextSave)                                                                      \
     X(ESYS, Esys_CreatePrimary)                                                                    \
@@ -18,10 +19,13 @@
     X(ESYS, Esys_FlushContext)                                                                     \
     X(ESYS, Esys_HMAC)                                                                             \
     X(ESYS, Esys_Initialize)                                                                       \
+    X(ESYS, Esys_NV_Read)                                                                          \
+    X(ESYS, Esys_NV_ReadPublic)                                                                    \
     X(ESYS, Esys_PCR_Extend)                                                                       \
     X(ESYS, Esys_PCR_Read)                                                                         \
     X(ESYS, Esys_PolicyGetDigest)                                                                  \
     X(ESYS, Esys_PolicyPCR)                                                                        \
+    X(ESYS, Esys_PolicySecret)                                                                     \
     X(ESYS, Esys_Quote)                                                                            \
     X(ESYS, Esys_ReadPublic)                                                                       \
     X(ESYS, Esys_StartAuthSession)                                                                 \

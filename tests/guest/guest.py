@@ -19,7 +19,7 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.environ['BUILD']
 CACHE = os.path.join(ROOT, 'build', 'guest')
 PROGRAMS = ['tools/pleiad', 'daemons/vaultd/pleiad-vaultd-sim', 'daemons/simd/pleiad-simd',
-            'daemons/registryd/pleiad-registryd']
+            'daemons/registryd/pleiad-registryd', '/sbin/mkfs.ext4']
 MODULES = ['dm-mod', 'dm-crypt', 'ecb', 'xts']  # in this order
 BOOT_S = float(os.environ.get('GUEST_BOOT_S', '900'))
 MARKER = b'what nobody reads on the disk: ' + os.urandom(16).hex().encode()
@@ -58,18 +58,18 @@ def deb():
         return fetch()
 
 
-def kernel(path):
+def kernel(path, modules):
     """The kernel's image, and the modules by their names."""
     found = {}
     unpack = subprocess.Popen(['dpkg-deb', '--fsys-tarfile', path], stdout=subprocess.PIPE)
     with tarfile.open(fileobj=unpack.stdout, mode='r|') as tar:
         for member in tar:
             name = os.path.basename(member.name)
-            if name.startswith('vmlinuz-') or name in [m + '.ko' for m in MODULES]:
+            if name.startswith('vmlinuz-') or name in [m + '.ko' for m in modules]:
                 found[name.split('-')[0] if name.startswith('vmlinuz') else name[:-3]] = tar.extractfile(member).read()
     if unpack.wait():
         raise RuntimeError(f'{path} does not open')
-    return found['vmlinuz'], [found[m] for m in MODULES]
+    return found['vmlinuz'], [found[m] for m in modules]
 
 
 # ---- the initramfs ----
@@ -115,10 +115,10 @@ def libraries(programs):
     return sorted(found | {loaded_later} | set(re.findall(r'(/\S+) \(0x', out('ldd', loaded_later))))
 
 
-def initramfs(path, modules):
-    programs = [os.path.join(BUILD, p) for p in PROGRAMS] + ['/sbin/mkfs.ext4']
+def initramfs(path, init, programs, modules):
+    programs = [os.path.join(BUILD, p) for p in programs]
     c = Cpio(path)
-    c.put('init', read(os.path.join(HERE, 'init.sh')))
+    c.put('init', read(os.path.join(HERE, init)))
     c.put('bin/busybox', read('/bin/busybox'))
     for program in programs:
         c.put('bin/' + os.path.basename(program), read(program))
@@ -168,12 +168,16 @@ def boot(number, disks):
     print(f'# boot {number} took {time.monotonic() - begin:.0f} s', flush=True)
 
 
-def main():
-    image, modules = kernel(deb())
+def prepare(init, programs, module_names):
+    image, modules = kernel(deb(), module_names)
     with open('vmlinuz', 'wb') as f:
         f.write(image)
-    initramfs('initramfs', modules)
+    initramfs('initramfs', init, programs, modules)
     print(f'# initramfs of {os.path.getsize("initramfs") >> 20} MiB, {len(image) >> 20} MiB of kernel', flush=True)
+
+
+def main():
+    prepare('init.sh', PROGRAMS, MODULES)
     boots = int(sys.argv[1]) if sys.argv[1:] else 2
     state, data = disk('state', STATE_MIB), disk('data', DISK_MIB)
     boot(1, (state, data))
@@ -182,12 +186,15 @@ def main():
     ok(MARKER not in read(data), 'and not what was written to it')
     if boots > 1:
         boot(2, (state, data))
-    return tap.end()
+
+
+def play(test):
+    with tempfile.TemporaryDirectory(prefix='pleiad-guest.') as folder:
+        os.chdir(folder)
+        test()
+        os.chdir('/')
+    sys.exit(tap.end())
 
 
 if __name__ == '__main__':
-    with tempfile.TemporaryDirectory(prefix='pleiad-guest.') as folder:
-        os.chdir(folder)
-        status = main()
-        os.chdir('/')
-    sys.exit(status)
+    play(main)

@@ -44,6 +44,10 @@ def test():
     ok("as JSON", json.loads(predict(firmware(), *genoa, "--json").stdout) == {"measurement": EXPECTED})
     done = predict(firmware(), *genoa, "--features", "0x21")
     ok("other features give another", done.returncode == 0 and EXPECTED not in done.stdout, done)
+    launch = ["--vcpus", "2", "--cpu", "EPYC-Genoa"]
+    alone = predict(firmware(), "--kernel", "kernel", *launch).stdout.strip()
+    profile = json.loads(desk.must("image", "predict", "--firmware", "OVMF.fd", *launch, "kernel"))
+    ok("a vault image is predicted as a kernel alone", profile["measurements"] == {"measurement": [alone]}, profile)
     for cpu in "host", "EPYC-Venice", "EPYC-Genoa-v", "0x", "0x1a10f1000":
         refused(f"--cpu {cpu} is refused", predict(firmware(), *BOOT, "--cpu", cpu), "EPYC-Milan")
     refused("features without SNP are refused", predict(firmware(), *genoa, "--features", "0x20"), "--features")

@@ -87,6 +87,9 @@ int boot_predict_files(struct boot_prediction *p, const char *entry);
 /* ---- unified.c ---- */
 
 int boot_predict_unified(struct boot_prediction *p, const char *path);
+/* Predicts PCRs 4, 9 and 11 without a log, for an image that is the firmware's first boot option.
+ */
+int boot_predict_direct(struct boot_prediction *p, const char *path);
 
 /* ---- grub/replay.c ---- */
 

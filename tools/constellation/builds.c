@@ -6,7 +6,7 @@
 #include <ctype.h>
 #include <string.h>
 
-enum { TEXT_BYTES = 16 * 1024 };
+enum { TEXT_BYTES = 16 * 1024, FILE_BYTES = 256 * 1024 };
 
 bool builds_have(const struct builds *set, const struct build *one)
 {
@@ -114,6 +114,40 @@ pl_err builds_read_profile(struct builds *set, struct pl_span profile)
     pl_hex(hex, PL_ARR(digest));
     snprintf(object, sizeof(object), "{\"pcr_digest\":\"%s\"}", hex);
     return builds_read(set, pl_span_str(object));
+}
+
+/* A profile, or an array of them. */
+static pl_err read_build(struct builds *out, const char *path)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    struct pl_span profile;
+    struct pl_json j;
+    PL_TRY(tool_read(&file, path, FILE_BYTES));
+    PL_TRY(pl_jcs(&canonical, pl_wr_span(&file)));
+    PL_REQUIRE(!pl_span_is(pl_wr_span(&canonical), "[]"), JSON_MISSING);
+    if (canonical.p[0] != '[')
+        return builds_read_profile(out, pl_wr_span(&canonical));
+    pl_json_init(&j, pl_wr_span(&canonical));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+        PL_TRY(builds_read_profile(out, profile));
+    return PL_OK;
+}
+
+int builds_given(struct builds *out, const struct tool *t)
+{
+    const char *given;
+    for (unsigned i = 0; (given = tool_nth(t, "build", i)); i++) {
+        const pl_err e = read_build(out, given);
+        if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
+            return tool_usage(t,
+                              "%s: /measurements does not name a vault's build; give a profile "
+                              "with a TPM's registers, pcr_digest, mrenclave or measurement",
+                              given);
+        if (e != PL_OK)
+            return tool_fail(t, given, e);
+    }
+    return -1;
 }
 
 static bool lists(struct pl_span values, const char *hex)

@@ -177,6 +177,8 @@ PL_CHECKED pl_err builds_add(struct builds *set, const struct build *one);
 PL_CHECKED pl_err builds_read(struct builds *set, struct pl_span object);
 /* Adds the builds of a profile. A TPM's may list the registers in place of their digest. */
 PL_CHECKED pl_err builds_read_profile(struct builds *set, struct pl_span profile);
+/* Adds those of the files that the option --build names. */
+int builds_given(struct builds *out, const struct tool *t);
 /* Whether a profile in a canonical JSON array has the build's measurements. */
 bool profiles_list(struct pl_span array, const struct build *one);
 /* Those profiles with these builds too, or `only` with these. */

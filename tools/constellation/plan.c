@@ -101,20 +101,29 @@ static int add_one(struct constellation *c, const char *address, const char *ope
     return -1;
 }
 
-static bool is_expected(const struct tool *t, const struct member *m)
+static bool names_builds(const struct tool *t)
+{
+    return tool_nth(t, "measurement", 0) || tool_nth(t, "build", 0);
+}
+
+static bool is_expected(const struct tool *t, const struct builds *given, const struct member *m)
 {
     const char *one;
+    for (size_t i = 0; i < given->n; i++)
+        if (strcmp(given->build[i].value[0], fact(m, "main_measurement").text) == 0)
+            return true;
     for (unsigned i = 0; (one = tool_nth(t, "measurement", i)); i++)
         if (strcasecmp(one, fact(m, "main_measurement").text) == 0)
             return true;
     return false;
 }
 
-/* Without --measurement, a vault must run what a member runs. The first vault of all sets that. */
-static bool runs_trusted_program(const struct constellation *c, const struct member *m)
+/* By default, a vault must run what a member runs. The first vault of all sets that. */
+static bool runs_trusted_program(const struct constellation *c, const struct builds *given,
+                                 const struct member *m)
 {
-    if (tool_nth(c->t, "measurement", 0))
-        return is_expected(c->t, m);
+    if (names_builds(c->t))
+        return is_expected(c->t, given, m);
     if (c->quorum_lost) /* no member may be left to compare it with */
         return profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m);
     for (const struct member *other = c->r.member; other <= m; other++)
@@ -140,13 +149,14 @@ int plan_additions(struct constellation *c)
     char operator_id[HEX_SIZE], failed[PATH_MAX] = "";
     const size_t before = c->r.members;
     const pl_err e = tool_operator(operator_id, &c->h, NULL, failed);
-    int code = e == PL_OK ? -1 : tool_fail(c->t, failed, e);
+    struct builds given = {.n = 0};
+    int code = e == PL_OK ? builds_given(&given, c->t) : tool_fail(c->t, failed, e);
     for (unsigned i = 0; code < 0 && i < c->t->n_args; i++)
         code = add_one(c, c->t->args[i], operator_id);
     for (size_t i = before; code < 0 && i < c->r.members; i++) {
         const struct member *m = &c->r.member[i];
         describe(c, m);
-        if (!runs_trusted_program(c, m))
+        if (!runs_trusted_program(c, &given, m))
             code = tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM), "it runs %s",
                                   fact(m, "main_measurement").text);
     }
@@ -454,7 +464,7 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
 
 static const char *first_question(const struct constellation *c)
 {
-    const bool unverified = tool_takes(c->t, "measurement") && !tool_nth(c->t, "measurement", 0);
+    const bool unverified = tool_takes(c->t, "measurement") && !names_builds(c->t);
     if (!c->team.team || tool_roster_field(&c->team, "custodians").n)
         return unverified ? "Is this the measurement of the build that you trust?" : NULL;
     tool_note(c->t, "the team has no custodians, so updating two hosts at once can destroy every "

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { POLL_MS = 200, WAIT_S = 1800, FILE_BYTES = 256 * 1024, SSH_DISCONNECTED = 255 };
+enum { POLL_MS = 200, WAIT_S = 1800, SSH_DISCONNECTED = 255 };
 
 /* One vault as it is now. */
 struct sight {
@@ -72,23 +72,6 @@ static void look_at_all(struct update *u)
 
 /* ---- The builds ------------------------------------------------------------------------------ */
 
-/* A profile, or an array of them. */
-static pl_err read_build(struct builds *out, const char *path)
-{
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
-    struct pl_span profile;
-    struct pl_json j;
-    PL_TRY(tool_read(&file, path, FILE_BYTES));
-    PL_TRY(pl_jcs(&canonical, pl_wr_span(&file)));
-    if (canonical.p[0] != '[')
-        return builds_read_profile(out, pl_wr_span(&canonical));
-    pl_json_init(&j, pl_wr_span(&canonical));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
-        PL_TRY(builds_read_profile(out, profile));
-    return PL_OK;
-}
-
 /* A bare value is for the one kind of TEE here whose builds are a single value of that length. A
  * locked vault that shows it settles any doubt. */
 static int read_measurement(struct update *u, const char *hex)
@@ -122,17 +105,7 @@ static int read_wanted(struct update *u)
 {
     struct tool *t = u->c->t;
     const char *given;
-    int code = -1;
-    for (unsigned i = 0; (given = tool_nth(t, "build", i)); i++) {
-        const pl_err e = read_build(&u->wanted, given);
-        if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
-            return tool_usage(t,
-                              "%s: /measurements does not name a vault's build; give a profile "
-                              "with a TPM's registers, pcr_digest, mrenclave or measurement",
-                              given);
-        if (e != PL_OK)
-            return tool_fail(t, given, e);
-    }
+    int code = builds_given(&u->wanted, t);
     for (unsigned i = 0; code < 0 && (given = tool_nth(t, "measurement", i)); i++)
         code = read_measurement(u, given);
     for (size_t i = 0; code < 0 && tool_flag(t, "unverified") && i < u->c->r.members; i++) {

@@ -1,0 +1,26 @@
+#!/bin/bash
+# Builds the vault image twice from one commit and once from the next, and boots it; see boot.py.
+cd "$(dirname "$0")/../.." || exit 1
+if [[ $(id -u) != 0 || ! -e /dev/net/tun ]] || ! unshare -mn true 2> /dev/null; then
+    printf '%s\n' 'ok - image # SKIP it needs root, namespaces and /dev/net/tun' 1..1
+    exit
+fi
+set -e
+export PLEIAD=${PLEIAD:-$PWD/build/gcc/tools/pleiad}
+PATH=$(dirname "$PLEIAD"):$PATH
+work=$(mktemp -d "${TMPDIR:-/tmp}/pleiad-images.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+commit() { git -C "$work/source" -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m "$1"; }
+build() { "$1/packaging/build-image" --out "$work/$2" "${@:3}" | sed "s/^/# $2: /"; }
+set -o pipefail
+
+git init -q "$work/source"
+git ls-files -z -co --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$work/source"
+git -C "$work/source" add --all
+commit first
+build "$work/source" image
+git clone -q "$work/source" "$work/another clone"
+(umask 077 && TZ=Asia/Tokyo CFLAGS=-O1 TMPDIR=$work build "$work/another clone" again --packages "$work/image/packages.txt")
+commit second
+build "$work/source" image2
+IMAGES=$work PYTHONDONTWRITEBYTECODE=1 unshare --mount --net --pid --fork --kill-child --mount-proc tests/image/boot.py

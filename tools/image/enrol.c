@@ -1,0 +1,285 @@
+/* pleiad image enrol: certifies the TPMs of running images. daemons/image/enrold.c has the routes.
+ * The connection is not authenticated; the key is trusted only after one of the two proofs. */
+#include "attest/tpm/tpm.h"
+#include "platform/input/input.h"
+#include "platform/net/net.h"
+#include "platform/platform.h"
+#include "tools/constellation/constellation.h"
+#include "tools/image/image.h"
+#include "tools/tpm_ca.h"
+
+#include <poll.h>
+#include <string.h>
+
+#define ROUTE(name) "/v1/enrolment/" name
+
+enum {
+    REQUEST_MS = 30000,
+    RETRY_MS = 500,
+    DEFAULT_WAIT_S = 120,
+    CERTIFICATE_DAYS = 3650,
+    NAME_SIZE = 65,
+    ISSUERS_BYTES = 1 << 20,
+    HTTP_OK = 200,
+    HTTP_REFUSED = 400,
+    HTTP_TOO_MANY = 429,
+};
+
+struct enrolment {
+    struct tool *t;
+    struct tool_home h;
+    struct pl_crypto *crypto;
+    struct pl_tls_ctx *tls;
+    struct pl_wr issuers; /* concatenated DER */
+    char endpoint[128];
+    /* The current request. */
+    struct pl_request request;
+    struct pl_wr body;
+    int status; /* 0 without a response */
+    pl_err error;
+};
+
+static void enrolment_end(struct enrolment *en)
+{
+    pl_wr_free(&en->issuers);
+    pl_wr_free(&en->body);
+    pl_tls_ctx_free(en->tls);
+    pl_crypto_free(en->crypto);
+}
+
+/* ---- Requests ---- */
+
+static pl_err on_established(struct pl_link *link)
+{
+    const struct enrolment *en = pl_link_user(link);
+    uint32_t stream = 0;
+    return pl_link_request(link, &stream, &en->request, REQUEST_MS);
+}
+
+static void on_closed(struct pl_link *link, pl_err why)
+{
+    struct enrolment *en = pl_link_user(link);
+    if (why != PL_OK)
+        en->error = why;
+}
+
+static void on_response(struct pl_link *link, uint32_t stream, const struct pl_response *r,
+                        pl_err why)
+{
+    struct enrolment *en = pl_link_user(link);
+    (void)stream;
+    en->status = r ? r->status : 0;
+    if (r)
+        pl_wr_bytes(&en->body, r->body);
+    else
+        on_closed(link, why);
+}
+
+static bool has_response(void *arg) { return ((struct enrolment *)arg)->status != 0; }
+
+/* Sets en->status and en->body. */
+static pl_err send_request(struct enrolment *en, const char *method, const char *path,
+                           struct pl_span body)
+{
+    static const struct pl_link_events events = {on_established, on_response, on_closed};
+    const struct pl_link_config config = {
+        .address = en->endpoint, .tls = en->tls, .events = &events, .user = en};
+    struct pl_client *client = NULL;
+    struct pl_link *link = NULL;
+    en->request = (struct pl_request){.method = pl_span_str(method),
+                                      .path = pl_span_str(path),
+                                      .content_type = PL_LIT("application/octet-stream"),
+                                      .body = body};
+    pl_wr_free(&en->body);
+    en->body = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
+    en->status = 0;
+    en->error = PL_FAIL(NET_DEADLINE);
+    PL_TRY(pl_client_new(&client, en->crypto));
+    pl_err e = pl_link_open(client, &link, &config);
+    if (e == PL_OK) {
+        pl_client_run(client, has_response, en, REQUEST_MS);
+        e = en->status ? pl_wr_end(&en->body) : en->error;
+    }
+    pl_client_free(client);
+    return e;
+}
+
+static int check(const struct enrolment *en, pl_err e)
+{
+    return e == PL_OK ? -1 : tool_fail(en->t, en->endpoint, e);
+}
+
+static int refuse(const struct enrolment *en, const char *text, const char *detail)
+{
+    tool_fail_as(en->t, en->endpoint, PL_FAIL(TEE_SETUP), "not enrolled: %s%s", text, detail);
+    return TOOL_REFUSED;
+}
+
+/* A request that must succeed. `refusal` says what the image's refusal means. */
+static int call(struct enrolment *en, const char *method, const char *path, struct pl_span body,
+                const char *refusal)
+{
+    char detail[64];
+    const int code = check(en, send_request(en, method, path, body));
+    if (code >= 0 || en->status == HTTP_OK)
+        return code;
+    (void)snprintf(detail, sizeof(detail), " (status %d)", en->status);
+    if (en->status == HTTP_REFUSED && en->body.n && pl_input_is_text(pl_wr_span(&en->body)))
+        (void)snprintf(detail, sizeof(detail), " (%.*s)", (int)en->body.n,
+                       (const char *)en->body.p);
+    return refuse(en, refusal, detail);
+}
+
+/* Asks for the key until the machine answers; with `for_vault`, until its vault does. */
+static int await(struct enrolment *en, bool for_vault)
+{
+    const int64_t end_ms =
+        pl_clock_mono_ms() + 1000 * (int64_t)tool_number(en->t, "wait", DEFAULT_WAIT_S);
+    for (;;) {
+        const pl_err e = send_request(en, "GET", ROUTE("key"), PL_LIT(""));
+        if (e == PL_OK && en->status != HTTP_TOO_MANY && !(for_vault && en->status == HTTP_OK))
+            return -1;
+        if (pl_err_code(e) == PL_E_NET_ADDRESS)
+            return check(en, e);
+        if (pl_clock_mono_ms() >= end_ms)
+            return tool_fail_with(en->t, en->endpoint, e == PL_OK ? PL_FAIL(NET_DEADLINE) : e,
+                                  for_vault ? "it is enrolled, but its vault has not started; its "
+                                              "console says why"
+                                            : "if the machine runs, its console says why");
+        (void)poll(NULL, 0, RETRY_MS);
+    }
+}
+
+/* ---- The proofs ---- */
+
+static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
+{
+    struct pl_wr challenge PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
+    static const char failure[] =
+        "its key is not in the TPM that its endorsement certificate names";
+    uint8_t secret[IMAGE_SECRET_BYTES];
+    int code = call(en, "GET", ROUTE("endorsement"), PL_LIT(""),
+                    "its TPM has no RSA 2048 endorsement certificate; use --fingerprint");
+    if (code >= 0)
+        return code;
+    const char *problem = endorsement_check(pl_wr_span(&en->body), pl_wr_span(&en->issuers));
+    if (problem)
+        return refuse(en, "no --issuer vouches for its endorsement certificate: ", problem);
+    pl_err e = pl_entropy(secret, sizeof(secret));
+    if (e == PL_OK)
+        e = endorsement_challenge(en->crypto, &challenge, pl_wr_span(&en->body), key, secret);
+    code = check(en, e);
+    if (code < 0)
+        code = call(en, "POST", ROUTE("credential"), pl_wr_span(&challenge), failure);
+    if (code < 0 && !pl_span_eq(pl_wr_span(&en->body), PL_ARR(secret)))
+        return refuse(en, failure, "");
+    return code;
+}
+
+/* A refusal does not print the key's fingerprint, which would invite copying it from there. */
+static int prove(struct enrolment *en, struct pl_span key, const char *fingerprint)
+{
+    const char *given = NULL;
+    for (unsigned i = 0; (given = tool_nth(en->t, "fingerprint", i)); i++)
+        if (strcmp(given, fingerprint) == 0)
+            return -1;
+    if (en->issuers.n)
+        return prove_by_endorsement(en, key);
+    return refuse(en,
+                  "its key has none of the given fingerprints; compare them with the event "
+                  "`enrolment` on its console, and check the address",
+                  "");
+}
+
+/* ---- The command ---- */
+
+static int certify(struct enrolment *en, struct pl_span spki)
+{
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
+    char name[NAME_SIZE];
+    (void)snprintf(name, sizeof(name), "%.*s", NAME_SIZE - 1, en->endpoint);
+    const pl_err e = tool_tpm_ca_certify(&en->h, &pem, spki, name, CERTIFICATE_DAYS);
+    if (e != PL_OK)
+        return tool_fail(en->t, TOOL_TPM_CA_KEY, e);
+    return call(en, "PUT", ROUTE("certificate"), pl_wr_span(&pem),
+                "it refused the certificate; its vault.conf needs the line `authority` from "
+                "`pleiad image settings` at this desk");
+}
+
+static int report(const struct enrolment *en, bool before)
+{
+    if (en->t->json)
+        printf("{\"endpoint\":\"%s\",\"enrolled\":%s}\n", en->endpoint, before ? "false" : "true");
+    else
+        printf("%s %s\n", en->endpoint, before ? "does not ask to be enrolled" : "is enrolled");
+    return -1;
+}
+
+static int enrol_one(struct enrolment *en)
+{
+    struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
+    struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RSA_SPKI_MAX);
+    uint8_t digest[PL_SHA256_BYTES];
+    char fingerprint[2 * sizeof(digest) + 1];
+    int code = await(en, false);
+    if (code >= 0 || en->status != HTTP_OK)
+        return code >= 0 ? code : report(en, true);
+    pl_wr_bytes(&key, pl_wr_span(&en->body));
+    pl_err e = pl_tpm_ak_spki(&spki, pl_wr_span(&key));
+    if (e == PL_OK)
+        e = pl_sha256_one(en->crypto, digest, pl_wr_span(&spki));
+    if (e != PL_OK)
+        return check(en, e);
+    pl_hex(fingerprint, PL_ARR(digest));
+    code = prove(en, pl_wr_span(&key), fingerprint);
+    if (code < 0)
+        code = certify(en, pl_wr_span(&spki));
+    if (code < 0)
+        code = await(en, true);
+    return code < 0 ? report(en, false) : code;
+}
+
+static int read_issuers(struct enrolment *en)
+{
+    const char *path = NULL;
+    for (unsigned i = 0; (path = tool_nth(en->t, "issuer", i)); i++) {
+        struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+        pl_err e = pl_input_read_bytes(&file, path, ISSUERS_BYTES);
+        if (e == PL_OK) {
+            pl_input_pem(&file, "CERTIFICATE");
+            e = pl_certs_der(&en->issuers, pl_wr_span(&file));
+        }
+        if (e != PL_OK)
+            return tool_fail(en->t, path, e);
+    }
+    return -1;
+}
+
+static int begin(struct enrolment *en)
+{
+    char path[PATH_MAX];
+    pl_err e = tool_home(&en->h, en->t, false);
+    if (e != PL_OK)
+        return tool_fail(en->t, tool_home_name(en->t), e);
+    tool_path(path, &en->h, TOOL_TPM_CA_KEY);
+    if (!tool_exists(path))
+        return tool_fail_with(en->t, path, PL_FAIL(FILE_MISSING),
+                              "enrol from the desk that first ran `pleiad image settings`");
+    e = pl_crypto_new(&en->crypto);
+    if (e == PL_OK)
+        e = pl_tls_ctx_new(&en->tls, en->crypto, &(struct pl_tls_config){0});
+    return e == PL_OK ? read_issuers(en) : tool_fail(en->t, "this process", e);
+}
+
+int image_enrol(struct tool *t)
+{
+    struct enrolment en PL_CLEANUP(enrolment_end) = {.t = t, .issuers = pl_wr_heap(ISSUERS_BYTES)};
+    for (unsigned i = 0; i < t->n_args; i++)
+        if (!endpoint_of(en.endpoint, t->args[i]))
+            return tool_usage(t, "%s is not an address; give HOST or HOST:PORT", t->args[i]);
+    int code = begin(&en);
+    for (unsigned i = 0; code < 0 && i < t->n_args; i++)
+        if (endpoint_of(en.endpoint, t->args[i]))
+            code = enrol_one(&en);
+    return code < 0 ? TOOL_DONE : code;
+}

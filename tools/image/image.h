@@ -1,0 +1,24 @@
+/* pleiad image: the desk's side of the vault image. */
+#ifndef PL_TOOLS_IMAGE_IMAGE_H
+#define PL_TOOLS_IMAGE_IMAGE_H
+
+#include "tools/home.h"
+
+enum { IMAGE_SECRET_BYTES = 32, IMAGE_DOCUMENT_BYTES = 16 * 1024 };
+
+/* The commands. */
+int image_enrol(struct tool *t);
+int image_predict(struct tool *t);
+
+/* ---- endorsement.c ---- */
+
+/* Checks that one of `issuers`, which are concatenated DER, vouches for an RSA endorsement
+ * certificate. Returns NULL, or a constant text that says why not. */
+const char *endorsement_check(struct pl_span certificate, struct pl_span issuers);
+/* TPM2_MakeCredential: appends a TPM2B_ID_OBJECT and a TPM2B_ENCRYPTED_SECRET. They give the secret
+ * only to a TPM that has both the certificate's key and `key`, which is a TPMT_PUBLIC. */
+PL_CHECKED pl_err endorsement_challenge(struct pl_crypto *c, struct pl_wr *out,
+                                        struct pl_span certificate, struct pl_span key,
+                                        const uint8_t secret[static IMAGE_SECRET_BYTES]);
+
+#endif

@@ -1,0 +1,1 @@
+tool_sources += files('commands.c', 'endorsement.c', 'enrol.c', 'predict.c')
