@@ -118,6 +118,24 @@ def original_image():
     ok("and uses its enlarged disk", metric(4, "pleiad_disk_size_bytes") > 28 << 30)
 
 
+def update():
+    before = vaults()
+    must("echo 'a secret' > secret; pleiad key split --name db -k 2 -n 4 < secret")
+    must(BLOCKS[4])
+    after = vaults()
+    ok("the same four vaults serve after the update, each with the PCRs predicted for the second image",
+       [(v["vault_id"], v["state"], v["measurement"]) for v in after] ==
+       [(v["vault_id"], "serving", predicted("image2")) for v in before] and predicted("image2") != predicted("image"),
+       before, after)
+    ok("their peers opened them, with no new enrolment",
+       all(event(n, "opened")["by"] == "peers" and "fingerprint" not in console(n) for n in range(1, 5)))
+    done = run(SIGNS + "; pleiad key recover --key db | cmp - secret; pleiad drill --all")
+    ok("no key or share is lost", done.returncode == 0, done)
+    must("kill -KILL $(cat vault1/pid); sleep 2; start 1")
+    event(1, "ready")
+    ok("after a power cut, a vault opens with its new seal", all_serve() and '"locked"' not in console(1), console(1))
+
+
 def test():
     make_site()
     the_file()
@@ -126,6 +144,7 @@ def test():
     changed_image()
     stranger()
     original_image()
+    update()
 
 
 def end():
