@@ -73,6 +73,22 @@ pl_err parts_erase(const struct vaultd *vd)
     return unlink(path) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
 }
 
+/* A host can invent a root, with its parts and its log. It cannot sign the team's rosters, which
+ * the replay has verified, and a vault's id follows from its root. */
+pl_err parts_check_root(struct vaultd *vd)
+{
+    struct pl_config *config = pl_vault_config(vd->vault), *next = pl_vault_next(vd->vault);
+    const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(vd->vault));
+    const bool listed = pl_config_unlocks(config, &vd->self) &&
+                        (!next || pl_config_unlocks(next, &vd->self)) &&
+                        pl_roster_vault(roster, vd->self.vault_id) &&
+                        memcmp(roster->team, config->authority.team, sizeof(roster->team)) == 0;
+    pl_config_put(config);
+    pl_config_put(next);
+    PL_REQUIRE(listed, UNLOCK_PARTS);
+    return PL_OK;
+}
+
 /* ---- Renewing -------------------------------------------------------------------------------- */
 
 struct renewal {
