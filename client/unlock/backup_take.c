@@ -36,7 +36,6 @@ struct taking {
     struct pl_backup_event event[PL_VAULTS_MAX];
     char detail[PL_VAULTS_MAX][PL_DETAIL_SIZE];
     size_t taken;
-    uint64_t keys;
 };
 
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
@@ -265,7 +264,6 @@ static pl_err verify(struct taking *t)
         event->vault_id = id;
         event->team = t->roster->team;
         t->taken += !event->error;
-        t->keys += event->error ? 0 : event->keys;
         PL_TRY(pl_backup_vault_path(path, t->temporary, id));
         PL_TRY(event->error ? remove_tree(path) : PL_OK);
     }
@@ -310,27 +308,37 @@ static bool is_superseded(const struct pl_backup_list *list, size_t at, const ui
     return false;
 }
 
-/* Backups of empty successors must not displace the one that the custodians are about to restore.
+static bool is_restored(const struct pl_roster *roster, const uint8_t *vault_id, int64_t date_s)
+{
+    for (size_t i = 0; i < roster->m.restored.n; i++) {
+        const struct pl_api_team_restore *one = &roster->m.restored.v[i];
+        if (one->date == date_s && pl_roster_succeeds(roster, vault_id, one->vault_id))
+            return true;
+    }
+    return false;
+}
+
+/* Backups of successors must not displace the one that the custodians are about to restore.
  * What cannot be read, or is another team's, is left to a person. */
 static bool must_stay(const struct taking *t, const struct pl_backup_list *list, size_t at,
                       const char *path)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     struct pl_backup_event event;
-    bool has_last = false;
-    uint64_t keys = 0;
     if (strcmp(path, t->path) == 0 || pl_backup_open(&set, path) != PL_OK ||
         memcmp(set.m.team, t->roster->team, sizeof(set.m.team)) != 0)
         return true;
     const struct pl_api_roster *m = &set.roster->m;
-    for (size_t i = 0; i < m->vaults.n; i++)
-        has_last |= pl_backup_has_vault(path, m->vaults.v[i].vault_id) &&
-                    !is_superseded(list, at, m->vaults.v[i].vault_id);
-    for (size_t i = 0; has_last && i < m->vaults.n; i++) {
-        pl_backup_check(&event, &set, m->vaults.v[i].vault_id);
-        keys += event.keys;
+    for (size_t i = 0; i < m->vaults.n; i++) {
+        const uint8_t *id = m->vaults.v[i].vault_id;
+        if (!pl_backup_has_vault(path, id) || is_superseded(list, at, id))
+            continue;
+        pl_backup_check(&event, &set, id);
+        if (event.error || t->taken < t->roster->m.vaults.n ||
+            (event.keys > 0 && !is_restored(t->roster, id, event.date_s)))
+            return true;
     }
-    return has_last && (t->taken < t->roster->m.vaults.n || t->keys < keys);
+    return false;
 }
 
 /* A backup loses its name first, so that an interruption leaves no partial one. */

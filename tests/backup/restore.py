@@ -66,6 +66,11 @@ def test():
     refused('nothing is restored while the vaults are listed', recover(dee), 'BACKUP_SUCCESSOR')
 
     lose(list(vaults()), dee, fay)
+    for name in 'abc':
+        create(name)
+    backup('backups', '--keep', '1')
+    ok('new keys in the successors do not displace the last backup of the lost vaults',
+       os.path.exists(newest) and not os.path.exists(earlier), os.listdir('backups'))
     refused('a faulty backup is not restored', recover(dee, 'faulty'), 'BACKUP_DAMAGED')
     ok('and no vault has heard of it', untouched())
     done = recover(dee)
@@ -90,6 +95,8 @@ def test():
     ok('a fresh desk finds the keys by name', signature(SIGNING, laptop) == signed and recovers(SECRET, laptop))
     done, drilled = ann('repair', '--all'), ann('drill', '--all')
     ok('a repair leaves every key healthy', done.returncode == drilled.returncode == 0, said(done), said(drilled))
+    backup('backups', '--keep', '1')
+    ok('once it is restored, that backup is removed', not os.path.exists(newest), os.listdir('backups'))
 
 
 play(test, end)
