@@ -56,6 +56,8 @@ def test():
     refused('a pinned key cannot be handed over to an unlockable one',
             at('ann', 'key', 'hand-over', '--key', 'pinned', '--from', sealed, '--to', list(vaults())[0]),
             'UNLOCK_POLICY')
+    done = at('ann', 'sign', '--key', 'pinned', '--json', input='text')
+    ok('its own vault refuses that, so no parcel leaves and the key still works', done.returncode == 0, said(done))
     new_build()
     before = pleiad('team', 'show')
     done = update('--build', 'next.profile', '--run', REBOOT, signer=None)
