@@ -42,6 +42,7 @@ struct history {
     size_t names, events, odd;
     struct { /* what a vault brought: one that makes things up leaves room for the others */
         size_t names, events;
+        int64_t received_s; /* when it got its copy from another vault; 0: it had it first */
     } part[PL_VAULTS_MAX];
     struct tool_table table;
     struct pl_wr json;
@@ -52,8 +53,8 @@ struct history {
 
 static enum weight weight_of(const struct pl_audit_entry *m)
 {
-    static const char *const looks[] = {"DESCRIBE", "LIST",   "READ_POLICY", "REFUSED",
-                                        "REFUSALS", "FAILED", "LAPSE"};
+    static const char *const looks[] = {"DESCRIBE", "LIST",  "READ_POLICY", "REFUSED",  "REFUSALS",
+                                        "FAILED",   "LAPSE", "USE",         "TRANSFER", "RECEIVED"};
     if (strcmp(m->kind, "EXPORT") == 0)
         return WEIGHT_RELEASE;
     for (size_t i = 0; i < sizeof(looks) / sizeof(looks[0]); i++)
@@ -83,6 +84,8 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
 {
     struct history *h = ctx;
     struct event e = {.when = m->when_s, .vault = (uint32_t)m->vault};
+    if (strcmp(m->kind, "RECEIVED") == 0 && h->part[e.vault].events == 0)
+        h->part[e.vault].received_s = m->when_s;
     if (strcmp(m->kind, "AUDIT") == 0 ||
         strcmp(m->op, "none") == 0) /* vaults may differ in these */
         return PL_OK;
@@ -126,7 +129,8 @@ static bool answered(const struct history *h, size_t vault)
 /* Would it tell of this act? */
 static bool knows(const struct history *h, const struct act *a, size_t vault)
 {
-    return answered(h, vault) && a->first->when >= pl_audit_tell(h->k->reader, vault)->archived_s;
+    return answered(h, vault) && a->first->when > h->part[vault].received_s &&
+           a->first->when >= pl_audit_tell(h->k->reader, vault)->archived_s;
 }
 
 /* Can these releases be recoveries, each of k vaults? A vault that is silent now may have been part

@@ -121,7 +121,8 @@ static pl_err verify_vault(struct attestation *a, struct pl_app *app,
                               why.pointer, why.text));
         PL_REQUIRE(profile.config_roots > 0, ANCHOR_CONFIG);
     }
-    return pl_offline_vault_verify(&a->vault, app, a->file.certificate, profiles, o->at_s);
+    PL_TRY(pl_offline_vault_verify(&a->vault, app, a->file.certificate, profiles, o->at_s));
+    return pl_offline_vault_admits(&a->vault, app->crypto, a->file.policy);
 }
 
 static pl_err verify_statement(struct attestation *a, struct pl_crypto *c)

@@ -277,6 +277,7 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
     char expiry[PL_TIME_LEN + 1];
     PL_TRY(read_import(m, app->crypto, anchor, file));
     PL_TRY(pl_offline_vault_verify(&m->vault, app, m->offer.certificate, profiles, 0));
+    PL_TRY(pl_offline_vault_admits(&m->vault, app->crypto, m->terms.policy));
     PL_TRY(read_import_key(&m->to, app->crypto, m->offer.import_key, &self->use[PL_USE_ATTESTATION],
                            self->vault_id));
     if (pl_time_before(pl_app_now(), m->to.key.not_after) == PL_TRUE)

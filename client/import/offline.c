@@ -1,5 +1,6 @@
 #include "client/import/offline.h"
 #include "policy/extraction.h"
+#include "policy/unlock.h"
 
 #include <string.h>
 
@@ -46,6 +47,7 @@ pl_err pl_offline_vault_verify(struct pl_offline_vault *out, struct pl_app *app,
     PL_TRY(pl_hsm_explain(pl_ratls_parse(app->crypto, &cert, certificate, PL_RATLS_CHANNEL),
                           "the vault's certificate"));
     PL_REQUIRE(cert.evidences && cert.has_pleiad, VAULT_NO_EVIDENCE);
+    PL_REQUIRE(cert.pleiad.epoch > 0, VAULT_LOCKED); /* its host chooses what it claims */
     pl_app_renew(app);
     const struct pl_interval when = evidence_time(app->crypto, &cert, at_s);
     const struct pl_verifier v = pl_trust_verifier(app->trust, app->crypto, &app->chains, when);
@@ -56,6 +58,19 @@ pl_err pl_offline_vault_verify(struct pl_offline_vault *out, struct pl_app *app,
     out->leaf = (struct pl_period){cert.pleiad.not_before_s, cert.pleiad.not_after_s};
     out->verified_at_s = when.earliest_s + (when.latest_s - when.earliest_s) / 2;
     return read_keys(out, app->crypto, &cert);
+}
+
+static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
+
+pl_err pl_offline_vault_admits(const struct pl_offline_vault *v, struct pl_crypto *c,
+                               struct pl_span policy)
+{
+    struct pl_policy *p PL_CLEANUP(free_policy) = NULL;
+    struct pl_refusal why = {0};
+    if (pl_span_zero(PL_ARR(v->claims.pleiad.unlock)))
+        return PL_OK;
+    PL_TRY(pl_policy_load(&p, c, policy, &why));
+    return pl_policy_check_unlock(c, p, &v->claims);
 }
 
 /* ---- Files ----------------------------------------------------------------------------------- */
@@ -113,8 +128,6 @@ void pl_report_offline_vault(struct pl_jw *j, const struct pl_offline_vault *v)
     pl_jw_time(j, v->verified_at_s);
     pl_jw_close(j, '}');
 }
-
-static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
 
 static bool lists_vaults(struct pl_span policy)
 {

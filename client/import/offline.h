@@ -31,6 +31,10 @@ PL_CHECKED pl_err pl_document_read(struct pl_document *d, enum pl_api_msg kind, 
                                    struct pl_bytes file, pl_err malformed);
 void pl_document_free(struct pl_document *d);
 
+/* UNLOCK_POLICY if a team can open the vault, and the policy does not accept that. */
+PL_CHECKED pl_err pl_offline_vault_admits(const struct pl_offline_vault *v, struct pl_crypto *c,
+                                          struct pl_span policy);
+
 /* Each writes members of an open JSON object: `vault`; and `policy`, `policy_sha256`,
  * `policy_text`, `mobility` and `extraction`. */
 void pl_report_offline_vault(struct pl_jw *j, const struct pl_offline_vault *v);

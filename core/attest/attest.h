@@ -278,6 +278,8 @@ struct pl_pleiad_claims {
     uint8_t vault_id[32];
     uint64_t epoch;
     int64_t not_before_s, not_after_s;
+    /* The entry `unlock` beside it: the operator of a vault that a team can open. Zeros: none. */
+    uint8_t unlock[32];
 };
 
 struct pl_claims {

@@ -101,6 +101,12 @@ static pl_err with_claims(struct pl_ratls *out, struct pl_ratls_evidence *e, str
     PL_REQUIRE(e->claims.n <= PL_RATLS_CLAIMS_MAX && claim_key_hash(e->claims, &alg, &hash),
                RATLS_CLAIMS);
     map = pl_rd(e->claims);
+    if (pl_cbor_map_find(&map, "unlock", &entry)) {
+        const struct pl_span operator_id = pl_cbor_bytes(&entry);
+        PL_REQUIRE(operator_id.n == sizeof(out->pleiad.unlock), RATLS_PLEIAD);
+        memcpy(out->pleiad.unlock, operator_id.p, operator_id.n);
+    }
+    map = pl_rd(e->claims);
     out->has_pleiad = pl_cbor_map_find(&map, "pleiad", &entry);
     return out->has_pleiad ? pleiad_entry(&out->pleiad, entry) : PL_OK;
 }

@@ -45,9 +45,14 @@ void pl_ratls_claims(struct pl_wr *w, const uint8_t spki_sha256[static PL_SHA256
     pl_cbor_put_bytes(&h, pl_span(spki_sha256, PL_SHA256_BYTES));
     PL_ASSERT(!h.bad && (!pleiad || (pleiad->not_before_s >= 0 &&
                                      pleiad->not_before_s <= pleiad->not_after_s)));
-    pl_cbor_put(w, PL_CBOR_MAP, pleiad ? 2 : 1);
+    const bool unlocks = pleiad && !pl_span_zero(PL_ARR(pleiad->unlock));
+    pl_cbor_put(w, PL_CBOR_MAP, unlocks ? 3 : pleiad ? 2 : 1);
     if (pleiad)
         pleiad_entry(w, pleiad);
+    if (unlocks) {
+        pl_cbor_put_text(w, "unlock");
+        pl_cbor_put_bytes(w, PL_ARR(pleiad->unlock));
+    }
     pl_cbor_put_text(w, "pubkey-hash");
     pl_cbor_put_bytes(w, pl_wr_span(&h));
 }

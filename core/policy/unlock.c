@@ -8,11 +8,20 @@
 #include <stdlib.h>
 #include <string.h>
 
+static const uint8_t unlock_mark[8] = {'U', 'N', 'L', 'O', 'C', 'K', '0', '1'};
+
+bool pl_operator_unlocks(const uint8_t operator_id[static 32])
+{
+    return memcmp(operator_id + 32 - sizeof(unlock_mark), unlock_mark, sizeof(unlock_mark)) == 0;
+}
+
 pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
                           const uint8_t team_operator[static 32])
 {
     const struct pl_span text[] = {PL_LIT("pleiad unlock 1"), pl_span(team_operator, 32)};
-    return pl_sha256(c, out, text, 2);
+    PL_TRY(pl_sha256(c, out, text, 2));
+    memcpy(out + 32 - sizeof(unlock_mark), unlock_mark, sizeof(unlock_mark));
+    return PL_OK;
 }
 
 /* Whether the team needs nobody else to hand the key over. */
@@ -37,6 +46,28 @@ bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[stat
         names_builds |= one->of_team && memcmp(p->packed + one->packed_at, team, 32) == 0;
     return (p->life.has_unlock && memcmp(p->life.unlock, team, 32) == 0) ||
            (names_builds && team_can_move(p, team));
+}
+
+static bool accepts_operator(struct pl_crypto *c, const struct pl_policy *p,
+                             const uint8_t team[static 32], const uint8_t operator_id[static 32])
+{
+    uint8_t sealed[32], unlockable[32];
+    return pl_policy_accepts_unlock(p, team) && pl_team_operator(c, sealed, team) == PL_OK &&
+           pl_unlock_operator(c, unlockable, sealed) == PL_OK &&
+           memcmp(unlockable, operator_id, 32) == 0;
+}
+
+pl_err pl_policy_check_unlock(struct pl_crypto *c, const struct pl_policy *p,
+                              const struct pl_claims *vault)
+{
+    const uint8_t *operator_id = vault->pleiad.unlock;
+    bool accepts = pl_span_zero(pl_span(operator_id, 32)) ||
+                   (p->life.has_unlock && accepts_operator(c, p, p->life.unlock, operator_id));
+    for (const struct profile *one = p->vault_profile;
+         !accepts && one < p->vault_profile + p->vault_profiles; one++)
+        accepts = one->of_team && accepts_operator(c, p, p->packed + one->packed_at, operator_id);
+    PL_REQUIRE(accepts, UNLOCK_POLICY);
+    return PL_OK;
 }
 
 uint32_t pl_unlock_guards(const struct pl_policy *was, const struct pl_policy *is)

@@ -29,6 +29,12 @@ enum {
  * vault's keys before they are first shown, so no configuration can change the ways to its root. */
 PL_CHECKED pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
                                      const uint8_t team_operator[static 32]);
+/* Such an operator ends with a mark. Whoever opens a root can rewrite the log and sign as the
+ * vault, so only the sealed operator, and the evidence that repeats it, can say that. */
+bool pl_operator_unlocks(const uint8_t operator_id[static 32]);
+/* Refuses a vault whose evidence shows a team that the policy does not accept. UNLOCK_POLICY. */
+PL_CHECKED pl_err pl_policy_check_unlock(struct pl_crypto *c, const struct pl_policy *p,
+                                         const struct pl_claims *vault);
 /* Whether the policy lets a key be in such a vault of this team: it says so in `lifecycle.unlock`,
  * or the team can already hand the key over to its builds without anybody else. */
 bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[static 32]);

@@ -14,8 +14,7 @@ static pl_err read_peer(struct pl_parts_peer *out, const struct pl_env *env,
 {
     struct pl_api_import_key key;
     struct pl_claims claims;
-    struct pl_vault_self peer;
-    PL_TRY(pl_import_offer_read(&key, &claims, &peer, env, out->vault_id, offer));
+    PL_TRY(pl_import_offer_read(&key, &claims, env, out->vault_id, offer));
     PL_TRY(pl_roster_accepts_vault(roster, &claims, env->now));
     pl_hpke_choose(env->crypto, &out->key, key.public_key, key.hybrid_key);
     /* The network could have replaced the offer by one for older callers. */

@@ -56,6 +56,8 @@ static pl_err put_claims(struct vaultd *vd, const struct making *m, struct pl_wr
         .epoch = vd->epoch, .not_before_s = m->valid.from_s, .not_after_s = m->valid.to_s};
     memcpy(p.config_root, vd->config_root, sizeof(p.config_root));
     memcpy(p.vault_id, vd->self.vault_id, sizeof(p.vault_id));
+    if (pl_operator_unlocks(vd->self.operator_id))
+        memcpy(p.unlock, vd->self.operator_id, sizeof(p.unlock));
     pl_ratls_claims(w, m->spki_sha256, &p);
     return pl_wr_end(w);
 }

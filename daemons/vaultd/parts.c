@@ -73,19 +73,22 @@ pl_err parts_erase(const struct vaultd *vd)
     return unlink(path) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
 }
 
-/* A host can invent a root, with its parts and its log. It cannot sign the team's rosters, which
- * the replay has verified, and a vault's id follows from its root. */
+/* A host can invent a root with its parts, and whoever has opened a root can invent its log. They
+ * cannot sign another team's rosters, which the replay has verified, or change a sealed operator.
+ */
 pl_err parts_check_root(struct vaultd *vd)
 {
     struct pl_config *config = pl_vault_config(vd->vault), *next = pl_vault_next(vd->vault);
     const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(vd->vault));
-    const bool listed = pl_config_unlocks(config, &vd->self) &&
-                        (!next || pl_config_unlocks(next, &vd->self)) &&
-                        pl_roster_vault(roster, vd->self.vault_id) &&
+    const bool of_operator = (!config || pl_config_unlocks(config, &vd->self)) &&
+                             (!next || pl_config_unlocks(next, &vd->self));
+    const bool listed = config && pl_roster_vault(roster, vd->self.vault_id) &&
                         memcmp(roster->team, config->authority.team, sizeof(roster->team)) == 0;
     pl_config_put(config);
     pl_config_put(next);
-    PL_REQUIRE(listed, UNLOCK_PARTS);
+    if (vd->opened != PL_API_UNLOCK_SEAL)
+        PL_REQUIRE(of_operator && listed, UNLOCK_PARTS);
+    PL_REQUIRE(of_operator || !pl_operator_unlocks(vd->self.operator_id), CONFIG_OPERATOR);
     return PL_OK;
 }
 

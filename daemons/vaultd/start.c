@@ -334,10 +334,9 @@ static pl_err on_replayed(void *ctx, struct pl_store_report *report)
     vd->next_epoch = report->next_epoch;
     if (vd->copy)
         return PL_OK;
-    if (vd->opened != PL_API_UNLOCK_SEAL) {
-        PL_TRY(parts_check_root(vd));
+    PL_TRY(parts_check_root(vd));
+    if (vd->opened != PL_API_UNLOCK_SEAL)
         PL_TRY(with_seal_key(vd, reseal_root));
-    }
     PL_TRY(with_seal_key(vd, renew_root));
     return parts_start(vd);
 }

@@ -16,7 +16,8 @@
 /* Reads root.parts into vd->parts. A file that is missing or damaged counts as none. */
 void parts_load(struct vaultd *vd);
 /* Refuses a root that came from root.parts unless its team has listed that vault. After the
- * replay, and before the root is sealed. UNLOCK_PARTS. */
+ * replay, and before the root is sealed. UNLOCK_PARTS. An unlockable vault also refuses any
+ * configuration in its log that is not its team's. CONFIG_OPERATOR. */
 PL_CHECKED pl_err parts_check_root(struct vaultd *vd);
 /* Whether the newest log secret should be replaced at this start, and if so sets the roster that
  * `how` records with it. After the replay. */

@@ -35,6 +35,8 @@ def set_up():
     pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'data')
     pleiad('key', 'split', '--name', 'db', '-k', '3', '-n', '4', input='the secret')
     write('signature', pleiad('sign', '--key', 'signer', '--format', 'ssh', write('message', 'text')))
+    done = at('ann', 'audit', 'compare', '--key', 'signer')
+    ok('the logs of replicas agree, although only one has the use', done.returncode == 0, said(done))
     ok('every vault has dealt its parts',
        [(v['opened_by'], v['parts']) for v in status()] == [('peers', 'current')] * 4,
        status())

@@ -52,11 +52,12 @@ pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env
 /* The evidence names the vault, the vault's identity signs its key list, and a key on that list
  * signs the import key. */
 pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,
-                            struct pl_vault_self *out_target, const struct pl_env *env,
-                            const uint8_t vault_id[static 32], struct pl_span text)
+                            const struct pl_env *env, const uint8_t vault_id[static 32],
+                            struct pl_span text)
 {
     struct pl_api_in in = {.body = text, .scratch = env->secrets};
     struct pl_api_import_offer offer;
+    struct pl_vault_self target;
     struct pl_pub signer;
     PL_TRY(pl_api_read_import_offer(&offer, &in));
     PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
@@ -64,9 +65,9 @@ pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out
     PL_REQUIRE(out_claims->has_pleiad && memcmp(out_claims->pleiad.vault_id, vault_id, 32) == 0 &&
                    out_claims->pleiad.epoch > 0 && memcmp(vault_id, env->self->vault_id, 32) != 0,
                TRANSFER_TARGET);
-    PL_TRY(pl_key_list_read(env->crypto, out_target, vault_id, offer.key_list));
+    PL_TRY(pl_key_list_read(env->crypto, &target, vault_id, offer.key_list));
     PL_TRY(pl_signed_read(env->crypto, &in.body, &signer, "pleiad-import-key-1", offer.import_key));
-    const struct pl_pub *attestation = &out_target->use[PL_USE_ATTESTATION];
+    const struct pl_pub *attestation = &target.use[PL_USE_ATTESTATION];
     PL_REQUIRE(signer.type == attestation->type &&
                    memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
                TRANSFER_TARGET);

@@ -147,8 +147,8 @@ PL_CHECKED pl_err pl_import_private(const struct pl_hpke_private **out, const st
 /* Verifies another vault's import_offer, but neither its build nor its date. *out lies in the
  * arena. TRANSFER_TARGET. */
 PL_CHECKED pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,
-                                       struct pl_vault_self *out_target, const struct pl_env *env,
-                                       const uint8_t vault_id[static 32], struct pl_span text);
+                                       const struct pl_env *env, const uint8_t vault_id[static 32],
+                                       struct pl_span text);
 
 struct sealed_import {
     enum pl_hpke_kem kem;

@@ -30,14 +30,10 @@ static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
 {
     struct pl_api_import_key key;
     struct pl_claims claims;
-    struct pl_vault_self target;
-    PL_TRY(pl_import_offer_read(&key, &claims, &target, env, t->act.params.to_vault,
-                                t->transfer.offer));
+    PL_TRY(pl_import_offer_read(&key, &claims, env, t->act.params.to_vault, t->transfer.offer));
     PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
     /* The target would refuse the key, but whoever opens its root could read the parcel. */
-    PL_REQUIRE(!pl_config_unlocks(t->config, &target) ||
-                   pl_policy_accepts_unlock(t->policy->policy, t->config->authority.team),
-               UNLOCK_POLICY);
+    PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, &claims));
     PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
     t->transfer.not_after_s = key.not_after;
     return choose_kem(t, env, &key);
