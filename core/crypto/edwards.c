@@ -1,0 +1,147 @@
+#include "crypto/edwards.h"
+
+#include <sodium.h>
+#include <string.h>
+
+void pl_scalar_wipe(struct pl_scalar *s) { pl_wipe(s, sizeof(*s)); }
+
+void pl_edwards_hash(uint8_t out[static PL_SHA512_BYTES], const struct pl_span *parts, size_t n)
+{
+    crypto_hash_sha512_state state;
+    crypto_hash_sha512_init(&state);
+    for (size_t i = 0; i < n; i++)
+        if (parts[i].n)
+            crypto_hash_sha512_update(&state, parts[i].p, parts[i].n);
+    crypto_hash_sha512_final(&state, out);
+    pl_wipe(&state, sizeof(state));
+}
+
+static void reduce_and_wipe(struct pl_scalar *out, uint8_t wide[static PL_SHA512_BYTES])
+{
+    crypto_core_ed25519_scalar_reduce(out->bytes, wide);
+    pl_wipe(wide, PL_SHA512_BYTES);
+}
+
+pl_err pl_scalar_read(struct pl_scalar *out, const uint8_t in[static PL_SCALAR_BYTES])
+{
+    uint8_t wide[PL_SHA512_BYTES] = {0};
+    PL_SECRET_SCALAR(reduced);
+    memcpy(wide, in, PL_SCALAR_BYTES);
+    reduce_and_wipe(&reduced, wide);
+    bool canonical = pl_ct_eq(reduced.bytes, in, PL_SCALAR_BYTES);
+    pl_ct_declassify(&canonical, sizeof(canonical)); /* the sender sees the refusal */
+    pl_scalar_wipe(out);
+    PL_REQUIRE(canonical, GROUP_ELEMENT);
+    *out = reduced;
+    return PL_OK;
+}
+
+struct pl_scalar pl_scalar_of(uint8_t number) { return (struct pl_scalar){{number}}; }
+
+void pl_scalar_hash(struct pl_scalar *out, const struct pl_span *parts, size_t n)
+{
+    uint8_t wide[PL_SHA512_BYTES];
+    pl_edwards_hash(wide, parts, n);
+    reduce_and_wipe(out, wide);
+}
+
+void pl_scalar_from_seed(struct pl_scalar *out, const uint8_t seed[static PL_ED25519_SEED_BYTES])
+{
+    uint8_t wide[PL_SHA512_BYTES];
+    pl_edwards_hash(wide, &(struct pl_span){seed, PL_ED25519_SEED_BYTES}, 1);
+    pl_wipe(wide + PL_SCALAR_BYTES, sizeof(wide) - PL_SCALAR_BYTES);
+    wide[0] &= 0xf8;
+    wide[31] = (uint8_t)((wide[31] & 0x7f) | 0x40);
+    reduce_and_wipe(out, wide);
+}
+
+void pl_scalar_add(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b)
+{
+    crypto_core_ed25519_scalar_add(out->bytes, a->bytes, b->bytes);
+}
+
+void pl_scalar_sub(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b)
+{
+    crypto_core_ed25519_scalar_sub(out->bytes, a->bytes, b->bytes);
+}
+
+void pl_scalar_mul(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b)
+{
+    crypto_core_ed25519_scalar_mul(out->bytes, a->bytes, b->bytes);
+}
+
+void pl_scalar_invert(struct pl_scalar *out, const struct pl_scalar *a)
+{
+    PL_SECRET_SCALAR(inverse);
+    PL_ASSERT(crypto_core_ed25519_scalar_invert(inverse.bytes, a->bytes) == 0);
+    *out = inverse;
+}
+
+/* P has order L exactly if (L - 1)P = -P and P is not the identity. libsodium encodes the product
+ * canonically and -P differs from P only in the sign bit, so one comparison checks both the order
+ * and the encoding, whether or not the library's own subgroup check is complete. */
+pl_err pl_point_read(struct pl_point *out, const uint8_t in[static PL_POINT_BYTES])
+{
+    const struct pl_scalar one = pl_scalar_of(1);
+    struct pl_scalar minus_one;
+    struct pl_point p;
+    crypto_core_ed25519_scalar_negate(minus_one.bytes, one.bytes);
+    PL_REQUIRE(crypto_scalarmult_ed25519_noclamp(p.bytes, minus_one.bytes, in) == 0, GROUP_ELEMENT);
+    p.bytes[PL_POINT_BYTES - 1] ^= 0x80;
+    PL_REQUIRE(memcmp(p.bytes, in, PL_POINT_BYTES) == 0, GROUP_ELEMENT);
+    *out = p;
+    return PL_OK;
+}
+
+/* libsodium reports the identity, as a factor or as the product, as a failure. Any other failure
+ * means that a caller bypassed pl_point_read(). */
+static void set_identity(struct pl_point *out, const struct pl_scalar *s, bool factor_is_identity)
+{
+    PL_ASSERT(factor_is_identity || pl_span_zero(PL_ARR(s->bytes)));
+    *out = PL_POINT_IDENTITY;
+}
+
+void pl_point_base(struct pl_point *out, const struct pl_scalar *s)
+{
+    if (crypto_scalarmult_ed25519_base_noclamp(out->bytes, s->bytes) != 0)
+        set_identity(out, s, false);
+    pl_ct_declassify(out, sizeof(*out)); /* a public key or a commitment */
+}
+
+void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p)
+{
+    const struct pl_point factor = *p; /* libsodium uses `out` as scratch space */
+    if (crypto_scalarmult_ed25519_noclamp(out->bytes, s->bytes, factor.bytes) != 0)
+        set_identity(out, s, pl_point_is_identity(&factor));
+}
+
+void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct pl_point *b)
+{
+    PL_ASSERT(crypto_core_ed25519_add(out->bytes, a->bytes, b->bytes) == 0);
+}
+
+bool pl_point_eq(const struct pl_point *a, const struct pl_point *b)
+{
+    return memcmp(a->bytes, b->bytes, PL_POINT_BYTES) == 0;
+}
+
+bool pl_point_is_identity(const struct pl_point *p) { return pl_point_eq(p, &PL_POINT_IDENTITY); }
+
+pl_err pl_edwards_self_test(bool *library_flawed)
+{
+    static const uint8_t order_8[PL_POINT_BYTES] = {0x26, 0xe8, 0x95, 0x8f, 0xc2, 0xb2, 0x27, 0xb0,
+                                                    0x45, 0xc3, 0xf4, 0x89, 0xf2, 0xef, 0x98, 0xf0,
+                                                    0xd5, 0xdf, 0xac, 0x05, 0xd3, 0xc6, 0x33, 0x39,
+                                                    0xb1, 0x38, 0x02, 0x88, 0x6d, 0x53, 0xfc, 0x05};
+    const struct pl_scalar one = pl_scalar_of(1);
+    struct pl_point sum, ignored;
+    *library_flawed = false;
+    pl_point_base(&sum, &one);
+    for (unsigned i = 1; i <= 8; i++) { /* the eighth sum is the base point again */
+        PL_REQUIRE(crypto_core_ed25519_add(sum.bytes, sum.bytes, order_8) == 0, CRYPTO_INIT);
+        PL_REQUIRE((pl_point_read(&ignored, sum.bytes) == PL_OK) == (i == 8), CRYPTO_INIT);
+        if (i < 8 && crypto_core_ed25519_is_valid_point(sum.bytes))
+            *library_flawed = true;
+    }
+    return PL_OK;
+}

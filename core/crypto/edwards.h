@@ -1,0 +1,57 @@
+/* The prime-order group of Ed25519 and its scalars, by libsodium, in the encodings of RFC 8032.
+ *
+ * Only the functions here produce a pl_point or a pl_scalar, and bytes from outside enter only
+ * through the two readers. The arithmetic therefore cannot fail. An output may be one of the
+ * inputs. Time does not depend on a scalar, except on whether it is zero. Safe from any thread. */
+#ifndef PL_CRYPTO_EDWARDS_H
+#define PL_CRYPTO_EDWARDS_H
+
+#include "crypto/crypto.h"
+
+enum { PL_SCALAR_BYTES = 32, PL_POINT_BYTES = 32 };
+
+struct pl_scalar {
+    uint8_t bytes[PL_SCALAR_BYTES]; /* little endian, less than the group order L */
+};
+struct pl_point {
+    uint8_t bytes[PL_POINT_BYTES];
+};
+#define PL_POINT_IDENTITY ((struct pl_point){{1}})
+
+/* Declares a scalar that starts as zero and is wiped at the end of its scope. */
+#define PL_SECRET_SCALAR(name) struct pl_scalar name PL_CLEANUP(pl_scalar_wipe) = {{0}}
+void pl_scalar_wipe(struct pl_scalar *s);
+
+/* SHA-512 of the concatenation of n parts. Unlike pl_sha512(), it leaves no state on the heap. */
+void pl_edwards_hash(uint8_t out[static PL_SHA512_BYTES], const struct pl_span *parts, size_t n);
+
+/* GROUP_ELEMENT, and zero in `out`, unless the number is less than L. */
+PL_CHECKED pl_err pl_scalar_read(struct pl_scalar *out, const uint8_t in[static PL_SCALAR_BYTES]);
+struct pl_scalar pl_scalar_of(uint8_t number);
+/* pl_edwards_hash(), reduced modulo L. */
+void pl_scalar_hash(struct pl_scalar *out, const struct pl_span *parts, size_t n);
+/* The secret scalar of an Ed25519 private key (RFC 8032, 5.1.5). */
+void pl_scalar_from_seed(struct pl_scalar *out, const uint8_t seed[static PL_ED25519_SEED_BYTES]);
+void pl_scalar_add(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b);
+void pl_scalar_sub(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b);
+void pl_scalar_mul(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b);
+void pl_scalar_invert(struct pl_scalar *out, const struct pl_scalar *a); /* zero aborts */
+
+/* GROUP_ELEMENT unless this is the canonical encoding of a point of order L, which excludes the
+ * identity. */
+PL_CHECKED pl_err pl_point_read(struct pl_point *out, const uint8_t in[static PL_POINT_BYTES]);
+/* s times the base point. The result counts as public. */
+void pl_point_base(struct pl_point *out, const struct pl_scalar *s);
+/* s times p, where p is public. The result is secret if s is. */
+void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p);
+/* These three are for public points only. */
+void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct pl_point *b);
+bool pl_point_eq(const struct pl_point *a, const struct pl_point *b);
+bool pl_point_is_identity(const struct pl_point *p);
+
+/* For the start of a process: CRYPTO_INIT unless pl_point_read() accepts the base point and refuses
+ * its sum with each point of small order. `library_flawed` tells whether libsodium's own check
+ * accepts one of those sums (CVE-2025-69277); pl_point_read() does not depend on that check. */
+PL_CHECKED pl_err pl_edwards_self_test(bool *library_flawed);
+
+#endif
