@@ -5,10 +5,11 @@ subdir('base')
 subdir('crypto')
 subdir('api')
 subdir('shamir')
+subdir('threshold')
 subdir('attest')
 subdir('key')
 subdir('ledger')
 subdir('policy')
 subdir('vault')
-core_libs = [lib_base, lib_crypto, lib_api, lib_shamir, lib_attest, lib_key, lib_policy,
+core_libs = [lib_base, lib_crypto, lib_api, lib_shamir, lib_threshold, lib_attest, lib_key, lib_policy,
   lib_ledger, lib_vault, lib_key_types, lib_secp256k1]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Layers: who may include whom, read from the include lines.
 
-base <- crypto, api <- shamir, attest, key <- ledger <- policy <- vault <- daemons. Only a folder's
+base <- crypto, api <- shamir, threshold, attest, key <- ledger <- policy <- vault <- daemons. Only a folder's
 public header, named after the folder, may be included from outside; base offers all of its headers.
 Subfolders (core/attest/snp/, core/vault/ops/, tools/key/) belong to the layer above them. Integrations
 and the agent may use any outside library.
@@ -12,15 +12,15 @@ from rule import Exceptions, Tap, files, text
 
 BASE = {'base'}
 LEVEL2 = BASE | {'crypto', 'api'}
-LEVEL3 = LEVEL2 | {'shamir', 'attest', 'key'}
+LEVEL3 = LEVEL2 | {'shamir', 'threshold', 'attest', 'key'}
 LEVEL4 = LEVEL3 | {'ledger', 'policy'}
 CORE = LEVEL4 | {'vault'}
-CLIENT = LEVEL2 | {'shamir', 'attest', 'policy', 'ledger', 'key', 'include'}
+CLIENT = LEVEL2 | {'shamir', 'threshold', 'attest', 'policy', 'ledger', 'key', 'include'}
 INTEGRATION = LEVEL2 | {'shamir', 'attest', 'key', 'platform', 'include'}
 
 SEES = {
     'base': set(), 'crypto': BASE, 'api': BASE,
-    'shamir': LEVEL2, 'attest': LEVEL2, 'key': LEVEL2,
+    'shamir': LEVEL2, 'threshold': LEVEL2, 'attest': LEVEL2, 'key': LEVEL2,
     'ledger': LEVEL3, 'policy': LEVEL3 | {'ledger'}, 'vault': LEVEL4,
     'platform': LEVEL2 | {'attest', 'ledger'},
     'daemons/common': LEVEL2 | {'attest', 'platform'},
@@ -81,6 +81,8 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/vault/survivor.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h', 'client/approval.h',
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
+              'core/crypto/aead.h', 'core/crypto/edwards.h',
+              'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
               'client/ask.h', 'client/text.h', 'client/owner_grant.h', 'client/update.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h',

@@ -1,12 +1,22 @@
 # Constant time; see ct.h. Each is test_<name>.c with the runner, and means something only in builds
 # with ct_check and under valgrind, which is how ci/ct.py runs them: memcheck reports what depends on
 # a poisoned byte. Elsewhere they are skipped, and need no header of valgrind.
-foreach name : ['base', 'shamir', 'export']
+ct_link_args = {
+  'base': [],
+  'shamir': [],
+  'export': ['-Wl,--wrap=pl_gcm_open'],
+}
+if get_option('debug') # It is slow, so only the four builds of the long tier run it; that of ./check has no `debug`.
+  ct_link_args += {'threshold': [
+    '-Wl,--wrap=crypto_scalarmult_ed25519_base_noclamp,--wrap=crypto_scalarmult_ed25519_noclamp',
+    '-Wl,--wrap=crypto_aead_xchacha20poly1305_ietf_decrypt,--wrap=EVP_CipherUpdate,--wrap=EVP_CipherFinal_ex']}
+endif
+foreach name, link_args : ct_link_args
   if get_option('ct_check')
     exe = executable('ct_' + name, 'test_' + name + '.c', c_args: optimised_args,
       include_directories: test_inc, link_with: core_libs, dependencies: crypto_deps,
       objects: lib_test.extract_objects('test.c', name == 'export' ? ['unit/vault_world.c'] : []),
-      link_args: name == 'export' ? ['-Wl,--wrap=pl_gcm_open'] : [])
+      link_args: link_args)
     test('ct_' + name, exe, suite: 'ct', protocol: 'tap', timeout: 120)
   else
     test('ct_' + name, find_program('sh'), args: ['-c', 'exit 77'], suite: 'ct')

@@ -52,6 +52,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
+  'subkeys', 'threshold',
   'grub', 'h1', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',

@@ -1,0 +1,191 @@
+/* Section numbers refer to RFC 9591. */
+#include "threshold/frost.h"
+#include "threshold/internal.h"
+
+#include <string.h>
+
+#define DOMAIN(label) PL_LIT("FROST-ED25519-SHA512-v1" label)
+
+/* The public values that signers and coordinator derive from a request. */
+struct round {
+    struct signer {
+        const uint8_t *commitment;
+        struct pl_scalar binding_factor;
+        struct pl_point contribution; /* to the group commitment */
+    } signer[PL_MEMBERS_MAX];
+    struct pl_point group_commitment;
+    struct pl_scalar challenge;
+};
+
+/* Section 4.1. */
+static void generate_nonce(struct pl_scalar *nonce, uint8_t *commitment,
+                           const struct pl_threshold_share *share, const uint8_t *entropy)
+{
+    struct pl_point point;
+    pl_scalar_hash(nonce,
+                   PL_PARTS(DOMAIN("nonce"), pl_span(entropy, PL_THRESHOLD_ENTROPY_BYTES / 2),
+                            PL_ARR(share->secret.bytes)));
+    pl_point_base(&point, nonce);
+    memcpy(commitment, point.bytes, PL_POINT_BYTES);
+}
+
+void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share *share,
+                     const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+{
+    PL_CLEAR_STACK_ON_RETURN;
+    generate_nonce(&out->hiding, out->commitment, share, entropy);
+    generate_nonce(&out->binding, out->commitment + PL_POINT_BYTES, share,
+                   entropy + PL_THRESHOLD_ENTROPY_BYTES / 2);
+    out->unused = true;
+}
+
+static pl_err read_commitment(struct pl_point *hiding, struct pl_point *binding, const uint8_t *in)
+{
+    PL_TRY(pl_point_read(hiding, in));
+    return pl_point_read(binding, in + PL_POINT_BYTES);
+}
+
+pl_err pl_frost_check_commitment(struct pl_span commitment)
+{
+    struct pl_point hiding, binding;
+    PL_REQUIRE(commitment.n == PL_FROST_COMMITMENT_BYTES, GROUP_ELEMENT);
+    return read_commitment(&hiding, &binding, commitment.p);
+}
+
+void pl_frost_take_nonce(struct pl_frost_nonce *to, struct pl_frost_nonce *from)
+{
+    *to = *from;
+    pl_wipe(from, sizeof(*from));
+}
+
+/* Finds each signer's commitment, and hashes the list of them (section 4.3). */
+static pl_err list_commitments(struct round *round, uint8_t hash[static PL_SHA512_BYTES],
+                               const struct pl_threshold_key *key,
+                               const struct pl_frost_request *request)
+{
+    uint8_t list[PL_MEMBERS_MAX * (PL_SCALAR_BYTES + PL_FROST_COMMITMENT_BYTES)];
+    struct pl_wr w = pl_wr_fixed(list, sizeof(list));
+    struct pl_rd r = pl_rd(request->commitments);
+    PL_REQUIRE(!(request->signers & ~pl_members_all(key->n)), THRESHOLD_SIGNERS);
+    PL_REQUIRE(pl_members_count(request->signers) >= key->k, THRESHOLD_SIGNERS);
+    PL_EACH_MEMBER(i, request->signers) {
+        const struct pl_scalar identifier = pl_scalar_of((uint8_t)i);
+        const struct pl_span commitment = pl_rd_bytes(&r, PL_FROST_COMMITMENT_BYTES);
+        round->signer[i - 1].commitment = commitment.p;
+        pl_wr_bytes(&w, PL_ARR(identifier.bytes));
+        pl_wr_bytes(&w, commitment);
+    }
+    PL_REQUIRE(pl_rd_end(&r) == PL_OK, THRESHOLD_SIGNERS);
+    pl_edwards_hash(hash, PL_PARTS(DOMAIN("com"), pl_wr_span(&w)));
+    return PL_OK;
+}
+
+/* Sections 4.4 to 4.6. */
+static pl_err derive_round(struct round *round, const struct pl_threshold_key *key,
+                           const struct pl_frost_request *request)
+{
+    const struct pl_span public_key = PL_ARR(key->commitment[0].bytes);
+    uint8_t list_hash[PL_SHA512_BYTES], message_hash[PL_SHA512_BYTES];
+    *round = (struct round){.group_commitment = PL_POINT_IDENTITY};
+    PL_TRY(list_commitments(round, list_hash, key, request));
+    pl_edwards_hash(message_hash, PL_PARTS(DOMAIN("msg"), request->message));
+    PL_EACH_MEMBER(i, request->signers) {
+        const struct pl_scalar identifier = pl_scalar_of((uint8_t)i);
+        struct signer *s = &round->signer[i - 1];
+        struct pl_point hiding, binding;
+        PL_TRY(read_commitment(&hiding, &binding, s->commitment));
+        pl_scalar_hash(&s->binding_factor, PL_PARTS(DOMAIN("rho"), public_key, PL_ARR(message_hash),
+                                                    PL_ARR(list_hash), PL_ARR(identifier.bytes)));
+        pl_point_mul(&s->contribution, &s->binding_factor, &binding);
+        pl_point_add(&s->contribution, &s->contribution, &hiding);
+        pl_point_add(&round->group_commitment, &round->group_commitment, &s->contribution);
+    }
+    PL_REQUIRE(!pl_point_is_identity(&round->group_commitment), GROUP_ELEMENT);
+    pl_scalar_hash(&round->challenge,
+                   PL_PARTS(PL_ARR(round->group_commitment.bytes), public_key, request->message));
+    return PL_OK;
+}
+
+/* The factor of a member's share in its answer. */
+static void share_weight(struct pl_scalar *out, const struct round *round, pl_members signers,
+                         unsigned member)
+{
+    pl_lagrange(out, signers, member);
+    pl_scalar_mul(out, out, &round->challenge);
+}
+
+static void wipe_nonce(struct pl_frost_nonce *nonce) { pl_wipe(nonce, sizeof(*nonce)); }
+
+pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_nonce *nonce,
+                     const struct pl_threshold_key *key, const struct pl_threshold_share *share,
+                     const struct pl_frost_request *request)
+{
+    PL_CLEAR_STACK_ON_RETURN;
+    struct pl_frost_nonce taken PL_CLEANUP(wipe_nonce);
+    struct round round;
+    PL_SECRET_SCALAR(z);
+    PL_SECRET_SCALAR(term);
+    pl_frost_take_nonce(&taken, nonce);
+    pl_wipe(out, PL_FROST_SHARE_BYTES);
+    PL_REQUIRE(taken.unused, THRESHOLD_NONCE);
+    PL_ASSERT(share->member >= 1 && share->member <= key->n);
+    PL_TRY(derive_round(&round, key, request));
+    const struct signer *own = &round.signer[share->member - 1];
+    PL_REQUIRE(own->commitment &&
+                   memcmp(own->commitment, taken.commitment, PL_FROST_COMMITMENT_BYTES) == 0,
+               THRESHOLD_SIGNERS);
+
+    share_weight(&z, &round, request->signers, share->member);
+    pl_scalar_mul(&z, &z, &share->secret);
+    pl_scalar_mul(&term, &taken.binding, &own->binding_factor);
+    pl_scalar_add(&z, &z, &term);
+    pl_scalar_add(&z, &z, &taken.hiding);
+    memcpy(out, z.bytes, PL_FROST_SHARE_BYTES);
+    return PL_OK;
+}
+
+static bool read_answer(struct pl_scalar *z, struct pl_span answer)
+{
+    return answer.n == PL_FROST_SHARE_BYTES && pl_scalar_read(z, answer.p) == PL_OK;
+}
+
+/* Section 5.4. */
+static bool answer_verifies(const struct round *round, const struct pl_threshold_key *key,
+                            pl_members signers, unsigned member, struct pl_span answer)
+{
+    struct pl_scalar z, weight;
+    struct pl_point actual, expected;
+    if (!read_answer(&z, answer))
+        return false;
+    pl_point_base(&actual, &z);
+    share_weight(&weight, round, signers, member);
+    pl_verification_share(&expected, key, member);
+    pl_point_mul(&expected, &weight, &expected);
+    pl_point_add(&expected, &expected, &round->signer[member - 1].contribution);
+    return pl_point_eq(&actual, &expected);
+}
+
+pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_members *faulty,
+                          const struct pl_threshold_key *key,
+                          const struct pl_frost_request *request,
+                          const struct pl_span answers[static PL_MEMBERS_MAX])
+{
+    struct round round;
+    struct pl_scalar sum = {{0}}, z;
+    *faulty = 0;
+    pl_wipe(out, PL_ED25519_SIG_BYTES);
+    PL_TRY(derive_round(&round, key, request));
+    PL_EACH_MEMBER(i, request->signers)
+        if (read_answer(&z, answers[i - 1]))
+            pl_scalar_add(&sum, &sum, &z);
+    memcpy(out, round.group_commitment.bytes, PL_POINT_BYTES);
+    memcpy(out + PL_POINT_BYTES, sum.bytes, PL_SCALAR_BYTES);
+    if (pl_ed25519_verify(key->commitment[0].bytes, request->message, out) == PL_OK)
+        return PL_OK;
+
+    pl_wipe(out, PL_ED25519_SIG_BYTES);
+    PL_EACH_MEMBER(i, request->signers)
+        if (!answer_verifies(&round, key, request->signers, i, answers[i - 1]))
+            *faulty |= pl_member(i);
+    return PL_FAIL(THRESHOLD_PART);
+}

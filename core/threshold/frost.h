@@ -1,0 +1,55 @@
+/* FROST(Ed25519, SHA-512) of RFC 9591, whose result is an ordinary Ed25519 signature.
+ *
+ * Each member commits to a nonce. The coordinator, who is not trusted, picks at least k commitments
+ * and sends them with the message to those members. It then aggregates their signature shares. */
+#ifndef PL_THRESHOLD_FROST_H
+#define PL_THRESHOLD_FROST_H
+
+#include "threshold/threshold.h"
+
+enum { PL_FROST_COMMITMENT_BYTES = 2 * PL_POINT_BYTES, PL_FROST_SHARE_BYTES = PL_SCALAR_BYTES };
+
+/* Secret. Signing more than once with a nonce reveals the member's share. Never copy or store one;
+ * it must not survive a restart. A nonce of all zeros is spent. */
+struct pl_frost_nonce {
+    bool unused;
+    struct pl_scalar hiding, binding;
+    uint8_t commitment[PL_FROST_COMMITMENT_BYTES]; /* public: the answer in round one */
+};
+
+/* What the coordinator sends to every signer in round two. */
+struct pl_frost_request {
+    pl_members signers;
+    struct pl_span commitments; /* concatenated, in ascending order of the signers */
+    struct pl_span message;
+};
+
+/* Round one (section 5.1). */
+void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share *share,
+                     const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
+
+/* Lets the coordinator pass over a member whose commitment the others would refuse
+ * (GROUP_ELEMENT). */
+PL_CHECKED pl_err pl_frost_check_commitment(struct pl_span commitment);
+
+/* Moves a nonce and leaves `from` spent. Call this under the lock that guards `from`, and sign with
+ * `to` outside it. */
+void pl_frost_take_nonce(struct pl_frost_nonce *to, struct pl_frost_nonce *from);
+
+/* Round two (section 5.2). Wipes the nonce, also on failure. THRESHOLD_NONCE if it was spent;
+ * GROUP_ELEMENT for an invalid commitment; THRESHOLD_SIGNERS unless the request lists at least k
+ * members of the key, among them this member with this nonce's commitment. */
+PL_CHECKED pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES],
+                                struct pl_frost_nonce *nonce, const struct pl_threshold_key *key,
+                                const struct pl_threshold_share *share,
+                                const struct pl_frost_request *request);
+
+/* Aggregates the signers' answers (section 5.3), and returns only a signature that verifies.
+ * Otherwise it verifies each answer (section 5.4) and returns THRESHOLD_PART, with the senders of
+ * the wrong ones in `faulty`. An invalid request fails as in pl_frost_sign(). */
+PL_CHECKED pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_members *faulty,
+                                     const struct pl_threshold_key *key,
+                                     const struct pl_frost_request *request,
+                                     const struct pl_span answers[static PL_MEMBERS_MAX]);
+
+#endif

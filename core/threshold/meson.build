@@ -1,0 +1,2 @@
+lib_threshold = static_library('pl_threshold', 'blob.c', 'dealing.c', 'dkg.c', 'frost.c', 'schnorr.c', 'sharing.c',
+  'subkeys.c', include_directories: core_inc)

@@ -1,0 +1,81 @@
+/* What a relay sends to a member of a threshold signing key. The first byte selects an encoded key,
+ * a signing request, or a dealing. The seeds are valid for the fixed sharing and ceremony below. */
+#include "fuzz.h"
+
+#include "threshold/dealing.h"
+#include "threshold/frost.h"
+
+#include <string.h>
+
+static struct pl_threshold_key key;
+static struct pl_threshold_share share[3];
+static struct pl_frost_nonce first_nonce;
+static struct pl_dkg ceremony;
+static struct pl_scalar secret[2];
+
+static void set_up(void)
+{
+    struct pl_dkg_terms terms = {.session = PL_LIT("fuzz"), .k = 2, .n = 2, .payload_bytes = 1};
+    uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES] = {0};
+    FUZZ_CHECK(pl_threshold_deal(&key, share, 2, 3, entropy, entropy) == PL_OK);
+    pl_frost_commit(&first_nonce, &share[0], entropy);
+    for (uint8_t i = 0; i < 2; i++) {
+        struct pl_point public_key;
+        entropy[0] = i;
+        pl_dkg_ceremony_key(&secret[i], &public_key, entropy);
+        memcpy(terms.member_key[i], &public_key, sizeof(public_key));
+    }
+    FUZZ_CHECK(pl_dkg_start(&ceremony, &terms) == PL_OK);
+}
+
+static void read_key(struct pl_span in)
+{
+    uint8_t bytes[PL_THRESHOLD_KEY_MAX];
+    struct pl_wr w = pl_wr_fixed(bytes, sizeof(bytes));
+    struct pl_threshold_key got;
+    if (pl_threshold_key_read(&got, in) != PL_OK)
+        return;
+    pl_threshold_key_write(&w, &got);
+    FUZZ_CHECK(got.k >= 2 && got.k <= got.n && pl_span_eq(pl_wr_span(&w), in));
+}
+
+/* The input is be32(signers) || commitments. Member 1 alone answers. */
+static void sign(struct pl_span in)
+{
+    struct pl_rd r = pl_rd(in);
+    struct pl_frost_request request = {.signers = pl_rd_be32(&r), .message = PL_LIT("fuzz")};
+    struct pl_frost_nonce nonce = first_nonce;
+    uint8_t answer[PL_FROST_SHARE_BYTES], signature[PL_ED25519_SIG_BYTES];
+    const struct pl_span answers[PL_MEMBERS_MAX] = {PL_ARR(answer)};
+    pl_members faulty;
+    request.commitments = pl_rd_bytes(&r, pl_rd_left(&r));
+    const pl_err e = pl_frost_sign(answer, &nonce, &key, &share[0], &request);
+    FUZZ_CHECK(!nonce.unused);
+    if (e != PL_OK)
+        return;
+    FUZZ_CHECK(memcmp(request.commitments.p, first_nonce.commitment, PL_FROST_COMMITMENT_BYTES) ==
+               0);
+    FUZZ_CHECK(pl_frost_aggregate(signature, &faulty, &key, &request, answers) != PL_OK);
+    FUZZ_CHECK(faulty == (request.signers & ~pl_member(1)));
+}
+
+static void open_dealing(struct pl_span in)
+{
+    struct pl_dealing dealing;
+    struct pl_dkg_received got = {.share.member = 2};
+    if (pl_dealing_read(&dealing, &ceremony, in) != PL_OK)
+        return;
+    FUZZ_CHECK(in.n == pl_dkg_dealing_bytes(&ceremony));
+    const pl_err e = pl_dealing_open(&got, &ceremony, &secret[1], 1, &dealing);
+    FUZZ_CHECK(e == PL_OK ? got.payload[0][0] == 'b' : pl_err_code(e) == PL_E_DKG_SHARE);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static void (*const readers[])(struct pl_span) = {read_key, sign, open_dealing};
+    if (key.k == 0)
+        set_up();
+    if (size > 0 && data[0] < 3)
+        readers[data[0]](pl_span(data + 1, size - 1));
+    return 0;
+}

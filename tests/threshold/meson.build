@@ -1,0 +1,11 @@
+# The protocols of core/threshold, with every participant in one process.
+lib_ceremony = static_library('pl_ceremony', 'ceremony.c', c_args: test_args, include_directories: test_inc)
+foreach name : ['edwards', 'frost', 'dkg', 'reshare', 'subkeys']
+  exe = executable('threshold_' + name, 'test_' + name + '.c', c_args: test_args, include_directories: test_inc,
+    link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps + [jansson],
+    link_args: name == 'edwards' ? ['-Wl,--wrap=crypto_scalarmult_ed25519_noclamp,--wrap=crypto_core_ed25519_is_valid_point'] : [])
+  test('threshold_' + name, exe, suite: 'threshold', protocol: 'tap', timeout: 120)
+endforeach
+test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], protocol: 'tap', timeout: 200,
+  args: executable('threshold_print_shares', 'print_shares.c', c_args: test_args, include_directories: test_inc,
+    link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps))
