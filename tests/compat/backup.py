@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A backup of the first format is restored, and a vault that had restored one still awaits its confirmation. TAP.
 
-    backup.py            opens 9f885c5a/backup.tar.gz
+    backup.py            opens 58247a4f/backup.tar.gz
     backup.py --write    wrote it, with the programs of that commit; never write it again
 
 The backup has vaults 1 and 2. Vault 3 has restored the first, and has that in a snapshot. The archive also has the
@@ -20,7 +20,7 @@ from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 from write_fixture import snapshot  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "9f885c5a", "backup.tar.gz")
+ARCHIVE = os.path.join(HERE, "58247a4f", "backup.tar.gz")
 NAMES = "Dee", "Eli"
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A roster with two custodians, of whom one has renewed their key, and a vault with their drills. TAP.
 
-    custodians.py            opens 78d5ffd6/custodians.tar.gz, which also has their test keys for gpg
+    custodians.py            opens 58247a4f/custodians.tar.gz, which also has their test keys for gpg
     custodians.py --write    wrote it, with the programs of that commit; never write it again
 """
 import json
@@ -16,7 +16,7 @@ from gnupg import Holder, Home, keyring, stop_agents  # noqa: E402
 from released import Commands, Folder  # noqa: E402
 from scene import ok, path, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "78d5ffd6", "custodians.tar.gz")
+ARCHIVE = os.path.join(HERE, "58247a4f", "custodians.tar.gz")
 
 
 def write(c):

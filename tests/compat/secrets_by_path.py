@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""The KV secrets that the agent of commit 01d6de57 stored still open. TAP.
+"""The KV secrets that the agent of commit 58247a4f stored still open. TAP.
 
-    secrets_by_path.py            opens 01d6de57/kv.tar.gz
+    secrets_by_path.py            opens 58247a4f/kv.tar.gz
     secrets_by_path.py --write    wrote it, with the programs of that commit; never write it again
 """
 import contextlib
@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "01d6de57", "kv.tar.gz")
+ARCHIVE = os.path.join(HERE, "58247a4f", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}
 
 

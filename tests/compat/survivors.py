@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Vaults that survived a lost quorum: `survivors` in their configuration and log, and `lost` in the roster. TAP.
 
-    survivors.py            opens 38cb5218/survivors.tar.gz
+    survivors.py            opens 58247a4f/survivors.tar.gz
     survivors.py --write    wrote it, in the formats of that commit; never write it again
 """
 import json
@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
 from released import Commands, Folder  # noqa: E402
 from scene import ok, play, work  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "38cb5218", "survivors.tar.gz")
+ARCHIVE = os.path.join(HERE, "58247a4f", "survivors.tar.gz")
 
 
 def write(c):

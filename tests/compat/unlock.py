@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Unlockable vaults and the parts of their roots, as commit 74d9f43e wrote them, still open. TAP.
+"""Unlockable vaults and the parts of their roots, as commit 58247a4f wrote them, still open. TAP.
 
     unlock.py            opens that fixture
     unlock.py --write    wrote it, with the programs of that commit; never write it again
@@ -19,7 +19,7 @@ from released import Commands, Folder  # noqa: E402
 from scene import ok, play, until, work  # noqa: E402
 from write_fixture import snapshot  # noqa: E402
 
-ARCHIVE = os.path.join(HERE, "74d9f43e", "unlock.tar.gz")
+ARCHIVE = os.path.join(HERE, "58247a4f", "unlock.tar.gz")
 NAMES = "dee", "eli"
 
 
