@@ -32,9 +32,10 @@ static void as_uri(const char *text)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     struct pl_place place;
-    char *text = n ? strndup((const char *)data + 1, n - 1) : NULL;
+    char *text = n ? calloc(1, n) : NULL;
     if (!text)
         return 0;
+    memcpy(text, data + 1, n - 1);
     for (unsigned code = data[0]; code < PL_E_COUNT; code += 256)
         as_detail((enum pl_code)code, text);
     as_uri(text);

@@ -82,6 +82,7 @@ static void open_target(int number)
     world_birth(&target);
     target_claims = source.changed_claims;
     target_claims.has_pleiad = true;
+    target_claims.pleiad.epoch = 1;
     memcpy(target_claims.pleiad.vault_id, target.self.vault_id, 32);
     source.other_vault = &target_claims;
     make_offer(&target);
@@ -246,6 +247,9 @@ TEST(only_a_promoted_vault_gets_a_key)
     target_claims.pleiad.vault_id[0] ^= 1;
     CHECK_ERR(send("/hand_over"), TRANSFER_TARGET);
     target_claims.pleiad.vault_id[0] ^= 1;
+    target_claims.pleiad.epoch = 0; /* locked */
+    CHECK_ERR(send("/hand_over"), TRANSFER_TARGET);
+    target_claims.pleiad.epoch = 1;
     make_offer(&source); /* a relay substitutes its own import key */
     CHECK_ERR(send("/hand_over"), TRANSFER_TARGET);
     make_offer(&target);
