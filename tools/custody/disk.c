@@ -106,6 +106,19 @@ int tool_luks_hand_over(struct tool *t)
 
 /* ---- set-descriptor -------------------------------------------------------------------------- */
 
+static bool has_shares(struct tool_job *j, const struct token *k, struct pl_recover_order present,
+                       unsigned needed)
+{
+    unsigned found = 0;
+    present.descriptor = k->slot.descriptor;
+    present.descriptor_bytes = k->slot.descriptor_bytes;
+    (void)!pl_keys_status(j->app, &present, &j->report);
+    for (size_t i = 0; i < j->report.vaults; i++)
+        found += *j->report.vault[i].state != 0;
+    j->report.vaults = 0;
+    return found >= needed;
+}
+
 /* Other shares, such as those in a backup from before a reshare, must open the token's keyslot. */
 static pl_err check_opens(struct tool_job *j, const struct token *k,
                           const struct pl_recover_order *next)
@@ -124,7 +137,7 @@ static pl_err check_same_secret(struct tool_job *j, const struct token *k,
     PL_REQUIRE(info, NO_MEMORY);
     PL_TRY(pl_descriptor_verify(&info[0], j->app, next));
     PL_TRY(pl_descriptor_info(&info[1], j->app, k->slot.descriptor, k->slot.descriptor_bytes));
-    if (info[0].generation != info[1].generation)
+    if (info[0].generation != info[1].generation && !has_shares(j, k, *next, info[1].k))
         return check_opens(j, k, next);
     PL_REQUIRE(info[0].vaults == info[1].vaults, ANCHOR_COMMITMENT);
     for (size_t i = 0; i < info->vaults; i++)
