@@ -345,6 +345,64 @@ TEST(a_made_certificate_reads_back)
     CHECK(m.c.n <= PL_RATLS_CLAIMS_BYTES);
 }
 
+/* The claims of `entry` as earlier releases write them. */
+TEST(claims_without_unlock_keep_their_bytes)
+{
+    static const uint8_t head[] = "\xa2\x66pleiad\x58\x84\xa5\x65"
+                                  "epoch\x1b\xff\xff\xff\xff\xff\xff\xff\xff\x68vault_id\x58\x20";
+    uint8_t bytes[PL_RATLS_CLAIMS_BYTES];
+    struct pl_wr want = pl_wr_fixed(bytes, sizeof(bytes));
+    struct made m;
+    start(&m, 1);
+    pl_wr_bytes(&want, pl_span(head, sizeof(head) - 1));
+    pl_wr_bytes(&want, PL_ARR(entry.vault_id));
+    pl_wr_str(&want, "\x69not_after\x19\x07\xd0\x6anot_before\x19\x03\xe8\x6b"
+                     "config_root\x58\x20");
+    pl_wr_bytes(&want, PL_ARR(entry.config_root));
+    pl_wr_str(&want, "\x6bpubkey-hash\x58\x24\x82\x01\x58\x20");
+    pl_wr_bytes(&want, PL_ARR(m.spki_sha256));
+    CHECK_BYTES(pl_wr_span(&m.c), pl_wr_span(&want));
+}
+
+static pl_err parse_claims(struct pl_ratls *out, struct made *m)
+{
+    pl_ratls_put_evidence(&m->e, a_quote(m->data), pl_wr_span(&m->c));
+    return pl_ratls_parse(crypto(), out, finish(m), PL_RATLS_CHANNEL);
+}
+
+TEST(the_unlock_claim_reads_back)
+{
+    struct pl_pleiad_claims unlockable = entry;
+    struct made m;
+    struct pl_ratls r;
+    test_fill(unlockable.unlock, sizeof(unlockable.unlock), 7);
+    start(&m, 1);
+    m.c = pl_wr_fixed(m.claims, sizeof(m.claims));
+    pl_ratls_claims(&m.c, m.spki_sha256, &unlockable);
+    CHECK_OK(parse_claims(&r, &m));
+    CHECK_BYTES(pl_span(&r.pleiad, sizeof(r.pleiad)), pl_span(&unlockable, sizeof(unlockable)));
+}
+
+static pl_err parse_unlock_of(size_t n)
+{
+    static const uint8_t operator_id[33] = {1};
+    struct made m;
+    struct pl_ratls r;
+    start(&m, 1);
+    m.claims[0]++; /* one more pair in the map */
+    pl_cbor_put_text(&m.c, "unlock");
+    pl_cbor_put_bytes(&m.c, pl_span(operator_id, n));
+    return parse_claims(&r, &m);
+}
+
+TEST(an_unlock_claim_of_the_wrong_length_is_refused)
+{
+    CHECK_OK(parse_unlock_of(32));
+    CHECK_ERR(parse_unlock_of(0), RATLS_PLEIAD);
+    CHECK_ERR(parse_unlock_of(31), RATLS_PLEIAD);
+    CHECK_ERR(parse_unlock_of(33), RATLS_PLEIAD);
+}
+
 TEST(a_certificate_without_evidence_proves_nothing)
 {
     struct made m;

@@ -1,5 +1,7 @@
 #include "test.h"
 #include "policy/policy.h"
+#include "policy/roster.h"
+#include "policy/unlock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -611,6 +613,39 @@ TEST(approvers_count_by_issuer_among_as_many_as_there_can_be)
     CHECK_ERR(crowd_loads(16, 2, "owner/63"), POLICY_UNUSABLE);
     CHECK_OK(crowd_loads(16, 2, "owner/62"));
     CHECK_OK(crowd_loads(17, 2, "owner/63"));
+}
+
+/* Judges the evidence of a vault that `team` can open, or of a sealed vault if that is NULL. */
+static pl_err check_unlock(const char *policy, const char *team)
+{
+    struct pl_claims vault = {.has_pleiad = true};
+    uint8_t sealed[32];
+    if (team) {
+        CHECK_OK(pl_team_operator(c, sealed, test_hex(team).p));
+        CHECK_OK(pl_unlock_operator(c, vault.pleiad.unlock, sealed));
+    }
+    struct pl_policy *p = load(policy);
+    const pl_err e = p ? pl_policy_check_unlock(c, p, &vault) : PL_FAIL(POLICY_VALUE);
+    pl_policy_free(p);
+    return e;
+}
+
+TEST(a_policy_accepts_unlockable_vaults_of_its_own_team_only)
+{
+    const char *const consenting[] = {
+        with("\"expires\":\"never\"", "\"unlock\":{\"team\":\"" ONES "\"}"),
+        "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{\"owner\":{"
+        "\"us\":"
+        "{\"kind\":\"team\",\"team\":\"" ONES "\"}}},\"operations\":[],"
+        "\"vault_profiles\":{\"v\":{\"team\":\"" ONES "\"}},"
+        "\"mutability\":{\"vault_profiles\":{\"by\":[\"owner/*\"]}}}"};
+    for (size_t i = 0; i < 2; i++) {
+        CHECK_OK(check_unlock(consenting[i], ONES));
+        CHECK_OK(check_unlock(consenting[i], NULL));
+        CHECK_ERR(check_unlock(consenting[i], TWOS), UNLOCK_POLICY);
+    }
+    CHECK_OK(check_unlock(base, NULL));
+    CHECK_ERR(check_unlock(base, ONES), UNLOCK_POLICY);
 }
 
 TEST_MAIN()

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """A vault that its team can open takes only keys that accept this. A sealed vault takes the others."""
 import json
+import os
+import shutil
 
 from updates import REBOOT, new_build, status, update
 
-from desks import at, end, ok, play, pleiad, policy_file, policy_of, read, refused, said, vaults, write
+from desks import at, does, end, ok, play, pleiad, policy_file, policy_of, read, refused, said, vaults, write
 
 
 def create(name, policy, *options):
@@ -14,6 +16,26 @@ def create(name, policy, *options):
 
 def ways(name):
     return pleiad('key', 'verify-attestation', '--json', write('attestation', pleiad('key', 'attest', '--key', name)))
+
+
+def offline_import(team):
+    """Only a sole owner can prepare one, so Sol's folder lists the team's vaults."""
+    def seal(offer):
+        return at('sol', 'import', 'seal', '--offer', offer, '--out', 'parcel', input='ab' * 32)
+
+    does('sol', 'identity', 'new', '--no-passphrase')
+    shutil.copytree('.pleiad/authority', 'sol/authority')
+    shutil.copy('.pleiad/vaults', 'sol')
+    shutil.copy('.pleiad/vaults.profile', 'sol')
+    prepare = 'sol', 'import', 'prepare', '--type', 'ed25519', '--name', 'imported'
+    does(*prepare, '--out', 'plain.offer')
+    refused('an offline import needs a policy that accepts the team', seal('plain.offer'), 'UNLOCK_POLICY')
+    ok('nothing is sealed without one', not os.path.exists('parcel'))
+    policy = json.loads(read('plain.offer'))['terms']['policy']
+    policy.setdefault('lifecycle', {})['unlock'] = {'team': team}
+    does(*prepare, '--policy', policy_file(policy), '--out', 'consenting.offer')
+    done = seal('consenting.offer')
+    ok('with one, the key is sealed', done.returncode == 0 and os.path.exists('parcel'), said(done))
 
 
 def test():
@@ -42,6 +64,7 @@ def test():
             at('ann', 'policy', 'set', '--yes', '--key', 'model', policy_file(pinned)), 'UNLOCK_POLICY')
     refused('a threshold above that of the peers is refused',
             at('ann', 'key', 'split', '--name', 'db', '-k', '4', '-n', '4', input='secret'), 'UNLOCK_THRESHOLD')
+    offline_import(team)
 
     pleiad('dev', 'up', '--add', '2', '--sealed')
     sealed = list(vaults())[4]

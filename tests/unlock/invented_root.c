@@ -2,6 +2,10 @@
  *
  *   invented_root OPERATOR FILE         writes the file, and prints the vault's id
  *   invented_root OPERATOR FILE KEY     prints its two shares for a locked vault's key, one a line
+ *
+ * It also seals a simulated vault's root again with another operator, which no real host can do.
+ *
+ *   invented_root OPERATOR FILE DEVICE_SECRET_FILE MEASUREMENT
  */
 #include "ledger/ledger.h"
 #include "platform/platform.h"
@@ -88,11 +92,36 @@ static pl_err run(const char *operator_id, const char *path, const char *to)
     return to ? print_shares(&parts, to) : write_file(path, &parts, &root);
 }
 
+/* The key is that of pl_machine_seal_key, for a vault on a machine without debugging. */
+static pl_err reseal(const char *operator_id, const char *path, const char *secret_path,
+                     const char *measurement)
+{
+    struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(256);
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)PL_ROOT_BLOB_MAX);
+    uint8_t info[] = "................................\0pleiad vault root 1";
+    uint8_t seal_key[PL_AES_KEY_BYTES], blob[PL_ROOT_BLOB_MAX], salt[PL_EPOCH_SALT_BYTES];
+    char sealer[PL_SEALER_BYTES + 1];
+    struct pl_vault_root root;
+    PL_TRY(pl_crypto_new(&crypto));
+    PL_TRY(pl_unhex(info, 32, pl_span_str(measurement)));
+    PL_TRY(pl_file_read(&secret, secret_path, 256));
+    PL_TRY(pl_hkdf(crypto, seal_key, sizeof(seal_key), pl_wr_span(&secret),
+                   PL_LIT("pleiad simulated sealing 1"), pl_span(info, sizeof(info) - 1)));
+    PL_TRY(pl_file_read(&file, path, PL_ROOT_BLOB_MAX));
+    PL_TRY(pl_root_open(crypto, &root, pl_wr_span(&file), seal_key));
+    pl_root_sealer(sealer, pl_wr_span(&file));
+    PL_TRY(pl_unhex(root.operator_id, sizeof(root.operator_id), pl_span_str(operator_id)));
+    PL_TRY(pl_entropy(salt, sizeof(salt)));
+    PL_TRY(pl_root_seal(crypto, blob, &root, seal_key, salt, sealer));
+    return pl_file_write(path, pl_span(blob, pl_root_blob_bytes(&root)), 0600, PL_FILE_REPLACE);
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 3)
         return 2;
-    const pl_err e = run(argv[1], argv[2], argv[3]);
+    const pl_err e =
+        argc == 5 ? reseal(argv[1], argv[2], argv[3], argv[4]) : run(argv[1], argv[2], argv[3]);
     pl_crypto_free(crypto);
     if (e != PL_OK)
         fprintf(stderr, "%s\n", pl_code_text(pl_err_code(e)));
