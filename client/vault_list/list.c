@@ -186,7 +186,7 @@ const struct pl_api_listed_vault *pl_anchor_locate_info(struct pl_place *out,
 
 void pl_descriptor_follow(struct pl_descriptor_info *info, const struct pl_anchor *anchor)
 {
-    const struct pl_api_listed_vault *successor[PL_VAULTS_MAX];
+    const struct pl_api_listed_vault *successor[PL_VAULTS_MAX] = {0};
     struct pl_place place;
     for (size_t i = 0; i < info->vaults; i++)
         successor[i] = anchor ? pl_anchor_locate_info(&place, anchor, info, i) : NULL;
