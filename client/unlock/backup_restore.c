@@ -28,6 +28,7 @@ struct restoring {
     struct pl_backup_set set;
     struct target target[PL_VAULTS_MAX];
     size_t targets;
+    bool empty;     /* a lost vault's file has neither keys nor records */
     pl_err failure; /* the first; NULL: none */
 };
 
@@ -110,13 +111,62 @@ static pl_err fetch_import_key(const struct restoring *r, struct target *t)
 
 /* ---- Before anything is sent ----------------------------------------------------------------- */
 
-static bool has_lost_vault(const struct restoring *r, const char *path)
+/* What a backup has of the lost vaults, without those of which a newer backup has a file. */
+struct worth {
+    bool lost, faulty;
+    uint64_t keys, records;
+    bool serves[PL_VAULTS_MAX]; /* by the successor's place in the roster */
+    uint64_t keys_for[PL_VAULTS_MAX];
+};
+
+static bool is_newest_file(const struct pl_backup_list *list, size_t at, const uint8_t *vault_id)
 {
-    for (size_t i = 0; i < r->roster->m.successors.n; i++) {
-        const uint8_t *from = r->roster->m.successors.v[i].from;
-        if (!pl_roster_vault(r->roster, from) && pl_backup_has_vault(path, from))
-            return true;
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = 0; i <= at; i++)
+        if (pl_backup_list_path(path, list, i) == PL_OK && pl_backup_has_vault(path, vault_id))
+            return i == at;
+    return false;
+}
+
+static struct worth assess(const struct pl_roster *roster, const struct pl_backup_list *list,
+                           size_t at, const char *path)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    struct pl_backup_event file;
+    struct worth w = {0};
+    for (size_t i = 0; i < roster->m.successors.n && !w.faulty; i++) {
+        const struct pl_api_succession *s = &roster->m.successors.v[i];
+        if (pl_roster_vault(roster, s->from) || !pl_roster_vault(roster, s->to) ||
+            !is_newest_file(list, at, s->from))
+            continue;
+        w.faulty = !w.lost && pl_backup_open(&set, path) != PL_OK;
+        w.lost = true;
+        if (w.faulty)
+            break;
+        pl_backup_check(&file, &set, s->from);
+        w.faulty = file.error != NULL;
+        w.keys += file.keys;
+        w.records += file.records;
+        const size_t to = (size_t)(pl_roster_vault(roster, s->to) - roster->m.vaults.v);
+        w.serves[to] |= file.keys || file.records;
+        w.keys_for[to] += file.keys;
     }
+    pl_hsm_enter();
+    return w;
+}
+
+/* A faulty backup may have keys, so it is chosen and its fault is reported. */
+static unsigned rank(const struct worth *w)
+{
+    return w->keys || w->faulty ? 3 : w->records ? 2 : w->lost;
+}
+
+/* A successor that got a few keys before it was lost too must not hide its predecessor's. */
+static bool is_rival(const struct worth *older, const struct worth *chosen)
+{
+    for (size_t i = 0; chosen->keys && !chosen->faulty && i < PL_VAULTS_MAX; i++)
+        if (chosen->serves[i] && older->keys_for[i] > chosen->keys_for[i])
+            return true;
     return false;
 }
 
@@ -133,13 +183,24 @@ static pl_err open_backup(struct restoring *r, const char *path)
 static pl_err choose_backup(struct restoring *r)
 {
     struct pl_backup_list list PL_CLEANUP(pl_backup_list_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
+    char path[PL_HSM_PATH_SIZE], chosen[PL_HSM_PATH_SIZE] = "";
+    struct worth best = {0};
     PL_TRY(pl_backup_list(&list, r->order.folder));
     for (size_t i = 0; i < list.n; i++) {
         PL_TRY(pl_backup_list_path(path, &list, i));
-        if (has_lost_vault(r, path))
-            return open_backup(r, path);
+        const struct worth w = assess(r->roster, &list, i, path);
+        if (is_rival(&w, &best))
+            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                  "%s is newer, but %s has more keys for the same successor, which "
+                                  "restores only one; name one of them",
+                                  chosen, path);
+        if (rank(&w) > rank(&best)) {
+            best = w;
+            memcpy(chosen, path, sizeof(chosen));
+        }
     }
+    if (best.lost)
+        return open_backup(r, chosen);
     return pl_hsm_explain(PL_FAIL(BACKUP_SUCCESSOR),
                           "this folder has roster %llu; if the team has a later one, renew the "
                           "folder with `pleiad join`",
@@ -174,6 +235,10 @@ static void add_target(struct restoring *r, const uint8_t vault_id[static 32])
         return;
     pl_hsm_enter();
     pl_backup_check(&t->event, &r->set, vault_id);
+    if (!t->event.error && !t->event.keys && !t->event.records) {
+        r->empty = true; /* it would only use up the successor's one restore */
+        return;
+    }
     const pl_err e = t->event.error ? t->event.error : inspect(r, t);
     if (e == PL_OK)
         r->targets++;
@@ -244,6 +309,10 @@ pl_err pl_backup_restore(struct pl_custodian *custodian, const struct pl_backup_
     PL_TRY(choose_backup(r));
     inspect_all(r);
     pl_hsm_enter();
+    if (!r->targets && !r->failure && r->empty)
+        return pl_hsm_explain(
+            PL_FAIL(BACKUP_PARTIAL),
+            "%s has neither keys nor records of a lost vault, so nothing was sent", r->set.path);
     PL_REQUIRE(r->targets || r->failure, BACKUP_MIXED);
     if (!r->targets || (r->failure && !r->order.force))
         return pl_hsm_explain(r->failure, "nothing was sent%s",

@@ -3,10 +3,12 @@
 #include "client/custody/custody.h"
 #include "client/team/sync_internal.h"
 #include "client/hsm/round.h"
-#include "client/unlock/backup.h"
+#include "client/unlock/backup_unrecorded.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+enum { RECORDED_BYTES = 1 << 28 };
 
 static void free_replicas(struct pl_replica **r) { free(*r); }
 
@@ -61,27 +63,31 @@ pl_err pl_backup_restored(struct pl_hsm *hsm, bool force, struct pl_restored out
 struct review {
     struct pl_run run;
     struct pl_review_order order;
-    pthread_mutex_t lock; /* guards `failed`, and calls of order.report */
+    pthread_mutex_t lock; /* guards the members below, and calls of order.report */
     size_t failed;
+    struct pl_wr recorded; /* the handles of the copies that a descriptor names */
 };
 
-static void review_free(struct review *r) { pl_run_end(&r->run); }
-
-static void report(struct review *r, const char *key, const char *text, pl_err e)
+static void review_free(struct review *r)
 {
+    pl_wr_free(&r->recorded);
+    pl_run_end(&r->run);
+}
+
+static void report(void *review, const char *key, const char *text, pl_err e)
+{
+    struct review *r = review;
+    const bool failed = e && e != PL_OK;
     pthread_mutex_lock(&r->lock);
-    r->failed += e != PL_OK;
+    r->failed += failed;
     if (r->order.report)
-        r->order.report(r->order.arg, key, text, e == PL_OK ? NULL : e);
+        r->order.report(r->order.arg, key, text, failed ? e : NULL);
     pthread_mutex_unlock(&r->lock);
 }
 
 static bool is_restored(const struct review *r, const struct pl_copy *copy)
 {
-    for (size_t i = 0; i < r->order.vaults; i++)
-        if (memcmp(r->order.vault[i].vault_id, copy->vault_id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
+    return pl_review_is_restored(&r->order, copy->vault_id);
 }
 
 static bool has_other_policy(const struct pl_copy *copy, const uint8_t policy[static 32])
@@ -131,25 +137,6 @@ static bool awaits(const struct review *r, const struct pl_copy *copy)
     return is_restored(r, copy) && (copy->state == PL_COPY_FROZEN || copy->state == PL_COPY_HIDDEN);
 }
 
-/* It is frozen already. A freeze of its own keeps the confirmation from ending that. */
-static pl_err freeze(const struct pl_custody *c, const struct pl_copy *copy)
-{
-    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = &pl_location_of(c, copy)->replica,
-                                                       .vaults = 1,
-                                                       .method = "POST",
-                                                       .path = "/freeze",
-                                                       .body = PL_LIT("{\"statements\":[]}"),
-                                                       .as = PL_AS_OWNER,
-                                                       .repeatable = true};
-    PL_TRY(pl_round_run(&round, c->run->hsm));
-    const struct pl_hsm_result *a = round.answer[0];
-    PL_TRY(pl_hsm_explain(a->error, "it must stay frozen, and vault %s refuses that",
-                          pl_short_id(&round.replica->place).text));
-    PL_REQUIRE(pl_span_is(pl_json_member(pl_span(a->bytes, a->n), "pending"), "false"),
-               WITNESSES_AWAY);
-    return PL_OK;
-}
-
 static pl_err survey(struct pl_custody *c, struct review *r, const char *name, struct pl_span text)
 {
     const struct pl_custody_order order = {.key = text.n ? NULL : name,
@@ -161,6 +148,10 @@ static pl_err survey(struct pl_custody *c, struct review *r, const char *name, s
                                            .as = PL_AS_OWNER};
     PL_TRY(pl_custody_open(c, &r->run, &order));
     PL_TRY(pl_custody_survey(c));
+    pthread_mutex_lock(&r->lock);
+    PL_EACH_COPY(copy, &c->plan)
+        pl_wr_bytes(&r->recorded, PL_ARR(copy->handle));
+    pthread_mutex_unlock(&r->lock);
     PL_EACH_COPY(copy, &c->plan) {
         const struct pl_location *at = pl_location_of(c, copy);
         const bool matters = copy->role == PL_ROLE_HOLDER || is_restored(r, copy);
@@ -182,8 +173,10 @@ static pl_err keep_frozen(struct review *r, const struct pl_custody *c, const ch
 {
     bool any = false;
     PL_EACH_COPY(copy, &c->plan) {
-        PL_TRY(why && awaits(r, copy) ? freeze(c, copy) : PL_OK);
-        any |= why && awaits(r, copy);
+        if (!why || !awaits(r, copy))
+            continue;
+        PL_TRY(pl_review_freeze(c->run->hsm, &pl_location_of(c, copy)->replica));
+        any = true;
     }
     if (any)
         report(r, c->name, why, PL_OK);
@@ -352,7 +345,8 @@ static bool is_admin(const struct pl_hsm *hsm)
 
 pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
 {
-    struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER,
+                                               .recorded = pl_wr_heap(RECORDED_BYTES)};
     struct pl_each_key each = {.run = &r.run, .job = review_key, .arg = &r};
     struct pl_sync_order sync = {.fills = true, .accept_loss = true};
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
@@ -368,6 +362,10 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
     r.run.synced = e == PL_OK;
     PL_TRY(review_records(&r));
     PL_TRY(pl_each_key_run(&each));
+    const struct pl_review_order rest =
+        PL_REVIEW_ORDER(.vault = r.order.vault, .vaults = r.order.vaults, .report = report,
+                        .arg = &r);
+    PL_TRY(pl_review_unrecorded(hsm, &rest, &r.recorded));
     pl_hsm_enter();
     return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
                           "a confirmation could unfreeze keys that must stay frozen");

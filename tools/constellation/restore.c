@@ -17,7 +17,10 @@ static void show_vault(void *arg, const struct pl_backup_event *event)
     pl_time_format(date, event->date_s);
     fprintf(stderr, "vault      %s at ", successor);
     tool_put(stderr, event->endpoint);
-    fprintf(stderr, ", with an accepted build, gets the backup of %s from %s\n", id, date);
+    fprintf(stderr, ", with an accepted build, gets the backup of %s from %s: %llu keys in ", id,
+            date, (unsigned long long)event->keys);
+    tool_put(stderr, event->path);
+    fputc('\n', stderr);
 }
 
 static bool agrees(void *arg)
