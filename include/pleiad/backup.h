@@ -59,7 +59,7 @@ struct pl_backup_order {
 
 /* Adds a backup to the folder, verifies it, and removes the oldest. `hsm` is from a member's
  * folder. If only some vaults answer, their files are kept and the error is BACKUP_PARTIAL. The
- * last backup of a vault stays until a complete backup has at least as many keys. Other errors:
+ * last backup of a vault stays until its successor has a confirmed restore. Other errors:
  * BACKUP_*, TEAM_MEMBER, FILE_*. */
 PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);
 
@@ -67,7 +67,7 @@ PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_
  * or BACKUP_MIXED. FILE_MISSING if there is no backup. The caller compares event->team. */
 PL_API_CHECKED pl_err pl_backup_verify(const struct pl_backup_order *order);
 
-/* Takes the newest backup that has a lost vault, and verifies it and each successor before anything
+/* Takes the newest backup that has lost keys, and verifies it and each successor before anything
  * is sent. Then it gives each successor the custodian's part, and the pages if it has enough parts.
  * It succeeds also while further custodians are needed. Errors: BACKUP_*, UNLOCK_HOLDER, and those
  * of a connection. */
@@ -101,7 +101,7 @@ struct pl_review_order {
 #define PL_REVIEW_ORDER(...)                                                                       \
     ((struct pl_review_order){.size = sizeof(struct pl_review_order), __VA_ARGS__})
 /* For an administrator. Makes the restored records the team's, as pl_repair_order.accept_loss
- * would. Then it freezes the restored copies of each named key for which another vault or the
+ * would. Then it freezes the restored copies of each key for which another vault or the
  * wanted state shows a later freeze, deletion or policy, so that the confirmation leaves them
  * frozen. KEYS_SOME if that failed for any key. */
 PL_API_CHECKED pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order);
