@@ -136,7 +136,7 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
     w.run(['pleiad', 'team', 'init', 'ann', '--no-passphrase', *here])
     w.homes.add(home)
     w.run(['pleiad', 'dev', 'up', '--witnesses', *here])
-    w.run(['bench_custody', home, str(keys), '4'])
+    w.run(['bench_custody', home, str(keys), str(REPLICAS)])
     endpoint = json.loads(w.run(['pleiad', 'dev', 'status', '--json', *here]))['vaults'][0]['endpoint']
     for _ in range(rounds):
         with open(f'{home}/next.profile', 'w') as f:
@@ -153,7 +153,7 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
 
 def update(bench: Any) -> Row:
     row = Row('update', 'Update of one host, with witnesses',
-              ['bench_custody FOLDER KEYS 4',
+              [f'bench_custody FOLDER KEYS {REPLICAS}',
                "pleiad constellation update --build FILE --run 'pleiad dev update …' VAULT"],
               'at most 1.5 times as long with 10,000 keys as with 100')
     for keys in QUICK_SIZES if bench.quick else UPDATE_SIZES:
