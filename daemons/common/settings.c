@@ -83,8 +83,12 @@ bool pl_service_absent(const char *path)
 
 /* ---- The file ---- */
 
+/* An enclave does not quote the file. Its host chooses the path, and under Gramine the sealing key
+ * is a file too. */
 static bool refuse(const struct reader *r, const char *name, const char *problem)
 {
+    if (pl_library_os())
+        name = "";
     fprintf(stderr, "%s: %s:%u: ", r->program, r->path, r->line);
     for (size_t i = 0; name[i] && i < 64; i++)
         fputc(name[i] >= ' ' && name[i] <= '~' ? name[i] : '?', stderr);

@@ -61,6 +61,9 @@ def test():
     options = ["--collateral", "home/authority/collateral"]
     initialise(vaults, *options)
     ok("through the Gramine back end", vaults[0].event("ready")["tee"] == "sgx")
+    write("key", "8 secret bytes=!")
+    refused("a file that the host names as the settings is not quoted, since it could be the sealing key",
+            vaults[0].machine.run(os.environ["VAULTD"], "--settings", "key"), "key:1: no such setting")
     ok("without relying on O_DSYNC", vaults[0].event("log-open")["direct"] == "no")
     write("home/vaults.profile", json.dumps(profile_of(vaults[0].machine, "--config", "config.json")))
     desk.must("identity", "anchor", "--out", "anchor.json")
