@@ -226,11 +226,19 @@ static pl_err check_sealing(const struct vaultd *vd, bool is_new)
     return PL_OK;
 }
 
-/* The root will be sealed again, so a key that others could derive is refused as for a new one. */
+static pl_err use_nothing(struct vaultd *vd, const uint8_t *seal_key)
+{
+    (void)vd, (void)seal_key;
+    return PL_OK;
+}
+
+/* The root will be sealed again, so a key that others could derive is refused as for a new one. No
+ * part is requested on a machine that refuses the new key, such as one with outdated firmware. */
 static pl_err open_by_parts(struct vaultd *vd)
 {
     PL_TRY(check_sealing(vd, pl_err_code(pl_tee_check_sealing(vd->tee)) == PL_E_TEE_WEAK_SEALING));
     pl_tee_sealer(vd->tee, vd->sealer, "");
+    PL_TRY(with_root(vd, use_nothing));
     return locked_wait(vd);
 }
 
@@ -242,8 +250,8 @@ static pl_err open_existing(struct vaultd *vd)
     if (vd->copy)
         return tell_root(vd, e);
     parts_load(vd);
-    if (vd->parts.now.memory &&
-        (code == PL_E_ROOT_SEAL || code == PL_E_ROOT_FORMAT || code == PL_E_TEE_DOWNGRADED))
+    if (vd->parts.now.memory && (code == PL_E_ROOT_SEAL || code == PL_E_ROOT_FORMAT ||
+                                 code == PL_E_TEE_DOWNGRADED || code == PL_E_TEE_WEAK_SEALING))
         return open_by_parts(vd);
     PL_TRY(tell_root(vd, e));
     vd->opened = PL_API_UNLOCK_SEAL;

@@ -16,7 +16,8 @@ vaultd_doubled = executable('pleiad-vaultd-doubled', 'choose_device.c', include_
 tee_env = {'PLEIAD': pleiad.full_path(), 'VAULTD': vaultd.full_path(),
            'PYTHONPATH': meson.project_source_root() / 'tests/e2e'}
 test('tee_vault_start', find_program('vault_start.py'),
-  env: tee_env + {'VAULTD': vaultd_doubled.full_path()}, depends: [pleiad, vaultd_doubled],
+  env: tee_env + {'VAULTD': vaultd_doubled.full_path(), 'INVENTED_ROOT': invented_root.full_path()},
+  depends: [pleiad, vaultd_doubled, invented_root],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
 test('tee_tpm', find_program('tpm.py'), env: tee_env, depends: [pleiad, vaultd],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)

@@ -5,7 +5,7 @@ import tarfile
 import tempfile
 
 from fleet import Machine, Vault, desk, read, stop, stop_all
-from scene import ok, path, play
+from scene import ok, path, play, until
 
 OPERATOR = ["--operator", "11" * 32]
 RELEASED_ID = "ad9232e89b1a3fb500d9efcba0bdc8e7b69c164477bfb89e5a4cfcc06d2790d9"
@@ -43,6 +43,27 @@ def firmware_updates(snp):
     ok("but the new one still does", starts_as(vault, snp.but(DOUBLE_MICROCODE="9")) == RELEASED_ID, read(vault.log))
 
 
+def raised_minimum(snp):
+    """A new image refuses the version that the root is sealed under. The parts are invented, and name no peer."""
+    vault = Vault(snp, "raised")
+    starts_as(vault, snp, *OPERATOR)
+    desk.run(os.environ["INVENTED_ROOT"], OPERATOR[1], os.path.join(vault.dir, "root.parts")).check_returncode()
+    image = snp.but(DOUBLE="snp-other", PLEIAD_SNP_MIN_TCB="0000000000000009")
+
+    def asks_for_parts(machine):
+        vault.machine = machine
+        vault.start()
+        until(lambda: vault.process.poll() is not None or vault.event("locked"))
+        stop(vault.process)
+        return (vault.event("locked") or {}).get("level") == "warn"
+
+    ok("after an update of both host and minimum TCB version, a vault waits for its parts",
+       asks_for_parts(image.but(DOUBLE_MICROCODE="9")), read(vault.log))
+    os.truncate(os.path.join(vault.dir, "root.sealed"), 1)
+    ok("on a host below that version, it does not ask for its root",
+       not asks_for_parts(image) and "PLEIAD_SNP_MIN_TCB" in read(vault.log), read(vault.log))
+
+
 def weak_keys(snp):
     vault = Vault(snp.but(DOUBLE_VLEK="1"), "weak")
     vault.start(*OPERATOR).refuses("no vault is created under a provider's key", "VLEK.*TEE_WEAK_SEALING")
@@ -74,6 +95,7 @@ def test():
     vault.machine = snp.but(DOUBLE="snp-other")
     vault.start().refuses("but not under another measurement", "ROOT_SEAL")
     firmware_updates(snp)
+    raised_minimum(snp)
     weak_keys(snp)
 
     in_memory = desk.run("stat", "-f", "-c", "%T", path()).stdout.strip() in ("tmpfs", "ramfs")
