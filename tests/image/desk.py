@@ -2,6 +2,7 @@
 """What the vault image needs no machine for: its settings, its enrolment on swtpm, and the errors of a prediction."""
 import json
 import os
+import re
 import shutil
 import socket
 
@@ -138,6 +139,17 @@ def by_endorsement(authority):
     image.enrols("its own certificate enrols it", "--issuer", "forger.pem", "--issuer", "maker.pem")
 
 
+def prepared_twice():
+    """Without a terminal, mkfs.ext4 formats a used disk without asking."""
+    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/guides/image.md")) as guide:
+        prepare = re.search(r"^prepare\(\) \{\n.*?^\}\n", guide.read(), re.M | re.S)[0]
+    os.mkdir(path("vault1"))
+    write("vault1/data.img", "a vault")
+    stand_ins = 'install() { :; }; pleiad() { :; }; swtpm_setup() { :; }; mkfs.ext4() { : > "$2"; }\n'
+    done = desk.run("bash", "-c", stand_ins + prepare + "prepare 1")
+    ok("the guide does not prepare a machine again", done.returncode and read("vault1/data.img") == "a vault", done)
+
+
 def profiles():
     shutil.copy(INIT, path("vault.efi"))
     refused("a file that is no image has no prediction", desk.pleiad("image", "predict", "vault.efi"), "vault.efi.*EFI")
@@ -164,6 +176,7 @@ def test():
     settings(lines)
     by_fingerprint(lines.split()[-1])
     by_endorsement(lines.split()[-1])
+    prepared_twice()
     profiles()
 
 
