@@ -193,6 +193,7 @@ static pl_err ask(struct vaultd *vd, struct pl_crypto *c, struct ask *k)
     const struct pl_tls_config cfg = {.now = vaultd_tls_now, .arg = vd};
     struct pl_tls_ctx *tls = NULL;
     struct pl_client *cl = NULL;
+    k->err = PL_OK;
     pl_err e = pl_tls_ctx_new(&tls, c, &cfg);
     if (e == PL_OK)
         e = pl_client_new(&cl, c);

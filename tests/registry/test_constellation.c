@@ -336,6 +336,7 @@ TEST(a_registry_that_is_away_costs_a_vault_nothing)
     CHECK(process_stop(&vault[1]) == 0);
     NEED(CHECK(start_vault(1)));
     CHECK(process_said(&vault[1], "\"event\":\"registry\""));
+    CHECK(process_said(&vault[1], "\"code\":\"NET_CONNECT\""));
     const struct question q = {
         .port = process_value(&vault[1], "port"), .method = "GET", .path = "/v1/status"};
     CHECK(ask(&got, &q) && got.status == 200);
