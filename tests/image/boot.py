@@ -8,7 +8,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
-from machines import BLOCKS, console, event, make_site, monitor, must, run, syslog, wait  # noqa: E402
+from machines import BLOCKS, SOURCE, console, event, make_site, monitor, must, run, syslog, wait  # noqa: E402
 from scene import ok, path, play  # noqa: E402
 
 IMAGES = os.environ["IMAGES"]
@@ -136,6 +136,17 @@ def update():
     ok("after a power cut, a vault opens with its new seal", all_serve() and '"locked"' not in console(1), console(1))
 
 
+def earlier_disks():
+    """The machine of tests/compat/image_disks.py gets today's image. Its clock is set back to when it was enrolled."""
+    must(f"mkdir vault6; tar -C vault6 --numeric-owner -xf {SOURCE}/tests/compat/b2a7f388/image.tar.gz;"
+         f"install -D image/vault.efi vault6/{BOOT_FILE}; mkfs.ext4 -q -d vault6/data vault6/data.img 1G")
+    manifest = json.loads(read("vault6/manifest.json"))
+    must(f"CLOCK=$(date -ud @{manifest['written']} +%FT%T) start 6")
+    ok("on the disks of an earlier image, the vault waits to be opened, with no new enrolment",
+       event(6, "locked")["vault_id"] == manifest["vault_id"] and "fingerprint" not in console(6), console(6))
+    must("stop 6")
+
+
 def test():
     make_site()
     the_file()
@@ -145,6 +156,7 @@ def test():
     stranger()
     original_image()
     update()
+    earlier_disks()
 
 
 def end():

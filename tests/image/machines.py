@@ -17,7 +17,7 @@ SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 WAIT_S = float(os.environ.get("GUEST_BOOT_S", "900"))
 EMULATOR = """#!/bin/bash
 set -- "${@/#kvm/tcg}"
-exec nice -n 15 /usr/bin/qemu-system-x86_64 "${@/#host/max,erms=off,la57=off}"
+exec nice -n 15 /usr/bin/qemu-system-x86_64 "${@/#host/max,erms=off,la57=off}" ${CLOCK:+-rtc base=$CLOCK}
 """
 # Emulated vaults on a busy machine can miss the deadline for a response. The remedy is to repeat the command.
 PATIENT = """#!/bin/bash

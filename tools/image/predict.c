@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* daemons/image/system.c selects the same. The last two stay zero unless the stub is given a
+/* daemons/image/init.c selects the same. The last two stay zero unless the stub is given a
  * command line, credentials or extensions from outside. */
 static const unsigned selected[] = {PCR_APPLICATIONS, PCR_FILES, PCR_STUB, PCR_OPTIONS, 13};
 enum { SELECTED = sizeof(selected) / sizeof(*selected) };
