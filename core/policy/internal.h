@@ -82,7 +82,8 @@ struct pl_policy {
     uint8_t strictest; /* the highest at_least in the document; 0: none */
     uint16_t principals, profiles, vault_profiles, rules, nodes, quotas, words;
     uint8_t roles, steps, vaults; /* conditions that have a bit in facts */
-    uint32_t text_n;
+    uint32_t text_n, packed_n;
+    uint32_t salt_at; /* in the text; nothing but the text and its digest depends on the salt */
     struct pl_principal *principal;
     struct profile *profile, *vault_profile;
     struct rule *rule;

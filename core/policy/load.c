@@ -245,6 +245,8 @@ static void load_version(struct load *l, struct pl_json *j)
                        "this build reads policies of version 1: write \"pleiad_policy\": 1");
 }
 
+enum { SALT_CHARS = (4 * PL_SALT_BYTES + 2) / 3 };
+
 static void load_salt(struct load *l, struct pl_json *j)
 {
     uint8_t salt[PL_SALT_BYTES];
@@ -253,6 +255,8 @@ static void load_salt(struct load *l, struct pl_json *j)
     if (pl_unb64u_exact(salt, sizeof(salt), s) != PL_OK)
         pl_load_refuse(l->why, j, PL_FAIL(JSON_LENGTH),
                        "salt must be 16 random bytes in base64url, 22 characters");
+    else
+        l->p.salt_at = (uint32_t)(s.p - l->text.p);
 }
 
 static void load_owner_quorum(struct load *l, struct pl_json *j)
@@ -329,32 +333,35 @@ static void *place(uint8_t *block, size_t *at, const void *from, size_t n, size_
     return here;
 }
 
-static size_t lay_out(struct pl_policy *p, uint8_t *block, const struct load *l)
+static size_t lay_out(struct pl_policy *p, uint8_t *block, const struct pl_policy *from,
+                      struct pl_span text)
 {
     size_t at = sizeof(*p);
-    p->principal = place(block, &at, l->principal, p->principals, sizeof(*p->principal));
-    p->profile = place(block, &at, l->profile, p->profiles, sizeof(*p->profile));
-    p->vault_profile = place(block, &at, l->vault_profile, p->vault_profiles, sizeof(*p->profile));
-    p->rule = place(block, &at, l->rule, p->rules, sizeof(*p->rule));
-    p->node = place(block, &at, l->node, p->nodes, sizeof(*p->node));
-    p->quota = place(block, &at, l->quota, p->quotas, sizeof(*p->quota));
-    p->word = place(block, &at, l->word, p->words, sizeof(*p->word));
-    p->text = place(block, &at, l->text.p, l->text.n, 1);
-    p->packed = place(block, &at, l->packed.p, l->packed.n, 1);
+    p->principal = place(block, &at, from->principal, p->principals, sizeof(*p->principal));
+    p->profile = place(block, &at, from->profile, p->profiles, sizeof(*p->profile));
+    p->vault_profile =
+        place(block, &at, from->vault_profile, p->vault_profiles, sizeof(*p->profile));
+    p->rule = place(block, &at, from->rule, p->rules, sizeof(*p->rule));
+    p->node = place(block, &at, from->node, p->nodes, sizeof(*p->node));
+    p->quota = place(block, &at, from->quota, p->quotas, sizeof(*p->quota));
+    p->word = place(block, &at, from->word, p->words, sizeof(*p->word));
+    p->text = place(block, &at, text.p, text.n, 1);
+    p->packed = place(block, &at, from->packed, p->packed_n, 1);
     return at;
 }
 
-/* One block of exactly the size: a vault holds very many. */
-static struct pl_policy *compact(const struct load *l)
+/* A copy of `from` with this text, in one block of exactly the size: a vault holds very many. */
+static pl_err compact(struct pl_policy **out, struct pl_crypto *c, const struct pl_policy *from,
+                      struct pl_span text)
 {
-    struct pl_policy p = l->p;
-    p.text_n = (uint32_t)l->text.n;
-    void *block = malloc(lay_out(&p, NULL, l));
-    if (!block)
-        return NULL;
-    lay_out(&p, block, l);
-    memcpy(block, &p, sizeof(p));
-    return block;
+    struct pl_policy p = *from;
+    p.text_n = (uint32_t)text.n;
+    PL_TRY(pl_sha256_one(c, p.sha256, text));
+    void *block = malloc(lay_out(&p, NULL, from, text));
+    PL_REQUIRE(block, NO_MEMORY);
+    lay_out(&p, block, from, text);
+    *out = memcpy(block, &p, sizeof(p));
+    return PL_OK;
 }
 
 static void free_load(struct load **l)
@@ -383,11 +390,16 @@ static pl_err load_canonical(struct pl_policy **out, struct pl_crypto *c, struct
         .expires_s = INT64_MAX, .replicas = 1, .unwitnessed_max = PL_UNWITNESSED_MAX};
     l->p.node = l->node;
     PL_TRY(load_fields(l, canonical));
-    PL_TRY(pl_sha256_one(c, l->p.sha256, canonical));
     PL_TRY(pl_wr_end(&l->packed));
-    *out = compact(l);
-    PL_REQUIRE(*out, NO_MEMORY);
-    return PL_OK;
+    l->p.principal = l->principal;
+    l->p.profile = l->profile;
+    l->p.vault_profile = l->vault_profile;
+    l->p.rule = l->rule;
+    l->p.quota = l->quota;
+    l->p.word = l->word;
+    l->p.packed = l->packed.p;
+    l->p.packed_n = (uint32_t)l->packed.n;
+    return compact(out, c, &l->p, canonical);
 }
 
 enum { CANONICAL_MAX = 2 * PL_POLICY_BYTES }; /* with room to sort */
@@ -420,6 +432,23 @@ pl_err pl_policy_load(struct pl_policy **out, struct pl_crypto *c, struct pl_spa
     PL_CLEANUP(pl_wr_free) struct pl_wr canonical = pl_wr_heap(CANONICAL_MAX);
     PL_TRY(canonical_form(&canonical, text, why));
     return load_canonical(out, c, pl_wr_span(&canonical), why);
+}
+
+bool pl_policy_is_resalted(const struct pl_policy *p, struct pl_span text)
+{
+    uint8_t salt[PL_SALT_BYTES];
+    const size_t end = p->salt_at + SALT_CHARS;
+    return text.n == p->text_n && memcmp(text.p, p->text, p->salt_at) == 0 &&
+           memcmp(text.p + end, p->text + end, text.n - end) == 0 &&
+           pl_unb64u_exact(salt, sizeof(salt), pl_span_sub(text, p->salt_at, SALT_CHARS)) == PL_OK;
+}
+
+pl_err pl_policy_resalt(struct pl_policy **out, struct pl_crypto *c, const struct pl_policy *p,
+                        struct pl_span text)
+{
+    *out = NULL;
+    PL_ASSERT(pl_policy_is_resalted(p, text));
+    return compact(out, c, p, text);
 }
 
 void pl_policy_free(struct pl_policy *p) { free(p); }

@@ -66,6 +66,11 @@ struct pl_refusal {
  * could ever use or change the key; NO_MEMORY. why may be NULL. */
 PL_CHECKED pl_err pl_policy_load(struct pl_policy **out, struct pl_crypto *c, struct pl_span text,
                                  struct pl_refusal *why);
+/* Whether `text` is the canonical text of p with any valid salt. Not constant time. */
+bool pl_policy_is_resalted(const struct pl_policy *p, struct pl_span text);
+/* For such a text: gives what pl_policy_load() would, without parsing it. NO_MEMORY. */
+PL_CHECKED pl_err pl_policy_resalt(struct pl_policy **out, struct pl_crypto *c,
+                                   const struct pl_policy *p, struct pl_span text);
 void pl_policy_free(struct pl_policy *p); /* NULL allowed */
 
 /* Checks a policy that is about to be stored for mistakes that the loader must accept, because

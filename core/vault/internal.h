@@ -318,6 +318,8 @@ PL_CHECKED pl_err pl_order_reserve(struct order *o);
 void pl_order_append(struct order *o, struct record *r);
 /* The first `max` records created at entry `born` or later, not counted; how many. */
 size_t pl_order_from(const struct order *o, struct record **out, size_t max, uint64_t born);
+/* Likewise the last `max`, newest first. */
+size_t pl_order_newest(const struct order *o, struct record **out, size_t max);
 void pl_order_replace(struct order *o, struct record *old, struct record *with); /* NULL: goes */
 void pl_order_free(struct order *o); /* and puts its records */
 

@@ -66,6 +66,15 @@ size_t pl_order_from(const struct order *o, struct record **out, size_t max, uin
     return n;
 }
 
+size_t pl_order_newest(const struct order *o, struct record **out, size_t max)
+{
+    size_t n = 0;
+    for (size_t c = o->chunks; c > 0 && n < max; c--)
+        for (unsigned i = o->chunk[c - 1]->n; i > 0 && n < max; i--)
+            out[n++] = o->chunk[c - 1]->at[i - 1];
+    return n;
+}
+
 void pl_order_replace(struct order *o, struct record *old, struct record *with)
 {
     size_t c = find_chunk(o, old->born);

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { RECENT_KEYS = 32 };
+
 static pl_err take_material(struct pl_vault *v, const struct pl_entry *entry)
 {
     uint8_t handle[PL_HANDLE_BYTES];
@@ -39,6 +41,23 @@ pl_err pl_policy_ref_load(struct policy_ref **out, struct pl_crypto *c, struct p
     return pl_policy_ref_new(out, policy);
 }
 
+/* Most keys have the policy of an earlier key under a salt of their own. Compiling each again would
+ * take most of a start's time. */
+static pl_err load_like_recent(struct pl_vault *v, struct policy_ref **out, struct pl_crypto *c,
+                               struct pl_span text)
+{
+    struct record *recent[RECENT_KEYS];
+    const size_t n = pl_order_newest(&v->order, recent, RECENT_KEYS);
+    for (size_t i = 0; i < n; i++) {
+        struct pl_policy *policy;
+        if (!pl_policy_is_resalted(recent[i]->policy->policy, text))
+            continue;
+        PL_TRY(pl_policy_resalt(&policy, c, recent[i]->policy->policy, text));
+        return pl_policy_ref_new(out, policy);
+    }
+    return pl_policy_ref_load(out, c, text, NULL);
+}
+
 pl_err pl_vault_policy_of(struct pl_vault *v, struct policy_ref **out, struct pl_crypto *c,
                           struct pl_span text)
 {
@@ -46,7 +65,7 @@ pl_err pl_vault_policy_of(struct pl_vault *v, struct policy_ref **out, struct pl
     PL_TRY(pl_sha256_one(c, digest, text));
     *out = pl_vault_policy(v, digest);
     if (!*out)
-        return pl_policy_ref_load(out, c, text, NULL);
+        return load_like_recent(v, out, c, text);
     (*out)->refs++;
     return PL_OK;
 }

@@ -53,6 +53,51 @@ static struct pl_policy *load(const char *text)
     return p;
 }
 
+#define SALT "AAAAAAAAAAAAAAAAAAAAAA"
+
+TEST(a_policy_under_another_salt_needs_no_parsing)
+{
+    struct pl_policy *first = load(base), *parsed = load(with(SALT, "Zz09-_AAAAAAAAAAAAAAAQ")),
+                     *copy;
+    struct pl_wr a PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_wr b PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_profile profile;
+    NEED(first && parsed && pl_policy_is_resalted(first, pl_policy_text(parsed)));
+    NEED(pl_policy_resalt(&copy, c, first, pl_policy_text(parsed)) == PL_OK);
+    pl_policy_free(first);
+    CHECK_BYTES(pl_policy_text(copy), pl_policy_text(parsed));
+    CHECK_BYTES(pl_span(pl_policy_sha256(copy), 32), pl_span(pl_policy_sha256(parsed), 32));
+    CHECK_OK(pl_policy_render(&a, copy));
+    CHECK_OK(pl_policy_render(&b, parsed));
+    CHECK_BYTES(pl_wr_span(&a), pl_wr_span(&b));
+    pl_policy_profile(copy, 0, &profile);
+    CHECK(strcmp(profile.tee, "sim-sgx") == 0 && profile.measurements == 1);
+    pl_policy_free(copy);
+    pl_policy_free(parsed);
+}
+
+TEST(any_other_difference_needs_parsing)
+{
+    struct pl_policy *p = load(base);
+    char text[sizeof(base)];
+    NEED(p && pl_policy_text(p).n < sizeof(text));
+    const size_t n = pl_policy_text(p).n;
+    memcpy(text, pl_policy_text(p).p, n);
+    text[n] = '\0';
+    const size_t salt_at = (size_t)(strstr(text, SALT) - text);
+    for (size_t i = 0; i < n; i++) {
+        const char was = text[i];
+        text[i] = was == 'Q' ? 'g' : 'Q';
+        CHECK(pl_policy_is_resalted(p, pl_span(text, n)) == (i - salt_at < strlen(SALT)));
+        text[i] = was == '"' ? ' ' : '"';
+        CHECK(!pl_policy_is_resalted(p, pl_span(text, n)));
+        text[i] = was;
+    }
+    CHECK(!pl_policy_is_resalted(p, pl_span(text, n - 1)));
+    CHECK(!pl_policy_is_resalted(p, pl_span(text, n + 1)));
+    pl_policy_free(p);
+}
+
 TEST(a_policy_loads_with_its_parts)
 {
     struct pl_policy *p = load(base);
