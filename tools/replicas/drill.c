@@ -77,7 +77,7 @@ static void print_cause(const struct pl_key_health *k)
     }
 }
 
-static void print_summary(const struct pl_key_health *k, bool with_cause)
+static void print_summary(const struct pl_key_health *k, bool with_cause, bool is_disk)
 {
     static const char *const words[] = {[PL_HEALTH_UNAVAILABLE] = "UNAVAILABLE",
                                         [PL_HEALTH_DEGRADED] = "DEGRADED",
@@ -97,7 +97,8 @@ static void print_summary(const struct pl_key_health *k, bool with_cause)
     if (with_cause)
         print_cause(k);
     if (k->repairable)
-        fputs("; `pleiad repair` restores what is missing", stdout);
+        printf("; `pleiad %s` restores what is missing",
+               is_disk ? "luks reshare --replace" : "repair");
     putchar('\n');
 }
 
@@ -122,12 +123,12 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
 }
 
 /* With --json there is one line for each key. */
-static pl_err print_key(const struct tool *t, const struct pl_key_health *k)
+static pl_err print_key(const struct tool *t, const struct pl_key_health *k, bool is_disk)
 {
     struct pl_hsm_result *json;
     struct pl_span text;
     if (!t->json) {
-        print_summary(k, !tool_text(t, "key"));
+        print_summary(k, !tool_text(t, "key"), is_disk);
         return tool_text(t, "key") ? print_holders(t, k) : PL_OK;
     }
     PL_TRY(pl_health_json(&json, k));
@@ -216,15 +217,16 @@ static int exit_status(const struct tool *t, const struct pl_key_health *k)
     return enough ? TOOL_DONE : TOOL_REFUSED;
 }
 
-static pl_err print_keys(int *worst, const struct tool *t, const struct pl_health *report)
+static pl_err print_keys(int *worst, const struct tool *t, const struct drill *d)
 {
+    const struct pl_health *report = d->report;
     const char *name = tool_text(t, "name");
     for (size_t i = 0; i < pl_health_keys(report); i++) {
         const struct pl_key_health *k = pl_health_key(report, i);
         const int status = exit_status(t, k);
         *worst = status > *worst ? status : *worst;
         PL_REQUIRE(!name || strcmp(name, k->name) == 0, ANCHOR_KEY);
-        PL_TRY(print_key(t, k));
+        PL_TRY(print_key(t, k, d->luks != NULL));
     }
     return PL_OK;
 }
@@ -246,7 +248,7 @@ static int drill(struct tool *t)
     int worst = TOOL_DONE;
     pl_err e = examine(t, &d);
     if (e == PL_OK)
-        e = print_keys(&worst, t, d.report);
+        e = print_keys(&worst, t, &d);
     if (e == PL_OK && tool_text(t, "metrics")) {
         key = tool_text(t, "metrics");
         e = write_metrics(key, d.report);
