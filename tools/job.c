@@ -120,6 +120,8 @@ static struct tally count_failures(const struct pl_report *r)
     return n;
 }
 
+bool tool_was_refused(const struct pl_report *report) { return count_failures(report).refused > 0; }
+
 static bool is_outage(char out[static PL_OUTAGE_SIZE], const struct pl_report *r)
 {
     struct pl_outage o = {0};

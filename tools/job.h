@@ -36,6 +36,8 @@ int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl
  * so many vaults refused that the others could not have made the call succeed. */
 int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *what, pl_err e,
                   const char *detail);
+/* Whether any vault refused, and would do so again. */
+bool tool_was_refused(const struct pl_report *report);
 /* Sets j->threshold from a split key's descriptor. It only chooses between exit codes. */
 void tool_job_threshold(struct tool_job *j, struct pl_span descriptor);
 /* Behind the state of a key. */

@@ -147,22 +147,28 @@ static size_t due(const struct tool_seats *s)
     return n;
 }
 
+static size_t count_up_to_date(const struct tool_seats *s)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s->vaults; i++)
+        n += s->at[i].next && !is_due(s, i);
+    return n;
+}
+
 /* Whoever had a right goes on with k vaults that have the old policy. */
 static void tell_effect(struct tool *t, const struct tool_seats *s)
 {
     const struct pl_descriptor_info *key = pl_admin_key(s->admin);
-    size_t have = 0;
     bool narrows = false;
     for (size_t i = 0; i < s->vaults; i++) {
         const struct tool_seat *at = &s->at[i];
-        have += at->next && !is_due(s, i);
         narrows |= at->next && pl_policy_change(at->was, at->next, NULL, NULL).narrows;
     }
     if (narrows)
         tool_note(t,
                   "a restriction takes effect once %u of the %u vaults honestly enforce it; %zu "
                   "report that they do",
-                  key->n - key->k + 1, key->n, have);
+                  key->n - key->k + 1, key->n, count_up_to_date(s));
 }
 
 /* ---- the change ---- */
@@ -190,6 +196,16 @@ static int plan(struct tool *t, struct tool_seats *s)
     return tool_app_fail(t, s->j.app, t->n_args ? t->args[0] : tool_text(t, "descriptor"), e);
 }
 
+/* Repeating a refused change does not help, so only one that has begun is to be finished. */
+static void tell_remedy(struct tool *t, const struct tool_seats *s, pl_err e)
+{
+    const bool refused = tool_was_refused(pl_admin_report(s->admin));
+    if (pl_admin_planned(s->admin)->resumable && (!refused || count_up_to_date(s) > 0))
+        tool_note(t, "finish the change with `pleiad policy set --resume`");
+    else if (pl_err_code(e) == PL_E_KEYS_SOME && !refused)
+        tool_note(t, "too few vaults responded to resume later; run the same command again");
+}
+
 static int apply(struct tool *t, struct tool_seats *s, bool changes)
 {
     const struct pl_admin_options options = tool_seats_options(s);
@@ -199,10 +215,8 @@ static int apply(struct tool *t, struct tool_seats *s, bool changes)
     tool_seats_overtaken(t, s);
     if (!t->json)
         tell_effect(t, s);
-    if (e != PL_OK && pl_admin_planned(s->admin)->resumable)
-        tool_note(t, "finish the change with `pleiad policy set --resume`");
-    else if (pl_err_code(e) == PL_E_KEYS_SOME)
-        tool_note(t, "too few vaults responded to resume later; run the same command again");
+    if (e != PL_OK)
+        tell_remedy(t, s, e);
     return ended(t, s, e);
 }
 

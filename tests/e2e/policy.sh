@@ -257,6 +257,7 @@ END
 "$PLEIAD" key split -n 3 --anchor anchor.json --policy was.json --name guarded --descriptor guarded.key < secret
 guarded() { "$PLEIAD" "$@" --as owner --identity me.pem --anchor anchor.json --descriptor guarded.key; }
 ok "the owner alone may not" run 1 "$PLEIAD" policy set --yes --anchor anchor.json --descriptor guarded.key is.json
+ok "and is not told to try again" eval 'says "denied by 3 of 3" && ! grep -E "again|--resume" "$work/err"'
 ok "he asks" run 0 guarded approval request --op update-policy --policy is.json --minutes 50 --out ask.json
 ok "without the policy he cannot ask" run 2 guarded approval request --op update-policy
 ok "she agrees" run 0 "$PLEIAD" approval sign ask.json --identity ann/owner.pem --yes --out agreed.json
