@@ -1,8 +1,8 @@
 /* A custodian's part of a restore. */
-#include "client/hsm/round.h"
 #include "client/import/offline.h"
 #include "client/unlock/backup.h"
 #include "client/unlock/custodian.h"
+#include "client/unlock/reply.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -48,20 +48,9 @@ static void report(struct restoring *r, struct pl_backup_event *event, pl_err e)
 
 /* ---- The successor --------------------------------------------------------------------------- */
 
-struct reply {
-    struct pl_round round;
-    struct pl_parsed memory;
-};
-
-static void reply_free(struct reply *reply)
-{
-    pl_round_free(&reply->round);
-    pl_parsed_free(&reply->memory);
-}
-
 /* The team's anchor admits only the listed vault, in a build that the roster accepts. */
-static pl_err ask(void *out, enum pl_api_msg kind, struct reply *reply, const struct restoring *r,
-                  struct target *t)
+static pl_err ask(void *out, enum pl_api_msg kind, struct pl_reply *reply,
+                  const struct restoring *r, struct target *t)
 {
     struct pl_round *round = &reply->round;
     round->replica = &t->vault;
@@ -76,20 +65,19 @@ static pl_err ask(void *out, enum pl_api_msg kind, struct reply *reply, const st
     const char *detail = pl_hsm_result_detail(a);
     PL_TRY(pl_hsm_explain(a->error, "its successor at %s%s%s", t->vault.place.endpoint,
                           *detail ? ": " : "", detail));
-    PL_REQUIRE(pl_parse(&reply->memory, kind, out, pl_span(a->bytes, a->n)) == PL_OK, VAULT_ANSWER);
-    return PL_OK;
+    return pl_reply_parse(reply, kind, out);
 }
 
 static pl_err exchange(const struct restoring *r, struct target *t, const char *path,
                        struct pl_span body)
 {
-    struct reply reply PL_CLEANUP(reply_free) = {.round = {.path = path, .body = body}};
+    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round = {.path = path, .body = body}};
     return ask(&t->status, PL_API_restore_status, &reply, r, t);
 }
 
 static pl_err fetch_import_key(const struct restoring *r, struct target *t)
 {
-    struct reply reply PL_CLEANUP(reply_free) = {.round.path = "/v1/import-key?hybrid"};
+    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = "/v1/import-key?hybrid"};
     struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_crypto *c = r->set.crypto;
     struct pl_api_import_offer offer;

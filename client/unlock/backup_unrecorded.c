@@ -6,6 +6,7 @@
  * If only some have, a person must decide. */
 #include "client/unlock/backup_unrecorded.h"
 #include "client/replicas/survey.h"
+#include "client/unlock/reply.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -71,18 +72,7 @@ pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy)
     return PL_OK;
 }
 
-struct reply {
-    struct pl_round round;
-    struct pl_parsed memory;
-};
-
-static void reply_free(struct reply *reply)
-{
-    pl_round_free(&reply->round);
-    pl_parsed_free(&reply->memory);
-}
-
-static pl_err get(void *out, enum pl_api_msg kind, struct reply *reply, struct pl_hsm *hsm,
+static pl_err get(void *out, enum pl_api_msg kind, struct pl_reply *reply, struct pl_hsm *hsm,
                   const struct pl_replica *at)
 {
     reply->round.replica = at;
@@ -92,8 +82,7 @@ static pl_err get(void *out, enum pl_api_msg kind, struct reply *reply, struct p
     PL_TRY(pl_round_run(&reply->round, hsm));
     const struct pl_hsm_result *a = reply->round.answer[0];
     PL_TRY(pl_hsm_explain(a->error, "vault %s", pl_short_id(&at->place).text));
-    PL_REQUIRE(pl_parse(&reply->memory, kind, out, pl_span(a->bytes, a->n)) == PL_OK, VAULT_ANSWER);
-    return PL_OK;
+    return pl_reply_parse(reply, kind, out);
 }
 
 static void add_copy(struct lists *l, const struct pl_replica *vault,
@@ -121,7 +110,7 @@ static pl_err read_list(struct lists *l, const struct pl_replica *vault)
 {
     for (uint64_t page = 0;;) {
         char path[64];
-        struct reply reply PL_CLEANUP(reply_free) = {.round.path = path};
+        struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = path};
         struct pl_api_key_page m;
         snprintf(path, sizeof(path), "/v1/keys?details=1&page=%" PRIu64, page);
         PL_TRY(get(&m, PL_API_key_page, &reply, l->hsm, vault));
@@ -148,7 +137,7 @@ static pl_err describe(const struct lists *l, struct copy *c)
     if (c->described)
         return PL_OK;
     const struct pl_replica at = replica_of(c);
-    struct reply reply PL_CLEANUP(reply_free) = {.round.path = ""};
+    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = ""};
     struct pl_api_key m;
     PL_TRY(get(&m, PL_API_key, &reply, l->hsm, &at));
     c->generation = m.generation;
