@@ -76,11 +76,9 @@ unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
                             const uint8_t operator_id[static 32])
 {
     const struct pl_roster *roster = a ? pl_anchor_roster(a) : NULL;
-    uint8_t sealed[32], unlockable[32];
-    if (!roster || pl_team_operator(c, sealed, roster->team) != PL_OK ||
-        pl_unlock_operator(c, unlockable, sealed) != PL_OK)
+    if (!roster || !pl_team_unlocks(c, roster->team, operator_id))
         return 0;
-    return memcmp(operator_id, unlockable, 32) == 0 ? pl_peer_quorum(roster->m.vaults.n) : 0;
+    return pl_peer_quorum(roster->m.vaults.n);
 }
 
 static void count_holders(struct pl_unlock_info *out, const struct pl_unlock_view *view,

@@ -24,6 +24,15 @@ pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
     return PL_OK;
 }
 
+bool pl_team_unlocks(struct pl_crypto *c, const uint8_t team[static 32],
+                     const uint8_t operator_id[static 32])
+{
+    uint8_t sealed[32], unlockable[32];
+    return pl_team_operator(c, sealed, team) == PL_OK &&
+           pl_unlock_operator(c, unlockable, sealed) == PL_OK &&
+           memcmp(unlockable, operator_id, 32) == 0;
+}
+
 /* Whether the team needs nobody else to hand the key over. */
 static bool team_can_move(const struct pl_policy *p, const uint8_t team[static 32])
 {
@@ -51,10 +60,7 @@ bool pl_policy_accepts_unlock(const struct pl_policy *p, const uint8_t team[stat
 static bool accepts_operator(struct pl_crypto *c, const struct pl_policy *p,
                              const uint8_t team[static 32], const uint8_t operator_id[static 32])
 {
-    uint8_t sealed[32], unlockable[32];
-    return pl_policy_accepts_unlock(p, team) && pl_team_operator(c, sealed, team) == PL_OK &&
-           pl_unlock_operator(c, unlockable, sealed) == PL_OK &&
-           memcmp(unlockable, operator_id, 32) == 0;
+    return pl_policy_accepts_unlock(p, team) && pl_team_unlocks(c, team, operator_id);
 }
 
 pl_err pl_policy_check_unlock(struct pl_crypto *c, const struct pl_policy *p,

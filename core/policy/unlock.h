@@ -29,6 +29,9 @@ enum {
  * vault's keys before they are first shown, so no configuration can change the ways to its root. */
 PL_CHECKED pl_err pl_unlock_operator(struct pl_crypto *c, uint8_t out[static 32],
                                      const uint8_t team_operator[static 32]);
+/* Whether operator_id is that value for this team. */
+bool pl_team_unlocks(struct pl_crypto *c, const uint8_t team[static 32],
+                     const uint8_t operator_id[static 32]);
 /* Such an operator ends with a mark. Whoever opens a root can rewrite the log and sign as the
  * vault, so only the sealed operator, and the evidence that repeats it, can say that. */
 bool pl_operator_unlocks(const uint8_t operator_id[static 32]);

@@ -23,10 +23,9 @@ static pl_err check_team(const struct pl_vault *v, struct pl_crypto *c, const st
 {
     const struct pl_config *last = v->next ? v->next : v->config;
     const uint8_t *own = last ? last->operator_id : v->self.operator_id;
-    uint8_t sealed[32], unlockable[32];
+    uint8_t sealed[32];
     PL_TRY(pl_team_operator(c, sealed, r->team));
-    PL_TRY(pl_unlock_operator(c, unlockable, sealed));
-    PL_REQUIRE(memcmp(own, sealed, 32) == 0 || memcmp(own, unlockable, 32) == 0, ROSTER_TEAM);
+    PL_REQUIRE(memcmp(own, sealed, 32) == 0 || pl_team_unlocks(c, r->team, own), ROSTER_TEAM);
     return PL_OK;
 }
 
