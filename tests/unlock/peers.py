@@ -158,12 +158,17 @@ def two_at_once():
     keys_work('then')
 
 
-def kill_at_rename(count):
+# strace counts each system call by itself.
+RENAMES = {'the resealed root': ('renameat', 1), 'the renewed root': ('renameat', 2),
+           'the parts': ('rename', 1), 'the new segment': ('renameat', 3)}
+
+
+def kill_at_rename(call, count):
     """Whether vault 1 was killed at this rename after it was opened."""
     new_build()
     pleiad('dev', 'update', '1')
     tracer = start('strace', '-f', '-o', '/dev/null', '-e', 'trace=/^rename', '-e',
-                   f'inject=/^rename:signal=KILL:when={count}', '-p', str(vault(1)['vault_pid']),
+                   f'inject={call}:signal=KILL:when={count}', '-p', str(vault(1)['vault_pid']),
                    stderr=subprocess.PIPE)
     if b'attached' not in tracer.stderr.readline():
         return None
@@ -176,15 +181,15 @@ def kill_at_rename(count):
 def kills():
     if not shutil.which('strace'):
         return ok('a vault is killed while it is opened # SKIP strace is not installed', True)
-    for count in range(1, 5):
-        killed = kill_at_rename(count)
+    for what, rename in RENAMES.items():
+        killed = kill_at_rename(*rename)
         if killed is None:
             update('--build', 'next.profile', vault(1)['endpoint'])
             return ok('a vault is killed while it is opened # SKIP this user cannot trace it', True)
         new_build()
         pleiad('dev', 'update', '1')
         done = update('--build', 'next.profile', vault(1)['endpoint'])
-        ok(f'killed at rename {count} of its opening, it survives the next update too',
+        ok(f'killed at the rename of {what}, it survives the next update too',
            killed and done.returncode == 0, killed, said(done))
     keys_work('after the kills')
 
