@@ -435,15 +435,8 @@ static pl_err change_config(struct pl_team *team, const struct pl_team_change *c
     return pl_config_root(team->app->crypto, d->m.config, d->config[0]);
 }
 
-static bool is_confirmed_by(const struct pl_team_change *c, const uint8_t *vault_id)
-{
-    for (size_t i = 0; i < c->restores; i++)
-        if (memcmp(c->restored[i].vault_id, vault_id, PL_ID_BYTES) == 0)
-            return true;
-    return false;
-}
-
-/* It also forgets the confirmations of vaults that have left. */
+/* It also forgets the confirmations of vaults that have left. The others keep their places, so that
+ * confirming some of them again changes nothing. */
 static pl_err change_restored(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
@@ -451,16 +444,20 @@ static pl_err change_restored(struct pl_team *team, const struct pl_team_change 
     size_t n = 0;
     for (size_t i = 0; i < d->m.restored.n; i++) {
         const struct pl_api_team_restore old = d->m.restored.v[i];
-        if (pl_roster_vault(now, old.vault_id) && !is_confirmed_by(c, old.vault_id))
+        if (pl_roster_vault(now, old.vault_id))
             d->restore[n++] = old;
     }
     d->m.restored.v = d->restore;
     d->m.restored.n = n;
     for (const struct pl_restored *r = c->restored; r < c->restored + c->restores; r++) {
-        if (n == PL_VAULTS_MAX || !pl_roster_vault(now, r->vault_id))
+        size_t at = 0;
+        while (at < n && memcmp(d->restore[at].vault_id, r->vault_id, PL_ID_BYTES) != 0)
+            at++;
+        if (at == PL_VAULTS_MAX || !pl_roster_vault(now, r->vault_id))
             return refuse("only a vault of the roster can have restored a backup", "");
-        d->restore[n] = (struct pl_api_team_restore){.date = r->date_s, .log_size = r->log_size};
-        memcpy(d->restore[n++].vault_id, r->vault_id, PL_ID_BYTES);
+        d->restore[at] = (struct pl_api_team_restore){.date = r->date_s, .log_size = r->log_size};
+        memcpy(d->restore[at].vault_id, r->vault_id, PL_ID_BYTES);
+        n += at == n;
     }
     d->m.restored.n = n;
     d->m.has_restored = true;
