@@ -1,4 +1,5 @@
 /* Opening a record, its lease, and pushing. */
+#include "client/kv/names.h"
 #include "client/split.h"
 #include "client/team/sync_internal.h"
 #include "client/team/team.h"
@@ -129,6 +130,13 @@ static void record_free(struct pl_sync *r)
 pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm, const struct pl_cache *cache,
                        const char *name, unsigned patience_ms)
 {
+    *out = NULL;
+    /* Such a record has no files, so it would pass for a free name and be overwritten. */
+    if (pl_kv_name_kind(pl_span_str(name)) == PL_KV_ENTRY)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a team keeps names of the form %s for its secrets by path; give the "
+                              "key another name",
+                              name);
     for (*out = innermost; *out; *out = (*out)->outer)
         if (strcmp((*out)->cell.name, name) == 0 && strcmp((*out)->cache.keys, cache->keys) == 0) {
             (*out)->depth++;

@@ -74,6 +74,15 @@ def bad_input(agent):
         (('secret', 'kv-v2'), ('old', 'kv'), ('secret', 'kv'), ('new', 'kv'))] == [204, 204, 400, 400])
 
 
+def key_names(agent):
+    agent.store('target', 'kept')
+    name = 'kv-' + hashlib.sha256(b'secret/target').hexdigest()[:40]
+    status, _ = agent.put('encrypt/' + name, plaintext='')
+    done = at('app', 'key', 'create', '--type', 'ed25519', '--name', name)
+    ok("no key takes the name of a secret's record", status == 400 and 'another name' in said(done)
+       and agent.value('target') == 'kept', status, said(done), agent.value('target'))
+
+
 def options():
     def refusal(*more):
         return said(run(PLEIAD, 'agent', '--socket-dir', 'refused', *more))
@@ -126,6 +135,7 @@ def test():
     ok(f'{len(comparison.REQUESTS)} requests get the answers that Vault gave', not wrong, *wrong[:12])
     rights(agent, second)
     bad_input(second)
+    key_names(second)
     options()
     custody(agent)
     ok('both agents end cleanly', agent.stop() and second.stop() and not agent.events('shares-left'), read(agent.log))
