@@ -29,14 +29,15 @@ PL_CHECKED pl_err kv_put(struct kv_exchange *x, json_t *value);
 
 /* ---- kv_json.c: values, whose numbers keep their digits -------------------------------------- */
 
-/* Parses valid JSON so that every name and string has `s` before it, and every number is a string
- * of `n` and its digits. NULL without memory. */
-json_t *kv_exact_read(struct pl_span text);
-PL_CHECKED pl_err kv_exact_write(struct pl_wr *out, const json_t *value);
+/* These three take valid JSON, and append compact JSON. */
+
+/* The value in a request's body: all of it, or its member `data`. */
+PL_CHECKED pl_err kv_value_of(struct pl_wr *out, struct pl_span body, bool in_data);
+PL_CHECKED pl_err kv_value_patch(struct pl_wr *out, struct pl_span value, struct pl_span patch);
+/* Has null for everything but the objects with members in the first `depth` levels. */
+PL_CHECKED pl_err kv_value_names(struct pl_wr *out, struct pl_span value, uint32_t depth);
 /* Applies a merge patch (RFC 7386) to an object. */
 PL_CHECKED pl_err kv_merge(json_t *target, json_t *patch);
-/* Replaces by null everything but the objects with members in the first `depth` levels. */
-void kv_keep_names(json_t *object, uint32_t depth);
 
 /* ---- kv_secret.c: what is known of a secret apart from its values ---------------------------- */
 

@@ -91,13 +91,6 @@ pl_err kv_read_v1(struct kv_exchange *x)
     return PL_OK;
 }
 
-static pl_err put_subkeys(struct kv_exchange *x, struct pl_span value, uint32_t depth)
-{
-    json_auto_t *names = kv_exact_read(value);
-    kv_keep_names(names, depth ? depth : UINT32_MAX);
-    return kv_exact_write(&x->data, names);
-}
-
 static pl_err read_version(struct kv_exchange *x, bool subkeys)
 {
     struct found f PL_CLEANUP(found_free) = {0};
@@ -110,7 +103,7 @@ static pl_err read_version(struct kv_exchange *x, bool subkeys)
         return PL_OK;
     pl_wr_str(&x->data, subkeys ? "{\"subkeys\":" : "{\"data\":");
     if (f.value && subkeys)
-        PL_TRY(put_subkeys(x, agent_result_span(f.value), depth));
+        PL_TRY(kv_value_names(&x->data, agent_result_span(f.value), depth ? depth : UINT32_MAX));
     else
         pl_wr_bytes(&x->data, f.value ? agent_result_span(f.value) : PL_LIT("null"));
     pl_wr_str(&x->data, ",\"metadata\":");
@@ -130,7 +123,7 @@ struct write {
     struct kv_settings mount;
     bool has_cas;
     uint32_t cas;
-    json_t *data;                  /* as kv_exact_read() gives it */
+    struct pl_wr data;             /* the value or the patch of the request */
     const struct kv_version *base; /* of a patch */
     bool overtaken;                /* that is no longer the current version */
     json_t *written;               /* the description of the new version */
@@ -138,7 +131,7 @@ struct write {
 
 static void write_free(struct write *w)
 {
-    json_decref(w->data);
+    pl_wr_free(&w->data);
     json_decref(w->written);
 }
 
@@ -201,22 +194,15 @@ static pl_err add_version(void *arg, struct kv_secret *s, struct pl_kv_entry *en
     return PL_OK;
 }
 
-static pl_err store(struct write *w, const json_t *data)
-{
-    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
-    PL_TRY(kv_exact_write(&value, data));
-    return kv_secret_change(w->x, pl_wr_span(&value), add_version, w);
-}
-
 pl_err kv_write_v1(struct kv_exchange *x)
 {
-    struct write w PL_CLEANUP(write_free) = {.x = x};
+    struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     if (!json_object_size(x->body))
         return TRANSIT_INVALID("missing data fields");
     json_object_clear(x->body);
-    w.data = kv_exact_read(transit_json_text(x->http->body));
+    PL_TRY(kv_value_of(&w.data, x->http->body, false));
     x->status = TRANSIT_NO_CONTENT;
-    return store(&w, w.data);
+    return kv_secret_change(x, pl_wr_span(&w.data), add_version, &w);
 }
 
 static pl_err read_request(struct write *w, struct kv_exchange *x)
@@ -232,17 +218,15 @@ static pl_err read_request(struct write *w, struct kv_exchange *x)
     w->has_cas = cas != NULL;
     PL_TRY(transit_number(&w->cas, options, "cas"));
     json_object_clear(x->body);
-    json_auto_t *body = kv_exact_read(transit_json_text(x->http->body));
-    w->data = json_incref(json_object_get(body, "sdata"));
-    PL_REQUIRE(w->data, NO_MEMORY);
+    PL_TRY(kv_value_of(&w->data, x->http->body, true));
     return kv_mount_settings(&w->mount, x);
 }
 
 pl_err kv_write(struct kv_exchange *x)
 {
-    struct write w PL_CLEANUP(write_free) = {.x = x};
+    struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     PL_TRY(read_request(&w, x));
-    PL_TRY(store(&w, w.data));
+    PL_TRY(kv_secret_change(x, pl_wr_span(&w.data), add_version, &w));
     return kv_put(x, json_incref(w.written));
 }
 
@@ -256,18 +240,17 @@ static pl_err patch_current(struct write *w, struct kv_exchange *x)
         x->status = KV_NOT_FOUND;
         return f.version ? kv_put(x, describe(&f.secret, f.version)) : PL_OK;
     }
-    json_auto_t *data = kv_exact_read(agent_result_span(f.value));
-    PL_REQUIRE(data, NO_MEMORY);
-    PL_TRY(kv_merge(data, w->data));
+    struct pl_wr value PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KV_VALUE_MAX);
+    PL_TRY(kv_value_patch(&value, agent_result_span(f.value), pl_wr_span(&w->data)));
     w->base = f.version;
-    const pl_err e = store(w, data);
+    const pl_err e = kv_secret_change(x, pl_wr_span(&value), add_version, w);
     w->base = NULL;
     return e == PL_OK ? kv_put(x, json_incref(w->written)) : e;
 }
 
 pl_err kv_patch(struct kv_exchange *x)
 {
-    struct write w PL_CLEANUP(write_free) = {.x = x};
+    struct write w PL_CLEANUP(write_free) = {.x = x, .data = pl_wr_heap(PL_KV_VALUE_MAX)};
     PL_TRY(read_request(&w, x));
     for (unsigned attempt = 1; attempt <= PATCH_ATTEMPTS; attempt++) {
         uint16_t chance = 0;

@@ -1,7 +1,11 @@
 /* The JSON of a secret's value. jansson would round numbers, or refuse large ones. */
 #include "daemons/agent/kv.h"
 
+#include <pthread.h>
 #include <string.h>
+
+/* A parsed value can be many times larger than its text, so only one exists at a time. */
+static pthread_mutex_t parsing = PTHREAD_MUTEX_INITIALIZER;
 
 /* The length of the string at the start of `text`, with its quotes. */
 static size_t string_length(struct pl_span text)
@@ -21,7 +25,9 @@ static size_t number_length(struct pl_span text)
     return n;
 }
 
-json_t *kv_exact_read(struct pl_span text)
+/* Every name and string gets `s` before it, and every number becomes a string of `n` and its
+ * digits. NULL without memory. */
+static json_t *exact_read(struct pl_span text)
 {
     struct pl_wr marked PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
     for (size_t n; text.n; text = pl_span_sub(text, n, text.n - n)) {
@@ -41,7 +47,7 @@ json_t *kv_exact_read(struct pl_span text)
     return marked.bad ? NULL : json_loadb((const char *)marked.p, marked.n, JSON_ALLOW_NUL, NULL);
 }
 
-pl_err kv_exact_write(struct pl_wr *out, const json_t *value)
+static pl_err exact_write(struct pl_wr *out, const json_t *value)
 {
     struct pl_wr marked PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
     PL_REQUIRE(value && transit_json_write(&marked, value), NO_MEMORY);
@@ -78,13 +84,52 @@ pl_err kv_merge(json_t *target, json_t *patch) // NOLINT(misc-no-recursion)
     return PL_OK;
 }
 
-void kv_keep_names(json_t *object, uint32_t depth) // NOLINT(misc-no-recursion)
+static void keep_names(json_t *object, uint32_t depth) // NOLINT(misc-no-recursion)
 {
     for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it)) {
         json_t *value = json_object_iter_value(it);
         if (depth > 1 && json_object_size(value))
-            kv_keep_names(value, depth - 1);
+            keep_names(value, depth - 1);
         else
             json_object_iter_set_new(object, it, json_null());
     }
+}
+
+pl_err kv_value_of(struct pl_wr *out, struct pl_span body, bool in_data)
+{
+    pthread_mutex_lock(&parsing);
+    json_t *all = exact_read(transit_json_text(body));
+    const pl_err e = exact_write(out, in_data ? json_object_get(all, "sdata") : all);
+    json_decref(all);
+    pthread_mutex_unlock(&parsing);
+    return e;
+}
+
+pl_err kv_value_patch(struct pl_wr *out, struct pl_span value, struct pl_span patch)
+{
+    pthread_mutex_lock(&parsing);
+    json_t *target = exact_read(value), *changes = exact_read(patch);
+    pl_err e = target && changes ? kv_merge(target, changes) : PL_FAIL(NO_MEMORY);
+    json_decref(changes);
+    if (e == PL_OK)
+        e = exact_write(out, target);
+    json_decref(target);
+    pthread_mutex_unlock(&parsing);
+    PL_TRY(e);
+    if (transit_check_value_count(pl_wr_span(out)) != PL_OK)
+        return TRANSIT_INVALID(
+            "a secret may have at most %d JSON values, and %d objects and arrays",
+            TRANSIT_VALUES_MAX, TRANSIT_CONTAINERS_MAX);
+    return PL_OK;
+}
+
+pl_err kv_value_names(struct pl_wr *out, struct pl_span value, uint32_t depth)
+{
+    pthread_mutex_lock(&parsing);
+    json_t *names = exact_read(value);
+    keep_names(names, depth);
+    const pl_err e = exact_write(out, names);
+    json_decref(names);
+    pthread_mutex_unlock(&parsing);
+    return e;
 }

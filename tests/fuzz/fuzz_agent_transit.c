@@ -54,8 +54,7 @@ static void read_backup(const json_t *body)
 static void check_exact(struct pl_span text, const json_t *body)
 {
     struct pl_wr stored PL_CLEANUP(pl_wr_free) = pl_wr_heap(TRANSIT_RESPONSE_MAX);
-    json_auto_t *exact = kv_exact_read(transit_json_text(text));
-    FUZZ_CHECK(kv_exact_write(&stored, exact) == PL_OK);
+    FUZZ_CHECK(kv_value_of(&stored, text, false) == PL_OK);
     json_auto_t *again = json_loadb((const char *)stored.p, stored.n, 0, NULL);
     FUZZ_CHECK(json_equal(body, again));
 }

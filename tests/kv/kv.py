@@ -69,6 +69,9 @@ def bad_input(agent):
     agent.call('PATCH', 'secret/data/exact', data={'more': -1})
     ok('numbers keep their digits, also in a patch',
        text[:-1] + ',"more":-1}' in agent.send('GET', '/v1/secret/data/exact')[1])
+    grown = [agent.call('PATCH', 'secret/data/exact', data={name: [{}] * 3000}) for name in 'ab']
+    ok('patches do not grow a secret past what a request may hold', grown[0][0] == 200
+       and 'JSON values' in str(grown[1]), grown)
     ok('only the mounts of the options can be enabled',
        [agent.call('PUT', 'sys/mounts/' + name, type=kind)[0] for name, kind in
         (('secret', 'kv-v2'), ('old', 'kv'), ('secret', 'kv'), ('new', 'kv'))] == [204, 204, 400, 400])
