@@ -94,9 +94,10 @@ void pl_silence_connected(struct pl_silence *s, int64_t begun_ms, pl_err why)
 {
     const enum pl_code code = why ? pl_err_code(why) : PL_E_OK;
     const bool refused = code == PL_E_NET_CONNECT && pl_now_ms() - begun_ms < UNREACHABLE_MS;
+    const bool timed_out = code == PL_E_NET_DEADLINE || code == PL_E_NET_CONNECT_TIME;
     if (!why)
         adjust_patience(s, begun_ms);
-    if (refused || (code != PL_E_NET_DEADLINE && code != PL_E_NET_CONNECT)) {
+    if (refused || (!timed_out && code != PL_E_NET_CONNECT)) {
         s->since_ms = 0;
         s->down = refused && s->hsm->patience_ms ? why : NULL;
     } else if (s->since_ms) {

@@ -1,5 +1,6 @@
 /* The SDK's lifecycle against the two vaults of PLEIAD_HOME, which lifecycle.sh starts. The owner's
  * key is behind a callback. */
+#include "client/hsm/silence.h"
 #include "crypto/crypto.h"
 #include "pleiad/approval.h"
 #include "pleiad/audit.h"
@@ -359,6 +360,15 @@ TEST(a_silent_vault_is_waited_for_once_and_used_again_when_it_answers)
         pl_hsm_unreachable(f.hsm, &down);
     }
     CHECK_OK(pl_admin_change(f.admin, PL_HSM_FREEZE, NULL));
+}
+
+TEST(a_vault_stays_silent_when_its_probe_times_out)
+{
+    static const struct pl_hsm hsm;
+    const int64_t begun_ms = pl_now_ms() - 5000;
+    struct pl_silence s = {.hsm = &hsm, .since_ms = begun_ms};
+    pl_silence_connected(&s, begun_ms, PL_FAIL(NET_CONNECT_TIME));
+    CHECK(pl_silence_too_long(&s, 5000));
 }
 
 TEST_MAIN()
