@@ -3,11 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { SAME_SECOND_MAX = 100 };
+enum { SAME_SECOND_MAX = 100, SYNC_MS = 5000 };
 
 pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
                        const char *suffix)
@@ -43,18 +44,33 @@ static bool is_cached(const struct agent *agent, const char *name)
 pl_err agent_file_write(const struct agent *agent, const char *name, const char *suffix,
                         struct pl_span contents)
 {
-    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     char path[PATH_MAX];
     const bool exists = is_cached(agent, name);
     PL_TRY(agent_file_path(path, agent, name, suffix));
     PL_TRY(replace_file(path, contents));
-    return exists ? agent_sdk(pl_hsm_sync(session->hsm, name)) : PL_OK;
+    return exists ? agent_key_sync(name) : PL_OK;
+}
+
+pl_err agent_key_sync(const char *name)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    return agent_sdk(pl_hsm_sync(session->hsm, name));
+}
+
+void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key)
+{
+    const int64_t now_ms = pl_clock_mono_ms();
+    int64_t due_ms = key->sync_after_ms;
+    if (now_ms < due_ms ||
+        !atomic_compare_exchange_strong(&key->sync_after_ms, &due_ms, now_ms + SYNC_MS))
+        return;
+    agent_log_failure(c, "sync", key->name, agent_key_sync(key->name));
+    agent_detail_clear();
 }
 
 pl_err agent_key_fetch(const struct agent *agent, const char *name)
 {
-    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
-    return is_cached(agent, name) ? PL_OK : agent_sdk(pl_hsm_sync(session->hsm, name));
+    return is_cached(agent, name) ? PL_OK : agent_key_sync(name);
 }
 
 bool agent_key_exists(const struct agent *agent, const char *name)

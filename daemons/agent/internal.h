@@ -200,7 +200,7 @@ struct agent_key {
     _Atomic uint32_t newest;
     _Atomic bool inactive, frozen, exportable;
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
-    _Atomic int64_t describe_after_ms;
+    _Atomic int64_t describe_after_ms, sync_after_ms;
     _Atomic int64_t rotation_due_s; /* when Transit next checks the age of its newest version */
 };
 
@@ -350,6 +350,10 @@ PL_CHECKED pl_err agent_file_read(struct pl_wr *out, const char *path);
 /* Empty contents remove the file. */
 PL_CHECKED pl_err agent_file_write(const struct agent *agent, const char *name, const char *suffix,
                                    struct pl_span contents);
+/* Brings a key's files up to date with a team's record, which another agent may have changed. */
+PL_CHECKED pl_err agent_key_sync(const char *name);
+/* The same for a key in use, every few seconds. A failure is only logged. */
+void agent_key_sync_when_due(const struct agent_client *c, struct agent_key *key);
 /* Fetches a team's key that the folder lacks. It is no error if there is none. */
 PL_CHECKED pl_err agent_key_fetch(const struct agent *agent, const char *name);
 bool agent_key_exists(const struct agent *agent, const char *name);

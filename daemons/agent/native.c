@@ -153,6 +153,7 @@ static pl_err read_object(struct pl_span *out_label, struct exchange *x)
     *out_label = pl_rd_vec(&r, PL_AGENT_NAME_MAX);
     PL_TRY(pl_rd_end(&r));
     agent_key_put(&x->key);
+    PL_TRY(agent_key_sync(x->name));
     agent_key_expire(x->name);
     PL_TRY(agent_key_get(&x->key, x->client, x->name));
     json_auto_t *identity = agent_key_identity(x->key);

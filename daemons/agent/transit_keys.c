@@ -214,6 +214,8 @@ static pl_err prepare_settings(struct transit_exchange *x, const struct pl_type_
         return TRANSIT_INVALID(
             "keys/%s.transit is from a restore; repeat that, or move the file away",
             x->request.name);
+    if (!s->file && x->request.op != TRANSIT_CREATE) /* another agent may be writing one */
+        return PL_OK;
     transit_settings_free(s);
     if (x->request.op == TRANSIT_CREATE) {
         PL_TRY(transit_flag(&s->derived, x->request.body, "derived"));
@@ -311,6 +313,7 @@ pl_err transit_configure(struct transit_exchange *x)
     uint32_t min_version = absent;
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
     transit_exclusively(x);
+    PL_TRY(agent_key_sync(x->request.name));
     PL_TRY(transit_key_open(&key, x));
     PL_TRY(check_configuration(x, key));
     PL_TRY(transit_number(&min_version, x->request.body, "min_decryption_version"));
@@ -328,6 +331,7 @@ pl_err transit_delete(struct transit_exchange *x)
     struct agent_key *key PL_CLEANUP(agent_key_put) = NULL;
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
     transit_exclusively(x);
+    PL_TRY(agent_key_sync(x->request.name));
     agent_key_expire(x->request.name);
     PL_TRY(transit_key_open(&key, x));
     if (!x->settings.deletion_allowed)

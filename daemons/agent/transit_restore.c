@@ -72,14 +72,21 @@ static pl_err check_versions(const struct restore *r)
     return PL_OK;
 }
 
+static pl_err check_unfinished(const struct restore *r)
+{
+    if (pl_span_is(pl_span_str(r->x->settings.unfinished), r->fingerprint))
+        return PL_OK;
+    return TRANSIT_INVALID("the key %s already exists, and a restore never replaces one",
+                           r->x->request.name);
+}
+
 static pl_err begin(struct restore *r)
 {
     struct transit_exchange *x = r->x;
+    PL_TRY(agent_key_sync(x->request.name));
     const bool exists = agent_key_exists(x->client->agent, x->request.name);
     PL_TRY(transit_settings_read(x));
-    if (exists && !pl_span_is(pl_span_str(x->settings.unfinished), r->fingerprint))
-        return TRANSIT_INVALID("the key %s already exists, and a restore never replaces one",
-                               x->request.name);
+    PL_TRY(exists ? check_unfinished(r) : PL_OK);
     transit_settings_free(&x->settings);
     x->settings = r->backup.settings;
     x->settings.file = json_pack("{ss}", "unfinished", r->fingerprint);
@@ -87,17 +94,19 @@ static pl_err begin(struct restore *r)
     return transit_settings_write(x);
 }
 
-/* A key that exists is from an earlier attempt, and may still lack replicas. */
 static pl_err import(const struct restore *r, const char *name, uint32_t version)
 {
-    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
+    PL_TRY(read_material(&material, r, version));
+    return agent_key_import(r->x->client, name, r->backup.type, material, false);
+}
+
+/* A key from an earlier attempt may still lack replicas. */
+static pl_err finish_import(const char *name)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     const struct pl_replicate_order order =
         PL_REPLICATE_ORDER(.replicas = session->new_key.replicas, .update_policy = true);
-    PL_TRY(read_material(&material, r, version));
-    const pl_err e = agent_key_import(r->x->client, name, r->backup.type, material, false);
-    if (pl_err_code(e) != PL_E_NAME_TAKEN)
-        return e;
     return order.replicas < 2 ? PL_OK
                               : agent_sdk(pl_hsm_key_replicate(NULL, session->hsm, name, &order));
 }
@@ -116,10 +125,33 @@ static pl_err keep_older(json_t **out, const struct restore *r, uint32_t version
                          transit_encode(agent_result_span(blob), 0, false));
     } else {
         PL_TRY(older_name(name, r, version));
-        PL_TRY(import(r, name, version));
+        const pl_err e = import(r, name, version);
+        PL_TRY(pl_err_code(e) == PL_E_NAME_TAKEN ? finish_import(name) : e);
         *out = json_pack("{ss ss}", "created", created, "key", name);
     }
     return PL_OK;
+}
+
+/* The key is that of an earlier attempt, unless somebody has created it since the first one began.
+ * Any AES key will do that has served no Transit request, which the mark in its settings ensures.
+ */
+static pl_err take_existing(struct restore *r)
+{
+    struct transit_exchange *x = r->x;
+    json_auto_t *description = NULL;
+    PL_TRY(transit_settings_read(x));
+    PL_TRY(check_unfinished(r));
+    agent_key_put(&r->key);
+    agent_key_expire(x->request.name);
+    PL_TRY(agent_key_get(&r->key, x->client, x->request.name));
+    PL_TRY(r->backup.cipher ? PL_OK : agent_key_describe(&description, r->key));
+    const char *origin = json_string_value(json_object_get(description, "origin"));
+    const bool imported = pl_span_is(pl_span_str(origin), "imported") && r->key->newest == 1;
+    if (r->key->type != r->backup.type || (!r->backup.cipher && !imported))
+        return TRANSIT_INVALID("another key has taken the name %s since the restore began; remove "
+                               "keys/%s.transit, and restore under another name",
+                               x->request.name, x->request.name);
+    return r->backup.cipher ? PL_OK : finish_import(x->request.name);
 }
 
 static pl_err create_key(struct restore *r)
@@ -129,7 +161,9 @@ static pl_err create_key(struct restore *r)
     const pl_err e = r->backup.cipher
                          ? agent_key_create(&r->key, x->client, name, r->backup.type, false)
                          : import(r, name, r->backup.versions);
-    PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
+    /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
+    const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);
+    PL_TRY(may_exist ? take_existing(r) : e);
     agent_detail_clear();
     return r->key ? PL_OK : agent_key_get(&r->key, x->client, name);
 }

@@ -105,7 +105,10 @@ pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
     PL_TRY(agent_key_get(out, x->client, x->request.name));
     if (!(*out)->type->transit)
         return TRANSIT_INVALID("Transit has no keys of type %s", (*out)->type->word);
+    agent_key_sync_when_due(x->client, *out);
     PL_TRY(transit_settings_read(x));
+    if (x->settings.unfinished && agent_key_sync(x->request.name) == PL_OK)
+        PL_TRY(transit_settings_read(x));
     if (x->settings.unfinished)
         return TRANSIT_INVALID("the restore of this key is unfinished; repeat it");
     return PL_OK;

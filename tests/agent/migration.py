@@ -4,7 +4,7 @@ import json
 import os
 
 from transit import HELLO, refused
-from world import b64, ok, read, write
+from world import b64, ok, pleiad, read, write
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'from-vault.json')
 CONTEXT, ASSOCIATED = {'context': b64(b'tenant')}, {'associated_data': b64(b'row')}
@@ -120,9 +120,23 @@ def interruption(agent, recorded):
     ok('the same request finishes it', all(accepts(agent, 'half', 'hmac', result) for result in made['results'][1:]))
 
 
+def name_taken(agent, recorded):
+    """A restore fails before its key exists, and somebody else then creates one of that name."""
+    for name, other in ('ed25519', 'ed25519'), ('aes', 'hmac_sha256'):
+        key, made = 'taken-' + name, recorded[name]
+        blocker = write(f'.pleiad/keys/{key}.key.pending', 'damaged')
+        first, _ = agent.put('restore/' + key, backup=made['backup'])
+        os.remove(blocker)
+        pleiad('key', 'create', '--name', key, '--type', other)
+        status, response = agent.put('restore/' + key, backup=made['backup'])
+        ok(f"a repeated restore does not take that key for Vault's {name}", first == status == 400
+           and 'another key' in str(response), first, response)
+
+
 def test(agent):
     recorded = json.loads(read(RECORDED))
     check(agent, recorded)
     guards(agent, recorded)
     interruption(agent, recorded)
+    name_taken(agent, recorded)
     moving_on(agent, recorded)

@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from team import (Agent, Application, alter, end, found, join, memory, ok, play, pleiad, read, replace, run, said, stop,
                   until, vaults, write)
@@ -140,6 +141,25 @@ def creators(ann, ben):
        said(done))
 
 
+def restores(one, two):
+    made = json.loads(read(os.path.join(os.path.dirname(__file__), '..', 'agent', 'from-vault.json')))['aes']
+    old = {'ciphertext': made['results'][2], 'associated_data': 'cm93'}
+    for name in 'abc':
+        with ThreadPoolExecutor() as pool:
+            encrypted = pool.submit(two.put, f'encrypt/raced-{name}', plaintext='dGV4dA==')
+            status, _ = one.put(f'restore/raced-{name}', backup=made['backup'])
+        text = encrypted.result()[1].get('ciphertext')
+        ok('a restore that races with the creation of its key leaves every ciphertext readable', all(
+            (not text or agent.put(f'decrypt/raced-{name}', ciphertext=text)[0] == 200)
+            and (status != 200 or agent.put(f'decrypt/raced-{name}', **old)[0] == 200) for agent in (one, two)),
+           status, encrypted.result())
+    one.put('restore/moved', backup=made['backup'])
+    before, _ = two.put('decrypt/moved', **old)
+    one.put('keys/moved/config', min_decryption_version=4)
+    ok("an agent follows the other's retirement of Vault's versions", before == 200
+       and until(lambda: 'retired' in str(two.put('decrypt/moved', **old))))
+
+
 def agents(ann, laptop):
     one, two = (Agent(name, env={**os.environ, **desk.env}) for name, desk in (('one', ann), ('two', laptop)))
     one.put('keys/orders', derived=True)
@@ -149,8 +169,14 @@ def agents(ann, laptop):
     one.put('keys/later')
     ok('and lists it', until(lambda: 'later' in two.get('keys?list=true')[1]['keys']))
     one.put('keys/later/config', deletion_allowed=True)
+    two.put('keys/later/config', min_encryption_version=1)
+    one.put('keys/later/config', deletion_allowed=False)
+    refusal = two.http('DELETE', '/v1/transit/keys/later')
+    ok('it deletes no key that the other has just protected', 'not allowed' in str(refusal), refusal)
+    two.put('keys/later/config', deletion_allowed=True)
     deleted = one.http('DELETE', '/v1/transit/keys/later')
     ok('until it is deleted', until(lambda: 'later' not in two.get('keys?list=true')[1]['keys']), deleted)
+    restores(one, two)
     ok('both agents end cleanly', one.stop() and two.stop(), read(one.log), read(two.log))
 
 
