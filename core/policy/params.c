@@ -10,7 +10,11 @@
 static const uint64_t use_layout = USE(context) | USE(data) | USE(digest) | USE(iv) | USE(keep) |
                                    USE(path) | USE(raw) | USE(scheme) | USE(signature) |
                                    USE(version);
-static const uint64_t use_envelopes = USE(kek_statements) | USE(statements);
+/* The members after the first two differ between the members or the rounds of one use of a
+ * threshold key. */
+static const uint64_t use_envelopes = USE(kek_statements) | USE(statements) | USE(agreed_version) |
+                                      USE(commitments) | USE(operation) | USE(parts) | USE(round) |
+                                      USE(signers) | USE(ticket);
 static const uint64_t create_layout = CREATE(commitment) | CREATE(exportable) |
                                       CREATE(fault_check) | CREATE(generation) | CREATE(import) |
                                       CREATE(parcel) | CREATE(policy) | CREATE(share) |
@@ -158,7 +162,7 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
     else if (u->has_data)
         say_digest(w, "data with SHA-256 ", input);
     else
-        pl_wr_str(w, "no data");
+        pl_wr_str(w, u->has_operation ? "any data, which the vaults do not see" : "no data");
     if (u->has_path)
         say_word(w, ", path ", u->path);
     if (u->has_scheme)
@@ -266,7 +270,7 @@ static pl_err say_source(struct pl_crypto *c, struct pl_wr *w, const struct pl_a
     if (m->has_import || m->has_ticket)
         say_digest(w, m->has_import ? "imported from sealed key " : "made from ticket ", source);
     else
-        pl_wr_str(w, "generated in the vault");
+        pl_wr_str(w, m->has_ceremony ? "a share of a threshold key" : "generated in the vault");
     pl_wr_str(w, m->exportable ? ", exportable" : ", not exportable");
     pl_wr_str(w, m->fault_check ? ", with fault check" : "");
     return PL_OK;
@@ -283,6 +287,46 @@ pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
     PL_TRY(pl_params_chain_members(c, out->document_sha256, PL_API_create, m, further));
     PL_TRY(pl_params_say_members(c, &w, PL_API_create, m, further));
     return pl_wr_end(&w);
+}
+
+static void say_vault(struct pl_wr *w, const uint8_t *vault_id)
+{
+    say_hex(w, " ", pl_span(vault_id, 6));
+}
+
+pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
+                            const struct pl_api_terms *terms)
+{
+    struct pl_wr covered PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    struct pl_wr w = summary_of(out);
+    pl_wr_str(&covered, "pleiad reshare 1");
+    pl_wr_u8(&covered, (uint8_t)terms->threshold);
+    pl_wr_vec(&covered, pl_span_str(terms->has_owner_name ? terms->owner_name : ""));
+    pl_wr_str(&w, "reshare it so that any ");
+    pl_wr_decimal(&w, terms->threshold);
+    pl_wr_str(&w, " of these vaults can use it:");
+    for (uint64_t number = 1; number <= terms->participants.n; number++)
+        for (size_t i = 0; i < terms->participants.n; i++) {
+            const struct pl_api_participant *p = &terms->participants.v[i];
+            if (p->member != number)
+                continue;
+            pl_wr_u8(&covered, (uint8_t)number);
+            pl_wr_bytes(&covered, PL_ARR(p->vault_id));
+            pl_wr_bytes(&covered, PL_ARR(p->owner));
+            say_vault(&w, p->vault_id);
+        }
+    pl_wr_u8(&covered, 0);
+    pl_wr_u8(&covered, terms->has_absent);
+    pl_wr_str(&w, !terms->has_absent ? ""
+                  : terms->absent.n  ? "; forced, although these may still use it:"
+                                     : "; forced");
+    for (size_t i = 0; i < terms->absent.n; i++) {
+        pl_wr_bytes(&covered, terms->absent.v[i]);
+        say_vault(&w, terms->absent.v[i].p);
+    }
+    PL_TRY(pl_wr_end(&covered));
+    PL_TRY(pl_wr_end(&w));
+    return pl_sha256_one(c, out->document_sha256, pl_wr_span(&covered));
 }
 
 void pl_import_bind(struct pl_import_binding *out, const uint8_t vault_id[static 32],

@@ -23,6 +23,11 @@ PL_CHECKED pl_err pl_params_of_version(struct pl_crypto *c, struct pl_params *ou
 PL_CHECKED pl_err pl_params_of_create(struct pl_crypto *c, struct pl_params *out,
                                       const struct pl_api_create *m);
 
+/* For the hand_over of a threshold key, which is a reshare: covers the threshold, the new members
+ * with their owner's keys, and the members that the owners do without. */
+PL_CHECKED pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
+                                       const struct pl_api_terms *terms);
+
 /* The summary of a batch has no room for its items, and its parameter digest covers data that an
  * approver does not get. So approvers read one line for each item, and the summary has the digest
  * of that list, which the vault computes too. */

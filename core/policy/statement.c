@@ -55,7 +55,8 @@ static bool has_summary(enum pl_op op, const struct pl_params *p)
 {
     const enum pl_binds binds = pl_op_row(op)->binds;
     return p && p->summary[0] &&
-           (binds == PL_BINDS_CREATION || binds == PL_BINDS_USE || binds == PL_BINDS_VERSION);
+           (binds == PL_BINDS_CREATION || binds == PL_BINDS_USE || binds == PL_BINDS_VERSION ||
+            binds == PL_BINDS_TARGET);
 }
 
 pl_err pl_params_sha256(struct pl_crypto *c, uint8_t out[static 32], enum pl_op op,
@@ -162,7 +163,7 @@ static void say_act(struct pl_wr *w, const struct pl_statement_draft *d)
     }
     if (pl_about_profile(d->op))
         say_hex(w, ", document ", d->params->document_sha256);
-    if (pl_op_row(d->op)->binds == PL_BINDS_TARGET && d->params)
+    if (pl_op_row(d->op)->binds == PL_BINDS_TARGET && d->params && !has_summary(d->op, d->params))
         say_hex(w, " to vault ", d->params->to_vault);
     if (has_summary(d->op, d->params)) {
         pl_wr_str(w, " (");

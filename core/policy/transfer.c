@@ -71,3 +71,12 @@ pl_err pl_policy_relocate(struct pl_wr *out, const struct pl_policy *p,
     pl_hex(value, pl_span(owner_sha256, 32));
     return overwrite(copy, text, pl_json_member(who, "spki_sha256"), value);
 }
+
+pl_err pl_policy_shared_sha256(struct pl_crypto *c, uint8_t out[static 32],
+                               const struct pl_policy *p, const char *owner)
+{
+    static const uint8_t zeros[32];
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(pl_policy_relocate(&text, p, zeros, owner, zeros));
+    return pl_sha256_one(c, out, pl_wr_span(&text));
+}

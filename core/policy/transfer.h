@@ -24,4 +24,9 @@ PL_CHECKED pl_err pl_policy_relocate(struct pl_wr *out, const struct pl_policy *
                                      const uint8_t salt[static PL_SALT_BYTES], const char *owner,
                                      const uint8_t owner_sha256[static 32]);
 
+/* The digest of what all members of a threshold key have in common: the policy with zeros for its
+ * salt and, unless `owner` is NULL, for that owner's key. */
+PL_CHECKED pl_err pl_policy_shared_sha256(struct pl_crypto *c, uint8_t out[static 32],
+                                          const struct pl_policy *p, const char *owner);
+
 #endif

@@ -30,7 +30,7 @@ static pl_err run_gcm(struct pl_crypto *c, uint8_t *out, const struct pl_blob_jo
     uint8_t key[PL_AES_KEY_BYTES] = {0};
     const uint8_t iv[PL_GCM_IV_BYTES] = {0};
     const struct pl_gcm_params params = {
-        .key = key, .iv = PL_ARR(iv), .aad = {PL_ARR(job->binding.key_id), job->binding.context}};
+        .key = key, .iv = PL_ARR(iv), .aad = {job->binding.context}};
     for (unsigned i = 0; i < job->layout.count; i++)
         for (size_t b = 0; b < sizeof(key); b++)
             key[b] ^= job->part[i][b];
@@ -51,7 +51,7 @@ pl_err pl_blob_unwrap_start(struct pl_crypto *c, struct pl_blob_job *job, struct
     job->hashes = pl_rd_bytes(&r, count * PL_SHA256_BYTES);
     job->wrapped = pl_rd_bytes(&r, count * PL_WRAPPED_PART_BYTES);
     job->ciphertext = pl_rd_bytes(&r, pl_rd_left(&r));
-    PL_TRY(pl_sha256_one(c, job->binding.commitment, pl_span(blob.p, wrapped_at(&job->layout))));
+    PL_TRY(pl_sha256_one(c, job->binding.commitment, job->hashes));
     return pl_sha256_one(c, job->binding.digest, job->ciphertext);
 }
 
@@ -62,7 +62,7 @@ pl_err pl_blob_wrap_start(struct pl_crypto *c, struct pl_blob_job *job, uint8_t 
     const size_t count = job->layout.count;
     struct pl_wr w = pl_wr_fixed(blob, ciphertext_at(&job->layout));
     PL_ASSERT(count > 0);
-    PL_TRY(pl_hkdf(c, (uint8_t *)job->part, count * PL_PART_BYTES,
+    PL_TRY(pl_hkdf(c, (uint8_t *)job->part, count * PL_KEY_PART_BYTES,
                    pl_span(entropy, PL_THRESHOLD_ENTROPY_BYTES), PL_LIT(""),
                    PL_LIT("pleiad data key 1")));
     pl_wr_bytes(&w, MAGIC);
@@ -93,7 +93,7 @@ static void write_held(struct pl_wr *out, const struct pl_subkey_layout *layout,
 
 void pl_blob_wrap_request(struct pl_wr *out, const struct pl_blob_job *job, unsigned member)
 {
-    write_held(out, &job->layout, member, PL_ARR(job->part), PL_PART_BYTES);
+    write_held(out, &job->layout, member, PL_ARR(job->part), PL_KEY_PART_BYTES);
 }
 
 void pl_blob_unwrap_request(struct pl_wr *out, const struct pl_blob_job *job, unsigned member)
@@ -156,7 +156,9 @@ pl_err pl_blob_wrap_finish(uint8_t *blob, pl_members *faulty, const struct pl_bl
 {
     struct sorted s;
     uint8_t *wrapped = blob + wrapped_at(&job->layout);
+    struct pl_wr version = pl_wr_fixed(blob + MAGIC.n, sizeof(uint32_t));
     PL_ASSERT(wrapped == job->wrapped.p);
+    pl_wr_be32(&version, job->binding.version);
     *faulty = sort_answers(&s, &job->layout, answers, PL_WRAPPED_PART_BYTES);
     for (size_t i = 0; i < job->layout.count; i++)
         PL_TRY(agree(wrapped + i * PL_WRAPPED_PART_BYTES, faulty, s.answered[i], s.part[i]));
@@ -170,15 +172,15 @@ pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext, pl_members
     PL_CLEAR_STACK_ON_RETURN;
     struct sorted s;
     bool complete = true;
-    *faulty = sort_answers(&s, &job->layout, answers, PL_PART_BYTES);
+    *faulty = sort_answers(&s, &job->layout, answers, PL_KEY_PART_BYTES);
     for (size_t i = 0; i < job->layout.count; i++) {
         pl_members wrong = 0;
         PL_EACH_MEMBER(m, s.answered[i]) {
             uint8_t hash[PL_SHA256_BYTES];
-            PL_TRY(pl_sha256_one(c, hash, pl_span(s.part[i][m - 1], PL_PART_BYTES)));
+            PL_TRY(pl_sha256_one(c, hash, pl_span(s.part[i][m - 1], PL_KEY_PART_BYTES)));
             pl_ct_declassify(hash, sizeof(hash)); /* the blob contains it */
             if (memcmp(hash, job->hashes.p + i * sizeof(hash), sizeof(hash)) == 0)
-                memcpy(job->part[i], s.part[i][m - 1], PL_PART_BYTES);
+                memcpy(job->part[i], s.part[i][m - 1], PL_KEY_PART_BYTES);
             else
                 wrong |= pl_member(m);
         }

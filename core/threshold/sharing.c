@@ -1,6 +1,8 @@
 /* Polynomials over the scalars, their commitments, and the dealing of an existing key. */
 #include "threshold/internal.h"
 
+#include <string.h>
+
 unsigned pl_members_count(pl_members set)
 {
     unsigned count = 0;
@@ -116,6 +118,13 @@ pl_err pl_threshold_key_read(struct pl_threshold_key *out, struct pl_span in)
         PL_TRY(pl_point_read(&key.commitment[i], points.p + i * PL_POINT_BYTES));
     *out = key;
     return PL_OK;
+}
+
+void pl_threshold_key_load(struct pl_threshold_key *out, unsigned n, struct pl_span commitments)
+{
+    *out = (struct pl_threshold_key){.k = (unsigned)(commitments.n / PL_POINT_BYTES), .n = n};
+    PL_ASSERT(commitments.n % PL_POINT_BYTES == 0 && pl_threshold_check_size(out->k, n) == PL_OK);
+    memcpy(out->commitment, commitments.p, commitments.n);
 }
 
 pl_err pl_threshold_share_read(struct pl_threshold_share *out, const struct pl_threshold_key *key,

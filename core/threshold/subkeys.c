@@ -2,18 +2,29 @@
 #include "threshold/subkeys.h"
 #include "threshold/internal.h"
 
+unsigned pl_subkey_count(unsigned k, unsigned n)
+{
+    unsigned count = 1;
+    for (unsigned i = 1; i < k; i++)
+        count = count * (n - i + 1) / i;
+    return count;
+}
+
+/* The next greater set with as many members. */
+static pl_members next_set(pl_members set)
+{
+    const pl_members lowest = set & -set, carried = set + lowest;
+    return carried | ((set ^ carried) / lowest) >> 2;
+}
+
 pl_err pl_subkey_layout(struct pl_subkey_layout *out, unsigned k, unsigned n)
 {
-    struct pl_subkey_layout layout = {0};
-    *out = layout;
+    *out = (struct pl_subkey_layout){0};
     PL_REQUIRE(k < n && pl_threshold_check_size(k, n) == PL_OK, SUBKEY_PARAMS);
-    for (pl_members excluded = 0; excluded < pl_members_all(n); excluded++) {
-        if (pl_members_count(excluded) != k - 1)
-            continue;
-        PL_REQUIRE(layout.count < PL_SUBKEYS_MAX, SUBKEY_PARAMS);
-        layout.holders[layout.count++] = pl_members_all(n) & ~excluded;
-    }
-    *out = layout;
+    PL_REQUIRE(pl_subkey_count(k, n) <= PL_SUBKEYS_MAX, SUBKEY_PARAMS);
+    for (pl_members excluded = pl_members_all(k - 1); excluded < pl_members_all(n);
+         excluded = next_set(excluded))
+        out->holders[out->count++] = pl_members_all(n) & ~excluded;
     return PL_OK;
 }
 
@@ -46,9 +57,9 @@ static pl_err process_parts(struct pl_crypto *c, struct pl_wr *out, const struct
     for (unsigned i = 0; i < keys->layout.count; i++) {
         if (!(keys->layout.holders[i] & pl_member(keys->member)))
             continue;
-        const struct pl_span in = pl_rd_bytes(&r, wrap ? PL_PART_BYTES : PL_WRAPPED_PART_BYTES);
+        const struct pl_span in = pl_rd_bytes(&r, wrap ? PL_KEY_PART_BYTES : PL_WRAPPED_PART_BYTES);
         PL_REQUIRE(!r.bad, TRUNCATED);
-        uint8_t *result = pl_wr_take(out, wrap ? PL_WRAPPED_PART_BYTES : PL_PART_BYTES);
+        uint8_t *result = pl_wr_take(out, wrap ? PL_WRAPPED_PART_BYTES : PL_KEY_PART_BYTES);
         PL_REQUIRE(result, NO_SPACE);
         PL_TRY(hash_binding(c, aad, binding, i));
         const pl_err e =

@@ -18,14 +18,18 @@
 enum {
     PL_SUBKEYS_MAX = 20,
     PL_SUBKEY_BYTES = PL_SIV_KEY_BYTES,
-    PL_PART_BYTES = PL_AES_KEY_BYTES,
-    PL_WRAPPED_PART_BYTES = PL_PART_BYTES + PL_AEAD_TAG_BYTES,
+    PL_KEY_PART_BYTES = PL_AES_KEY_BYTES,
+    PL_WRAPPED_PART_BYTES = PL_KEY_PART_BYTES + PL_AEAD_TAG_BYTES,
 };
 
 struct pl_subkey_layout {
     unsigned count;
     pl_members holders[PL_SUBKEYS_MAX];
 };
+
+/* How many subkeys there are, and how many of them each member holds; 1 <= k <= n <= 16. */
+unsigned pl_subkey_count(unsigned k, unsigned n);
+static inline unsigned pl_subkeys_held(unsigned k, unsigned n) { return pl_subkey_count(k, n - 1); }
 
 /* SUBKEY_PARAMS unless 2 <= k < n <= PL_MEMBERS_MAX and there are at most PL_SUBKEYS_MAX subkeys.
  * With k = n, no part would have the two holders that wrapping needs. */
@@ -36,7 +40,7 @@ struct pl_subkey_binding {
     uint8_t key_id[PL_SHA256_BYTES];
     uint32_t version;
     struct pl_span context;
-    uint8_t commitment[PL_SHA256_BYTES]; /* SHA-256 of the blob up to its wrapped parts */
+    uint8_t commitment[PL_SHA256_BYTES]; /* SHA-256 of the hashes of the parts */
     uint8_t digest[PL_SHA256_BYTES];     /* SHA-256 of the ciphertext and tag */
 };
 
@@ -65,12 +69,13 @@ PL_CHECKED pl_err pl_subkeys_unwrap(struct pl_crypto *c, struct pl_wr *out,
 
 /* The client's side */
 
-/* Secret. One wrap or unwrap. Start with zeros, and set the layout and the binding's key id and
- * context; for a wrap, also set its version. The calls below fill in the rest. */
+/* Secret. One wrap or unwrap. Start with zeros, and set the layout and the binding's context. The
+ * calls below fill in what else a client needs, except that a wrap gets its version from the
+ * members: set it before finishing. */
 struct pl_blob_job {
     struct pl_subkey_layout layout;
     struct pl_subkey_binding binding;
-    uint8_t part[PL_SUBKEYS_MAX][PL_PART_BYTES];
+    uint8_t part[PL_SUBKEYS_MAX][PL_KEY_PART_BYTES];
     struct pl_span hashes, wrapped, ciphertext; /* borrowed from the blob */
 };
 

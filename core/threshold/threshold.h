@@ -41,6 +41,9 @@ struct pl_threshold_share {
 void pl_threshold_key_write(struct pl_wr *w, const struct pl_threshold_key *key);
 PL_CHECKED pl_err pl_threshold_key_read(struct pl_threshold_key *out, struct pl_span in);
 
+/* For commitments that were checked before they were stored: 2 to n points. */
+void pl_threshold_key_load(struct pl_threshold_key *out, unsigned n, struct pl_span commitments);
+
 /* Accepts the bytes of a dealt or stored share. THRESHOLD_SHARE, and zeros in `out`, unless they
  * are that member's share of `key`. */
 PL_CHECKED pl_err pl_threshold_share_read(struct pl_threshold_share *out,

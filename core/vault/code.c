@@ -116,7 +116,9 @@ static void code_typed(struct coder *k, struct typed *t)
 {
     pl_code_flag(k, &t->exportable);
     pl_code_flag(k, &t->fault_check);
-    pl_code_flag(k, &t->replicated);
+    uint8_t custody = t->threshold ? 2 : t->replicated;
+    pl_code_u8(k, &custody);
+    pl_code_need(k, custody <= 2);
     const unsigned origin = pl_code_word(k, t->origin, PL_API_origin_end, origin_word);
     pl_code_need(k, origin > 0 && origin < PL_API_origin_end);
     pl_code_u32(k, &t->versions);
@@ -126,6 +128,8 @@ static void code_typed(struct coder *k, struct typed *t)
     uint64_t wraps = __atomic_load_n(&t->wraps, __ATOMIC_RELAXED);
     pl_code_u64(k, &wraps);
     if (!k->w) {
+        t->replicated = custody == 1;
+        t->threshold = custody == 2;
         t->origin = (enum pl_api_origin)origin;
         t->wraps = wraps;
     }

@@ -1,6 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 #include "vault/unlock.h"
 
 #include <stdlib.h>
@@ -94,7 +94,7 @@ static pl_err check_birth(const struct pl_vault *v, struct pl_turn *t)
         return PL_OK;
     PL_REQUIRE(!pl_vault_drains(v), CREATE_DRAINING);
     PL_REQUIRE(v->records.n < t->config->keys_max, VAULT_FULL);
-    PL_REQUIRE(!t->received || !pl_vault_find(v, t->handle), KEY_EXISTS);
+    PL_REQUIRE(!(t->received || t->ceremony) || !pl_vault_find(v, t->handle), KEY_EXISTS);
     PL_REQUIRE(!pl_vault_find(v, t->handle), TURN_AGAIN);
     PL_TRY(check_owners(v, t));
     PL_TRY(pl_check_source(v, t));
@@ -135,8 +135,9 @@ static pl_err check_key(const struct pl_turn *t)
     enum pl_state next;
     const struct record *r = t->record;
     bool drops = t->creator && t->asked == PL_OP_DELETE;
+    const bool relays = t->asked == PL_OP_CEREMONY && t->ceremony && t->principal;
     PL_REQUIRE(drops || !t->only_prepared, DENIED);
-    if (!drops)
+    if (!drops && !relays)
         PL_TRY(check_accepts(t));
     PL_TRY(pl_record_fits(r, t->asked));
     PL_REQUIRE(!pl_record_lapsed(r, t->change.now), DENIED);
@@ -169,7 +170,7 @@ static pl_err check_all(const struct pl_vault *v, struct pl_turn *t)
     if (t->keeps)
         PL_TRY(pl_check_keep(t));
     PL_TRY(t->unfit);
-    if (t->call.op == PL_OP_WRAP)
+    if (t->call.op == PL_OP_WRAP && !t->record->birth.typed.threshold)
         PL_TRY(check_wraps(t));
     if (pl_op_row(t->call.op)->binds == PL_BINDS_TARGET)
         PL_TRY(pl_check_transfer(v, t));
@@ -201,7 +202,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
         PL_TRY(pl_check_version(t));
     /* The same statement once more is no news of the passkey that signed it: what was answered is
      * told again, what is spent is refused for that. */
-    if (!birth && !t->answered && check_spent(v, &t->change) == PL_OK)
+    if (!birth && !t->answered && t->use.round != 2 && check_spent(v, &t->change) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
     t->decision = pl_policy_evaluate(t->policy->policy, &t->facts, &t->trace);
@@ -360,6 +361,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         pl_tell_unplaced(t->record, log, t->change.now);
     if (t->has_parent && t->change.birth.typed.origin == PL_API_ORIGIN_DERIVED)
         PL_TRY(pl_mark_parent(v, t, log));
+    PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : PL_OK);
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);
@@ -379,6 +381,8 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     *out_index = index;
     if (t->change.kind == PL_ENTRY_TRANSFER)
         pl_commit_transfer(v, t);
+    if (t->ceremony)
+        pl_commit_ceremony(v, t);
     return PL_OK;
 }
 
@@ -414,6 +418,8 @@ static size_t perform_items(struct pl_vault *v, struct pl_turn *t, const struct 
     if (n < t->use.items)
         pl_turn_refused(v, t, log, t->use.refusal, &wait);
     t->change.spends = spends;
+    if (t->use.round == 1)
+        pl_rounds_begin(v, t, n);
     *out_last = wait ? wait - 1 : t->use.state[n - 1].index;
     return n;
 }
@@ -459,6 +465,11 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         PL_REQUIRE(catch_up(t, pl_vault_find_called(v, &t->call)), TURN_AGAIN);
     share_policy(v, t->call.has_handle ? &t->next : &t->policy, &t->change);
     pl_err e = judge(v, t, &index, &last);
+    if (e == PL_OK && t->use.round == 2) { /* the entries of round one stand for it */
+        t->permit =
+            (struct permit){true, t->call.op, t->record, pl_rounds_take(v, t), t->use.items};
+        return PL_OK;
+    }
     if (e == PL_OK && !t->answered) {
         PL_REQUIRE(!t->lacks_key, KEY_GENERATING);
         e = perform(v, t, log, 0, &index);

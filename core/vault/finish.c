@@ -1,5 +1,5 @@
 /* The only use of key material, under a permit. */
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +33,8 @@ static bool is_typed(const struct record *r) { return r->birth.type != PL_KEY_RA
 static struct pl_span public_key_of(const struct record *r, const struct key_version *v)
 {
     const size_t shown = pl_type_row(r->birth.type)->public_n;
+    if (r->birth.typed.threshold && (!shown || !v->pub.n))
+        return (struct pl_span){0};
     return shown ? pl_span_sub(v->pub, 0, shown) : v->pub;
 }
 
@@ -78,8 +80,8 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     m->origin = inherited ? typed->origin : PL_API_ORIGIN_GENERATED;
     m->policy_version = r->policy_version;
     m->version = v.number;
-    m->has_public_key = v.pub.n > 0;
     m->public_key = public_key_of(r, &v);
+    m->has_public_key = m->public_key.n > 0;
     return PL_OK;
 }
 
@@ -88,6 +90,7 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
                        const struct record *r)
 {
     struct owners owners;
+    struct pl_span members[PL_MEMBERS_MAX];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_api_key_statement m = {
         .has_commitment = true,
@@ -97,6 +100,8 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
     };
     if (is_typed(r))
         PL_TRY(state_typed(&m, r, t->call.copies));
+    if (r->birth.typed.threshold)
+        PL_TRY(pl_member_state(&m, members, r));
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =
@@ -123,10 +128,21 @@ static bool is_pending(const struct record *r, const struct pl_env *env)
     return r->last == 0 /* in memory only */ || r->last >= env->settled;
 }
 
+static pl_err finish_ceremony(const struct pl_turn *t, const struct pl_env *env,
+                              const struct permit *p, struct pl_wr *body)
+{
+    struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    if (t->change.step == PL_API_STEP_COMMIT)
+        PL_TRY(sign_key(t, env, &carrier, p->record));
+    return pl_finish_ceremony(t, env, p, pl_wr_span(&carrier), body);
+}
+
 static pl_err finish_create(const struct pl_turn *t, const struct pl_env *env,
                             const struct permit *p, struct pl_wr *body)
 {
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    if (t->ceremony)
+        return finish_ceremony(t, env, p, body);
     PL_TRY(sign_key(t, env, &carrier, p->record));
     struct pl_api_created m = {
         .index = p->index,
@@ -249,7 +265,7 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
     for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
          n < typed->versions && pl_version_next(&in, &v); n++) {
         items[n] = (struct pl_api_key_version){.created = v.created_s,
-                                               .has_public_key = v.pub.n > 0,
+                                               .has_public_key = public_key_of(r, &v).n > 0,
                                                .public_key = public_key_of(r, &v),
                                                .version = v.number};
         items[n].has_seed = copy_seed(items[n].seed, &v);
@@ -262,7 +278,10 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
     m->min_version = typed->min_version;
     m->versions.v = items;
     m->versions.n = n;
-    pl_err e = pl_api_write_key(body, m);
+    struct pl_span members[PL_MEMBERS_MAX];
+    pl_err e = typed->threshold ? pl_member_describe(m, members, r) : PL_OK;
+    if (e == PL_OK)
+        e = pl_api_write_key(body, m);
     free(items);
     return e;
 }
@@ -273,6 +292,8 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     const struct record *r = p->record;
     struct pl_span ops[PL_OP_COUNT];
     struct pl_wr carrier PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    if (t->call.ceremony)
+        return pl_member_show(body, r);
     PL_TRY(sign_key(t, env, &carrier, r));
     struct pl_api_key m = {
         .allowed = {ops, allowed(t, ops)},

@@ -55,6 +55,12 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         .has_input = ch.use.has_input,
     };
     memcpy(out->input, ch.use.input, sizeof(out->input));
+    out->has_operation = ch.use.has_operation;
+    memcpy(out->operation, ch.use.operation, sizeof(out->operation));
+    if (ch.kind == PL_ENTRY_CEREMONY) {
+        out->ceremony = pl_api_ceremony_kind_word(ch.ceremony);
+        out->step = pl_api_step_word(ch.step);
+    }
     if (ch.kind == PL_ENTRY_TRANSFER) {
         out->has_target = true;
         memcpy(out->target, ch.to_vault, sizeof(out->target));

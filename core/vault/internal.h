@@ -44,6 +44,7 @@ void pl_code_need(struct coder *k, bool good); /* reading: else the whole does n
 /* What a typed key has and a share has not. */
 struct typed {
     bool exportable, fault_check, replicated;
+    bool threshold;            /* see vault/member/member.h */
     enum pl_api_origin origin; /* of version 1 */
     uint32_t versions, min_version;
     /* Values wrapped with the newest version, or more after a replay. It alone changes in place:
@@ -75,8 +76,8 @@ struct birth {
 };
 /* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}; plus 4: a
  * received share; plus 8: it awaits confirmation), flag {flag is a profile, 32 subject}, u64
- * consents. For every type but raw_share then: flags exportable, fault check and replicated, origin
- * word, u32 versions, u32 minimum version, u64 wraps. */
+ * consents. For every type but raw_share then: flags exportable and fault check, u8 (1: replicated;
+ * 2: threshold), origin word, u32 versions, u32 minimum version, u64 wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
@@ -117,6 +118,8 @@ struct logged_use {
     uint32_t version; /* 0: none */
     bool has_input;
     uint8_t input[32];
+    bool has_operation; /* of a threshold key: the id that all its members log */
+    uint8_t operation[16];
 };
 
 /* Everything a log entry about a request holds, decoded. Spans borrow the entry's body. Which
@@ -159,9 +162,11 @@ struct change {
     struct pl_span policy;
     struct pl_interval created; /* RETURNED; and, as quota.c writes them, its quotas and passkeys */
     struct pl_span uses;
-    struct staged staged;           /* STAGE; PROMOTE and REVOKE: its id */
-    struct logged_use use;          /* USE, ROTATE */
-    uint32_t min_version;           /* ROTATE */
+    struct staged staged;  /* STAGE; PROMOTE and REVOKE: its id */
+    struct logged_use use; /* USE, ROTATE */
+    uint32_t min_version;  /* ROTATE */
+    enum pl_api_step step; /* CEREMONY, which has all that ROTATE has */
+    enum pl_api_ceremony_kind ceremony;
     uint8_t to_vault[32];           /* TRANSFER */
     struct pl_span gone, named;     /* TRANSFER: ids of holders that it removes, and that it adds */
     uint8_t child[PL_HANDLE_BYTES]; /* KEEP */
@@ -235,7 +240,10 @@ struct copies pl_record_copies(const struct record *r);
 void pl_record_set_copies(struct record *r, const struct copies *c);
 /* Applies a ROTATE to a fresh copy, which it takes over. NULL: no memory. */
 struct record *pl_record_rotate(struct record *copy, const struct change *ch);
-/* KEY_TYPE_OP or KEY_NOT_EXPORTABLE if no policy can allow this operation on this key. */
+/* Likewise for a CEREMONY. */
+struct record *pl_record_reshape(struct record *copy, const struct change *ch);
+/* KEY_TYPE_OP, KEY_THRESHOLD or KEY_NOT_EXPORTABLE if no policy can allow this operation on this
+ * key. */
 PL_CHECKED pl_err pl_record_fits(const struct record *r, enum pl_op op);
 /* Opens a share into the arena. */
 PL_CHECKED pl_err pl_record_share(struct pl_span *out, const struct pl_env *env,
@@ -446,6 +454,8 @@ struct pl_vault {
     struct uses *uses_next; /* reserved for the next change */
     struct pl_map policies; /* digest -> struct policy_ref *, not counted */
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
+    struct pl_map rounds;   /* see member/rounds.c */
+    size_t round_slots;
     struct order order;
     struct registers *registers;           /* NULL: there never was one */
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */
@@ -540,18 +550,31 @@ struct permit {
     size_t items; /* of a use: so many, from the first on */
 };
 
+/* A signature or ceremony of a threshold key, between two of its requests. */
+struct round {
+    uint8_t random[32], binding[32], ticket[16];
+    int64_t ends_s; /* 0: there is none */
+    uint64_t index; /* the entry that began it */
+    bool used;
+    uint8_t renewals;
+};
+
 /* The items of a use. They lie in the locked arena from prepare until finish or pl_turn_end. */
 struct use_state {
     struct logged_use logged;
-    pl_err error;   /* why it has no version */
-    uint64_t index; /* of its entry */
+    pl_err error;        /* why it has no version */
+    uint64_t index;      /* of its entry */
+    struct round *round; /* of a threshold signature */
 };
 struct use_request {
     const struct pl_api_use *item;
     struct use_state *state;
     size_t items;
-    pl_err refusal;         /* of the items that the permit does not cover */
-    struct pl_arena *arena; /* NULL: nothing is held */
+    const struct use_kind *kind;
+    const struct use_member_state *member; /* of a threshold key */
+    unsigned round;                        /* of a threshold signature; otherwise 0 */
+    pl_err refusal;                        /* of the items that the permit does not cover */
+    struct pl_arena *arena;                /* NULL: nothing is held */
     size_t mark;
 };
 
@@ -670,9 +693,11 @@ struct pl_turn {
     struct pl_wr sealed;              /* new material */
     struct use_request use;
     struct transfer_request transfer;
-    bool received;  /* create: from a parcel */
-    bool lacks_key; /* create, rotate: `sealed` holds no key; see struct pl_generation */
-    bool has_seed;  /* rotate: */
+    struct ceremony *ceremony; /* in the arena, as the items of a use are; NULL: none */
+    struct round opened;       /* the key's open ceremony when the turn began */
+    bool received;             /* create: from a parcel, or as a new member of a threshold key */
+    bool lacks_key;            /* create, rotate: `sealed` holds no key; see struct pl_generation */
+    bool has_seed;             /* rotate: */
     uint8_t seed[VERSION_SEED_BYTES];
     uint32_t next_version; /* rotate: the number that is expected; 0: any */
     uint32_t version;      /* export: which; rotate: the new minimum; 0: not given */

@@ -1,7 +1,7 @@
 /* What time ends. Keys go by an entry in the log, so that a clock set back does not bring them
  * again. What is remembered of statements, grants and answers goes once the entry is there that
  * raises the floor of time above it: what ended below the floor is refused for good. */
-#include "vault/internal.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -67,6 +67,7 @@ static bool sweep_parts(struct pl_vault *v, struct pl_interval now)
     for (int i = 0; i < SWEEP_PARTS; i++) {
         for (unsigned table = 0; table < SWEPT; table++)
             more |= sweep(v, table, now);
+        pl_rounds_sweep(v, v->sweep_part, now);
         v->sweep_part = (v->sweep_part + 1) % PL_MAP_PARTS;
     }
     int64_t next;

@@ -1,7 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -23,6 +23,7 @@ static pl_err read_create(struct pl_turn *t, struct pl_api_create *m, struct pl_
 {
     (void)t;
     PL_TRY(pl_api_read_create(m, in));
+    PL_REQUIRE(!m->has_parcel || !m->has_ceremony, USE_MEMBER);
     if (pl_key_type_of(pl_span_str(m->type)) != PL_KEY_RAW_SHARE || m->has_parcel)
         return PL_OK;
     PL_REQUIRE(m->has_commitment && m->has_generation && m->has_share && m->has_tag, JSON_MISSING);
@@ -127,6 +128,7 @@ static pl_err read_use(struct pl_turn *t, struct pl_api_create *m, struct pl_api
 typedef pl_err read_fn(struct pl_turn *t, struct pl_api_create *m, struct pl_api_in *in);
 
 /* All uses have one reader; their column names a struct use_kind instead. */
+#define read_ceremony           NULL /* it needs more than a reader gets */
 #define READER_USE(reader)      read_use
 #define READER_NOTHING(reader)  read_##reader
 #define READER_CREATION(reader) read_##reader
@@ -181,7 +183,9 @@ static pl_err read_explain(struct pl_turn *t, struct pl_api_create *m, struct pl
 static pl_err read_body(struct pl_turn *t, const struct pl_env *env, struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = t->call.body, .scratch = env->secrets};
-    pl_err e = (t->call.explain ? read_explain : readers[t->call.op])(t, m, &in);
+    pl_err e = t->call.op == PL_OP_CEREMONY
+                   ? pl_read_ceremony(t, &m->statements, env, &in)
+                   : (t->call.explain ? read_explain : readers[t->call.op])(t, m, &in);
     if (e != PL_OK) {
         memcpy(t->why.pointer, in.pointer, sizeof(t->why.pointer));
         return e;
@@ -273,6 +277,8 @@ static pl_err prepare_birth(struct pl_turn *t, const struct pl_env *env,
     memcpy(t->act.params.tag, m->tag, 32);
     if (m->has_parcel)
         return pl_prepare_received_key(t, env, m);
+    if (m->has_ceremony)
+        return pl_prepare_member(t, env, m);
     return ch->birth.type == PL_KEY_RAW_SHARE ? seal_share(t, env, m->share)
                                               : pl_prepare_typed_key(t, env, m);
 }
@@ -526,6 +532,8 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
         return digest_staged(t, env, m->policy);
     if (t->asked == PL_OP_RETIRE)
         return pl_sha256_one(env->crypto, t->act.params.document_sha256, pl_span_str(m->type));
+    if (t->ceremony)
+        return PL_OK;
     memcpy(t->act.params.document_sha256, t->call.staged, 32);
     memcpy(t->change.staged.id, t->call.staged, 32);
     return t->call.op == PL_OP_CREATE ? prepare_birth(t, env, m) : PL_OK;
@@ -536,8 +544,12 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
 static pl_err prepare_version(struct pl_turn *t, const struct pl_env *env)
 {
     const struct birth *b = &t->record->birth;
+    if (t->ceremony)
+        return pl_prepare_ceremony(t, env);
     if (pl_record_fits(t->record, t->call.op) != PL_OK)
         return PL_OK;
+    if (b->typed.threshold && !pl_op_is_use(t->call.op))
+        PL_TRY(pl_member_allows(t));
     if (pl_op_is_use(t->asked)) /* also when it is only explained, as in a drill */
         PL_TRY(pl_type_available(env->crypto, b->type));
     if (pl_op_is_use(t->call.op))
@@ -575,6 +587,11 @@ static pl_err prepare_change(struct pl_turn *t, const struct pl_env *env,
         PL_TRY(read_change(t, env, m));
     if (t->unfit == PL_OK)
         PL_TRY(check_words(t));
+    if (t->use.round == 2) { /* round one has spent the statements and charged the quotas */
+        t->change.spends = 0;
+        memset(t->facts.room_is, 0xff, sizeof(t->facts.room_is));
+        return PL_OK;
+    }
     return t->principal ? pl_prepare_quotas(t, env->crypto) : PL_OK;
 }
 
@@ -617,11 +634,12 @@ pl_err pl_turn_prepare(struct pl_turn *t, const struct pl_env *env)
 {
     size_t mark = pl_arena_mark(env->secrets);
     pl_err e = prepare(t, env);
-    if (e == PL_OK && pl_op_is_use(t->call.op)) { /* finish needs the items */
+    if (e == PL_OK && (pl_op_is_use(t->call.op) || t->ceremony)) { /* finish needs the request */
         t->use.arena = env->secrets;
         t->use.mark = mark;
         return PL_OK;
     }
+    t->ceremony = NULL;
     pl_arena_release(env->secrets, mark); /* the share is sealed now, or not wanted */
     return e;
 }
@@ -640,7 +658,8 @@ bool pl_turn_timed(const struct pl_turn *t)
 {
     bool timed = t->statements || t->token.form || t->peer.certified || t->peer.claims;
     timed |= t->call.op == PL_OP_RESTORE || t->call.op == PL_OP_PROMOTE;
-    timed |= pl_op_row(t->call.op)->binds == PL_BINDS_TARGET; /* the target's evidence ends */
+    /* Another vault's evidence ends. */
+    timed |= pl_op_row(t->call.op)->binds == PL_BINDS_TARGET || t->change.step == PL_API_STEP_OPEN;
     timed |= (t->record && pl_policy_by_time(t->record->policy)) ||
              (t->next && pl_policy_by_time(t->next));
     for (size_t i = 0; i < t->listed; i++)

@@ -85,10 +85,31 @@ struct record *pl_record_rotate(struct record *copy, const struct change *ch)
     return r;
 }
 
+struct record *pl_record_reshape(struct record *copy, const struct change *ch)
+{
+    const size_t rest = (size_t)copy->staged_n + copy->holders_n;
+    copy->birth.typed.versions = ch->use.version;
+    copy->birth.typed.min_version = ch->min_version;
+    if (ch->sealed.n == 0)
+        return copy;
+    struct record *r = malloc(sizeof(*r) + ch->sealed.n + rest);
+    if (r) {
+        *r = *copy;
+        r->policy->refs++;
+        r->sealed_n = (uint32_t)ch->sealed.n;
+        memcpy(r->sealed, ch->sealed.p, ch->sealed.n);
+        memcpy(r->sealed + ch->sealed.n, copy->sealed + copy->sealed_n, rest);
+    }
+    pl_record_put(copy);
+    return r;
+}
+
 pl_err pl_record_fits(const struct record *r, enum pl_op op)
 {
     const bool exportable = r->birth.type == PL_KEY_RAW_SHARE || r->birth.typed.exportable;
     PL_REQUIRE(pl_op_fits(op, r->birth.type), KEY_TYPE_OP);
+    PL_REQUIRE(op != PL_OP_CEREMONY || r->birth.typed.threshold, KEY_TYPE_OP);
+    PL_REQUIRE(op != PL_OP_REPLICATE || !r->birth.typed.threshold, KEY_THRESHOLD);
     PL_REQUIRE(op != PL_OP_EXPORT || exportable, KEY_NOT_EXPORTABLE);
     return PL_OK;
 }
@@ -131,6 +152,9 @@ pl_err pl_record_next(enum pl_state *out, const struct record *r,
 {
     const bool mends = op == PL_OP_UPDATE_POLICY && !pl_record_stale(r, since);
     const enum pl_event event = mends ? PL_EVENT_NARROW : pl_op_row(op)->event;
+    *out = r->state;
+    if (op == PL_OP_CEREMONY && r->state == PL_STATE_PREPARED) /* that generates it */
+        return PL_OK;
     PL_TRY(pl_state_next(out, pl_record_state(r, since), event));
     return pl_state_next(out, r->state, event);
 }

@@ -94,6 +94,16 @@ static pl_err check_rotate(const struct pl_vault *v, struct pl_crypto *c, struct
     return match_material(v, c, ch);
 }
 
+static pl_err check_ceremony(const struct pl_vault *v, struct pl_crypto *c, struct change *ch)
+{
+    const struct record *r = ch->has_handle ? pl_vault_find(v, ch->handle) : NULL;
+    PL_REQUIRE(r && r->birth.typed.threshold, ENTRY_BODY);
+    PL_REQUIRE(ch->min_version >= 1 && ch->min_version <= ch->use.version &&
+                   ch->use.version <= VERSIONS_MAX,
+               ENTRY_BODY);
+    return pl_span_zero(PL_ARR(ch->sealed_sha256)) ? PL_OK : match_material(v, c, ch);
+}
+
 static pl_err replay_create(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
                             uint64_t index)
 {
@@ -176,6 +186,8 @@ static pl_err replay_change(struct pl_vault *v, struct pl_crypto *c, struct chan
         return replay_update(v, c, ch, index);
     if (!done && ch->kind == PL_ENTRY_ROTATE)
         PL_TRY(check_rotate(v, c, ch));
+    if (!done && ch->kind == PL_ENTRY_CEREMONY)
+        PL_TRY(check_ceremony(v, c, ch));
     if (!done)
         PL_TRY(pl_vault_next_record(v, &next, ch, index, NULL));
     pl_vault_apply(v, ch, index, next);

@@ -18,6 +18,8 @@ static const struct route routes[] = {
     /* Other views of the policy. */
     {"POST", "policy/explain", PL_OP_READ_POLICY},
     {"GET", "profiles", PL_OP_READ_POLICY},
+    /* Another view of the key. */
+    {"GET", "ceremony", PL_OP_DESCRIBE},
 };
 
 static bool takes_handle(enum pl_op op) { return op != PL_OP_CREATE && op != PL_OP_LIST; }
@@ -117,6 +119,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
         }
     }
     out->profiles = pl_span_is(word, "profiles");
+    out->ceremony = pl_span_is(word, "ceremony");
     out->batch = take(&word, "batch/");
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));

@@ -1,5 +1,5 @@
 /* The state, and the only function that writes it. */
-#include "vault/internal.h"
+#include "vault/member/member.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +29,7 @@ pl_err pl_vault_new(struct pl_vault **out, const struct pl_vault_self *self,
     pl_map_init(&v->uses, sizeof(struct uses *), s);
     pl_map_init(&v->policies, sizeof(struct policy_ref *), s);
     pl_map_init(&v->pages, sizeof(struct page), s);
+    pl_map_init(&v->rounds, sizeof(struct ring *), s);
     v->floor_s = v->believed_s = INT64_MIN;
     v->loading = pl_wr_heap(2 * SNAPSHOT_ITEM_MAX);
     v->material = pl_wr_heap(PL_ENTRY_BODY_MAX);
@@ -48,6 +49,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_map_free(&v->callers);
     pl_map_free(&v->owners);
     pl_uses_free(v);
+    pl_rounds_free(v);
     pl_registers_free(v);
     pl_map_free(&v->policies);
     pl_map_free(&v->pages);
@@ -266,6 +268,15 @@ static void change_policy(struct record *r, struct policy_ref *policy, const str
     r->birth.consents = ch->birth.consents;
 }
 
+/* See changed_s of struct record. Any principal can repeat the later steps of a ceremony. */
+static bool is_owners_change(const struct record *r, const struct change *ch)
+{
+    const bool same =
+        r->state == PL_STATE_FROZEN && (ch->op == PL_OP_FREEZE || ch->op == PL_OP_REVOKE);
+    return ch->op != PL_OP_STAGE && ch->op != PL_OP_PROMOTE && ch->op != PL_OP_KEEP &&
+           ch->op != PL_OP_CEREMONY && !same;
+}
+
 pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const struct change *ch,
                             uint64_t index, struct policy_ref *policy)
 {
@@ -284,6 +295,8 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     struct record *copy = pl_record_copy(r, pl_wr_span(&staged), pl_holders_span(&holders));
     if (copy && ch->kind == PL_ENTRY_ROTATE)
         copy = pl_record_rotate(copy, ch);
+    if (copy && ch->kind == PL_ENTRY_CEREMONY)
+        copy = pl_record_reshape(copy, ch);
     PL_REQUIRE(copy, NO_MEMORY);
     copy->state = next;
     copy->birth.awaits_confirmation = false;
@@ -291,11 +304,9 @@ pl_err pl_vault_next_record(const struct pl_vault *v, struct record **out, const
     copy->kept |= ch->op == PL_OP_KEEP;
     if (ch->op == PL_OP_HAND_OVER) /* a copy exists elsewhere, even if this one is unfrozen later */
         copy->birth.typed.origin = PL_API_ORIGIN_HANDED_OVER;
-    copy->ends_s = state_ends(next, ch->now);
+    copy->ends_s = next == PL_STATE_PREPARED ? r->ends_s : state_ends(next, ch->now);
     pl_record_date(copy, ch, index);
-    const bool same =
-        r->state == PL_STATE_FROZEN && (ch->op == PL_OP_FREEZE || ch->op == PL_OP_REVOKE);
-    if (ch->op != PL_OP_STAGE && ch->op != PL_OP_PROMOTE && ch->op != PL_OP_KEEP && !same)
+    if (is_owners_change(r, ch))
         copy->changed_s = ch->now.latest_s;
     if (policy)
         change_policy(copy, policy, ch);

@@ -2,7 +2,7 @@
 #include "vault/team.h"
 #include "policy/change.h"
 #include "policy/unlock.h"
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -128,7 +128,7 @@ static pl_err check_voucher(const struct pl_turn *t, const struct pl_env *env,
                    pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
                PARCEL);
     PL_TRY(pl_key_list_read(env->crypto, &source, voucher.vault_id, voucher.key_list));
-    PL_TRY(vouched_text(text, env->crypto, m->parcel));
+    PL_TRY(vouched_text(text, env->crypto, t->ceremony ? pl_ceremony_terms(t) : m->parcel));
     PL_REQUIRE(pl_pub_verify(env->crypto, &source.use[PL_USE_ATTESTATION], PL_ARR(text),
                              voucher.signature) == PL_OK,
                PARCEL);
@@ -150,7 +150,7 @@ bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created)
 {
     const struct pl_roster_member *member = caller_of(t);
     return pl_member_creates(member) && !member->admin_bit &&
-           (t->call.op == PL_OP_HAND_OVER ||
+           (t->asked == PL_OP_HAND_OVER ||
             t->change.now.earliest_s > pl_ends_after(created, PL_PREPARED_S));
 }
 
@@ -184,13 +184,13 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     bool consents = (t->facts.is & owner) != 0;
     if (!owner)
         return PL_OK;
-    if (!consents && creates && m->has_parcel) {
+    if (!consents && creates && t->received) {
         PL_REQUIRE(!pl_team_limits_creator(t, t->change.created), TEAM_ROLE);
         PL_TRY(check_voucher(t, env, m));
     }
-    consents |= creates && (m->has_parcel || pl_policy_is_teams_alone(p, t->roster->team));
+    consents |= creates && (t->received || pl_policy_is_teams_alone(p, t->roster->team));
     /* The digest of an approved policy does not cover the keys of other owners. */
-    if (!consents && !m->has_parcel && owner == pl_policy_group(p, PL_GROUP_OWNER))
+    if (!consents && !t->received && owner == pl_policy_group(p, PL_GROUP_OWNER))
         PL_TRY(is_approved(&consents, t, env->crypto));
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;

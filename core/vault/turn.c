@@ -1,4 +1,4 @@
-#include "vault/internal.h"
+#include "vault/member/member.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -79,6 +79,8 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     t->record = pl_vault_find_called(v, call);
     if (t->record)
         pl_record_get(t->record);
+    if (call->op == PL_OP_CEREMONY)
+        pl_rounds_get_ceremony(&t->opened, v, call->handle);
     t->policy = t->record ? t->record->policy : pl_vault_decoy(v, call->handle);
     if (t->policy)
         t->policy->refs++;
@@ -115,7 +117,8 @@ uint32_t pl_turn_spread(const struct pl_turn *t)
 bool pl_call_rereads(const struct pl_call *call)
 {
     return call->explain || call->profiles || call->op == PL_OP_PROMOTE ||
-           call->op == PL_OP_RETIRE || pl_op_row(call->op)->binds == PL_BINDS_TARGET;
+           call->op == PL_OP_RETIRE || call->op == PL_OP_CEREMONY ||
+           pl_op_row(call->op)->binds == PL_BINDS_TARGET;
 }
 
 bool pl_turn_known(const struct pl_turn *t)
@@ -133,6 +136,7 @@ void pl_release_uses(struct pl_turn *t)
     if (t->use.arena)
         pl_arena_release(t->use.arena, t->use.mark);
     t->use.arena = NULL;
+    t->ceremony = NULL;
 }
 
 void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
@@ -156,6 +160,7 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     pl_wr_free(&t->transfer.uses);
     pl_release_uses(t);
     pl_wr_free(&t->document);
+    pl_wipe(&t->opened, sizeof(t->opened));
 }
 
 /* Codes that tell only what the caller itself sent, or what is the same for everybody. */

@@ -240,6 +240,7 @@ struct pl_call {
     bool details;                   /* list: with the optional members of key_item */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
+    bool ceremony;                  /* describe: the state of a threshold key instead */
     uint8_t staged[32];             /* promote, revoke: which */
     bool batch;                     /* the body holds several uses */
     bool has_via;                   /* set by pl_turn_follow_up() alone: the wrapped_blob */
@@ -383,6 +384,9 @@ struct pl_entry_said {
     uint32_t version;            /* of the typed key that was used or made; 0: none */
     bool has_input;
     uint8_t input[32]; /* sign: the digest, or the SHA-256 of the message */
+    bool has_operation;
+    uint8_t operation[16];       /* a use of a threshold key: the id that all its members log */
+    const char *ceremony, *step; /* words of api.def; NULL unless it is a step of a ceremony */
     bool has_target;
     uint8_t target[32];  /* a transfer: the vault that it went to */
     struct pl_span gone; /* and the ids, of 32 bytes each, of the holders that it declared gone */

@@ -134,7 +134,7 @@ TEST(a_member_sees_only_the_parts_of_its_own_subkeys)
         struct pl_wr w = pl_wr_fixed(bytes, sizeof(bytes));
         pl_blob_wrap_request(&w, &job, m);
         for (unsigned i = 0; i < 4; i++)
-            CHECK((memmem(w.p, w.n, job.part[i], PL_PART_BYTES) == NULL) == (i == m - 1));
+            CHECK((memmem(w.p, w.n, job.part[i], PL_KEY_PART_BYTES) == NULL) == (i == m - 1));
     }
 }
 
@@ -189,7 +189,7 @@ TEST(a_part_opens_only_with_its_binding)
 
 TEST(a_refused_request_releases_no_part)
 {
-    uint8_t bytes[2 * PL_WRAPPED_PART_BYTES + 1] = {0}, out[2 * PL_PART_BYTES] = {0};
+    uint8_t bytes[2 * PL_WRAPPED_PART_BYTES + 1] = {0}, out[2 * PL_KEY_PART_BYTES] = {0};
     struct pl_wr request = pl_wr_fixed(bytes, sizeof(bytes)), w = pl_wr_fixed(out, sizeof(out));
     wrap(2, 3);
     pl_blob_unwrap_request(&request, &job, 1);

@@ -39,17 +39,24 @@ PL_CHECKED pl_err pl_random_public(uint8_t *out, size_t n, const struct pl_env *
 
 /* The members of the message `use`. One that no use_kind takes is refused. */
 enum use_member {
+    USE_AGREED_VERSION = PL_API_BIT(use, agreed_version),
+    USE_COMMITMENTS = PL_API_BIT(use, commitments),
     USE_CONTEXT = PL_API_BIT(use, context),
     USE_DATA = PL_API_BIT(use, data),
     USE_DIGEST = PL_API_BIT(use, digest),
     USE_IV = PL_API_BIT(use, iv),
     USE_KEEP = PL_API_BIT(use, keep),
     USE_KEK_STATEMENTS = PL_API_BIT(use, kek_statements),
+    USE_OPERATION = PL_API_BIT(use, operation),
+    USE_PARTS = PL_API_BIT(use, parts),
     USE_PATH = PL_API_BIT(use, path),
     USE_RAW = PL_API_BIT(use, raw),
+    USE_ROUND = PL_API_BIT(use, round),
     USE_SCHEME = PL_API_BIT(use, scheme),
     USE_SIGNATURE = PL_API_BIT(use, signature),
+    USE_SIGNERS = PL_API_BIT(use, signers),
     USE_STATEMENTS = PL_API_BIT(use, statements),
+    USE_TICKET = PL_API_BIT(use, ticket),
     USE_VERSION = PL_API_BIT(use, version),
 };
 
@@ -60,8 +67,9 @@ struct use_run {
     const struct record *record;
     struct pl_open_key *key; /* in the locked arena, as is `secret` */
     uint8_t *secret;
-    uint32_t version; /* the one that is open; 0: none */
-    size_t item;      /* position in the batch */
+    uint32_t version;         /* the one that is open; 0: none */
+    struct pl_span held, pub; /* its secret and its public bytes */
+    size_t item;              /* position in the batch */
     unsigned tries;
     struct pl_wr output; /* for a `check` of pl_use_any_version() that has one */
 };

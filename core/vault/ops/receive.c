@@ -104,7 +104,7 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     pl_code_parcel(&k, &p);
     PL_REQUIRE(!k.r.bad && p.birth.type == t->change.birth.type, PARCEL);
     PL_REQUIRE(p.birth.generation <= PL_U53_MAX && p.birth.typed.wraps <= WRAPS_MAX, PARCEL);
-    PL_REQUIRE(pl_uses_are_valid(p.uses), PARCEL);
+    PL_REQUIRE(pl_uses_are_valid(p.uses) && !p.birth.typed.threshold, PARCEL);
     adopt(t, &p, env->self->vault_id);
     t->transfer.uses = pl_wr_heap(USES_BYTES);
     pl_wr_bytes(&t->transfer.uses, p.uses);

@@ -1,7 +1,7 @@
 /* What all uses of a typed key have in common: reading their items, choosing the key version, and
  * running them under a permit. */
 #include "policy/params.h"
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -17,6 +17,12 @@ static const struct use_kind *const kinds[PL_OP_COUNT] = {
     KIND_##binds(name, reader)
 #include "key/op.def"
 #undef PL_OP
+};
+
+static const struct use_kind *const threshold_kinds[PL_OP_COUNT] = {
+    [PL_OP_SIGN] = &pl_use_sign_share,
+    [PL_OP_WRAP] = &pl_use_wrap_parts,
+    [PL_OP_UNWRAP] = &pl_use_unwrap_parts,
 };
 
 /* ---- Reading -------------------------------------------------------------------------------- */
@@ -37,7 +43,7 @@ static void point_at(const struct pl_turn *t, char *pointer, size_t item, unsign
 
 static pl_err check_item(const struct pl_turn *t, size_t i, char *pointer)
 {
-    const struct use_kind *kind = kinds[t->call.op];
+    const struct use_kind *kind = t->use.kind;
     const struct pl_api_use *item = &t->use.item[i];
     const unsigned single = USE_KEEP | USE_KEK_STATEMENTS | USE_STATEMENTS;
     const unsigned takes = t->call.batch ? kind->takes & ~single : kind->takes | USE_STATEMENTS;
@@ -76,8 +82,13 @@ static pl_err read_items(struct pl_turn *t, struct pl_spans *out_statements, str
 pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements, struct pl_api_in *in)
 {
     PL_TRY(read_items(t, out_statements, in));
-    for (size_t i = 0; i < t->use.items; i++)
+    const bool joint = t->use.item->has_operation && threshold_kinds[t->call.op];
+    t->use.kind = (joint ? threshold_kinds : kinds)[t->call.op];
+    for (size_t i = 0; i < t->use.items; i++) {
         PL_TRY(check_item(t, i, in->pointer));
+        PL_REQUIRE(t->use.item[i].round == t->use.item->round, JSON_VALUE);
+    }
+    t->use.round = (unsigned)t->use.item->round;
     t->keeps = t->call.op == PL_OP_DERIVE && t->use.item->has_keep;
     t->use.state = (void *)pl_arena_take(in->scratch, t->use.items * sizeof(*t->use.state));
     PL_REQUIRE(t->use.state, NO_MEMORY);
@@ -106,7 +117,7 @@ pl_err pl_check_key_version(const struct record *r, uint64_t version)
 
 static pl_err choose_version(uint32_t *out, const struct pl_turn *t, const struct pl_api_use *item)
 {
-    const struct use_kind *kind = kinds[t->call.op];
+    const struct use_kind *kind = t->use.kind;
     *out = item->has_version ? (uint32_t)item->version : t->record->birth.typed.versions;
     if (kind->version)
         PL_TRY(kind->version(out, t->record, item));
@@ -115,8 +126,12 @@ static pl_err choose_version(uint32_t *out, const struct pl_turn *t, const struc
 
 pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
 {
-    const struct use_kind *kind = kinds[t->call.op];
+    const struct use_kind *kind = t->use.kind;
     const bool stored = t->record->birth.type == PL_KEY_WRAPPED_BLOB;
+    const bool threshold = t->record->birth.typed.threshold;
+    PL_REQUIRE(threshold || !t->use.item->has_operation, USE_MEMBER);
+    PL_REQUIRE(!threshold || t->use.item->has_operation || t->call.op == PL_OP_VERIFY,
+               KEY_THRESHOLD);
     PL_REQUIRE(!stored || !(t->call.batch || t->call.has_via), KEY_TYPE_OP);
     PL_REQUIRE(!pl_type_row(t->record->birth.type)->slow || t->use.items <= PL_LIMIT_SLOW_BATCH,
                BATCH_SLOW);
@@ -125,9 +140,12 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
         s->error = choose_version(&s->logged.version, t, &t->use.item[i]);
         s->logged.version = s->error == PL_OK ? s->logged.version : 0;
         s->logged.has_input = kind->logs_input;
+        s->logged.has_operation = t->use.item[i].has_operation;
+        memcpy(s->logged.operation, t->use.item[i].operation, sizeof(s->logged.operation));
         if (kind->logs_input)
             PL_TRY(pl_use_input_sha256(env->crypto, s->logged.input, &t->use.item[i]));
     }
+    PL_TRY(threshold ? pl_prepare_threshold_uses(t, env) : PL_OK);
     return t->call.batch ? PL_OK : t->use.state[0].error;
 }
 
@@ -137,6 +155,8 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
  * wiping of the arena cheap for small keys. */
 static size_t secret_room(const struct record *r)
 {
+    if (r->birth.typed.threshold && r->birth.type != PL_KEY_ED25519)
+        return (size_t)PL_SUBKEYS_MAX * SUBKEY_SEED_BYTES;
     return 2 * pl_type_row(r->birth.type)->raw_max + 1;
 }
 
@@ -169,7 +189,13 @@ static pl_err open_version(struct use_run *u, uint32_t number)
     const size_t n = pl_version_secret_bytes(&v);
     PL_REQUIRE(n <= secret_room(r), BUG);
     PL_TRY(pl_version_open(u->secret, &at, &v));
-    pl_type_open(u->key, u->env->crypto, r->birth.type, pl_span(u->secret, n), v.pub);
+    u->held = pl_span(u->secret, n);
+    u->pub = v.pub;
+    if (r->birth.typed.threshold) /* by itself, a member has only the public key */
+        pl_type_open(u->key, u->env->crypto, r->birth.type, (struct pl_span){0},
+                     pl_span_sub(v.pub, 0, pl_type_row(r->birth.type)->public_n));
+    else
+        pl_type_open(u->key, u->env->crypto, r->birth.type, u->held, v.pub);
     u->version = number;
     return PL_OK;
 }
@@ -207,7 +233,7 @@ static pl_err run_item(struct use_run *u, struct pl_api_used *out)
     PL_TRY(open_version(u, s->logged.version));
     out->has_version = true;
     out->version = u->version;
-    return kinds[u->turn->call.op]->run(u, &u->turn->use.item[u->item], out);
+    return u->turn->use.kind->run(u, &u->turn->use.item[u->item], out);
 }
 
 /* In a batch a failure is that item's result; otherwise it is the request's. */

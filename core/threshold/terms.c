@@ -1,0 +1,135 @@
+#include "threshold/terms.h"
+#include "crypto/hpke.h"
+#include "threshold/internal.h"
+#include "threshold/membership.h"
+
+#include <string.h>
+
+pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n)
+{
+    struct pl_subkey_layout layout;
+    PL_REQUIRE(pl_type_has_threshold(type), THRESHOLD_TYPE);
+    PL_REQUIRE(k <= PL_MEMBERS_MAX && n <= PL_MEMBERS_MAX, THRESHOLD_PARAMS);
+    return type == PL_KEY_ED25519 ? pl_threshold_check_size((unsigned)k, (unsigned)n)
+                                  : pl_subkey_layout(&layout, (unsigned)k, (unsigned)n);
+}
+
+uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n)
+{
+    const bool signs = type == PL_KEY_ED25519;
+    const unsigned most = signs ? PL_LIMIT_THRESHOLD_SIGNING_VERSIONS : PL_LIMIT_THRESHOLD_VERSIONS;
+    /* A reshare's messages grow with this number, which is 16 for a key that is 2 of 4. */
+    const unsigned weight = n * (signs ? n : pl_subkey_count(k, n));
+    return weight > 16 ? most * 16 / weight : most;
+}
+
+static pl_err check_distinct(const struct pl_api_terms *m, size_t i)
+{
+    const struct pl_api_participant *p = &m->participants.v[i];
+    for (const struct pl_api_participant *other = m->participants.v; other < p; other++) {
+        PL_REQUIRE(memcmp(other->vault_id, p->vault_id, sizeof(p->vault_id)) != 0, CEREMONY_TERMS);
+        /* A new member may be on the machine of one that leaves, whose share is then obsolete. */
+        const bool same_role = (other->dealer && p->dealer) || (other->member && p->member);
+        PL_REQUIRE(!same_role || memcmp(other->machine, p->machine, sizeof(p->machine)) != 0,
+                   PLATFORM_TWICE);
+    }
+    return PL_OK;
+}
+
+static pl_err place(uint8_t at[static PL_MEMBERS_MAX], pl_members *set, uint64_t number, size_t i)
+{
+    if (number == 0)
+        return PL_OK;
+    PL_REQUIRE(!(*set & pl_member((unsigned)number)), CEREMONY_TERMS);
+    *set |= pl_member((unsigned)number);
+    at[number - 1] = (uint8_t)i;
+    return PL_OK;
+}
+
+static bool has_role(const struct pl_api_terms *m, const struct pl_api_participant *p)
+{
+    if (m->kind == PL_API_CEREMONY_RESHARE)
+        return p->member || p->dealer;
+    return p->member && p->dealer == (m->kind == PL_API_CEREMONY_IMPORT ? 0 : p->member);
+}
+
+static pl_err read_participants(struct pl_terms *terms)
+{
+    const struct pl_api_terms *m = &terms->m;
+    pl_members members = 0;
+    for (size_t i = 0; i < m->participants.n; i++) {
+        const struct pl_api_participant *p = &m->participants.v[i];
+        PL_TRY(check_distinct(m, i));
+        PL_REQUIRE(has_role(m, p) && p->has_owner == (m->has_owner_name && p->member),
+                   CEREMONY_TERMS);
+        PL_TRY(place(terms->member_at, &members, p->member, i));
+        PL_TRY(place(terms->dealer_at, &terms->dealers, p->dealer, i));
+    }
+    terms->n = pl_members_count(members);
+    PL_REQUIRE(members == pl_members_all(terms->n), CEREMONY_TERMS);
+    return PL_OK;
+}
+
+static pl_err check_kind(const struct pl_terms *terms)
+{
+    const struct pl_api_terms *m = &terms->m;
+    const bool is_new = pl_terms_are_new(terms);
+    PL_REQUIRE(m->has_handle != is_new && m->has_previous != is_new, CEREMONY_TERMS);
+    PL_REQUIRE(m->has_policy == (m->kind != PL_API_CEREMONY_ROTATE), CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_absent || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
+    PL_REQUIRE(m->has_sharing == (m->kind == PL_API_CEREMONY_IMPORT), CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_sharing || terms->type == PL_KEY_ED25519, THRESHOLD_TYPE);
+    PL_REQUIRE(is_new ? m->votes == 0 && m->min_version == 1 : m->votes >= 2, CEREMONY_TERMS);
+    PL_REQUIRE(m->votes <= pl_members_count(terms->dealers), RESHARE_QUORUM);
+    return PL_OK;
+}
+
+pl_err pl_terms_read(struct pl_terms *out, struct pl_crypto *c, struct pl_api_in *in)
+{
+    *out = (struct pl_terms){.text = in->body};
+    PL_TRY(pl_api_read_terms(&out->m, in));
+    PL_TRY(pl_key_type_parse(&out->type, pl_span_str(out->m.type)));
+    PL_TRY(read_participants(out));
+    PL_TRY(pl_threshold_check(out->type, out->m.threshold, out->n));
+    out->k = (unsigned)out->m.threshold;
+    PL_TRY(check_kind(out));
+    return pl_sha256_one(c, out->sha256, out->text);
+}
+
+pl_err pl_offer_read(struct pl_offer_parts *out, const struct pl_terms *terms, struct pl_span offer)
+{
+    struct pl_rd r = pl_rd(offer);
+    out->key = pl_rd_vec(&r, PL_X25519_BYTES + PL_HPKE_HYBRID_PUB_BYTES);
+    out->lines = pl_rd_vec(&r, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
+    pl_rd_bytes(&r, PL_CONTRIBUTION_SIGNATURE_BYTES);
+    const bool hybrid =
+        !pl_terms_use_dkg(terms) && out->key.n == PL_X25519_BYTES + PL_HPKE_HYBRID_PUB_BYTES;
+    PL_REQUIRE(pl_rd_end(&r) == PL_OK && (hybrid || out->key.n == PL_POINT_BYTES) &&
+                   out->lines.n % PL_LINE_BYTES == 0,
+               CEREMONY_SIGNATURE);
+    return PL_OK;
+}
+
+pl_err pl_ceremony_session(struct pl_crypto *c, uint8_t out[static 32], struct pl_spans offers)
+{
+    PL_TRY(pl_sha256_one(c, out, PL_LIT("pleiad ceremony session 1")));
+    for (size_t i = 0; i < offers.n; i++) {
+        uint8_t before[32];
+        memcpy(before, out, sizeof(before));
+        PL_TRY(pl_sha256(c, out, PL_PARTS(PL_ARR(before), offers.v[i])));
+    }
+    return PL_OK;
+}
+
+struct pl_span pl_dealing_info(uint8_t out[static PL_DEALING_INFO_BYTES],
+                               const struct pl_terms *terms, const uint8_t session[static 32],
+                               unsigned dealer, unsigned member)
+{
+    struct pl_wr w = pl_wr_fixed(out, PL_DEALING_INFO_BYTES);
+    pl_wr_str(&w, "pleiad dealing 1");
+    pl_wr_bytes(&w, PL_ARR(terms->sha256));
+    pl_wr_bytes(&w, pl_span(session, 32));
+    pl_wr_u8(&w, (uint8_t)dealer);
+    pl_wr_u8(&w, (uint8_t)member);
+    return pl_wr_span(&w);
+}

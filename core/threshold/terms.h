@@ -1,0 +1,75 @@
+/* The terms of a ceremony, and the sizes that a threshold key may have. Vaults and clients check
+ * them with the same functions. */
+#ifndef PL_THRESHOLD_TERMS_H
+#define PL_THRESHOLD_TERMS_H
+
+#include "api/api.h"
+#include "key/key.h"
+#include "threshold/subkeys.h"
+
+enum { PL_PARTICIPANTS_MAX = 2 * PL_MEMBERS_MAX, PL_CONTRIBUTION_SIGNATURE_BYTES = 64 };
+
+static inline bool pl_type_has_threshold(enum pl_key_type type)
+{
+    return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
+}
+/* THRESHOLD_TYPE, THRESHOLD_PARAMS, SUBKEY_PARAMS. */
+PL_CHECKED pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n);
+/* Few enough that one request holds the dealings for all of them. The sizes must be valid. */
+uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n);
+
+struct pl_terms {
+    struct pl_api_terms m;
+    struct pl_span text;
+    uint8_t sha256[32];
+    enum pl_key_type type;
+    unsigned k, n;
+    pl_members dealers;
+    /* The position among the participants of each member, and of each dealer. */
+    uint8_t member_at[PL_MEMBERS_MAX], dealer_at[PL_MEMBERS_MAX];
+};
+
+/* Checks all that needs no key: the members are numbered 1 to n, no number, vault or machine occurs
+ * twice, and the kind has the members that it needs. CEREMONY_TERMS, PLATFORM_TWICE, JSON_*, and
+ * the errors of pl_threshold_check(). *out borrows from `in`. */
+PL_CHECKED pl_err pl_terms_read(struct pl_terms *out, struct pl_crypto *c, struct pl_api_in *in);
+
+static inline bool pl_terms_are_new(const struct pl_terms *terms)
+{
+    return terms->m.kind == PL_API_CEREMONY_GENERATE || terms->m.kind == PL_API_CEREMONY_IMPORT;
+}
+static inline const struct pl_api_participant *pl_terms_member(const struct pl_terms *terms,
+                                                               unsigned number)
+{
+    return &terms->m.participants.v[terms->member_at[number - 1]];
+}
+static inline const struct pl_api_participant *pl_terms_dealer(const struct pl_terms *terms,
+                                                               unsigned number)
+{
+    return &terms->m.participants.v[terms->dealer_at[number - 1]];
+}
+
+/* An offer is a vec of its key, a vec of lines (membership.h), and a signature. The key is a
+ * ceremony key of dkg.h if the ceremony generates or reshares a signing key. Otherwise it is an
+ * X25519 key for HPKE, followed by a hybrid one if the vault has ML-KEM. */
+struct pl_offer_parts {
+    struct pl_span key, lines;
+};
+static inline bool pl_terms_use_dkg(const struct pl_terms *terms)
+{
+    return terms->type == PL_KEY_ED25519 && terms->m.kind != PL_API_CEREMONY_IMPORT;
+}
+/* Does not verify the signature. CEREMONY_SIGNATURE. */
+PL_CHECKED pl_err pl_offer_read(struct pl_offer_parts *out, const struct pl_terms *terms,
+                                struct pl_span offer);
+/* The digest of all offers, which makes one run of the terms unique. */
+PL_CHECKED pl_err pl_ceremony_session(struct pl_crypto *c, uint8_t out[static 32],
+                                      struct pl_spans offers);
+
+/* HPKE's info for a secret from a dealer to a member. An importing machine is dealer 0. */
+enum { PL_DEALING_INFO_BYTES = 16 + 32 + 32 + 2 };
+struct pl_span pl_dealing_info(uint8_t out[static PL_DEALING_INFO_BYTES],
+                               const struct pl_terms *terms, const uint8_t session[static 32],
+                               unsigned dealer, unsigned member);
+
+#endif

@@ -1,0 +1,128 @@
+/* The last two steps of a ceremony. They need no ceremony key, so they survive a restart, and each
+ * may be repeated. */
+#include "vault/member/ceremony.h"
+
+#include <string.h>
+
+static pl_err verify_certificates(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    for (unsigned i = 1; i <= c->terms.n; i++) {
+        const size_t at = c->terms.member_at[i - 1];
+        PL_TRY(pl_contribution_verify(t, env, PL_API_STEP_CERTIFY, at, c->m.certificates.v[at]));
+    }
+    return PL_OK;
+}
+
+static pl_err verify_votes(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    size_t votes = 0;
+    for (size_t i = 0; i < c->m.votes.n; i++)
+        votes += c->terms.m.participants.v[i].dealer && c->m.votes.v[i].n &&
+                 pl_contribution_verify(t, env, PL_API_STEP_VOTE, i, c->m.votes.v[i]) == PL_OK;
+    PL_REQUIRE(votes >= c->terms.m.votes, RESHARE_QUORUM);
+    return PL_OK;
+}
+
+static bool has_committed(const struct ceremony *c)
+{
+    return memcmp(c->member.digest, c->outcome, sizeof(c->outcome)) == 0;
+}
+
+static bool has_dealt(const struct ceremony *c)
+{
+    return c->self->dealer && memcmp(c->member.dealt, c->id, sizeof(c->id)) == 0;
+}
+
+pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
+{
+    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct ceremony *c = t->ceremony;
+    struct member next = c->member;
+    PL_REQUIRE(has_dealt(c), CEREMONY_CLOSED);
+    PL_TRY(verify_certificates(t, env));
+    if (has_committed(c))
+        return PL_OK;
+    PL_TRY(pl_api_write_ceremony(&proof, &c->m));
+    next.voted = true;
+    /* Subkeys stay as they are, so only a member that leaves stops using them. */
+    next.retired |=
+        c->terms.m.kind == PL_API_CEREMONY_RESHARE && (!c->member.of.encrypts || !c->self->member);
+    next.proof = pl_wr_span(&proof);
+    c->closes = true;
+    return pl_member_rewrite(t, env, &next, true);
+}
+
+/* A former member keeps the proof, since the new members may not have got it. */
+static pl_err leave(struct pl_turn *t, const struct pl_env *env)
+{
+    PL_REQUIRE(has_dealt(t->ceremony), CEREMONY_CLOSED);
+    t->change.use.version = t->change.min_version = 1;
+    return pl_seal_version(t, env, &(struct key_version){.number = 1}, PL_LIT(""));
+}
+
+static pl_err read_pending(struct pl_membership *out, struct pl_span *out_secrets,
+                           const struct pl_turn *t, const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    struct key_version v;
+    uint8_t outcome[32];
+    PL_REQUIRE(pl_version_find(&v, pl_span(t->record->sealed, t->record->sealed_n), PENDING) ==
+                       PL_OK &&
+                   pl_span_eq(pl_span_sub(v.pub, 0, sizeof(c->id)), PL_ARR(c->id)),
+               CEREMONY_CLOSED);
+    const struct pl_span encoded = pl_span_sub(v.pub, sizeof(c->id), v.pub.n - sizeof(c->id));
+    PL_TRY(pl_sha256_one(env->crypto, outcome, encoded));
+    PL_REQUIRE(memcmp(outcome, c->outcome, sizeof(outcome)) == 0, CEREMONY_CLOSED);
+    PL_TRY(pl_membership_read(out, encoded));
+    return pl_member_open(out_secrets, env, t->record, &v);
+}
+
+static pl_err install(struct member *next, struct pl_turn *t, const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    struct pl_span secrets;
+    PL_TRY(read_pending(&next->of, &secrets, t, env));
+    const struct pl_membership *m = &next->of;
+    const size_t each = (size_t)SUBKEY_SEED_BYTES * (m->encrypts ? pl_subkeys_held(m->k, m->n) : 1);
+    const uint32_t kept = m->versions - (uint32_t)(secrets.n / each);
+    for (uint32_t number = m->versions; number > kept; number--) {
+        const struct pl_public_version shared = pl_membership_version(m, number);
+        const struct key_version v = {
+            .number = number, .created_s = shared.created_s, .pub = shared.pub};
+        PL_TRY(pl_seal_version(t, env, &v, pl_span_sub(secrets, (number - kept - 1) * each, each)));
+    }
+    for (uint32_t number = kept; number > 0; number--)
+        pl_member_keep_version(t, number);
+    next->number = (unsigned)c->self->member;
+    t->change.use.version = m->versions;
+    if (!c->self->dealer)
+        t->change.min_version = (uint32_t)c->terms.m.min_version;
+    return PL_OK;
+}
+
+pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)
+{
+    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct pl_wr promised PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct ceremony *c = t->ceremony;
+    const bool is_new = pl_terms_are_new(&c->terms);
+    struct member next = {0};
+    if (has_committed(c))
+        return PL_OK;
+    PL_TRY(is_new ? verify_certificates(t, env) : verify_votes(t, env));
+    PL_TRY(c->self->member ? install(&next, t, env) : leave(t, env));
+    PL_TRY(is_new ? PL_OK : pl_api_write_ceremony(&proof, &c->m));
+    for (size_t at = 0; at < c->member.promised.n; at += PL_LINE_BYTES)
+        if (!pl_lines_have(next.of.lines, c->member.promised.p + at))
+            pl_lines_add(&promised, c->member.promised.p + at);
+    PL_TRY(pl_wr_end(&promised));
+    next.proof = pl_wr_span(&proof);
+    next.promised = pl_wr_span(&promised);
+    memcpy(next.digest, c->outcome, sizeof(next.digest));
+    if (has_dealt(c)) /* it can repeat its vote for a member that has not seen enough */
+        memcpy(next.dealt, c->id, sizeof(next.dealt));
+    c->closes = true;
+    return pl_member_seal(t, env, &next);
+}

@@ -1,0 +1,162 @@
+#include "vault/member/member.h"
+
+#include <string.h>
+
+static struct pl_span versions_of(const struct record *r)
+{
+    return pl_span(r->sealed, r->sealed_n);
+}
+
+static void code_member(struct coder *k, struct member *m)
+{
+    uint8_t number = (uint8_t)m->number;
+    pl_code_u8(k, &number);
+    m->number = number;
+    pl_code_flag(k, &m->voted);
+    pl_code_flag(k, &m->retired);
+    pl_code_bytes(k, m->digest, sizeof(m->digest));
+    pl_code_bytes(k, m->dealt, sizeof(m->dealt));
+    pl_code_vec(k, &m->of.head, UINT16_MAX);
+    pl_code_vec(k, &m->promised, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
+    pl_code_vec(k, &m->proof, UINT16_MAX);
+}
+
+pl_err pl_member_read(struct member *out, const struct record *r)
+{
+    struct key_version v;
+    *out = (struct member){0};
+    PL_REQUIRE(r->birth.typed.threshold, KEY_TYPE_OP);
+    PL_TRY(pl_version_find(&v, versions_of(r), MEMBER_STATE));
+    struct coder k = {.r = pl_rd(v.pub)};
+    code_member(&k, out);
+    PL_REQUIRE(pl_rd_end(&k.r) == PL_OK, ENTRY_BODY);
+    PL_TRY(out->number ? pl_membership_read(&out->of, out->of.head) : PL_OK);
+    PL_REQUIRE(out->number <= out->of.n, ENTRY_BODY);
+    return PL_OK;
+}
+
+pl_err pl_member_seal(struct pl_turn *t, const struct pl_env *env, const struct member *m)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct member copy = *m;
+    code_member(&(struct coder){.w = &w}, &copy);
+    PL_TRY(pl_wr_end(&w));
+    const struct key_version v = {.number = MEMBER_STATE, .pub = pl_wr_span(&w)};
+    return pl_seal_version(t, env, &v, PL_LIT(""));
+}
+
+static void keep(struct pl_turn *t, const struct key_version *v)
+{
+    if (t->sealed.n == 0)
+        t->sealed = pl_wr_heap(SEALED_MAX);
+    pl_wr_bytes(&t->sealed, v->header);
+    pl_wr_vec(&t->sealed, v->sealed);
+}
+
+void pl_member_keep_version(struct pl_turn *t, uint32_t number)
+{
+    struct key_version v;
+    if (pl_version_find(&v, versions_of(t->record), number) == PL_OK)
+        keep(t, &v);
+}
+
+pl_err pl_member_rewrite(struct pl_turn *t, const struct pl_env *env, const struct member *m,
+                         bool pending)
+{
+    struct key_version v;
+    for (struct pl_rd in = pl_rd(versions_of(t->record)); pl_version_next(&in, &v);)
+        if (v.number != MEMBER_STATE && v.number != PENDING)
+            keep(t, &v);
+    PL_TRY(pl_member_seal(t, env, m));
+    if (pending)
+        pl_member_keep_version(t, PENDING);
+    return pl_wr_end(&t->sealed);
+}
+
+pl_err pl_member_open(struct pl_span *out, const struct pl_env *env, const struct record *r,
+                      const struct key_version *v)
+{
+    const struct version_seal at = {env->crypto, env->keys, r->handle};
+    const size_t n = pl_version_secret_bytes(v);
+    uint8_t *secret = pl_arena_take(env->secrets, n + 1);
+    PL_REQUIRE(secret, NO_MEMORY);
+    *out = pl_span(secret, n);
+    return pl_version_open(secret, &at, v);
+}
+
+pl_err pl_member_allows(const struct pl_turn *t)
+{
+    struct member m;
+    PL_REQUIRE(t->call.op != PL_OP_HAND_OVER && (t->call.op != PL_OP_ROTATE || t->version),
+               KEY_THRESHOLD);
+    if (t->call.op != PL_OP_ACTIVATE)
+        return PL_OK;
+    PL_TRY(pl_member_read(&m, t->record));
+    PL_REQUIRE(m.number, NOT_A_MEMBER);
+    return PL_OK;
+}
+
+/* ---- What is shown -------------------------------------------------------------------------- */
+
+static struct pl_spans list_ids(struct pl_span ids[static PL_MEMBERS_MAX], const struct member *m)
+{
+    for (unsigned i = 1; i <= m->of.n; i++)
+        ids[i - 1] = pl_span(pl_membership_id(&m->of, i), HOLDER_BYTES);
+    return (struct pl_spans){ids, m->of.n};
+}
+
+/* A statement and a description have these members in common. */
+#define SHOW_MEMBER(out, ids, m)                                                                   \
+    do {                                                                                           \
+        (out)->custody = PL_API_CUSTODY_THRESHOLD;                                                 \
+        (out)->has_member = (out)->has_members = (m).number != 0;                                  \
+        (out)->has_threshold = (out)->has_generation = (m).number != 0;                            \
+        (out)->member = (m).number;                                                                \
+        (out)->members = list_ids((ids), &(m));                                                    \
+        (out)->threshold = (m).of.k;                                                               \
+        (out)->generation = (m).of.generation;                                                     \
+        (out)->has_membership = !pl_span_zero(PL_ARR((m).digest));                                 \
+        memcpy((out)->membership, (m).digest, sizeof((m).digest));                                 \
+    } while (0)
+
+pl_err pl_member_state(struct pl_api_key_statement *m, struct pl_span ids[static PL_MEMBERS_MAX],
+                       const struct record *r)
+{
+    struct member member;
+    PL_TRY(pl_member_read(&member, r));
+    SHOW_MEMBER(m, ids, member);
+    m->origin =
+        member.of.imported && m->version == 1 ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
+    return PL_OK;
+}
+
+pl_err pl_member_describe(struct pl_api_key *m, struct pl_span ids[static PL_MEMBERS_MAX],
+                          const struct record *r)
+{
+    struct member member;
+    PL_TRY(pl_member_read(&member, r));
+    SHOW_MEMBER(m, ids, member);
+    m->origin = member.of.imported ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
+    m->has_voted = m->voted = member.voted;
+    return PL_OK;
+}
+
+pl_err pl_member_show(struct pl_wr *body, const struct record *r)
+{
+    struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct member m;
+    struct key_version v;
+    PL_TRY(pl_member_read(&m, r));
+    pl_wr_bytes(&whole, m.of.head);
+    for (uint32_t number = 1; m.number && number <= r->birth.typed.versions; number++) {
+        PL_TRY(pl_version_find(&v, versions_of(r), number));
+        pl_wr_be64(&whole, (uint64_t)v.created_s);
+        pl_wr_bytes(&whole, v.pub);
+    }
+    PL_TRY(pl_wr_end(&whole));
+    const struct pl_api_ceremony_state state = {.has_membership = m.number != 0,
+                                                .membership = pl_wr_span(&whole),
+                                                .has_proof = m.proof.n > 0,
+                                                .proof = m.proof};
+    return pl_api_write_ceremony_state(body, &state);
+}

@@ -1,0 +1,110 @@
+/* A vault as a member of threshold keys. The request pipeline calls the functions of this header;
+ * ceremony.h is shared by the steps of a ceremony. docs/ARCHITECTURE.md describes the protocols. */
+#ifndef PL_VAULT_MEMBER_MEMBER_H
+#define PL_VAULT_MEMBER_MEMBER_H
+
+#include "threshold/membership.h"
+#include "vault/ops/ops.h"
+
+/* ---- member.c: the record of a threshold key ---------------------------------------------------
+ *
+ * Its versions (vault/versions.h) have the membership's public bytes. Their secret is this member's
+ * share, or the 32-byte seed of each of its subkeys. Version MEMBER_STATE follows, with
+ *
+ *     u8 number, flag voted, flag retired, 32 digest, 32 dealt, vec head, vec promised, vec proof
+ *
+ * as its public bytes. Between certifying and committing, version PENDING ends the list. Its public
+ * bytes are a ceremony's id and the next membership, and its secret has those of that membership's
+ * last versions, as far as they differ from the present ones. */
+enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = 32 };
+#define PENDING UINT32_MAX
+
+/* Spans borrow the record. */
+struct member {
+    unsigned number;         /* 0: this vault has no share, either not yet or no longer */
+    bool voted;              /* it deals in no further ceremony, unless the owners force one */
+    bool retired;            /* its vote has ended the use of its share */
+    uint8_t digest[32];      /* of the last committed membership that it knows; or zeros */
+    uint8_t dealt[32];       /* the id of the only ceremony for which it may vote */
+    struct pl_membership of; /* without the body; zero without a share */
+    struct pl_span promised; /* lines of ceremonies that it has opened since */
+    struct pl_span proof;    /* see ceremony_state in api.def */
+};
+PL_CHECKED pl_err pl_member_read(struct member *out, const struct record *r);
+/* Appends version MEMBER_STATE to t->sealed. */
+PL_CHECKED pl_err pl_member_seal(struct pl_turn *t, const struct pl_env *env,
+                                 const struct member *m);
+/* Appends a version of the record to t->sealed as it is, if there is one of that number. */
+void pl_member_keep_version(struct pl_turn *t, uint32_t number);
+/* Makes t->sealed the record with another state, and with its pending version if `pending`. */
+PL_CHECKED pl_err pl_member_rewrite(struct pl_turn *t, const struct pl_env *env,
+                                    const struct member *m, bool pending);
+/* Opens the secret of a version into the arena. */
+PL_CHECKED pl_err pl_member_open(struct pl_span *out, const struct pl_env *env,
+                                 const struct record *r, const struct key_version *v);
+
+/* For an operation that is no use or ceremony: KEY_THRESHOLD if it needs the key whole, and
+ * NOT_A_MEMBER for the activation of a key whose generation is unfinished. */
+PL_CHECKED pl_err pl_member_allows(const struct pl_turn *t);
+
+/* What statements and descriptions say of the key. They borrow from `ids` and the record. */
+PL_CHECKED pl_err pl_member_state(struct pl_api_key_statement *m,
+                                  struct pl_span ids[static PL_MEMBERS_MAX],
+                                  const struct record *r);
+PL_CHECKED pl_err pl_member_describe(struct pl_api_key *m,
+                                     struct pl_span ids[static PL_MEMBERS_MAX],
+                                     const struct record *r);
+/* Appends a ceremony_state. */
+PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct record *r);
+
+/* ---- ceremony.c ----------------------------------------------------------------------------- */
+
+/* Reads a request into t->ceremony, and sets what is asked and what statements must cover. */
+PL_CHECKED pl_err pl_read_ceremony(struct pl_turn *t, struct pl_spans *out_statements,
+                                   const struct pl_env *env, struct pl_api_in *in);
+/* For a create with `ceremony`: seals a record without a share. */
+PL_CHECKED pl_err pl_prepare_member(struct pl_turn *t, const struct pl_env *env,
+                                    const struct pl_api_create *m);
+/* For a principal: checks the step, and seals its effect. An error is for t->unfit. */
+PL_CHECKED pl_err pl_prepare_ceremony(struct pl_turn *t, const struct pl_env *env);
+/* Under the mutex, before the entry is written and after it is applied. */
+PL_CHECKED pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t);
+void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t);
+/* `statement` is the key's, for a commit. */
+PL_CHECKED pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env,
+                                     const struct permit *p, struct pl_span statement,
+                                     struct pl_wr *body);
+/* The text that a dealer's voucher covers. */
+struct pl_span pl_ceremony_terms(const struct pl_turn *t);
+
+/* ---- uses.c --------------------------------------------------------------------------------- */
+
+extern const struct use_kind pl_use_sign_share, pl_use_wrap_parts, pl_use_unwrap_parts;
+/* After the items' versions are chosen. */
+PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env);
+
+/* ---- rounds.c: what a member remembers between two requests; all under the mutex ----------------
+ *
+ * A nonce or a ceremony key follows from a key in locked memory and a random value that only this
+ * table has. The table is in no entry, snapshot or backup, so a restart ends every round. */
+
+/* Gives each of the first `items` a nonce, and its ticket. */
+void pl_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items);
+/* Round two: moves each item's nonce out of the table, or replaces it. Returns an entry of round
+ * one. */
+uint64_t pl_rounds_take(struct pl_vault *v, struct pl_turn *t);
+/* The key's open ceremony; zeros if it has none. */
+void pl_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
+                            const uint8_t handle[static PL_HANDLE_BYTES]);
+PL_CHECKED pl_err pl_rounds_reserve_ceremony(struct pl_vault *v,
+                                             const uint8_t handle[static PL_HANDLE_BYTES]);
+void pl_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES],
+                            const struct round *round);
+/* Forgets what has expired in one part of the table. */
+void pl_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now);
+void pl_rounds_free(struct pl_vault *v);
+/* The secret of a round, independent for each label. */
+PL_CHECKED pl_err pl_round_secret(uint8_t *out, size_t n, const struct pl_env *env,
+                                  const struct round *round, struct pl_span label);
+
+#endif

@@ -1,0 +1,227 @@
+/* The first step of a ceremony: everything about the terms that one vault can check. */
+#include "policy/transfer.h"
+#include "policy/unlock.h"
+#include "threshold/dkg.h"
+#include "vault/member/ceremony.h"
+
+#include <string.h>
+
+enum { DATE_SKEW_S = 3600 };
+
+/* ---- The participants ----------------------------------------------------------------------- */
+
+static pl_err check_attestation_key(const struct pl_api_participant *p, const struct pl_env *env,
+                                    struct pl_span evidence)
+{
+    struct pl_api_in in = {.body = evidence, .scratch = env->secrets};
+    struct pl_api_import_offer offer;
+    struct pl_vault_self other;
+    uint8_t spki[PL_SPKI_MAX];
+    PL_TRY(pl_api_read_import_offer(&offer, &in));
+    PL_TRY(pl_key_list_read(env->crypto, &other, p->vault_id, offer.key_list));
+    const size_t n = pl_pub_to_spki(spki, &other.use[PL_USE_ATTESTATION]);
+    PL_REQUIRE(pl_span_eq(p->key, pl_span(spki, n)), TRANSFER_TARGET);
+    return PL_OK;
+}
+
+static pl_err check_build(const struct pl_turn *t, const struct pl_env *env,
+                          const struct pl_api_participant *p, struct pl_span evidence)
+{
+    struct pl_api_import_key key;
+    struct pl_claims claims;
+    uint8_t machine[32];
+    PL_TRY(pl_import_offer_read(&key, &claims, env, p->vault_id, evidence));
+    PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
+    PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, &claims));
+    PL_TRY(pl_sha256_one(env->crypto, machine, pl_span(claims.platform_id, claims.platform_id_n)));
+    PL_REQUIRE(memcmp(machine, p->machine, sizeof(machine)) == 0, TRANSFER_TARGET);
+    return PL_OK;
+}
+
+/* A rotation stays with the vaults that have the key, so it needs only their identities. */
+static pl_err check_participants(struct pl_turn *t, const struct pl_env *env)
+{
+    const struct ceremony *c = t->ceremony;
+    for (size_t i = 0; i < c->terms.m.participants.n; i++) {
+        const struct pl_api_participant *p = &c->terms.m.participants.v[i];
+        const size_t mark = pl_arena_mark(env->secrets);
+        pl_err e = check_attestation_key(p, env, c->m.evidence.v[i]);
+        if (e == PL_OK && p != c->self && c->terms.m.kind != PL_API_CEREMONY_ROTATE)
+            e = check_build(t, env, p, c->m.evidence.v[i]);
+        pl_arena_release(env->secrets, mark);
+        PL_TRY(pl_ceremony_blame(t, i, e));
+    }
+    return PL_OK;
+}
+
+/* ---- The policy ----------------------------------------------------------------------------- */
+
+/* An owner has another key at each vault. Only that owner can name those of the new members. */
+static pl_err check_owner(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    const struct pl_policy *p = t->policy->policy;
+    const uint64_t owners = pl_policy_group(p, PL_GROUP_OWNER);
+    for (size_t i = 0; i < pl_policy_principals(p); i++) {
+        const struct pl_principal *who = pl_policy_principal(p, i);
+        if (!(owners >> i & 1) || strcmp(who->name, c->terms.m.owner_name) != 0)
+            continue;
+        PL_REQUIRE(!c->self->member || memcmp(who->spki_sha256, c->self->owner, 32) == 0,
+                   CEREMONY_POLICY);
+        PL_REQUIRE(pl_terms_are_new(&c->terms) || !c->self->dealer || (t->facts.is >> i & 1),
+                   TRANSFER_OWNER);
+    }
+    return PL_OK;
+}
+
+static pl_err check_policy(const struct pl_turn *t, const struct pl_env *env)
+{
+    const struct pl_api_terms *m = &t->ceremony->terms.m;
+    uint8_t digest[32];
+    PL_TRY(pl_policy_shared_sha256(env->crypto, digest, t->policy->policy,
+                                   m->has_owner_name ? m->owner_name : NULL));
+    PL_REQUIRE(memcmp(digest, m->policy, sizeof(digest)) == 0, CEREMONY_POLICY);
+    return m->has_owner_name ? check_owner(t) : PL_OK;
+}
+
+/* ---- The membership that is replaced -------------------------------------------------------- */
+
+static pl_err check_absent(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    size_t n = 0;
+    for (unsigned i = 1; i <= old->n; i++) {
+        if (terms->dealers & pl_member(i))
+            continue;
+        PL_REQUIRE(n < terms->m.absent.n &&
+                       pl_span_eq(terms->m.absent.v[n++], pl_span(pl_membership_id(old, i), 32)),
+                   CEREMONY_TERMS);
+    }
+    PL_REQUIRE(n == terms->m.absent.n, CEREMONY_TERMS);
+    return PL_OK;
+}
+
+/* Subkeys belong to a number, so the dealers that stay keep theirs. */
+static pl_err check_numbers(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    PL_REQUIRE(terms->k == old->k && terms->n == old->n, SUBKEY_RESHARE);
+    for (size_t i = 0; i < terms->m.participants.n; i++) {
+        const struct pl_api_participant *p = &terms->m.participants.v[i];
+        PL_REQUIRE(!p->dealer || !p->member || p->dealer == p->member, CEREMONY_TERMS);
+    }
+    return PL_OK;
+}
+
+pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old,
+                        uint32_t versions)
+{
+    const struct pl_threshold_key sizes = {.k = old->k, .n = old->n};
+    const bool rotates = terms->m.kind == PL_API_CEREMONY_ROTATE;
+    PL_REQUIRE(old->encrypts == (terms->type != PL_KEY_ED25519), CEREMONY_TERMS);
+    PL_REQUIRE(!(terms->dealers & ~pl_members_all(old->n)), CEREMONY_TERMS);
+    PL_REQUIRE(terms->m.min_version <= versions, CEREMONY_TERMS);
+    PL_REQUIRE(terms->m.votes == (terms->m.has_absent ? old->k : pl_reshare_quorum(&sizes)),
+               RESHARE_QUORUM);
+    PL_TRY(terms->m.has_absent ? check_absent(terms, old) : PL_OK);
+    PL_TRY(old->encrypts || rotates ? check_numbers(terms, old) : PL_OK);
+    PL_REQUIRE(versions + rotates <= pl_threshold_versions_max(terms->type, terms->k, terms->n),
+               THRESHOLD_VERSIONS);
+    return PL_OK;
+}
+
+pl_err pl_ceremony_may_deal(const struct ceremony *c)
+{
+    PL_REQUIRE(c->member.number, NOT_A_MEMBER);
+    PL_REQUIRE(c->member.number == c->self->dealer &&
+                   memcmp(c->member.digest, c->terms.m.previous, sizeof(c->member.digest)) == 0,
+               CEREMONY_STATE);
+    PL_REQUIRE(!c->member.voted || c->terms.m.has_absent, RESHARE_UNFINISHED);
+    return PL_OK;
+}
+
+/* A vault that was restored from a backup is the successor of the member whose share it has. */
+static bool stands_for(const struct pl_turn *t, const struct pl_api_participant *p, unsigned number)
+{
+    const uint8_t *id = pl_membership_id(&t->ceremony->member.of, number);
+    return memcmp(id, p->vault_id, HOLDER_BYTES) == 0 ||
+           pl_roster_succeeds(t->roster, id, p->vault_id);
+}
+
+/* One administrator may refresh a team's key, and give a member's place to its successor. A signing
+ * key's member that has left the roster may be replaced by any vault. */
+static bool is_beyond_one_member(const struct pl_turn *t)
+{
+    const struct pl_terms *terms = &t->ceremony->terms;
+    const struct pl_membership *old = &t->ceremony->member.of;
+    bool beyond = terms->m.has_absent || terms->k != old->k || terms->n != old->n ||
+                  pl_team_limits_creator(t, t->record->created);
+    for (unsigned i = 1; !beyond && i <= old->n; i++)
+        beyond = !stands_for(t, pl_terms_member(terms, i), i) &&
+                 (old->encrypts || pl_roster_vault(t->roster, pl_membership_id(old, i)));
+    return beyond;
+}
+
+void pl_line_of(uint8_t out[static PL_LINE_BYTES], const struct pl_api_participant *member)
+{
+    out[0] = (uint8_t)member->member;
+    memcpy(out + 1, member->machine, PL_LINE_BYTES - 1);
+}
+
+/* Dealing gives subkeys away whether or not the ceremony is committed. A dealer deals only to a
+ * machine that a quorum has recorded first, so that every later quorum knows of it. */
+static pl_err promise_lines(struct pl_turn *t, const struct pl_env *env)
+{
+    struct ceremony *c = t->ceremony;
+    const size_t room = (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES;
+    uint8_t *p = pl_arena_take(env->secrets, room), line[PL_LINE_BYTES];
+    PL_REQUIRE(p, NO_MEMORY);
+    struct pl_wr promised = pl_wr_fixed(p, room);
+    pl_wr_bytes(&promised, c->member.promised);
+    for (unsigned i = 1; i <= c->terms.n; i++) {
+        const struct pl_api_participant *member = pl_terms_member(&c->terms, i);
+        pl_line_of(line, member);
+        const bool crosses =
+            pl_lines_cross(c->member.of.lines, line) || pl_lines_cross(c->member.promised, line);
+        if (crosses && !member->dealer)
+            return pl_ceremony_blame(t, c->terms.member_at[i - 1], PL_FAIL(SUBKEY_MACHINE));
+        if (!pl_lines_have(c->member.of.lines, line))
+            pl_lines_add(&promised, line);
+    }
+    PL_REQUIRE(!promised.bad, SUBKEY_HISTORY);
+    if (promised.n == c->member.promised.n)
+        return PL_OK;
+    c->member.promised = pl_wr_span(&promised);
+    return pl_member_rewrite(t, env, &c->member, true);
+}
+
+static pl_err check_as_dealer(struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    const struct typed *typed = &t->record->birth.typed;
+    PL_TRY(pl_ceremony_may_deal(c));
+    PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of, typed->versions));
+    PL_REQUIRE(c->terms.m.min_version == typed->min_version, CEREMONY_STATE);
+    for (unsigned i = 1; i <= c->member.of.n; i++)
+        if (c->terms.dealers & pl_member(i))
+            PL_REQUIRE(stands_for(t, pl_terms_dealer(&c->terms, i), i), CEREMONY_TERMS);
+    t->facts.beyond_transfer = t->asked == PL_OP_HAND_OVER &&
+                               pl_policy_names_team(t->policy->policy) && is_beyond_one_member(t);
+    return PL_OK;
+}
+
+pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
+{
+    struct ceremony *c = t->ceremony;
+    const struct pl_api_terms *m = &c->terms.m;
+    const bool deals_old = c->self->dealer && !pl_terms_are_new(&c->terms);
+    PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
+                   m->date + DATE_SKEW_S >= env->now.earliest_s,
+               CEREMONY_TERMS);
+    PL_TRY(deals_old ? check_as_dealer(t) : PL_OK);
+    PL_TRY(m->has_policy ? check_policy(t, env) : PL_OK);
+    PL_TRY(check_participants(t, env));
+    if (deals_old && c->member.of.encrypts && m->kind == PL_API_CEREMONY_RESHARE)
+        PL_TRY(promise_lines(t, env));
+    c->round = (struct round){.ends_s = pl_ends_after(env->now, PL_LIMIT_CEREMONY_S)};
+    memcpy(c->round.binding, c->terms.sha256, sizeof(c->round.binding));
+    return pl_random_secret(c->round.random, sizeof(c->round.random), env, "ceremony");
+}

@@ -1,0 +1,175 @@
+/* A member's part of a signature, and of wrapping or unwrapping a data key. */
+#include "threshold/frost.h"
+#include "vault/member/ceremony.h"
+
+#include <string.h>
+
+enum { BINDING_BYTES = 2 * PL_SHA256_BYTES }; /* at the start of `parts` */
+
+/* What the items of one request share. */
+struct use_member_state {
+    struct member member;
+    struct pl_subkey_layout layout;
+};
+
+/* A nonce serves one caller, message and version of one sharing. */
+static pl_err prepare_round(struct use_state *s, const struct pl_turn *t, const struct pl_env *env,
+                            size_t i)
+{
+    uint8_t version[4];
+    struct pl_wr w = pl_wr_fixed(version, sizeof(version));
+    struct round *round = s->round = (void *)pl_arena_take(env->secrets, sizeof(*round));
+    PL_REQUIRE(round, NO_MEMORY);
+    pl_wr_be32(&w, s->logged.version);
+    const struct pl_span parts[] = {PL_ARR(t->use.member->member.digest),
+                                    PL_ARR(t->peer.spki_sha256), PL_ARR(version),
+                                    PL_ARR(s->logged.input), PL_ARR(s->logged.operation)};
+    PL_TRY(pl_sha256(env->crypto, round->binding, parts, 5));
+    /* Only round one waits for the log, so nobody may guess a ticket before it is answered. */
+    PL_TRY(pl_random_public(round->ticket, sizeof(round->ticket), env, 2 * i));
+    return pl_random_public(round->random, sizeof(round->random), env, 2 * i + 1);
+}
+
+pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
+{
+    struct use_member_state *m = (void *)pl_arena_take(env->secrets, sizeof(*m));
+    PL_REQUIRE(m, NO_MEMORY);
+    t->use.member = m;
+    PL_TRY(pl_member_read(&m->member, t->record));
+    PL_REQUIRE(m->member.number, NOT_A_MEMBER);
+    if (t->call.op == PL_OP_VERIFY)
+        return PL_OK;
+    PL_REQUIRE(!m->member.retired, RESHARE_UNFINISHED);
+    if (m->member.of.encrypts)
+        return pl_subkey_layout(&m->layout, m->member.of.k, m->member.of.n);
+    for (size_t i = 0; i < t->use.items; i++)
+        PL_TRY(prepare_round(&t->use.state[i], t, env, i));
+    return PL_OK;
+}
+
+/* A rotation reaches the members one after another, and may be interrupted. */
+static pl_err agreed_version(uint32_t *out, const struct record *r, const struct pl_api_use *item)
+{
+    if (!item->has_agreed_version)
+        return PL_OK;
+    PL_REQUIRE(item->agreed_version + 1 >= r->birth.typed.versions, KEY_VERSION_RETIRED);
+    *out = (uint32_t)item->agreed_version;
+    return PL_OK;
+}
+
+static void mark_counted(struct pl_api_used *out, const struct use_run *u)
+{
+    out->has_counted = out->counted = u->turn->counted > 0;
+}
+
+/* ---- sign ----------------------------------------------------------------------------------- */
+
+static pl_err check_sign(const struct pl_api_use *item)
+{
+    PL_REQUIRE(!item->has_version || !item->has_agreed_version, USE_MEMBER);
+    PL_REQUIRE(item->round == 2 || !(item->has_ticket || item->has_commitments), USE_MEMBER);
+    PL_REQUIRE(item->has_signers == item->has_commitments, JSON_MISSING);
+    return PL_OK;
+}
+
+/* Secret. */
+struct signer {
+    struct pl_threshold_key key;
+    struct pl_threshold_share share;
+    struct pl_frost_nonce nonce;
+    uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
+};
+
+static pl_err commit(struct use_run *u, const struct signer *s, struct pl_api_used *out)
+{
+    struct pl_span room;
+    uint8_t *p = pl_use_output(u, &room, PL_THRESHOLD_KEY_MAX);
+    PL_REQUIRE(p, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(p, room.n);
+    pl_threshold_key_write(&w, &s->key);
+    out->has_member = out->has_sharing = out->has_ticket = true;
+    out->member = s->share.member;
+    out->sharing = pl_wr_span(&w);
+    out->ticket = PL_ARR(u->turn->use.state[u->item].round->ticket);
+    out->data = PL_ARR(s->nonce.commitment);
+    mark_counted(out, u);
+    return PL_OK;
+}
+
+static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct member *member = &u->turn->use.member->member;
+    const struct pl_frost_request request = {(pl_members)item->signers, item->commitments,
+                                             item->data};
+    struct signer *s = (void *)pl_arena_take(u->env->secrets, sizeof(*s));
+    PL_REQUIRE(s, NO_MEMORY);
+    pl_threshold_key_load(&s->key, member->of.n, u->pub);
+    PL_TRY(pl_share_load(&s->share, member, u->held));
+    PL_TRY(pl_round_secret(s->entropy, sizeof(s->entropy), u->env,
+                           u->turn->use.state[u->item].round, PL_LIT("nonce")));
+    pl_frost_commit(&s->nonce, &s->share, s->entropy);
+    out->has_data = true;
+    if (!item->has_commitments)
+        return commit(u, s, out);
+    uint8_t *answer = pl_use_output(u, &out->data, PL_FROST_SHARE_BYTES);
+    PL_REQUIRE(answer, NO_MEMORY);
+    return pl_frost_sign(answer, &s->nonce, &s->key, &s->share, &request);
+}
+
+const struct use_kind pl_use_sign_share = {
+    .takes = USE_AGREED_VERSION | USE_COMMITMENTS | USE_DATA | USE_OPERATION | USE_ROUND |
+             USE_SIGNERS | USE_TICKET | USE_VERSION,
+    .needs = USE_DATA | USE_OPERATION | USE_ROUND,
+    .logs_input = true,
+    .check = check_sign,
+    .version = agreed_version,
+    .run = sign,
+};
+
+/* ---- wrap and unwrap ------------------------------------------------------------------------ */
+
+static pl_err process_parts(struct use_run *u, const struct pl_api_use *item,
+                            struct pl_api_used *out)
+{
+    const struct use_member_state *m = u->turn->use.member;
+    struct pl_subkey_binding binding = {.version = u->version, .context = item->context};
+    struct pl_rd in = pl_rd(item->parts);
+    struct pl_span room;
+    struct pl_subkeys *keys = (void *)pl_arena_take(u->env->secrets, sizeof(*keys));
+    uint8_t *p = pl_use_output(u, &room, (size_t)PL_SUBKEYS_MAX * PL_WRAPPED_PART_BYTES);
+    PL_REQUIRE(keys && p, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(p, room.n);
+    memcpy(binding.key_id, m->member.of.origin, sizeof(binding.key_id));
+    pl_rd_copy(&in, binding.commitment, sizeof(binding.commitment));
+    pl_rd_copy(&in, binding.digest, sizeof(binding.digest));
+    PL_TRY(pl_subkeys_load(keys, &m->layout, m->member.number, u->held));
+    PL_TRY((u->turn->call.op == PL_OP_WRAP ? pl_subkeys_wrap : pl_subkeys_unwrap)(
+        u->env->crypto, &w, keys, &binding, pl_rd_bytes(&in, pl_rd_left(&in))));
+    out->has_data = true;
+    out->data = pl_wr_span(&w);
+    mark_counted(out, u);
+    return PL_OK;
+}
+
+/* An approval covers `digest`, which stands for the blob. */
+static pl_err unwrap(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_sha256_one(u->env->crypto, digest, pl_span_sub(item->parts, 0, BINDING_BYTES)));
+    PL_REQUIRE(pl_span_eq(PL_ARR(digest), item->digest), BLOB_CONTEXT);
+    return process_parts(u, item, out);
+}
+
+const struct use_kind pl_use_wrap_parts = {
+    .takes = USE_AGREED_VERSION | USE_CONTEXT | USE_OPERATION | USE_PARTS,
+    .needs = USE_OPERATION | USE_PARTS,
+    .version = agreed_version,
+    .run = process_parts,
+};
+
+const struct use_kind pl_use_unwrap_parts = {
+    .takes = USE_CONTEXT | USE_DIGEST | USE_OPERATION | USE_PARTS | USE_VERSION,
+    .needs = USE_DIGEST | USE_OPERATION | USE_PARTS | USE_VERSION,
+    .logs_input = true,
+    .run = unwrap,
+};
