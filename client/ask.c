@@ -48,7 +48,9 @@ static pl_err check_vault(struct pl_key_vaults *k, struct pl_crypto *c,
                                      .commitment = k->commitment[i],
                                      .generation = m->generation,
                                      .type = k->d.type,
-                                     .owner_made = cert.has_handle};
+                                     .owner_made = cert.has_handle,
+                                     .joint = pl_descriptor_is_joint(&k->d) ? m : NULL,
+                                     .membership = k->membership};
     return pl_key_statement_check(c, &k->replica[i].signer, v->statement, &want);
 }
 

@@ -9,6 +9,7 @@ struct pl_key_vaults {
     struct pl_descriptor d;
     struct pl_replica replica[PL_VAULTS_MAX];
     uint8_t commitment[PL_VAULTS_MAX][32];
+    uint8_t membership[32];        /* of a threshold key, as its statements have it */
     struct pl_approval_file *file; /* the order's approvals */
     size_t files;
 };

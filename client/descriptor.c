@@ -1,6 +1,7 @@
 /* The descriptor file, and what a share is tied to. */
 #include "client/internal.h"
 #include "platform/input/input.h"
+#include "threshold/terms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,10 +50,14 @@ static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
     PL_TRY(pl_api_read_key_descriptor(&m, in));
     d->type = pl_key_type_of(pl_span_str(m.type));
     PL_REQUIRE(d->type != PL_KEY_NONE && d->type != PL_KEY_RAW_SHARE, DESCRIPTOR_FORM);
-    d->m = (struct pl_api_descriptor){
-        .k = 1, .n = m.vaults.n, .name = m.name, .vaults = {m.vaults.v, m.vaults.n}};
+    d->m = (struct pl_api_descriptor){.k = m.has_threshold ? m.threshold : 1,
+                                      .n = m.vaults.n,
+                                      .name = m.name,
+                                      .vaults = {m.vaults.v, m.vaults.n}};
     memcpy(d->m.key_id, m.key_id, sizeof(m.key_id));
     d->origin = d->m.vaults.v;
+    PL_REQUIRE(!m.has_threshold || pl_threshold_check(d->type, m.threshold, m.vaults.n) == PL_OK,
+               DESCRIPTOR_FORM);
     return check_shape(&d->m, 1);
 }
 
@@ -92,8 +97,11 @@ pl_err pl_descriptor_write(struct pl_wr *out, const struct pl_descriptor *d,
 {
     struct pl_api_descriptor_file split = {
         .descriptor = d->text, .has_vaults = true, .vaults = {vault, n}};
-    struct pl_api_key_descriptor typed = {
-        .name = d->m.name, .type = pl_key_type_word(d->type), .vaults = {vault, n}};
+    struct pl_api_key_descriptor typed = {.name = d->m.name,
+                                          .has_threshold = d->m.k > 1,
+                                          .threshold = d->m.k,
+                                          .type = pl_key_type_word(d->type),
+                                          .vaults = {vault, n}};
     memcpy(split.mac, d->mac, sizeof(split.mac));
     memcpy(typed.key_id, d->m.key_id, sizeof(typed.key_id));
     PL_TRY(d->type == PL_KEY_RAW_SHARE ? pl_api_write_descriptor_file(out, &split)
@@ -190,6 +198,26 @@ static bool is_owners_key(const struct pl_api_key_statement *m, const struct pl_
     return listed && (has_sole_owner(m) || want->owner_made);
 }
 
+/* A member's number is its position, so it must list the same vaults in the same order. */
+static pl_err compare_members(const struct pl_api_key_statement *m, const struct pl_expected *want)
+{
+    const struct pl_api_descriptor *d = want->joint;
+    PL_REQUIRE((m->custody == PL_API_CUSTODY_THRESHOLD) == (d != NULL), ANCHOR_STATEMENT);
+    if (!d)
+        return PL_OK;
+    PL_REQUIRE(m->has_member && m->has_membership && m->threshold == d->k &&
+                   m->members.n == d->vaults.n && m->member <= m->members.n &&
+                   pl_span_eq(m->members.v[m->member - 1], pl_span(want->vault_id, 32)),
+               ANCHOR_STATEMENT);
+    for (size_t i = 0; i < d->vaults.n; i++)
+        PL_REQUIRE(pl_span_eq(m->members.v[i], PL_ARR(d->vaults.v[i].vault_id)), ANCHOR_STATEMENT);
+    PL_REQUIRE(pl_span_zero(pl_span(want->membership, 32)) ||
+                   memcmp(want->membership, m->membership, 32) == 0,
+               ANCHOR_STATEMENT);
+    memcpy(want->membership, m->membership, 32);
+    return PL_OK;
+}
+
 static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expected *want)
 {
     const enum pl_key_type type = want->type ? want->type : PL_KEY_RAW_SHARE;
@@ -202,7 +230,7 @@ static pl_err compare(const struct pl_api_key_statement *m, const struct pl_expe
                ANCHOR_COMMITMENT);
     PL_REQUIRE(m->has_commitment && pl_ct_eq(m->commitment, want->commitment, 32),
                ANCHOR_COMMITMENT);
-    return PL_OK;
+    return compare_members(m, want);
 }
 
 pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,

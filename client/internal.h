@@ -332,11 +332,18 @@ PL_CHECKED pl_err pl_name_commitment(struct pl_crypto *c, uint8_t out[static 32]
                                      const uint8_t key_id[static 32]);
 /* What a vault said about its key, against what is expected of it. The signer is compared with the
  * vault's listed key by the caller once it is known: *out_signer. */
+static inline bool pl_descriptor_is_joint(const struct pl_descriptor *d)
+{
+    return d->type != PL_KEY_RAW_SHARE && d->m.k > 1;
+}
+
 struct pl_expected {
     const uint8_t *vault_id, *handle, *policy_sha256, *owner_sha256, *commitment;
     uint64_t generation;
     enum pl_key_type type; /* NONE: a share */
     bool owner_made;       /* the owner vouches for this handle, so the key may have other owners */
+    const struct pl_api_descriptor *joint; /* of a threshold key, and otherwise NULL */
+    uint8_t *membership; /* with `joint`: zeros, or what its other members have stated */
 };
 PL_CHECKED pl_err pl_key_statement_check(struct pl_crypto *c, struct pl_pub *out_signer,
                                          struct pl_span carrier, const struct pl_expected *want);

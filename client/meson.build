@@ -15,13 +15,14 @@ subdir('inbox')
 subdir('kv')
 subdir('replicas')
 subdir('team')
+subdir('threshold')
 subdir('unlock')
 subdir('vault_list')
 subdir('lifecycle')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   include_directories: root_inc,
   link_with: lib_platform, dependencies: [pkcs11_header, libssh_header, inbox_headers])
-client_libs = [lib_client, lib_luks, lib_tlog, lib_trust, lib_policy, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
+client_libs = [lib_client, lib_luks, lib_tlog, lib_trust, lib_policy, lib_threshold, lib_ledger, lib_key, lib_attest, lib_shamir, lib_api,
   lib_crypto, lib_base]
 client_deps = crypto_deps + [net_dep, platform_dep, threads]
 client_dep = declare_dependency(link_with: client_libs, dependencies: client_deps + [tee_hardware_dep])

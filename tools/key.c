@@ -594,7 +594,8 @@ const struct tool_cmd tool_key[] = {
      .example = "pleiad key hand-over --key release --from 3fa81c02 --to 9be4710d",
      .run = tool_key_hand_over},
     {.verb = "reshare",
-     .summary = "give a split key new shares: replace a vault, or change the threshold",
+     .summary =
+         "give a split or threshold key new shares: replace a vault, or change the threshold",
      .args = "",
      .opts = tool_key_reshare_opts,
      .example = "pleiad key reshare --key db --replace 3fa81c02",

@@ -1,6 +1,7 @@
 /* The loop, and its actions. Each may be interrupted or repeated. */
 #include "client/change.h"
 #include "client/custody/custody.h"
+#include "client/threshold/joint.h"
 #include "policy/change.h"
 
 #include <inttypes.h>
@@ -284,7 +285,8 @@ static pl_err transfer(struct pl_custody *c, struct pl_action a)
 
 static pl_err reshare(struct pl_custody *c, struct pl_action a)
 {
-    struct pl_failure failure = {.error = pl_custody_reshare(c)};
+    struct pl_failure failure = {.error =
+                                     c->plan.joint ? pl_members_repair(c) : pl_custody_reshare(c)};
     snprintf(failure.detail, sizeof(failure.detail), "%s", pl_hsm_detail());
     if (failure.error == PL_OK)
         tell(c, a);

@@ -31,6 +31,7 @@ struct pl_run {
     struct pl_run_vault {
         _Atomic pl_err refusal; /* why it takes no new copy; NULL: it may */
         bool answered;
+        uint8_t operator_id[32];
         char detail[PL_DETAIL_SIZE];
     } * vault;                /* one for each place; NULL until pl_run_probe() */
     struct pl_claims *claims; /* likewise */
@@ -240,9 +241,17 @@ struct pl_entry_memory {
     struct pl_span endpoint;
 };
 void pl_entry_memory_free(struct pl_entry_memory *m);
+struct pl_entries {
+    struct pl_api_descriptor_vault vault[PL_HSM_MEMBERS_MAX];
+    struct pl_entry_memory memory[PL_HSM_MEMBERS_MAX];
+};
+void pl_entries_free(struct pl_entries *e);
 PL_CHECKED pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out,
                                     struct pl_entry_memory *memory, const struct pl_custody *c,
                                     const struct pl_copy *copy);
+/* The SPKI hash of the caller's owner key at a vault. TRANSFER_OWNER. */
+PL_CHECKED pl_err pl_custody_owner_at(uint8_t out[static 32], const struct pl_custody *c,
+                                      const uint8_t *vault_id);
 /* The caller's name among the owners in a copy's policy. TRANSFER_OWNER, DENIED. */
 PL_CHECKED pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
                                         const struct pl_copy *copy);
@@ -253,6 +262,10 @@ PL_CHECKED pl_err pl_custody_statements(struct pl_statements *out, const struct 
 PL_CHECKED pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c,
                                      enum pl_op op, const struct pl_copy *copy,
                                      const uint8_t *target, int64_t life_s);
+/* The same for any document, at several copies. The default requester is the client key. */
+PL_CHECKED pl_err pl_custody_request_at(struct pl_hsm_result **out, const struct pl_custody *c,
+                                        struct pl_approval_order order,
+                                        const struct pl_copy *const *copy, size_t n);
 
 /* ---- policy.c -------------------------------------------------------------------------------- */
 

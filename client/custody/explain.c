@@ -28,8 +28,8 @@ static const struct {
                        "give up the unfinished %scopy in vault %s"},
     [PL_DO_RELEASE] = {"release", "remove a holder",
                        "take the %scopy in vault %s out of the descriptor"},
-    [PL_DO_RESHARE] = {"reshare", "reshare the secret",
-                       "split the secret again, with new shares in place of lost ones"},
+    [PL_DO_RESHARE] = {"reshare", "reshare the key",
+                       "reshare the key, with new shares in place of lost ones"},
 };
 
 /* Each text takes the vault's id once or twice. */

@@ -1,5 +1,5 @@
 /* The commands that move a key or a share from one vault to another, and remove the old copy. */
-#include "client/custody/custody.h"
+#include "client/threshold/joint.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -194,6 +194,32 @@ static pl_err abort_move(enum pl_handed_over *out, struct pl_custody *c, const s
     return PL_OK;
 }
 
+static struct pl_threshold_order as_reshare(const struct pl_hand_over_order *o)
+{
+    return PL_THRESHOLD_ORDER(.replace = &o->from, .replaced = 1, .add = &o->to, .added = 1,
+                              .approval = o->approval, .approvals = o->approvals,
+                              .life_s = o->life_s);
+}
+
+/* A member's share does not travel; the members deal the target a new one. */
+static pl_err move_member(enum pl_handed_over *out, struct pl_custody *c, struct mover *m,
+                          const char *key)
+{
+    const struct pl_threshold_order order = as_reshare(&m->o);
+    struct pl_threshold_outcome outcome = PL_THRESHOLD_OUTCOME();
+    const bool at_target = pl_custody_holder(c, m->o.to);
+    if (!pl_custody_holder(c, m->o.from)) {
+        *out = at_target ? PL_HANDED_OVER_ALREADY : PL_HANDED_OVER_ABSENT;
+        return PL_OK;
+    }
+    if (at_target)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the target is one of the key's vaults");
+    pl_custody_close(c);
+    PL_TRY(pl_threshold_reshare(&outcome, &m->run, key, &order));
+    *out = PL_HANDED_OVER_MOVED;
+    return PL_OK;
+}
+
 /* ---- Destroying the source ------------------------------------------------------------------- */
 
 /* Finds the copy that the source keeps, whether or not it is recorded; NULL if there is none. */
@@ -271,6 +297,8 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
     PL_EACH_COPY(copy, &c.plan)
         if (copy->role != PL_ROLE_UNRECORDED && pl_id_starts_with(copy->vault_id, m->o.from))
             m->source_named = true;
+    if (c.plan.joint && m->o.action == PL_HAND_OVER_MOVE)
+        return move_member(out, &c, m, key);
     return actions[m->o.action](out, &c, m);
 }
 
@@ -329,6 +357,10 @@ pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
     *out = NULL;
     PL_TRY(mover_init(&m, hsm, order));
     PL_TRY(open_key(&c, &m, name_or_path, PL_CUSTODY_READING));
+    if (c.plan.joint && m.o.action == PL_HAND_OVER_MOVE) {
+        const struct pl_threshold_order reshare = as_reshare(&m.o);
+        return pl_hsm_key_reshare_request(out, hsm, name_or_path, &reshare);
+    }
     struct pl_copy *source = pl_custody_holder(&c, m.o.from);
     enum pl_op op = m.o.action == PL_HAND_OVER_ABORT ? PL_OP_UNFREEZE : PL_OP_HAND_OVER;
     if (m.o.action == PL_HAND_OVER_DESTROY_SOURCE) {

@@ -297,9 +297,9 @@ static bool min_version_in_force(const struct pl_plan *p)
 }
 
 /* Without a shared secret a new version is random, so only the key's one holder may add it. */
-static bool may_rotate(const struct pl_copy *c)
+static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return c->derives || (c->versions_due && is_holder(c));
+    return !p->joint && (c->derives || (c->versions_due && is_holder(c)));
 }
 
 /* Only a person makes a retired version usable again. */
@@ -314,7 +314,7 @@ static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy 
     const bool retires = needs_min_version(p, c);
     if (c->version >= newest && !retires)
         return nothing;
-    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(c)))
+    if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(p, c)))
         return pl_copy_stays(c) ? left(PL_LEFT_BEHIND, c) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
         return act(PL_DO_ROTATE, c, NULL);
@@ -359,7 +359,8 @@ static enum pl_obstacle disagreement(const struct pl_copy *a, const struct pl_co
         return PL_LEFT_STATE;
     if (differ(a->policy, b->policy))
         return PL_LEFT_POLICY;
-    return a->min_version != b->min_version ? PL_LEFT_MIN_VERSION : PL_LEFT_NOTHING;
+    return a->min_version != b->min_version && !a->unusable && !b->unusable ? PL_LEFT_MIN_VERSION
+                                                                            : PL_LEFT_NOTHING;
 }
 
 /* What the holders that stay disagree about, with each other or with the record. */
@@ -371,6 +372,8 @@ static struct pl_action conflict(const struct pl_plan *p)
             continue;
         if (c->state == PL_COPY_ABSENT)
             return left(PL_LEFT_MISSING, c);
+        if (c->empty) /* it has left, and the descriptor does not say so yet */
+            continue;
         first = first ? first : c;
         if (disagreement(c, first))
             return left(disagreement(c, first), c);
@@ -467,17 +470,19 @@ static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
     unsigned n = 0;
     PL_EACH_COPY(c, p) {
         if (!pl_copy_stays(c) || (c->state != PL_COPY_ACTIVE && c->state != PL_COPY_FROZEN) ||
-            c->pending || c->differs || c->version < former->version || former->differs)
+            c->pending || c->differs || c->unusable || c->version < former->version ||
+            former->differs)
             continue;
-        n += p->insists && same_handle(c, former) ? p->needed : 1;
+        n += p->insists && !p->joint && same_handle(c, former) ? p->needed : 1;
     }
     return n;
 }
 
 static bool is_redundant(const struct pl_plan *p, const struct pl_copy *former)
 {
+    const bool margin = !p->insists && (!p->joint || count_holders(p) > p->needed);
     return (p->goals & PL_GOAL_FORMERS) && !former->spared &&
-           (p->assured || survivors(p, former) >= p->needed + !p->insists);
+           (p->assured || survivors(p, former) >= p->needed + margin);
 }
 
 /* A vault holds a key once, so a deleted former copy may be in the way. */
@@ -544,6 +549,32 @@ static struct pl_action replace_shares(const struct pl_plan *p)
     return act(PL_DO_RESHARE, p->copy, NULL);
 }
 
+struct pl_action pl_plan_update_profiles(const struct pl_plan *p)
+{
+    struct pl_copy *source = pl_plan_source(p);
+    PL_EACH_COPY(c, p)
+        if (source && !c->accepted && can_receive(p, c))
+            return act(PL_DO_UPDATE_PROFILES, source, NULL);
+    return nothing;
+}
+
+/* The ceremony finds out whether enough members and vaults can take part, and says why not. */
+static struct pl_action replace_members(const struct pl_plan *p)
+{
+    const struct pl_action a = pl_plan_update_profiles(p);
+    unsigned possible = 0;
+    struct pl_copy *inactive = NULL;
+    PL_EACH_COPY(c, p) {
+        possible += pl_copy_exists(c) || (is_holder(c) && !c->gone && !pl_copy_is_known(c));
+        inactive = is_holder(c) && pl_copy_exists(c) && c->state != PL_COPY_ACTIVE ? c : inactive;
+    }
+    if (possible < p->needed)
+        return left(PL_LEFT_LOST, p->copy);
+    if (inactive)
+        return left(PL_LEFT_INACTIVE, inactive);
+    return a.kind ? a : act(PL_DO_RESHARE, p->copy, NULL);
+}
+
 static struct pl_action tidy_profiles(const struct pl_plan *p)
 {
     if (!p->profiles_gone || p->changing || !p->owner || !(p->goals & PL_GOAL_FORMERS))
@@ -557,7 +588,8 @@ static struct pl_action tidy_profiles(const struct pl_plan *p)
 static struct pl_action plan_copies(const struct pl_plan *p)
 {
     struct pl_copy *holder = pl_plan_departing(p);
-    const bool lacks = p->split ? holder || p->resharing : pl_plan_staying(p) < p->copies;
+    const bool lacks =
+        p->split || p->joint ? holder || p->resharing : pl_plan_staying(p) < p->copies;
     if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
         pl_plan_find(p, PL_ROLE_INCOMING))
         return nothing;
@@ -565,6 +597,8 @@ static struct pl_action plan_copies(const struct pl_plan *p)
         return tidy_profiles(p);
     if (!p->owner)
         return left(PL_LEFT_NOT_OWNER, holder ? holder : p->copy);
+    if (p->joint)
+        return replace_members(p);
     return p->split ? replace_shares(p) : lacks ? add_replica(p) : release(p, holder);
 }
 
@@ -710,7 +744,7 @@ static struct pl_action plan_transfer(const struct pl_plan *p)
 
 static bool is_kept_frozen(const struct pl_copy *c)
 {
-    return c->retained && pl_copy_is_live(c) && !may_serve(c);
+    return c->retained && pl_copy_is_live(c) && (!may_serve(c) || c->empty);
 }
 
 /* A source that was handed over can repeat that, under the policy that it had then. */
@@ -730,8 +764,9 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
     if (is_kept_frozen(c))
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
-        return remove_copy(c, p->destroys);
-    if (c->state == PL_COPY_ACTIVE && !has_failed(c, PL_DO_FREEZE) && survivors(p, c) >= p->needed)
+        return remove_copy(c, p->destroys || c->empty);
+    if (c->state == PL_COPY_ACTIVE && !c->empty && !has_failed(c, PL_DO_FREEZE) &&
+        survivors(p, c) >= p->needed)
         return act(PL_DO_FREEZE, c, NULL);
     if (!reported || c->state == PL_COPY_DELETED)
         return nothing;
@@ -741,6 +776,8 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 static struct pl_action plan_formers(const struct pl_plan *p)
 {
     struct pl_action a = nothing;
+    if (p->joint && p->resharing) /* any of them may turn out to be a member */
+        return nothing;
     PL_EACH_COPY(c, p) {
         const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !is_being_removed(p);
         struct pl_action here = !retires             ? nothing

@@ -72,9 +72,11 @@ struct pl_copy {
     unsigned failed;                          /* bit k: action k has failed here in this run */
 
     enum pl_copy_state state;
-    bool pending; /* the vault's operator can still undo the last change */
-    bool derives; /* new versions are derived from a secret that all replicas share */
-    bool differs; /* for some version, a holder that stays has other material */
+    bool pending;  /* the vault's operator can still undo the last change */
+    bool derives;  /* new versions are derived from a secret that all replicas share */
+    bool unusable; /* a threshold key's copy without a share that the members use now */
+    bool empty;    /* and without any share */
+    bool differs;  /* for some version, a holder that stays has other material */
     uint32_t version, min_version;
     uint8_t policy[32]; /* pl_policy_common(); zeros: not read */
 };
@@ -101,6 +103,7 @@ struct pl_plan {
     unsigned needed; /* copies that give the key: k, or 1 */
     unsigned limit;  /* lifecycle.replicas */
     bool split;
+    bool joint; /* a threshold key, whose holders are its members */
     bool of_team;
     bool resharing;     /* a reshare was interrupted */
     bool changing;      /* a change of policy is unfinished */
@@ -191,6 +194,8 @@ uint32_t pl_plan_newest(const struct pl_plan *p);
 bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c);
 /* The holder that a new replica would be copied from; NULL if there is none. */
 struct pl_copy *pl_plan_source(const struct pl_plan *p);
+/* PL_DO_UPDATE_PROFILES if a threshold key needs that before a vault can become a member. */
+struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */

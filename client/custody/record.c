@@ -239,7 +239,7 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
     c->creating = m->creating;
     /* Another program may have added replicas, and an interrupted command may be removing one. */
     p->copies = pl_plan_staying(p) + p->moves;
-    if (m->copies > p->copies && !p->split)
+    if (m->copies > p->copies && !p->split && !p->joint)
         p->copies = (unsigned)m->copies;
     PL_EACH_COPY(copy, p) {
         copy->versions_due = lists(m->versions_due, copy->vault_id);
@@ -259,6 +259,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     forget_copies(c);
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
                                .split = d->type == PL_KEY_RAW_SHARE,
+                               .joint = pl_descriptor_is_joint(d),
                                .goals = c->order.goals,
                                .insists = c->order.insists,
                                .copy = c->plan.copy};

@@ -140,6 +140,9 @@ static pl_err begin(struct replication *r, struct pl_hsm *hsm, const char *key,
     PL_TRY(pl_custody_open(&r->c, &r->run, &order));
     if (r->c.plan.split)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "it is a split key, which is reshared");
+    if (r->c.plan.joint)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "change its members with `pleiad key reshare`");
     if (r->c.stored.d.type == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a wrapped_blob has no replicas");
     if (o->to && !pl_custody_holder(&r->c, o->to) &&

@@ -2,6 +2,7 @@
  * replicas hold, so the loop only has to bring them all to the same number. */
 #include "client/custody/custody.h"
 #include "client/split.h"
+#include "client/threshold/joint.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -143,6 +144,17 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
     return pl_result_deliver(out, pl_result_new(pl_span_str(note), p->version));
 }
 
+static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
+                             struct pl_custody *c)
+{
+    uint32_t version;
+    bool resumed = false;
+    PL_TRY(pl_members_rotate(&version, &resumed, c));
+    pl_hsm_key_saw_version(key, version);
+    return pl_result_deliver(out,
+                             pl_result_new(pl_span_str(resumed ? PL_HSM_CAUGHT_UP : ""), version));
+}
+
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
                          struct pl_hsm_result **out)
 {
@@ -163,6 +175,8 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     pl_run_begin(&run, key->hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));
+    if (c.plan.joint && !options->min_version)
+        return rotate_jointly(out, key, &c);
     PL_EACH_COPY(copy, &c.plan)
         seen |= copy->role == PL_ROLE_HOLDER && copy->version;
     const pl_err e = seen ? rotate(out, &c, options->min_version)

@@ -52,16 +52,20 @@ size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID
     return i;
 }
 
+static void free_selves(struct pl_vault_self **s) { free(*s); }
+
 static pl_err probe(struct pl_run *run)
 {
     if (!run->claims)
         run->claims = calloc(run->places + 1, sizeof(*run->claims));
+    struct pl_vault_self *self PL_CLEANUP(free_selves) = calloc(run->places + 1, sizeof(*self));
     struct pl_round status PL_CLEANUP(pl_round_free) = {.vaults = pl_first_vaults(run->places),
                                                         .path = "/v1/status",
                                                         .as = PL_AS_OWNER,
                                                         .claims = run->claims,
+                                                        .self = self,
                                                         .deadline_ms = pl_round_ms(run->hsm, 0)};
-    PL_REQUIRE(run->claims, NO_MEMORY);
+    PL_REQUIRE(run->claims && self, NO_MEMORY);
     PL_TRY(pl_round_get(&status, run->hsm, run->place, run->places));
     run->vault = calloc(run->places + 1, sizeof(*run->vault));
     PL_REQUIRE(run->vault, NO_MEMORY);
@@ -69,6 +73,7 @@ static pl_err probe(struct pl_run *run)
         struct pl_health_vault v = {0};
         const pl_err e = pl_vault_take_status(&v, status.answer[i]);
         run->vault[i].refusal = e == PL_OK ? NULL : e;
+        memcpy(run->vault[i].operator_id, self[i].operator_id, sizeof(self[i].operator_id));
         run->vault[i].answered = status.answer[i]->error == PL_OK;
         snprintf(run->vault[i].detail, PL_DETAIL_SIZE, "%s",
                  pl_hsm_result_detail(status.answer[i]));

@@ -1,6 +1,7 @@
 /* The survey: what each vault holds of a key, in the terms of the plan. */
 #include "client/custody/custody.h"
 #include "client/change.h"
+#include "client/threshold/joint.h"
 #include "policy/change.h"
 #include "policy/transfer.h"
 
@@ -81,7 +82,8 @@ static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t
         replica[i] = pl_location_of(c, copy[i])->replica;
     PL_TRY(pl_survey_describe(&s, n, c->order.deadline_ms));
     for (size_t i = 0; i < n; i++) {
-        const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists;
+        const bool matters =
+            in_use(copy[i]) || copy[i]->successor || c->order.insists || c->plan.joint;
         policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
     }
     PL_TRY(pl_survey_policies_of(&s, policies));
@@ -300,6 +302,8 @@ static pl_err use_probe(struct pl_custody *c, struct pl_copy *copy)
 static pl_err conclude(struct pl_custody *c)
 {
     compare_material(c);
+    if (c->plan.joint)
+        pl_members_observe(c);
     PL_TRY(compare_policies(c));
     pl_plan_observe(&c->plan);
     return PL_OK;

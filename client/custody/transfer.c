@@ -45,7 +45,8 @@ static pl_err ask(struct reply *out, const struct pl_custody *c, const struct pl
 
 /* ---- The owner ------------------------------------------------------------------------------- */
 
-static pl_err owner_at(uint8_t out[static 32], const struct pl_custody *c, const uint8_t *vault_id)
+pl_err pl_custody_owner_at(uint8_t out[static 32], const struct pl_custody *c,
+                           const uint8_t *vault_id)
 {
     PL_REQUIRE(c->plan.owner, TRANSFER_OWNER);
     struct pl_app *app = pl_hsm_lock(c->run->hsm);
@@ -78,7 +79,7 @@ pl_err pl_custody_owner_name(const char **out, const struct pl_custody *c,
         *out = pl_policy_principal(policy, (size_t)__builtin_ctzll(team))->name;
         return PL_OK;
     }
-    PL_TRY(owner_at(key, c, copy->vault_id));
+    PL_TRY(pl_custody_owner_at(key, c, copy->vault_id));
     *out = pl_owner_name(policy, key);
     PL_REQUIRE(*out, TRANSFER_OWNER);
     PL_EACH_COPY(other, &c->plan) {
@@ -120,33 +121,54 @@ pl_err pl_custody_statements(struct pl_statements *out, const struct pl_custody 
     return pl_statements_for(out, c->run->hsm, NULL, 0, &o);
 }
 
+pl_err pl_custody_request_at(struct pl_hsm_result **out, const struct pl_custody *c,
+                             struct pl_approval_order order, const struct pl_copy *const *copy,
+                             size_t n)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
+    struct pl_approval_vault vault[PL_VAULTS_MAX];
+    const struct pl_app *app = c->run->hsm->app; /* only its constant keys are read */
+    if (!order.requester && !app->own_key)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "an approval names a client key, and this caller has none");
+    order.requester = order.requester ? order.requester : app->spki_sha256;
+    for (size_t i = 0; i < n; i++) {
+        const struct pl_policy *policy;
+        PL_TRY(policy_at(&policy, c, copy[i]));
+        vault[i] =
+            (struct pl_approval_vault){.version = pl_location_of(c, copy[i])->seen.policy_version,
+                                       .policy = pl_policy_text(policy)};
+        memcpy(vault[i].vault_id, copy[i]->vault_id, sizeof(vault[i].vault_id));
+        memcpy(vault[i].handle, copy[i]->handle, sizeof(vault[i].handle));
+    }
+    struct pl_approval_spec spec = {.name = c->name,
+                                    .document = pl_span(order.document, order.document_bytes),
+                                    .vault = vault,
+                                    .vaults = n};
+    PL_TRY(pl_approval_spec_fill(&spec, &order));
+    PL_TRY(pl_approval_make(&file, c->crypto, &spec));
+    return pl_result_of(out, &file, 0);
+}
+
 /* It is for one vault, and names the owner's key there as its requester. */
 pl_err pl_custody_request(struct pl_hsm_result **out, const struct pl_custody *c, enum pl_op op,
                           const struct pl_copy *copy, const uint8_t *target, int64_t life_s)
 {
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
-    const struct pl_policy *policy;
     struct pl_params to = {0};
     uint8_t requester[32];
-    PL_TRY(policy_at(&policy, c, copy));
-    PL_TRY(owner_at(requester, c, copy->vault_id));
-    struct pl_approval_vault vault = {.version = pl_location_of(c, copy)->seen.policy_version,
-                                      .policy = pl_policy_text(policy)};
-    memcpy(vault.vault_id, copy->vault_id, sizeof(vault.vault_id));
-    memcpy(vault.handle, copy->handle, sizeof(vault.handle));
+    PL_TRY(pl_custody_owner_at(requester, c, copy->vault_id));
     if (target) {
         memcpy(to.to_vault, target, sizeof(to.to_vault));
-        PL_TRY(c->plan.of_team ? PL_OK : owner_at(to.to_owner, c, target));
+        PL_TRY(c->plan.of_team ? PL_OK : pl_custody_owner_at(to.to_owner, c, target));
         PL_TRY(pl_target_document_write(&document, &to));
     }
-    struct pl_approval_spec spec = {
-        .name = c->name, .document = pl_wr_span(&document), .vault = &vault, .vaults = 1};
-    const struct pl_approval_order order = {
-        .op = pl_op_row(op)->word, .requester = requester, .life_s = life_s};
-    PL_TRY(pl_approval_spec_fill(&spec, &order));
-    PL_TRY(pl_approval_make(&file, c->crypto, &spec));
-    return pl_result_of(out, &file, 0);
+    const struct pl_approval_order order = {.op = pl_op_row(op)->word,
+                                            .document = document.p,
+                                            .document_bytes = document.n,
+                                            .requester = requester,
+                                            .life_s = life_s};
+    return pl_custody_request_at(out, c, order, &copy, 1);
 }
 
 /* ---- The source's count of replicas ---------------------------------------------------------- */
@@ -221,7 +243,7 @@ static pl_err seal(struct reply *out, const struct pl_custody *c, const struct p
     struct pl_api_transfer m = {
         .offer = offer, .has_owner = !c->plan.of_team, .has_owner_name = !c->plan.of_team};
     PL_TRY(pl_custody_owner_name(&m.owner_name, c, source));
-    PL_TRY(owner_at(m.owner, c, target->vault_id));
+    PL_TRY(pl_custody_owner_at(m.owner, c, target->vault_id));
     PL_TRY(pl_custody_statements(&s, c, source, PL_DO_TRANSFER));
     m.has_statements = s.n > 0;
     m.statements = (struct pl_spans){s.carrier, s.n};
@@ -294,6 +316,12 @@ void pl_entry_memory_free(struct pl_entry_memory *m)
     pl_wr_free(&m->certificate);
 }
 
+void pl_entries_free(struct pl_entries *e)
+{
+    for (size_t i = 0; i < PL_HSM_MEMBERS_MAX; i++)
+        pl_entry_memory_free(&e->memory[i]);
+}
+
 pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
                          const struct pl_custody *c, const struct pl_copy *copy)
 {
@@ -321,7 +349,7 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     memcpy(cert.id, c->stored.d.m.key_id, sizeof(cert.id));
     memcpy(cert.vault_id, out->vault_id, sizeof(cert.vault_id));
     memcpy(cert.policy_sha256, out->policy_sha256, sizeof(cert.policy_sha256));
-    PL_TRY(owner_at(cert.owner_sha256, c, out->vault_id));
+    PL_TRY(pl_custody_owner_at(cert.owner_sha256, c, out->vault_id));
     const struct pl_policy *policy = location->seen.policy;
     cert.has_handle = policy && __builtin_popcountll(pl_policy_group(policy, PL_GROUP_OWNER)) > 1;
     memcpy(cert.handle, copy->handle, sizeof(cert.handle));

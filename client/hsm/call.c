@@ -1,5 +1,6 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/custody/custody.h"
+#include "client/threshold/joint.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -67,7 +68,7 @@ pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
 enum { REFETCH_PATIENCE_MS = 3000, RESTART_MS = 4000 };
 
 /* In an outage, vaults get the time for a restart, unless the caller chose a deadline. */
-static void set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms)
+void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms)
 {
     const int64_t now_ms = pl_now_ms();
     x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
@@ -244,7 +245,7 @@ static pl_err submit(struct call *c, const struct pl_encoded *e)
     x->replica = s.vault ? s.vault : c->located->replica;
     x->replicas = s.vault ? 1 : c->located->replicas;
     x->follow = s.vault || stays ? NULL : follow_key;
-    set_deadline(x, hsm, e->options.deadline_ms);
+    pl_hsm_set_deadline(x, hsm, e->options.deadline_ms);
     x->any_version = !c->batch && c->item[0].searches;
     x->judge = judge_response;
     x->done = on_call_done;
@@ -255,6 +256,8 @@ static pl_err start_encoded(struct pl_hsm_key *key, const struct pl_encoded *e, 
                             void *arg)
 {
     PL_REQUIRE(done, CALL_ARGUMENT);
+    if (pl_joint_takes(key, e->op))
+        return pl_joint_start(key, e, done, arg);
     struct call *c = malloc(sizeof(*c) + e->items * sizeof(*c->item));
     PL_REQUIRE(c, NO_MEMORY);
     *c = (struct call){.key = key,
@@ -407,7 +410,7 @@ static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_
     c->exchange.repeatable = true;
     c->exchange.done = on_raw_done;
     if (!x->deadline_ms)
-        set_deadline(&c->exchange, hsm, 0);
+        pl_hsm_set_deadline(&c->exchange, hsm, 0);
     if (strcmp(x->method, "GET") != 0 && !x->repeatable)
         PL_TRY(pl_hsm_idempotency_key(&c->exchange));
     PL_TRY(waiter_init(&c->waiter, hsm));

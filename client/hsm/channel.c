@@ -18,6 +18,7 @@ enum {
     BUSY_STREAMS = 48,        /* another connection is opened when each has this many requests */
     BODY_BYTES = PL_NET_CONN_BODY_MAX / 4, /* of requests in flight on one connection */
     REPEATS_MAX = 3,
+    BACKLOG_MAX = 1024,        /* of dispensable requests that wait for a slow vault */
     LIST_AGE_MS = 3600 * 1000, /* after which the vault list is read again in any case */
 };
 
@@ -33,6 +34,11 @@ static struct pl_queue take_all(struct pl_queue *q)
 static void fail_with(struct pl_channels *all, struct pl_exchange *x, struct pl_report_vault seen)
 {
     char detail[PL_DETAIL_SIZE];
+    if (x->replicas == 0) {
+        all->pending--;
+        x->done(x, seen.why, NULL, "");
+        return;
+    }
     const struct pl_place *place = &x->replica[x->at].place;
     memcpy(seen.vault_id, place->vault_id, sizeof(seen.vault_id));
     memcpy(seen.endpoint, place->endpoint, sizeof(seen.endpoint));
@@ -124,8 +130,27 @@ static bool is_hopeless(struct pl_channel *ch, const struct pl_exchange *x)
     return hopeless;
 }
 
+/* A probe finds out when the vault is back. */
+static bool is_dispensed(struct pl_channel *ch, const struct pl_exchange *x)
+{
+    ch->probe |= x->dispensable && ch->down;
+    return x->dispensable && ch->down;
+}
+
+static void route_timer(struct pl_channels *all, struct pl_exchange *x)
+{
+    if (!all->stopping && x->due_ms > pl_now_ms())
+        pl_queue_push(&all->delayed, x);
+    else
+        fail(all, x, all->stopping ? PL_FAIL(NET_CANCELLED) : PL_OK);
+}
+
 void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
 {
+    if (x->replicas == 0) {
+        route_timer(all, x);
+        return;
+    }
     follow(x, false);
     if (x->replicas > 1) {
         const size_t up = next_replica(all, x, true);
@@ -139,7 +164,8 @@ void pl_channels_route(struct pl_channels *all, struct pl_exchange *x)
         fail(all, x, PL_FAIL(NET_CANCELLED));
     else if (!ch)
         fail(all, x, PL_FAIL(NO_MEMORY));
-    else if (is_hopeless(ch, x))
+    else if (is_hopeless(ch, x) || is_dispensed(ch, x) ||
+             (x->dispensable && ch->waiting.n >= BACKLOG_MAX))
         fail(all, x, PL_FAIL(NET_DEADLINE));
     else
         pl_queue_push(&ch->waiting, x);
@@ -517,7 +543,7 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 {
     struct pl_queue waiting = take_all(&ch->waiting);
     for (struct pl_exchange *x; (x = pl_queue_pop(&waiting));)
-        if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x))
+        if (now_ms >= x->deadline_ms || x->cancelled || is_hopeless(ch, x) || is_dispensed(ch, x))
             fail(ch->all, x, x->delay_reason ? x->delay_reason : PL_FAIL(NET_DEADLINE));
         else if (ch->down && has_alternative(ch->all, x))
             pl_channels_route(ch->all, x);
@@ -527,10 +553,12 @@ static void review_waiting(struct pl_channel *ch, int64_t now_ms)
 
 static bool can_move(const struct pl_exchange *x) { return x && x->replicas > 1 && x->repeatable; }
 
+static bool is_dispensable(const struct pl_exchange *x) { return x && x->dispensable; }
+
 static bool has_movable(const struct connection *c)
 {
     for (size_t i = 0; i < c->streams; i++)
-        if (can_move(c->stream[i].exchange))
+        if (can_move(c->stream[i].exchange) || is_dispensable(c->stream[i].exchange))
             return true;
     return false;
 }
@@ -544,7 +572,7 @@ static void abandon(struct connection *c)
     c->retired = true;
     for (size_t i = 0; i < c->streams; i++) {
         struct pl_exchange *x = c->stream[i].exchange;
-        if (!can_move(x) || !has_alternative(all, x))
+        if (!is_dispensable(x) && (!can_move(x) || !has_alternative(all, x)))
             continue;
         c->stream[i].exchange = NULL;
         c->body_bytes -= x->body.n;

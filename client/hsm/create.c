@@ -6,6 +6,7 @@
 #include "base/message.h"
 #include "client/custody/custody.h"
 #include "client/split.h"
+#include "client/threshold/joint.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -79,6 +80,15 @@ static bool is_active(struct pl_hsm_key *key)
            pl_span_is(pl_json_member(pl_span(r->bytes, r->n), "state"), "\"active\"");
 }
 
+static pl_err activate_again(struct pl_hsm_key *key)
+{
+    if (!key->threshold)
+        return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
+    const bool active = is_active(key);
+    const pl_err e = pl_threshold_activate(key, false);
+    return active ? PL_OK : e;
+}
+
 /* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
  * set aside rather than removed, since a refusal does not prove that the key is gone. */
 pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
@@ -97,7 +107,7 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
         e = pl_hsm_key_load(&key, hsm, text.p, text.n, name);
     if (e != PL_OK)
         return pl_hsm_explain(e, "%s", pending);
-    e = key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
+    e = activate_again(key);
     const enum pl_class refusal = pl_err_class(e);
     if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
         return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
@@ -157,32 +167,36 @@ static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const stru
     return pl_hsm_exchange(hsm, &x, out);
 }
 
+static pl_err make_entry(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
+                         struct pl_hsm *hsm, const struct pl_placement *p, struct pl_span statement)
+{
+    *memory = (struct pl_entry_memory){.statement = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES),
+                                       .certificate = pl_wr_heap(PL_STATEMENT_BYTES),
+                                       .endpoint = pl_span_str(p->place.endpoint)};
+    PL_TRY(pl_jcs(&memory->statement, statement));
+    *out = (struct pl_api_descriptor_vault){.endpoints = {&memory->endpoint, 1},
+                                            .statement = pl_wr_span(&memory->statement)};
+    memcpy(out->vault_id, p->place.vault_id, sizeof(out->vault_id));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    pl_err e = pl_key_statement_peek(app->crypto, out->handle, out->policy_sha256, out->statement);
+    if (e == PL_OK)
+        e = pl_owner_cert_bind(&memory->certificate, app->crypto, app->owner,
+                               pl_wr_span(&p->certificate), out->statement);
+    out->certificate = pl_wr_span(&memory->certificate);
+    return pl_hsm_unlock(hsm, e);
+}
+
 static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
                                const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
-                               struct pl_span response)
+                               const struct pl_span *statement, size_t n)
 {
-    struct pl_wr statement PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES);
-    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
-    const struct pl_span endpoint = pl_span_str(p->place.endpoint);
-    struct pl_api_created created;
-    PL_TRY(pl_parse(&parsed, PL_API_created, &created, response));
-    PL_TRY(pl_jcs(&statement, created.statement));
-    struct pl_wr certificate PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    struct pl_api_descriptor_vault v = {.endpoints = {&endpoint, 1},
-                                        .statement = pl_wr_span(&statement)};
-    struct pl_api_key_descriptor m = {.name = spec->name, .type = spec->type, .vaults = {&v, 1}};
-    memcpy(m.key_id, p->key_id, sizeof(m.key_id));
-    memcpy(v.vault_id, p->place.vault_id, sizeof(v.vault_id));
-    struct pl_app *app = pl_hsm_lock(hsm);
-    pl_err e = pl_key_statement_peek(app->crypto, v.handle, v.policy_sha256, v.statement);
-    if (e == PL_OK)
-        e = pl_owner_cert_bind(&certificate, app->crypto, app->owner, pl_wr_span(&p->certificate),
-                               v.statement);
-    PL_TRY(pl_hsm_unlock(hsm, e));
-    v.certificate = pl_wr_span(&certificate);
-    PL_TRY(pl_api_write_key_descriptor(out, &m));
-    pl_wr_u8(out, '\n');
-    return pl_wr_end(out);
+    struct pl_entries e PL_CLEANUP(pl_entries_free) = {0};
+    struct pl_descriptor d = {.type = pl_key_type_of(pl_span_str(spec->type)),
+                              .m = {.k = n > 1 ? spec->threshold : 1, .name = spec->name}};
+    memcpy(d.m.key_id, p->key_id, sizeof(d.m.key_id));
+    for (size_t i = 0; i < n; i++)
+        PL_TRY(make_entry(&e.vault[i], &e.memory[i], hsm, &p[i], statement[i]));
+    return pl_descriptor_write(out, &d, e.vault, n);
 }
 
 /* Waiting for the lease may bring another desk's key, or what is left of its creation. */
@@ -195,15 +209,16 @@ static pl_err claim(struct pl_sync *record, struct pl_hsm *hsm, const struct pl_
 
 /* Loading the descriptor verifies the vault's statement against the certificate and the name, and
  * activation that this very vault signed it. */
-static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                     const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
-                     const struct pl_hsm_result *created)
+pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                              const struct pl_hsm_key_spec *spec,
+                              const struct pl_placement *placement, const struct pl_span *statement,
+                              size_t n)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct files f;
-    PL_TRY(write_descriptor(&text, hsm, spec, p, pl_span(created->bytes, created->n)));
+    PL_TRY(write_descriptor(&text, hsm, spec, placement, statement, n));
     PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
     PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
     PL_TRY(open_record(&record, hsm, spec));
@@ -214,7 +229,7 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
     PL_TRY(pl_hsm_explain(written, "%s", f.pending));
     PL_TRY(pl_sync_keep(record));
-    PL_TRY(activate(key));
+    PL_TRY(key->threshold ? pl_threshold_activate(key, true) : activate(key));
     if (spec->replicas > 1) {
         PL_TRY(pl_custody_complete(hsm, f.final, spec->replicas, true));
         return pl_hsm_key_open(out, hsm, f.final);
@@ -227,12 +242,24 @@ static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return PL_OK;
 }
 
+static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                     const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                     const struct pl_hsm_result *response)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_created created;
+    PL_TRY(pl_parse(&parsed, PL_API_created, &created, pl_span(response->bytes, response->n)));
+    return pl_hsm_finish_creation(out, hsm, spec, p, &created.statement, 1);
+}
+
 pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                         const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
                         const struct pl_api_create *request)
 {
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
     *out = NULL;
+    if (spec->threshold > 1)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD), "it is generated, or imported in one step");
     if (spec->replicas > 1 && !request->has_import)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(prepare(&created, hsm, p, *request, false));
@@ -259,6 +286,8 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
+    if (spec->threshold)
+        return pl_threshold_create(out, hsm, spec, NULL);
     PL_REQUIRE(place, NO_MEMORY);
     PL_TRY(pl_hsm_candidates(place, &n, hsm, spec));
     pl_err e = PL_FAIL(BUG);
@@ -272,9 +301,10 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     return next && pl_outage_detail(detail, &outage) ? pl_hsm_explain(e, "%s", detail) : e;
 }
 
-pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm)
+pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
 {
     pl_hsm_refresh(hsm);
+    PL_TRY(pl_threshold_defaults(spec, hsm, imports));
     spec->replicas = pl_hsm_replicas_for(hsm, spec);
     if (spec->replicas > PL_HSM_REPLICAS_MAX)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
@@ -335,7 +365,7 @@ pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
-    PL_TRY(pl_hsm_count_replicas(&s, hsm));
+    PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
     PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
            : s.replicas > 1                        ? generate_replicas(out, hsm, &s)
                                                    : generate(out, hsm, &s));
@@ -372,6 +402,7 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
     pl_hsm_enter();
     PL_REQUIRE(call->op == PL_HSM_DERIVE || call->op == PL_HSM_UNWRAP, CALL_ARGUMENT);
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    PL_REQUIRE(!parent->threshold && s.threshold <= 1, KEY_THRESHOLD);
     PL_TRY(pl_encode(&e, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &s));
     PL_TRY(pl_hsm_choose_replica(&e.vault, parent, &e.options));

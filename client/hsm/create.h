@@ -38,12 +38,19 @@ PL_CHECKED pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *
 /* The create request for this placement; it borrows from both. Add `import` or `ticket` to it. */
 struct pl_api_create pl_placement_request(const struct pl_placement *p,
                                           const struct pl_hsm_key_spec *spec);
-/* Gives the spec the folder's default number of replicas, and checks that they can be made. */
-PL_CHECKED pl_err pl_hsm_count_replicas(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm);
+/* Gives the spec the folder's default threshold or number of replicas, and checks that those can be
+ * made. `imports`: the key is not generated. */
+PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
+                                        bool imports);
 /* Sends the request, with the placement's grant, and finishes the creation. */
 PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                    const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
                                    const struct pl_api_create *request);
+/* Writes the descriptor of a key that these vaults have prepared, and activates it. */
+PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                         const struct pl_hsm_key_spec *spec,
+                                         const struct pl_placement *placement,
+                                         const struct pl_span *statement, size_t n);
 /* The vaults that spec->grant and spec->vault allow. */
 PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);

@@ -43,7 +43,8 @@ struct pl_spread {
 };
 
 /* One request and its response. The submitter fills the first part, zeroes the rest, and keeps the
- * struct and what it points to alive until `done` is called. */
+ * struct and what it points to alive until `done` is called. Without replicas it only calls `done`
+ * in the I/O thread, once `due_ms` has come. */
 struct pl_exchange {
     const struct pl_replica *replica; /* in order of preference */
     size_t replicas;
@@ -55,10 +56,11 @@ struct pl_exchange {
     bool repeatable;          /* it may be sent again when its response was lost */
     bool idempotent;          /* without a key, it is repeated like a request that has one */
     bool no_redial;           /* fail at once when the last replica refuses the connection */
-    bool any_version;         /* a mismatch may mean that the replica lacks the version */
-    const char *if_match;     /* NULL: none */
-    int64_t deadline_ms;      /* on the clock of pl_now_ms() */
-    int64_t redial_until_ms;  /* it fails then in an outage of all replicas; 0: at the deadline */
+    bool dispensable; /* others do the same work, so it does not wait for a vault that is down */
+    bool any_version; /* a mismatch may mean that the replica lacks the version */
+    const char *if_match;    /* NULL: none */
+    int64_t deadline_ms;     /* on the clock of pl_now_ms() */
+    int64_t redial_until_ms; /* it fails then in an outage of all replicas; 0: at the deadline */
     unsigned timeout_ms; /* for a round: it fails once the vault has been silent this long; or 0 */
     /* Each of these is filled in before `done` is called, unless it is NULL. */
     struct pl_report_vault *seen; /* if it fails */

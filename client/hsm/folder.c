@@ -292,18 +292,18 @@ pl_err pl_hsm_folder_vaults(struct pl_place out[PL_VAULTS_MAX], size_t *out_n, c
     return list ? merge_list(out, out_n, list) : PL_OK;
 }
 
-pl_err pl_hsm_folder_replicas(unsigned *out, const char *folder)
+pl_err pl_hsm_folder_number(unsigned *out, const char *folder, const char *file)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(INSTANCE_BYTES);
     uint64_t n = 0;
     *out = 0;
-    if (!folder || !pl_hsm_has_file(folder, "/replicas"))
+    if (!folder || !pl_hsm_has_file(folder, file))
         return PL_OK;
-    PL_TRY(pl_hsm_explain(read_text(&text, NULL, folder, "/replicas"), "%s/replicas", folder));
+    PL_TRY(pl_hsm_explain(read_text(&text, NULL, folder, file), "%s%s", folder, file));
     if (pl_undecimal(&n, pl_trimmed(pl_span(text.p, text.n - 1))) != PL_OK || n < 1 ||
         n > PL_HSM_REPLICAS_MAX)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "%s/replicas must hold a number from 1 to %d",
-                              folder, PL_HSM_REPLICAS_MAX);
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "%s%s must hold a number from 1 to %d",
+                              folder, file, PL_HSM_REPLICAS_MAX);
     *out = (unsigned)n;
     return PL_OK;
 }

@@ -5,7 +5,7 @@
 #include "client/approval.h"
 #include "client/hsm/engine.h"
 #include "client/text.h"
-#include "pleiad/key.h"
+#include "pleiad/threshold.h"
 
 #include <pthread.h>
 #include <sys/stat.h>
@@ -39,7 +39,10 @@ struct pl_hsm {
     struct pl_anchor *_Atomic anchor;
     struct pl_place *_Atomic place;
     _Atomic size_t places;
-    _Atomic unsigned default_replicas; /* of new typed keys, from the folder; 0: none */
+    _Atomic unsigned default_replicas;  /* of new typed keys, from the folder; 0: none */
+    _Atomic unsigned default_threshold; /* likewise */
+    pl_hsm_faulty *faulty;
+    void *faulty_arg;
 
     /* For view.c. */
     struct pl_view *view;
@@ -73,10 +76,11 @@ struct pl_hsm_key {
     struct pl_wr descriptor;
     struct pl_replica *replica;
     size_t replicas;
-    uint8_t handle[16];                /* the same at every replica */
-    const struct pl_anchor *anchor;    /* with which the replicas were located */
-    _Atomic uint64_t lagging;          /* the replicas whose last answer had an old version */
-    struct pl_spread *spread;          /* one for each operation; NULL until it is used */
+    unsigned threshold;             /* 0: it is whole; otherwise the replicas are its members */
+    uint8_t handle[16];             /* the same at every replica */
+    const struct pl_anchor *anchor; /* with which the replicas were located */
+    _Atomic uint64_t lagging;       /* the replicas that have sent an old version or a wrong part */
+    struct pl_spread *spread;       /* one for each operation; NULL until it is used */
     _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
     _Atomic bool incomplete;           /* its creation has not made all its replicas */
     _Atomic int64_t complete_after_ms; /* when that is tried again */
@@ -141,8 +145,8 @@ pl_err pl_hsm_unlock(struct pl_hsm *hsm, pl_err e);
 /* spare_apps.c: waits for an app on which to split or recover. */
 struct pl_app *pl_hsm_take_app(struct pl_hsm *hsm, bool is_long);
 void pl_hsm_return_app(struct pl_hsm *hsm, struct pl_app *app, bool is_long);
-/* The number in the folder's file `replicas`; 0 without that file or without a folder. */
-PL_CHECKED pl_err pl_hsm_folder_replicas(unsigned *out, const char *folder);
+/* The number in the folder's file "/replicas" or "/threshold"; 0 without that file or a folder. */
+PL_CHECKED pl_err pl_hsm_folder_number(unsigned *out, const char *folder, const char *file);
 /* folder_export.c: the files that say which hardware a folder trusts. Paths start with a slash. */
 typedef pl_err pl_trusted_file_fn(void *arg, const char *relative, struct pl_span content);
 PL_CHECKED pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn *found, void *arg);
@@ -199,6 +203,8 @@ void pl_hsm_key_doubt(struct pl_hsm_key *key);
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path);
 /* Records the public key of a version. Without memory it is forgotten, and asked for again. */
 void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
+/* Whether another public key is known for this version. */
+bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
 /* Finds the public key with out->version, or the newest when that is 0. Asks the vault if needed.
  */
 PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
@@ -273,6 +279,8 @@ void pl_statements_free(struct pl_statements *s);
 
 /* ---- call.c ---------------------------------------------------------------------------------- */
 
+/* chosen_ms: 0 for the default. */
+void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms);
 PL_CHECKED pl_err pl_hsm_idempotency_key(struct pl_exchange *x);
 /* Sends encoded calls and waits for the result. */
 PL_CHECKED pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_encoded *e,

@@ -133,6 +133,7 @@ static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
     PL_TRY(verify_descriptor(key, app, name));
     snprintf(key->name, sizeof(key->name), "%s", d.m.name);
     key->type = d.type;
+    key->threshold = pl_descriptor_is_joint(&d) ? (unsigned)d.m.k : 0;
     memcpy(key->handle, d.m.vaults.v->handle, sizeof(key->handle));
     PL_TRY(pl_name_commitment(app->crypto, key->commitment, d.m.key_id));
     key->replica = calloc(d.m.vaults.n, sizeof(*key->replica));
@@ -358,6 +359,16 @@ static bool recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by
         memcpy(out, k, known_bytes(key));
     pthread_mutex_unlock(&key->lock);
     return k != NULL;
+}
+
+bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
+{
+    pthread_mutex_lock(&key->lock);
+    const uint8_t *k = lookup(key, &(struct pl_known_version){.version = version}, false);
+    const bool differs = k && !pl_span_eq(pub, pl_span(k + offsetof(struct pl_known_version, pub),
+                                                       pl_hsm_row(key)->public_n));
+    pthread_mutex_unlock(&key->lock);
+    return differs;
 }
 
 static pl_err refresh(struct pl_hsm_key *key, uint32_t *out_newest, unsigned deadline_ms)

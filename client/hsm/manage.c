@@ -1,6 +1,7 @@
 /* Approvals and changes of state, through the functions that split keys use too. */
 #include "client/custody/custody.h"
 #include "client/lifecycle/lifecycle.h"
+#include "client/threshold/joint.h"
 #include "client/use_document.h"
 #include "policy/params.h"
 
@@ -139,8 +140,9 @@ static pl_err describe_one(struct pl_wr *out, const struct pl_hsm_key *key,
 }
 
 static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_key *key,
-                      const struct pl_encoded *e, struct pl_approval_order order)
+                      struct pl_encoded *e, struct pl_approval_order order)
 {
+    uint8_t digests[PL_HSM_BATCH_MAX * PL_SHA256_BYTES];
     struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_USE_DOCUMENT_BYTES);
     struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
     struct pl_wr descriptor PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
@@ -157,6 +159,7 @@ static pl_err request(char **out_json, struct pl_app *app, const struct pl_hsm_k
         PL_TRY(own_requester(requester, app, e->vault));
         order.requester = requester;
     }
+    PL_TRY(key->threshold ? pl_joint_approved_items(e, digests, app->crypto, key) : PL_OK);
     PL_TRY(write_document(&document, app->crypto, e));
     order.key = &key_order;
     order.op = pl_op_row(pl_encoded_op(e))->word;
@@ -177,7 +180,7 @@ pl_err pl_hsm_approval_request(struct pl_hsm_key *key, const struct pl_hsm_call 
     key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_encode(&e, key, calls, n, n > 1));
     /* Each vault records on its own that an approval is spent, so a use is approved at one. */
-    if (e.op != PL_HSM_ROTATE || key->replicas == 1)
+    if (!key->threshold && (e.op != PL_HSM_ROTATE || key->replicas == 1))
         PL_TRY(pl_hsm_choose_replica(&e.vault, key, NULL));
     struct pl_app *app = pl_hsm_lock(key->hsm);
     PL_TRY(pl_hsm_unlock(key->hsm, request(&json, app, key, &e, order)));

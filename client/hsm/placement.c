@@ -108,9 +108,11 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     PL_TRY(
         pl_hsm_explain(e, "policy%s%s: %s", why.pointer[0] ? " at " : "", why.pointer, why.text));
     PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);
-    if (spec->replicas > 1) {
+    if (spec->replicas > 1)
         PL_TRY(pl_policy_permits_replicas(pl_policy_text(policy), policy, spec->replicas));
-        PL_TRY(pl_policy_with_replicas(&replicated, template, anchor, spec->replicas, true));
+    if (spec->replicas > 1 || spec->threshold > 1) { /* its vaults verify each other */
+        PL_TRY(pl_policy_with_replicas(&replicated, template, anchor,
+                                       spec->replicas ? spec->replicas : 1, true));
         template = pl_wr_span(&replicated);
     }
     PL_TRY(choose_salt(salt, p, app, anchor, spec->policy.n == 0));

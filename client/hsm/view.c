@@ -64,18 +64,20 @@ pl_err pl_hsm_read_view(struct pl_hsm *hsm)
     struct pl_view *v PL_CLEANUP(view_free) = calloc(1, sizeof(*v));
     const struct pl_span text = pl_wr_span(&hsm->anchor_text);
     const int64_t began_ms = pl_now_ms();
-    unsigned replicas;
+    unsigned replicas, threshold;
     hsm->attempted_ms = began_ms;
     PL_REQUIRE(v, NO_MEMORY);
     const pl_err e = hsm->has_anchor_file ? pl_anchor_read(&v->anchor, hsm->app, text.p, text.n)
                                           : pl_hsm_folder_anchor(&v->anchor, hsm->app, hsm->folder);
     PL_TRY(pl_hsm_explain(e, "%s", hsm->app->detail));
     PL_TRY(read_places(v, hsm));
-    PL_TRY(pl_hsm_folder_replicas(&replicas, hsm->folder));
+    PL_TRY(pl_hsm_folder_number(&replicas, hsm->folder, "/replicas"));
+    PL_TRY(pl_hsm_folder_number(&threshold, hsm->folder, "/threshold"));
     const struct pl_roster *roster = pl_anchor_roster(v->anchor);
     if (roster)
         replicas = (unsigned)(roster->m.replicas < v->places ? roster->m.replicas : v->places);
     hsm->default_replicas = replicas;
+    hsm->default_threshold = roster ? (unsigned)roster->m.threshold : threshold;
     if (!hsm->view || !same_view(v, hsm->view)) {
         v->older = hsm->view;
         hsm->view = v;
@@ -196,7 +198,7 @@ size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spe
     const struct pl_span policy = pl_without_bom(pl_span_of(spec->policy));
     const size_t wanted = hsm->default_replicas;
     uint64_t allowed = 0;
-    if (spec->replicas || spec->vault || spec->grant.n || !pl_hsm_manages(hsm))
+    if (spec->replicas || spec->threshold || spec->vault || spec->grant.n || !pl_hsm_manages(hsm))
         return spec->replicas;
     if (!policy.n)
         return wanted;

@@ -6,6 +6,7 @@
 #include "client/hsm/create.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/import/offline.h"
+#include "client/threshold/joint.h"
 #include "crypto/hpke.h"
 #include "policy/params.h"
 
@@ -158,7 +159,9 @@ pl_err pl_hsm_key_import(struct pl_hsm_key **out, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
     PL_TRY(require_type(key, t.spec.type));
-    PL_TRY(pl_hsm_count_replicas(&t.spec, hsm));
+    PL_TRY(pl_hsm_choose_custody(&t.spec, hsm, true));
+    if (t.spec.threshold)
+        return pl_threshold_create(out, hsm, &t.spec, key->raw);
     PL_TRY(find_target(&t, hsm));
     struct pl_api_create request = pl_placement_request(&t.placement, &t.spec);
     struct pl_app *app = pl_hsm_lock(hsm);
@@ -212,6 +215,9 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
+    if (t.spec.threshold > 1)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "it is imported in one step, with its vaults");
     if (t.spec.grant.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner prepares an offline import");
     PL_TRY(find_target(&t, hsm));

@@ -84,6 +84,7 @@ pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e,
     e->key.name = pl_health_text(h, "%s", d->m.name);
     e->key.type = pl_key_type_word(d->type);
     e->key.custody = pl_api_custody_word(d->type == PL_KEY_RAW_SHARE ? PL_API_CUSTODY_SPLIT
+                                         : d->m.k > 1                ? PL_API_CUSTODY_THRESHOLD
                                          : n > 1                     ? PL_API_CUSTODY_REPLICATED
                                                                      : PL_API_CUSTODY_IN_VAULT);
     e->key.holders = (unsigned)n;

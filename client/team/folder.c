@@ -121,7 +121,7 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     if (pl_team_is_folder(folder))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
-    PL_TRY(spec.replicas ? PL_OK : pl_hsm_folder_replicas(&spec.replicas, folder));
+    PL_TRY(spec.replicas ? PL_OK : pl_hsm_folder_number(&spec.replicas, folder, "/replicas"));
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(first_roster(&r, c, &spec));
     PL_ASSERT(r);

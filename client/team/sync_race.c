@@ -113,7 +113,8 @@ pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
     bool usable = false;
     PL_TRY(pl_err_code(e) == PL_E_DESCRIPTOR_KIND ? differs("as a split secret") : e);
     if (key->type != pl_key_type_of(pl_span_str(spec->type)) ||
-        key->exportable != spec->exportable || key->fault_check != spec->fault_check)
+        key->exportable != spec->exportable || key->threshold != spec->threshold ||
+        (!key->threshold && key->fault_check != spec->fault_check))
         return differs("with another type or other flags");
     PL_TRY(was_generated(key, r->reg.crypto) ? PL_OK : differs("from existing material"));
     PL_TRY(check_policy(key, r, spec));

@@ -103,15 +103,15 @@ void pl_blob_unwrap_request(struct pl_wr *out, const struct pl_blob_job *job, un
 
 /* The answers, by subkey. */
 struct sorted {
-    pl_members answered[PL_SUBKEYS_MAX];
+    pl_member_set answered[PL_SUBKEYS_MAX];
     const uint8_t *part[PL_SUBKEYS_MAX][PL_MEMBERS_MAX];
 };
 
 /* Returns the members whose answer has the wrong length, and leaves those answers out. */
-static pl_members sort_answers(struct sorted *out, const struct pl_subkey_layout *layout,
-                               const struct pl_span *answers, size_t size)
+static pl_member_set sort_answers(struct sorted *out, const struct pl_subkey_layout *layout,
+                                  const struct pl_span *answers, size_t size)
 {
-    pl_members malformed = 0;
+    pl_member_set malformed = 0;
     memset(out, 0, sizeof(*out));
     for (unsigned m = 1; m <= PL_MEMBERS_MAX; m++) {
         struct pl_rd r = pl_rd(answers[m - 1]);
@@ -131,12 +131,12 @@ static pl_members sort_answers(struct sorted *out, const struct pl_subkey_layout
 }
 
 /* Copies the wrapped part on which two holders agree. */
-static pl_err agree(uint8_t *out, pl_members *faulty, pl_members answered,
+static pl_err agree(uint8_t *out, pl_member_set *faulty, pl_member_set answered,
                     const uint8_t *const *part)
 {
-    pl_members agreeing = 0;
+    pl_member_set agreeing = 0;
     PL_EACH_MEMBER(m, answered) {
-        pl_members same = 0;
+        pl_member_set same = 0;
         PL_EACH_MEMBER(other, answered)
             if (memcmp(part[m - 1], part[other - 1], PL_WRAPPED_PART_BYTES) == 0)
                 same |= pl_member(other);
@@ -151,7 +151,7 @@ static pl_err agree(uint8_t *out, pl_members *faulty, pl_members answered,
     return PL_OK;
 }
 
-pl_err pl_blob_wrap_finish(uint8_t *blob, pl_members *faulty, const struct pl_blob_job *job,
+pl_err pl_blob_wrap_finish(uint8_t *blob, pl_member_set *faulty, const struct pl_blob_job *job,
                            const struct pl_span answers[static PL_MEMBERS_MAX])
 {
     struct sorted s;
@@ -165,7 +165,7 @@ pl_err pl_blob_wrap_finish(uint8_t *blob, pl_members *faulty, const struct pl_bl
     return PL_OK;
 }
 
-pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext, pl_members *faulty,
+pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext, pl_member_set *faulty,
                              struct pl_blob_job *job,
                              const struct pl_span answers[static PL_MEMBERS_MAX])
 {
@@ -174,7 +174,7 @@ pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext, pl_members
     bool complete = true;
     *faulty = sort_answers(&s, &job->layout, answers, PL_KEY_PART_BYTES);
     for (size_t i = 0; i < job->layout.count; i++) {
-        pl_members wrong = 0;
+        pl_member_set wrong = 0;
         PL_EACH_MEMBER(m, s.answered[i]) {
             uint8_t hash[PL_SHA256_BYTES];
             PL_TRY(pl_sha256_one(c, hash, pl_span(s.part[i][m - 1], PL_KEY_PART_BYTES)));

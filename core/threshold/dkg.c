@@ -21,7 +21,7 @@ void pl_dkg_ceremony_key(struct pl_scalar *secret, struct pl_point *public_key,
 }
 
 /* The first of `set` who has this key, or 0. */
-static unsigned find_key(const struct pl_point *keys, pl_members set, const struct pl_point *key)
+static unsigned find_key(const struct pl_point *keys, pl_member_set set, const struct pl_point *key)
 {
     PL_EACH_MEMBER(i, set)
         if (pl_point_eq(&keys[i - 1], key))
@@ -29,7 +29,7 @@ static unsigned find_key(const struct pl_point *keys, pl_members set, const stru
     return 0;
 }
 
-static unsigned find_self(const struct pl_point *keys, pl_members set,
+static unsigned find_self(const struct pl_point *keys, pl_member_set set,
                           const struct pl_scalar *secret)
 {
     struct pl_point own;
@@ -37,7 +37,8 @@ static unsigned find_self(const struct pl_point *keys, pl_members set,
     return find_key(keys, set, &own);
 }
 
-static pl_err read_keys(struct pl_point *out, pl_members set, const uint8_t (*in)[PL_POINT_BYTES])
+static pl_err read_keys(struct pl_point *out, pl_member_set set,
+                        const uint8_t (*in)[PL_POINT_BYTES])
 {
     PL_EACH_MEMBER(i, set) {
         PL_TRY(pl_point_read(&out[i - 1], in[i - 1]));
@@ -201,14 +202,14 @@ static struct pl_span transcript(const struct pl_dkg *d)
     return pl_span(d->transcript, d->transcript_bytes);
 }
 
-static pl_err blame(pl_members *faulty, unsigned participant, pl_err e)
+static pl_err blame(pl_member_set *faulty, unsigned participant, pl_err e)
 {
     if (e != PL_OK)
         *faulty = pl_member(participant);
     return e;
 }
 
-static pl_err review(struct pl_dealing *dealings, struct pl_dkg *d, pl_members *faulty,
+static pl_err review(struct pl_dealing *dealings, struct pl_dkg *d, pl_member_set *faulty,
                      const struct pl_dkg_dealings *in)
 {
     struct pl_threshold_key key;
@@ -228,13 +229,13 @@ static pl_err review(struct pl_dealing *dealings, struct pl_dkg *d, pl_members *
     return PL_OK;
 }
 
-pl_err pl_dkg_review(struct pl_dkg *d, pl_members *faulty, const struct pl_dkg_dealings *in)
+pl_err pl_dkg_review(struct pl_dkg *d, pl_member_set *faulty, const struct pl_dkg_dealings *in)
 {
     struct pl_dealing dealings[PL_MEMBERS_MAX];
     return review(dealings, d, faulty, in);
 }
 
-static pl_err receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_members *faulty,
+static pl_err receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_member_set *faulty,
                       const struct pl_scalar *secret, const struct pl_dkg_dealings *in)
 {
     PL_CLEAR_STACK_ON_RETURN;
@@ -248,7 +249,7 @@ static pl_err receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_members 
     return PL_OK;
 }
 
-pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_members *faulty,
+pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_member_set *faulty,
                       const struct pl_scalar *secret, const struct pl_dkg_dealings *in)
 {
     pl_wipe(out, sizeof(*out));
@@ -270,7 +271,7 @@ pl_err pl_dkg_certify(uint8_t out[static PL_DKG_SIGNATURE_BYTES], const struct p
     return PL_OK;
 }
 
-pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_members *faulty, const struct pl_dkg *d,
+pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_member_set *faulty, const struct pl_dkg *d,
                      const struct pl_span signatures[static PL_MEMBERS_MAX])
 {
     *faulty = 0;

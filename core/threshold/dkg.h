@@ -40,7 +40,7 @@ struct pl_dkg_terms {
     /* For a reshare; otherwise zero. A dealer takes `old` from its own state. A new member must
      * learn it from the dealers, not from the relay. */
     const struct pl_threshold_key *old;
-    pl_members dealers;
+    pl_member_set dealers;
     uint8_t dealer_key[PL_MEMBERS_MAX][PL_POINT_BYTES];
     bool owners_approved; /* k dealers suffice, although the absent members may still sign */
 };
@@ -49,7 +49,7 @@ struct pl_dkg_terms {
 struct pl_dkg {
     unsigned k, n;
     size_t payload_bytes;
-    pl_members dealers;
+    pl_member_set dealers;
     struct pl_point member_key[PL_MEMBERS_MAX], dealer_key[PL_MEMBERS_MAX];
     struct pl_threshold_key old; /* k is 0 in a generation */
     uint8_t context[PL_SHA512_BYTES];
@@ -95,13 +95,14 @@ PL_CHECKED pl_err pl_dkg_deal(struct pl_wr *out, const struct pl_dkg *d,
 /* Checks all that is public in the dealings, and sets the key and the transcript: DKG_DEALING,
  * GROUP_ELEMENT, DKG_PROOF or RESHARE_KEY. Once set, they never change (DKG_TRANSCRIPT), so keep
  * `d` as long as the ceremony key. */
-PL_CHECKED pl_err pl_dkg_review(struct pl_dkg *d, pl_members *faulty,
+PL_CHECKED pl_err pl_dkg_review(struct pl_dkg *d, pl_member_set *faulty,
                                 const struct pl_dkg_dealings *in);
 
 /* pl_dkg_review(), then decrypts and checks this member's part of each dealing: DKG_SHARE, or
  * DKG_MEMBERS if `secret` is no member's ceremony key. `out` is zero on failure. */
-PL_CHECKED pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_members *faulty,
-                                 const struct pl_scalar *secret, const struct pl_dkg_dealings *in);
+PL_CHECKED pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d,
+                                 pl_member_set *faulty, const struct pl_scalar *secret,
+                                 const struct pl_dkg_dealings *in);
 
 /* Signs the transcript. DKG_TRANSCRIPT if there is none, THRESHOLD_SHARE unless `share` is the new
  * share of the member whose ceremony key is `secret`. */
@@ -111,7 +112,7 @@ PL_CHECKED pl_err pl_dkg_certify(uint8_t out[static PL_DKG_SIGNATURE_BYTES], con
 
 /* Returns the new key if all n members signed this transcript; otherwise DKG_CERTIFICATE or
  * DKG_TRANSCRIPT. The terms, dealings and signatures let anyone repeat this check later. */
-PL_CHECKED pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_members *faulty,
+PL_CHECKED pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_member_set *faulty,
                                 const struct pl_dkg *d,
                                 const struct pl_span signatures[static PL_MEMBERS_MAX]);
 

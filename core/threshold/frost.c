@@ -107,7 +107,7 @@ static pl_err derive_round(struct round *round, const struct pl_threshold_key *k
 }
 
 /* The factor of a member's share in its answer. */
-static void share_weight(struct pl_scalar *out, const struct round *round, pl_members signers,
+static void share_weight(struct pl_scalar *out, const struct round *round, pl_member_set signers,
                          unsigned member)
 {
     pl_lagrange(out, signers, member);
@@ -151,7 +151,7 @@ static bool read_answer(struct pl_scalar *z, struct pl_span answer)
 
 /* Section 5.4. */
 static bool answer_verifies(const struct round *round, const struct pl_threshold_key *key,
-                            pl_members signers, unsigned member, struct pl_span answer)
+                            pl_member_set signers, unsigned member, struct pl_span answer)
 {
     struct pl_scalar z, weight;
     struct pl_point actual, expected;
@@ -165,7 +165,7 @@ static bool answer_verifies(const struct round *round, const struct pl_threshold
     return pl_point_eq(&actual, &expected);
 }
 
-pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_members *faulty,
+pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_member_set *faulty,
                           const struct pl_threshold_key *key,
                           const struct pl_frost_request *request,
                           const struct pl_span answers[static PL_MEMBERS_MAX])

@@ -19,7 +19,7 @@ struct pl_frost_nonce {
 
 /* What the coordinator sends to every signer in round two. */
 struct pl_frost_request {
-    pl_members signers;
+    pl_member_set signers;
     struct pl_span commitments; /* concatenated, in ascending order of the signers */
     struct pl_span message;
 };
@@ -47,8 +47,8 @@ PL_CHECKED pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES],
 /* Aggregates the signers' answers (section 5.3), and returns only a signature that verifies.
  * Otherwise it verifies each answer (section 5.4) and returns THRESHOLD_PART, with the senders of
  * the wrong ones in `faulty`. An invalid request fails as in pl_frost_sign(). */
-PL_CHECKED pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_members *faulty,
-                                     const struct pl_threshold_key *key,
+PL_CHECKED pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES],
+                                     pl_member_set *faulty, const struct pl_threshold_key *key,
                                      const struct pl_frost_request *request,
                                      const struct pl_span answers[static PL_MEMBERS_MAX]);
 

@@ -19,7 +19,7 @@ static inline void pl_clear_stack_cleanup(const char *unused)
 }
 
 /* The least member of `set` that is greater than `after`, or 0. */
-unsigned pl_members_next(pl_members set, unsigned after);
+unsigned pl_members_next(pl_member_set set, unsigned after);
 /* NOLINTBEGIN(bugprone-macro-parentheses): the loop declares `i`. */
 #define PL_EACH_MEMBER(i, set)                                                                     \
     for (unsigned i = pl_members_next(set, 0); (i) != 0; (i) = pl_members_next(set, i))
@@ -46,6 +46,6 @@ void pl_verification_share(struct pl_point *out, const struct pl_threshold_key *
                            unsigned member);
 bool pl_share_matches(const struct pl_threshold_key *key, const struct pl_threshold_share *share);
 /* The weight of the member's share when `set` interpolates the secret. */
-void pl_lagrange(struct pl_scalar *out, pl_members set, unsigned member);
+void pl_lagrange(struct pl_scalar *out, pl_member_set set, unsigned member);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-unsigned pl_members_count(pl_members set)
+unsigned pl_members_count(pl_member_set set)
 {
     unsigned count = 0;
     for (; set; set &= set - 1)
@@ -11,7 +11,7 @@ unsigned pl_members_count(pl_members set)
     return count;
 }
 
-unsigned pl_members_next(pl_members set, unsigned after)
+unsigned pl_members_next(pl_member_set set, unsigned after)
 {
     for (unsigned i = after + 1; i <= PL_MEMBERS_MAX; i++)
         if (set & pl_member(i))
@@ -82,7 +82,7 @@ bool pl_share_matches(const struct pl_threshold_key *key, const struct pl_thresh
     return pl_point_eq(&expected, &actual);
 }
 
-void pl_lagrange(struct pl_scalar *out, pl_members set, unsigned member)
+void pl_lagrange(struct pl_scalar *out, pl_member_set set, unsigned member)
 {
     const struct pl_scalar own = pl_scalar_of((uint8_t)member);
     struct pl_scalar numerator = pl_scalar_of(1), denominator = pl_scalar_of(1);

@@ -11,9 +11,9 @@ unsigned pl_subkey_count(unsigned k, unsigned n)
 }
 
 /* The next greater set with as many members. */
-static pl_members next_set(pl_members set)
+static pl_member_set next_set(pl_member_set set)
 {
-    const pl_members lowest = set & -set, carried = set + lowest;
+    const pl_member_set lowest = set & -set, carried = set + lowest;
     return carried | ((set ^ carried) / lowest) >> 2;
 }
 
@@ -22,7 +22,7 @@ pl_err pl_subkey_layout(struct pl_subkey_layout *out, unsigned k, unsigned n)
     *out = (struct pl_subkey_layout){0};
     PL_REQUIRE(k < n && pl_threshold_check_size(k, n) == PL_OK, SUBKEY_PARAMS);
     PL_REQUIRE(pl_subkey_count(k, n) <= PL_SUBKEYS_MAX, SUBKEY_PARAMS);
-    for (pl_members excluded = pl_members_all(k - 1); excluded < pl_members_all(n);
+    for (pl_member_set excluded = pl_members_all(k - 1); excluded < pl_members_all(n);
          excluded = next_set(excluded))
         out->holders[out->count++] = pl_members_all(n) & ~excluded;
     return PL_OK;

@@ -24,7 +24,7 @@ enum {
 
 struct pl_subkey_layout {
     unsigned count;
-    pl_members holders[PL_SUBKEYS_MAX];
+    pl_member_set holders[PL_SUBKEYS_MAX];
 };
 
 /* How many subkeys there are, and how many of them each member holds; 1 <= k <= n <= 16. */
@@ -101,13 +101,13 @@ void pl_blob_unwrap_request(struct pl_wr *out, const struct pl_blob_job *job, un
 
 /* Completes the blob once two holders agree on each part, which takes k + 1 members. THRESHOLD_PART
  * if two pairs of holders contradict each other. */
-PL_CHECKED pl_err pl_blob_wrap_finish(uint8_t *blob, pl_members *faulty,
+PL_CHECKED pl_err pl_blob_wrap_finish(uint8_t *blob, pl_member_set *faulty,
                                       const struct pl_blob_job *job,
                                       const struct pl_span answers[static PL_MEMBERS_MAX]);
 /* Decrypts once k members have answered correctly. BLOB_CONTEXT if the ciphertext is not
  * authentic. */
-PL_CHECKED pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext, pl_members *faulty,
-                                        struct pl_blob_job *job,
+PL_CHECKED pl_err pl_blob_unwrap_finish(struct pl_crypto *c, uint8_t *plaintext,
+                                        pl_member_set *faulty, struct pl_blob_job *job,
                                         const struct pl_span answers[static PL_MEMBERS_MAX]);
 
 #endif

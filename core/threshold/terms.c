@@ -36,7 +36,8 @@ static pl_err check_distinct(const struct pl_api_terms *m, size_t i)
     return PL_OK;
 }
 
-static pl_err place(uint8_t at[static PL_MEMBERS_MAX], pl_members *set, uint64_t number, size_t i)
+static pl_err place(uint8_t at[static PL_MEMBERS_MAX], pl_member_set *set, uint64_t number,
+                    size_t i)
 {
     if (number == 0)
         return PL_OK;
@@ -56,7 +57,7 @@ static bool has_role(const struct pl_api_terms *m, const struct pl_api_participa
 static pl_err read_participants(struct pl_terms *terms)
 {
     const struct pl_api_terms *m = &terms->m;
-    pl_members members = 0;
+    pl_member_set members = 0;
     for (size_t i = 0; i < m->participants.n; i++) {
         const struct pl_api_participant *p = &m->participants.v[i];
         PL_TRY(check_distinct(m, i));

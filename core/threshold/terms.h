@@ -24,7 +24,7 @@ struct pl_terms {
     uint8_t sha256[32];
     enum pl_key_type type;
     unsigned k, n;
-    pl_members dealers;
+    pl_member_set dealers;
     /* The position among the participants of each member, and of each dealer. */
     uint8_t member_at[PL_MEMBERS_MAX], dealer_at[PL_MEMBERS_MAX];
 };

@@ -19,10 +19,10 @@ enum {
 };
 
 /* A set of members, as a bit mask. */
-typedef uint32_t pl_members;
-static inline pl_members pl_member(unsigned number) { return (pl_members)1 << (number - 1); }
-static inline pl_members pl_members_all(unsigned n) { return ((pl_members)1 << n) - 1; }
-unsigned pl_members_count(pl_members set);
+typedef uint32_t pl_member_set;
+static inline pl_member_set pl_member(unsigned number) { return (pl_member_set)1 << (number - 1); }
+static inline pl_member_set pl_members_all(unsigned n) { return ((pl_member_set)1 << n) - 1; }
+unsigned pl_members_count(pl_member_set set);
 
 /* The public side of one sharing. The commitments determine each member's verification share. */
 struct pl_threshold_key {

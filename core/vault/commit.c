@@ -419,7 +419,7 @@ static size_t perform_items(struct pl_vault *v, struct pl_turn *t, const struct 
         pl_turn_refused(v, t, log, t->use.refusal, &wait);
     t->change.spends = spends;
     if (t->use.round == 1)
-        pl_rounds_begin(v, t, n);
+        pl_open_rounds_begin(v, t, n);
     *out_last = wait ? wait - 1 : t->use.state[n - 1].index;
     return n;
 }
@@ -467,7 +467,7 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     pl_err e = judge(v, t, &index, &last);
     if (e == PL_OK && t->use.round == 2) { /* the entries of round one stand for it */
         t->permit =
-            (struct permit){true, t->call.op, t->record, pl_rounds_take(v, t), t->use.items};
+            (struct permit){true, t->call.op, t->record, pl_open_rounds_take(v, t), t->use.items};
         return PL_OK;
     }
     if (e == PL_OK && !t->answered) {

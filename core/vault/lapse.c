@@ -67,7 +67,7 @@ static bool sweep_parts(struct pl_vault *v, struct pl_interval now)
     for (int i = 0; i < SWEEP_PARTS; i++) {
         for (unsigned table = 0; table < SWEPT; table++)
             more |= sweep(v, table, now);
-        pl_rounds_sweep(v, v->sweep_part, now);
+        pl_open_rounds_sweep(v, v->sweep_part, now);
         v->sweep_part = (v->sweep_part + 1) % PL_MAP_PARTS;
     }
     int64_t next;

@@ -80,7 +80,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     if (t->record)
         pl_record_get(t->record);
     if (call->op == PL_OP_CEREMONY)
-        pl_rounds_get_ceremony(&t->opened, v, call->handle);
+        pl_open_rounds_get_ceremony(&t->opened, v, call->handle);
     t->policy = t->record ? t->record->policy : pl_vault_decoy(v, call->handle);
     if (t->policy)
         t->policy->refs++;

@@ -240,6 +240,12 @@ struct pl_hsm_key_spec {
      * A policy without lifecycle.replicas gets this number, and one without vault_profiles gets
      * those of the anchor. See pleiad/replicas.h. */
     size_t replicas;
+    /* Makes an ed25519 or aes256_gcm key a threshold key, which this many of its members can use;
+     * see pleiad/threshold.h. With 1 the key is whole. The default is the number in the folder's
+     * file `threshold` or in its roster, unless `exportable`, `replicas` or `vault` is set. */
+    size_t threshold;
+    size_t members; /* default: threshold + 2, at least 4, and at most the listed vaults */
+    size_t vendors; /* the members run on TEEs of at least so many vendors */
 };
 #define PL_HSM_KEY_SPEC(...)                                                                       \
     ((struct pl_hsm_key_spec){.size = sizeof(struct pl_hsm_key_spec), __VA_ARGS__})

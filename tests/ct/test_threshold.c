@@ -77,7 +77,7 @@ TEST(a_reshare)
     struct pl_dkg_dealings dealings = {0};
     struct pl_scalar secret[2];
     uint8_t bytes[2][512], signature[PL_DKG_SIGNATURE_BYTES];
-    pl_members faulty;
+    pl_member_set faulty;
     CT_BEGIN();
     NEED(deal());
     for (unsigned i = 0; i < 2; i++) {
@@ -123,7 +123,7 @@ TEST(wrapping_and_unwrapping)
     struct pl_crypto *c;
     struct pl_span answers[PL_MEMBERS_MAX] = {0};
     uint8_t blob[512], plaintext[32];
-    pl_members faulty;
+    pl_member_set faulty;
     CT_BEGIN();
     NEED(CHECK_OK(pl_crypto_new(&c)) && CHECK_OK(pl_subkey_layout(&keys.layout, 2, 3)));
     job.layout = keys.layout;

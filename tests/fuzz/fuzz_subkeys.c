@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t bytes[3][2 * PL_WRAPPED_PART_BYTES], plaintext[sizeof("four orders") - 1];
     struct pl_span answers[PL_MEMBERS_MAX] = {[2] = in};
     struct pl_wr w = pl_wr_fixed(bytes[0], sizeof(bytes[0]));
-    pl_members faulty;
+    pl_member_set faulty;
     if (!c)
         set_up();
     struct pl_blob_job job = {.layout = keys.layout,

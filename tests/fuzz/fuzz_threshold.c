@@ -47,7 +47,7 @@ static void sign(struct pl_span in)
     struct pl_frost_nonce nonce = first_nonce;
     uint8_t answer[PL_FROST_SHARE_BYTES], signature[PL_ED25519_SIG_BYTES];
     const struct pl_span answers[PL_MEMBERS_MAX] = {PL_ARR(answer)};
-    pl_members faulty;
+    pl_member_set faulty;
     request.commitments = pl_rd_bytes(&r, pl_rd_left(&r));
     const pl_err e = pl_frost_sign(answer, &nonce, &key, &share[0], &request);
     FUZZ_CHECK(!nonce.unused);

@@ -28,7 +28,7 @@ void group_deal(struct group *g, unsigned k, unsigned n)
     PL_ASSERT(pl_threshold_deal(&g->key, g->share, k, n, seed, fresh_entropy()) == PL_OK);
 }
 
-void signing_commit(struct signing *s, const struct group *g, pl_members signers)
+void signing_commit(struct signing *s, const struct group *g, pl_member_set signers)
 {
     struct pl_wr w = pl_wr_fixed(s->commitments, sizeof(s->commitments));
     memset(s, 0, sizeof(*s));
@@ -49,18 +49,18 @@ pl_err signing_answer(struct signing *s, const struct group *g)
     return PL_OK;
 }
 
-pl_err group_sign(const struct group *g, pl_members signers)
+pl_err group_sign(const struct group *g, pl_member_set signers)
 {
     struct signing s;
     uint8_t signature[PL_ED25519_SIG_BYTES];
-    pl_members faulty;
+    pl_member_set faulty;
     signing_commit(&s, g, signers);
     PL_TRY(signing_answer(&s, g));
     PL_TRY(pl_frost_aggregate(signature, &faulty, &g->key, &s.request, s.answers));
     return pl_ed25519_verify(g->key.commitment[0].bytes, s.request.message, signature);
 }
 
-static void make_keys(struct pl_scalar *secrets, uint8_t (*keys)[PL_POINT_BYTES], pl_members set)
+static void make_keys(struct pl_scalar *secrets, uint8_t (*keys)[PL_POINT_BYTES], pl_member_set set)
 {
     PL_EACH_MEMBER(i, set) {
         struct pl_point key;
@@ -70,7 +70,7 @@ static void make_keys(struct pl_scalar *secrets, uint8_t (*keys)[PL_POINT_BYTES]
 }
 
 void ceremony_plan(struct ceremony *c, unsigned k, unsigned n, const struct group *old,
-                   pl_members dealers)
+                   pl_member_set dealers)
 {
     memset(c, 0, sizeof(*c));
     memcpy(c->session, fresh_entropy(), sizeof(c->session));
@@ -108,7 +108,7 @@ void ceremony_forge(struct ceremony *c, unsigned dealer, const struct pl_dkg *vi
     c->dealings.dealing[dealer - 1] = pl_wr_span(&w);
 }
 
-pl_err ceremony_receive(const struct ceremony *c, unsigned member, pl_members *faulty)
+pl_err ceremony_receive(const struct ceremony *c, unsigned member, pl_member_set *faulty)
 {
     struct pl_dkg view = c->started;
     struct pl_dkg_received got;
@@ -122,7 +122,7 @@ pl_err ceremony_complete(struct ceremony *c, struct group *out)
 {
     struct pl_dkg view;
     struct pl_dkg_received got;
-    pl_members faulty;
+    pl_member_set faulty;
     for (unsigned i = 0; i < c->terms.n; i++) {
         view = c->started;
         PL_TRY(pl_dkg_receive(&got, &view, &faulty, &c->member_secret[i], &c->dealings));

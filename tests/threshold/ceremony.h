@@ -38,19 +38,19 @@ const uint8_t *fresh_entropy(void); /* valid until the next call */
 void add_order_2(uint8_t point[static PL_POINT_BYTES]);
 
 void group_deal(struct group *g, unsigned k, unsigned n);
-void signing_commit(struct signing *s, const struct group *g, pl_members signers);
+void signing_commit(struct signing *s, const struct group *g, pl_member_set signers);
 pl_err signing_answer(struct signing *s, const struct group *g);
 /* Both rounds, and verification as ordinary Ed25519. */
-pl_err group_sign(const struct group *g, pl_members signers);
+pl_err group_sign(const struct group *g, pl_member_set signers);
 
 /* Makes the terms of a generation, or of a reshare of `old` by `dealers`. */
 void ceremony_plan(struct ceremony *c, unsigned k, unsigned n, const struct group *old,
-                   pl_members dealers);
+                   pl_member_set dealers);
 pl_err ceremony_deal(struct ceremony *c);
 /* Replaces a dealing with one that is made for `view` and shares `constant`. */
 void ceremony_forge(struct ceremony *c, unsigned dealer, const struct pl_dkg *view,
                     const struct pl_scalar *constant);
-pl_err ceremony_receive(const struct ceremony *c, unsigned member, pl_members *faulty);
+pl_err ceremony_receive(const struct ceremony *c, unsigned member, pl_member_set *faulty);
 /* Every member receives and certifies, and an observer checks the certificate. */
 pl_err ceremony_complete(struct ceremony *c, struct group *out);
 

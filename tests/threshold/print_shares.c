@@ -12,11 +12,11 @@ static void print_hex(const char *name, struct pl_span bytes)
     printf("\",");
 }
 
-static pl_err print_signing(const char *name, const struct group *g, pl_members signers)
+static pl_err print_signing(const char *name, const struct group *g, pl_member_set signers)
 {
     struct signing s;
     uint8_t signature[PL_ED25519_SIG_BYTES];
-    pl_members faulty;
+    pl_member_set faulty;
     signing_commit(&s, g, signers);
     PL_TRY(signing_answer(&s, g));
     PL_TRY(pl_frost_aggregate(signature, &faulty, &g->key, &s.request, s.answers));

@@ -10,7 +10,7 @@ static struct ceremony c;
 static struct group g;
 static struct pl_dkg view;
 static struct pl_dkg_received got;
-static pl_members faulty;
+static pl_member_set faulty;
 
 static unsigned number(const json_t *v, const char *name)
 {

@@ -6,7 +6,7 @@
 static struct group g;
 static struct signing s;
 static uint8_t signature[PL_ED25519_SIG_BYTES];
-static pl_members faulty;
+static pl_member_set faulty;
 
 static pl_err aggregate(void)
 {
@@ -76,7 +76,7 @@ TEST(an_imported_key_keeps_its_public_key_and_any_k_members_sign)
     CHECK_OK(pl_ed25519_public(public_key, seed));
     NEED(CHECK_OK(pl_threshold_deal(&g.key, g.share, 3, 4, seed, fresh_entropy())));
     CHECK_BYTES(PL_ARR(g.key.commitment[0].bytes), PL_ARR(public_key));
-    for (pl_members set = 1; set <= pl_members_all(4); set++)
+    for (pl_member_set set = 1; set <= pl_members_all(4); set++)
         if (pl_members_count(set) >= 3)
             CHECK_OK(group_sign(&g, set));
         else
@@ -159,7 +159,7 @@ TEST(a_commitment_from_before_a_restart_is_refused)
 
 TEST(a_wrong_list_of_signers_is_refused_and_spends_the_nonce)
 {
-    static const pl_members lists[] = {0, 0x1, 0x6, 0x7, 0x9, 0x80000001};
+    static const pl_member_set lists[] = {0, 0x1, 0x6, 0x7, 0x9, 0x80000001};
     group_deal(&g, 2, 3);
     for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
         signing_commit(&s, &g, 0x3);

@@ -5,9 +5,9 @@
 static struct ceremony c;
 static struct group old, next;
 static struct pl_dkg view;
-static pl_members faulty;
+static pl_member_set faulty;
 
-static pl_err reshare(unsigned k, unsigned n, pl_members dealers)
+static pl_err reshare(unsigned k, unsigned n, pl_member_set dealers)
 {
     ceremony_plan(&c, k, n, &old, dealers);
     PL_TRY(ceremony_deal(&c));

@@ -12,7 +12,7 @@ static uint8_t blob[2048], plaintext[64];
 static size_t blob_bytes;
 static uint8_t answer[PL_MEMBERS_MAX][PL_SUBKEYS_MAX * PL_WRAPPED_PART_BYTES];
 static struct pl_span answers[PL_MEMBERS_MAX];
-static pl_members faulty;
+static pl_member_set faulty;
 
 static void new_job(void)
 {
@@ -44,7 +44,7 @@ static pl_err start_unwrap(void)
     return pl_blob_unwrap_start(c, &job, pl_span(blob, blob_bytes));
 }
 
-static pl_err ask(pl_members members, bool wrap)
+static pl_err ask(pl_member_set members, bool wrap)
 {
     uint8_t bytes[sizeof(answer[0])];
     memset(answers, 0, sizeof(answers));
@@ -86,7 +86,7 @@ TEST(k_members_hold_all_subkeys_and_fewer_do_not)
         bool right = true;
         CHECK_ERR(pl_subkey_layout(&layout, bad[t][0], bad[t][1]), SUBKEY_PARAMS);
         CHECK_OK(pl_subkey_layout(&layout, good[t][0], good[t][1]));
-        for (pl_members set = 0; set <= pl_members_all(good[t][1]); set++) {
+        for (pl_member_set set = 0; set <= pl_members_all(good[t][1]); set++) {
             unsigned held = 0;
             for (unsigned i = 0; i < layout.count; i++)
                 held += (layout.holders[i] & set) != 0;
@@ -99,7 +99,7 @@ TEST(k_members_hold_all_subkeys_and_fewer_do_not)
 TEST(wrapping_takes_k_plus_1_members_and_unwrapping_k)
 {
     for (unsigned k = 2, n = 4; k <= 4; k += 2, n += 2)
-        for (pl_members set = 0; set <= pl_members_all(n); set += k - 1) {
+        for (pl_member_set set = 0; set <= pl_members_all(n); set += k - 1) {
             const unsigned count = pl_members_count(set);
             start_wrap(k, n);
             CHECK_OK(ask(set, true));

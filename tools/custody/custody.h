@@ -32,6 +32,11 @@ int tool_hand_over_done(struct tool *t, const char *subject, pl_err e, enum pl_h
 int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const char *subject,
                              pl_err e);
 
+/* The values of a repeated option; `out` has room for TOOL_VALUES_MAX. */
+size_t tool_collect(const struct tool *t, const char *option, const char **out);
+bool tool_is_threshold_key(const char *descriptor);
+int tool_threshold_reshare(struct tool *t, const char *descriptor);
+
 int tool_key_reshare(struct tool *t);
 int tool_luks_reshare(struct tool *t);
 int tool_luks_hand_over(struct tool *t);
@@ -40,6 +45,12 @@ extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
     tool_luks_hand_over_opts[], tool_luks_set_descriptor_opts[];
 
 /* clang-format off */
+#define TOOL_REQUEST_OPTS \
+    {.name = "request", .arg = TOOL_FILE, .meta = "FILE", \
+     .help = "change nothing, and write the approval request for this step to a new file"}, \
+    {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, \
+     .help = "how long that request is valid (default 5)"}, \
+    TOOL_CLAIM_OPTS
 #define TOOL_RESHARE_OPTS \
     {.name = "k", .letter = 'k', .arg = TOOL_NUMBER, .meta = "K", .min = 2, .max = 64, \
      .help = "shares needed to recover (default: as now)"}, \
@@ -63,11 +74,7 @@ extern const struct tool_opt tool_key_reshare_opts[], tool_luks_reshare_opts[],
      .help = "give up an unfinished hand-over: the source serves the key again"}, \
     {.name = "destroy-source", .arg = TOOL_FLAG, \
      .help = "after the move: destroy the frozen copy that the source keeps"}, \
-    {.name = "request", .arg = TOOL_FILE, .meta = "FILE", \
-     .help = "change nothing, and write the approval request for this step to a new file"}, \
-    {.name = "minutes", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 55, \
-     .help = "how long that request is valid (default 5)"}, \
-    TOOL_CLAIM_OPTS, \
+    TOOL_REQUEST_OPTS, \
     {.name = "approval", .arg = TOOL_FILE, .meta = "FILE", .repeats = true, \
      .help = "such a request, signed with `pleiad approval sign`"}, \
     {.name = "allow-unreachable", .arg = TOOL_FLAG, \

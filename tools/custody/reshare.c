@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-static size_t collect(const struct tool *t, const char *option, const char **out)
+size_t tool_collect(const struct tool *t, const char *option, const char **out)
 {
     unsigned n = 0;
     while (n < TOOL_VALUES_MAX && tool_nth(t, option, n)) {
@@ -58,8 +58,8 @@ int tool_reshare_begin(struct tool *t, struct tool_reshare *r, enum tool_who as_
     r->outcome = PL_RESHARE_OUTCOME();
     *o = PL_RESHARE_ORDER(.k = (unsigned)tool_number(t, "k", 0),
                           .n = (unsigned)tool_number(t, "n", 0), .replace = r->replace,
-                          .replaced = collect(t, "replace", r->replace), .add = r->add,
-                          .added = collect(t, "to", r->add),
+                          .replaced = tool_collect(t, "replace", r->replace), .add = r->add,
+                          .added = tool_collect(t, "to", r->add),
                           .deadline_ms = (unsigned)tool_number(t, "deadline", 0));
     if (tool_flag(t, "retire") && (o->k || o->n || o->replaced || o->added))
         return tool_usage(t, "--retire makes no shares: leave out -k, -n, --replace and --to");
@@ -142,6 +142,10 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
 int tool_key_reshare(struct tool *t)
 {
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
+    if (tool_is_threshold_key(tool_text(t, "descriptor")))
+        return tool_threshold_reshare(t, tool_text(t, "descriptor"));
+    if (tool_flag(t, "force") || tool_text(t, "request") || tool_number(t, "threshold", 0))
+        return tool_usage(t, "--threshold, --force and --request are for threshold keys");
     const int code = tool_reshare_begin(t, &r, TOOL_APP);
     if (code >= 0)
         return code;
@@ -155,5 +159,19 @@ int tool_key_reshare(struct tool *t)
 }
 
 const struct tool_opt tool_key_reshare_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_PINNED_NAME_OPT, TOOL_RESHARE_OPTS, {0},
+    TOOL_KEY_OPT(true),
+    TOOL_DESCRIPTOR_OPT,
+    TOOL_PINNED_NAME_OPT,
+    TOOL_RESHARE_OPTS,
+    {.name = "threshold",
+     .arg = TOOL_NUMBER,
+     .meta = "K",
+     .min = 2,
+     .max = PL_HSM_MEMBERS_MAX,
+     .help = "threshold keys: the same as -k"},
+    {.name = "force",
+     .arg = TOOL_FLAG,
+     .help = "threshold keys: go on although the absent members could still use the key"},
+    TOOL_REQUEST_OPTS,
+    {0},
 };

@@ -131,7 +131,7 @@ static int load(struct tool *t)
 const struct tool_opt tool_key_import_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_KEY_SOURCE_OPTS, TOOL_GRANT_OPT(false),
     TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
-    TOOL_NEW_DESCRIPTOR_OPT, TOOL_IDENTITY_OPT, OWNER_OPTS, {0}};
+    TOOL_THRESHOLD_OPTS, TOOL_NEW_DESCRIPTOR_OPT, TOOL_IDENTITY_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt prepare_opts[] = {
     TYPE_OPT, TOOL_KEY_SPEC_OPTS, TOOL_NEW_FILE_OPT, OWNER_OPTS, {0}};
 static const struct tool_opt show_opts[] = {OFFER_OPT, TOOL_OFFLINE_OPTS, {0}};

@@ -29,6 +29,14 @@ int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *te
                         .fault_check = tool_flag(t, "fault-check"),
                         .auto_migrate = tool_flag(t, "auto-migrate"),
                         .replicas = tool_takes(t, "replicas") ? tool_number(t, "replicas", 0) : 0);
+    unsigned vendors = 0;
+    if (tool_takes(t, "threshold")) {
+        if (!tool_diversity(t, &vendors))
+            return TOOL_USAGE;
+        spec->threshold = tool_number(t, "threshold", 0);
+        spec->members = tool_number(t, "n", 0);
+        spec->vendors = vendors;
+    }
     if (policy && grant)
         return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
     if (tool_text(t, "set") && !policy)
@@ -158,6 +166,7 @@ const struct tool_opt tool_key_create_opts[] = {
      .required = true},
     TOOL_KEY_SPEC_OPTS,
     TOOL_REPLICAS_OPT("keep it in this many vaults (default: the folder's setting, or 1)"),
+    TOOL_THRESHOLD_OPTS,
     TOOL_GRANT_OPT(false),
     TOOL_NEW_DESCRIPTOR_OPT,
     {.name = "kek",

@@ -13,6 +13,16 @@ const char *tool_use_option(const struct tool *t, const char *name)
     return tool_takes(t, name) ? tool_text(t, name) : NULL;
 }
 
+static void name_faulty(void *arg, const char *key_name, const struct pl_place *member)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    pl_hex(id, PL_ARR(member->vault_id));
+    tool_note(arg,
+              "WARNING: vault %.8s sent a wrong part of %s, and was passed over; replace it with "
+              "`pleiad key reshare --replace`",
+              id, key_name);
+}
+
 int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const char *identity)
 {
     const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");
@@ -29,6 +39,7 @@ int tool_use_connect(struct tool *t, struct tool_use *u, bool as_owner, const ch
         e = pl_process_harden(); /* after the TEE has measured this process */
     if (e != PL_OK)
         return tool_use_fail(t, NULL, e);
+    pl_hsm_on_faulty(u->hsm, name_faulty, t);
     if (anchor && pl_hsm_attested(u->hsm) && !pl_hsm_anchor_measured(u->hsm))
         tool_note(t, "%s is not measured input of this process: trusted as a file", anchor);
     return tool_takes(t, "approval") && !u->own_approvals ? tool_approvals_read(t, &u->approvals)
@@ -145,7 +156,10 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
                               descriptor ? descriptor : info.name));
     pl_hex(vault, PL_ARR(info.vault[0].place.vault_id));
     if (!t->json) {
-        printf("created the %s key %s in ", pl_hsm_key_type(key), info.name);
+        printf("created the %s key %s ", pl_hsm_key_type(key), info.name);
+        if (pl_hsm_key_threshold(key))
+            printf("as a %u-of-%u threshold key ", info.k, info.n);
+        fputs("in ", stdout);
         tool_put_replicas(key);
         fputs("; its descriptor is ", stdout);
         tool_put(stdout, path);
@@ -159,6 +173,10 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     pl_jw_b64u(&j, PL_ARR(info.vault[0].handle));
     pl_jw_key(&j, "name");
     pl_jw_text(&j, info.name);
+    if (pl_hsm_key_threshold(key)) {
+        pl_jw_key(&j, "threshold");
+        pl_jw_u64(&j, info.k);
+    }
     pl_jw_key(&j, "type");
     pl_jw_text(&j, pl_hsm_key_type(key));
     pl_jw_key(&j, "vault_id");

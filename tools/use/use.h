@@ -3,7 +3,7 @@
 #ifndef PL_TOOLS_USE_USE_H
 #define PL_TOOLS_USE_USE_H
 
-#include "pleiad/key.h"
+#include "pleiad/threshold.h"
 #include "tools/job.h"
 #include "tools/openpgp/packets.h"
 
@@ -116,6 +116,12 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
 #define TOOL_REPLICAS_OPT(text) \
     {.name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
      .help = (text)}
+#define TOOL_THRESHOLD_OPTS \
+    {.name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = PL_HSM_MEMBERS_MAX, \
+     .help = "ed25519, aes256_gcm: no vault has the key, and any K members use it (1: a whole key)"}, \
+    {.name = "n", .letter = 'n', .arg = TOOL_NUMBER, .meta = "N", .min = 2, .max = PL_HSM_MEMBERS_MAX, \
+     .help = "its number of members (default: K + 2, or all vaults if those are fewer)"}, \
+    TOOL_DIVERSITY_OPT
 #define TOOL_KEY_VERSION_OPT \
     {.name = "key-version", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 1024, \
      .help = "use only this version of the key"}

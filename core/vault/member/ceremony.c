@@ -279,11 +279,11 @@ static bool allows(const struct pl_turn *t, enum pl_op op)
 pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
-    if (c->m.step == PL_API_STEP_OPEN && c->terms.m.has_absent && c->self->dealer)
+    if (c->forced)
         PL_REQUIRE(allows(t, PL_OP_ACTIVATE), RESHARE_OWNERS);
     if (t->call.op == PL_OP_CREATE && c->terms.m.kind != PL_API_CEREMONY_GENERATE)
         PL_REQUIRE(allows(t, t->received ? PL_OP_RECEIVE : PL_OP_IMPORT), DENIED);
-    return c->round.ends_s ? pl_rounds_reserve_ceremony(v, handle_of(&c->terms)) : PL_OK;
+    return c->round.ends_s ? pl_open_rounds_reserve_ceremony(v, handle_of(&c->terms)) : PL_OK;
 }
 
 void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t)
@@ -291,7 +291,8 @@ void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t)
     const struct ceremony *c = t->ceremony;
     /* Whoever repeats an old vote or commit does not end a later ceremony. */
     if (c->m.step <= PL_API_STEP_CERTIFY || t->sealed.n)
-        pl_rounds_set_ceremony(v, handle_of(&c->terms), c->closes ? &(struct round){0} : &c->round);
+        pl_open_rounds_set_ceremony(v, handle_of(&c->terms),
+                                    c->closes ? &(struct round){0} : &c->round);
 }
 
 /* ---- Under the permit ----------------------------------------------------------------------- */

@@ -23,6 +23,7 @@ struct ceremony {
     const struct pl_api_participant *self;
     struct member member;     /* as the record has it */
     struct round round;       /* the key's open ceremony; `used` once this vault has dealt */
+    bool forced;              /* the terms leave out members that the owners have not given up */
     bool closes;              /* this step ends that */
     uint8_t session[32];      /* from deal on */
     uint8_t id[32];           /* likewise: SHA-256 of the terms' digest and the session */

@@ -89,20 +89,20 @@ PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_e
  * table has. The table is in no entry, snapshot or backup, so a restart ends every round. */
 
 /* Gives each of the first `items` a nonce, and its ticket. */
-void pl_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items);
+void pl_open_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items);
 /* Round two: moves each item's nonce out of the table, or replaces it. Returns an entry of round
  * one. */
-uint64_t pl_rounds_take(struct pl_vault *v, struct pl_turn *t);
+uint64_t pl_open_rounds_take(struct pl_vault *v, struct pl_turn *t);
 /* The key's open ceremony; zeros if it has none. */
-void pl_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
-                            const uint8_t handle[static PL_HANDLE_BYTES]);
-PL_CHECKED pl_err pl_rounds_reserve_ceremony(struct pl_vault *v,
-                                             const uint8_t handle[static PL_HANDLE_BYTES]);
-void pl_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES],
-                            const struct round *round);
+void pl_open_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
+                                 const uint8_t handle[static PL_HANDLE_BYTES]);
+PL_CHECKED pl_err pl_open_rounds_reserve_ceremony(struct pl_vault *v,
+                                                  const uint8_t handle[static PL_HANDLE_BYTES]);
+void pl_open_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES],
+                                 const struct round *round);
 /* Forgets what has expired in one part of the table. */
-void pl_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now);
-void pl_rounds_free(struct pl_vault *v);
+void pl_open_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now);
+void pl_open_rounds_free(struct pl_vault *v);
 /* The secret of a round, independent for each label. */
 PL_CHECKED pl_err pl_round_secret(uint8_t *out, size_t n, const struct pl_env *env,
                                   const struct round *round, struct pl_span label);

@@ -146,13 +146,40 @@ static bool stands_for(const struct pl_turn *t, const struct pl_api_participant 
            pl_roster_succeeds(t->roster, id, p->vault_id);
 }
 
+static bool is_new_member(const struct pl_terms *terms, const uint8_t *vault_id)
+{
+    for (unsigned i = 1; i <= terms->n; i++)
+        if (memcmp(pl_terms_member(terms, i)->vault_id, vault_id, HOLDER_BYTES) == 0)
+            return true;
+    return false;
+}
+
+/* A team's quorum gives a vault up by taking it off the roster. A successor that was restored from
+ * its backup has its share, and so must get a new one. */
+static bool absent_are_given_up(const struct pl_turn *t)
+{
+    const struct pl_terms *terms = &t->ceremony->terms;
+    const struct pl_roster *r = t->roster;
+    const struct pl_policy *p = t->policy->policy;
+    bool given_up = r && pl_policy_team_owner(p, r->team) == pl_policy_group(p, PL_GROUP_OWNER) &&
+                    !t->ceremony->member.voted;
+    for (size_t i = 0; given_up && i < terms->m.absent.n; i++) {
+        const uint8_t *id = terms->m.absent.v[i].p;
+        given_up = !pl_roster_vault(r, id);
+        for (size_t v = 0; v < r->m.vaults.n; v++)
+            given_up &= !pl_roster_succeeds(r, id, r->m.vaults.v[v].vault_id) ||
+                        is_new_member(terms, r->m.vaults.v[v].vault_id);
+    }
+    return given_up;
+}
+
 /* One administrator may refresh a team's key, and give a member's place to its successor. A signing
  * key's member that has left the roster may be replaced by any vault. */
 static bool is_beyond_one_member(const struct pl_turn *t)
 {
     const struct pl_terms *terms = &t->ceremony->terms;
     const struct pl_membership *old = &t->ceremony->member.of;
-    bool beyond = terms->m.has_absent || terms->k != old->k || terms->n != old->n ||
+    bool beyond = t->ceremony->forced || terms->k != old->k || terms->n != old->n ||
                   pl_team_limits_creator(t, t->record->created);
     for (unsigned i = 1; !beyond && i <= old->n; i++)
         beyond = !stands_for(t, pl_terms_member(terms, i), i) &&
@@ -195,7 +222,7 @@ static pl_err promise_lines(struct pl_turn *t, const struct pl_env *env)
 
 static pl_err check_as_dealer(struct pl_turn *t)
 {
-    const struct ceremony *c = t->ceremony;
+    struct ceremony *c = t->ceremony;
     const struct typed *typed = &t->record->birth.typed;
     PL_TRY(pl_ceremony_may_deal(c));
     PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of, typed->versions));
@@ -203,6 +230,7 @@ static pl_err check_as_dealer(struct pl_turn *t)
     for (unsigned i = 1; i <= c->member.of.n; i++)
         if (c->terms.dealers & pl_member(i))
             PL_REQUIRE(stands_for(t, pl_terms_dealer(&c->terms, i), i), CEREMONY_TERMS);
+    c->forced = c->terms.m.has_absent && !absent_are_given_up(t);
     t->facts.beyond_transfer = t->asked == PL_OP_HAND_OVER &&
                                pl_policy_names_team(t->policy->policy) && is_beyond_one_member(t);
     return PL_OK;

@@ -84,7 +84,7 @@ static struct ring *make_room(struct pl_vault *v, const uint8_t key[static PL_MA
     return grows ? resize(v, key, 2 * ring->size) : ring;
 }
 
-void pl_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items)
+void pl_open_rounds_begin(struct pl_vault *v, struct pl_turn *t, size_t items)
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     signer_key(key, t);
@@ -127,7 +127,7 @@ static pl_err take(struct use_state *s, struct ring *ring, const struct pl_api_u
     return PL_OK;
 }
 
-uint64_t pl_rounds_take(struct pl_vault *v, struct pl_turn *t)
+uint64_t pl_open_rounds_take(struct pl_vault *v, struct pl_turn *t)
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     signer_key(key, t);
@@ -142,8 +142,8 @@ uint64_t pl_rounds_take(struct pl_vault *v, struct pl_turn *t)
 
 /* ---- Ceremonies ----------------------------------------------------------------------------- */
 
-void pl_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
-                            const uint8_t handle[static PL_HANDLE_BYTES])
+void pl_open_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
+                                 const uint8_t handle[static PL_HANDLE_BYTES])
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     pl_handle_key(key, handle);
@@ -151,7 +151,8 @@ void pl_rounds_get_ceremony(struct round *out, const struct pl_vault *v,
     *out = ring ? ring->slot[0] : (struct round){0};
 }
 
-pl_err pl_rounds_reserve_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES])
+pl_err pl_open_rounds_reserve_ceremony(struct pl_vault *v,
+                                       const uint8_t handle[static PL_HANDLE_BYTES])
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     pl_handle_key(key, handle);
@@ -159,8 +160,8 @@ pl_err pl_rounds_reserve_ceremony(struct pl_vault *v, const uint8_t handle[stati
     return PL_OK;
 }
 
-void pl_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES],
-                            const struct round *round)
+void pl_open_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_HANDLE_BYTES],
+                                 const struct round *round)
 {
     uint8_t key[PL_MAP_KEY_BYTES];
     pl_handle_key(key, handle);
@@ -176,7 +177,7 @@ void pl_rounds_set_ceremony(struct pl_vault *v, const uint8_t handle[static PL_H
 
 /* ---- Both ----------------------------------------------------------------------------------- */
 
-void pl_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now)
+void pl_open_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now)
 {
     const uint8_t *key;
     void *value;
@@ -189,7 +190,7 @@ void pl_rounds_sweep(struct pl_vault *v, size_t part, struct pl_interval now)
     }
 }
 
-void pl_rounds_free(struct pl_vault *v)
+void pl_open_rounds_free(struct pl_vault *v)
 {
     const uint8_t *key;
     void *value;

@@ -114,7 +114,7 @@ static pl_err receive_run(struct run *r, struct pl_turn *t, uint32_t i, uint32_t
 {
     const struct ceremony *c = t->ceremony;
     struct pl_dkg_dealings in = {0};
-    pl_members faulty = 0;
+    pl_member_set faulty = 0;
     PL_TRY(start(r, c, i));
     const size_t each = pl_dkg_dealing_bytes(&r->dkg);
     for (size_t at = 0; at < c->m.dealings.n; at++) {

@@ -63,7 +63,7 @@ static pl_err plan(struct transfer *out, const struct ceremony *c, uint32_t old_
     out->generates = c->terms.m.kind != PL_API_CEREMONY_RESHARE;
     out->versions = out->generates ? 1 : old_versions;
     for (unsigned i = 0; i < out->layout.count; i++) {
-        pl_members able = out->layout.holders[i] & c->terms.dealers;
+        pl_member_set able = out->layout.holders[i] & c->terms.dealers;
         PL_REQUIRE(able, RESHARE_QUORUM);
         for (unsigned skipped = i % pl_members_count(able); skipped > 0; skipped--)
             able &= able - 1;

@@ -99,7 +99,7 @@ static pl_err commit(struct use_run *u, const struct signer *s, struct pl_api_us
 static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
     const struct member *member = &u->turn->use.member->member;
-    const struct pl_frost_request request = {(pl_members)item->signers, item->commitments,
+    const struct pl_frost_request request = {(pl_member_set)item->signers, item->commitments,
                                              item->data};
     struct signer *s = (void *)pl_arena_take(u->env->secrets, sizeof(*s));
     PL_REQUIRE(s, NO_MEMORY);

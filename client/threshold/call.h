@@ -1,0 +1,102 @@
+/* A use of a threshold key: one request to every member, and a result from the first that suffice.
+ * Only the I/O thread touches a call once it has started. */
+#ifndef PL_CLIENT_THRESHOLD_CALL_H
+#define PL_CLIENT_THRESHOLD_CALL_H
+
+#include "client/threshold/joint.h"
+#include "threshold/frost.h"
+#include "threshold/subkeys.h"
+
+/* Sets of members have one bit for each vault of the descriptor. */
+
+/* What one member has said about one item. */
+struct answer {
+    pl_err error;
+    uint32_t version;
+    unsigned number; /* that it claims to have */
+    bool valid;
+    bool fresh; /* its nonce is unused */
+    bool has_share;
+    uint8_t ticket[16], share[PL_FROST_SHARE_BYTES];
+    struct pl_span data, sharing; /* in `bytes` */
+    size_t n;
+    uint8_t bytes[];
+};
+
+struct item {
+    struct pl_api_use use;        /* as all members get it */
+    struct pl_hsm_result *result; /* NULL while it is open */
+    struct answer *answer[PL_MEMBERS_MAX];
+    pl_member_set signers; /* those that have been asked for a signature share */
+    struct pl_blob_job *job;
+    uint8_t digest[PL_SHA256_BYTES]; /* of an unwrap: what stands for the blob in approvals */
+    uint8_t *blob;                   /* of a wrap */
+    size_t blob_n;
+};
+
+enum errand { ERRAND_ASK = 1, ERRAND_SIGN, ERRAND_RENEW };
+
+struct member {
+    struct pl_exchange x; /* first */
+    struct joint *call;
+    struct pl_wr body;
+    enum errand errand;
+    pl_err error; /* of its last request; NULL: none */
+    char *detail;
+    unsigned failures;
+    struct pl_statements *statements; /* NULL: none */
+};
+
+struct joint {
+    struct pl_exchange timer; /* first; starts the call in the I/O thread, and ends a pause */
+    struct pl_hsm_key *key, *located;
+    struct pl_crypto *crypto;
+    const struct joint_kind *kind;
+    struct pl_encoded request; /* without items */
+    struct pl_wr input;        /* what the items' spans borrow */
+    int64_t deadline_ms, redial_until_ms;
+    pl_hsm_done *done; /* NULL once the result is delivered */
+    void *arg;
+    unsigned needed, attempts;
+    pl_member_set busy, faulty;
+    bool lingers;          /* the result waits for every member that answers */
+    struct member *member; /* one for each vault of `located` */
+    size_t items;
+    struct item item[];
+};
+
+/* What differs between the operations. Only `decide` is required. */
+struct joint_kind {
+    unsigned spare; /* members that it needs beyond the threshold */
+    pl_err (*begin)(struct joint *j, struct item *item);
+    /* Completes the item for one member. `room` has PL_ITEM_ROOM bytes for it to borrow. */
+    void (*write)(struct pl_api_use *out, struct pl_wr *room, const struct joint *j,
+                  const struct item *item, size_t member);
+    /* Sets item->result if the answers so far allow that. */
+    void (*decide)(struct joint *j, struct item *item);
+    /* Sends further requests for the open items. Returns false if none would help. */
+    bool (*proceed)(struct joint *j);
+};
+enum { PL_ITEM_ROOM = 1024 };
+extern const struct joint_kind pl_joint_sign, pl_joint_wrap, pl_joint_unwrap, pl_joint_verify,
+    pl_joint_describe;
+
+/* ---- call.c --------------------------------------------------------------------------------- */
+
+void pl_joint_send(struct joint *j, size_t member, enum errand errand);
+/* The member's answer, or NULL if it has none that counts. */
+const struct answer *pl_joint_answer(const struct joint *j, const struct item *item, size_t member);
+/* These have sent a wrong part. */
+void pl_joint_blame(struct joint *j, pl_member_set faulty);
+static inline size_t pl_joint_members(const struct joint *j) { return j->located->replicas; }
+static inline pl_member_set pl_bit(size_t member) { return (pl_member_set)1 << member; }
+
+/* ---- outcome.c ------------------------------------------------------------------------------ */
+
+/* When nothing is in flight: the members that may do better if they are asked again. */
+pl_member_set pl_joint_worth_asking(struct joint *j);
+/* Whether so many have refused the item that the others cannot complete it. */
+bool pl_joint_is_refused(const struct joint *j, const struct item *item);
+struct pl_hsm_result *pl_joint_failure(const struct joint *j, const struct item *item);
+
+#endif

@@ -1,0 +1,409 @@
+#include "client/threshold/ceremony.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { STEPS = PL_API_step_end };
+
+/* The messages of one ceremony. */
+struct pl_relay {
+    struct pl_replica replica[PL_PARTICIPANTS_MAX];
+    uint64_t reachable, dealers, members;
+    char path[96];
+    struct pl_wr text;
+    struct pl_parsed memory;
+    struct pl_dealer *dealer;
+    struct pl_hsm_result *offer[PL_PARTICIPANTS_MAX];
+    struct pl_span evidence[PL_PARTICIPANTS_MAX];
+    struct pl_span data[STEPS][PL_PARTICIPANTS_MAX]; /* these borrow from `kept` */
+    struct pl_span voucher;
+    uint8_t session[32], outcome[32];
+    bool has_outcome;
+    struct pl_hsm_result *kept[2 * STEPS * PL_PARTICIPANTS_MAX];
+    size_t kept_n;
+};
+
+static uint64_t bit(size_t party) { return UINT64_C(1) << party; }
+
+void pl_ceremony_free(struct pl_ceremony *c)
+{
+    struct pl_relay *r = c->relay;
+    if (!r)
+        return;
+    for (size_t i = 0; i < PL_PARTICIPANTS_MAX; i++)
+        pl_hsm_result_free(r->offer[i]);
+    for (size_t i = 0; i < r->kept_n; i++)
+        pl_hsm_result_free(r->kept[i]);
+    pl_wr_free(&r->text);
+    pl_parsed_free(&r->memory);
+    pl_dealer_free(r->dealer);
+    free(r);
+    c->relay = NULL;
+}
+
+/* ---- One step ------------------------------------------------------------------------------- */
+
+static pl_err keep(struct pl_span *out, struct pl_relay *r, struct pl_span bytes)
+{
+    if (bytes.n == 0)
+        return PL_OK;
+    PL_ASSERT(r->kept_n < sizeof(r->kept) / sizeof(struct pl_hsm_result *));
+    const struct pl_hsm_result *copy = r->kept[r->kept_n++] = pl_result_new(bytes, 0);
+    *out = pl_span(copy->bytes, copy->n);
+    return copy->error;
+}
+
+static pl_err take(struct pl_ceremony *c, enum pl_api_step step, size_t i,
+                   const struct pl_hsm_result *answer)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_relay *r = c->relay;
+    struct pl_api_contribution m;
+    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_parse(&parsed, PL_API_contribution, &m, pl_span(answer->bytes, answer->n)));
+    PL_TRY(keep(&r->data[step][i], r, m.data));
+    PL_TRY(r->voucher.n ? PL_OK : keep(&r->voucher, r, m.voucher));
+    PL_TRY(step == PL_API_STEP_COMMIT ? keep(&c->statement[i], r, m.statement) : PL_OK);
+    if (step != PL_API_STEP_CERTIFY)
+        return PL_OK;
+    PL_REQUIRE(!r->has_outcome || memcmp(r->outcome, m.outcome, sizeof(m.outcome)) == 0,
+               DKG_CERTIFICATE);
+    r->has_outcome = true;
+    memcpy(r->outcome, m.outcome, sizeof(m.outcome));
+    return PL_OK;
+}
+
+/* A vault names the participant whose contribution or evidence it refuses. */
+static void find_culprit(struct pl_ceremony *c, size_t failed, pl_err e)
+{
+    const char *cause = strstr(pl_hsm_detail(), "the cause is vault ");
+    c->culprit = failed;
+    for (size_t i = 0; cause && i < c->parties; i++)
+        if (strstr(cause, pl_short_id(&c->party[i].place).text)) {
+            c->culprit = i;
+            c->accused =
+                strncmp(pl_error_name(e), "DKG_", 4) == 0 || pl_err_code(e) == PL_E_RESHARE_KEY ||
+                pl_err_code(e) == PL_E_GROUP_ELEMENT || pl_err_code(e) == PL_E_CEREMONY_SIGNATURE;
+        }
+}
+
+static pl_err write_open(struct pl_wr *body, struct pl_api_ceremony m, const struct pl_ceremony *c,
+                         size_t i)
+{
+    struct pl_statements s PL_CLEANUP(pl_statements_free) = {.vault = &c->relay->replica[i]};
+    struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    const struct pl_party *p = &c->party[i];
+    if (!p->policy.n) {
+        PL_TRY(pl_statements_for(&s, c->hsm, NULL, 0, &c->approved));
+        m.has_statements = s.n > 0;
+        m.statements = (struct pl_spans){s.carrier, s.n};
+        return pl_api_write_ceremony(body, &m);
+    }
+    PL_TRY(pl_api_write_ceremony(&inner, &m));
+    struct pl_api_create create = {.has_ceremony = true,
+                                   .ceremony = pl_wr_span(&inner),
+                                   .has_commitment = true,
+                                   .policy = p->policy,
+                                   .has_statements = p->grant.n > 0,
+                                   .statements = {&p->grant, p->grant.n > 0},
+                                   .type = c->m.type,
+                                   .has_voucher = c->relay->voucher.n > 0,
+                                   .voucher = c->relay->voucher};
+    memcpy(create.commitment, c->m.commitment, sizeof(create.commitment));
+    return pl_api_write_create(body, &create);
+}
+
+static pl_err write_step(struct pl_wr *body, const struct pl_ceremony *c, enum pl_api_step step,
+                         size_t i)
+{
+    struct pl_wr share PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    struct pl_span dealt[PL_PARTICIPANTS_MAX] = {{0}};
+    const struct pl_relay *r = c->relay;
+    const bool is_new = pl_terms_are_new(&c->terms), certifies = step == PL_API_STEP_CERTIFY;
+    struct pl_api_ceremony m = {
+        .has_certificates = step == PL_API_STEP_VOTE || (step == PL_API_STEP_COMMIT && is_new),
+        .certificates = {r->data[PL_API_STEP_CERTIFY], c->parties},
+        .has_dealings = certifies,
+        .dealings = {r->dealer ? dealt : r->data[PL_API_STEP_DEAL], c->parties},
+        .has_evidence = step == PL_API_STEP_OPEN,
+        .evidence = {r->evidence, c->parties},
+        .has_membership = certifies && !is_new,
+        .membership = c->membership,
+        .has_offers = step == PL_API_STEP_DEAL || certifies,
+        .offers = {r->data[PL_API_STEP_OPEN], c->parties},
+        .has_outcome = step >= PL_API_STEP_VOTE,
+        .has_session = step >= PL_API_STEP_VOTE,
+        .step = step,
+        .terms = c->terms.text,
+        .has_votes = step == PL_API_STEP_COMMIT && !is_new,
+        .votes = {r->data[PL_API_STEP_VOTE], c->parties}};
+    memcpy(m.outcome, r->outcome, sizeof(m.outcome));
+    memcpy(m.session, r->session, sizeof(m.session));
+    if (step == PL_API_STEP_OPEN)
+        return write_open(body, m, c, i);
+    PL_TRY(certifies && r->dealer ? pl_dealer_seal(&share, r->dealer, c, m.offers, i) : PL_OK);
+    dealt[i] = pl_wr_span(&share);
+    return pl_api_write_ceremony(body, &m);
+}
+
+struct step {
+    struct pl_round round;
+    struct pl_round_request each[PL_PARTICIPANTS_MAX];
+    struct pl_wr body[PL_PARTICIPANTS_MAX];
+};
+
+static void step_free(struct step *s)
+{
+    pl_round_free(&s->round);
+    for (size_t i = 0; i < PL_PARTICIPANTS_MAX; i++)
+        pl_wr_free(&s->body[i]);
+}
+
+/* Returns the first failure, preferring a refusal to silence. *out_done: those that took the step.
+ */
+static pl_err take_all(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,
+                       const struct pl_round *round)
+{
+    struct pl_failure first = {0};
+    for (size_t i = 0; i < c->parties; i++) {
+        pl_hsm_enter();
+        const pl_err e = round->answer[i] ? take(c, step, i, round->answer[i]) : PL_OK;
+        *out_done |= round->answer[i] && e == PL_OK ? bit(i) : 0;
+        if (e == PL_OK || (first.error && (pl_is_refusal(first.error) || !pl_is_refusal(e))))
+            continue;
+        first.error = e;
+        memcpy(first.detail, pl_hsm_detail(), strlen(pl_hsm_detail()) + 1);
+        find_culprit(c, i, e);
+    }
+    return first.error ? pl_hsm_explain(first.error, "%s", first.detail) : PL_OK;
+}
+
+static pl_err run_step(uint64_t *out_done, struct pl_ceremony *c, enum pl_api_step step,
+                       uint64_t parties)
+{
+    struct step s PL_CLEANUP(step_free) = {.round = {.replica = c->relay->replica,
+                                                     .vaults = parties & c->relay->reachable,
+                                                     .method = "POST",
+                                                     .path = c->relay->path,
+                                                     .deadline_ms = c->approved.deadline_ms,
+                                                     .as = c->as,
+                                                     .repeatable = step >= PL_API_STEP_VOTE,
+                                                     .once = step < PL_API_STEP_VOTE}};
+    s.round.each = s.each;
+    for (size_t i = 0; i < c->parties; i++) {
+        if (!(s.round.vaults & bit(i)))
+            continue;
+        const bool creates = step == PL_API_STEP_OPEN && c->party[i].policy.n;
+        s.body[i] = pl_wr_heap(PL_NET_REQUEST_MAX);
+        PL_TRY(write_step(&s.body[i], c, step, i));
+        s.each[i] = (struct pl_round_request){.path = creates ? "/v1/keys" : NULL,
+                                              .body = pl_wr_span(&s.body[i])};
+        if (step == PL_API_STEP_OPEN && !creates && c->approved.approvals)
+            s.round.as = PL_AS_CALLER; /* the approvals name that key */
+    }
+    PL_TRY(pl_round_run(&s.round, c->hsm));
+    return take_all(out_done, c, step, &s.round);
+}
+
+static pl_err run_at_all(struct pl_ceremony *c, enum pl_api_step step, uint64_t parties)
+{
+    uint64_t done = 0;
+    return parties ? run_step(&done, c, step, parties) : PL_OK;
+}
+
+/* ---- The terms ------------------------------------------------------------------------------ */
+
+static pl_err begin(struct pl_ceremony *c)
+{
+    pl_ceremony_free(c);
+    PL_REQUIRE((c->relay = calloc(1, sizeof(*c->relay))), NO_MEMORY);
+    c->relay->text = pl_wr_heap(PL_NET_REQUEST_MAX);
+    c->committed = 0;
+    c->culprit = c->parties;
+    c->accused = false;
+    return PL_OK;
+}
+
+static pl_err read_terms(struct pl_ceremony *c)
+{
+    struct pl_relay *r = c->relay;
+    const size_t size = pl_api_scratch(PL_API_terms);
+    PL_TRY(pl_wr_end(&r->text));
+    PL_REQUIRE((r->memory.scratch = malloc(size)), NO_MEMORY);
+    struct pl_arena scratch = pl_arena(r->memory.scratch, size);
+    PL_TRY(pl_terms_read(&c->terms, c->crypto,
+                         &(struct pl_api_in){.body = pl_wr_span(&r->text), .scratch = &scratch}));
+    c->parties = c->terms.m.participants.n;
+    for (size_t i = 0; i < c->parties; i++) {
+        r->dealers |= c->terms.m.participants.v[i].dealer ? bit(i) : 0;
+        r->members |= c->terms.m.participants.v[i].member ? bit(i) : 0;
+    }
+    pl_key_path(r->path, pl_terms_are_new(&c->terms) ? c->terms.sha256 : c->terms.m.handle,
+                "/ceremony");
+    return PL_OK;
+}
+
+void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
+                      struct pl_api_terms *m, const struct pl_ceremony *c)
+{
+    for (size_t i = 0; i < c->parties; i++) {
+        const struct pl_party *p = &c->party[i];
+        out[i] = (struct pl_api_participant){.has_dealer = p->dealer != 0,
+                                             .dealer = p->dealer,
+                                             .has_member = p->member != 0,
+                                             .member = p->member,
+                                             .has_owner = p->member && m->has_owner_name};
+        memcpy(out[i].vault_id, p->place.vault_id, PL_ID_BYTES);
+        if (out[i].has_owner)
+            memcpy(out[i].owner, p->owner, sizeof(p->owner));
+    }
+    m->participants.v = out;
+    m->participants.n = c->parties;
+}
+
+/* What the attested connections say about the parties. */
+struct identities {
+    struct pl_claims claims[PL_PARTICIPANTS_MAX];
+    struct pl_vault_self self[PL_PARTICIPANTS_MAX];
+    uint8_t spki[PL_PARTICIPANTS_MAX][PL_SPKI_MAX];
+    struct pl_api_participant participant[PL_PARTICIPANTS_MAX];
+};
+
+static void free_identities(struct identities **ids) { free(*ids); }
+
+static pl_err gather_evidence(struct pl_ceremony *c, struct identities *ids)
+{
+    struct pl_relay *r = c->relay;
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = r->replica,
+                                                       .vaults = r->reachable,
+                                                       .method = "GET",
+                                                       .path = "/v1/import-key",
+                                                       .deadline_ms = c->approved.deadline_ms,
+                                                       .as = c->as,
+                                                       .claims = ids->claims,
+                                                       .self = ids->self};
+    PL_TRY(pl_round_run(&round, c->hsm));
+    for (size_t i = 0; i < c->parties; i++) {
+        struct pl_api_participant *p = &ids->participant[i];
+        const struct pl_hsm_result *offer = r->offer[i] = round.answer[i];
+        round.answer[i] = NULL;
+        c->culprit = offer->error == PL_OK ? c->parties : i;
+        PL_TRY(pl_hsm_explain(offer->error, "%s", pl_hsm_result_detail(offer)));
+        r->evidence[i] = pl_span(offer->bytes, offer->n);
+        p->key = pl_span(ids->spki[i],
+                         pl_pub_to_spki(ids->spki[i], &ids->self[i].use[PL_USE_ATTESTATION]));
+        PL_TRY(pl_sha256_one(c->crypto, p->machine,
+                             pl_span(ids->claims[i].platform_id, ids->claims[i].platform_id_n)));
+    }
+    return PL_OK;
+}
+
+static pl_err write_terms(struct pl_ceremony *c)
+{
+    struct identities *ids PL_CLEANUP(free_identities) = calloc(1, sizeof(*ids));
+    struct pl_relay *r = c->relay;
+    struct pl_api_terms m = c->m;
+    PL_REQUIRE(ids, NO_MEMORY);
+    r->reachable = pl_first_vaults(c->parties);
+    for (size_t i = 0; i < c->parties; i++)
+        r->replica[i].place = c->party[i].place;
+    pl_ceremony_list(ids->participant, &m, c);
+    PL_TRY(gather_evidence(c, ids));
+    PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
+    m.date = time(NULL);
+    m.has_sharing = c->seed != NULL;
+    if (c->seed)
+        PL_TRY(pl_dealer_new(&r->dealer, &m.sharing, c->seed, (unsigned)m.threshold,
+                             (unsigned)c->parties));
+    PL_TRY(pl_api_write_terms(&r->text, &m));
+    return read_terms(c);
+}
+
+/* ---- The whole ------------------------------------------------------------------------------ */
+
+/* Those that leave commit last, so that the key is usable again as early as it can be. */
+static pl_err commit(struct pl_ceremony *c)
+{
+    const struct pl_relay *r = c->relay;
+    struct pl_failure f = {.error = run_step(&c->committed, c, PL_API_STEP_COMMIT, r->members)};
+    memcpy(f.detail, pl_hsm_detail(), strlen(pl_hsm_detail()) + 1);
+    if (c->committed)
+        (void)!run_at_all(c, PL_API_STEP_COMMIT, r->dealers & ~r->members);
+    return pl_hsm_explain(f.error, "%s", f.detail);
+}
+
+static pl_err vote_and_commit(struct pl_ceremony *c)
+{
+    uint64_t voted = 0;
+    const pl_err e = run_step(&voted, c, PL_API_STEP_VOTE, c->relay->dealers);
+    if ((uint64_t)__builtin_popcountll(voted) < c->terms.m.votes)
+        return e == PL_OK ? PL_FAIL(RESHARE_QUORUM) : e;
+    return commit(c);
+}
+
+pl_err pl_ceremony_run(struct pl_ceremony *c)
+{
+    uint64_t joining = 0;
+    PL_TRY(begin(c));
+    PL_TRY(write_terms(c));
+    struct pl_relay *r = c->relay;
+    for (size_t i = 0; i < c->parties; i++)
+        joining |= c->party[i].policy.n ? bit(i) : 0;
+    PL_TRY(run_at_all(c, PL_API_STEP_OPEN, r->reachable & ~joining));
+    PL_TRY(run_at_all(c, PL_API_STEP_OPEN, joining));
+    PL_TRY(pl_ceremony_session(c->crypto, r->session,
+                               (struct pl_spans){r->data[PL_API_STEP_OPEN], c->parties}));
+    PL_TRY(run_at_all(c, PL_API_STEP_DEAL, r->dealers));
+    PL_TRY(run_at_all(c, PL_API_STEP_CERTIFY, r->members));
+    return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
+}
+
+static void locate(struct pl_ceremony *c, const struct pl_custody *custody)
+{
+    for (size_t i = 0; i < c->parties; i++)
+        PL_EACH_COPY(copy, &custody->plan) {
+            if (!pl_copy_is_live(copy) ||
+                memcmp(copy->vault_id, c->terms.m.participants.v[i].vault_id, PL_ID_BYTES) != 0)
+                continue;
+            c->party[i].place = pl_location_of(custody, copy)->replica.place;
+            c->relay->replica[i].place = c->party[i].place;
+            c->relay->reachable |= bit(i);
+        }
+}
+
+static pl_err resume(struct pl_ceremony *c, const struct pl_custody *custody, struct pl_span proof)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_ceremony m;
+    PL_TRY(begin(c));
+    PL_TRY(pl_parse(&parsed, PL_API_ceremony, &m, proof));
+    struct pl_relay *r = c->relay;
+    const bool votes = m.step == PL_API_STEP_VOTE;
+    const struct pl_spans signatures = votes ? m.certificates : m.votes;
+    pl_wr_bytes(&r->text, m.terms);
+    PL_TRY(read_terms(c));
+    PL_REQUIRE(signatures.n == c->parties && c->terms.m.has_handle &&
+                   memcmp(c->terms.m.handle, custody->plan.copy->handle, PL_HANDLE_BYTES) == 0,
+               VAULT_ANSWER);
+    memcpy(r->session, m.session, sizeof(r->session));
+    memcpy(r->outcome, m.outcome, sizeof(r->outcome));
+    memcpy(r->data[votes ? PL_API_STEP_CERTIFY : PL_API_STEP_VOTE], signatures.v,
+           signatures.n * sizeof(*signatures.v));
+    locate(c, custody);
+    return votes ? vote_and_commit(c) : commit(c);
+}
+
+pl_err pl_ceremony_resume(const struct pl_custody *custody, struct pl_span proof)
+{
+    struct pl_ceremony *c = calloc(1, sizeof(*c));
+    PL_REQUIRE(c, NO_MEMORY);
+    c->hsm = custody->run->hsm;
+    c->crypto = custody->crypto;
+    c->as = custody->order.as;
+    c->approved.deadline_ms = custody->order.deadline_ms;
+    const pl_err e = resume(c, custody, proof);
+    pl_ceremony_free(c);
+    free(c);
+    return e;
+}

@@ -1,0 +1,268 @@
+/* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
+ * them, since a command may have been interrupted after they changed. */
+#include "client/threshold/ceremony.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const struct pl_api_key *key_of(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+    return seen->error == PL_OK && pl_copy_exists(copy) && seen->key.has_membership ? &seen->key
+                                                                                    : NULL;
+}
+
+static bool knows(const struct pl_api_key *key, const uint8_t digest[static 32])
+{
+    return key && memcmp(key->membership, digest, sizeof(key->membership)) == 0;
+}
+
+/* The digest of the newest membership that k vaults know, so that one of them is honest; or NULL.
+ * A former member knows the one that replaced it. */
+static const uint8_t *newest_membership(const struct pl_custody *c)
+{
+    const uint8_t *newest = NULL;
+    uint64_t generation = 0;
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_api_key *key = key_of(c, copy);
+        uint64_t least = UINT64_MAX;
+        unsigned count = 0;
+        if (!key || !key->has_member)
+            continue;
+        PL_EACH_COPY(other, &c->plan) {
+            const struct pl_api_key *theirs = key_of(c, other);
+            count += knows(theirs, key->membership);
+            if (knows(theirs, key->membership) && theirs->has_member && theirs->generation < least)
+                least = theirs->generation;
+        }
+        if (count >= c->plan.needed && least > generation) {
+            newest = key->membership;
+            generation = least;
+        }
+    }
+    return newest;
+}
+
+/* Whether the descriptor has the vault at its own place, among the members that it lists. */
+static bool is_described(const struct pl_custody *c, const struct pl_copy *copy,
+                         const struct pl_api_key *key)
+{
+    const struct pl_api_descriptor *d = &c->stored.d.m;
+    bool same =
+        key->threshold == d->k && key->members.n == d->vaults.n && key->member <= d->vaults.n;
+    for (size_t i = 0; same && i < d->vaults.n; i++)
+        same = pl_span_eq(key->members.v[i], PL_ARR(d->vaults.v[i].vault_id));
+    return same && memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) == 0;
+}
+
+void pl_members_observe(struct pl_custody *c)
+{
+    const uint8_t *newest = newest_membership(c);
+    c->plan.resharing = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+        const struct pl_api_key *key = key_of(c, copy);
+        if (seen->error != PL_OK || !pl_copy_is_live(copy))
+            continue;
+        const bool is_member = key && key->has_member && newest && knows(key, newest);
+        copy->differs = false;
+        copy->empty = !seen->key.has_member;
+        copy->unusable = !is_member || key->voted;
+        if (copy->unusable)
+            copy->version = copy->min_version = 0;
+        if (copy->role == PL_ROLE_HOLDER || is_member)
+            c->plan.resharing |= copy->unusable || !is_described(c, copy, key);
+    }
+}
+
+pl_err pl_members_survey(struct pl_custody *c)
+{
+    PL_TRY(pl_custody_load(c));
+    return pl_custody_survey(c);
+}
+
+/* ---- What the vaults have stored ------------------------------------------------------------ */
+
+struct states {
+    struct pl_replica replica[PL_VAULTS_MAX];
+    struct pl_copy *copy[PL_VAULTS_MAX];
+    struct pl_api_ceremony_state m[PL_VAULTS_MAX]; /* zero where it could not be read */
+    struct pl_parsed parsed[PL_VAULTS_MAX];
+    struct pl_round round;
+    size_t n;
+};
+
+static void states_free(struct states **s)
+{
+    for (size_t i = 0; *s && i < (*s)->n; i++)
+        pl_parsed_free(&(*s)->parsed[i]);
+    if (*s)
+        pl_round_free(&(*s)->round);
+    free(*s);
+}
+
+static pl_err ask_states(struct states **out, const struct pl_custody *c)
+{
+    struct states *s = *out = calloc(1, sizeof(*s));
+    PL_REQUIRE(s, NO_MEMORY);
+    PL_EACH_COPY(copy, &c->plan)
+        if (key_of(c, copy) && s->n < PL_VAULTS_MAX) {
+            s->replica[s->n] = pl_location_of(c, copy)->replica;
+            s->copy[s->n++] = copy;
+        }
+    s->round = (struct pl_round){.replica = s->replica,
+                                 .vaults = pl_first_vaults(s->n),
+                                 .method = "GET",
+                                 .path = "/ceremony",
+                                 .deadline_ms = pl_round_ms(c->run->hsm, c->order.deadline_ms),
+                                 .as = PL_AS_OWNER};
+    PL_TRY(pl_round_run(&s->round, c->run->hsm));
+    for (size_t i = 0; i < s->n; i++) {
+        const struct pl_hsm_result *r = s->round.answer[i];
+        if (r->error == PL_OK)
+            (void)!pl_parse(&s->parsed[i], PL_API_ceremony_state, &s->m[i],
+                            pl_span(r->bytes, r->n));
+    }
+    return PL_OK;
+}
+
+void pl_members_view_free(struct pl_members_view *v) { pl_wr_free(&v->text); }
+
+/* A restored vault has the share of the member that it succeeds. */
+static void find_copies(struct pl_members_view *v, const struct pl_custody *c)
+{
+    const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_api_key *key = key_of(c, copy);
+        if (!knows(key, v->digest) || !key->has_member || key->member > v->m.n)
+            continue;
+        const uint8_t *id = pl_membership_id(&v->m, (unsigned)key->member);
+        if (pl_roster_succeeds(roster, id, copy->vault_id) ||
+            (memcmp(id, copy->vault_id, PL_ID_BYTES) == 0 && !v->copy[key->member - 1]))
+            v->copy[key->member - 1] = copy;
+    }
+}
+
+static pl_err explain_disagreement(struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+        if (copy->role == PL_ROLE_HOLDER && seen->error != PL_OK)
+            return pl_hsm_explain(seen->error, "%s", seen->detail);
+    }
+    return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "fewer than %u members agree on the key's state",
+                          c->plan.needed);
+}
+
+pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
+{
+    struct states *s PL_CLEANUP(states_free) = NULL;
+    const uint8_t *newest = newest_membership(c);
+    pl_members_view_free(out);
+    *out = (struct pl_members_view){.text = pl_wr_heap(UINT16_MAX)};
+    PL_TRY(newest ? ask_states(&s, c) : PL_OK);
+    for (size_t i = 0; newest && i < s->n; i++) {
+        PL_TRY(pl_sha256_one(c->crypto, out->digest, s->m[i].membership));
+        if (memcmp(out->digest, newest, sizeof(out->digest)) != 0)
+            continue;
+        pl_wr_bytes(&out->text, s->m[i].membership);
+        PL_TRY(pl_wr_end(&out->text));
+        PL_TRY(pl_membership_read(&out->m, pl_wr_span(&out->text)));
+        find_copies(out, c);
+        return PL_OK;
+    }
+    return explain_disagreement(c);
+}
+
+/* ---- Finishing ------------------------------------------------------------------------------ */
+
+static bool is_unfinished(const struct pl_custody *c, bool voted_only)
+{
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_api_key *key = key_of(c, copy);
+        const bool waits = copy->role == PL_ROLE_HOLDER || copy->empty;
+        if (pl_copy_is_live(copy) &&
+            ((key && key->voted) || (!voted_only && waits && copy->unusable)))
+            return true;
+    }
+    return false;
+}
+
+/* The vaults judge each proof, so one that is forged or outdated does no harm. */
+static pl_err send_proofs(struct pl_custody *c, bool votes)
+{
+    struct states *s PL_CLEANUP(states_free) = NULL;
+    PL_TRY(ask_states(&s, c));
+    for (size_t i = 0; i < s->n; i++) {
+        bool fresh = s->m[i].has_proof && key_of(c, s->copy[i])->voted == votes;
+        for (size_t earlier = 0; earlier < i; earlier++)
+            fresh &= !pl_span_eq(s->m[earlier].proof, s->m[i].proof);
+        if (fresh)
+            (void)!pl_ceremony_resume(c, s->m[i].proof);
+    }
+    pl_hsm_enter();
+    return pl_members_survey(c);
+}
+
+static unsigned count_usable(const struct pl_custody *c)
+{
+    unsigned n = 0;
+    PL_EACH_COPY(copy, &c->plan)
+        n += pl_copy_is_live(copy) && !copy->unusable;
+    return n;
+}
+
+pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c)
+{
+    const unsigned usable = count_usable(c);
+    const bool voted = is_unfinished(c, true);
+    if (!c->plan.resharing && !voted)
+        return PL_OK;
+    if (is_unfinished(c, false))
+        PL_TRY(send_proofs(c, false));
+    if (is_unfinished(c, true))
+        PL_TRY(send_proofs(c, true));
+    *out_resumed |= count_usable(c) > usable || (voted && !is_unfinished(c, true));
+    return PL_OK;
+}
+
+/* ---- The descriptor ------------------------------------------------------------------------- */
+
+/* Those that leave are recorded as former copies before the descriptor drops them. */
+static pl_err rewrite(struct pl_custody *c, const struct pl_members_view *v)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_entries e PL_CLEANUP(pl_entries_free) = {0};
+    struct pl_descriptor next = c->stored.d;
+    next.m.k = v->m.k;
+    for (size_t i = 0; i < v->m.n; i++)
+        PL_TRY(pl_transfer_entry(&e.vault[i], &e.memory[i], c, v->copy[i]));
+    PL_TRY(pl_descriptor_write(&text, &next, e.vault, v->m.n));
+    PL_TRY(pl_custody_verify(c, pl_wr_span(&text)));
+    PL_EACH_COPY(copy, &c->plan) {
+        bool stays = false;
+        for (size_t i = 0; i < v->m.n; i++)
+            stays |= v->copy[i] == copy;
+        copy->leaving = false;
+        if (copy->role == PL_ROLE_HOLDER && !stays)
+            copy->role = PL_ROLE_FORMER;
+    }
+    PL_TRY(pl_custody_record(c));
+    return pl_custody_replace(c, pl_wr_span(&text));
+}
+
+pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c, const struct pl_members_view *v)
+{
+    const struct pl_api_descriptor *d = &c->stored.d.m;
+    bool same = d->k == v->m.k && d->vaults.n == v->m.n, complete = true;
+    for (unsigned i = 0; i < v->m.n; i++) {
+        const uint8_t *id = pl_membership_id(&v->m, i + 1);
+        same = same && memcmp(d->vaults.v[i].vault_id, id, PL_ID_BYTES) == 0;
+        complete &= v->copy[i] && memcmp(v->copy[i]->vault_id, id, PL_ID_BYTES) == 0;
+    }
+    if (same || !complete)
+        return PL_OK;
+    PL_TRY(rewrite(c, v));
+    *out_changed = true;
+    return pl_members_survey(c);
+}

@@ -1,0 +1,577 @@
+/* Ceremonies on an existing key: the custody loop's reshare, the command, and rotation. */
+#include "client/threshold/ceremony.h"
+#include "client/use_document.h"
+#include "client/vault_list/list.h"
+#include "policy/params.h"
+#include "policy/transfer.h"
+#include "threshold/dkg.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { ATTEMPTS_MAX = 3 };
+
+struct reshare {
+    struct pl_custody *c;
+    struct pl_threshold_order o;
+    bool repairs; /* nobody has asked for it, so only what is lost is replaced */
+    struct pl_threshold_outcome outcome;
+    struct pl_members_view view;
+    pl_member_set distrusted;             /* dealers that an earlier attempt has blamed */
+    struct pl_copy *next[PL_MEMBERS_MAX]; /* the new members */
+    unsigned n;
+    struct pl_wr policy[PL_MEMBERS_MAX]; /* at those that lack the key */
+    struct pl_span absent[PL_MEMBERS_MAX];
+    struct pl_ceremony ceremony;
+};
+
+static void reshare_free(struct reshare **p)
+{
+    struct reshare *r = *p;
+    if (!r)
+        return;
+    pl_ceremony_free(&r->ceremony);
+    for (size_t i = 0; i < PL_MEMBERS_MAX; i++)
+        pl_wr_free(&r->policy[i]);
+    pl_members_view_free(&r->view);
+    free(r);
+}
+
+static pl_err reshare_new(struct reshare **out, struct pl_custody *c)
+{
+    PL_REQUIRE((*out = calloc(1, sizeof(**out))), NO_MEMORY);
+    (*out)->c = c;
+    return PL_OK;
+}
+
+static struct pl_short_id short_id(const uint8_t *vault_id)
+{
+    struct pl_short_id id;
+    pl_hex(id.text, pl_span(vault_id, sizeof(id.text) / 2));
+    return id;
+}
+
+static bool is_named(const uint8_t *vault_id, const char *const *prefix, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (pl_id_starts_with(vault_id, prefix[i]))
+            return true;
+    return false;
+}
+
+static struct pl_copy *copy_at(const struct pl_custody *c, const uint8_t *vault_id)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (memcmp(copy->vault_id, vault_id, PL_ID_BYTES) == 0)
+            return copy;
+    return NULL;
+}
+
+/* The vault that the vault list or roster puts in this one's place, or NULL. */
+static struct pl_copy *successor_of(const struct pl_custody *c, const uint8_t *vault_id)
+{
+    const struct pl_api_listed_vault *next =
+        c->run->anchor->follows ? pl_vault_list_successor(c->run->anchor->list, vault_id) : NULL;
+    return next ? copy_at(c, next->vault_id) : NULL;
+}
+
+/* ---- The new members ------------------------------------------------------------------------ */
+
+static const struct pl_copy *first_member(const struct reshare *r)
+{
+    for (unsigned i = 0; i < r->view.m.n; i++)
+        if (r->view.copy[i] && r->view.copy[i]->state == PL_COPY_ACTIVE)
+            return r->view.copy[i];
+    return NULL;
+}
+
+static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
+{
+    const bool reusable = copy->state == PL_COPY_ACTIVE &&
+                          memcmp(copy->policy, first_member(r)->policy, sizeof(copy->policy)) == 0;
+    return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
+}
+
+static pl_err explain_unable(const uint8_t *vault_id, const struct pl_copy *copy)
+{
+    const struct pl_short_id id = short_id(vault_id);
+    if (!copy || !pl_copy_is_known(copy))
+        return pl_hsm_explain(
+            PL_FAIL(NET_CONNECT),
+            "every new member must take part, and vault %s does not answer; start "
+            "it, or name it with `pleiad key reshare --replace`",
+            id.text);
+    if (copy->state != PL_COPY_ACTIVE && copy->state != PL_COPY_ABSENT)
+        return pl_hsm_explain(
+            PL_FAIL(STATE),
+            "the key is frozen or deleted in vault %s; unfreeze it, or destroy it "
+            "there if that is a former copy",
+            id.text);
+    if (!copy->eligible)
+        return pl_hsm_explain(PL_FAIL(SPLIT_FEW), "vault %s takes no new keys", id.text);
+    return pl_hsm_explain(copy->accepted ? PL_FAIL(CEREMONY_POLICY) : PL_FAIL(TRANSFER_PROFILE),
+                          "vault %s", id.text);
+}
+
+/* Who is to keep this member's place; NULL if it is vacant. */
+static pl_err keeper_of(struct pl_copy **out, const struct reshare *r, unsigned number)
+{
+    const struct pl_custody *c = r->c;
+    const uint8_t *id = pl_membership_id(&r->view.m, number);
+    struct pl_copy *held = r->view.copy[number - 1], *successor = successor_of(c, id);
+    struct pl_copy *copy = held ? held : copy_at(c, id);
+    const bool listed = pl_run_find(c->run, id) < c->run->places;
+    *out = NULL;
+    if (is_named(id, r->o.replace, r->o.replaced) ||
+        (copy && is_named(copy->vault_id, r->o.replace, r->o.replaced)) || (!listed && !held) ||
+        (r->repairs && successor && successor != held))
+        return PL_OK;
+    if (!copy || !can_be_member(r, copy))
+        return explain_unable(id, copy);
+    *out = copy;
+    return PL_OK;
+}
+
+static size_t place_of(const struct reshare *r, const struct pl_copy *copy)
+{
+    return pl_run_find(r->c->run, copy->vault_id);
+}
+
+static pl_err select_member(struct pl_selection *s, const struct reshare *r,
+                            const struct pl_copy *copy)
+{
+    if (!pl_selection_admits(s, place_of(r, copy)))
+        return pl_hsm_explain(PL_FAIL(PLATFORM_TWICE), "vault %s", short_id(copy->vault_id).text);
+    s->place[s->n++] = place_of(r, copy);
+    return PL_OK;
+}
+
+static bool is_selected(const struct pl_selection *s, size_t place)
+{
+    for (size_t i = 0; i < s->n; i++)
+        if (s->place[i] == place)
+            return true;
+    return false;
+}
+
+static pl_err select_added(struct pl_selection *s, const struct reshare *r)
+{
+    const struct pl_run *run = r->c->run;
+    for (size_t i = 0; i < r->o.added; i++) {
+        const struct pl_place *place = pl_find_place(run->place, run->places, r->o.add[i]);
+        if (!place)
+            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                  "exactly one listed vault must have an id that starts with %s",
+                                  r->o.add[i]);
+        const struct pl_copy *copy = copy_at(r->c, place->vault_id);
+        if (is_selected(s, (size_t)(place - run->place)))
+            continue;
+        PL_TRY(copy && can_be_member(r, copy) ? select_member(s, r, copy)
+                                              : explain_unable(place->vault_id, copy));
+    }
+    return PL_OK;
+}
+
+/* Successors come first, and last a replaced vault that has lost the key. A machine that has had a
+ * member's subkeys can take only that place again. */
+static size_t list_candidates(size_t out[static 3 * PL_VAULTS_MAX], const struct reshare *r)
+{
+    size_t n = 0;
+    for (unsigned rank = 0; rank < 3; rank++)
+        PL_EACH_COPY(copy, &r->c->plan) {
+            bool succeeds = false, known = false, crosses = true;
+            uint8_t line[PL_LINE_BYTES];
+            memcpy(line + 1, copy->machine, PL_LINE_BYTES - 1);
+            for (unsigned i = 1; i <= r->view.m.n; i++) {
+                const uint8_t *id = pl_membership_id(&r->view.m, i);
+                line[0] = (uint8_t)i;
+                succeeds |= !r->next[i - 1] && successor_of(r->c, id) == copy;
+                known |=
+                    r->view.copy[i - 1] == copy || memcmp(id, copy->vault_id, PL_ID_BYTES) == 0;
+                crosses &= r->next[i - 1] || pl_lines_cross(r->view.m.lines, line);
+            }
+            known |= is_named(copy->vault_id, r->o.replace, r->o.replaced);
+            const unsigned own = succeeds ? 0 : !known ? 1 : copy->state == PL_COPY_ABSENT ? 2 : 3;
+            if (own == rank && can_be_member(r, copy) && !(r->view.m.encrypts && crosses) &&
+                (rank != 1 || !successor_of(r->c, copy->vault_id)))
+                out[n++] = place_of(r, copy);
+        }
+    return n;
+}
+
+static bool has_had_place(const struct reshare *r, const struct pl_copy *copy, unsigned number)
+{
+    uint8_t line[PL_LINE_BYTES] = {(uint8_t)number};
+    memcpy(line + 1, copy->machine, PL_LINE_BYTES - 1);
+    return number <= r->view.m.n &&
+           (pl_lines_have(r->view.m.lines, line) ||
+            successor_of(r->c, pl_membership_id(&r->view.m, number)) == copy);
+}
+
+/* Members that stay keep their numbers, as far as those remain. */
+static void number_members(struct reshare *r, const struct pl_selection *s)
+{
+    for (unsigned i = r->n; i < PL_MEMBERS_MAX; i++)
+        r->next[i] = NULL;
+    for (unsigned pass = 0; pass < 2; pass++)
+        for (size_t at = 0; at < s->n; at++) {
+            struct pl_copy *copy = copy_at(r->c, s->run->place[s->place[at]].vault_id);
+            bool numbered = false;
+            for (unsigned i = 0; i < r->n; i++)
+                numbered |= r->next[i] == copy;
+            for (unsigned i = 0; !numbered && i < r->n; i++) {
+                numbered = !r->next[i] && (pass == 1 || has_had_place(r, copy, i + 1));
+                r->next[i] = numbered ? copy : r->next[i];
+            }
+        }
+}
+
+static pl_err choose_members(struct reshare *r)
+{
+    struct pl_selection s = {.run = r->c->run};
+    size_t candidate[3 * PL_VAULTS_MAX];
+    const size_t k = r->o.threshold ? r->o.threshold : r->view.m.k;
+    const size_t n = r->o.members ? r->o.members : r->view.m.n;
+    PL_REQUIRE(!r->view.m.encrypts || (k == r->view.m.k && n == r->view.m.n), SUBKEY_RESHARE);
+    PL_TRY(pl_hsm_explain(pl_threshold_check(r->c->stored.d.type, k, n), "%zu of %zu", k, n));
+    r->n = (unsigned)n;
+    memset((void *)r->next, 0, sizeof(r->next));
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        PL_TRY(keeper_of(&r->next[i], r, i + 1));
+        PL_TRY(r->next[i] ? select_member(&s, r, r->next[i]) : PL_OK);
+    }
+    PL_TRY(select_added(&s, r));
+    if (s.n > n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "%zu vaults would be members, and the key is to have %zu; name those "
+                              "that leave with --replace, or give -n",
+                              s.n, n);
+    PL_TRY(pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->o.vendors));
+    number_members(r, &s);
+    r->ceremony.m.threshold = k;
+    return k == r->view.m.k ? PL_OK : pl_selection_check_threshold(&s, r->c->crypto, k);
+}
+
+/* ---- The terms ------------------------------------------------------------------------------ */
+
+static struct pl_party *party_of(struct reshare *r, const struct pl_copy *copy)
+{
+    struct pl_ceremony *c = &r->ceremony;
+    for (size_t i = 0; i < c->parties; i++)
+        if (memcmp(c->party[i].place.vault_id, copy->vault_id, PL_ID_BYTES) == 0)
+            return &c->party[i];
+    c->party[c->parties] = (struct pl_party){.place = pl_location_of(r->c, copy)->replica.place};
+    return &c->party[c->parties++];
+}
+
+static pl_err begin_terms(struct reshare *r, enum pl_api_ceremony_kind kind)
+{
+    const struct pl_custody *c = r->c;
+    const struct pl_copy *first = first_member(r);
+    struct pl_ceremony *ceremony = &r->ceremony;
+    pl_ceremony_free(ceremony);
+    if (!first)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is frozen or deleted; unfreeze or restore it");
+    *ceremony =
+        (struct pl_ceremony){.hsm = c->run->hsm,
+                             .crypto = c->crypto,
+                             .m = {.has_handle = true,
+                                   .kind = kind,
+                                   .min_version = pl_location_of(c, first)->seen.key.min_version,
+                                   .has_previous = true,
+                                   .threshold = r->view.m.k,
+                                   .type = pl_key_type_word(c->stored.d.type),
+                                   .votes = pl_reshare_quorum(&(struct pl_threshold_key){
+                                       .k = r->view.m.k, .n = r->view.m.n})},
+                             .membership = pl_wr_span(&r->view.text),
+                             .approved = {.approval = c->order.approval,
+                                          .approvals = c->order.approvals,
+                                          .deadline_ms = c->order.deadline_ms},
+                             .as = c->order.as};
+    memcpy(ceremony->m.handle, first->handle, sizeof(first->handle));
+    memcpy(ceremony->m.previous, r->view.digest, sizeof(r->view.digest));
+    return pl_name_commitment(c->crypto, ceremony->m.commitment, c->stored.d.m.key_id);
+}
+
+static bool can_deal(const struct reshare *r, unsigned number, bool forced)
+{
+    const struct pl_copy *copy = r->view.copy[number - 1];
+    return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
+           !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
+           place_of(r, copy) < r->c->run->places;
+}
+
+/* Whoever takes vaults off the list has given them up, so a repair does not wait for those. */
+static pl_err add_dealers(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    unsigned regular = 0, dealers = 0;
+    bool given_up = true;
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        regular += can_deal(r, i, false);
+        given_up &= can_deal(r, i, false) ||
+                    pl_run_find(r->c->run, pl_membership_id(&r->view.m, i)) == r->c->run->places;
+    }
+    m->has_absent = regular < m->votes;
+    m->absent = (struct pl_spans){r->absent, 0};
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        dealers += can_deal(r, i, m->has_absent);
+        if (can_deal(r, i, m->has_absent))
+            party_of(r, r->view.copy[i - 1])->dealer = i;
+        else if (m->has_absent)
+            r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
+    }
+    if (dealers < r->view.m.k)
+        return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
+                              dealers, r->view.m.k);
+    if (m->has_absent && !r->o.force && !given_up)
+        return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
+                              "%u members can take part, and %u are needed to rule out that the "
+                              "others go on using the key; start those, or have the owners run "
+                              "`pleiad key reshare --force`",
+                              regular, (unsigned)m->votes);
+    m->votes = m->has_absent ? r->view.m.k : m->votes;
+    return PL_OK;
+}
+
+static pl_err add_member(struct reshare *r, unsigned number, const struct pl_policy *policy)
+{
+    const struct pl_copy *copy = r->next[number - 1];
+    struct pl_party *p = party_of(r, copy);
+    struct pl_wr *text = &r->policy[number - 1];
+    uint8_t salt[PL_SALT_BYTES];
+    p->member = number;
+    PL_TRY(r->c->plan.of_team ? PL_OK : pl_custody_owner_at(p->owner, r->c, copy->vault_id));
+    if (copy->state != PL_COPY_ABSENT)
+        return PL_OK;
+    pl_wr_free(text);
+    *text = pl_wr_heap(PL_POLICY_BYTES);
+    PL_TRY(pl_entropy(salt, sizeof(salt)));
+    PL_TRY(pl_policy_relocate(text, policy, salt, r->ceremony.m.owner_name, p->owner));
+    p->policy = pl_wr_span(text);
+    return PL_OK;
+}
+
+static pl_err make_terms(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    const char *owner;
+    PL_TRY(begin_terms(r, PL_API_CEREMONY_RESHARE));
+    PL_TRY(pl_custody_owner_name(&owner, r->c, first_member(r)));
+    const struct pl_policy *policy = pl_location_of(r->c, first_member(r))->seen.policy;
+    m->has_owner_name = !r->c->plan.of_team;
+    m->owner_name = m->has_owner_name ? owner : NULL;
+    m->has_policy = true;
+    PL_TRY(pl_policy_shared_sha256(r->c->crypto, m->policy, policy, m->owner_name));
+    PL_TRY(add_dealers(r));
+    PL_TRY(choose_members(r));
+    for (unsigned i = 1; i <= r->n; i++)
+        PL_TRY(add_member(r, i, policy));
+    return PL_OK;
+}
+
+/* ---- Resharing ------------------------------------------------------------------------------ */
+
+/* A freeze, a deletion or the next repair must find the new members even if this goes no further.
+ */
+static pl_err record_new_members(struct reshare *r)
+{
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->next[i]->role == PL_ROLE_UNRECORDED)
+            r->next[i]->role = PL_ROLE_FORMER;
+    PL_TRY(pl_custody_hold(r->c, true));
+    return pl_custody_record(r->c);
+}
+
+static void note_outcome(struct reshare *r)
+{
+    struct pl_threshold_outcome *o = &r->outcome;
+    o->changed = true;
+    o->forced = r->ceremony.m.has_absent;
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        const uint8_t *id =
+            r->view.copy[i - 1] ? r->view.copy[i - 1]->vault_id : pl_membership_id(&r->view.m, i);
+        bool took_part = false;
+        for (size_t p = 0; p < r->ceremony.parties; p++)
+            took_part |= memcmp(r->ceremony.party[p].place.vault_id, id, PL_ID_BYTES) == 0;
+        if (!took_part)
+            memcpy(o->absent_id[o->absent++], id, PL_ID_BYTES);
+    }
+}
+
+/* Whether another attempt may succeed without the dealer that this one has blamed. */
+static bool pass_over(struct reshare *r)
+{
+    const struct pl_ceremony *c = &r->ceremony;
+    const struct pl_hsm *hsm = c->hsm;
+    if (!c->accused || !c->party[c->culprit].dealer || c->committed)
+        return false;
+    if (hsm->faulty)
+        hsm->faulty(hsm->faulty_arg, r->c->name, &c->party[c->culprit].place);
+    r->distrusted |= pl_member(c->party[c->culprit].dealer);
+    return c->approved.approvals == 0; /* those are spent */
+}
+
+/* Finishes what an interrupted command has left, in the vaults and in the descriptor. */
+static pl_err catch_up(struct reshare *r, bool *out_resumed)
+{
+    bool adopted = false;
+    PL_TRY(pl_custody_hold(r->c, true));
+    PL_TRY(pl_members_finish(out_resumed, r->c));
+    PL_TRY(pl_members_read(&r->view, r->c));
+    PL_TRY(pl_members_adopt(&adopted, r->c, &r->view));
+    *out_resumed |= adopted;
+    return adopted ? pl_members_read(&r->view, r->c) : PL_OK;
+}
+
+static pl_err run_ceremony(struct reshare *r)
+{
+    struct pl_failure f = {0};
+    bool finished = false;
+    for (unsigned attempt = 1;; attempt++) {
+        PL_TRY(make_terms(r));
+        PL_TRY(record_new_members(r));
+        f.error = pl_ceremony_run(&r->ceremony);
+        snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
+        if (f.error == PL_OK)
+            note_outcome(r);
+        const bool again = f.error != PL_OK && pass_over(r) && attempt < ATTEMPTS_MAX;
+        PL_TRY(pl_members_survey(r->c));
+        const pl_err e = catch_up(r, &finished);
+        if (!again || e != PL_OK)
+            return f.error == PL_OK ? e : pl_hsm_explain(f.error, "%s", f.detail);
+    }
+}
+
+pl_err pl_members_repair(struct pl_custody *c)
+{
+    struct reshare *r PL_CLEANUP(reshare_free) = NULL;
+    PL_TRY(reshare_new(&r, c));
+    r->repairs = true;
+    PL_TRY(catch_up(r, &r->outcome.resumed));
+    bool lost = c->plan.resharing;
+    PL_EACH_COPY(copy, &c->plan)
+        lost |= copy->role == PL_ROLE_HOLDER && !pl_copy_stays(copy);
+    return lost ? run_ceremony(r) : PL_OK;
+}
+
+/* ---- The commands --------------------------------------------------------------------------- */
+
+static bool satisfies_order(const struct reshare *r)
+{
+    const struct pl_membership *m = &r->view.m;
+    size_t added = 0;
+    bool good = (!r->o.threshold || r->o.threshold == m->k) &&
+                (!r->o.members || r->o.members == m->n) && !r->c->plan.resharing;
+    for (unsigned i = 1; i <= m->n; i++) {
+        good &= !is_named(pl_membership_id(m, i), r->o.replace, r->o.replaced);
+        added += is_named(pl_membership_id(m, i), r->o.add, r->o.added);
+    }
+    return good && added >= r->o.added;
+}
+
+/* The members first get the changes that they have missed, and a policy that accepts the vaults. */
+static pl_err settle(struct pl_custody *c, unsigned goals)
+{
+    const unsigned before = c->plan.goals;
+    c->plan.goals = goals;
+    const pl_err e = pl_custody_settle(c);
+    c->plan.goals = before;
+    return e;
+}
+
+static pl_err update_members(struct pl_custody *c)
+{
+    PL_TRY(settle(c, PL_GOAL_POLICY | PL_GOAL_VERSIONS));
+    PL_TRY(pl_custody_assess(c));
+    const struct pl_action a = pl_plan_update_profiles(&c->plan);
+    if (!a.kind || c->order.approvals) /* an approval names the policy as it is */
+        return PL_OK;
+    PL_TRY(pl_custody_change_policy(c, a.at, pl_wr_span(&c->profiles)));
+    PL_TRY(settle(c, PL_GOAL_POLICY));
+    return pl_custody_assess(c);
+}
+
+pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c,
+                          const struct pl_threshold_order *order)
+{
+    struct reshare *r PL_CLEANUP(reshare_free) = NULL;
+    PL_TRY(reshare_new(&r, c));
+    r->o = *order;
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(catch_up(r, &r->outcome.resumed));
+    const bool refreshes =
+        !r->outcome.resumed && !order->replaced && !order->added && !r->view.m.encrypts;
+    if (refreshes || !satisfies_order(r)) {
+        PL_TRY(update_members(c));
+        PL_TRY(run_ceremony(r));
+    }
+    r->outcome.threshold = r->view.m.k;
+    r->outcome.members = r->view.m.n;
+    r->outcome.generation = r->view.m.generation;
+    *out = r->outcome;
+    PL_TRY(settle(c, PL_GOAL_FORMERS));
+    return pl_custody_remove_files(c, false);
+}
+
+pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custody *c,
+                          const struct pl_threshold_order *order)
+{
+    struct pl_wr document PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
+    struct reshare *r PL_CLEANUP(reshare_free) = NULL;
+    struct pl_api_participant participant[PL_PARTICIPANTS_MAX];
+    const struct pl_copy *seat[PL_PARTICIPANTS_MAX];
+    struct pl_params params = {0};
+    size_t seats = 0;
+    PL_TRY(reshare_new(&r, c));
+    r->o = *order;
+    PL_TRY(pl_custody_survey(c));
+    PL_TRY(pl_members_read(&r->view, c));
+    PL_TRY(make_terms(r));
+    pl_ceremony_list(participant, &r->ceremony.m, &r->ceremony);
+    PL_TRY(pl_params_of_reshare(c->crypto, &params, &r->ceremony.m));
+    PL_TRY(pl_use_document_write(&document, c->crypto, PL_OP_HAND_OVER, &params, NULL, 0));
+    for (size_t i = 0; i < r->ceremony.parties; i++)
+        if (!r->ceremony.party[i].policy.n)
+            seat[seats++] = copy_at(c, participant[i].vault_id);
+    const struct pl_approval_order approval = {.op = pl_op_row(PL_OP_HAND_OVER)->word,
+                                               .document = document.p,
+                                               .document_bytes = document.n,
+                                               .life_s = order->life_s};
+    return pl_custody_request_at(out, c, approval, seat, seats);
+}
+
+/* Every member holds a share of each version, so all of them take part. */
+pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c)
+{
+    struct reshare *r PL_CLEANUP(reshare_free) = NULL;
+    uint32_t before = UINT32_MAX;
+    PL_TRY(reshare_new(&r, c));
+    PL_EACH_COPY(copy, &c->plan) {
+        const uint32_t version = pl_observed_version(&pl_location_of(c, copy)->seen);
+        before = copy->role == PL_ROLE_HOLDER && version && version < before ? version : before;
+    }
+    PL_TRY(pl_members_finish(out_resumed, c));
+    PL_TRY(pl_members_read(&r->view, c));
+    *out_version = r->view.m.versions;
+    *out_resumed &= r->view.m.versions > before;
+    if (*out_resumed)
+        return PL_OK;
+    PL_TRY(begin_terms(r, PL_API_CEREMONY_ROTATE));
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        const struct pl_copy *copy = r->view.copy[i - 1];
+        if (!copy)
+            return pl_hsm_explain(
+                PL_FAIL(THRESHOLD_FEW),
+                "a new version needs every member, and vault %s cannot take part; "
+                "start it, or run `pleiad repair`",
+                short_id(pl_membership_id(&r->view.m, i)).text);
+        struct pl_party *p = party_of(r, copy);
+        p->member = p->dealer = i;
+    }
+    PL_TRY(pl_ceremony_run(&r->ceremony));
+    ++*out_version;
+    return PL_OK;
+}

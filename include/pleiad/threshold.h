@@ -1,0 +1,79 @@
+/* libpleiad: threshold keys, which are whole in no process. The conventions of pleiad/key.h apply.
+ *
+ * pl_hsm_key_spec.threshold creates or imports one, and the calls of pleiad/key.h then use it like
+ * any other key. pleiad/repair.h replaces lost members and finishes an interrupted reshare. */
+#ifndef PLEIAD_THRESHOLD_H
+#define PLEIAD_THRESHOLD_H
+
+#include "key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum { PL_HSM_MEMBERS_MAX = 16 };
+
+/* How many members can use the key; 0 unless it is a threshold key. pl_hsm_key_replica() lists the
+ * members. */
+PL_API size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
+
+/* Hears of a member that has sent a wrong part, and was passed over. It may run in any thread, and
+ * must not block or call this library. */
+typedef void pl_hsm_faulty(void *arg, const char *key_name, const struct pl_place *member);
+/* Call it before the first operation. */
+PL_API void pl_hsm_on_faulty(struct pl_hsm *hsm, pl_hsm_faulty *faulty, void *arg);
+
+struct pl_threshold_order {
+    size_t size;
+    size_t threshold, members; /* 0: as now. An encryption key keeps both */
+    /* Vaults are named by 8 or more hex digits of their ids. */
+    const char *const *replace; /* members that leave */
+    size_t replaced;
+    const char *const *add; /* vaults that join; default: successors, or any listed vaults */
+    size_t added;
+    size_t vendors; /* the members run on TEEs of at least so many vendors */
+    /* Go on although too few members take part to rule out that the others still use the key. The
+     * key's owners must consent. */
+    bool force;
+    const struct pl_bytes *approval; /* signed files of pl_hsm_key_reshare_request() */
+    size_t approvals;
+    int64_t life_s; /* pl_hsm_key_reshare_request(): as in struct pl_approval_order */
+};
+#define PL_THRESHOLD_ORDER(...)                                                                    \
+    ((struct pl_threshold_order){.size = sizeof(struct pl_threshold_order), __VA_ARGS__})
+
+struct pl_threshold_outcome {
+    size_t size;
+    bool changed; /* false: the key had these members already */
+    bool resumed; /* an interrupted ceremony was finished */
+    size_t threshold, members;
+    uint64_t generation;
+    bool forced;
+    /* Former members that took no part, and may still have a share. */
+    size_t absent;
+    uint8_t absent_id[PL_HSM_MEMBERS_MAX][PL_ID_BYTES];
+};
+#define PL_THRESHOLD_OUTCOME()                                                                     \
+    ((struct pl_threshold_outcome){.size = sizeof(struct pl_threshold_outcome)})
+
+/* Gives a signing key's members new shares, or changes a key's members or threshold, and rewrites
+ * its descriptor. Public keys and blobs stay valid. Blocks. The caller must be the owner, and the
+ * policy must allow hand_over. All new members must answer. `order` and `out` may be NULL.
+ *
+ * After an interruption, the same call or pl_hsm_repair() finishes the work.
+ * Errors: RESHARE_QUORUM, THRESHOLD_*, SUBKEY_*, CEREMONY_*, SPLIT_FEW, DESCRIPTOR_BUSY, NET_*, and
+ * a vault's refusal. */
+PL_API_CHECKED pl_err pl_hsm_key_reshare(struct pl_threshold_outcome *out, struct pl_hsm *hsm,
+                                         const char *name_or_path,
+                                         const struct pl_threshold_order *order);
+/* Makes the file that approvers sign for that call. It names the threshold, the new members and any
+ * absent ones. Blocks, and changes nothing. */
+PL_API_CHECKED pl_err pl_hsm_key_reshare_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
+                                                 const char *name_or_path,
+                                                 const struct pl_threshold_order *order);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
