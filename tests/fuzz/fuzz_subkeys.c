@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                               .binding = {.key_id = {7}, .context = PL_LIT("tenant")}};
     keys.member = 1;
     FUZZ_CHECK((pl_subkeys_wrap(c, &w, &keys, &job.binding, in) == PL_OK) ==
-               (size == 2 * (size_t)PL_PART_BYTES));
+               (size == 2 * (size_t)PL_KEY_PART_BYTES));
     if (pl_blob_unwrap_start(c, &job, in) != PL_OK)
         return 0;
     for (; keys.member <= 2; keys.member++) {
