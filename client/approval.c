@@ -163,6 +163,12 @@ static pl_err keep_alike(struct making *m, struct pl_statement_draft *d,
     return PL_OK;
 }
 
+/* Each replica would accept it once, so an approved use could be made several times. */
+static bool is_for_one_vault(enum pl_op op, struct pl_span document)
+{
+    return pl_op_is_use(op) && !pl_use_document_is_joint(document);
+}
+
 pl_err pl_approval_make(struct pl_wr *out, struct pl_crypto *c, const struct pl_approval_spec *spec)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
@@ -186,7 +192,7 @@ pl_err pl_approval_make(struct pl_wr *out, struct pl_crypto *c, const struct pl_
         e = one;
     }
     PL_TRY(keep_alike(&m, &d, spec, e));
-    m.n = pl_op_is_use(spec->op) ? 1 : m.n;
+    m.n = is_for_one_vault(spec->op, spec->document) ? 1 : m.n;
     PL_TRY(build(&text, c, &d, spec->seed, m.act, m.n));
     kept.vault = m.vault;
     kept.vaults = m.n;
@@ -257,8 +263,7 @@ static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
     PL_REQUIRE(asked_for(s->op), APPROVAL_OP);
     PL_REQUIRE(f->m.has_document == pl_change_has_document(s->op) || pl_use_document_allowed(s->op),
                APPROVAL_FILE);
-    /* Each replica would accept it once, so an approved use could be made several times. */
-    PL_REQUIRE(!pl_op_is_use(s->op) || f->m.vaults.n == 1, APPROVAL_FILE);
+    PL_REQUIRE(!is_for_one_vault(s->op, f->m.document) || f->m.vaults.n == 1, APPROVAL_FILE);
     PL_TRY(check_places(&f->m));
     for (size_t i = 0; i < f->m.vaults.n; i++) {
         const struct pl_api_approval_vault *v = &f->m.vaults.v[i];

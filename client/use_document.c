@@ -129,6 +129,12 @@ static pl_err check_lines(struct pl_crypto *c, const struct pl_params *params, s
     return PL_OK;
 }
 
+bool pl_use_document_is_joint(struct pl_span document)
+{
+    const struct pl_span items = pl_json_member(document, "items");
+    return pl_use_line_is_joint(items.n ? items : pl_json_member(document, "summary"));
+}
+
 bool pl_use_document_unlisted(const struct pl_params *params, struct pl_span document)
 {
     return pl_params_are_batch(params) && pl_json_member(document, "items").n == 0;

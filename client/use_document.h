@@ -29,4 +29,7 @@ PL_CHECKED pl_err pl_use_document_read(struct pl_params *out, char note[static P
  * older clients do. */
 bool pl_use_document_unlisted(const struct pl_params *params, struct pl_span document);
 
+/* Whether only the members of a threshold key accept an approval of this use. */
+bool pl_use_document_is_joint(struct pl_span document);
+
 #endif

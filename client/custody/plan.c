@@ -764,7 +764,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
     if (is_kept_frozen(c))
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
-        return remove_copy(c, p->destroys || c->empty);
+        return remove_copy(c, p->destroys || p->joint);
     if (c->state == PL_COPY_ACTIVE && !c->empty && !has_failed(c, PL_DO_FREEZE) &&
         survivors(p, c) >= p->needed)
         return act(PL_DO_FREEZE, c, NULL);

@@ -438,7 +438,7 @@ static pl_err copy_items(struct joint *j, const struct pl_encoded *e)
             pl_wr_bytes(&w, *spans[s]);
             spans[s]->p = w.p + w.n - spans[s]->n;
         }
-        u->has_operation = e->op != PL_HSM_VERIFY;
+        u->has_operation = true;
         memcpy(u->operation, operation, sizeof(operation));
     }
     return PL_OK;

@@ -167,14 +167,16 @@ static void free_job(struct pl_blob_job **job) { free(*job); }
 pl_err pl_joint_approved_items(struct pl_encoded *e, uint8_t *digests, struct pl_crypto *c,
                                const struct pl_hsm_key *key)
 {
-    for (size_t i = 0; i < e->items && (e->op == PL_HSM_WRAP || e->op == PL_HSM_UNWRAP); i++) {
+    for (size_t i = 0; i < e->items; i++) {
         struct pl_blob_job *job PL_CLEANUP(free_job) = NULL;
         struct pl_api_use *use = &e->item[i];
+        use->has_operation = true;
+        if (e->op != PL_HSM_WRAP && e->op != PL_HSM_UNWRAP)
+            continue;
         PL_REQUIRE(!use->has_raw && !use->has_iv, KEY_THRESHOLD);
         PL_TRY(new_job(&job, key, use));
         PL_TRY(e->op == PL_HSM_UNWRAP ? read_blob(use, digests + i * PL_SHA256_BYTES, c, job)
                                       : PL_OK);
-        use->has_operation = true;
         use->has_data = false;
     }
     return PL_OK;

@@ -153,6 +153,15 @@ static pl_err chain_layout(struct pl_crypto *c, uint8_t chain[static 32],
     return pl_sha256(c, chain, parts, 2 + MEMBERS);
 }
 
+static const char joint_mark[] = ", by the members of a threshold key";
+
+bool pl_use_line_is_joint(struct pl_span line)
+{
+    const uint8_t *comma = line.n ? memchr(line.p, ',', line.n) : NULL;
+    const size_t n = sizeof(joint_mark) - 1;
+    return comma && (size_t)(line.p + line.n - comma) >= n && memcmp(comma, joint_mark, n) == 0;
+}
+
 static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api_use *u)
 {
     uint8_t input[32];
@@ -162,7 +171,8 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
     else if (u->has_data)
         say_digest(w, "data with SHA-256 ", input);
     else
-        pl_wr_str(w, u->has_operation ? "any data, which the vaults do not see" : "no data");
+        pl_wr_str(w, u->has_operation ? "any data (the vaults do not see it)" : "no data");
+    pl_wr_str(w, u->has_operation ? joint_mark : "");
     if (u->has_path)
         say_word(w, ", path ", u->path);
     if (u->has_scheme)
@@ -234,7 +244,9 @@ pl_err pl_params_of_use(struct pl_crypto *c, struct pl_params *out, const struct
                         size_t n)
 {
     struct pl_wr w = summary_of(out);
-    PL_TRY(pl_sha256_one(c, out->document_sha256, PL_LIT("pleiad use 1")));
+    PL_TRY(pl_sha256_one(c, out->document_sha256,
+                         n && items->has_operation ? PL_LIT("pleiad joint use 1")
+                                                   : PL_LIT("pleiad use 1")));
     for (size_t i = 0; i < n; i++) {
         PL_TRY(chain_layout(c, out->document_sha256, &items[i]));
         PL_TRY(pl_params_chain_members(c, out->document_sha256, PL_API_use, &items[i],

@@ -42,6 +42,8 @@ PL_CHECKED pl_err pl_batch_list_add(struct pl_crypto *c, struct pl_batch_list *l
                                     const char *line);
 /* Sets the summary from the list and p->document_sha256. */
 PL_CHECKED pl_err pl_batch_summarize(struct pl_params *p, const struct pl_batch_list *list);
+/* Whether a summary, or a line of a batch, is one that only a threshold key's member makes. */
+bool pl_use_line_is_joint(struct pl_span line);
 bool pl_params_are_batch(const struct pl_params *p);
 /* Turns such a summary into the one that older clients sign, which has no list digest. */
 void pl_batch_drop_list(struct pl_params *p);

@@ -9,3 +9,13 @@ endforeach
 test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], protocol: 'tap', timeout: 200,
   args: executable('threshold_print_shares', 'print_shares.c', c_args: test_args, include_directories: test_inc,
     link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps))
+# The programs, on a development constellation.
+foreach name, run : {
+  'custody': ['custody.py', [], []],
+  'policies': ['policies.py', [], []],
+  'kills': ['kills.py', ['23'], ['plain']],
+  'kills_long': ['kills.py', ['1'], ['plain', 'long']],
+}
+  test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
+    depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
+endforeach

@@ -59,7 +59,8 @@ const struct use_kind pl_use_sign = {
 };
 
 const struct use_kind pl_use_verify = {
-    .takes = USE_DATA | USE_DIGEST | USE_PATH | USE_SCHEME | USE_SIGNATURE | USE_VERSION,
+    .takes =
+        USE_OPERATION | USE_DATA | USE_DIGEST | USE_PATH | USE_SCHEME | USE_SIGNATURE | USE_VERSION,
     .needs = USE_SIGNATURE,
     .check = check_input,
     .run = verify,
