@@ -134,7 +134,7 @@ static pl_err unseal_part(struct pl_wr *out, struct pl_hsm *hsm, const char *nam
     if (e == PL_OK)
         return PL_OK;
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
-    if (pl_err_code(e) == PL_E_RECOVER_FEW)
+    if (pl_err_code(e) != PL_E_DENIED) /* a vault may also fail an outdated profile */
         pl_hsm_refresh_urgently(hsm);
     PL_TRY(pl_sync_fetch(&again, hsm, name));
     if (anchor == hsm->anchor && pl_span_eq(pl_wr_span(&first), pl_wr_span(&again)))

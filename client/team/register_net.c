@@ -88,7 +88,8 @@ bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err wh
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (code == PL_E_RECORD_ROSTER && reg->anchor == hsm->anchor)
         pl_hsm_refresh_now(hsm);
-    else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST)
+    else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST ||
+             strncmp(pl_code_name(code), "PROFILE_", 8) == 0) /* a roster changes those too */
         pl_hsm_refresh_urgently(hsm);
     if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {
         pl_hsm_explain(why, "%s", detail);

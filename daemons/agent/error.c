@@ -47,8 +47,10 @@ enum pl_agent_status agent_status(pl_err e)
     for (size_t i = 0; i < sizeof(by_code) / sizeof(*by_code); i++)
         if (by_code[i].code == pl_err_code(e))
             return by_code[i].status;
+    /* A vault that the agent does not trust, or not yet, says nothing about the client's rights. */
     if (kind == PL_C_DENIED)
-        return PL_AGENT_DENIED;
+        return strncmp(pl_error_name(e), "PROFILE_", 8) == 0 ? PL_AGENT_UNAVAILABLE
+                                                             : PL_AGENT_DENIED;
     if (kind == PL_C_PEER || kind == PL_C_LOCKED || pl_code_retry(pl_err_code(e)))
         return PL_AGENT_UNAVAILABLE;
     return kind == PL_C_INVALID || kind == PL_C_LIMIT ? PL_AGENT_INVALID : PL_AGENT_FAILED;
