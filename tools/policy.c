@@ -129,7 +129,8 @@ static const struct tool_opt set_opts[] = {TOOL_SET_OPT, {0}};
 
 const struct tool_cmd tool_policy[] = {
     {.verb = "new",
-     .summary = "write a starting policy: owner, disk, secret, kv, signing, encryption or mac",
+     .summary =
+         "write a starting policy: owner, disk, secret, kv, transit, signing, encryption or mac",
      .args = "KIND",
      .min_args = 1,
      .max_args = 1,

@@ -23,6 +23,8 @@ static const struct purpose {
     {"disk", "\"export\"", false},
     {"secret", "\"export\"", false},
     {"kv", "\"export\"", false},
+    {"transit", "\"sign\", \"verify\", \"wrap\", \"unwrap\", \"mac\", \"mac_verify\", \"rotate\"",
+     true},
     {"signing", "\"sign\"", true},
     {"encryption", "\"wrap\", \"unwrap\"", true},
     {"mac", "\"mac\", \"mac_verify\"", true},
@@ -206,6 +208,12 @@ static void put_users(struct draft *d)
  * them. */
 static bool is_kv(const struct draft *d) { return strcmp(d->purpose->word, "kv") == 0; }
 
+/* Agents create these keys for their clients, and delete them too. */
+static bool is_for_agents(const struct draft *d)
+{
+    return is_kv(d) || strcmp(d->purpose->word, "transit") == 0;
+}
+
 static void put_operations(struct draft *d)
 {
     const bool has_users = count(d, &apps) + count(d, &clients) > 0;
@@ -267,12 +275,13 @@ static void put_mutability(struct draft *d)
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
         put(d, "    \"%s\": { \"by\": [\"owner/*\"]%s%s },\n", parts[i],
             d->approvals[0] ? ", " : "", d->approvals);
-    put(d, "    \"lifecycle_acts\": { \"by\": [\"owner/*\"%s", is_kv(d) ? ", " : "");
-    if (is_kv(d))
+    put(d, "    \"lifecycle_acts\": { \"by\": [\"owner/*\"%s", is_for_agents(d) ? ", " : "");
+    if (is_for_agents(d))
         put_users(d);
     put(d, "]%s%s },\n", d->approvals[0] ? ", " : "", d->approvals);
     if (d->team.team && !d->approvals[0])
-        put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"] },\n");
+        put(d, "    \"transfer\": { \"by\": [\"auditors/admins\"%s] },\n",
+            is_for_agents(d) && !is_kv(d) ? ", \"clients/*\"" : ""); /* for the first replicas */
     put(d, "    \"narrow\": { \"by\": [\"owner/*\"%s", admins(d));
     put_wildcard(d, &approvers, false);
     put(d, "] }\n  }\n");
@@ -365,7 +374,8 @@ static int read_options(struct draft *d)
         if (strcmp(t->args[0], purposes[i].word) == 0)
             d->purpose = &purposes[i];
     if (!d->purpose)
-        return tool_usage(t, "KIND is owner, disk, secret, kv, signing, encryption or mac");
+        return tool_usage(t,
+                          "KIND is owner, disk, secret, kv, transit, signing, encryption or mac");
     if (strcmp(d->purpose->word, "disk") == 0 && count(d, &apps) == 0)
         return tool_usage(
             t, "a disk needs --app NAME=PROFILE, the profile of the machine that opens it");
@@ -373,9 +383,11 @@ static int read_options(struct draft *d)
         return tool_usage(t, "only the owner uses a key under this policy; for --app and --client, "
                              "choose the kind disk, secret, signing, encryption or mac");
     const unsigned have = count(d, &approvers);
-    if (is_kv(d) && (have || !count(d, &clients)))
-        return tool_usage(t, "kv needs --client, the team's group or member that runs the agents, "
-                             "and takes no --approver");
+    if (is_for_agents(d) && (have || !count(d, &clients)))
+        return tool_usage(t,
+                          "%s needs --client, the team's group or member that runs the agents, "
+                          "and takes no --approver",
+                          d->purpose->word);
     const uint64_t need = tool_number(t, "approvals", have < 2 ? have : 2);
     if (need > have)
         return tool_usage(t, "--approvals is %u, but --approver names only %u", (unsigned)need,
