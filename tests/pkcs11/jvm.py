@@ -67,6 +67,8 @@ def secret_keys():
     succeeds('and renames it', '-changealias', '-alias', 'draft', '-destalias', 'data')
     succeeds('a key that the vault generates can take the old alias', *generate, '-providername', 'SunPKCS11-pleiad')
     ok('which leaves two secret keys', entries() == {'site': 2, 'data': 0, 'draft': 0})
+    succeeds('with that option it also generates an RSA key pair', '-providername', 'SunPKCS11-pleiad', '-genkeypair',
+             '-alias', 'server', '-keyalg', 'RSA', '-keysize', '2048', '-dname', 'CN=server')
 
 
 def program(agent):
