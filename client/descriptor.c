@@ -55,6 +55,7 @@ static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
                                       .name = m.name,
                                       .vaults = {m.vaults.v, m.vaults.n}};
     memcpy(d->m.key_id, m.key_id, sizeof(m.key_id));
+    d->prior_versions = m.has_prior_versions ? m.prior_versions : 0;
     d->origin = d->m.vaults.v;
     PL_REQUIRE(!m.has_threshold || pl_threshold_check(d->type, m.threshold, m.vaults.n) == PL_OK,
                DESCRIPTOR_FORM);
@@ -98,6 +99,8 @@ pl_err pl_descriptor_write(struct pl_wr *out, const struct pl_descriptor *d,
     struct pl_api_descriptor_file split = {
         .descriptor = d->text, .has_vaults = true, .vaults = {vault, n}};
     struct pl_api_key_descriptor typed = {.name = d->m.name,
+                                          .has_prior_versions = d->prior_versions > 0,
+                                          .prior_versions = d->prior_versions,
                                           .has_threshold = d->m.k > 1,
                                           .threshold = d->m.k,
                                           .type = pl_key_type_word(d->type),

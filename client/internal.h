@@ -299,7 +299,8 @@ struct pl_descriptor {
     struct pl_api_descriptor m;
     /* The vaults for which the shares were made; m.vaults says where they are now. */
     const struct pl_api_descriptor_vault *origin;
-    struct pl_span text; /* canonical, what the MAC covers */
+    uint64_t prior_versions; /* as in struct pl_hsm_key_spec */
+    struct pl_span text;     /* canonical, what the MAC covers */
     uint8_t mac[32];
     void *scratch; /* behind it all */
     size_t scratch_n;

@@ -192,7 +192,8 @@ static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
 {
     struct pl_entries e PL_CLEANUP(pl_entries_free) = {0};
     struct pl_descriptor d = {.type = pl_key_type_of(pl_span_str(spec->type)),
-                              .m = {.k = n > 1 ? spec->threshold : 1, .name = spec->name}};
+                              .m = {.k = n > 1 ? spec->threshold : 1, .name = spec->name},
+                              .prior_versions = spec->prior_versions};
     memcpy(d.m.key_id, p->key_id, sizeof(d.m.key_id));
     for (size_t i = 0; i < n; i++)
         PL_TRY(make_entry(&e.vault[i], &e.memory[i], hsm, &p[i], statement[i]));

@@ -246,6 +246,9 @@ struct pl_hsm_key_spec {
     size_t threshold;
     size_t members; /* default: threshold + 2, at least 4, and at most the listed vaults */
     size_t vendors; /* the members run on TEEs of at least so many vendors */
+    /* How many versions the key had in the system that it comes from, at most 1024. Only the
+     * descriptor records this, for programs that continue that system's numbering. */
+    size_t prior_versions;
 };
 #define PL_HSM_KEY_SPEC(...)                                                                       \
     ((struct pl_hsm_key_spec){.size = sizeof(struct pl_hsm_key_spec), __VA_ARGS__})
