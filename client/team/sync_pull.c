@@ -179,6 +179,22 @@ static pl_err follow(struct pl_sync *r, const struct sides *s)
     return older && pl_bundle_has_key(&s->next) ? rolled_back(r, s) : follow_absence(r, s);
 }
 
+/* NAME.transit may have the only copy of a key's older versions, and the agent never removes it
+ * from a key. So its absence is a loss, and no change to pass on to the team. */
+static pl_err restore_transit(struct pl_sync *r, struct sides *s)
+{
+    struct pl_bundle only PL_CLEANUP(pl_bundle_free) = {0};
+    static const struct pl_bundle none;
+    const struct pl_bundled *f = pl_bundle_find(&s->next, "transit");
+    if (!f || pl_bundle_find(&s->local, "transit") ||
+        !pl_bundle_find(&r->cached.bundle, "transit") || !key_in(&s->local).n ||
+        !key_in(&s->next).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next)))
+        return PL_OK;
+    PL_TRY(pl_bundle_put(&only, r->reg.crypto, "transit", pl_wr_span(&f->bytes)));
+    PL_TRY(pl_files_replace(r, &none, &only, false));
+    return pl_bundle_put(&s->local, r->reg.crypto, "transit", pl_wr_span(&f->bytes));
+}
+
 pl_err pl_sync_follow(struct pl_sync *r)
 {
     struct sides s PL_CLEANUP(sides_free) = {0};
@@ -189,6 +205,7 @@ pl_err pl_sync_follow(struct pl_sync *r)
     if (!v->vouched && memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) != 0)
         PL_TRY(pl_bundle_distrust(&s.next, r->reg.crypto));
     r->lease = s.next.lease;
+    PL_TRY(restore_transit(r, &s));
     PL_TRY(follow(r, &s));
     r->pulled = true;
     return PL_OK;
