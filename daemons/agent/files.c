@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SAME_SECOND_MAX = 100, SYNC_MS = 5000 };
+enum { FILE_MAX = 1 << 20, SAME_SECOND_MAX = 100, SYNC_MS = 5000 };
 
 pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
                        const char *suffix)
@@ -40,15 +40,30 @@ static bool is_cached(const struct agent *agent, const char *name)
     return agent_file_path(path, agent, name, "key") == PL_OK && access(path, F_OK) == 0;
 }
 
+static bool has_contents(const char *path, struct pl_span contents)
+{
+    struct pl_wr found PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    const pl_err e = pl_file_read(&found, path, FILE_MAX);
+    return (e == PL_OK || pl_err_code(e) == PL_E_FILE_MISSING) &&
+           pl_span_eq(pl_wr_span(&found), contents);
+}
+
 /* The files of a key that does not exist yet reach a team's record when it is created. */
 pl_err agent_file_write(const struct agent *agent, const char *name, const char *suffix,
                         struct pl_span contents)
 {
+    struct pl_wr before PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
     char path[PATH_MAX];
     const bool exists = is_cached(agent, name);
     PL_TRY(agent_file_path(path, agent, name, suffix));
+    const pl_err read = pl_file_read(&before, path, FILE_MAX);
     PL_TRY(replace_file(path, contents));
-    return exists ? agent_key_sync(name) : PL_OK;
+    const pl_err e = exists ? agent_key_sync(name) : PL_OK;
+    /* A change that the record has not taken must not apply at this agent alone. */
+    if (e != PL_OK && (read == PL_OK || pl_err_code(read) == PL_E_FILE_MISSING) &&
+        has_contents(path, contents))
+        PL_TRY(replace_file(path, pl_wr_span(&before)));
+    return e;
 }
 
 pl_err agent_key_sync(const char *name)

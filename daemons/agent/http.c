@@ -237,6 +237,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
             transit_failure(pl_err_code(e) == PL_E_INPUT_SIZE ? PL_FAIL(NET_REQUEST_SIZE) : e));
     const struct transit_http http = {.method = method_of(connection, method),
                                       .path = path,
+                                      .token = token_of(connection),
                                       .after = argument(connection, "after"),
                                       .limit = argument(connection, "limit"),
                                       .version = argument(connection, "version"),

@@ -4,7 +4,7 @@
 
 pl_err agent_key_import(const struct agent_client *c, const char *name,
                         const struct pl_type_row *type, const struct pl_import_key *material,
-                        bool exportable)
+                        bool exportable, uint32_t prior_versions)
 {
     struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
     struct pl_hsm_key_spec spec = session->new_key;
@@ -14,6 +14,7 @@ pl_err agent_key_import(const struct agent_client *c, const char *name,
     spec.name = name;
     spec.type = type->word;
     spec.exportable = exportable;
+    spec.prior_versions = prior_versions;
     spec.replicas = 0;
     const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
     pl_hsm_key_close(handle);

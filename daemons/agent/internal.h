@@ -182,11 +182,16 @@ PL_CHECKED pl_err agent_session_start(struct agent *agent);
 struct agent_session *agent_session_get(void);
 void agent_session_put(struct agent_session **session); /* for PL_CLEANUP */
 bool agent_session_is_current(const struct agent_session *session);
-/* Opens the constellation again, in the background. */
-void agent_session_reload(void);
+/* Opens the constellation again, in the background. Success is not logged if `quietly`. */
+void agent_session_reload(bool quietly);
 /* Does so, at most twice a minute, if this error suggests that a key has moved to another vault. */
 void agent_session_note(pl_err e);
 void agent_session_stop(void); /* also after a start that failed */
+
+/* ---- health.c -------------------------------------------------------------------------------- */
+
+/* Whether enough vaults served a moment ago. It may wait for them. */
+bool agent_is_healthy(void);
 
 /* ---- keys.c ---------------------------------------------------------------------------------- */
 
@@ -195,13 +200,15 @@ struct agent_key {
     const struct pl_type_row *type;
     const char *name;
     struct agent_session *session;
+    uint32_t prior_versions; /* as in struct pl_hsm_key_spec */
     _Atomic unsigned references;
     /* From the last description that a vault gave. */
     _Atomic uint32_t newest;
     _Atomic bool inactive, frozen, exportable;
     _Atomic bool unanswered; /* no vault answered the last time that a listing asked */
     _Atomic int64_t describe_after_ms, sync_after_ms;
-    _Atomic int64_t rotation_due_s; /* when Transit next checks the age of its newest version */
+    _Atomic int64_t rotation_due_s;     /* when Transit next checks the age of its newest version */
+    _Atomic uint32_t rotation_period_s; /* for which that was computed */
 };
 
 struct agent_keys {
@@ -238,7 +245,7 @@ PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
 PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_client *c,
                                    const char *name, const struct pl_type_row *type,
-                                   bool exportable);
+                                   bool exportable, uint32_t prior_versions);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
 /* A string that tells this key from others that have had its name; NULL without memory. */
@@ -264,7 +271,8 @@ static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_
  */
 PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *name,
                                    const struct pl_type_row *type,
-                                   const struct pl_import_key *material, bool exportable);
+                                   const struct pl_import_key *material, bool exportable,
+                                   uint32_t prior_versions);
 
 static inline void agent_material_free(struct pl_import_key **key) { pl_import_key_free(*key); }
 

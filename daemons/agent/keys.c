@@ -103,12 +103,17 @@ void agent_key_expire(const char *name)
     pthread_mutex_unlock(&lock);
 }
 
+static json_t *descriptor_of(const struct pl_hsm_key *handle)
+{
+    size_t n = 0;
+    const char *text = pl_hsm_key_descriptor(handle, &n);
+    return json_loadb(text, n, 0, NULL);
+}
+
 /* The vault's handle of the key, which stays the same at every replica and after a hand-over. */
 json_t *agent_key_identity(const struct agent_key *key)
 {
-    size_t n = 0;
-    const char *text = pl_hsm_key_descriptor(key->handle, &n);
-    json_auto_t *descriptor = json_loadb(text, n, 0, NULL);
+    json_auto_t *descriptor = descriptor_of(key->handle);
     const json_t *vault = json_array_get(json_object_get(descriptor, "vaults"), 0);
     return json_incref(json_object_get(vault, "handle"));
 }
@@ -151,13 +156,16 @@ static pl_err load(struct agent_key **out, const char *name)
     const struct pl_type_row *type =
         pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(handle))));
     const bool served = type->agent && strcmp(pl_hsm_key_name(handle), name) == 0;
-    *out = served ? malloc(sizeof(**out)) : NULL;
+    json_auto_t *descriptor = descriptor_of(handle);
+    *out = served && descriptor ? malloc(sizeof(**out)) : NULL;
     if (!*out) {
         pl_hsm_key_close(handle);
         return served ? PL_FAIL(NO_MEMORY) : PL_OK;
     }
     **out = (struct agent_key){handle,          type,       pl_hsm_key_name(handle), session,
                                .references = 1, .newest = 1};
+    (*out)->prior_versions =
+        (uint32_t)json_integer_value(json_object_get(descriptor, "prior_versions"));
     session = NULL;
     return PL_OK;
 }
@@ -336,7 +344,7 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
 }
 
 pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,
-                        const struct pl_type_row *type, bool exportable)
+                        const struct pl_type_row *type, bool exportable, uint32_t prior_versions)
 {
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     static pthread_mutex_t creating = PTHREAD_MUTEX_INITIALIZER;
@@ -348,6 +356,7 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     spec.name = name;
     spec.type = type->word;
     spec.exportable = exportable;
+    spec.prior_versions = prior_versions;
     pthread_mutex_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
     pthread_mutex_unlock(&creating);

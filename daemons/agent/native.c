@@ -99,11 +99,11 @@ static pl_err make_key(struct exchange *x, const struct pl_type_row *type, struc
     struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
     const bool exportable = x->request.flags & PL_AGENT_EXPORTABLE;
     if (raw.n == 0)
-        return agent_key_create(&x->key, x->client, x->name, type, exportable);
+        return agent_key_create(&x->key, x->client, x->name, type, exportable, 0);
     PL_TRY(agent_key_check_manager(x->client, x->name));
     PL_TRY(agent_sdk(pl_import_key_read(&material, type->word, agent_bytes(raw),
                                         &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));
-    PL_TRY(agent_key_import(x->client, x->name, type, material, exportable));
+    PL_TRY(agent_key_import(x->client, x->name, type, material, exportable, 0));
     PL_TRY(agent_key_get(&x->key, x->client, x->name));
     x->key->exportable = exportable;
     return PL_OK;

@@ -97,12 +97,15 @@ static void accept_one(const struct agent *agent, enum agent_socket socket)
         agent_frames_serve(agent, socket, fd);
 }
 
-static void reload_listener(const struct agent *agent)
+/* "reloaded" must not follow a failure here, since it would suggest that a client is removed. */
+static void reload(const struct agent *agent)
 {
     const pl_err e = agent_http_load(agent->config);
     if (e != PL_OK)
         pl_event_error("reload-failed", agent_detail(), e);
     agent_detail_clear();
+    agent_catalog_forget();
+    agent_session_reload(e != PL_OK);
 }
 
 static void serve(const struct agent *agent, int signals)
@@ -119,11 +122,8 @@ static void serve(const struct agent *agent, int signals)
             continue;
         if (fds[AGENT_SOCKETS].revents && pl_daemon_ends(signals))
             return;
-        if (fds[AGENT_SOCKETS].revents) {
-            agent_catalog_forget();
-            reload_listener(agent);
-            agent_session_reload();
-        }
+        if (fds[AGENT_SOCKETS].revents)
+            reload(agent);
         for (enum agent_socket s = 0; s < AGENT_SOCKETS; s++)
             if (fds[s].revents)
                 accept_one(agent, s);

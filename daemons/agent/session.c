@@ -8,7 +8,6 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 enum { RELOAD_S = 3600, RETRY_MS = 30000, GRANT_MAX = 1 << 20 };
@@ -17,7 +16,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* orders get against a
 static struct agent_session *_Atomic current;
 static pthread_t reloader;
 static sem_t wake;
-static _Atomic bool running;
+static _Atomic bool running, quiet;
 static _Atomic int64_t retry_after_ms;
 
 struct agent_session *agent_session_get(void)
@@ -116,10 +115,11 @@ static void *reload(void *arg)
         if (!running)
             return NULL;
         const pl_err e = open_session(agent->config);
-        if (e == PL_OK)
-            pl_event(PL_LOG_INFO, "reloaded", NULL);
-        else
+        const bool announce = !atomic_exchange(&quiet, false);
+        if (e != PL_OK)
             pl_event_error("reload-failed", agent_detail(), e);
+        else if (announce)
+            pl_event(PL_LOG_INFO, "reloaded", NULL);
     }
 }
 
@@ -134,18 +134,21 @@ pl_err agent_session_start(struct agent *agent)
     return PL_OK;
 }
 
-void agent_session_reload(void) { sem_post(&wake); }
+void agent_session_reload(bool quietly)
+{
+    quiet = quietly;
+    sem_post(&wake);
+}
 
 void agent_session_note(pl_err e)
 {
-    if (agent_status(e) != PL_AGENT_UNAVAILABLE && pl_err_code(e) != PL_E_STATE &&
-        strncmp(pl_error_name(e), "PROFILE_", 8) != 0)
+    if (agent_status(e) != PL_AGENT_UNAVAILABLE && pl_err_code(e) != PL_E_STATE)
         return;
     const int64_t now_ms = pl_clock_mono_ms();
     int64_t after_ms = retry_after_ms;
     if (now_ms >= after_ms &&
         atomic_compare_exchange_strong(&retry_after_ms, &after_ms, now_ms + RETRY_MS))
-        agent_session_reload();
+        agent_session_reload(false);
 }
 
 void agent_session_stop(void)

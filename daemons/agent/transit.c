@@ -59,9 +59,6 @@ void transit_end_exclusion(struct transit_exchange *x)
 /* What clients ask before they use a key. The agent has no seal, no cluster and no leases. */
 static json_t *status_document(enum transit_op op)
 {
-    if (op == TRANSIT_HEALTH)
-        return json_pack("{sb sb sb ss}", "initialized", true, "sealed", false, "standby", false,
-                         "version", pl_library_version());
     if (op == TRANSIT_SEAL_STATUS)
         return json_pack("{ss sb sb ss ss}", "type", "pleiad", "initialized", true, "sealed", false,
                          "storage_type", "pleiad", "version", pl_library_version());
@@ -70,12 +67,28 @@ static json_t *status_document(enum transit_op op)
     return json_pack("{sb sb}", "ha_enabled", false, "is_self", false);
 }
 
+/* An agent that is cut off from its vaults answers as a sealed Vault does. */
+static struct transit_response health(void)
+{
+    const bool sealed = !agent_is_healthy();
+    return (struct transit_response){.status = sealed ? 503 : 200,
+                                     .body = json_pack("{sb sb sb ss}", "initialized", true,
+                                                       "sealed", sealed, "standby", false,
+                                                       "version", pl_library_version())};
+}
+
+static struct transit_response status_of(enum transit_op op)
+{
+    return op == TRANSIT_HEALTH ? health() : (struct transit_response){.body = status_document(op)};
+}
+
+/* `vault login` stores the `id` as its token. */
 static pl_err look_up_token(struct transit_exchange *x)
 {
     const struct agent_client *c = x->client;
-    x->data = json_pack("{ss+ sn s[] sb si}", "display_name", c->peer ? "" : "uid-",
-                        c->peer ? agent_client_name(c) : pl_num(c->user), "expire_time", "policies",
-                        "renewable", false, "ttl", 0);
+    x->data = json_pack("{so? ss+ sn s[] sb si}", "id", json_string(x->http->token), "display_name",
+                        c->peer ? "" : "uid-", c->peer ? agent_client_name(c) : pl_num(c->user),
+                        "expire_time", "policies", "renewable", false, "ttl", 0);
     return PL_OK;
 }
 
@@ -174,8 +187,9 @@ static struct transit_response success(const struct transit_exchange *x)
     if (!x->data)
         return (struct transit_response){.status = x->status, .body = json_pack("{s[]}", "errors")};
     json_t *body =
-        json_pack("{ss ss sb si so sn sn sn}", "request_id", "", "lease_id", "", "renewable", false,
-                  "lease_duration", 0, "data", x->data, "wrap_info", "warnings", "auth");
+        json_pack("{ss ss sb si so sn so? sn}", "request_id", "", "lease_id", "", "renewable",
+                  false, "lease_duration", 0, "data", x->data, "wrap_info", "warnings",
+                  x->warning[0] ? json_pack("[s s*]", x->warning[0], x->warning[1]) : NULL, "auth");
     /* Vault repeats these for its older clients. */
     if (body && (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT))
         json_object_update_missing(body, x->data);
@@ -193,7 +207,7 @@ struct transit_response transit_respond(struct agent_client *c, const struct tra
         return kv_respond(c, http, mount);
     pl_err e = read_route(&x, mount);
     if (e == PL_OK && transit_is_public(http->path))
-        return (struct transit_response){.body = status_document(x.request.op)};
+        return status_of(x.request.op);
     if (e == PL_OK && x.request.op == TRANSIT_TOKEN_RENEW)
         return not_renewable();
     if (e == PL_OK && x.request.op == TRANSIT_LOGIN)

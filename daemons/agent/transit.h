@@ -205,6 +205,7 @@ PL_CHECKED pl_err transit_older_decrypt(struct pl_wr *out, const struct transit_
 
 struct transit_http {
     const char *method, *path;
+    const char *token;                           /* "" if absent */
     const char *after, *limit, *version, *depth; /* from the query; NULL if absent */
     const char *content_type;                    /* likewise, of the header */
     struct pl_span body;
@@ -225,7 +226,8 @@ struct transit_exchange {
     bool is_changer;
     struct transit_exchange *next_changer;
     unsigned status;
-    json_t *data; /* the response's member `data` */
+    json_t *data;           /* the response's member `data` */
+    const char *warning[2]; /* static texts, or NULL */
 };
 
 /* Whether a request asks for the agent's status, which needs no token. */

@@ -10,6 +10,7 @@ enum {
     INTEGER_DIGITS_MAX = 18, /* that jansson reads */
     SCALAR_DIGITS_MAX = 160,
     ED25519_SEED_BYTES = 32,
+    ED25519_PAIR_DIGITS = 86, /* of the seed and the public key in base64 */
     HKDF_SHA256 = 1,
 };
 
@@ -165,6 +166,11 @@ static pl_err read_exported(struct transit_version *v, const struct transit_back
                             const char *text)
 {
     v->is_pem = text && strncmp(text, "-----BEGIN ", strlen("-----BEGIN ")) == 0 && !b->cipher;
+    /* Every key also has HMAC keys, whose export names the type of the key itself. */
+    const bool has_pair =
+        b->type->type == PL_KEY_ED25519 && text && strlen(text) >= ED25519_PAIR_DIGITS;
+    if (!v->is_pem && b->type->public_n && !has_pair)
+        return TRANSIT_INVALID("the export has no private keys; export signing-key instead");
     if (!v->is_pem)
         return read_raw_key(v, b, text);
     if (!strstr(text, "PRIVATE KEY-----"))

@@ -237,7 +237,7 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
         PL_TRY(transit_flag(&exportable, x->request.body, "exportable"));
     transit_exclusively(x);
     PL_TRY(prepare_settings(x, type));
-    const pl_err e = agent_key_create(out, x->client, x->request.name, type, exportable);
+    const pl_err e = agent_key_create(out, x->client, x->request.name, type, exportable, 0);
     transit_end_exclusion(x);
     PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
     agent_detail_clear();
@@ -261,6 +261,34 @@ pl_err transit_create(struct transit_exchange *x)
     return transit_describe_changed(x, key);
 }
 
+static uint32_t newest_version(struct agent_key *key)
+{
+    const uint32_t seen = pl_hsm_key_newest_version(key->handle), described = key->newest;
+    return seen > described ? seen : described;
+}
+
+/* Vault's clients repeat a request after a 503, so a rotation that has added a version succeeds
+ * although a replica lacks it. */
+static pl_err call_rotate(struct pl_hsm_result **out, struct transit_exchange *x,
+                          struct agent_key *key, const struct pl_hsm_call *call)
+{
+    json_auto_t *description = NULL;
+    const bool adds = !call->options->min_version && agent_key_describe(&description, key) == PL_OK;
+    const uint32_t before = newest_version(key);
+    agent_detail_clear();
+    const pl_err e = agent_call(out, x->client, key, call, 1);
+    if (pl_err_code(e) != PL_E_REPLICA_LAGS)
+        return e;
+    if (x->settings.older)
+        agent_detail_set("%s; Transit's version numbers are higher by %u", agent_detail(),
+                         x->settings.older);
+    if (!adds || newest_version(key) == before)
+        return e;
+    agent_log_failure(x->client, x->request.operation, key->name, e);
+    x->warning[0] = "a replica lacks the new version; run `pleiad repair` once its vault is back";
+    return PL_OK;
+}
+
 /* Adds a version, or retires those below `min_version` if that is not 0. */
 static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
 {
@@ -271,10 +299,10 @@ static pl_err rotate(struct transit_exchange *x, uint32_t min_version)
                                      .options = &PL_HSM_OPTIONS(.min_version = min_version)};
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
     PL_TRY(transit_key_open(&key, x));
-    PL_TRY(agent_call(&result, x->client, key, &call, 1));
+    PL_TRY(call_rotate(&result, x, key, &call));
     /* That call may only have finished an earlier rotation, which a replica had missed. */
-    if (pl_span_is(agent_result_span(result), PL_HSM_CAUGHT_UP))
-        PL_TRY(agent_call(&again, x->client, key, &call, 1));
+    if (result && pl_span_is(agent_result_span(result), PL_HSM_CAUGHT_UP))
+        PL_TRY(call_rotate(&again, x, key, &call));
     agent_file_touch(x->client->agent, key->name);
     return transit_describe_changed(x, key);
 }
@@ -320,7 +348,6 @@ pl_err transit_configure(struct transit_exchange *x)
     if (min_version != absent)
         PL_TRY(retire_below(x, min_version));
     PL_TRY(transit_settings_write(x));
-    key->rotation_due_s = 0;
     agent_file_touch(x->client->agent, key->name);
     return transit_describe_changed(x, key);
 }

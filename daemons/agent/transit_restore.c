@@ -72,6 +72,43 @@ static pl_err check_versions(const struct restore *r)
     return PL_OK;
 }
 
+static pl_err decrypt_sample(const struct restore *r, const struct transit_item *item)
+{
+    struct pl_wr plaintext PL_CLEANUP(pl_wr_free) = {0};
+    json_auto_t *file = json_pack("{ss}", "cipher", r->backup.cipher);
+    const struct transit_settings s = {.derived = r->backup.settings.derived, .file = file};
+    PL_REQUIRE(item->version <= r->backup.versions, KEY_VERSION);
+    return transit_older_decrypt(&plaintext, &s,
+                                 pl_wr_span(&r->backup.version[item->version - 1].key), item);
+}
+
+/* An export says neither what its keys are for nor whether they are derived or convergent. */
+static pl_err check_sample(const struct restore *r)
+{
+    struct transit_exchange *x = r->x;
+    struct transit_request sample = {.op = TRANSIT_DECRYPT, .body = x->request.body};
+    struct transit_items items PL_CLEANUP(transit_items_free) = {0};
+    const bool given = json_object_get(sample.body, "ciphertext");
+    if (r->backup.cipher && json_object_get(sample.body, "export")) {
+        x->warning[0] = given ? NULL
+                              : "no ciphertext was given, so the export is unchecked; decrypt one "
+                                "before you encrypt or switch Vault off";
+        if (r->backup.settings.derived)
+            x->warning[!given] = "if the key was convergent in Vault, it no longer is: equal "
+                                 "plaintexts now give different ciphertexts";
+    }
+    if (!given)
+        return PL_OK;
+    if (!r->backup.cipher || json_object_get(sample.body, "batch_input"))
+        return TRANSIT_INVALID("a restore checks only one ciphertext, of an AES or ChaCha20 key");
+    PL_TRY(transit_items_read(&items, &sample, r->backup.type));
+    if (decrypt_sample(r, items.item) != PL_OK)
+        return TRANSIT_INVALID(
+            "the ciphertext does not decrypt, so nothing was restored; check that the export is of "
+            "encryption-key, and derived, context and associated_data");
+    return PL_OK;
+}
+
 static pl_err check_unfinished(const struct restore *r)
 {
     if (pl_span_is(pl_span_str(r->x->settings.unfinished), r->fingerprint))
@@ -94,11 +131,17 @@ static pl_err begin(struct restore *r)
     return transit_settings_write(x);
 }
 
+static uint32_t older_versions(const struct restore *r)
+{
+    return r->backup.versions - !r->backup.cipher;
+}
+
 static pl_err import(const struct restore *r, const char *name, uint32_t version)
 {
     struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
     PL_TRY(read_material(&material, r, version));
-    return agent_key_import(r->x->client, name, r->backup.type, material, false);
+    return agent_key_import(r->x->client, name, r->backup.type, material, false,
+                            version == r->backup.versions ? older_versions(r) : 0);
 }
 
 /* A key from an earlier attempt may still lack replicas. */
@@ -148,9 +191,10 @@ static pl_err take_existing(struct restore *r)
     const char *origin = json_string_value(json_object_get(description, "origin"));
     const bool imported = pl_span_is(pl_span_str(origin), "imported") && r->key->newest == 1;
     if (r->key->type != r->backup.type || (!r->backup.cipher && !imported))
-        return TRANSIT_INVALID("another key has taken the name %s since the restore began; remove "
-                               "keys/%s.transit, and restore under another name",
-                               x->request.name, x->request.name);
+        return TRANSIT_INVALID(
+            "another key has taken the name %s since the restore began; write {} "
+            "into keys/%s.transit, and restore under another name",
+            x->request.name, x->request.name);
     return r->backup.cipher ? PL_OK : finish_import(x->request.name);
 }
 
@@ -158,9 +202,9 @@ static pl_err create_key(struct restore *r)
 {
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
-    const pl_err e = r->backup.cipher
-                         ? agent_key_create(&r->key, x->client, name, r->backup.type, false)
-                         : import(r, name, r->backup.versions);
+    const pl_err e = r->backup.cipher ? agent_key_create(&r->key, x->client, name, r->backup.type,
+                                                         false, older_versions(r))
+                                      : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
     const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);
     PL_TRY(may_exist ? take_existing(r) : e);
@@ -171,7 +215,7 @@ static pl_err create_key(struct restore *r)
 static pl_err perform(struct restore *r)
 {
     struct transit_exchange *x = r->x;
-    const uint32_t older = r->backup.versions - !r->backup.cipher;
+    const uint32_t older = older_versions(r);
     json_auto_t *list = json_array();
     PL_TRY(begin(r));
     PL_TRY(create_key(r));
@@ -196,6 +240,7 @@ pl_err transit_restore(struct transit_exchange *x)
     PL_TRY(agent_key_check_manager(x->client, x->request.name));
     PL_TRY(take_fingerprint(&r));
     PL_TRY(check_versions(&r));
+    PL_TRY(check_sample(&r));
     transit_exclusively(x);
     PL_TRY(perform(&r));
     pl_event(PL_LOG_INFO, "key-restored", "key", x->request.name, "versions",

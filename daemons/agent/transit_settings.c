@@ -49,7 +49,7 @@ pl_err transit_settings_read(struct transit_exchange *x)
     return PL_OK;
 }
 
-/* Leaves a default out, so that a key without any setting has no file. */
+/* Leaves a default out. */
 static bool put(json_t *file, const char *member, json_t *value)
 {
     if (!json_is_false(value) && !(json_is_integer(value) && json_integer_value(value) == 0))
@@ -66,7 +66,10 @@ pl_err transit_settings_write(struct transit_exchange *x)
     const struct agent *agent = x->client->agent;
     struct transit_settings *s = &x->settings;
     char path[PATH_MAX];
-    s->file = s->file ? s->file : json_object();
+    /* A key that never had a setting has no file. Any other keeps it, so that its absence means
+     * loss. */
+    const bool had_file = s->file != NULL;
+    s->file = had_file ? s->file : json_object();
     PL_REQUIRE(
         put(s->file, "derived", json_boolean(s->derived)) &&
             put(s->file, "deletion_allowed", json_boolean(s->deletion_allowed)) &&
@@ -82,7 +85,7 @@ pl_err transit_settings_write(struct transit_exchange *x)
     if (pl_hsm_folder_find(path, &named, folder, x->request.name) != PL_OK || !named)
         PL_TRY(agent_sdk(pl_hsm_folder_new_key(path, folder, x->request.name)));
     return agent_file_write(agent, x->request.name, "transit",
-                            pl_span_str(json_object_size(s->file) ? text : ""));
+                            pl_span_str(had_file || json_object_size(s->file) ? text : ""));
 }
 
 const json_t *transit_older_version(const struct transit_settings *s, uint32_t version)
@@ -100,6 +103,17 @@ pl_err transit_older_key(struct agent_key **out, const struct transit_exchange *
     return agent_key_get_unchecked(out, x->client->agent, name);
 }
 
+static pl_err check_complete(const struct transit_exchange *x, const struct agent_key *key)
+{
+    if (x->settings.unfinished)
+        return TRANSIT_INVALID("the restore of this key is unfinished; repeat it");
+    if (key->prior_versions && !x->settings.file)
+        return TRANSIT_INVALID("keys/%s.transit is missing, and has the versions that came from "
+                               "Vault; put it back from a backup, or from %s.transit.deleted-TIME",
+                               key->name, key->name);
+    return PL_OK;
+}
+
 pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
 {
     PL_TRY(agent_key_get(out, x->client, x->request.name));
@@ -107,11 +121,12 @@ pl_err transit_key_open(struct agent_key **out, struct transit_exchange *x)
         return TRANSIT_INVALID("Transit has no keys of type %s", (*out)->type->word);
     agent_key_sync_when_due(x->client, *out);
     PL_TRY(transit_settings_read(x));
-    if (x->settings.unfinished && agent_key_sync(x->request.name) == PL_OK)
+    if (check_complete(x, *out) != PL_OK && agent_key_sync(x->request.name) == PL_OK)
         PL_TRY(transit_settings_read(x));
-    if (x->settings.unfinished)
-        return TRANSIT_INVALID("the restore of this key is unfinished; repeat it");
-    return PL_OK;
+    agent_detail_clear();
+    if ((*out)->prior_versions) /* the numbers stay right even if the file has been emptied */
+        x->settings.older = (*out)->prior_versions;
+    return check_complete(x, *out);
 }
 
 /* ---- Scheduled rotation ---------------------------------------------------------------------- */
@@ -141,6 +156,9 @@ static pl_err rotate_if_old(const struct transit_exchange *x, struct agent_key *
 void transit_rotate_when_due(const struct transit_exchange *x, struct agent_key *key)
 {
     const int64_t now_s = time(NULL);
+    if (atomic_exchange(&key->rotation_period_s, x->settings.rotation_period_s) !=
+        x->settings.rotation_period_s)
+        key->rotation_due_s = 0;
     int64_t due_s = key->rotation_due_s;
     if (!x->settings.rotation_period_s || now_s < due_s ||
         !atomic_compare_exchange_strong(&key->rotation_due_s, &due_s, now_s + ROTATION_RETRY_S))

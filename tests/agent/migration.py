@@ -120,6 +120,44 @@ def interruption(agent, recorded):
     ok('the same request finishes it', all(accepts(agent, 'half', 'hmac', result) for result in made['results'][1:]))
 
 
+def wrong_exports(agent, recorded):
+    """Vault's export of HMAC keys has 32 bytes for each version, and names the type of the key."""
+    def of_hmac_keys(name):
+        return {**recorded[name]['export'], 'keys': recorded['hmac']['export']['keys']}
+
+    def warnings(name, **fields):
+        return agent.http('PUT', '/v1/transit/restore/' + name, json.dumps(fields))[1]['warnings']
+    for name in 'ed25519', 'p256':
+        refused(f'the HMAC keys of {name} are refused', agent.put('restore/wrong', export=of_hmac_keys(name)),
+                'export signing-key')
+    derived = {'export': recorded['chacha']['export'], 'ciphertext': recorded['chacha']['results'][0], **CONTEXT}
+    plain = {'export': recorded['aes']['export'], 'ciphertext': recorded['aes']['results'][0], **ASSOCIATED}
+    for name, fields in (('those of an AES key', {**plain, 'export': of_hmac_keys('aes')}),
+                         ('a derived key that is not said to be', derived),
+                         ('a missing version', {**plain, 'ciphertext': 'vault:v9:' + HELLO})):
+        refused(f'a ciphertext exposes {name}', agent.put('restore/wrong', **fields), 'does not decrypt')
+    ok('and the name stays free for the right export', warnings('wrong', **plain) is None)
+    ok('a derived export warns that it is not convergent',
+       ['convergent' in text for text in warnings('warned', **derived, derived=True)] == [True])
+    ok('and one without a ciphertext that it is unchecked', 'unchecked' in warnings('bare', export=plain['export'])[0])
+
+
+def lost_settings(agent, recorded):
+    sealed = agent.put('encrypt/aes', plaintext=HELLO)[1]
+    for name, route in ('aes', 'encrypt'), ('ed25519', 'sign'):
+        file = f'.pleiad/keys/{name}.transit'
+        os.rename(file, 'held.transit')
+        refused(f'without its settings, a key from Vault does not {route}',
+                agent.put(f'{route}/{name}', plaintext=HELLO, input=HELLO), f'{name}.transit is missing')
+        os.rename('held.transit', file)
+    kept = read('.pleiad/keys/aes.transit')
+    write('.pleiad/keys/aes.transit', '{}')
+    ok('with empty ones it keeps its numbers', agent.put('encrypt/aes', plaintext=HELLO)[1]['key_version'] == 4
+       and agent.put('decrypt/aes', **sealed) == (200, {'plaintext': HELLO})
+       and not accepts(agent, 'aes', 'aes', recorded['aes']['results'][2]))
+    write('.pleiad/keys/aes.transit', kept)
+
+
 def name_taken(agent, recorded):
     """A restore fails before its key exists, and somebody else then creates one of that name."""
     for name, other in ('ed25519', 'ed25519'), ('aes', 'hmac_sha256'):
@@ -138,5 +176,7 @@ def test(agent):
     check(agent, recorded)
     guards(agent, recorded)
     interruption(agent, recorded)
+    wrong_exports(agent, recorded)
+    lost_settings(agent, recorded)
     name_taken(agent, recorded)
     moving_on(agent, recorded)

@@ -2,6 +2,7 @@
 import hashlib
 import json
 import signal
+import time
 
 import hvac
 
@@ -67,6 +68,8 @@ def identities(agent):
     pod = certify('any', 'subjectAltName=URI:spiffe://example.org/pod')
     ok('a URI names a client, and a token goes before it',
        (name(cert=pod), name(READER, cert=pod)) == ('pod', 'reader'))
+    ok('a lookup returns the token, which `vault login` stores',
+       connect(agent, READER).lookup_token()['data']['id'] == READER)
     ok("Vault's login with a certificate works",
        connect(agent, cert=pod).login('v1/auth/cert/login')['auth']['client_token'])
     certify('tls-ca+other', issuer=None)
@@ -87,11 +90,14 @@ def reloading(agent):
     agent.process.send_signal(signal.SIGHUP)
     ok('a faulty file leaves the clients as they were', until(lambda: agent.events('reload-failed'))
        and allowed(writer.encrypt_data, 'net-a', HELLO) and WRITER not in read(agent.log))
+    time.sleep(0.3)
+    ok('and is not logged as reloaded', not agent.events('reloaded'), read(agent.log))
     save({'reader': clients()['reader']})
     certify('server', 'subjectAltName=IP:127.0.0.1', issuer='tls-ca+other')
     agent.process.send_signal(signal.SIGHUP)
     ok('a removed client loses its rights on its open connection',
        until(lambda: not allowed(writer.encrypt_data, 'net-a', HELLO)))
+    ok('and that reload is logged', until(lambda: agent.events('reloaded')))
     health = 'https://' + agent.events('listening')[0]['address'] + '/v1/sys/health'
     ok('new connections get the renewed certificate',
        until(lambda: run('curl', '-f', '--cacert', 'tls-ca+other.crt', health).returncode == 0))

@@ -1,4 +1,4 @@
-"""Vaults that are replaced or lost while the agent runs. No vault is left afterwards."""
+"""Vaults that are replaced or lost while the agent runs."""
 import itertools
 import json
 import os
@@ -37,6 +37,13 @@ def failover(vaults):
     finally:
         os.kill(pid, signal.SIGCONT)
     ok('it decrypts while its first vault is silent', opened == (200, {'plaintext': HELLO}), opened)
+    lose(vault_of('twice', 0))
+    status, response = agent.http('PUT', '/v1/transit/keys/twice/rotate')
+    ok('a rotation that misses a replica succeeds with a warning', status == 200
+       and response['data']['latest_version'] == 3 and 'replica lacks' in response['warnings'][0], response)
+    ok('but the next, which adds no version, fails', agent.put('keys/twice/rotate')[0] == 503)
+    ok('one vault is enough for the health', agent.http('GET', '/v1/sys/health')[0] == 200)
+    pleiad('dev', 'up')
     ok('that agent ends cleanly', agent.stop(), read(agent.log))
 
 
@@ -136,3 +143,7 @@ def test(main):
     pleiad('dev', 'down')
     status, response = agent.put('decrypt/twice', ciphertext='vault:v1:' + HELLO)
     ok('without a vault the status is 503', status == 503 and 'NET_' in response['errors'][0], status, response)
+    status, response = agent.http('GET', '/v1/sys/health')
+    ok('also that of the health', status == 503 and response['sealed'], status, response)
+    pleiad('dev', 'up')
+    ok('which recovers without another request', until(lambda: agent.http('GET', '/v1/sys/health')[0] == 200))

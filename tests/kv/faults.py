@@ -84,6 +84,7 @@ def vault_down(agents):
     ok('a repair destroys that', done and 'destroy a value' in said(done), said(done or at('app2', 'repair', '--all')))
     with paused(list(vaults())[:2]):
         results = together(lambda i: (agents[0].value('down'), agents[1].names())[i][0], 2)
+        ok('an agent with KV is unhealthy without a majority', agents[0].http('GET', '/v1/sys/health')[0] == 503)
     ok('without a majority nothing stale is served', results == [503, 503], results)
     ok('and afterwards they go on', until(lambda: agents[0].value('down') == 'three'))
 

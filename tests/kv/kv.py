@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """Vault's KV engine in the agent: answers as recorded from a real Vault, hvac, several agents, and rights. TAP."""
+import glob
 import hashlib
 import json
 import os
+import re
 
 import hvac
 
 import comparison
 from store import (PLEIAD, RECORDED, Store, at, differences, does, end, found, join, ok, parts, play, pleiad, read,
-                   run, said, write)
+                   run, said, until, write)
 
 RIGHTS = 'read', 'list', 'write', 'delete', 'destroy', 'configure'
 
@@ -93,6 +95,7 @@ def options():
        and 'overlaps' in refusal('--kv', 'transit'))
     ok('a rule for paths takes only their operations', 'no operation "sign"' in refusal(
         '--listen', '127.0.0.1:0', '--clients', clients(paths=['secret/*'], operations=['sign'])))
+    ok('another file is not taken for a policy', 'no policy' in refusal('--kv', 'a', '--kv-policy', 'clients.json'))
     ok('the policy of values needs a client', 'kv needs --client' in said(run(PLEIAD, 'policy', 'new', 'kv')))
     reader = Store('reader', 'app2', policy=())
     ok('an agent without a policy reads, and says why it does not write',
@@ -130,6 +133,46 @@ def custody(agent):
        and 'exact' in agent.names(), read(other.log))
 
 
+def transit_keys():
+    """Two folders of the member, under the policy for Transit."""
+    made = json.loads(read(os.path.join(os.path.dirname(RECORDED), '..', 'agent', 'from-vault.json')))
+    old = {'ciphertext': made['aes']['results'][2], 'associated_data': 'cm93'}
+    pleiad('policy', 'new', 'transit', '--client', 'kv', '--out', 'transit.json')
+    pleiad('team', 'add', '--policy', 'transit.json', 'transit')
+    one, two = (Store('transit-' + desk, desk, '--policy', 'transit.json') for desk in ('app', 'app2'))
+    restored = [one.put('restore/' + name, backup=made[name]['backup']) for name in ('aes', 'ed25519')]
+    ok("a creator's agent restores keys with their replicas", [status for status, _ in restored] == [200, 200]
+       and len(json.loads(read('app/keys/aes.key'))['vaults']) == 3, restored, read(one.log))
+    two.put('decrypt/aes', **old)
+    os.remove('app2/keys/aes.transit')
+    ok('settings that a folder has lost come back from the record',
+       two.put('encrypt/aes', plaintext='')[1].get('key_version') == 4, read(two.log))
+    os.remove('app2/keys/aes.transit')
+    does('app2', 'key', 'list')
+    one.put('keys/aes/config')
+    ok('and their loss is not passed on', one.put('decrypt/aes', **old)[0] == two.put('decrypt/aes', **old)[0] == 200)
+    pleiad('team', 'add', '--group', 'kv', 'other')
+    other = Store('transit-other', 'other')
+    ok('another member of the group uses the key', other.put('decrypt/aes', **old)[0] == 200, read(other.log))
+    ok('but a change that the record refuses does not apply at its agent either',
+       other.put('keys/aes/config', deletion_allowed=True)[0] == 403
+       and other.get('keys/aes')[1]['deletion_allowed'] is False, read(other.log))
+    for name in 'aes', 'ed25519':
+        one.put(f'keys/{name}/config', deletion_allowed=True)
+        ok(f'the agents delete their {name} key', two.http('DELETE', '/v1/transit/keys/' + name)[0] == 204,
+           read(two.log))
+    deleted, = glob.glob('app2/keys/aes.key.deleted-*[0-9]')
+    done = [at('ann', 'key', change, '--key', os.path.abspath(deleted)) for change in ('restore', 'unfreeze')]
+    for file in glob.glob('app2/keys/aes.*.deleted-*'):
+        os.rename(file, re.sub(r'\.deleted-\d+', '', file))
+    done.append(at('app2', 'key', 'list'))
+    ok('with its files renamed back, it is restored for all agents',
+       until(lambda: one.put('decrypt/aes', **old)[0] == 200), *map(said, done), read(one.log))
+    one.http('DELETE', '/v1/transit/keys/aes')
+    ok('a deletion frees the name', one.put('restore/aes', backup=made['aes']['backup'])[0] == 200, read(one.log))
+    ok('those agents end cleanly', one.stop() and two.stop() and other.stop(), read(one.log), read(two.log))
+
+
 def test():
     found()
     agent = Store('first', 'app', '--listen', '127.0.0.1:0', '--clients', clients())
@@ -141,6 +184,7 @@ def test():
     key_names(second)
     options()
     custody(agent)
+    transit_keys()
     ok('both agents end cleanly', agent.stop() and second.stop() and not agent.events('shares-left'), read(agent.log))
 
 

@@ -137,6 +137,9 @@ static int read_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr 
         return tool_fail(t, path, e);
     if (text->n == 0) /* the SDK would take it for the default policy */
         return tool_fail_with(t, path, PL_FAIL(TRUNCATED), "the file is empty");
+    if (!pl_text_from(pl_wr_span(text), "\"pleiad_policy\"").n)
+        return tool_fail_with(t, path, PL_FAIL(CALL_ARGUMENT),
+                              "it is no policy; `pleiad policy new` writes one");
     *out = (struct pl_bytes){text->p, text->n};
     return -1;
 }
