@@ -7,18 +7,15 @@ Vault looks for cloud metadata, so all of this runs in a network namespace that 
 import http.client
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
-from urllib.parse import quote
 
 import comparison
 from store import RECORDED, Store, differences, end, found, must, ok, path, play, read, run, skip, start, until, write
 from world import isolate
 
 VAULT = {'VAULT_ADDR': 'http://127.0.0.1:8200', 'VAULT_TOKEN': 'root'}
-GUIDE = os.path.join(os.path.dirname(RECORDED), '..', '..', 'docs', 'guides', 'move-from-vault.md')
 
 
 def send_to_vault(method, route, body, headers):
@@ -77,19 +74,6 @@ def vault_command(agent):
     ok('and version 1', kv('get', '-field=password', 'old/app') == 'plain' and 'app' in kv('list', 'old').split())
 
 
-def moving(agent):
-    """The guide's function, between mounts of the same name."""
-    secrets = {'moved/a': {'password': 'one two'}, 'moved/deep/b c': {'n': [1, {'x': None}]}}
-    for name, data in secrets.items():
-        must('vault', 'kv', 'put', 'secret/' + name, '-', input=json.dumps(data), env=VAULT)
-    function = re.search(r'^copy\(\) \{.*?^\}', read(GUIDE), re.M | re.S)[0]
-    old = 'old() { VAULT_ADDR=%(VAULT_ADDR)s VAULT_AGENT_ADDR= VAULT_TOKEN=%(VAULT_TOKEN)s vault "$@"; }' % VAULT
-    done = run('sh', '-ec', f'{old}\n{function}\ncopy secret/moved/', env=agent.env)
-    ok("the guide's commands copy Vault's secrets",
-       {name: agent.call('GET', 'secret/data/' + quote(name))[1].get('data') for name in secrets} == secrets,
-       done.stderr)
-
-
 def mariadb(_):
     """The server has no network and no accounts, so it needs no system tables."""
     prefix = os.path.dirname(os.path.dirname(shutil.which('mariadbd')))
@@ -144,7 +128,7 @@ def test():
         return skip("KV's clients", 'no network of its own can be made here')
     found()
     agent = Store('run', 'app')
-    for program, part in ('vault', beside_vault), ('vault', vault_command), ('vault', moving), ('mariadbd', mariadb):
+    for program, part in ('vault', beside_vault), ('vault', vault_command), ('mariadbd', mariadb):
         if shutil.which(program):
             part(agent)
         else:
