@@ -20,7 +20,7 @@ INTEGRATION = LEVEL2 | {'shamir', 'attest', 'key', 'platform', 'include'}
 
 SEES = {
     'base': set(), 'crypto': BASE, 'api': BASE,
-    'shamir': LEVEL2, 'threshold': LEVEL2, 'attest': LEVEL2, 'key': LEVEL2,
+    'shamir': LEVEL2, 'threshold': LEVEL2 | {'key'}, 'attest': LEVEL2, 'key': LEVEL2,
     'ledger': LEVEL3, 'policy': LEVEL3 | {'ledger'}, 'vault': LEVEL4,
     'platform': LEVEL2 | {'attest', 'ledger'},
     'daemons/common': LEVEL2 | {'attest', 'platform'},
@@ -83,6 +83,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
               'core/crypto/aead.h', 'core/crypto/edwards.h',
               'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
+              'core/threshold/membership.h', 'core/threshold/terms.h',
               'client/ask.h', 'client/text.h', 'client/owner_grant.h', 'client/update.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h',

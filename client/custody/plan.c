@@ -1,24 +1,6 @@
 /* The next action of a plan. */
 #include "client/custody/plan_shared.h"
 
-static const struct pl_action nothing = {.kind = PL_DO_NOTHING};
-
-static bool has_failed(const struct pl_copy *c, enum pl_action_kind kind)
-{
-    return c->failed >> kind & 1;
-}
-
-/* The caller reports an action that has failed, so that is no obstacle. */
-static struct pl_action act(enum pl_action_kind kind, struct pl_copy *at, struct pl_copy *other)
-{
-    return has_failed(at, kind) ? nothing : (struct pl_action){kind, .at = at, .other = other};
-}
-
-static struct pl_action left(enum pl_obstacle obstacle, struct pl_copy *at)
-{
-    return (struct pl_action){.obstacle = obstacle, .at = at};
-}
-
 static struct pl_action unanswered(struct pl_copy *c)
 {
     return left(c->state == PL_COPY_HIDDEN ? PL_LEFT_HIDDEN : PL_LEFT_SILENT, c);
@@ -432,7 +414,7 @@ struct pl_copy *pl_plan_source(const struct pl_plan *p)
     return best && best->leaving && others ? NULL : best;
 }
 
-static bool can_receive(const struct pl_plan *p, const struct pl_copy *c)
+bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c)
 {
     bool updatable = c->acceptable;
     PL_EACH_COPY(h, p)
@@ -445,8 +427,8 @@ static struct pl_copy *find_target(const struct pl_plan *p)
 {
     struct pl_copy *best = NULL;
     PL_EACH_COPY(c, p)
-        if (c->role == PL_ROLE_UNRECORDED && c->state == PL_COPY_ABSENT && can_receive(p, c) &&
-            (!best || (c->successor && !best->successor)))
+        if (c->role == PL_ROLE_UNRECORDED && c->state == PL_COPY_ABSENT &&
+            pl_plan_can_receive(p, c) && (!best || (c->successor && !best->successor)))
             best = c;
     return best;
 }
@@ -490,7 +472,7 @@ static struct pl_action without_target(const struct pl_plan *p)
 {
     struct pl_action a = left(PL_LEFT_NO_VAULT, p->copy);
     PL_EACH_COPY(c, p) {
-        if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED && can_receive(p, c) &&
+        if (c->role == PL_ROLE_FORMER && c->state == PL_COPY_DELETED && pl_plan_can_receive(p, c) &&
             is_redundant(p, c) && !has_failed(c, PL_DO_DESTROY))
             return act(PL_DO_DESTROY, c, NULL);
         if (c->role == PL_ROLE_UNRECORDED && c->eligible && !c->accepted &&
@@ -549,32 +531,6 @@ static struct pl_action replace_shares(const struct pl_plan *p)
     return act(PL_DO_RESHARE, p->copy, NULL);
 }
 
-struct pl_action pl_plan_update_profiles(const struct pl_plan *p)
-{
-    struct pl_copy *source = pl_plan_source(p);
-    PL_EACH_COPY(c, p)
-        if (source && !c->accepted && can_receive(p, c))
-            return act(PL_DO_UPDATE_PROFILES, source, NULL);
-    return nothing;
-}
-
-/* The ceremony finds out whether enough members and vaults can take part, and says why not. */
-static struct pl_action replace_members(const struct pl_plan *p)
-{
-    const struct pl_action a = pl_plan_update_profiles(p);
-    unsigned possible = 0;
-    struct pl_copy *inactive = NULL;
-    PL_EACH_COPY(c, p) {
-        possible += pl_copy_exists(c) || (is_holder(c) && !c->gone && !pl_copy_is_known(c));
-        inactive = is_holder(c) && pl_copy_exists(c) && c->state != PL_COPY_ACTIVE ? c : inactive;
-    }
-    if (possible < p->needed)
-        return left(PL_LEFT_LOST, p->copy);
-    if (inactive)
-        return left(PL_LEFT_INACTIVE, inactive);
-    return a.kind ? a : act(PL_DO_RESHARE, p->copy, NULL);
-}
-
 static struct pl_action tidy_profiles(const struct pl_plan *p)
 {
     if (!p->profiles_gone || p->changing || !p->owner || !(p->goals & PL_GOAL_FORMERS))
@@ -598,7 +554,7 @@ static struct pl_action plan_copies(const struct pl_plan *p)
     if (!p->owner)
         return left(PL_LEFT_NOT_OWNER, holder ? holder : p->copy);
     if (p->joint)
-        return replace_members(p);
+        return pl_plan_replace_members(p);
     return p->split ? replace_shares(p) : lacks ? add_replica(p) : release(p, holder);
 }
 
@@ -723,7 +679,7 @@ static struct pl_action plan_replica(const struct pl_plan *p, struct pl_copy *ta
     if (target->state != PL_COPY_ABSENT)
         return adopt(p, target, reference(p),
                      count_holders(p) >= p->copies ? pl_plan_departing(p) : NULL);
-    if (!source || !target->accepted || !can_receive(p, target))
+    if (!source || !target->accepted || !pl_plan_can_receive(p, target))
         return act(PL_DO_ABANDON, target, NULL);
     return act(PL_DO_TRANSFER, target, source);
 }
@@ -754,6 +710,12 @@ static bool could_revive(const struct pl_plan *p, const struct pl_copy *c)
            survivors(p, c) >= p->needed;
 }
 
+static bool is_to_be_frozen(const struct pl_plan *p, const struct pl_copy *c)
+{
+    return c->state == PL_COPY_ACTIVE && !c->empty && !has_failed(c, PL_DO_FREEZE) &&
+           survivors(p, c) >= p->needed;
+}
+
 static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 {
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
@@ -765,8 +727,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
         return remove_copy(c, p->destroys || p->joint);
-    if (c->state == PL_COPY_ACTIVE && !c->empty && !has_failed(c, PL_DO_FREEZE) &&
-        survivors(p, c) >= p->needed)
+    if (is_to_be_frozen(p, c))
         return act(PL_DO_FREEZE, c, NULL);
     if (!reported || c->state == PL_COPY_DELETED)
         return nothing;

@@ -1,4 +1,4 @@
-/* What plan.c and plan_apply.c share. */
+/* What the files of the plan share. */
 #ifndef PL_CLIENT_CUSTODY_PLAN_SHARED_H
 #define PL_CLIENT_CUSTODY_PLAN_SHARED_H
 
@@ -28,6 +28,28 @@ static inline bool in_use(const struct pl_copy *c)
     return is_holder(c) || c->role == PL_ROLE_INCOMING;
 }
 
+static const struct pl_action nothing = {.kind = PL_DO_NOTHING};
+
+static inline bool has_failed(const struct pl_copy *c, enum pl_action_kind kind)
+{
+    return c->failed >> kind & 1;
+}
+
+/* The caller reports an action that has failed, so that is no obstacle. */
+static inline struct pl_action act(enum pl_action_kind kind, struct pl_copy *at,
+                                   struct pl_copy *other)
+{
+    return has_failed(at, kind) ? nothing : (struct pl_action){kind, .at = at, .other = other};
+}
+
+static inline struct pl_action left(enum pl_obstacle obstacle, struct pl_copy *at)
+{
+    return (struct pl_action){.obstacle = obstacle, .at = at};
+}
+
+/* Whether this vault can take a copy, perhaps after PL_DO_UPDATE_PROFILES. */
+bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c);
+struct pl_action pl_plan_replace_members(const struct pl_plan *p);
 /* Whether the copy is as this change would leave it. */
 bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change);
 /* The holder that is leaving, or else one that is gone; NULL if there is none. */

@@ -371,6 +371,13 @@ static bool pause_and_retry(struct joint *j)
            pl_engine_submit(j->key->hsm->engine, &j->timer) == PL_OK;
 }
 
+/* A refusal may come from members that the descriptor no longer names. */
+static bool was_refused_by_formers(const struct joint *j)
+{
+    return !j->item->result && !j->request.options.approvals &&
+           pl_hsm_key_follow(j->key, true) != j->located;
+}
+
 static void advance(struct joint *j)
 {
     if (!j->done) {
@@ -381,11 +388,7 @@ static void advance(struct joint *j)
     bool decided = is_decided(j);
     while (!decided && j->kind->proceed && j->kind->proceed(j) && !j->busy)
         decided = is_decided(j);
-    if (!decided && (j->busy || pause_and_retry(j)))
-        return;
-    /* A refusal may come from members that the descriptor should no longer name. */
-    const bool refused = decided && !j->item->result && !j->request.options.approvals;
-    if (refused && pl_hsm_key_follow(j->key, true) != j->located && (j->busy || pause_and_retry(j)))
+    if ((!decided || was_refused_by_formers(j)) && (j->busy || pause_and_retry(j)))
         return;
     for (size_t m = 0; m < pl_joint_members(j); m++)
         j->member[m].x.dispensable = true;

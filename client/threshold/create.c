@@ -21,12 +21,17 @@ static pl_err check_options(const struct pl_hsm_key_spec *spec)
     return PL_OK;
 }
 
+static bool leaves_it_open(const struct pl_hsm_key_spec *spec)
+{
+    return !spec->threshold && !spec->exportable && !spec->replicas && !spec->vault &&
+           !spec->grant.n;
+}
+
 pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
 {
     const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
     const bool possible = type == PL_KEY_ED25519 || (pl_type_has_threshold(type) && !imports);
-    const bool whole = spec->exportable || spec->replicas || spec->vault;
-    if (!spec->threshold && possible && !whole && !spec->grant.n && pl_hsm_manages(hsm))
+    if (possible && leaves_it_open(spec) && pl_hsm_manages(hsm))
         spec->threshold = hsm->default_threshold;
     if (spec->threshold <= 1) {
         spec->threshold = 0;

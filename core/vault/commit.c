@@ -452,6 +452,11 @@ static bool catch_up(struct pl_turn *t, struct record *is)
     return t->record == is;
 }
 
+static bool is_no_refusal(pl_err e)
+{
+    return pl_err_class(e) == PL_C_AGAIN || pl_err_class(e) == PL_C_LOCKED;
+}
+
 pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
                       uint64_t *out_wait)
 {
@@ -473,8 +478,8 @@ pl_err pl_turn_commit(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     if (e == PL_OK && !t->answered) {
         PL_REQUIRE(!t->lacks_key, KEY_GENERATING);
         e = perform(v, t, log, 0, &index);
-        if (pl_err_class(e) == PL_C_AGAIN || pl_err_class(e) == PL_C_LOCKED)
-            return e; /* nobody refused it */
+        if (is_no_refusal(e))
+            return e;
     }
     if (e == PL_OK) {
         const size_t items = t->use.items ? perform_items(v, t, log, index, &last) : 0;

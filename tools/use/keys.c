@@ -17,6 +17,19 @@ static int check_create(const struct tool *t, bool is_blob)
     return -1;
 }
 
+static bool read_custody(struct tool *t, struct pl_hsm_key_spec *spec)
+{
+    unsigned vendors;
+    if (!tool_takes(t, "replicas"))
+        return true;
+    const bool good = tool_diversity(t, &vendors);
+    spec->replicas = tool_number(t, "replicas", 0);
+    spec->threshold = tool_number(t, "threshold", 0);
+    spec->members = tool_number(t, "n", 0);
+    spec->vendors = vendors;
+    return good;
+}
+
 int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *text)
 {
     const char *policy = tool_text(t, "policy"), *grant = tool_use_option(t, "grant");
@@ -27,16 +40,9 @@ int tool_key_spec(struct tool *t, struct pl_hsm_key_spec *spec, struct pl_wr *te
                         .descriptor = tool_use_option(t, "descriptor"),
                         .vault = tool_text(t, "vault"), .exportable = tool_flag(t, "exportable"),
                         .fault_check = tool_flag(t, "fault-check"),
-                        .auto_migrate = tool_flag(t, "auto-migrate"),
-                        .replicas = tool_takes(t, "replicas") ? tool_number(t, "replicas", 0) : 0);
-    unsigned vendors = 0;
-    if (tool_takes(t, "threshold")) {
-        if (!tool_diversity(t, &vendors))
-            return TOOL_USAGE;
-        spec->threshold = tool_number(t, "threshold", 0);
-        spec->members = tool_number(t, "n", 0);
-        spec->vendors = vendors;
-    }
+                        .auto_migrate = tool_flag(t, "auto-migrate"));
+    if (!read_custody(t, spec))
+        return TOOL_USAGE;
     if (policy && grant)
         return tool_usage(t, "a grant brings its own policy: give --grant or --policy");
     if (tool_text(t, "set") && !policy)
