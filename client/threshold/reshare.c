@@ -88,8 +88,9 @@ static const struct pl_copy *first_member(const struct reshare *r)
 
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
 {
-    const bool reusable = copy->state == PL_COPY_ACTIVE &&
-                          memcmp(copy->policy, first_member(r)->policy, sizeof(copy->policy)) == 0;
+    const struct pl_copy *first = first_member(r);
+    const bool reusable = first && copy->state == PL_COPY_ACTIVE &&
+                          memcmp(copy->policy, first->policy, sizeof(copy->policy)) == 0;
     return copy->accepted && (copy->state == PL_COPY_ABSENT || reusable);
 }
 

@@ -18,7 +18,8 @@ static void check_vault(struct pl_crypto *c, const struct pl_api_descriptor *m, 
     memcpy(what.key_id, m->key_id, 32);
     FUZZ_CHECK(pl_commitment(c, commitment, PL_ARR(m->link_secret), &what) == PL_OK);
     struct pl_expected want = {v->vault_id, v->handle,     v->policy_sha256, what.bound,
-                               commitment,  m->generation, PL_KEY_NONE,      false};
+                               commitment,  m->generation, PL_KEY_NONE,      false,
+                               NULL,        NULL};
     pl_err e = pl_key_statement_peek(c, handle, policy, v->statement);
     if (pl_key_statement_check(c, &signer, v->statement, &want) == PL_OK)
         FUZZ_CHECK(e == PL_OK && memcmp(handle, v->handle, 16) == 0);

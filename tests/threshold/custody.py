@@ -5,12 +5,14 @@ import shutil
 import signal
 import sys
 
-from members import (MESSAGE, PLEIAD, Agent, Application, Key, both, end, forget_all, ok, play, pleiad, refused, replace,
+from members import (MESSAGE, PLEIAD, Agent, Application, Key, both, end, forget_all, ok, play, pleiad, refused,
+                     replace,
                      run, said, stop, stray_files, vaults, write)
 
 
 def creation():
-    for options, code in ((['--type', 'p256'], 'THRESHOLD_TYPE'), (['--type', 'ed25519', '--exportable'], 'KEY_THRESHOLD'),
+    for options,
+    code in ((['--type', 'p256'], 'THRESHOLD_TYPE'), (['--type', 'ed25519', '--exportable'], 'KEY_THRESHOLD'),
                           (['--type', 'ed25519', '-n', '7'], 'SPLIT_FEW'),
                           (['--type', 'ed25519', '--diversity', 'vendor:3'], 'SPLIT_FEW'),
                           (['--type', 'ed25519', '--replicas', '2'], 'CALL_ARGUMENT'),
@@ -64,7 +66,8 @@ def changes():
     ok('the owner says who leaves', done.returncode and '--replace' in done.stderr, said(done))
     leaving = key.members()[:2]
     done = key.reshare('-k', '2', '-n', '3', '--replace', leaving[0], '--replace', leaving[1])
-    ok('and it falls', '2-of-3' in done.stdout and key.is_whole(3) and not set(leaving) & set(key.members()), said(done))
+    ok('and it falls', '2-of-3' in done.stdout and key.is_whole(3) and not set(leaving) & set(key.members()),
+       said(done))
     ok('an encryption key keeps its sizes', refused(cipher.reshare('-n', '5'), 'SUBKEY_RESHARE'))
     for k in key, cipher:
         source, target = k.members()[0], k.spare()

@@ -43,7 +43,8 @@ def approved_signature():
     done = key.call(*sign, *granted)
     ok('one approval covers all members', key.has_signed(done), said(done))
     ok('and all of them have spent it', key.call(*sign, *granted).returncode)
-    done = key.call('sign', '--json', 'message', *approval('ssh', key, 'sign', '--format', 'ssh', 'message'), '--format', 'ssh')
+    done = key.call('sign', '--json', 'message', *approval('ssh', key, 'sign', '--format', 'ssh', 'message'),
+                    '--format', 'ssh')
     ok('so does one for an SSH signature', done.returncode == 0, said(done))
     granted = approval('second', key, 'sign', 'message')
     stop(key.members()[0])
@@ -103,7 +104,8 @@ def versions_and_batches():
     ok('a new version has another public key', not signer.has_signed(signer.call('sign', '--json', 'message')))
     done = cipher.call('unwrap', '--context', 'other', write('blob', cipher.blob))
     ok('a blob is bound to its context', done.returncode and not done.stdout, said(done))
-    damaged = [cipher.blob[:i] + bytes([cipher.blob[i] ^ 1]) + cipher.blob[i + 1:] for i in range(0, len(cipher.blob), 29)]
+    damaged = [cipher.blob[:i] + bytes([cipher.blob[i] ^ 1]) + cipher.blob[i + 1:] for i in range(0, len(cipher.blob),
+                                                                                                  29)]
     outcomes = [cipher.call('unwrap', write('blob', blob)) for blob in damaged + [cipher.blob[:-1], cipher.blob[:40]]]
     ok('a damaged blob is refused, and no member is blamed for it',
        all(done.returncode and 'wrong part' not in done.stderr and 'THRESHOLD' not in done.stderr for done in outcomes),
@@ -111,7 +113,8 @@ def versions_and_batches():
     agent = Agent('agent')
     texts = [b64(f'item {i}') for i in range(150)]
     signatures = agent.put('sign/busy-sign', batch_input=[{'input': text} for text in texts])[1]['batch_results']
-    checks = [{'input': text, 'signature': s['signature']} for text, s in zip(texts, signatures[:1] + signatures[:0:-1])]
+    checks = [{'input': text, 'signature': s['signature']} for text,
+              s in zip(texts, signatures[:1] + signatures[:0:-1])]
     valid = [r['valid'] for r in agent.put('verify/busy-sign', batch_input=checks)[1]['batch_results']]
     ok('a batch is signed item by item', [i for i, good in enumerate(valid) if good] == [0, 75], valid)
     blobs = agent.put('encrypt/busy-wrap', batch_input=[{'plaintext': text} for text in texts])[1]['batch_results']
