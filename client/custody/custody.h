@@ -143,9 +143,10 @@ struct pl_custody {
     struct pl_plan plan;
     struct pl_location *location;
     size_t capacity;
-    struct pl_wr ids;                       /* of this split and of the earlier ones */
-    struct pl_wr kept;                      /* the paths that this command has written, with NULs */
-    struct pl_wr profiles;                  /* the policy after PL_DO_UPDATE_PROFILES */
+    struct pl_wr ids;      /* of this split and of the earlier ones */
+    struct pl_wr kept;     /* the paths that this command has written, with NULs */
+    struct pl_wr profiles; /* the policy after PL_DO_UPDATE_PROFILES */
+    char absent[PL_HSM_MEMBERS_MAX * sizeof(", 01234567")]; /* of a reshare that was forced */
     struct pl_failure failure[PL_DO_KINDS]; /* the most telling one of each action */
 };
 

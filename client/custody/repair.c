@@ -20,6 +20,7 @@ struct repair {
 struct job {
     struct repair *repair;
     struct pl_repair_event event;
+    struct pl_custody custody; /* of its key */
 };
 
 static void repair_free(struct repair *r) { pl_run_end(&r->run); }
@@ -48,7 +49,12 @@ static void on_action(void *arg, struct pl_action a)
 {
     char text[PL_DETAIL_SIZE];
     const bool at_vault = a.kind != PL_DO_RESHARE && a.kind != PL_DO_UPDATE_PROFILES;
+    const char *absent = ((const struct job *)arg)->custody.absent;
     pl_action_text(text, a);
+    const size_t n = strlen(text);
+    if (a.kind == PL_DO_RESHARE && *absent)
+        snprintf(text + n, sizeof(text) - n,
+                 "; the lost vaults %s could still use it together, so erase their disks", absent);
     report(arg, PL_REPAIR_ACTION, pl_action_word(a.kind), at_vault ? a.at : NULL, text, NULL);
 }
 
@@ -139,7 +145,7 @@ static pl_err report_claimed(void *arg, const char *path, bool temporary)
 static pl_err repair_key(struct job *j, const char *key)
 {
     static const uint8_t unbound[32];
-    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    struct pl_custody *c = &j->custody;
     const bool dry_run = j->repair->order.dry_run, all = !j->repair->order.changes_only;
     const struct pl_custody_order order = {.key = key,
                                            .bound = all ? unbound : NULL,
@@ -156,23 +162,23 @@ static pl_err repair_key(struct job *j, const char *key)
     PL_TRY(finish_creation(&exists, j, key));
     if (!exists)
         return PL_OK;
-    const pl_err e = pl_custody_open(&c, &j->repair->run, &order);
+    const pl_err e = pl_custody_open(c, &j->repair->run, &order);
     if (pl_err_code(e) == PL_E_ANCHOR_BOUND) /* new shares would not reach the disk's header */
         return pl_hsm_explain(e, "a disk's key is repaired with `pleiad luks reshare`");
     PL_TRY(e);
-    PL_TRY(spread_record(j, &c));
-    PL_TRY(pl_custody_survey(&c));
-    PL_EACH_COPY(copy, &c.plan)
-        copy->serves_blob = c.stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
-                            pl_copy_is_live(copy) && pl_run_has_blob(c.run, copy->vault_id);
-    PL_TRY(pl_custody_settle(&c));
-    PL_TRY(pl_custody_remove_files(&c, all));
-    PL_TRY(pl_custody_forget(&removed, &c));
+    PL_TRY(spread_record(j, c));
+    PL_TRY(pl_custody_survey(c));
+    PL_EACH_COPY(copy, &c->plan)
+        copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
+                            pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
+    PL_TRY(pl_custody_settle(c));
+    PL_TRY(pl_custody_remove_files(c, all));
+    PL_TRY(pl_custody_forget(&removed, c));
     if (removed)
         report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
     else
-        report_left(j, &c);
-    return removed ? PL_OK : pl_run_files(c.run, c.path, report_claimed, j);
+        report_left(j, c);
+    return removed ? PL_OK : pl_run_files(c->run, c->path, report_claimed, j);
 }
 
 /* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
@@ -189,9 +195,10 @@ static pl_err repair_value(struct job *j, const char *name)
 
 static pl_err run_job(struct pl_each_key *each, const char *key)
 {
-    struct job j = {each->arg, {.key = key, .keys = each->total}};
+    struct job j = {.repair = each->arg, .event = {.key = key, .keys = each->total}};
     const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
     struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
+    pl_custody_close(&j.custody);
     if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
         return failure.error;
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
@@ -215,7 +222,7 @@ static void collect_entry(void *arg, const struct pl_cell *cell)
 /* Returns whether something is left. It belongs to no key, so no PL_REPAIR_FINISHED follows. */
 static bool repair_records(struct repair *r)
 {
-    struct job j = {r, {.key = "(records)"}};
+    struct job j = {.repair = r, .event.key = "(records)"};
     struct pl_sync_order order = {.fills = true,
                                   .accept_loss = r->order.accept_loss,
                                   .dry_run = r->order.dry_run,

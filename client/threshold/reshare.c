@@ -455,7 +455,11 @@ pl_err pl_members_repair(struct pl_custody *c)
     bool lost = c->plan.resharing;
     PL_EACH_COPY(copy, &c->plan)
         lost |= copy->role == PL_ROLE_HOLDER && !pl_copy_stays(copy);
-    return lost ? run_ceremony(r) : PL_OK;
+    PL_TRY(lost ? run_ceremony(r) : PL_OK);
+    for (size_t i = 0, n = 0; r->outcome.forced && i < r->outcome.absent; i++)
+        n += (size_t)snprintf(c->absent + n, sizeof(c->absent) - n, "%s%s", n ? ", " : "",
+                              short_id(r->outcome.absent_id[i]).text);
+    return PL_OK;
 }
 
 /* ---- The commands --------------------------------------------------------------------------- */

@@ -11,14 +11,11 @@ from members import (MESSAGE, PLEIAD, Agent, Application, Key, both, end, forget
 
 
 def creation():
-    for options,
-    code in ((['--type', 'p256'], 'THRESHOLD_TYPE'), (['--type', 'ed25519', '--exportable'], 'KEY_THRESHOLD'),
-                          (['--type', 'ed25519', '-n', '7'], 'SPLIT_FEW'),
-                          (['--type', 'ed25519', '--diversity', 'vendor:3'], 'SPLIT_FEW'),
-                          (['--type', 'ed25519', '--replicas', '2'], 'CALL_ARGUMENT'),
-                          (['--type', 'aes256_gcm', '-n', '2'], 'SUBKEY_PARAMS')):
-        done = run(PLEIAD, 'key', 'create', '--name', 'no', '--threshold', '2', *options)
-        ok(f'{" ".join(options)} is refused', refused(done, code), said(done))
+    for options, code in (('p256', 'THRESHOLD_TYPE'), ('ed25519 --exportable', 'KEY_THRESHOLD'),
+                          ('ed25519 -n 7', 'SPLIT_FEW'), ('ed25519 --diversity vendor:3', 'SPLIT_FEW'),
+                          ('ed25519 --replicas 2', 'CALL_ARGUMENT'), ('aes256_gcm -n 2', 'SUBKEY_PARAMS')):
+        done = run(PLEIAD, 'key', 'create', '--name', 'no', '--threshold', '2', '--type', *options.split())
+        ok(f'{options} is refused', refused(done, code), said(done))
     key = Key('diverse', 'ed25519', '-n', '2', '--diversity', 'vendor:2')
     ok('members run on the TEEs of two vendors', {vaults()[v]['number'] % 2 for v in key.members()} == {0, 1})
     done = run(PLEIAD, 'key', 'create', '--name', 'diverse', '--type', 'ed25519', '--threshold', '2')
@@ -126,21 +123,39 @@ def losses():
     replace(shared[0])
     done = run(PLEIAD, 'repair', '--all')
     ok('a repair replaces a lost member', '2 repaired' in done.stdout and all(k.is_whole() for k in keys), said(done))
-    for vault in [v for v in keys[0].members() if v in keys[1].members()][:2]:
+    lost = [v for v in keys[0].members() if v in keys[1].members()][:2]
+    for vault in lost:
         replace(vault)
     done = run(PLEIAD, 'repair', '--all')
     ok('and two at once', '2 repaired' in done.stdout and all(k.is_whole() for k in keys), said(done))
+    ok('it names those, since they could still use the key', all(v[:8] in done.stdout for v in lost), said(done))
     for vault in keys[0].members()[:3]:
         replace(vault)
     done = keys[0].call('repair')
     ok('with one member left, it reports the loss', done.returncode and 'RECOVER_FEW' in done.stdout, said(done))
 
 
+def many():
+    """With witnesses, each replacement also changes the configuration that the policies name."""
+    keys = [key for i in range(60) for key in both(f'many{i}')]
+    for _ in range(3):
+        replace(min(vaults(), key=lambda v: vaults()[v]['number']))
+        done = run(PLEIAD, 'repair', '--all')
+        ok('a repair follows a replacement', done.returncode == 0 and '120 repaired' in done.stdout, said(done)[-900:])
+    ok('every key is as it was', all(key.works() for key in keys))
+    source = min(vaults())
+    pleiad('dev', 'up', '--add', '1')
+    done = run(PLEIAD, 'key', 'hand-over', '--all', '--from', source, '--to', keys[0].spare())
+    ok('a vault is drained', '120 moved' in done.stdout and all(key.is_whole() for key in keys[:8]), said(done)[-900:])
+
+
 def test():
+    if '--long' in sys.argv:
+        pleiad('dev', 'up', '--witnesses', '--tee', 'sgx,snp')
+        return many()
     pleiad('dev', 'up', '-n', '6', '--tee', 'sgx,snp')
     for part in creation, outages, changes, states, absence, losses:
-        if part.__name__ in sys.argv or len(sys.argv) == 1:
-            part()
+        part()
 
 
 play(test, end)

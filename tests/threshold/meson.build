@@ -12,6 +12,7 @@ test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], 
 # The programs, on a development constellation.
 foreach name, run : {
   'custody': ['custody.py', [], []],
+  'custody_long': ['custody.py', ['--long'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
   'kills': ['kills.py', ['23'], ['plain']],
   'kills_long': ['kills.py', ['1'], ['plain', 'long']],

@@ -82,6 +82,29 @@ def approved_unwrap():
     ok('which it opens', done.stdout == MESSAGE, said(done))
 
 
+def changed_policy():
+    key = Key('changed', 'ed25519')
+    sign = ['sign', '--json', write('message', MESSAGE), *CLIENT]
+    pleiad('key', 'allow', '--key', key.name, '--to', 'ci.pub', '--op', 'sign', '--yes')
+    ok('a client is allowed to sign', key.has_signed(key.call(*sign)))
+    missed = key.members()[0]
+    stop(missed)
+    key.call('key', 'disallow', '--to', 'ci.pub', '--op', 'sign', '--yes')
+    pleiad('dev', 'up')
+    ok('one member that has missed the withdrawal does not keep it allowed', refused(key.call(*sign), 'DENIED'))
+    done = key.reshare('--replace', key.members()[1])
+    ok('a reshare first gives it the policy', done.returncode == 0 and key.is_whole(), said(done))
+
+
+def approved_rotation():
+    policy = json.loads(pleiad('policy', 'new', 'signing', '--client', 'ci.pub', '--approver', 'ann.pub'))
+    policy['operations'][0]['allow'].append('rotate')
+    key = Key('turning', 'ed25519', '--policy', write('turning.json', json.dumps(policy)))
+    ok('a client does not rotate without an approval', refused(key.call('key', 'rotate', *CLIENT), 'DENIED'))
+    done = key.call('key', 'rotate', *approval('rotation', key, 'rotate'))
+    ok('and does with one', 'version 2' in done.stdout, said(done))
+
+
 def quotas():
     policy = json.loads(pleiad('policy', 'new', 'owner'))
     policy['operations'].insert(0, {'id': 'sign', 'allow': ['sign'], 'to': ['owner/*']})
@@ -140,6 +163,8 @@ def test():
     pleiad('dev', 'up', '-n', '5')
     approved_reshare(approved_signature())
     approved_unwrap()
+    changed_policy()
+    approved_rotation()
     quotas()
     versions_and_batches()
 
