@@ -2,7 +2,8 @@
  * docs/LIMITS.md (`limits`), the seeds of the message fuzzer (`seeds DIR`) and its dictionary
  * (`dictionary`). */
 #include "api_sample.h"
-#include "pleiad/key.h"
+#include "pleiad/kv.h"
+#include "pleiad/threshold.h"
 #include "policy/roster.h"
 #include "shamir/shamir.h"
 
