@@ -22,25 +22,34 @@
  *     PROMOTE, RETIRE   the same; PROMOTE: 32 id of the staged profile
  *     STAGE             it (staged.c)
  *     REVOKE            32 its id
- *     USE               u32 key version, flag {32 digest of the input}; of a threshold key, 16 id
- * of the operation ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32
- * SHA-256 of the sealed version CEREMONY          u32 versions, flag {32 digest of the terms}, u32
- * minimum version, 32 SHA-256 of all sealed versions or zeros if they stay, words of its kind and
- * step TRANSFER          32 id of the vault that the key was sealed to; unless both are empty, vec
- * ids of holders that were declared gone, vec ids of further holders RECEIVED          as RETURNED;
- * flag frozen KEEP              16 handle of the child, whose CREATE follows REFUSED, FAILED   word
- * of err.def; u64 index of the entry that allowed it (FAILED), or the causes of a denial
- * (policy/denial.h), which older builds write as zero LIST              u64 keys listed SNAPSHOT
- * u64 entries whose effect it has LAPSE             vec handles CONFIG_CHANGE     vec the signed
- * document that will be in force CONFIG            vec the signed document that is now; empty: that
- * of the last CONFIG_CHANGE ROSTER            vec the signed roster COSIGNED          32 SHA-256 of
- * the log's origin, vec the page that is kept of it RECORD            vec an operation on a
- * register (register_state.c) PART              32 id of the locked vault; the caller is its
- * evidence BOOT              16 random, u64 bytes of a torn tail that was cut ARCHIVE           u64
- * epoch, u64 index, i64 time: pl_archived BACKUP            32 vault id, u64 entries, u64 keys to
- * come; for a backup in pages, 32 digest of its parts, i64 its date, u64 pages, 32 digest of the
- * last, u64 keys, flag complete, flag confirmed: pl_backup BACKED_UP         nothing; `request` is
- * the digest of the backup's parts
+ *     USE               u32 key version, flag {32 digest of the input}; of a threshold key,
+ *                       16 id of the operation
+ *     ROTATE            u32 the new version or 0, flag 0, u32 minimum version, 32 SHA-256 of the
+ *                       sealed version
+ *     CEREMONY          u32 versions, flag {32 digest of the terms}, u32 minimum version, 32
+ *                       SHA-256 of all sealed versions or zeros if they stay, words of its kind
+ *                       and step
+ *     TRANSFER          32 id of the vault that the key was sealed to; unless both are empty,
+ *                       vec ids of holders that were declared gone, vec ids of further holders
+ *     RECEIVED          as RETURNED; flag frozen
+ *     KEEP              16 handle of the child, whose CREATE follows
+ *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED), or the
+ *                       causes of a denial (policy/denial.h), which older builds write as zero
+ *     LIST              u64 keys listed
+ *     SNAPSHOT          u64 entries whose effect it has
+ *     LAPSE             vec handles
+ *     CONFIG_CHANGE     vec the signed document that will be in force
+ *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
+ *     ROSTER            vec the signed roster
+ *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
+ *     RECORD            vec an operation on a register (register_state.c)
+ *     PART              32 id of the locked vault; the caller is its evidence
+ *     BOOT              16 random, u64 bytes of a torn tail that was cut
+ *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
+ *     BACKUP            32 vault id, u64 entries, u64 keys to come; for a backup in pages, 32
+ *                       digest of its parts, i64 its date, u64 pages, 32 digest of the last, u64
+ *                       keys, flag complete, flag confirmed: pl_backup
+ *     BACKED_UP         nothing; `request` is the digest of the backup's parts
  *
  * Words and names, not numbers of tables, so that a later build reads an older log. The material
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry

@@ -138,6 +138,7 @@ static void guards(void)
 static void operations(void)
 {
     static const char *const ruled[PL_RULED_COUNT] = {
+        [PL_RULED_NOBODY] = "being a principal of the key",
         [PL_RULED_BIRTH] = "the owners' quorum",
         [PL_RULED_OPERATIONS] = "`operations`",
         [PL_RULED_CHANGED] = "`mutability` of each field that changes, or `narrow`",
