@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tour: a disk key that no machine stores, what happens when things go wrong, and a release signed with approval
+# tour: a disk key and a signing key that no machine stores, what happens when things go wrong, and a release signed with approval
 # shellcheck disable=SC2030,SC2031 # the attacker's vaults are set up in a subshell, on purpose
 keep=${1-} targets=tests/lying/pleiad-vaultd-lying
 . "$(dirname "$0")/lib.sh"
@@ -7,7 +7,11 @@ keep=${1-} targets=tests/lying/pleiad-vaultd-lying
 billing=$build/examples/billing
 vaultd=$build/daemons/vaultd/pleiad-vaultd-sim
 faulty_vaultd=$build/$targets
-clean_up() { pleiad dev down --dir "$work/other" > /dev/null 2>&1 || true; }
+paused=()
+clean_up() {
+    kill -CONT "${paused[@]}" 2> /dev/null || true
+    pleiad dev down --dir "$work/other" > /dev/null 2>&1 || true
+}
 pid_of() { cut -d' ' -f1 "$PLEIAD_HOME/run/$1.pid"; }
 id_of() { sed -n "${1#vault-}s/^\(........\).*/\1/p" "$PLEIAD_HOME/vaults"; }
 disk=$work/disk.img
@@ -33,7 +37,7 @@ grant_for() { # OUT
 
 cat << 'END'
 Pleiad keeps keys in vaults: servers that run in trusted hardware, which can prove what program it runs.
-This tour splits a disk's key across four vaults, so that no machine stores it, and then tries to break that.
+This tour shares a disk's key and a signing key among four vaults, so that no machine stores them, and tries to break that.
 The programs, connections and disk encryption are real. Only the trusted hardware is simulated.
 END
 
@@ -82,6 +86,21 @@ rm "$anchor" && pleiad identity anchor --profile "$PLEIAD_HOME/vaults.profile" \
 grant_for "$work/grant.json"
 expect_output 0 'split 2-of-4' run_app format --grant "$work/grant.json" --descriptor "$work/disk.key"
 say "The disk is encrypted with LUKS2. Each vault has one share of its key, and any two shares recover the key."
+
+step "Sign with a key that no vault has, while the fourth vault lies"
+expect_output 0 '2-of-4 threshold key' pleiad key create --type ed25519 --name notes --threshold 2 --anchor "$anchor"
+pleiad key public --key notes --format pem --anchor "$anchor" > notes.pem
+echo 'version 1.0' > notes.txt
+say "The first two vaults that answer will sign, so two honest ones are paused until the faulty one has had its turn."
+paused=("$(pid_of vault-2)" "$(pid_of vault-3)")
+kill -STOP "${paused[@]}"
+pleiad sign --key notes --anchor "$anchor" --deadline 30000 notes.txt 2>&1 > notes.sig |
+    { IFS= read -r warning || true; kill -CONT "${paused[@]}"; echo "$warning"; cat; } > "$work/said"
+paused=()
+quote < "$work/said"
+grep -q "vault $(id_of vault-4) sent a wrong part" "$work/said" || die "the faulty vault is not named"
+expect_output 0 'Verified' openssl pkeyutl -verify -pubin -inkey notes.pem -rawin -in notes.txt -sigfile notes.sig
+say "The vaults generated this key jointly, and it has never been whole. Two honest ones finished the signature."
 
 step "Open the disk while the first vault is down and the fourth returns a wrong share"
 kill -9 "$(pid_of vault-1)"

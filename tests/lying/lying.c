@@ -1,7 +1,8 @@
 /* A vault that lies, for tests and the demonstration: it keeps and logs everything rightly, signs
- * true statements, and releases every share with one bit flipped. It stands for a broken TEE. Its
- * measurement is its own, so it serves only clients whose vault profile lists it. With PL_LIE in
- * its environment it releases truly; PL_LIE=session: the evidence of its sessions is for another
+ * true statements, and releases every share with one bit flipped. As a member of a threshold key,
+ * it does the same to its signature shares and its parts of data keys. It stands for a broken TEE.
+ * Its measurement is its own, so it serves only clients whose vault profile lists it. With PL_LIE
+ * in its environment it releases truly; PL_LIE=session: the evidence of its sessions is for another
  * connection; PL_LIE=busy: of three who ask for evidence two are told to come again; PL_LIE=full:
  * of three requests two find no room; PL_LIE=filled: for the first three seconds none does.
  * With PL_LEAK it never lies; the private key of its channel is written to that file.
@@ -11,11 +12,18 @@
 #include "platform/net/stream.h"
 #include "platform/platform.h"
 #include "platform/tls/tls.h"
+#include "threshold/frost.h"
+#include "threshold/subkeys.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { REPORT_DATA_AT = 48 + 320 }; /* SGX quote: behind its header, in the report body */
+
+static bool corrupts_results(void)
+{
+    return !getenv("PL_LIE") && !getenv("PL_LEAK") && !getenv("PL_TELL");
+}
 
 pl_err __real_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m);
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m);
@@ -40,7 +48,7 @@ static pl_err lie(enum pl_api_msg kind, struct pl_wr *w, const void *m, struct p
 pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 {
     const char *other = getenv("PL_LIE");
-    if (kind == PL_API_released && !other && !getenv("PL_LEAK") && !getenv("PL_TELL")) {
+    if (kind == PL_API_released && corrupts_results()) {
         struct pl_api_released r = *(const struct pl_api_released *)m;
         return lie(kind, w, &r, &r.share, r.share.n / 2);
     }
@@ -49,6 +57,48 @@ pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
         return lie(kind, w, &s, &s.evidence, REPORT_DATA_AT);
     }
     return __real_pl_api_write(kind, w, m);
+}
+
+__typeof__(pl_frost_sign) __real_pl_frost_sign, __wrap_pl_frost_sign;
+
+pl_err __wrap_pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_nonce *nonce,
+                            const struct pl_threshold_key *key,
+                            const struct pl_threshold_share *share,
+                            const struct pl_frost_request *request)
+{
+    PL_TRY(__real_pl_frost_sign(out, nonce, key, share, request));
+    if (corrupts_results())
+        out[0] ^= 1;
+    return PL_OK;
+}
+
+/* Flips a bit in each part that `out` has after `from`. */
+static pl_err corrupt_parts(struct pl_wr *out, size_t from, size_t part_bytes, pl_err e)
+{
+    for (size_t at = from; e == PL_OK && corrupts_results() && at < out->n; at += part_bytes)
+        out->p[at] ^= 1;
+    return e;
+}
+
+__typeof__(pl_subkeys_wrap) __real_pl_subkeys_wrap, __wrap_pl_subkeys_wrap;
+
+pl_err __wrap_pl_subkeys_wrap(struct pl_crypto *c, struct pl_wr *out, const struct pl_subkeys *keys,
+                              const struct pl_subkey_binding *binding, struct pl_span request)
+{
+    const size_t from = out->n;
+    return corrupt_parts(out, from, PL_WRAPPED_PART_BYTES,
+                         __real_pl_subkeys_wrap(c, out, keys, binding, request));
+}
+
+__typeof__(pl_subkeys_unwrap) __real_pl_subkeys_unwrap, __wrap_pl_subkeys_unwrap;
+
+pl_err __wrap_pl_subkeys_unwrap(struct pl_crypto *c, struct pl_wr *out,
+                                const struct pl_subkeys *keys,
+                                const struct pl_subkey_binding *binding, struct pl_span request)
+{
+    const size_t from = out->n;
+    return corrupt_parts(out, from, PL_KEY_PART_BYTES,
+                         __real_pl_subkeys_unwrap(c, out, keys, binding, request));
 }
 
 bool __real_pl_conn_budget(struct pl_conn *c, unsigned cost);

@@ -20,3 +20,8 @@ foreach name, run : {
   test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
 endforeach
+test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
+  dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
+test('threshold_lying', find_program('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
+  env: e2e_env + {'SDK_TEST': test_lying.full_path(), 'LYING': vaultd_lying.full_path()},
+  suite: 'e2e', protocol: 'tap', timeout: 180)
