@@ -236,7 +236,7 @@ static pl_err start(struct dev *d)
     PL_TRY(programs(d));
     PL_TRY(issuers(d));
     PL_TRY(of_birth(d));
-    PL_TRY(tool_dev_about(d, d->h.dir, tool_replicas_write(&d->h, d->t)));
+    PL_TRY(tool_dev_about(d, d->h.dir, tool_defaults_write(&d->h, d->t)));
     return tool_dev_up(d);
 }
 
@@ -260,6 +260,8 @@ static int up(struct tool *t)
     int code = tool_dev_members_choose(d);
     if (code == 0 && tool_number(t, "replicas", 0) > tool_dev_members(d))
         code = tool_usage(t, "--replicas exceeds the number of vaults, %u", tool_dev_members(d));
+    if (code == 0 && tool_default_threshold_check(t, tool_dev_members(d)) >= 0)
+        code = TOOL_USAGE;
     if (code == 0)
         code = tool_dev_tees_choose(d);
     if (code)
@@ -407,6 +409,7 @@ static const struct tool_opt up_opts[] = {
      .repeats = true,
      .help = "drop vault I, whose keys were handed over to vault J"},
     TOOL_DEFAULT_REPLICAS_OPT,
+    TOOL_DEFAULT_THRESHOLD_OPT,
     {.name = "tee",
      .arg = TOOL_TEXT,
      .meta = "LIST",

@@ -303,6 +303,7 @@ pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
         PL_TEAM_CHANGE(.vaults = &spec, .config = {config.p, config.n},
                        .replaced_config = {previous.p, previous.n},
                        .replicas = (unsigned)tool_number(d->t, "replicas", 0),
+                       .threshold = (unsigned)tool_number(d->t, "threshold", 0),
                        .quorum_lost = d->quorum_lost);
     final |= d->quorum_lost; /* the lost vaults witness nothing */
     PL_TRY(final ? add_successions(succession, &spec.successions, d) : PL_OK);

@@ -149,14 +149,34 @@ pl_err tool_vaults_read(const struct tool_home *h, struct tool_vault out[static 
     return PL_OK;
 }
 
-pl_err tool_replicas_write(const struct tool_home *h, const struct tool *t)
+pl_err tool_defaults_write(const struct tool_home *h, const struct tool *t)
 {
+    static const char *const names[] = {"replicas", "threshold"};
     char path[PATH_MAX], text[24];
-    if (!tool_text(t, "replicas"))
-        return PL_OK;
-    tool_path(path, h, "replicas");
-    snprintf(text, sizeof(text), "%u\n", (unsigned)tool_number(t, "replicas", 1));
-    return pl_file_write(path, pl_span_str(text), 0600, PL_FILE_REPLACE);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        if (!tool_text(t, names[i]))
+            continue;
+        tool_path(path, h, "%s", names[i]);
+        snprintf(text, sizeof(text), "%u\n", (unsigned)tool_number(t, names[i], 1));
+        PL_TRY(pl_file_write(path, pl_span_str(text), 0600, PL_FILE_REPLACE));
+    }
+    return PL_OK;
+}
+
+int tool_default_threshold_check(const struct tool *t, size_t vaults)
+{
+    const size_t k = tool_number(t, "threshold", 1);
+    if (k > 1 && vaults && vaults <= k)
+        return tool_usage(t, "--threshold %zu needs %zu vaults, and there are %zu", k, k + 1,
+                          vaults);
+    return -1;
+}
+
+void tool_default_threshold_print(unsigned threshold)
+{
+    if (threshold > 1)
+        printf("New ed25519 and aes256_gcm keys are threshold keys that any %u members can use.\n",
+               threshold);
 }
 
 pl_err tool_vaults_write(const struct tool_home *h, const struct tool_vault *v, size_t n)

@@ -9,6 +9,7 @@
  *     vaults                one line a vault: vault_id@host:port
  *     vault-list.json       the owner's signed list of those; anchor.json follows it
  *     replicas              how many vaults hold each new typed key, if that is set
+ *     threshold             how many members use each new threshold key, if those are the default
  *     registry              host:port of the development registry; registryd/ its database
  *     registry.seen         entries of these vaults as a registry showed them last
  *     keys/NAME.key         the descriptor of each named key
@@ -69,13 +70,24 @@ PL_CHECKED pl_err tool_key_digest(uint8_t out[static 32], const char *name);
 PL_CHECKED pl_err tool_instance_ensure(const struct tool_home *h);
 PL_CHECKED pl_err tool_owner_ensure(const struct tool_home *h);
 
-/* Stores the option --replicas, if it is given, as the folder's default. */
-PL_CHECKED pl_err tool_replicas_write(const struct tool_home *h, const struct tool *t);
+/* Stores the options --replicas and --threshold, if they are given, as the folder's defaults. */
+PL_CHECKED pl_err tool_defaults_write(const struct tool_home *h, const struct tool *t);
 #define TOOL_DEFAULT_REPLICAS_OPT                                                                  \
     {                                                                                              \
         .name = "replicas", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = PL_HSM_REPLICAS_MAX, \
         .help = "keep each new typed key in this many vaults, unless its creator says otherwise"   \
     }
+/* Above 4, an aes256_gcm key with the default number of members would have too many subkeys. */
+#define TOOL_DEFAULT_THRESHOLD_OPT                                                                 \
+    {                                                                                              \
+        .name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = 4,                  \
+        .help = "make new ed25519 and aes256_gcm keys threshold keys that K vaults use (1: whole)" \
+    }
+/* -1 if so many vaults can hold the keys of that option, or there are none yet; else an exit code.
+ */
+int tool_default_threshold_check(const struct tool *t, size_t vaults);
+/* Prints a line if new keys are threshold keys. */
+void tool_default_threshold_print(unsigned threshold);
 
 PL_CHECKED pl_err tool_vault_of(struct tool_vault *out, const struct pl_place *place);
 /* pl_hsm_folder_vaults(), as text. */

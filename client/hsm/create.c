@@ -403,7 +403,9 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
     pl_hsm_enter();
     PL_REQUIRE(call->op == PL_HSM_DERIVE || call->op == PL_HSM_UNWRAP, CALL_ARGUMENT);
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
-    PL_REQUIRE(!parent->threshold && s.threshold <= 1, KEY_THRESHOLD);
+    if (parent->threshold || s.threshold > 1)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "create the key that wraps it with --threshold 1");
     PL_TRY(pl_encode(&e, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &s));
     PL_TRY(pl_hsm_choose_replica(&e.vault, parent, &e.options));

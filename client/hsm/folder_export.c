@@ -28,6 +28,7 @@ static const char *const public_paths[] = {
     "/instance",
     "/registry",
     "/replicas",
+    "/threshold",
     "/vaults",
     "/vault-list.json",
     "/keys",

@@ -414,6 +414,11 @@ static void tell_settings(const struct page *p)
     if (was->replicas != is->replicas)
         say(p, "Give new keys %u replicas instead of %u.", (unsigned)is->replicas,
             (unsigned)was->replicas);
+    if (is->has_threshold && was->threshold != is->threshold)
+        say(p, "Make new ed25519 and aes256_gcm keys threshold keys that %u vaults can use.",
+            (unsigned)is->threshold);
+    if (was->has_threshold && !is->has_threshold)
+        say(p, "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
     if (was->has_adopted && !pl_span_eq(was->adopted, is->adopted))
         say(p, "Stop accepting the descriptors of the owner %s.", digest_of(p, was->adopted).text);
     if (is->has_adopted && !pl_span_eq(was->adopted, is->adopted))

@@ -464,6 +464,18 @@ static pl_err change_restored(struct pl_team *team, const struct pl_team_change 
     return PL_OK;
 }
 
+static pl_err change_numbers(struct pl_api_roster *m, const struct pl_team_change *c)
+{
+    if (c->quorum > PL_ROSTER_ADMINS || c->replicas > PL_REPLICAS_MAX ||
+        c->threshold > PL_HSM_MEMBERS_MAX)
+        return refuse("the quorum, the number of replicas and the threshold are at most 16", "");
+    m->quorum = c->quorum ? c->quorum : m->quorum;
+    m->replicas = c->replicas ? c->replicas : m->replicas;
+    m->threshold = c->threshold ? c->threshold : m->threshold;
+    m->has_threshold = m->threshold > 1;
+    return PL_OK;
+}
+
 pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
 {
     struct pl_team_change c;
@@ -471,10 +483,7 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
     PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
-    if (c.quorum > PL_ROSTER_ADMINS || c.replicas > PL_REPLICAS_MAX)
-        return refuse("the quorum and the number of replicas are at most 16", "");
-    d->m.quorum = c.quorum ? c.quorum : d->m.quorum;
-    d->m.replicas = c.replicas ? c.replicas : d->m.replicas;
+    PL_TRY(change_numbers(&d->m, &c));
     PL_TRY(change_people(d, &c));
     PL_TRY(change_custodians(team, &c));
     PL_TRY(c.policy_name ? change_policy(team, &c) : PL_OK);

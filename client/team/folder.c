@@ -84,14 +84,17 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
                               .has_nonce = true,
                               .quorum = 1,
                               .replicas = s->replicas ? s->replicas : REPLICAS,
-                              .serial = 1};
+                              .serial = 1,
+                              .has_threshold = s->threshold > 1,
+                              .threshold = s->threshold};
     struct pl_refusal why;
     PL_REQUIRE(s->name && s->member, CALL_ARGUMENT);
     PL_TRY(pl_clock_wall(&m.date));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
     if (pl_api_write_roster(&text, &m) != PL_OK)
-        return pl_hsm_explain(PL_FAIL(ROSTER_FORM), "a team's name has 1 to 63 bytes, a member's 1 "
-                                                    "to 31, and a key has 1 to 16 replicas");
+        return pl_hsm_explain(PL_FAIL(ROSTER_FORM),
+                              "a team's name has 1 to 63 bytes, a member's 1 "
+                              "to 31, and a key has at most 16 replicas or members");
     PL_TRY(pl_api_write_signed_roster(&whole,
                                       &(struct pl_api_signed_roster){.roster = pl_wr_span(&text)}));
     const pl_err e = pl_roster_load(out, c, pl_wr_span(&whole), &why);
@@ -122,6 +125,7 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     if (pl_team_is_folder(folder))
         return pl_hsm_explain(PL_FAIL(TEAM_FOLDER), "%s belongs to a team already", folder);
     PL_TRY(spec.replicas ? PL_OK : pl_hsm_folder_number(&spec.replicas, folder, "/replicas"));
+    PL_TRY(spec.threshold ? PL_OK : pl_hsm_folder_number(&spec.threshold, folder, "/threshold"));
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(first_roster(&r, c, &spec));
     PL_ASSERT(r);

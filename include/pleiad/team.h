@@ -38,6 +38,7 @@ struct pl_team_spec {
     struct pl_bytes key;       /* that administrator's SubjectPublicKeyInfo */
     unsigned replicas;         /* of a new typed key; 0: the folder's default, or three */
     struct pl_bytes adopted;   /* the SubjectPublicKeyInfo of a sole owner, or empty */
+    unsigned threshold;        /* as in pl_team_change; 0: the folder's default, or 1 */
 };
 #define PL_TEAM_SPEC(...) ((struct pl_team_spec){.size = sizeof(struct pl_team_spec), __VA_ARGS__})
 /* Makes an existing folder that of a new team of one. It keeps the folder's instance id, if there
@@ -126,6 +127,10 @@ struct pl_team_change {
     /* See pleiad/backup.h. It confirms the backups that these vaults have restored. */
     const struct pl_restored *restored;
     size_t restores;
+
+    /* New ed25519 and aes256_gcm keys are threshold keys that this many members can use, unless
+     * their creator says otherwise; 1: they are whole. */
+    unsigned threshold;
 };
 #define PL_TEAM_CHANGE(...)                                                                        \
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})

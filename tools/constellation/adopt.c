@@ -50,6 +50,7 @@ static pl_err forget_record(const struct tool_home *h)
                                         "vaults-nitro.profile",
                                         "config.json",
                                         "replicas",
+                                        "threshold",
                                         RECORD_FILE};
     char path[PATH_MAX];
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {

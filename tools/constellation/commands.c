@@ -9,6 +9,16 @@
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
+static bool is_given(const struct tool *t, const char *option)
+{
+    return tool_takes(t, option) && tool_nth(t, option, 0);
+}
+
+static bool sets_defaults(const struct tool *t)
+{
+    return is_given(t, "replicas") || is_given(t, "threshold");
+}
+
 /* ---- init ------------------------------------------------------------------------------------ */
 
 static pl_err create_folder(const struct tool *t, const struct tool_home *h, const char *name)
@@ -19,7 +29,7 @@ static pl_err create_folder(const struct tool *t, const struct tool_home *h, con
     r->pin_witnesses = tool_flag(t, "pin-witnesses");
     pl_err e = tool_owner_ensure(h);
     if (e == PL_OK)
-        e = tool_replicas_write(h, t);
+        e = tool_defaults_write(h, t);
     if (e == PL_OK)
         e = record_write(r, h, RECORD_FILE);
     free(r);
@@ -43,9 +53,11 @@ static int say_how_to_start(const struct tool *t, const char *operator_id, const
 static int init_for_team(struct tool *t, const struct tool_home *h)
 {
     char operator_id[HEX_SIZE], failed[PATH_MAX];
-    if (tool_text(t, "name") || tool_text(t, "replicas") || tool_flag(t, "pin-witnesses"))
-        return tool_usage(t, "a team's folder stores no settings; give --replicas to `pleiad team "
-                             "set`, and --pin-witnesses to `pleiad constellation add`");
+    if (tool_text(t, "name") || sets_defaults(t) || tool_flag(t, "pin-witnesses"))
+        return tool_usage(
+            t,
+            "a team's folder stores no settings; give --replicas and --threshold to `pleiad team "
+            "set`, and --pin-witnesses to `pleiad constellation add`");
     pl_err e = tool_operator(operator_id, h, NULL, failed);
     if (e == PL_OK)
         e = tool_operator_unlockable(operator_id);
@@ -124,18 +136,13 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
     return apply(*out);
 }
 
-static bool is_given(const struct tool *t, const char *option)
-{
-    return tool_takes(t, option) && tool_nth(t, option, 0);
-}
-
 static int finish(struct constellation *c, const char *with)
 {
     int code = tcb_check(c);
     if (code < 0 && c->pending)
         code = plan_configuration(c, with);
     const bool changes = c->pending || is_given(c->t, "tcb") || is_given(c->t, "succeeds") ||
-                         (c->team.team && is_given(c->t, "replicas"));
+                         (c->team.team && sets_defaults(c->t));
     if (code < 0 && changes && c->team.team)
         code = roster_propose(c);
     if (code < 0 && changes)
@@ -263,14 +270,17 @@ static int change_creators(struct constellation *c, const char *option, bool all
     return -1;
 }
 
-static int set_replicas(const struct constellation *c)
+static int set_defaults(const struct constellation *c)
 {
     if (c->r.members && tool_number(c->t, "replicas", 0) > c->r.members)
         return tool_usage(c->t, "--replicas exceeds the number of vaults, %zu", c->r.members);
+    if (tool_default_threshold_check(c->t, c->r.members) >= 0)
+        return TOOL_USAGE;
     const struct pl_team_change change =
-        PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(c->t, "replicas", 0));
+        PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(c->t, "replicas", 0),
+                       .threshold = (unsigned)tool_number(c->t, "threshold", 0));
     const pl_err e =
-        c->team.team ? pl_team_change(c->team.team, &change) : tool_replicas_write(&c->h, c->t);
+        c->team.team ? pl_team_change(c->team.team, &change) : tool_defaults_write(&c->h, c->t);
     return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
 }
 
@@ -281,12 +291,13 @@ static int set(struct tool *t)
     const bool pin = tool_flag(t, "pin-witnesses");
     const bool configures =
         pin || tool_text(t, "with") || tool_nth(t, "allow", 0) || tool_nth(t, "disallow", 0);
-    if (!configures && !tool_nth(t, "tcb", 0) && !tool_text(t, "replicas"))
-        return tool_usage(t,
-                          "give --with, --allow, --disallow, --replicas, --pin-witnesses or --tcb");
+    if (!configures && !tool_nth(t, "tcb", 0) && !sets_defaults(t))
+        return tool_usage(
+            t,
+            "give --with, --allow, --disallow, --replicas, --threshold, --pin-witnesses or --tcb");
     int code = begin(&c, t, &resumed);
     if (code < 0)
-        code = set_replicas(c);
+        code = set_defaults(c);
     if (code < 0 && !configures && !tool_nth(t, "tcb", 0) && !c->team.team)
         return TOOL_DONE;
     if (code < 0)
@@ -371,6 +382,7 @@ static const struct tool_opt init_opts[] = {
      .meta = "NAME",
      .help = "the constellation's name (default: production)"},
     TOOL_DEFAULT_REPLICAS_OPT,
+    TOOL_DEFAULT_THRESHOLD_OPT,
     PIN_OPT,
     {0},
 };
@@ -434,6 +446,7 @@ static const struct tool_opt set_opts[] = {
      .help = "undo an earlier --allow"},
     TCB_OPT,
     TOOL_DEFAULT_REPLICAS_OPT,
+    TOOL_DEFAULT_THRESHOLD_OPT,
     PIN_OPT,
     ROSTER_OPTS,
     YES_OPT,

@@ -1,10 +1,11 @@
 /* The state of a constellation, for people and for monitoring. */
+#include "platform/input/input.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
 #include <string.h>
 
-enum { REPORT_BYTES = 64 * 1024, TEE_SIZE = 64, MEASUREMENT_SIZE = 129 };
+enum { REPORT_BYTES = 64 * 1024, TEE_SIZE = 64, MEASUREMENT_SIZE = 129, NUMBER_BYTES = 4096 };
 
 struct row {
     const struct member *m;
@@ -17,7 +18,8 @@ struct row {
 struct summary {
     struct row row[2 * MEMBERS_MAX];
     size_t vaults, serving;
-    size_t spare; /* further vaults that may fail before the rest lack witnesses */
+    size_t spare;       /* further vaults that may fail before the rest lack witnesses */
+    unsigned threshold; /* of new keys; 1: they are whole */
 };
 
 static const char *state_of(const struct constellation *c, const struct health *h)
@@ -50,6 +52,19 @@ static void ask_parts(struct row *row, const struct constellation *c, const stru
         row->error = "";
 }
 
+static unsigned default_threshold(const struct constellation *c)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX];
+    uint64_t k;
+    tool_path(path, &c->h, "threshold");
+    const struct pl_span digits = c->team.team ? tool_roster_field(&c->team, "threshold")
+                                  : tool_read(&text, path, NUMBER_BYTES) == PL_OK
+                                      ? pl_trimmed(pl_wr_span(&text))
+                                      : PL_LIT("");
+    return pl_undecimal(&k, digits) == PL_OK ? (unsigned)k : 1;
+}
+
 static void gather(struct summary *s, const struct constellation *c)
 {
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
@@ -76,6 +91,7 @@ static void gather(struct summary *s, const struct constellation *c)
         parts_explain(c, row->m, &row->unlock, s->serving);
     const size_t needed = c->r.witnesses_needed + 1;
     s->spare = s->serving > needed ? s->serving - needed : 0;
+    s->threshold = default_threshold(c);
 }
 
 static void put_row(struct pl_jw *j, const struct row *row)
@@ -108,6 +124,8 @@ static pl_err print_json(const struct summary *s, const struct constellation *c)
     pl_jw_u64(&j, s->serving);
     pl_jw_key(&j, "may_fail");
     pl_jw_u64(&j, s->spare);
+    pl_jw_key(&j, "default_threshold");
+    pl_jw_u64(&j, s->threshold);
     pl_jw_key(&j, "vaults");
     pl_jw_open(&j, '[');
     for (size_t i = 0; i < s->vaults; i++)
@@ -136,6 +154,7 @@ static pl_err print_table(const struct summary *s, const struct constellation *c
     PL_TRY(tool_table_print(c->t, &table));
     printf("%zu of %zu vaults are serving, and %zu more may fail.\n", s->serving, s->vaults,
            s->spare);
+    tool_default_threshold_print(s->threshold);
     if (c->pending)
         printf("A change is unfinished; run: pleiad constellation resume\n");
     return tool_drills_print(c->t, c->team.team);

@@ -31,7 +31,8 @@ static int found(struct tool *t, struct tool_pgp *custodians)
     struct pl_team_spec spec =
         PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
                      .member = t->args[0], .key = {spki, 0},
-                     .replicas = (unsigned)tool_number(t, "replicas", 0));
+                     .replicas = (unsigned)tool_number(t, "replicas", 0),
+                     .threshold = (unsigned)tool_number(t, "threshold", 0));
     struct tool_home h;
     pl_err e = tool_home(&h, t, true);
     if (e != PL_OK)
@@ -201,19 +202,29 @@ static int remove_one(struct tool *t, struct tool_team *team, const char *name)
     return change(t, team, name, c);
 }
 
+static size_t count_vaults(const struct tool_team *team)
+{
+    struct pl_place place[PL_VAULTS_MAX];
+    size_t n;
+    return pl_hsm_folder_vaults(place, &n, team->h.dir) == PL_OK ? n : 0;
+}
+
 static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_team *, const char *))
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     const unsigned replicas = one ? 0 : (unsigned)tool_number(t, "replicas", 0);
+    const unsigned threshold = one ? 0 : (unsigned)tool_number(t, "threshold", 0);
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
+    if (code < 0 && threshold)
+        code = tool_default_threshold_check(t, count_vaults(&team));
     for (unsigned i = 0; code < 0 && one && i < t->n_args; i++)
         code = one(t, &team, t->args[i]);
     if (code < 0)
-        code = change(
-            t, &team, "roster",
-            PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0), .replicas = replicas));
+        code = change(t, &team, "roster",
+                      PL_TEAM_CHANGE(.quorum = (unsigned)tool_number(t, "quorum", 0),
+                                     .replicas = replicas, .threshold = threshold));
     if (code < 0)
         code = tool_team_commit(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, false);
@@ -309,6 +320,7 @@ static const struct tool_opt init_opts[] = {
      .help = "the OpenPGP certificates of the custodians (default: ask, on a terminal)"},
     CUSTODIAN_QUORUM_OPT("custodian-quorum"),
     REPLICAS_OPT,
+    TOOL_DEFAULT_THRESHOLD_OPT,
     TOOL_MEMBER_KEY_OPT,
     TOOL_NO_PASSPHRASE_OPT,
     TOOL_HOME_OPT,
@@ -346,7 +358,8 @@ static const struct tool_opt remove_opts[] = {
     CHANGE_OPTS,
     {0},
 };
-static const struct tool_opt set_opts[] = {REPLICAS_OPT, CHANGE_OPTS, {0}};
+static const struct tool_opt set_opts[] = {
+    REPLICAS_OPT, TOOL_DEFAULT_THRESHOLD_OPT, CHANGE_OPTS, {0}};
 static const struct tool_opt custodians_opts[] = {
     CUSTODIAN_QUORUM_OPT("quorum"),
     {.name = "renew",
@@ -385,7 +398,7 @@ const struct tool_cmd tool_team[] = {
      "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
      remove_},
-    {"set", "change the quorum or the default number of replicas", "", 0, 0, set_opts,
+    {"set", "change the quorum or the defaults for new keys", "", 0, 0, set_opts,
      "pleiad team set --quorum 2", set},
     {"custodians", "set or replace the people who can open the vaults after a disaster",
      "[KEYRING...]", 0, 64, custodians_opts, "pleiad team custodians --quorum 2 custodians.asc",

@@ -110,9 +110,11 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
     tool_put(stdout, info->name);
     printf(
         ", %s\nroster  %llu (%s)\nquorum  %u of %zu administrators\ncopies  %u of each new typed "
-        "key\n\n",
+        "key\n",
         id, (unsigned long long)info->serial, digest, info->quorum, count_admins(&p->m),
         (unsigned)p->m.replicas);
+    tool_default_threshold_print((unsigned)p->m.threshold);
+    putchar('\n');
     PL_TRY(print_members(p));
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);
     print_builds(p);
