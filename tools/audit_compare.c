@@ -57,6 +57,8 @@ static enum weight weight_of(const struct pl_audit_entry *m)
                                         "FAILED",   "LAPSE", "USE",         "TRANSFER", "RECEIVED"};
     if (strcmp(m->kind, "EXPORT") == 0)
         return WEIGHT_RELEASE;
+    if (m->step) /* the steps before it differ with a vault's role, and may be abandoned */
+        return strcmp(m->step, "commit") == 0 ? WEIGHT_CHANGE : WEIGHT_LOOK;
     for (size_t i = 0; i < sizeof(looks) / sizeof(looks[0]); i++)
         if (strcmp(m->kind, looks[i]) == 0)
             return WEIGHT_LOOK;

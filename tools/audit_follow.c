@@ -119,6 +119,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
         return PL_OK;
     pl_jw_open(&j, '{');
     put(&j, "approvers", m->approvers != NULL, m->approvers);
+    put(&j, "ceremony", m->ceremony != NULL, m->ceremony);
     put(&j, "counter_back", m->counter_back != NULL, m->counter_back);
     put_time(&j, "earliest", m->earliest_s != 0, m->earliest_s);
     put(&j, "error", m->error != NULL, m->error);
@@ -127,10 +128,12 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     put(&j, "kind", true, m->kind);
     put_time(&j, "latest", m->latest_s != 0, m->latest_s);
     put(&j, "op", true, m->op);
+    put(&j, "operation", m->operation != NULL, m->operation);
     put(&j, "principals", m->principals != NULL, m->principals);
     put(&j, "reason", m->reason != NULL, m->reason);
     put(&j, "rule", m->rule != NULL, m->rule);
     put(&j, "source", m->source != NULL, m->source);
+    put(&j, "step", m->step != NULL, m->step);
     if (m->times) {
         pl_jw_key(&j, "times");
         pl_jw_u64(&j, m->times);

@@ -100,15 +100,25 @@ static pl_err save(struct reading *r, const struct pl_audit_entry *m)
 
 /* ---- all vaults ------------------------------------------------------------------------------ */
 
-/* The vault's object for the entry, with the reason that the reader found in its payload. */
+static void put_member(struct pl_wr *w, const char *name, const char *text)
+{
+    if (!text)
+        return;
+    pl_wr_str(w, ",\"");
+    pl_wr_str(w, name);
+    pl_wr_str(w, "\":");
+    struct pl_jw value = pl_jw(w);
+    pl_jw_text(&value, text);
+}
+
+/* The vault's object for the entry, with what the reader found in its payload. */
 static void put_entry(struct pl_wr *w, const struct pl_audit_entry *m)
 {
     pl_wr_bytes(w, pl_span(m->json.p, m->json.n - 1));
-    if (m->reason) {
-        pl_wr_str(w, ",\"reason\":");
-        struct pl_jw reason = pl_jw(w);
-        pl_jw_text(&reason, m->reason);
-    }
+    put_member(w, "ceremony", m->ceremony);
+    put_member(w, "operation", m->operation);
+    put_member(w, "reason", m->reason);
+    put_member(w, "step", m->step);
     pl_wr_str(w, "}");
 }
 

@@ -73,6 +73,15 @@ static void name_json(struct pl_jw *j, const struct shown *s, size_t i)
         pl_jw_key(j, "name");
         pl_jw_text(j, row->name);
     }
+    if (row && row->threshold) {
+        pl_jw_key(j, "members");
+        pl_jw_open(j, '[');
+        for (size_t m = 0; m < row->holders; m++)
+            pl_jw_hex(j, PL_ARR(pl_health_holder(row, m)->place->vault_id));
+        pl_jw_close(j, ']');
+        pl_jw_key(j, "threshold");
+        pl_jw_u64(j, row->threshold);
+    }
     if (i > 0 || !s->typed.has_versions)
         return;
     pl_jw_key(j, "min_version");
@@ -125,6 +134,17 @@ static void key_cells(struct tool_table *tab, const struct pl_key_info *k)
     tool_cellf(tab, "%s%s", k->state, tool_pending(k->pending));
 }
 
+static void print_members(const struct pl_api_key *key)
+{
+    char id[2 * PL_ID_BYTES + 1];
+    printf("\nit is a %llu-of-%zu threshold key with the members",
+           (unsigned long long)key->threshold, key->members.n);
+    for (size_t i = 0; i < key->members.n; i++) {
+        pl_hex(id, key->members.v[i]);
+        printf("%s %.8s", i ? "," : "", id);
+    }
+}
+
 static pl_err print_versions(const struct tool *t, const struct shown *s)
 {
     static const char *const heads[] = {"VERSION", "CREATED AFTER", "STATE"};
@@ -139,6 +159,8 @@ static pl_err print_versions(const struct tool *t, const struct shown *s)
                         : v->version < s->typed.min_version ? "retired"
                                                             : "usable");
     }
+    if (s->typed.has_threshold)
+        print_members(&s->typed);
     printf("\nthe key is %sexportable\n", s->typed.exportable ? "" : "not ");
     return tool_table_print(t, &tab);
 }

@@ -121,7 +121,8 @@ static void named_cells(struct tool_table *tab, const struct tool_key_row *row)
 static void custody_cells(struct tool_table *tab, const struct pl_key_health *k)
 {
     if (k->needed > 1)
-        tool_cellf(tab, "%s(%u of %u)", k->custody, k->needed, k->holders);
+        tool_cellf(tab, "%s(%u of %u)", k->custody, k->threshold ? k->threshold : k->needed,
+                   k->holders);
     else if (k->holders > 1)
         tool_cellf(tab, "%s(%u)", k->custody, k->holders);
     else

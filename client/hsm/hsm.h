@@ -80,6 +80,7 @@ struct pl_hsm_key {
     uint8_t handle[16];             /* the same at every replica */
     const struct pl_anchor *anchor; /* with which the replicas were located */
     _Atomic uint64_t lagging;       /* the replicas that have sent an old version or a wrong part */
+    uint32_t excluded;              /* members that calls do not ask; only a drill sets it */
     struct pl_spread *spread;       /* one for each operation; NULL until it is used */
     _Atomic uint32_t newest_version;   /* that this handle has seen; 0: none */
     _Atomic bool incomplete;           /* its creation has not made all its replicas */

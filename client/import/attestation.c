@@ -1,6 +1,10 @@
-/* Key attestations: evidence -> vault id -> key list -> statement about the key -> policy. */
+/* Key attestations: evidence -> vault id -> key list -> statement about the key -> policy. That of
+ * a threshold key is one such chain for each member. */
 #include "client/import/offline.h"
+#include "policy/change.h"
+#include "threshold/threshold.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { REPORT_MAX = 1024 * 1024, PEM_BYTES = 1024 };
@@ -39,30 +43,107 @@ static pl_err describe(struct response *r, struct pl_hsm *hsm, const struct pl_r
     return get(r, hsm, vault, "", PL_API_key, out);
 }
 
+/* What one vault has said. `m` and `state` borrow from the responses. */
+struct testimony {
+    struct response described, policy_read, attested;
+    struct pl_api_key state;
+    struct pl_api_key_attestation m;
+    uint8_t policy_common[32];
+};
+
+static void free_testimony(struct testimony *t)
+{
+    free_response(&t->described);
+    free_response(&t->policy_read);
+    free_response(&t->attested);
+}
+
+static pl_err ask_vault(struct testimony *t, struct pl_hsm_key *key, const struct pl_descriptor *d,
+                        size_t i)
+{
+    const struct pl_replica *replica = &key->replica[i];
+    const struct pl_replica vault = {.place = replica->place, .signer = replica->signer};
+    struct pl_api_policy policy;
+    struct pl_api_attestation evidence;
+    pl_hsm_enter();
+    PL_TRY(describe(&t->described, key->hsm, replica, &t->state));
+    PL_TRY(get(&t->policy_read, key->hsm, replica, "/policy", PL_API_policy, &policy));
+    PL_TRY(get(&t->attested, key->hsm, &vault, "/v1/attestation", PL_API_attestation, &evidence));
+    PL_REQUIRE(!t->state.pending && memcmp(t->state.policy_sha256, policy.policy_sha256, 32) == 0,
+               KEYS_PENDING);
+    t->m = (struct pl_api_key_attestation){.certificate = evidence.certificate,
+                                           .name = key->name,
+                                           .owner_certificate = d->m.vaults.v[i].certificate,
+                                           .policy = policy.policy,
+                                           .statement = t->state.statement};
+    memcpy(t->m.key_id, d->m.key_id, sizeof(t->m.key_id));
+    return PL_OK;
+}
+
 static pl_err attest_at(struct pl_hsm_result **out, struct pl_hsm_key *key,
                         const struct pl_descriptor *d, size_t i)
 {
-    struct response described PL_CLEANUP(free_response) = {0};
-    struct response policy_read PL_CLEANUP(free_response) = {0};
-    struct response attested PL_CLEANUP(free_response) = {0};
+    struct testimony t PL_CLEANUP(free_testimony) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
-    const struct pl_replica *replica = &key->replica[i];
-    const struct pl_replica vault = {.place = replica->place, .signer = replica->signer};
-    struct pl_api_key state;
-    struct pl_api_policy policy;
-    struct pl_api_attestation evidence;
-    PL_TRY(describe(&described, key->hsm, replica, &state));
-    PL_TRY(get(&policy_read, key->hsm, replica, "/policy", PL_API_policy, &policy));
-    PL_TRY(get(&attested, key->hsm, &vault, "/v1/attestation", PL_API_attestation, &evidence));
-    PL_REQUIRE(!state.pending && memcmp(state.policy_sha256, policy.policy_sha256, 32) == 0,
-               KEYS_PENDING);
-    struct pl_api_key_attestation m = {.certificate = evidence.certificate,
-                                       .name = key->name,
-                                       .owner_certificate = d->m.vaults.v[i].certificate,
-                                       .policy = policy.policy,
-                                       .statement = state.statement};
-    memcpy(m.key_id, d->m.key_id, sizeof(m.key_id));
-    PL_TRY(pl_api_write_key_attestation(&text, &m));
+    PL_TRY(ask_vault(&t, key, d, i));
+    PL_TRY(pl_api_write_key_attestation(&text, &t.m));
+    return pl_result_of(out, &text, 0);
+}
+
+struct testimonies {
+    struct pl_crypto *crypto;
+    struct testimony member[PL_MEMBERS_MAX];
+};
+
+static void free_testimonies(struct testimonies **all)
+{
+    if (!*all)
+        return;
+    for (size_t i = 0; i < PL_MEMBERS_MAX; i++)
+        free_testimony(&(*all)->member[i]);
+    pl_crypto_free((*all)->crypto);
+    free(*all);
+}
+
+/* Refuses what a verifier would refuse, with the remedy that only the owner has. */
+static pl_err ask_member(struct testimonies *all, struct pl_hsm_key *key,
+                         const struct pl_descriptor *d, size_t i)
+{
+    struct testimony *t = &all->member[i];
+    const struct testimony *first = all->member;
+    PL_TRY(ask_vault(t, key, d, i));
+    PL_REQUIRE(t->state.has_member, NOT_A_MEMBER);
+    PL_REQUIRE(t->state.member == i + 1 && t->state.members.n == key->replicas &&
+                   pl_span_eq(t->state.members.v[i], PL_ARR(key->replica[i].place.vault_id)) &&
+                   memcmp(t->state.membership, first->state.membership, 32) == 0,
+               CEREMONY_STATE);
+    PL_TRY(pl_policy_common(all->crypto, t->policy_common, t->m.policy));
+    PL_REQUIRE(memcmp(t->policy_common, first->policy_common, 32) == 0, CEREMONY_POLICY);
+    return PL_OK;
+}
+
+static pl_err explain_member(pl_err e, size_t i)
+{
+    const char *detail = pl_hsm_detail();
+    return pl_hsm_explain(e, "member %zu%s%s", i + 1, *detail ? ": " : "", detail);
+}
+
+static pl_err attest_members(struct pl_hsm_result **out, struct pl_hsm_key *key,
+                             const struct pl_descriptor *d)
+{
+    struct testimonies *all PL_CLEANUP(free_testimonies) = calloc(1, sizeof(*all));
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_DOCUMENT_MAX);
+    struct pl_api_key_attestation member[PL_MEMBERS_MAX];
+    PL_REQUIRE(all, NO_MEMORY);
+    PL_TRY(pl_crypto_new(&all->crypto));
+    for (size_t i = 0; i < key->replicas; i++) {
+        const pl_err e = explain_member(ask_member(all, key, d, i), i);
+        PL_TRY(pl_hsm_explain(e, "an attestation needs every member; %s", pl_hsm_detail()));
+        member[i] = all->member[i].m;
+    }
+    const struct pl_api_threshold_attestation m = {.members = {member, key->replicas}};
+    PL_TRY(pl_hsm_explain(pl_api_write_threshold_attestation(&text, &m),
+                          "the members' evidence and policies must fit into 512 KiB"));
     return pl_result_of(out, &text, 0);
 }
 
@@ -72,18 +153,18 @@ pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out)
     *out = NULL;
     key = pl_hsm_key_follow(key, true);
     PL_TRY(pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)));
+    if (key->threshold)
+        return attest_members(out, key, &d);
     pl_err e = PL_FAIL(BUG);
-    for (size_t i = 0; e != PL_OK && i < key->replicas; i++) {
-        pl_hsm_enter();
+    for (size_t i = 0; e != PL_OK && i < key->replicas; i++)
         e = attest_at(out, key, &d, i);
-    }
     return e;
 }
 
 /* ---- Verifying one --------------------------------------------------------------------------- */
 
+/* One vault's part. */
 struct attestation {
-    struct pl_document document;
     struct pl_parsed statement_memory;
     struct pl_api_key_attestation file;
     struct pl_api_key_statement statement;
@@ -91,11 +172,45 @@ struct attestation {
     struct pl_wr spki; /* empty for a symmetric key */
 };
 
-static void free_attestation(struct attestation *a)
+struct attestations {
+    struct pl_document document;
+    bool joint; /* they are those of a threshold key's members */
+    struct attestation *of;
+    size_t n;
+};
+
+static void free_attestations(struct attestations *all)
 {
-    pl_wr_free(&a->spki);
-    pl_parsed_free(&a->statement_memory);
-    pl_document_free(&a->document);
+    for (size_t i = 0; i < all->n; i++) {
+        pl_wr_free(&all->of[i].spki);
+        pl_parsed_free(&all->of[i].statement_memory);
+    }
+    free(all->of);
+    pl_document_free(&all->document);
+}
+
+static pl_err read_file(struct attestations *all, struct pl_bytes file)
+{
+    struct pl_api_key_attestation one;
+    struct pl_api_threshold_attestation m = {.members = {&one, 1}};
+    const pl_err malformed = PL_FAIL(ATTESTATION_FILE);
+    pl_err e = pl_document_read(&all->document, PL_API_key_attestation, &one, file, malformed);
+    all->joint = e != PL_OK && pl_span_is(pl_json_member(pl_wr_span(&all->document.text), "typ"),
+                                          "\"pleiad-threshold-attestation-1\"");
+    if (all->joint) {
+        pl_document_free(&all->document);
+        all->document = (struct pl_document){0};
+        pl_hsm_enter();
+        e = pl_document_read(&all->document, PL_API_threshold_attestation, &m, file, malformed);
+    }
+    PL_TRY(e);
+    if (m.members.n == 0)
+        return pl_hsm_explain(malformed, "it lists no member");
+    all->of = calloc(m.members.n, sizeof(*all->of));
+    PL_REQUIRE(all->of, NO_MEMORY);
+    for (; all->n < m.members.n; all->n++)
+        all->of[all->n].file = m.members.v[all->n];
+    return PL_OK;
 }
 
 static pl_err mismatch(const char *what)
@@ -177,6 +292,92 @@ static pl_err write_spki(struct attestation *a)
     return pl_public_to_spki(&a->spki, row, a->statement.public_key);
 }
 
+static pl_err verify_one(struct attestation *a, bool joint, struct pl_app *app,
+                         const struct pl_attestation_options *o)
+{
+    const struct pl_api_key_statement *s = &a->statement;
+    PL_TRY(verify_vault(a, app, o));
+    PL_TRY(verify_statement(a, app->crypto));
+    if (o->anchor)
+        PL_TRY(verify_name(a, app->crypto, o->anchor));
+    if (!joint && s->custody == PL_API_CUSTODY_THRESHOLD)
+        return mismatch("it is one member's statement about a threshold key, which shows nothing "
+                        "about the other members");
+    if (joint && s->custody != PL_API_CUSTODY_THRESHOLD)
+        return mismatch("the statement is not about a threshold key");
+    if (joint && !(s->has_member && s->has_threshold && s->has_membership && s->has_generation))
+        return mismatch("its vault holds no share of the key");
+    return write_spki(a);
+}
+
+/* ---- The members of a threshold key ---------------------------------------------------------- */
+
+static struct pl_span machine_of(const struct attestation *a)
+{
+    return pl_span(a->vault.claims.platform_id, a->vault.claims.platform_id_n);
+}
+
+static bool same_members(const struct pl_api_key_statement *a, const struct pl_api_key_statement *b)
+{
+    bool same = a->threshold == b->threshold && a->members.n == b->members.n;
+    for (size_t i = 0; same && i < a->members.n; i++)
+        same = pl_span_eq(a->members.v[i], b->members.v[i]);
+    return same;
+}
+
+/* The membership's digest covers most of this, but only for a vault that states it truthfully. */
+static pl_err compare_member(const struct attestation *one, const struct attestation *first,
+                             struct pl_crypto *c)
+{
+    const struct pl_api_key_statement *a = &one->statement, *b = &first->statement;
+    uint8_t policy[2][32];
+    if (memcmp(a->handle, b->handle, sizeof(a->handle)) != 0 || strcmp(a->type, b->type) != 0 ||
+        memcmp(a->commitment, b->commitment, sizeof(a->commitment)) != 0)
+        return mismatch("its statement is about another key than that of member 1");
+    if (a->generation != b->generation ||
+        memcmp(a->membership, b->membership, sizeof(a->membership)) != 0)
+        return mismatch("its statement is about another generation than that of member 1");
+    if (!same_members(a, b) || a->version != b->version || a->origin != b->origin ||
+        a->exportable != b->exportable || !pl_span_eq(a->public_key, b->public_key))
+        return mismatch("it describes the key differently from member 1");
+    PL_TRY(pl_policy_common(c, policy[0], one->file.policy));
+    PL_TRY(pl_policy_common(c, policy[1], first->file.policy));
+    if (memcmp(policy[0], policy[1], sizeof(policy[0])) != 0)
+        return mismatch("its policy differs from that of member 1");
+    return PL_OK;
+}
+
+static pl_err verify_member(const struct attestations *all, size_t i, struct pl_crypto *c)
+{
+    const struct attestation *a = &all->of[i];
+    const struct pl_api_key_statement *s = &a->statement;
+    for (size_t other = 0; other < i; other++)
+        if (pl_span_eq(machine_of(a), machine_of(&all->of[other])))
+            return pl_hsm_explain(PL_FAIL(ATTESTATION_MISMATCH),
+                                  "its evidence is from the same machine as that of member %zu",
+                                  other + 1);
+    PL_TRY(compare_member(a, all->of, c));
+    if (s->member != i + 1 || !pl_span_eq(s->members.v[i], PL_ARR(s->vault_id)))
+        return mismatch("the statement is not from the vault that has this number");
+    return PL_OK;
+}
+
+static pl_err verify_members(struct attestations *all, struct pl_app *app,
+                             const struct pl_attestation_options *o)
+{
+    for (size_t i = 0; i < all->n; i++)
+        PL_TRY(explain_member(verify_one(&all->of[i], true, app, o), i));
+    if (all->of->statement.members.n != all->n)
+        return pl_hsm_explain(PL_FAIL(ATTESTATION_MISMATCH),
+                              "the key has %zu members, but the file has statements of %zu",
+                              all->of->statement.members.n, all->n);
+    for (size_t i = 0; i < all->n; i++)
+        PL_TRY(explain_member(verify_member(all, i, app->crypto), i));
+    return PL_OK;
+}
+
+/* ---- Requirements and the report ------------------------------------------------------------- */
+
 static pl_err unmet(const char *what, const char *word)
 {
     return pl_hsm_explain(PL_FAIL(ATTESTATION_UNMET), "%s%s", what, word);
@@ -210,16 +411,29 @@ static enum pl_api_so children_kept(const struct pl_api_key_statement *s)
     return s->children_kept ? PL_API_SO_YES : only_copy ? PL_API_SO_NO : PL_API_SO_UNKNOWN;
 }
 
+static pl_err require_threshold(const struct pl_api_key_statement *s, size_t k)
+{
+    if (s->custody != PL_API_CUSTODY_THRESHOLD)
+        return k > 1 ? unmet("it is not a threshold key: a vault has it whole", "") : PL_OK;
+    if (s->threshold >= k)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(ATTESTATION_UNMET), "%u of its members can use it",
+                          (unsigned)s->threshold);
+}
+
 static pl_err check_requirements(const struct attestation *a,
                                  const struct pl_attestation_options *o)
 {
+    const bool joint = a->statement.custody == PL_API_CUSTODY_THRESHOLD;
+    PL_TRY(require_threshold(&a->statement, o->require_threshold));
     if (o->require_generated && a->statement.origin != PL_API_ORIGIN_GENERATED)
-        return unmet("its origin is ", pl_api_origin_word(a->statement.origin));
+        return unmet(joint ? "one machine had it whole, since its origin is " : "its origin is ",
+                     pl_api_origin_word(a->statement.origin));
     if (o->require_generated && a->statement.exportable)
         return unmet("it is exportable", "");
     if (o->require_generated && a->statement.children_kept)
         return unmet("a key that was derived from it was kept as a key of its own", "");
-    if (o->require_generated && a->statement.custody != PL_API_CUSTODY_IN_VAULT)
+    if (o->require_generated && !joint && a->statement.custody != PL_API_CUSTODY_IN_VAULT)
         return unmet("it has replicas in other vaults",
                      can_derive(&a->statement) ? ", or kept children" : "");
     return o->public_key.n ? require_public_key(a, o->public_key) : PL_OK;
@@ -259,9 +473,33 @@ static void report_key(struct pl_jw *j, const struct attestation *a)
     }
 }
 
-static pl_err report(struct pl_hsm_result **out, const struct attestation *a, struct pl_crypto *c,
-                     const struct pl_anchor *anchor)
+static void report_members(struct pl_jw *j, const struct attestations *all)
 {
+    const struct pl_api_key_statement *s = &all->of->statement;
+    pl_jw_key(j, "threshold");
+    pl_jw_u64(j, s->threshold);
+    pl_jw_key(j, "generation");
+    pl_jw_u64(j, s->generation);
+    pl_jw_key(j, "membership");
+    pl_jw_hex(j, PL_ARR(s->membership));
+    pl_jw_key(j, "members");
+    pl_jw_open(j, '[');
+    for (const struct attestation *a = all->of; a < all->of + all->n; a++) {
+        pl_jw_open(j, '{');
+        pl_jw_key(j, "member");
+        pl_jw_u64(j, a->statement.member);
+        pl_jw_key(j, "policy_sha256");
+        pl_jw_hex(j, PL_ARR(a->statement.policy_sha256));
+        pl_report_offline_vault(j, &a->vault);
+        pl_jw_close(j, '}');
+    }
+    pl_jw_close(j, ']');
+}
+
+static pl_err report(struct pl_hsm_result **out, const struct attestations *all,
+                     struct pl_crypto *c, const struct pl_anchor *anchor)
+{
+    const struct attestation *a = all->of;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(REPORT_MAX);
     struct pl_jw j = pl_jw(&text);
     pl_jw_open(&j, '{');
@@ -272,7 +510,10 @@ static pl_err report(struct pl_hsm_result **out, const struct attestation *a, st
         pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
     }
     report_key(&j, a);
-    pl_report_offline_vault(&j, &a->vault);
+    if (all->joint)
+        report_members(&j, all);
+    else
+        pl_report_offline_vault(&j, &a->vault);
     PL_TRY(pl_report_policy(&j, c, a->file.policy, a->statement.exportable,
                             anchor ? pl_anchor_roster(anchor) : NULL));
     pl_jw_close(&j, '}');
@@ -283,18 +524,13 @@ pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
                              struct pl_bytes attestation,
                              const struct pl_attestation_options *options)
 {
-    struct attestation a PL_CLEANUP(free_attestation) = {0};
+    struct attestations all PL_CLEANUP(free_attestations) = {0};
     struct pl_attestation_options o;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
-    PL_TRY(pl_document_read(&a.document, PL_API_key_attestation, &a.file, attestation,
-                            PL_FAIL(ATTESTATION_FILE)));
-    PL_TRY(verify_vault(&a, app, &o));
-    PL_TRY(verify_statement(&a, app->crypto));
-    if (o.anchor)
-        PL_TRY(verify_name(&a, app->crypto, o.anchor));
-    PL_TRY(write_spki(&a));
-    PL_TRY(check_requirements(&a, &o));
-    return report(out, &a, app->crypto, o.anchor);
+    PL_TRY(read_file(&all, attestation));
+    PL_TRY(all.joint ? verify_members(&all, app, &o) : verify_one(all.of, false, app, &o));
+    PL_TRY(check_requirements(all.of, &o));
+    return report(out, &all, app->crypto, o.anchor);
 }

@@ -98,6 +98,8 @@ static void write_text(char out[static TEXT_SIZE], const struct pl_api_key_log_e
                        *input ? ", input " : "", input);
     if (said->has_target)
         write_transfer(use, said);
+    if (said->step)
+        (void)snprintf(use, sizeof(use), ": %s, step %s", said->ceremony, said->step);
     (void)snprintf(out, TEXT_SIZE, "%s%s%s%s", text, use, error, back);
 }
 
@@ -125,11 +127,16 @@ pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     char text[TEXT_SIZE], summary[TEXT_SIZE], reason[PL_DENIAL_TEXT];
     struct pl_entry_said said;
+    char operation[2 * sizeof(said.operation) + 1];
     PL_TRY(read_payload(&said, handle, m));
     write_reason(reason, &said);
     PL_TRY(pl_api_write_key_log_entry(&json, m));
     write_text(text, m, &said, m->has_times);
     write_text(summary, m, &said, false);
+    pl_hex(operation, PL_ARR(said.operation));
+    if (said.has_operation)
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), ", operation %s",
+                       operation);
     const struct pl_audit_entry entry = {
         .vault = vault,
         .index = m->index,
@@ -153,6 +160,9 @@ pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
         .payload = pl_bytes_of(m->payload),
         .json = pl_bytes_of(pl_wr_span(&json)),
         .reason = optional(m->has_error, reason),
+        .operation = optional(said.has_operation, operation),
+        .ceremony = said.ceremony,
+        .step = said.step,
     };
     PL_REQUIRE(each(arg, &entry), NET_CANCELLED);
     return PL_OK;

@@ -1,5 +1,6 @@
 /* A drill asks each vault of a key four things: the key's description, its policy, how a use would
- * be decided, and the vault's status. None of them uses the key. */
+ * be decided, and the vault's status. None of them uses the key. On request, members.c then
+ * uses a threshold key. */
 #include "client/replicas/health.h"
 #include "client/vault_list/list.h"
 
@@ -10,6 +11,8 @@
 struct drill {
     struct pl_hsm *hsm;
     struct pl_drill_order order;
+    struct pl_wr file;
+    struct pl_span text; /* of the descriptor */
     struct pl_descriptor d;
     struct pl_replica *replica;
     uint8_t commitment[PL_VAULTS_MAX][32]; /* as the verified descriptor has them */
@@ -22,6 +25,7 @@ static void drill_free(struct drill *d)
 {
     pl_survey_free(&d->survey);
     pl_descriptor_free(&d->d);
+    pl_wr_free(&d->file);
     pl_health_free(d->report);
 }
 
@@ -65,7 +69,6 @@ static pl_err verify(struct drill *d, struct pl_app *app, struct pl_span text, c
 
 static pl_err load(struct drill *d)
 {
-    struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
     bool named = false;
     if (!d->order.key == !d->order.descriptor.n)
@@ -73,11 +76,11 @@ static pl_err load(struct drill *d)
     if (d->order.key) {
         (void)!pl_hsm_sync(d->hsm, d->order.key);
         PL_TRY(pl_hsm_folder_find(path, &named, d->hsm->folder, d->order.key));
-        PL_TRY(pl_hsm_explain(pl_file_read(&file, path, PL_DESCRIPTOR_MAX), "%s", path));
+        PL_TRY(pl_hsm_explain(pl_file_read(&d->file, path, PL_DESCRIPTOR_MAX), "%s", path));
     }
-    const struct pl_span text = d->order.key ? pl_wr_span(&file) : pl_span_of(d->order.descriptor);
+    d->text = d->order.key ? pl_wr_span(&d->file) : pl_span_of(d->order.descriptor);
     struct pl_app *app = pl_hsm_lock(d->hsm);
-    PL_TRY(pl_hsm_unlock(d->hsm, verify(d, app, text, named ? d->order.key : NULL)));
+    PL_TRY(pl_hsm_unlock(d->hsm, verify(d, app, d->text, named ? d->order.key : NULL)));
     /* A descriptor that is given as bytes may be that of a key in the folder. */
     if (!d->order.key &&
         (pl_hsm_folder_find(path, &named, d->hsm->folder, d->d.m.name) != PL_OK || !named))
@@ -104,6 +107,11 @@ static void take_description(struct drill *d, size_t i)
     v->policy_version = o->key.policy_version;
     v->frozen_by = o->key.has_handed_over ? "hand_over" : "";
     c->min_version = o->key.min_version;
+    c->share = (struct pl_share_health){.described = true,
+                                        .voted = o->key.voted,
+                                        .member = o->key.member,
+                                        .generation = o->key.generation};
+    memcpy(c->share.membership, o->key.membership, sizeof(o->key.membership));
     c->has_policy = o->policy != NULL;
     memcpy(c->policy, o->common, sizeof(c->policy));
     c->expires_s = o->policy ? pl_policy_lifecycle(o->policy)->expires_s : 0;
@@ -112,7 +120,7 @@ static void take_description(struct drill *d, size_t i)
     if (o->key.pending)
         pl_health_warn(d->report, d->entry,
                        "a vault's operator can still undo the key's last change");
-    for (size_t other = 0; other < i; other++)
+    for (size_t other = 0; other < i && !d->entry->key.threshold; other++)
         if (pl_observed_differ(o, &d->survey.at[other]))
             pl_holder_fail(
                 v, PL_FAIL(REPLICA_DIFFERS),
@@ -121,15 +129,6 @@ static void take_description(struct drill *d, size_t i)
 
 /* ---- Access ---------------------------------------------------------------------------------- */
 
-/* Whether the policy lets the caller ask for this operation, apart from quotas. */
-static bool may_ask(const struct pl_observed *o, const char *op)
-{
-    for (size_t i = 0; o->error == PL_OK && i < o->key.allowed.n; i++)
-        if (pl_span_is(o->key.allowed.v[i], op))
-            return true;
-    return false;
-}
-
 /* The type's main operation, unless the caller is allowed only its second one. */
 static const char *choose_operation(const struct drill *d)
 {
@@ -137,7 +136,7 @@ static const char *choose_operation(const struct drill *d)
     const char *const op[] = {pl_op_row(drill[0])->word, pl_op_row(drill[1])->word};
     for (size_t choice = 0; choice < 2; choice++)
         for (size_t i = 0; i < d->survey.n; i++)
-            if (may_ask(&d->survey.at[i], op[choice]))
+            if (pl_observed_allows(&d->survey.at[i], op[choice]))
                 return op[choice];
     return op[0];
 }
@@ -160,7 +159,7 @@ static void judge_access(struct drill *d, size_t i, pl_err e)
         pl_holder_fail(v, e, "");
     else if (o->error != PL_OK)
         pl_holder_fail(v, e, "it does not hold the key, or the caller may not describe it");
-    else if (may_ask(o, d->entry->key.operation))
+    else if (pl_observed_allows(o, d->entry->key.operation))
         pl_holder_fail(v, e, "a quota is used up");
     else if (d->order.require_access)
         pl_holder_fail(v, e, "the policy does not allow it to this caller, or needs approvals");
@@ -221,7 +220,8 @@ static void judge_kek(struct drill *d, size_t i, const struct pl_observed *kek,
     if (pl_err_code(explained->error) == PL_E_DENIED)
         pl_holder_fail(&c->holder, e,
                        "its key-encryption key is destroyed, or unknown to this caller");
-    else if (pl_err_code(e) != PL_E_DENIED || may_ask(kek, "unwrap") || d->order.require_access)
+    else if (pl_err_code(e) != PL_E_DENIED || pl_observed_allows(kek, "unwrap") ||
+             d->order.require_access)
         pl_holder_fail(&c->holder, e, "its key-encryption key would not unwrap it");
 }
 
@@ -268,7 +268,11 @@ static pl_err run(struct drill *d)
         take_description(d, i);
     PL_TRY(pl_health_check_vaults(h));
     d->entry->key.operation = choose_operation(d);
+    if (d->entry->key.threshold)
+        pl_health_judge_members(h, d->entry);
     PL_TRY(check_access(d));
+    if (d->entry->key.threshold && d->order.exercise)
+        PL_TRY(pl_health_exercise_members(h, d->entry, &d->survey, d->text));
     if (d->d.type == PL_KEY_WRAPPED_BLOB)
         PL_TRY(check_keks(d));
     if (h->witness_margin < 0) /* the witnesses of a holder that is still ready have cosigned */
@@ -278,7 +282,7 @@ static pl_err run(struct drill *d)
 
 pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm, const struct pl_drill_order *order)
 {
-    struct drill d PL_CLEANUP(drill_free) = {.hsm = hsm};
+    struct drill d PL_CLEANUP(drill_free) = {.hsm = hsm, .file = pl_wr_heap(PL_DESCRIPTOR_MAX)};
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&d.order, sizeof(d.order), order));

@@ -88,7 +88,8 @@ pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e,
                                          : n > 1                     ? PL_API_CUSTODY_REPLICATED
                                                                      : PL_API_CUSTODY_IN_VAULT);
     e->key.holders = (unsigned)n;
-    e->key.needed = (unsigned)d->m.k;
+    e->key.threshold = pl_descriptor_is_joint(d) ? (unsigned)d->m.k : 0;
+    e->key.needed = (unsigned)d->m.k + (e->key.threshold && d->type != PL_KEY_ED25519);
     return PL_OK;
 }
 
@@ -152,6 +153,7 @@ static void put_holder(struct pl_jw *j, const struct pl_holder_health *v)
     put_text(j, "detail", v->detail);
     put_text(j, "endpoint", v->place->endpoint);
     put_text(j, "error", v->error ? pl_error_name(v->error) : "");
+    put_flag(j, "exercised", v->exercised);
     put_text(j, "frozen_by", v->frozen_by);
     put_flag(j, "permitted", v->permitted);
     put_number(j, "policy_version", (int64_t)v->policy_version);
@@ -181,6 +183,7 @@ pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *ke
     put_number(&j, "ready", key->ready);
     put_flag(&j, "repairable", key->repairable);
     put_text(&j, "status", status[key->status]);
+    put_number(&j, "threshold", key->threshold);
     put_text(&j, "type", key->type);
     pl_jw_key(&j, "vaults");
     pl_jw_open(&j, '[');

@@ -24,6 +24,14 @@ struct pl_health_vault {
     bool without_details;
 };
 
+/* What a vault says of its share of a threshold key. */
+struct pl_share_health {
+    bool described, voted;
+    uint64_t member; /* 0: it has none */
+    uint64_t generation;
+    uint8_t membership[32];
+};
+
 /* A share or replica. What its vault has not said is 0, false or NULL. */
 struct pl_copy_health {
     struct pl_holder_health holder;
@@ -34,6 +42,7 @@ struct pl_copy_health {
     const char *kek_state;
     bool has_policy;
     uint8_t policy[32]; /* pl_policy_common() */
+    struct pl_share_health share;
 };
 
 struct pl_health_entry {
@@ -89,6 +98,14 @@ PL_CHECKED pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void 
 PL_CHECKED pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r);
 /* Reads the status of the vaults, and sets witness_margin. */
 PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
+
+/* ---- members.c: threshold keys --------------------------------------------------------------- */
+
+/* Fails the members that have no usable share. */
+void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e);
+/* Uses the key with each member that is still ready, and fails those with which that goes wrong. */
+PL_CHECKED pl_err pl_health_exercise_members(struct pl_health *h, struct pl_health_entry *e,
+                                             const struct pl_survey *s, struct pl_span descriptor);
 
 /* ---- margin.c -------------------------------------------------------------------------------- */
 

@@ -86,6 +86,11 @@ static void match(struct inventory *v, const struct pl_health_vault *vault,
     c->min_version = item->min_version;
     c->expires_s = item->expires;
     c->kek_state = item->has_kek_state ? keep_word(v->report, item->kek_state) : NULL;
+    c->share = (struct pl_share_health){.described = item->has_version,
+                                        .voted = item->voted,
+                                        .member = item->member,
+                                        .generation = item->generation};
+    memcpy(c->share.membership, item->membership, sizeof(item->membership));
     c->has_policy = item->has_policy_common;
     memcpy(c->policy, item->policy_common, sizeof(c->policy));
 }

@@ -184,14 +184,15 @@ static void follow_refusals(struct pl_health_entry *e)
 /* A split is refused with such a threshold, but the team may have had more vaults then. */
 static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
 {
-    const struct pl_app *app = e->key.needed > 2 ? pl_hsm_lock(h->hsm) : NULL;
+    const unsigned k = e->key.threshold ? e->key.threshold : e->key.needed;
+    const struct pl_app *app = k > 2 ? pl_hsm_lock(h->hsm) : NULL;
     unsigned enough = 0;
     for (size_t i = 0; app && !enough && i < e->key.holders; i++)
         if (e->copy[i].vault)
             enough = pl_opened_by_peers(h->hsm->anchor, app->crypto, e->copy[i].vault->operator_id);
     if (app)
         pl_hsm_unlock(h->hsm, PL_OK);
-    if (enough && enough < e->key.needed)
+    if (enough && enough < k)
         pl_health_warn(
             h, e,
             pl_health_text(
@@ -199,9 +200,23 @@ static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
                 enough));
 }
 
+/* Members that are not ready may still have what a repair needs, as in an unfinished reshare. */
+static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
+{
+    struct pl_key_health *k = &e->key;
+    unsigned described = 0;
+    for (size_t i = 0; i < k->holders; i++)
+        described += e->copy[i].share.described;
+    k->repairable &= described >= k->threshold;
+    if (k->margin < 0 && k->ready >= k->threshold)
+        pl_health_warn(h, e, "it can still unwrap, but not wrap");
+}
+
 static void conclude(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_key_health *k = &e->key;
+    if (k->threshold)
+        pl_health_judge_members(h, e);
     for (size_t i = 0; i < k->holders; i++) {
         pl_health_judge(h, e, i);
         compare(h, e, &e->copy[i]);
@@ -223,7 +238,10 @@ static void conclude(struct pl_health *h, struct pl_health_entry *e)
     if (k->margin > 0 && k->margin > h->witness_margin)
         k->margin = h->witness_margin;
     k->at_risk = k->margin == 0;
-    k->repairable &= k->margin >= 0;
+    if (k->threshold)
+        conclude_members(h, e);
+    else
+        k->repairable &= k->margin >= 0;
     if (k->margin >= 0)
         k->status = k->ready < k->holders || *k->warning ? PL_HEALTH_DEGRADED : PL_HEALTH_OK;
 }

@@ -129,6 +129,14 @@ void pl_survey_free(struct pl_survey *s)
 
 /* ---- Comparing ------------------------------------------------------------------------------- */
 
+bool pl_observed_allows(const struct pl_observed *o, const char *op)
+{
+    for (size_t i = 0; o->error == PL_OK && i < o->key.allowed.n; i++)
+        if (pl_span_is(o->key.allowed.v[i], op))
+            return true;
+    return false;
+}
+
 uint32_t pl_observed_version(const struct pl_observed *o)
 {
     return o->error == PL_OK && o->key.versions.n ? (uint32_t)o->key.versions.v[0].version : 0;

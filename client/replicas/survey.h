@@ -38,6 +38,8 @@ void pl_observed_free(struct pl_observed *o);
 void pl_survey_free(struct pl_survey *s);
 uint64_t pl_survey_answered(const struct pl_survey *s);
 
+/* Whether the policy lets the caller ask for this operation, apart from quotas. */
+bool pl_observed_allows(const struct pl_observed *o, const char *op);
 /* The newest version at this vault; 0 when that is not known. */
 uint32_t pl_observed_version(const struct pl_observed *o);
 /* Whether the two vaults hold different material for a version that both have. */

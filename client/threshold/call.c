@@ -236,6 +236,7 @@ static pl_err write_request(struct joint *j, size_t m)
     struct pl_encoded e = j->request;
     const struct pl_statements *s = member->statements;
     const size_t size = j->items * (sizeof(*e.item) + PL_ITEM_ROOM);
+    PL_REQUIRE(!(j->key->excluded & pl_bit(m)), CALL_ARGUMENT);
     PL_TRY(check_recipient(j, m));
     PL_REQUIRE((e.item = malloc(size)), NO_MEMORY);
     struct pl_wr room = pl_wr_fixed(e.item + j->items, j->items * PL_ITEM_ROOM);

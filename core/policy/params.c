@@ -167,7 +167,7 @@ static pl_err say_item(struct pl_crypto *c, struct pl_wr *w, const struct pl_api
     uint8_t input[32];
     PL_TRY(pl_use_input_sha256(c, input, u));
     if (u->has_digest)
-        say_hex(w, "the digest ", u->digest);
+        say_hex(w, u->has_operation ? "the blob with fingerprint " : "the digest ", u->digest);
     else if (u->has_data)
         say_digest(w, "data with SHA-256 ", input);
     else

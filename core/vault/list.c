@@ -1,6 +1,6 @@
 /* Listing: what the caller may see, at most a page at a time while the mutex is held. */
 #include "policy/change.h"
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
 {
@@ -98,6 +98,7 @@ pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
     item->has_version = item->has_min_version = r->birth.type != PL_KEY_RAW_SHARE;
     item->version = r->birth.typed.versions;
     item->min_version = r->birth.typed.min_version;
+    PL_TRY(r->birth.typed.threshold ? pl_member_list(item, r) : PL_OK);
     item->has_policy_common = facts->may_read_policy;
     if (!facts->may_read_policy)
         return PL_OK;

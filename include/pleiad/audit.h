@@ -38,7 +38,7 @@ struct pl_audit_entry {
     int64_t when_s;               /* the middle of those; 0: not known */
     const char *kind, *op;        /* such as "EXPORT" and "export" */
     const char *text;             /* a sentence for people */
-    const char *summary;          /* the same without the count and source of refusals */
+    const char *summary;          /* without the operation, and the count and source of refusals */
     const char *error;            /* the reason for a denial or failure, such as "DENIED" */
     const char *principals, *approvers, *counter_back, *rule, *source;
     uint64_t times;      /* the number of refusals that it counts; 0 for any other entry */
@@ -49,6 +49,10 @@ struct pl_audit_entry {
     /* Why it was refused or failed, in words. For DENIED these are the causes in the payload, or a
      * statement that the vault recorded none; a counting entry has those of all its refusals. */
     const char *reason;
+    /* A use of a threshold key: 32 hex digits, which are the same at each member. */
+    const char *operation;
+    /* A step of a threshold key's ceremony, such as "reshare" and "commit". */
+    const char *ceremony, *step;
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */

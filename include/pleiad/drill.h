@@ -16,7 +16,7 @@ enum pl_health_status {
     PL_HEALTH_OK,
 };
 
-/* One share or replica. */
+/* One share, replica or member. */
 struct pl_holder_health {
     const struct pl_place *place;
     bool ready;
@@ -31,11 +31,12 @@ struct pl_holder_health {
      * confirmed, or "configuration" if it only waits for its owners to accept a change of the
      * vault's configuration. "" when it is not known. */
     const char *frozen_by;
+    bool exercised; /* drill: this member of a threshold key gave a correct part in a trial use */
 };
 
 struct pl_key_health {
     const char *name, *type;
-    const char *custody;   /* "split", "in_vault" or "replicated" */
+    const char *custody;   /* "split", "in_vault", "replicated" or "threshold" */
     const char *operation; /* drill: the operation that was checked; otherwise "" */
     const char *warning;   /* such as an expiry that is near, or an unreadable file; may be "" */
     enum pl_health_status status;
@@ -45,6 +46,9 @@ struct pl_key_health {
     int margin;
     bool at_risk;    /* the margin is 0, as for a key with one copy, whatever the status says */
     bool repairable; /* something is missing that `pleiad repair` restores */
+    /* How many members can use a threshold key; otherwise 0. An encryption key needs one more to
+     * wrap, which `needed` and the margin count. */
+    unsigned threshold;
 };
 
 /* When the things that every key depends on expire, in Unix time; 0: never. */
@@ -75,6 +79,10 @@ struct pl_drill_order {
      * the policy does not let use the key, such as the owner of a disk key, checks custody only. */
     bool require_access;
     unsigned deadline_ms; /* default: that of the pl_hsm */
+    /* Also have each member of a threshold key sign, or wrap and unwrap, a fixed text. Members log
+     * these uses. They are left out unless the caller may read the policy, is allowed them without
+     * approvals, and no quota counts them. */
+    bool exercise;
 };
 #define PL_DRILL_ORDER(...)                                                                        \
     ((struct pl_drill_order){.size = sizeof(struct pl_drill_order), __VA_ARGS__})

@@ -128,7 +128,9 @@ PL_API_CHECKED pl_err pl_hsm_import_load(struct pl_hsm_key **out, struct pl_hsm 
 
 /* Returns the text of an attestation of the key's newest version and its present policy. It holds
  * no secret, but it does hold the policy. The caller needs the `describe` and `read_policy`
- * permissions. Errors: those of pl_hsm_run(); KEYS_PENDING while a change is not yet cosigned. */
+ * permissions. For a threshold key it has the statements of all members, which must all answer.
+ * Errors: those of pl_hsm_run(); KEYS_PENDING while a change is not yet cosigned; CEREMONY_STATE if
+ * the members disagree. */
 PL_API_CHECKED pl_err pl_hsm_key_attest(struct pl_hsm_key *key, struct pl_hsm_result **out);
 
 struct pl_attestation_options {
@@ -140,15 +142,19 @@ struct pl_attestation_options {
     int64_t at_s;               /* verify the evidence as of this Unix time; default: now */
     bool require_generated;     /* refuse a key that is exportable or was not generated inside */
     struct pl_bytes public_key; /* refuse any key but this one, in PEM or DER */
+    /* Refuse a key that fewer than this many vaults can use together. From 2 on, it is a threshold
+     * key; with require_generated, it is also one that no machine had whole before. */
+    size_t require_threshold;
 };
 #define PL_ATTESTATION_OPTIONS(...)                                                                \
     ((struct pl_attestation_options){.size = sizeof(struct pl_attestation_options), __VA_ARGS__})
 
 /* Verifies an attestation: the evidence under the app's roots and collateral, the vault's identity
  * and key list, its statement about the key, and the policy's digest. The vault's certificate may
- * have expired. The result is a JSON object, described in libpleiad-import(3). Errors:
- * ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET, ANCHOR_*, PROFILE_*, and those of
- * evidence. */
+ * have expired. For a threshold key it does so for every member, and verifies that the members are
+ * complete, run on different machines, and agree. The result is a JSON object, described in
+ * libpleiad-import(3). Errors: ATTESTATION_FILE, ATTESTATION_MISMATCH, ATTESTATION_UNMET, ANCHOR_*,
+ * PROFILE_*, and those of evidence. */
 PL_API_CHECKED pl_err pl_attestation_verify(struct pl_hsm_result **out, struct pl_app *app,
                                             struct pl_bytes attestation,
                                             const struct pl_attestation_options *options);

@@ -25,3 +25,9 @@ test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, in
 test('threshold_lying', find_program('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
   env: e2e_env + {'SDK_TEST': test_lying.full_path(), 'LYING': vaultd_lying.full_path()},
   suite: 'e2e', protocol: 'tap', timeout: 180)
+test('threshold_attestation', bash, args: files('attestation.sh'), env: e2e_env, depends: typed_programs, suite: 'e2e',
+  protocol: 'tap', timeout: 240)
+if get_option('console')
+  test('threshold_health', find_program('health.py'), env: custody_env, depends: typed_programs + [pleiad_console],
+    suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+endif

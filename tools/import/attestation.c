@@ -1,4 +1,5 @@
 /* pleiad key attest and verify-attestation. */
+#include "pleiad/threshold.h"
 #include "tools/import/import.h"
 
 int tool_key_attest(struct tool *t)
@@ -44,6 +45,7 @@ int tool_key_verify_attestation(struct tool *t)
         PL_ATTESTATION_OPTIONS(.anchor = o.anchor, .vault_profile = tool_bytes(&profile),
                                .at_s = tool_time(t, "at", 0),
                                .require_generated = tool_flag(t, "require-generated"),
+                               .require_threshold = tool_number(t, "require-threshold", 0),
                                .public_key = tool_bytes(&public_key));
     const pl_err e = pl_attestation_verify(&o.report, o.app, tool_bytes(&file), &options);
     if (e != PL_OK)
@@ -59,6 +61,12 @@ const struct tool_opt tool_key_verify_attestation_opts[] = {
     {.name = "require-generated",
      .arg = TOOL_FLAG,
      .help = "fail unless the key was generated in the vault and is not exportable"},
+    {.name = "require-threshold",
+     .arg = TOOL_NUMBER,
+     .meta = "K",
+     .min = 2,
+     .max = PL_HSM_MEMBERS_MAX,
+     .help = "fail unless it is a threshold key whose use needs at least K members"},
     {.name = "public-key",
      .arg = TOOL_FILE,
      .meta = "FILE",

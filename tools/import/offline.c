@@ -1,5 +1,6 @@
 /* Verifying without a vault: what is trusted, and the report for people. */
 #include "platform/platform.h"
+#include "pleiad/threshold.h"
 #include "tools/import/import.h"
 
 #include <stdlib.h>
@@ -131,7 +132,9 @@ static const char *other_holders(struct pl_span report)
     if (!origin.n)
         return NULL;
     if (!pl_span_is(origin, "\"generated\""))
-        return "also whoever could get it before it came into this vault";
+        return pl_json_member(report, "members").n
+                   ? "also whoever could get it before it was imported"
+                   : "also whoever could get it before it came into this vault";
     if (may_have_copies(report) || has_value(report, "children_kept", "\"yes\""))
         return "also whoever the policies of its other copies allow";
     return NULL;
@@ -162,49 +165,107 @@ static void put_section(FILE *f, const char *title, struct pl_span value)
     put_value(f, value);
 }
 
+struct row {
+    const char *label, *member;
+};
+
+static void put_rows(FILE *f, const struct row *row, struct pl_span object)
+{
+    for (; row->label; row++)
+        put_row(f, row->label, pl_json_member(object, row->member));
+}
+
+static void put_vault(FILE *f, struct pl_span holder)
+{
+    static const struct row rows[] = {
+        {"Vault", "vault_id"},
+        {"TEE", "tee"},
+        {"Measurement", "measurement"},
+        {"Configuration", "config_root"},
+        {"TCB status", "tcb"},
+        {"Debug", "debug"},
+        {"Memory", "memory"},
+        {"Evidence made", "certificate_not_before"},
+        {"Evidence valid at", "verified_at"},
+        {0},
+    };
+    put_rows(f, rows, pl_json_member(holder, "vault"));
+    put_row(f, "Policy SHA-256", pl_json_member(holder, "policy_sha256"));
+}
+
+/* The report itself for a whole key, and otherwise its members. */
+static size_t list_holders(struct pl_span out[static PL_HSM_MEMBERS_MAX], struct pl_span report)
+{
+    const struct pl_span members = pl_json_member(report, "members");
+    struct pl_json j;
+    size_t n = 0;
+    out[0] = report;
+    if (!members.n)
+        return 1;
+    pl_json_init(&j, members);
+    for (pl_json_array(&j); n < PL_HSM_MEMBERS_MAX && pl_json_item(&j) && pl_json_raw(&j, &out[n]);)
+        n++;
+    return n;
+}
+
+static void put_sharing(FILE *f, struct pl_span report, size_t members)
+{
+    fprintf(f, "%-21s", "Threshold");
+    put_text(f, pl_json_member(report, "threshold"), "");
+    fprintf(f, " of %zu members, each on another machine\n", members);
+    put_row(f, "Generation", pl_json_member(report, "generation"));
+    fprintf(f, "%-21s%s\n", "Ever whole",
+            has_value(report, "origin", "\"generated\"")
+                ? "no: this version was generated jointly"
+                : "YES: one machine had it whole, and imported it");
+    if (!has_value(report, "generation", "1"))
+        fprintf(f, "%-21s%s\n", "Earlier members",
+                "not shown; if there were others, the key's policy at that time accepted their "
+                "builds");
+}
+
 void tool_offline_print(const struct tool *t, FILE *f, const struct tool_offline *o)
 {
-    static const struct {
-        const char *label, *member;
-        bool of_vault;
-    } rows[] = {
-        {"Name", "name", false},
-        {"Owner", "owner_sha256", false},
-        {"Type", "type", false},
-        {"Version", "version", false},
-        {"Origin", "origin", false},
-        {"Exportable", "exportable", false},
-        {"Custody", "custody", false},
-        {"Children kept", "children_kept", false},
-        {"Created by", "created_latest", false},
-        {"Offer valid until", "not_after", false},
-        {"Holds a sealed key", "sealed", false},
-        {"Hybrid sealing", "hybrid", false},
-        {"Vault", "vault_id", true},
-        {"TEE", "tee", true},
-        {"Measurement", "measurement", true},
-        {"Configuration", "config_root", true},
-        {"TCB status", "tcb", true},
-        {"Debug", "debug", true},
-        {"Memory", "memory", true},
-        {"Evidence made", "certificate_not_before", true},
-        {"Evidence valid at", "verified_at", true},
-        {"Policy SHA-256", "policy_sha256", false},
+    static const struct row rows[] = {
+        {"Name", "name"},
+        {"Owner", "owner_sha256"},
+        {"Type", "type"},
+        {"Version", "version"},
+        {"Origin", "origin"},
+        {"Exportable", "exportable"},
+        {"Custody", "custody"},
+        {"Children kept", "children_kept"},
+        {"Created by", "created_latest"},
+        {"Offer valid until", "not_after"},
+        {"Holds a sealed key", "sealed"},
+        {"Hybrid sealing", "hybrid"},
+        {0},
     };
-    const struct pl_span report = tool_offline_report(o), vault = pl_json_member(report, "vault");
+    const struct pl_span report = tool_offline_report(o);
     const struct pl_span mobility = pl_json_member(report, "mobility");
+    struct pl_span holder[PL_HSM_MEMBERS_MAX];
+    const size_t holders = list_holders(holder, report);
+    bool simulated = false;
     if (t->json) {
         fprintf(f, "%s\n", (const char *)report.p);
         return;
     }
-    if (is_true(vault, "simulated"))
+    for (size_t i = 0; i < holders; i++)
+        simulated |= is_true(pl_json_member(holder[i], "vault"), "simulated");
+    if (simulated)
         fputs("SIMULATED HARDWARE: this evidence proves nothing about a real TEE.\n", f);
-    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-        put_row(f, rows[i].label,
-                pl_json_member(rows[i].of_vault ? vault : report, rows[i].member));
+    put_rows(f, rows, report);
+    if (holders > 1)
+        put_sharing(f, report, holders);
+    else
+        put_vault(f, report);
     fprintf(f, "%-21s%s\n", "Can move", mobility_text(report));
     put_extraction(f, report);
     put_row(f, "In vault backups", pl_json_member(mobility, "backups"));
+    for (size_t i = 0; holders > 1 && i < holders; i++) {
+        fprintf(f, "\nMember %zu:\n", i + 1);
+        put_vault(f, holder[i]);
+    }
     put_section(f, "Public key", pl_json_member(report, "public_key"));
     put_section(f, "Policy", pl_json_member(report, "policy_text"));
 }

@@ -46,7 +46,8 @@ static pl_err examine(struct tool *t, struct drill *d)
     char path[PL_HSM_PATH_SIZE];
     bool named;
     struct pl_drill_order order =
-        PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"));
+        PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"),
+                       .exercise = true);
     if (!key)
         return pl_hsm_inventory(&d->report, d->use.hsm, 0);
     PL_TRY(pl_hsm_key_find(path, &named, d->use.hsm, key));
@@ -85,6 +86,7 @@ static void print_summary(const struct pl_key_health *k, bool with_cause, bool i
     printf("%s: ", k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK" : words[k->status]);
     tool_put(stdout, k->name);
     printf(": %u of %u vaults ready, %u needed", k->ready, k->holders, k->needed);
+    fputs(k->threshold && k->needed > k->threshold ? " to wrap" : "", stdout);
     if (k->margin > 0)
         printf("; %d more may fail", k->margin);
     else if (k->margin == 0)
@@ -114,6 +116,8 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
         tool_cell(&tab, v->place->endpoint);
         if (!v->ready)
             tool_cellf(&tab, "%s [%s]", reason_of(v), pl_error_name(v->error));
+        else if (v->exercised)
+            tool_cell(&tab, "ready; its part of a trial use was correct");
         else if (v->permitted)
             tool_cellf(&tab, "ready; it would %s for this caller", k->operation);
         else

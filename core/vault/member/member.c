@@ -141,6 +141,18 @@ pl_err pl_member_describe(struct pl_api_key *m, struct pl_span ids[static PL_MEM
     return PL_OK;
 }
 
+pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r)
+{
+    struct member m;
+    PL_TRY(pl_member_read(&m, r));
+    item->has_member = item->has_membership = item->has_generation = m.number != 0;
+    item->member = m.number;
+    item->generation = m.of.generation;
+    memcpy(item->membership, m.digest, sizeof(m.digest));
+    item->has_voted = item->voted = m.voted;
+    return PL_OK;
+}
+
 pl_err pl_member_show(struct pl_wr *body, const struct record *r)
 {
     struct pl_wr whole PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);

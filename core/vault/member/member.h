@@ -54,6 +54,7 @@ PL_CHECKED pl_err pl_member_state(struct pl_api_key_statement *m,
 PL_CHECKED pl_err pl_member_describe(struct pl_api_key *m,
                                      struct pl_span ids[static PL_MEMBERS_MAX],
                                      const struct record *r);
+PL_CHECKED pl_err pl_member_list(struct pl_api_key_item *item, const struct record *r);
 /* Appends a ceremony_state. */
 PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct record *r);
 

@@ -3,7 +3,7 @@ import { api } from './api.js';
 import { planView } from './change.js';
 import { back, badge, button, card, dialog, download, el, facts, field, fill, follow, heading, icon, notice, relative } from './dom.js';
 import { approve, hex, usable } from './webauthn.js';
-import { beneficiary, count, keyName, progress, requestTitle, short, STATES } from './words.js';
+import { beneficiary, count, isReshare, keyName, progress, requestTitle, short, STATES } from './words.js';
 
 /** @type {Record<string, string>} */
 const ENDINGS = {
@@ -24,8 +24,9 @@ const POLICY = { confirmed: 'Same as at the vaults', differs: 'Not the same as a
  * What a typed key would work on. Vaults compute this sentence themselves, and refuse another.
  * @param {Summary} summary @returns {[string, Child]}
  */
-function input({ document }) {
-  const text = (document && document.summary) || '';
+function input(summary) {
+  const text = (summary.document && summary.document.summary) || '';
+  if (isReshare(summary)) return ['Change', text.charAt(0).toUpperCase() + text.slice(1)];
   const digest = text.match(/^the digest ([0-9a-f]{64}), parameter digest [0-9a-f]{64}$/);
   return digest ? ['Digest', el('code', 'digest', digest[1])] :
     ['Input', text.replace(/, parameter digest [0-9a-f]{64}(, list digest [0-9a-f]{64})?$/, '')];

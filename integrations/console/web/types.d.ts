@@ -58,7 +58,7 @@ interface KeyDetail { name: string; vaults: { error: string; policy?: Policy; st
 interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string; detail: string }
 interface KeyHealth {
   name: string; type: string; custody: string; status: string; warning: string;
-  needed: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
+  needed: number; threshold: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
 }
 interface Vault {
   vault_id: string; endpoint: string; error: string; reason?: string; trusted?: boolean;

@@ -24,9 +24,18 @@ export const STATES = {
  */
 export const keyName = ({ summary, key_known: known }) => (typeof known === 'string' ? known : summary.name);
 
+/**
+ * The policy decides the reshare of a threshold key as a hand-over, and only that kind has a sentence.
+ * @param {Summary} summary
+ */
+export const isReshare = ({ op, document }) => op === 'hand_over' && Boolean(document && document.summary);
+
+/** @param {Summary} summary */
+const verb = (summary) => (isReshare(summary) ? 'Reshare' : OPERATIONS.get(summary.op) || summary.op);
+
 /** @param {InboxRecord} record */
 export const requestTitle = (record) =>
-  `${OPERATIONS.get(record.summary.op) || record.summary.op} \u201c${keyName(record)}\u201d${record.key_known ? '' : ' (claimed)'}`;
+  `${verb(record.summary)} \u201c${keyName(record)}\u201d${record.key_known ? '' : ' (claimed)'}`;
 
 /**
  * The only client that can use the approval, as the vaults' policy names it. Anyone can make a request for any client.
@@ -80,6 +89,7 @@ export const progress = ({ needed, missing }) => `${Math.max(needed - missing, 0
 
 /** @param {KeyHealth} key */
 export const custody = (key) => (key.custody === 'split' ? `Split, ${key.needed} of ${key.vaults.length}`
+  : key.threshold ? `${key.type}, threshold ${key.threshold} of ${key.vaults.length}`
   : `${key.type}, ${key.vaults.length === 1 ? 'one vault' : `${key.vaults.length} replicas`}`);
 
 /** @param {KeyHealth} key */
