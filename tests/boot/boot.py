@@ -206,6 +206,16 @@ def check(g, name, script, pattern=""):
     ok(name, status == 0 and re.search(pattern, output), output)
 
 
+def slow_unlock(g):
+    """systemd gives a device 90 seconds by default."""
+    folder = "/run/systemd/system/pleiad-unlock@data.service.d"
+    g.must(f"mkdir {folder} && printf '[Service]\\nExecStartPre=sleep 100\\n' > {folder}/slow.conf &&"
+           " systemctl daemon-reload")
+    check(g, "a disk that takes 100 seconds to open is still mounted",
+          "systemctl start pleiad-unlock@data srv.mount && cat /srv/file", "written")
+    g.must(f"systemctl stop srv.mount pleiad-unlock@data && rm -r {folder} && systemctl daemon-reload")
+
+
 def plugin(g):
     device = "/dev/disk/by-uuid/" + UUIDS["data"]
     check(g, "cryptsetup maps a disk through the plugin",
@@ -276,6 +286,7 @@ def degraded_boot(vaults):
     check(g, "the unit opens and mounts a data disk",
           "systemctl start remote-fs.target && findmnt /srv && echo written > /srv/file", "/dev/mapper/data")
     check(g, "and closes it", "systemctl stop srv.mount pleiad-unlock@data && test ! -e /dev/mapper/data")
+    slow_unlock(g)
     plugin(g)
     table_options(g)
     other_stacks(g)
