@@ -111,6 +111,8 @@ class Transit:
         token = self.call('auth/token/create', {'policies': ['bench'], 'no_default_policy': True})
         with open(self.w.path('transit.token'), 'w') as f:
             f.write(token['auth']['client_token'])
+        with open(self.w.path('transit.ciphertext'), 'w') as f:
+            f.write(self.call('transit/encrypt/wrap', {'plaintext': 'A' * 43 + '='})['data']['ciphertext'])
 
     def audit_bytes_of_use(self, uses: int = 100) -> float:
         before = os.path.getsize(f'{self.dir}/audit.log')

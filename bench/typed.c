@@ -10,7 +10,8 @@
  *     bench_typed repeat FOLDER OP BATCH CONNECTIONS REQUESTS   at least so many, as for sdk
  *     bench_typed fill FOLDER KEYS                              creates keys, and prints nothing
  *
- * OP is ed25519, p256, rsa2048, rsa3072, wrap, mac or create. PID is the server, whose processor
+ * OP is ed25519, p256, rsa2048, rsa3072, wrap, unwrap, mac or create, and for bare also frost. The
+ * SDK uses the key $BENCH_KEY, or else the one named like OP. PID is the server, whose processor
  * time is read around the MS milliseconds that are counted; PID+PID adds up several, and 0 is this
  * process. The file $BENCH_STARTED is created when they begin. Any failed request ends the program
  * with an error. */
@@ -150,12 +151,14 @@ static void measure_bare(enum typed_op op, unsigned ms)
            (double)(kit_cpu_ns(getpid()) - cpu_before_ns) / 1e9);
 }
 
+static bool is_bare(enum typed_op op) { return op < TYPED_CREATE || op == TYPED_FROST; }
+
 static void repeat(char **argv)
 {
     static struct typed_load load;
     load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
                                kit_number(argv[5])};
-    kit_need(load.op < TYPED_OPS && load.connections <= TYPED_CONNECTIONS_MAX, "the arguments");
+    kit_need(load.op < TYPED_FROST && load.connections <= TYPED_CONNECTIONS_MAX, "the arguments");
     counting = true;
     typed_start_sdk(&load);
     for (const unsigned wanted = kit_number(argv[6]); requests < wanted;)
@@ -176,7 +179,7 @@ static bool run_load(char **argv)
     static struct typed_load load;
     load = (struct typed_load){argv[2], typed_op_of(argv[3]), kit_number(argv[4]),
                                kit_number(argv[5])};
-    if (load.op == TYPED_OPS || !load.batch || load.connections > TYPED_CONNECTIONS_MAX)
+    if (load.op >= TYPED_FROST || !load.batch || load.connections > TYPED_CONNECTIONS_MAX)
         return false;
     for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
         if (strcmp(argv[1], drivers[i].word) == 0) {
@@ -189,7 +192,7 @@ static bool run_load(char **argv)
 
 int main(int argc, char **argv)
 {
-    if (argc == 4 && strcmp(argv[1], "bare") == 0 && typed_op_of(argv[2]) < TYPED_CREATE) {
+    if (argc == 4 && strcmp(argv[1], "bare") == 0 && is_bare(typed_op_of(argv[2]))) {
         measure_bare(typed_op_of(argv[2]), kit_number(argv[3]));
     } else if (argc == 7 && strcmp(argv[1], "repeat") == 0) {
         repeat(argv);

@@ -14,6 +14,8 @@ enum typed_op {
     TYPED_CREATE,
     TYPED_RSA2048,
     TYPED_RSA3072,
+    TYPED_UNWRAP,
+    TYPED_FROST, /* one signer's two rounds; only for typed_bare() */
     TYPED_OPS
 };
 const char *typed_op_word(enum typed_op op);

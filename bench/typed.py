@@ -71,8 +71,8 @@ class Servers:
     def client(self, *args: object, pinned: bool = True, env: tuple[str, ...] = ()) -> str:
         """The client's descriptors go to memory, so that its fsync calls do not delay the server's."""
         with tempfile.TemporaryDirectory(prefix='pleiad-bench.', dir='/dev/shm') as scratch:
-            if self.peer:
-                shutil.copy(self.w.path('transit.token'), scratch)
+            for name in ('transit.token', 'transit.ciphertext') if self.peer else ():
+                shutil.copy(self.w.path(name), scratch)
             return str(self.w.run(['env', '-C', scratch, *env, 'bench_typed', *map(str, args)],
                                   cpu=self.b.cpu(LOAD_CPU) if pinned else None))
 
@@ -88,13 +88,14 @@ class Servers:
             found['floor'] = load('floor', f'127.0.0.1:{self.floor_port}', self.floor.pid)
         return found
 
-    def profile(self, row: Row, workload: str, load: tuple[object, ...], agent_pid: str = '') -> None:
+    def profile(self, row: Row, workload: str, load: tuple[object, ...], agent_pid: str = '', key: str = '') -> None:
         """Samples the servers during one more round. `load` is the arguments of bench_typed before MS."""
         roles = {pid: 'the other vaults' for pid in self.pids.split('+')}
         roles.update({str(self.pid): 'the first vault', **({agent_pid: 'the agent'} if agent_pid else {})})
+        env = ('BENCH_KEY=' + key,) if key else ()
         if not self.b.quick:
             profiles.take(self.w, row, workload, roles,
-                          lambda ms, started: self.client(*load, ms, self.pid, env=('BENCH_STARTED=' + started,)))
+                          lambda ms, started: self.client(*load, ms, self.pid, env=(*env, 'BENCH_STARTED=' + started)))
 
 
 @contextmanager
@@ -197,6 +198,42 @@ def replicas(bench: Any) -> Row:
     return row
 
 
+def threshold_load(s: Servers, op: str, connections: int) -> Any:
+    return json.loads(s.client('sdk', s.home, op, 1, connections, s.ms, s.pids, env=('BENCH_KEY=joint',)))
+
+
+def threshold_signing(bench: Any) -> Row:
+    row = Row('typed-threshold-sign', 'Threshold signatures, 2 of 4, with witnesses',
+              [f'BENCH_KEY=joint bench_typed sdk FOLDER ed25519 1 {CONNECTIONS}|1 MS PID', 'bench_typed bare frost MS'],
+              "for a signer, Vault's rate and 0.7 of the arithmetic's; a latency within 4 times a whole key's")
+    with servers(bench) as s:
+        s.pleiad('key', 'create', '--type', 'ed25519', '--name', 'joint', '--threshold', '2')
+        rates = s.contenders(per_cpu_second, 'ed25519', 1, CONNECTIONS)
+        del rates['floor']
+        rates['pleiad'] = lambda: 2 * per_cpu_second(threshold_load(s, 'ed25519', CONNECTIONS))
+        rates['floor: the arithmetic alone'] = lambda: per_cpu_second(json.loads(s.client('bare', 'frost', s.ms // 4)))
+        bench.turns(row, 'signatures for each signer', '1/cpu-s', rates)
+        bench.turns(row, 'one signature at a time, median latency', 'us', {
+            'pleiad': lambda: median_latency(threshold_load(s, 'ed25519', 1)),
+            'a whole key': s.contenders(median_latency, 'ed25519', 1, 1)['pleiad']})
+        s.profile(row, 'signatures', ('sdk', s.home, 'ed25519', 1, CONNECTIONS), key='joint')
+    return row
+
+
+def threshold_wrapping(bench: Any) -> Row:
+    row = Row('typed-threshold-wrap', 'Threshold encryption, 2 of 4, on 64 connections, with witnesses',
+              [f'BENCH_KEY=joint bench_typed sdk|transit TARGET wrap|unwrap 1 {CONNECTIONS} MS PID'], "Vault's rate")
+    with servers(bench) as s:
+        def rate(op: str) -> Callable[[], float]:
+            return lambda: per_cpu_second(threshold_load(s, op, CONNECTIONS))
+        s.pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'joint', '--threshold', '2')
+        for op in 'wrap', 'unwrap':
+            contenders = {**s.contenders(per_cpu_second, op, 1, CONNECTIONS), 'pleiad': rate(op)}
+            contenders.pop('floor', None)
+            bench.turns(row, op, '1/cpu-s', contenders)
+    return row
+
+
 def agent_transit(bench: Any) -> Row:
     row = Row('agent-transit', 'Transit through the agent on 64 connections, with witnesses',
               [f'bench_typed transit SOCKET|ADDRESS OP 1 {CONNECTIONS} MS PID+PID'], "3 times Vault's rate")
@@ -248,4 +285,5 @@ def agent_pkcs11(bench: Any) -> Row:
 
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-creation': creation,
         'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa,
+        'typed-threshold-sign': threshold_signing, 'typed-threshold-wrap': threshold_wrapping,
         'agent-busy': agent_busy, 'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

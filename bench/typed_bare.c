@@ -1,13 +1,14 @@
-/* The operations of typed keys by libsodium and OpenSSL alone. */
+/* The operations of typed keys by libsodium and OpenSSL alone, and the arithmetic of FROST. */
 #include "bench/typed.h"
+#include "threshold/frost.h"
 
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <sodium.h>
 #include <string.h>
 
-static const char *const words[TYPED_OPS] = {"ed25519", "p256",    "wrap",   "mac",
-                                             "create",  "rsa2048", "rsa3072"};
+static const char *const words[TYPED_OPS] = {"ed25519", "p256",    "wrap",   "mac",  "create",
+                                             "rsa2048", "rsa3072", "unwrap", "frost"};
 
 const char *typed_op_word(enum typed_op op) { return words[op]; }
 
@@ -60,6 +61,29 @@ static size_t wrap(uint8_t *out, const uint8_t *data)
     return IV + TYPED_DATA_BYTES + TAG;
 }
 
+/* The first of two signers, for a key that is shared 2 of 4. */
+static size_t sign_share(uint8_t *out, const uint8_t *data)
+{
+    static struct pl_threshold_key key;
+    static struct pl_threshold_share share[4];
+    static uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES], commitments[2][PL_FROST_COMMITMENT_BYTES];
+    struct pl_frost_nonce nonce;
+    if (!key.k) {
+        MUST(pl_entropy(entropy, sizeof(entropy)));
+        MUST(pl_threshold_deal(&key, share, 2, 4, entropy, entropy));
+        pl_frost_commit(&nonce, &share[1], entropy);
+        memcpy(commitments[1], nonce.commitment, sizeof(nonce.commitment));
+    }
+    sodium_increment(entropy, sizeof(entropy));
+    pl_frost_commit(&nonce, &share[0], entropy);
+    memcpy(commitments[0], nonce.commitment, sizeof(nonce.commitment));
+    const struct pl_frost_request request = {pl_members_all(2),
+                                             pl_span(commitments, sizeof(commitments)),
+                                             pl_span(data, TYPED_DATA_BYTES)};
+    MUST(pl_frost_sign(out, &nonce, &key, &share[0], &request));
+    return PL_FROST_SHARE_BYTES;
+}
+
 size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
                   const uint8_t data[static TYPED_DATA_BYTES])
 {
@@ -69,6 +93,8 @@ size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
         open_keys();
     if (op == TYPED_WRAP)
         return wrap(out, data);
+    if (op == TYPED_FROST)
+        return sign_share(out, data);
     if (op == TYPED_ED25519) {
         crypto_sign_detached(out, NULL, data, TYPED_DATA_BYTES, keys.ed25519);
         return crypto_sign_BYTES;

@@ -120,14 +120,27 @@ static void open_clients(const struct pl_hsm_config *config, unsigned n)
     }
 }
 
+/* Replaces the data of the calls by its blob, which is kept until the process ends. */
+static void wrap_data(struct pl_hsm_key *key)
+{
+    static struct pl_hsm_result *wrapped;
+    struct pl_bytes blob;
+    const pl_err e = pl_hsm_wrap(key, calls->data.p, calls->data.n, NULL, &wrapped);
+    require(e, pl_hsm_detail());
+    blob.p = pl_hsm_result_bytes(wrapped, &blob.n);
+    for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
+        calls[i].data = blob;
+}
+
 void typed_start_sdk(const struct typed_load *load)
 {
     static const enum pl_hsm_op ops[TYPED_OPS] = {
-        PL_HSM_SIGN, PL_HSM_SIGN, PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
-        PL_HSM_SIGN};
+        PL_HSM_SIGN, PL_HSM_SIGN,  PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
+        PL_HSM_SIGN, PL_HSM_UNWRAP};
     static const uint8_t data[TYPED_DATA_BYTES];
     for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
         calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};
+    const char *name = getenv("BENCH_KEY");
     keys_wanted = UINT32_MAX;
     open_clients(&PL_HSM_CONFIG(.folder = load->target, .as_owner = true, .connections = 1),
                  load->connections);
@@ -137,8 +150,10 @@ void typed_start_sdk(const struct typed_load *load)
             typed_thread(create_keys, c);
             continue;
         }
-        const pl_err e = pl_hsm_key_open(&c->key, c->hsm, typed_op_word(load->op));
+        const pl_err e = pl_hsm_key_open(&c->key, c->hsm, name ? name : typed_op_word(load->op));
         require(e, pl_hsm_detail());
+        if (load->op == TYPED_UNWRAP && c == clients)
+            wrap_data(c->key);
         start(c);
     }
 }

@@ -1,5 +1,6 @@
 /* The load on the Transit engine of HashiCorp Vault: HTTP/1.1 over TLS 1.3, with a thread for each
- * connection. The token is read from the file transit.token. The agent gets the same requests on
+ * connection. The token is read from the file transit.token, and what to unwrap from
+ * transit.ciphertext. The agent gets the same requests on
  * its Unix socket, which has neither TLS nor a token. */
 #include "bench/floor.h"
 #include "bench/typed.h"
@@ -26,6 +27,15 @@ static void write_body(void)
         pl_wr_str(&body, "{\"type\":\"ed25519\"}");
         return;
     }
+    if (load->op == TYPED_UNWRAP) {
+        kit_need(load->batch == 1, "no batch");
+        struct pl_wr ciphertext PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOKEN_MAX);
+        MUST(pl_file_read(&ciphertext, "transit.ciphertext", TOKEN_MAX));
+        pl_wr_str(&body, "{\"ciphertext\":\"");
+        pl_wr_bytes(&body, pl_wr_span(&ciphertext));
+        pl_wr_str(&body, "\"}");
+        return;
+    }
     pl_wr_str(&body, load->batch > 1 ? "{\"batch_input\":[" : "");
     for (unsigned i = 0; i < load->batch; i++) {
         pl_wr_str(&body, i ? "," : "");
@@ -38,9 +48,9 @@ static void write_body(void)
 
 static void send_request(BIO *stream, char *buffer)
 {
-    static const char *const paths[TYPED_OPS] = {"sign/ed25519", "sign/p256", "encrypt/wrap",
-                                                 "hmac/mac",     "keys/",     "sign/rsa2048",
-                                                 "sign/rsa3072"};
+    static const char *const paths[TYPED_OPS] = {"sign/ed25519", "sign/p256",   "encrypt/wrap",
+                                                 "hmac/mac",     "keys/",       "sign/rsa2048",
+                                                 "sign/rsa3072", "decrypt/wrap"};
     static atomic_uint created;
     char name[64] = "";
     if (load->op == TYPED_CREATE)
