@@ -80,9 +80,27 @@ static pl_err list_commitments(struct round *round, uint8_t hash[static PL_SHA51
     return PL_OK;
 }
 
-/* Sections 4.4 to 4.6. */
+/* A signer knows the nonces of its own commitment, so it needs to check neither point, and one
+ * multiplication of the base point gives their weighted sum. */
+static pl_err contribute(struct signer *s, const struct pl_frost_nonce *own)
+{
+    struct pl_point hiding, binding;
+    if (own && memcmp(s->commitment, own->commitment, PL_FROST_COMMITMENT_BYTES) == 0) {
+        PL_SECRET_SCALAR(sum);
+        pl_scalar_mul(&sum, &own->binding, &s->binding_factor);
+        pl_scalar_add(&sum, &sum, &own->hiding);
+        pl_point_base(&s->contribution, &sum);
+        return PL_OK;
+    }
+    PL_TRY(read_commitment(&hiding, &binding, s->commitment));
+    pl_point_mul(&s->contribution, &s->binding_factor, &binding);
+    pl_point_add(&s->contribution, &s->contribution, &hiding);
+    return PL_OK;
+}
+
+/* Sections 4.4 to 4.6. The coordinator has no `own` nonce. */
 static pl_err derive_round(struct round *round, const struct pl_threshold_key *key,
-                           const struct pl_frost_request *request)
+                           const struct pl_frost_request *request, const struct pl_frost_nonce *own)
 {
     const struct pl_span public_key = PL_ARR(key->commitment[0].bytes);
     uint8_t list_hash[PL_SHA512_BYTES], message_hash[PL_SHA512_BYTES];
@@ -92,12 +110,9 @@ static pl_err derive_round(struct round *round, const struct pl_threshold_key *k
     PL_EACH_MEMBER(i, request->signers) {
         const struct pl_scalar identifier = pl_scalar_of((uint8_t)i);
         struct signer *s = &round->signer[i - 1];
-        struct pl_point hiding, binding;
-        PL_TRY(read_commitment(&hiding, &binding, s->commitment));
         pl_scalar_hash(&s->binding_factor, PL_PARTS(DOMAIN("rho"), public_key, PL_ARR(message_hash),
                                                     PL_ARR(list_hash), PL_ARR(identifier.bytes)));
-        pl_point_mul(&s->contribution, &s->binding_factor, &binding);
-        pl_point_add(&s->contribution, &s->contribution, &hiding);
+        PL_TRY(contribute(s, own));
         pl_point_add(&round->group_commitment, &round->group_commitment, &s->contribution);
     }
     PL_REQUIRE(!pl_point_is_identity(&round->group_commitment), GROUP_ELEMENT);
@@ -129,7 +144,7 @@ pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_n
     pl_wipe(out, PL_FROST_SHARE_BYTES);
     PL_REQUIRE(taken.unused, THRESHOLD_NONCE);
     PL_ASSERT(share->member >= 1 && share->member <= key->n);
-    PL_TRY(derive_round(&round, key, request));
+    PL_TRY(derive_round(&round, key, request, &taken));
     const struct signer *own = &round.signer[share->member - 1];
     PL_REQUIRE(own->commitment &&
                    memcmp(own->commitment, taken.commitment, PL_FROST_COMMITMENT_BYTES) == 0,
@@ -174,7 +189,7 @@ pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_member_se
     struct pl_scalar sum = {{0}}, z;
     *faulty = 0;
     pl_wipe(out, PL_ED25519_SIG_BYTES);
-    PL_TRY(derive_round(&round, key, request));
+    PL_TRY(derive_round(&round, key, request, NULL));
     PL_EACH_MEMBER(i, request->signers)
         if (read_answer(&z, answers[i - 1]))
             pl_scalar_add(&sum, &sum, &z);
