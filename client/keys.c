@@ -160,6 +160,11 @@ static void show_tcb(struct pl_jw *j, const struct pl_claims *c)
     pl_jw_close(j, ']');
     pl_jw_key(j, "tcb");
     pl_jw_text(j, pl_tcb_text(c->tcb.status));
+    for (enum pl_claim claim = PL_CLAIM_NONE; claim < PL_CLAIM_COUNT; claim++)
+        if (pl_claim_info(claim)->use == PL_CLAIM_USE_VERSION && pl_claim_get(c, claim).n) {
+            pl_jw_key(j, pl_claim_text(claim));
+            pl_jw_u64(j, pl_claim_number(c, claim));
+        }
     if (c->tcb.status == PL_TCB_NOT_RATED)
         return;
     pl_jw_key(j, "collateral_next_update");

@@ -117,7 +117,7 @@ pl_err builds_read_profile(struct builds *set, struct pl_span profile)
 }
 
 /* A profile, or an array of them. */
-static pl_err read_build(struct builds *out, const char *path)
+static pl_err read_build(struct builds *out, const struct tool *t, const char *path)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -126,6 +126,11 @@ static pl_err read_build(struct builds *out, const char *path)
     PL_TRY(tool_read(&file, path, FILE_BYTES));
     PL_TRY(pl_jcs(&canonical, pl_wr_span(&file)));
     PL_REQUIRE(!pl_span_is(pl_wr_span(&canonical), "[]"), JSON_MISSING);
+    if (pl_span_contains(pl_wr_span(&canonical), "\"min_tcb\":"))
+        tool_note(t,
+                  "%s: only its measurements are used; set a minimum with `pleiad constellation "
+                  "set --min-tcb`",
+                  path);
     if (canonical.p[0] != '[')
         return builds_read_profile(out, pl_wr_span(&canonical));
     pl_json_init(&j, pl_wr_span(&canonical));
@@ -138,7 +143,7 @@ int builds_given(struct builds *out, const struct tool *t)
 {
     const char *given;
     for (unsigned i = 0; (given = tool_nth(t, "build", i)); i++) {
-        const pl_err e = read_build(out, given);
+        const pl_err e = read_build(out, t, given);
         if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
             return tool_usage(t,
                               "%s: /measurements does not name a vault's build; give a profile "

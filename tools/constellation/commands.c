@@ -136,12 +136,14 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
     return apply(*out);
 }
 
+static bool sets_tcb(const struct tool *t) { return is_given(t, "tcb") || is_given(t, "min-tcb"); }
+
 static int finish(struct constellation *c, const char *with)
 {
     int code = tcb_check(c);
     if (code < 0 && c->pending)
         code = plan_configuration(c, with);
-    const bool changes = c->pending || is_given(c->t, "tcb") || is_given(c->t, "succeeds") ||
+    const bool changes = c->pending || sets_tcb(c->t) || is_given(c->t, "succeeds") ||
                          (c->team.team && sets_defaults(c->t));
     if (code < 0 && changes && c->team.team)
         code = roster_propose(c);
@@ -291,14 +293,13 @@ static int set(struct tool *t)
     const bool pin = tool_flag(t, "pin-witnesses");
     const bool configures =
         pin || tool_text(t, "with") || tool_nth(t, "allow", 0) || tool_nth(t, "disallow", 0);
-    if (!configures && !tool_nth(t, "tcb", 0) && !sets_defaults(t))
-        return tool_usage(
-            t,
-            "give --with, --allow, --disallow, --replicas, --threshold, --pin-witnesses or --tcb");
+    if (!configures && !sets_tcb(t) && !sets_defaults(t))
+        return tool_usage(t, "give --with, --allow, --disallow, --replicas, --threshold, "
+                             "--pin-witnesses, --tcb or --min-tcb");
     int code = begin(&c, t, &resumed);
     if (code < 0)
         code = set_defaults(c);
-    if (code < 0 && !configures && !tool_nth(t, "tcb", 0) && !c->team.team)
+    if (code < 0 && !configures && !sets_tcb(t) && !c->team.team)
         return TOOL_DONE;
     if (code < 0)
         code = change_creators(c, "allow", true);
@@ -367,6 +368,11 @@ static int status(struct tool *t)
         .name = "tcb", .arg = TOOL_TEXT, .meta = "STATUS", .repeats = true,                        \
         .help = "accept vaults with this Intel TCB status too; replaces the earlier choice"        \
     }
+#define MIN_TCB_OPT                                                                                \
+    {                                                                                              \
+        .name = "min-tcb", .arg = TOOL_TEXT, .meta = "NAME=N", .repeats = true,                    \
+        .help = "refuse SEV-SNP vaults with a lower version of this component, as in tcb_snp=24"   \
+    }
 #define FORCE_OPT                                                                                  \
     {                                                                                              \
         .name = "force", .arg = TOOL_FLAG,                                                         \
@@ -409,6 +415,7 @@ static const struct tool_opt add_opts[] = {
      .repeats = true,
      .help = "in a team, let one administrator hand this vault's shares over to the new one"},
     TCB_OPT,
+    MIN_TCB_OPT,
     PIN_OPT,
     ROSTER_OPTS,
     YES_OPT,
@@ -445,6 +452,7 @@ static const struct tool_opt set_opts[] = {
      .repeats = true,
      .help = "undo an earlier --allow"},
     TCB_OPT,
+    MIN_TCB_OPT,
     TOOL_DEFAULT_REPLICAS_OPT,
     TOOL_DEFAULT_THRESHOLD_OPT,
     PIN_OPT,

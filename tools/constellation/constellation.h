@@ -8,6 +8,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
+#include "attest/attest.h"
 #include "pleiad/unlock.h"
 #include "tools/config.h"
 #include "tools/constellation/vault_list.h"
@@ -45,6 +46,7 @@ struct record {
     char name[64];
     bool pin_witnesses;
     unsigned tcb; /* PL_TCB_BIT of each status that is accepted beyond PL_TCB_FLOOR */
+    uint8_t min_tcb[PL_CLAIM_COUNT]; /* the lowest accepted version of each SEV-SNP component */
     char creator[CREATORS_MAX][HEX_SIZE]; /* further keys that may create keys */
     size_t creators;
     struct member member[2 * MEMBERS_MAX];
@@ -206,9 +208,15 @@ bool tcb_accepted(const struct record *r, const char *status);
 /* The member "tcb" of the record and of Intel profiles. It is left out for the default statuses. */
 PL_CHECKED pl_err tcb_read(struct record *r, struct pl_span list);
 void tcb_put(struct pl_jw *j, const struct record *r);
-/* Replaces the accepted statuses by those of --tcb, if the command has any. */
+/* The member "min_tcb" of the record and of SEV-SNP profiles. Components of 0 are left out. */
+PL_CHECKED pl_err min_tcb_read(struct record *r, struct pl_span object);
+void min_tcb_put(struct pl_jw *j, const struct record *r);
+bool min_tcb_applies(const char *evidence); /* whether it is from SEV-SNP */
+/* Whether a component in the evidence is below the minimum. If so, `out` says which. */
+bool min_tcb_missed(char out[static 64], const struct record *r, const char *evidence);
+/* Replaces the accepted statuses by those of --tcb, and sets the components of --min-tcb. */
 int tcb_choose(struct constellation *c);
-/* Refuses unless every vault that stays and answers has an accepted status now. */
+/* Refuses unless every vault that stays and answers has an accepted TCB now. */
 int tcb_check(const struct constellation *c);
 
 /* ---- plan.c: these change only c->r ---- */

@@ -31,13 +31,15 @@ static pl_err read_vaults(struct constellation *c)
     return pl_json_end(&j);
 }
 
-static pl_err read_statuses(struct constellation *c)
+static pl_err read_tcb(struct constellation *c)
 {
     struct pl_span profile;
     struct pl_json j;
     pl_json_init(&j, tool_roster_field(&c->team, "vault_profiles"));
-    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);)
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &profile);) {
         PL_TRY(tcb_read(&c->r, pl_json_member(profile, "tcb")));
+        PL_TRY(min_tcb_read(&c->r, pl_json_member(profile, "min_tcb")));
+    }
     return PL_OK;
 }
 
@@ -100,7 +102,7 @@ pl_err derive_record(struct constellation *c)
     snprintf(c->r.name, sizeof(c->r.name), "production");
     tool_json_text(c->r.root, sizeof(c->r.root), tool_roster(&c->team), "config");
     PL_TRY(read_vaults(c));
-    PL_TRY(read_statuses(c));
+    PL_TRY(read_tcb(c));
     c->lacks_config = *c->r.root && !configs_find(&config, c, c->r.root);
     if (!*c->r.root || c->lacks_config)
         return PL_OK;

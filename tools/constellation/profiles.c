@@ -79,6 +79,8 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
     pl_jw_close(j, '}');
     if (!pl_span_is(fact(first, "tcb"), "\"NotRated\""))
         tcb_put(j, r);
+    if (min_tcb_applies(first->evidence))
+        min_tcb_put(j, r);
     pl_jw_key(j, "memory");
     pl_jw_raw(j, fact(first, "memory"));
     pl_jw_key(j, "platforms");

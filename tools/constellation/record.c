@@ -90,6 +90,7 @@ static pl_err read_record(struct record *r, const char *path)
     r->pin_witnesses = is_true(text, "pin_witnesses");
     PL_TRY(read_lists(r, text));
     PL_TRY(tcb_read(r, pl_json_member(text, "tcb")));
+    PL_TRY(min_tcb_read(r, pl_json_member(text, "min_tcb")));
     return config.n ? record_set_config(r, config) : PL_OK;
 }
 
@@ -209,6 +210,7 @@ pl_err record_write(const struct record *r, const struct tool_home *h, const cha
     pl_jw_text(&j, r->name);
     put_flag(&j, "pin_witnesses", r->pin_witnesses);
     tcb_put(&j, r);
+    min_tcb_put(&j, r);
     pl_jw_key(&j, "creators");
     pl_jw_open(&j, '[');
     for (size_t i = 0; i < r->creators; i++)

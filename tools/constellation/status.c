@@ -25,6 +25,7 @@ struct summary {
 static const char *state_of(const struct constellation *c, const struct health *h)
 {
     const struct record *r = &c->r;
+    char missed[64];
     if (pl_err_code(h->error) == PL_E_VAULT_LOCKED)
         return "locked";
     if (pl_err_code(h->error) == PL_E_WITNESSES_AWAITED)
@@ -33,7 +34,7 @@ static const char *state_of(const struct constellation *c, const struct health *
         return "unreachable";
     if (strcmp(h->root, r->root) != 0)
         return "outdated";
-    if (!tcb_accepted(r, h->tcb))
+    if (!tcb_accepted(r, h->tcb) || min_tcb_missed(missed, r, h->evidence))
         return "unaccepted";
     return health_serves(h) ? "serving" : c->team.team ? "waiting" : "locked";
 }
@@ -65,6 +66,19 @@ static unsigned default_threshold(const struct constellation *c)
     return pl_undecimal(&k, digits) == PL_OK ? (unsigned)k : 1;
 }
 
+static void explain(const struct constellation *c, const struct row *row, const struct health *h)
+{
+    const char *endpoint = row->m->endpoint;
+    char missed[64];
+    if (min_tcb_missed(missed, &c->r, h->evidence))
+        tool_note(c->t, "%s has %s, so clients refuse it; update its host's firmware", endpoint,
+                  missed);
+    else if (strcmp(row->state, "unaccepted") == 0)
+        tool_note(c->t,
+                  "%s is rated %s, so clients refuse it; see --tcb in pleiad-constellation(1)",
+                  endpoint, h->tcb);
+}
+
 static void gather(struct summary *s, const struct constellation *c)
 {
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
@@ -81,10 +95,7 @@ static void gather(struct summary *s, const struct constellation *c)
                                                                        : m->evidence);
         tool_json_text(row->tee, sizeof(row->tee), evidence, "tee");
         tool_json_text(row->measurement, sizeof(row->measurement), evidence, "main_measurement");
-        if (strcmp(row->state, "unaccepted") == 0)
-            tool_note(c->t,
-                      "%s is rated %s, so clients refuse it; see --tcb in pleiad-constellation(1)",
-                      m->endpoint, h.tcb);
+        explain(c, row, &h);
         s->serving += strcmp(row->state, "serving") == 0;
     }
     for (const struct row *row = s->row; row < s->row + s->vaults; row++)

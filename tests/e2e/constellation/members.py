@@ -285,7 +285,35 @@ def ratings():
     refused("the default while a member is out of date", "--tcb OutOfDate", "set", "--tcb", "UpToDate")
 
 
+def minimum(team):
+    """The simulator gives an SEV-SNP machine lower versions when it is rated out of date."""
+    if team:
+        c.must("team", "init", "ann", "--no-passphrase")
+    operator = c.json("constellation", "init")["operator"]
+    subprocess.run([SIMD, "--new-authority", c.path("home", "authority")], check=True, capture_output=True)
+    two, old = [Host(operator, "snp"), Host(operator)], Host(operator, "snp", tcb="OutOfDate")
+    version = c.json("vault", "verify", two[0].address)["tcb_snp"]
+    option, force = ["--min-tcb", f"tcb_snp={version}"], ["--yes", "--force"]
+    for text in "24", "vmpl=1", "tcb_snp", "tcb_snp=", "tcb_snp=256":
+        refused("--min-tcb " + text, "as in tcb_snp=24", "set", "--min-tcb", text)
+    refused("a minimum without SEV-SNP", "no vault runs on it", "add", two[1].address, *option, *force)
+    trusted = [word for host in two for word in ("--measurement", measurement(host))]
+    changes("vaults join with a minimum", two, "add", *[h.address for h in two], *option, *trusted, *force)
+    c.must("key", "split", "--name", "db", "-k", "2", "-n", "2", stdin=SECRET)
+    refused("a minimum above a member", f"tcb_snp={version}, below", "set", "--min-tcb", f"tcb_snp={version + 1}")
+    changes("another component is set", two, "set", "--min-tcb", "tcb_tee=1")
+    refused("a new vault below the first minimum", f"minimum of {version}", "add", old.address, *force)
+    two[0].rate("OutOfDate")
+    ok("status reports older firmware", until(lambda: states() == ["unaccepted", "serving"]), states())
+    done = c.run("key", "recover", "--key", "db")
+    ok("and clients refuse it", done.returncode and b"PROFILE_" in done.stderr, done.stderr)
+    changes("the minimum is removed", two, "set", "--min-tcb", "tcb_snp=0")
+    usable("so that the key is usable")
+
+
 def test():
+    if "--minimum" in sys.argv:
+        return minimum("--team" in sys.argv)
     if "--ratings" in sys.argv:
         return ratings()
     operator, four = set_up()

@@ -6,6 +6,10 @@ test('constellation', find_program('members.py'), depends: typed_programs, suite
   env: members_env, protocol: 'tap', timeout: 300)
 test('constellation_ratings', find_program('members.py'), args: '--ratings', depends: typed_programs,
   suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
+test('constellation_minimum', find_program('members.py'), args: '--minimum', depends: typed_programs,
+  suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 300)
+test('constellation_team_minimum', find_program('members.py'), args: ['--minimum', '--team'], depends: typed_programs,
+  suite: ['e2e', 'plain'], env: members_env, protocol: 'tap', timeout: 300)
 test('constellation_long', find_program('members.py'), args: '--long', depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_team', find_program('team.py'), depends: typed_programs,
