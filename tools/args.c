@@ -148,7 +148,9 @@ static int check_whole(const struct tool *t)
 {
     for (const struct tool_opt *o = t->cmd->opts; o && o->name; o++)
         if (o->required && !given(t, o, 0) && !replaced(t, o))
-            return tool_usage(t, "--%s is missing", o->name);
+            return o->unless && tool_takes(t, o->unless)
+                       ? tool_usage(t, "--%s is missing; give it or --%s", o->name, o->unless)
+                       : tool_usage(t, "--%s is missing", o->name);
     if (t->n_args < t->cmd->min_args)
         return tool_usage(t, "too few arguments");
     if (t->n_args > t->cmd->max_args)

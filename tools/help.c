@@ -4,7 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-static void print_option(const struct tool_opt *o)
+/* Whether another option of the list can replace a required one. */
+static bool has_alternative(const struct tool_opt *o, const struct tool_opt *list)
+{
+    for (; o->required && o->unless && list->name; list++)
+        if (strcmp(list->name, o->unless) == 0)
+            return true;
+    return false;
+}
+
+static void print_option(const struct tool_opt *o, const struct tool_opt *list)
 {
     char left[64];
     char letter[5] = "    ";
@@ -17,20 +26,24 @@ static void print_option(const struct tool_opt *o)
         printf(" (%s)", o->choices);
     if (o->arg == TOOL_NUMBER)
         printf(" (%llu to %llu)", (unsigned long long)o->min, (unsigned long long)o->max);
-    printf("%s%s\n", o->repeats ? "; may be repeated" : "", o->required ? "; required" : "");
+    printf("%s%s", o->repeats ? "; may be repeated" : "", o->required ? "; required" : "");
+    if (has_alternative(o, list))
+        printf(" without --%s", o->unless);
+    putchar('\n');
 }
 
 static void print_options(const struct tool_opt *list)
 {
-    for (; list && list->name; list++)
-        print_option(list);
+    for (const struct tool_opt *o = list; o && o->name; o++)
+        print_option(o, list);
 }
 
 static void synopsis(const struct tool_noun *noun, const struct tool_cmd *cmd)
 {
     printf("pleiad %s%s%s", noun->name, *cmd->verb ? " " : "", cmd->verb);
     for (const struct tool_opt *o = cmd->opts; o && o->name; o++) {
-        const char *open = o->required ? "" : "[", *close = o->required ? "" : "]";
+        const bool required = o->required && !has_alternative(o, cmd->opts);
+        const char *open = required ? "" : "[", *close = required ? "" : "]";
         if (o->letter)
             printf(" %s-%c%s%s%s", open, o->letter, o->meta ? " " : "", o->meta ? o->meta : "",
                    close);

@@ -191,6 +191,12 @@ static pl_err take_external(struct pl_rounds *r, unsigned i, int status, struct 
     }
 }
 
+static pl_err page_failure(int status)
+{
+    PL_REQUIRE(status != 409, WITNESS_SIZE);
+    return status == 503 || status == 429 ? PL_FAIL(WITNESS_BUSY) : PL_FAIL(WITNESS_ANSWER);
+}
+
 pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_span body)
 {
     struct pl_seat *s = &r->seat[i];
@@ -205,7 +211,8 @@ pl_err pl_rounds_take(struct pl_rounds *r, unsigned i, int status, struct pl_spa
     }
     if (status == 200)
         return page ? take_page(r, s, body) : take_cosignature(r, i, body);
-    PL_REQUIRE(!page, WITNESS_SIZE);
+    if (page)
+        return page_failure(status);
     if (status == 409)
         return pl_witness_size_read(&s->size, body);
     if (status == 503 || status == 429)

@@ -14,6 +14,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #define ROUTE(name) "/v1/enrolment/" name
@@ -40,9 +41,9 @@ static pl_err check_certificates(struct pl_crypto *c, struct pl_span file)
     for (struct pl_rd r = pl_rd(pl_wr_span(&der)); pl_rd_left(&r) > 0;)
         PL_TRY(pl_path_add(&path, pl_certs_next(&r)));
     PL_REQUIRE(path.n == 2, CHAIN_LENGTH);
+    PL_REQUIRE(pl_span_eq(path.cert[0].spki, pl_wr_span(&spki)), TPM_KEY);
     PL_TRY(pl_sha256_one(c, issuer, path.cert[1].spki));
     PL_REQUIRE(pl_span_eq(PL_ARR(issuer), PL_ARR(authority)), UNTRUSTED_ROOT);
-    PL_REQUIRE(pl_span_eq(path.cert[0].spki, pl_wr_span(&spki)), TPM_KEY);
     PL_TRY(pl_cert_signed_by(c, &path.cert[0], path.cert[1].spki));
     PL_TRY(pl_cert_signed_by(c, &path.cert[1], path.cert[1].spki));
     PL_TRY(pl_clock_wall(&now_s));
@@ -136,6 +137,15 @@ static pl_err serve(struct pl_crypto *c, int signals)
     return e;
 }
 
+static const char *why_invalid(pl_err e)
+{
+    if (pl_err_code(e) == PL_E_EVIDENCE_TIME)
+        return "the stored certificate has expired";
+    if (pl_err_code(e) == PL_E_UNTRUSTED_ROOT)
+        return "the stored certificate is not from the `authority` of vault.conf";
+    return "the stored certificate is damaged or unreadable";
+}
+
 static int run(struct pl_crypto *c, int signals)
 {
     pl_err e = pl_tee_tpm_public(&key);
@@ -148,9 +158,17 @@ static int run(struct pl_crypto *c, int signals)
     e = check_stored(c);
     if (e == PL_OK)
         return 0;
+    if (pl_err_code(e) == PL_E_TPM_KEY) {
+        /* The disk's vault opens on no other machine, and that one needs this certificate. */
+        pl_event(PL_LOG_ERROR, "other-tpm", "text",
+                 "the data disk was enrolled with another TPM; attach this machine's own disk and "
+                 "TPM, or give it a new disk if its TPM is lost",
+                 NULL);
+        return EX_CONFIG;
+    }
     if (pl_err_code(e) != PL_E_FILE_MISSING)
         pl_event(PL_LOG_WARN, "not-enrolled", "code", pl_code_name(pl_err_code(e)), "text",
-                 "the stored certificate has expired, or is for another TPM or authority", NULL);
+                 why_invalid(e), NULL);
     return serve(c, signals) == PL_OK && check_stored(c) == PL_OK ? 0 : 1;
 }
 

@@ -1,6 +1,7 @@
 /* vault.conf. The operator is part of the vault's evidence. No other setting affects what the vault
  * permits, so none is measured, and all vaults of one image have the same measurement. */
 #include "daemons/image/init.h"
+#include "daemons/common/service.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -102,6 +103,17 @@ static bool check_digest(const char *name, bool required)
     return valid || refuse(name, "copy this line from `pleiad image settings`");
 }
 
+/* pleiad-vaultd would refuse these only after the enrolment. */
+static bool check_vault_options(void)
+{
+    bool ok = true;
+    if (pl_daemon_opt(opts, "workers"))
+        (void)pl_daemon_number(opts, "workers", 1, PL_SERVICE_WORKERS_MAX, &ok);
+    return (ok || refuse("workers", "correct or remove this line")) &&
+           (pl_metrics_allow(pl_daemon_opt(opts, "metrics-from")) ||
+            refuse("metrics-from", "list single addresses, not names or networks"));
+}
+
 int settings_read(struct settings *out, int argc, char **argv)
 {
     static const struct pl_service_default no_defaults[] = {{NULL, PL_NO_FOLDER, NULL}};
@@ -111,8 +123,8 @@ int settings_read(struct settings *out, int argc, char **argv)
     const int done = pl_service_args(opts, &info, argc, argv);
     if (done >= 0)
         return done;
-    bool ok =
-        check_digest("operator", true) && check_digest("authority", false) && read_network(out);
+    bool ok = check_digest("operator", true) && check_digest("authority", false) &&
+              read_network(out) && check_vault_options();
     out->mtu = (unsigned)pl_daemon_number(opts, "mtu", 1280, 65535, &ok);
     out->log_port = (unsigned)pl_daemon_number(opts, "log-port", 1, UINT16_MAX, &ok);
     out->authority = pl_daemon_opt(opts, "authority");

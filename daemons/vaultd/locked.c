@@ -239,7 +239,10 @@ static pl_err run(struct locked *l, enum pl_api_unlock *out_way)
     PL_TRY(serve(l));
     pl_hex(id, PL_ARR(vd->self.vault_id));
     pl_event(PL_LOG_WARN, "locked", "vault_id", id, "port", pl_num(pl_server_port(l->server)),
-             "text", pl_code_text(PL_E_VAULT_LOCKED), NULL);
+             "text",
+             "its seal does not open under this build, firmware or machine; run `pleiad "
+             "constellation status` to see what opens it",
+             NULL);
     pl_notify("READY=1\nSTATUS=Locked; see `pleiad constellation status`");
     return collect(l, out_way);
 }

@@ -518,6 +518,20 @@ static pl_err open_tee(struct vaultd *vd)
     return e == PL_OK ? e : fail("start", NULL, e);
 }
 
+/* Only the first start takes the operator. */
+static void warn_about_operator(const struct vaultd *vd)
+{
+    char stored[2 * sizeof(vd->self.operator_id) + 1];
+    pl_hex(stored, PL_ARR(vd->self.operator_id));
+    if (vd->opt.operator_id && strcasecmp(vd->opt.operator_id, stored) != 0)
+        pl_event(PL_LOG_WARN, "operator-ignored", "operator", stored, "text",
+                 vd->config ? "the setting `operator` differs from that of the first start, which "
+                              "cannot change"
+                            : "the setting `operator` differs from that of the first start; this "
+                              "vault has no keys yet, so give it an empty directory or data disk",
+                 NULL);
+}
+
 pl_err vaultd_start(struct vaultd *vd)
 {
     struct pl_store_report report = {0};
@@ -535,6 +549,7 @@ pl_err vaultd_start(struct vaultd *vd)
     vd->witnesses.disk = report.entries;
     vd->config = pl_vault_config(vd->vault);
     PL_TRY(adopt(vd)); /* first: a start that is refused here leaves no trace */
+    warn_about_operator(vd);
     PL_TRY(vaultd_restore(vd));
     e = boot(vd, &report);
     if (e != PL_OK)

@@ -143,13 +143,23 @@ static pl_err take(struct seat *s, const struct pl_response *a)
     return team_catch_up(r->vd, r->c, a->body, &s->roster);
 }
 
+/* A locked vault and an image's enrolment server answer on a vault's port, but are no witnesses. */
+static pl_err explain(const struct seat *s, const struct pl_response *a, pl_err e)
+{
+    if (e == PL_OK || !s->w->log.kind)
+        return e;
+    PL_REQUIRE(!pl_span_contains(a->body, "\"vault-locked\""), VAULT_LOCKED);
+    PL_REQUIRE(!pl_span_is(a->body, pl_code_name(PL_E_NO_ROUTE)), VAULT_NO_EVIDENCE);
+    return e;
+}
+
 static void on_response(struct pl_link *l, uint32_t stream, const struct pl_response *a, pl_err why)
 {
     struct seat *s = pl_link_user(l);
     (void)stream;
     s->busy = false;
     s->heard |= a != NULL;
-    pl_err e = a ? take(s, a) : why;
+    pl_err e = a ? explain(s, a, take(s, a)) : why;
     s->delivering = false;
     if (e != PL_OK)
         give_up(s, e);
@@ -265,6 +275,13 @@ static void settle(struct round *r)
         vaultd_wake_main(r->vd);
 }
 
+static const char *text_of(enum pl_code code)
+{
+    if (code == PL_E_VAULT_NO_EVIDENCE)
+        return "no vault runs there yet; the machine waits for `pleiad image enrol`";
+    return code == PL_E_OK ? "it cosigns" : pl_code_text(code);
+}
+
 /* Once for each change: a witness that is away for days is no news every second. */
 static void tell(struct round *r)
 {
@@ -276,8 +293,7 @@ static void tell(struct round *r)
             continue;
         s->told = code;
         pl_event(code == PL_E_OK ? PL_LOG_INFO : PL_LOG_WARN, "witness", "url", s->at->address,
-                 "code", pl_code_name(code), "text",
-                 code == PL_E_OK ? "it cosigns" : pl_code_text(code), NULL);
+                 "code", pl_code_name(code), "text", text_of(code), NULL);
     }
 }
 

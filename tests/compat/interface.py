@@ -56,7 +56,7 @@ def options(command, text):
             yield subject + " letter", letter
         if "; may be repeated" in rest:
             yield subject + " repeats", "yes"
-        if rest.endswith(("; required", "(required)")):
+        if re.search(r"(; required( without --[\w-]+)?|\(required\))$", rest):
             required.append(name)
         for low, high in re.findall(r" \((\d+) to (\d+)\)(?:;|$)", rest):
             yield subject + " minimum", low

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import socket
+import sys
 
 from fleet import Machine, Vault, desk, read, refused, stop, stop_all, write
 from scene import event, ok, path, play, until
@@ -34,6 +35,8 @@ def settings(lines):
         (good + "log = loghost:514\n", "log: .*numeric"),
         (good + "dns = ::1,::2,::3,::4\n", "at most three"),
         (good + "mtu = 9\n", "mtu"),
+        (good + "workers = 32\n", "vault.conf: workers"),
+        (good + "metrics-from = 192.0.2.0/24\n", "vault.conf: metrics-from: .*networks"),
         *[(good + f"{name} = yes\n", "vault.conf:4: .*no such setting") for name in ("insecure-sealing", "restore")],
     ]:
         write("vault.conf", text)
@@ -95,7 +98,11 @@ class Image(Machine):
 def by_fingerprint(authority):
     image = Image("first", authority)
     fingerprint = image.boot()
-    refused("enrolment needs a proof", image.enrol(), "--fingerprint")
+    refused("enrolment needs a proof", image.enrol(), "--fingerprint.*or --issuer")
+    ok("as the help says", "required without --issuer" in desk.must("image", "enrol", "--help"))
+    refused("a short fingerprint is a usage error", image.enrol("--fingerprint", "abcd"), "64 hex")
+    refused("`add` says that it is not enrolled", desk.pleiad("constellation", "add", image.endpoint),
+            "waits for `pleiad image enrol`")
     done = image.enrol("--fingerprint", "00" * 32)
     refused("another fingerprint is refused, without the right one", done, f"^(?!.*{fingerprint}).*none of the")
     desk.must("team", "init", "eve", "--dir", "other")
@@ -110,16 +117,29 @@ def by_fingerprint(authority):
     image.enrols("the right fingerprint enrols it, and its vault starts", "--fingerprint", fingerprint.upper())
     done = image.enrol("--fingerprint", fingerprint)
     ok("the command can be repeated", done.returncode == 0 and "does not ask" in done.stdout, done)
+    refused("a new vault of another operator may start again", desk.pleiad("constellation", "add", image.endpoint),
+            "no keys yet.*data disk.*CONFIG_OPERATOR")
+    ok("the first operator gets no warning", not image.vault.event("operator-ignored"))
+    stop(image.vault.process)
+    ok("a corrected one does, since it is ignored", image.vault.start("--operator", "22" * 32).ready() and
+       "no keys yet" in image.vault.event("operator-ignored")["text"], read(image.vault.log))
     stop(image.vault.process)
     ok("the next boot needs no enrolment", image.boot() is None and image.server.wait() == 0)
     image.authority = other
     ok("a boot with another authority does, and fails if it is stopped", image.boot() and stop(image.server) == 1)
-    refused("a machine that does not answer is named", image.enrol("--fingerprint", fingerprint, "--wait", "0"),
-            image.endpoint + ".*console")
+    ok("it names the cause", "`authority`" in event(read("first.log"), "not-enrolled")["text"], read("first.log"))
+    refused("a machine that does not answer is named, and so are those after it",
+            image.enrol("127.0.0.1:1", "--fingerprint", fingerprint, "--wait", "0"),
+            image.endpoint + ".*console.*\n.*127.0.0.1:1 was not tried")
 
 
 def by_endorsement(authority):
     image = Image("second", authority)
+    shutil.copy(path("first.pem"), path("second.pem"))
+    ok("with another machine's disk, it halts and keeps that certificate",
+       image.boot() is None and image.server.wait() == os.EX_CONFIG and event(read("second.log"), "other-tpm")
+       and read("second.pem") == read("first.pem"), read("second.log"))
+    os.remove(path("second.pem"))
     image.boot()
     refused("a TPM without a certificate is refused", image.enrol("--issuer", "maker.pem"), "--fingerprint")
     must(image, "tpm2_createek", "-G", "rsa", "-c", "ek.context", "-f", "pem", "-u", "ek.pub")
@@ -135,19 +155,39 @@ def by_endorsement(authority):
         answer = image.request("credential", "-d", body)
         ok("a malformed credential is refused", answer == "TPM_FORMAT", answer)
     image.endorse("ek.pub", "maker")
-    refused("a file of issuers must have certificates", image.enrol("--issuer", "maker.key"), "maker.key")
+    refused("a file of issuers must have certificates", image.enrol("--issuer", "maker.key"), "maker.key.*maker")
     image.enrols("its own certificate enrols it", "--issuer", "forger.pem", "--issuer", "maker.pem")
+
+
+def by_guide(script):
+    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/guides/image.md")) as guide:
+        functions = re.findall(r"^\w+\(\) \{\n.*?^\}\n", guide.read(), re.M | re.S)
+    return desk.run("bash", "-c", "".join(functions) + script)
 
 
 def prepared_twice():
     """Without a terminal, mkfs.ext4 formats a used disk without asking."""
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/guides/image.md")) as guide:
-        prepare = re.search(r"^prepare\(\) \{\n.*?^\}\n", guide.read(), re.M | re.S)[0]
     os.mkdir(path("vault1"))
     write("vault1/data.img", "a vault")
     stand_ins = 'install() { :; }; pleiad() { :; }; swtpm_setup() { :; }; mkfs.ext4() { : > "$2"; }\n'
-    done = desk.run("bash", "-c", stand_ins + prepare + "prepare 1")
+    done = by_guide(stand_ins + "prepare 1")
     ok("the guide does not prepare a machine again", done.returncode and read("vault1/data.img") == "a vault", done)
+
+
+def started_and_stopped():
+    """The machine is a process that locks its pid file, as QEMU does. It misses the first press of its button."""
+    machine = desk.spawn(path("machine.log"), sys.executable, "-c",
+                         "import fcntl, os, signal; f = open('vault1/pid', 'w');"
+                         "fcntl.lockf(f, fcntl.LOCK_EX); print(os.getpid(), file=f, flush=True); signal.pause()")
+    until(lambda: os.path.exists(path("vault1/pid")) and read("vault1/pid"))
+    stand_ins = f"""swtpm() {{ exit 9; }}; sleep() {{ command sleep 0.05; }}
+                    socat() {{ mkdir pressed || kill {machine.pid}; }}; """
+    ok("the guide does not start a machine twice", by_guide(stand_ins + "start 1").returncode == 0)
+    ok("its `stop` presses again, and ends despite a stale pid file",
+       by_guide(stand_ins + "stop 1").returncode == 0 and machine.wait(5) < 0)
+    write("vault1/console", 'a typo\n{"event":"halted"}\n')
+    done = by_guide("enrol 1")
+    ok("its `enrol` shows why a machine has halted", done.returncode == 1 and "a typo" in done.stdout, done)
 
 
 def profiles():
@@ -177,6 +217,7 @@ def test():
     by_fingerprint(lines.split()[-1])
     by_endorsement(lines.split()[-1])
     prepared_twice()
+    started_and_stopped()
     profiles()
 
 

@@ -65,13 +65,13 @@ def planned():
     ok('which --close asks for', done.returncode == 0 and len(accepted()) == 2 and not old & accepted(), said(done))
 
 
-def run_copy(directory, machine, program):
+def run_copy(directory, machine, program, endpoint=None):
     """Runs a copy of a vault's directory beside the constellation, and returns its process and log."""
     log = f'{directory}.log'
     with open(log, 'w') as out:
         process = start(PLEIAD, 'sim', 'run', '--as', 'vault', '--socket', f'.pleiad/machine-{machine}/simd.sock', '--',
-                        program, '--dir', directory, '--listen', f'127.0.0.1:{free_port()}', '--workers', '1',
-                        '--collateral', '.pleiad/authority/collateral', stderr=out)
+                        program, '--dir', directory, '--listen', endpoint or f'127.0.0.1:{free_port()}',
+                        '--workers', '1', '--collateral', '.pleiad/authority/collateral', stderr=out)
     return process, log
 
 
@@ -110,6 +110,8 @@ def surprise():
        and states()[1] == 'locked' and f'update --measurement {new}' in done.stderr and 'unverified' in done.stderr,
        said(done))
     keys_work('meanwhile')
+    ok('its peers log that their witness is locked',
+       until(lambda: any(e['code'] == 'VAULT_LOCKED' for n in (1, 3, 4) for e in logged(n, 'witness'))))
     request = http(vault(2)['endpoint'], '/v1/unlock')['request']
     holder = request['parts']['parts']['statement']['peers'][0]['holder']
     answer = http(vault(2)['endpoint'], '/v1/unlock/part', {'holder': holder, 'hybrid': False,
@@ -228,6 +230,25 @@ def replaced():
        said(done))
 
 
+def wrong_disk():
+    endpoint = vault(3)['endpoint']
+    copy_of(1, 'swapped')
+    stop(vault(3)['vault_id'])
+    process, log = run_copy('swapped', 3, read('.pleiad/program-vault'), endpoint)
+    until(lambda: events(read(log), 'locked'))
+    done = at('ann', 'constellation', 'status')
+    ok("a host with another vault's disk is not shown as a locked member",
+       'unreachable [VAULT_OTHER]' in done.stdout and 'the disk' in done.stderr, said(done))
+    pleiad('constellation', 'init', '--dir', 'enroller')
+    pleiad('image', 'settings', '--dir', 'enroller')
+    done = at('ann', 'image', 'enrol', '--dir', 'enroller', '--fingerprint', '00' * 32, endpoint)
+    ok('`image enrol` reports a locked vault', 'is locked' in done.stderr, said(done))
+    process.terminate()
+    process.wait()
+    pleiad('dev', 'up')
+    all_serve()
+
+
 def test():
     set_up()
     shutil.copy('.pleiad/vault-1/root.sealed', 'first-root')
@@ -236,6 +257,7 @@ def test():
     altered_requests(surprise())
     if '--long' not in sys.argv:
         return
+    wrong_disk()
     two_at_once()
     kills()
     done = update('--build', 'next.profile', '--run', REBOOT)

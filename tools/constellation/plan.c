@@ -3,6 +3,7 @@
 #include "pleiad/key.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
+#include "tools/image/image.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -49,12 +50,23 @@ int constellation_confirm(struct tool *t, const char *question)
 
 /* ---- Additions ------------------------------------------------------------------------------- */
 
-static pl_err check_newcomer(const struct member *m, const char *operator_id)
+static int check_newcomer(const struct constellation *c, const struct member *m,
+                          const char *operator_id)
 {
-    PL_REQUIRE(pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"),
-               PROFILE_DEBUG);
-    PL_REQUIRE(tool_operator_fits(fact(m, "operator").text, operator_id), CONFIG_OPERATOR);
-    return PL_OK;
+    const bool is_new = member_has_root(m, NO_ROOT);
+    if (!pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"))
+        return tool_fail(c->t, m->endpoint, PL_FAIL(PROFILE_DEBUG));
+    if (tool_operator_fits(fact(m, "operator").text, operator_id))
+        return is_new
+                   ? -1
+                   : refuse(c, m->endpoint,
+                            "this vault is already initialised; start one with an empty directory");
+    if (!is_new)
+        return tool_fail(c->t, m->endpoint, PL_FAIL(CONFIG_OPERATOR));
+    tool_fail_as(c->t, m->endpoint, PL_FAIL(CONFIG_OPERATOR),
+                 "its first start named another operator, which cannot change. It has no keys yet: "
+                 "correct its `operator`, and start it with an empty directory or data disk");
+    return tool_exit_of(PL_E_CONFIG_OPERATOR);
 }
 
 /* A member that answers at another address has moved, unless it still answers at its own. */
@@ -84,18 +96,19 @@ static int add_one(struct constellation *c, const char *address, const char *ope
     *m = (struct member){.joins = true};
     if (!endpoint_of(m->endpoint, address))
         return tool_usage(c->t, "%s is not an address; give HOST or HOST:PORT", address);
-    pl_err e = member_inspect(m, c->app, c->team.team != NULL);
+    const pl_err e = member_inspect(m, c->app, c->team.team != NULL);
+    if (image_awaits_enrolment(m->endpoint, e)) {
+        tool_fail_as(c->t, m->endpoint, e, IMAGE_NOT_ENROLLED);
+        return tool_exit_of(pl_err_code(e));
+    }
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, m->endpoint, e);
     struct member *known = record_find(r, m->id);
     if (known)
         return add_known(c, known, m);
-    e = check_newcomer(m, operator_id);
-    if (e != PL_OK)
-        return tool_fail(c->t, m->endpoint, e);
-    if (strspn(fact(m, "config_root").text, "0") != HEX_SIZE - 1)
-        return refuse(c, m->endpoint,
-                      "this vault is already initialised; start one with an empty directory");
+    const int code = check_newcomer(c, m, operator_id);
+    if (code >= 0)
+        return code;
     r->members++;
     c->pending = true;
     return -1;
@@ -144,6 +157,18 @@ static void describe(const struct constellation *c, const struct member *m)
                       m->endpoint, other->endpoint);
 }
 
+static int refuse_build(const struct constellation *c, const struct member *m)
+{
+    if (!names_builds(c->t))
+        return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM), "it runs %s",
+                              fact(m, "main_measurement").text);
+    tool_fail_as(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),
+                 "it runs %s, which is not a build that you named; check which build the host "
+                 "started, and which one your --build or --measurement describes",
+                 fact(m, "main_measurement").text);
+    return tool_exit_of(PL_E_CONFIG_PROGRAM);
+}
+
 int plan_additions(struct constellation *c)
 {
     char operator_id[HEX_SIZE], failed[PATH_MAX] = "";
@@ -157,8 +182,7 @@ int plan_additions(struct constellation *c)
         const struct member *m = &c->r.member[i];
         describe(c, m);
         if (!runs_trusted_program(c, &given, m))
-            code = tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM), "it runs %s",
-                                  fact(m, "main_measurement").text);
+            code = refuse_build(c, m);
     }
     return code;
 }

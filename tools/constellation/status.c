@@ -2,6 +2,7 @@
 #include "platform/input/input.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
+#include "tools/image/image.h"
 
 #include <string.h>
 
@@ -39,12 +40,20 @@ static const char *state_of(const struct constellation *c, const struct health *
     return health_serves(h) ? "serving" : c->team.team ? "waiting" : "locked";
 }
 
-static void ask_parts(struct row *row, const struct constellation *c, const struct health *h)
+/* A locked vault shows no health, so only its parts tell whether it is the right one. */
+static void ask_parts(struct row *row, const struct constellation *c, struct health *h)
 {
     const bool is_locked = pl_err_code(h->error) == PL_E_VAULT_LOCKED;
     row->opens = row->parts = "";
-    if (!c->team.team || (h->error != PL_OK && !is_locked) ||
-        parts_ask(&row->unlock, c->team.team, row->m->id) != PL_OK)
+    if (!c->team.team || (h->error != PL_OK && !is_locked))
+        return;
+    const pl_err e = parts_ask(&row->unlock, c->team.team, row->m->id);
+    if (is_locked && pl_err_code(e) == PL_E_VAULT_OTHER) {
+        h->error = e;
+        row->state = state_of(c, h);
+        row->error = pl_error_name(e);
+    }
+    if (e != PL_OK)
         return;
     row->opens = parts_ways(&row->unlock);
     if (row->unlock.unlockable)
@@ -77,6 +86,13 @@ static void explain(const struct constellation *c, const struct row *row, const 
         tool_note(c->t,
                   "%s is rated %s, so clients refuse it; see --tcb in pleiad-constellation(1)",
                   endpoint, h->tcb);
+    else if (pl_err_code(h->error) == PL_E_VAULT_OTHER)
+        tool_note(c->t,
+                  "%s: another vault answers there; check the address and the disk, or replace "
+                  "vault %.8s",
+                  endpoint, row->m->id);
+    else if (image_awaits_enrolment(endpoint, h->error))
+        tool_note(c->t, "%s: " IMAGE_NOT_ENROLLED, endpoint);
 }
 
 static void gather(struct summary *s, const struct constellation *c)
@@ -84,7 +100,7 @@ static void gather(struct summary *s, const struct constellation *c)
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         if (m->leaves)
             continue;
-        const struct health h = member_health(c, m);
+        struct health h = member_health(c, m);
         struct row *row = &s->row[s->vaults++];
         *row = (struct row){.m = m,
                             .state = state_of(c, &h),

@@ -104,6 +104,22 @@ static pl_err send_request(struct enrolment *en, const char *method, const char 
     return e;
 }
 
+static pl_err prepare_requests(struct enrolment *en)
+{
+    PL_TRY(pl_crypto_new(&en->crypto));
+    return pl_tls_ctx_new(&en->tls, en->crypto, &(struct pl_tls_config){0});
+}
+
+bool image_awaits_enrolment(const char *endpoint, pl_err e)
+{
+    struct enrolment en PL_CLEANUP(enrolment_end) = {0};
+    struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RSA_SPKI_MAX);
+    (void)snprintf(en.endpoint, sizeof(en.endpoint), "%s", endpoint);
+    return pl_err_code(e) == PL_E_VAULT_NO_EVIDENCE && prepare_requests(&en) == PL_OK &&
+           send_request(&en, "GET", ROUTE("key"), PL_LIT("")) == PL_OK && en.status == HTTP_OK &&
+           pl_tpm_ak_spki(&spki, pl_wr_span(&en.body)) == PL_OK;
+}
+
 static int check(const struct enrolment *en, pl_err e)
 {
     return e == PL_OK ? -1 : tool_fail(en->t, en->endpoint, e);
@@ -206,8 +222,12 @@ static int certify(struct enrolment *en, struct pl_span spki)
                 "`pleiad image settings` at this desk");
 }
 
+/* The last response is that of its vault. */
 static int report(const struct enrolment *en, bool before)
 {
+    if (pl_span_contains(pl_wr_span(&en->body), "\"vault-locked\""))
+        tool_note(en->t, "%s: its vault is locked; `pleiad constellation status` says why",
+                  en->endpoint);
     if (en->t->json)
         printf("{\"endpoint\":\"%s\",\"enrolled\":%s}\n", en->endpoint, before ? "false" : "true");
     else
@@ -245,13 +265,26 @@ static int read_issuers(struct enrolment *en)
     for (unsigned i = 0; (path = tool_nth(en->t, "issuer", i)); i++) {
         struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
         pl_err e = pl_input_read_bytes(&file, path, ISSUERS_BYTES);
-        if (e == PL_OK) {
-            pl_input_pem(&file, "CERTIFICATE");
-            e = pl_certs_der(&en->issuers, pl_wr_span(&file));
-        }
         if (e != PL_OK)
             return tool_fail(en->t, path, e);
+        pl_input_pem(&file, "CERTIFICATE");
+        e = pl_certs_der(&en->issuers, pl_wr_span(&file));
+        if (e != PL_OK) {
+            tool_fail_as(en->t, path, e,
+                         "--issuer takes the X.509 certificates of the TPM's maker, as PEM or DER");
+            return tool_exit_of(pl_err_code(e));
+        }
     }
+    return -1;
+}
+
+static int check_fingerprints(const struct tool *t)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    const char *given = NULL;
+    for (unsigned i = 0; (given = tool_nth(t, "fingerprint", i)); i++)
+        if (pl_unhex(digest, sizeof(digest), pl_span_str(given)) != PL_OK)
+            return tool_usage(t, "--fingerprint takes 64 hexadecimal digits");
     return -1;
 }
 
@@ -265,9 +298,7 @@ static int begin(struct enrolment *en)
     if (!tool_exists(path))
         return tool_fail_with(en->t, path, PL_FAIL(FILE_MISSING),
                               "enrol from the desk that first ran `pleiad image settings`");
-    e = pl_crypto_new(&en->crypto);
-    if (e == PL_OK)
-        e = pl_tls_ctx_new(&en->tls, en->crypto, &(struct pl_tls_config){0});
+    e = prepare_requests(en);
     return e == PL_OK ? read_issuers(en) : tool_fail(en->t, "this process", e);
 }
 
@@ -277,9 +308,15 @@ int image_enrol(struct tool *t)
     for (unsigned i = 0; i < t->n_args; i++)
         if (!endpoint_of(en.endpoint, t->args[i]))
             return tool_usage(t, "%s is not an address; give HOST or HOST:PORT", t->args[i]);
-    int code = begin(&en);
-    for (unsigned i = 0; code < 0 && i < t->n_args; i++)
-        if (endpoint_of(en.endpoint, t->args[i]))
+    int code = check_fingerprints(t);
+    if (code < 0)
+        code = begin(&en);
+    if (code >= 0)
+        return code;
+    for (unsigned i = 0; i < t->n_args; i++)
+        if (code >= 0)
+            tool_note(t, "%s was not tried", t->args[i]);
+        else if (endpoint_of(en.endpoint, t->args[i]))
             code = enrol_one(&en);
     return code < 0 ? TOOL_DONE : code;
 }

@@ -10,6 +10,11 @@ enum { IMAGE_SECRET_BYTES = 32, IMAGE_DOCUMENT_BYTES = 16 * 1024 };
 int image_enrol(struct tool *t);
 int image_predict(struct tool *t);
 
+#define IMAGE_NOT_ENROLLED "no vault runs there yet; the machine waits for `pleiad image enrol`"
+/* Whether that explains the error of a call to a vault. The answer is not authenticated, so it may
+ * only choose a message. */
+bool image_awaits_enrolment(const char *endpoint, pl_err e);
+
 /* ---- endorsement.c ---- */
 
 /* Checks that one of `issuers`, which are concatenated DER, vouches for an RSA endorsement
