@@ -12,6 +12,8 @@ again. These commands made them:
     config.json           vault config --with: post_quantum, log_days 30 and archive_days 7
     constellation.json    constellation add --tcb OutOfDate, in a folder of its own
 
+553cf99c/constellation.json is from that commit: constellation add --min-tcb tcb_snp=2.
+
 clients.json was written for the agent of that commit. The token of each client is "the-token-of-" and its name.
 """
 import glob
@@ -125,6 +127,11 @@ def record():
     accepted = json.loads(read("other/vaults.profile"))["tcb"]
     ok("the record's TCB statuses reach the vault profile",
        sorted(accepted) == ["OutOfDate", "SWHardeningNeeded", "UpToDate"], accepted)
+    f.must("constellation", "init", "--dir", "snp")
+    shutil.copy(os.path.join(HERE, "553cf99c", "constellation.json"), "snp")
+    member = json.loads(read("snp/constellation.json"))["vaults"][0]["endpoint"]
+    f.run("constellation", "resume", "--dir", "snp", "--skip", member)
+    ok("and so does its minimum TCB", json.loads(read("snp/vaults.profile"))["min_tcb"] == {"tcb_snp": 2})
 
 
 class Vault:
