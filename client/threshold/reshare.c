@@ -304,6 +304,17 @@ static bool can_deal(const struct reshare *r, unsigned number, bool forced)
            place_of(r, copy) < r->c->run->places;
 }
 
+static pl_err explain_few_dealers(const struct reshare *r, unsigned dealers)
+{
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        const struct pl_copy *copy = r->view.copy[i];
+        if (copy && copy->eligible && !copy->accepted)
+            return explain_unable(copy->vault_id, copy);
+    }
+    return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
+                          dealers, r->view.m.k);
+}
+
 /* Whoever takes vaults off the list has given them up, so a repair does not wait for those. */
 static pl_err add_dealers(struct reshare *r)
 {
@@ -325,8 +336,7 @@ static pl_err add_dealers(struct reshare *r)
             r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
     }
     if (dealers < r->view.m.k)
-        return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
-                              dealers, r->view.m.k);
+        return explain_few_dealers(r, dealers);
     if (m->has_absent && !r->o.force && !given_up)
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
