@@ -32,6 +32,8 @@ test('compat_history', find_program('history.py'), env: compat_env, depends: com
   protocol: 'tap', timeout: 240)
 test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
+test('compat_threshold', find_program('threshold_keys.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum', find_program('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,
