@@ -62,10 +62,10 @@ void pl_members_observe(struct pl_custody *c)
     PL_EACH_COPY(copy, &c->plan) {
         const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
         const struct pl_api_key *key = key_of(c, copy);
+        copy->differs = false; /* the membership says whose material counts */
         if (seen->error != PL_OK || !pl_copy_is_live(copy))
             continue;
         const bool is_member = key && key->has_member && newest && knows(key, newest);
-        copy->differs = false;
         copy->empty = !seen->key.has_member;
         copy->unusable = !is_member || key->voted;
         if (copy->unusable)

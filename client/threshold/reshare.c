@@ -487,7 +487,6 @@ static bool satisfies_order(const struct reshare *r)
     return good && added >= r->o.added;
 }
 
-/* The members first get the changes that they have missed, and a policy that accepts the vaults. */
 static pl_err settle(struct pl_custody *c, unsigned goals)
 {
     const unsigned before = c->plan.goals;
@@ -497,9 +496,11 @@ static pl_err settle(struct pl_custody *c, unsigned goals)
     return e;
 }
 
+/* The members first get the changes that they have missed, and a policy that accepts the vaults. A
+ * former copy could be in a new member's way. */
 static pl_err update_members(struct pl_custody *c)
 {
-    PL_TRY(settle(c, PL_GOAL_POLICY | PL_GOAL_VERSIONS));
+    PL_TRY(settle(c, PL_GOAL_POLICY | PL_GOAL_VERSIONS | PL_GOAL_FORMERS));
     PL_TRY(pl_custody_assess(c));
     const struct pl_action a = pl_plan_update_profiles(&c->plan);
     if (!a.kind || c->order.approvals) /* an approval names the policy as it is */

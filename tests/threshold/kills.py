@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Kills each ceremony at every STEP-th message and file change, and sometimes all vaults with it."""
+"""Kills each ceremony at every STEP-th message and file change, and sometimes all vaults with it.
+
+    kills.py STEP TYPE...
+"""
 import itertools
 import os
 import signal
@@ -71,7 +74,7 @@ def rotation(key):
 
 def test():
     pleiad('dev', 'up', '-n', '5', '--tee', 'sgx,snp')
-    for kind in 'ed25519', 'aes256_gcm':
+    for kind in sys.argv[2:]:
         judge(f'the generation of an {kind} key', generation(kind))
         key = Key(kind, kind)
         judge('its reshare', reshare(key))

@@ -14,8 +14,9 @@ foreach name, run : {
   'custody': ['custody.py', [], []],
   'custody_long': ['custody.py', ['--long'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
-  'kills': ['kills.py', ['23'], ['plain']],
-  'kills_long': ['kills.py', ['1'], ['plain', 'long']],
+  'kills': ['kills.py', ['29', 'ed25519'], ['plain']],
+  'kills_signing': ['kills.py', ['1', 'ed25519'], ['plain', 'long']],
+  'kills_encryption': ['kills.py', ['1', 'aes256_gcm'], ['plain', 'long']],
 }
   test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
