@@ -1,9 +1,18 @@
 /* Wrapping and unwrapping. The plaintext stays in this process, and each member sees only its parts
  * of the data key. A member's number is its position in the verified descriptor. */
 #include "client/threshold/call.h"
+#include "key/type.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key)
+{
+    struct pl_subkey_layout layout;
+    if (pl_subkey_layout(&layout, key->threshold, (unsigned)key->replicas) != PL_OK)
+        return PL_BLOB_OVERHEAD;
+    return pl_blob_overhead(&layout);
+}
 
 static pl_err new_job(struct pl_blob_job **out, const struct pl_hsm_key *key,
                       const struct pl_api_use *use)

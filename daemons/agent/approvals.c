@@ -46,7 +46,7 @@ struct wait {
 static pl_err attempt(struct pl_hsm_result **out, struct agent_key *key,
                       const struct pl_hsm_call *calls, size_t n)
 {
-    const bool large = agent_turn_begin(calls, n);
+    const bool large = agent_turn_begin(key, calls, n);
     const pl_err e = agent_sdk(n > 1 ? pl_hsm_batch(key->handle, calls, n, out)
                                      : pl_hsm_run(key->handle, calls, out));
     if (large)

@@ -16,6 +16,7 @@ pl_err agent_key_import(const struct agent_client *c, const char *name,
     spec.exportable = exportable;
     spec.prior_versions = prior_versions;
     spec.replicas = 0;
+    spec.threshold = 1;
     const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
     pl_hsm_key_close(handle);
     PL_TRY(e);

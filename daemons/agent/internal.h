@@ -11,6 +11,7 @@
 #include "platform/platform.h"
 #include "pleiad/import.h"
 #include "pleiad/kv.h"
+#include "pleiad/threshold.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -188,6 +189,12 @@ void agent_session_reload(bool quietly);
 void agent_session_note(pl_err e);
 void agent_session_stop(void); /* also after a start that failed */
 
+/* ---- faulty.c -------------------------------------------------------------------------------- */
+
+pl_hsm_faulty agent_faulty_count;
+/* Logs the vaults that were counted, each at most once a minute unless `stopping`. */
+void agent_faulty_log(bool stopping);
+
 /* ---- health.c -------------------------------------------------------------------------------- */
 
 /* Whether enough vaults served a moment ago. It may wait for them. */
@@ -243,9 +250,14 @@ void agent_keys_free(struct agent_keys *keys);
 PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
 /* DENIED unless the client may manage the key with this name. */
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
+enum agent_custody {
+    AGENT_DEFAULT_CUSTODY, /* a threshold key, if that is the folder's default for the type */
+    AGENT_WHOLE,
+    AGENT_EXPORTABLE, /* and therefore whole */
+};
 PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_client *c,
                                    const char *name, const struct pl_type_row *type,
-                                   bool exportable, uint32_t prior_versions);
+                                   enum agent_custody custody, uint32_t prior_versions);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
 /* A string that tells this key from others that have had its name; NULL without memory. */
@@ -267,8 +279,8 @@ static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_
 
 /* ---- import.c -------------------------------------------------------------------------------- */
 
-/* Creates a key with the agent's policy and replicas. The caller has checked that the client may.
- */
+/* Creates a whole key with the agent's policy and replicas. The caller has checked that the client
+ * may. */
 PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *name,
                                    const struct pl_type_row *type,
                                    const struct pl_import_key *material, bool exportable,
@@ -324,8 +336,10 @@ void agent_catalog_forget(void);
 
 /* ---- turns.c --------------------------------------------------------------------------------- */
 
+/* About how many bytes a call adds to a request to one vault, before base64. */
+size_t agent_call_bytes(const struct agent_key *key, size_t input_bytes);
 /* Waits if the calls are large and too many such are under way. True: end the turn afterwards. */
-bool agent_turn_begin(const struct pl_hsm_call *calls, size_t n);
+bool agent_turn_begin(const struct agent_key *key, const struct pl_hsm_call *calls, size_t n);
 void agent_turn_end(void);
 
 /* ---- approvals.c ----------------------------------------------------------------------------- */

@@ -344,7 +344,8 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
 }
 
 pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,
-                        const struct pl_type_row *type, bool exportable, uint32_t prior_versions)
+                        const struct pl_type_row *type, enum agent_custody custody,
+                        uint32_t prior_versions)
 {
     /* Of two clients that create one name, the second gets NAME_TAKEN and can use the key. */
     static pthread_mutex_t creating = PTHREAD_MUTEX_INITIALIZER;
@@ -355,7 +356,8 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     PL_TRY(agent_key_check_manager(c, name));
     spec.name = name;
     spec.type = type->word;
-    spec.exportable = exportable;
+    spec.exportable = custody == AGENT_EXPORTABLE;
+    spec.threshold = custody == AGENT_WHOLE ? 1 : 0;
     spec.prior_versions = prior_versions;
     pthread_mutex_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
@@ -367,6 +369,6 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     /* A key that had this name a moment ago may still be remembered. */
     recall(out, name, &(struct stat){0});
     PL_TRY(agent_key_get(out, c, name));
-    (*out)->exportable = exportable;
+    (*out)->exportable = spec.exportable;
     return PL_OK;
 }

@@ -15,7 +15,9 @@
 
 enum {
     STREAMS_MAX = 64,
-    MESSAGE_MAX = 40 * 1024, /* Kubernetes allows 1 KiB of ciphertext and 32 KiB of annotations */
+    SEED_BYTES = 32,         /* what the API server encrypts */
+    CIPHERTEXT_MAX = 1024,   /* what it accepts */
+    MESSAGE_MAX = 40 * 1024, /* it also allows 32 KiB of annotations */
     CHUNK_BYTES = 16 * 1024,
     KEY_ID_SIZE = 256,
     FIELDS = 3,
@@ -121,22 +123,33 @@ static pl_err use_key(struct call *call, struct pl_span name, enum pl_hsm_op op,
     return PL_OK;
 }
 
-static struct pl_span configured_key(const struct call *call)
+/* The blobs of a threshold key grow with its members. */
+static pl_err wrap(struct call *call, struct pl_span plaintext)
 {
-    return pl_span_str(call->client->agent->config->kms_key);
+    PL_TRY(
+        use_key(call, pl_span_str(call->client->agent->config->kms_key), PL_HSM_WRAP, plaintext));
+    const size_t n = agent_result_span(call->result).n;
+    if (n > CIPHERTEXT_MAX)
+        return agent_explain(
+            PL_FAIL(CALL_ARGUMENT),
+            "the key %s makes a ciphertext of %zu bytes from %zu, and Kubernetes accepts at most "
+            "%d; give --kms-key a key with fewer members, such as 2 of 4 or 3 of 5",
+            call->name, n, plaintext.n, CIPHERTEXT_MAX);
+    return PL_OK;
 }
 
 /* Encrypting shows the newest version, and that the key can be used. */
 static pl_err report_status(struct call *call, const struct message *request)
 {
+    static const uint8_t seed[SEED_BYTES];
     (void)request;
-    PL_TRY(use_key(call, configured_key(call), PL_HSM_WRAP, PL_LIT("")));
+    PL_TRY(wrap(call, PL_ARR(seed)));
     return write_message(&call->response, PL_LIT("v2"), PL_LIT("ok"), pl_span_str(call->key_id));
 }
 
 static pl_err encrypt(struct call *call, const struct message *request)
 {
-    PL_TRY(use_key(call, configured_key(call), PL_HSM_WRAP, field_of(request, 1)));
+    PL_TRY(wrap(call, field_of(request, 1)));
     return write_message(&call->response, agent_result_span(call->result),
                          pl_span_str(call->key_id), PL_LIT(""));
 }

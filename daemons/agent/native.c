@@ -42,6 +42,7 @@ static pl_err write_key(struct exchange *x, struct agent_key *key, bool detailed
     PL_TRY(agent_id_read(&id, agent, key->name));
     entry.id = pl_wr_span(&id);
     entry.flags |= key->exportable ? PL_AGENT_KEY_EXPORTABLE : 0;
+    entry.flags |= pl_hsm_key_threshold(key->handle) ? PL_AGENT_KEY_THRESHOLD : 0;
     entry.flags |= agent_permits(x->client, key->name, true) ? PL_AGENT_KEY_MANAGED : 0;
     entry.flags |= agent_key_is_certified(agent, key->name) ? PL_AGENT_KEY_CERTIFIED : 0;
     if (detailed)
@@ -98,8 +99,12 @@ static pl_err make_key(struct exchange *x, const struct pl_type_row *type, struc
 {
     struct pl_import_key *material PL_CLEANUP(agent_material_free) = NULL;
     const bool exportable = x->request.flags & PL_AGENT_EXPORTABLE;
+    /* PKCS#11 encrypts only with plain AES-GCM, which a threshold key cannot do. */
+    const enum agent_custody custody =
+        pl_type_has(type, PL_OP_WRAP) ? AGENT_WHOLE : AGENT_DEFAULT_CUSTODY;
     if (raw.n == 0)
-        return agent_key_create(&x->key, x->client, x->name, type, exportable, 0);
+        return agent_key_create(&x->key, x->client, x->name, type,
+                                exportable ? AGENT_EXPORTABLE : custody, 0);
     PL_TRY(agent_key_check_manager(x->client, x->name));
     PL_TRY(agent_sdk(pl_import_key_read(&material, type->word, agent_bytes(raw),
                                         &PL_IMPORT_OPTIONS(.format = PL_IMPORT_RAW))));

@@ -116,6 +116,7 @@ static void serve(const struct agent *agent, int signals)
     for (int64_t sweep_ms = 0;;) {
         if (pl_clock_mono_ms() >= sweep_ms) {
             agent_clients_sweep(false);
+            agent_faulty_log(false);
             sweep_ms = pl_clock_mono_ms() + SWEEP_MS;
         }
         if (pl_daemon_poll(fds, AGENT_SOCKETS + 1, SWEEP_MS) <= 0)
@@ -172,6 +173,7 @@ static void stop(struct agent *agent)
     agent_http_stop();
     agent_catalog_forget();
     agent_session_stop();
+    agent_faulty_log(true);
     pl_wipe(agent->token, sizeof(agent->token));
     if (agent->dir_fd >= 0)
         close(agent->dir_fd);

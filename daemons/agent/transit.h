@@ -190,7 +190,7 @@ PL_CHECKED pl_err transit_envelope_seal(struct transit_item *item);
 /* Appends the item's ciphertext, given the blob of its data. */
 void transit_envelope_join(struct pl_wr *out, const struct transit_item *item, struct pl_span blob);
 /* The reverse: leaves only the blob in the item's data. */
-PL_CHECKED pl_err transit_envelope_split(struct transit_item *item);
+PL_CHECKED pl_err transit_envelope_split(struct transit_item *item, const struct agent_key *key);
 /* Decrypts the item's envelope, and removes it. */
 PL_CHECKED pl_err transit_envelope_open(struct pl_wr *out, struct transit_item *item,
                                         struct pl_span key);

@@ -2,7 +2,7 @@
  *
  * A plaintext that is too large for a vault gets a data key of its own:
  *
- *     envelope = "PLE" 0x01 || blob of the data key (68) || AES-256-GCM ciphertext || tag (16)
+ *     envelope = "PLE" 0x01 || blob of the data key || AES-256-GCM ciphertext || tag (16)
  *
  * The versions of a key that came from Vault are kept as blobs too, and decrypt Vault's format:
  *
@@ -20,7 +20,7 @@
 #define ENVELOPE_LENGTH      UINT32_C(0xffffffff)
 #define OLDER_VERSION_LENGTH UINT32_C(0xfffffffe)
 
-enum { KEY_BYTES = 32, KEY_BLOB_BYTES = KEY_BYTES + 36, NONCE_BYTES = 12, TAG_BYTES = 16 };
+enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16 };
 
 static const struct cipher {
     const char *name;
@@ -123,14 +123,15 @@ void transit_envelope_join(struct pl_wr *out, const struct transit_item *item, s
     pl_wr_bytes(out, pl_wr_span(&item->envelope));
 }
 
-pl_err transit_envelope_split(struct transit_item *item)
+pl_err transit_envelope_split(struct transit_item *item, const struct agent_key *key)
 {
+    const size_t overhead = pl_hsm_key_blob_overhead(key->handle);
     struct pl_rd r = pl_rd(pl_wr_span(&item->data));
     if (!pl_span_eq(pl_rd_bytes(&r, MAGIC.n), MAGIC)) {
-        PL_REQUIRE(item->data.n <= PL_HSM_WRAP_MAX + KEY_BLOB_BYTES - KEY_BYTES, BLOB_FORMAT);
+        PL_REQUIRE(item->data.n <= PL_HSM_WRAP_MAX + overhead, BLOB_FORMAT);
         return PL_OK;
     }
-    const struct pl_span blob = pl_rd_bytes(&r, KEY_BLOB_BYTES);
+    const struct pl_span blob = pl_rd_bytes(&r, KEY_BYTES + overhead);
     PL_REQUIRE(!r.bad && pl_rd_left(&r) >= TAG_BYTES, BLOB_FORMAT);
     item->envelope = pl_wr_heap(TRANSIT_BODY_MAX);
     pl_wr_bytes(&item->envelope, pl_rd_bytes(&r, pl_rd_left(&r)));

@@ -237,7 +237,8 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
         PL_TRY(transit_flag(&exportable, x->request.body, "exportable"));
     transit_exclusively(x);
     PL_TRY(prepare_settings(x, type));
-    const pl_err e = agent_key_create(out, x->client, x->request.name, type, exportable, 0);
+    const pl_err e = agent_key_create(out, x->client, x->request.name, type,
+                                      exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY, 0);
     transit_end_exclusion(x);
     PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
     agent_detail_clear();

@@ -203,7 +203,7 @@ static pl_err create_key(struct restore *r)
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
     const pl_err e = r->backup.cipher ? agent_key_create(&r->key, x->client, name, r->backup.type,
-                                                         false, older_versions(r))
+                                                         AGENT_WHOLE, older_versions(r))
                                       : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
     const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);

@@ -8,7 +8,6 @@
 /* A vault takes 256 KiB in a request: the inputs in base64, field names, and approvals. */
 enum {
     CHUNK_BYTES = 140 * 1024,
-    ITEM_OVERHEAD = 96,
     DATAKEY_BITS = 256,
     DATAKEY_BITS_MAX = 512,
     VAULT_VERSION_MAX = 1024
@@ -163,7 +162,7 @@ static pl_err run_chunks(struct pass *p)
     for (size_t i = 0; i < p->items->n; i++) {
         struct transit_item *item = &p->items->item[i];
         const struct pl_wr *context = item->envelope.n ? &item->envelope_context : &item->context;
-        const size_t bytes = item->data.n + item->proof.n + context->n + ITEM_OVERHEAD;
+        const size_t bytes = agent_call_bytes(p->key, item->data.n + item->proof.n + context->n);
         if (item->error != PL_OK || item->older != p->older)
             continue;
         if (p->n == batch_max || p->bytes + bytes > CHUNK_BYTES)
@@ -266,7 +265,7 @@ static pl_err prepare(const struct pass *p, struct transit_item *item)
         return PL_OK;
     if (p->op == PL_HSM_WRAP && item->data.n > PL_HSM_WRAP_MAX)
         return transit_envelope_seal(item);
-    return p->op == PL_HSM_UNWRAP ? transit_envelope_split(item) : PL_OK;
+    return p->op == PL_HSM_UNWRAP ? transit_envelope_split(item, p->key) : PL_OK;
 }
 
 static pl_err run(struct transit_exchange *x, struct agent_key *key, struct transit_items *items,

@@ -16,6 +16,9 @@ enum { PL_HSM_MEMBERS_MAX = 16 };
 /* How many members can use the key; 0 unless it is a threshold key. pl_hsm_key_replica() lists the
  * members. */
 PL_API size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
+/* How many bytes longer than its plaintext a blob of this AES key is: 36 for a whole key, and 345
+ * for one that is 2 of 4. It never changes. */
+PL_API size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
 
 /* Hears of a member that has sent a wrong part, and was passed over. It may run in any thread, and
  * must not block or call this library. */

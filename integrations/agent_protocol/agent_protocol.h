@@ -146,6 +146,7 @@ enum pl_agent_key_flag {
     PL_AGENT_KEY_MANAGED = 2,   /* this user may change and delete it */
     PL_AGENT_KEY_CERTIFIED = 4, /* certificates are stored beside it */
     PL_AGENT_KEY_DETAILED = 8,
+    PL_AGENT_KEY_THRESHOLD = 16, /* it is whole in no vault, so it cannot encrypt or decrypt here */
 };
 
 /* u8 type, u8 flags, be32 version, vec name, vec id, vec public_key, and in a detailed key

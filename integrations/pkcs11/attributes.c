@@ -77,11 +77,18 @@ static struct pl_span id(struct pl_wr *w, const struct p11_object *o)
     return o->key.id.n ? o->key.id : o->key.name;
 }
 
+/* A threshold key has no plain AES-GCM. */
+static bool can_encrypt(const struct p11_object *o)
+{
+    return pl_type_has(pl_type_row_of_agent(o->key.type), PL_OP_WRAP) &&
+           !(o->key.flags & PL_AGENT_KEY_THRESHOLD);
+}
+
 static struct pl_span mechanisms(struct pl_wr *w, const struct p11_object *o)
 {
+    const CK_FLAGS uses = CKF_SIGN | CKF_DERIVE | (can_encrypt(o) ? CKF_ENCRYPT : 0);
     for (const struct p11_mechanism *m = p11_mechanisms; m->flags; m++)
-        if (p11_mechanism_takes(m, o->key.type) &&
-            (m->flags & (CKF_SIGN | CKF_ENCRYPT | CKF_DERIVE)))
+        if (p11_mechanism_takes(m, o->key.type) && (m->flags & uses))
             number(w, m->type);
     return pl_wr_span(w);
 }
@@ -180,7 +187,7 @@ static struct pl_span flag(struct pl_wr *w, const struct p11_object *o, enum sou
     const bool flags[FLAGS] = {[YES] = true,
                                [IF_SIGNS] =
                                    pl_type_has(row, PL_OP_SIGN) || pl_type_has(row, PL_OP_MAC),
-                               [IF_ENCRYPTS] = pl_type_has(row, PL_OP_WRAP),
+                               [IF_ENCRYPTS] = can_encrypt(o),
                                [IF_AGREES] = pl_type_has(row, PL_OP_AGREE),
                                [IF_EXPORTABLE] = o->key.flags & PL_AGENT_KEY_EXPORTABLE,
                                [IF_MANAGED] = o->key.flags & PL_AGENT_KEY_MANAGED};

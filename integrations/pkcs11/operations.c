@@ -104,6 +104,10 @@ static CK_RV check_encryption_iv(struct p11_operation *op, CK_BYTE *p, size_t n)
 static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
 {
     CK_GCM_PARAMS p = {0};
+    if (op->key->flags & PL_AGENT_KEY_THRESHOLD)
+        return p11_refuse(CKR_KEY_FUNCTION_NOT_PERMITTED,
+                          "a threshold key cannot do plain AES-GCM; use it through Transit, or "
+                          "create a whole key with --threshold 1");
     if (!read_gcm(&p, m))
         return p11_refuse(CKR_MECHANISM_PARAM_INVALID,
                           "AES-GCM takes an IV of at most %d bytes, a tag of 128 bits, and at most "

@@ -9,15 +9,20 @@ from world import Agent, connect, is_closed, ok, pleiad, read
 SERVICE = '/v2.KeyManagementService/'
 
 
+def length(n):
+    return bytes([n]) if n < 128 else bytes([n & 127 | 128, n >> 7])
+
+
 def encode(fields):
-    """Protocol Buffers, for fields of fewer than 128 bytes."""
-    return b''.join(bytes([number << 3 | 2, len(value)]) + value for number, value in fields.items())
+    """Protocol Buffers, for fields of less than 16 KiB."""
+    return b''.join(bytes([number << 3 | 2]) + length(len(value)) + value for number, value in fields.items())
 
 
 def decode(data):
     fields = {}
     while data:
-        fields[data[0] >> 3], data = data[2:2 + data[1]], data[2 + data[1]:]
+        start, n = (2, data[1]) if data[1] < 128 else (3, data[1] & 127 | data[2] << 7)
+        fields[data[0] >> 3], data = data[start:start + n], data[start + n:]
     return fields
 
 

@@ -18,3 +18,8 @@ foreach name, more : {
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1], protocol: 'tap',
     timeout: 240)
 endforeach
+test('agent_threshold', find_program('threshold.py'),
+  env: {'PLEIAD': pleiad.full_path(), 'LYING': vaultd_lying.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
+    + (get_option('b_sanitize') == 'none' ? {'MODULE': pkcs11_module.full_path()} : {}),
+  depends: [pleiad, pleiad_agent, simd, vaultd_sim, vaultd_lying, registryd, pkcs11_module], suite: 'e2e',
+  protocol: 'tap', timeout: 240)

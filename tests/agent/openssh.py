@@ -17,16 +17,28 @@ def log_in(agent, *options):
                'echo logged in', env=agent.env)
 
 
-def logins(agent):
+def can_log_in():
+    """Reports a skipped test if not."""
     if not os.path.exists(SSHD):
         return skip('ssh logs in', 'sshd is not installed')
     if os.geteuid() == 0 and run('unshare', '-m', 'true').returncode:
         return skip('ssh logs in', 'nothing can be mounted here')
-    must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', 'host_key')
+    return True
+
+
+def configure(more):
+    """sshd then accepts the keys in the file `authorized`."""
+    if not os.path.exists('host_key'):
+        must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', 'host_key')
     write('known_hosts', 'test-host ' + read('host_key.pub'))
     write('sshd_config', f'HostKey {path("host_key")}\nAuthorizedKeysFile {path("authorized")}\nStrictModes no\n'
-          f'TrustedUserCAKeys {path("ssh-ed.pub")}\nKexAlgorithms curve25519-sha256\nPermitUserRC no\n'
-          'AuthenticationMethods publickey\n')
+          'KexAlgorithms curve25519-sha256\nPermitUserRC no\nAuthenticationMethods publickey\n' + more)
+
+
+def logins(agent):
+    if not can_log_in():
+        return
+    configure(f'TrustedUserCAKeys {path("ssh-ed.pub")}\n')
     for name, kind in (('ssh-rsa', 'rsa2048'), ('ssh-p384', 'p384')):
         pleiad('key', 'create', '--type', kind, '--name', name)
         write(name + '.pub', pleiad('key', 'public', '--key', name, '--format', 'ssh'))
@@ -40,12 +52,12 @@ def logins(agent):
     ok("sshd accepts the CA's certificate", 'logged in' in done.stdout, done.stderr)
 
 
-def commits(agent):
-    write('signers', ''.join('dev@example.org ' + read(name + '.pub') for name in ('ssh-ed', 'ssh-ec')))
+def commits(agent, names):
+    write('signers', ''.join('dev@example.org ' + read(name + '.pub') for name in names))
     git = ['git', '-C', 'repo', '-c', 'user.name=Dev', '-c', 'user.email=dev@example.org', '-c', 'gpg.format=ssh',
            '-c', 'gpg.ssh.allowedSignersFile=' + path('signers')]
     must('git', 'init', '-q', 'repo')
-    for name in ('ssh-ed', 'ssh-ec'):
+    for name in names:
         made = run(*git, '-c', f'user.signingKey={path(name)}.pub', 'commit', '-S', '--allow-empty', '-m', name,
                    env=agent.env)
         checked = run(*git, 'verify-commit', 'HEAD')
@@ -61,7 +73,7 @@ def test(agent):
     listed = must('ssh-add', '-L', env=agent.env)
     ok('ssh-add lists the keys that SSH can use', listed == read('ssh-ec.pub') + read('ssh-ed.pub'), listed)
     ok('it cannot remove them', run('ssh-add', '-D', env=agent.env).returncode == 1)
-    commits(agent)
+    commits(agent, ('ssh-ed', 'ssh-ec'))
     signed = run('ssh-keygen', '-U', '-s', 'ssh-ed.pub', '-I', 'dev', '-n', pwd.getpwuid(os.geteuid()).pw_name,
                  'ssh-ec.pub', env=agent.env)
     ok('ssh-keygen signs a certificate', 'Signing CA: ED25519' in run('ssh-keygen', '-Lf', 'ssh-ec-cert.pub').stdout,

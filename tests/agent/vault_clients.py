@@ -140,8 +140,8 @@ def cosign(agent):
 
 
 def kubernetes(_):
-    """Leaves a vault down, so it comes last."""
-    pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'cluster', '--replicas', '2')
+    """With a threshold key. Leaves a vault down, so it comes last."""
+    pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'cluster', '--threshold', '2')
     agent = Agent('kms', '--kms-key', 'cluster')
     etcd, api = 'http://127.0.0.1:2379', 'https://127.0.0.1:6443'
     must('openssl', 'genrsa', '-out', 'accounts.key')
@@ -177,8 +177,8 @@ def kubernetes(_):
         return base64.b64decode(json.loads(found)['kvs'][0]['value'])
     server = boot()
     stored = store('first')
-    ok('it stores a Secret encrypted', stored.startswith(b'k8s:enc:kms:v2:pleiad:') and b'hunter2' not in stored,
-       stored)
+    ok('it stores a Secret under the threshold key', stored.startswith(b'k8s:enc:kms:v2:pleiad:')
+       and b'PLT\1' in stored and b'hunter2' not in stored, stored)
     server.kill()
     server.wait()
     pleiad('key', 'rotate', '--key', 'cluster')
@@ -196,7 +196,7 @@ def kubernetes(_):
 def test():
     if not isolate():
         return skip("Vault's clients", 'no network of its own can be made here')
-    pleiad('dev', 'up', '--vaults', '2')
+    pleiad('dev', 'up', '--vaults', '4')
     agent = Agent('run')
     for program, part in (('vault', vault_command), ('vault', vault_server), ('vault', moving_from_vault),
                           ('sops', sops), ('cosign', cosign), ('kube-apiserver', kubernetes)):

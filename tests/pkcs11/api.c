@@ -396,6 +396,23 @@ TEST(gcm_with_the_callers_iv)
     setenv("PLEIAD_PKCS11_IV", "", 1);
 }
 
+TEST(a_threshold_key_has_no_gcm)
+{
+    const CK_SESSION_HANDLE s = begin();
+    const CK_OBJECT_HANDLE key = find(s, CKO_SECRET_KEY, "joint");
+    CK_GCM_PARAMS p = {NULL, 0, 0, NULL, 0, 128};
+    CK_BBOOL encrypts = CK_TRUE, decrypts = CK_TRUE;
+    CK_ATTRIBUTE a[] = {{CKA_ALLOWED_MECHANISMS, NULL, 1},
+                        {CKA_ENCRYPT, &encrypts, 1},
+                        {CKA_DECRYPT, &decrypts, 1}};
+    OK(C_GetAttributeValue(s, key, a, 3));
+    CHECK(a[0].ulValueLen == 0 && !encrypts && !decrypts);
+    GIVES(C_EncryptInit(s, WITH(AES_GCM, p), key), KEY_FUNCTION_NOT_PERMITTED);
+    GIVES(C_DecryptInit(s, WITH(AES_GCM, p), key), KEY_FUNCTION_NOT_PERMITTED);
+    OK(C_GetAttributeValue(s, find(s, CKO_SECRET_KEY, "known-aes"), a, 3));
+    CHECK(a[0].ulValueLen == sizeof(CK_MECHANISM_TYPE) && encrypts && decrypts);
+}
+
 static void *sign_repeatedly(void *arg)
 {
     static atomic_uint next;

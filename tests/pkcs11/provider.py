@@ -1,5 +1,7 @@
 """OpenSSL's pkcs11-provider with the module. Debian 12 lacks it; OPENSSL_MODULES may name the folder of a build."""
+import json
 import os
+import signal
 import socket
 import ssl
 import subprocess
@@ -51,7 +53,7 @@ def test():
     folder = os.environ.get('OPENSSL_MODULES') or must('openssl', 'info', '-modulesdir').strip()
     if not os.path.exists(folder + '/pkcs11.so'):
         return skip("OpenSSL's pkcs11-provider", 'pkcs11-provider is not installed')
-    pleiad('dev', 'up', '--vaults', '1')
+    pleiad('dev', 'up', '--vaults', '4')
     agent = Agent('run')
     env['PLEIAD_AGENT'] = agent.env['PLEIAD_AGENT']
     write('message', 'A message to sign.\n')
@@ -63,4 +65,9 @@ def test():
     use('p256', 'pleiad', ('-digest', 'sha256'), env)
     use('ed25519', 'pleiad-ed25519', (), env)
     use('rsa2048', 'pleiad', ('-digest', 'sha256'), env)
+    pleiad('key', 'create', '--type', 'ed25519', '--name', 'joint', '--threshold', '2')
+    use('joint', 'pleiad-ed25519', (), env)
+    os.kill(json.loads(pleiad('dev', 'status', '--json'))['vaults'][0]['vault_pid'], signal.SIGKILL)
+    print('# With one member of that threshold key stopped:')
+    use('joint', 'pleiad-ed25519', (), env)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))

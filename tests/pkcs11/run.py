@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The PKCS#11 module in front of an agent and two vaults.
+"""The PKCS#11 module in front of an agent and its vaults.
 
     run.py api        api.c, which can run under the sanitizers
     run.py programs   Debian's programs, which cannot load a sanitized module
@@ -21,14 +21,15 @@ from world import Agent, end, ok, play, pleiad, read, run, write  # noqa: E402
 
 
 def api():
-    pleiad('dev', 'up', '--vaults', '1')
+    pleiad('dev', 'up', '--vaults', '3')
     agent = Agent('run')
     write('known', bytes(range(32)), 0o600)
     for name, kind in (('known-aes', 'aes256_gcm'), ('known-iv', 'aes256_gcm_caller_iv'),
                        ('known-hmac', 'hmac_sha256')):
         pleiad('key', 'import', 'known', '--type', kind, '--name', name)
+    pleiad('key', 'create', '--type', 'aes256_gcm', '--name', 'joint', '--threshold', '2')
     done = run(os.environ['API'], env=agent.env)
-    ok('the checks of api.c pass', done.returncode == 0 and '1..12' in done.stdout, done.stdout, done.stderr)
+    ok('the checks of api.c pass', done.returncode == 0 and '1..13' in done.stdout, done.stdout, done.stderr)
     ok('the agent ends cleanly', agent.stop(), read(agent.log))
 
 
