@@ -235,6 +235,7 @@ static pl_err deal(struct pl_turn *t, const struct pl_env *env)
     if (pl_terms_are_new(&c->terms))
         return PL_OK;
     PL_TRY(pl_ceremony_may_deal(c));
+    PL_TRY(pl_ceremony_check_policy(t, env)); /* a later one may not accept the new members */
     memcpy(next.dealt, c->id, sizeof(c->id));
     return pl_member_rewrite(t, env, &next, true);
 }

@@ -49,6 +49,8 @@ static inline struct pl_span pl_without_signature(struct pl_span contribution)
 /* ---- open.c --------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);
+/* The key's policy is the one that the terms name, if they name one. CEREMONY_POLICY. */
+PL_CHECKED pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env);
 /* Whether the terms fit the membership that they replace, which has so many versions. */
 PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old,
                                    uint32_t versions);

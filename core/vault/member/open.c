@@ -74,14 +74,16 @@ static pl_err check_owner(const struct pl_turn *t)
     return PL_OK;
 }
 
-static pl_err check_policy(const struct pl_turn *t, const struct pl_env *env)
+pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env)
 {
     const struct pl_api_terms *m = &t->ceremony->terms.m;
     uint8_t digest[32];
+    if (!m->has_policy)
+        return PL_OK;
     PL_TRY(pl_policy_shared_sha256(env->crypto, digest, t->policy->policy,
                                    m->has_owner_name ? m->owner_name : NULL));
     PL_REQUIRE(memcmp(digest, m->policy, sizeof(digest)) == 0, CEREMONY_POLICY);
-    return m->has_owner_name ? check_owner(t) : PL_OK;
+    return PL_OK;
 }
 
 /* ---- The membership that is replaced -------------------------------------------------------- */
@@ -245,7 +247,8 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
                    m->date + DATE_SKEW_S >= env->now.earliest_s,
                CEREMONY_TERMS);
     PL_TRY(deals_old ? check_as_dealer(t) : PL_OK);
-    PL_TRY(m->has_policy ? check_policy(t, env) : PL_OK);
+    PL_TRY(pl_ceremony_check_policy(t, env));
+    PL_TRY(m->has_policy && m->has_owner_name ? check_owner(t) : PL_OK);
     PL_TRY(check_participants(t, env));
     if (deals_old && c->member.of.encrypts && m->kind == PL_API_CEREMONY_RESHARE)
         PL_TRY(promise_lines(t, env));
