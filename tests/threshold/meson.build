@@ -32,3 +32,14 @@ if get_option('console')
   test('threshold_health', find_program('health.py'), env: custody_env, depends: typed_programs + [pleiad_console],
     suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endif
+
+# Vaults in memory, against a client that has broken one of them.
+test('threshold_guards', executable('threshold_guards', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
+  'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
+  link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: 'threshold', protocol: 'tap', timeout: 120)
+if is_variable('siege_search')
+  test('threshold_no_key_anywhere', find_program('no_key_anywhere.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',
+    env: {'PLEIAD': pleiad.full_path(), 'LYING': vaultd_lying.full_path(), 'SEARCH': siege_search.full_path(),
+          'PYTHONDONTWRITEBYTECODE': '1'},
+    depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, vaultd_lying, siege_search], timeout: 300)
+endif

@@ -285,7 +285,7 @@ pl_err world_call(struct world *w, const struct pl_peer *peer, const char *metho
                          .keys = &w->keys,
                          .self = &w->self,
                          .secrets = &w->secrets,
-                         .vault_claims = w->other_vault ? given_claims : NULL,
+                         .vault_claims = w->other_vault ? given_claims : w->vault_claims,
                          .vault_claims_arg = w->other_vault,
                          .settled = w->undoable ? 0 : w->entries,
                          .now = {w->now_s - 300, w->now_s + 300}};

@@ -35,6 +35,8 @@ struct world {
     const struct pl_policy *next;   /* what signed acts make of `was`; NULL: nothing */
     const struct pl_policy *was;
     struct pl_claims *other_vault; /* what any other vault's certificate proves; NULL: nothing */
+    /* Instead of that, the claims for each certificate. */
+    pl_err (*vault_claims)(void *arg, struct pl_claims *out, struct pl_span certificate);
     uint64_t seed;
     struct pl_turn *turn;
     struct pl_wr body; /* the last answer */
