@@ -238,6 +238,18 @@ static pl_err check_as_dealer(struct pl_turn *t)
     return PL_OK;
 }
 
+/* The offer is written after the commit, which frees the record that c->member borrows. */
+static pl_err copy_promised(struct ceremony *c, const struct pl_env *env)
+{
+    const size_t n = c->member.promised.n;
+    uint8_t *copy = pl_arena_take(env->secrets, n + 1);
+    PL_REQUIRE(copy, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(copy, n);
+    pl_wr_bytes(&w, c->member.promised);
+    c->member.promised = pl_wr_span(&w);
+    return PL_OK;
+}
+
 pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
 {
     struct ceremony *c = t->ceremony;
@@ -252,6 +264,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(check_participants(t, env));
     if (deals_old && c->member.of.encrypts && m->kind == PL_API_CEREMONY_RESHARE)
         PL_TRY(promise_lines(t, env));
+    PL_TRY(copy_promised(c, env));
     c->round = (struct round){.ends_s = pl_ends_after(env->now, PL_LIMIT_CEREMONY_S)};
     memcpy(c->round.binding, c->terms.sha256, sizeof(c->round.binding));
     return pl_random_secret(c->round.random, sizeof(c->round.random), env, "ceremony");
