@@ -42,6 +42,8 @@ test('compat_unfinished', find_program('unfinished.py'), env: compat_env, depend
   protocol: 'tap', timeout: 240)
 test('compat_small_files', find_program('small_files.py'), env: compat_env + {'AGE_PLUGIN': age_plugin.full_path()},
   depends: compat_depends + [pleiad_agent, age_plugin], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_threshold_attestations', find_program('threshold_attestations.py'), env: compat_env,
+  depends: [pleiad, compat_preload], suite: 'e2e', protocol: 'tap', timeout: 60)
 test('compat_vault_list', find_program('vault_list.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_luks_token', find_program('luks_token.py'), env: compat_env, depends: pleiad, suite: ['e2e', 'plain'],

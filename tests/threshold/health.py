@@ -35,7 +35,8 @@ def healthy(signer, cipher):
        '2-of-4 threshold key with the members ' + ', '.join(v[:8] for v in cipher.members()) in described, described)
     first = json.loads(pleiad('key', 'describe', '--key', signer.name, '--json'))[0]
     ok('also for programs', (first['threshold'], first['members']) == (2, signer.members()), first)
-    ok('and uses no key', not any(entries(signer, 'USE')))
+    ok('so does status', '2-of-4 threshold key' in signer.call('key', 'status').stderr)
+    ok('they use no key', not any(entries(signer, 'USE')))
     ok('the list has the threshold', pleiad('key', 'list').count('threshold(2 of 4)') == 2)
     ok('a signing key can lose two of four', has_margin(signer, 2, 'ok'))
     ok('an encryption key only one', has_margin(cipher, 1, 'ok'))
@@ -91,7 +92,8 @@ def requests(signer, cipher):
     try:
         session = console.sign_in(console.link)
         for name, words in (('sign', 'data with SHA-256'), ('wrap', 'the vaults do not see it'),
-                            ('unwrap', 'the blob with fingerprint '), ('reshare', 'reshare it so that any 3 of these vaults')):
+                            ('unwrap', 'the blob with fingerprint '),
+                            ('reshare', 'reshare it so that any 3 of these vaults')):
             shown = pleiad('approval', 'show', name)
             posted = console.send('/inbox', read(name), console.token)[1]
             record = console.send(f'/api/requests/{posted["id"]}/check', {}, session)[1]

@@ -43,3 +43,5 @@ if is_variable('siege_search')
           'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, vaultd_lying, siege_search], timeout: 300)
 endif
+test('threshold_faulty', find_program('faulty.py'), env: custody_env + {'LYING': vaultd_lying.full_path()},
+  depends: typed_programs + [vaultd_lying], suite: 'e2e', protocol: 'tap', timeout: 240)
