@@ -240,6 +240,13 @@ static pl_err start(struct dev *d)
     return tool_dev_up(d);
 }
 
+static int check_defaults(struct tool *t, unsigned members)
+{
+    if (tool_number(t, "replicas", 0) > members)
+        return tool_usage(t, "--replicas exceeds the number of vaults, %u", members);
+    return tool_default_threshold_check(t, members) >= 0 ? TOOL_USAGE : 0;
+}
+
 static int up(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
@@ -258,10 +265,8 @@ static int up(struct tool *t)
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
     int code = tool_dev_members_choose(d);
-    if (code == 0 && tool_number(t, "replicas", 0) > tool_dev_members(d))
-        code = tool_usage(t, "--replicas exceeds the number of vaults, %u", tool_dev_members(d));
-    if (code == 0 && tool_default_threshold_check(t, tool_dev_members(d)) >= 0)
-        code = TOOL_USAGE;
+    if (code == 0)
+        code = check_defaults(t, tool_dev_members(d));
     if (code == 0)
         code = tool_dev_tees_choose(d);
     if (code)

@@ -337,7 +337,8 @@ static pl_err compare_member(const struct attestation *one, const struct attesta
     if (a->generation != b->generation ||
         memcmp(a->membership, b->membership, sizeof(a->membership)) != 0)
         return mismatch("its statement is about another generation than that of member 1");
-    if (!same_members(a, b) || a->version != b->version || a->origin != b->origin ||
+    if (!same_members(a, b) || a->version != b->version ||
+        (a->origin == PL_API_ORIGIN_IMPORTED) != (b->origin == PL_API_ORIGIN_IMPORTED) ||
         a->exportable != b->exportable || !pl_span_eq(a->public_key, b->public_key))
         return mismatch("it describes the key differently from member 1");
     PL_TRY(pl_policy_common(c, policy[0], one->file.policy));
@@ -373,6 +374,11 @@ static pl_err verify_members(struct attestations *all, struct pl_app *app,
                               all->of->statement.members.n, all->n);
     for (size_t i = 0; i < all->n; i++)
         PL_TRY(explain_member(verify_member(all, i, app->crypto), i));
+    /* A member that has joined later cannot tell a generated key from one that its dealers chose.
+     */
+    for (size_t i = 0; i < all->n; i++)
+        if (all->of[i].statement.origin == PL_API_ORIGIN_GENERATED)
+            all->of->statement.origin = PL_API_ORIGIN_GENERATED;
     return PL_OK;
 }
 
@@ -426,6 +432,8 @@ static pl_err check_requirements(const struct attestation *a,
 {
     const bool joint = a->statement.custody == PL_API_CUSTODY_THRESHOLD;
     PL_TRY(require_threshold(&a->statement, o->require_threshold));
+    if (o->require_generated && joint && a->statement.origin == PL_API_ORIGIN_HANDED_OVER)
+        return unmet("no present member took part in generating this version", "");
     if (o->require_generated && a->statement.origin != PL_API_ORIGIN_GENERATED)
         return unmet(joint ? "one machine had it whole, since its origin is " : "its origin is ",
                      pl_api_origin_word(a->statement.origin));

@@ -54,6 +54,15 @@ ok "the key is rotated" run 0 pleiad key rotate --key release
 ok "the new version was generated jointly" eval 'attest release fourth && verify 0 "${proof[@]}" fourth && prints "^Version +2"'
 ok "and has another public key" refused 'another public key' --public-key release.pub fourth
 
+member() { python3 -c "import json; print(json.load(open('.pleiad/keys/moved.key'))['vaults'][$1]['vault_id'])"; }
+ok "a key has two members" run 0 pleiad key create --type ed25519 --name moved --threshold 2 -n 2
+founders=("$(member 0)" "$(member 1)")
+ok "one is replaced" run 0 pleiad key reshare --key moved --replace "${founders[0]}"
+ok "the other proves its origin" eval 'attest moved half && verify 0 "${proof[@]}" half'
+ok "that one is replaced too" run 0 pleiad key reshare --key moved --replace "${founders[1]}"
+ok "and nobody can prove it" eval 'attest moved none && refused "no present member took part" --require-generated none'
+ok "until a rotation" eval 'run 0 pleiad key rotate --key moved && attest moved anew && verify 0 "${proof[@]}" anew'
+
 ok "an encryption key is generated" run 0 pleiad key create --type aes256_gcm --name orders --threshold 2
 ok "and proved" eval 'attest orders orders && verify 0 "${proof[@]}" orders'
 ok "a member of another key is refused" forged 'member 4: .*(another key|same machine)' "m('fourth')[:3] + m('orders')[3:]"

@@ -215,8 +215,9 @@ static void put_sharing(FILE *f, struct pl_span report, size_t members)
     fprintf(f, " of %zu members, each on another machine\n", members);
     put_row(f, "Generation", pl_json_member(report, "generation"));
     fprintf(f, "%-21s%s\n", "Ever whole",
-            has_value(report, "origin", "\"generated\"")
-                ? "no: this version was generated jointly"
+            has_value(report, "origin", "\"generated\"") ? "no: this version was generated jointly"
+            : has_value(report, "origin", "\"handed_over\"")
+                ? "UNKNOWN: no present member took part in generating this version"
                 : "YES: one machine had it whole, and imported it");
     if (!has_value(report, "generation", "1"))
         fprintf(f, "%-21s%s\n", "Earlier members",

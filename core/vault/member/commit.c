@@ -96,6 +96,8 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     for (uint32_t number = kept; number > 0; number--)
         pl_member_keep_version(t, number);
     next->number = (unsigned)c->self->member;
+    next->joined =
+        c->terms.m.kind == PL_API_CEREMONY_RESHARE && (c->member.joined || !has_dealt(c));
     t->change.use.version = m->versions;
     if (!c->self->dealer)
         t->change.min_version = (uint32_t)c->terms.m.min_version;

@@ -19,6 +19,8 @@ static void code_member(struct coder *k, struct member *m)
     pl_code_vec(k, &m->of.head, UINT16_MAX);
     pl_code_vec(k, &m->promised, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
     pl_code_vec(k, &m->proof, UINT16_MAX);
+    if (k->w ? m->joined : pl_rd_left(&k->r) > 0)
+        pl_code_flag(k, &m->joined);
 }
 
 pl_err pl_member_read(struct member *out, const struct record *r)
@@ -125,8 +127,9 @@ pl_err pl_member_state(struct pl_api_key_statement *m, struct pl_span ids[static
     struct member member;
     PL_TRY(pl_member_read(&member, r));
     SHOW_MEMBER(m, ids, member);
-    m->origin =
-        member.of.imported && m->version == 1 ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
+    m->origin = member.of.imported && m->version == 1 ? PL_API_ORIGIN_IMPORTED
+                : member.joined                       ? PL_API_ORIGIN_HANDED_OVER
+                                                      : PL_API_ORIGIN_GENERATED;
     return PL_OK;
 }
 

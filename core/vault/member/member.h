@@ -21,9 +21,10 @@ enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = 32 };
 
 /* Spans borrow the record. */
 struct member {
-    unsigned number;         /* 0: this vault has no share, either not yet or no longer */
-    bool voted;              /* it deals in no further ceremony, unless the owners force one */
-    bool retired;            /* its vote has ended the use of its share */
+    unsigned number; /* 0: this vault has no share, either not yet or no longer */
+    bool voted;      /* it deals in no further ceremony, unless the owners force one */
+    bool retired;    /* its vote has ended the use of its share */
+    bool joined; /* after the newest version was made, so only its dealers know how that was done */
     uint8_t digest[32];      /* of the last committed membership that it knows; or zeros */
     uint8_t dealt[32];       /* the id of the only ceremony for which it may vote */
     struct pl_membership of; /* without the body; zero without a share */
