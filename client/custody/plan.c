@@ -291,13 +291,19 @@ static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
            (p->insists ? c->min_version != p->min_version : c->min_version < p->min_version);
 }
 
+static struct pl_action behind(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
+{
+    const bool lost = p->joint && c->version && c->version < newest;
+    return left(lost ? PL_LEFT_VERSION_LOST : PL_LEFT_BEHIND, c);
+}
+
 static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
     const bool retires = needs_min_version(p, c);
     if (c->version >= newest && !retires)
         return nothing;
     if (c->state != PL_COPY_ACTIVE || c->differs || (c->version < newest && !may_rotate(p, c)))
-        return pl_copy_stays(c) ? left(PL_LEFT_BEHIND, c) : nothing;
+        return pl_copy_stays(c) ? behind(p, c, newest) : nothing;
     if (c->version < newest && !has_failed(c, PL_DO_ROTATE))
         return act(PL_DO_ROTATE, c, NULL);
     return retires && c->version >= p->min_version ? act(PL_DO_SET_MIN_VERSION, c, NULL) : nothing;

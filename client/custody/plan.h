@@ -133,6 +133,7 @@ enum pl_obstacle {
     PL_LEFT_MIN_VERSION,    /* likewise */
     PL_LEFT_MATERIAL,       /* a version has other material here */
     PL_LEFT_AHEAD,          /* only this holder has its newest version */
+    PL_LEFT_VERSION_LOST,   /* a threshold key had a version that its members lack */
     PL_LEFT_BEHIND,         /* it lacks a version, and cannot get it now */
     PL_LEFT_UNREVIEWED,     /* an unfinished change of policy needs a person */
     PL_LEFT_NOT_OWNER,      /* only the owner can go on */

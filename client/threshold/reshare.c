@@ -2,6 +2,7 @@
 #include "client/threshold/ceremony.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
+#include "pleiad/approval.h"
 #include "policy/params.h"
 #include "policy/transfer.h"
 #include "threshold/dkg.h"
@@ -315,6 +316,31 @@ static pl_err explain_few_dealers(const struct reshare *r, unsigned dealers)
                           dealers, r->view.m.k);
 }
 
+/* A vault whose share is newer than any that k vaults have, as after a restore of the others. */
+static const struct pl_copy *find_ahead(const struct reshare *r)
+{
+    PL_EACH_COPY(copy, &r->c->plan) {
+        const struct pl_observed *seen = &pl_location_of(r->c, copy)->seen;
+        if (seen->error == PL_OK && pl_copy_is_live(copy) && seen->key.has_member &&
+            seen->key.generation > r->view.m.generation && place_of(r, copy) < r->c->run->places &&
+            !is_named(copy->vault_id, r->o.replace, r->o.replaced))
+            return copy;
+    }
+    return NULL;
+}
+
+/* Only the owners give up that share, since the vaults that it needs may yet come back. */
+static pl_err check_none_ahead(const struct reshare *r)
+{
+    const struct pl_copy *ahead = find_ahead(r);
+    if (!ahead || r->o.force)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
+                          "vault %s has a newer share that too few others match; start or restore "
+                          "those, or give up any newer versions with `pleiad key reshare --force`",
+                          short_id(ahead->vault_id).text);
+}
+
 /* Whoever takes vaults off the list has given them up, so a repair does not wait for those. */
 static pl_err add_dealers(struct reshare *r)
 {
@@ -326,7 +352,7 @@ static pl_err add_dealers(struct reshare *r)
         given_up &= can_deal(r, i, false) ||
                     pl_run_find(r->c->run, pl_membership_id(&r->view.m, i)) == r->c->run->places;
     }
-    m->has_absent = regular < m->votes;
+    m->has_absent = regular < m->votes || find_ahead(r);
     m->absent = (struct pl_spans){r->absent, 0};
     for (unsigned i = 1; i <= r->view.m.n; i++) {
         dealers += can_deal(r, i, m->has_absent);
@@ -376,6 +402,7 @@ static pl_err make_terms(struct reshare *r)
     m->owner_name = m->has_owner_name ? owner : NULL;
     m->has_policy = true;
     PL_TRY(pl_policy_shared_sha256(r->c->crypto, m->policy, policy, m->owner_name));
+    PL_TRY(check_none_ahead(r));
     PL_TRY(add_dealers(r));
     PL_TRY(choose_members(r));
     for (unsigned i = 1; i <= r->n; i++)
@@ -437,6 +464,16 @@ static pl_err catch_up(struct reshare *r, bool *out_resumed)
     return adopted ? pl_members_read(&r->view, r->c) : PL_OK;
 }
 
+static pl_err explain_failure(const struct pl_failure *f)
+{
+    const char *remedy = strstr(f->detail, PL_DETAIL_NEEDS_APPROVAL);
+    if (!remedy)
+        return pl_hsm_explain(f->error, "%s", f->detail);
+    const int n = (int)(remedy - f->detail) + (int)strlen(PL_DETAIL_NEEDS_APPROVAL);
+    return pl_hsm_explain(
+        f->error, "%.*s; for a reshare, that is `pleiad key reshare --request FILE`", n, f->detail);
+}
+
 static pl_err run_ceremony(struct reshare *r)
 {
     struct pl_failure f = {0};
@@ -452,7 +489,7 @@ static pl_err run_ceremony(struct reshare *r)
         PL_TRY(pl_members_survey(r->c));
         const pl_err e = catch_up(r, &finished);
         if (!again || e != PL_OK)
-            return f.error == PL_OK ? e : pl_hsm_explain(f.error, "%s", f.detail);
+            return f.error == PL_OK ? e : explain_failure(&f);
     }
 }
 
@@ -481,7 +518,8 @@ static bool satisfies_order(const struct reshare *r)
     bool good = (!r->o.threshold || r->o.threshold == m->k) &&
                 (!r->o.members || r->o.members == m->n) && !r->c->plan.resharing;
     for (unsigned i = 1; i <= m->n; i++) {
-        good &= !is_named(pl_membership_id(m, i), r->o.replace, r->o.replaced);
+        good &= !is_named(pl_membership_id(m, i), r->o.replace, r->o.replaced) &&
+                pl_run_find(r->c->run, pl_membership_id(m, i)) < r->c->run->places;
         added += is_named(pl_membership_id(m, i), r->o.add, r->o.added);
     }
     return good && added >= r->o.added;

@@ -11,6 +11,7 @@ from updates import REBOOT, accepted, all_serve, logged, new_build, states, stat
 
 from desks import (PLEIAD, Agent, at, b64u, change, does, end, found, http, key_of, ok, paused, play, pleiad,
                    read, refused, run, said, stop, until, vaults, write)
+from joint import Pair
 from application import Application
 from world import events, free_port, start
 
@@ -43,6 +44,7 @@ def set_up():
 
 
 def planned():
+    joint = Pair('joint', '--threshold', '2') if '--long' in sys.argv else None
     before, old = contents('.pleiad/keys/*.key', '.pleiad/anchor.json'), accepted()
     ids, application = list(vaults()), Application(Agent('agent'))
     new = new_build()
@@ -63,6 +65,11 @@ def planned():
     ok('the previous builds stay until the quorum withdraws them', old < accepted())
     done = update('--close')
     ok('which --close asks for', done.returncode == 0 and len(accepted()) == 2 and not old & accepted(), said(done))
+    if joint:
+        joint.is_healthy('threshold keys are the same too')
+        joint.rotate()
+        pleiad('key', 'reshare', '--key', joint.signer)
+        joint.is_healthy('and the updated members rotate and reshare them')
 
 
 def run_copy(directory, machine, program, endpoint=None):

@@ -52,16 +52,6 @@ static void print_outcome(struct tool *t, const struct pl_threshold_outcome *o, 
         tool_note(t, "earlier backups have only the old shares; take a new one, and erase those");
 }
 
-static int fail(struct tool *t, pl_err e)
-{
-    const bool lacks_approval = strstr(pl_hsm_detail(), PL_DETAIL_NEEDS_APPROVAL);
-    const int code = tool_use_fail(t, tool_key_given(t), e);
-    if (lacks_approval)
-        tool_note(t, "a reshare writes its own request: repeat this command with --request FILE, "
-                     "and then with --approval and the signed file");
-    return code;
-}
-
 int tool_threshold_reshare(struct tool *t, const char *descriptor)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -92,7 +82,7 @@ int tool_threshold_reshare(struct tool *t, const char *descriptor)
             pl_hsm_key_reshare_request(&u.result, u.hsm, descriptor, &order));
     const pl_err e = pl_hsm_key_reshare(&outcome, u.hsm, descriptor, &order);
     if (e != PL_OK)
-        return fail(t, e);
+        return tool_use_fail(t, tool_key_given(t), e);
     print_outcome(t, &outcome, strcmp(pl_hsm_key_type(u.key), "ed25519") != 0);
     return TOOL_DONE;
 }

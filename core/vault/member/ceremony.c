@@ -290,10 +290,13 @@ pl_err pl_check_ceremony(struct pl_vault *v, const struct pl_turn *t)
 void pl_commit_ceremony(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct ceremony *c = t->ceremony;
+    struct round round = c->closes ? (struct round){0} : c->round;
+    if (c->m.step == PL_API_STEP_OPEN)
+        round.forced =
+            c->terms.m.has_absent && t->asked == PL_OP_HAND_OVER && allows(t, PL_OP_ACTIVATE);
     /* Whoever repeats an old vote or commit does not end a later ceremony. */
     if (c->m.step <= PL_API_STEP_CERTIFY || t->sealed.n)
-        pl_open_rounds_set_ceremony(v, handle_of(&c->terms),
-                                    c->closes ? &(struct round){0} : &c->round);
+        pl_open_rounds_set_ceremony(v, handle_of(&c->terms), &round);
 }
 
 /* ---- Under the permit ----------------------------------------------------------------------- */

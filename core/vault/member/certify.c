@@ -21,6 +21,9 @@ static pl_err check_against_own(const struct pl_turn *t)
     const struct record *r = t->record;
     struct pl_membership pending;
     struct key_version v;
+    /* After a restore, too few members may have the newest state. The owners can give it up. */
+    if (c->member.number && c->round.forced && pl_members_count(c->terms.dealers) >= c->member.of.k)
+        return check_descends(c, &c->member.of, 0, 0);
     if (c->member.number) {
         PL_REQUIRE(c->old.generation != c->member.of.generation ||
                        memcmp(c->terms.m.previous, c->member.digest, sizeof(c->member.digest)) == 0,

@@ -18,6 +18,8 @@ test('constellation_patched', find_program('patched.py'), depends: typed_program
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_adopt', find_program('adopt.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
+test('constellation_threshold', find_program('threshold.py'), depends: typed_programs,
+  suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed']
   test('lost_quorum_' + name, find_program('lost.py'), args: name, depends: typed_programs,
     suite: ['e2e', 'plain'] + (name == 'dev' ? [] : ['long']), env: members_env, protocol: 'tap', timeout: 600)
