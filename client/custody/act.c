@@ -174,10 +174,14 @@ pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first, str
     if (e == PL_OK) {
         pl_plan_apply(&c->plan, a);
     } else if (!sent || pl_is_refusal(e)) {
+        struct pl_failure f;
         memcpy(c->plan.policy, before, sizeof(before));
         c->plan.changing = false;
         PL_EACH_COPY(copy, &c->plan)
             copy->policy_due = false;
+        snprintf(f.detail, sizeof(f.detail), "%s", pl_hsm_detail());
+        (void)!pl_custody_record(c); /* or else the end of the loop does it */
+        return pl_hsm_explain(e, "%s", f.detail);
     }
     return e;
 }

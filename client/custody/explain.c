@@ -75,10 +75,11 @@ static const struct {
                           "the key is frozen or deleted at vault %s, and only an active "
                           "key is copied; if somebody reshared or moved it, use their descriptor, "
                           "and otherwise unfreeze or restore it first"},
-    [PL_LEFT_LOST] = {PL_E_RECOVER_FEW,
-                      "too few copies remain; start a vault that held the key, or restore a backup "
-                      "with `pleiad constellation recover --backup`; otherwise it is lost, and "
-                      "`pleiad repair --key KEY --give-up` frees its name"},
+    [PL_LEFT_LOST] =
+        {PL_E_RECOVER_FEW,
+         "too few copies remain; start a vault that held the key, or restore a backup "
+         "with `pleiad constellation recover --backup`; otherwise it is lost: move its "
+         "files out of keys/, or in a team run `pleiad repair --key KEY --give-up`"},
     [PL_LEFT_LIMIT] = {PL_E_TRANSFER_REPLICAS,
                        "the policy allows fewer replicas than are wanted; run "
                        "`pleiad key replicate --key KEY --update-policy`"},

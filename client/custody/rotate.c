@@ -151,6 +151,9 @@ static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
     bool resumed = false;
     PL_TRY(pl_members_rotate(&version, &resumed, c));
     pl_hsm_key_saw_version(key, version);
+    c->plan.version = version; /* a repair then notices if a restore has lost it */
+    (void)!pl_custody_record(c);
+    pl_hsm_enter();
     return pl_result_deliver(out,
                              pl_result_new(pl_span_str(resumed ? PL_HSM_CAUGHT_UP : ""), version));
 }

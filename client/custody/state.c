@@ -14,15 +14,17 @@ static bool removes(enum pl_hsm_change change)
     return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
 }
 
-/* Copies that nothing records are sought only for the descriptor that has the key's own name. */
-static bool has_own_name(const struct pl_state_order *o)
+/* Copies that nothing records are sought only for the descriptor that has the key's own name, and
+ * for a threshold key, whose members say who they are. */
+static bool searches(const struct pl_state_order *o)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const char *slash = o->path ? strrchr(o->path, '/') : NULL, *file = slash ? slash + 1 : o->path;
     const struct pl_span text = pl_span(o->key->descriptor, o->key->descriptor_bytes);
-    return file && pl_descriptor_read(&d, NULL, text) == PL_OK &&
-           strncmp(file, d.m.name, strlen(d.m.name)) == 0 &&
-           strcmp(file + strlen(d.m.name), ".key") == 0;
+    if (pl_descriptor_read(&d, NULL, text) != PL_OK)
+        return false;
+    return pl_descriptor_is_joint(&d) || (file && strncmp(file, d.m.name, strlen(d.m.name)) == 0 &&
+                                          strcmp(file + strlen(d.m.name), ".key") == 0);
 }
 
 static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o,
@@ -35,7 +37,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
-        .searches = (removes(o->change) || o->change == PL_HSM_FREEZE) && has_own_name(o),
+        .searches = (removes(o->change) || o->change == PL_HSM_FREEZE) && searches(o),
         .as = o->as,
         .deadline_ms = o->key->deadline_ms};
     pl_custody_close(c);
@@ -155,6 +157,9 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
                            "vault %s has left the constellation with a copy; erase its disk",
                            pl_short_id(&pl_location_of(c, copy)->replica.place).text);
+    if (c->plan.joint && c->plan.resharing)
+        pl_hsm_explain(PL_FAIL(KEYS_SOME), "the change has also reached any members that this "
+                                           "descriptor does not name; `pleiad repair` updates it");
     if (!pl_custody_left(&left, c, PL_PART_FORMERS) || left.obstacle != PL_LEFT_STRAY)
         return PL_OK;
     const pl_err e = pl_hsm_explain(PL_FAIL(KEYS_SOME), "%s", left.text);

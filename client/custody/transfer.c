@@ -129,8 +129,9 @@ pl_err pl_custody_request_at(struct pl_hsm_result **out, const struct pl_custody
     struct pl_approval_vault vault[PL_VAULTS_MAX];
     const struct pl_app *app = c->run->hsm->app; /* only its constant keys are read */
     if (!order.requester && !app->own_key)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "an approval names a client key, and this caller has none");
+        return pl_hsm_explain(
+            PL_FAIL(CALL_ARGUMENT),
+            "an approval names a client key; give --identity FILE now and with the approval");
     order.requester = order.requester ? order.requester : app->spki_sha256;
     for (size_t i = 0; i < n; i++) {
         const struct pl_policy *policy;

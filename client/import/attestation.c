@@ -427,16 +427,22 @@ static pl_err require_threshold(const struct pl_api_key_statement *s, size_t k)
                           (unsigned)s->threshold);
 }
 
+static pl_err require_origin(const struct pl_api_key_statement *s, bool joint)
+{
+    if (s->origin == PL_API_ORIGIN_GENERATED)
+        return PL_OK;
+    if (joint && s->origin == PL_API_ORIGIN_HANDED_OVER)
+        return unmet("no present member took part in generating this version", "");
+    return unmet(joint ? "one machine had it whole, since its origin is " : "its origin is ",
+                 pl_api_origin_word(s->origin));
+}
+
 static pl_err check_requirements(const struct attestation *a,
                                  const struct pl_attestation_options *o)
 {
     const bool joint = a->statement.custody == PL_API_CUSTODY_THRESHOLD;
     PL_TRY(require_threshold(&a->statement, o->require_threshold));
-    if (o->require_generated && joint && a->statement.origin == PL_API_ORIGIN_HANDED_OVER)
-        return unmet("no present member took part in generating this version", "");
-    if (o->require_generated && a->statement.origin != PL_API_ORIGIN_GENERATED)
-        return unmet(joint ? "one machine had it whole, since its origin is " : "its origin is ",
-                     pl_api_origin_word(a->statement.origin));
+    PL_TRY(o->require_generated ? require_origin(&a->statement, joint) : PL_OK);
     if (o->require_generated && a->statement.exportable)
         return unmet("it is exportable", "");
     if (o->require_generated && a->statement.children_kept)

@@ -80,6 +80,15 @@ PL_CHECKED pl_err pl_admin_digest(char out[static 65], struct pl_crypto *c,
 PL_CHECKED pl_err pl_admin_plan_derived(struct pl_admin *a, const char *owner,
                                         struct pl_span policy);
 
+/* ---- threshold.c ----------------------------------------------------------------------------- */
+
+/* Appends a new policy. Members verify each other against its vault profiles, so a threshold key
+ * keeps those in a->update if the policy does not mention any. */
+PL_CHECKED pl_err pl_admin_keep_profiles(struct pl_wr *out, const struct pl_admin *a,
+                                         struct pl_span policy);
+/* NOT_A_MEMBER if a threshold key's descriptor is outdated: a change would miss some members. */
+PL_CHECKED pl_err pl_admin_check_members(struct pl_admin *a);
+
 /* ---- describe.c ------------------------------------------------------------------------------ */
 
 /* Writes a member whose value is JSON, unless that is empty. */

@@ -353,8 +353,10 @@ static pl_err plan_policy(struct pl_admin *a, const struct pl_policy_spec *spec)
         PL_TRY(pl_update_lock(&a->lock, a->path));
     PL_TRY(pl_admin_read(a));
     if (spec->policy.n) {
+        struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+        PL_TRY(pl_admin_keep_profiles(&policy, a, pl_without_bom(pl_span_of(spec->policy))));
         PL_TRY(pl_change_update(&a->document, spec->owner_name ? spec->owner_name : "me",
-                                pl_without_bom(pl_span_of(spec->policy))));
+                                pl_wr_span(&policy)));
         PL_TRY(pl_admin_compute(a, PL_OP_UPDATE_POLICY));
     } else {
         PL_TRY(plan_from_journal(a));
@@ -399,7 +401,8 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     if (!admin->apply)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "there is no plan, or it was applied");
     PL_TRY(pl_admin_enter(admin));
-    pl_err e = apply_leased(admin, &o);
+    pl_err e = pl_admin_check_members(admin);
+    e = e == PL_OK ? apply_leased(admin, &o) : e;
     if (e == PL_OK && admin->remains) {
         pl_app_say(admin->app, "", admin->summary);
         e = PL_FAIL(ACCESS_REMAINS);

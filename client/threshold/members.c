@@ -55,6 +55,16 @@ static bool is_described(const struct pl_custody *c, const struct pl_copy *copy,
     return same && memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) == 0;
 }
 
+/* A freeze or deletion must reach the members that an outdated descriptor does not name. */
+static void note_members(struct pl_custody *c, const struct pl_api_key *key)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        for (size_t i = 0;
+             copy->role == PL_ROLE_UNRECORDED && !copy->successor && i < key->members.n; i++)
+            if (pl_span_eq(key->members.v[i], PL_ARR(copy->vault_id)))
+                copy->role = PL_ROLE_FORMER;
+}
+
 void pl_members_observe(struct pl_custody *c)
 {
     const uint8_t *newest = newest_membership(c);
@@ -70,6 +80,8 @@ void pl_members_observe(struct pl_custody *c)
         copy->unusable = !is_member || key->voted;
         if (copy->unusable)
             copy->version = copy->min_version = 0;
+        if (is_member)
+            note_members(c, key);
         if (copy->role == PL_ROLE_HOLDER || is_member)
             c->plan.resharing |= copy->unusable || !is_described(c, copy, key);
     }

@@ -246,10 +246,15 @@ static pl_err choose_members(struct reshare *r)
     PL_TRY(select_added(&s, r));
     if (s.n > n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "%zu vaults would be members, and the key is to have %zu; name those "
-                              "that leave with --replace, or give -n",
+                              "%zu vaults would be members, and the key is to have %zu; name each "
+                              "one that leaves with --replace",
                               s.n, n);
-    PL_TRY(pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->o.vendors));
+    const pl_err e =
+        pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->o.vendors);
+    if (e != PL_OK && s.n < n && r->view.m.encrypts)
+        return pl_hsm_explain(e, "no vault can take the vacant place; start or add one, on a "
+                                 "machine that has never had another member's subkeys");
+    PL_TRY(e);
     number_members(r, &s);
     r->ceremony.m.threshold = k;
     return k == r->view.m.k ? PL_OK : pl_selection_check_threshold(&s, r->c->crypto, k);
@@ -305,15 +310,15 @@ static bool can_deal(const struct reshare *r, unsigned number, bool forced)
            place_of(r, copy) < r->c->run->places;
 }
 
-static pl_err explain_few_dealers(const struct reshare *r, unsigned dealers)
+/* A member that runs, but whose build the policy does not accept, is no reason to force. */
+static pl_err check_accepted(const struct reshare *r)
 {
     for (unsigned i = 0; i < r->view.m.n; i++) {
         const struct pl_copy *copy = r->view.copy[i];
         if (copy && copy->eligible && !copy->accepted)
             return explain_unable(copy->vault_id, copy);
     }
-    return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
-                          dealers, r->view.m.k);
+    return PL_OK;
 }
 
 /* A vault whose share is newer than any that k vaults have, as after a restore of the others. */
@@ -361,8 +366,10 @@ static pl_err add_dealers(struct reshare *r)
         else if (m->has_absent)
             r->absent[m->absent.n++] = pl_span(pl_membership_id(&r->view.m, i), PL_ID_BYTES);
     }
+    PL_TRY(dealers < r->view.m.k || (m->has_absent && !r->o.force) ? check_accepted(r) : PL_OK);
     if (dealers < r->view.m.k)
-        return explain_few_dealers(r, dealers);
+        return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW), "%u members can deal, and the key needs %u",
+                              dealers, r->view.m.k);
     if (m->has_absent && !r->o.force && !given_up)
         return pl_hsm_explain(PL_FAIL(RESHARE_QUORUM),
                               "%u members can take part, and %u are needed to rule out that the "
@@ -566,6 +573,8 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     r->outcome.members = r->view.m.n;
     r->outcome.generation = r->view.m.generation;
     *out = r->outcome;
+    if (order->force && c->plan.version > r->view.m.versions) /* the owners have given those up */
+        c->plan.version = r->view.m.versions;
     PL_TRY(settle(c, PL_GOAL_FORMERS));
     return pl_custody_remove_files(c, false);
 }

@@ -95,6 +95,20 @@ def states():
     ok('a restored one does', key.call('key', 'unfreeze').returncode == 0 and key.is_whole())
 
 
+def outdated():
+    key = Key('grown', 'ed25519')
+    write('grown.pub', pleiad('key', 'public', '--key', key.name))
+    old = ['--key', shutil.copy('.pleiad/keys/grown.key', 'old.key')]
+    pleiad('key', 'reshare', '--key', key.name, '-n', '6')
+    done = run(PLEIAD, 'key', 'allow', *old, '--to', 'grown.pub', '--op', 'sign', '--yes')
+    ok('an outdated descriptor changes no policy', refused(done, 'NOT_A_MEMBER') and key.is_whole(6), said(done))
+    done = run(PLEIAD, 'key', 'freeze', *old)
+    ok('but its freeze reaches every member', done.returncode == 0 and not key.works(), said(done))
+    ok('which the newest one undoes', key.call('key', 'unfreeze').returncode == 0 and key.is_whole(6))
+    done = run(PLEIAD, 'key', 'delete', *old)
+    ok('so does its deletion', done.returncode == 0 and not key.works(), said(done))
+
+
 def absence():
     key = Key('absent', 'ed25519')
     away = key.members()[:2]
@@ -154,7 +168,7 @@ def test():
         pleiad('dev', 'up', '--witnesses', '--tee', 'sgx,snp')
         return many()
     pleiad('dev', 'up', '-n', '6', '--tee', 'sgx,snp')
-    for part in creation, outages, changes, states, absence, losses:
+    for part in creation, outages, changes, states, outdated, absence, losses:
         part()
 
 

@@ -113,6 +113,10 @@ def quotas():
     ok('a quota counts each signature once', [key.works() for _ in range(4)] == [True] * 3 + [False])
     key.reshare()
     ok('and outlasts a refresh', not key.works())
+    policy['quotas'][0]['max'] = 5
+    pleiad('policy', 'set', '--key', key.name, '--yes', write('counted.json', json.dumps(policy, indent=1)))
+    done = key.reshare()
+    ok('a policy without vault profiles keeps those of the key', done.returncode == 0 and key.works(), said(done))
 
 
 def b64(text):

@@ -120,7 +120,7 @@ TEST(the_formats_are_stable)
     wrap(2, 3);
     CHECK_OK(pl_sha256_one(c, digest, pl_span(blob, blob_bytes)));
     CHECK_BYTES(PL_ARR(digest),
-                test_hex("cc26c9334d8dca5d1cdab3f60f9b47dea5467a3daccc2a61f43d6dabb291e56d"));
+                test_hex("c05acd638d59d1f0c8de0e13c16714b52553a2766d6392197fc00377139a21b9"));
     CHECK_OK(pl_subkey_hash(c, digest, vault[1].subkey[0]));
     CHECK_BYTES(PL_ARR(digest),
                 test_hex("d30daf9feb7fa0785ff12bf6b9719bb1f5897608a67d580075b622bd47d7067d"));

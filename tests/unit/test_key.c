@@ -10,8 +10,11 @@ TEST(operations_have_unique_words_and_full_rows)
         CHECK(pl_op_of(pl_span_str(row->word)) == op);
         CHECK(row->scope != PL_SCOPE_NONE && row->binds != PL_BINDS_UNSET);
         CHECK(row->gives != PL_GIVES_NONE && row->event != PL_EVENT_NONE);
-        CHECK(row->audit != PL_AUDIT_NONE && row->ruled != PL_RULED_NOBODY);
-        CHECK(row->gives != PL_GIVES_MATERIAL || row->audit == PL_AUDIT_RELEASE);
+        /* A ceremony's step is decided as another operation, and is logged as a change. */
+        const bool step = op == PL_OP_CEREMONY;
+        CHECK(row->audit != PL_AUDIT_NONE && (row->ruled == PL_RULED_NOBODY) == step);
+        CHECK(row->gives != PL_GIVES_MATERIAL ||
+              row->audit == (step ? PL_AUDIT_CHANGE : PL_AUDIT_RELEASE));
         CHECK(!row->narrows || row->changes);
     }
     CHECK(pl_op_of(PL_LIT("mac-verify")) == PL_OP_NONE);

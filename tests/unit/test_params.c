@@ -80,7 +80,13 @@ TEST(every_member_of_a_use_changes_its_digest)
 {
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(sizeof(scratch));
     const struct pl_api_row *row = pl_api_row(PL_API_use);
-    const uint64_t envelopes = PL_API_BIT(use, statements) | PL_API_BIT(use, kek_statements);
+    /* The others differ between a threshold key's members or rounds, and one approval is for all.
+     */
+    const uint64_t envelopes = PL_API_BIT(use, statements) | PL_API_BIT(use, kek_statements) |
+                               PL_API_BIT(use, agreed_version) | PL_API_BIT(use, commitments) |
+                               PL_API_BIT(use, operation) | PL_API_BIT(use, parts) |
+                               PL_API_BIT(use, round) | PL_API_BIT(use, signers) |
+                               PL_API_BIT(use, ticket);
     struct pl_api_use all;
     NEED(CHECK(sample_write(&json, PL_API_use, SAMPLE_MOST, 0)));
     parse(PL_API_use, &all, pl_wr_span(&json));

@@ -38,7 +38,9 @@ static const char *body_of(const char *route, const char *request)
 /* A request on what stands behind "{handle}" in the route; false: the route names no key. */
 static bool key_call(size_t i, const struct pl_peer *peer, const char *path, pl_err *out)
 {
-    const char *full = world_route(path, key_routes[i][1]);
+    /* Terms that are well formed need other vaults; tests/threshold/guards has that case. */
+    const bool has_terms = strcmp(key_routes[i][2], "ceremony") == 0;
+    const char *full = has_terms ? NULL : world_route(path, key_routes[i][1]);
     if (full)
         *out = world_call(&w, peer, key_routes[i][0], full, body_of(full, key_routes[i][2]), NULL);
     return full != NULL;

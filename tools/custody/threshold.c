@@ -61,6 +61,8 @@ int tool_threshold_reshare(struct tool *t, const char *descriptor)
     if (tool_flag(t, "retire") || tool_text(t, "grant"))
         return tool_usage(t, "--retire and --grant are for split keys; `pleiad repair` removes "
                              "what former members have left");
+    if (tool_number(t, "k", 0) && tool_number(t, "threshold", 0))
+        return tool_usage(t, "give -k or --threshold, not both");
     if (!tool_diversity(t, &vendors))
         return TOOL_USAGE;
     int code = tool_use_connect(t, &u, true, tool_text(t, "identity"));

@@ -1,4 +1,5 @@
 /* pleiad key create, public, rotate and export. */
+#include "pleiad/team.h"
 #include "tools/policy_set.h"
 #include "tools/use/use.h"
 
@@ -140,6 +141,10 @@ int tool_key_rotate(struct tool *t)
         tool_key_changed(t);
     if (code >= 0)
         return code;
+    if (pl_hsm_key_threshold(u.key) && !u.options.min_version &&
+        pl_team_is_folder(tool_home_name(t)))
+        tool_note(t, "no backup has this version yet, and none can derive it; run `pleiad "
+                     "constellation backup` before data depends on it");
     if (t->json)
         return tool_use_print(t, &u, NULL, TOOL_OUT_NOTHING);
     tool_put(stdout, pl_hsm_key_name(u.key));

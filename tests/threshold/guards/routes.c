@@ -105,3 +105,29 @@ TEST(the_search_of_the_answers_finds_an_exported_key)
     CHECK(was_revealed(key));
     stop();
 }
+
+static void check_hidden(pl_err e)
+{
+    const struct pl_told *told = &vault[1].told;
+    CHECK(e != PL_OK && told->hidden && told->code == PL_E_DENIED && !*told->detail);
+}
+
+TEST(a_ceremony_does_not_show_a_stranger_that_the_key_exists)
+{
+    struct relay r;
+    start_with_key("ed25519");
+    struct pl_peer stranger = manager;
+    stranger.spki_sha256[0] ^= 1;
+    plan_reshare(&r, 2, "0123", "0123");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    caller = &stranger;
+    for (unsigned missing = 0; missing < 2; missing++) {
+        /* At a vault without the key, the relay would open with a creation. */
+        for (unsigned which = missing ? DEAL : OPEN; which <= COMMIT; which++)
+            check_hidden(step(&r, (enum pl_api_step)which, 1));
+        r.m.handle[0] ^= 1;
+    }
+    caller = &owner;
+    CHECK_OK(run(&r, VOTE, COMMIT));
+    stop();
+}
