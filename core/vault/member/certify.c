@@ -131,6 +131,9 @@ pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_wr_end(&pending));
     PL_TRY(pl_sha256_one(env->crypto, c->outcome,
                          pl_span(pending.p + sizeof(c->id), pending.n - sizeof(c->id))));
+    /* The commit of a ceremony in which it left would erase the share with which it returns. */
+    if (c->old.generation > c->member.of.generation)
+        memset(c->member.dealt, 0, sizeof(c->member.dealt));
     c->closes = true; /* so it certifies one outcome, and forgets the ceremony key */
     PL_TRY(pl_member_rewrite(t, env, &c->member, false));
     return pl_seal_version(t, env,

@@ -502,3 +502,19 @@ TEST(old_messages_do_not_bring_back_an_earlier_sharing)
     CHECK_BYTES(stored_secret(1), share);
     stop();
 }
+
+TEST(an_old_commit_does_not_erase_the_share_of_a_member_that_returns)
+{
+    struct relay leaves, returns;
+    start_with_key("ed25519");
+    plan_reshare(&leaves, 2, "0123", "012");
+    CHECK_OK(run(&leaves, OPEN, CERTIFY));
+    CHECK_OK(steps(&leaves, VOTE, "012"));
+    CHECK_OK(steps(&leaves, COMMIT, "012"));
+    plan_reshare(&returns, 2, "012", "13");
+    CHECK_OK(run(&returns, OPEN, VOTE));
+    CHECK_ERR(step(&leaves, COMMIT, 3), CEREMONY_CLOSED);
+    CHECK_OK(run(&returns, COMMIT, COMMIT));
+    CHECK_OK(sign_with("13"));
+    stop();
+}
