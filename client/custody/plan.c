@@ -722,6 +722,15 @@ static bool is_to_be_frozen(const struct pl_plan *p, const struct pl_copy *c)
            survivors(p, c) >= p->needed;
 }
 
+/* A member that does not answer may have voted for a reshare in which this copy has certified. */
+static bool may_be_awaited(const struct pl_plan *p, const struct pl_copy *c)
+{
+    PL_EACH_COPY(h, p)
+        if (p->joint && is_holder(h) && !h->gone && !pl_copy_is_known(h))
+            return pl_copy_is_live(c) && c->empty;
+    return false;
+}
+
 static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 {
     const bool reported = (p->goals & PL_GOAL_FORMERS) && !c->spared;
@@ -729,7 +738,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
         return nothing;
     if (c->serves_blob)
         return left(PL_LEFT_BLOB, c);
-    if (is_kept_frozen(c))
+    if (is_kept_frozen(c) || may_be_awaited(p, c))
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
         return remove_copy(c, p->destroys || p->joint);

@@ -322,13 +322,18 @@ static pl_err write_terms(struct pl_ceremony *c)
 
 /* ---- The whole ------------------------------------------------------------------------------ */
 
-/* Those that leave commit last, so that the key is usable again as early as it can be. */
+static bool can_use_key(const struct pl_ceremony *c, uint64_t members)
+{
+    return (unsigned)__builtin_popcountll(members) >= c->terms.k;
+}
+
+/* Those that leave erase their shares only when the new ones suffice. */
 static pl_err commit(struct pl_ceremony *c)
 {
     const struct pl_relay *r = c->relay;
     struct pl_failure f = {.error = run_step(&c->committed, c, PL_API_STEP_COMMIT, r->members)};
     memcpy(f.detail, pl_hsm_detail(), strlen(pl_hsm_detail()) + 1);
-    if (c->committed)
+    if (can_use_key(c, c->committed))
         (void)!run_at_all(c, PL_API_STEP_COMMIT, r->dealers & ~r->members);
     return pl_hsm_explain(f.error, "%s", f.detail);
 }
@@ -391,6 +396,8 @@ static pl_err resume(struct pl_ceremony *c, const struct pl_custody *custody, st
     memcpy(r->data[votes ? PL_API_STEP_CERTIFY : PL_API_STEP_VOTE], signatures.v,
            signatures.n * sizeof(*signatures.v));
     locate(c, custody);
+    /* The new members may have been lost since they certified, and a vote gives up a share. */
+    PL_REQUIRE(!votes || can_use_key(c, r->reachable & r->members), THRESHOLD_FEW);
     return votes ? vote_and_commit(c) : commit(c);
 }
 
