@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ATTEMPTS_MAX = 7, PAUSE_MS = 50 };
+enum { ATTEMPTS_MAX = 7, PAUSE_MS = 50, ROUND_TWO_MS = 3000 };
 
 static const struct joint_kind *const kinds[PL_HSM_OPS] = {[PL_HSM_SIGN] = &pl_joint_sign,
                                                            [PL_HSM_VERIFY] = &pl_joint_verify,
@@ -156,13 +156,16 @@ static pl_err take_used(struct joint *j, struct item *item, size_t m,
     return PL_OK;
 }
 
-/* Members agree on a description if they list the same public keys. */
+/* Members agree on a description if they list the same public keys, and have retired the same. */
 static pl_err take_description(struct joint *j, size_t m, struct pl_api_in *in)
 {
     struct pl_wr keys PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_RESPONSE_MAX);
     struct pl_api_key key;
     PL_REQUIRE(pl_api_read_key(&key, in) == PL_OK, VAULT_ANSWER);
+    PL_REQUIRE(memcmp(key.commitment, j->key->commitment, sizeof(key.commitment)) == 0,
+               VAULT_ANSWER);
     PL_REQUIRE(key.has_member, NOT_A_MEMBER);
+    pl_wr_be64(&keys, key.min_version);
     for (size_t i = 0; i < key.versions.n; i++) {
         pl_wr_be64(&keys, key.versions.v[i].version);
         pl_wr_vec(&keys, key.versions.v[i].public_key);
@@ -212,6 +215,8 @@ static void on_answer(struct pl_exchange *x, pl_err e, struct pl_api_in *in, con
         e = take_response(j, m, in);
     if (e != PL_OK)
         note_failure(member, e, detail);
+    if (e != PL_OK && x->deadline_ms < j->deadline_ms && pl_now_ms() >= x->deadline_ms)
+        j->located->lagging |= pl_bit(m);
     advance(j);
 }
 
@@ -253,6 +258,17 @@ static pl_err write_request(struct joint *j, size_t m)
     return written;
 }
 
+/* A signer that answers other requests is not silent, but may still withhold its share. */
+static int64_t deadline_of(const struct joint *j, size_t m, enum errand errand)
+{
+    const int64_t soon_ms = pl_now_ms() + ROUND_TWO_MS;
+    unsigned others = 0;
+    for (size_t other = 0; other < pl_joint_members(j); other++)
+        others += other != m && !j->member[other].error && !(j->faulty & pl_bit(other));
+    return errand != ERRAND_ASK && others >= j->needed && soon_ms < j->deadline_ms ? soon_ms
+                                                                                   : j->deadline_ms;
+}
+
 void pl_joint_send(struct joint *j, size_t m, enum errand errand)
 {
     struct member *member = &j->member[m];
@@ -261,7 +277,7 @@ void pl_joint_send(struct joint *j, size_t m, enum errand errand)
     member->error = NULL;
     member->x = (struct pl_exchange){.replica = &j->located->replica[m],
                                      .replicas = 1,
-                                     .deadline_ms = j->deadline_ms,
+                                     .deadline_ms = deadline_of(j, m, errand),
                                      .redial_until_ms = j->redial_until_ms,
                                      .done = on_answer};
     pl_hsm_enter();

@@ -79,12 +79,27 @@ static struct pl_copy *successor_of(const struct pl_custody *c, const uint8_t *v
 
 /* ---- The new members ------------------------------------------------------------------------ */
 
+static bool have_same_terms(const struct pl_custody *c, const struct pl_copy *a,
+                            const struct pl_copy *b)
+{
+    return a && b && a->state == PL_COPY_ACTIVE && b->state == PL_COPY_ACTIVE &&
+           memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
+           pl_location_of(c, a)->seen.key.min_version == pl_location_of(c, b)->seen.key.min_version;
+}
+
+/* The first active member among those with which the most others agree; or NULL. */
 static const struct pl_copy *first_member(const struct reshare *r)
 {
-    for (unsigned i = 0; i < r->view.m.n; i++)
-        if (r->view.copy[i] && r->view.copy[i]->state == PL_COPY_ACTIVE)
-            return r->view.copy[i];
-    return NULL;
+    const struct pl_copy *best = NULL;
+    unsigned most = 0;
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        unsigned same = 0;
+        for (unsigned other = 0; other < r->view.m.n; other++)
+            same += have_same_terms(r->c, r->view.copy[i], r->view.copy[other]);
+        best = same > most ? r->view.copy[i] : best;
+        most = same > most ? same : most;
+    }
+    return best;
 }
 
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)

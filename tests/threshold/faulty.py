@@ -1,13 +1,19 @@
 #!/usr/bin/python3
-"""Drills and attestations when one member's answers are changed; tests/lying/edit.c has the protocol."""
+"""Drills, attestations and uses when one member's answers are changed; tests/lying/edit.c has the protocol."""
+import itertools
 import json
 import os
+import signal
 import socket
+import sys
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
-from members import PLEIAD, end, ok, play, pleiad, run, said, vaults, write
+from members import PLEIAD, Agent, end, holders, ok, play, pleiad, run, said, stop, vaults, write
 
 ANCHOR = ['--anchor', 'anchor.json', '--as', 'owner']
+NO_ANSWER = object()
 edits = {}  # 'answer' or 'sign' -> a function that changes the JSON object
 
 
@@ -16,11 +22,12 @@ def serve(listener):
         with listener.accept()[0] as c:
             head, _, text = b''.join(iter(lambda: c.recv(1 << 20), b'')).partition(b'\n')
             _, kind, detail = head.decode().split(' ')[:3]
+            status = int(detail) if kind == 'answer' else 200
             if kind in edits and text.startswith(b'{'):
                 document = json.loads(text)
-                edits[kind](document)
+                status = 0 if edits[kind](document) is NO_ANSWER else status
                 text = json.dumps(document, separators=(',', ':'), sort_keys=True).encode()
-            c.sendall(b'%d\n' % (int(detail) if kind == 'answer' else 200) + text)
+            c.sendall(b'%d\n' % status + text)
 
 
 def while_editing(kind, edit, *command):
@@ -107,6 +114,61 @@ def policies():
     ok('members with different policies are refused', done.returncode and 'policy differs' in done.stderr, said(done))
 
 
+def key_led_by(faulty, stem):
+    """A new key whose first member is the faulty one."""
+    for name in (f'{stem}{i}' for i in itertools.count()):
+        pleiad('key', 'create', '--type', 'ed25519', '--name', name, '--threshold', '2', '-n', '4', *ANCHOR[:2])
+        if holders(name)[0] == faulty:
+            return name
+
+
+def replacement(faulty):
+    done = while_editing('answer', described(lambda key: key.update(min_version=2)), 'key', 'reshare', '--key',
+                         key_led_by(faulty, 'led'), '--replace', faulty, '-n', '3')
+    ok('a first member does not prevent its replacement with a false description', done.returncode == 0, said(done))
+
+
+def withholding(faulty):
+    """Two members pause, so that the faulty one is asked to sign. Further calls keep its connection busy."""
+    name, agent = key_led_by(faulty, 'busy'), Agent('agent', *ANCHOR[:2])
+
+    def sign():
+        return agent.put('sign/' + name, input='YQ==')[0]
+
+    sign()
+    edits['answer'] = lambda answer: NO_ANSWER if 'data' in answer and 'ticket' not in answer else None
+    paused = [vaults()[v]['vault_pid'] for v in holders(name)[2:]]
+    with ThreadPoolExecutor(400) as pool:
+        calls = []
+        for i in range(400):
+            for pid in paused if i in (0, 3) else ():
+                os.kill(pid, signal.SIGCONT if i else signal.SIGSTOP)
+            calls.append(pool.submit(sign))
+            time.sleep(0.1)
+            if i >= 3 and calls[0].done():
+                break
+    edits.clear()
+    ok('a signer that withholds its share is passed over under load',
+       len(calls) < 400 and all(call.result() == 200 for call in calls), [call.result() for call in calls])
+    agent.stop()
+
+
+def descriptions(faulty):
+    name = key_led_by(faulty, 'set')
+    pleiad('key', 'rotate', '--key', name, *ANCHOR)
+    pleiad('key', 'rotate', '--key', name, '--min-version', '2', *ANCHOR)
+    for vault in holders(name)[2:]:
+        stop(vault)
+    command = ['key', 'public', '--key', name, '--format', 'jwks']
+    done = while_editing('answer', described(lambda key: None), *command)
+    ok('two members give the key set', done.stdout.count('"kid"') == 1, said(done))
+    done = while_editing('answer', described(lambda key: key.update(min_version=1)), *command)
+    ok('one does not put a retired version into it', '[THRESHOLD_FEW]' in done.stderr, said(done))
+    done = while_editing('answer', described(lambda key: key.update(commitment='A' * 43)), *command)
+    ok('a description of another key counts against that member only', f'{faulty[:8]} refuses' in done.stderr,
+       said(done))
+
+
 def test():
     listener = socket.create_server(os.path.abspath('tell'), family=socket.AF_UNIX)
     threading.Thread(target=serve, args=[listener], daemon=True).start()
@@ -115,7 +177,12 @@ def test():
            '--out', 'anchor.json')
     for name, kind in ('signer', 'ed25519'), ('cipher', 'aes256_gcm'):
         pleiad('key', 'create', '--type', kind, '--name', name, '--threshold', '2', '-n', '4', *ANCHOR[:2])
-    drills(next(vault_id for vault_id, vault in vaults().items() if vault['number'] == 4))
+    faulty = next(vault_id for vault_id, vault in vaults().items() if vault['number'] == 4)
+    if '--long' in sys.argv:
+        replacement(faulty)
+        withholding(faulty)
+        return descriptions(faulty)
+    drills(faulty)
     attestations()
     policies()
 

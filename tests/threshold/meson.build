@@ -14,6 +14,7 @@ foreach name, run : {
   'custody': ['custody.py', [], []],
   'custody_long': ['custody.py', ['--long'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
+  'losses': ['losses.py', [], ['plain', 'long']],
   'kills': ['kills.py', ['29', 'ed25519'], ['plain']],
   'kills_signing': ['kills.py', ['1', 'ed25519'], ['plain', 'long']],
   'kills_encryption': ['kills.py', ['1', 'aes256_gcm'], ['plain', 'long']],
@@ -45,3 +46,6 @@ if is_variable('siege_search')
 endif
 test('threshold_faulty', find_program('faulty.py'), env: custody_env + {'LYING': vaultd_lying.full_path()},
   depends: typed_programs + [vaultd_lying], suite: 'e2e', protocol: 'tap', timeout: 240)
+test('threshold_faulty_long', find_program('faulty.py'), args: '--long',
+  env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying, pleiad_agent],
+  suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
