@@ -101,7 +101,8 @@ def outdated():
     old = ['--key', shutil.copy('.pleiad/keys/grown.key', 'old.key')]
     pleiad('key', 'reshare', '--key', key.name, '-n', '6')
     done = run(PLEIAD, 'key', 'allow', *old, '--to', 'grown.pub', '--op', 'sign', '--yes')
-    ok('an outdated descriptor changes no policy', done.returncode and 'other members' in said(done) and key.is_whole(6),
+    ok('an outdated descriptor changes no policy',
+       done.returncode and 'other members' in said(done) and key.is_whole(6),
        said(done))
     done = run(PLEIAD, 'key', 'freeze', *old)
     ok('but its freeze reaches every member', done.returncode == 0 and not key.works(), said(done))

@@ -2,11 +2,13 @@
 """Approvals, quotas, versions and batches with threshold keys."""
 import base64
 import json
+import os
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from members import MESSAGE, PLEIAD, Agent, Key, both, end, ok, play, pleiad, refused, run, said, stop, write
+from members import (MESSAGE, PLEIAD, Agent, Key, both, end, ok, play, pleiad, refused, replace, run, said, stop,
+                     vaults, write)
 
 CLIENT = ['--identity', 'ci.pem']
 
@@ -161,6 +163,26 @@ def versions_and_batches():
     ok('which have it nonetheless', cipher.opens(cipher.blob))
 
 
+def approved_repair():
+    """With witnesses, a replacement changes the configuration that the key's vault profiles name."""
+    pleiad('dev', 'down')
+    os.rename('.pleiad', 'earlier')
+    pleiad('dev', 'up', '--witnesses')
+    key, owner = Key('kept', 'ed25519', '--policy', 'signing.json'), ['--as', 'owner', '--identity', 'owner.pem']
+    replace(key.members()[0])
+    done = [key.call('repair') for _ in range(2)][1]
+    ok('a repair asks for the approval, and leaves no change unfinished',
+       'approval' in done.stdout and 'unfinished' not in done.stdout, said(done))
+    key.call('profile', 'stage', '--vault', '--name', 'now', '.pleiad/vaults.profile')
+    key.call('approval', 'request', '--op', 'promote', '--profile', 'now', *owner, '--out', 'promotion')
+    key.call('profile', 'review', '--out', 'review.json', 'now')
+    steps = [key.call('profile', 'promote', '--reviewed', 'review.json', *owner, *signed('promotion'), 'now'),
+             key.reshare('--identity', 'owner.pem', '--request', 'replacement')]
+    steps.append(key.reshare('--identity', 'owner.pem', *signed('replacement')))
+    ok('with approvals, the member is replaced', steps[2].returncode == 0 and set(key.members()) == set(vaults()),
+       *map(said, steps))
+
+
 def test():
     for name in 'ann', 'ci', 'owner':
         person(name)
@@ -171,6 +193,7 @@ def test():
     approved_rotation()
     quotas()
     versions_and_batches()
+    approved_repair()
 
 
 play(test, end)

@@ -165,6 +165,10 @@ static bool absent_are_given_up(const struct pl_turn *t)
     const struct pl_policy *p = t->policy->policy;
     bool given_up = r && pl_policy_team_owner(p, r->team) == pl_policy_group(p, PL_GROUP_OWNER) &&
                     !t->ceremony->member.voted;
+    /* While the usual quorum can deal, it must also vote. */
+    const struct pl_threshold_key sizes = {.k = t->ceremony->member.of.k,
+                                           .n = t->ceremony->member.of.n};
+    given_up &= pl_members_count(terms->dealers) < pl_reshare_quorum(&sizes);
     for (size_t i = 0; given_up && i < terms->m.absent.n; i++) {
         const uint8_t *id = terms->m.absent.v[i].p;
         given_up = !pl_roster_vault(r, id);
