@@ -220,7 +220,8 @@ static pl_err read_versions(struct shown *s, struct tool_job *j)
     memcpy(place.vault_id, at->vault_id, PL_ID_BYTES);
     memcpy(place.endpoint, at->endpoint, sizeof(place.endpoint));
     pl_b64u(handle, PL_ARR(s->key->handle));
-    snprintf(path, sizeof(path), "/v1/keys/%s", handle);
+    snprintf(path, sizeof(path), "/v1/keys/%s%s", handle,
+             strcmp(s->key->custody, "threshold") == 0 ? "?copies" : "");
     const struct pl_call_order order = {
         .place = &place, .anchor = j->anchor, .method = "GET", .path = path};
     PL_TRY(pl_vault_call(j->app, &order, &s->answer, NULL));

@@ -75,7 +75,7 @@ static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t
 {
     struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
     struct pl_survey s PL_CLEANUP(pl_survey_free) = {
-        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER};
+        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER, .joint = c->plan.joint};
     uint64_t policies = 0;
     PL_REQUIRE(replica, NO_MEMORY);
     for (size_t i = 0; i < n; i++)

@@ -43,7 +43,7 @@ pl_err pl_admin_check_members(struct pl_admin *a)
 {
     unsigned outdated = 0;
     const struct pl_ask ask = {
-        .method = "GET", .rest = "", .take = count_outdated, .user = &outdated};
+        .method = "GET", .rest = "?copies", .take = count_outdated, .user = &outdated};
     PL_TRY(is_joint(a) ? pl_admin_ask(a, &ask, NULL) : PL_OK);
     if (outdated < a->info.k || !is_joint(a))
         return PL_OK;

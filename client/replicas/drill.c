@@ -262,7 +262,9 @@ static pl_err run(struct drill *d)
 {
     struct pl_health *h = d->report;
     const size_t n = d->d.m.vaults.n;
-    PL_TRY(pl_survey_run(&d->survey, d->hsm, d->replica, n, d->order.deadline_ms));
+    d->survey = (struct pl_survey){
+        .hsm = d->hsm, .replica = d->replica, .joint = pl_descriptor_is_joint(&d->d)};
+    PL_TRY(pl_survey_describe(&d->survey, n, d->order.deadline_ms));
     PL_TRY(pl_survey_policies(&d->survey));
     for (size_t i = 0; i < n; i++)
         take_description(d, i);

@@ -47,7 +47,7 @@ pl_err pl_survey_describe(struct pl_survey *s, size_t n, unsigned deadline_ms)
     struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = s->replica,
                                                    .vaults = pl_first_vaults(n),
                                                    .method = "GET",
-                                                   .path = "",
+                                                   .path = s->joint ? "?copies" : "",
                                                    .deadline_ms = s->deadline_ms,
                                                    .as = s->as,
                                                    .report = &h->report,

@@ -23,6 +23,7 @@ struct pl_survey {
     const struct pl_replica *replica;
     size_t n;
     enum pl_connect_as as;
+    bool joint;           /* it is a threshold key, so the vaults are asked about its members */
     unsigned deadline_ms; /* of one round */
     struct pl_observed *at;
 };

@@ -253,6 +253,8 @@ static pl_err write_request(struct joint *j, size_t m)
     member->body = pl_wr_heap(PL_NET_REQUEST_MAX);
     const pl_err written = pl_encoded_request(
         &member->x, &member->body, &e, (struct pl_spans){s ? s->carrier : NULL, s ? s->n : 0});
+    if (e.op == PL_HSM_DESCRIBE)
+        member->x.path = "?copies";
     pl_wipe(room.p, room.n);
     free(e.item);
     return written;

@@ -255,7 +255,8 @@ static size_t allowed(const struct pl_turn *t, struct pl_span *out)
     return n;
 }
 
-static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const struct record *r)
+static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const struct record *r,
+                              bool copies)
 {
     const struct typed *typed = &r->birth.typed;
     struct pl_api_key_version *items = calloc(typed->versions, sizeof(*items));
@@ -280,6 +281,9 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
     m->versions.n = n;
     struct pl_span members[PL_MEMBERS_MAX];
     pl_err e = typed->threshold ? pl_member_describe(m, members, r) : PL_OK;
+    if (!copies) /* a client that did not ask would refuse these */
+        m->has_member = m->has_members = m->has_membership = m->has_threshold = m->has_voted =
+            false;
     if (e == PL_OK)
         e = pl_api_write_key(body, m);
     free(items);
@@ -325,7 +329,7 @@ static pl_err finish_describe(const struct pl_turn *t, const struct pl_env *env,
     m.holders.v = holders;
     for (size_t at = 0; at < r->holders_n; at += HOLDER_BYTES)
         holders[m.holders.n++] = pl_span_sub(pl_record_holders(r), at, HOLDER_BYTES);
-    return is_typed(r) ? write_typed_key(body, &m, r) : pl_api_write_key(body, &m);
+    return is_typed(r) ? write_typed_key(body, &m, r, t->call.copies) : pl_api_write_key(body, &m);
 }
 
 static pl_err finish_policy(const struct pl_turn *t, const struct pl_env *env,

@@ -16,6 +16,10 @@ static unsigned number_of(unsigned v)
 {
     struct pl_api_key key = {0};
     CHECK_OK(world_call(&vault[v], &owner, "GET", key_path(""), NULL, NULL));
+    answer_of(v, PL_API_key, &key); /* a client that does not ask would refuse the new members */
+    CHECK(!key.has_member && !key.has_members && !key.has_membership && !key.has_threshold &&
+          !key.has_voted);
+    CHECK_OK(world_call(&vault[v], &owner, "GET", key_path("?copies"), NULL, NULL));
     answer_of(v, PL_API_key, &key);
     return (unsigned)key.member;
 }
