@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 enum { STEPS = PL_API_step_end };
 
@@ -311,7 +310,7 @@ static pl_err write_terms(struct pl_ceremony *c)
     pl_ceremony_list(ids->participant, &m, c);
     PL_TRY(gather_evidence(c, ids));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
-    m.date = time(NULL);
+    PL_TRY(pl_clock_wall(&m.date));
     m.has_sharing = c->seed != NULL;
     if (c->seed)
         PL_TRY(pl_dealer_new(&r->dealer, &m.sharing, c->seed, (unsigned)m.threshold,

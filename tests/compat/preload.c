@@ -43,3 +43,12 @@ EXPORTED int clock_gettime(clockid_t clock_id, struct timespec *tp)
         tp->tv_sec += strtol(shift, NULL, 10);
     return result;
 }
+
+EXPORTED time_t time(time_t *timer)
+{
+    struct timespec now = {0};
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (timer)
+        *timer = now.tv_sec;
+    return now.tv_sec;
+}

@@ -101,7 +101,8 @@ def age():
 
 def clients():
     must("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=billing", "-keyout", "tls.key",
-         "-addext", "subjectAltName=DNS:billing,IP:" + f.address, "-out", "tls.crt")
+         "-addext", "subjectAltName=DNS:billing,IP:" + f.address, "-out", "tls.crt",
+         "-days", "36500", env=f.env)  # valid both at the fixture's time and today
     agent = Agent("run", "--listen", f.address + ":0", "--clients", stored("clients.json"), "--tls-cert", "tls.crt",
                   "--tls-key", "tls.key", "--tls-client-ca", "tls.crt", env=f.env)
     host, port = until(lambda: agent.events("listening"))[0]["address"].split(":")
