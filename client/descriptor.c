@@ -201,6 +201,14 @@ static bool is_owners_key(const struct pl_api_key_statement *m, const struct pl_
     return listed && (has_sole_owner(m) || want->owner_made);
 }
 
+bool pl_descriptor_lists(const struct pl_api_descriptor *d, struct pl_spans vault_ids)
+{
+    bool same = vault_ids.n == d->vaults.n;
+    for (size_t i = 0; same && i < d->vaults.n; i++)
+        same = pl_span_eq(vault_ids.v[i], PL_ARR(d->vaults.v[i].vault_id));
+    return same;
+}
+
 /* A member's number is its position, so it must list the same vaults in the same order. */
 static pl_err compare_members(const struct pl_api_key_statement *m, const struct pl_expected *want)
 {
@@ -209,11 +217,9 @@ static pl_err compare_members(const struct pl_api_key_statement *m, const struct
     if (!d)
         return PL_OK;
     PL_REQUIRE(m->has_member && m->has_membership && m->threshold == d->k &&
-                   m->members.n == d->vaults.n && m->member <= m->members.n &&
+                   pl_descriptor_lists(d, m->members) && m->member <= m->members.n &&
                    pl_span_eq(m->members.v[m->member - 1], pl_span(want->vault_id, 32)),
                ANCHOR_STATEMENT);
-    for (size_t i = 0; i < d->vaults.n; i++)
-        PL_REQUIRE(pl_span_eq(m->members.v[i], PL_ARR(d->vaults.v[i].vault_id)), ANCHOR_STATEMENT);
     PL_REQUIRE(pl_span_zero(pl_span(want->membership, 32)) ||
                    memcmp(want->membership, m->membership, 32) == 0,
                ANCHOR_STATEMENT);

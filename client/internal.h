@@ -338,6 +338,9 @@ static inline bool pl_descriptor_is_joint(const struct pl_descriptor *d)
     return d->type != PL_KEY_RAW_SHARE && d->m.k > 1;
 }
 
+/* Whether these are the ids of its vaults, in their order. */
+bool pl_descriptor_lists(const struct pl_api_descriptor *d, struct pl_spans vault_ids);
+
 struct pl_expected {
     const uint8_t *vault_id, *handle, *policy_sha256, *owner_sha256, *commitment;
     uint64_t generation;

@@ -242,6 +242,10 @@ struct pl_entry_memory {
     struct pl_span endpoint;
 };
 void pl_entry_memory_free(struct pl_entry_memory *m);
+/* Begins an entry with a vault's id, endpoint and statement. It also borrows from `place`. */
+PL_CHECKED pl_err pl_entry_begin(struct pl_api_descriptor_vault *out,
+                                 struct pl_entry_memory *memory, const struct pl_place *place,
+                                 struct pl_span statement);
 struct pl_entries {
     struct pl_api_descriptor_vault vault[PL_HSM_MEMBERS_MAX];
     struct pl_entry_memory memory[PL_HSM_MEMBERS_MAX];

@@ -317,6 +317,19 @@ void pl_entry_memory_free(struct pl_entry_memory *m)
     pl_wr_free(&m->certificate);
 }
 
+pl_err pl_entry_begin(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
+                      const struct pl_place *place, struct pl_span statement)
+{
+    *memory = (struct pl_entry_memory){.statement = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES),
+                                       .certificate = pl_wr_heap(PL_STATEMENT_BYTES),
+                                       .endpoint = pl_span_str(place->endpoint)};
+    PL_TRY(pl_jcs(&memory->statement, statement));
+    *out = (struct pl_api_descriptor_vault){.endpoints = {&memory->endpoint, 1},
+                                            .statement = pl_wr_span(&memory->statement)};
+    memcpy(out->vault_id, place->vault_id, sizeof(out->vault_id));
+    return PL_OK;
+}
+
 void pl_entries_free(struct pl_entries *e)
 {
     for (size_t i = 0; i < PL_HSM_MEMBERS_MAX; i++)
@@ -330,19 +343,13 @@ pl_err pl_transfer_entry(struct pl_api_descriptor_vault *out, struct pl_entry_me
     struct pl_owner_cert cert = {.is_key = true};
     struct pl_span text;
     struct pl_pub signer;
-    *memory = (struct pl_entry_memory){.statement = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES),
-                                       .certificate = pl_wr_heap(PL_STATEMENT_BYTES),
-                                       .endpoint = pl_span_str(location->replica.place.endpoint)};
-    PL_TRY(pl_jcs(&memory->statement, location->seen.key.statement));
-    *out = (struct pl_api_descriptor_vault){.endpoints = {&memory->endpoint, 1},
-                                            .statement = pl_wr_span(&memory->statement)};
+    PL_TRY(pl_entry_begin(out, memory, &location->replica.place, location->seen.key.statement));
     PL_TRY(pl_signed_read(c->crypto, &text, &signer, "pleiad-key-1", out->statement));
     PL_TRY(pl_key_statement_peek(c->crypto, out->handle, out->policy_sha256, out->statement));
     PL_REQUIRE(signer.type == location->seen.signer.type &&
                    memcmp(signer.raw, location->seen.signer.raw, sizeof(signer.raw)) == 0 &&
                    memcmp(out->handle, copy->handle, sizeof(out->handle)) == 0,
                ANCHOR_STATEMENT);
-    memcpy(out->vault_id, copy->vault_id, sizeof(out->vault_id));
     if (c->plan.of_team) {
         out->certificate = pl_span_str(c->run->hsm->anchor->certificate);
         return PL_OK;

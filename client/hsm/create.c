@@ -170,13 +170,7 @@ static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const stru
 static pl_err make_entry(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
                          struct pl_hsm *hsm, const struct pl_placement *p, struct pl_span statement)
 {
-    *memory = (struct pl_entry_memory){.statement = pl_wr_heap((size_t)2 * PL_STATEMENT_BYTES),
-                                       .certificate = pl_wr_heap(PL_STATEMENT_BYTES),
-                                       .endpoint = pl_span_str(p->place.endpoint)};
-    PL_TRY(pl_jcs(&memory->statement, statement));
-    *out = (struct pl_api_descriptor_vault){.endpoints = {&memory->endpoint, 1},
-                                            .statement = pl_wr_span(&memory->statement)};
-    memcpy(out->vault_id, p->place.vault_id, sizeof(out->vault_id));
+    PL_TRY(pl_entry_begin(out, memory, &p->place, statement));
     struct pl_app *app = pl_hsm_lock(hsm);
     pl_err e = pl_key_statement_peek(app->crypto, out->handle, out->policy_sha256, out->statement);
     if (e == PL_OK)

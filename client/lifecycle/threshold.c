@@ -2,12 +2,11 @@
 #include "client/change.h"
 #include "client/lifecycle/lifecycle.h"
 
-#include <string.h>
-
 static bool is_joint(const struct pl_admin *a)
 {
-    const char *type = pl_hsm_descriptor_type(a->key.descriptor, a->key.descriptor_bytes);
-    return a->info.k > 1 && type && strcmp(type, pl_key_type_word(PL_KEY_RAW_SHARE)) != 0;
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_span text = pl_span(a->key.descriptor, a->key.descriptor_bytes);
+    return pl_descriptor_read(&d, NULL, text) == PL_OK && pl_descriptor_is_joint(&d);
 }
 
 pl_err pl_admin_keep_profiles(struct pl_wr *out, const struct pl_admin *a, struct pl_span policy)
@@ -28,13 +27,9 @@ pl_err pl_admin_keep_profiles(struct pl_wr *out, const struct pl_admin *a, struc
 
 static pl_err count_outdated(struct pl_reply *reply)
 {
-    const struct pl_api_descriptor *d = &reply->key->d.m;
     struct pl_api_key key;
     PL_TRY(pl_api_read_key(&key, &reply->in));
-    bool same = key.members.n == d->vaults.n;
-    for (size_t i = 0; same && i < d->vaults.n; i++)
-        same = pl_span_eq(key.members.v[i], PL_ARR(d->vaults.v[i].vault_id));
-    *(unsigned *)reply->ask->user += !same;
+    *(unsigned *)reply->ask->user += !pl_descriptor_lists(&reply->key->d.m, key.members);
     return PL_OK;
 }
 
@@ -44,8 +39,10 @@ pl_err pl_admin_check_members(struct pl_admin *a)
     unsigned outdated = 0;
     const struct pl_ask ask = {
         .method = "GET", .rest = "?copies", .take = count_outdated, .user = &outdated};
-    PL_TRY(is_joint(a) ? pl_admin_ask(a, &ask, NULL) : PL_OK);
-    if (outdated < a->info.k || !is_joint(a))
+    if (!is_joint(a))
+        return PL_OK;
+    PL_TRY(pl_admin_ask(a, &ask, NULL));
+    if (outdated < a->info.k)
         return PL_OK;
     pl_app_say(a->app, "",
                "the key has other members than this descriptor names, so nothing was changed; use "

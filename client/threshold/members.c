@@ -48,11 +48,9 @@ static bool is_described(const struct pl_custody *c, const struct pl_copy *copy,
                          const struct pl_api_key *key)
 {
     const struct pl_api_descriptor *d = &c->stored.d.m;
-    bool same =
-        key->threshold == d->k && key->members.n == d->vaults.n && key->member <= d->vaults.n;
-    for (size_t i = 0; same && i < d->vaults.n; i++)
-        same = pl_span_eq(key->members.v[i], PL_ARR(d->vaults.v[i].vault_id));
-    return same && memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) == 0;
+    return key->threshold == d->k && pl_descriptor_lists(d, key->members) &&
+           key->member <= d->vaults.n &&
+           memcmp(d->vaults.v[key->member - 1].vault_id, copy->vault_id, PL_ID_BYTES) == 0;
 }
 
 /* A freeze or deletion must reach the members that an outdated descriptor does not name. */
