@@ -100,9 +100,10 @@ def age():
 
 
 def clients():
-    must("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=billing", "-keyout", "tls.key",
-         "-addext", "subjectAltName=DNS:billing,IP:" + f.address, "-out", "tls.crt",
-         "-days", "36500", env=f.env)  # valid both at the fixture's time and today
+    # The certificate is valid both at the fixture's time, for the agent, and today, for this program.
+    must("faketime", "2020-01-01", "openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=billing",
+         "-addext", "subjectAltName=DNS:billing,IP:" + f.address, "-days", "36500",
+         "-keyout", "tls.key", "-out", "tls.crt")
     agent = Agent("run", "--listen", f.address + ":0", "--clients", stored("clients.json"), "--tls-cert", "tls.crt",
                   "--tls-key", "tls.key", "--tls-client-ca", "tls.crt", env=f.env)
     host, port = until(lambda: agent.events("listening"))[0]["address"].split(":")
