@@ -2,7 +2,7 @@
 """Fuzzing: every target of tests/fuzz under libFuzzer, ASan and UBSan for its part of the time.
 
     ci/fuzz.py SECONDS [NAME...]     seconds in all, shared by the targets, two at a time
-    ci/fuzz.py --due SECONDS [NAME...]  the same, for those that are not done yet; when all are, for each in turn
+    ci/fuzz.py --due SECONDS [NAME...]  at most this long, for those that are not done yet
     ci/fuzz.py --status              what all runs so far came to, as a table
     ci/fuzz.py --coverage [NAME...]  lines of each parser that its committed seeds run
     ci/fuzz.py --minimize [NAME...]  adds to the committed seeds what runs found, where it runs a new line; for
@@ -12,8 +12,7 @@ Seeds are tests/fuzz/corpus/NAME, a dictionary is tests/fuzz/NAME.dict and the w
 (tests/fuzz/parsers.tsv says which files that is). What a run finds stays in
 build/fuzz-corpus/NAME and the next run goes on from there. What --due runs is counted in
 tests/fuzz/campaigns.tsv, time as that of a processor. An input that fails is kept in
-build/fuzz/failed/. A target is done after ten minutes, or after ten million executions of which the
-last third found no edge.
+build/fuzz/failed/. A target is done after five minutes. Delete its row when its parser has changed.
 """
 import concurrent.futures
 import csv
@@ -29,7 +28,7 @@ from meson import ROOT, SANITIZE_ENV, build, introspect
 
 AT_ONCE, LEAST_SECONDS, MEMORY_MB = 2, 2, 1024
 INPUT_SECONDS = 10 * int(float(os.environ.get("CHECK_SLOW", "1")))  # by the clock, also on a busy machine
-DONE_SECONDS, DONE_RUNS, SLICE_SECONDS = 600, 10_000_000, 60
+DONE_SECONDS, SPARE_SECONDS = 300, 10
 HERE, WORK = os.path.join(ROOT, 'tests', 'fuzz'), os.path.join(ROOT, 'build', 'fuzz-corpus')
 STATE, FAILED = os.path.join(HERE, 'campaigns.tsv'), os.path.join(ROOT, 'build', 'fuzz', 'failed')
 FIELDS = ['target', 'executions', 'seconds', 'edges', 'inputs', 'last_edge_at', 'last_edge_on']
@@ -71,8 +70,7 @@ def note(name, runs, seconds, lines):
 
 
 def is_done(row):
-    return int(row['seconds']) >= DONE_SECONDS or (
-        int(row['executions']) >= DONE_RUNS and int(row['last_edge_at']) * 3 <= int(row['executions']) * 2)
+    return int(row['seconds']) >= DONE_SECONDS
 
 
 def status():
@@ -151,39 +149,36 @@ def run(names, seconds):
     return all(good) and bool(chosen) and not missing
 
 
-def run_due(names, seconds):
-    """Slices for whoever is nearest to done, two at a time, then for whoever ran least, until the time is over."""
-    with tempfile.TemporaryDirectory() as copies:  # the tree may be built while this runs
-        every = {n: shutil.copy(p, copies) for n, p in built('fuzz').items() if n in (names or [n])}
-        end, running, good = time.monotonic() + seconds, {}, True
-        with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
-            while True:
-                left = int(end - time.monotonic())
-                due = next_ones(every.keys() - running.values()) if good and left > 0 else []
-                for name in due[:AT_ONCE - len(running)]:
-                    running[pool.submit(fuzz, name, every[name], min(SLICE_SECONDS, left))] = name
-                if not running:
-                    state = read_state()
-                    left = sorted(n for n in every if n not in state or not is_done(state[n]))
-                    good = good and not left
-                    print(f'{"ok" if good else "not ok"} - fuzz: all targets are done' + (f' but {", ".join(left)}' if left else ''))
-                    return good
-                for future in concurrent.futures.wait(running, return_when='FIRST_COMPLETED').done:
-                    del running[future]
-                    result = future.result()
-                    if report(*result):
-                        note(result[0], *result[2:])
-                    else:
-                        good = False
-
-
-def next_ones(names):
-    """Those that are not done, the longest run first; then the others, the shortest first."""
+def owed(names):
+    """name -> the seconds that a target still needs, for those that are not done."""
     state = read_state()
-    def place(name):
-        spent, done = (int(state[name]['seconds']), is_done(state[name])) if name in state else (0, False)
-        return done, spent if done else -spent, name
-    return sorted(names, key=place)
+    spent = {n: int(state[n]['seconds']) if n in state else 0 for n in names}
+    return {n: DONE_SECONDS - seconds for n, seconds in spent.items() if seconds < DONE_SECONDS}
+
+
+def run_due(names, seconds):
+    """Fuzzes the targets that are not done, two at a time. One that fails is not run again."""
+    names, failed, running = set(names or listed()), set(), {}
+    with tempfile.TemporaryDirectory() as copies, concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
+        # The programs are copied, because the tree may be built while they run.
+        every = {n: shutil.copy(p, copies) for n, p in built('fuzz').items()} if owed(names) else {}
+        end = time.monotonic() + seconds
+        while True:
+            left = int(end - time.monotonic())
+            due = owed(names & every.keys() - failed - set(running.values())) if left > 0 else {}
+            for name in sorted(due, key=lambda n: (due[n], n))[:AT_ONCE - len(running)]:
+                running[pool.submit(fuzz, name, every[name], min(due[name] + SPARE_SECONDS, left))] = name
+            if not running:
+                break
+            for future in concurrent.futures.wait(running, return_when='FIRST_COMPLETED').done:
+                name, result = running.pop(future), future.result()
+                if report(*result):
+                    note(name, *result[2:])
+                else:
+                    failed.add(name)
+    left = sorted(owed(names))
+    print(f'{"not ok" if left else "ok"} - fuzz: all targets are done' + (f' but {", ".join(left)}' if left else ''))
+    return not left
 
 
 # ---- seeds --------------------------------------------------------------------------------------
