@@ -37,6 +37,7 @@ LABELS = {
     ': it': ': the probed key',
     ': one that is missing': ': a missing key',
     'neither is there': 'control with two missing keys',
+    'p99 of an honest request, ': 'p99, ',
     'a key like others': 'an ordinary key',
     'a public read right behind it': 'a public read that follows it',
 }
@@ -51,28 +52,43 @@ MAIN = [
     ('typed-creation', 'Ed25519 keys', 'New Ed25519 keys'),
     ('growth-memory', '100,000 keys', 'Memory with 100,000 keys'),
     ('growth-log', 'a use', 'Disk for one use'),
-    ('cold-start', "the same without simulated hardware, the vaults cosign each other's logs",
-     'A new process recovers a disk key'),
+    ('cold-start', "recover, the vaults cosign each other's logs", 'A new process recovers a disk key'),
 ]
+# The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
+SECTIONS = {
+    'Using keys': r'typed-',
+    'The agent': r'agent-|kv-',
+    'Memory, disk and starts': r'growth-|share-memory|scale',
+    'Maintenance and the console': r'hand-over|repair|update|console-',
+    'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
+    'Under attack': r'hostile-peers|refusal-timing',
+    'Components': r'',
+}
 # Workloads and variants that are only in results.tsv.
 DETAILS = {
-    'cold-start': r'is only started|quote takes',
-    'evidence': r'event|collateral loaded|platform',
+    'cold-start': r'is only started|quote takes|^recover (?!,)|hardware (?!,)',
+    'evidence': r'event|collateral loaded|platform|seen before',
     'hostile-peers': r'^(?!.*(own requests|sign for nothing|bursts|slow disk|idle conn|one address))',
-    'refusal-timing': r'^mean',
-    'durable-writes': r'turned by hand',
-    'hand-over': r'^1,000 keys: (?!hand-over)|share of',
-    'repair': r'^1,000 keys: (?!repair)|share of|that need',
-    'console-overview': r"console's start",
+    'refusal-timing': r'^mean|neither is there',
+    'durable-writes': r'turned by hand|^16 ',
+    'hand-over': r'^1,000 keys|share of|creation',
+    'repair': r'^1,000 keys|share of|that need|keys/s',
+    'console-overview': r"console's start|^10 keys",
     'console-silent': r'^all answer|history|unfreez',
-    'scale': r'p50|after the start',
+    'scale': r'p50|after the start|100,000',
     'shamir': r'check',
+    'growth-endurance': r'after 5,',
+    'growth-start': r'after 100,000',
+    'one-silent-vault': r'^all three',
+    'share-memory': r'nothing in it',
+    'workers': r'',
+    'registry-etcd': r'',
     'share-creation': r'p50|for a second',
 }
 
 
 class Row:
-    """One table of the page. A contender's name starts with `pleiad` or `floor`, or else names a peer."""
+    """One group of figures. A contender's name starts with `pleiad` or `floor`, or else names a peer."""
 
     def __init__(self, key: str, title: str, commands: list[str], targets: str = '') -> None:
         self.key, self.title, self.commands, self.targets = key, title, commands, targets
@@ -169,7 +185,11 @@ def table(values):
 
 
 def is_detail(key, value):
-    return key in DETAILS and re.search(DETAILS[key], f'{value[0]} {value[1]}')
+    return key in DETAILS and re.search(DETAILS[key], ' '.join(value[:3]))
+
+
+def section_of(key: str) -> str:
+    return next(heading for heading, pattern in SECTIONS.items() if re.match(pattern, key))
 
 
 def main_table(rows):
@@ -177,9 +197,8 @@ def main_table(rows):
     for key, workload, name in MAIN:
         facts, values = rows.get(key, ({}, []))
         for line in lines_of([v for v in values if v[0] == workload and not is_detail(key, v)]):
-            title = facts['title'][0]
-            anchor = re.sub(r'[^\w -]', '', title.lower()).replace(' ', '-')
-            alone = '' if 'with witnesses' in title or 'cosign' in workload else ', without witnesses'
+            anchor = re.sub(r'[^\w -]', '', section_of(key).lower()).replace(' ', '-')
+            alone = '' if 'with witnesses' in facts['title'][0] or 'cosign' in workload else ', without witnesses'
             lines.append([f'[{name}](#{anchor}){alone}', *line[1:]])
     return layout(lines)
 
@@ -202,14 +221,22 @@ def machine(compiler):
     return lines + [', '.join(shown.stdout.split('\n')[:-1])]
 
 
-def section(key, facts, values, method, hardware):
-    above = [workload for row, workload, _ in MAIN if row == key]
-    shown = table([v for v in values if v[0] not in above and not is_detail(key, v)])
-    profiles = '\n'.join('* ' + line for line in facts.get('profile', []))
-    how = textwrap.fill(f'{method or ""} Row `{key}`, machine {hardware}.'.strip(), 120, break_on_hyphens=False,
-                        break_long_words=False)
-    return '\n\n'.join(filter(None, [f'## {facts["title"][0]}', shown, how, profiles and 'Processor time, by `perf`:',
-                                     profiles]))
+def section(heading: str, rows: dict, methods: dict[str, str], machines: list[tuple[str, ...]]) -> str:
+    """One table, in which each row's figures follow its title, and then the rows' methods."""
+    lines, how = [], []
+    for key, (facts, values) in rows.items():
+        if section_of(key) != heading:
+            continue
+        above = [workload for row, workload, _ in MAIN if row == key]
+        figures = list(lines_of([v for v in values if v[0] not in above and not is_detail(key, v)]))
+        hardware = machines.index(tuple(facts['machine'])) + 1
+        name = f'`{key}`' + (f', machine {hardware}' if hardware > 1 else '')
+        if figures:
+            lines += [[f'**{facts["title"][0]}** ({name})', '', ''], *figures]
+        if key in methods and (figures or above):
+            how.append(textwrap.fill(f'* {f"`{key}`" if figures else name}: {methods[key]}', 120, subsequent_indent='  ',
+                                     break_on_hyphens=False, break_long_words=False))
+    return '\n\n'.join(filter(None, [f'## {heading}', layout(lines), '\n'.join(how)]))
 
 
 def write(measured, order, compiler):
@@ -222,8 +249,7 @@ def write(measured, order, compiler):
     machines = list(dict.fromkeys(tuple(facts['machine']) for facts, _ in rows.values()))
     text = ['# Benchmarks', '<!-- Written by bench/run from bench/results.tsv and bench/methods.md. -->',
             main_table(rows), methods['introduction']]
-    text += [section(key, facts, values, methods.get(key), machines.index(tuple(facts['machine'])) + 1)
-             for key, (facts, values) in rows.items()]
+    text += [section(heading, rows, methods, machines) for heading in SECTIONS]
     parts = [', '.join(lines).split(', ') for lines in machines]
     text += ['## Machines', '\n'.join([f'1. {", ".join(parts[0])}'] + [
         f'{i}. As 1, but ' + ', '.join(p for p in others if p not in parts[0]) for i, others in enumerate(parts[1:], 2)])]
