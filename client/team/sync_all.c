@@ -226,12 +226,15 @@ static pl_err sync_names(struct pass *s)
     return PL_OK;
 }
 
-/* The roster remembers replaced vaults, and the folder any record that it has seen. */
+/* The roster remembers replaced vaults, and the folder any record that it has seen. The first
+ * roster lists no vaults, so those that the second calls replaced were a sole owner's and had no
+ * records. */
 enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
 {
     char path[PL_HSM_PATH_SIZE];
     struct dirent **entry = NULL;
-    bool had_records = pl_anchor_roster(reg->anchor)->m.successors.n >= reg->n;
+    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
+    bool had_records = roster->serial > 2 && roster->successors.n >= reg->n;
     const int n =
         pl_cache_path(path, cache, "", NULL) == PL_OK ? scandir(path, &entry, NULL, NULL) : 0;
     for (int i = 0; i < n; i++)
