@@ -34,6 +34,11 @@ test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat
   protocol: 'tap', timeout: 240)
 test('compat_threshold', find_program('threshold_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_threshold_team', find_program('threshold_team.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_other_files', find_program('other_files.py'), depends: compat_depends + [pleiad_secret, locksmithd, witnessd],
+  env: compat_env + {'LOCKSMITHD': locksmithd.full_path(), 'WITNESSD': witnessd.full_path()},
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum', find_program('post_quantum_keys.py'), env: compat_env, depends: compat_depends,
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_post_quantum_both', find_program('post_quantum_keys.py'), args: '--both', env: compat_env,

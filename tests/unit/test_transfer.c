@@ -349,14 +349,33 @@ TEST(a_relay_cannot_strip_the_hybrid_key_from_an_offer)
     stop();
 }
 
-/* The file is a create request for this target: the share of new_share(40) in a hybrid parcel. */
-TEST(a_parcel_of_commit_70870e05_opens)
+/* The file is a create request for this target, with the share of new_share(40) in its parcel. */
+static void start_with_parcel(const char *path)
 {
-    struct pl_api_released m;
-    const struct pl_span file = test_file(PL_SOURCE_ROOT "/tests/compat/70870e05/parcel.json");
+    const struct pl_span file = test_file(path);
     start(MUTABLE NO_QUOTA);
     CHECK(snprintf(create_body, sizeof(create_body), "%.*s", (int)file.n, (const char *)file.p) >
           0);
+}
+
+/* One of the two exports that its policy allows was made at the source. */
+TEST(a_parcel_of_release_5eb86461_opens_with_its_quota)
+{
+    struct pl_api_released m;
+    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/5eb86461/parcel.json");
+    NEED(CHECK_OK(receive(&target)));
+    CHECK(snprintf(key, sizeof(key), "%s", world_path(&target, "")) > 0);
+    CHECK_OK(post(&target, &app, "/export", NULL));
+    read_answer(&target, PL_API_released, &m);
+    CHECK(m.share.n == 40 && m.share.p[39] == 1);
+    CHECK_ERR(post(&target, &app, "/export", NULL), DENIED);
+    stop();
+}
+
+TEST(a_hybrid_parcel_of_commit_70870e05_opens)
+{
+    struct pl_api_released m;
+    start_with_parcel(PL_SOURCE_ROOT "/tests/compat/70870e05/parcel.json");
     if (!pl_has_post_quantum(target.c)) {
         CHECK_ERR(receive(&target), NO_POST_QUANTUM);
     } else if (CHECK_OK(receive(&target))) {
