@@ -142,7 +142,8 @@ static pl_err begin(struct replication *r, struct pl_hsm *hsm, const char *key,
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "it is a split key, which is reshared");
     if (r->c.plan.joint)
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
-                              "change its members with `pleiad key reshare`");
+                              "a threshold key has members instead of replicas; change them with "
+                              "`pleiad key reshare`");
     if (r->c.stored.d.type == PL_KEY_WRAPPED_BLOB)
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a wrapped_blob has no replicas");
     if (o->to && !pl_custody_holder(&r->c, o->to) &&

@@ -254,7 +254,9 @@ pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
     struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
     *out = NULL;
     if (spec->threshold > 1)
-        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD), "it is generated, or imported in one step");
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "a threshold key cannot be made in this way; use `pleiad key create` "
+                              "or `pleiad key import`");
     if (spec->replicas > 1 && !request->has_import)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
     PL_TRY(prepare(&created, hsm, p, *request, false));
@@ -399,7 +401,8 @@ pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
     PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
     if (parent->threshold || s.threshold > 1)
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
-                              "create the key that wraps it with --threshold 1");
+                              "a wrapped_blob and the key that wraps it must be whole; create both "
+                              "with --threshold 1");
     PL_TRY(pl_encode(&e, parent, call, 1, false));
     PL_TRY(check_spec(parent->hsm, &s));
     PL_TRY(pl_hsm_choose_replica(&e.vault, parent, &e.options));

@@ -217,7 +217,8 @@ pl_err pl_hsm_import_prepare(struct pl_hsm_result **out, struct pl_hsm *hsm,
     PL_TRY(pl_hsm_copy_sized(&t.spec, sizeof(t.spec), spec));
     if (t.spec.threshold > 1)
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
-                              "it is imported in one step, with its vaults");
+                              "a threshold key cannot be imported offline; use `pleiad key import` "
+                              "on a machine that reaches the vaults");
     if (t.spec.grant.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner prepares an offline import");
     PL_TRY(find_target(&t, hsm));

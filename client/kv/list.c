@@ -136,7 +136,7 @@ static pl_err update(struct pl_kv *kv)
     l->arg = &u;
     PL_TRY(pl_register_list(reg, l));
     if (!pl_sets_covered(reg, l->mark.sets, l->vaults))
-        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a listing needs a majority; %s", l->detail);
+        return pl_register_few(reg, l->error, "a listing needs a majority");
     for (size_t i = 0; i < l->names; i++)
         PL_TRY(take_listed(&u, l->name[i]));
     PL_TRY(l->restarted == l->vaults ? keep_listed(&u) : PL_OK);

@@ -157,7 +157,7 @@ static pl_err open_team(struct pl_team *team, const char *folder)
     if (!pl_team_is_folder(folder))
         return pl_hsm_explain(
             PL_FAIL(TEAM_FOLDER),
-            "%s is no team's folder; `pleiad team init` or `pleiad join` makes one", folder);
+            "%s is not a team's folder; `pleiad team init` or `pleiad join` makes one", folder);
     PL_TRY(pl_hsm_join(team->folder, folder, ""));
     const pl_err e = pl_hsm_folder_anchor(&team->anchor, team->app, folder);
     PL_TRY(*team->app->detail ? pl_hsm_explain(e, "%s", team->app->detail) : e);

@@ -1,5 +1,7 @@
 /* Reading and swapping the value of one name. */
 #include "client/team/register.h"
+#include "base/message.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,23 +94,47 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     return PL_OK;
 }
 
+pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static PL_VAULTS_MAX],
+                       const char *count)
+{
+    const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
+    struct pl_outage outage = {0};
+    char text[PL_MESSAGE_SIZE];
+    for (size_t i = 0; roster && i < reg->n; i++)
+        pl_outage_add(&outage, roster->m.vaults.v[i].endpoint, pl_err_code(error[i]));
+    if (pl_outage_detail(text, &outage))
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", text);
+    for (size_t i = 0; i < reg->n; i++) {
+        const enum pl_code code = pl_err_code(error[i]);
+        char id[9];
+        pl_hex(id, pl_span(reg->vault_id[i], 4));
+        if (code != PL_E_OK && !pl_code_is_silence(code))
+            return pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                                  "the team's record is unavailable: %s: vault %s: %s", count, id,
+                                  pl_code_text(code));
+    }
+    return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", count);
+}
+
 /* A refusal explains more than a vault that does not answer. */
 static pl_err too_few(const struct votes *v, const struct pl_register *reg, const char *needed)
 {
-    char first[PL_DETAIL_SIZE] = "";
+    char count[PL_DETAIL_SIZE];
     for (size_t i = 0; i < reg->n; i++) {
         const enum pl_class c = pl_err_class(v->error[i]);
         char id[9];
         pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (v->altered >> i & 1)
             return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+        if (pl_err_code(v->error[i]) == PL_E_DENIED && !reg->by.member)
+            return pl_hsm_explain(v->error[i], "this key is not a member of the team; ask an "
+                                               "administrator to run `pleiad team add`");
         if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(v->error[i]) == PL_E_RECORD_ROSTER)
             return pl_hsm_explain(v->error[i], "vault %s", id);
-        if (v->error[i] != PL_OK && !*first)
-            snprintf(first, sizeof(first), "; vault %s: %s", id, pl_error_name(v->error[i]));
     }
-    return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%d of %zu answer, and it needs %s%s",
-                          __builtin_popcountll(v->answered), reg->n, needed, first);
+    snprintf(count, sizeof(count), "%d of %zu answer, and it needs %s",
+             __builtin_popcountll(v->answered), reg->n, needed);
+    return pl_register_few(reg, v->error, count);
 }
 
 static pl_err no_majority(const struct votes *v, const struct pl_register *reg)

@@ -41,7 +41,7 @@ struct pl_register {
     pl_err (*exchange)(const struct pl_register *reg, struct pl_asked *x);
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */
     void *arg;
-    const struct pl_anchor *anchor; /* for register_net.c */
+    const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
 };
 
@@ -90,6 +90,11 @@ PL_CHECKED pl_err pl_register_read(const struct pl_register *reg, struct pl_cell
 PL_CHECKED pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
                                    const struct pl_value *next);
 
+/* RECORD_FEW, explained by each vault's error (NULL: none) or else by `count`, which says how many
+ * answer. */
+PL_CHECKED pl_err pl_register_few(const struct pl_register *reg,
+                                  const pl_err error[static PL_VAULTS_MAX], const char *count);
+
 /* ---- register_list.c ------------------------------------------------------------------------- */
 
 /* What the listed vaults have under one name. */
@@ -133,7 +138,8 @@ struct pl_listing {
         bool admin, claim, removed;
     } * inherited;
     size_t inheritances;
-    pl_err failure; /* of a vault; NULL: none */
+    pl_err failure;              /* of a vault; NULL: none */
+    pl_err error[PL_VAULTS_MAX]; /* of each vault; NULL: none */
     char detail[PL_DETAIL_SIZE];
     void *tree;
 };

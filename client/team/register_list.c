@@ -158,11 +158,12 @@ static void lose(struct pl_listing *l, const struct pl_register *reg, size_t vau
 {
     char id[9];
     l->vaults &= ~(UINT64_C(1) << vault);
+    l->error[vault] = e;
     if (l->failure && pl_err_class(e) != PL_C_DENIED && pl_err_code(e) != PL_E_RECORD_ROSTER)
         return;
     pl_hex(id, pl_span(reg->vault_id[vault], 4));
     l->failure = e;
-    snprintf(l->detail, sizeof(l->detail), "vault %s: %s", id, pl_error_name(e));
+    snprintf(l->detail, sizeof(l->detail), "vault %s", id);
 }
 
 /* Takes a page from each of *open, and leaves those that have more. */
@@ -197,9 +198,9 @@ static pl_err listing_failure(const struct pl_listing *l, const struct pl_regist
     const enum pl_code code = l->failure ? pl_err_code(l->failure) : PL_E_RECORD_FEW;
     if (code == PL_E_DENIED || code == PL_E_RECORD_ROSTER || code == PL_E_RECORD_ALTERED)
         return pl_hsm_explain(l->failure, "%s", l->detail);
-    return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%d of %zu answer%s%s",
-                          __builtin_popcountll(l->vaults), reg->n, l->failure ? "; " : "",
-                          l->detail);
+    char count[32];
+    snprintf(count, sizeof(count), "%d of %zu answer", __builtin_popcountll(l->vaults), reg->n);
+    return pl_register_few(reg, l->error, count);
 }
 
 pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
@@ -385,7 +386,8 @@ static pl_err check_founding(const struct pl_register *reg, const struct pl_list
     if (l->mark.ballot.serial || founding == PL_FOUND_NOW || (all && reg->accept_loss))
         return PL_OK;
     if (!all)
-        return pl_hsm_explain(PL_FAIL(RECORD_UNFILLED), "%s", l->detail);
+        return pl_hsm_explain(PL_FAIL(RECORD_UNFILLED), "%s%s", l->detail,
+                              l->failure ? " is unavailable" : "");
     PL_REQUIRE(founding != PL_FOUND_NEVER && !l->names, RECORD_LOST);
     return PL_OK;
 }

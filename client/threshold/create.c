@@ -13,7 +13,9 @@ enum { DEFAULT_MEMBERS = 4 };
 static pl_err check_options(const struct pl_hsm_key_spec *spec)
 {
     if (spec->exportable)
-        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD), "a threshold key cannot be exportable");
+        return pl_hsm_explain(
+            PL_FAIL(KEY_THRESHOLD),
+            "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
     if (spec->replicas || spec->vault)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "a threshold key has members instead of replicas or one vault; give "

@@ -391,8 +391,10 @@ static pl_err conclude(struct taking *t)
         return pl_hsm_explain(first, "no backup was made");
     PL_TRY(prune(t));
     pl_hsm_enter();
-    return pl_hsm_explain(t->taken == n ? PL_OK : PL_FAIL(BACKUP_PARTIAL),
-                          "%s has only %zu of %zu vaults", t->path, t->taken, n);
+    return pl_hsm_explain(
+        t->taken == n ? PL_OK : PL_FAIL(BACKUP_PARTIAL),
+        "%s has only %zu of %zu vaults; take another backup once the others serve", t->path,
+        t->taken, n);
 }
 
 pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order)

@@ -12,18 +12,34 @@ enum use {
 };
 
 static const enum use uses[PL_E_COUNT] = {
-    [PL_E_CALL_ARGUMENT] = REPLACES_ALL,     [PL_E_INPUT_SIZE] = REPLACES_ALL,
-    [PL_E_DESCRIPTOR_KIND] = REPLACES_CAUSE, [PL_E_IMPORT_KEY_TYPE] = REPLACES_CAUSE,
-    [PL_E_POLICY_NAME] = REPLACES_CAUSE,     [PL_E_STATE] = REPLACES_CAUSE,
-    [PL_E_TEAM_FOLDER] = REPLACES_CAUSE,     [PL_E_TEAM_ROLE] = REPLACES_CAUSE,
-    [PL_E_DESCRIPTOR_BUSY] = MAY_REPLACE,    [PL_E_DEV_NONE] = MAY_REPLACE,
-    [PL_E_JSON_TYPE] = MAY_REPLACE,          [PL_E_NAME_UNKNOWN] = MAY_REPLACE,
-    [PL_E_NET_CLOSED] = MAY_REPLACE,         [PL_E_NET_CONNECT] = MAY_REPLACE,
-    [PL_E_NET_CONNECT_TIME] = MAY_REPLACE,   [PL_E_NET_DEADLINE] = MAY_REPLACE,
-    [PL_E_OUTCOME_UNKNOWN] = MAY_REPLACE,    [PL_E_RECOVER_FEW] = MAY_REPLACE,
-    [PL_E_REPLICA_FEW] = MAY_REPLACE,        [PL_E_SPLIT_FEW] = MAY_REPLACE,
-    [PL_E_VAULT_LIST_NONE] = MAY_REPLACE,    [PL_E_WITNESSES_AWAITED] = MAY_REPLACE,
+    [PL_E_CALL_ARGUMENT] = REPLACES_ALL,
+    [PL_E_INPUT_SIZE] = REPLACES_ALL,
+    [PL_E_DESCRIPTOR_KIND] = REPLACES_CAUSE,
+    [PL_E_IMPORT_KEY_TYPE] = REPLACES_CAUSE,
+    [PL_E_POLICY_NAME] = REPLACES_CAUSE,
+    [PL_E_STATE] = REPLACES_CAUSE,
+    [PL_E_TEAM_FOLDER] = REPLACES_CAUSE,
+    [PL_E_TEAM_ROLE] = REPLACES_CAUSE,
+    [PL_E_DESCRIPTOR_BUSY] = MAY_REPLACE,
+    [PL_E_DEV_NONE] = MAY_REPLACE,
+    [PL_E_JSON_TYPE] = MAY_REPLACE,
+    [PL_E_NAME_UNKNOWN] = MAY_REPLACE,
+    [PL_E_NET_CLOSED] = MAY_REPLACE,
+    [PL_E_NET_CONNECT] = MAY_REPLACE,
+    [PL_E_NET_CONNECT_TIME] = MAY_REPLACE,
+    [PL_E_NET_DEADLINE] = MAY_REPLACE,
+    [PL_E_OUTCOME_UNKNOWN] = MAY_REPLACE,
+    [PL_E_RECOVER_FEW] = MAY_REPLACE,
+    [PL_E_REPLICA_FEW] = MAY_REPLACE,
+    [PL_E_SPLIT_FEW] = MAY_REPLACE,
+    [PL_E_VAULT_LIST_NONE] = MAY_REPLACE,
+    [PL_E_WITNESSES_AWAITED] = MAY_REPLACE,
     [PL_E_WITNESSES_AWAY] = MAY_REPLACE,
+    [PL_E_BACKUP_PARTIAL] = MAY_REPLACE,
+    [PL_E_GNUPG] = MAY_REPLACE,
+    [PL_E_KEY_THRESHOLD] = MAY_REPLACE,
+    [PL_E_RECORD_FEW] = MAY_REPLACE,
+    [PL_E_TEAM_CHANGE] = REPLACES_CAUSE,
 };
 
 /* The offset of the first `mark` in `s`, or s.n. */
@@ -114,12 +130,24 @@ static void put_joined(struct pl_wr *w, enum pl_code code, struct pl_span words)
         put(w, from(text, remedy));
 }
 
+/* A client checks types and fields before it sends them, so a vault that knows fewer is older. */
+static bool vault_is_older(enum pl_code code, const struct detail *d)
+{
+    return d->vault.n && (code == PL_E_KEY_TYPE || code == PL_E_JSON_UNKNOWN);
+}
+
 void pl_message(char *out, size_t size, enum pl_code code, const char *detail)
 {
     PL_ASSERT(size > 0);
     struct pl_wr w = pl_wr_fixed(out, size - 1);
     const struct detail d = split(pl_span_str(detail));
-    if (starts(d.words, "at /") || starts(d.words, "at the document"))
+    if (vault_is_older(code, &d)) {
+        say(&w, "the vault's build does not know ");
+        say(&w, code == PL_E_KEY_TYPE ? "this type of key" : "a field of the request");
+        say(&w, d.words.n ? ": " : "");
+        put(&w, d.words);
+        say(&w, "; update the vault, or do without this feature");
+    } else if (starts(d.words, "at /") || starts(d.words, "at the document"))
         put_at_place(&w, code, d.words);
     else
         put_joined(&w, code, d.words);

@@ -16,10 +16,16 @@ enum {
 void vaultd_event_at(const char *event, const struct pl_store_place *place, pl_err e)
 {
     char text[192];
-    snprintf(text, sizeof(text), "%s at byte %llu, epoch %llu, frame %llu%s%s",
-             place->file[0] ? place->file : "the directory", (unsigned long long)place->offset,
-             (unsigned long long)place->epoch, (unsigned long long)place->sequence,
-             place->os_error ? ": " : "", place->os_error ? strerrordesc_np(place->os_error) : "");
+    /* The name of a missing pack is unknown, so the store names one of its segments. */
+    const bool may_be_packed = pl_err_code(e) == PL_E_STORE_SEGMENT &&
+                               strncmp(place->file, "log.", strlen("log.")) == 0 &&
+                               !strchr(place->file, '-');
+    snprintf(text, sizeof(text), "%s%s at byte %llu, epoch %llu, frame %llu%s%s",
+             place->file[0] ? place->file : "the directory",
+             may_be_packed ? " (or the pack log.FIRST-LAST that includes it)" : "",
+             (unsigned long long)place->offset, (unsigned long long)place->epoch,
+             (unsigned long long)place->sequence, place->os_error ? ": " : "",
+             place->os_error ? strerrordesc_np(place->os_error) : "");
     pl_event_error(event, text, e);
 }
 

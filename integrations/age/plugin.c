@@ -250,7 +250,10 @@ static void respond(struct session *s)
 int main(int argc, char **argv)
 {
     static struct session s;
-    if (argc != 2 || strcmp(argv[1], "--age-plugin=identity-v1") != 0) {
+    if (argc == 2 && strcmp(argv[1], "--age-plugin=recipient-v1") == 0) /* age -e -i */
+        s.fault = "this identity only decrypts; encrypt with `age -r` to the recipient in the "
+                  "first line of its file";
+    else if (argc != 2 || strcmp(argv[1], "--age-plugin=identity-v1") != 0) {
         fputs("age-plugin-pleiad: age starts this program to decrypt; see age-plugin-pleiad(1)\n",
               stderr);
         return 2;

@@ -5,7 +5,7 @@
 pleiad() { "$PLEIAD" "$@"; }
 cd "$work" || exit 99
 unset PLEIAD_HOME
-trap '"$PLEIAD" dev down --dir "$work/.pleiad" > /dev/null; rm -rf "$work"' EXIT
+trap '"$PLEIAD" dev down --dir "$work/.pleiad" > /dev/null; "$PLEIAD" dev down --dir "$work/team" > /dev/null 2>&1; rm -rf "$work"' EXIT
 
 # is MESSAGE: the last line of $work/err, without the vault that gave it, matches this extended expression as a whole.
 is() {
@@ -111,4 +111,22 @@ wait "${jobs[@]}"
 for command in sign recover create; do
     ok "$command with all vaults down" ended $command "$rest: none of the 4 vaults answers; start $two, $two, or check the network $rest"
 done
+
+# A team. It adopts a folder all of whose vaults have been replaced.
+export PLEIAD_HOME=$work/team
+quietly pleiad team init ann --no-passphrase --dir empty
+ok "a team without vaults" fails "x: the team has no vaults yet; add them $rest" key create --type p256 --name x --dir empty
+quietly pleiad dev up --vaults 2
+quietly pleiad dev up --replace 1 --replace 2
+quietly pleiad key create --type ed25519 --name plain
+ok "replaced vaults do not hinder an adoption" run 0 pleiad team init ann --adopt --no-passphrase
+quietly pleiad team invite --out invitation.json
+quietly pleiad join invitation.json --dir ben --no-passphrase
+ok "joining without being added" fails "plain: denied: this key is not a member of the team; ask $rest" sign --key plain --dir ben one
+ok "an invitation as a request" fails "invitation.json: this is an invitation $rest; give it to .pleiad join. $rest" team apply invitation.json
+ok "an unknown member" fails "zed: the team has no such member$rest; see $rest" team remove zed
+ok "an exportable threshold key" fails "x: a threshold key cannot be exportable; leave out $rest" key create --type ed25519 --name x --threshold 2 --exportable
+ok "a backup that does not exist" fails "none: no such file or folder; check the path $rest" constellation backup --verify none
+quietly pleiad dev down
+ok "a team's record with all vaults down" fails "other: none of the 2 vaults answers; start $two, or check the network $rest" sign --key other one
 finish

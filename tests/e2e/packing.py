@@ -109,6 +109,7 @@ def test():
     os.unlink(os.path.join(folder, PACK))
     vault = start(machine, folder, client.config)
     ok("without the pack, it does not start", vault.url is None and "STORE_SEGMENT" in vault.text(), vault.text())
+    ok("and says that a pack may be missing", "or the pack" in vault.text(), vault.text())
 
 
 play(test, end)

@@ -220,6 +220,8 @@ int tool_agent_run(struct tool *t)
         return code;
     tool_keys_begin();
     const pl_err e = agent_run(&config, detail);
+    if (e != PL_OK && strstr(detail, "; ")) /* it has a remedy of its own */
+        return tool_fail_with(t, NULL, e, "%s", detail);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, *detail ? detail : "agent", e);
 }
 

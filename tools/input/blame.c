@@ -103,8 +103,9 @@ static void warn_if_signed(struct pl_input_fault *out, pl_err e, const char *pat
     const bool malformed = strncmp(name, "JSON_", strlen("JSON_")) == 0 ||
                            pl_err_code(e) == PL_E_TIME_FORMAT || pl_err_code(e) == PL_E_GRANT_FILE;
     if (malformed && read_json(&text, path) && pl_input_is_signed(pl_wr_span(&text)))
-        snprintf(out->cause + n, sizeof(out->cause) - n,
-                 "%sa signature covers this file's values, so use the original", n ? "; " : "");
+        snprintf(out->cause + n, sizeof(out->cause) - n, "%s",
+                 n ? "; a signature covers this file's values, so use the original"
+                   : "a signature covers this file's values; use the original");
 }
 
 void tool_blame(struct pl_input_fault *out, const struct tool *t, pl_err e, const char *what,
@@ -122,6 +123,8 @@ void tool_blame(struct pl_input_fault *out, const struct tool *t, pl_err e, cons
     }
     what = file_at_fault(t, e, what ? what : "");
     snprintf(out->where, sizeof(out->where), "%s", what);
+    if (strcmp(detail, what) == 0)
+        out->cause[0] = '\0';
     if (pointer_in(pointer, detail))
         (void)locate(out, what, pointer);
     else if (pointer_in(pointer, what) && locate(out, only_file(t, "with"), pointer))

@@ -125,7 +125,7 @@ pl_err secret_gnupg_open(struct secret_gnupg *g, const struct pl_ls_holders *hol
         gpgme_key_unref(key);
     }
     GPG_TRY(gpgme_err_code(error) == GPG_ERR_EOF ? 0 : error);
-    PL_LS_REQUIRE(l.matches < 2, GNUPG, "it has the keys of %.*s; choose one with --%s",
+    PL_LS_REQUIRE(l.matches < 2, GNUPG, "several keys match: %.*s; choose one with --%s",
                   (int)l.holders.n, (const char *)l.holders.p, role);
     PL_LS_REQUIRE(l.matches || !wanted, HOLDER_UNKNOWN,
                   "GnuPG has no secret key of a %s that matches %s", role, wanted);

@@ -271,6 +271,10 @@ static int apply(struct tool *t)
     pl_err e = path ? tool_read(&text, path, PL_APPROVAL_BYTES_MAX) : PL_OK;
     if (e == PL_OK && path)
         e = pl_approval_open(&request, text.p, text.n);
+    if (e != PL_OK &&
+        pl_span_is(pl_json_member(pl_wr_span(&text), "typ"), "\"pleiad-invitation-1\""))
+        return tool_fail_with(t, path, PL_FAIL(CALL_ARGUMENT),
+                              "this is an invitation and not a request; give it to `pleiad join`");
     if (e != PL_OK)
         return tool_use_fail(t, path, e);
     const unsigned missing = request ? pl_team_missing(request, &who) : 0;
