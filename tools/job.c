@@ -140,6 +140,19 @@ static size_t vaults_needed(const struct tool *t, const struct tool_job *j, enum
     return code == PL_E_RECOVER_FEW && j->threshold ? j->threshold : 1;
 }
 
+static int fail_at_some(const struct tool *t, const struct pl_report *r, const char *what, pl_err e,
+                        const char *detail)
+{
+    char outage[PL_OUTAGE_SIZE];
+    if (!*detail && is_outage(outage, r))
+        tool_fail_as(t, what, e, "%s, and run the command again", outage);
+    else
+        tool_fail_as(t, what, e,
+                     "failed at %zu of %zu vaults (see above); run the command again to retry%s%s",
+                     count_failures(r).failed, r->vaults, *detail ? ": " : "", detail);
+    return TOOL_UNREACHABLE;
+}
+
 int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *what, pl_err e,
                   const char *detail)
 {
@@ -159,10 +172,7 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
         detail = outage;
     if (code != PL_E_KEYS_SOME || !n.failed)
         return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);
-    tool_fail_as(t, what, e,
-                 "failed at %zu of %zu vaults (see above); run the command again to retry%s%s",
-                 n.failed, all, colon, detail);
-    return TOOL_UNREACHABLE;
+    return fail_at_some(t, &j->report, what, e, detail);
 }
 
 int tool_job_done(struct tool *t, const struct tool_job *j, const char *what, pl_err e)

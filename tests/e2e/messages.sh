@@ -107,9 +107,10 @@ quietly pleiad dev down
 begin sign sign --key plain one
 begin recover key recover --key db --deadline 500
 begin create key create --type p256 --name x
+begin freeze key freeze --key plain --deadline 500
 wait "${jobs[@]}"
-for command in sign recover create; do
-    ok "$command with all vaults down" ended $command "$rest: none of the 4 vaults answers; start $two, $two, or check the network $rest"
+for command in sign recover create freeze; do
+    ok "$command with all vaults down" ended $command "$rest: none of the 4 vaults answers; start $two, $two, or check the network$rest"
 done
 
 # A team. It adopts a folder all of whose vaults have been replaced.

@@ -270,6 +270,10 @@ static void keys_end(struct keys *k)
 
 static void advise(const struct tool_each *e, const struct tool_home *h)
 {
+    tool_note(e->t,
+              "an application whose descriptor predates a hand-over now needs the current one from "
+              "%s/keys, or the team's anchor",
+              h->dir);
     tool_note(e->t, "operator.pem has no use any more. Keep owner.pem until every application has "
                     "an anchor from `pleiad team anchor`, and no key is left that it owns; then "
                     "destroy every copy of it");
