@@ -61,7 +61,7 @@ pleiad dev build > next.profile
 # shellcheck disable=SC2016 # the update sets that variable
 expect 0 '4 of 4 vaults are serving' pleiad constellation update --build next.profile \
     --run 'pleiad dev update $PLEIAD_ENDPOINT'
-say "Each vault woke up locked, and the other three opened it, because the roster accepts its new build."
+say "Each vault started locked, and the other three opened it, because the roster accepts its new build."
 everything_works
 
 step "Two hosts are lost. The others have no quorum until Ann confirms the loss"

@@ -49,7 +49,7 @@ expect 1 TEAM_ROLE pleiad key create --type ed25519 --name other --dir ci
 
 step "Ann loses her laptop"
 join ann
-say "She has joined again with a new key. Ben asks to put it in the place of the old one."
+say "She has joined again with a new key. Ben requests that it replace the old one."
 expect 0 ann pleiad team add ann=ann/identity.pem.pub --reason lost --dir ben --out request.json
 enacts cy
 signs ann
@@ -63,4 +63,4 @@ expect 1 'DENIED|TEAM_MEMBER' pleiad key freeze --key release --dir cy
 signs ci
 say "No key's policy had to change, and the CI job still signs."
 expect 0 ci pleiad key access --all --dir ann
-printf '\nThe keys belong to the team, and have depended on no one laptop or person.\n'
+printf '\nThe keys belong to the team, and do not depend on any single laptop or person.\n'

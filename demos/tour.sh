@@ -87,11 +87,11 @@ grant_for "$work/grant.json"
 expect_output 0 'split 2-of-4' run_app format --grant "$work/grant.json" --descriptor "$work/disk.key"
 say "The disk is encrypted with LUKS2. Each vault has one share of its key, and any two shares recover the key."
 
-step "Sign with a key that no vault has, while the fourth vault lies"
+step "Sign with a key that no vault has, while the fourth vault sends wrong data"
 expect_output 0 '2-of-4 threshold key' pleiad key create --type ed25519 --name notes --threshold 2 --anchor "$anchor"
 pleiad key public --key notes --format pem --anchor "$anchor" > notes.pem
 echo 'version 1.0' > notes.txt
-say "The first two vaults that answer will sign, so two honest ones are paused until the faulty one has had its turn."
+say "The first two vaults that answer will sign, so two honest ones are paused until the faulty one has answered."
 paused=("$(pid_of vault-2)" "$(pid_of vault-3)")
 kill -STOP "${paused[@]}"
 pleiad sign --key notes --anchor "$anchor" --deadline 30000 notes.txt 2>&1 > notes.sig |
@@ -191,7 +191,7 @@ interrupt() {
     [[ -e $disk.pleiad.journal ]]
 }
 for try in {1..10}; do ! interrupt "$try" || break; done
-[[ -e $disk.pleiad.journal ]] || die "the app was always faster: $(tail -n 1 "$work/killed")"
+[[ -e $disk.pleiad.journal ]] || die "the application was always faster: $(tail -n 1 "$work/killed")"
 say "The application is killed. Shares that it had already stored: $(grep -c '"handle"' "$disk.pleiad.journal" || true)."
 expect_output 0 'interrupted format' run_app format --grant "$work/grant.json"
 [[ $(echo "$disk".pleiad*) == "$disk.pleiad*" ]] || die "the interrupted split has left files"

@@ -46,7 +46,7 @@ echo 'release 1.0' > message
 app sign --key release message > signature
 application_works
 
-step "Three vaults of a new build start; until the keys' owner approves that build, they get nothing"
+step "Three vaults of a new build start; they receive no key until its owner approves that build"
 { cat "$build/daemons/vaultd/pleiad-vaultd-sim" && echo 2; } > vaultd-2
 chmod +x vaultd-2
 quietly pleiad dev up --add 3 --program 4=vaultd-2 --program 5=vaultd-2 --program 6=vaultd-2
