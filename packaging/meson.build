@@ -26,7 +26,8 @@ endforeach
 
 install_subdir(source_root / 'include/pleiad', install_dir: get_option('includedir'))
 install_man(listed['../docs/man'])
-install_data(source_root / 'README.md', source_root / 'SECURITY.md', install_dir: doc_dir)
+install_data(source_root / 'README.md', source_root / 'SECURITY.md', source_root / 'CHANGELOG.md',
+  install_dir: doc_dir)
 install_subdir(source_root / 'docs', install_dir: doc_dir, exclude_directories: 'man')
 install_subdir(source_root / 'examples', install_dir: data_dir, exclude_files: 'meson.build')
 
