@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Layers: who may include whom, read from the include lines.
 
-base <- crypto, api <- shamir, threshold, attest, key <- ledger <- policy <- vault <- daemons. Only a folder's
+The table in docs/ARCHITECTURE.md gives their order, and SEES must agree with it. Only a folder's
 public header, named after the folder, may be included from outside; base offers all of its headers.
 Subfolders (core/attest/snp/, core/vault/ops/, tools/key/) belong to the layer above them. Integrations
 and the agent may use any outside library.
@@ -21,17 +21,17 @@ INTEGRATION = LEVEL2 | {'shamir', 'attest', 'key', 'platform', 'include'}
 SEES = {
     'base': set(), 'crypto': BASE, 'api': BASE,
     'shamir': LEVEL2, 'threshold': LEVEL2 | {'key'}, 'attest': LEVEL2, 'key': LEVEL2,
-    'ledger': LEVEL3, 'policy': LEVEL3 | {'ledger'}, 'vault': LEVEL4,
+    'ledger': LEVEL2, 'policy': LEVEL3 | {'ledger'}, 'vault': LEVEL4,
     'platform': LEVEL2 | {'attest', 'ledger'},
     'daemons/common': LEVEL2 | {'attest', 'platform'},
     'daemons/vaultd': CORE | {'platform', 'daemons/common'},
-    'daemons/registryd': CORE | {'platform', 'daemons/common'},
+    'daemons/registryd': LEVEL2 | {'attest', 'platform', 'daemons/common'},
     'daemons/witnessd': LEVEL2 | {'ledger', 'platform', 'daemons/common'},
     'daemons/image': LEVEL2 | {'attest', 'platform', 'daemons/common'},
-    'daemons/simd': CORE | {'platform'},
+    'daemons/simd': LEVEL2 | {'attest', 'platform'},
     'daemons/agent': INTEGRATION | {'daemons/common', 'integrations'},
     'client': CLIENT | {'platform', 'vault'},  # vault: to read entries of a log
-    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent', 'vault'},  # of client/, only include/
+    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent'},  # of client/, only include/
     'include': set(),
     'integrations': INTEGRATION | {'daemons/common'},
     'examples': {'include', 'integrations'},
@@ -79,12 +79,11 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/policy/backup.h', 'core/vault/backup.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
               'core/vault/survivor.h',
-              'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h', 'client/approval.h',
+              'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h',
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
               'core/crypto/aead.h', 'core/crypto/edwards.h',
               'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
               'core/threshold/membership.h', 'core/threshold/terms.h',
-              'client/ask.h', 'client/text.h', 'client/owner_grant.h', 'client/update.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h',
               'core/policy/unlock.h', 'core/vault/unlock.h', 'platform/net/calls.h'}

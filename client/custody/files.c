@@ -5,6 +5,7 @@
  *                             application, which cannot sign a wanted state, can leave one.
  *     DESCRIPTOR.claimed-ID   one of those from a team's record that no administrator wrote; the
  *                             loop leaves it to a person
+ *     DESCRIPTOR.restored     copies from a backup that the key's record no longer has
  *     DESCRIPTOR.hand-over    "SOURCE TARGET\n" while a hand-over is unfinished, so that programs
  *                             of earlier releases that share the folder start no other
  *     DESCRIPTOR.replicate    "pleiad-replicate-1 C NN TARGET\n", which only those programs write:

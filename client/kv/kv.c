@@ -1,4 +1,11 @@
-/* Opening the store, and reading and changing one path. */
+/* Opening the store, and reading and changing one path. A write has four steps:
+ *
+ *  1. Announce the value in the path's record.
+ *  2. Split it. The descriptor goes into its own record before any share is activated, so no
+ *     journal is needed.
+ *  3. Swap the announcement for a version, and drop the oldest versions. The write fails if the
+ *     announcement is gone.
+ *  4. Destroy the dropped values through the custody loop. */
 #include "client/kv/kv.h"
 
 #include <stdlib.h>

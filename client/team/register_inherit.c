@@ -1,5 +1,6 @@
 /* Records that came with a backup. A vault cannot read them, so it keeps them at its predecessor's
- * addresses and under that vault's key. A desk writes each again under its name. */
+ * addresses and under that vault's key. An administrator's desk writes each again under its name,
+ * and drops the originals after the confirmation. */
 #include "client/team/register.h"
 #include "client/team/team.h"
 

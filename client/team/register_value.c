@@ -4,7 +4,8 @@
  *     vec payload, zeros
  *
  * The key and the address differ at each vault. The associated data are the address and the ballot,
- * so a vault can neither move a value nor make an old one look new. */
+ * so a vault can neither move a value nor make an old one look new. The zeros pad it to 1 KiB
+ * without files, and otherwise to 8 KiB or a power of two above that. */
 #include "client/kv/names.h"
 #include "client/owner_grant.h"
 #include "client/team/register.h"

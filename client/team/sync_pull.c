@@ -1,4 +1,8 @@
-/* Pulling: whether the files of a name follow its record, or the record has to follow them. */
+/* Pulling: whether the files of a name follow its record, or the record has to follow them.
+ *
+ * A desk accepts another key under a known name only if the first is gone, and uploads a key whose
+ * record is missing. Destroying a key frees its name, and a later repair drops the record once
+ * every vault has the removal. */
 #include "client/team/sync_internal.h"
 
 #include <string.h>

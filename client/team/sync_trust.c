@@ -1,4 +1,8 @@
-/* What a desk takes from a record, and what it first checks. */
+/* What a desk takes from a record, and what it first checks.
+ *
+ * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
+ * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
+ * act on. */
 #include "client/custody/wanted.h"
 #include "client/hsm/round.h"
 #include "client/team/sync_internal.h"

@@ -1,4 +1,5 @@
-/* A team's vault: the roster in its state, and the team's consent to a new key. */
+/* A team's vault: the roster in its state, and the team's consent to a new key. It
+ * accepts a parcel on one member's word only with a voucher from a listed vault. */
 #include "vault/team.h"
 #include "policy/change.h"
 #include "policy/unlock.h"

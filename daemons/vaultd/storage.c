@@ -1,5 +1,6 @@
 /* Background work on the log's closed files. The history thread does it between requests, one file
- * at a time: link what the start skipped, apply the retention, pack, scrub. */
+ * at a time: link what the start skipped, apply the retention, pack, scrub. A pack is written
+ * beside the files that it replaces, and is read back and synced before they are removed. */
 #include "vaultd.h"
 
 #include <stdio.h>
