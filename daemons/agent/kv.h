@@ -29,6 +29,9 @@ PL_CHECKED pl_err kv_put(struct kv_exchange *x, json_t *value);
 
 /* ---- kv_json.c: values, whose numbers keep their digits -------------------------------------- */
 
+/* Whether a stored value is a JSON object, as all are that the agent has written. */
+bool kv_value_is_valid(struct pl_span value);
+
 /* These three take valid JSON, and append compact JSON. */
 
 /* The value in a request's body: all of it, or its member `data`. */

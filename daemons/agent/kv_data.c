@@ -49,6 +49,9 @@ static pl_err find(struct found *out, const struct kv_exchange *x, uint32_t numb
         if (!kv_version_is_readable(out->version))
             return PL_OK;
         const pl_err e = pl_kv_value(&out->value, entry, out->version->number);
+        if (e == PL_OK && !kv_value_is_valid(agent_result_span(out->value)))
+            return agent_explain(PL_FAIL(RECORD_ALTERED),
+                                 "another program has stored a value that is not a JSON object");
         if (pl_err_code(e) != PL_E_NAME_UNKNOWN)
             return agent_sdk(e);
     }

@@ -95,6 +95,19 @@ static void keep_names(json_t *object, uint32_t depth) // NOLINT(misc-no-recursi
     }
 }
 
+bool kv_value_is_valid(struct pl_span value)
+{
+    if (transit_check_value_count(value) != PL_OK)
+        return false;
+    pthread_mutex_lock(&parsing);
+    json_t *parsed =
+        json_loadb((const char *)value.p, value.n, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    const bool valid = json_is_object(parsed);
+    json_decref(parsed);
+    pthread_mutex_unlock(&parsing);
+    return valid;
+}
+
 pl_err kv_value_of(struct pl_wr *out, struct pl_span body, bool in_data)
 {
     pthread_mutex_lock(&parsing);

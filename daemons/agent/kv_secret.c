@@ -38,7 +38,7 @@ static bool parse_document(struct kv_secret *out, json_t *document)
                     "max_versions", &max_versions, "delete_after", &after, "cas_required",
                     &cas_required, "unversioned", &unversioned, "custom", &custom, "versions",
                     &versions) != 0 ||
-        format != FORMAT)
+        format != FORMAT || oldest < 0 || oldest > current || current > UINT32_MAX)
         return false;
     *out =
         (struct kv_secret){.exists = true,
