@@ -221,7 +221,7 @@ def worth_keeping(name, program, found):
 def record():
     """Logs and states of today's formats, as the vault's own tests leave them."""
     tests = ['test_vault', 'test_vault_state', 'test_vault_change', 'test_vault_quota', 'test_approval', 'test_staged',
-             'test_vault_backup', 'test_vault_config', 'test_strangers', 'test_release']
+             'test_vault_backup', 'test_vault_config', 'test_strangers', 'test_release', 'test_typed', 'test_transfer']
     found = os.path.join(WORK, 'state')
     os.makedirs(found, exist_ok=True)
     build('gcc', *('tests/unit/' + t for t in tests))

@@ -193,6 +193,7 @@ static bool apply_file(struct pl_dopt *opts, const char *program, const char *pa
     if (text.n == 0)
         return true;
     memcpy(file_text, text.p, text.n);
+    file_text[text.n] = '\0';
     struct reader r = {.opts = opts, .program = program, .path = path};
     return read_lines(&r, file_text);
 }

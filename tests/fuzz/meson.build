@@ -1,5 +1,24 @@
+agent_doubles = [
+  'agent_call', 'agent_catalog_check_unused', 'agent_catalog_find', 'agent_file_write', 'agent_is_healthy',
+  'agent_key_create', 'agent_key_delete', 'agent_key_get', 'agent_key_get_unchecked', 'agent_key_identity',
+  'agent_key_import', 'agent_session_get', 'agent_session_note', 'pl_event', 'pl_file_read', 'pl_hsm_describe',
+  'pl_hsm_folder_new_key', 'pl_hsm_key_close', 'pl_hsm_public_key', 'pl_hsm_rotate', 'pl_hsm_start', 'pl_hsm_sync',
+  'pl_kv_list', 'pl_register_close', 'pl_register_open', 'pl_register_read', 'pl_register_swap', 'pl_seal',
+  'pl_sealed_discard', 'pl_unseal']
+lib_relay = static_library('pl_relay', '../threshold/guards/relay.c', '../threshold/guards/vaults.c', c_args: test_args,
+  include_directories: test_inc)
 # Each is fuzz_<name>.c with seeds in corpus/<name>/; see fuzz.h. What some need beside the core:
 fuzz_more = {
+  'request': {'libs': [lib_relay], 'wraps': ['pl_hpke_open', 'pl_rsa_generate'], 'any_signature': true},
+  'ceremony': {'libs': [lib_relay], 'wraps': ['world_call'], 'any_signature': true},
+  'agent_server': {'deps': [agent_dep], 'sources': 'agent_doubles.c', 'wraps': agent_doubles + ['pthread_create']},
+  'desk': {'deps': [client_sim_dep, locksmith_dep], 'any_signature': true,
+           'wraps': ['pl_file_read', 'pl_gcm_open', 'pl_offline_vault_verify']},
+  'settings': {'libs': [lib_daemon], 'deps': [client_sim_dep], 'sources': '../../integrations/luks/plugin/settings.c',
+               'wraps': ['fopen64', 'pl_file_read', 'pl_gcm_open', 'setenv']},
+  'local_peers': {'deps': [client_sim_dep], 'wraps': ['access', 'connect', 'pl_hsm_open', 'pl_tee_ioctl']},
+  'listeners': {'libs': [lib_witnessd] + vaultd_libs, 'deps': vaultd_deps + [tee_hardware_dep, tss_headers],
+                'wraps': ['pl_file_read', 'pl_tss_open'], 'any_signature': true},
   'json': {'deps': [jansson]},
   'jcs': {'deps': [jansson]},
   'h1': {'deps': [net_dep]},
@@ -53,12 +72,16 @@ fuzz_more = {
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
   'subkeys', 'threshold',
+  'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'grub', 'h1', 'input', 'key_file', 'parcel', 'parts', 'pe', 'record', 'roster', 'vault_list',
   'locksmith_bundle', 'locksmith_pgp', 'locksmith_text', 'locksmith_wire',
   'anchor', 'api', 'approval', 'carrier', 'cert', 'config', 'cose', 'crl', 'descriptor', 'entry', 'evidence',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']
+# These run only their seeds under the sanitizers of each check. The altered copies are in the suites given here.
+slow_targets = {'agent_server': ['sweep'], 'descriptor': ['sweep'], 'desk': ['sweep'], 'evidence': ['sweep'],
+  'state': ['sweep'], 'ceremony': ['long', 'plain'], 'request': ['long', 'plain']}
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})
@@ -77,8 +100,8 @@ foreach name : fuzz_targets
   seeds = meson.current_source_dir() / 'corpus' / name
   if get_option('fuzz')
     test('fuzz_' + name, exe, suite: 'fuzz', args: ['-runs=0', seeds])
-  elif name in ['descriptor', 'evidence', 'state'] # too slow under sanitizers to run all altered copies each time
-    test('fuzz_' + name, exe, suite: ['fuzz', 'sweep'], protocol: 'tap', args: seeds, timeout: 120)
+  elif name in slow_targets
+    test('fuzz_' + name, exe, suite: ['fuzz'] + slow_targets[name], protocol: 'tap', args: seeds, timeout: 120)
     test('fuzz_' + name + '_seeds', exe, suite: 'fuzz', protocol: 'tap', args: [seeds, 'seeds'])
   else
     test('fuzz_' + name, exe, suite: 'fuzz', protocol: 'tap', args: seeds)

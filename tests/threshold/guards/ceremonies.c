@@ -518,3 +518,5 @@ TEST(an_old_commit_does_not_erase_the_share_of_a_member_that_returns)
     CHECK_OK(sign_with("13"));
     stop();
 }
+
+TEST_MAIN()

@@ -286,5 +286,3 @@ bool blames(unsigned v, unsigned culprit)
     pl_hex(id, pl_span(vault[culprit].self.vault_id, 4));
     return strstr(vault[v].told.detail, id) != NULL;
 }
-
-TEST_MAIN()
