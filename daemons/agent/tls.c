@@ -113,21 +113,33 @@ static void add_name(json_t *names, const char *name, size_t n)
         json_array_append_new(names, json_stringn(name, n));
 }
 
+/* Adds the DNS names and URIs that are usable. Returns true only if there is certainly none, not
+ * even one that is too long, malformed, or beyond NAMES_MAX. */
+static bool read_alternative_names(json_t *names, gnutls_x509_crt_t certificate)
+{
+    bool none = true;
+    for (unsigned i = 0; i <= NAMES_MAX; i++) {
+        char name[NAME_BYTES];
+        size_t n = sizeof(name);
+        unsigned type = 0;
+        const int status =
+            gnutls_x509_crt_get_subject_alt_name2(certificate, i, name, &n, &type, NULL);
+        if (status == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
+            return none;
+        const bool names_client = type == GNUTLS_SAN_DNSNAME || type == GNUTLS_SAN_URI;
+        none = none && type != 0 && !names_client;
+        if (status >= 0 && names_client && i < NAMES_MAX)
+            add_name(names, name, n);
+    }
+    return false;
+}
+
 /* Its DNS names and URIs, or without any its common name. */
 static void read_names(json_t *names, gnutls_x509_crt_t certificate)
 {
     char name[NAME_BYTES];
-    size_t n = 0;
-    for (unsigned i = 0; i < NAMES_MAX; i++) {
-        n = sizeof(name);
-        const int type = gnutls_x509_crt_get_subject_alt_name(certificate, i, name, &n, NULL);
-        if (type == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
-            break;
-        if (type == GNUTLS_SAN_DNSNAME || type == GNUTLS_SAN_URI)
-            add_name(names, name, n);
-    }
-    n = sizeof(name);
-    if (json_array_size(names) == 0 &&
+    size_t n = sizeof(name);
+    if (read_alternative_names(names, certificate) &&
         gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &n) ==
             0)
         add_name(names, name, n);

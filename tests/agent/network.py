@@ -78,7 +78,9 @@ def identities(agent):
                        ('a certificate of another CA', {'cert': certify('admin+forged', issuer='tls-ca+other')}),
                        ("a server's certificate", {'cert': certify('admin+server', 'extendedKeyUsage=serverAuth')}),
                        ('a common name beside other names',
-                        {'cert': certify('admin+san', 'subjectAltName=DNS:other')})):
+                        {'cert': certify('admin+san', 'subjectAltName=DNS:other')}),
+                       ('a common name beside a URI that is too long to use',
+                        {'cert': certify('admin+long', 'subjectAltName=URI:spiffe://example.org/' + 'a' * 500)})):
         ok(f'{what} is refused', name(**more) is None)
     ok('a load balancer needs none for the health',
        connect(agent).sys.read_health_status(method='GET')['sealed'] is False)
