@@ -313,7 +313,8 @@ int64_t etcd_number(const json_t *object, const char *name)
 
 int64_t etcd_revision(const json_t *answer)
 {
-    return etcd_number(json_object_get(answer, "header"), "revision");
+    const int64_t revision = etcd_number(json_object_get(answer, "header"), "revision");
+    return revision > 0 && revision < INT64_MAX ? revision : 0; /* callers add 1 */
 }
 
 const json_t *etcd_result(const json_t *txn_answer, size_t index)
