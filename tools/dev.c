@@ -247,6 +247,13 @@ static int check_defaults(struct tool *t, unsigned members)
     return tool_default_threshold_check(t, members) >= 0 ? TOOL_USAGE : 0;
 }
 
+/* A folder may list more vaults than a struct dev has builds for. */
+static int refuse_too_many(const struct dev *d)
+{
+    return tool_fail_with(d->t, d->h.dir, PL_FAIL(DEV_LIST), "a folder runs at most %d vaults",
+                          (int)TOOL_DEV_VAULTS_MAX);
+}
+
 static int up(struct tool *t)
 {
     struct dev *d PL_CLEANUP(end) = NULL;
@@ -259,8 +266,7 @@ static int up(struct tool *t)
         return tool_usage(t, "there are %u vaults in %s already; use another --dir", d->n,
                           d->h.dir);
     if (want > TOOL_DEV_VAULTS_MAX)
-        return tool_fail_with(t, d->h.dir, PL_FAIL(DEV_LIST), "a folder runs at most %d vaults",
-                              (int)TOOL_DEV_VAULTS_MAX);
+        return refuse_too_many(d);
     d->n = want + (unsigned)tool_number(t, "add", 0);
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
@@ -335,6 +341,8 @@ static int build(struct tool *t)
     struct pl_wr profiles PL_CLEANUP(pl_wr_free) = {0};
     int fd PL_CLEANUP(unlock) = -1;
     pl_err e = open_dev(&d, t, false, &fd);
+    if (e == PL_OK && d->n > TOOL_DEV_VAULTS_MAX)
+        return refuse_too_many(d);
     if (e == PL_OK && !pl_team_is_folder(d->h.dir))
         return tool_usage(t, "only a team's vaults survive an update; begin with pleiad team init");
     if (e == PL_OK)
@@ -364,6 +372,8 @@ static int update(struct tool *t)
     pl_err e = open_dev(&d, t, false, &fd);
     if (e != PL_OK)
         return tool_fail(t, d ? d->failed : NULL, e);
+    if (d->n > TOOL_DEV_VAULTS_MAX)
+        return refuse_too_many(d);
     if (!tool_dev_has_updates(d))
         return tool_usage(t, "there is no new build; make one with pleiad dev build");
     for (unsigned i = 0; i < t->n_args; i++) {
