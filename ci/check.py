@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Runs the suites of ci/suites.tsv and counts their TAP; see ./check.
 
-The suites of one tier run one after another. The tier `parallel` runs at the same time as the tier `check`,
-and the tier `long` after both."""
+The suites of one lane run one after another. The tiers `check` and `parallel` have a lane each, and run at the same
+time. The tier `long` follows in two lanes, of which the first that is free takes the next suite."""
 import itertools
 import os
 import re
@@ -15,6 +15,10 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 LOGS = os.path.join(ROOT, 'build', 'log')
 SLOW = float(os.environ.get('CHECK_SLOW', '2'))  # scales every time limit
+# A lane is named after its TMPDIR in build/, which is short because tests make sockets below it. ./check may keep
+# build/t in memory.
+LANES = {'check': ['t/c'], 'parallel': ['t/p'], 'long': ['t/l', 't/m']}
+SIZE = 'size() { if [[ $CHECK_FULL ]]; then echo "$2"; else echo "$1"; fi; }; '  # see ci/suites.tsv
 
 
 def table(name):
@@ -22,33 +26,32 @@ def table(name):
         return [line.rstrip('\n').split('\t') for line in f if line.strip() and line[0] != '#']
 
 
-def temporary(tier):
-    """A tier's TMPDIR. The name is short, because tests make sockets below it. ./check may keep build/t in memory."""
-    return os.path.join(ROOT, 'build', {'check': 't/c', 'parallel': 't/p', 'long': 'tmp'}[tier])
+def temporary(lane):
+    return os.path.join(ROOT, 'build', lane)
 
 
-def mark(tier):
-    return f'PL_CHECK={os.getpid()}-{tier}'
+def mark(lane):
+    return f'PL_CHECK={os.getpid()}-{lane}'
 
 
-def environment(tier='check'):
+def environment(lane=LANES['check'][0]):
     """The same for everyone: nothing of the caller's settings, no file outside build/."""
     env = {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C.UTF-8',
-           'TZ': 'UTC', 'TMPDIR': temporary(tier), 'HOME': os.path.join(temporary(tier), 'home'),
+           'TZ': 'UTC', 'TMPDIR': temporary(lane), 'HOME': os.path.join(temporary(lane), 'home'),
            'PYTHONDONTWRITEBYTECODE': '1',
            'GIT_CONFIG_COUNT': '1', 'GIT_CONFIG_KEY_0': 'safe.directory', 'GIT_CONFIG_VALUE_0': '*'}
-    env.update({k: os.environ[k] for k in ('CHECK_WERROR', 'CI', 'PL_SHARED', 'TERM') if k in os.environ})
-    env.update([mark(tier).split('='), ('PL_PLANTED_LIMIT', f'{300 * SLOW:.0f}'), ('CHECK_SLOW', f'{SLOW:g}')])
+    env.update({k: os.environ[k] for k in ('CHECK_FULL', 'CHECK_WERROR', 'CI', 'PL_SHARED', 'TERM') if k in os.environ})
+    env.update([mark(lane).split('='), ('PL_PLANTED_LIMIT', f'{300 * SLOW:.0f}'), ('CHECK_SLOW', f'{SLOW:g}')])
     return env
 
 
-def leftovers(tier):
+def leftovers(lane):
     """Processes that a suite started and did not end, found by a mark in their environment."""
     found = []
     for pid in filter(str.isdigit, os.listdir('/proc')):
         try:
             with open(f'/proc/{pid}/environ', 'rb') as f:
-                if mark(tier).encode() in f.read().split(b'\0'):
+                if mark(lane).encode() in f.read().split(b'\0'):
                     with open(f'/proc/{pid}/comm') as comm:
                         found.append((int(pid), comm.read().strip()))
         except OSError:
@@ -56,9 +59,9 @@ def leftovers(tier):
     return found
 
 
-def kill_leftovers(tier):
+def kill_leftovers(lane):
     names = []
-    for pid, name in leftovers(tier):
+    for pid, name in leftovers(lane):
         try:
             os.kill(pid, signal.SIGKILL)
             names.append(name)
@@ -118,15 +121,16 @@ class Counts:
 class Suite:
     """A running suite. Exceeding its budget is only reported; far beyond that it is taken to hang."""
 
-    def __init__(self, row):
-        self.name, self.tier, budget, _, self.command = row
-        self.budget, self.tmp, self.log = int(budget), temporary(self.tier), os.path.join(LOGS, self.name + '.log')
+    def __init__(self, row, lane):
+        self.lane, self.row = lane, row
+        self.name, _, budget, _, self.command = row
+        self.budget, self.tmp, self.log = int(budget), temporary(self.lane), os.path.join(LOGS, self.name + '.log')
         self.limit = SLOW * max(600, 4 * self.budget)
         shutil.rmtree(self.tmp, ignore_errors=True)
         os.makedirs(os.path.join(self.tmp, 'home'))
         self.start = time.monotonic()
         with open(self.log, 'w') as out:
-            self.process = subprocess.Popen(['bash', '-c', self.command], cwd=ROOT, env=environment(self.tier),
+            self.process = subprocess.Popen(['bash', '-c', SIZE + self.command], cwd=ROOT, env=environment(self.lane),
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
                                             start_new_session=True)
 
@@ -154,12 +158,17 @@ class Suite:
             counts.fail(f'status {status}: {self.command}')
         elif counts.passed + counts.failed + counts.skipped == 0:
             counts.fail('ran no test')
-        if names := kill_leftovers(self.tier):
+        if names := kill_leftovers(self.lane):
             counts.fail('left processes behind: ' + ' '.join(names))
         if files := [f for f in os.listdir(self.tmp) if f != 'home'] + os.listdir(os.path.join(self.tmp, 'home')):
             counts.fail('left files behind: ' + ' '.join(sorted(files)))
         shutil.rmtree(self.tmp, ignore_errors=True)
         return counts
+
+
+def uses_roots(row):
+    """Suites that install packages share the Debian roots and the packages in build/, so they run one at a time."""
+    return 'install' in row[3].split(',')
 
 
 def finished(rows):
@@ -168,9 +177,10 @@ def finished(rows):
     try:
         while waiting or running:
             for row in list(waiting):
-                early = row[1] == 'long' and (running or any(r[1] != 'long' for r in waiting))
-                if row[1] not in running and not early:
-                    running[row[1]] = Suite(row)
+                early = row[1] == 'long' and (running.keys() - LANES['long'] or any(r[1] != 'long' for r in waiting))
+                free = [lane for lane in LANES[row[1]] if lane not in running]
+                if free and not early and not (uses_roots(row) and any(uses_roots(s.row) for s in running.values())):
+                    running[free[0]] = Suite(row, free[0])
                     waiting.remove(row)
             if sys.stdout.isatty():
                 print(', '.join(f'{s.name} {s.took():.0f} s' for s in running.values()), end='\033[K\r', flush=True)
@@ -178,7 +188,7 @@ def finished(rows):
             for suite in [s for s in running.values() if s.over()]:
                 print('\033[K' * sys.stdout.isatty(), end='')
                 yield suite
-                del running[suite.tier]
+                del running[suite.lane]
     finally:
         for suite in running.values():
             suite.stop()
@@ -232,5 +242,5 @@ try:
 except KeyboardInterrupt:
     sys.exit(130)
 finally:
-    for each in ('check', 'parallel', 'long'):
+    for each in itertools.chain(*LANES.values()):
         kill_leftovers(each)

@@ -4,8 +4,9 @@
     ci/meson.py build CONFIG [TARGET...] configure if need be, build
     ci/meson.py product CONFIG           the same for all but tests and benchmarks
     ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; shows its progress
-    ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct)
+    ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
     ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
+    ci/meson.py rest                     build, run all that gcc's share leaves out
 
 The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
 
@@ -38,8 +39,9 @@ CONFIGS = {
     # Optimising instrumented code takes longer than it saves the tests, except in what core/meson.build calls hot.
     'sanitize': ('clang', ['-Db_sanitize=address,undefined', *INSTRUMENTED, '-Doptimization=0']),
     'threads': ('clang', ['-Db_sanitize=thread', *INSTRUMENTED]),
-    'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=1', '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
-                           '-Dc_link_args=-fprofile-instr-generate']),
+    'coverage': ('clang', ['-Db_lundef=false', '-Doptimization=0', '-Ddebug=false',
+                           '-Dc_args=-fprofile-instr-generate -fcoverage-mapping',
+                           '-Dc_link_args=-fprofile-instr-generate -fuse-ld=lld']),
     'fuzz': ('clang', ['-Dfuzz=true', *INSTRUMENTED]),
     **{f'ct-{cc}-O{o}': (cc, ['-Dct_check=true', f'-Doptimization={o}', '-Dc_args=-gdwarf-4 -g1'])  # what valgrind reads
        for cc in ('gcc', 'clang') for o in (2, 3)},
@@ -77,6 +79,8 @@ def configure(config, source=ROOT):
     if os.environ.get('CHECK_WERROR'):  # set by ./check; in any other build a new compiler's warning is only a warning
         # Line tables are enough for a test's backtrace, and save a quarter of the compiler's time.
         options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dc_args=-g1', '-Dct_check=true'] if config == 'gcc' else [])]
+    if os.environ.get('CHECK_FULL'):
+        options = [*options, '-Dfull_size=true']
     out = os.path.join(source, 'build', config)
     stamp = os.path.join(out, 'configured-as')
     wanted = ' '.join([cc] + options)
@@ -121,10 +125,16 @@ def link_programs():
     """build/bin: links to them in build/gcc."""
     bin = os.path.join(ROOT, 'build', 'bin')
     os.makedirs(bin, exist_ok=True)
-    for name in os.listdir(bin):
-        os.unlink(os.path.join(bin, name))
-    for name, path in programs().items():
-        os.symlink(os.path.relpath(path, bin), os.path.join(bin, name))
+    wanted = {os.path.join(bin, name): os.path.relpath(path, bin) for name, path in programs().items()}
+
+    def links():
+        return [os.path.join(bin, name) for name in os.listdir(bin)]
+    with locked('gcc'):  # a link that is right stays, because another suite may be using it
+        for link in links():
+            if not os.path.islink(link) or os.readlink(link) != wanted.get(link):
+                os.unlink(link)
+        for link in wanted.keys() - links():
+            os.symlink(wanted[link], link)
 
 
 def build(config, *targets):
@@ -145,8 +155,8 @@ def build_product(config):
 def build_aloud(config, *targets):
     """For somebody who waits: a line for each tenth of the work, and all that the compiler says."""
     told = 0
-    with subprocess.Popen(['ninja', '-C', configure(config), *targets], stdout=subprocess.PIPE, text=True,
-                          env={**os.environ, 'NINJA_STATUS': '[%f/%t] '}) as ninja:
+    with locked(config) as out, subprocess.Popen(['ninja', '-C', out, *targets], stdout=subprocess.PIPE, text=True,
+                                                 env={**os.environ, 'NINJA_STATUS': '[%f/%t] '}) as ninja:
         for line in ninja.stdout:
             if step := re.match(r'\[(\d+)/(\d+)\] ', line):
                 tenth = 10 * int(step[1]) // int(step[2])
@@ -189,11 +199,25 @@ def reporting(path):
 
 def test(config, names, wrapper=''):
     """Builds what the suites need and runs it. Fails when there is nothing to run."""
+    without = {name[1:] for name in names if name[0] == '-'} | ({'plain'} if config in SANITIZED else set())
     wanted = [t for t in introspect(config, 'tests') if suites(t) & set(names or suites(t) - {'ct'})
-              and not (config in SANITIZED and 'plain' in suites(t))]
+              and not suites(t) & without]
     if not names:
         build(config)
     return run_tests(config, wanted, wrapper)
+
+
+def share(config):
+    """The tests of the check tier that belong to `config`."""
+    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if not suites(t) & CHECKED_WITH_GCC}
+    return [t for t in introspect(config, 'tests') if not suites(t) & NOT_IN_CHECK
+            and (t['name'] in sanitized) == (config == 'sanitize')]
+
+
+def rest():
+    build('gcc')
+    done = share('gcc')
+    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t not in done and 'ct' not in suites(t)])
 
 
 def check(config):
@@ -202,9 +226,7 @@ def check(config):
         build_product(config)
     else:
         build(config)
-    sanitized = {t['name'] for t in introspect('sanitize', 'tests') if not suites(t) & CHECKED_WITH_GCC}
-    return run_tests(config, [t for t in introspect(config, 'tests') if not suites(t) & NOT_IN_CHECK
-                              and (t['name'] in sanitized) == (config == 'sanitize')])
+    return run_tests(config, share(config))
 
 
 def run_tests(config, wanted, wrapper=''):
@@ -258,6 +280,8 @@ def main(args):
         sys.exit(not test(args[1], args[2:]))
     elif args in (['check', 'sanitize'], ['check', 'gcc']):
         sys.exit(not check(args[1]))
+    elif args == ['rest']:
+        sys.exit(not rest())
     else:
         sys.exit(__doc__ + '\nCONFIG: ' + ' '.join(CONFIGS))
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Reproducible: a copy of the tree, built in another folder, gives the same bytes in every program,
 # library and object as build/gcc. Not in tests: those know the folder where their vectors lie.
+# Arguments name the files to compare instead, as ninja does.
 set -eu
 cd "$(dirname "$0")/.."
 copy=$PWD/build/reproducible/a/rather/different/place
@@ -9,8 +10,9 @@ mkdir -p "$copy"
 trap 'rm -rf build/reproducible' EXIT
 git ls-files -z -co --exclude-standard | while IFS= read -r -d '' f; do [[ -e $f ]] && printf '%s\0' "$f"; done |
     tar -c --null -T - | tar -x -C "$copy"
-ci/meson.py build gcc
-mapfile -t files < <(cd build/gcc && find . -type f \( -name '*.o' -o -name '*.so*' -o -perm -u+x \) \
+ci/meson.py build gcc "$@"
+files=("$@")
+[[ $# -gt 0 ]] || mapfile -t files < <(cd build/gcc && find . -type f \( -name '*.o' -o -name '*.so*' -o -perm -u+x \) \
     -not -path './meson-*' -not -path './tests/*' -printf '%P\n' | sort)
 "$copy/ci/meson.py" build gcc "${files[@]}"
 

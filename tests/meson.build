@@ -1,3 +1,4 @@
+full_size = get_option('full_size')
 # To optimise a test takes five times as long as to compile it, and longer than most run. Some need it: `optimised_args`.
 optimised_args = ['-DPL_SOURCE_ROOT="' + meson.project_source_root() + '"']
 test_args = optimised_args + ['-O0', '-U_FORTIFY_SOURCE']

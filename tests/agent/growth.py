@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """One operation costs the vaults the same however many other keys there are, and writes to no other key's log.
 
-The vaults log every request about a key, so the audit logs count the requests. Run as a program, this has 10,000 keys.
+The vaults log every request about a key, so the audit logs count the requests. Usage: growth.py KEYS
 """
 import json
 import os
 import shutil
 import signal
+import sys
 import time
 
 from native import BY_ID, BY_LABEL, LIST, entries
@@ -84,14 +85,18 @@ def test(agent):
 
 
 def many():
+    keys = int(sys.argv[1])
     pleiad('dev', 'up', '--vaults', '1')
     agent = Agent('run')
     few = prepare(agent)
     create(agent, [f'k{n:04}' for n in range(2500)], 'ed25519')
-    create(agent, [f'k{n:04}' for n in range(2500, 9995)], 'aes256-gcm96')
-    sample = [f'k{n:04}' for n in range(0, 9995, 500)]
+    create(agent, [f'k{n:04}' for n in range(2500, keys - 5)], 'aes256-gcm96')
+    sample = [f'k{n:04}' for n in range(0, keys - 5, 500)]
+    # On a busy machine the first listing does not wait for every key, and later ones ask about the rest.
+    until(lambda: must('ssh-add', '-L', env=agent.env) and
+          any(event['keys'] == '2503' for event in agent.events('ssh-list-truncated')))
     counts = cost(agent, ['b-signs', 'b-encrypts', *sample])
-    ok('10,000 keys cost the same', counts == few + [0] * len(sample), counts)
+    ok(f'{keys:,} keys cost the same', counts == few + [0] * len(sample), counts)
     listed = must('ssh-add', '-L', env=agent.env).splitlines()
     warning = agent.events('ssh-list-truncated')[-1]
     ok('the ssh socket lists as many keys as OpenSSH takes, and logs the rest',

@@ -2,8 +2,9 @@
 agent_later = executable('pleiad-agent-later', 'later.c', objects: pleiad_agent.extract_all_objects(recursive: false),
   link_with: core_libs, dependencies: agent_dep, link_args: '-Wl,--wrap=time')
 foreach name, more : {'agent': ['agent.py', []], 'agent_vault_clients': ['vault_clients.py', ['long']],
-                      'agent_growth': ['growth.py', ['long']], 'agent_spreading': ['spreading.py', []]}
-  test(name, find_program(more[0]),
+                      'agent_growth': ['growth.py', ['long'], full_size ? '10000' : '3000'],
+                      'agent_spreading': ['spreading.py', []]}
+  test(name, find_program(more[0]), args: more.get(2, []),
     env: {'PLEIAD': pleiad.full_path(), 'LATER': agent_later.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [pleiad, pleiad_agent, agent_later, simd, vaultd_sim, registryd], suite: ['e2e'] + more[1],
     protocol: 'tap', timeout: 600)

@@ -11,8 +11,8 @@ foreach name, run : {
   'custody_guards': ['guards.py', [], ['plain']],
   'custody_owners': ['owners.py', [], ['plain']],
   'custody_histories': ['histories.py', ['20'], ['plain']],
-  'custody_histories_team': ['histories.py', ['100', '1', 'team'], ['plain', 'long']],
-  'custody_histories_long': ['histories.py', ['200', '2'], ['plain', 'long']],
+  'custody_histories_team': ['histories.py', [full_size ? '100' : '30', '1', 'team'], ['plain', 'long']],
+  'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'long']],
 }
   test(name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 900)

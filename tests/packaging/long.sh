@@ -106,9 +106,10 @@ boot() {
     mkdir "$work/tpm"
     swtpm socket --tpm2 --tpmstate "dir=$work/tpm" --ctrl "type=unixio,path=$work/tpm/socket" \
         --daemon --pid "file=$work/tpm/pid"
-    run 0 timeout 1200 qemu-system-x86_64 -accel tcg -cpu max -m 1024 -nodefaults -display none -no-reboot \
+    run 0 timeout 1200 qemu-system-x86_64 -accel tcg -cpu max,erms=off,la57=off -m 1024 \
+        -nodefaults -display none -no-reboot \
         -kernel "$root/vmlinuz" -initrd "$root/initrd.img" -drive "file=$work/disk,format=raw,if=virtio,cache=unsafe" \
-        -append 'root=/dev/vda rw console=ttyS0 panic=-1 quiet systemd.unit=test.service' \
+        -append 'root=/dev/vda rw console=ttyS0 panic=-1 quiet mitigations=off cryptomgr.notests systemd.unit=test.service' \
         -chardev "socket,id=tpm,path=$work/tpm/socket" -tpmdev emulator,id=tpm,chardev=tpm -device tpm-tis,tpmdev=tpm \
         -serial "file:$work/console" -serial "file:$work/guest"
     [[ ! -e $work/tpm/pid ]] || kill "$(cat "$work/tpm/pid")"
@@ -119,7 +120,8 @@ boot() {
 
 # The clone is built on this machine, which has the compiler, and then removed.
 source_install() {
-    local clone=$work/clone libraries
+    local clone=$work/clone libraries quickly='-Doptimization=0 -Ddebug=false'
+    [[ -z ${CHECK_FULL-} ]] || quickly=''
     ok "a clean root is made" new_root
     snapshot
     git clone -q "$work/repository" "$clone"
@@ -128,7 +130,7 @@ source_install() {
     meson introspect --installed "$clone/build/least" | grep -oE '"/usr/local/[^"]*"' > "$work/least"
     ok "and none of them is then installed" \
         test -s "$work/least" -a -z "$(grep -E 'simd|-sim\.(so|pc)|vaultd-sim|registryd|witnessd|agent|pkcs11|locksmith|console|bin/pleiad-secret' "$work/least")"
-    ok "the clone builds" run 0 sh -c "cd '$clone' && meson setup build/release -Dtests=false -Dbenchmarks=false &&
+    ok "the clone builds" run 0 sh -c "cd '$clone' && meson setup build/release -Dtests=false -Dbenchmarks=false $quickly &&
         ninja -C build/release"
     ok "and installs" run 0 meson install -C "$clone/build/release" --destdir "$root"
     rm -rf "$clone"

@@ -7,5 +7,5 @@ endforeach
 test('team_parcels', find_program('parcels.py'), env: custody_env + {'VAULTD': vaultd_clock.full_path(),
   'SIMD': simd.full_path(), 'REGISTRYD': registryd.full_path()},
   suite: ['e2e', 'plain'], depends: typed_programs + [vaultd_clock], protocol: 'tap', timeout: 120)
-test('team_events', find_program('events.py'), args: ['1000'], env: custody_env, suite: ['e2e', 'plain', 'long'],
+test('team_events', find_program('events.py'), args: full_size ? '1000' : '100', env: custody_env, suite: ['e2e', 'plain', 'long'],
   depends: typed_programs + [pleiad_agent], protocol: 'tap', timeout: 1800)

@@ -153,16 +153,18 @@ def losses():
 
 def many():
     """With witnesses, each replacement also changes the configuration that the policies name."""
-    keys = [key for i in range(60) for key in both(f'many{i}')]
+    keys = [key for i in range(int(sys.argv[2]) // 2) for key in both(f'many{i}')]
     for _ in range(3):
         replace(min(vaults(), key=lambda v: vaults()[v]['number']))
         done = run(PLEIAD, 'repair', '--all')
-        ok('a repair follows a replacement', done.returncode == 0 and '120 repaired' in done.stdout, said(done)[-900:])
+        ok('a repair follows a replacement', done.returncode == 0 and f'{len(keys)} repaired' in done.stdout,
+           said(done)[-900:])
     ok('every key is as it was', all(key.works() for key in keys))
     source = min(vaults())
     pleiad('dev', 'up', '--add', '1')
     done = run(PLEIAD, 'key', 'hand-over', '--all', '--from', source, '--to', keys[0].spare())
-    ok('a vault is drained', '120 moved' in done.stdout and all(key.is_whole() for key in keys[:8]), said(done)[-900:])
+    ok('a vault is drained', f'{len(keys)} moved' in done.stdout and all(key.is_whole() for key in keys[:8]),
+       said(done)[-900:])
 
 
 def test():

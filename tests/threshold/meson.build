@@ -12,12 +12,12 @@ test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], 
 # The programs, on a development constellation.
 foreach name, run : {
   'custody': ['custody.py', [], []],
-  'custody_long': ['custody.py', ['--long'], ['plain', 'long']],
+  'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
   'losses': ['losses.py', [], ['plain', 'long']],
   'kills': ['kills.py', ['29', 'ed25519'], ['plain']],
-  'kills_signing': ['kills.py', ['1', 'ed25519'], ['plain', 'long']],
-  'kills_encryption': ['kills.py', ['1', 'aes256_gcm'], ['plain', 'long']],
+  'kills_signing': ['kills.py', [full_size ? '1' : '7', 'ed25519'], ['plain', 'long']],
+  'kills_encryption': ['kills.py', [full_size ? '1' : '7', 'aes256_gcm'], ['plain', 'long']],
 }
   test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)

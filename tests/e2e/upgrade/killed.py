@@ -1,19 +1,22 @@
 #!/usr/bin/env python3
-"""Kills each command that spans vaults after every message and before every change of a file.
+"""Kills each command that spans vaults after every STEP-th message and before every STEP-th change of a file.
 
 After each kill the key must work, or its error must name the command. The same command must then finish the job.
+Usage: killed.py STEP
 """
 import itertools
 import json
 import os
 import signal
 import subprocess
+import sys
 
 from custody import Constellation, ok, play
 
 c = Constellation()
 c.env["LD_PRELOAD"] = os.environ["KILL_LIBS"]
 POINTS = {"KILL_AT_MESSAGE": "messages", "KILL_AT": "file changes"}
+STEP = int(sys.argv[1])
 serial = itertools.count()
 
 
@@ -21,7 +24,7 @@ def sweep(name, case):
     """`case` yields a command, then what is wrong after it was killed, then what is wrong after it was repeated."""
     for variable, what in POINTS.items():
         wrong, killed, survived = [], 0, 0
-        for point in itertools.count(1):
+        for point in itertools.count(1, STEP):
             steps = case()
             command = next(steps)
             first = subprocess.run([c.pleiad, *command], cwd=c.directory, capture_output=True, timeout=120,
@@ -34,7 +37,7 @@ def sweep(name, case):
             killed, survived = killed + died, 0 if died else survived + 1
             if survived == 2 or len(wrong) == 3:  # the number of messages varies a little
                 break
-        ok(f"{name} is killed at each of {killed} {what}", killed > 0 and not wrong, wrong)
+        ok(f"{name} is killed at {killed} {what}", killed > 0 and not wrong, wrong)
 
 
 def names_the_command(done):
