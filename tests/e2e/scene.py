@@ -13,7 +13,7 @@ def ok(name, good, *why):
     failures += not good
     print("%s %d - %s" % ("ok" if good else "not ok", checks, name), flush=True)
     for line in () if good else why:
-        print("#  ", str(line)[-2000:], flush=True)
+        print("#  ", str(line)[-2000:].replace("\n", "\n#   "), flush=True)
     return good
 
 
