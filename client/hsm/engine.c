@@ -177,7 +177,9 @@ bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms)
     clock_gettime(CLOCK_MONOTONIC, &until);
     const int64_t ns = until.tv_nsec + INT64_C(1000000) * timeout_ms;
     until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
-    return sem_clockwait(ready, CLOCK_MONOTONIC, &until) == 0;
+    /* ThreadSanitizer does not know sem_clockwait, and learns the order from sem_getvalue. */
+    return sem_clockwait(ready, CLOCK_MONOTONIC, &until) == 0 &&
+           sem_getvalue(ready, &(int){0}) == 0;
 }
 
 void pl_engine_rest(struct pl_engine *engine)
