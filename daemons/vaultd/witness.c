@@ -440,7 +440,9 @@ pl_err witnesses_start(struct vaultd *vd)
     pl_quorum_say(&w, &vd->config->quorum);
     text[w.n] = 0;
     pl_event(PL_LOG_INFO, "waiting-for-witnesses", "quorum", text, "log_key", key, NULL);
-    ws->running = pthread_create(&ws->thread, NULL, run, ws->round) == 0;
+    ws->running = true; /* before the thread, which reads it */
+    if (pthread_create(&ws->thread, NULL, run, ws->round) != 0)
+        ws->running = false;
     PL_REQUIRE(ws->running, DAEMON_START);
     return PL_OK;
 }
