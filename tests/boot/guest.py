@@ -126,7 +126,10 @@ class Guest:
         self.console.type_secret(passphrase)
 
     def up(self):
-        self.shell.expect("shell is ready")
+        try:
+            self.shell.expect("shell is ready")
+        except RuntimeError:
+            raise RuntimeError("the system did not start:\n" + self.console.text[-4000:]) from None
         print(f"# the system is up after {time.monotonic() - self.began:.0f} s", flush=True)
         self.must("mount -o ro /dev/vda1 /boot; cd /run; export PLEIAD_HOME=/etc/pleiad")
 
