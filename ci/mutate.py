@@ -227,8 +227,8 @@ def flags_of(path):
                               text=True, check=True).stdout.splitlines()
     line = next(c for c in commands if c.endswith(f'/{os.path.basename(path)}') and 'policy' in c)
     words = shlex.split(line)
-    return [words[0]] + [w for w in words[1:] if w.startswith(('-I', '-D', '-std', '-f')) and
-                           not re.search('FORTIFY|diagnostics|prefix-map', w)]
+    return words[:1 + (words[0] == 'ccache')] + [w for w in words[1:] if w.startswith(('-I', '-D', '-std', '-f')) and
+                                                 not re.search('FORTIFY|diagnostics|prefix-map', w)]
 
 
 def link(target, objects, out, more):

@@ -504,14 +504,17 @@ def slow_readers(port, who, n, long_ones):
         for link in list(open_):
             try:
                 link.s.settimeout(0.001)
-                link.read()
+                while True:
+                    link.read()
             except (TimeoutError, ssl.SSLWantReadError):
-                pass
+                if len(link.resets) == 100:  # the vault holds no answer for it, so it is only idle
+                    open_.discard(link)
             except Gone:
                 open_.discard(link)
         return not open_
     until(look, 60 if LONG else 3, step=0.2)
-    return None if not open_ or not LONG else f"{len(open_)} of {len(links)} readers that do not read were kept"
+    kept = [(len(link.parts), len(link.resets)) for link in open_]
+    return None if not kept or not LONG else f"{len(kept)} of {len(links)} readers that do not read were kept; (begun, reset): {kept[:5]}"
 
 
 def bursts(port, pid):
