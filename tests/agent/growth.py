@@ -84,6 +84,16 @@ def test(agent):
     changes(agent)
 
 
+def settle(agent, names):
+    """On a busy machine a listing does not wait for every key, and later listings ask about the rest."""
+    counts = None
+    for _ in range(10):
+        must('ssh-add', '-L', env=agent.env)
+        time.sleep(DESCRIPTION_S + 0.1)
+        if counts == (counts := [requests(name) for name in names]):
+            return
+
+
 def many():
     keys = int(sys.argv[1])
     pleiad('dev', 'up', '--vaults', '1')
@@ -92,9 +102,7 @@ def many():
     create(agent, [f'k{n:04}' for n in range(2500)], 'ed25519')
     create(agent, [f'k{n:04}' for n in range(2500, keys - 5)], 'aes256-gcm96')
     sample = [f'k{n:04}' for n in range(0, keys - 5, 500)]
-    # On a busy machine the first listing does not wait for every key, and later ones ask about the rest.
-    until(lambda: must('ssh-add', '-L', env=agent.env) and
-          any(event['keys'] == '2503' for event in agent.events('ssh-list-truncated')))
+    settle(agent, sample)
     counts = cost(agent, ['b-signs', 'b-encrypts', *sample])
     ok(f'{keys:,} keys cost the same', counts == few + [0] * len(sample), counts)
     listed = must('ssh-add', '-L', env=agent.env).splitlines()

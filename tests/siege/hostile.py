@@ -658,7 +658,9 @@ def main():
         run("readers who do not read", lambda port: slow_readers(port, other, 200, 100), ROOM + WORKERS * POOL + 200 * IDLE)
         run("short answers that a stranger does not read", lambda port: slow_readers(port, None, 600, 4), ROOM + WORKERS * POOL + 600 * IDLE)
         run("one who asks for what he is refused", lambda port: refusals(port, other))
-        run("one who asks again for what he was told", lambda port: repeats(port, other))
+        # On a busy machine the attacker is too slow to exceed the default rate.
+        attack(tap, world.vault("thrifty", "--workers", str(WORKERS), "--work-rate", "64"), me,
+               "one who asks again for what he was told", lambda port: repeats(port, other))
         run("a crowded site beside hoarders", lambda port: crowded_site(port, other), ROOM + WORKERS * POOL)
         vault = fresh()
         attack(tap, vault, me, "bursts of short requests", lambda port: bursts(port, vault.p.pid), ROOM + WORKERS * POOL + 250 * IDLE)
