@@ -46,11 +46,13 @@ typedef const struct pl_site *pl_err;
 extern const struct pl_site pl_site_ok;
 #define PL_OK (&pl_site_ok)
 
-/* An error made here. */
+/* An error made here. The variable keeps clang from folding the expression into a constant
+ * initialiser, in which it would leave the site zeroed. */
 #define PL_FAIL(name)                                                                              \
     (__extension__({                                                                               \
         static const struct pl_site pl_site_here = {PL_E_##name, __LINE__, __FILE_NAME__};         \
-        &pl_site_here;                                                                             \
+        pl_err pl_made_here = &pl_site_here;                                                       \
+        pl_made_here;                                                                              \
     }))
 
 /* Clang's analyzer forgets that a pointer differs from an address, but not that it differs from a

@@ -27,6 +27,13 @@ TEST(errors_keep_the_site_that_failed)
     CHECK(e->line > 0);
 }
 
+TEST(errors_in_a_constant_initialiser_keep_their_codes)
+{
+    const pl_err errors[] = {PL_FAIL(DER), PL_FAIL(TRAILING)};
+    CHECK_ERR(errors[0], DER);
+    CHECK_ERR(errors[1], TRAILING);
+}
+
 TEST(every_code_has_a_name_and_a_sentence)
 {
     for (int i = 0; i < PL_E_COUNT; i++) {
