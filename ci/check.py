@@ -125,7 +125,7 @@ class Suite:
         self.lane, self.row = lane, row
         self.name, _, budget, _, self.command = row
         self.budget, self.tmp, self.log = int(budget), temporary(self.lane), os.path.join(LOGS, self.name + '.log')
-        self.limit = SLOW * max(600, 4 * self.budget)
+        self.limit = SLOW * max(600, 4 * self.budget) * (10 if os.environ.get('CHECK_FULL') else 1)
         shutil.rmtree(self.tmp, ignore_errors=True)
         os.makedirs(os.path.join(self.tmp, 'home'))
         self.start = time.monotonic()

@@ -6,7 +6,7 @@
     ci/meson.py programs [TARGET...]     the programs, linked from build/bin, and the plugins; shows its progress
     ci/meson.py test CONFIG [SUITE...]   build, run these suites (without names all but ct); -SUITE leaves one out
     ci/meson.py check sanitize|gcc       build, run this configuration's share of the check tier
-    ci/meson.py rest                     build, run all that gcc's share leaves out
+    ci/meson.py rest                     build, run gcc's share of the long tier
 
 The check tier runs each test once, under sanitizers. A test's meson suites can say otherwise:
 
@@ -215,9 +215,12 @@ def share(config):
 
 
 def rest():
+    """Unless CHECK_FULL is set, a long test that can run under sanitizers runs only there."""
     build('gcc')
-    done = share('gcc')
-    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t not in done and 'ct' not in suites(t)])
+    done = {t['name'] for t in share('gcc')}
+    if not os.environ.get('CHECK_FULL'):
+        done |= {t['name'] for t in introspect('sanitize', 'tests') if 'long' in suites(t) and 'plain' not in suites(t)}
+    return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done and 'ct' not in suites(t)])
 
 
 def check(config):

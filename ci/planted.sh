@@ -108,7 +108,8 @@ try() {
 # All rows of a command, in the copy that is free.
 group() {
     local tree=$home/tree${slot:?} command=$1 name of regex why failed=0 clean
-    run "$command" && clean='' || clean="without the patch too this fails: $command"
+    # The suite `proof` runs the proofs without a patch, and they are too slow to run twice.
+    [[ $command == ci/proof.py* ]] || run "$command" && clean='' || clean="without the patch too this fails: $command"
     while IFS=$'\t' read -r name of regex; do
         [[ $of == "$command" ]] || continue
         if ! patch -d "$tree" -p1 --fuzz=0 -s -N --dry-run <"ci/planted/$name.patch" >/dev/null 2>&1; then

@@ -2,7 +2,7 @@
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
 With --quick, as in ./check, clang's analyzer follows fewer paths through each function. That can change its
-findings, so a run without the option does both.
+findings, so a run without an option does both. With --deep, only the slower run of clang-tidy takes place.
 """
 import json
 import os
@@ -94,7 +94,7 @@ def main() -> None:
     names = [name for name in files() if name not in unlinted]
     python = [name for name in names if is_python(name)]
     c = [name for name in names if name.endswith(('.c', '.h'))]
-    linters = {
+    linters = {'clang-tidy': clang_tidy(c, quick=False)} if '--deep' in sys.argv else {
         'clang-tidy': clang_tidy(c, quick=True) + ([] if '--quick' in sys.argv else clang_tidy(c, quick=False)),
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
         'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
