@@ -21,6 +21,7 @@ from rule import Tap, text  # noqa: E402
 
 JSON = 'core/base/json_reader.c core/base/utf8.c core/base/enc.c core/base/span.c'
 SPAN = 'core/base/span.c core/base/der.c core/base/enc.c core/base/time.c'
+QUOTE = 'core/attest/intel/quote.c core/base/span.c'
 ROWS = [  # name, driver, what it is compiled with, sources
     ('span-read', 'proof_span.c', 'OP=READ MAX=16', SPAN),
     ('span-write', 'proof_span.c', 'OP=WRITE MAX=6', SPAN),
@@ -37,7 +38,10 @@ ROWS = [  # name, driver, what it is compiled with, sources
     ('json-key', 'proof_json.c', 'OP=KEY MAX=5', JSON),
     ('json-item', 'proof_json.c', 'OP=ITEM MAX=6', JSON),
     ('json-end', 'proof_json.c', 'OP=END MAX=6', JSON),
-    ('quote', 'proof_quote.c', 'EXTRA=2', 'core/attest/intel/quote.c core/base/span.c'),
+    ('quote-sgx', 'proof_quote.c', 'TYPE=1 EXTRA=2', QUOTE),
+    ('quote-tdx-1.0', 'proof_quote.c', 'TYPE=2 EXTRA=2', QUOTE),
+    ('quote-tdx-1.5', 'proof_quote.c', 'TYPE=3 EXTRA=2', QUOTE),
+    ('quote-tdx-extended', 'proof_quote.c', 'TYPE=4 EXTRA=2', QUOTE),
     ('frame-header', 'proof_frame.c', 'OP=HEADER MAX=0', 'core/ledger/entry.c core/base/span.c'),
     ('frame-tail', 'proof_frame.c', 'OP=TAIL MAX=0', 'core/ledger/entry.c core/base/span.c'),
     ('frame-open', 'proof_frame.c', 'OP=OPEN MAX=0', 'core/ledger/entry.c core/base/span.c'),
