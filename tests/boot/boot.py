@@ -362,10 +362,17 @@ def substituted_root():
     for name in "first", "update":
         g = Guest(name, ("root", "data", "copy"))
         ok(f"{name}: an approval through the console's inbox opens the disk", approve_in_inbox(g), g.console.text)
-        g.up()
-        lines = "not resuming from .*reads from vdd", "for / is not trusted: it reads from vdd", "starts without keys"
+        started = g.console.expect("starts without keys|must not start")[0] == "starts without keys"
+        lines = "not resuming from .*reads from vdd", "for / is not trusted: it reads from vdd"
         ok("a plain disk with the same volume group and UUID is noticed",
            all(re.search(line, g.console.text) for line in lines), g.console.text)
+        if not started:  # LVM may have reached the real disk too, and then holds it open
+            end = g.console.expect("Rebooting automatically|reboot: Restarting|Welcome to .{0,20}Debian")[0]
+            ok("the real disk is in use, so the system is not started",
+               "cannot lock it again" in g.console.text and "Debian" not in end, g.console.text)
+            g.stop()
+            continue
+        g.up()
         check(g, "its system did not resume, and finds the real disk locked",
               "! dmsetup table | grep -w crypt && cat /sys/power/resume", "^0:0$")
         check(g, "and gets no key", f"{NETWORK}; ! pleiad luks open {ANCHOR} /dev/vdc", "DENIED")
