@@ -142,6 +142,7 @@ static pl_err parse_address(struct addrinfo **out, const char *text)
     char host[64];
     uint64_t port = 0;
     PL_REQUIRE(colon && colon - text > 2 && colon - text < (ptrdiff_t)sizeof(host), NET_ADDRESS);
+    PL_REQUIRE(!bracket || colon[-1] == ']', NET_ADDRESS);
     PL_REQUIRE(pl_undecimal(&port, pl_span_str(colon + 1)) == PL_OK && port <= UINT16_MAX,
                NET_ADDRESS);
     snprintf(host, sizeof(host), "%.*s", (int)(colon - text) - 2 * bracket, text + bracket);
