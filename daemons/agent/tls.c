@@ -1,5 +1,6 @@
 /* TLS for the TCP listener. libmicrohttpd runs the sessions with GnuTLS; the credentials are kept
  * here, so that a reload gives new connections a renewed certificate. */
+#include "base/der.h"
 #include "daemons/agent/internal.h"
 
 #include <gnutls/gnutls.h>
@@ -10,6 +11,7 @@
 #include <time.h>
 
 enum { FILE_MAX = 1 << 20, NAME_BYTES = 512, NAMES_MAX = 64 };
+enum { TAG_NUMBER = 0x1f, TAG_DNS_NAME = 0x82, TAG_URI = 0x86 }; /* of a GeneralName, RFC 5280 */
 
 struct agent_credentials {
     gnutls_certificate_credentials_t gnutls;
@@ -114,24 +116,30 @@ static void add_name(json_t *names, const char *name, size_t n)
 }
 
 /* Adds the DNS names and URIs that are usable. Returns true only if there is certainly none, not
- * even one that is too long, malformed, or beyond NAMES_MAX. */
+ * even one that is too long, malformed, or beyond NAMES_MAX. GnuTLS's own list will not do, since
+ * it ends without an error at an empty directory name. */
 static bool read_alternative_names(json_t *names, gnutls_x509_crt_t certificate)
 {
-    bool none = true;
-    for (unsigned i = 0; i <= NAMES_MAX; i++) {
-        char name[NAME_BYTES];
-        size_t n = sizeof(name);
-        unsigned type = 0;
-        const int status =
-            gnutls_x509_crt_get_subject_alt_name2(certificate, i, name, &n, &type, NULL);
-        if (status == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
-            return none;
-        const bool names_client = type == GNUTLS_SAN_DNSNAME || type == GNUTLS_SAN_URI;
-        none = none && type != 0 && !names_client;
-        if (status >= 0 && names_client && i < NAMES_MAX)
-            add_name(names, name, n);
+    gnutls_datum_t extension = {0};
+    unsigned critical = 0;
+    const int status = gnutls_x509_crt_get_extension_by_oid2(certificate, GNUTLS_X509EXT_OID_SAN, 0,
+                                                             &extension, &critical);
+    if (status < 0)
+        return status == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+    struct pl_rd whole = pl_rd(pl_span(extension.data, extension.size));
+    struct pl_rd list = pl_rd(pl_der(&whole, PL_DER_SEQ));
+    bool none = pl_rd_end(&whole) == PL_OK;
+    for (unsigned i = 0; i < NAMES_MAX && pl_rd_left(&list); i++) {
+        uint8_t tag = 0;
+        const struct pl_span name = pl_der_any(&list, &tag, NULL);
+        const unsigned type = tag & TAG_NUMBER;
+        none = none && type != (TAG_DNS_NAME & TAG_NUMBER) && type != (TAG_URI & TAG_NUMBER);
+        if ((tag == TAG_DNS_NAME || tag == TAG_URI) && name.n < NAME_BYTES)
+            add_name(names, (const char *)name.p, name.n);
     }
-    return false;
+    none = none && pl_rd_end(&list) == PL_OK;
+    gnutls_free(extension.data);
+    return none;
 }
 
 /* Its DNS names and URIs, or without any its common name. */

@@ -68,6 +68,8 @@ def identities(agent):
     pod = certify('any', 'subjectAltName=URI:spiffe://example.org/pod')
     ok('a URI names a client, and a token goes before it',
        (name(cert=pod), name(READER, cert=pod)) == ('pod', 'reader'))
+    ok('an IP address does not hide the common name',
+       name(cert=certify('admin+address', 'subjectAltName=IP:127.0.0.1')) == 'admin')
     ok('a lookup returns the token, which `vault login` stores',
        connect(agent, READER).lookup_token()['data']['id'] == READER)
     ok("Vault's login with a certificate works",
@@ -79,6 +81,8 @@ def identities(agent):
                        ("a server's certificate", {'cert': certify('admin+server', 'extendedKeyUsage=serverAuth')}),
                        ('a common name beside other names',
                         {'cert': certify('admin+san', 'subjectAltName=DNS:other')}),
+                       ('a common name beside an empty directory name and a DNS name',
+                        {'cert': certify('admin+empty', 'subjectAltName=DER:300ba402300082056f74686572')}),
                        ('a common name beside a URI that is too long to use',
                         {'cert': certify('admin+long', 'subjectAltName=URI:spiffe://example.org/' + 'a' * 500)})):
         ok(f'{what} is refused', name(**more) is None)
