@@ -226,15 +226,26 @@ static pl_err sync_names(struct pass *s)
     return PL_OK;
 }
 
-/* The roster remembers replaced vaults, and the folder any record that it has seen. The first
- * roster lists no vaults, so those that the second calls replaced were a sole owner's and had no
- * records. */
+/* A replaced vault that no roster has listed was a sole owner's, and had no records. */
+static size_t count_replaced(const struct pl_chain *chain)
+{
+    const struct pl_api_roster *head = &pl_chain_head(chain)->m;
+    size_t replaced = 0;
+    for (size_t i = 0; i < head->successors.n; i++) {
+        size_t at = 0;
+        while (at < chain->n && !pl_roster_vault(chain->roster[at], head->successors.v[i].from))
+            at++;
+        replaced += at < chain->n;
+    }
+    return replaced;
+}
+
+/* The rosters remember replaced vaults, and the folder any record that it has seen. */
 enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
 {
     char path[PL_HSM_PATH_SIZE];
     struct dirent **entry = NULL;
-    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
-    bool had_records = roster->serial > 2 && roster->successors.n >= reg->n;
+    bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n;
     const int n =
         pl_cache_path(path, cache, "", NULL) == PL_OK ? scandir(path, &entry, NULL, NULL) : 0;
     for (int i = 0; i < n; i++)

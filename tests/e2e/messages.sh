@@ -120,7 +120,12 @@ ok "a team without vaults" fails "x: the team has no vaults yet; add them $rest"
 quietly pleiad dev up --vaults 2
 quietly pleiad dev up --replace 1 --replace 2
 quietly pleiad key create --type ed25519 --name plain
-ok "replaced vaults do not hinder an adoption" run 0 pleiad team init ann --adopt --no-passphrase
+mkdir "$PLEIAD_HOME/log/adoption.log" # which stops the adoption before the vaults restart
+ok "an interrupted adoption" run 1 pleiad team init ann --adopt --no-passphrase
+rmdir "$PLEIAD_HOME/log/adoption.log"
+openssl genpkey -algorithm ed25519 | openssl pkey -pubout > cyd.pub
+quietly pleiad team add --role admin cyd=cyd.pub
+ok "neither replaced vaults nor a new member hinder an adoption" run 0 pleiad team init ann --adopt --no-passphrase
 quietly pleiad team invite --out invitation.json
 quietly pleiad join invitation.json --dir ben --no-passphrase
 ok "joining without being added" fails "plain: denied: this key is not a member of the team; ask $rest" sign --key plain --dir ben one
@@ -128,6 +133,9 @@ ok "an invitation as a request" fails "invitation.json: this is an invitation $r
 ok "an unknown member" fails "zed: the team has no such member$rest; see $rest" team remove zed
 ok "an exportable threshold key" fails "x: a threshold key cannot be exportable; leave out $rest" key create --type ed25519 --name x --threshold 2 --exportable
 ok "a backup that does not exist" fails "none: no such file or folder; check the path $rest" constellation backup --verify none
+kill "$(cut -d' ' -f1 "$PLEIAD_HOME/run/vault-4.pid")"
+pleiad repair --all > "$work/out" 2>&1
+ok "a listing without a majority blames no healthy vault" grep -qE ": 1 of 2 answer; start them$rest .RECORD_FEW.$" "$work/out"
 quietly pleiad dev down
 ok "a team's record with all vaults down" fails "other: none of the 2 vaults answers; start $two, or check the network $rest" sign --key other one
 finish
