@@ -11,7 +11,7 @@ fi
 out=$PWD/build/toolchain
 prefix=${TOOLCHAIN:-$out/env}
 mkdir -p "$out/pkgconfig"
-[ -d "$prefix" ] || micromamba create -y -q -r "$out/root" -p "$prefix" --override-channels -c conda-forge \
+[ -d "$prefix" ] || HOME=$out micromamba create -y -q -r "$out/root" -p "$prefix" --override-channels -c conda-forge \
     "openssl${OPENSSL:->=3.4}" gcc_linux-64
 
 # Only OpenSSL comes from the environment. --sysroot=/ selects the system's C library, which the

@@ -23,9 +23,10 @@ kill_at_env = {'KILL_AT_LIB': get_option('b_sanitize') == 'none' ? kill_at.full_
 test('luks', find_program('luks.py'), env: e2e_env + kill_at_env + {'LIBPLEIAD': libpleiad.full_path()},
   depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: 'e2e', protocol: 'tap', timeout: 240,
   priority: 1)
+story_suites = {'own': ['story'], 'policy_set': ['story', 'long', 'plain'], 'profile': ['story', 'long']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
   test(name, bash, args: files(script), env: e2e_env + kill_at_env,
-    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: name == 'own' ? 'story' : ['story', 'long'],
+    depends: [pleiad, simd, vaultd_sim, registryd, kill_at], suite: story_suites[name],
     protocol: 'tap', timeout: 180, priority: 1)
 endforeach
 # A real vault under load from a caller that is not ours.

@@ -18,13 +18,14 @@ c.env["LD_PRELOAD"] = os.environ["KILL_LIBS"]
 POINTS = {"KILL_AT_MESSAGE": "messages", "KILL_AT": "file changes"}
 STEP = int(sys.argv[1])
 serial = itertools.count()
+sweeps = itertools.count()  # each one starts at another point
 
 
 def sweep(name, case):
     """`case` yields a command, then what is wrong after it was killed, then what is wrong after it was repeated."""
     for variable, what in POINTS.items():
         wrong, killed, survived = [], 0, 0
-        for point in itertools.count(1, STEP):
+        for point in itertools.chain([1], itertools.count(2 + next(sweeps) % STEP, STEP)):
             steps = case()
             command = next(steps)
             first = subprocess.run([c.pleiad, *command], cwd=c.directory, capture_output=True, timeout=120,
