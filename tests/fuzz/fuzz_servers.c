@@ -9,7 +9,7 @@
 #include "daemons/registryd/registryd.h"
 #include "daemons/vaultd/unlock.h"
 #include "daemons/witnessd/witnessd.h"
-#include "platform/store/internal.h"
+#include "platform/store/archive.c" // NOLINT(bugprone-suspicious-include)
 #include "vault/internal.h"
 
 enum { NOW_S = 1800000000 };
@@ -158,6 +158,8 @@ static void read_log_name(struct pl_span in)
         pl_log_name(again, &file);
         FUZZ_CHECK(strcmp(name, again) == 0);
     }
+    uint64_t date = 0;
+    FUZZ_CHECK(!archived_until(&date, name) || date <= 99999999);
     free(name);
 }
 
