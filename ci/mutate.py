@@ -25,8 +25,11 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD, OUT = os.environ.get('BUILD', os.path.join(ROOT, 'build/gcc')), os.path.join(ROOT, 'build/mutate')
 FILES = ('change.c', 'evaluate.c', 'facts*.c', 'load*.c', 'quota*.c', 'staged.c')
 SAMPLE, SITUATIONS, CHANGED, PATIENCE = 120, 4000, 60, 120
-TESTS = ('tests/policy/policy_driver', 'tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_staged', 'tests/unit/test_release',
-         'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter', 'tests/unit/test_change')
+DRIVER = 'tests/policy/policy_driver'
+# A mutant's run ends with the first test that notices it, so the quickest come first.
+TESTS = ('tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_profile', 'tests/unit/test_team_policy',
+         'tests/unit/test_transfer_policy', 'tests/unit/test_change', 'tests/kat/kat_claims', 'tests/unit/test_release',
+         'tests/unit/test_staged', DRIVER, 'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter')
 LIMIT = {}  # seconds of a processor for each test: five times what it takes here without a mutant
 FAULTS = 'tests/fault/test_fault_paths'   # without memory
 SANITIZERS = ['-fsanitize=address,undefined', '-fno-sanitize-recover=all']
@@ -223,7 +226,7 @@ def compiled(path, flags, source, functions, mutants):
 
 def flags_of(path):
     """How the build compiles a file, without what is of one object, of warnings and of optimising."""
-    commands = subprocess.run(['ninja', '-C', BUILD, '-t', 'commands', 'tests/policy/policy_driver'], capture_output=True,
+    commands = subprocess.run(['ninja', '-C', BUILD, '-t', 'commands', DRIVER], capture_output=True,
                               text=True, check=True).stdout.splitlines()
     line = next(c for c in commands if c.endswith(f'/{os.path.basename(path)}') and 'policy' in c)
     words = shlex.split(line)
@@ -299,7 +302,7 @@ def build():
 
 
 def mutated(files, chosen, pool):
-    """The tests with the chosen mutants in them, those that notice most first; and the mutants that are C."""
+    """The tests with the chosen mutants in them, in the order of their runs; and the mutants that are C."""
     work = [(path, flags_of(path), source, functions, [m for m in chosen if m.path == path]) for path, source, functions in files]
     plain = list(pool.map(lambda w: compiled(*w), work))
     sane = list(pool.map(lambda w, p: compiled(w[0], w[1] + SANITIZERS, w[2], w[3], p[1]), work, plain))
@@ -341,8 +344,8 @@ def main():
         with open(os.path.join(OUT, 'situations'), 'w') as all_of_them:
             for script, many in ('evaluator.py', SITUATIONS), ('changes.py', CHANGED):
                 part = os.path.join(OUT, script)
-                subprocess.run([os.path.join(ROOT, 'tests/policy', script), tests[0], str(many), '--record', part], check=True,
-                               stdout=subprocess.DEVNULL)
+                subprocess.run([os.path.join(ROOT, 'tests/policy', script), tests[TESTS.index(DRIVER)], str(many), '--record', part],
+                               check=True, stdout=subprocess.DEVNULL)
                 all_of_them.write(open(part).read())
         for m in survivors(tests, chosen, pool):
             rows = excuses.of(m)

@@ -1,26 +1,6 @@
 /* Principals of every kind, and conditions, guards and quotas over what they signed. */
-#include "test.h"
-#include "policy/policy.h"
+#include "policy_world.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-static struct pl_crypto *c;
-
-__attribute__((constructor)) static void open_crypto(void)
-{
-    if (pl_crypto_new(&c) != PL_OK)
-        c = NULL;
-}
-
-__attribute__((destructor)) static void close_crypto(void) { pl_crypto_free(c); }
-
-#define HEX(b) b b b b b b b b b b b b b b b b b b b b b b b b b b b b b b b b
-#define KEY(b) "{'kind':'key','spki_sha256':'" HEX(b) "'}"
-#define COSE                                                                                       \
-    "pQECAyYgASFYIAWq0VxNLuszGZll9zcTLCVUmkYMf5hGn0dFWknb-agiIlgg3NAfvqd88eYChD1iQaR4_sqDT1-"      \
-    "kbYubZ-F2OziN1Ck"
 #define OTHER        "pAEBAycgBiFYIPfl7XQwPC_UiPq-NlRwoyLY7RRKoh3SDnJaj_UBU3so"
 #define SITE         "'rp_id':'vault.example','origins':['https://vault.example','https://a.vault.example']"
 #define PASSKEY      "{'kind':'passkey'," SITE ",'credential_id':'Y3JlZA','public_key':'" COSE "'}"
@@ -63,11 +43,7 @@ static const char *text_of(const struct parts *p)
 
 static struct pl_policy *load(const struct parts *parts)
 {
-    struct pl_policy *p;
-    struct pl_refusal why;
-    if (!CHECK_OK(pl_policy_load(&p, c, pl_span_str(text_of(parts)), &why)))
-        printf("# %s: %s\n", why.pointer, why.text);
-    return p;
+    return load_text(pl_span_str(text_of(parts)));
 }
 
 static struct pl_policy *load_when(const char *when)
@@ -86,25 +62,7 @@ static struct pl_policy *load_rest(const char *rest)
 
 /* ---- Callers -------------------------------------------------------------------------------- */
 
-enum { NOW = 1767600000 };
 static const struct pl_interval at_now = {NOW, NOW};
-
-static uint64_t bit_of(const struct pl_policy *p, const char *name)
-{
-    for (size_t i = 0; i < pl_policy_principals(p); i++) {
-        if (strcmp(pl_policy_principal(p, i)->name, name) == 0)
-            return UINT64_C(1) << i;
-    }
-    return 0;
-}
-
-static struct pl_signer jws(int byte, int64_t iat_s)
-{
-    struct pl_signer s = {.form = PL_PROOF_JWS, .iat_s = iat_s};
-    memset(s.authenticator, byte, 32);
-    memset(s.issuer, byte, 32);
-    return s;
-}
 
 static struct pl_signer passkey(const struct pl_policy *p, int64_t iat_s)
 {
@@ -132,24 +90,6 @@ static struct pl_signer oidc(const char *sub, int64_t iat_s)
     memset(s.authenticator, sub[0], 32);
     memset(s.issuer, 'i', 32);
     return s;
-}
-
-static struct pl_facts facts_of(const struct pl_policy *p, const struct pl_caller *who,
-                                enum pl_op op)
-{
-    struct pl_facts f;
-    pl_policy_facts(&f, p, who);
-    f.op = op;
-    return f;
-}
-
-static enum pl_tri decide(const struct pl_policy *p, const struct pl_caller *who, enum pl_op op)
-{
-    struct pl_facts f = facts_of(p, who, op);
-    struct pl_trace trace;
-    struct pl_decision d = pl_policy_evaluate(p, &f, &trace);
-    CHECK(pl_policy_evaluate(p, &f, NULL).value == d.value);
-    return d.value;
 }
 
 static uint64_t who_signed(const struct pl_policy *p, const struct pl_signer *s)
@@ -519,6 +459,23 @@ TEST(owners_agree_by_request_and_by_approval_never_by_approval_alone)
     CHECK(decide(p, &who, PL_OP_DELETE) == PL_FALSE && decide(p, &who, PL_OP_CREATE) == PL_FALSE);
     CHECK(facts_of(p, &who, PL_OP_DELETE).is == 0);
     pl_policy_free(p);
+}
+
+TEST(whoever_may_derive_may_keep_unless_that_evades_a_limit)
+{
+    for (int sealed = 0; sealed < 2; sealed++) {
+        struct pl_policy *p PL_CLEANUP(free_policy) = load_text(json(
+            "{'pleiad_policy':1,'salt':'AAAAAAAAAAAAAAAAAAAAAA','principals':{'owner':{'me':%s},"
+            "'clients':{'ci':%s}},'operations':[{'id':'d','allow':['derive'],"
+            "'to':['clients/ci']}],'lifecycle':{'sealed':%s}}",
+            KEY("11"), KEY("c1"), sealed ? "true" : "false"));
+        NEED(p != NULL);
+        struct pl_facts f = {.op = PL_OP_KEEP, .is = bit_of(p, "ci")};
+        const struct pl_decision d = pl_policy_evaluate(p, &f, NULL);
+        CHECK(d.verdict == (sealed ? PL_DENY : PL_ALLOW) && d.basis == PL_BASIS_NOTHING);
+        f.is = bit_of(p, "me");
+        CHECK(pl_policy_evaluate(p, &f, NULL).verdict == PL_DENY);
+    }
 }
 
 TEST(a_sealed_policy_changes_by_nothing)
