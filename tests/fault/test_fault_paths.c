@@ -7,6 +7,7 @@
 #include "ledger/tree.h"
 #include "platform/net/h2.h"
 #include "policy/config.h"
+#include "policy/staged.h"
 #include "unit/vault_world.h"
 
 #include <stdio.h>
@@ -233,6 +234,57 @@ TEST(a_policy_is_loaded_and_rendered)
 {
     struct pl_span text PL_CLEANUP(drop) = whole_policy();
     CHECK(fault_every(ALL, policy, &text, NULL) > 5);
+}
+
+#define ONES "\"1111111111111111111111111111111111111111111111111111111111111111\""
+
+struct profile_change {
+    const struct pl_policy *was;
+    const char *app; /* who gets the profile `next`; NULL: it is retired */
+    struct pl_policy *is;
+};
+
+static pl_err changed_policy(struct pl_policy **out, const struct profile_change *change)
+{
+    char document[512];
+    if (!change->app)
+        return pl_policy_retire(out, crypto, change->was, "next", NULL);
+    snprintf(document, sizeof(document),
+             "{\"app\":\"%s\",\"name\":\"next\",\"profile\":{\"config_root\":[" ONES "],"
+             "\"measurements\":{\"mrenclave\":[" ONES "]},\"platforms\":\"any\",\"tee\":\"sgx\"},"
+             "\"typ\":\"pleiad-staged-1\"}",
+             change->app);
+    return pl_policy_promote(out, crypto, change->was, pl_span_str(document), NULL);
+}
+
+static pl_err change_profile(void *arg)
+{
+    const struct profile_change *change = arg;
+    struct pl_policy *p;
+    const pl_err e = changed_policy(&p, change);
+    if (e == PL_OK)
+        CHECK_BYTES(pl_policy_text(p), pl_policy_text(change->is));
+    else if (pl_err_code(e) != PL_E_NO_SPACE) /* a buffer could not grow */
+        CHECK_ERR(e, NO_MEMORY);
+    pl_policy_free(p);
+    return e;
+}
+
+TEST(a_lack_of_memory_is_not_blamed_on_a_promoted_or_retired_profile)
+{
+    struct pl_span text PL_CLEANUP(drop) = whole_policy();
+    struct pl_policy *p;
+    NEED(CHECK_OK(pl_policy_load(&p, crypto, text, NULL)));
+    const char *app = pl_policy_principal(p, 0)->name; /* `apps` is the first group */
+    struct profile_change changes[] = {{p, app, NULL}, {p, "@vault", NULL}, {NULL, NULL, NULL}};
+    for (size_t i = 0; i < 3; i++) {
+        if (changes[i].was && CHECK_OK(changed_policy(&changes[i].is, &changes[i])))
+            CHECK(fault_every(FAULT_MEMORY, change_profile, &changes[i], NULL) > 2);
+        changes[2].was = changes[0].is;
+    }
+    for (size_t i = 0; i < 3; i++)
+        pl_policy_free(changes[i].is);
+    pl_policy_free(p);
 }
 
 /* Whoever asks, and whatever for: a full memory changes no decision. */

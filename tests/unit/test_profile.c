@@ -1,6 +1,7 @@
 /* Profiles for each kind of TEE: their measurements, claims and minimums, and which of them count
  * as another build of the same program. */
 #include "policy_world.h"
+#include "policy/internal.h"
 #include "policy/staged.h"
 
 #define HEX16(b)        b b b b b b b b b b b b b b b b
@@ -62,6 +63,16 @@ TEST(a_text_claim_is_short_printable_ascii)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
         CHECK(refusal_is(load_claims("snp", SNP, rows[i]), &why, PL_E_POLICY_VALUE,
                          "/claims/csp_id", "1 to 64 characters"));
+}
+
+/* The canonical form has no DEL, so this goes to the loader directly. */
+TEST(a_text_claim_is_checked_from_its_first_byte)
+{
+    struct pl_json j;
+    pl_json_init(&j, text_of("snp", SNP, "'claims':{'product':'\x7fGenoa'},"));
+    pl_load_profile(&why, &j, &p);
+    CHECK_ERR(j.err, POLICY_VALUE);
+    CHECK(strstr(why.text, "printable ASCII") != NULL);
 }
 
 TEST(a_claim_has_its_own_type_and_tee)

@@ -109,6 +109,19 @@ TEST(a_member_is_their_name_and_their_groups_only_with_the_roster)
     CHECK(facts_of(p, &who, PL_OP_SIGN).is == bit_of(p, "outsider"));
 }
 
+TEST(a_roster_means_nothing_to_a_policy_without_a_team)
+{
+    pl_policy_free(load_when(ALWAYS)); /* makes the roster */
+    struct pl_policy *p PL_CLEANUP(free_policy) =
+        load_text(json("{'pleiad_policy':1,'salt':'AAAAAAAAAAAAAAAAAAAAAA','operations':[],"
+                       "'principals':{'owner':{'me':%s}}}",
+                       KEY("11")));
+    NEED(p);
+    const struct pl_caller who = caller(&ann, &ben, 1);
+    const struct pl_facts f = facts_of(p, &who, PL_OP_DELETE);
+    CHECK(f.is == 0 && f.admins == 0 && f.admins_needed == 0);
+}
+
 TEST(the_quorum_needs_an_administrator_who_asks_and_enough_who_agree)
 {
     struct pl_policy *p PL_CLEANUP(free_policy) = load_when(ALWAYS);
@@ -221,6 +234,32 @@ TEST(a_group_may_supply_any_number_of_approvals_and_a_member_one)
                 ",'mutability':{'operations':{'by':['owner/*'],'approvals':{'of':['owner/*'],"
                 "'at_least':16,'fresh_for':'5m'}}}"));
     CHECK(p && guarded);
+}
+
+TEST(a_group_may_be_the_only_principal)
+{
+    pl_policy_free(load_text(
+        json("{'pleiad_policy':1,'salt':'AAAAAAAAAAAAAAAAAAAAAA','principals':{'owner':{'all':"
+             "{'kind':'team','team':'%s','group':'admins'}}},'operations':[{'id':'use',"
+             "'allow':['sign'],'to':['owner/all'],'when':{'approvals':{'of':['owner/all'],"
+             "'at_least':2,'fresh_for':'5m'}}}]}",
+             HEX("7e"))));
+}
+
+TEST(approvals_beyond_the_limit_do_not_count)
+{
+    static struct pl_signer approvals[PL_POLICY_APPROVALS + 1];
+    struct pl_policy *p PL_CLEANUP(free_policy) = load_when(APPROVALS("ops", 1));
+    NEED(p);
+    for (size_t i = 0; i < PL_POLICY_APPROVALS; i++)
+        approvals[i] = outsider;
+    approvals[PL_POLICY_APPROVALS] = ann;
+    struct pl_caller who = caller(&ben, approvals, PL_POLICY_APPROVALS + 1);
+    CHECK(facts_of(p, &who, PL_OP_SIGN).approvals == PL_POLICY_APPROVALS);
+    CHECK(decide(p, &who, PL_OP_SIGN) == PL_FALSE);
+    who.approval++;
+    who.approvals--;
+    CHECK(decide(p, &who, PL_OP_SIGN) == PL_TRUE);
 }
 
 TEST(a_quorum_signs_no_approval)

@@ -95,6 +95,12 @@ TEST(each_vault_profile_accepts_its_own_build)
     }
 }
 
+TEST(a_key_stays_in_one_vault_by_default)
+{
+    struct pl_policy *p PL_CLEANUP(free_policy) = load("");
+    CHECK(p && pl_policy_lifecycle(p)->replicas == 1 && !pl_policy_lifecycle(p)->has_unlock);
+}
+
 TEST(unlock_names_one_team)
 {
     struct pl_policy *p PL_CLEANUP(free_policy) = load(UNLOCK(TEAM));
