@@ -338,13 +338,14 @@ static pl_err read_hash(struct settings *s, const struct transit_request *reques
 static pl_err check_type(const struct transit_request *request, const struct pl_type_row *type)
 {
     const bool hmac = type->type == PL_KEY_HMAC_SHA256;
-    const bool fits = request->op == TRANSIT_SIGN     ? type->public_n > 0
-                      : request->op == TRANSIT_VERIFY ? type->public_n || hmac
+    const bool fits = request->op == TRANSIT_SIGN     ? type->signature_n > 0
+                      : request->op == TRANSIT_VERIFY ? type->signature_n || hmac
                       : request->op == TRANSIT_HMAC   ? hmac
                                                       : pl_type_has(type, PL_OP_WRAP);
     if (fits)
         return PL_OK;
-    return TRANSIT_INVALID("key type %s does not support %s", type->transit, request->operation);
+    return TRANSIT_INVALID("key type %s does not support %s",
+                           type->transit ? type->transit : type->word, request->operation);
 }
 
 static bool is_cipher(enum transit_op op)
