@@ -601,8 +601,19 @@ static bool has_locked_vault(const struct dev *d)
     return i <= d->n;
 }
 
+/* An interrupted command may have started a vault without listing it. A vault tells its id and
+ * address only when it starts. */
+static pl_err stop_unlisted(struct dev *d)
+{
+    unsigned stopped = 0;
+    for (unsigned i = 1; i <= d->n; i++)
+        PL_TRY(*d->v[i - 1].id ? PL_OK : tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
+    return PL_OK;
+}
+
 static pl_err start_all(struct dev *d)
 {
+    PL_TRY(stop_unlisted(d));
     for (unsigned i = 0; i <= d->n; i++) { /* 0: the apps' */
         tool_progress(d->t, "starting machines", i, d->n);
         if (!d->dropped[i])

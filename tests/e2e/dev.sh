@@ -2,7 +2,7 @@
 # pleiad dev: up, status, down; a killed vault, a stranger's pid, a second up, refusals.
 . "$(dirname "$0")/lib.sh"
 export PLEIAD_HOME=$work/home
-trap '"$PLEIAD" dev down > /dev/null 2>&1; "$PLEIAD" dev down --dir "$work/three" > /dev/null 2>&1; rm -rf "$work"' EXIT
+trap 'printf "%s\0" "$work"/{home,two,three} | xargs -0 -n 1 "$PLEIAD" dev down --dir > /dev/null 2>&1; rm -rf "$work"' EXIT
 pid_of() { cut -d' ' -f1 "$PLEIAD_HOME/run/$1.pid"; }
 running() { kill -0 "$(pid_of "$1")" 2> /dev/null; }
 
@@ -63,6 +63,15 @@ ok "that is for a first start" run 1 "$PLEIAD" dev up --dir "$work/three" --witn
 ok "down" run 0 "$PLEIAD" dev down --dir "$work/three"
 ok "all at once, again" run 0 "$PLEIAD" dev up --dir "$work/three"
 ok "and down" run 0 "$PLEIAD" dev down --dir "$work/three"
+
+# A replacement that is interrupted when the new vault has started, but is not listed yet.
+replace=("$PLEIAD" dev up --dir "$work/two" --replace 1)
+ok "two vaults" run 0 "$PLEIAD" dev up --dir "$work/two" --vaults 2
+ok "one is replaced" run 0 "${replace[@]}"
+sed -i '$d' "$work/two/vaults"
+ok "the same command finishes it" run 0 "${replace[@]}"
+ok "and lists both vaults" test "$(grep -cE '^[0-9a-f]{64}@' "$work/two/vaults")" = 2
+ok "down" run 0 "$PLEIAD" dev down --dir "$work/two"
 
 # A vault that cannot start is named, and nothing half-started stays behind.
 echo '{}' > "$PLEIAD_HOME/config.json"
