@@ -12,8 +12,9 @@ git ls-files -z -co --exclude-standard | while IFS= read -r -d '' f; do [[ -e $f
     tar -c --null -T - | tar -x -C "$copy"
 ci/meson.py build gcc "$@"
 files=("$@")
-[[ $# -gt 0 ]] || mapfile -t files < <(cd build/gcc && find . -type f \( -name '*.o' -o -name '*.so*' -o -perm -u+x \) \
-    -not -path './meson-*' -not -path './tests/*' -printf '%P\n' | sort)
+[[ $# -gt 0 ]] || mapfile -t files < <(cd build/gcc && find . -type f \( -name '*.o' -o -name '*.so' -o -perm -u+x \) \
+    -not -path './meson-*' -not -path './tests/*' -printf '%P\n' | sort |
+    comm -12 - <(ninja -t targets all | sed 's/: .*//' | sort))
 "$copy/ci/meson.py" build gcc "${files[@]}"
 
 failed=0
