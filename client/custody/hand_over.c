@@ -79,6 +79,17 @@ static pl_err failure_of(const struct pl_custody *c, const struct pl_copy *copy)
     return pl_hsm_explain(seen->error, "%s", seen->detail);
 }
 
+/* A command for all keys leaves out those that are deleted at the source. A destroyed key cannot be
+ * told from a hidden one, except by the record. */
+static bool is_left_out(const struct pl_custody *c, const struct mover *m)
+{
+    const struct pl_copy *source = pl_custody_holder(c, m->o.from);
+    const bool removed = c->plan.state == PL_HSM_DELETE || c->plan.state == PL_HSM_DESTROY;
+    return m->done && source &&
+           (source->state == PL_COPY_DELETED ||
+            (removed && source->state != PL_COPY_UNKNOWN && !pl_copy_exists(source)));
+}
+
 /* ---- Moving ---------------------------------------------------------------------------------- */
 
 static pl_err refuse_other_transfer(const struct pl_custody *c)
@@ -106,9 +117,11 @@ static pl_err start(struct pl_custody *c, struct pl_copy *source, struct pl_copy
     if (target->state != PL_COPY_ABSENT)
         return pl_hsm_explain(PL_FAIL(KEY_EXISTS), "the target's copy may be outdated");
     if (!pl_copy_exists(source)) /* an interrupted move could be neither finished nor aborted */
-        return pl_hsm_explain(PL_FAIL(DENIED), "the source does not let you describe the key");
+        return pl_hsm_explain(PL_FAIL(DENIED),
+                              "the source does not let you describe the key, or has destroyed it; "
+                              "remove the descriptor of a destroyed key");
     if (source->state == PL_COPY_DELETED)
-        return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted");
+        return pl_hsm_explain(PL_FAIL(STATE), "the key is deleted; restore it first");
     /* This descriptor is an outdated copy, and a second move would fork the key. */
     if (source->state == PL_COPY_HANDED_OVER)
         return pl_hsm_explain(PL_FAIL(STATE), "the source has handed the key over already; use the "
@@ -170,6 +183,8 @@ static pl_err move(enum pl_handed_over *out, struct pl_custody *c, const struct 
     memcpy(handle, source->handle, sizeof(handle));
     PL_TRY(pl_custody_add(&target, c, m->target, handle));
     PL_TRY(pl_custody_survey(c));
+    if (!resumes && is_left_out(c, m))
+        return PL_OK;
     PL_TRY(resumes ? PL_OK : start(c, pl_custody_holder(c, m->o.from), target));
     const pl_err e = pl_custody_settle(c);
     if (e != PL_OK || target->role != PL_ROLE_HOLDER)
@@ -297,9 +312,14 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
     PL_EACH_COPY(copy, &c.plan)
         if (copy->role != PL_ROLE_UNRECORDED && pl_id_starts_with(copy->vault_id, m->o.from))
             m->source_named = true;
-    if (c.plan.joint && m->o.action == PL_HAND_OVER_MOVE)
-        return move_member(out, &c, m, key);
-    return actions[m->o.action](out, &c, m);
+    const bool reshares = c.plan.joint && m->o.action == PL_HAND_OVER_MOVE;
+    if (m->done && pl_custody_holder(&c, m->o.from) &&
+        (reshares || m->o.action == PL_HAND_OVER_DESTROY_SOURCE)) {
+        PL_TRY(pl_custody_survey(&c)); /* move() surveys once it has added the target */
+        if (is_left_out(&c, m))
+            return PL_OK;
+    }
+    return reshares ? move_member(out, &c, m, key) : actions[m->o.action](out, &c, m);
 }
 
 pl_err pl_hsm_hand_over_key(enum pl_handed_over *out, struct pl_hsm *hsm, const char *name_or_path,

@@ -4,6 +4,7 @@
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 #include "tools/image/image.h"
+#include "tools/key_rows.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -225,11 +226,55 @@ static pl_err read_exposure(struct exposure *out, struct constellation *c, const
     return PL_OK;
 }
 
+/* What the vaults say of the folder's keys. It is read only if some key would be lost. */
+static struct pl_health *read_inventory(const struct constellation *c)
+{
+    struct pl_health *inventory = NULL;
+    struct pl_hsm *hsm;
+    if (pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)) == PL_OK)
+        (void)!pl_hsm_inventory(&inventory, hsm, 0);
+    pl_hsm_close(hsm);
+    return inventory;
+}
+
+static void free_inventory(struct pl_health **inventory) { pl_health_free(*inventory); }
+
+/* Whether each of the key's vaults has deleted or destroyed it. */
+static bool is_deleted(struct pl_health **inventory, const struct constellation *c,
+                       const char *name)
+{
+    const struct pl_key_health *key;
+    size_t deleted = 0, at = 0;
+    *inventory = *inventory ? *inventory : read_inventory(c);
+    if (!*inventory)
+        return false;
+    while ((key = pl_health_key(*inventory, at)) && strcmp(key->name, name) != 0)
+        at++;
+    for (size_t i = 0; key && i < key->holders; i++)
+        deleted += tool_copy_is_deleted(pl_health_holder(key, i));
+    return key && deleted && deleted == key->holders;
+}
+
+static void tell_exposure(const struct constellation *c, size_t weakened, size_t lost)
+{
+    if (lost)
+        tool_note(c->t,
+                  "%zu of this folder's keys have too few surviving vaults, and can come back only "
+                  "from a backup",
+                  lost);
+    if (weakened && !c->quorum_lost)
+        tool_note(c->t,
+                  "%zu of this folder's keys will lack a vault; restore them with pleiad key "
+                  "reshare or pleiad key replicate",
+                  weakened);
+}
+
 /* Refuses to remove a vault that one of the folder's keys cannot do without. That includes a vault
  * that does not answer, because it may only be restarting. */
 static int check_keys(struct constellation *c)
 {
     struct pl_hsm_result *names;
+    struct pl_health *inventory PL_CLEANUP(free_inventory) = NULL;
     size_t weakened = 0, lost = 0;
     pl_err e = pl_hsm_folder_list(&names, c->h.dir);
     int code = e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
@@ -242,6 +287,8 @@ static int check_keys(struct constellation *c)
             code = tool_fail(c->t, name, e);
         else if (is_lost && c->quorum_lost)
             lost++;
+        else if (is_lost && is_deleted(&inventory, c, name))
+            key.leaving = 0;
         else if (is_lost && !tool_flag(c->t, "force"))
             code = refuse(c, name,
                           "this key would be lost; hand it over first, or give --force if it is "
@@ -249,16 +296,8 @@ static int check_keys(struct constellation *c)
         weakened += key.leaving > 0;
     }
     pl_hsm_result_free(names);
-    if (code < 0 && lost)
-        tool_note(c->t,
-                  "%zu of this folder's keys have too few surviving vaults, and can come back only "
-                  "from a backup",
-                  lost);
-    if (code < 0 && weakened && !c->quorum_lost)
-        tool_note(c->t,
-                  "%zu of this folder's keys will lack a vault; restore them with pleiad key "
-                  "reshare or pleiad key replicate",
-                  weakened);
+    if (code < 0)
+        tell_exposure(c, weakened, lost);
     return code;
 }
 

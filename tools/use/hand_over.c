@@ -45,8 +45,9 @@ static int print_tally(const struct tally *tally)
         printf("%zu destroyed, %zu deleted, %zu without a copy at the source, %zu failed\n",
                destroyed, deleted, absent, tally->failed);
     else
-        printf("%zu moved, %zu already at the target, %zu at neither vault, %zu failed\n", moved,
-               already, absent, tally->failed);
+        printf(
+            "%zu moved, %zu already at the target, %zu deleted or at neither vault, %zu failed\n",
+            moved, already, absent, tally->failed);
     if (aborted)
         tool_note(t,
                   "the target may have received a copy; `pleiad repair` removes it, or names the "

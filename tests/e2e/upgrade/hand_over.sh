@@ -70,11 +70,17 @@ ok "removing the source needs its own" refused DENIED 1 3 --key guarded.key --de
 ann_signs 1 3 --destroy-source
 ok "with that it is deleted" eval "move 1 3 ${approved[*]} --destroy-source && prints '0 destroyed, 1 deleted'"
 
-ok "--all moves what is left" eval 'move 1 3 --all && prints "^1 moved, 1 already"'
+for name in deleted destroyed; do
+    pleiad key create --type ed25519 --name $name --vault "${id[1]}" && pleiad key delete --key $name
+done > /dev/null 2>&1
+pleiad key destroy --key destroyed --yes > /dev/null 2>&1
+ok "a deleted key does not move" refused "restore it first" 1 3 --key deleted
+ok "--all moves what is left, without those" eval 'move 1 3 --all && prints "^1 moved, 1 already.* 2 deleted or"'
 ok "shares of both builds combine" recovers db
 ok "the owner destroys the sources" eval 'move 1 3 --all --destroy-source && prints "^2 destroyed"'
 ok "the source knows the key no more" fails DENIED pleiad key status --key before.key
 ok "a second run has nothing to do" eval 'move 1 3 --all --destroy-source && prints "^0 destroyed.* 0 failed"'
+rm .pleiad/keys/de{leted,stroyed}.key*
 ok "the key can move on" move 3 4 --key release
 ok "and, once that source is destroyed, back" \
     eval 'move 3 4 --key release --destroy-source && move 4 3 --key release'
@@ -82,7 +88,7 @@ stop_vault 1
 stop_vault 3
 ok "a silent vault could be on the target's machine" refused "may be on the target's" 2 4 --key db
 ok "the owner can accept that" \
-    eval 'move 2 4 --all --allow-unreachable && prints "^1 moved, 0 already.* 1 at neither"'
+    eval 'move 2 4 --all --allow-unreachable && prints "^1 moved, 0 already.* 1 deleted or at neither"'
 pleiad dev up > /dev/null
 stop_vault 1
 stop_vault 2
