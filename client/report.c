@@ -35,7 +35,8 @@ void pl_report_line(char out[PL_REPORT_LINE], const struct pl_report_vault *v)
     const char *what = v->wrong  ? "FAULTY: its share is not the one that was stored"
                        : bad     ? message
                        : v->used ? "verified, used"
-                                 : pl_step_text(v->step);
+                       : v->step == PL_STEP_SESSION ? "connected, not asked"
+                                                    : pl_step_text(v->step);
     snprintf(out, PL_REPORT_LINE, "vault %02x%02x%02x%02x %s %u ms: %s%s%s%s", v->vault_id[0],
              v->vault_id[1], v->vault_id[2], v->vault_id[3], v->endpoint, v->ms, what,
              bad ? " [" : "", bad ? pl_error_name(v->why) : "", bad ? "]" : "");

@@ -194,6 +194,13 @@ pl_err tool_vaults_write(const struct tool_home *h, const struct tool_vault *v, 
     return pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE);
 }
 
+bool tool_is_development(const struct tool_home *h)
+{
+    char path[PATH_MAX];
+    tool_path(path, h, "registryd");
+    return tool_exists(path);
+}
+
 pl_err tool_registry_read(const struct tool_home *h, char out[static 128])
 {
     char path[PATH_MAX];

@@ -97,6 +97,9 @@ PL_CHECKED pl_err tool_vaults_read(const struct tool_home *h,
 PL_CHECKED pl_err tool_vaults_write(const struct tool_home *h, const struct tool_vault *v,
                                     size_t n);
 
+/* Whether `pleiad dev up` has set up the folder. */
+bool tool_is_development(const struct tool_home *h);
+
 /* The file `registry`: host:port; "" when there is none. */
 PL_CHECKED pl_err tool_registry_read(const struct tool_home *h, char out[static 128]);
 

@@ -92,6 +92,7 @@ void tool_job_threshold(struct tool_job *j, struct pl_span descriptor)
 
 struct tally {
     size_t failed;  /* for any reason */
+    size_t silent;  /* of those: the vault did not answer */
     size_t refused; /* of those: the vault answered, and would answer the same again */
     size_t denied;  /* of those: for lack of permission */
 };
@@ -114,6 +115,7 @@ static struct tally count_failures(const struct pl_report *r)
         const enum pl_code code = pl_err_code(v->why);
         const bool refused = is_refusal(v);
         n.failed++;
+        n.silent += pl_code_is_silence(code);
         n.refused += refused;
         n.denied += refused && pl_code_class(code) == PL_C_DENIED;
     }
@@ -128,6 +130,18 @@ static bool is_outage(char out[static PL_OUTAGE_SIZE], const struct pl_report *r
     for (size_t i = 0; i < r->vaults; i++)
         pl_outage_add(&o, r->vault[i].endpoint, pl_err_code(r->vault[i].why));
     return pl_outage_detail(out, &o);
+}
+
+static bool explain_few(char out[static PL_OUTAGE_SIZE], const struct tool *t,
+                        const struct pl_report *r, enum pl_code code)
+{
+    const size_t silent = count_failures(r).silent;
+    if (is_outage(out, r))
+        return true;
+    (void)snprintf(out, PL_OUTAGE_SIZE,
+                   "only %zu of %zu vaults answer; start the others, or give a smaller -n",
+                   r->vaults - silent, r->vaults);
+    return code == PL_E_SPLIT_FEW && silent && tool_takes(t, "n");
 }
 
 /* The fewest vaults with which the call could have succeeded. */
@@ -168,7 +182,7 @@ int tool_job_fail(const struct tool *t, const struct tool_job *j, const char *wh
         return TOOL_REFUSED;
     }
     char outage[PL_OUTAGE_SIZE];
-    if (too_few && code != PL_E_KEYS_SOME && !*detail && is_outage(outage, &j->report))
+    if (too_few && code != PL_E_KEYS_SOME && !*detail && explain_few(outage, t, &j->report, code))
         detail = outage;
     if (code != PL_E_KEYS_SOME || !n.failed)
         return *detail ? tool_fail_with(t, what, e, "%s", detail) : tool_fail(t, what, e);

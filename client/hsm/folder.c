@@ -170,11 +170,18 @@ static pl_err read_profiles(struct profiles *out, struct pl_app *app, const char
 static pl_err read_list(struct pl_vault_list **out, struct pl_app *app, const struct pl_pub *owner,
                         const char *folder)
 {
+    struct pl_vault_list *any PL_CLEANUP(pl_vault_list_free) = NULL;
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_hsm_join(path, folder, "/" PL_VAULT_LIST_FILE));
     const pl_err e = pl_vault_list_load(out, app->crypto, owner, path);
+    const bool of_another = pl_err_code(e) == PL_E_VAULT_LIST_FORM &&
+                            pl_vault_list_load(&any, app->crypto, NULL, path) == PL_OK;
     if (e != PL_OK)
-        pl_app_say(app, path, "");
+        pl_app_say(
+            app, path,
+            of_another
+                ? "another key than this owner's has signed it; restore this folder's owner.pem"
+                : "");
     return e;
 }
 
@@ -342,12 +349,14 @@ pl_err pl_vault_list_sign_folder(char **out_json, struct pl_app *app, const char
     struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     struct pl_place place[PL_VAULTS_MAX];
     struct pl_vault_list_spec spec;
+    struct pl_pub owner;
     char path[PL_HSM_PATH_SIZE];
     *out_json = NULL;
     PL_TRY(pl_hsm_copy_sized(&spec, sizeof(spec), given));
     spec.size = sizeof(spec);
     PL_TRY(pl_hsm_join(path, folder, "/vaults"));
-    PL_TRY(read_list(&previous, app, NULL, folder));
+    PL_TRY(app->owner ? pl_any_public(app->crypto, &owner, app->owner) : PL_OK);
+    PL_TRY(read_list(&previous, app, app->owner ? &owner : NULL, folder));
     if (spec.places == 0) {
         pl_app_say(app, path, "");
         if (previous && !pl_file_there(path))

@@ -29,6 +29,8 @@ static pl_err read_status(struct pl_wr *out, struct pl_hsm *hsm, const struct pl
     return PL_OK;
 }
 
+void pl_app_redial(struct pl_app *app, bool redial) { app->no_redial = !redial; }
+
 pl_err pl_hsm_vault_status(struct pl_hsm *hsm, const struct pl_place *vault,
                            struct pl_hsm_result **out)
 {

@@ -115,6 +115,9 @@ PL_API const struct pl_place *pl_hsm_vault_at(const struct pl_hsm *hsm, size_t i
  * a silent vault after five seconds with NET_DEADLINE. */
 PL_API_CHECKED pl_err pl_hsm_vault_status(struct pl_hsm *hsm, const struct pl_place *vault,
                                           struct pl_hsm_result **out);
+/* Whether calls to one vault, such as pl_vault_health(), wait until their deadline for a vault that
+ * refuses the connection. They do by default. */
+PL_API void pl_app_redial(struct pl_app *app, bool redial);
 /* Lists the vaults that do not answer, without contacting any; each row has only `endpoint` and
  * `why`. A silent vault (NET_DEADLINE) is waited for once. Later calls go on without it at once,
  * and it is probed in the background until it answers, or for ten minutes after the last call. With

@@ -89,6 +89,15 @@ ok "oversized input" fails "aes: the plaintext may have at most 65536 bytes .INP
 quietly pleiad key freeze --key aes
 ok "a frozen key" fails "aes: it is frozen; run .pleiad key unfreeze. as owner/me .STATE." wrap --key aes one
 
+pleiad profile stage --all --vault --name next .pleiad/vaults.profile > "$work/out" 2>&1
+ok "staging for a frozen key" grep -q "the key is frozen; run .pleiad key unfreeze. first" "$work/out"
+ok "a constellation command on development vaults" fails ".pleiad has development vaults, which .pleiad dev up. .*" constellation status
+mv .pleiad/owner.pem owner.pem && cp ci.pem .pleiad/owner.pem
+swapped="$rest: another key than this owner's has signed it; restore this folder's owner.pem $rest"
+ok "another owner's key" fails "$swapped" sign --key plain one
+ok "and a vault list signed with it" fails "$swapped" vault-list sign
+mv owner.pem .pleiad/owner.pem
+
 # Outages. These commands wait, so several run at once.
 jobs=()
 begin() { local name=$1; shift; "$PLEIAD" "$@" > /dev/null 2> "$name.err" & jobs+=($!); }
@@ -98,7 +107,9 @@ lost="the vaults (seem to )?have lost their quorum, with only 2 of 4 answering; 
 stop_vault 3; stop_vault 4
 begin recover key recover --key db --deadline 3000
 begin sign sign --key plain one
+begin split key split --name more --generate 32 --deadline 3000
 wait "${jobs[@]}"
+ok "splitting with vaults down" ended split "$rest: only 2 of 4 vaults answer; start the others, or give a smaller -n $rest"
 ok "signing without a quorum" ended sign "plain: $lost"
 ok "recovering without a quorum" ended recover "$rest: $lost"
 

@@ -345,7 +345,7 @@ static int resume(struct tool *t)
 static int status(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
-    const int code = constellation_open(&c, t);
+    const int code = constellation_open_to_report(&c, t);
     return code < 0 ? status_print(c) : code;
 }
 

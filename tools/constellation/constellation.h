@@ -66,6 +66,7 @@ struct constellation {
     bool pending;          /* r is a planned or unfinished change */
     struct tool_team team; /* team.team is NULL for a sole owner */
     bool lacks_config;     /* r.config is empty, although the roster names r.root */
+    bool only_reports;     /* the command waits once for vaults to start, not for each */
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
 };
 
@@ -76,6 +77,8 @@ struct constellation {
 
 /* Locks the folder and reads the pending change, or else the record. Close *out in any case. */
 int constellation_open(struct constellation **out, struct tool *t);
+/* The same for a command that only reports. */
+int constellation_open_to_report(struct constellation **out, struct tool *t);
 /* The same with the sole owner's record, in a folder that a team is adopting. */
 int constellation_open_record(struct constellation **out, struct tool *t);
 void constellation_close(struct constellation **c);
@@ -99,6 +102,7 @@ struct health {
     uint64_t epoch;
 };
 struct health member_health(const struct constellation *c, const struct member *m);
+void constellation_has_waited(const struct constellation *c, pl_err failure);
 bool health_serves(const struct health *h);
 /* Sets the evidence and the id from the vault at m->endpoint. With `waiting`, also from one that
  * waits for its witnesses. */

@@ -17,6 +17,7 @@ static pl_err read_vaults(struct constellation *c)
         tool_json_text(m->endpoint, sizeof(m->endpoint), item, "endpoint");
         tool_json_text(id, sizeof(id), item, "vault_id");
         pl_err e = member_inspect(m, c->app, true);
+        constellation_has_waited(c, e);
         if (e == PL_OK && strcmp(id, m->id) != 0)
             e = PL_FAIL(VAULT_OTHER);
         if (e != PL_OK) {

@@ -1,6 +1,8 @@
 /* Reading and writing the record of a constellation. */
 #include "attest/entry.h"
+#include "base/message.h"
 #include "platform/platform.h"
+#include "pleiad/admin.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 
@@ -126,7 +128,7 @@ static int refuse_team_options(struct tool *t)
     return -1;
 }
 
-static int open_as(struct constellation **out, struct tool *t, bool of_team)
+static int open_as(struct constellation **out, struct tool *t, bool of_team, bool only_reports)
 {
     char path[PATH_MAX];
     struct constellation *c = *out = calloc(1, sizeof(*c));
@@ -134,10 +136,17 @@ static int open_as(struct constellation **out, struct tool *t, bool of_team)
         return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
     c->t = t;
     c->lock = -1;
+    c->only_reports = only_reports;
     pl_err e = tool_home(&c->h, t, false);
     if (e == PL_OK)
         tool_path(path, &c->h, RECORD_FILE);
-    if (pl_err_code(e) == PL_E_DEV_NONE || (e == PL_OK && !of_team && !tool_exists(path)))
+    const bool lacks_record = e == PL_OK && !of_team && !tool_exists(path);
+    if (lacks_record && tool_is_development(&c->h))
+        return tool_usage(t,
+                          "%s has development vaults, which `pleiad dev up` starts or replaces and "
+                          "`pleiad dev status` shows",
+                          tool_home_name(t));
+    if (pl_err_code(e) == PL_E_DEV_NONE || lacks_record)
         return tool_usage(t, "%s is not a constellation's folder; run: pleiad constellation init",
                           tool_home_name(t));
     if (e == PL_OK)
@@ -150,12 +159,17 @@ static int open_as(struct constellation **out, struct tool *t, bool of_team)
 
 int constellation_open(struct constellation **out, struct tool *t)
 {
-    return open_as(out, t, pl_team_is_folder(tool_home_name(t)));
+    return open_as(out, t, pl_team_is_folder(tool_home_name(t)), false);
+}
+
+int constellation_open_to_report(struct constellation **out, struct tool *t)
+{
+    return open_as(out, t, pl_team_is_folder(tool_home_name(t)), true);
 }
 
 int constellation_open_record(struct constellation **out, struct tool *t)
 {
-    return open_as(out, t, false);
+    return open_as(out, t, false, false);
 }
 
 void constellation_close(struct constellation **c)
@@ -307,11 +321,18 @@ int member_must_answer(const struct constellation *c, const struct member *m, pl
                           "every vault that stays must answer; start it, or remove it too");
 }
 
+void constellation_has_waited(const struct constellation *c, pl_err failure)
+{
+    if (c->only_reports && pl_code_is_silence(pl_err_code(failure)))
+        pl_app_redial(c->app, false);
+}
+
 struct health member_health(const struct constellation *c, const struct member *m)
 {
     char *json PL_CLEANUP(tool_text_free) = NULL;
     char id[HEX_SIZE];
     struct health h = {.error = pl_vault_health(c->app, m->endpoint, &json)};
+    constellation_has_waited(c, h.error);
     if (h.error != PL_OK)
         return h;
     const struct pl_span evidence = pl_json_member(pl_span_str(json), "evidence");

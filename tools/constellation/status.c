@@ -1,4 +1,5 @@
 /* The state of a constellation, for people and for monitoring. */
+#include "base/message.h"
 #include "platform/input/input.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
@@ -95,12 +96,24 @@ static void explain(const struct constellation *c, const struct row *row, const 
         tool_note(c->t, "%s: " IMAGE_NOT_ENROLLED, endpoint);
 }
 
+/* The others may still call themselves serving, until they next need their witnesses. */
+static void explain_outage(const struct constellation *c, const struct pl_outage *outage)
+{
+    char text[PL_OUTAGE_SIZE];
+    if (outage->vaults - outage->silent <= c->r.witnesses_needed && pl_outage_detail(text, outage))
+        tool_note(c->t, "%s", text);
+}
+
 static void gather(struct summary *s, const struct constellation *c)
 {
+    struct pl_outage outage = {0};
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
         if (m->leaves)
             continue;
-        struct health h = member_health(c, m);
+        const bool was_silent = c->only_reports && pl_code_is_silence(pl_err_code(m->unseen));
+        struct health h = was_silent ? (struct health){.error = m->unseen} : member_health(c, m);
+        const enum pl_code code = pl_err_code(h.error);
+        pl_outage_add(&outage, m->endpoint, pl_code_is_silence(code) ? code : PL_E_WITNESSES_AWAY);
         struct row *row = &s->row[s->vaults++];
         *row = (struct row){.m = m,
                             .state = state_of(c, &h),
@@ -116,6 +129,7 @@ static void gather(struct summary *s, const struct constellation *c)
     }
     for (const struct row *row = s->row; row < s->row + s->vaults; row++)
         parts_explain(c, row->m, &row->unlock, s->serving);
+    explain_outage(c, &outage);
     const size_t needed = c->r.witnesses_needed + 1;
     s->spare = s->serving > needed ? s->serving - needed : 0;
     s->threshold = default_threshold(c);

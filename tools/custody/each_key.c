@@ -145,6 +145,14 @@ pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_o
     return PL_OK;
 }
 
+static const char *reason(const struct pl_key_health *key, pl_err why)
+{
+    for (size_t i = 0; pl_err_code(why) == PL_E_STATE && i < key->holders; i++)
+        if (strcmp(pl_health_holder(key, i)->state, "frozen") == 0)
+            return "the key is frozen; run `pleiad key unfreeze` first";
+    return is_unanswered(why) ? "it does not answer" : pl_error_text(why);
+}
+
 /* The reason leaves out what differs from key to key, so that one cause is shown once. */
 static void fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
                  pl_err why)
@@ -161,8 +169,7 @@ static void fail(struct tool_each *e, struct tool_each_key *key, const struct pl
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
     e->unreachable |= is_unanswered(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
-    (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault,
-                   is_unanswered(why) ? "it does not answer" : pl_error_text(why),
+    (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault, reason(key->health, why),
                    pl_error_name(why),
                    key->health->repairable ? "; run `pleiad repair` first" : "");
     tool_each_set(e, key, TOOL_KEY_FAILED, text);

@@ -26,8 +26,6 @@ static bool has_file(const struct tool_home *h, const char *name)
     return tool_exists(path);
 }
 
-static bool is_development(const struct tool_home *h) { return has_file(h, "registryd"); }
-
 /* ---- Before anything changes ----------------------------------------------------------------- */
 
 static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app *app,
@@ -45,7 +43,7 @@ static int check_vault(struct tool *t, const struct tool_home *h, struct pl_app 
     if (pl_err_code(e) == PL_E_NO_ROUTE)
         return tool_fail_with(t, place->endpoint, PL_FAIL(CONFIG_BUILD),
                               "this vault's build knows no teams; first upgrade the vaults%s",
-                              is_development(h) ? " with `pleiad dev up`" : "");
+                              tool_is_development(h) ? " with `pleiad dev up`" : "");
     return tool_fail_with(t, place->endpoint, e, "every vault must serve during an adoption");
 }
 
@@ -71,7 +69,7 @@ int adopt_prepare(struct tool *t, const struct tool_home *h, struct pl_team_spec
 {
     char path[PATH_MAX];
     if (!tool_has_owner_key(h) || !has_file(h, "operator.pem") || !has_file(h, "config.json") ||
-        !(is_development(h) || has_file(h, "constellation.json")))
+        !(tool_is_development(h) || has_file(h, "constellation.json")))
         return tool_usage(t,
                           "%s cannot be adopted: that needs owner.pem, operator.pem, and vaults "
                           "that `pleiad constellation` or `pleiad dev up` has set up",

@@ -226,6 +226,10 @@ def remove(operator, members):
     refused("a further change while it is down", "must answer", "set", "--disallow", "cd" * 32)
     fifth.revive()
     changes("it catches up when it is back", members + [fifth], "resume")
+    for name in "deleted", "destroyed":  # neither holds up the removal of its only vault
+        c.must("key", "create", "--type", "ed25519", "--name", name, "--vault", members[1].id)
+        c.must("key", "delete", "--key", name)
+    c.must("key", "destroy", "--key", "destroyed", "--yes")
     refused("an unconfirmed removal", "--yes", "remove", members[1].id[:8])
     for sources in members[:2], members[1:2]:
         options = [word for host in sources for word in ("--source", host.address)]
@@ -250,6 +254,17 @@ def remove(operator, members):
     ok("one command accepts that for all keys, and names the one with a share at the removed vault",
        b"Unfreezing accepts" in done.stdout and b"\n  db\n1 unfrozen" in done.stdout, done)
     usable("and the key is usable again")
+
+
+def outage(members):
+    for host in members[2:]:
+        host.stop()
+    said = c.run("constellation", "status").stderr.decode()
+    ok("status names a lost quorum, and the vaults to start",
+       "lost their quorum" in said and all(host.address in said for host in members[2:]), said)
+    for host in members[2:]:
+        host.revive()
+    until(lambda: set(states()) == {"serving"})
 
 
 def states():
@@ -320,6 +335,7 @@ def test():
     c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=SECRET)
     members = replace(operator, four)
     if "--long" in sys.argv:
+        outage(members)
         settings(members)
         remove(operator, members)
 
