@@ -32,12 +32,14 @@ pl_err pl_certs_der(struct pl_wr *out, struct pl_span file)
         PL_REQUIRE(!r.bad, X509_FORMAT);
         return pl_wr_end(out);
     }
-    PL_REQUIRE(seek_pem(&file), X509_FORMAT);
-    do {
+    size_t total = 0;
+    while (seek_pem(&file)) {
         size_t n = 0;
         PL_REQUIRE(pl_unpem(der, sizeof(der), &n, &file, "CERTIFICATE") == PL_OK, X509_FORMAT);
         pl_wr_bytes(out, pl_span(der, n));
-    } while (seek_pem(&file));
+        total += n;
+    }
+    PL_REQUIRE(total > 0, X509_FORMAT);
     return pl_wr_end(out);
 }
 
