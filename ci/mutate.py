@@ -27,7 +27,8 @@ FILES = ('change.c', 'evaluate.c', 'facts*.c', 'load*.c', 'quota*.c', 'staged.c'
 SAMPLE, SITUATIONS, CHANGED, PATIENCE = 120, 4000, 60, 120
 DRIVER = 'tests/policy/policy_driver'
 # A mutant's run ends with the first test that notices it, so the quickest come first.
-TESTS = ('tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_profile', 'tests/unit/test_team_policy',
+TESTS = ('tests/unit/test_policy', 'tests/unit/test_conditions', 'tests/unit/test_tee_profiles',
+         'tests/unit/test_team_policy',
          'tests/unit/test_transfer_policy', 'tests/unit/test_change', 'tests/kat/kat_claims', 'tests/unit/test_release',
          'tests/unit/test_staged', DRIVER, 'tests/unit/test_vault_change', 'tests/unit/test_vault_config', 'tests/unit/test_counter')
 LIMIT = {}  # seconds of a processor for each test: five times what it takes here without a mutant

@@ -12,7 +12,7 @@ unit_tests = {
   'config': [],
   'policy': [],
   'conditions': [],
-  'profile': [],
+  'tee_profiles': [],
   'team_policy': [],
   'transfer_policy': [],
   'jwt': [],
