@@ -10,7 +10,6 @@
 #include "tools/tpm_ca.h"
 
 #include <linux/sev-guest.h>
-#include <stdarg.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
@@ -209,15 +208,6 @@ static void read_tpm(struct pl_span in)
 /* ---- Enrolment ------------------------------------------------------------------------------- */
 
 bool tool_exists(const char *path) { return named_file(path).p != NULL; }
-
-void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
-{
-    va_list ap;
-    (void)h;
-    va_start(ap, format);
-    vsnprintf(out, PATH_MAX, format, ap);
-    va_end(ap);
-}
 
 /* The steps of `pleiad image enrol` that read the machine's answers or the authority's key. What
  * the authority issues is a certificate for the key. */

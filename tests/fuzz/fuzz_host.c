@@ -13,7 +13,6 @@
 
 #include <glob.h>
 #include <linux/dm-ioctl.h>
-#include <stdarg.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -129,15 +128,6 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
 {
     *out = pl_wr_heap(max);
     return pl_file_read(out, path, max);
-}
-
-void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
-{
-    va_list ap;
-    (void)h;
-    va_start(ap, format);
-    vsnprintf(out, PATH_MAX, format, ap);
-    va_end(ap);
 }
 
 /* ---- Block devices --------------------------------------------------------------------------- */

@@ -9,7 +9,6 @@
 #include "tools/constellation/constellation.h"
 
 #include <netdb.h>
-#include <stdarg.h>
 
 static char *value; /* the input after its first byte */
 
@@ -44,15 +43,6 @@ const char *tool_text(const struct tool *t, const char *name) { return tool_nth(
 bool tool_takes(const struct tool *t, const char *name) { return tool_text(t, name) != NULL; }
 
 bool tool_exists(const char *path) { return strstr(path, "exists") != NULL; }
-
-void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
-{
-    va_list ap;
-    (void)h;
-    va_start(ap, format);
-    vsnprintf(out, PATH_MAX, format, ap);
-    va_end(ap);
-}
 
 /* What was chosen is the same after it was recorded and read again. */
 static void read_tcb(void)

@@ -13,7 +13,6 @@
 #include "tools/share_text.h"
 
 #include <spawn.h>
-#include <stdarg.h>
 #include <unistd.h>
 
 #define ROOT  "/dev/null" /* nothing exists below it */
@@ -34,15 +33,6 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
     pl_wr_u8(out, 0);
     out->n--;
     return pl_wr_end(out);
-}
-
-void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
-{
-    va_list ap;
-    (void)h;
-    va_start(ap, format);
-    vsnprintf(out, PATH_MAX, format, ap);
-    va_end(ap);
 }
 
 void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd) { (void)noun, (void)cmd; }

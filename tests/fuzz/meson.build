@@ -33,7 +33,7 @@ fuzz_more = {
                         'pl_conn_user', 'pl_conn_worker', 'pl_event', 'pl_event_error', 'pl_file_read',
                         'pl_worker_arg', 'pl_worker_crypto', 'poll']},
   'devices': {'deps': [tee_hardware_dep, tss_headers, dependency('tss2-mu')],
-              'sources': ['../../tools/image/endorsement.c', '../../tools/tpm_ca.c'],
+              'sources': ['silent_tool.c', '../../tools/image/endorsement.c', '../../tools/tpm_ca.c'],
               'wraps': ['access', 'mkdir', 'pl_file_read', 'pl_tee_ioctl', 'pl_tee_setting', 'pl_tee_write',
                         'pl_tsm_available', 'pl_tss_open', 'rmdir']},
   'pkcs11': {'deps': [pkcs11_header, threads], 'objects': pkcs11_module.extract_all_objects(recursive: false),

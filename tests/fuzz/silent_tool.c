@@ -1,5 +1,18 @@
-/* The command line's error reports without their output, for targets that link files of tools/. */
-#include "tools/tool.h"
+/* For targets that link files of tools/: the command line's error reports without their output, and
+ * its paths without the folder. */
+#include "tools/home.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+void tool_path(char out[static PATH_MAX], const struct tool_home *h, const char *format, ...)
+{
+    va_list ap;
+    (void)h;
+    va_start(ap, format);
+    vsnprintf(out, PATH_MAX, format, ap);
+    va_end(ap);
+}
 
 int tool_fail(const struct tool *t, const char *what, pl_err e)
 {
