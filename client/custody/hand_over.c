@@ -84,7 +84,7 @@ static pl_err failure_of(const struct pl_custody *c, const struct pl_copy *copy)
 static bool is_left_out(const struct pl_custody *c, const struct mover *m)
 {
     const struct pl_copy *source = pl_custody_holder(c, m->o.from);
-    const bool removed = c->plan.state == PL_HSM_DELETE || c->plan.state == PL_HSM_DESTROY;
+    const bool removed = pl_is_removal(c->plan.state);
     return m->done && source &&
            (source->state == PL_COPY_DELETED ||
             (removed && source->state != PL_COPY_UNKNOWN && !pl_copy_exists(source)));
@@ -278,7 +278,7 @@ static pl_err destroy_source(enum pl_handed_over *out, struct pl_custody *c, con
     const struct pl_copy *target = pl_custody_holder(c, m->o.to);
     if (target->state == PL_COPY_UNKNOWN)
         return failure_of(c, target);
-    const bool removed = c->plan.state == PL_HSM_DELETE || c->plan.state == PL_HSM_DESTROY;
+    const bool removed = pl_is_removal(c->plan.state);
     if (!removed || pl_copy_is_live(target)) /* otherwise the copy shares the key's fate */
         PL_TRY(require_superseded(source, target));
     PL_EACH_COPY(copy, &c->plan)

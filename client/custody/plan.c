@@ -54,14 +54,9 @@ bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
 
 /* ---- State ----------------------------------------------------------------------------------- */
 
-static bool is_removal(enum pl_hsm_change change)
-{
-    return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
-}
-
 static bool narrows(enum pl_hsm_change change)
 {
-    return change == PL_HSM_FREEZE || is_removal(change);
+    return change == PL_HSM_FREEZE || pl_is_removal(change);
 }
 
 bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)
@@ -115,7 +110,7 @@ static bool state_is_witnessed(const struct pl_plan *p)
 
 static bool is_being_removed(const struct pl_plan *p)
 {
-    return is_removal(p->state) && state_in_force(p);
+    return pl_is_removal(p->state) && state_in_force(p);
 }
 
 bool pl_plan_removal_is_due(const struct pl_plan *p)
@@ -145,7 +140,7 @@ static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
 
 static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 {
-    if (is_removal(p->state) && state_is_witnessed(p))
+    if (pl_is_removal(p->state) && state_is_witnessed(p))
         return c->state_due || !is_holder(c) ? remove_copy(c, p->state == PL_HSM_DESTROY) : nothing;
     const bool open =
         c->state == PL_COPY_HIDDEN
@@ -159,7 +154,7 @@ static struct pl_action narrow_copy(const struct pl_plan *p, struct pl_copy *c)
 /* Why the change is not in effect at a former copy for which there is no action. */
 static struct pl_action unreached(const struct pl_plan *p, struct pl_copy *c)
 {
-    if (pl_copy_is_live(c) && is_removal(p->state) && !state_is_witnessed(p))
+    if (pl_copy_is_live(c) && pl_is_removal(p->state) && !state_is_witnessed(p))
         return left(PL_LEFT_STATE, c);
     const bool concerned = p->state == PL_HSM_DESTROY || (narrows(p->state) && !c->deleted);
     return concerned && !c->gone && !pl_copy_is_known(c) ? unanswered(c) : nothing;

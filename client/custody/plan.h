@@ -204,6 +204,11 @@ unsigned pl_plan_staying(const struct pl_plan *p);
 /* Whether the copy is a share of an earlier split. */
 bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c);
 
+static inline bool pl_is_removal(enum pl_hsm_change change)
+{
+    return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
+}
+
 static inline bool pl_copy_is_known(const struct pl_copy *c) { return c->state >= PL_COPY_ABSENT; }
 static inline bool pl_copy_exists(const struct pl_copy *c) { return c->state >= PL_COPY_DELETED; }
 static inline bool pl_copy_is_live(const struct pl_copy *c) { return c->state >= PL_COPY_FROZEN; }

@@ -9,11 +9,6 @@
 
 enum { SEARCH_MS = 1000 }; /* a freeze waits no longer for a vault that should have no copy */
 
-static bool removes(enum pl_hsm_change change)
-{
-    return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
-}
-
 /* Copies that nothing records are sought only for the descriptor that has the key's own name, and
  * for a threshold key, whose members say who they are. */
 static bool searches(const struct pl_state_order *o)
@@ -37,7 +32,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
-        .searches = (removes(o->change) || o->change == PL_HSM_FREEZE) && searches(o),
+        .searches = (pl_is_removal(o->change) || o->change == PL_HSM_FREEZE) && searches(o),
         .as = o->as,
         .deadline_ms = o->key->deadline_ms};
     pl_custody_close(c);
@@ -56,7 +51,7 @@ static bool has_live_holder(const struct pl_plan *p)
  * to destroy a key that is not deleted, so the loop must not do that either. */
 static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change change)
 {
-    const bool deleted = removes(c->plan.state);
+    const bool deleted = pl_is_removal(c->plan.state);
     *out_wanted = change != PL_HSM_FREEZE || !deleted;
     /* A copy that missed a deletion or a change of policy must not serve as it is. */
     if (change == PL_HSM_UNFREEZE && (deleted || c->plan.changing)) {
@@ -75,7 +70,7 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
                    enum pl_hsm_change change)
 {
-    const bool narrows = change == PL_HSM_FREEZE || removes(change);
+    const bool narrows = change == PL_HSM_FREEZE || pl_is_removal(change);
     if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
                               "the key is getting new shares, or has got them; repeat the command");
@@ -146,14 +141,14 @@ static bool only_searches(const struct pl_custody *c)
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
     struct pl_left left;
-    if (!removes(change) && change != PL_HSM_FREEZE)
+    if (!pl_is_removal(change) && change != PL_HSM_FREEZE)
         return PL_OK;
     if (pl_custody_left(&left, c, PL_PART_NARROWING))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
                               left.text);
     PL_EACH_COPY(copy, &c->plan)
-        if (removes(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
+        if (pl_is_removal(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
                            "vault %s has left the constellation with a copy; erase its disk",
                            pl_short_id(&pl_location_of(c, copy)->replica.place).text);
@@ -225,7 +220,7 @@ static bool drop_empty_successors(struct pl_report *report, const struct pl_cust
 static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, pl_err e,
                          const char *detail)
 {
-    if (!c->plan.n || (change != PL_HSM_FREEZE && !removes(change)))
+    if (!c->plan.n || (change != PL_HSM_FREEZE && !pl_is_removal(change)))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "further copies may not have been reached: %s",
                           *detail ? detail : pl_error_text(e));

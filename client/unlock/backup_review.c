@@ -113,7 +113,7 @@ static const char *by_survivor(const struct pl_copy *survivor, const struct pl_c
 static const char *by_wanted(const struct pl_custody *c, const struct pl_copy *copy)
 {
     const enum pl_hsm_change state = c->plan.state;
-    if (state == PL_HSM_DELETE || state == PL_HSM_DESTROY)
+    if (pl_is_removal(state))
         return "stays frozen, because the team's record says that it was deleted; delete it again";
     if (has_other_policy(copy, c->wanted.m.policy))
         return "stays frozen, because the team's record has another policy; repeat that change";
