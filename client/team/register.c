@@ -94,9 +94,6 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     return PL_OK;
 }
 
-/* A listing has NULL for a vault that answered. */
-static enum pl_code code_of(pl_err e) { return e ? pl_err_code(e) : PL_E_OK; }
-
 pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static PL_VAULTS_MAX],
                        const char *count)
 {
@@ -104,11 +101,11 @@ pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static 
     struct pl_outage outage = {0};
     char text[PL_MESSAGE_SIZE];
     for (size_t i = 0; roster && i < reg->n; i++)
-        pl_outage_add(&outage, roster->m.vaults.v[i].endpoint, code_of(error[i]));
+        pl_outage_add(&outage, roster->m.vaults.v[i].endpoint, pl_err_code(error[i]));
     if (pl_outage_detail(text, &outage))
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", text);
     for (size_t i = 0; i < reg->n; i++) {
-        const enum pl_code code = code_of(error[i]);
+        const enum pl_code code = pl_err_code(error[i]);
         char id[9];
         pl_hex(id, pl_span(reg->vault_id[i], 4));
         if (code != PL_E_OK && !pl_code_is_silence(code))

@@ -139,7 +139,7 @@ struct pl_listing {
     } * inherited;
     size_t inheritances;
     pl_err failure;              /* of a vault; NULL: none */
-    pl_err error[PL_VAULTS_MAX]; /* of each vault; NULL: none */
+    pl_err error[PL_VAULTS_MAX]; /* of each vault */
     char detail[PL_DETAIL_SIZE];
     void *tree;
 };

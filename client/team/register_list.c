@@ -206,8 +206,10 @@ static pl_err listing_failure(const struct pl_listing *l, const struct pl_regist
 pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
 {
     uint64_t open = l->vaults = pl_first_vaults(reg->n);
-    for (size_t i = 0; i < reg->n; i++)
+    for (size_t i = 0; i < reg->n; i++) {
         l->restarted |= (uint64_t)(l->cursor[i] == 0) << i;
+        l->error[i] = PL_OK;
+    }
     for (unsigned page = 0; open && page < PAGES_MAX; page++)
         PL_TRY(list_pages(&open, reg, l));
     l->vaults &= ~open;
