@@ -227,28 +227,32 @@ static pl_err read_exposure(struct exposure *out, struct constellation *c, const
 }
 
 /* What the vaults say of the folder's keys. It is read only if some key would be lost. */
-static struct pl_health *read_inventory(const struct constellation *c)
+struct inventory {
+    bool requested;
+    struct pl_health *health; /* NULL if it could not be read */
+};
+
+static void read_inventory(struct inventory *inventory, const struct constellation *c)
 {
-    struct pl_health *inventory = NULL;
     struct pl_hsm *hsm;
+    inventory->requested = true;
     if (pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)) == PL_OK)
-        (void)!pl_hsm_inventory(&inventory, hsm, 0);
+        (void)!pl_hsm_inventory(&inventory->health, hsm, 0);
     pl_hsm_close(hsm);
-    return inventory;
 }
 
-static void free_inventory(struct pl_health **inventory) { pl_health_free(*inventory); }
+static void free_inventory(struct inventory *inventory) { pl_health_free(inventory->health); }
 
 /* Whether each of the key's vaults has deleted or destroyed it. */
-static bool is_deleted(struct pl_health **inventory, const struct constellation *c,
-                       const char *name)
+static bool is_deleted(struct inventory *inventory, const struct constellation *c, const char *name)
 {
     const struct pl_key_health *key;
     size_t deleted = 0, at = 0;
-    *inventory = *inventory ? *inventory : read_inventory(c);
-    if (!*inventory)
+    if (!inventory->requested)
+        read_inventory(inventory, c);
+    if (!inventory->health)
         return false;
-    while ((key = pl_health_key(*inventory, at)) && strcmp(key->name, name) != 0)
+    while ((key = pl_health_key(inventory->health, at)) && strcmp(key->name, name) != 0)
         at++;
     for (size_t i = 0; key && i < key->holders; i++)
         deleted += tool_copy_is_deleted(pl_health_holder(key, i));
@@ -274,7 +278,7 @@ static void tell_exposure(const struct constellation *c, size_t weakened, size_t
 static int check_keys(struct constellation *c)
 {
     struct pl_hsm_result *names;
-    struct pl_health *inventory PL_CLEANUP(free_inventory) = NULL;
+    struct inventory inventory PL_CLEANUP(free_inventory) = {0};
     size_t weakened = 0, lost = 0;
     pl_err e = pl_hsm_folder_list(&names, c->h.dir);
     int code = e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
