@@ -106,6 +106,32 @@ static pl_err vault_program(struct dev *d, unsigned i, char out[static PATH_MAX]
     return chosen_program(d, tool_exists(path) ? name : "vault", "pleiad-vaultd-sim", out);
 }
 
+/* Whether the port is free. If so, a closed connection keeps it in TIME_WAIT for a minute. During
+ * that time another folder's probe fails, but a daemon, which sets SO_REUSEADDR, can listen. */
+static bool reserve_port(unsigned port)
+{
+    const struct sockaddr_in a = {.sin_family = AF_INET,
+                                  .sin_port = htons((uint16_t)port),
+                                  .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    const int on = 1;
+    const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (listener < 0)
+        return false;
+    const bool is_free = bind(listener, (const struct sockaddr *)&a, sizeof(a)) == 0 &&
+                         setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+                         listen(listener, 1) == 0;
+    const int client = is_free ? socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+    if (client >= 0 && connect(client, (const struct sockaddr *)&a, sizeof(a)) == 0) {
+        const int accepted = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+        if (accepted >= 0)
+            close(accepted); /* the side that closes first enters TIME_WAIT */
+    }
+    if (client >= 0)
+        close(client);
+    close(listener);
+    return is_free;
+}
+
 /* An address of its own from then on: below the ports that outgoing connections take, so that it is
  * free each time. One after the other: a vault that waits for its birth does not hold its port. */
 static pl_err choose_endpoint(struct dev *d, char *at, size_t size)
@@ -116,15 +142,8 @@ static pl_err choose_endpoint(struct dev *d, char *at, size_t size)
     }
     for (unsigned tries = 0; *at == '\0'; tries++) {
         PL_REQUIRE(tries < 100, NET_SYSTEM);
-        const unsigned port = ++d->port;
-        struct sockaddr_in a = {.sin_family = AF_INET,
-                                .sin_port = htons((uint16_t)port),
-                                .sin_addr = {htonl(INADDR_LOOPBACK)}};
-        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd >= 0 && bind(fd, (const struct sockaddr *)&a, sizeof(a)) == 0)
-            snprintf(at, size, "127.0.0.1:%u", port);
-        if (fd >= 0)
-            close(fd);
+        if (reserve_port(++d->port))
+            snprintf(at, size, "127.0.0.1:%u", d->port);
     }
     return PL_OK;
 }

@@ -36,6 +36,9 @@ def free_port():
     for port in ports:
         with socket.socket() as s, contextlib.suppress(OSError):
             s.bind(("127.0.0.1", port))
+            with socket.socket(socket.AF_UNIX) as claim:  # other tests leave the port alone until this one exits
+                claim.bind(f"\0pleiad-test-port-{port}")
+                claim.detach()
             return port
 
 
