@@ -35,15 +35,12 @@ static pl_err parse_operations(uint64_t *out, struct pl_admin *a, const char *li
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span(a->key.descriptor, a->key.descriptor_bytes)));
     *out = 0;
-    for (bool more = true; more;) {
-        const size_t n = strcspn(list, ",");
+    for (struct pl_span word; pl_text_item(&word, &list, ",");) {
         enum pl_op op;
-        PL_TRY(parse_operation(&op, a->app, pl_trimmed(pl_span(list, n))));
+        PL_TRY(parse_operation(&op, a->app, pl_trimmed(word)));
         if (pl_op_row(op)->event == PL_EVENT_LOOK ||
             (pl_type_operations(d.type, true) & PL_OP_BIT(op)))
             *out |= PL_OP_BIT(op);
-        more = list[n] != '\0';
-        list += n + more;
     }
     return *out ? PL_OK
                 : pl_access_refuse(a->app, PL_FAIL(KEY_TYPE), "a key of type %s cannot do that",

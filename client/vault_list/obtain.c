@@ -130,12 +130,11 @@ static pl_err read_sources(struct search *s)
     PL_TRY(add_source(s, system_file));
     for (size_t i = 0; i < s->app->list_sources; i++)
         PL_TRY(add_source(s, s->app->list_source[i]));
-    for (const char *rest = secure_getenv("PLEIAD_VAULT_LIST"); rest && *rest;) {
-        const size_t n = strcspn(rest, ", ");
-        snprintf(source, sizeof(source), "%.*s", (int)n, rest);
-        if (n > 0)
+    const char *rest = secure_getenv("PLEIAD_VAULT_LIST");
+    for (struct pl_span item; pl_text_item(&item, &rest, ", ");) {
+        snprintf(source, sizeof(source), "%.*s", (int)item.n, (const char *)item.p);
+        if (item.n > 0)
             PL_TRY(add_source(s, source));
-        rest += n + (rest[n] != '\0');
     }
     for (size_t i = 0; i < s->terms.sources.n; i++)
         add_address(s, s->terms.sources.v[i]);

@@ -1,5 +1,6 @@
 /* The connected clients: who they are, what they may use, and how long they may take. */
 #include "daemons/agent/internal.h"
+#include "platform/input/input.h"
 
 #include <fnmatch.h>
 #include <netdb.h>
@@ -19,15 +20,13 @@ static struct agent_client *clients;
 static bool any_matches(const char *patterns, const char *name, bool is_path)
 {
     char pattern[PL_KV_PATH_MAX];
-    for (const char *p = patterns; *p; p += strspn(p, ", ")) {
-        const size_t n = strcspn(p, ", ");
-        if (n < sizeof(pattern)) {
-            memcpy(pattern, p, n);
-            pattern[n] = '\0';
-            if ((!is_path || strchr(pattern, '/')) && fnmatch(pattern, name, 0) == 0)
-                return true;
-        }
-        p += n;
+    for (struct pl_span item; pl_text_item(&item, &patterns, ", ");) {
+        if (item.n == 0 || item.n >= sizeof(pattern))
+            continue;
+        memcpy(pattern, item.p, item.n);
+        pattern[item.n] = '\0';
+        if ((!is_path || strchr(pattern, '/')) && fnmatch(pattern, name, 0) == 0)
+            return true;
     }
     return false;
 }

@@ -55,6 +55,9 @@ bool pl_input_is_text(struct pl_span bytes);
 struct pl_span pl_trimmed(struct pl_span text);
 /* The text from the first occurrence of `word`; empty when there is none. */
 struct pl_span pl_text_from(struct pl_span text, const char *word);
+/* Takes the next item, which may be empty, from a list whose items end at any of the `separators`.
+ * *list becomes NULL with the last item. False if it is NULL already. */
+bool pl_text_item(struct pl_span *out, const char **list, const char *separators);
 
 /* ---- Binary data as text ---- */
 

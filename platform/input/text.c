@@ -21,6 +21,15 @@ struct pl_span pl_text_from(struct pl_span text, const char *word)
     return pl_span(at, at ? text.n - (size_t)(at - text.p) : 0);
 }
 
+bool pl_text_item(struct pl_span *out, const char **list, const char *separators)
+{
+    if (!*list)
+        return false;
+    *out = pl_span(*list, strcspn(*list, separators));
+    *list = (*list)[out->n] ? *list + out->n + 1 : NULL;
+    return true;
+}
+
 bool pl_input_skip(struct pl_span *text, const char *prefix)
 {
     const size_t n = strlen(prefix);

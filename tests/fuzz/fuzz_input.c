@@ -67,6 +67,18 @@ static void bech32(struct pl_span input)
     FUZZ_CHECK(pl_span_eq(pl_wr_span(&bytes), input));
 }
 
+/* The items are those that strsep() gives. */
+static void list(struct pl_span input)
+{
+    char *text = fuzz_string(input), *copy = fuzz_string(input), *expected = copy;
+    const char *rest = text;
+    for (struct pl_span item; pl_text_item(&item, &rest, ", ");)
+        FUZZ_CHECK(expected && pl_span_is(item, strsep(&expected, ", ")));
+    FUZZ_CHECK(!expected);
+    free(copy);
+    free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct pl_span input = pl_span(data, size);
@@ -74,5 +86,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     document(input);
     values(input);
     bech32(input);
+    list(input);
     return 0;
 }

@@ -350,11 +350,9 @@ static int list_files(const struct tool *t, const struct boot_machine *m)
     (void)snprintf(path, sizeof(path), "%s/%s", m->settings.folder, m->settings.anchor);
     if (!measured || !*measured)
         measured = m->settings.insecure_anchor && !boot_machine_has_tpm() ? "" : path;
-    for (measured += strspn(measured, ":"); *measured; measured += strspn(measured, ":")) {
-        const int n = (int)strcspn(measured, ":");
-        printf("%.*s\n", n, measured);
-        measured += n;
-    }
+    for (struct pl_span file; pl_text_item(&file, &measured, ":");)
+        if (file.n)
+            printf("%.*s\n", (int)file.n, (const char *)file.p);
     if (m->settings.insecure_anchor)
         puts(m->settings.insecure_anchor);
     if (certificate && *certificate)
