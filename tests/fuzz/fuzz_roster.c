@@ -1,9 +1,10 @@
-/* Requests for a roster, and chains of rosters with drills. A roster that loads has an
- * administrator's quorum that it can reach, and loads again as the same one. A chain only ever
- * grows in its serial. */
-#include "fuzz.h"
+/* Requests for a roster, chains of rosters with drills, and the manifest of a backup with its
+ * chain. A roster that loads has an administrator's quorum that it can reach, and loads again as
+ * the same one. A chain only ever grows in its serial. */
+#include "named_files.h"
 
 #include "client/team/request.h"
+#include "client/unlock/backup.h"
 #include "policy/unlock.h"
 
 #include <string.h>
@@ -65,6 +66,26 @@ static void read_chain(struct pl_crypto *crypto, struct pl_span text)
         read_drills(crypto, pl_chain_head(&chain), pl_json_member(text, "stored"));
 }
 
+/* A backup that opens lists only files inside its folder, and each has its digest. */
+static void read_backup(struct pl_span files)
+{
+    struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
+    uint8_t digest[32];
+    named_files = files;
+    pl_hsm_enter();
+    const pl_err e = pl_backup_open(&set, "");
+    FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
+    if (e != PL_OK)
+        return;
+    FUZZ_CHECK(set.roster->m.vaults.n && pl_span_eq(PL_ARR(set.roster->team), PL_ARR(set.m.team)));
+    for (size_t i = 0; i < set.m.files.n; i++) {
+        const struct pl_api_backup_file *file = &set.m.files.v[i];
+        FUZZ_CHECK(file->path[0] == '/' && !strstr(file->path, "/../"));
+        FUZZ_CHECK(pl_sha256_one(set.crypto, digest, named_file(file->path)) == PL_OK);
+        FUZZ_CHECK(memcmp(digest, file->sha256, sizeof(digest)) == 0);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct pl_crypto *crypto;
@@ -72,8 +93,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!crypto)
         FUZZ_CHECK(pl_crypto_new(&crypto) == PL_OK);
     if (pl_jcs(&canonical, pl_span(data, size)) != PL_OK)
-        return 0;
-    (pl_is_roster_request(pl_wr_span(&canonical)) ? read_request
-                                                  : read_chain)(crypto, pl_wr_span(&canonical));
+        read_backup(pl_span(data, size));
+    else if (pl_is_roster_request(pl_wr_span(&canonical)))
+        read_request(crypto, pl_wr_span(&canonical));
+    else
+        read_chain(crypto, pl_wr_span(&canonical));
     return 0;
 }
