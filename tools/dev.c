@@ -242,9 +242,7 @@ static pl_err start(struct dev *d)
 
 static int check_defaults(struct tool *t, unsigned members)
 {
-    if (tool_number(t, "replicas", 0) > members)
-        return tool_usage(t, "--replicas exceeds the number of vaults, %u", members);
-    return tool_default_threshold_check(t, members) >= 0 ? TOOL_USAGE : 0;
+    return tool_defaults_check(t, members) >= 0 ? TOOL_USAGE : 0;
 }
 
 /* A folder may list more vaults than a struct dev has builds for. */

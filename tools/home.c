@@ -163,9 +163,11 @@ pl_err tool_defaults_write(const struct tool_home *h, const struct tool *t)
     return PL_OK;
 }
 
-int tool_default_threshold_check(const struct tool *t, size_t vaults)
+int tool_defaults_check(const struct tool *t, size_t vaults)
 {
     const size_t k = tool_number(t, "threshold", 1);
+    if (vaults && tool_number(t, "replicas", 0) > vaults)
+        return tool_usage(t, "--replicas exceeds the number of vaults, %zu", vaults);
     if (k > 1 && vaults && vaults <= k)
         return tool_usage(t, "--threshold %zu needs %zu vaults, and there are %zu", k, k + 1,
                           vaults);

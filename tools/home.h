@@ -83,9 +83,9 @@ PL_CHECKED pl_err tool_defaults_write(const struct tool_home *h, const struct to
         .name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = 4,                  \
         .help = "make new ed25519 and aes256_gcm keys threshold keys that K vaults use (1: whole)" \
     }
-/* -1 if so many vaults can hold the keys of that option, or there are none yet; else an exit code.
- */
-int tool_default_threshold_check(const struct tool *t, size_t vaults);
+/* -1 if so many vaults satisfy --replicas and --threshold, or there are none yet; else an exit
+ * code. */
+int tool_defaults_check(const struct tool *t, size_t vaults);
 /* Prints a line if new keys are threshold keys. */
 void tool_default_threshold_print(unsigned threshold);
 

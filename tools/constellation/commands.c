@@ -274,9 +274,7 @@ static int change_creators(struct constellation *c, const char *option, bool all
 
 static int set_defaults(const struct constellation *c)
 {
-    if (c->r.members && tool_number(c->t, "replicas", 0) > c->r.members)
-        return tool_usage(c->t, "--replicas exceeds the number of vaults, %zu", c->r.members);
-    if (tool_default_threshold_check(c->t, c->r.members) >= 0)
+    if (tool_defaults_check(c->t, c->r.members) >= 0)
         return TOOL_USAGE;
     const struct pl_team_change change =
         PL_TEAM_CHANGE(.replicas = (unsigned)tool_number(c->t, "replicas", 0),

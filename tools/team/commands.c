@@ -217,8 +217,8 @@ static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_tea
     if (tool_text(t, "to") && tool_text(t, "out"))
         return tool_usage(t, "give --to or --out, not both");
     int code = tool_team_begin(t, &team);
-    if (code < 0 && threshold)
-        code = tool_default_threshold_check(t, count_vaults(&team));
+    if (code < 0 && (replicas || threshold))
+        code = tool_defaults_check(t, count_vaults(&team));
     for (unsigned i = 0; code < 0 && one && i < t->n_args; i++)
         code = one(t, &team, t->args[i]);
     if (code < 0)
