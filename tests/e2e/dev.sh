@@ -78,4 +78,12 @@ echo '{}' > "$PLEIAD_HOME/config.json"
 ok "a vault that refuses its configuration: up fails" run 1 "$PLEIAD" dev up
 ok "its log is named" says 'log/vault-1\.log: .*DEV_START'
 ok "and it does not run" test ! -e "$PLEIAD_HOME/run/vault-1.pid"
+
+# A registry that ends at once, and says whether another folder could have chosen its port.
+mkdir -m 700 "$work/four"
+printf '%s\n' '#!/usr/bin/python3' 'import socket, sys' \
+    'socket.socket().bind(("127.0.0.1", int(sys.argv[-1].split(":")[1])))' | install /dev/stdin "$work/probe"
+printf %s "$work/probe" > "$work/four/program-registry"
+ok "a registry that does not listen: up fails" run 1 "$PLEIAD" dev up --dir "$work/four" --vaults 1
+ok "its port was reserved before it started" says 'Address already in use'
 finish
