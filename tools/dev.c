@@ -240,11 +240,6 @@ static pl_err start(struct dev *d)
     return tool_dev_up(d);
 }
 
-static int check_defaults(struct tool *t, unsigned members)
-{
-    return tool_defaults_check(t, members) >= 0 ? TOOL_USAGE : 0;
-}
-
 /* A folder may list more vaults than a struct dev has builds for. */
 static int refuse_too_many(const struct dev *d)
 {
@@ -269,8 +264,8 @@ static int up(struct tool *t)
     if (d->n > TOOL_DEV_VAULTS_MAX)
         return tool_usage(t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
     int code = tool_dev_members_choose(d);
-    if (code == 0)
-        code = check_defaults(t, tool_dev_members(d));
+    if (code == 0 && tool_defaults_check(t, tool_dev_members(d)) >= 0)
+        code = TOOL_USAGE;
     if (code == 0)
         code = tool_dev_tees_choose(d);
     if (code)
