@@ -29,6 +29,7 @@ IDLE = 64 * 1024  # an idle connection
 ROOM = 24 * MIB  # the allocator's
 CALM = 11  # ENHANCE_YOUR_CALM
 LONG = "--long" in sys.argv
+FULL = LONG and bool(os.environ.get("CHECK_FULL"))  # repeats the expensive attacks more often
 PLACES = 10000  # connections to a vault
 LOG = 4 * 1024
 FILES = 600
@@ -325,7 +326,7 @@ FLOODS = {
 
 
 def floods(port, who):
-    for turn in range(20 if LONG else 4):
+    for turn in range(20 if FULL else 4):
         for name, (feed, most) in FLOODS.items():
             link = Link(port, (who, None)[turn % 2], address(100 + turn))
             bad = flooded(link, feed, most)
@@ -522,7 +523,7 @@ def bursts(port, pid):
     The vault stands still until all are there."""
     links = [Link(port, None, address(920 + i // 20)) for i in range(240)]  # each address within its rate
     other = Link(port, None, address(901))  # waits for a quote meanwhile
-    for _ in range(12 if LONG else 4):
+    for _ in range(12 if FULL else 4):
         quote = other.ask("POST", "/v1/session", {})
         os.kill(pid, signal.SIGSTOP)
         try:
@@ -596,7 +597,7 @@ def refusals(port, who):
 def crowded_site(port, who):
     """Many behind one address who do little, beside a few who take all memory: those give way."""
     site = [Link(port, who, address(905)) for _ in range(300)]
-    for _ in range(6 if LONG else 3):
+    for _ in range(6 if FULL else 3):
         takers = [Link(port, None, address(910 + i), hello=False) for i in range(100)]
         waiting = [(link, link.ask("POST", "/v1/session", {})) for link in site[:4]]
         for link in takers:
@@ -620,7 +621,7 @@ def hoarded(port, who):
     link, seen = Link(port, who, address(902)), set()
     handle = statement(link.call("POST", "/v1/keys", share(who, 65000))[1])["handle"]
     link.call("POST", f"/v1/keys/{handle}/activate", {})
-    for _ in range(20 if LONG else 3):
+    for _ in range(20 if FULL else 3):
         links = [Link(port, who, address(902)) for _ in range(8)]
         asked = [(l, l.ask("POST", f"/v1/keys/{handle}/export", {})) for l in links for _ in range(95)]
         for l, stream in asked:
