@@ -76,7 +76,9 @@ def quiet(command, **more):
 def configure(config, source=ROOT):
     """The build folder of a configuration; configured anew when that would differ."""
     cc, options = CONFIGS[config]
-    if os.environ.get('CHECK_WERROR'):  # set by ./check; in any other build a new compiler's warning is only a warning
+    # Set by ./check; in any other build a new compiler's warning is only a warning. The builds of ci/fuzz.py stay the
+    # same, so that running it by hand does not rebuild them; `sanitize` compiles their files with clang too.
+    if os.environ.get('CHECK_WERROR') and config not in ('fuzz', 'coverage'):
         # Line tables are enough for a test's backtrace, and save a quarter of the compiler's time.
         options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dc_args=-g1', '-Dct_check=true'] if config == 'gcc' else [])]
     if os.environ.get('CHECK_FULL'):
