@@ -97,7 +97,7 @@ static void keep_names(json_t *object, uint32_t depth) // NOLINT(misc-no-recursi
 
 bool kv_value_is_valid(struct pl_span value)
 {
-    if (transit_check_value_count(value) != PL_OK)
+    if (value.n == 0 || memchr(value.p, 0, value.n) || transit_check_value_count(value) != PL_OK)
         return false;
     pthread_mutex_lock(&parsing);
     json_t *parsed =

@@ -129,6 +129,8 @@ pl_err transit_json_read(json_t **out, struct pl_span body, size_t flags)
     if (json.n == 0 || pl_span_is(json, "null"))
         return PL_OK;
     PL_TRY(transit_check_value_count(json));
+    if (memchr(json.p, 0, json.n)) /* jansson skips one that follows a number or a literal */
+        return TRANSIT_INVALID("failed to parse JSON input: it contains a NUL byte");
     *out = json_loadb((const char *)json.p, json.n, JSON_DECODE_ANY | flags, &error);
     if (!*out) /* jansson's message quotes the input, which may be a plaintext */
         return TRANSIT_INVALID("failed to parse JSON input at line %d, column %d", error.line,
