@@ -82,7 +82,7 @@ def requests():
     refused('a request is not in force before the quorum signs', at('dan', 'team', 'apply', 'mine.json'),
             '2 more of ann, ben, cy')
     ok('it is shown as a difference', 'dan' in asked.stderr and 'ADMINISTRATOR' in asked.stderr, said(asked))
-    excess = pleiad('team', 'set', '--replicas', '5', '--out', 'excess.json')
+    excess = at('ben', 'team', 'set', '--replicas', '5', '--out', 'excess.json')
     ok('there cannot be more replicas than vaults',
        excess.returncode == 2 and 'exceeds the number of vaults' in excess.stderr, said(excess))
     pleiad('team', 'set', '--replicas', '1', '--out', 'other.json')
