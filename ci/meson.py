@@ -217,11 +217,13 @@ def share(config):
 
 
 def rest():
-    """Unless CHECK_FULL is set, a long test that can run under sanitizers runs only there."""
+    """Unless CHECK_FULL is set, a long test that can run under sanitizers runs only there, and a test that has a
+    larger suite of its own in ci/suites.tsv runs only as that."""
     build('gcc')
     done = {t['name'] for t in share('gcc')}
     if not os.environ.get('CHECK_FULL'):
         done |= {t['name'] for t in introspect('sanitize', 'tests') if 'long' in suites(t) and 'plain' not in suites(t)}
+        done |= {'siege_hostile', 'siege_kill', 'siege_memory'}
     return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done and 'ct' not in suites(t)])
 
 
