@@ -17,7 +17,7 @@ def install(folder):
     if not prefix:
         prefix = os.path.join(folder, 'openssl')
         subprocess.run(['micromamba', 'create', '-q', '-y', '-p', prefix, '-c', 'conda-forge', 'openssl=3.5'],
-                       check=True, stdout=subprocess.DEVNULL)
+                       check=True, stdout=subprocess.DEVNULL, env={**os.environ, 'HOME': folder})
     libraries = os.path.join(folder, 'lib')
     os.mkdir(libraries)
     for name in ('libssl.so.3', 'libcrypto.so.3'):
