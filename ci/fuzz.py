@@ -20,6 +20,7 @@ import glob
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -28,7 +29,7 @@ from meson import ROOT, SANITIZE_ENV, build, introspect
 
 AT_ONCE, LEAST_SECONDS, MEMORY_MB = 2, 2, 1024
 INPUT_SECONDS = 10 * int(float(os.environ.get("CHECK_SLOW", "1")))  # by the clock, also on a busy machine
-DONE_SECONDS, SPARE_SECONDS = 300, 10
+DONE_SECONDS = 300
 HERE, WORK = os.path.join(ROOT, 'tests', 'fuzz'), os.path.join(ROOT, 'build', 'fuzz-corpus')
 STATE, FAILED = os.path.join(HERE, 'campaigns.tsv'), os.path.join(ROOT, 'build', 'fuzz', 'failed')
 FIELDS = ['target', 'executions', 'seconds', 'edges', 'inputs', 'last_edge_at', 'last_edge_on']
@@ -111,21 +112,32 @@ def built(config):
     return targets(config)
 
 
-def fuzz(name, program, seconds):
-    """TAP lines of one target."""
+def wait_for(pid: int, enough: float) -> tuple[int, int]:
+    """A fuzzer's status and processor seconds. It is asked to exit once it has had enough of those."""
+    while not (ended := os.wait4(pid, os.WNOHANG))[0]:
+        with open(f'/proc/{pid}/stat', encoding='ascii') as f:
+            ticks = sum(map(int, f.read().rpartition(')')[2].split()[11:13]))
+        if ticks >= enough * os.sysconf('SC_CLK_TCK'):
+            os.kill(pid, signal.SIGUSR1)
+        time.sleep(0.2)
+    return os.waitstatus_to_exitcode(ended[1]), round(ended[2].ru_utime + ended[2].ru_stime)
+
+
+def fuzz(name, program, seconds, enough=float('inf')):
+    """Runs one target for these seconds by the clock, or until it has had `enough` seconds of a processor."""
     found = os.path.join(WORK, name)
     for folder in (found, FAILED):
         os.makedirs(folder, exist_ok=True)
     command = [program, *dictionary(name), f'-max_total_time={seconds}', f'-timeout={INPUT_SECONDS}', f'-rss_limit_mb={MEMORY_MB}',
                '-print_final_stats=1', f'-artifact_prefix={FAILED}/{name}-', found,
                os.path.join(HERE, 'corpus', name)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={**os.environ, **SANITIZE_ENV},
-                          encoding='utf-8', errors='replace') as process:
-        lines = process.stdout.read().splitlines()
-        _, code, used = os.wait4(process.pid, 0)
-        process.returncode = os.waitstatus_to_exitcode(code)
+    with tempfile.TemporaryFile('w+', encoding='utf-8', errors='replace') as out, \
+            subprocess.Popen(command, stdout=out, stderr=out, env={**os.environ, **SANITIZE_ENV}) as process:
+        process.returncode, used = wait_for(process.pid, enough)
+        out.seek(0)
+        lines = out.read().splitlines()
     runs = next((int(line.split()[-1]) for line in lines if 'number_of_executed_units' in line), 0)
-    return name, process.returncode, runs, round(used.ru_utime + used.ru_stime), lines
+    return name, process.returncode, runs, used, lines
 
 
 def report(name, code, runs, seconds, lines):
@@ -167,7 +179,7 @@ def run_due(names, seconds):
             left = int(end - time.monotonic())
             due = owed(names & every.keys() - failed - set(running.values())) if left > 0 else {}
             for name in sorted(due, key=lambda n: (due[n], n))[:AT_ONCE - len(running)]:
-                running[pool.submit(fuzz, name, every[name], min(due[name] + SPARE_SECONDS, left))] = name
+                running[pool.submit(fuzz, name, every[name], left, max(due[name], LEAST_SECONDS))] = name
             if not running:
                 break
             for future in concurrent.futures.wait(running, return_when='FIRST_COMPLETED').done:
