@@ -73,7 +73,7 @@ static void read_backup(struct pl_span files)
     uint8_t digest[32];
     named_files = files;
     pl_hsm_enter();
-    const pl_err e = pl_backup_open(&set, "");
+    const pl_err e = pl_backup_open(&set, "/");
     FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
     if (e != PL_OK)
         return;
