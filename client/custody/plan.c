@@ -54,11 +54,6 @@ bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c)
 
 /* ---- State ----------------------------------------------------------------------------------- */
 
-static bool narrows(enum pl_hsm_change change)
-{
-    return change == PL_HSM_FREEZE || pl_is_removal(change);
-}
-
 bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change)
 {
     if (change == PL_HSM_UNFREEZE)
@@ -90,7 +85,7 @@ static bool is_overtaken(const struct pl_plan *p)
         kept += pl_copy_has_state(c, p->state);
         undone += !pl_copy_has_state(c, p->state);
     }
-    return undone && (!kept || !narrows(p->state));
+    return undone && (!kept || !pl_is_narrowing(p->state));
 }
 
 /* A freeze is in force even if no vault has heard of it. */
@@ -156,7 +151,7 @@ static struct pl_action unreached(const struct pl_plan *p, struct pl_copy *c)
 {
     if (pl_copy_is_live(c) && pl_is_removal(p->state) && !state_is_witnessed(p))
         return left(PL_LEFT_STATE, c);
-    const bool concerned = p->state == PL_HSM_DESTROY || (narrows(p->state) && !c->deleted);
+    const bool concerned = p->state == PL_HSM_DESTROY || (pl_is_narrowing(p->state) && !c->deleted);
     return concerned && !c->gone && !pl_copy_is_known(c) ? unanswered(c) : nothing;
 }
 
@@ -180,7 +175,7 @@ static struct pl_action plan_narrowing(const struct pl_plan *p)
 static struct pl_action plan_widening(const struct pl_plan *p)
 {
     const enum pl_copy_state from = p->state == PL_HSM_RESTORE ? PL_COPY_DELETED : PL_COPY_FROZEN;
-    if (narrows(p->state) || !state_in_force(p) || !state_is_witnessed(p))
+    if (pl_is_narrowing(p->state) || !state_in_force(p) || !state_is_witnessed(p))
         return nothing;
     PL_EACH_COPY(c, p) {
         const bool due = c->state_due && c->state == from;
@@ -396,7 +391,7 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
 {
     return !(c->state_due && state_in_force(p)) && !(c->policy_due && policy_in_force(p)) &&
            !(c->versions_due && min_version_in_force(p)) && c->version >= pl_plan_newest(p) &&
-           !(narrows(p->state) && state_in_force(p) && !pl_copy_has_state(c, p->state));
+           !(pl_is_narrowing(p->state) && state_in_force(p) && !pl_copy_has_state(c, p->state));
 }
 
 /* A holder that is leaving is the source only if none of the others answers. */

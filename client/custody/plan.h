@@ -209,6 +209,11 @@ static inline bool pl_is_removal(enum pl_hsm_change change)
     return change == PL_HSM_DELETE || change == PL_HSM_DESTROY;
 }
 
+static inline bool pl_is_narrowing(enum pl_hsm_change change)
+{
+    return change == PL_HSM_FREEZE || pl_is_removal(change);
+}
+
 static inline bool pl_copy_is_known(const struct pl_copy *c) { return c->state >= PL_COPY_ABSENT; }
 static inline bool pl_copy_exists(const struct pl_copy *c) { return c->state >= PL_COPY_DELETED; }
 static inline bool pl_copy_is_live(const struct pl_copy *c) { return c->state >= PL_COPY_FROZEN; }

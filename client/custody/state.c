@@ -32,7 +32,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl
         .mode = mode,
         .urgent = o->change == PL_HSM_FREEZE,
         .goals = o->change == PL_HSM_UNFREEZE ? PL_GOAL_POLICY | PL_GOAL_VERSIONS : 0,
-        .searches = (pl_is_removal(o->change) || o->change == PL_HSM_FREEZE) && searches(o),
+        .searches = pl_is_narrowing(o->change) && searches(o),
         .as = o->as,
         .deadline_ms = o->key->deadline_ms};
     pl_custody_close(c);
@@ -70,7 +70,7 @@ static pl_err decide(bool *out_wanted, struct pl_custody *c, enum pl_hsm_change 
 static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl_custody *c,
                    enum pl_hsm_change change)
 {
-    const bool narrows = change == PL_HSM_FREEZE || pl_is_removal(change);
+    const bool narrows = pl_is_narrowing(change);
     if (narrows && (c->reshared || (c->plan.resharing && !c->stored.locked)))
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
                               "the key is getting new shares, or has got them; repeat the command");
@@ -141,7 +141,7 @@ static bool only_searches(const struct pl_custody *c)
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
     struct pl_left left;
-    if (!pl_is_removal(change) && change != PL_HSM_FREEZE)
+    if (!pl_is_narrowing(change))
         return PL_OK;
     if (pl_custody_left(&left, c, PL_PART_NARROWING))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s",
@@ -220,7 +220,7 @@ static bool drop_empty_successors(struct pl_report *report, const struct pl_cust
 static pl_err unprepared(const struct pl_custody *c, enum pl_hsm_change change, pl_err e,
                          const char *detail)
 {
-    if (!c->plan.n || (change != PL_HSM_FREEZE && !pl_is_removal(change)))
+    if (!c->plan.n || !pl_is_narrowing(change))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(KEYS_SOME), "further copies may not have been reached: %s",
                           *detail ? detail : pl_error_text(e));
