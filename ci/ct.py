@@ -18,5 +18,5 @@ if set(wanted) - {*every, 'gcc'}:
     sys.exit(__doc__)
 failed = [config for config in wanted if not test(config, ['ct'], VALGRIND)]
 if failed:
-    print('# fails in ' + ' '.join(failed))
+    print('# fails in ' + ' '.join(failed) + ', and passes in none' * (failed == wanted))
 sys.exit(bool(failed))
