@@ -71,7 +71,10 @@ static void read_backup(struct pl_span files)
 {
     struct pl_backup_set set PL_CLEANUP(pl_backup_close) = {0};
     uint8_t digest[32];
+    char path[PL_HSM_PATH_SIZE];
     named_files = files;
+    if (!named_file("/" PL_MANIFEST_FILE).p)
+        return;
     pl_hsm_enter();
     const pl_err e = pl_backup_open(&set, "/");
     FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
@@ -81,7 +84,8 @@ static void read_backup(struct pl_span files)
     for (size_t i = 0; i < set.m.files.n; i++) {
         const struct pl_api_backup_file *file = &set.m.files.v[i];
         FUZZ_CHECK(file->path[0] == '/' && !strstr(file->path, "/../"));
-        FUZZ_CHECK(pl_sha256_one(set.crypto, digest, named_file(file->path)) == PL_OK);
+        FUZZ_CHECK(pl_hsm_join(path, set.path, file->path) == PL_OK);
+        FUZZ_CHECK(pl_sha256_one(set.crypto, digest, named_file(path)) == PL_OK);
         FUZZ_CHECK(memcmp(digest, file->sha256, sizeof(digest)) == 0);
     }
 }
