@@ -238,6 +238,7 @@ struct pl_call {
     struct pl_span if_match;        /* the version that a change of the policy is meant for */
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
+    bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
     bool ceremony;                  /* describe: the state of a threshold key instead */
@@ -247,7 +248,7 @@ struct pl_call {
     uint8_t via[PL_HANDLE_BYTES];
 };
 /* NO_ROUTE, METHOD; PATH_HANDLE when a handle is not 22 base64url digits, or a profile's id 43.
- * Fills op, handle, page, details, profiles, staged, batch. */
+ * Fills op, handle, page, details, holdings, profiles, staged, batch. */
 PL_CHECKED pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span path);
 /* May its answer need the whole text of the key's policy read again, however short the request? */
 bool pl_call_rereads(const struct pl_call *call);
