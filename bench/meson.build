@@ -26,7 +26,7 @@ foreach name, sources : {
   'custody': ['custody.c'],
   'floor_cold': ['floor_cold.c', 'floor_parts.c'],
   'quote': ['quote.c'],
-  'verifiers': ['verifiers.c', '../tools/evidence_files.c'],
+  'verifiers': ['verifiers.c', '../tools/attest/evidence_files.c'],
 }
   bench_programs += executable('bench_' + name, sources, include_directories: root_inc,
     link_with: bench_libs, dependencies: bench_deps + [pkcs11_header])

@@ -2,23 +2,23 @@
 # development and tests, with the one that also names simulated hardware (libpleiad-sim).
 client_sources = files('anchor.c', 'app.c', 'approval.c', 'approve.c', 'ask.c', 'change.c', 'update.c', 'descriptor.c', 'error.c', 'fan.c', 'grant.c',
   'keys.c', 'list.c', 'place.c', 'recover.c', 'registry.c', 'report.c', 'resume.c', 'split.c', 'journal.c', 'kept.c',
-  'owner_grant.c', 'renew.c', 'spare.c', 'token.c', 'vault.c', 'work.c')
-client_sources += files('owner_policy.c', 'use_document.c', 'hsm/call.c', 'hsm/channel.c',
-  'hsm/create.c', 'hsm/engine.c', 'hsm/folder.c', 'hsm/format.c', 'hsm/hsm.c', 'hsm/key.c',
-  'hsm/manage.c', 'hsm/message.c', 'hsm/operations.c', 'hsm/placement.c', 'hsm/result.c',
-  'hsm/folder_export.c', 'hsm/names.c', 'hsm/redial.c', 'hsm/round.c', 'hsm/silence.c', 'hsm/spread.c',
-  'hsm/spare_apps.c', 'hsm/ssh.c', 'hsm/view.c', 'hsm/wire.c')
-subdir('custody')
+  'owner_grant.c', 'renew.c', 'token.c', 'use_document.c', 'vault.c', 'work.c')
+subdir('base')
 subdir('identity')
-subdir('import')
-subdir('inbox')
-subdir('kv')
-subdir('replicas')
-subdir('team')
-subdir('threshold')
-subdir('unlock')
+subdir('store')
+subdir('hsm')
 subdir('vault_list')
+subdir('records')
+subdir('threshold')
+subdir('inventory')
+subdir('custody')
+subdir('keys')
 subdir('lifecycle')
+subdir('import')
+subdir('team')
+subdir('kv')
+subdir('unlock')
+subdir('inbox')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   include_directories: root_inc,
   link_with: lib_platform, dependencies: [pkcs11_header, libssh_header, inbox_headers])

@@ -4,10 +4,10 @@
  * activation, a journal without it leads back. A round that some vault fails is undone and tried
  * with the vaults that are left. */
 #include "client/place.h"
-#include "client/unlock/unlock.h"
+#include "client/records/sync.h"
 #include "client/split.h"
-#include "client/team/sync.h"
 #include "client/team/team.h"
+#include "client/unlock/unlock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

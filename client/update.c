@@ -1,7 +1,7 @@
-#include "client/update.h"
-#include "client/custody/wanted.h"
 #include "client/ask.h"
+#include "client/records/wanted.h"
 #include "client/split.h"
+#include "client/update.h"
 #include "policy/change.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
+#include "client/base/ssh.h"
 #include "client/use_document.h"
-#include "client/hsm/ssh.h"
 
 #include <stdio.h>
 #include <string.h>

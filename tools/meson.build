@@ -1,13 +1,13 @@
 # The `pleiad` command: one file a noun, listed in nouns.def.
-tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest_draft.c', 'attest_report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'dev.c', 'dev_builds.c', 'dev_process.c', 'dev_tees.c', 'dev_up.c', 'evidence_files.c', 'document.c', 'fido2.c',
+tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'attest/report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'dev.c', 'dev_builds.c', 'dev_process.c', 'dev_tees.c', 'dev_up.c', 'attest/evidence_files.c', 'document.c', 'fido2.c',
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c',
-  'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'roots.c', 'seats.c', 'share.c', 'share_text.c',
-  'sim.c', 'tee.c', 'tpm.c', 'tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
-tool_sources += files('approval_show.c', 'audit_verify_key.c')
-tool_sources += files('key_name.c', 'key_rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
+  'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'attest/roots.c', 'seats.c', 'share.c', 'share/text.c',
+  'sim.c', 'tee/tee.c', 'tee/tpm.c', 'tee/tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
+tool_sources += files('approval/show.c', 'audit/verify_key.c')
+tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
   'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/packets.c')
-tool_sources += files('fido2_library.c', 'luks_bind.c', 'luks_key.c', 'luks_list.c', 'luks_passphrase.c')
-tool_sources += files('policy_new.c')
+tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
+tool_sources += files('policy/new.c')
 subdir('collateral')
 subdir('replicas')
 subdir('boot')
@@ -19,7 +19,7 @@ tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')
 subdir('team')
 subdir('access')
-tool_sources += files('launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
+tool_sources += files('cli/launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c')
 subdir('custodian')
@@ -40,14 +40,14 @@ endif
 # So does `pleiad agent`.
 if get_option('agent')
   pleiad_agent = executable('pleiad-agent', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
-    'prompt.c', 'noun_main.c', 'agent/command.c', 'agent/main.c', 'console/config.c',
+    'prompt.c', 'cli/noun_main.c', 'agent/command.c', 'agent/main.c', 'console/config.c',
     include_directories: root_inc, link_with: core_libs, dependencies: agent_dep, install: true)
 endif
 # And `pleiad console`.
 if get_option('console')
   pleiad_console = executable('pleiad-console', tool_input_parts, tool_input_sources, 'args.c', 'help.c', 'output.c',
-    'prompt.c', 'noun_main.c', 'console/command.c', 'console/main.c',
+    'prompt.c', 'cli/noun_main.c', 'console/command.c', 'console/main.c',
     include_directories: root_inc, link_with: core_libs, dependencies: console_dep, install: true)
 endif
 # For tests that call commands as functions.
-tool_parts = tool_input_parts + files('args.c', 'help.c', 'output.c', 'prompt.c', 'share.c', 'share_text.c')
+tool_parts = tool_input_parts + files('args.c', 'help.c', 'output.c', 'prompt.c', 'share.c', 'share/text.c')

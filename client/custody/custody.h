@@ -11,10 +11,10 @@
 #define PL_CLIENT_CUSTODY_CUSTODY_H
 
 #include "client/custody/plan.h"
-#include "client/custody/stored.h"
-#include "client/custody/wanted.h"
-#include "client/replicas/survey.h"
-#include "client/team/sync.h"
+#include "client/inventory/survey.h"
+#include "client/records/sync.h"
+#include "client/records/wanted.h"
+#include "client/store/stored.h"
 #include "client/team/team.h"
 
 enum { PL_KEY_VERSIONS_MAX = 1024, PL_CUSTODY_PATIENCE_MS = 3000 };

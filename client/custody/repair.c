@@ -1,9 +1,9 @@
 /* Repair: the loop with every goal, and no new intent. */
-#include "pleiad/repair.h"
 #include "client/custody/custody.h"
-#include "client/hsm/create.h"
+#include "client/keys/create.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
+#include "pleiad/repair.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* What the keys of one command share: the vaults' status, the folder's files, and threads. */
 #include "client/custody/custody.h"
-#include "client/replicas/health.h"
+#include "client/inventory/health.h"
 #include "client/split.h"
 
 #include <dirent.h>

@@ -1,7 +1,7 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
 #include "client/hsm/hsm.h"
-#include "client/team/sync.h"
+#include "client/records/sync.h"
 #include "client/vault_list/list.h"
 
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /* Creating a key file. OpenSSL and OpenSSH both read it, and every vault accepts its type. */
-#include "client/hsm/ssh.h"
+#include "client/base/ssh.h"
 #include "client/identity/identity.h"
 
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* The public key in whichever file a person handed over. */
 #include "attest/x509.h"
-#include "client/hsm/ssh.h"
+#include "client/base/ssh.h"
 #include "client/identity/identity.h"
 
 #include <string.h>

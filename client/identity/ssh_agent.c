@@ -1,6 +1,6 @@
 /* A key in an ssh-agent (draft-ietf-sshm-ssh-agent). Each request has a connection of its own, so
  * that threads need no lock and the agent may restart. */
-#include "client/hsm/ssh.h"
+#include "client/base/ssh.h"
 #include "client/identity/identity.h"
 
 #include <errno.h>

@@ -3,9 +3,9 @@
  * The owner signs all terms of an offer, because a key that was sealed under a policy or flags of
  * somebody else's choosing would be theirs to export. HPKE's associated data then holds the vault
  * to the same terms. */
-#include "client/hsm/create.h"
-#include "client/lifecycle/signing_key.h"
 #include "client/import/offline.h"
+#include "client/keys/create.h"
+#include "client/lifecycle/signing_key.h"
 #include "client/threshold/joint.h"
 #include "crypto/hpke.h"
 #include "policy/params.h"

@@ -7,7 +7,7 @@
 #define PL_CLIENT_KV_KV_H
 
 #include "client/kv/seal.h"
-#include "client/team/register.h"
+#include "client/records/register.h"
 #include "pleiad/kv.h"
 
 enum { PL_KV_LOCKS = 64 };

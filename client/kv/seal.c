@@ -1,9 +1,9 @@
 /* A value as split keys of up to 64 KiB each. They have ordinary records, so the custody loop looks
  * after them, but they get files in a folder only while that loop needs them. */
-#include "client/kv/seal.h"
 #include "client/hsm/round.h"
+#include "client/kv/seal.h"
+#include "client/records/sync.h"
 #include "client/split.h"
-#include "client/team/sync.h"
 #include "pleiad/admin.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef PL_CLIENT_KV_SEAL_H
 #define PL_CLIENT_KV_SEAL_H
 
-#include "client/kv/names.h"
+#include "client/store/kv_names.h"
 
 /* What an entry stores of a value. */
 struct pl_sealed {

@@ -2,13 +2,13 @@
  *
  * The request to each vault follows from the new document and the policy that the vault has, so an
  * interrupted change can be repeated. The key's wanted state keeps the document meanwhile. */
-#include "client/custody/stored.h"
-#include "client/custody/wanted.h"
-#include "client/lifecycle/lifecycle.h"
-#include "client/split.h"
-#include "client/team/sync.h"
-#include "policy/change.h"
 #include "client/custody/custody.h"
+#include "client/lifecycle/lifecycle.h"
+#include "client/records/sync.h"
+#include "client/records/wanted.h"
+#include "client/split.h"
+#include "client/store/stored.h"
+#include "policy/change.h"
 
 #include <stdio.h>
 #include <string.h>

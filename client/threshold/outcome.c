@@ -1,6 +1,6 @@
 /* What the members' answers amount to: agreement, another attempt, or an error. */
 #include "base/message.h"
-#include "client/replicas/survey.h"
+#include "client/inventory/survey.h"
 #include "client/threshold/call.h"
 
 #include <stdio.h>

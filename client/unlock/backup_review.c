@@ -1,8 +1,8 @@
 /* What precedes the confirmation of a restore: the team's records, and the keys that have changed
  * since the backup. */
 #include "client/custody/custody.h"
-#include "client/team/sync_internal.h"
 #include "client/hsm/round.h"
+#include "client/records/sync_internal.h"
 #include "client/unlock/backup_unrecorded.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* Taking a backup. It is written under a temporary name, verified and renamed, and only then are
  * older ones removed. */
 #include "client/hsm/round.h"
-#include "client/unlock/backup.h"
-#include "client/custody/stored.h"
 #include "client/split.h"
+#include "client/store/stored.h"
+#include "client/unlock/backup.h"
 
 #include <errno.h>
 #include <fcntl.h>

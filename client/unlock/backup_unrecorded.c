@@ -4,8 +4,8 @@
  * one generation, were created at one time, and had one policy. Shares that agree in these are
  * called alike. A restored share stays frozen if all that are alike in the survivors have changed.
  * If only some have, a person must decide. */
+#include "client/inventory/survey.h"
 #include "client/unlock/backup_unrecorded.h"
-#include "client/replicas/survey.h"
 #include "client/unlock/reply.h"
 
 #include <inttypes.h>

@@ -1,1 +1,1 @@
-client_sources += files('ask.c', 'deliver.c', 'list.c', 'obtain.c', 'sign.c')
+client_sources += files('ask.c', 'chain.c', 'deliver.c', 'list.c', 'obtain.c', 'sign.c', 'team_policy.c')

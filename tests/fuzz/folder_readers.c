@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 /* The readers in these two files are private. */
-#include "client/team/sync_all.c" // NOLINT(bugprone-suspicious-include)
+#include "client/records/sync_all.c" // NOLINT(bugprone-suspicious-include)
 #include "tools/audit_follow.c"   // NOLINT(bugprone-suspicious-include)
 
 FUZZ_DOUBLE(pl_err, pl_audit_seek,

@@ -5,7 +5,7 @@
 #include "client/custody/custody.h"
 #include "client/import/offline.h"
 #include "client/lifecycle/audit.h"
-#include "client/team/sync_internal.h"
+#include "client/records/sync_internal.h"
 #include "integrations/locksmith/packets.h"
 #include "platform/input/input.h"
 

@@ -7,7 +7,7 @@
 #include "platform/tee/internal.h"
 #include "platform/tee/tss.h"
 #include "tools/image/image.h"
-#include "tools/tpm_ca.h"
+#include "tools/tee/tpm_ca.h"
 
 #include <linux/sev-guest.h>
 #include <sys/ioctl.h>

@@ -2,7 +2,7 @@
  */
 #include "fuzz.h"
 
-#include "client/hsm/ssh.h"
+#include "client/base/ssh.h"
 #include "client/identity/identity.h"
 
 #include <string.h>

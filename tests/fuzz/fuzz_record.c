@@ -3,7 +3,7 @@
  */
 #include "fuzz.h"
 
-#include "client/team/sync_internal.h"
+#include "client/records/sync_internal.h"
 
 #include <string.h>
 

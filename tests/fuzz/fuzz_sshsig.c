@@ -2,7 +2,7 @@
  * again and then reads as the same. */
 #include "fuzz.h"
 
-#include "client/hsm/ssh.h"
+#include "client/base/ssh.h"
 
 #include <string.h>
 

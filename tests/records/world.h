@@ -3,7 +3,7 @@
 #ifndef PL_TESTS_RECORDS_WORLD_H
 #define PL_TESTS_RECORDS_WORLD_H
 
-#include "client/team/register.h"
+#include "client/records/register.h"
 #include "test.h"
 #include "vault/vault.h"
 

@@ -84,7 +84,7 @@ test('entry', entry, suite: 'unit', protocol: 'tap')
 registry = executable('test_registry', 'test_registry.c', c_args: test_args,
   include_directories: test_inc, link_with: [lib_test] + registryd_libs, dependencies: registryd_deps)
 test('registry', registry, suite: 'unit', protocol: 'tap')
-fido2 = executable('test_fido2', 'test_fido2.c', '../../tools/fido2.c', '../../tools/fido2_library.c',
+fido2 = executable('test_fido2', 'test_fido2.c', '../../tools/fido2.c', '../../tools/approval/fido2_library.c',
   '../../tools/prompt.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_test] + core_libs + [lib_platform], dependencies: crypto_deps + [libfido2],
   link_args: '-Wl,--wrap=fido_dev_open,--wrap=fido_dev_get_assert,--wrap=tool_prompt')

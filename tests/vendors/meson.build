@@ -1,5 +1,5 @@
 # The verifiers of SEV-SNP, Nitro and TPM evidence. The long tier changes every byte of every vector.
-lib_vendor_tests = static_library('pl_vendor_tests', 'common.c', '../../tools/evidence_files.c',
+lib_vendor_tests = static_library('pl_vendor_tests', 'common.c', '../../tools/attest/evidence_files.c',
   c_args: test_args, include_directories: test_inc)
 foreach name : ['nitro', 'snp', 'tpm']
   exe = executable('kat_' + name, 'test_' + name + '.c', c_args: test_args,

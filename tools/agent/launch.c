@@ -1,4 +1,4 @@
-#include "tools/launch.h"
 #include "tools/agent/command.h"
+#include "tools/cli/launch.h"
 
 int tool_agent_run(struct tool *t) { return tool_launch(t, "pleiad-agent", "pleiad-agent"); }

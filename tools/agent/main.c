@@ -1,10 +1,10 @@
 /* pleiad-agent: turns the command line into the agent's configuration. */
 #include "daemons/agent/agent.h"
+#include "pleiad/team.h"
 #include "tools/agent/command.h"
+#include "tools/cli/noun_main.h"
 #include "tools/console/send.h"
 #include "tools/input/input.h"
-#include "tools/noun_main.h"
-#include "pleiad/team.h"
 
 #include <limits.h>
 #include <pwd.h>

@@ -1,9 +1,9 @@
 /* The TPM profile of the next boot: this boot's event log, replayed with other images. */
-#include "tools/boot/predict.h"
 #include "attest/tpm/tpm.h"
 #include "platform/platform.h"
-#include "tools/tee.h"
-#include "tools/tpm_ca.h"
+#include "tools/boot/predict.h"
+#include "tools/tee/tee.h"
+#include "tools/tee/tpm_ca.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * answers to its root=. A system from another disk must inherit neither the measurements nor the
  * open disks. */
 #include "tools/boot/root.h"
-#include "tools/tee.h"
+#include "tools/tee/tee.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "tools/boot/root.h"
-#include "tools/tee.h"
+#include "tools/tee/tee.h"
 
 #include <poll.h>
 #include <stdlib.h>

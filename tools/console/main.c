@@ -1,9 +1,9 @@
 /* pleiad-console: turns the command line into the console's configuration. */
 #include "integrations/console/console.h"
 #include "pleiad/import.h"
+#include "tools/cli/noun_main.h"
 #include "tools/console/command.h"
 #include "tools/input/input.h"
-#include "tools/noun_main.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -4,7 +4,7 @@
 #include "pleiad/team.h"
 #include "tools/config.h"
 #include "tools/image/image.h"
-#include "tools/tpm_ca.h"
+#include "tools/tee/tpm_ca.h"
 
 enum { HOSTS_MAX = 32, HEX_SIZE = 2 * PL_SHA256_BYTES + 1 };
 

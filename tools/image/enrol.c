@@ -6,7 +6,7 @@
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
 #include "tools/image/image.h"
-#include "tools/tpm_ca.h"
+#include "tools/tee/tpm_ca.h"
 
 #include <poll.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "tools/boot/predict.h"
 #include "tools/client.h"
 #include "tools/image/image.h"
-#include "tools/tee.h"
+#include "tools/tee/tee.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* What `pleiad` has in place of the rest of this folder. */
-#include "tools/launch.h"
+#include "tools/cli/launch.h"
 #include "tools/custodian/custodian.h"
 #include "tools/secret/secret.h"
 

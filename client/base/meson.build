@@ -1,0 +1,2 @@
+# Results, parsing and key encodings.
+client_sources += files('owner_policy.c', 'result.c', 'ssh.c')

@@ -1,0 +1,3 @@
+# Connections to vaults, rounds of requests, and key handles.
+client_sources += files('channel.c', 'engine.c', 'folder.c', 'folder_export.c', 'hsm.c', 'key.c', 'redial.c',
+  'round.c', 'silence.c', 'spare.c', 'spare_apps.c', 'spread.c', 'view.c', 'wire.c')

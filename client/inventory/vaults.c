@@ -1,0 +1,156 @@
+/* The vaults of a report: whether they serve, and how many of them their witnesses can spare. */
+#include "client/inventory/health.h"
+#include "client/unlock/unlock.h"
+#include "ledger/note.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { REQUESTS_MAX = 4100 }; /* to one vault; a full one lists its keys in 4096 pages */
+
+struct asking {
+    struct pl_health *report;
+    struct pl_health_vault **vault; /* those of this round */
+    pl_health_take *take;
+    void *arg;
+};
+
+pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health *h,
+                       const struct pl_place *place)
+{
+    for (size_t i = 0; i < h->vaults; i++) {
+        *out = h->vault[i];
+        if (memcmp((*out)->place.vault_id, place->vault_id, PL_ID_BYTES) == 0)
+            return PL_OK;
+    }
+    PL_REQUIRE(h->vaults < PL_HEALTH_VAULTS_MAX, LIST_LONG);
+    *out = pl_health_alloc(h, sizeof(**out));
+    PL_REQUIRE(*out, NO_MEMORY);
+    **out = (struct pl_health_vault){.place = *place, .error = PL_OK, .detail = ""};
+    h->vault[h->vaults++] = *out;
+    return PL_OK;
+}
+
+static bool answered(struct pl_round *r, size_t i)
+{
+    const struct asking *a = r->user;
+    struct pl_health_vault *v = a->vault[i];
+    v->path[0] = '\0';
+    if (r->answer[i]->error == PL_OK)
+        memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
+    v->error = ++v->requests > REQUESTS_MAX ? PL_FAIL(LIST_LONG) : a->take(a->arg, v, r->answer[i]);
+    if (v->error != PL_OK && r->answer[i]->error != PL_OK)
+        v->detail = pl_health_text(a->report, "%s", pl_hsm_result_detail(r->answer[i]));
+    return v->error == PL_OK && v->path[0];
+}
+
+pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
+{
+    struct pl_replica *replica = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*replica));
+    struct pl_round_request each[PL_VAULTS_MAX] = {0};
+    struct pl_vault_self *self = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*self));
+    PL_REQUIRE(replica && self, NO_MEMORY);
+    for (size_t first = 0; first < h->vaults; first += PL_VAULTS_MAX) {
+        struct asking a = {.report = h, .vault = &h->vault[first], .take = take, .arg = arg};
+        struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = replica,
+                                                       .method = "GET",
+                                                       .each = each,
+                                                       .deadline_ms = h->deadline_ms,
+                                                       .as = PL_AS_OWNER,
+                                                       .answered = answered,
+                                                       .self = self,
+                                                       .user = &a};
+        for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {
+            replica[i] = (struct pl_replica){.place = a.vault[i]->place};
+            each[i].path = a.vault[i]->path;
+            r.vaults |= (uint64_t)(a.vault[i]->error == PL_OK && a.vault[i]->path[0]) << i;
+        }
+        PL_TRY(pl_round_run(&r, h->hsm));
+    }
+    return PL_OK;
+}
+
+pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_status m;
+    PL_TRY(r->error);
+    PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(r->bytes, r->n)));
+    v->answered = true;
+    v->witnesses = (unsigned)m.witnesses;
+    v->witnesses_needed = (unsigned)m.witnesses_needed;
+    if (m.state == PL_API_VAULT_SERVING || m.state == PL_API_VAULT_DRAINING)
+        return PL_OK;
+    PL_REQUIRE(m.state != PL_API_VAULT_UNBORN, UNBORN);
+    PL_REQUIRE(m.state != PL_API_VAULT_ROLLED_BACK, LOG_ROLLED_BACK);
+    return m.has_witnesses ? PL_FAIL(WITNESSES_AWAY) : PL_FAIL(LOG_LOCKED);
+}
+
+static pl_err take_status(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    (void)arg;
+    return pl_vault_take_status(v, r);
+}
+
+static pl_err take_checkpoint(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    const struct pl_health *h = arg;
+    char origin[PL_ORIGIN_LEN + 1];
+    for (size_t i = 0; r->error == PL_OK && i < h->vaults; i++) {
+        pl_vault_origin(origin, h->vault[i]->place.vault_id);
+        v->witnessed_by_peers |= h->vault[i] != v && strstr((const char *)r->bytes, origin);
+    }
+    return PL_OK;
+}
+
+/* Vaults that witness each other need a quorum of themselves, whatever a key's threshold is. A
+ * status does not name the witnesses, so each member that is down is assumed to be one. The quorum
+ * counts as lost only if the witnesses are exactly as many as the other members. */
+static void count_witnesses(struct pl_health *h)
+{
+    int members = 0, down = 0;
+    for (size_t i = 0; i < h->vaults; i++) {
+        members += h->vault[i]->member;
+        down += h->vault[i]->member && !h->vault[i]->answered;
+    }
+    for (size_t i = 0; i < h->vaults; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        int spare = (int)v->witnesses - (int)v->witnesses_needed - down;
+        if (spare < 0 && (int)v->witnesses != members - 1)
+            spare = 0;
+        if (v->witnessed_by_peers && spare < h->witness_margin)
+            h->witness_margin = spare;
+    }
+}
+
+static pl_err ask_status(struct pl_health *h)
+{
+    for (size_t i = 0; i < h->vaults; i++)
+        if (!h->vault[i]->answered)
+            (void)snprintf(h->vault[i]->path, sizeof(h->vault[i]->path), "/v1/status");
+    return pl_health_ask(h, take_status, NULL);
+}
+
+pl_err pl_health_check_vaults(struct pl_health *h)
+{
+    bool witnessed = false;
+    PL_TRY(ask_status(h));
+    for (size_t i = 0; i < h->vaults; i++) {
+        witnessed |= h->vault[i]->witnesses > 0;
+        h->vault[i]->member = h->hsm->places == 0;
+    }
+    if (!witnessed)
+        return PL_OK;
+    for (size_t i = 0; i < h->hsm->places; i++) {
+        struct pl_health_vault *v;
+        PL_TRY(pl_health_vault(&v, h, &h->hsm->place[i]));
+        v->member = true;
+    }
+    PL_TRY(ask_status(h));
+    for (size_t i = 0; i < h->vaults; i++)
+        if (h->vault[i]->witnesses)
+            (void)snprintf(h->vault[i]->path, sizeof(h->vault[i]->path), "/log/checkpoint");
+    PL_TRY(pl_health_ask(h, take_checkpoint, h));
+    count_witnesses(h);
+    return PL_OK;
+}

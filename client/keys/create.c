@@ -1,0 +1,418 @@
+/* Creating a typed key. The vault prepares it, DESCRIPTOR.pending is written, the key is activated,
+ * the custody loop adds its replicas, and the file is renamed. A prepared key lapses by itself, so
+ * no active key lacks a descriptor, and nobody can open a key that is still getting its replicas.
+ */
+#include "base/message.h"
+#include "client/custody/custody.h"
+#include "client/keys/create.h"
+#include "client/split.h"
+#include "client/threshold/joint.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct files {
+    char final[PL_HSM_PATH_SIZE], pending[PL_HSM_PATH_SIZE];
+};
+
+static void free_places(struct pl_place **p) { free(*p); }
+
+/* Opens a team's record of the new key's name, if it is to have one, and waits for other desks. */
+static pl_err open_record(struct pl_sync **out, struct pl_hsm *hsm,
+                          const struct pl_hsm_key_spec *spec)
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = NULL;
+    if (!spec->descriptor && !pl_sync_has_cache(hsm))
+        return PL_OK;
+    PL_TRY(spec->descriptor ? PL_OK : pl_hsm_key_path(path, hsm->folder, spec->name));
+    PL_TRY(pl_sync_open(out, hsm, spec->descriptor ? spec->descriptor : path, hsm->deadline_ms));
+    if (*out && pl_sync_is_current(*out))
+        return PL_OK;
+    const pl_err e = pl_sync_await(*out, hsm->deadline_ms);
+    if (pl_err_code(e) != PL_E_DENIED)
+        return e;
+    pl_sync_close(out); /* the caller is no member, and the key's vault will judge the request */
+    return PL_OK;
+}
+
+static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec)
+{
+    PL_TRY(pl_hsm_check_name(spec->name));
+    if (spec->descriptor)
+        PL_TRY(pl_hsm_join(out->final, spec->descriptor, ""));
+    else if (hsm->folder)
+        PL_TRY(pl_hsm_folder_new_key(out->final, hsm->folder, spec->name));
+    else
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
+    if (pl_file_there(out->final))
+        return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s", out->final);
+    return pl_hsm_join(out->pending, out->final, ".pending");
+}
+
+/* ---- Activation ------------------------------------------------------------------------------ */
+
+static pl_err activate(struct pl_hsm_key *key)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_exchange x = {.replica = key->replica,
+                            .replicas = 1,
+                            .method = "POST",
+                            .path = "/activate",
+                            .repeatable = true,
+                            .idempotent = true,
+                            .body = PL_LIT("{}")};
+    struct pl_api_receipt m;
+    PL_TRY(pl_hsm_exchange(key->hsm, &x, &r));
+    PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(r->bytes, r->n)));
+    PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
+    PL_REQUIRE(!m.pending, KEYS_PENDING);
+    return PL_OK;
+}
+
+/* Another member cannot activate the key, but may see that its creator has. */
+static bool is_active(struct pl_hsm_key *key)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    return key->anchor->team && pl_hsm_describe(key, NULL, &r) == PL_OK &&
+           pl_span_is(pl_json_member(pl_span(r->bytes, r->n), "state"), "\"active\"");
+}
+
+static pl_err activate_again(struct pl_hsm_key *key)
+{
+    if (!key->threshold)
+        return key->replicas > 1 || is_active(key) ? PL_OK : activate(key);
+    const bool active = is_active(key);
+    const pl_err e = pl_threshold_activate(key, false);
+    return active ? PL_OK : e;
+}
+
+/* An interrupted creation either becomes the key with this name, or has lapsed. Its descriptor is
+ * set aside rather than removed, since a refusal does not prove that the key is gone. */
+pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    char pending[PL_HSM_PATH_SIZE], lapsed[PL_HSM_PATH_SIZE];
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
+    PL_TRY(pl_sync_take(record, 0));
+    if (record && !pl_file_there(pending)) /* another desk has dealt with it */
+        return PL_OK;
+    pl_err e = pl_file_read(&text, pending, PL_DESCRIPTOR_MAX);
+    if (e == PL_OK)
+        e = pl_hsm_key_load(&key, hsm, text.p, text.n, name);
+    if (e != PL_OK)
+        return pl_hsm_explain(e, "%s", pending);
+    e = activate_again(key);
+    const enum pl_class refusal = pl_err_class(e);
+    if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
+        return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
+    PL_TRY(pl_hsm_join(lapsed, path, ".lapsed"));
+    PL_TRY(pl_hsm_explain(pl_file_write(lapsed, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
+                          lapsed));
+    PL_TRY(pl_hsm_join(lapsed, path, ".wanted"));
+    PL_TRY(pl_hsm_explain(pl_remove_file(lapsed), "%s", lapsed));
+    pl_hsm_enter();
+    return pl_hsm_explain(pl_remove_file(pending), "%s", pending);
+}
+
+static pl_err check_spec(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    enum pl_key_type type;
+    struct files f;
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    PL_TRY(pl_hsm_explain(pl_key_type_parse(&type, pl_span_str(spec->type)), "%s",
+                          spec->type ? spec->type : "no type is given"));
+    if (type == PL_KEY_RAW_SHARE)
+        return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a raw_share is made by splitting");
+    PL_TRY(open_record(&record, hsm, spec));
+    PL_TRY(find_files(&f, hsm, spec));
+    if (!pl_file_there(f.pending))
+        return PL_OK;
+    PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
+    if (pl_file_there(f.final))
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "its interrupted creation is now complete");
+    return PL_OK;
+}
+
+pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
+                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    *out_n = 0;
+    PL_TRY(check_spec(hsm, spec));
+    return pl_hsm_allowed_vaults(out, out_n, hsm, spec);
+}
+
+/* ---- Creation -------------------------------------------------------------------------------- */
+
+static pl_err prepare(struct pl_hsm_result **out, struct pl_hsm *hsm, const struct pl_placement *p,
+                      struct pl_api_create m, bool no_redial)
+{
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    const struct pl_replica vault = {.place = p->place};
+    const struct pl_span grant = pl_wr_span(&p->grant);
+    m.has_statements = grant.n > 0;
+    m.statements = (struct pl_spans){&grant, m.has_statements};
+    PL_TRY(pl_api_write_create(&body, &m));
+    struct pl_exchange x = {.replica = &vault,
+                            .replicas = 1,
+                            .method = "POST",
+                            .path = "/v1/keys",
+                            .no_redial = no_redial,
+                            .body = pl_wr_span(&body)};
+    return pl_hsm_exchange(hsm, &x, out);
+}
+
+static pl_err make_entry(struct pl_api_descriptor_vault *out, struct pl_entry_memory *memory,
+                         struct pl_hsm *hsm, const struct pl_placement *p, struct pl_span statement)
+{
+    PL_TRY(pl_entry_begin(out, memory, &p->place, statement));
+    struct pl_app *app = pl_hsm_lock(hsm);
+    pl_err e = pl_key_statement_peek(app->crypto, out->handle, out->policy_sha256, out->statement);
+    if (e == PL_OK)
+        e = pl_owner_cert_bind(&memory->certificate, app->crypto, app->owner,
+                               pl_wr_span(&p->certificate), out->statement);
+    out->certificate = pl_wr_span(&memory->certificate);
+    return pl_hsm_unlock(hsm, e);
+}
+
+static pl_err write_descriptor(struct pl_wr *out, struct pl_hsm *hsm,
+                               const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                               const struct pl_span *statement, size_t n)
+{
+    struct pl_entries e PL_CLEANUP(pl_entries_free) = {0};
+    struct pl_descriptor d = {.type = pl_key_type_of(pl_span_str(spec->type)),
+                              .m = {.k = n > 1 ? spec->threshold : 1, .name = spec->name},
+                              .prior_versions = spec->prior_versions};
+    memcpy(d.m.key_id, p->key_id, sizeof(d.m.key_id));
+    for (size_t i = 0; i < n; i++)
+        PL_TRY(make_entry(&e.vault[i], &e.memory[i], hsm, &p[i], statement[i]));
+    return pl_descriptor_write(out, &d, e.vault, n);
+}
+
+/* Waiting for the lease may bring another desk's key, or what is left of its creation. */
+static pl_err claim(struct pl_sync *record, struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)
+{
+    const pl_err e = pl_sync_take(record, hsm->deadline_ms);
+    PL_TRY(record && pl_err_code(e) == PL_E_RECORD_DENIED ? PL_FAIL(NAME_TAKEN) : e);
+    return record ? check_spec(hsm, spec) : PL_OK;
+}
+
+/* Loading the descriptor verifies the vault's statement against the certificate and the name, and
+ * activation that this very vault signed it. */
+pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                              const struct pl_hsm_key_spec *spec,
+                              const struct pl_placement *placement, const struct pl_span *statement,
+                              size_t n)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    struct files f;
+    PL_TRY(write_descriptor(&text, hsm, spec, placement, statement, n));
+    PL_TRY(pl_hsm_key_load(&key, hsm, text.p, text.n, spec->name));
+    PL_REQUIRE(key->exportable == spec->exportable, ANCHOR_STATEMENT);
+    PL_TRY(open_record(&record, hsm, spec));
+    PL_TRY(claim(record, hsm, spec));
+    PL_TRY(find_files(&f, hsm, spec));
+    PL_TRY(spec->replicas > 1 ? pl_custody_announce(key, f.final, spec->replicas) : PL_OK);
+    const pl_err written = pl_file_write(f.pending, pl_wr_span(&text), 0600, PL_FILE_NEW);
+    PL_REQUIRE(pl_err_code(written) != PL_E_FILE_EXISTS, NAME_TAKEN);
+    PL_TRY(pl_hsm_explain(written, "%s", f.pending));
+    PL_TRY(pl_sync_keep(record));
+    PL_TRY(key->threshold ? pl_threshold_activate(key, true) : activate(key));
+    if (spec->replicas > 1) {
+        PL_TRY(pl_custody_complete(hsm, f.final, spec->replicas, true));
+        return pl_hsm_key_open(out, hsm, f.final);
+    }
+    PL_TRY(pl_hsm_explain(pl_file_move(f.pending, f.final), "%s", f.final));
+    PL_TRY(pl_sync_keep(record));
+    pl_hsm_key_watch(key, f.final);
+    *out = key;
+    key = NULL;
+    return PL_OK;
+}
+
+static pl_err finish(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                     const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                     const struct pl_hsm_result *response)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_created created;
+    PL_TRY(pl_parse(&parsed, PL_API_created, &created, pl_span(response->bytes, response->n)));
+    return pl_hsm_finish_creation(out, hsm, spec, p, &created.statement, 1);
+}
+
+pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                        const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                        const struct pl_api_create *request)
+{
+    struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
+    *out = NULL;
+    if (spec->threshold > 1)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "a threshold key cannot be made in this way; use `pleiad key create` "
+                              "or `pleiad key import`");
+    if (spec->replicas > 1 && !request->has_import)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "replicate this key after creating it");
+    PL_TRY(prepare(&created, hsm, p, *request, false));
+    return finish(out, hsm, spec, p, created);
+}
+
+/* *out_next: the failure is this vault's own, and another may do better. */
+static pl_err generate_at(struct pl_hsm_key **out, bool *out_next, struct pl_hsm *hsm,
+                          const struct pl_hsm_key_spec *spec, const struct pl_place *place,
+                          bool last)
+{
+    struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
+    struct pl_hsm_result *created PL_CLEANUP(pl_result_cleanup) = NULL;
+    *out_next = false;
+    PL_TRY(pl_hsm_place(&p, hsm, spec, place));
+    const pl_err e = prepare(&created, hsm, &p, pl_placement_request(&p, spec), !last);
+    *out_next = e != PL_OK && pl_err_class(e) != PL_C_INVALID;
+    PL_TRY(e);
+    return finish(out, hsm, spec, &p, created);
+}
+
+static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                       const struct pl_hsm_key_spec *spec)
+{
+    struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
+    size_t n;
+    if (spec->threshold)
+        return pl_threshold_create(out, hsm, spec, NULL);
+    PL_REQUIRE(place, NO_MEMORY);
+    PL_TRY(pl_hsm_candidates(place, &n, hsm, spec));
+    pl_err e = PL_FAIL(BUG);
+    struct pl_outage outage = {0};
+    char detail[PL_OUTAGE_SIZE];
+    bool next = true;
+    for (size_t i = 0; next && i < n; i++) {
+        e = generate_at(out, &next, hsm, spec, &place[i], i + 1 == n);
+        pl_outage_add(&outage, place[i].endpoint, pl_err_code(e));
+    }
+    return next && pl_outage_detail(detail, &outage) ? pl_hsm_explain(e, "%s", detail) : e;
+}
+
+pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
+{
+    pl_hsm_refresh(hsm);
+    PL_TRY(pl_threshold_defaults(spec, hsm, imports));
+    spec->replicas = pl_hsm_replicas_for(hsm, spec);
+    if (spec->replicas > PL_HSM_REPLICAS_MAX)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "at most %d replicas", PL_HSM_REPLICAS_MAX);
+    if (spec->replicas > 1 && !pl_hsm_manages(hsm))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only the owner makes replicas");
+    if (spec->replicas > 1 && hsm->places < spec->replicas)
+        return pl_hsm_explain(
+            PL_FAIL(REPLICA_FEW),
+            "only %zu vaults are listed, so no key was created; ask for at most that many replicas",
+            (size_t)hsm->places);
+    return PL_OK;
+}
+
+/* The same call finishes a creation that was interrupted, or that could not make every replica. */
+static pl_err generate_replicas(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                const struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
+    struct files f = {.final = ""};
+    const bool exists = find_files(&f, hsm, spec) != PL_OK && pl_file_there(f.final);
+    if (!exists && pl_file_there(f.pending))
+        PL_TRY(pl_hsm_resume_creation(hsm, f.final, spec->name));
+    if (!pl_file_there(f.final))
+        return generate(out, hsm, spec);
+    if (pl_hsm_key_open(&key, hsm, f.final) != PL_OK || strcmp(key->name, spec->name) != 0 ||
+        key->type != pl_key_type_of(pl_span_str(spec->type)) || key->exportable != spec->exportable)
+        return pl_hsm_explain(PL_FAIL(NAME_TAKEN), "%s", f.final);
+    PL_TRY(exists ? pl_custody_complete(hsm, f.final, spec->replicas, false) : PL_OK);
+    return pl_hsm_key_open(out, hsm, f.final);
+}
+
+/* A key that the folder did not know may be another desk's answer to the same request. */
+static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                const struct pl_hsm_key_spec *spec)
+{
+    struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_hsm_key_path(path, hsm->folder, spec->name));
+    const bool known = pl_file_there(path);
+    PL_TRY(open_record(&record, hsm, spec));
+    pl_err e = PL_FAIL(NAME_TAKEN);
+    if (known || !pl_file_there(path))
+        e = spec->replicas > 1 ? generate_replicas(out, hsm, spec) : generate(out, hsm, spec);
+    if (known || pl_err_code(e) != PL_E_NAME_TAKEN)
+        return e;
+    PL_TRY(pl_sync_await(record, hsm->deadline_ms));
+    if (!pl_file_there(path))
+        return pl_hsm_explain(e, "another member has begun to create it");
+    return pl_hsm_open_rival(out, record, spec);
+}
+
+pl_err pl_hsm_key_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                         const struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_key_spec s;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    if (pl_key_type_of(pl_span_str(s.type)) == PL_KEY_WRAPPED_BLOB)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a wrapped_blob is made from a blob");
+    PL_TRY(pl_hsm_choose_custody(&s, hsm, false));
+    PL_TRY(pl_sync_has_cache(hsm) && !s.descriptor ? generate_or_share(out, hsm, &s)
+           : s.replicas > 1                        ? generate_replicas(out, hsm, &s)
+                                                   : generate(out, hsm, &s));
+    pl_hsm_key_watch(*out, s.descriptor);
+    return PL_OK;
+}
+
+/* ---- From another key ------------------------------------------------------------------------ */
+
+static pl_err place_child(struct pl_placement *out, struct pl_hsm_key *parent,
+                          const struct pl_replica *vault, struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_exchange x = {.replica = vault, .replicas = 1, .method = "GET", .path = "/policy"};
+    struct pl_api_policy m;
+    if (spec->policy.n || spec->grant.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a child inherits its parent's policy");
+    spec->exportable = parent->exportable;
+    spec->fault_check = parent->fault_check;
+    PL_TRY(pl_hsm_exchange(parent->hsm, &x, &r));
+    PL_TRY(pl_parse(&parsed, PL_API_policy, &m, pl_span(r->bytes, r->n)));
+    return pl_hsm_place_exactly(out, parent->hsm, spec->name, &vault->place, m.policy);
+}
+
+pl_err pl_hsm_key_keep(struct pl_hsm_key **out, struct pl_hsm_key *parent,
+                       const struct pl_hsm_call *call, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_encoded e PL_CLEANUP(pl_encoded_free) = {0};
+    struct pl_placement p PL_CLEANUP(pl_placement_free) = {0};
+    struct pl_hsm_result *ticket PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_key_spec s;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(call->op == PL_HSM_DERIVE || call->op == PL_HSM_UNWRAP, CALL_ARGUMENT);
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    if (parent->threshold || s.threshold > 1)
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
+                              "a wrapped_blob and the key that wraps it must be whole; create both "
+                              "with --threshold 1");
+    PL_TRY(pl_encode(&e, parent, call, 1, false));
+    PL_TRY(check_spec(parent->hsm, &s));
+    PL_TRY(pl_hsm_choose_replica(&e.vault, parent, &e.options));
+    PL_TRY(call->op == PL_HSM_DERIVE ? place_child(&p, parent, e.vault, &s)
+                                     : pl_hsm_place(&p, parent->hsm, &s, &e.vault->place));
+    e.item->has_keep = true;
+    e.item->keep = s.type;
+    PL_TRY(pl_hsm_run_encoded(parent, &e, &ticket));
+    struct pl_api_create request = pl_placement_request(&p, &s);
+    request.has_ticket = true;
+    request.ticket = pl_span(ticket->bytes, ticket->n);
+    return pl_hsm_create_at(out, parent->hsm, &s, &p, &request);
+}

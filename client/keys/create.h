@@ -1,0 +1,58 @@
+/* Creating a typed key in steps, for creations that bring their own material: imports and tickets.
+ *
+ *     pl_hsm_candidates()   which vaults may take the key
+ *     pl_hsm_place()        its policy and certificate at one of them
+ *     pl_hsm_create_at()    create, write the descriptor, activate
+ *
+ * `spec` is a full-sized copy, as pl_hsm_copy_sized() makes it. pl_hsm_exchange() sends any other
+ * request, such as the one for a vault's import key, over the same connection. */
+#ifndef PL_CLIENT_KEYS_CREATE_H
+#define PL_CLIENT_KEYS_CREATE_H
+
+#include "client/hsm/hsm.h"
+
+/* What is fixed about a key before it exists. It holds no secret, and may be stored in between. */
+struct pl_placement {
+    struct pl_place place;
+    uint8_t key_id[32], commitment[32];
+    struct pl_wr policy;      /* canonical, with the salt and the owner's key at this vault */
+    struct pl_wr certificate; /* by which the owner's root vouches for that key and policy */
+    struct pl_wr grant;       /* empty when the owner creates the key */
+};
+void pl_placement_free(struct pl_placement *p);
+
+/* Checks the name and type and that the name is free, and completes or discards an interrupted
+ * creation of it. Returns the vaults in the order in which they are to be tried. */
+PL_CHECKED pl_err pl_hsm_candidates(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
+                                    struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+/* Completes or discards the creation that has left PATH.pending. `path` exists afterwards if it is
+ * complete, and may do so after an error if the key lacks replicas. */
+PL_CHECKED pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *name);
+/* Contacts no vault. Free *out in any case. */
+PL_CHECKED pl_err pl_hsm_place(struct pl_placement *out, struct pl_hsm *hsm,
+                               const struct pl_hsm_key_spec *spec, const struct pl_place *place);
+/* The same for a key that must have exactly this canonical policy; the caller is the owner. */
+PL_CHECKED pl_err pl_hsm_place_exactly(struct pl_placement *out, struct pl_hsm *hsm,
+                                       const char *name, const struct pl_place *place,
+                                       struct pl_span policy);
+/* The create request for this placement; it borrows from both. Add `import` or `ticket` to it. */
+struct pl_api_create pl_placement_request(const struct pl_placement *p,
+                                          const struct pl_hsm_key_spec *spec);
+/* Gives the spec the folder's default threshold or number of replicas, and checks that those can be
+ * made. `imports`: the key is not generated. */
+PL_CHECKED pl_err pl_hsm_choose_custody(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
+                                        bool imports);
+/* Sends the request, with the placement's grant, and finishes the creation. */
+PL_CHECKED pl_err pl_hsm_create_at(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                   const struct pl_hsm_key_spec *spec, const struct pl_placement *p,
+                                   const struct pl_api_create *request);
+/* Writes the descriptor of a key that these vaults have prepared, and activates it. */
+PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                         const struct pl_hsm_key_spec *spec,
+                                         const struct pl_placement *placement,
+                                         const struct pl_span *statement, size_t n);
+/* The vaults that spec->grant and spec->vault allow. */
+PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
+                                        struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+
+#endif

@@ -1,0 +1,189 @@
+/* A new threshold key. Its members keep it prepared until the descriptor is written, so an
+ * interrupted ceremony leaves nothing that lasts. */
+#include "client/change.h"
+#include "client/keys/create.h"
+#include "client/threshold/ceremony.h"
+#include "policy/transfer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { DEFAULT_MEMBERS = 4 };
+
+static pl_err check_options(const struct pl_hsm_key_spec *spec)
+{
+    if (spec->exportable)
+        return pl_hsm_explain(
+            PL_FAIL(KEY_THRESHOLD),
+            "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
+    if (spec->replicas || spec->vault)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a threshold key has members instead of replicas or one vault; give "
+                              "their number with -n");
+    return PL_OK;
+}
+
+static bool leaves_it_open(const struct pl_hsm_key_spec *spec)
+{
+    return !spec->threshold && !spec->exportable && !spec->replicas && !spec->vault &&
+           !spec->grant.n;
+}
+
+pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
+{
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
+    const bool possible = type == PL_KEY_ED25519 || (pl_type_has_threshold(type) && !imports);
+    if (possible && leaves_it_open(spec) && pl_hsm_manages(hsm))
+        spec->threshold = hsm->default_threshold;
+    if (spec->threshold <= 1) {
+        spec->threshold = 0;
+        return spec->members || spec->vendors
+                   ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                    "only a threshold key has members; add --threshold")
+                   : PL_OK;
+    }
+    PL_REQUIRE(possible, THRESHOLD_TYPE);
+    PL_TRY(check_options(spec));
+    if (!spec->members) {
+        const size_t wanted =
+            spec->threshold + 2 > DEFAULT_MEMBERS ? spec->threshold + 2 : DEFAULT_MEMBERS;
+        spec->members = hsm->places < wanted ? hsm->places : wanted;
+    }
+    return pl_hsm_explain(pl_threshold_check(type, spec->threshold, spec->members), "%zu of %zu",
+                          spec->threshold, spec->members);
+}
+
+struct creation {
+    struct pl_run run;
+    struct pl_crypto *crypto;
+    struct pl_place candidate[PL_VAULTS_MAX];
+    struct pl_placement placement[PL_MEMBERS_MAX];
+    struct pl_policy *policy;
+    struct pl_ceremony ceremony;
+};
+
+static void creation_free(struct creation **p)
+{
+    struct creation *c = *p;
+    if (!c)
+        return;
+    pl_ceremony_free(&c->ceremony);
+    for (size_t i = 0; i < PL_MEMBERS_MAX; i++)
+        pl_placement_free(&c->placement[i]);
+    pl_policy_free(c->policy);
+    pl_crypto_free(c->crypto);
+    pl_run_end(&c->run);
+    free(c);
+}
+
+static pl_err choose(struct pl_selection *out, struct creation *c,
+                     const struct pl_hsm_key_spec *spec)
+{
+    size_t n, able[PL_VAULTS_MAX], ables = 0;
+    PL_TRY(pl_hsm_candidates(c->candidate, &n, c->run.hsm, spec));
+    PL_TRY(pl_run_probe(&c->run));
+    for (size_t i = 0; i < n; i++) {
+        const size_t place = pl_run_find(&c->run, c->candidate[i].vault_id);
+        if (place < c->run.places && !c->run.vault[place].refusal)
+            able[ables++] = place;
+    }
+    *out = (struct pl_selection){.run = &c->run};
+    PL_TRY(pl_selection_fill(out, able, ables, spec->members, spec->vendors));
+    return pl_selection_check_threshold(out, c->crypto, spec->threshold);
+}
+
+/* The owner whose key differs between the members' policies, if there is one. */
+static pl_err describe_policy(struct creation *c)
+{
+    struct pl_ceremony *ceremony = &c->ceremony;
+    const struct pl_span first = pl_wr_span(&c->placement[0].policy);
+    PL_TRY(pl_policy_load(&c->policy, c->crypto, first, NULL));
+    for (size_t i = 0; i < ceremony->parties; i++) {
+        struct pl_owner_cert cert;
+        if (c->run.anchor->team)
+            continue;
+        PL_TRY(pl_owner_cert_verify(c->crypto, &cert, pl_wr_span(&c->placement[i].certificate)));
+        memcpy(ceremony->party[i].owner, cert.owner_sha256, sizeof(cert.owner_sha256));
+    }
+    ceremony->m.owner_name =
+        c->run.anchor->team ? NULL : pl_owner_name(c->policy, ceremony->party[0].owner);
+    ceremony->m.has_owner_name = ceremony->m.owner_name != NULL;
+    ceremony->m.has_policy = true;
+    return pl_policy_shared_sha256(c->crypto, ceremony->m.policy, c->policy,
+                                   ceremony->m.owner_name);
+}
+
+static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, const uint8_t *seed)
+{
+    struct pl_ceremony *ceremony = &c->ceremony;
+    struct pl_selection chosen;
+    PL_TRY(choose(&chosen, c, spec));
+    *ceremony =
+        (struct pl_ceremony){.hsm = c->run.hsm,
+                             .crypto = c->crypto,
+                             .m = {.kind = seed ? PL_API_CEREMONY_IMPORT : PL_API_CEREMONY_GENERATE,
+                                   .min_version = 1,
+                                   .threshold = spec->threshold,
+                                   .type = spec->type},
+                             .parties = chosen.n,
+                             .seed = seed};
+    for (unsigned i = 0; i < chosen.n; i++) {
+        struct pl_placement *p = &c->placement[i];
+        PL_TRY(pl_hsm_place(p, c->run.hsm, spec, &c->run.place[chosen.place[i]]));
+        ceremony->party[i] = (struct pl_party){.place = p->place,
+                                               .member = i + 1,
+                                               .dealer = seed ? 0 : i + 1,
+                                               .policy = pl_wr_span(&p->policy),
+                                               .grant = pl_wr_span(&p->grant)};
+    }
+    memcpy(ceremony->m.commitment, c->placement[0].commitment, sizeof(ceremony->m.commitment));
+    PL_TRY(describe_policy(c));
+    return pl_ceremony_run(ceremony);
+}
+
+pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                           const struct pl_hsm_key_spec *spec, const uint8_t *seed)
+{
+    struct creation *c PL_CLEANUP(creation_free) = calloc(1, sizeof(*c));
+    PL_REQUIRE(c, NO_MEMORY);
+    pl_run_begin(&c->run, hsm);
+    PL_TRY(pl_crypto_new(&c->crypto));
+    PL_TRY(generate(c, spec, seed));
+    return pl_hsm_finish_creation(out, hsm, spec, c->placement, c->ceremony.statement,
+                                  c->ceremony.parties);
+}
+
+static pl_err read_receipt(const struct pl_hsm_result *answer)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_receipt m;
+    PL_TRY(pl_hsm_explain(answer->error, "%s", pl_hsm_result_detail(answer)));
+    PL_TRY(pl_parse(&parsed, PL_API_receipt, &m, pl_span(answer->bytes, answer->n)));
+    PL_REQUIRE(strcmp(m.state, "active") == 0, VAULT_ANSWER);
+    PL_REQUIRE(!m.pending, KEYS_PENDING);
+    return PL_OK;
+}
+
+pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all)
+{
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
+                                                       .vaults = pl_first_vaults(key->replicas),
+                                                       .method = "POST",
+                                                       .path = "/activate",
+                                                       .body = PL_LIT("{}"),
+                                                       .repeatable = true,
+                                                       .need = all ? key->replicas : 0};
+    size_t active = 0, failed = key->replicas;
+    PL_TRY(pl_round_run(&round, key->hsm));
+    for (size_t i = 0; i < key->replicas; i++) {
+        const pl_err e = read_receipt(round.answer[i]);
+        active += e == PL_OK;
+        /* Only refusals show that the key has lapsed. */
+        if (e != PL_OK && (failed == key->replicas || !pl_is_refusal(e)))
+            failed = i;
+    }
+    pl_hsm_enter();
+    if (active == key->replicas || (!all && active >= key->threshold))
+        return PL_OK;
+    return read_receipt(round.answer[failed]);
+}

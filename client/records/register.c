@@ -1,0 +1,327 @@
+/* Reading and swapping the value of one name. */
+#include "base/message.h"
+#include "client/records/register.h"
+#include "client/team/team.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* No honest writer reaches FAIR_ROUND under one roster. A higher promise is outbid only if a
+ * majority cannot be had otherwise. */
+enum { ATTEMPTS = 8, FAIR_ATTEMPTS = 3, FAIR_ROUND = 1 << 30 };
+
+void pl_cell_free(struct pl_cell *cell) { pl_value_free(&cell->value); }
+
+/* The answers of one exchange. Each member but `value` and `error` is a set of vaults. */
+struct votes {
+    struct pl_asked x;
+    uint64_t answered, granted, pending, by_admin, altered;
+    struct pl_value value[PL_VAULTS_MAX]; /* the name's, or else the mark */
+    pl_err error[PL_VAULTS_MAX];
+};
+
+static void votes_free(struct votes **v)
+{
+    for (size_t i = 0; *v && i < PL_VAULTS_MAX; i++)
+        pl_value_free(&(*v)->value[i]);
+    if (*v)
+        pl_asked_free(&(*v)->x);
+    free(*v);
+}
+
+static struct votes *votes_new(const struct pl_register *reg)
+{
+    struct votes *v = calloc(1, sizeof(*v));
+    for (size_t i = 0; v && i < reg->n; i++)
+        v->x.vaults |= UINT64_C(1) << i;
+    return v;
+}
+
+static bool is_majority(const struct pl_register *reg, uint64_t vaults)
+{
+    return 2 * (size_t)__builtin_popcountll(vaults) > reg->n;
+}
+
+/* ---- Answers --------------------------------------------------------------------------------- */
+
+static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
+                          size_t i)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_record_page m;
+    const uint64_t bit = UINT64_C(1) << i;
+    PL_TRY(pl_page_read(&m, &memory, v->x.answer[i]));
+    const struct pl_api_record_slot *own = m.slots.n ? m.slots.v : NULL;
+    const struct pl_api_record_slot *mark = m.mark.n ? m.mark.v : NULL;
+    const struct pl_api_record_slot *shown = own && own->serial ? own : mark;
+    cell->promised[i] = own ? own->promised : mark ? mark->promised : 0;
+    if (mark && mark->promised > cell->dropped)
+        cell->dropped = mark->promised;
+    if (shown && v->x.op != PL_REGISTER_ACCEPT) {
+        PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
+        PL_REQUIRE(strcmp(v->value[i].name, shown == own ? cell->name : "") == 0, RECORD_ALTERED);
+        v->by_admin |= shown->admin ? bit : 0;
+    }
+    v->answered |= bit;
+    v->granted |= m.granted ? bit : 0;
+    v->pending |= m.pending ? bit : 0;
+    return PL_OK;
+}
+
+static void take_answers(struct votes *v, const struct pl_register *reg, struct pl_cell *cell)
+{
+    for (size_t i = 0; i < reg->n; i++) {
+        v->error[i] = take_answer(v, reg, cell, i);
+        v->altered |= (uint64_t)(pl_err_code(v->error[i]) == PL_E_RECORD_ALTERED) << i;
+    }
+}
+
+static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell *cell,
+                  uint64_t round)
+{
+    struct pl_api_record_request m = {
+        .has_address = true, .has_roster = round > 0, .has_round = round > 0, .round = round};
+    memcpy(m.roster, reg->by.roster, sizeof(m.roster));
+    v->x.op = round ? PL_REGISTER_PREPARE : PL_REGISTER_READ;
+    for (size_t i = 0; i < reg->n; i++) {
+        v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+        PL_TRY(pl_register_address(m.address, reg, i, cell->name));
+        PL_TRY(pl_api_write_record_request(&v->x.body[i], &m));
+    }
+    PL_TRY(reg->exchange(reg, &v->x));
+    take_answers(v, reg, cell);
+    return PL_OK;
+}
+
+pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static PL_VAULTS_MAX],
+                       const char *count)
+{
+    const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
+    struct pl_outage outage = {0};
+    char text[PL_MESSAGE_SIZE];
+    for (size_t i = 0; roster && i < reg->n; i++)
+        pl_outage_add(&outage, roster->m.vaults.v[i].endpoint, pl_err_code(error[i]));
+    if (pl_outage_detail(text, &outage))
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", text);
+    for (size_t i = 0; i < reg->n; i++) {
+        const enum pl_code code = pl_err_code(error[i]);
+        char id[9];
+        pl_hex(id, pl_span(reg->vault_id[i], 4));
+        if (code != PL_E_OK && !pl_code_is_silence(code))
+            return pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                                  "the team's record is unavailable: %s: vault %s: %s", count, id,
+                                  pl_code_text(code));
+    }
+    return pl_hsm_explain(PL_FAIL(RECORD_FEW), "%s", count);
+}
+
+/* A refusal explains more than a vault that does not answer. */
+static pl_err too_few(const struct votes *v, const struct pl_register *reg, const char *needed)
+{
+    char count[PL_DETAIL_SIZE];
+    for (size_t i = 0; i < reg->n; i++) {
+        const enum pl_class c = pl_err_class(v->error[i]);
+        char id[9];
+        pl_hex(id, pl_span(reg->vault_id[i], 4));
+        if (v->altered >> i & 1)
+            return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
+        if (pl_err_code(v->error[i]) == PL_E_DENIED && !reg->by.member)
+            return pl_hsm_explain(v->error[i], "this key is not a member of the team; ask an "
+                                               "administrator to run `pleiad team add`");
+        if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(v->error[i]) == PL_E_RECORD_ROSTER)
+            return pl_hsm_explain(v->error[i], "vault %s", id);
+    }
+    snprintf(count, sizeof(count), "%d of %zu answer, and it needs %s",
+             __builtin_popcountll(v->answered), reg->n, needed);
+    return pl_register_few(reg, v->error, count);
+}
+
+static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
+{
+    return too_few(v, reg,
+                   is_majority(reg, v->answered)
+                       ? "most of the vaults from before the last change, until `pleiad repair "
+                         "--all` has filled the new ones"
+                       : "a majority");
+}
+
+/* ---- The newest value ------------------------------------------------------------------------ */
+
+/* Returns the vaults, among these, with the highest ballot. */
+static uint64_t highest(const struct votes *v, const struct pl_register *reg, uint64_t among)
+{
+    struct pl_ballot top = {0};
+    uint64_t holders = 0;
+    for (size_t i = 0; i < reg->n; i++) {
+        const int order = among >> i & 1 ? pl_ballot_compare(v->value[i].ballot, top) : -1;
+        if (order > 0)
+            top = v->value[i].ballot;
+        if (order >= 0)
+            holders = (order > 0 ? 0 : holders) | UINT64_C(1) << i;
+    }
+    return holders;
+}
+
+/* A vault that lacks a record takes any creator's value for it. Such a value does not displace
+ * another member's record, unless a majority of that record's vaults has allowed it. */
+static bool is_usurped(const struct votes *v, const struct pl_register *reg, uint64_t holders)
+{
+    const struct pl_value *top = &v->value[__builtin_ctzll(holders)];
+    for (size_t i = 0; !(holders & v->by_admin) && i < reg->n; i++) {
+        const struct pl_value *other = &v->value[i];
+        if ((v->answered >> i & 1) && other->hold_s == PL_HOLD_FOREVER &&
+            memcmp(other->maker, top->maker, sizeof(top->maker)) != 0 &&
+            !pl_sets_covered(reg, other->sets, holders))
+            return true;
+    }
+    return false;
+}
+
+/* Moves the newest value among these vaults to the cell, and returns those that count. */
+static uint64_t choose(struct pl_cell *cell, struct votes *v, const struct pl_register *reg,
+                       uint64_t among)
+{
+    uint64_t holders = highest(v, reg, among);
+    for (; holders && is_usurped(v, reg, holders); holders = highest(v, reg, among)) {
+        among &= ~holders;
+        v->altered |= holders;
+    }
+    pl_value_free(&cell->value);
+    cell->value.removed = true;
+    if (holders && v->value[__builtin_ctzll(holders)].ballot.serial) {
+        cell->value = v->value[__builtin_ctzll(holders)];
+        v->value[__builtin_ctzll(holders)] = (struct pl_value){0};
+    }
+    cell->holders = holders;
+    cell->altered = v->altered;
+    cell->lacking = (v->answered | v->altered) & ~holders;
+    cell->newest = pl_sets_covered(reg, cell->value.sets, among);
+    cell->committed = pl_sets_covered(reg, cell->value.sets, holders & ~v->pending);
+    return among;
+}
+
+pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
+{
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    PL_REQUIRE(v, NO_MEMORY);
+    cell->round = 0;
+    PL_TRY(ask(v, reg, cell, 0));
+    const bool any = choose(cell, v, reg, v->answered) != 0;
+    /* The refused value may be the only one. */
+    if (!any || (cell->altered && cell->value.removed && !cell->newest))
+        return too_few(v, reg, "one");
+    return PL_OK;
+}
+
+/* ---- Writing --------------------------------------------------------------------------------- */
+
+static int ascending(const void *a, const void *b)
+{
+    return (*(const uint64_t *)a > *(const uint64_t *)b) -
+           (*(const uint64_t *)a < *(const uint64_t *)b);
+}
+
+static uint64_t next_round(const struct pl_register *reg, const struct pl_cell *cell,
+                           unsigned attempt)
+{
+    uint64_t promised[PL_VAULTS_MAX], round = PL_ROUND_FIRST - 1;
+    const size_t outbid = reg->n / 2 + 1 + (attempt > FAIR_ATTEMPTS ? attempt - FAIR_ATTEMPTS : 0);
+    memcpy(promised, cell->promised, sizeof(promised));
+    qsort(promised, reg->n, sizeof(*promised), ascending);
+    for (size_t i = 0; i < reg->n && (i < outbid || promised[i] <= FAIR_ROUND); i++)
+        round = promised[i] > round ? promised[i] : round;
+    return round + 1;
+}
+
+/* Leaves cell->round zero if another writer was in the way. */
+static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, struct pl_cell *cell,
+                      unsigned attempt)
+{
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    const uint64_t round = next_round(reg, cell, attempt);
+    PL_REQUIRE(v, NO_MEMORY);
+    PL_REQUIRE(round <= (reg->by.admin ? UINT32_MAX : PL_ROUND_CREATOR), RECORD_DENIED);
+    PL_TRY(ask(v, reg, cell, round));
+    const uint64_t counted = choose(cell, v, reg, v->granted);
+    const bool refused = v->answered != v->granted;
+    if (!is_majority(reg, counted))
+        return refused ? PL_OK : no_majority(v, reg);
+    if (!cell->value.ballot.serial)
+        return refused ? PL_OK : PL_FAIL(RECORD_UNFILLED);
+    const pl_err e = pl_sets_join(out_sets, reg, cell->value.sets, v->granted | v->altered);
+    if (e == PL_OK && pl_sets_covered(reg, pl_wr_span(out_sets), counted))
+        cell->round = round;
+    return cell->round || refused ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
+}
+
+/* Likewise. Afterwards the next round is the cell's too. */
+static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
+                     const struct pl_value *value, struct pl_span sets)
+{
+    struct pl_value sent PL_CLEANUP(pl_value_free) = {0};
+    struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
+    struct pl_value own = *value;
+    const uint64_t round = cell->round;
+    cell->round = 0;
+    PL_REQUIRE(v, NO_MEMORY);
+    own.vouched &= reg->by.admin;
+    if (!reg->by.admin)
+        memcpy(own.maker, reg->by.maker, sizeof(own.maker));
+    PL_TRY(pl_value_make(&sent, &own, cell->name, sets, (struct pl_ballot){reg->by.serial, round}));
+    PL_TRY(pl_value_send(&v->x, reg, &sent));
+    take_answers(v, reg, cell);
+    if (!pl_sets_covered(reg, sets, v->granted))
+        return v->answered != v->granted ? PL_OK : no_majority(v, reg);
+    pl_value_free(&cell->value);
+    cell->value = sent;
+    sent = (struct pl_value){0};
+    cell->holders = v->granted;
+    cell->newest = cell->committed = true;
+    cell->round = round + 1;
+    return PL_OK;
+}
+
+/* Once the joint value is committed, the earlier vaults are no longer needed. If this fails, the
+ * next write does it. */
+static void leave_joint(const struct pl_register *reg, struct pl_cell *cell)
+{
+    struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+    if (!pl_sets_are_current(reg, cell->value.sets) &&
+        pl_sets_join(&sets, reg, (struct pl_span){0}, 0) == PL_OK)
+        (void)!accept(reg, cell, &cell->value, pl_wr_span(&sets));
+}
+
+static bool has_id(const struct pl_cell *cell, const uint8_t id[static PL_VALUE_ID])
+{
+    return memcmp(cell->value.id, id, PL_VALUE_ID) == 0;
+}
+
+pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
+                        const struct pl_value *next)
+{
+    uint8_t expected[PL_VALUE_ID];
+    uint64_t sent = 0;
+    memcpy(expected, cell->value.id, sizeof(expected));
+    for (unsigned attempt = 0; attempt < ATTEMPTS; attempt++) {
+        struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
+        if (attempt > 1)
+            reg->pause(reg, attempt);
+        PL_TRY(cell->round ? pl_sets_join(&sets, reg, cell->value.sets, 0)
+                           : prepare(&sets, reg, cell, attempt));
+        if (!cell->round)
+            continue;
+        /* The value that was sent may have been committed, removed and dropped by now. */
+        const bool unsure = sent && !*cell->value.name && cell->dropped > sent;
+        if (next && (unsure || (!has_id(cell, expected) && !has_id(cell, next->id))))
+            return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                                  "another desk has changed the key; run the command again");
+        sent = sent ? sent : cell->round;
+        PL_TRY(accept(reg, cell, next ? next : &cell->value, pl_wr_span(&sets)));
+        if (cell->round) {
+            leave_joint(reg, cell);
+            return PL_OK;
+        }
+    }
+    return pl_hsm_explain(PL_FAIL(RECORD_FEW), "other writers were always in the way");
+}

@@ -1,0 +1,232 @@
+/* A team's records, one for each name: the proposer of CASPaxos over the acceptors of
+ * vault/register.h. All I/O goes through pl_register.exchange, so tests/model can drive it.
+ *
+ * Vaults change without moving any record, so each value names its *sets*: the sets of vaults in
+ * whose majorities a newer value would be. A write needs a majority of each of them and of the
+ * roster's vaults. If those differ, it writes the value with all of these sets, and then with the
+ * roster's alone (joint consensus). A new vault therefore counts for a record only once that record
+ * has been written with it.
+ *
+ * The mark is the value of every name that has none, and has sets too. pl_register_fill() gives it
+ * only to a vault that has every record. */
+#ifndef PL_CLIENT_RECORDS_REGISTER_H
+#define PL_CLIENT_RECORDS_REGISTER_H
+
+#include "client/hsm/hsm.h"
+#include "vault/register.h"
+
+enum { PL_VALUE_ID = 16, PL_HOLD_FOREVER = 0x7fffffff };
+
+/* One request to each of some vaults. Bit i selects vault i of the register. */
+struct pl_asked {
+    enum pl_register_op op;
+    uint64_t vaults;
+    struct pl_wr body[PL_VAULTS_MAX];
+    struct pl_hsm_result *answer[PL_VAULTS_MAX];
+};
+void pl_asked_free(struct pl_asked *x);
+
+/* The register under one roster, for one thread. */
+struct pl_register {
+    struct pl_crypto *crypto;
+    uint8_t team[32], instance[PL_INSTANCE_ID_BYTES];
+    size_t n;
+    uint8_t vault_id[PL_VAULTS_MAX][PL_ID_BYTES];
+    struct pl_register_caller by;
+    /* Goes on without a set whose majority has left the roster, if every vault answers. The newest
+     * value may then be lost. */
+    bool accept_loss;
+    bool keeps_unreadable; /* despite accept_loss */
+    /* Sets an answer for each selected vault. The failure of a vault is no error. */
+    pl_err (*exchange)(const struct pl_register *reg, struct pl_asked *x);
+    void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */
+    void *arg;
+    const struct pl_anchor *anchor; /* NULL without register_net.c */
+    unsigned deadline_ms;
+};
+
+struct pl_ballot {
+    uint64_t serial, round;
+};
+
+struct pl_value {
+    uint8_t id[PL_VALUE_ID]; /* names one write; zeros for the mark */
+    bool removed;
+    bool vouched;    /* an administrator wrote it, and has not merely copied it */
+    uint32_t hold_s; /* after which any creator may replace it, or PL_HOLD_FOREVER */
+    uint8_t maker[PL_RECORD_MAKER];
+    struct pl_span payload;
+
+    /* Set in a value that was read. */
+    struct pl_ballot ballot;        /* zero: there is neither a value nor a mark */
+    char name[PL_HSM_NAME_MAX + 1]; /* empty for the mark */
+    struct pl_span sets;            /* each: u8 count, and the start of that many vault ids */
+    struct pl_wr plain;             /* behind `payload` and `sets` */
+};
+void pl_value_free(struct pl_value *v);
+
+/* One name, as the vaults last showed it. Zero it and set `name`. */
+struct pl_cell {
+    char name[PL_HSM_NAME_MAX + 1];
+    struct pl_value value;
+    bool newest;      /* enough vaults answered to rule out a newer committed value */
+    bool committed;   /* enough of them have this one */
+    uint64_t holders; /* the vaults that have it */
+    uint64_t lacking; /* those that answer with another */
+    uint64_t altered; /* those whose answer was refused */
+
+    uint64_t round; /* that a majority has promised to this cell; 0: none */
+    uint64_t promised[PL_VAULTS_MAX];
+    uint64_t dropped; /* the highest round of a record that a vault has dropped */
+};
+void pl_cell_free(struct pl_cell *cell);
+
+/* Asks every vault, and takes the newest valid value. One answer is enough. RECORD_FEW,
+ * RECORD_ALTERED, DENIED. */
+PL_CHECKED pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell);
+/* Replaces the cell's value by `next`, whose id is new. DESCRIPTOR_BUSY if the vaults have another
+ * one, which is then in the cell. After any other error the outcome is unknown: RECORD_*, DENIED.
+ * With `next` NULL, writes whatever value they have to all of them. */
+PL_CHECKED pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell *cell,
+                                   const struct pl_value *next);
+
+/* RECORD_FEW, explained by each vault's error (NULL: none) or else by `count`, which says how many
+ * answer. */
+PL_CHECKED pl_err pl_register_few(const struct pl_register *reg,
+                                  const pl_err error[static PL_VAULTS_MAX], const char *count);
+
+/* ---- register_list.c ------------------------------------------------------------------------- */
+
+/* What the listed vaults have under one name. */
+struct pl_listed {
+    char name[PL_HSM_NAME_MAX + 1];
+    struct pl_ballot ballot; /* the highest; the next four are about that value */
+    uint8_t id[PL_VALUE_ID];
+    bool removed, joint;
+    uint64_t holders;
+    uint64_t promised; /* the highest round */
+};
+
+struct pl_listing {
+    /* Where each vault's list begins, and afterwards where the next one does. 0: everything. */
+    uint64_t cursor[PL_VAULTS_MAX];
+    bool fenced; /* only vaults with the same roster count; needed for pl_register_fill() */
+    /* Hears of each value that all answering vaults have. May be NULL. */
+    void (*agreed)(void *arg, struct pl_cell *cell);
+    void *arg;
+
+    uint64_t vaults;         /* that were listed to the end */
+    uint64_t restarted;      /* of those: they were listed from the start */
+    struct pl_listed **name; /* sorted */
+    size_t names;
+    struct pl_value mark; /* the newest */
+    uint64_t marked;      /* the vaults that have it */
+    struct pl_stray {
+        size_t vault;
+        uint8_t address[32];
+        uint64_t promised;
+        bool altered; /* otherwise it has only a promise, or is a confirmed backup's */
+    } * stray;
+    size_t strays;
+    /* The records that vaults have restored from a backup, sorted by name. */
+    struct pl_inherited {
+        char name[PL_HSM_NAME_MAX + 1];
+        size_t vault;
+        const uint8_t *from; /* its predecessor */
+        uint8_t address[32], id[PL_VALUE_ID], maker[PL_RECORD_MAKER];
+        struct pl_ballot ballot;
+        bool admin, claim, removed;
+    } * inherited;
+    size_t inheritances;
+    pl_err failure;              /* of a vault; NULL: none */
+    pl_err error[PL_VAULTS_MAX]; /* of each vault */
+    char detail[PL_DETAIL_SIZE];
+    void *tree;
+};
+/* Fails only if no vault can be listed. Free *l in any case. */
+PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l);
+const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name);
+void pl_listing_free(struct pl_listing *l);
+
+/* What is known of earlier vaults, when no vault has a mark. */
+enum pl_founding {
+    PL_FOUND_NEVER = 0, /* they may have had records */
+    PL_FOUND_IF_ALL,    /* nothing, so every vault must answer */
+    PL_FOUND_NOW,       /* there were none */
+};
+struct pl_filled {
+    size_t copied, dropped; /* records */
+    size_t inherited;       /* records from a backup, which the listing does not have */
+    size_t unreadable;      /* values that belong to no name; accept_loss drops them */
+    bool marked;
+};
+/* For an administrator, after a fenced listing of everything: gives each listed vault every record
+ * and then the mark, and drops removed records if all vaults are listed. It writes nothing if there
+ * is nothing to do. RECORD_*. */
+PL_CHECKED pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
+                                   const struct pl_listing *l, enum pl_founding founding);
+
+/* ---- register_inherit.c ---------------------------------------------------------------------- */
+
+/* Adds a slot to l->inherited. RECORD_ALTERED unless it is a record of the vault's predecessor. */
+PL_CHECKED pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg,
+                                    size_t vault, const struct pl_api_record_slot *slot);
+void pl_inherited_sort(struct pl_listing *l);
+/* The one that counts among those with the name of l->inherited[*at]; *at moves past them. */
+const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at);
+/* Free *out in any case. */
+PL_CHECKED pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
+                                    const struct pl_inherited *record);
+/* Makes it the value of its name, unless that has changed since it was `listed`, which may be NULL.
+ */
+PL_CHECKED pl_err pl_inherited_write(const struct pl_register *reg,
+                                     const struct pl_inherited *record,
+                                     const struct pl_listed *listed);
+/* For pl_register_fill(): writes those for which the vaults have nothing newer, and counts them. */
+PL_CHECKED pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg,
+                                      const struct pl_listing *l);
+
+/* ---- register_net.c -------------------------------------------------------------------------- */
+
+/* Whether the anchor is a team's, and has the instance id. */
+bool pl_register_exists(const struct pl_hsm *hsm);
+/* The register of the pl_hsm's newest roster. Close a zeroed *reg in any case; it may be opened
+ * again before that. deadline_ms is that of one round, or 0. */
+PL_CHECKED pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm,
+                                   unsigned deadline_ms);
+/* After this error: looks for a newer roster. If there is one, opens *reg again, forgets the cell's
+ * promises and returns true. Otherwise the thread's detail stays. */
+bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why);
+void pl_register_close(struct pl_register *reg);
+
+/* ---- register_value.c: for the files above --------------------------------------------------- */
+
+enum { PL_SETS_BYTES = 8 * (1 + 16 * PL_VAULTS_MAX) };
+
+int pl_ballot_compare(struct pl_ballot a, struct pl_ballot b);
+/* The address of a name at a vault; the empty name has that of the mark. */
+PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg,
+                                      size_t vault, const char *name);
+/* Makes *out the value `v` with this name, these sets and this round. */
+PL_CHECKED pl_err pl_value_make(struct pl_value *out, const struct pl_value *v, const char *name,
+                                struct pl_span sets, struct pl_ballot ballot);
+/* Sends such a value to x->vaults. */
+PL_CHECKED pl_err pl_value_send(struct pl_asked *x, const struct pl_register *reg,
+                                const struct pl_value *v);
+/* Decrypts a slot, and checks that it is what its vault says. RECORD_ALTERED. Free *out in any
+ * case. */
+PL_CHECKED pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t vault,
+                                const struct pl_api_record_slot *slot);
+/* Parses a vault's answer, or returns its error. Free *memory in any case. */
+PL_CHECKED pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
+                               const struct pl_hsm_result *answer);
+/* Whether these vaults are a majority of each set. */
+bool pl_sets_covered(const struct pl_register *reg, struct pl_span sets, uint64_t vaults);
+/* Whether the roster's vaults are the only set. */
+bool pl_sets_are_current(const struct pl_register *reg, struct pl_span sets);
+/* The sets for the next write: these, and the roster's. RECORD_LOST if the roster has no majority
+ * of one, unless reg->accept_loss allows it with `answered`. */
+PL_CHECKED pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg,
+                               struct pl_span sets, uint64_t answered);
+
+#endif

@@ -1,0 +1,132 @@
+/* Records that came with a backup. A vault cannot read them, so it keeps them at its predecessor's
+ * addresses and under that vault's key. An administrator's desk writes each again under its name,
+ * and drops the originals after the confirmation. */
+#include "client/records/register.h"
+#include "client/team/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void wipe_register(struct pl_register *reg) { pl_wipe(reg, sizeof(*reg)); }
+
+static pl_err open_as(struct pl_value *out, const struct pl_register *reg,
+                      const uint8_t from[static PL_ID_BYTES], const struct pl_api_record_slot *slot)
+{
+    struct pl_register then PL_CLEANUP(wipe_register) = *reg;
+    memcpy(then.vault_id[0], from, PL_ID_BYTES);
+    PL_TRY(pl_value_open(out, &then, 0, slot));
+    PL_REQUIRE(*out->name, RECORD_ALTERED);
+    return PL_OK;
+}
+
+static pl_err add(struct pl_inherited **out, struct pl_listing *l)
+{
+    if (l->inheritances % 1024 == 0) {
+        struct pl_inherited *more =
+            reallocarray(l->inherited, l->inheritances + 1024, sizeof(*more));
+        PL_REQUIRE(more, NO_MEMORY);
+        l->inherited = more;
+    }
+    *out = &l->inherited[l->inheritances++];
+    return PL_OK;
+}
+
+pl_err pl_inherited_take(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         const struct pl_api_record_slot *slot)
+{
+    const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
+    for (size_t i = 0; roster && i < roster->m.successors.n; i++) {
+        const struct pl_api_succession *s = &roster->m.successors.v[i];
+        struct pl_value v PL_CLEANUP(pl_value_free) = {0};
+        struct pl_inherited *record;
+        if (memcmp(s->to, reg->vault_id[vault], PL_ID_BYTES) != 0 ||
+            open_as(&v, reg, s->from, slot) != PL_OK)
+            continue;
+        PL_TRY(add(&record, l));
+        *record = (struct pl_inherited){.vault = vault,
+                                        .from = s->from,
+                                        .ballot = v.ballot,
+                                        .admin = slot->admin,
+                                        .claim = slot->claim,
+                                        .removed = v.removed};
+        memcpy(record->name, v.name, sizeof(record->name));
+        memcpy(record->address, slot->address, sizeof(record->address));
+        memcpy(record->id, v.id, sizeof(record->id));
+        memcpy(record->maker, v.maker, sizeof(record->maker));
+        return PL_OK;
+    }
+    return PL_FAIL(RECORD_ALTERED);
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+    const struct pl_inherited *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order ? order : pl_ballot_compare(x->ballot, y->ballot);
+}
+
+void pl_inherited_sort(struct pl_listing *l)
+{
+    if (l->inheritances)
+        qsort(l->inherited, l->inheritances, sizeof(*l->inherited), oldest_first);
+}
+
+/* A creator can store any value at an unused address, so theirs does not displace another's. */
+const struct pl_inherited *pl_inherited_next(const struct pl_listing *l, size_t *at)
+{
+    const struct pl_inherited *best = &l->inherited[*at];
+    for (; *at < l->inheritances && strcmp(l->inherited[*at].name, best->name) == 0; ++*at) {
+        const struct pl_inherited *later = &l->inherited[*at];
+        if (later->admin || best->claim ||
+            memcmp(later->maker, best->maker, sizeof(best->maker)) == 0)
+            best = later;
+    }
+    return best;
+}
+
+pl_err pl_inherited_read(struct pl_value *out, const struct pl_register *reg,
+                         const struct pl_inherited *record)
+{
+    struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_READ,
+                                                   .vaults = UINT64_C(1) << record->vault};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_record_request request = {.has_address = true};
+    struct pl_api_record_page m;
+    memcpy(request.address, record->address, sizeof(request.address));
+    x.body[record->vault] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
+    PL_TRY(pl_api_write_record_request(&x.body[record->vault], &request));
+    PL_TRY(reg->exchange(reg, &x));
+    PL_TRY(pl_page_read(&m, &memory, x.answer[record->vault]));
+    PL_REQUIRE(m.slots.n == 1, RECORD_ALTERED);
+    PL_TRY(open_as(out, reg, record->from, m.slots.v));
+    PL_REQUIRE(strcmp(out->name, record->name) == 0 &&
+                   memcmp(out->id, record->id, sizeof(out->id)) == 0,
+               RECORD_ALTERED);
+    return PL_OK;
+}
+
+pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherited *record,
+                          const struct pl_listed *listed)
+{
+    struct pl_value value PL_CLEANUP(pl_value_free) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    memcpy(cell.name, record->name, sizeof(cell.name));
+    if (listed)
+        memcpy(cell.value.id, listed->id, sizeof(listed->id));
+    PL_TRY(pl_inherited_read(&value, reg, record));
+    return pl_register_swap(reg, &cell, &value);
+}
+
+pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const struct pl_listing *l)
+{
+    for (size_t at = 0; at < l->inheritances;) {
+        const struct pl_inherited *record = pl_inherited_next(l, &at);
+        const struct pl_listed *listed = pl_listing_find(l, record->name);
+        if (listed ? !record->admin || pl_ballot_compare(listed->ballot, record->ballot) >= 0
+                   : record->removed)
+            continue;
+        PL_TRY(pl_inherited_write(reg, record, listed));
+        ++*out_n;
+    }
+    return PL_OK;
+}

@@ -1,0 +1,109 @@
+/* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
+#include "client/hsm/round.h"
+#include "client/records/register.h"
+#include "client/store/stored.h"
+#include "client/team/team.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PAUSE_MS = 10 };
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
+{
+    static const char *const paths[] = {[PL_REGISTER_READ] = "/v1/team/records/read",
+                                        [PL_REGISTER_LIST] = "/v1/team/records/list",
+                                        [PL_REGISTER_PREPARE] = "/v1/team/records/prepare",
+                                        [PL_REGISTER_ACCEPT] = "/v1/team/records/accept",
+                                        [PL_REGISTER_DROP] = "/v1/team/records/drop"};
+    struct pl_hsm *hsm = reg->arg;
+    const struct pl_api_roster *roster = &pl_anchor_roster(reg->anchor)->m;
+    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(reg->n + 1, sizeof(*vault));
+    struct pl_round_request each[PL_VAULTS_MAX];
+    PL_REQUIRE(vault, NO_MEMORY);
+    for (size_t i = 0; i < reg->n; i++) {
+        struct pl_place listed = {0};
+        memcpy(listed.vault_id, reg->vault_id[i], PL_ID_BYTES);
+        snprintf(listed.endpoint, sizeof(listed.endpoint), "%s", roster->vaults.v[i].endpoint);
+        vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
+        each[i] = (struct pl_round_request){.body = pl_wr_span(&x->body[i])};
+    }
+    struct pl_round round = {.replica = vault,
+                             .vaults = x->vaults,
+                             .method = "POST",
+                             .path = paths[x->op],
+                             .each = each,
+                             .deadline_ms = reg->deadline_ms,
+                             .repeatable = true};
+    const pl_err e = pl_round_run(&round, hsm);
+    memcpy((void *)x->answer, (void *)round.answer, sizeof(x->answer));
+    return e;
+}
+
+/* Two writers that pause for different times stop outbidding each other. */
+static void pause_randomly(const struct pl_register *reg, unsigned attempt)
+{
+    uint16_t chance = 0;
+    (void)reg;
+    (void)!pl_entropy(&chance, sizeof(chance));
+    poll(NULL, 0, chance % (PAUSE_MS << attempt));
+}
+
+bool pl_register_exists(const struct pl_hsm *hsm)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    return anchor && anchor->team && anchor->has_instance;
+}
+
+pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned deadline_ms)
+{
+    const struct pl_anchor *anchor = hsm->anchor;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    *reg = (struct pl_register){.crypto = reg->crypto,
+                                .accept_loss = reg->accept_loss,
+                                .exchange = exchange,
+                                .pause = pause_randomly,
+                                .arg = hsm,
+                                .anchor = anchor,
+                                .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};
+    PL_TRY(reg->crypto ? PL_OK : pl_crypto_new(&reg->crypto));
+    if (!roster || !roster->m.vaults.n)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                              "the team has no vaults yet; add them with `pleiad constellation "
+                              "add`, or try it out with `pleiad dev up`");
+    memcpy(reg->team, roster->team, sizeof(reg->team));
+    memcpy(reg->instance, anchor->id, sizeof(reg->instance));
+    for (; reg->n < roster->m.vaults.n; reg->n++)
+        memcpy(reg->vault_id[reg->n], roster->m.vaults.v[reg->n].vault_id, PL_ID_BYTES);
+    return pl_register_caller(&reg->by, reg->crypto, roster, pl_anchor_member(anchor, hsm->app));
+}
+
+bool pl_register_reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+{
+    struct pl_hsm *hsm = reg->arg;
+    const enum pl_code code = pl_err_code(why);
+    char detail[PL_DETAIL_SIZE];
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (code == PL_E_RECORD_ROSTER && reg->anchor == hsm->anchor)
+        pl_hsm_refresh_now(hsm);
+    else if (code == PL_E_RECORD_FEW || code == PL_E_RECORD_LOST ||
+             strncmp(pl_code_name(code), "PROFILE_", 8) == 0) /* a roster changes those too */
+        pl_hsm_refresh_urgently(hsm);
+    if (reg->anchor == hsm->anchor || pl_register_open(reg, hsm, reg->deadline_ms) != PL_OK) {
+        pl_hsm_explain(why, "%s", detail);
+        return false;
+    }
+    memset(cell->promised, 0, sizeof(cell->promised));
+    cell->round = 0;
+    return true;
+}
+
+void pl_register_close(struct pl_register *reg)
+{
+    pl_crypto_free(reg->crypto);
+    pl_wipe(reg, sizeof(*reg));
+}

@@ -1,0 +1,462 @@
+/* Opening a record, its lease, and pushing. */
+#include "client/records/sync_internal.h"
+#include "client/split.h"
+#include "client/store/kv_names.h"
+#include "client/team/team.h"
+#include "client/update.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+/* An action takes less time than is left of a lease when it is renewed. The lease only keeps desks
+ * from getting in each other's way: each write is a compare-and-swap, whatever the clocks say. */
+enum {
+    LEASE_S = 60,
+    RENEW_S = 10,
+    SKEW_S = 300,   /* a lease that ends later than this could explain is from a wrong clock */
+    CLAIM_S = 3600, /* the life of a key that is prepared */
+    LOCK_RETRY_MS = 20,
+    LEASE_RETRY_MS = 100,
+    ANCHOR_BYTES = 64 * 1024,
+};
+
+static _Thread_local struct pl_sync *innermost;
+
+/* ---- Which folders are caches ---------------------------------------------------------------- */
+
+/* A sole owner's folder, or another team's, may be in use with this team's anchor. */
+static bool is_cache(const struct pl_hsm *hsm, const char *folder)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ANCHOR_BYTES);
+    char path[PL_HSM_PATH_SIZE], team[65];
+    if (!pl_register_exists(hsm) || pl_hsm_join(path, folder, "/team.json") != PL_OK)
+        return false;
+    pl_hex(team, PL_ARR(hsm->anchor->owner_sha256));
+    if (pl_file_read(&text, path, ANCHOR_BYTES) == PL_OK)
+        return text.n && memmem(text.p, text.n, team, strlen(team));
+    return !pl_hsm_has_file(folder, "/owner.pem") && !pl_hsm_has_file(folder, "/owner.pub") &&
+           ((hsm->folder && strcmp(folder, hsm->folder) == 0) ||
+            pl_hsm_has_file(folder, "/keys/" PL_RECORDS_DIR));
+}
+
+bool pl_sync_has_cache(const struct pl_hsm *hsm)
+{
+    return hsm->folder && is_cache(hsm, hsm->folder);
+}
+
+/* Splits FOLDER/keys/NAME.key, with the folder resolved. */
+static bool split_path(char folder[static PATH_MAX], char name[static PL_HSM_NAME_MAX + 1],
+                       const char *descriptor)
+{
+    char dir[PL_HSM_PATH_SIZE], resolved[PATH_MAX];
+    const char *slash = strrchr(descriptor, '/'), *file = slash ? slash + 1 : descriptor;
+    const size_t n = strlen(file) > 4 ? strlen(file) - 4 : 0;
+    if (!n || n > PL_HSM_NAME_MAX || strcmp(file + n, ".key") != 0)
+        return false;
+    snprintf(name, PL_HSM_NAME_MAX + 1, "%.*s", (int)n, file);
+    snprintf(dir, sizeof(dir), "%.*s", slash ? (int)(slash - descriptor) : 1,
+             slash ? descriptor : ".");
+    const char *keys = strcmp(dir, "keys") == 0 ? "./keys" : dir;
+    if (strlen(keys) < 5 || strcmp(keys + strlen(keys) - 5, "/keys") != 0) {
+        if (!realpath(dir, resolved) || strlen(resolved) < 5 ||
+            strcmp(resolved + strlen(resolved) - 5, "/keys") != 0)
+            return false;
+        keys = resolved;
+    }
+    char parent[PL_HSM_PATH_SIZE];
+    snprintf(parent, sizeof(parent), "%.*s", (int)(strlen(keys) - 5), keys);
+    return pl_hsm_check_name(name) == PL_OK && realpath(parent, folder);
+}
+
+/* ---- Opening --------------------------------------------------------------------------------- */
+
+static pl_err lock_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r)
+{
+    char name[PL_HSM_NAME_MAX + 2];
+    snprintf(name, sizeof(name), "+%s", r->cell.name);
+    return pl_cache_path(out, &r->cache, name, NULL);
+}
+
+/* Its holder removes the file, so the one that was opened may be outdated by now. */
+static pl_err try_lock(struct pl_sync *r, const char *path)
+{
+    struct stat held, there;
+    const int created = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (created < 0)
+        return pl_hsm_explain(pl_file_err(errno), "%s", path);
+    close(created);
+    const pl_err e = pl_update_lock(&r->lock, path);
+    if (e == PL_OK && fstat(r->lock, &held) == 0 && stat(path, &there) == 0 &&
+        held.st_ino == there.st_ino)
+        return PL_OK;
+    if (r->lock >= 0)
+        close(r->lock);
+    r->lock = -1;
+    return PL_FAIL(DESCRIPTOR_BUSY);
+}
+
+static pl_err lock(struct pl_sync *r, unsigned patience_ms)
+{
+    const int64_t until_ms = pl_now_ms() + patience_ms;
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(lock_path(path, r));
+    for (;; poll(NULL, 0, LOCK_RETRY_MS)) {
+        const pl_err e = try_lock(r, path);
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
+            return e;
+    }
+}
+
+static void record_free(struct pl_sync *r)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (r->lock >= 0 && lock_path(path, r) == PL_OK)
+        unlink(path);
+    if (r->lock >= 0)
+        close(r->lock);
+    pl_bundle_free(&r->cached.bundle);
+    pl_bundle_free(&r->noted);
+    pl_cell_free(&r->cell);
+    pl_register_close(&r->reg);
+    free(r);
+}
+
+pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm, const struct pl_cache *cache,
+                       const char *name, unsigned patience_ms)
+{
+    *out = NULL;
+    /* Such a record has no files, so it would pass for a free name and be overwritten. */
+    if (pl_kv_name_kind(pl_span_str(name)) == PL_KV_ENTRY)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a team keeps names of the form %s for its secrets by path; give the "
+                              "key another name",
+                              name);
+    for (*out = innermost; *out; *out = (*out)->outer)
+        if (strcmp((*out)->cell.name, name) == 0 && strcmp((*out)->cache.keys, cache->keys) == 0) {
+            (*out)->depth++;
+            return PL_OK;
+        }
+    struct pl_sync *r = calloc(1, sizeof(*r));
+    PL_REQUIRE(r, NO_MEMORY);
+    r->hsm = hsm;
+    r->cache = *cache;
+    r->lock = -1;
+    r->depth = 1;
+    snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
+    pl_err e = pl_register_open(&r->reg, hsm, 0);
+    if (e == PL_OK)
+        e = lock(r, patience_ms);
+    if (e != PL_OK) {
+        record_free(r);
+        return e;
+    }
+    pl_cached_read(r);
+    r->lease = r->cached.bundle.lease;
+    r->outer = innermost;
+    *out = innermost = r;
+    return PL_OK;
+}
+
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+
+pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descriptor,
+                    unsigned patience_ms)
+{
+    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
+    char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
+    struct pl_cache cache;
+    *out = NULL;
+    if (!pl_register_exists(hsm) || !descriptor || !split_path(folder, name, descriptor) ||
+        !is_cache(hsm, folder))
+        return PL_OK;
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_crypto_new(&c));
+    PL_TRY(pl_cache_open(&cache, c, folder));
+    return pl_sync_open_in(out, hsm, &cache, name, patience_ms);
+}
+
+void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms)
+{
+    if (r && deadline_ms && deadline_ms < r->reg.deadline_ms)
+        r->reg.deadline_ms = deadline_ms;
+}
+
+void pl_sync_note(struct pl_sync *r, const char *path)
+{
+    const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
+    const size_t n = r ? strlen(r->cell.name) : 0;
+    if (r && strncmp(file, r->cell.name, n) == 0 && file[n] == '.' && pl_is_bundled(file + n + 1))
+        (void)!pl_bundle_put(&r->noted, r->reg.crypto, file + n + 1, PL_LIT(""));
+}
+
+/* ---- The lease ------------------------------------------------------------------------------- */
+
+static int64_t lease_left_s(const struct pl_sync *r)
+{
+    const int64_t now_s = time(NULL);
+    const bool runs = r->lease.until_s > now_s && r->lease.until_s <= now_s + LEASE_S + SKEW_S;
+    return runs && memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) != 0
+               ? r->lease.until_s - now_s
+               : 0;
+}
+
+bool pl_sync_is_leased(const struct pl_sync *r) { return r && lease_left_s(r) > 0; }
+
+bool pl_sync_is_current(const struct pl_sync *r) { return r->pulled && !lease_left_s(r); }
+
+static pl_err check_lease(const struct pl_sync *r)
+{
+    if (!pl_sync_is_leased(r))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                          "another desk is working on %s; if it has stopped, its lease ends in "
+                          "%lld s",
+                          r->cell.name, (long long)lease_left_s(r));
+}
+
+pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms)
+{
+    const int64_t until_ms = pl_now_ms() + patience_ms;
+    for (;; poll(NULL, 0, LEASE_RETRY_MS)) {
+        PL_TRY(pl_sync_pull(r));
+        if (!pl_sync_is_leased(r) || pl_now_ms() >= until_ms)
+            return check_lease(r);
+    }
+}
+
+/* A caller who is no creator may make keys under an approved policy. Only its folder has those. */
+static bool is_private(const struct pl_sync *r)
+{
+    return !r->reg.by.creator && !r->cached.exists && r->pulled && r->cell.value.removed;
+}
+
+/* Until it is read, a record may be anybody's. */
+bool pl_sync_is_writable(const struct pl_sync *r)
+{
+    if (!r || r->reg.by.admin)
+        return true;
+    const struct pl_value *v = &r->cell.value;
+    if (!r->reg.by.creator)
+        return is_private(r);
+    return !r->pulled || v->removed || v->hold_s != PL_HOLD_FOREVER ||
+           memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) == 0;
+}
+
+/* ---- Pushing --------------------------------------------------------------------------------- */
+
+pl_err pl_sync_overtaken(const struct pl_sync *r)
+{
+    return pl_hsm_explain(PL_FAIL(DESCRIPTOR_BUSY),
+                          "another desk has changed %s; run the command again", r->cell.name);
+}
+
+static pl_err describe(struct pl_value *out, const struct pl_sync *r, const struct pl_bundle *b)
+{
+    const struct pl_value *old = &r->cell.value;
+    const bool leased = b->lease.until_s != 0;
+    out->removed = !b->n && !leased;
+    out->vouched = true;
+    out->hold_s = pl_bundle_find(b, "key") ? PL_HOLD_FOREVER
+                  : b->n                   ? CLAIM_S
+                  : leased                 ? LEASE_S
+                                           : 0;
+    const bool is_new = old->removed || (!r->cached.exists && old->hold_s != PL_HOLD_FOREVER);
+    memcpy(out->maker, is_new ? r->reg.by.maker : old->maker, sizeof(out->maker));
+    return pl_entropy(out->id, sizeof(out->id));
+}
+
+/* A team that has never had a record has no mark. A roster may also have changed meanwhile. */
+static pl_err swap(struct pl_sync *r, const struct pl_value *next)
+{
+    uint8_t expected[PL_VALUE_ID];
+    memcpy(expected, r->cell.value.id, sizeof(expected));
+    const pl_err e = pl_register_swap(&r->reg, &r->cell, next);
+    const unsigned deadline_ms = r->reg.deadline_ms;
+    if (pl_err_code(e) == PL_E_RECORD_UNFILLED && r->reg.by.admin) {
+        PL_TRY(pl_sync_found(&r->reg, &r->cache));
+    } else if (pl_err_code(e) == PL_E_RECORD_ROSTER && pl_hsm_can_refresh(r->hsm)) {
+        pl_hsm_refresh_now(r->hsm);
+        PL_TRY(pl_register_open(&r->reg, r->hsm, deadline_ms));
+        memset(r->cell.promised, 0, sizeof(r->cell.promised));
+    } else {
+        return e;
+    }
+    memcpy(r->cell.value.id, expected, sizeof(expected));
+    return pl_register_swap(&r->reg, &r->cell, next);
+}
+
+/* The first eight bytes of a payload, which pl_bundle_parse() may have taken for zero. */
+static uint64_t next_version(const struct pl_sync *r)
+{
+    struct pl_rd payload = pl_rd(r->cell.value.payload);
+    const uint64_t theirs = pl_rd_be64(&payload), ours = r->cached.bundle.version;
+    const uint64_t highest = theirs > ours ? theirs : ours;
+    return highest + (highest < UINT64_MAX);
+}
+
+static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
+{
+    struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    const int64_t now_s = time(NULL);
+    struct pl_value next = {0};
+    b->version = next_version(r);
+    b->lease = (struct pl_lease){0};
+    if (leased) {
+        memcpy(b->lease.desk, r->cache.desk, PL_DESK_BYTES);
+        b->lease.until_s = now_s + LEASE_S;
+    }
+    PL_TRY(pl_bundle_write(&payload, b));
+    PL_TRY(describe(&next, r, b));
+    next.payload = pl_wr_span(&payload);
+    r->held = false;
+    const pl_err e = swap(r, &next);
+    if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && pl_sync_follow(r) == PL_OK)
+        return pl_sync_overtaken(r);
+    PL_TRY(e);
+    r->held = leased;
+    r->lacking = false;
+    r->lease = b->lease;
+    r->renewed_s = now_s;
+    return pl_cached_write(r, b);
+}
+
+/* Files beside no descriptor wait for their key. */
+static pl_err read_files(struct pl_bundle *out, struct pl_sync *r)
+{
+    PL_TRY(pl_files_read(out, r));
+    if (!pl_bundle_has_key(out) || r->removing)
+        pl_bundle_free(out);
+    return PL_OK;
+}
+
+/* The caller has worked with the files as they were. */
+static pl_err check_before_lease(struct pl_sync *r)
+{
+    if (!r->pulled) {
+        r->changed = false;
+        PL_TRY(pl_sync_pull(r));
+        PL_TRY(r->changed ? pl_sync_overtaken(r) : PL_OK);
+    }
+    PL_TRY(check_lease(r));
+    PL_REQUIRE(pl_sync_is_writable(r), RECORD_DENIED);
+    /* The files were left alone only because too few vaults answered to overrule them. */
+    const bool followed =
+        !r->cached.exists || r->lacking || memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
+    if (!followed)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the record of %s",
+                              r->cell.name);
+    return PL_OK;
+}
+
+static pl_err keep(struct pl_sync *r)
+{
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    PL_TRY(r->held ? PL_OK : check_before_lease(r));
+    if (is_private(r))
+        return PL_OK;
+    PL_TRY(read_files(&local, r));
+    const struct pl_bundled *key = pl_bundle_find(&local, "key");
+    if (key && !r->held && !pl_bundle_has(&r->cached.bundle, key))
+        PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s/%s.key",
+                              r->cache.keys, r->cell.name));
+    const int64_t age_s = time(NULL) - r->renewed_s;
+    if (r->held && age_s >= 0 && age_s < RENEW_S && pl_bundle_equal(&local, &r->cached.bundle))
+        return PL_OK;
+    return push(r, &local, true);
+}
+
+pl_err pl_sync_keep(struct pl_sync *r)
+{
+    if (!r)
+        return PL_OK;
+    if (r->failure)
+        return pl_hsm_explain(r->failure, "%s", r->detail);
+    const pl_err e = keep(r);
+    r->failure = e == PL_OK ? NULL : e;
+    snprintf(r->detail, sizeof(r->detail), "%s", pl_hsm_detail());
+    return e;
+}
+
+pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)
+{
+    const int64_t until_ms = pl_now_ms() + patience_ms;
+    if (!r || r->held)
+        return pl_sync_keep(r);
+    for (int64_t left_ms = patience_ms;; left_ms = until_ms - pl_now_ms()) {
+        if (!r->pulled || pl_sync_is_leased(r))
+            PL_TRY(pl_sync_await(r, left_ms > 0 ? (unsigned)left_ms : 0));
+        const pl_err e = pl_sync_keep(r);
+        if (pl_err_code(e) != PL_E_DESCRIPTOR_BUSY || pl_now_ms() >= until_ms)
+            return e;
+        r->failure = NULL;
+        r->pulled = false;
+    }
+}
+
+pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
+{
+    *out_written = r && r->pulled && !r->held && !r->cell.value.removed && pl_sync_is_writable(r) &&
+                   (r->cell.lacking || !pl_sets_are_current(&r->reg, r->cell.value.sets));
+    if (!*out_written)
+        return PL_OK;
+    r->pulled = false; /* the value may be another by now */
+    return pl_register_swap(&r->reg, &r->cell, NULL);
+}
+
+pl_err pl_sync_remove(struct pl_sync *r)
+{
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_bundle recorded PL_CLEANUP(pl_bundle_free) = {0};
+    static const struct pl_bundle none;
+    if (!r)
+        return PL_OK;
+    r->removing = true;
+    pl_err e = r->held ? PL_OK : check_before_lease(r);
+    if (e == PL_OK)
+        e = pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload);
+    const struct pl_bundled *key = pl_bundle_find(&recorded, "key");
+    if (e == PL_OK && key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)
+        e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s", r->cell.name);
+    if (e == PL_OK)
+        e = pl_files_read(&local, r);
+    if (e == PL_OK)
+        e = pl_files_replace(r, &local, &none, true);
+    if (e == PL_OK)
+        e = pl_sync_keep(r);
+    r->removing = false;
+    return e;
+}
+
+/* What the command has to say about its own failure stays the thread's detail. */
+static void release(struct pl_sync *r)
+{
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    char detail[PL_DETAIL_SIZE];
+    snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (read_files(&local, r) == PL_OK)
+        (void)!push(r, &local, false);
+    pl_hsm_enter();
+    if (*detail)
+        pl_hsm_explain(PL_FAIL(BUG), "%s", detail);
+}
+
+void pl_sync_close(struct pl_sync **record)
+{
+    struct pl_sync *r = *record;
+    *record = NULL;
+    if (!r || --r->depth > 0)
+        return;
+    if (r->held && !r->failure)
+        release(r);
+    struct pl_sync **link = &innermost;
+    while (*link != r)
+        link = &(*link)->outer;
+    *link = r->outer;
+    record_free(r);
+}

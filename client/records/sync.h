@@ -1,0 +1,108 @@
+/* In a team's folder, keys/ is a cache of the records that the vaults keep (register.h). A record
+ * holds the files of one name, and a lease.
+ *
+ *     pl_sync_open()    lock the name in this folder
+ *     pl_sync_pull()    make its files those of the record
+ *     pl_sync_keep()    before acting at a vault, and before and after writing a file: take or
+ *                         renew the lease, and give the record whatever the files now say
+ *     pl_sync_close()   the same once more if there is need, and give the lease up
+ *
+ * For any other descriptor the handle is NULL, and each of these succeeds at once. */
+#ifndef PL_CLIENT_RECORDS_SYNC_H
+#define PL_CLIENT_RECORDS_SYNC_H
+
+#include "client/records/register.h"
+
+enum { PL_SYNC_URGENT_MS = 1000 }; /* for pl_sync_hurry(), when a right is being removed */
+
+struct pl_sync;
+
+/* Whether the pl_hsm's folder caches a team's records. */
+bool pl_sync_has_cache(const struct pl_hsm *hsm);
+
+/* `descriptor` is keys/NAME.key, and need not exist. A thread that has it open already gets the
+ * same handle. It contacts no vault. DESCRIPTOR_BUSY after patience_ms. */
+PL_CHECKED pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descriptor,
+                               unsigned patience_ms);
+void pl_sync_close(struct pl_sync **r);
+/* Shortens the wait for a silent vault. */
+void pl_sync_hurry(struct pl_sync *r, unsigned deadline_ms);
+/* A DESCRIPTOR.removed-ID or DESCRIPTOR.retired-ID that may be new. The others are found by name.
+ */
+void pl_sync_note(struct pl_sync *r, const char *path);
+
+/* One vault is enough. After an error the files are as before. RECORD_*. */
+PL_CHECKED pl_err pl_sync_pull(struct pl_sync *r);
+/* Pulls until no other desk has the lease. DESCRIPTOR_BUSY after patience_ms. */
+PL_CHECKED pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms);
+/* Whether it has been pulled, and no other desk had the lease then. */
+bool pl_sync_is_current(const struct pl_sync *r);
+/* Whether another desk had the lease at the last pull. */
+bool pl_sync_is_leased(const struct pl_sync *r);
+/* Whether the caller's role allows pl_sync_keep(). */
+bool pl_sync_is_writable(const struct pl_sync *r);
+/* Needs a majority. DESCRIPTOR_BUSY if another desk has the lease, or has changed the record; the
+ * files are then that desk's. Once it has failed, it fails again. RECORD_*. */
+PL_CHECKED pl_err pl_sync_keep(struct pl_sync *r);
+/* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
+PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
+/* After a pull: writes the record to all vaults if one that answers lacks it. */
+PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r);
+/* Frees the name, and sets its files aside. STATE if a vault still has the key. */
+PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);
+
+/* ---- sync_all.c ------------------------------------------------------------------------------ */
+
+struct pl_sync_order {
+    bool fills; /* as an administrator: pl_register_fill() */
+    bool accept_loss;
+    bool dry_run;     /* write to no vault */
+    bool only_listed; /* do not look for files that have changed */
+    bool values;      /* also the split keys that hold the values of pleiad/kv.h */
+    /* With `values`: hears of each entry of pleiad/kv.h that all vaults agree on. May be NULL. */
+    void (*entry)(void *arg, const struct pl_cell *cell);
+    void *arg;
+    struct pl_filled filled;
+};
+/* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
+ * failed, and returns the first error. */
+PL_CHECKED pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order);
+/* Appends the descriptor in the record of this name, without using a folder. NAME_UNKNOWN. */
+PL_CHECKED pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name);
+/* Gives an unused name a record with this descriptor, without using a folder. DESCRIPTOR_BUSY. */
+PL_CHECKED pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor);
+
+/* ---- sync_keys.c ----------------------------------------------------------------------------- */
+
+/* Whether this error of pl_hsm_key_find() calls for pl_sync_fetch(): there is no cache, or it is
+ * read-only. */
+bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e);
+
+struct pl_app_sync {
+    struct pl_hsm *borrowed;
+    struct pl_sync *record;
+};
+/* pl_sync_open() for a function that has only an app. Close *out in any case. */
+PL_CHECKED pl_err pl_app_sync_open(struct pl_app_sync *out, struct pl_app *app,
+                                   const struct pl_anchor *anchor, const char *descriptor);
+void pl_app_sync_close(struct pl_app_sync *a);
+/* pl_split(), with a claim on the name before and the descriptor's record after. */
+PL_CHECKED pl_err pl_split_recorded(struct pl_app *app, const struct pl_split_order *order,
+                                    struct pl_report *report);
+/* Whether the key may have a record, and that has not been read within the last second. */
+bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key);
+/* Makes the key follow its record, if that can be read. `through` is its pl_hsm or a borrowed one.
+ */
+void pl_hsm_key_refetch(struct pl_hsm_key *key, struct pl_hsm *through, unsigned patience_ms);
+/* For a descriptor that is in no cache: CALL_ARGUMENT if a record has the same key. */
+PL_CHECKED pl_err pl_sync_check_absent(struct pl_hsm *hsm, const struct pl_descriptor *d,
+                                       struct pl_span descriptor);
+
+/* ---- sync_race.c ----------------------------------------------------------------------------- */
+
+/* Opens the record's key if it is what creating `spec` would have given, apart from its creator's
+ * name, and the caller may use it. NAME_TAKEN, with the difference. */
+PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
+                                    const struct pl_hsm_key_spec *spec);
+
+#endif

@@ -1,0 +1,363 @@
+/* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
+ * list goes on. */
+#include "client/records/sync_internal.h"
+#include "client/split.h"
+#include "client/store/kv_names.h"
+#include "client/team/team.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { CURSORS_BYTES = PL_VAULTS_MAX * (PL_ID_BYTES + 8), PATIENCE_MS = 200 };
+
+struct pass {
+    struct pl_hsm *hsm;
+    struct pl_sync_order *order;
+    struct pl_register reg;
+    struct pl_cache cache;
+    struct pl_listing listing;
+    struct dirent **file; /* of keys/, sorted */
+    int files;
+    bool skipped;   /* a record is left for the next time */
+    pl_err failure; /* the first; NULL: none */
+    char detail[PL_DETAIL_SIZE];
+};
+
+static void free_entries(struct dirent **entry, int n)
+{
+    for (int i = 0; i < n; i++)
+        free(entry[i]);
+    free((void *)entry);
+}
+
+static void pass_free(struct pass **s)
+{
+    if (!*s)
+        return;
+    free_entries((*s)->file, (*s)->files);
+    pl_listing_free(&(*s)->listing);
+    pl_register_close(&(*s)->reg);
+    free(*s);
+}
+
+static void note(struct pass *s, pl_err e)
+{
+    s->skipped |= e != PL_OK;
+    if (e == PL_OK || pl_err_code(e) == PL_E_DESCRIPTOR_BUSY || s->failure)
+        return;
+    s->failure = e;
+    snprintf(s->detail, sizeof(s->detail), "%s", pl_hsm_detail());
+}
+
+/* ---- Cursors --------------------------------------------------------------------------------- */
+
+static pl_err read_cursors(struct pl_wr *out, struct pass *s)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_cache_path(path, &s->cache, ".cursors", NULL));
+    if (pl_file_read(out, path, CURSORS_BYTES) != PL_OK || s->order->fills || s->order->values)
+        return PL_OK;
+    for (struct pl_rd r = pl_rd(pl_wr_span(out)); pl_rd_left(&r);) {
+        const struct pl_span id = pl_rd_bytes(&r, PL_ID_BYTES);
+        const uint64_t cursor = pl_rd_be64(&r);
+        for (size_t i = 0; i < s->reg.n; i++)
+            if (pl_span_eq(id, PL_ARR(s->reg.vault_id[i])) && cursor <= PL_U53_MAX)
+                s->listing.cursor[i] = cursor;
+    }
+    return PL_OK;
+}
+
+static pl_err write_cursors(const struct pass *s, struct pl_span before)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
+    char path[PL_HSM_PATH_SIZE];
+    for (size_t i = 0; i < s->reg.n; i++) {
+        pl_wr_bytes(&text, PL_ARR(s->reg.vault_id[i]));
+        pl_wr_be64(&text, s->listing.vaults >> i & 1 ? s->listing.cursor[i] : 0);
+    }
+    PL_TRY(pl_wr_end(&text));
+    PL_TRY(pl_cache_path(path, &s->cache, ".cursors", NULL));
+    if (s->skipped || pl_span_eq(before, pl_wr_span(&text)))
+        return PL_OK;
+    return pl_hsm_explain(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
+                          path);
+}
+
+/* ---- One name -------------------------------------------------------------------------------- */
+
+static int by_bytes(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+static int first_from(const struct pass *s, const char *text)
+{
+    int low = 0;
+    for (int high = s->files; low < high;) {
+        const int middle = low + (high - low) / 2;
+        if (strcmp(s->file[middle]->d_name, text) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
+{
+    char prefix[PL_HSM_NAME_MAX + sizeof(".key.")];
+    PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
+    (*out)->reg.accept_loss = s->order->accept_loss;
+    snprintf(prefix, sizeof(prefix), "%s.key.", name);
+    for (int i = first_from(s, prefix);
+         i < s->files && strncmp(s->file[i]->d_name, prefix, strlen(prefix)) == 0; i++)
+        pl_sync_note(*out, s->file[i]->d_name);
+    return PL_OK;
+}
+
+/* What the folder has under a name, without taking its lock. */
+struct glance {
+    bool cached, unsent, has_id;
+};
+
+static struct glance glance_at(struct pass *s, const char *name, const uint8_t *id)
+{
+    struct pl_sync *r = calloc(1, sizeof(*r));
+    if (!r)
+        return (struct glance){.unsent = true};
+    r->reg = s->reg;
+    r->cache = s->cache;
+    snprintf(r->cell.name, sizeof(r->cell.name), "%s", name);
+    pl_cached_read(r);
+    const struct glance g = {r->cached.exists, pl_sync_is_unsent(r),
+                             id && memcmp(id, r->cached.id, PL_VALUE_ID) == 0};
+    pl_bundle_free(&r->cached.bundle);
+    pl_wipe(&r->reg, sizeof(r->reg));
+    free(r);
+    return g;
+}
+
+/* There may be very many secrets, and using one needs no file. */
+static bool gets_files(const struct pass *s, const char *name)
+{
+    const enum pl_kv_name kind = pl_kv_name_kind(pl_span_str(name));
+    return kind == PL_KV_OTHER || (kind == PL_KV_PART && s->order->values);
+}
+
+/* A value from the list is taken only if it is the next that this folder sees. A command may have
+ * written a later one since the list was read; then the pull below looks again. */
+static void take_agreed(void *arg, struct pl_cell *cell)
+{
+    struct pass *s = arg;
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (s->order->entry && pl_kv_name_kind(pl_span_str(cell->name)) == PL_KV_ENTRY)
+        s->order->entry(s->order->arg, cell);
+    if (!gets_files(s, cell->name))
+        return;
+    const struct glance g = glance_at(s, cell->name, cell->value.id);
+    if (g.has_id || g.unsent || cell->value.removed || open_name(&r, s, cell->name) != PL_OK ||
+        r->depth > 1)
+        return;
+    struct pl_rd payload = pl_rd(cell->value.payload);
+    if (pl_rd_be64(&payload) <= r->cached.bundle.version)
+        return;
+    r->cell = *cell;
+    (void)!pl_sync_follow(r);
+    r->cell.value = (struct pl_value){0}; /* it is the listing's */
+}
+
+static pl_err sync_name(struct pass *s, const char *name)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (!gets_files(s, name))
+        return PL_OK;
+    const struct pl_listed *listed = pl_listing_find(&s->listing, name);
+    const struct glance g = glance_at(s, name, listed ? listed->id : NULL);
+    const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
+                                : g.cached && s->listing.restarted == s->listing.vaults;
+    if (!differs && !g.unsent)
+        return PL_OK;
+    PL_TRY(open_name(&r, s, name));
+    PL_TRY(pl_sync_pull(r));
+    if (s->order->dry_run || !pl_sync_is_writable(r) || !pl_sync_is_unsent(r))
+        return PL_OK;
+    return pl_sync_keep(r);
+}
+
+/* ---- All names ------------------------------------------------------------------------------- */
+
+static bool strip(char *name, const char *suffix)
+{
+    const size_t n = strlen(name), tail = strlen(suffix);
+    if (n <= tail || strcmp(name + n - tail, suffix) != 0)
+        return false;
+    name[n - tail] = '\0';
+    return pl_hsm_check_name(name) == PL_OK;
+}
+
+static bool is_cached(const struct pass *s, const char *name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_cache_path(path, &s->cache, name, NULL) == PL_OK && pl_file_there(path);
+}
+
+static pl_err sync_names(struct pass *s)
+{
+    char name[sizeof(s->file[0]->d_name)], path[PL_HSM_PATH_SIZE];
+    struct dirent **cached = NULL;
+    PL_TRY(pl_cache_path(path, &s->cache, "", NULL));
+    const bool all = !s->order->only_listed || s->listing.restarted == s->listing.vaults;
+    const int n = all ? scandir(path, &cached, NULL, NULL) : 0;
+    for (int i = 0; i < n; i++)
+        if (pl_hsm_check_name(cached[i]->d_name) == PL_OK &&
+            !pl_listing_find(&s->listing, cached[i]->d_name))
+            note(s, sync_name(s, cached[i]->d_name));
+    free_entries(cached, n);
+    for (size_t i = 0; i < s->listing.names; i++)
+        note(s, sync_name(s, s->listing.name[i]->name));
+    for (int i = 0; i < s->files; i++) {
+        snprintf(name, sizeof(name), "%s", s->file[i]->d_name);
+        if ((strip(name, ".key") || strip(name, ".key.pending")) && !is_cached(s, name) &&
+            !pl_listing_find(&s->listing, name))
+            note(s, sync_name(s, name));
+    }
+    return PL_OK;
+}
+
+/* A replaced vault that no roster has listed was a sole owner's, and had no records. */
+static size_t count_replaced(const struct pl_chain *chain)
+{
+    const struct pl_api_roster *head = &pl_chain_head(chain)->m;
+    size_t replaced = 0;
+    for (size_t i = 0; i < head->successors.n; i++) {
+        size_t at = 0;
+        while (at < chain->n && !pl_roster_vault(chain->roster[at], head->successors.v[i].from))
+            at++;
+        replaced += at < chain->n;
+    }
+    return replaced;
+}
+
+/* The rosters remember replaced vaults, and the folder any record that it has seen. */
+enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
+{
+    char path[PL_HSM_PATH_SIZE];
+    struct dirent **entry = NULL;
+    bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n;
+    const int n =
+        pl_cache_path(path, cache, "", NULL) == PL_OK ? scandir(path, &entry, NULL, NULL) : 0;
+    for (int i = 0; i < n; i++)
+        had_records |= pl_hsm_check_name(entry[i]->d_name) == PL_OK;
+    free_entries(entry, n);
+    return had_records ? PL_FOUND_NEVER : PL_FOUND_IF_ALL;
+}
+
+pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache)
+{
+    struct pl_listing listing PL_CLEANUP(pl_listing_free) = {.fenced = true};
+    struct pl_filled filled;
+    PL_TRY(pl_register_list(reg, &listing));
+    return pl_register_fill(&filled, reg, &listing, pl_cache_founding(reg, cache));
+}
+
+static pl_err list_again(struct pass *s)
+{
+    pl_listing_free(&s->listing);
+    s->listing = (struct pl_listing){.agreed = take_agreed, .arg = s};
+    return pl_register_list(&s->reg, &s->listing);
+}
+
+static pl_err list(struct pass *s)
+{
+    s->listing.agreed = take_agreed;
+    s->listing.arg = s;
+    s->listing.fenced = s->order->fills;
+    const pl_err e = pl_register_list(&s->reg, &s->listing);
+    if (e == PL_OK || !s->order->fills)
+        return e;
+    note(s, e); /* it may still be read without the witnesses */
+    s->order->fills = false;
+    return list_again(s);
+}
+
+/* The quorum that declared vaults lost has accepted what the records lose with them. That holds
+ * until the vaults have a mark that they can be a majority for. */
+static void accept_signed_loss(struct pass *s)
+{
+    const struct pl_roster *roster = pl_anchor_roster(s->reg.anchor);
+    if (s->order->accept_loss || roster->m.lost.n == 0 ||
+        pl_sets_covered(&s->reg, s->listing.mark.sets, UINT64_MAX))
+        return;
+    s->order->accept_loss = s->reg.accept_loss = s->reg.keeps_unreadable = true;
+}
+
+pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
+{
+    struct pl_wr cursors PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
+    if (!pl_sync_has_cache(hsm))
+        return PL_OK;
+    struct pass *s PL_CLEANUP(pass_free) = calloc(1, sizeof(*s));
+    PL_REQUIRE(s, NO_MEMORY);
+    s->hsm = hsm;
+    s->order = order;
+    s->reg.accept_loss = order->accept_loss;
+    PL_TRY(pl_register_open(&s->reg, hsm, 0));
+    PL_REQUIRE(!order->accept_loss || s->reg.by.admin, RECORD_DENIED);
+    order->fills &= s->reg.by.admin && !order->dry_run;
+    PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));
+    PL_TRY(read_cursors(&cursors, s));
+    s->files = order->only_listed ? 0 : scandir(s->cache.keys, &s->file, NULL, by_bytes);
+    const enum pl_founding founding =
+        order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
+    PL_TRY(list(s));
+    if (order->fills) {
+        accept_signed_loss(s);
+        note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));
+    }
+    PL_TRY(order->filled.inherited ? list_again(s) : PL_OK);
+    PL_TRY(sync_names(s));
+    note(s, write_cursors(s, pl_wr_span(&cursors)));
+    pl_hsm_enter();
+    return s->failure ? pl_hsm_explain(s->failure, "%s", s->detail) : PL_OK;
+}
+
+/* ---- Without a folder ------------------------------------------------------------------------ */
+
+pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_register_read(&reg, &cell));
+    PL_TRY(pl_bundle_parse(&b, reg.crypto, cell.value.payload));
+    const struct pl_bundled *key = pl_bundle_find(&b, "key");
+    PL_REQUIRE(key, NAME_UNKNOWN);
+    pl_wr_bytes(out, pl_wr_span(&key->bytes));
+    return pl_wr_end(out);
+}
+
+pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descriptor)
+{
+    struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {.version = 1};
+    struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
+    snprintf(cell.name, sizeof(cell.name), "%s", name);
+    PL_TRY(pl_register_open(&reg, hsm, 0));
+    PL_TRY(pl_bundle_put(&b, reg.crypto, "key", descriptor));
+    PL_TRY(pl_bundle_write(&payload, &b));
+    PL_TRY(pl_entropy(next.id, sizeof(next.id)));
+    memcpy(next.maker, reg.by.maker, sizeof(next.maker));
+    next.payload = pl_wr_span(&payload);
+    const pl_err e = pl_register_swap(&reg, &cell, &next);
+    if (e == PL_OK || !pl_register_reopen(&reg, &cell, e))
+        return e;
+    memset(cell.value.id, 0, sizeof(cell.value.id));
+    return pl_register_swap(&reg, &cell, &next);
+}

@@ -1,0 +1,137 @@
+/* Shared by client/team/sync*.c only. */
+#ifndef PL_CLIENT_RECORDS_SYNC_INTERNAL_H
+#define PL_CLIENT_RECORDS_SYNC_INTERNAL_H
+
+#include "client/records/sync.h"
+
+#define PL_RECORDS_DIR ".records" /* in keys/ */
+
+enum { PL_BUNDLE_FILES = 96, PL_SUFFIX_SIZE = 24, PL_DESK_BYTES = 16 };
+
+/* ---- sync_files.c ---------------------------------------------------------------------------- */
+
+struct pl_lease {
+    uint8_t desk[PL_DESK_BYTES]; /* zeros: none */
+    int64_t until_s;
+};
+
+/* The files keys/NAME.SUFFIX of one name, sorted by suffix. */
+struct pl_bundle {
+    uint64_t version; /* counts the writes of the record */
+    struct pl_lease lease;
+    size_t n;
+    struct pl_bundled {
+        char suffix[PL_SUFFIX_SIZE];
+        uint8_t sha256[32];
+        struct pl_wr bytes; /* empty in a pl_cached */
+    } file[PL_BUNDLE_FILES];
+};
+void pl_bundle_free(struct pl_bundle *b);
+struct pl_bundled *pl_bundle_find(const struct pl_bundle *b, const char *suffix);
+/* Adds or replaces a file. RECORD_SIZE. */
+PL_CHECKED pl_err pl_bundle_put(struct pl_bundle *b, struct pl_crypto *c, const char *suffix,
+                                struct pl_span bytes);
+void pl_bundle_remove(struct pl_bundle *b, struct pl_bundled *file); /* NULL allowed */
+bool pl_bundle_has(const struct pl_bundle *b,
+                   const struct pl_bundled *file); /* with its contents */
+bool pl_bundle_equal(const struct pl_bundle *a, const struct pl_bundle *b);
+/* Whether it has a descriptor, if only of a key that is being created. */
+bool pl_bundle_has_key(const struct pl_bundle *b);
+PL_CHECKED pl_err pl_bundle_write(struct pl_wr *out, const struct pl_bundle *b);
+/* A payload that is not valid counts as one without files. */
+PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, struct pl_span text);
+/* Whether a record holds files with this suffix. */
+bool pl_is_bundled(const char *suffix);
+
+/* keys/.records/NAME: the record that the files were last equal to. */
+struct pl_cached {
+    bool exists, committed;
+    uint8_t id[PL_VALUE_ID];
+    struct pl_bundle bundle;
+};
+
+/* The directory keys/ of a team's folder. */
+struct pl_cache {
+    char keys[PL_HSM_PATH_SIZE];
+    uint8_t desk[PL_DESK_BYTES];
+};
+/* Creates what is missing. */
+PL_CHECKED pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *folder);
+/* keys/NAME.SUFFIX, or without a suffix keys/.records/NAME. */
+PL_CHECKED pl_err pl_cache_path(char out[static PL_HSM_PATH_SIZE], const struct pl_cache *cache,
+                                const char *name, const char *suffix);
+
+struct pl_sync {
+    struct pl_hsm *hsm;
+    struct pl_register reg;
+    struct pl_cache cache;
+    struct pl_cell cell; /* it has the name */
+    struct pl_cached cached;
+    struct pl_bundle noted; /* only the suffixes */
+    struct pl_lease lease;  /* in the record, as far as it is known */
+
+    int lock;
+    unsigned depth;
+    struct pl_sync *outer; /* another one that this thread has open */
+
+    bool pulled;    /* the cell has been read, and the files follow it */
+    bool changed;   /* a pull has changed a file */
+    bool displaced; /* and that file had a change of its own */
+    bool lacking;   /* the files are to be uploaded although they have not changed */
+    bool removing;  /* a missing descriptor is not restored */
+    bool held;
+    int64_t renewed_s;
+    pl_err failure; /* of pl_sync_keep(); NULL: none */
+    char detail[PL_DETAIL_SIZE];
+};
+
+/* Leaves r->cached empty if the file is missing or damaged. */
+void pl_cached_read(struct pl_sync *r);
+/* Makes r->cached this bundle and the cell's value. Without a descriptor, the file is removed. */
+PL_CHECKED pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b);
+PL_CHECKED pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r);
+/* Replaces the files `local` by `next`. Contents that no record has had, and a descriptor that is
+ * removed or with `other_key` replaced, stay as NAME.SUFFIX.kept-DIGEST. */
+PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
+                                   const struct pl_bundle *next, bool other_key);
+
+/* ---- sync_trust.c ---------------------------------------------------------------------------- */
+
+/* Leaves of a record that no administrator has written only what cannot make a repair delete,
+ * unfreeze or change a policy. */
+PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);
+/* Whether `next` describes the key of `known`, or later shares of it. True if `known` is damaged.
+ */
+bool pl_is_same_key(struct pl_span known, struct pl_span next);
+bool pl_is_reshared(struct pl_span known, struct pl_span next);
+/* Checks a descriptor against the anchor and the record's name. */
+PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor);
+/* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.
+ */
+enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor);
+/* Whether the roster declares all its vaults lost. A backup may still bring such a key back. */
+bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor);
+
+/* ---- sync.c ---------------------------------------------------------------------------------- */
+
+/* pl_sync_open() for a name in a cache that is open. */
+PL_CHECKED pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm,
+                                  const struct pl_cache *cache, const char *name,
+                                  unsigned patience_ms);
+/* DESCRIPTOR_BUSY, explained. */
+PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
+
+/* ---- sync_pull.c ----------------------------------------------------------------------------- */
+
+/* The second half of a pull, for the value in r->cell. */
+PL_CHECKED pl_err pl_sync_follow(struct pl_sync *r);
+/* Whether the files say something that the record does not. */
+bool pl_sync_is_unsent(struct pl_sync *r);
+
+/* ---- sync_all.c ------------------------------------------------------------------------------ */
+
+/* pl_register_fill() after a listing of its own. */
+PL_CHECKED pl_err pl_sync_found(const struct pl_register *reg, const struct pl_cache *cache);
+enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache);
+
+#endif

@@ -1,0 +1,190 @@
+/* The functions of pleiad/key.h that use a team's records, and keys that follow theirs. */
+#include "client/records/sync_internal.h"
+#include "client/split.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { PATIENCE_MS = 3000, REFETCH_MS = 1000 };
+
+static pl_err open_named(struct pl_sync **out, struct pl_hsm *hsm, const char *name)
+{
+    char path[PL_HSM_PATH_SIZE];
+    *out = NULL;
+    if (!pl_sync_has_cache(hsm))
+        return PL_OK;
+    PL_TRY(pl_hsm_key_path(path, hsm->folder, name));
+    return pl_sync_open(out, hsm, path, PATIENCE_MS);
+}
+
+bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e)
+{
+    if (pl_err_code(e) == PL_E_NAME_UNKNOWN)
+        return pl_register_exists(hsm) && !pl_sync_has_cache(hsm);
+    return pl_register_exists(hsm) && strncmp(pl_error_name(e), "FILE_", 5) == 0;
+}
+
+pl_err pl_hsm_key_find(char out[PL_HSM_PATH_SIZE], bool *out_named, struct pl_hsm *hsm,
+                       const char *name_or_path)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    const pl_err e = pl_hsm_folder_find(out, out_named, hsm->folder, name_or_path);
+    if (pl_err_code(e) != PL_E_NAME_UNKNOWN || !pl_register_exists(hsm))
+        return e;
+    PL_TRY(pl_hsm_check_name(name_or_path) == PL_OK
+               ? open_named(&r, hsm, name_or_path)
+               : pl_sync_open(&r, hsm, name_or_path, PATIENCE_MS));
+    PL_TRY(pl_sync_pull(r));
+    return pl_hsm_folder_find(out, out_named, hsm->folder, name_or_path);
+}
+
+pl_err pl_hsm_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name_or_path)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    bool named;
+    *out = NULL;
+    const pl_err e = pl_hsm_key_find(path, &named, hsm, name_or_path);
+    if (e == PL_OK)
+        PL_TRY(pl_hsm_explain(pl_file_read(&text, path, PL_DESCRIPTOR_MAX), "%s", path));
+    else
+        PL_TRY(pl_sync_is_uncached(hsm, e) ? pl_sync_fetch(&text, hsm, name_or_path) : e);
+    return pl_result_of(out, &text, 0);
+}
+
+static pl_err sync_record(struct pl_sync *r)
+{
+    if (!r)
+        return PL_OK;
+    const bool known = r->cached.exists;
+    r->displaced = false;
+    PL_TRY(pl_sync_pull(r));
+    PL_TRY(pl_sync_is_unsent(r) ? pl_sync_take(r, PATIENCE_MS) : PL_OK);
+    return known && r->displaced ? pl_sync_overtaken(r) : PL_OK;
+}
+
+pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    if (name) {
+        PL_TRY(open_named(&r, hsm, name));
+        return sync_record(r);
+    }
+    if (pl_sync_has_cache(hsm))
+        pl_hsm_refresh(hsm);
+    PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.only_listed = hsm->records_synced}));
+    hsm->records_synced = true;
+    return PL_OK;
+}
+
+pl_err pl_hsm_key_forget(struct pl_hsm *hsm, const char *name)
+{
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    pl_hsm_enter();
+    PL_TRY(open_named(&r, hsm, name));
+    return pl_sync_remove(r);
+}
+
+/* ---- For callers that have only an app ------------------------------------------------------- */
+
+void pl_app_sync_close(struct pl_app_sync *a)
+{
+    pl_sync_close(&a->record);
+    pl_hsm_close(a->borrowed);
+}
+
+pl_err pl_app_sync_open(struct pl_app_sync *out, struct pl_app *app, const struct pl_anchor *anchor,
+                        const char *descriptor)
+{
+    *out = (struct pl_app_sync){0};
+    if (!anchor || !anchor->team)
+        return PL_OK;
+    pl_hsm_enter();
+    PL_TRY(app->locked_in ? PL_OK : pl_hsm_borrow(&out->borrowed, app, anchor, NULL, 0));
+    return pl_sync_open(&out->record, out->borrowed ? out->borrowed : app->locked_in, descriptor,
+                        PATIENCE_MS);
+}
+
+static pl_err tell(struct pl_app *app, pl_err e)
+{
+    if (e != PL_OK)
+        pl_app_say(app, pl_hsm_detail(), "");
+    return e;
+}
+
+pl_err pl_descriptor_sync(struct pl_app *app, const struct pl_anchor *anchor, const char *path)
+{
+    struct pl_app_sync a PL_CLEANUP(pl_app_sync_close) = {0};
+    PL_TRY(tell(app, pl_app_sync_open(&a, app, anchor, path)));
+    PL_TRY(tell(app, pl_sync_pull(a.record)));
+    if (!a.record || !pl_sync_is_writable(a.record) || !pl_sync_is_unsent(a.record))
+        return PL_OK;
+    return tell(app, pl_sync_keep(a.record));
+}
+
+static pl_err claim(struct pl_sync *r, const char *descriptor)
+{
+    PL_TRY(pl_sync_await(r, PATIENCE_MS));
+    PL_TRY(pl_file_there(descriptor) ? PL_OK : pl_sync_take(r, PATIENCE_MS));
+    PL_REQUIRE(!pl_bundle_has_key(&r->cached.bundle) && !pl_file_there(descriptor), NAME_TAKEN);
+    return PL_OK;
+}
+
+pl_err pl_split_recorded(struct pl_app *app, const struct pl_split_order *order,
+                         struct pl_report *report)
+{
+    struct pl_app_sync a PL_CLEANUP(pl_app_sync_close) = {0};
+    if (report)
+        memset(report, 0, sizeof(*report));
+    PL_TRY(tell(app, pl_app_sync_open(&a, app, order->anchor, order->descriptor)));
+    const pl_err claimed = a.record ? claim(a.record, order->descriptor) : PL_OK;
+    if (pl_err_code(claimed) == PL_E_DENIED) /* the caller is no member */
+        pl_sync_close(&a.record);
+    else
+        PL_TRY(tell(app, claimed));
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
+    const pl_err e = pl_sync_keep(a.record);
+    if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
+        pl_hsm_explain(e, "only this folder has the new descriptor, until `pleiad repair --all` "
+                          "gives it to the vaults");
+    return tell(app, e);
+}
+
+/* ---- Keys that have moved -------------------------------------------------------------------- */
+
+bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key)
+{
+    const struct pl_hsm_key *opened = key->opened;
+    return pl_register_exists(key->hsm) && (opened->path || opened->fetched) &&
+           pl_now_ms() >= opened->refetch_ms;
+}
+
+void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned patience_ms)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    struct pl_hsm_key *key = any->opened;
+    if (key->fetched && pl_sync_fetch(&text, through, key->name) == PL_OK)
+        pl_hsm_key_offer(key, pl_wr_span(&text));
+    if (!key->fetched && pl_sync_open(&r, through, key->path, patience_ms) == PL_OK)
+        (void)!pl_sync_pull(r);
+    key->refetch_ms = pl_now_ms() + REFETCH_MS;
+    pl_hsm_key_follow(key, true);
+}
+
+/* A copy of the descriptor that changed elsewhere would leave the team with an outdated one. */
+pl_err pl_sync_check_absent(struct pl_hsm *hsm, const struct pl_descriptor *d,
+                            struct pl_span descriptor)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    const pl_err e = pl_sync_fetch(&text, hsm, d->m.name);
+    if (e == PL_OK && pl_is_same_key(descriptor, pl_wr_span(&text)))
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "the team keeps this descriptor, so a copy cannot be changed; give "
+                              "--key %s in a member's folder",
+                              d->m.name);
+    pl_hsm_enter();
+    return PL_OK;
+}

@@ -1,0 +1,234 @@
+/* Pulling: whether the files of a name follow its record, or the record has to follow them.
+ *
+ * A desk accepts another key under a known name only if the first is gone, and uploads a key whose
+ * record is missing. Destroying a key frees its name, and a later repair drops the record once
+ * every vault has the removal. */
+#include "client/records/sync_internal.h"
+
+#include <string.h>
+
+struct sides {
+    struct pl_bundle local, next;
+};
+
+static void sides_free(struct sides *s)
+{
+    pl_bundle_free(&s->local);
+    pl_bundle_free(&s->next);
+}
+
+static struct pl_span key_in(const struct pl_bundle *b)
+{
+    const struct pl_bundled *key = pl_bundle_find(b, "key");
+    return key ? pl_wr_span(&key->bytes) : (struct pl_span){0};
+}
+
+static bool has_own_lease(const struct pl_sync *r)
+{
+    return memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) == 0;
+}
+
+static bool agree(const struct pl_bundle *a, const struct pl_bundle *b, const char *suffix)
+{
+    const struct pl_bundled *file = pl_bundle_find(a, suffix);
+    return file ? pl_bundle_has(b, file) : !pl_bundle_find(b, suffix);
+}
+
+/* Copies `next`, but keeps what only the folder has changed. A wanted state is about the vaults of
+ * one descriptor. */
+static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct sides *s)
+{
+    static const char *const own[] = {"crt", "id", "labels", "transit", "key.wanted"};
+    const struct pl_bundle *base = &r->cached.bundle;
+    const size_t n = sizeof(own) / sizeof(*own) - !agree(base, &s->next, "key");
+    for (const struct pl_bundled *f = s->next.file; f < s->next.file + s->next.n; f++)
+        PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
+    for (size_t i = 0; i < n; i++) {
+        const struct pl_bundled *f = pl_bundle_find(&s->local, own[i]);
+        if (!agree(base, &s->next, own[i]))
+            continue;
+        pl_bundle_remove(out, pl_bundle_find(out, own[i]));
+        PL_TRY(f ? pl_bundle_put(out, r->reg.crypto, own[i], pl_wr_span(&f->bytes)) : PL_OK);
+    }
+    return PL_OK;
+}
+
+static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
+{
+    struct pl_bundle merged PL_CLEANUP(pl_bundle_free) = {0};
+    const struct pl_bundled *key = pl_bundle_find(&s->next, "key");
+    if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
+        PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
+                              "the team's record of %s was not taken", r->cell.name));
+    const bool merges =
+        key && !other_key && key_in(&s->local).n && agree(&r->cached.bundle, &s->local, "key");
+    PL_TRY(merges ? merge(&merged, r, s) : PL_OK);
+    PL_TRY(pl_files_replace(r, &s->local, merges ? &merged : &s->next, other_key));
+    return pl_cached_write(r, &s->next);
+}
+
+/* A descriptor changes only under this desk's lease. One that has changed otherwise was removed or
+ * put back by hand, and must not replace the record's. */
+static bool has_lost_descriptor(const struct pl_sync *r, const struct pl_bundle *local)
+{
+    const struct pl_bundled *key = pl_bundle_find(&r->cached.bundle, "key");
+    const struct pl_bundled *own = key ? key : pl_bundle_find(&r->cached.bundle, "key.pending");
+    if (key && !key_in(local).n)
+        return !r->removing;
+    return own && !has_own_lease(r) &&
+           (!pl_bundle_has(local, own) || (!key && key_in(local).n > 0));
+}
+
+static pl_err follow_same(struct pl_sync *r, const struct sides *s)
+{
+    if (has_lost_descriptor(r, &s->local))
+        return install(r, s, false);
+    return r->cell.committed && !r->cached.committed ? pl_cached_write(r, &s->next) : PL_OK;
+}
+
+static pl_err rolled_back(const struct pl_sync *r, const struct sides *s)
+{
+    return pl_hsm_explain(
+        PL_FAIL(RECORD_ROLLBACK), "%s: the folder has version %llu, and they %llu", r->cell.name,
+        (unsigned long long)r->cached.bundle.version, (unsigned long long)s->next.version);
+}
+
+static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
+{
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, "key"));
+    return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                          "%sto take the team's key, move %s out of the folder",
+                          gone == PL_FALSE ? "" : "its vaults do not answer; ", path);
+}
+
+/* The record has no key, and the folder has one. A key that exists never loses its descriptor. */
+static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
+{
+    const bool known = r->cached.exists && pl_bundle_find(&r->cached.bundle, "key");
+    if (!r->cell.newest)
+        return PL_OK;
+    const bool doubted = s->next.version > 0 ||
+                         (known && !r->reg.accept_loss && !pl_key_is_lost(r, key_in(&s->local)));
+    const enum pl_tri gone = doubted ? pl_key_is_gone(r, key_in(&s->local)) : PL_FALSE;
+    if (gone == PL_TRUE)
+        return install(r, s, true);
+    if (gone == PL_UNKNOWN)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW),
+                              "%s has no record, and its vaults cannot say whether it still exists",
+                              r->cell.name);
+    if (pl_bundle_has_key(&s->next))
+        return other_key(r, gone);
+    r->lacking = true;
+    return PL_OK;
+}
+
+/* Both have a key. */
+static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
+{
+    if (!pl_is_same_key(key_in(&s->local), key_in(&s->next))) {
+        const enum pl_tri gone = pl_key_is_gone(r, key_in(&s->local));
+        if (gone == PL_TRUE && (r->cell.newest || !older))
+            return install(r, s, true);
+        if (!older)
+            return other_key(r, gone);
+    }
+    if (!older) /* nothing proves that new shares are of the same secret, so the old ones are noted
+                 */
+        return install(r, s, pl_is_reshared(key_in(&s->local), key_in(&s->next)));
+    r->lacking = r->reg.accept_loss && r->cell.newest;
+    return r->lacking ? PL_OK : rolled_back(r, s);
+}
+
+/* A value that was not known to be committed gives way to the newest that is. */
+static bool is_older(const struct pl_sync *r, const struct sides *s)
+{
+    const uint64_t cached = r->cached.bundle.version;
+    if (!r->cached.exists || s->next.version > cached)
+        return false;
+    return !r->cell.newest || (r->cached.committed && s->next.version < cached);
+}
+
+/* The last push has arrived without its answer, or was followed by a crash. */
+static bool is_own_push(const struct pl_sync *r, const struct sides *s)
+{
+    return has_own_lease(r) && r->cached.exists && pl_bundle_has_key(&s->local) &&
+           s->next.version == r->cached.bundle.version + 1;
+}
+
+/* The folder has at most a key that is being created. If only it knows that, it uploads it. */
+static pl_err follow_without_key(struct pl_sync *r, const struct sides *s, bool older)
+{
+    const bool pending = pl_bundle_has_key(&s->local);
+    if (pl_bundle_has_key(&s->next))
+        return older && !r->cell.newest && pending ? PL_OK : install(r, s, false);
+    r->lacking = pending && !r->cached.exists;
+    return r->cached.exists && r->cell.newest ? install(r, s, false) : PL_OK;
+}
+
+static pl_err follow(struct pl_sync *r, const struct sides *s)
+{
+    const bool older = is_older(r, s);
+    if (r->cached.exists && memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0)
+        return follow_same(r, s);
+    if (is_own_push(r, s))
+        return pl_cached_write(r, &s->next);
+    if (!key_in(&s->local).n)
+        return follow_without_key(r, s, older);
+    if (key_in(&s->next).n)
+        return follow_key(r, s, older);
+    r->lacking = has_own_lease(r) && !pl_bundle_find(&r->cached.bundle, "key");
+    if (r->lacking) /* this desk was creating it */
+        return PL_OK;
+    return older && pl_bundle_has_key(&s->next) ? rolled_back(r, s) : follow_absence(r, s);
+}
+
+/* NAME.transit may have the only copy of a key's older versions, and the agent never removes it
+ * from a key. So its absence is a loss, and no change to pass on to the team. */
+static pl_err restore_transit(struct pl_sync *r, struct sides *s)
+{
+    struct pl_bundle only PL_CLEANUP(pl_bundle_free) = {0};
+    static const struct pl_bundle none;
+    const struct pl_bundled *f = pl_bundle_find(&s->next, "transit");
+    if (!f || pl_bundle_find(&s->local, "transit") ||
+        !pl_bundle_find(&r->cached.bundle, "transit") || !key_in(&s->local).n ||
+        !key_in(&s->next).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next)))
+        return PL_OK;
+    PL_TRY(pl_bundle_put(&only, r->reg.crypto, "transit", pl_wr_span(&f->bytes)));
+    PL_TRY(pl_files_replace(r, &none, &only, false));
+    return pl_bundle_put(&s->local, r->reg.crypto, "transit", pl_wr_span(&f->bytes));
+}
+
+pl_err pl_sync_follow(struct pl_sync *r)
+{
+    struct sides s PL_CLEANUP(sides_free) = {0};
+    const struct pl_value *v = &r->cell.value;
+    r->pulled = r->lacking = false;
+    PL_TRY(pl_files_read(&s.local, r));
+    PL_TRY(pl_bundle_parse(&s.next, r->reg.crypto, v->payload));
+    if (!v->vouched && memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) != 0)
+        PL_TRY(pl_bundle_distrust(&s.next, r->reg.crypto));
+    r->lease = s.next.lease;
+    PL_TRY(restore_transit(r, &s));
+    PL_TRY(follow(r, &s));
+    r->pulled = true;
+    return PL_OK;
+}
+
+pl_err pl_sync_pull(struct pl_sync *r)
+{
+    if (!r || r->held)
+        return PL_OK;
+    r->pulled = false;
+    PL_TRY(pl_register_read(&r->reg, &r->cell));
+    return pl_sync_follow(r);
+}
+
+bool pl_sync_is_unsent(struct pl_sync *r)
+{
+    struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
+    if (pl_files_read(&local, r) != PL_OK)
+        return true;
+    return r->lacking || ((r->cached.exists || pl_bundle_has_key(&local)) &&
+                          !pl_bundle_equal(&local, &r->cached.bundle));
+}

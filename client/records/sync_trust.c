@@ -1,0 +1,176 @@
+/* What a desk takes from a record, and what it first checks.
+ *
+ * A creator's record adds only replicas, versions and freezes to another member's wanted state. Its
+ * descriptors of former copies become DESCRIPTOR.claimed-ID, which a repair reports and does not
+ * act on. */
+#include "client/hsm/round.h"
+#include "client/records/sync_internal.h"
+#include "client/records/wanted.h"
+#include "client/team/team.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Records that a creator has written ------------------------------------------------------ */
+
+/* What remains adds replicas, versions and freezes. A change of policy waits for a review. */
+static pl_err harmless_wanted(struct pl_wr *out, struct pl_span text)
+{
+    struct pl_parsed file_memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    struct pl_api_wanted_file file;
+    struct pl_api_wanted m;
+    PL_TRY(pl_parse(&file_memory, PL_API_wanted_file, &file, text));
+    PL_TRY(pl_parse(&memory, PL_API_wanted, &m, file.wanted));
+    const bool freezes = m.has_state && strcmp(m.state, "freeze") == 0;
+    struct pl_api_wanted kept = {.has_change = m.has_change,
+                                 .change = m.change,
+                                 .copies = m.copies,
+                                 .creating = m.creating,
+                                 .serial = m.serial,
+                                 .has_state = freezes,
+                                 .state = m.state,
+                                 .state_due = {m.state_due.v, freezes ? m.state_due.n : 0},
+                                 .version = m.version,
+                                 .versions_due = m.versions_due};
+    memcpy(kept.id, m.id, sizeof(kept.id));
+    PL_TRY(pl_api_write_wanted(&wanted, &kept));
+    PL_TRY(
+        pl_api_write_wanted_file(out, &(struct pl_api_wanted_file){.wanted = pl_wr_span(&wanted)}));
+    pl_wr_u8(out, '\n');
+    return pl_wr_end(out);
+}
+
+/* The loop deletes the copies that these descriptors name, or those that they replace. */
+static struct pl_bundled *find_deleting(const struct pl_bundle *b)
+{
+    for (size_t i = 0; i < b->n; i++) {
+        const char *suffix = b->file[i].suffix;
+        if (strcmp(suffix, "key.next") == 0 || strncmp(suffix, "key.removed-", 12) == 0 ||
+            strncmp(suffix, "key.retired-", 12) == 0)
+            return pl_bundle_find(b, suffix);
+    }
+    return NULL;
+}
+
+pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
+    pl_bundle_remove(b, pl_bundle_find(b, "key.hand-over"));
+    pl_bundle_remove(b, pl_bundle_find(b, "key.replicate"));
+    for (struct pl_bundled *f; (f = find_deleting(b));) {
+        struct pl_wr bytes PL_CLEANUP(pl_wr_free) = f->bytes;
+        char suffix[PL_SUFFIX_SIZE] = "key.claimed-";
+        pl_hex(suffix + strlen(suffix), pl_span(f->sha256, 4));
+        f->bytes = (struct pl_wr){0};
+        pl_bundle_remove(b, f);
+        PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
+    }
+    struct pl_bundled *wanted = pl_bundle_find(b, "key.wanted");
+    if (wanted && harmless_wanted(&text, pl_wr_span(&wanted->bytes)) == PL_OK)
+        return pl_bundle_put(b, c, "key.wanted", pl_wr_span(&text));
+    pl_bundle_remove(b, wanted);
+    return PL_OK;
+}
+
+/* ---- Descriptors ----------------------------------------------------------------------------- */
+
+bool pl_is_same_key(struct pl_span known, struct pl_span next)
+{
+    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_descriptor_read(&a, NULL, known) != PL_OK)
+        return true;
+    if (pl_descriptor_read(&b, NULL, next) != PL_OK || a.type != b.type)
+        return false;
+    return memcmp(pl_wanted_id(&a), pl_wanted_id(&b), 16) == 0 ||
+           (a.type == PL_KEY_RAW_SHARE && b.m.generation > a.m.generation &&
+            memcmp(a.m.bound, b.m.bound, sizeof(a.m.bound)) == 0);
+}
+
+bool pl_is_reshared(struct pl_span known, struct pl_span next)
+{
+    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
+    return pl_descriptor_read(&a, NULL, known) == PL_OK &&
+           pl_descriptor_read(&b, NULL, next) == PL_OK && a.type == PL_KEY_RAW_SHARE &&
+           b.m.generation != a.m.generation;
+}
+
+pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor)
+{
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .anchor = r->reg.anchor,
+                                           .name = r->cell.name};
+    struct pl_descriptor_info *info = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    const pl_err e = pl_hsm_unlock(r->hsm, pl_descriptor_verify(info, pl_hsm_lock(r->hsm), &order));
+    free(info);
+    return e;
+}
+
+/* ---- Whether a key still exists -------------------------------------------------------------- */
+
+static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static enum pl_tri is_deleted(const struct pl_hsm_result *answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key m;
+    if (answer->error != PL_OK ||
+        pl_parse(&memory, PL_API_key, &m, pl_span(answer->bytes, answer->n)) != PL_OK)
+        return PL_UNKNOWN;
+    return strcmp(m.state, "deleted") == 0 ? PL_TRUE : PL_FALSE;
+}
+
+/* A vault gives the reason for a refusal to the key's principals, and to nobody if it has no such
+ * key. */
+static enum pl_tri is_gone_at(const struct pl_round *round, size_t i)
+{
+    if (pl_err_code(round->answer[i]->error) != PL_E_DENIED)
+        return is_deleted(round->answer[i]);
+    return round->report->vault[i].detail[0] ? PL_FALSE : PL_TRUE;
+}
+
+static void free_report(struct pl_report **r) { free(*r); }
+
+bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    bool lost = pl_descriptor_read(&d, NULL, descriptor) == PL_OK;
+    for (size_t i = 0; lost && i < d.m.vaults.n; i++)
+        lost = pl_roster_has_lost(pl_anchor_roster(r->reg.anchor), d.m.vaults.v[i].vault_id);
+    return lost;
+}
+
+enum pl_tri pl_key_is_gone(const struct pl_sync *r, struct pl_span descriptor)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_replica *vault PL_CLEANUP(free_replicas) = calloc(PL_VAULTS_MAX, sizeof(*vault));
+    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = vault,
+                                                       .method = "GET",
+                                                       .path = "",
+                                                       .deadline_ms = r->reg.deadline_ms,
+                                                       .report = report};
+    size_t n = 0, gone = 0;
+    if (!vault || !report || pl_descriptor_read(&d, NULL, descriptor) != PL_OK)
+        return PL_UNKNOWN;
+    for (size_t i = 0; i < d.m.vaults.n && n < PL_VAULTS_MAX; i++) {
+        pl_hsm_locate(&vault[n], r->hsm, &d, i);
+        n += pl_roster_vault(pl_anchor_roster(r->reg.anchor), vault[n].place.vault_id) != NULL;
+    }
+    round.vaults = pl_first_vaults(n);
+    if (pl_round_run(&round, r->hsm) != PL_OK)
+        return PL_UNKNOWN;
+    for (size_t i = 0; i < n; i++) {
+        const enum pl_tri here = is_gone_at(&round, i);
+        if (here == PL_FALSE)
+            return PL_FALSE;
+        gone += here == PL_TRUE;
+    }
+    return n == 0 || 2 * gone > n ? PL_TRUE : PL_UNKNOWN;
+}

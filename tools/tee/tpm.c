@@ -1,0 +1,139 @@
+/* pleiad tpm: enrol a machine's TPM, and measure an application's input into it. */
+#include "crypto/crypto.h"
+#include "platform/input/input.h"
+#include "platform/platform.h"
+#include "tools/boot/boot.h"
+#include "tools/client.h"
+#include "tools/tee/tee.h"
+#include "tools/tee/tpm_ca.h"
+
+#include <string.h>
+
+enum { TEXT_BYTES = 16384, NAME_BYTES = 64, DEFAULT_DAYS = 3650 };
+
+/* Writes PEM text to --out, replacing the file, or to standard output. */
+static int deliver(struct tool *t, struct pl_span pem)
+{
+    const char *path = tool_text(t, "out");
+    pl_err e = path ? pl_file_write(path, pem, 0644, PL_FILE_REPLACE) : tool_out_bytes(pem, false);
+    return e == PL_OK ? TOOL_DONE : tool_fail(t, path ? path : "standard output", e);
+}
+
+static int key(struct tool *t)
+{
+    struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RSA_SPKI_MAX);
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    pl_err e = pl_tee_tpm_key(&spki);
+    if (e != PL_OK)
+        return tool_tee_fail(t, "TPM", e);
+    pl_wr_pem(&pem, pl_wr_span(&spki), "PUBLIC KEY");
+    return deliver(t, pl_wr_span(&pem));
+}
+
+/* Returns -1 to go on, or an exit code. */
+static int open_ca(struct tool *t, struct tool_home *h)
+{
+    char path[PATH_MAX];
+    bool created = false;
+    pl_err e = tool_home(h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    tool_path(path, h, TOOL_TPM_CA_KEY);
+    e = tool_tpm_ca_open(h, &created);
+    if (e != PL_OK)
+        return tool_fail(t, path, e);
+    if (created)
+        tool_note(t, "created the enrolment authority %s; verifiers need " TOOL_TPM_CA, path);
+    return -1;
+}
+
+static int ca(struct tool *t)
+{
+    struct tool_home h;
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = {0};
+    char path[PATH_MAX];
+    const int code = open_ca(t, &h);
+    if (code >= 0)
+        return code;
+    tool_path(path, &h, TOOL_TPM_CA);
+    pl_err e = tool_read(&pem, path, TEXT_BYTES);
+    return e == PL_OK ? deliver(t, pl_wr_span(&pem)) : tool_fail(t, path, e);
+}
+
+static pl_err read_public_key(uint8_t out[static PL_RSA_SPKI_MAX], size_t *out_n, const char *path)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(tool_read(&file, path, TEXT_BYTES));
+    pl_input_pem(&file, "PUBLIC KEY");
+    struct pl_span text = pl_wr_span(&file);
+    PL_REQUIRE(pl_unpem(out, PL_RSA_SPKI_MAX, out_n, &text, "PUBLIC KEY") == PL_OK &&
+                   pl_spki_known(pl_span(out, *out_n)),
+               KEY_FORMAT);
+    return PL_OK;
+}
+
+static int certify(struct tool *t)
+{
+    struct tool_home h;
+    struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    uint8_t spki[PL_RSA_SPKI_MAX];
+    size_t n = 0;
+    const bool from_file = t->n_args && strcmp(t->args[0], "-") != 0;
+    const char *name = tool_text(t, "name") ? tool_text(t, "name") : "Pleiad machine";
+    if (!*name || strlen(name) > NAME_BYTES)
+        return tool_usage(t, "--name takes 1 to %d bytes", NAME_BYTES);
+    pl_err e = read_public_key(spki, &n, from_file ? t->args[0] : "/dev/stdin");
+    if (e != PL_OK)
+        return tool_fail_with(t, from_file ? t->args[0] : "standard input", e,
+                              "expected the PEM public key that `pleiad tpm key` prints");
+    const int code = open_ca(t, &h);
+    if (code >= 0)
+        return code;
+    e = tool_tpm_ca_certify(&h, &pem, pl_span(spki, n), name,
+                            (int64_t)tool_number(t, "days", DEFAULT_DAYS));
+    return e == PL_OK ? deliver(t, pl_wr_span(&pem)) : tool_fail(t, TOOL_TPM_CA_KEY, e);
+}
+
+static int measure(struct tool *t)
+{
+    uint8_t digest[PL_TEE_DIGEST_BYTES];
+    pl_err e = tool_tee_digest(t, digest);
+    if (e != PL_OK)
+        return tool_tee_fail(t, "measured input", e);
+    e = pl_tee_tpm_measure(digest);
+    return e == PL_OK ? TOOL_DONE : tool_tee_fail(t, "TPM", e);
+}
+
+#define OUT_OPT                                                                                    \
+    {                                                                                              \
+        .name = "out", .letter = 'o', .arg = TOOL_FILE, .meta = "FILE",                            \
+        .help = "write this file instead of standard output"                                       \
+    }
+
+static const struct tool_opt key_opts[] = {OUT_OPT, {0}};
+static const struct tool_opt ca_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
+static const struct tool_opt certify_opts[] = {
+    {.name = "name", .arg = TOOL_TEXT, .meta = "NAME", .help = "the certificate's common name"},
+    {.name = "days",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .help = "validity in days (default 3650)",
+     .min = 1,
+     .max = DEFAULT_DAYS},
+    OUT_OPT,
+    TOOL_HOME_OPT,
+    {0}};
+
+const struct tool_cmd tool_tpm[] = {
+    {"key", "print the public attestation key of this machine's TPM", "", 0, 0, key_opts,
+     "pleiad tpm key", key},
+    {"ca", "print the certificate of the enrolment authority, creating it if needed", "", 0, 0,
+     ca_opts, "pleiad tpm ca", ca},
+    {"certify", "issue a certificate for a machine's attestation key", "[FILE]", 0, 1, certify_opts,
+     "pleiad tpm certify --name host1 --out tpm.pem host1.pub", certify},
+    {"measure", "extend a PCR with the digest of an application's measured input", "FILE...", 1,
+     PL_TEE_MEASURED_MAX, NULL, "pleiad tpm measure anchor.json", measure},
+    {"predict", "print the build that this machine's vault will have after the next boot", "", 0, 0,
+     boot_build_opts, "pleiad tpm predict --out next.profile", boot_build_command},
+    {0},
+};

@@ -1,0 +1,29 @@
+/* The operator's certificate authority for TPM attestation keys, kept in the home folder. */
+#ifndef PL_TOOLS_TEE_TPM_CA_H
+#define PL_TOOLS_TEE_TPM_CA_H
+
+#include "tools/home.h"
+
+/* The authority's certificate. Commands trust it as the root of `custom-tpm` evidence. */
+#define TOOL_TPM_CA_LABEL "tpm"
+#define TOOL_TPM_CA       "roots/tpm/" TOOL_TPM_CA_LABEL ".pem"
+/* Its private key, followed by the certificate. */
+#define TOOL_TPM_CA_KEY "tpm-ca.key"
+
+/* Creates the authority unless the home has one; *out_created says which. A home that has only the
+ * certificate trusts an authority kept elsewhere, and gives FILE_MISSING. */
+PL_CHECKED pl_err tool_tpm_ca_open(const struct tool_home *h, bool *out_created);
+/* Appends a PEM certificate for an attestation key, then the authority's certificate. `name` has 1
+ * to 64 bytes. Returns TPM_CA if the key file is damaged. */
+PL_CHECKED pl_err tool_tpm_ca_certify(const struct tool_home *h, struct pl_wr *out,
+                                      struct pl_span spki, const char *name, int64_t days);
+
+/* Tests whether TPM evidence carries the certificate of such an authority, and if so computes the
+ * SHA-256 of its key. Nothing is verified. */
+PL_CHECKED pl_err tool_tpm_ca_of(bool *out_found, uint8_t out_sha256[static PL_SHA256_BYTES],
+                                 struct pl_span evidence);
+
+/* Skips what precedes the first PEM block, such as a byte order mark or a login banner. */
+struct pl_span tool_from_pem(struct pl_span text);
+
+#endif
