@@ -134,7 +134,7 @@ static pl_err chain_layout(struct pl_crypto *c, uint8_t chain[static 32],
                            const struct pl_api_use *u)
 {
     enum { MEMBERS = 7 };
-    uint8_t before[32], head[5 * MEMBERS + 10];
+    uint8_t before[32] = {0}, head[5 * MEMBERS + 10] = {0};
     const bool present[MEMBERS] = {u->has_context, u->has_data, u->has_digest,   u->has_iv,
                                    u->has_keep,    u->has_path, u->has_signature};
     struct pl_span parts[2 + MEMBERS] = {
