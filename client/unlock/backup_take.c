@@ -1,5 +1,5 @@
 /* Taking a backup. It is written under a temporary name, verified and renamed, and only then are
- * older ones removed. */
+ * the vaults given receipts and older backups removed. */
 #include "client/hsm/round.h"
 #include "client/split.h"
 #include "client/store/stored.h"
@@ -31,7 +31,7 @@ struct taking {
     char file_path[PL_MANIFEST_FILES][256];
 
     struct pl_round_request each[PL_VAULTS_MAX];
-    struct pl_wr request[PL_VAULTS_MAX];
+    struct pl_wr request[PL_VAULTS_MAX], parts[PL_VAULTS_MAX];
     struct pl_report report;
     struct pl_backup_event event[PL_VAULTS_MAX];
     char detail[PL_VAULTS_MAX][PL_DETAIL_SIZE];
@@ -60,8 +60,10 @@ static void taking_free(struct taking **taking)
         (void)!nftw(t->temporary, remove_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS);
     if (t->lock >= 0)
         close(t->lock);
-    for (size_t i = 0; i < PL_VAULTS_MAX; i++)
+    for (size_t i = 0; i < PL_VAULTS_MAX; i++) {
         pl_wr_free(&t->request[i]);
+        pl_wr_free(&t->parts[i]);
+    }
     pl_crypto_free(t->crypto);
     free(t->vault);
     free(t);
@@ -201,6 +203,7 @@ static pl_err take_batch(bool *out_more, struct taking *t, size_t i, const struc
                VAULT_ANSWER);
     PL_TRY(pl_backup_vault_path(path, t->temporary, t->vault[i].place.vault_id));
     PL_TRY(m.has_parts ? append(path, m.parts, true) : PL_OK);
+    pl_wr_bytes(&t->parts[i], m.parts);
     for (size_t n = 0; n < m.pages.n; n++)
         PL_TRY(append(path, m.pages.v[n], true));
     const struct pl_span header = pl_json_member(m.pages.v[m.pages.n - 1], "header");
@@ -242,6 +245,7 @@ static pl_err fetch(struct taking *t)
     PL_TRY(write_manifest(start.manifest, t));
     for (size_t i = 0; i < t->roster->m.vaults.n; i++) {
         t->event[i] = (struct pl_backup_event){.error = PL_FAIL(NET_DEADLINE), .detail = ""};
+        t->parts[i] = pl_wr_heap(PL_PARTS_BYTES);
         PL_TRY(set_request(t, i, &start));
     }
     return pl_round_run(&r, t->hsm);
@@ -295,6 +299,44 @@ static pl_err publish(struct taking *t)
         rename(t->temporary, t->path) != 0 || fsync(t->lock) != 0)
         return pl_hsm_explain(pl_file_err(errno), "%s", t->path);
     return PL_OK;
+}
+
+/* ---- Receipts -------------------------------------------------------------------------------- */
+
+/* Replaces the request for a further batch, which has the last header, by the receipt. */
+static pl_err set_receipt(struct taking *t, size_t i)
+{
+    struct pl_wr last PL_CLEANUP(pl_wr_free) = t->request[i];
+    const struct pl_api_backup_receipt m = {.header = pl_json_member(pl_wr_span(&last), "after"),
+                                            .parts = pl_wr_span(&t->parts[i])};
+    t->request[i] = pl_wr_heap(PL_PARTS_BYTES + REQUEST_BYTES);
+    PL_TRY(pl_api_write_backup_receipt(&t->request[i], &m));
+    t->each[i].body = pl_wr_span(&t->request[i]);
+    return PL_OK;
+}
+
+/* The backup is valid whatever happens here. Vaults of release 0.2.0 take no receipts. */
+static void send_receipts(struct taking *t)
+{
+    const size_t n = t->roster->m.vaults.n;
+    struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = t->vault,
+                                                   .vaults = pl_first_vaults(n),
+                                                   .method = "POST",
+                                                   .path = "/v1/backup/receipt",
+                                                   .each = t->each,
+                                                   .deadline_ms = BATCH_MS,
+                                                   .as = PL_AS_OWNER,
+                                                   .repeatable = true};
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < n; i++)
+        e = set_receipt(t, i);
+    if (e == PL_OK)
+        e = pl_round_run(&r, t->hsm);
+    for (size_t i = 0; i < n; i++) {
+        const pl_err outcome = e == PL_OK ? r.answer[i]->error : e;
+        if (outcome != PL_OK && pl_err_code(outcome) != PL_E_NO_ROUTE)
+            t->event[i].receipt_error = outcome;
+    }
 }
 
 /* ---- Older backups --------------------------------------------------------------------------- */
@@ -385,6 +427,8 @@ static pl_err conclude(struct taking *t)
     if (!t->taken && pl_err_code(first) == PL_E_DENIED)
         return PL_FAIL(TEAM_MEMBER);
     PL_TRY(t->taken ? publish(t) : PL_OK);
+    if (t->taken == n)
+        send_receipts(t);
     for (size_t i = 0; i < n; i++)
         pl_backup_report(&t->order, &t->event[i]);
     if (!t->taken)

@@ -21,12 +21,6 @@ static pl_err allowed(const struct pl_vault *v, struct pl_crypto *c, const struc
     return PL_OK;
 }
 
-bool pl_record_is_live(const struct record *r)
-{
-    return r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
-           r->state == PL_STATE_HANDED_OVER;
-}
-
 static bool comes(const struct pl_vault *v, const struct record *r)
 {
     return pl_record_is_live(r) && pl_policy_lifecycle(r->policy->policy)->recoverable &&

@@ -49,6 +49,26 @@ PL_CHECKED pl_err pl_backup_write(struct pl_backup_call *call, struct pl_wr *out
 PL_CHECKED pl_err pl_backup_end(struct pl_backup_call *call, struct pl_vault *v,
                                 const struct pl_log *log, pl_err e);
 
+/* ---- Receipts -------------------------------------------------------------------------------- */
+
+/* A member's claim to have stored a whole backup. The vault can only check that they fetched it. */
+struct pl_stored_backup {
+    uint8_t caller[32], parts[32];
+    uint64_t log_size; /* when the backup began */
+    int64_t date_s;
+};
+/* Verifies that the header ends a backup that this caller took from this vault. Errors: DENIED,
+ * BACKUP_DAMAGED, BACKUP_PARTIAL, BACKUP_MIXED. */
+PL_CHECKED pl_err pl_backup_receipt_read(struct pl_stored_backup *out, const struct pl_env *env,
+                                         const struct pl_peer *peer,
+                                         const struct pl_api_backup_receipt *m);
+/* Under the mutex: logs the receipt, unless the vault has one for the same or a later backup. It is
+ * durable once *out_wait entries are. Errors: DENIED, BACKUP_EXPIRED, and the log's. */
+PL_CHECKED pl_err pl_backup_receipt_log(uint64_t *out_wait, struct pl_vault *v,
+                                        const struct pl_log *log,
+                                        const struct pl_stored_backup *stored,
+                                        struct pl_interval now);
+
 /* ---- Restoring ------------------------------------------------------------------------------- */
 
 /* What a vault keeps in memory only; after a restart the custodians send their shares again. One

@@ -11,9 +11,6 @@ _Static_assert(SEALED_MAX + PL_POLICY_BYTES + USES_BYTES + 4096 <= BATCH_BYTES,
 
 /* ---- backup.c -------------------------------------------------------------------------------- */
 
-/* Neither prepared nor deleted. */
-bool pl_record_is_live(const struct record *r);
-
 struct resealing {
     struct pl_crypto *crypto;
     const struct pl_vault_keys *from, *to;

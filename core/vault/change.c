@@ -35,7 +35,7 @@
  *     KEEP              16 handle of the child, whose CREATE follows
  *     REFUSED, FAILED   word of err.def; u64 index of the entry that allowed it (FAILED), or the
  *                       causes of a denial (policy/denial.h), which older builds write as zero
- *     LIST              u64 keys listed
+ *     LIST              u64 keys listed; with the rule "holdings", the live copies shown
  *     SNAPSHOT          u64 entries whose effect it has
  *     LAPSE             vec handles
  *     CONFIG_CHANGE     vec the signed document that will be in force
@@ -49,7 +49,8 @@
  *     BACKUP            32 vault id, u64 entries, u64 keys to come; for a backup in pages, 32
  *                       digest of its parts, i64 its date, u64 pages, 32 digest of the last, u64
  *                       keys, flag complete, flag confirmed: pl_backup
- *     BACKED_UP         nothing; `request` is the digest of the backup's parts
+ *     BACKED_UP         nothing at the start of a backup; in its receipt, u64 entries and i64 time
+ * of that start. `request` is the digest of the backup's parts
  *
  * Words and names, not numbers of tables, so that a later build reads an older log. The material
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry
@@ -102,6 +103,15 @@ static void code_refusal(struct coder *k, struct change *ch)
     pl_code_bytes(k, ch->source, sizeof(ch->source));
 }
 
+static void code_receipt(struct coder *k, struct change *ch)
+{
+    if (k->w ? ch->stored.size == 0 : pl_rd_left(&k->r) == 0)
+        return;
+    pl_code_u64(k, &ch->stored.size);
+    pl_code_i64(k, &ch->stored.date_s);
+    pl_code_need(k, ch->stored.size > 0);
+}
+
 static void code_start(struct coder *k, struct change *ch)
 {
     if (ch->kind == PL_ENTRY_LIST || ch->kind == PL_ENTRY_SNAPSHOT)
@@ -114,6 +124,8 @@ static void code_start(struct coder *k, struct change *ch)
         pl_code_bytes(k, ch->random, sizeof(ch->random));
         pl_code_u64(k, &ch->count);
     }
+    if (ch->kind == PL_ENTRY_BACKED_UP)
+        code_receipt(k, ch);
     if (ch->kind == PL_ENTRY_PART)
         pl_code_bytes(k, ch->to_vault, sizeof(ch->to_vault));
     if (ch->kind == PL_ENTRY_ARCHIVE)

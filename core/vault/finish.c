@@ -366,6 +366,8 @@ static pl_err finish_list(const struct pl_turn *t, const struct pl_env *env, con
         memcpy(items[i].handle, r->handle, sizeof(items[i].handle));
         PL_TRY(pl_list_details(&items[i], t, env, i));
     }
+    if (t->call.holdings)
+        return pl_holdings_write(body, t, env, items);
     struct pl_api_key_page m = {
         .keys = {items, t->listed}, .has_next = t->next_page != 0, .next = t->next_page};
     return pl_api_write_key_page(body, &m);

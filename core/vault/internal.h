@@ -122,6 +122,12 @@ struct logged_use {
     uint8_t operation[16];
 };
 
+/* When a backup began: the size of the log, and the vault's time. A size of 0 means no backup. */
+struct backup_start {
+    uint64_t size;
+    int64_t date_s;
+};
+
 /* Everything a log entry about a request holds, decoded. Spans borrow the entry's body. Which
  * fields are there is a matter of its kind: see change.c. */
 struct change {
@@ -151,6 +157,7 @@ struct change {
     struct pl_span lapsed;           /* LAPSE: handles */
     struct pl_archived archived;     /* ARCHIVE */
     struct pl_backup backup;         /* BACKUP */
+    struct backup_start stored;      /* BACKED_UP, if it is a receipt */
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
     uint8_t log[32];
     struct pl_span cell; /* RECORD: see register_state.c */
@@ -221,6 +228,7 @@ struct record {
     int64_t ends_s;    /* prepared and deleted: when that state lapses at the latest */
     uint64_t born;     /* index of the CREATE entry: order of lists */
     uint64_t last;     /* index of the last change */
+    uint64_t renewed;  /* of the last one that outdated backups: pl_change_outdates_backups() */
     uint64_t accepted; /* of the last one by which its owners accepted whom the vault believes; 0:
                         * it came from a backup, and they did not yet */
     uint32_t sealed_n, staged_n, holders_n;
@@ -248,6 +256,8 @@ PL_CHECKED pl_err pl_record_fits(const struct record *r, enum pl_op op);
 /* Opens a share into the arena. */
 PL_CHECKED pl_err pl_record_share(struct pl_span *out, const struct pl_env *env,
                                   const struct record *r);
+/* Neither prepared nor deleted. */
+bool pl_record_is_live(const struct record *r);
 /* Is this the key that let it be made? */
 bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32]);
 void pl_record_get(struct record *r);
@@ -400,6 +410,37 @@ bool pl_registers_take(struct pl_wr *out, const struct pl_vault *v, uint64_t *cu
                        uint64_t applied);
 PL_CHECKED pl_err pl_registers_load(struct pl_vault *v, struct coder *k);
 
+/* ---- holdings.c ------------------------------------------------------------------------------ */
+
+/* The places in the log with which holdings compare a copy's age. */
+struct milestones {
+    uint64_t vault_left;        /* the entry by which a vault last left; 0: none has */
+    struct backup_start backup; /* the last one with a receipt */
+};
+/* Whether a vault leaves with `next`. A team's vaults leave by its roster, and not again when a
+ * configuration retires them. `now` may be NULL. */
+bool pl_roster_drops_vault(const struct pl_roster *now, const struct pl_roster *next);
+bool pl_config_drops_vault(const struct pl_config *now, const struct pl_config *next);
+/* Whether a backup that began before this change may lack the key's material: the change brings new
+ * material, or backups left the key out until now. `old` is NULL for a new key. */
+bool pl_change_outdates_backups(const struct change *ch, const struct record *old);
+
+struct holdings {
+    bool all; /* the caller sees every live copy */
+    struct milestones milestones;
+    size_t copies;            /* that are shown */
+    bool shown[PL_LIST_PAGE]; /* for each of pl_turn.look */
+};
+/* Sets t->holdings.all. DENIED unless the caller is a member or the sole operator. */
+PL_CHECKED pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c);
+/* Whether the caller sees this copy even if its policy hides it from their lists. */
+bool pl_holdings_reveal(const struct pl_turn *t, const struct record *r);
+/* Whether it has material, and is not prepared, deleted or handed over. */
+bool pl_record_is_held(const struct record *r);
+/* Appends a holdings_page. `items` has one for each of t->list. */
+PL_CHECKED pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t,
+                                    const struct pl_env *env, const struct pl_api_key_item *items);
+
 /* ---- state.c ------------------------------------------------------------------------------------
  */
 
@@ -438,6 +479,7 @@ struct pl_vault {
     uint64_t boots, keys, prepared, deleted, by_anyone;
     struct pl_archived archived;
     struct pl_backup backup;
+    struct milestones milestones;
     uint64_t confirm_order; /* where pl_restore_confirm() goes on; not part of a snapshot */
     uint64_t snapshot;      /* that the log says was written last: not part of any */
     /* What ended before this was forgotten, so that nothing that old is believed again, whatever
@@ -474,9 +516,9 @@ bool pl_vault_drains(const struct pl_vault *v);
 /* An entry that changes no record. */
 PL_CHECKED pl_err pl_vault_write(struct pl_vault *v, const struct pl_log *log, struct change *ch);
 
-/* team.c. A roster from the log or from a snapshot. */
-PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c,
-                                       struct pl_span text);
+/* team.c. A roster from this entry of the log, or from a snapshot if `index` is 0. */
+PL_CHECKED pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_span text,
+                                       uint64_t index);
 /* Whether the roster could let this caller create a key, before its policy is compiled. */
 bool pl_team_could_create(const struct pl_turn *t);
 bool pl_team_manages(const struct pl_turn *t); /* the caller is a creator or an administrator */
@@ -611,7 +653,7 @@ PL_CHECKED pl_err pl_check_update(const struct pl_vault *v, struct pl_turn *t);
 /* list.c: takes a page of keys; chooses what the caller may see, without the lock; writes it down.
  */
 void pl_begin_list(struct pl_vault *v, struct pl_turn *t);
-void pl_prepare_list(struct pl_turn *t, const struct pl_env *env);
+PL_CHECKED pl_err pl_prepare_list(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log *log,
                                  uint64_t *out_wait);
 PL_CHECKED pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
@@ -721,6 +763,7 @@ struct pl_turn {
         int64_t expires_s;
     } list_facts[PL_LIST_PAGE]; /* of `list`, if details are asked for */
     uint64_t next_page;
+    struct holdings holdings;
     struct pl_refusal why;
     char rule[64], principals[PRINCIPALS_TEXT], approvers[PRINCIPALS_TEXT], back[PRINCIPALS_TEXT],
         by[STAGED_BY];

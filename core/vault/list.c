@@ -8,14 +8,27 @@ static bool allows(const struct record *r, struct pl_facts *f, enum pl_op op)
     return pl_policy_evaluate(r->policy->policy, f, NULL).verdict == PL_ALLOW;
 }
 
-static void consider(struct pl_turn *t, const struct pl_env *env, struct record *r)
+/* Decides whether the holdings show the copy, and returns whether they show its item. */
+static bool consider_holding(struct pl_turn *t, struct pl_facts *f, size_t i)
 {
+    const struct record *r = t->look[i];
+    const bool may_list = allows(r, f, PL_OP_LIST);
+    if (!may_list && !pl_holdings_reveal(t, r))
+        return false;
+    t->holdings.shown[i] = pl_record_is_held(r);
+    t->holdings.copies += t->holdings.shown[i];
+    return t->call.details && (may_list || allows(r, f, PL_OP_DESCRIBE));
+}
+
+static void consider(struct pl_turn *t, const struct pl_env *env, size_t i)
+{
+    struct record *r = t->look[i];
     struct pl_facts f;
     struct pl_caller who = pl_turn_caller(t, env);
     if (r->state == PL_STATE_PREPARED || pl_record_lapsed(r, env->now))
         return;
     pl_policy_facts(&f, r->policy->policy, &who);
-    if (!allows(r, &f, PL_OP_LIST))
+    if (t->call.holdings ? !consider_holding(t, &f, i) : !allows(r, &f, PL_OP_LIST))
         return;
     if (t->call.details)
         t->list_facts[t->listed] =
@@ -31,6 +44,7 @@ static void consider(struct pl_turn *t, const struct pl_env *env, struct record 
 void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
 {
     struct record *next;
+    t->holdings.milestones = v->milestones;
     t->looked = pl_order_from(&v->order, t->look, PL_LIST_PAGE, t->call.page);
     for (size_t i = 0; i < t->looked; i++)
         pl_record_get(t->look[i]);
@@ -38,10 +52,12 @@ void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
         t->next_page = next->born;
 }
 
-void pl_prepare_list(struct pl_turn *t, const struct pl_env *env)
+pl_err pl_prepare_list(struct pl_turn *t, const struct pl_env *env)
 {
+    PL_TRY(t->call.holdings ? pl_holdings_admit(t, env->crypto) : PL_OK);
     for (size_t i = 0; i < t->looked; i++)
-        consider(t, env, t->look[i]);
+        consider(t, env, i);
+    return PL_OK;
 }
 
 /* A wrapped_blob has the handle of its key-encryption key in place of a public key. */
@@ -62,7 +78,8 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     struct change *ch = &t->change;
     PL_REQUIRE(t->peer.has_key || t->peer.claims, DENIED);
     t->permit = (struct permit){true, PL_OP_LIST, NULL, 0, 0};
-    if (t->listed == 0) { /* nothing was shown: whoever has a certificate writes no log with it */
+    /* nothing was shown: whoever has a certificate writes no log with it */
+    if (t->listed == 0 && !t->call.holdings) {
         v->strangers++;
         return PL_OK;
     }
@@ -70,7 +87,9 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         if (t->list_facts[i].may_describe && t->list[i]->birth.type == PL_KEY_WRAPPED_BLOB)
             find_kek(&t->list_facts[i], v, t->list[i]);
     ch->kind = PL_ENTRY_LIST;
-    ch->count = t->listed;
+    ch->count = t->call.holdings ? t->holdings.copies : t->listed;
+    if (t->call.holdings)
+        ch->rule = PL_LIT("holdings");
     t->entry.n = 0;
     PL_TRY(pl_change_write(&t->entry, ch));
     PL_TRY(log->room(log->ctx, 1, t->entry.n));

@@ -521,7 +521,7 @@ static pl_err read_request(struct pl_turn *t, const struct pl_env *env, struct p
     PL_TRY(pl_turn_token(t, env));
     PL_TRY(read_body(t, env, m));
     if (t->call.op == PL_OP_LIST)
-        pl_prepare_list(t, env);
+        return pl_prepare_list(t, env);
     if (pl_op_is_use(t->call.op))
         return pl_bind_uses(t, env);
     if (pl_op_row(t->call.op)->binds == PL_BINDS_VERSION)

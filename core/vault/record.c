@@ -114,6 +114,12 @@ pl_err pl_record_fits(const struct record *r, enum pl_op op)
     return PL_OK;
 }
 
+bool pl_record_is_live(const struct record *r)
+{
+    return r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN ||
+           r->state == PL_STATE_HANDED_OVER;
+}
+
 bool pl_record_sponsor(const struct record *r, const uint8_t key[static 32])
 {
     return r->birth.has_sponsor && memcmp(r->birth.sponsor, key, 32) == 0;

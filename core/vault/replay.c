@@ -205,7 +205,7 @@ static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
     if (ch->kind == PL_ENTRY_CONFIG || ch->kind == PL_ENTRY_CONFIG_CHANGE)
         return replay_config(v, c, ch, index);
     if (ch->kind == PL_ENTRY_ROSTER)
-        PL_TRY(pl_vault_load_roster(v, c, ch->config));
+        PL_TRY(pl_vault_load_roster(v, c, ch->config, index));
     return replay_change(v, c, ch, index);
 }
 

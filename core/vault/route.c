@@ -109,7 +109,9 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     out->page = 0;
     memset(out->staged, 0, sizeof(out->staged));
     struct pl_span rest = until(&query, '?');
-    PL_REQUIRE(take(&rest, "/v1/keys"), NO_ROUTE);
+    out->holdings = pl_span_is(rest, "/v1/holdings");
+    PL_REQUIRE(take(&rest, out->holdings ? "/v1/holdings" : "/v1/keys"), NO_ROUTE);
+    PL_REQUIRE(!out->holdings || pl_span_is(method, "GET"), METHOD);
     if (rest.n) {
         PL_REQUIRE(take(&rest, "/"), NO_ROUTE);
         PL_TRY(read_handle(out, until(&rest, '/')));

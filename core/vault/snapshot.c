@@ -17,8 +17,10 @@ enum tag {
     TAG_USES,
     TAG_PAGE,
     TAG_END,
-    TAG_ROSTER, /* these follow the head */
-    TAG_CELL,   /* and these come before the end */
+    TAG_ROSTER,     /* these follow the head */
+    TAG_CELL,       /* and these come before the end */
+    TAG_MILESTONES, /* may follow the head */
+    TAG_RENEWED,    /* may follow a record */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -27,6 +29,7 @@ struct pl_frozen {
     int64_t floor_s, believed_s;
     struct pl_config *config, *next_config;
     struct pl_chain rosters;
+    struct milestones milestones;
     struct record *record[RECORDS_STEP]; /* counted */
     size_t records, next;
     uint64_t born; /* where the next step takes records */
@@ -49,6 +52,7 @@ pl_err pl_vault_freeze(struct pl_vault *v, struct pl_frozen **out)
     f->applied = v->applied;
     memcpy(f->since, v->since, sizeof(f->since));
     f->believed_s = v->believed_s;
+    f->milestones = v->milestones;
     f->config = pl_vault_config(v);
     f->next_config = pl_vault_next(v);
     f->at = TAG_HEAD;
@@ -104,6 +108,20 @@ static void code_end(struct coder *k, uint64_t *until, int64_t *floor_s,
     pl_code_i64(k, floor_s);
     pl_code_archived(k, archived);
     pl_code_backup(k, backup);
+}
+
+static void code_milestones(struct coder *k, struct milestones *m)
+{
+    pl_code_u64(k, &m->vault_left);
+    pl_code_u64(k, &m->backup.size);
+    pl_code_i64(k, &m->backup.date_s);
+}
+
+/* What a snapshot without milestones implies. Earlier releases did not note when a vault left, so
+ * if any has, it may have done so after each of the snapshot's keys was made. */
+static uint64_t assumed_departure(const struct pl_config *config, uint64_t applied)
+{
+    return config && config->gone ? applied : 0;
 }
 
 static const char *state_word(unsigned v) { return pl_state_word((enum pl_state)v); }
@@ -244,6 +262,16 @@ static struct pl_span text_of(const struct pl_config *config)
     return config ? config->text : pl_span(NULL, 0);
 }
 
+static void take_milestones(struct pl_frozen *f)
+{
+    if (!f->milestones.backup.size &&
+        f->milestones.vault_left == assumed_departure(f->config, f->applied))
+        return;
+    const size_t from = begin_item(&f->item, TAG_MILESTONES);
+    code_milestones(&(struct coder){.w = &f->item}, &f->milestones);
+    end_item(&f->item, from);
+}
+
 /* The head, and then one roster in each step; false when that was the last. */
 static bool take_head(struct pl_frozen *f)
 {
@@ -255,6 +283,8 @@ static bool take_head(struct pl_frozen *f)
     else
         code_head(&k, &f->boots, &f->applied, f->since, &f->believed_s, config);
     end_item(&f->item, from);
+    if (!f->part)
+        take_milestones(f);
     f->part = f->part < f->rosters.n ? f->part + 1 : 0;
     return f->part > 0;
 }
@@ -294,6 +324,18 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
 
 /* ---- writing ---- */
 
+/* Without this item, a record counts as renewed by its last change. That never makes a backup seem
+ * newer than it is, and it makes no difference in a vault that cannot take any. */
+static void write_renewed(struct pl_frozen *f, const struct record *r)
+{
+    const struct pl_roster *roster = pl_chain_head(&f->rosters);
+    if (r->renewed == r->last || !roster || roster->m.custodians.n == 0)
+        return;
+    const size_t from = begin_item(&f->item, TAG_RENEWED);
+    pl_wr_be64(&f->item, r->renewed);
+    end_item(&f->item, from);
+}
+
 /* A record taken before becomes bytes here, without the lock. */
 static bool next_record(struct pl_frozen *f)
 {
@@ -311,6 +353,7 @@ static bool next_record(struct pl_frozen *f)
     if (pl_copies_known(&copies))
         pl_code_copies(&k, &copies);
     end_item(&f->item, from);
+    write_renewed(f, r);
     return true;
 }
 
@@ -339,6 +382,7 @@ static pl_err load_head(struct pl_vault *v, struct pl_crypto *c, struct coder *k
     PL_REQUIRE(!k->r.bad && (config[0].n || !config[1].n), SNAPSHOT_STATE);
     if (config[0].n)
         PL_TRY(pl_config_load(&v->config, c, config[0], NULL));
+    v->milestones.vault_left = assumed_departure(v->config, v->applied);
     return config[1].n ? pl_config_load(&v->next, c, config[1], NULL) : PL_OK;
 }
 
@@ -347,6 +391,7 @@ static pl_err load_head(struct pl_vault *v, struct pl_crypto *c, struct coder *k
 static pl_err place_record(struct pl_vault *v, struct record *r, struct coder *k)
 {
     code_record(k, r);
+    r->renewed = r->last;
     struct pl_span sealed = pl_rd_vec(&k->r, SEALED_MAX);
     struct pl_span staged = pl_rd_vec(&k->r, STAGED_BYTES);
     struct copies copies = {0};
@@ -383,6 +428,14 @@ static pl_err load_record(struct pl_vault *v, struct pl_crypto *c, struct coder 
     return e;
 }
 
+static pl_err load_renewed(struct pl_vault *v, struct coder *k)
+{
+    struct record *r;
+    PL_REQUIRE(pl_order_newest(&v->order, &r, 1) == 1, SNAPSHOT_STATE);
+    pl_code_u64(k, &r->renewed);
+    return PL_OK;
+}
+
 static pl_err load_table(struct pl_vault *v, enum tag tag, struct coder *k)
 {
     uint8_t key[PL_MAP_KEY_BYTES];
@@ -404,13 +457,17 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
     if (tag == TAG_RECORD)
         return load_record(v, c, &k); /* checks its own end */
     if (tag == TAG_ROSTER)
-        return pl_vault_load_roster(v, c, body);
+        return pl_vault_load_roster(v, c, body, 0);
     if (tag == TAG_HEAD)
         PL_TRY(load_head(v, c, &k));
     else if (tag > TAG_RECORD && tag < TAG_END)
         PL_TRY(load_table(v, tag, &k));
     else if (tag == TAG_CELL)
         PL_TRY(pl_registers_load(v, &k));
+    else if (tag == TAG_MILESTONES)
+        code_milestones(&k, &v->milestones);
+    else if (tag == TAG_RENEWED)
+        PL_TRY(load_renewed(v, &k));
     else if (tag == TAG_END)
         code_end(&k, &v->until, &v->floor_s, &v->archived, &v->backup);
     else

@@ -237,6 +237,8 @@ void pl_vault_believe(struct pl_vault *v, struct pl_config *config, uint64_t ind
             v->since[i] = index;
             v->believed_s = now.latest_s < INT64_MAX ? now.latest_s : INT64_MIN;
         }
+    if (pl_config_drops_vault(v->config, config))
+        v->milestones.vault_left = index;
     pl_config_put(v->config);
     v->config = config;
     if (v->next != config) /* a survivor drops the one that was pending */
@@ -322,12 +324,22 @@ static void count_wrap(struct pl_vault *v, const struct change *ch)
         __atomic_fetch_add(&r->birth.typed.wraps, 1, __ATOMIC_RELAXED);
 }
 
+static void track_backups(struct pl_vault *v, const struct change *ch, uint64_t index,
+                          struct record *fresh)
+{
+    if (fresh && pl_change_outdates_backups(ch, pl_vault_find(v, fresh->handle)))
+        fresh->renewed = index;
+    if (ch->stored.size > v->milestones.backup.size)
+        v->milestones.backup = ch->stored;
+}
+
 void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
                     struct record *fresh)
 {
     spend(v, ch, index);
     pl_uses_apply(v, ch, index);
     count_wrap(v, ch);
+    track_backups(v, ch, index, fresh);
     pl_registers_apply(v, ch, index);
     v->applied = index >= v->applied ? index + 1 : v->applied;
     if (ch->kind == PL_ENTRY_LAPSE && ch->now.earliest_s > v->floor_s)

@@ -94,7 +94,9 @@ pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const struct pl_t
     const uint32_t most = waits ? 0 : pl_turn_ahead(t);
     const size_t acts = t->permit.items ? t->permit.items : 1;
     const uint64_t oldest = looks->n + PL_UNWITNESSED_MAX - most + acts - 1;
-    if (!pl_wait_ahead(w, k))
+    /* Holdings without items show nothing that a policy governs, and are needed most when the
+     * witnesses are lost. */
+    if (!pl_wait_ahead(w, k) || (t->call.holdings && t->listed == 0))
         return PL_OK;
     if (most >= acts && looks->size[oldest % PL_UNWITNESSED_MAX] <= k->cosigned) {
         for (size_t i = 0; i < acts; i++)

@@ -50,6 +50,25 @@ static pl_err take(struct pl_conn *c, struct pl_span body, struct parked *p)
     return e;
 }
 
+/* The answer does not wait for witnesses: a receipt that is undone only causes a warning. */
+static pl_err take_receipt(struct pl_conn *c, struct pl_span body, struct parked *p)
+{
+    struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    struct vaultd *vd = w->vd;
+    const struct client *cl = pl_conn_user(c);
+    struct pl_api_backup_receipt m;
+    struct pl_stored_backup stored;
+    PL_TRY(parse(&m, PL_API_backup_receipt, w, body));
+    pl_conn_budget(c, SIGNED_WORK);
+    PL_TRY(pl_backup_receipt_read(&stored, &w->env, &cl->peer, &m));
+    pthread_mutex_lock(&vd->mutex);
+    const pl_err e = pl_backup_receipt_log(&p->on.size, vd->vault, &vd->log, &stored, w->env.now);
+    pthread_mutex_unlock(&vd->mutex);
+    PL_TRY(e);
+    pl_wr_str(&p->body, "{}");
+    return pl_wr_end(&p->body);
+}
+
 /* ---- Restoring: under vd->restore.mutex ------------------------------------------------------ */
 
 static pl_err take_part(struct worker *w, struct pl_span body)
@@ -122,8 +141,9 @@ static pl_err restore(struct pl_conn *c, const struct pl_request *r, struct park
 
 bool backup_has_route(struct pl_span path)
 {
-    return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/restore") ||
-           pl_span_is(path, "/v1/restore/part") || pl_span_is(path, "/v1/restore/page");
+    return pl_span_is(path, "/v1/backup") || pl_span_is(path, "/v1/backup/receipt") ||
+           pl_span_is(path, "/v1/restore") || pl_span_is(path, "/v1/restore/part") ||
+           pl_span_is(path, "/v1/restore/page");
 }
 
 pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
@@ -136,6 +156,8 @@ pl_err backup_request(struct pl_conn *c, const struct pl_request *r, struct park
     p->on = (struct pl_wait){.now = {0, INT64_MAX}};
     if (pl_span_is(r->path, "/v1/backup")) {
         e = take(c, r->body, p);
+    } else if (pl_span_is(r->path, "/v1/backup/receipt")) {
+        e = take_receipt(c, r->body, p);
     } else {
         pthread_mutex_lock(&w->vd->restore.mutex);
         e = restore(c, r, p);

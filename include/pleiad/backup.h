@@ -38,6 +38,10 @@ struct pl_backup_event {
     const char *endpoint; /* the successor's */
     unsigned shares;      /* of custodians, that the successor has */
     bool restored;
+
+    /* Only from pl_backup_take(): why the vault did not log that the backup is stored, or NULL.
+     * The backup is valid, but the vault does not count its copies as backed up. */
+    pl_err receipt_error;
 };
 
 struct pl_backup_order {
@@ -58,7 +62,8 @@ struct pl_backup_order {
     ((struct pl_backup_order){.size = sizeof(struct pl_backup_order), __VA_ARGS__})
 
 /* Adds a backup to the folder, verifies it, and removes the oldest. `hsm` is from a member's
- * folder. If only some vaults answer, their files are kept and the error is BACKUP_PARTIAL. The
+ * folder. Once a complete backup is on the disk, each vault gets a receipt for it. If only some
+ * vaults answer, their files are kept without receipts, and the error is BACKUP_PARTIAL. The
  * last backup of a vault stays until its successor has a confirmed restore. Other errors:
  * BACKUP_*, TEAM_MEMBER, FILE_*. */
 PL_API_CHECKED pl_err pl_backup_take(struct pl_hsm *hsm, const struct pl_backup_order *order);

@@ -15,6 +15,19 @@ static struct pl_span next_line(struct pl_span *text)
     return line;
 }
 
+/* Only the last page makes a receipt. */
+static void check_receipt(struct pl_crypto *crypto, const struct pl_parts *parts,
+                          const struct pl_page *page)
+{
+    const struct pl_env env = {.crypto = crypto, .self = &parts->self};
+    const struct pl_api_backup_receipt m = {.header = page->header, .parts = parts->text};
+    struct pl_peer peer = {.has_key = true};
+    struct pl_stored_backup stored;
+    memcpy(peer.spki_sha256, page->m.caller, sizeof(peer.spki_sha256));
+    if (pl_backup_receipt_read(&stored, &env, &peer, &m) == PL_OK)
+        FUZZ_CHECK(page->m.last && stored.log_size == parts->m.log_size);
+}
+
 static void read_file(struct pl_crypto *crypto, struct pl_span text)
 {
     struct pl_parts parts PL_CLEANUP(pl_parts_free) = {0};
@@ -29,6 +42,7 @@ static void read_file(struct pl_crypto *crypto, struct pl_span text)
             continue;
         FUZZ_CHECK(pl_page_header_read(&header, crypto, &parts.self, page.header) == PL_OK);
         FUZZ_CHECK(memcmp(header.sha256, page.sha256, sizeof(page.sha256)) == 0);
+        check_receipt(crypto, &parts, &page);
         if (pl_page_chain_add(&chain, &page) == PL_OK)
             FUZZ_CHECK(chain.pages == page.m.number && pl_page_chain_add(&chain, &page) != PL_OK);
     }

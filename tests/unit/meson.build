@@ -40,6 +40,7 @@ unit_tests = {
   'transfer': [],
   'vault_state': [],
   'vault_backup': [],
+  'holdings': [],
   'courier': [],
   'vault_change': [],
   'owners': [],

@@ -117,6 +117,11 @@ static void on_event(void *arg, const struct pl_backup_event *event)
     }
     if (strcmp(out->path, event->path) != 0)
         begin_backup(out, event);
+    if (event->receipt_error)
+        tool_note(out->t,
+                  "%s did not log this backup [%s]; the backup is valid, but `pleiad status` "
+                  "will not count it for that vault, so take another one",
+                  what, pl_error_name(event->receipt_error));
     out->left_out += event->left_out;
     out->waiting += !event->restored;
     if (!out->t->json)

@@ -37,6 +37,14 @@ pl_err pl_member_read(struct member *out, const struct record *r)
     return PL_OK;
 }
 
+bool pl_member_lacks_share(const struct record *r)
+{
+    struct member m;
+    struct key_version v;
+    return r->birth.typed.threshold && pl_member_read(&m, r) == PL_OK && m.number == 0 &&
+           pl_version_find(&v, versions_of(r), PENDING) != PL_OK;
+}
+
 pl_err pl_member_seal(struct pl_turn *t, const struct pl_env *env, const struct member *m)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);

@@ -32,6 +32,8 @@ struct member {
     struct pl_span proof;    /* see ceremony_state in api.def */
 };
 PL_CHECKED pl_err pl_member_read(struct member *out, const struct record *r);
+/* Whether this is a threshold key of which the vault has no share, not even a pending one. */
+bool pl_member_lacks_share(const struct record *r);
 /* Appends version MEMBER_STATE to t->sealed. */
 PL_CHECKED pl_err pl_member_seal(struct pl_turn *t, const struct pl_env *env,
                                  const struct member *m);

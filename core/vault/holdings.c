@@ -1,0 +1,123 @@
+/* Holdings are a view of the list (list.c): they share its pages, its log entry and its items. This
+ * file decides who sees which copy, and keeps the milestones by which copies are dated. */
+#include "vault/holdings.h"
+#include "vault/member/member.h"
+
+#include <string.h>
+
+/* ---- Milestones ------------------------------------------------------------------------------ */
+
+bool pl_roster_drops_vault(const struct pl_roster *now, const struct pl_roster *next)
+{
+    for (size_t i = 0; now && i < now->m.vaults.n; i++)
+        if (!pl_roster_vault(next, now->m.vaults.v[i].vault_id))
+            return true;
+    return false;
+}
+
+bool pl_config_drops_vault(const struct pl_config *now, const struct pl_config *next)
+{
+    for (unsigned i = 0; now && !now->authority.is_team && i < next->gone; i++)
+        if (!pl_config_retires(now, next->retired[i].pub))
+            return true;
+    return false;
+}
+
+static bool is_recoverable(const struct record *r)
+{
+    return pl_policy_lifecycle(r->policy->policy)->recoverable;
+}
+
+static bool backups_take(const struct record *r)
+{
+    return pl_record_is_live(r) && is_recoverable(r);
+}
+
+bool pl_change_outdates_backups(const struct change *ch, const struct record *old)
+{
+    return !old || !backups_take(old) || (ch->kind == PL_ENTRY_ROTATE && ch->use.version) ||
+           (ch->kind == PL_ENTRY_CEREMONY && ch->step == PL_API_STEP_COMMIT && ch->sealed.n);
+}
+
+/* ---- Who sees what --------------------------------------------------------------------------- */
+
+static pl_err is_sole_operator(bool *out, const struct pl_turn *t, struct pl_crypto *c)
+{
+    const struct pl_config_authority *authority = &t->config->authority;
+    *out = false;
+    for (unsigned i = 0; authority->at_least == 1 && i < authority->n; i++) {
+        uint8_t spki[PL_SPKI_MAX], digest[32];
+        PL_TRY(pl_sha256_one(c, digest, pl_span(spki, pl_pub_to_spki(spki, &authority->key[i]))));
+        *out |= memcmp(digest, t->peer.spki_sha256, sizeof(digest)) == 0;
+    }
+    return PL_OK;
+}
+
+/* The roster need not list this vault: a host's removal asks it once more before retiring it. */
+pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c)
+{
+    PL_REQUIRE(t->config, UNBORN);
+    PL_REQUIRE(t->peer.has_key, DENIED);
+    const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
+    PL_TRY(is_sole_operator(&t->holdings.all, t, c));
+    PL_REQUIRE(member || t->holdings.all, DENIED);
+    t->holdings.all |= member && member->admin_bit;
+    return PL_OK;
+}
+
+static bool is_teams(const struct pl_turn *t, const struct record *r)
+{
+    return t->roster &&
+           (r->birth.consents & pl_policy_team_owner(r->policy->policy, t->roster->team));
+}
+
+bool pl_holdings_reveal(const struct pl_turn *t, const struct record *r)
+{
+    return t->holdings.all || is_teams(t, r);
+}
+
+bool pl_record_is_held(const struct record *r)
+{
+    return (r->state == PL_STATE_ACTIVE || r->state == PL_STATE_FROZEN) &&
+           !pl_member_lacks_share(r);
+}
+
+/* ---- The answer ------------------------------------------------------------------------------ */
+
+static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
+                       const struct pl_env *env, const struct record *r)
+{
+    const struct milestones *when = &t->holdings.milestones;
+    *out = (struct pl_api_holding){.backed_up = is_recoverable(r) && r->renewed < when->backup.size,
+                                   .recoverable = is_recoverable(r),
+                                   .team = is_teams(t, r),
+                                   .vault_left = r->born < when->vault_left};
+    return pl_holding_digest(env->crypto, out->digest, env->self->vault_id, r->handle);
+}
+
+pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
+                         const struct pl_api_key_item *items)
+{
+    struct pl_api_holding copies[PL_LIST_PAGE];
+    struct pl_api_key_item ended[PL_LIST_PAGE];
+    struct pl_api_holdings_page m = {.all = t->holdings.all,
+                                     .has_backup = t->holdings.milestones.backup.size != 0,
+                                     .backup = t->holdings.milestones.backup.date_s,
+                                     .copies.v = copies,
+                                     .ended.v = ended,
+                                     .has_next = t->next_page != 0,
+                                     .next = t->next_page};
+    for (size_t i = 0, listed = 0; i < t->looked; i++) {
+        const bool has_item = listed < t->listed && t->list[listed] == t->look[i];
+        if (t->holdings.shown[i]) {
+            struct pl_api_holding *copy = &copies[m.copies.n++];
+            PL_TRY(describe(copy, t, env, t->look[i]));
+            copy->key.v = &items[listed];
+            copy->key.n = has_item;
+        } else if (has_item) {
+            ended[m.ended.n++] = items[listed];
+        }
+        listed += has_item;
+    }
+    return pl_api_write_holdings_page(out, &m);
+}
