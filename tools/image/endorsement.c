@@ -109,7 +109,7 @@ pl_err endorsement_challenge(struct pl_crypto *c, struct pl_wr *out, struct pl_s
     uint8_t name[NAME_BYTES] = {0, PL_TPM_SHA256};
     uint8_t seed[PL_SHA256_BYTES];
     uint8_t derived[PL_SHA256_BYTES];
-    uint8_t identity[SIZE_BYTES + IMAGE_SECRET_BYTES];
+    uint8_t identity[SIZE_BYTES + IMAGE_SECRET_BYTES] = {0};
     uint8_t mac[PL_SHA256_BYTES];
     uint8_t encrypted_seed[RSA_BYTES];
     const struct pl_span covered[] = {PL_ARR(identity), PL_ARR(name)};
