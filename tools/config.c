@@ -299,24 +299,6 @@ static void key_text(char *out, size_t n, const struct pl_note_key *key)
     out[w.n] = 0;
 }
 
-bool tool_witness_keep(struct tool_witnesses *ws, const struct pl_config *config,
-                       const char *endpoint)
-{
-    for (unsigned i = 0; i < config->witnesses && ws->n < PL_WITNESSES_MAX; i++) {
-        const struct pl_config_witness *w = &config->witness[i];
-        struct tool_witness *out = &ws->of[ws->n];
-        if (!w->log.kind || !pl_span_is(w->at, endpoint))
-            continue;
-        key_text(out->key, sizeof(out->key), &w->key);
-        key_text(out->log, sizeof(out->log), &w->log);
-        snprintf(out->at, sizeof(out->at), "%s", endpoint);
-        ws->n++;
-        ws->vaults++;
-        return true;
-    }
-    return false;
-}
-
 static bool retires(const struct tool *t, const char *log)
 {
     const char *one;

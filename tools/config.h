@@ -25,10 +25,6 @@ PL_CHECKED pl_err tool_witness_ask(struct tool_witnesses *ws, struct pl_app *app
 /* From what pl_vault_show() says of the vault at `endpoint`. */
 PL_CHECKED pl_err tool_witness_of(struct tool_witness *out, const char *endpoint,
                                   struct pl_span evidence);
-/* Adds the vault that a configuration lists at this address; false if it lists none. */
-struct pl_config;
-bool tool_witness_keep(struct tool_witnesses *ws, const struct pl_config *config,
-                       const char *endpoint);
 /* How many of them it takes, when n others cosign a log and f may lie; f -1: as many as leave one
  * that may be down. QUORUM. */
 PL_CHECKED pl_err tool_witnesses_count(struct tool_witnesses *ws, int f);

@@ -1,5 +1,5 @@
 # The `pleiad` command: one file a noun, listed in nouns.def.
-tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'attest/report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'dev.c', 'dev_builds.c', 'dev_process.c', 'dev_tees.c', 'dev_up.c', 'attest/evidence_files.c', 'document.c', 'fido2.c',
+tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'attest/report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'attest/evidence_files.c', 'document.c', 'fido2.c',
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'attest/roots.c', 'seats.c', 'share.c', 'share/text.c',
   'sim.c', 'tee/tee.c', 'tee/tpm.c', 'tee/tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
@@ -13,7 +13,7 @@ subdir('replicas')
 subdir('boot')
 subdir('image')
 subdir('constellation')
-tool_sources += files('dev/update.c', 'dev_members.c')
+subdir('dev')
 subdir('input')
 tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')

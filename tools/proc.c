@@ -12,6 +12,7 @@
 #include <sys/inotify.h>
 #include <sys/pidfd.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 extern char **environ;
@@ -322,4 +323,72 @@ pl_err tool_proc_wait(const char *const *argv, const char *out, const char *log)
         ;
     PL_REQUIRE(WIFEXITED(status) && WEXITSTATUS(status) == 0, DEV_START);
     return PL_OK;
+}
+
+/* ---- restarting one ---- */
+
+/* Like fork(), but the child goes on only once its pid file is written. */
+static pl_err fork_recorded(pid_t *out, const char *pid_file)
+{
+    int ends[2];
+    char byte;
+    PL_REQUIRE(pipe2(ends, O_CLOEXEC) == 0, DEV_START);
+    int gate PL_CLEANUP(close_fd) = ends[0];
+    int opener PL_CLEANUP(close_fd) = ends[1];
+    *out = fork();
+    PL_REQUIRE(*out >= 0, DEV_START);
+    if (*out == 0) {
+        close_fd(&opener);
+        if (read(gate, &byte, 1) != 1)
+            _exit(127);
+        return PL_OK;
+    }
+    PL_TRY(write_pid(pid_file, &(struct tool_proc){.pid = *out, .born = born(*out)}));
+    PL_REQUIRE(write(opener, "", 1) == 1, DEV_START);
+    return PL_OK;
+}
+
+/* Waits for the child, and passes SIGTERM on to it. Returns only if it is to start again. */
+static void await_restart(pid_t pid, const sigset_t *signals)
+{
+    bool requested = false, stopping = false;
+    int status = 0, got;
+    do {
+        got = sigwaitinfo(signals, NULL);
+        requested |= got == SIGHUP;
+        stopping |= got == SIGTERM;
+        if (got == SIGTERM)
+            kill(pid, SIGTERM);
+    } while (got != SIGCHLD || waitpid(pid, &status, WNOHANG) == 0);
+    const int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    if (stopping || (!requested && code != EX_TEMPFAIL))
+        _exit(code);
+}
+
+pl_err tool_proc_supervise(const char *pid_file)
+{
+    sigset_t signals, before;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGCHLD);
+    sigaddset(&signals, SIGHUP);
+    sigaddset(&signals, SIGTERM);
+    PL_REQUIRE(sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL) == 0 &&
+                   sigprocmask(SIG_BLOCK, &signals, &before) == 0,
+               DEV_START);
+    for (;;) {
+        pid_t pid = 0;
+        PL_TRY(fork_recorded(&pid, pid_file));
+        if (pid == 0)
+            return sigprocmask(SIG_SETMASK, &before, NULL) == 0 ? PL_OK : PL_FAIL(DEV_START);
+        await_restart(pid, &signals);
+    }
+}
+
+pl_err tool_proc_restart(struct tool_proc parent, struct tool_proc child)
+{
+    int fd PL_CLEANUP(close_fd) = pidfd_open(parent.pid, 0);
+    PL_REQUIRE(fd >= 0 && born(parent.pid) == parent.born &&
+                   pidfd_send_signal(fd, SIGHUP, NULL, 0) == 0,
+               DEV_STOP);
+    return tool_proc_stop(child, NULL);
 }

@@ -42,4 +42,11 @@ PL_CHECKED pl_err tool_proc_stop(struct tool_proc p, const char *pid_file);
 /* Runs to the end with stdout in a new file (NULL: dropped); DEV_START unless it exits with 0. */
 PL_CHECKED pl_err tool_proc_wait(const char *const *argv, const char *out, const char *log);
 
+/* Acts as a service manager. It returns in a child process, whose pid is then in `pid_file`. When
+ * that child exits with status 75, or ends after the parent got SIGHUP, it returns in a new child.
+ * Otherwise the parent exits with the child's status. Only an error returns in the parent. */
+PL_CHECKED pl_err tool_proc_supervise(const char *pid_file);
+/* Has such a parent restart its child, and returns once the old child is gone. DEV_STOP. */
+PL_CHECKED pl_err tool_proc_restart(struct tool_proc parent, struct tool_proc child);
+
 #endif

@@ -4,6 +4,7 @@
 #include "crypto/crypto.h"
 #include "platform/platform.h"
 #include "platform/sim/sim.h"
+#include "tools/proc.h"
 
 #include <elf.h>
 #include <errno.h>
@@ -121,7 +122,11 @@ static int run(struct tool *t)
     if (!socket_path)
         return tool_usage(t, "no simulated machine was found; run `pleiad dev up`, or give "
                              "--socket or PLEIAD_SIM_SOCKET");
-    pl_err e = register_with(&fd, socket_path, &in.image);
+    const char *pid_file = tool_text(t, "restart");
+    pl_err e = pid_file ? tool_proc_supervise(pid_file) : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, pid_file, e);
+    e = register_with(&fd, socket_path, &in.image);
     if (e != PL_OK)
         return tool_fail(t, socket_path, e);
     snprintf(number, sizeof(number), "%d", fd);
@@ -387,6 +392,10 @@ static const struct tool_opt run_opts[] = {
      .arg = TOOL_FILE,
      .meta = "PATH",
      .help = "the machine's socket (default: PLEIAD_SIM_SOCKET, or that of `pleiad dev up`)"},
+    {.name = "restart",
+     .arg = TOOL_FILE,
+     .meta = "PIDFILE",
+     .help = "restart the program when it exits with status 75, and keep its pid in this file"},
     {0},
 };
 static const struct tool_opt measure_opts[] = {IMAGE_OPTS, {0}};

@@ -9,7 +9,7 @@
 #include "platform/tlog/tlog.h"
 #include "tools/boot/predict.h"
 #include "tools/boot/root.h"
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 #include "tools/share_text.h"
 
 #include <spawn.h>

@@ -13,7 +13,7 @@ static int change_authority(struct constellation *c)
     struct pl_wr config PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     char failed[PATH_MAX] = "configuration";
     if (pl_json_member(record_setting(&c->r, "authority"), "team").n)
-        return c->pending ? apply(c) : -1;
+        return c->pending || c->derived ? apply(c) : -1;
     pl_err e = tool_config_for_team(c->t, &c->h, pl_wr_span(&c->r.config), &config, failed);
     if (e == PL_OK)
         e = record_set_config(&c->r, pl_wr_span(&config));
@@ -61,18 +61,22 @@ static pl_err forget_record(const struct tool_home *h)
     return pl_folder_sync(path);
 }
 
-int constellation_hand_to_team(struct tool *t, const struct tool_home *h)
+int adopt_constellation(struct constellation *c)
 {
-    struct constellation *c PL_CLEANUP(constellation_close) = NULL;
-    int code = constellation_open_record(&c, t);
-    if (code < 0)
-        code = change_authority(c);
+    const int code = change_authority(c);
     if (code >= 0)
         return code;
-    pl_err e = tool_team_open(&c->team, h);
+    pl_err e = tool_team_open(&c->team, &c->h);
     if (e == PL_OK && !tool_roster_field(&c->team, "config").n)
         e = list_vaults(c);
-    if (e == PL_OK)
-        e = forget_record(h);
-    return e == PL_OK ? -1 : tool_use_fail(t, h->dir, e);
+    if (e == PL_OK && !c->derived)
+        e = forget_record(&c->h);
+    return e == PL_OK ? -1 : tool_use_fail(c->t, c->h.dir, e);
+}
+
+int constellation_hand_to_team(struct tool *t)
+{
+    struct constellation *c PL_CLEANUP(constellation_close) = NULL;
+    const int code = constellation_open_record(&c, t);
+    return code < 0 ? adopt_constellation(c) : code;
 }

@@ -7,6 +7,7 @@
 #include "platform/platform.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
+#include "tools/dev/reload.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -14,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { POLL_MS = 250, WAIT_S = 120 };
+enum { FIRST_POLL_MS = 30, POLL_MS = 250, PUBLISH_MS = 3000 };
 
 /* ---- Files ----------------------------------------------------------------------------------- */
 
@@ -22,6 +23,13 @@ enum { POLL_MS = 250, WAIT_S = 120 };
 static void successor_path(char out[static PATH_MAX], const struct tool_home *h, const char *root)
 {
     tool_path(out, h, "configs/after-%s.json", root);
+}
+
+pl_err apply_config_file(const struct constellation *c)
+{
+    char path[PATH_MAX];
+    tool_path(path, &c->h, "config.json");
+    return pl_file_write(path, pl_wr_span(&c->r.config), 0600, PL_FILE_REPLACE);
 }
 
 static pl_err write_config(const struct constellation *c)
@@ -33,11 +41,10 @@ static pl_err write_config(const struct constellation *c)
         return pl_file_err(errno);
     successor_path(path, &c->h, c->r.replaces);
     PL_TRY(pl_file_write(path, config, 0600, PL_FILE_REPLACE));
-    tool_path(path, &c->h, "config.json");
-    return pl_file_write(path, config, 0600, PL_FILE_REPLACE);
+    return apply_config_file(c);
 }
 
-static pl_err write_vaults(const struct constellation *c)
+pl_err apply_vaults_file(const struct constellation *c)
 {
     struct tool_vault vault[TOOL_VAULTS_MAX];
     size_t n = 0;
@@ -54,15 +61,25 @@ static pl_err commit(struct constellation *c)
     struct record *r = &c->r;
     char path[PATH_MAX];
     record_settle(r);
-    PL_TRY(record_write(r, &c->h, RECORD_FILE));
+    PL_TRY(c->derived ? PL_OK : record_write(r, &c->h, RECORD_FILE));
     tool_path(path, &c->h, PENDING_FILE);
     if (unlink(path) != 0 && errno != ENOENT)
         return pl_file_err(errno);
-    c->pending = false;
+    c->pending = c->same_config = false;
     return pl_folder_sync(path);
 }
 
 /* ---- The vault list -------------------------------------------------------------------------- */
+
+/* Vaults that run none of the measured builds are not sent the list, so they cannot confirm it. */
+pl_err apply_list(const struct constellation *c, struct pl_app *owner,
+                  const struct pl_vault_list_spec *spec, bool transition, struct pl_report *report)
+{
+    const bool measured = c->order.builds > 0;
+    const pl_err e =
+        tool_update_list(owner, &c->h, spec, measured ? PUBLISH_MS : 0, measured ? NULL : report);
+    return (transition || measured) && pl_err_code(e) == PL_E_VAULT_LIST_UNCONFIRMED ? PL_OK : e;
+}
 
 /* In `transition` the vaults that join are left out, because they do not serve yet, and those that
  * they succeed are still listed. */
@@ -85,11 +102,21 @@ static pl_err update_list(struct constellation *c, bool transition, struct pl_re
         PL_TRY(pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(m->id)));
         memcpy(p->endpoint, m->endpoint, sizeof(m->endpoint));
     }
-    PL_TRY(profiles_write(&c->r, &c->h, transition));
-    return spec.places ? tool_update_list(c->app, &c->h, &spec, 0, report) : PL_OK;
+    PL_TRY(profiles_write(c, transition));
+    return spec.places ? apply_list(c, c->app, &spec, transition, report) : PL_OK;
 }
 
 /* ---- The vaults ------------------------------------------------------------------------------ */
+
+/* A sole owner's development vault reads config.json instead, when it starts. */
+static pl_err deliver(const struct constellation *c, const struct member *m, struct pl_span config)
+{
+    const pl_err e = pl_vault_deliver_config(c->app, m->endpoint, config.p, config.n);
+    if (pl_err_code(e) != PL_E_CONFIG_FROM_FILE || !tool_is_development(&c->h))
+        return e;
+    PL_TRY(apply_config_file(c));
+    return tool_dev_reload(&c->h, m->id);
+}
 
 /* Returns PL_OK if the vault serves under the record's configuration. Otherwise it sends the vault
  * its next one if it can, and returns what stands in the way. */
@@ -100,7 +127,7 @@ static pl_err advance(const struct constellation *c, const struct member *m)
     char path[PATH_MAX];
     const struct health h = member_health(c, m);
     if (pl_err_code(h.error) == PL_E_WITNESSES_AWAITED && record_setting(&c->r, "survivors").n)
-        PL_TRY(pl_vault_deliver_config(c->app, m->endpoint, config.p, config.n));
+        PL_TRY(deliver(c, m, config));
     PL_TRY(h.error);
     if (strcmp(h.root, c->r.root) == 0)
         return health_serves(&h) ? PL_OK : PL_FAIL(WITNESSES_AWAY);
@@ -110,7 +137,7 @@ static pl_err advance(const struct constellation *c, const struct member *m)
         PL_TRY(tool_read(&next, path, PL_CONFIG_BYTES));
         config = pl_wr_span(&next);
     }
-    PL_TRY(pl_vault_deliver_config(c->app, m->endpoint, config.p, config.n));
+    PL_TRY(deliver(c, m, config));
     return PL_FAIL(WITNESSES_AWAITED);
 }
 
@@ -137,14 +164,15 @@ int converge(struct constellation *c)
 {
     pl_err why[2 * MEMBERS_MAX];
     const size_t n = c->r.members;
-    const uint64_t wait_s = tool_takes(c->t, "wait") ? tool_number(c->t, "wait", WAIT_S) : WAIT_S;
-    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)wait_s;
+    int pause_ms = FIRST_POLL_MS;
+    const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)c->order.wait_s;
     size_t failed = 0;
     for (size_t i = 0; i < n; i++)
         why[i] = c->r.member[i].leaves || c->r.member[i].skipped ? PL_OK : PL_FAIL(NET_DEADLINE);
     for (size_t waiting; (waiting = advance_all(c, why)) > 0 && pl_clock_mono_ms() < until_ms;) {
         tool_progress(c->t, "waiting for the vaults to restart", n - waiting, n);
-        (void)poll(NULL, 0, POLL_MS);
+        (void)poll(NULL, 0, pause_ms);
+        pause_ms += pause_ms < POLL_MS ? FIRST_POLL_MS : 0;
     }
     tool_progress_end(c->t);
     for (size_t i = 0; i < n; i++)
@@ -162,11 +190,13 @@ int converge(struct constellation *c)
 void retire(const struct constellation *c)
 {
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        if (!m->retires)
+        if (!m->retires || c->r.no_witnesses) /* no configuration names it */
             continue;
         pl_err e = member_health(c, m).error;
         if (e == PL_OK)
-            e = pl_vault_deliver_config(c->app, m->endpoint, c->r.config.p, c->r.config.n);
+            e = deliver(c, m, pl_wr_span(&c->r.config));
+        if (c->order.unattended) /* the caller stops it */
+            continue;
         if (e == PL_OK)
             tool_note(c->t, "%s serves no more; you can stop its service", m->endpoint);
         else
@@ -180,13 +210,12 @@ static pl_err begin(struct constellation *c)
     PL_TRY(record_write(&c->r, &c->h, PENDING_FILE));
     PL_TRY(write_config(c));
     /* After an interruption the vaults may be between configurations. The final list follows. */
-    const pl_err e = update_list(c, true, NULL);
-    return pl_err_code(e) == PL_E_VAULT_LIST_UNCONFIRMED ? PL_OK : e;
+    return update_list(c, true, NULL);
 }
 
 static pl_err finish(struct constellation *c, struct pl_report *report)
 {
-    PL_TRY(write_vaults(c));
+    PL_TRY(apply_vaults_file(c));
     PL_TRY(update_list(c, false, report));
     PL_TRY(tool_keep_anchor(c->app, &c->h));
     retire(c);
@@ -200,7 +229,7 @@ int apply(struct constellation *c)
         return -1;
     if (c->team.team)
         return roster_apply(c);
-    pl_err e = c->pending ? begin(c) : PL_OK;
+    pl_err e = c->pending && !c->same_config ? begin(c) : PL_OK;
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, c->h.dir, e);
     const int code = converge(c);

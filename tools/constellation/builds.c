@@ -142,7 +142,7 @@ static pl_err read_build(struct builds *out, const struct tool *t, const char *p
 int builds_given(struct builds *out, const struct tool *t)
 {
     const char *given;
-    for (unsigned i = 0; (given = tool_nth(t, "build", i)); i++) {
+    for (unsigned i = 0; (given = tool_nth_if_taken(t, "build", i)); i++) {
         const pl_err e = read_build(out, t, given);
         if (pl_err_code(e) == PL_E_JSON_MISSING || pl_err_code(e) == PL_E_JSON_VALUE)
             return tool_usage(t,

@@ -122,12 +122,14 @@ static void skip_outdated_leavers(struct constellation *c)
 static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 {
     int code = constellation_open(out, t);
-    if (code < 0 && (*out)->team.team)
+    if (code < 0 && (*out)->team.team && is_given(t, "replace"))
         code = lost_detect(*out);
     if (code < 0 && (*out)->team.team)
         code = roster_check(*out);
     if (code < 0)
         code = tcb_choose(*out); /* first: a new rating may be what holds up that change */
+    if (code < 0 && (*out)->r.no_witnesses && is_given(t, "pin-witnesses"))
+        code = tool_usage(t, "these development vaults have no witnesses to pin");
     *out_resumed = code < 0 && (*out)->pending;
     if (!*out_resumed || (*out)->quorum_lost) /* nothing can finish that change now */
         return code;
@@ -145,6 +147,8 @@ static int finish(struct constellation *c, const char *with)
         code = plan_configuration(c, with);
     const bool changes = c->pending || sets_tcb(c->t) || is_given(c->t, "succeeds") ||
                          (c->team.team && sets_defaults(c->t));
+    if (code < 0 && changes)
+        code = profiles_check_builds(c);
     if (code < 0 && changes && c->team.team)
         code = roster_propose(c);
     if (code < 0 && changes)
@@ -214,7 +218,7 @@ static int add(struct tool *t)
     bool resumed;
     int code = begin(&c, t, &resumed);
     if (code < 0)
-        code = plan_additions(c);
+        code = plan_additions(c, (const char *const *)t->args, t->n_args);
     for (unsigned i = 0; code < 0 && tool_nth(t, "replace", i); i++)
         code = replace(c, tool_nth(t, "replace", i), resumed);
     for (unsigned i = 0; code < 0 && tool_nth(t, "succeeds", i); i++)
@@ -243,14 +247,6 @@ static int remove_vaults(struct tool *t)
     return code < 0 ? finish(c, NULL) : code;
 }
 
-static size_t find_creator(const struct record *r, const char *hash)
-{
-    size_t i = 0;
-    while (i < r->creators && strcmp(r->creator[i], hash) != 0)
-        i++;
-    return i;
-}
-
 static int change_creators(struct constellation *c, const char *option, bool allow)
 {
     struct record *r = &c->r;
@@ -261,7 +257,7 @@ static int change_creators(struct constellation *c, const char *option, bool all
         if (pl_unhex(bytes, sizeof(bytes), pl_span_str(given)) != PL_OK)
             return tool_usage(c->t, "--%s takes a key's SPKI hash, 64 hex digits", option);
         pl_hex(hash, PL_ARR(bytes));
-        const size_t i = find_creator(r, hash);
+        const size_t i = record_creator(r, hash);
         if (allow && i == CREATORS_MAX)
             return tool_usage(c->t, "at most %d further keys may create keys", (int)CREATORS_MAX);
         if (allow && i == r->creators)
@@ -306,7 +302,7 @@ static int set(struct tool *t)
     if (code >= 0)
         return code;
     c->r.pin_witnesses |= pin;
-    c->pending = configures;
+    c->pending = c->order.configures = configures;
     return finish(c, tool_text(t, "with"));
 }
 
@@ -336,7 +332,9 @@ static int resume(struct tool *t)
             return unknown_member(t, name);
         m->skipped = true;
     }
-    code = apply(c);
+    code = c->derived ? profiles_check_builds(c) : -1;
+    if (code < 0)
+        code = apply(c);
     return code < 0 ? status_print(c) : code;
 }
 

@@ -71,12 +71,19 @@ static bool ask(struct pl_wr *out, const struct constellation *c, const struct m
     return pl_wr_end(out) == PL_OK;
 }
 
+static bool read_file(struct pl_wr *out, const char *path, const char *root)
+{
+    pl_wr_free(out);
+    return tool_exists(path) && tool_read(out, path, PL_CONFIG_BYTES) == PL_OK &&
+           has_root(pl_wr_span(out), root);
+}
+
 bool configs_find(struct pl_wr *out, const struct constellation *c, const char *root)
 {
-    char path[PATH_MAX];
-    tool_path(path, &c->h, "configs/%s.json", root);
-    if (tool_exists(path) && tool_read(out, path, PL_CONFIG_BYTES) == PL_OK &&
-        has_root(pl_wr_span(out), root))
+    char kept[PATH_MAX], development[PATH_MAX];
+    tool_path(kept, &c->h, "configs/%s.json", root);
+    tool_path(development, &c->h, "config.json");
+    if (read_file(out, kept, root) || read_file(out, development, root))
         return true;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         if (ask(out, c, m, root))

@@ -4,7 +4,8 @@
  * DIR/constellation.next.json, carried out, and committed by rewriting the record. Every step in
  * between can be repeated. config.json, vaults, the profiles and the vault list are derived.
  *
- * A team's folder has none of these files: see derive.c and roster.c. */
+ * A team's folder has none of these files: see derive.c and roster.c. A development folder has no
+ * record either. `pleiad dev` changes its vaults through the same functions, with another order. */
 #ifndef PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
@@ -14,15 +15,17 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/team/team.h"
 
-#define RECORD_FILE  "constellation.json"
-#define PENDING_FILE "constellation.next.json"
-#define NO_ROOT      "0000000000000000000000000000000000000000000000000000000000000000"
+#define RECORD_FILE      "constellation.json"
+#define PENDING_FILE     "constellation.next.json"
+#define DEVELOPMENT_NAME "development"
+#define NO_ROOT          "0000000000000000000000000000000000000000000000000000000000000000"
 
 enum {
     MEMBERS_MAX = PL_WITNESSES_MAX,
     MEMBERS_SAFE = 4, /* with fewer, the loss of one vault stops all others */
     CREATORS_MAX = 256,
     EVIDENCE_BYTES = 8192,
+    RECORD_BYTES = 1 << 20,
     HEX_SIZE = 65,
     PROFILES_MAX = 8,
     CLAIMS_MAX = 3,
@@ -37,15 +40,19 @@ struct member {
     bool retires;             /* it leaves and was running, so it is told to stop serving */
     char successor[HEX_SIZE]; /* of one that leaves; "": none */
     bool skipped;             /* this command does not wait for it; never stored */
-    /* Only for a team: */
-    bool listed;   /* in the roster */
+    /* Only in a derived record: */
+    bool listed;   /* in the roster or the vault list */
     pl_err unseen; /* why `evidence` is empty; 0 if it is not */
 };
 
 struct record {
     char name[64];
     bool pin_witnesses;
-    unsigned tcb; /* PL_TCB_BIT of each status that is accepted beyond PL_TCB_FLOOR */
+    /* Settings that only development vaults have: */
+    bool no_witnesses;  /* the configuration names no vaults, so it outlasts a change of them */
+    bool open_creation; /* anyone may create keys */
+    bool endless_log;   /* the first configuration sets no retention */
+    unsigned tcb;       /* PL_TCB_BIT of each status that is accepted beyond PL_TCB_FLOOR */
     uint8_t min_tcb[PL_CLAIM_COUNT]; /* the lowest accepted version of each SEV-SNP component */
     char creator[CREATORS_MAX][HEX_SIZE]; /* further keys that may create keys */
     size_t creators;
@@ -54,7 +61,29 @@ struct record {
     struct pl_wr config; /* the signed configuration; empty before the first vault */
     /* Of that configuration, in hex; "" without one. A first one replaces a root of zeros. */
     char root[HEX_SIZE], replaces[HEX_SIZE];
+    char development_root[HEX_SIZE]; /* the digest of the development authority's key, or "" */
     unsigned witnesses_needed;
+};
+
+/* A build that the caller has measured, and the file of the folder that is to hold its profile. */
+struct measured_build {
+    char file[32];
+    const char *profile; /* as `pleiad sim measure` prints it */
+};
+
+/* How the caller wants a change to be made. */
+struct order {
+    bool force;              /* accept too few vaults, and losses */
+    bool accept_unaccounted; /* retire vaults with copies that no descriptor explains */
+    bool configures;         /* it changes settings, and not only members */
+    /* The caller runs the hosts and has the quorum's keys. Nothing is asked, no request is left for
+     * others to sign, and only warnings are printed. */
+    bool unattended;
+    unsigned wait_s; /* for the vaults to restart */
+    /* If there are any, the profiles name these builds instead of those that the vaults show. */
+    const struct measured_build *build;
+    size_t builds;
+    const char *const *cosigner; /* see struct tool_team */
 };
 
 struct constellation {
@@ -62,7 +91,11 @@ struct constellation {
     struct tool_home h;
     struct pl_app *app; /* the owner, or that of `team` */
     int lock;
+    struct order order;
     struct record r;
+    bool derived;          /* a sole owner's development folder, which stores no record */
+    struct pl_wr list;     /* its vault list in canonical form; empty before the first */
+    bool same_config;      /* the pending change needs no new configuration */
     bool pending;          /* r is a planned or unfinished change */
     struct tool_team team; /* team.team is NULL for a sole owner */
     bool lacks_config;     /* r.config is empty, although the roster names r.root */
@@ -81,6 +114,9 @@ int constellation_open(struct constellation **out, struct tool *t);
 int constellation_open_to_report(struct constellation **out, struct tool *t);
 /* The same with the sole owner's record, in a folder that a team is adopting. */
 int constellation_open_record(struct constellation **out, struct tool *t);
+/* For a caller that has locked the folder: opens the team's vaults, or else the sole owner's. */
+int constellation_open_with(struct constellation **out, struct tool *t, const struct order *order,
+                            bool of_team);
 void constellation_close(struct constellation **c);
 PL_CHECKED pl_err record_write(const struct record *r, const struct tool_home *h, const char *file);
 PL_CHECKED pl_err record_set_config(struct record *r, struct pl_span config);
@@ -89,6 +125,7 @@ struct pl_span record_setting(const struct record *r, const char *name);
 /* Ends a change: forgets the vaults that left. */
 void record_settle(struct record *r);
 size_t record_staying(const struct record *r);
+size_t record_creator(const struct record *r, const char *hash); /* its index, or r->creators */
 /* The member at this address, or whose id starts with these 8 or more digits; else NULL. */
 struct member *record_find(struct record *r, const char *name);
 /* Writes host:port, with the default port if `address` has none. False if it is no address. */
@@ -121,6 +158,13 @@ bool configs_find(struct pl_wr *out, const struct constellation *c, const char *
 
 /* Sets c->r, c->pending and c->lacks_config. */
 PL_CHECKED pl_err derive_record(struct constellation *c);
+/* Sets c->r and c->list from the files of a sole owner's development folder. */
+PL_CHECKED pl_err derive_owners_record(struct constellation *c, char failed[static PATH_MAX]);
+/* The vaults in a sole owner's file `vaults`, and then the others in their signed list. */
+PL_CHECKED pl_err derive_owners_vaults(struct tool_vault out[static TOOL_VAULTS_MAX], size_t *out_n,
+                                       const struct tool_home *h);
+/* The profiles that the roster or c->list accepts, as a canonical JSON array. */
+struct pl_span derive_profiles(const struct constellation *c);
 /* Makes a configuration the record's, with its settings. */
 PL_CHECKED pl_err derive_settings(struct record *r, struct pl_span document);
 /* For c->lacks_config: takes the configuration that the vaults still have instead. */
@@ -128,7 +172,7 @@ PL_CHECKED pl_err derive_from_previous(struct constellation *c);
 
 /* ---- lost.c: only for a team ---- */
 
-/* Sets c->quorum_lost if the command replaces vaults, and too few answer to witness that. */
+/* Sets c->quorum_lost if too few vaults answer to witness a replacement. */
 int lost_detect(struct constellation *c);
 /* Checks the vaults that stay against each other, and writes the member `survivors`. */
 PL_CHECKED pl_err lost_put_survivors(struct pl_jw *j, const struct constellation *c);
@@ -145,9 +189,12 @@ struct kind {
 const struct kind *kind_in(struct pl_span object);
 
 /* Writes one profile for each kind of TEE, which accepts the programs of the vaults that stay. In
- * `transition` it accepts the previous configuration too. With h NULL it only checks. */
-PL_CHECKED pl_err profiles_write(const struct record *r, const struct tool_home *h,
-                                 bool transition);
+ * `transition` it accepts the previous configuration too. */
+PL_CHECKED pl_err profiles_write(const struct constellation *c, bool transition);
+/* Whether the profiles in force accept this measured build. */
+bool profiles_have(const struct constellation *c, const char *measured);
+/* Refuses unless they accept what each listed vault that stays runs now. */
+int profiles_check_builds(const struct constellation *c);
 
 struct profiles {
     struct pl_wr memory[PROFILES_MAX];
@@ -227,15 +274,29 @@ int tcb_check(const struct constellation *c);
 
 /* Asks at the terminal, unless --yes is given. */
 int constellation_confirm(struct tool *t, const char *question);
-/* Verifies the vaults at the command's arguments and makes them members. */
-int plan_additions(struct constellation *c);
+/* Verifies the vaults at these addresses and makes them members. */
+int plan_additions(struct constellation *c, const char *const *address, size_t n);
 /* Marks a member as leaving. `successor` may be NULL. */
 int plan_removal(struct constellation *c, struct member *m, const char *successor);
 /* Checks the result, and signs its configuration. `with` is a file of further changes, or NULL. */
 int plan_configuration(struct constellation *c, const char *with);
+/* Signs a first configuration without witnesses, which needs no vault to exist yet. */
+int plan_unwitnessed(struct constellation *c);
+
+/* ---- adopt.c ---- */
+
+/* Makes the folder's team the authority of the sole owner's vaults. */
+int adopt_constellation(struct constellation *c);
 
 /* ---- apply.c ---- */
 
+/* Write config.json, and the file `vaults`. */
+PL_CHECKED pl_err apply_config_file(const struct constellation *c);
+PL_CHECKED pl_err apply_vaults_file(const struct constellation *c);
+/* Signs and publishes an owner's list. In `transition`, vaults need not confirm it. */
+PL_CHECKED pl_err apply_list(const struct constellation *c, struct pl_app *owner,
+                             const struct pl_vault_list_spec *spec, bool transition,
+                             struct pl_report *report);
 /* Carries out a pending change, or else brings lagging vaults and the vault list up to date. */
 int apply(struct constellation *c);
 /* Its steps: bringing every vault that stays to the record's configuration, and then the others. */

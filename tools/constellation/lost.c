@@ -53,6 +53,8 @@ static bool is_lost(const struct constellation *c)
     size_t able = 0;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         able += can_follow(c, m);
+    if (c->r.no_witnesses) /* a majority must still log the roster */
+        return 2 * able <= c->r.members;
     return able <= c->r.witnesses_needed;
 }
 
@@ -75,7 +77,7 @@ static pl_err find_without_config(struct constellation *c)
 
 int lost_detect(struct constellation *c)
 {
-    if (!*c->r.root || !tool_takes(c->t, "replace") || !tool_nth(c->t, "replace", 0))
+    if (!*c->r.root)
         return -1;
     if (!c->lacks_config) {
         c->quorum_lost = is_lost(c);

@@ -11,7 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-enum { FACT_SIZE = 129, DESCRIPTOR_BYTES = 2 << 20 };
+enum { FACT_SIZE = 129, DESCRIPTOR_BYTES = 2 << 20, OPEN_KEYS_MAX = 200000 };
 
 struct fact {
     char text[FACT_SIZE];
@@ -57,6 +57,8 @@ static int check_newcomer(const struct constellation *c, const struct member *m,
     const bool is_new = member_has_root(m, NO_ROOT);
     if (!pl_span_is(pl_json_member(pl_span_str(m->evidence), "debug"), "false"))
         return tool_fail(c->t, m->endpoint, PL_FAIL(PROFILE_DEBUG));
+    if (c->derived && c->r.no_witnesses && member_has_root(m, c->r.root))
+        return -1; /* it was started with config.json */
     if (tool_operator_fits(fact(m, "operator").text, operator_id))
         return is_new
                    ? -1
@@ -170,16 +172,16 @@ static int refuse_build(const struct constellation *c, const struct member *m)
     return tool_exit_of(PL_E_CONFIG_PROGRAM);
 }
 
-int plan_additions(struct constellation *c)
+int plan_additions(struct constellation *c, const char *const *address, size_t n)
 {
     char operator_id[HEX_SIZE], failed[PATH_MAX] = "";
     const size_t before = c->r.members;
     const pl_err e = tool_operator(operator_id, &c->h, NULL, failed);
     struct builds given = {.n = 0};
     int code = e == PL_OK ? builds_given(&given, c->t) : tool_fail(c->t, failed, e);
-    for (unsigned i = 0; code < 0 && i < c->t->n_args; i++)
-        code = add_one(c, c->t->args[i], operator_id);
-    for (size_t i = before; code < 0 && i < c->r.members; i++) {
+    for (size_t i = 0; code < 0 && i < n; i++)
+        code = add_one(c, address[i], operator_id);
+    for (size_t i = before; code < 0 && !c->order.builds && i < c->r.members; i++) {
         const struct member *m = &c->r.member[i];
         describe(c, m);
         if (!runs_trusted_program(c, &given, m))
@@ -293,7 +295,7 @@ static int check_keys(struct constellation *c)
             lost++;
         else if (is_lost && is_deleted(&inventory, c, name))
             key.leaving = 0;
-        else if (is_lost && !tool_flag(c->t, "force"))
+        else if (is_lost && !c->order.force)
             code = refuse(c, name,
                           "this key would be lost; hand it over first, or give --force if it is "
                           "lost already");
@@ -360,11 +362,11 @@ static int check_counts(const struct constellation *c)
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         running += m->retires || (!m->leaves && !m->joins);
     const bool resized = staying < c->r.members || c->r.config.n == 0;
-    if (resized && staying < MEMBERS_SAFE && !tool_flag(c->t, "force"))
+    if (resized && !c->r.no_witnesses && staying < MEMBERS_SAFE && !c->order.force)
         return refuse(c, c->r.name,
                       "with fewer than 4 vaults, losing one stops the others for good; add "
                       "another, or give --force");
-    if (c->r.config.n && running <= c->r.witnesses_needed && !c->quorum_lost)
+    if (c->r.config.n && !c->r.no_witnesses && running <= c->r.witnesses_needed && !c->quorum_lost)
         return refuse(c, c->r.name,
                       c->team.team
                           ? "too few vaults are running to witness the change; if the others are "
@@ -381,7 +383,7 @@ static int check_growth(const struct constellation *c)
     size_t kept = 0;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         kept += !m->leaves && !m->joins;
-    if (kept == record_staying(&c->r) || kept > c->r.witnesses_needed || tool_flag(c->t, "force"))
+    if (kept == record_staying(&c->r) || kept > c->r.witnesses_needed || c->order.force)
         return -1;
     return refuse(c, c->r.name,
                   "the present vaults would stop unless they can reach the new ones; add one vault "
@@ -422,18 +424,25 @@ static pl_err put_create(struct pl_jw *j, const struct constellation *c)
             pl_jw_key(j, limits[i]);
             pl_jw_raw(j, pl_json_member(before, limits[i]));
         }
+    if (c->r.open_creation &&
+        !before.n) { /* the owner creates as `anyone`, with an owner's limit */
+        pl_jw_key(j, "keys_of_anyone");
+        pl_jw_u64(j, OPEN_KEYS_MAX);
+    }
     pl_jw_key(j, "allow");
     pl_jw_open(j, '[');
+    if (c->r.open_creation)
+        pl_jw_raw(j, PL_LIT("{\"kind\":\"anyone\"}"));
     for (size_t i = 0; i < c->r.creators; i++)
         put_creator(j, c->r.creator[i]);
-    for (size_t i = 0; !c->team.team && i < c->r.members; i++) {
+    for (size_t i = 0; !c->team.team && !c->r.open_creation && i < c->r.members; i++) {
         const struct member *m = &c->r.member[i];
         uint8_t id[PL_ID_BYTES], hash[PL_ID_BYTES];
         char hex[HEX_SIZE];
         PL_TRY(pl_unhex(id, sizeof(id), pl_span_str(m->id)));
         PL_TRY(pl_app_owner_sha256(hash, c->app, id));
         pl_hex(hex, PL_ARR(hash));
-        if (!m->leaves)
+        if (!m->leaves && record_creator(&c->r, hex) == c->r.creators)
             put_creator(j, hex);
     }
     pl_jw_close(j, ']');
@@ -458,10 +467,9 @@ struct draft {
     struct tool_witnesses staying;
 };
 
-static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct constellation *c)
+static pl_err put_witnessing(struct pl_jw *j, struct draft *d, const struct constellation *c)
 {
     const struct record *r = &c->r;
-    struct pl_jw j = pl_jw(out);
     for (size_t i = 0; i < r->members; i++) {
         const struct member *m = &r->member[i];
         if (m->unseen)
@@ -475,14 +483,21 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
     d->staying.vaults = d->staying.n;
     /* Under a third of the witnesses may be faulty, so that larger sets also gain availability. */
     PL_TRY(tool_witnesses_count(&d->staying, d->staying.n < 2 ? 0 : (int)(d->staying.n - 2) / 3));
+    pl_jw_key(j, "vault_witnesses");
+    pl_jw_text(j, r->pin_witnesses ? "pinned" : "rotating");
+    put_retired(j, r, d->all);
+    return c->quorum_lost ? lost_put_survivors(j, c) : PL_OK;
+}
+
+static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct constellation *c)
+{
+    const struct record *r = &c->r;
+    struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "name");
     pl_jw_text(&j, r->name);
-    pl_jw_key(&j, "vault_witnesses");
-    pl_jw_text(&j, r->pin_witnesses ? "pinned" : "rotating");
-    put_retired(&j, r, d->all);
-    PL_TRY(c->quorum_lost ? lost_put_survivors(&j, c) : PL_OK);
-    if (r->config.n == 0) { /* a new constellation; later configurations keep what they have */
+    PL_TRY(r->no_witnesses ? PL_OK : put_witnessing(&j, d, c));
+    if (r->config.n == 0 && !r->endless_log) { /* later configurations keep what they have */
         pl_jw_key(&j, "limits");
         pl_jw_raw(&j, PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
     }
@@ -515,6 +530,9 @@ static pl_err sign(struct constellation *c, const char *with, char failed[static
     static struct draft d;
     struct pl_wr changes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
     struct pl_wr config PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CONFIG_BYTES);
+    c->same_config = c->r.no_witnesses && c->r.config.n && !c->order.configures && !c->lacks_config;
+    if (c->same_config)
+        return PL_OK;
     memset(&d, 0, sizeof(d));
     PL_TRY(put_changes(&changes, &d, c));
     const struct tool_config_files files = {.with = with,
@@ -553,7 +571,7 @@ static const char *question(const struct constellation *c, bool first, bool free
     if (!c->r.pin_witnesses && tool_takes(c->t, "allow") && tool_nth(c->t, "allow", 0))
         return "Without --pin-witnesses, you could roll back another owner's key and its quota "
                "without freezing it. Has that owner agreed?";
-    return first ? first_question(c) : NULL;
+    return first && !c->order.unattended ? first_question(c) : NULL;
 }
 
 static int check_with(const struct constellation *c, const char *with)
@@ -572,6 +590,7 @@ static int check_with(const struct constellation *c, const char *with)
 int plan_configuration(struct constellation *c, const char *with)
 {
     char failed[PATH_MAX] = "configuration";
+    struct profiles profiles PL_CLEANUP(profiles_free) = {0};
     const bool first = c->r.config.n == 0;
     bool freezes = false;
     int code = check_with(c, with);
@@ -579,7 +598,7 @@ int plan_configuration(struct constellation *c, const char *with)
         code = check_members(c);
     if (code >= 0)
         return code;
-    pl_err e = profiles_write(&c->r, NULL, false);
+    pl_err e = profiles_draft(&profiles, &c->r, false);
     if (e != PL_OK)
         return refuse(c, c->r.name, "the vaults on one kind of TEE must have one root of trust");
     e = sign(c, with, failed, &freezes);
@@ -589,5 +608,13 @@ int plan_configuration(struct constellation *c, const char *with)
         return -1;
     code = first || c->quorum_lost ? -1 : check_growth(c);
     const char *ask = question(c, first, freezes);
-    return code < 0 && ask ? constellation_confirm(c->t, ask) : code;
+    return code < 0 && ask && !c->order.unattended ? constellation_confirm(c->t, ask) : code;
+}
+
+int plan_unwitnessed(struct constellation *c)
+{
+    char failed[PATH_MAX] = "configuration";
+    bool freezes = false;
+    const pl_err e = sign(c, NULL, failed, &freezes);
+    return e == PL_OK ? -1 : tool_fail(c->t, failed, e);
 }

@@ -57,6 +57,16 @@ static void put_values(struct pl_jw *j, const struct record *r, const struct kin
     pl_jw_close(j, ']');
 }
 
+static void put_config_roots(struct pl_jw *j, const struct record *r, bool transition)
+{
+    pl_jw_key(j, "config_root");
+    pl_jw_open(j, '[');
+    pl_jw_text(j, r->root);
+    if (transition && strspn(r->replaces, "0") < HEX_SIZE - 1)
+        pl_jw_text(j, r->replaces);
+    pl_jw_close(j, ']');
+}
+
 static void put_profile(struct pl_jw *j, const struct record *r, const struct member *first,
                         bool transition)
 {
@@ -85,12 +95,7 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
     pl_jw_raw(j, fact(first, "memory"));
     pl_jw_key(j, "platforms");
     pl_jw_text(j, "any");
-    pl_jw_key(j, "config_root");
-    pl_jw_open(j, '[');
-    pl_jw_text(j, r->root);
-    if (transition && strspn(r->replaces, "0") < HEX_SIZE - 1)
-        pl_jw_text(j, r->replaces);
-    pl_jw_close(j, ']');
+    put_config_roots(j, r, transition);
     pl_jw_close(j, '}');
 }
 
@@ -119,15 +124,52 @@ static pl_err write_one(const struct record *r, const struct member *first, cons
     return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
 }
 
-pl_err profiles_write(const struct record *r, const struct tool_home *h, bool transition)
+/* The profile also pins the development authority, so that an application gains nothing from being
+ * pointed to another one. */
+static pl_err write_measured(const struct constellation *c, const struct measured_build *build,
+                             bool transition)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
+    struct pl_jw j = pl_jw(&text);
+    char path[PATH_MAX], name[PL_JSON_KEY_BYTES + 1];
+    struct pl_span key, value;
+    struct pl_json in;
+    PL_REQUIRE(*c->r.development_root, AUTHORITY);
+    pl_json_init(&in, pl_span_str(build->profile));
+    pl_jw_open(&j, '{');
+    for (pl_json_object(&in); pl_json_key(&in, &key);) {
+        snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
+        if (!pl_json_raw(&in, &value))
+            break;
+        if (strcmp(name, "tcb") == 0 && c->r.tcb) {
+            tcb_put(&j, &c->r);
+            continue;
+        }
+        pl_jw_key(&j, name);
+        pl_jw_raw(&j, value);
+        if (strcmp(name, "measurements") == 0 && pl_json_member(value, "measurement").n)
+            min_tcb_put(&j, &c->r);
+    }
+    PL_TRY(pl_json_end(&in));
+    put_config_roots(&j, &c->r, transition);
+    pl_jw_key(&j, "roots");
+    pl_jw_open(&j, '[');
+    pl_jw_text(&j, c->r.development_root);
+    pl_jw_close(&j, ']');
+    pl_jw_close(&j, '}');
+    pl_wr_u8(&text, '\n');
+    PL_TRY(pl_wr_end(&text));
+    tool_path(path, &c->h, "%s", build->file);
+    return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
+}
+
+static pl_err write_drafted(const struct record *r, const struct tool_home *h, bool transition)
 {
     bool has_main = false;
     for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
         const struct member *first;
         char own[PATH_MAX], main[PATH_MAX];
         PL_TRY(find_first(&first, r, kind));
-        if (!h)
-            continue;
         tool_path(own, h, "vaults-%s.profile", kind->tee);
         tool_path(main, h, "vaults.profile");
         if (first)
@@ -137,6 +179,13 @@ pl_err profiles_write(const struct record *r, const struct tool_home *h, bool tr
         has_main |= first != NULL;
     }
     return PL_OK;
+}
+
+pl_err profiles_write(const struct constellation *c, bool transition)
+{
+    for (size_t i = 0; i < c->order.builds; i++)
+        PL_TRY(write_measured(c, &c->order.build[i], transition));
+    return c->order.builds ? PL_OK : write_drafted(&c->r, &c->h, transition);
 }
 
 /* ---- A roster's profiles --------------------------------------------------------------------- */
@@ -220,8 +269,10 @@ static bool names_build(struct pl_span profile, const struct member *m, const st
                 (!roots.n || lists(roots, fact(m, "root_spki_sha256"))) &&
                 (pl_span_is(pl_json_member(profile, "memory"), "\"host_readable\"") ||
                  !pl_span_is(fact(m, "memory"), "\"host_readable\""));
-    for (size_t i = 0; same && i < CLAIMS_MAX && kind->claim[i]; i++)
-        same = lists(pl_json_member(measurements, kind->claim[i]), fact(m, kind->claim[i]));
+    for (size_t i = 0; same && i < CLAIMS_MAX && kind->claim[i]; i++) {
+        const struct pl_span values = pl_json_member(measurements, kind->claim[i]);
+        same = (i > 0 && !values.n) || lists(values, fact(m, kind->claim[i]));
+    }
     return same;
 }
 
@@ -234,4 +285,29 @@ bool profiles_accept(struct pl_span array, const struct member *m)
         if (names_build(profile, m, kind_of(m)))
             return true;
     return false;
+}
+
+bool profiles_have(const struct constellation *c, const char *measured)
+{
+    const struct pl_span measurements = pl_json_member(pl_span_str(measured), "measurements");
+    const struct kind *kind = kind_in(measurements);
+    const struct pl_span one = kind ? pl_json_member(measurements, kind->claim[0]) : PL_LIT("");
+    return one.n > 2 && lists(derive_profiles(c), pl_span_sub(one, 1, one.n - 2));
+}
+
+/* The new profiles are drafted from evidence, which must not bring in a build unasked. */
+int profiles_check_builds(const struct constellation *c)
+{
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
+        if (m->leaves || !m->listed)
+            continue;
+        if (m->unseen)
+            return member_must_answer(c, m, m->unseen);
+        if (!profiles_accept(derive_profiles(c), m))
+            return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),
+                                  "the %s does not accept the build that it runs now; "
+                                  "remove or replace this vault",
+                                  c->team.team ? "roster" : "vault list");
+    }
+    return -1;
 }

@@ -11,22 +11,31 @@
 #include <strings.h>
 #include <unistd.h>
 
-enum { RECORD_BYTES = 1 << 20, ID_DIGITS_MIN = 8 };
+enum { ID_DIGITS_MIN = 8, WAIT_S = 120 };
 
 static const char typ[] = "pleiad-constellation-1";
 
+static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
+static void put_config(struct pl_config **config) { pl_config_put(*config); }
+
 pl_err record_set_config(struct record *r, struct pl_span config)
 {
-    struct pl_crypto *crypto;
-    struct pl_config *loaded;
+    struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
+    struct pl_config *loaded PL_CLEANUP(put_config) = NULL;
+    uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_crypto_new(&crypto));
-    const pl_err e = pl_config_load(&loaded, crypto, config, NULL);
-    pl_crypto_free(crypto);
-    PL_TRY(e);
+    PL_TRY(pl_config_load(&loaded, crypto, config, NULL));
     pl_hex(r->root, PL_ARR(loaded->root));
     pl_hex(r->replaces, PL_ARR(loaded->replaces));
-    r->witnesses_needed = loaded->quorum.w;
-    pl_config_put(loaded);
+    r->no_witnesses = loaded->vaults == 0;
+    r->witnesses_needed = r->no_witnesses ? 0 : loaded->quorum.w;
+    for (size_t i = 0; i < loaded->roots.n; i++)
+        if (loaded->roots.root[i].trust == PL_TRUST_DEV) {
+            PL_TRY(pl_sha256_one(crypto, digest, loaded->roots.root[i].spki));
+            pl_hex(r->development_root, PL_ARR(digest));
+        }
+    r->open_creation =
+        loaded->anyone && strcmp(r->name, DEVELOPMENT_NAME) == 0 && *r->development_root;
     pl_wr_free(&r->config);
     r->config = pl_wr_heap(PL_CONFIG_BYTES);
     pl_wr_bytes(&r->config, config);
@@ -102,6 +111,8 @@ static int open_for_team(struct constellation *c)
     if (e != PL_OK)
         return tool_use_fail(c->t, c->h.dir, e);
     c->app = c->team.app;
+    c->team.cosigner = c->order.cosigner;
+    pl_app_redial(c->app, !c->order.unattended);
     e = derive_record(c);
     return e == PL_OK ? -1 : tool_fail(c->t, "the team's configuration", e);
 }
@@ -112,11 +123,16 @@ static int open_for_owner(struct constellation *c)
     tool_path(path, &c->h, PENDING_FILE);
     c->pending = tool_exists(path);
     tool_path(path, &c->h, c->pending ? PENDING_FILE : RECORD_FILE);
-    pl_err e = read_record(&c->r, path);
+    const bool is_stored = c->pending || !c->derived;
+    pl_err e = is_stored ? read_record(&c->r, path) : PL_OK;
     if (e != PL_OK)
         return tool_fail(c->t, path, e);
     e = tool_sole_owner(&c->app, &c->h);
-    return e == PL_OK ? -1 : tool_app_fail(c->t, NULL, c->h.dir, e);
+    if (e != PL_OK)
+        return tool_app_fail(c->t, NULL, c->h.dir, e);
+    pl_app_redial(c->app, !c->order.unattended);
+    e = is_stored ? PL_OK : derive_owners_record(c, path);
+    return e == PL_OK ? -1 : tool_fail(c->t, path, e);
 }
 
 static int refuse_team_options(struct tool *t)
@@ -128,32 +144,51 @@ static int refuse_team_options(struct tool *t)
     return -1;
 }
 
-static int open_as(struct constellation **out, struct tool *t, bool of_team, bool only_reports)
+static int find_folder(struct constellation **out, struct tool *t, bool of_team)
 {
     char path[PATH_MAX];
     struct constellation *c = *out = calloc(1, sizeof(*c));
-    if (!c)
-        return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
+    if (!c) {
+        (void)tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
+        return TOOL_REFUSED;
+    }
     c->t = t;
     c->lock = -1;
-    c->only_reports = only_reports;
-    pl_err e = tool_home(&c->h, t, false);
+    const pl_err e = tool_home(&c->h, t, false);
     if (e == PL_OK)
         tool_path(path, &c->h, RECORD_FILE);
-    const bool lacks_record = e == PL_OK && !of_team && !tool_exists(path);
-    if (lacks_record && tool_is_development(&c->h))
-        return tool_usage(t,
-                          "%s has development vaults, which `pleiad dev up` starts or replaces and "
-                          "`pleiad dev status` shows",
-                          tool_home_name(t));
-    if (pl_err_code(e) == PL_E_DEV_NONE || lacks_record)
+    c->derived = e == PL_OK && !of_team && !tool_exists(path);
+    if (pl_err_code(e) == PL_E_DEV_NONE || (c->derived && !tool_is_development(&c->h)))
         return tool_usage(t, "%s is not a constellation's folder; run: pleiad constellation init",
                           tool_home_name(t));
-    if (e == PL_OK)
-        e = tool_home_lock(&c->lock, &c->h);
+    return e == PL_OK ? -1 : tool_fail(t, tool_home_name(t), e);
+}
+
+int constellation_open_with(struct constellation **out, struct tool *t, const struct order *order,
+                            bool of_team)
+{
+    const int code = find_folder(out, t, of_team);
+    if (code >= 0)
+        return code;
+    (*out)->order = *order;
+    return of_team ? open_for_team(*out) : open_for_owner(*out);
+}
+
+static int open_as(struct constellation **out, struct tool *t, bool of_team, bool only_reports)
+{
+    int code = find_folder(out, t, of_team);
+    if (code >= 0)
+        return code;
+    struct constellation *c = *out;
+    c->only_reports = only_reports;
+    c->order = (struct order){
+        .force = tool_nth_if_taken(t, "force", 0) != NULL,
+        .accept_unaccounted = tool_nth_if_taken(t, "accept-unaccounted", 0) != NULL,
+        .wait_s = tool_takes(t, "wait") ? (unsigned)tool_number(t, "wait", WAIT_S) : WAIT_S};
+    const pl_err e = tool_home_lock(&c->lock, &c->h);
     if (e != PL_OK)
         return tool_fail(t, tool_home_name(t), e);
-    const int code = of_team ? open_for_team(c) : refuse_team_options(t);
+    code = of_team ? open_for_team(c) : refuse_team_options(t);
     return of_team || code >= 0 ? code : open_for_owner(c);
 }
 
@@ -180,9 +215,11 @@ void constellation_close(struct constellation **c)
         pl_app_close((*c)->app);
     tool_team_close(&(*c)->team);
     pl_wr_free(&(*c)->r.config);
+    pl_wr_free(&(*c)->list);
     if ((*c)->lock >= 0)
         close((*c)->lock);
     free(*c);
+    *c = NULL;
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -201,7 +238,14 @@ static void put_member(struct pl_jw *j, const struct member *m)
     pl_jw_key(j, "endpoint");
     pl_jw_text(j, m->endpoint);
     pl_jw_key(j, "evidence");
-    pl_jw_raw(j, pl_span_str(m->evidence));
+    if (m->unseen) { /* it leaves a derived record */
+        pl_jw_open(j, '{');
+        pl_jw_key(j, "vault_id");
+        pl_jw_text(j, m->id);
+        pl_jw_close(j, '}');
+    } else {
+        pl_jw_raw(j, pl_span_str(m->evidence));
+    }
     put_flag(j, "joins", m->joins);
     put_flag(j, "leaves", m->leaves);
     put_flag(j, "retires", m->retires);
@@ -265,6 +309,14 @@ size_t record_staying(const struct record *r)
     for (size_t i = 0; i < r->members; i++)
         n += !r->member[i].leaves;
     return n;
+}
+
+size_t record_creator(const struct record *r, const char *hash)
+{
+    size_t i = 0;
+    while (i < r->creators && strcmp(r->creator[i], hash) != 0)
+        i++;
+    return i;
 }
 
 bool endpoint_of(char out[static 128], const char *address)

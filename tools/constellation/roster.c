@@ -58,8 +58,6 @@ int roster_check(const struct constellation *c)
             "roster names. Run `pleiad team apply` here with the signed request, or resume at the "
             "desk that made it; if both are lost, `resume --force` makes another",
             c->r.root);
-    if (strcmp(c->r.name, "development") == 0 && !record_setting(&c->r, "retired").n)
-        return tool_usage(c->t, "the team has development vaults; change them with pleiad dev up");
     return -1;
 }
 
@@ -70,27 +68,11 @@ int roster_fetch_keys(const struct constellation *c)
     if (e == PL_OK)
         e = pl_hsm_sync(hsm, NULL);
     pl_hsm_close(hsm);
-    if (e == PL_OK || tool_flag(c->t, "force"))
+    if (e == PL_OK || c->order.force)
         return -1;
     return tool_fail_with(c->t, c->h.dir, e,
                           "without the team's records, it is unknown which keys would be lost; "
                           "run `pleiad repair --all`, or give --force");
-}
-
-/* The new profiles are drafted from evidence, which must not bring in a build unasked. */
-static int check_builds(const struct constellation *c)
-{
-    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++) {
-        if (m->leaves || !m->listed)
-            continue;
-        if (m->unseen)
-            return member_must_answer(c, m, m->unseen);
-        if (!profiles_accept(tool_roster_field(&c->team, "vault_profiles"), m))
-            return tool_fail_with(c->t, m->endpoint, PL_FAIL(CONFIG_PROGRAM),
-                                  "the roster does not accept the build that it runs now; "
-                                  "remove or replace this vault");
-    }
-    return -1;
 }
 
 static pl_err draft(struct constellation *c)
@@ -98,16 +80,20 @@ static pl_err draft(struct constellation *c)
     struct listing l PL_CLEANUP(listing_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
     struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost);
+    const bool configures = c->pending && !c->same_config;
     /* Without a quorum nothing serves under the previous configuration. */
-    PL_TRY(profiles_draft(&l.profiles, &c->r, c->pending && !c->quorum_lost));
+    const bool transition = configures && !c->quorum_lost;
+    /* A change that names no profiles takes those in the folder. */
+    PL_TRY(c->order.builds ? profiles_write(c, transition)
+                           : profiles_draft(&l.profiles, &c->r, transition));
     PL_TRY(list_vaults(&l, &c->r));
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         PL_TRY(*m->successor ? add_succession(&l, m->id, m->successor) : PL_OK);
-    if (c->pending) {
+    if (configures) {
         change.config = (struct pl_bytes){c->r.config.p, c->r.config.n};
         PL_TRY(configs_keep(&c->h, pl_wr_span(&c->r.config)));
     }
-    if (c->pending && configs_find(&previous, c, c->r.replaces)) {
+    if (configures && configs_find(&previous, c, c->r.replaces)) {
         change.replaced_config = (struct pl_bytes){previous.p, previous.n};
         PL_TRY(configs_keep(&c->h, pl_wr_span(&previous)));
     }
@@ -116,11 +102,14 @@ static pl_err draft(struct constellation *c)
 
 int roster_propose(struct constellation *c)
 {
-    const int code = check_builds(c);
-    if (code >= 0)
-        return code;
-    const pl_err e = draft(c);
-    return e == PL_OK ? tool_team_commit(c->t, &c->team) : tool_use_fail(c->t, "roster", e);
+    pl_err e = draft(c);
+    if (e == PL_OK && !c->order.unattended)
+        return tool_team_commit(c->t, &c->team);
+    if (e == PL_OK)
+        e = tool_team_commit_now(c->t, &c->team);
+    if (pl_err_code(e) == PL_E_ROSTER_QUORUM)
+        return tool_fail(c->t, "roster (give --sign-with for each further administrator)", e);
+    return e == PL_OK ? -1 : tool_use_fail(c->t, "roster", e);
 }
 
 /* ---- The list of an adopted owner ------------------------------------------------------------ */
@@ -152,8 +141,7 @@ static pl_err update_owners_list(struct constellation *c, bool transition)
     PL_TRY(list_vaults(&l, &c->r));
     PL_TRY(list_successions(&l, c));
     PL_TRY(tool_sole_owner(&owner, &c->h));
-    const pl_err e = tool_update_list(owner, &c->h, &l.spec, 0, NULL);
-    return transition && pl_err_code(e) == PL_E_VAULT_LIST_UNCONFIRMED ? PL_OK : e;
+    return apply_list(c, owner, &l.spec, transition, NULL);
 }
 
 /* ---- Finishing ------------------------------------------------------------------------------- */
@@ -175,7 +163,7 @@ int roster_close(struct constellation *c, const char *still)
     const bool changes = request != NULL;
     pl_approval_close(request);
     if (e == PL_OK && changes)
-        e = quorum == 1 || tool_nth(c->t, "sign-with", quorum - 2)
+        e = quorum == 1 || c->order.cosigner || tool_nth(c->t, "sign-with", quorum - 2)
                 ? tool_team_commit_now(c->t, &c->team)
                 : PL_FAIL(ROSTER_QUORUM);
     if (pl_err_code(e) != PL_E_ROSTER_QUORUM)
@@ -212,7 +200,7 @@ int roster_apply(struct constellation *c)
         return code;
     retire(c);
     record_settle(&c->r);
-    c->pending = false;
+    c->pending = c->same_config = false;
     e = update_owners_list(c, false);
     if (e != PL_OK)
         return tool_fail(c->t, "the owner's vault list", e);

@@ -4,7 +4,7 @@
  * runs it as program-I, until all do and it becomes program-vault. Once a folder has that file, its
  * machines no longer seal a root again for another build, just as hardware would not. */
 #include "platform/platform.h"
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -82,7 +82,7 @@ static pl_err settle(struct dev *d, struct pl_span program)
 {
     char path[PATH_MAX];
     for (unsigned i = 1; i <= d->n; i++)
-        if (!d->dropped[i] && !runs(d, i, program))
+        if (tool_dev_is(d, i, TOOL_DEV_MEMBER) && !runs(d, i, program))
             return PL_OK;
     tool_path(path, &d->h, "program-vault");
     PL_TRY(tool_dev_about(d, path, pl_file_write(path, program, 0600, PL_FILE_REPLACE)));
@@ -110,5 +110,6 @@ pl_err tool_dev_update(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_M
         PL_TRY(tool_dev_stop(d, TOOL_DEV_VAULT, i, &stopped));
     }
     PL_TRY(settle(d, pl_wr_span(&program)));
-    return tool_dev_start_vaults(d, chosen);
+    PL_TRY(tool_dev_start_vaults(d, chosen));
+    return tool_dev_hosts_write(d); /* an updated spare has a new id */
 }

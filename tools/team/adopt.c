@@ -122,7 +122,7 @@ static int adopt_vaults(struct tool *t, struct tool_team *team)
     const struct tool_home h = team->h;
     int code = -1;
     if (has_file(&h, "constellation.json"))
-        code = constellation_hand_to_team(t, &h);
+        code = constellation_hand_to_team(t);
     else if (!tool_roster_field(team, "config").n)
         code = restart_development_vaults(t, &h);
     if (code >= 0)

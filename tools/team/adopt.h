@@ -20,7 +20,7 @@ int adopt_prepare(struct tool *t, const struct tool_home *h, struct pl_team_spec
 int adopt(struct tool *t, const struct tool_home *h);
 
 /* tools/constellation/adopt.c: steps 2 and 3 for the vaults of `pleiad constellation`. */
-int constellation_hand_to_team(struct tool *t, const struct tool_home *h);
+int constellation_hand_to_team(struct tool *t);
 
 struct adoption {
     char team[65];      /* its id in hex */

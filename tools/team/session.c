@@ -182,6 +182,10 @@ static pl_err sign_all(struct pl_approval *request, const struct tool *t,
     PL_TRY(pl_err_code(e) == PL_E_TEAM_ROLE ? PL_OK : e);
     for (unsigned i = 0; (name = tool_nth_if_taken(t, "sign-with", i)); i++)
         PL_TRY(sign_with(request, name));
+    /* A cosigner may have left the team. Too few signatures are reported later. */
+    for (const char *const *key = team->cosigner; key && *key; key++)
+        if (pl_team_missing(request, NULL))
+            (void)!sign_with(request, *key);
     return PL_OK;
 }
 

@@ -11,6 +11,8 @@ struct tool_team {
     struct pl_app *app; /* it has no identity: rosters are public, and prove themselves */
     struct pl_team *team;
     const char *caveat; /* goes before the reason of the next request; may be NULL */
+    /* Further keys, ended by NULL, that sign while the quorum is incomplete; may be NULL. */
+    const char *const *cosigner;
 };
 /* Close a zeroed *out in any case. */
 PL_CHECKED pl_err tool_team_open(struct tool_team *out, const struct tool_home *h);

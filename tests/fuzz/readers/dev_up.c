@@ -1,6 +1,6 @@
 #include "readers.h"
 
-#include "tools/dev.c" // NOLINT(bugprone-suspicious-include)
+#include "tools/dev/commands.c" // NOLINT(bugprone-suspicious-include)
 
 enum { DEV_VAULTS = 4 };
 

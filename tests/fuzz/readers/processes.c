@@ -1,7 +1,7 @@
 #include "readers.h"
 
-#include "tools/dev_builds.c"  // NOLINT(bugprone-suspicious-include)
-#include "tools/dev_process.c" // NOLINT(bugprone-suspicious-include)
+#include "tools/dev/builds.c"  // NOLINT(bugprone-suspicious-include)
+#include "tools/dev/process.c" // NOLINT(bugprone-suspicious-include)
 #include "tools/proc.c"        // NOLINT(bugprone-suspicious-include)
 
 #include <sys/mman.h>

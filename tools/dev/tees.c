@@ -1,7 +1,7 @@
 /* Which simulated TEE each vault of a development folder runs on. The file `tees` holds the list
  * that --tee gave at the first start; the vaults take its elements in turn. */
 #include "platform/platform.h"
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 
 #include <string.h>
 

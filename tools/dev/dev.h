@@ -1,4 +1,5 @@
-/* A development constellation: what dev.c tells and dev_up.c makes. */
+/* A development constellation: simulated machines, their processes and their builds. Which
+ * vaults are members is decided by the engine in tools/constellation. */
 #ifndef PL_TOOLS_DEV_H
 #define PL_TOOLS_DEV_H
 
@@ -10,6 +11,13 @@ enum { TOOL_DEV_VAULTS_MAX = 32 };
 
 /* In the order in which they are stopped: vaults withdraw their entries from the registry. */
 enum tool_dev_kind { TOOL_DEV_VAULT, TOOL_DEV_REGISTRY, TOOL_DEV_MACHINE, TOOL_DEV_KINDS };
+
+enum tool_dev_role {
+    TOOL_DEV_JOINING, /* `dev up` is about to add it */
+    TOOL_DEV_SPARE,   /* it waits for `pleiad constellation add` */
+    TOOL_DEV_MEMBER,
+    TOOL_DEV_ROLES
+};
 
 /* A process that this command started. */
 struct tool_dev_process {
@@ -36,9 +44,9 @@ struct dev {
     unsigned successor[TOOL_VAULTS_MAX + 1];   /* of vault i, by --successor; 0: none */
     unsigned replaced_by[TOOL_VAULTS_MAX + 1]; /* of vault i, by any --replace so far; 0: none */
     bool team;                                 /* the folder is a team's */
-    bool unconfigured[TOOL_VAULTS_MAX + 1];    /* vault i runs only to receive the roster */
-    bool members_change;                       /* this command adds or drops a vault */
-    bool quorum_lost;      /* a team's vaults are replaced without their quorum */
+    bool left[TOOL_VAULTS_MAX + 1]; /* it counts as dropped only because it is no longer listed */
+    enum tool_dev_role role[TOOL_VAULTS_MAX + 1];
+    bool members_change;   /* this command adds or drops a vault */
     char registry[128];    /* host:port; "" until it first ran */
     char operator_id[65];  /* tool_operator */
     char failed[PATH_MAX]; /* what an error is about: a log, a file, a program */
@@ -50,16 +58,31 @@ struct dev {
     struct tool_dev_process started[TOOL_DEV_KINDS][TOOL_DEV_VAULTS_MAX + 1];
 };
 
+/* Functions that return int give -1 to go on, or else the exit code of an error that they have
+ * reported, unless their comment says otherwise. */
+
+/* Reports e, if it is an error, as one about d->failed. */
+int tool_dev_report(const struct dev *d, pl_err e);
+
+/* ---- up.c ---- */
+
 /* Makes what is missing and starts what does not run. After an error no process that it started is
- * left. DEV_*, FILE_*. */
-PL_CHECKED pl_err tool_dev_up(struct dev *d);
+ * left. */
+int tool_dev_up(struct dev *d);
+PL_CHECKED pl_err tool_dev_folder(struct dev *d, const char *name); /* creates it if need be */
+/* Starts the vaults in this role that have no id yet. Unless they are `configured` by config.json,
+ * they wait for a configuration. */
+PL_CHECKED pl_err tool_dev_start_new(struct dev *d, enum tool_dev_role role, bool configured);
+/* Waits until every member serves and is listed at the registry. */
+PL_CHECKED pl_err tool_dev_await_members(struct dev *d);
 /* Starts the chosen vaults, which are stopped, and changes nothing else. */
 PL_CHECKED pl_err tool_dev_start_vaults(struct dev *d,
                                         const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
-/* The pid file of "vault" or "machine" i (from 1), or of "registry" 0. */
+/* The pid file of "vault" or "machine" i (from 1), of the "service" that restarts that vault, or of
+ * "registry" 0. */
 void tool_dev_pid(char out[static PATH_MAX], const struct dev *d, const char *kind, unsigned i);
 
-/* ---- dev_process.c. A function that fails sets d->failed, and d->reason with DEV_START. ---- */
+/* ---- process.c. A function that fails sets d->failed, and d->reason with DEV_START. ---- */
 
 /* Returns e. If that is an error, records `what` as the thing that failed. */
 PL_CHECKED pl_err tool_dev_about(struct dev *d, const char *what, pl_err e);
@@ -73,8 +96,9 @@ PL_CHECKED pl_err tool_dev_run(struct dev *d, const char *const *argv, const cha
 bool tool_dev_is_starting(const struct dev *d, unsigned i);
 /* True if this command started vault i, and its seal did not open. */
 bool tool_dev_was_locked(const struct dev *d, unsigned i);
-/* For a vault that is not running: DEV_START if this command started it and it ended for any reason
- * other than a change of configuration. */
+/* Whether vault i runs, or is being restarted by its service. */
+bool tool_dev_is_running(const struct dev *d, unsigned i);
+/* For a vault that is not running: DEV_START if this command started it. */
 PL_CHECKED pl_err tool_dev_may_restart(struct dev *d, unsigned i);
 /* For a request to the registry that failed with e: DEV_START if this command started the registry
  * and it has ended, else e. */
@@ -86,31 +110,49 @@ PL_CHECKED pl_err tool_dev_stop_all(struct dev *d, unsigned *stopped);
 /* Stops the processes that this command started, and no others. */
 void tool_dev_stop_started(struct dev *d);
 
-/* ---- dev_members.c ---- */
+/* ---- members.c ---- */
 
-/* Sets d->n, d->v and d->dropped from the folder. */
+/* Sets d->n, d->v, d->role and d->dropped from the folder. */
 PL_CHECKED pl_err tool_dev_members_read(struct dev *d);
-PL_CHECKED pl_err tool_dev_members_write(struct dev *d);
-unsigned tool_dev_members(const struct dev *d); /* vaults that are not dropped */
+PL_CHECKED pl_err tool_dev_hosts_write(struct dev *d);
+PL_CHECKED pl_err tool_dev_dropped_write(struct dev *d);
+bool tool_dev_is(const struct dev *d, unsigned i, enum tool_dev_role role); /* and not dropped */
+unsigned tool_dev_members(const struct dev *d); /* vaults that are neither dropped nor spare */
+unsigned tool_dev_number(const struct dev *d, const char *vault_id); /* 0: it is not the folder's */
 /* Applies --drop, --replace and --successor. Returns 0, or the exit code of a usage error. */
 int tool_dev_members_choose(struct dev *d);
-/* For a team, before any vault is started: sets d->quorum_lost if too few vaults remain to agree to
- * their replacement. Each new one then gets the address of the lost one. */
-PL_CHECKED pl_err tool_dev_find_lost(struct dev *d);
-/* Appends a JSON object with the member `survivors` for the next configuration. */
-PL_CHECKED pl_err tool_dev_survivors(struct dev *d, struct pl_wr *out);
+PL_CHECKED pl_err tool_dev_remove(struct dev *d, const char *name); /* a subfolder, whole */
 /* Also removes the data and the machines of those that were replaced. */
 PL_CHECKED pl_err tool_dev_stop_dropped(struct dev *d);
-/* Signs and publishes the owner's vault list, and writes anchor.json if it is missing. Only a
- * `final` list names the successors. */
-PL_CHECKED pl_err tool_dev_sign_list(struct dev *d, bool final);
 
-/* For a team: has the roster name the vaults, the folder's profiles and this configuration, which
- * replaces `previous` unless that is empty. */
-PL_CHECKED pl_err tool_dev_sign_roster(struct dev *d, bool final, struct pl_span config,
-                                       struct pl_span previous);
+/* ---- follow.c ---- */
 
-/* ---- dev/update.c ---- */
+/* Brings d->role, d->dropped and d->n up to date with the roster or the vault list. */
+void tool_dev_follow(struct dev *d);
+bool tool_dev_lists_vaults(const struct dev *d); /* pl_hsm_folder_vaults() finds any */
+
+/* ---- change.c ---- */
+
+/* Starts the joining vaults, and has the engine add them and remove the dropped ones. It also
+ * finishes an interrupted change, and has the present build accepted. */
+int tool_dev_change(struct dev *d);
+
+/* ---- team.c: the reference deployment ---- */
+
+bool tool_dev_is_reference(const struct dev *d);
+/* Applies --team. */
+int tool_dev_team_choose(struct dev *d);
+/* The steps before the vaults exist, and those after. Both do nothing in another folder, or once
+ * the team is complete. */
+int tool_dev_team_found(struct dev *d);
+int tool_dev_team_complete(struct dev *d);
+/* The other administrators' keys, ended by NULL; NULL in another folder. */
+const char *const *tool_dev_cosigners(const struct dev *d);
+void tool_dev_team_print(const struct dev *d);
+/* Ends the custodians' gpg-agents. */
+void tool_dev_team_stop(struct dev *d);
+
+/* ---- update.c ---- */
 
 bool tool_dev_has_updates(const struct dev *d); /* `dev build` has run in the folder */
 bool tool_dev_is_updating(const struct dev *d); /* and some vaults, but not all, run a new build */
@@ -119,7 +161,7 @@ PL_CHECKED pl_err tool_dev_build(struct dev *d, struct pl_wr *out_profiles);
 /* Restarts the chosen vaults with it. */
 PL_CHECKED pl_err tool_dev_update(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1]);
 
-/* ---- dev_tees.c ---- */
+/* ---- tees.c ---- */
 
 /* Sets d->tee from the folder's file `tees`. Without it, every vault is on SGX. */
 PL_CHECKED pl_err tool_dev_tees_read(struct dev *d);
@@ -127,7 +169,7 @@ PL_CHECKED pl_err tool_dev_tees_read(struct dev *d);
  * that it reported. */
 int tool_dev_tees_choose(struct dev *d);
 
-/* ---- dev_builds.c ---- */
+/* ---- builds.c ---- */
 
 /* The text of a member of a JSON object; "null" if there is none. */
 struct pl_span tool_dev_member(struct pl_span object, const char *name);

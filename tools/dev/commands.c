@@ -1,6 +1,6 @@
 /* pleiad dev: a constellation of simulated machines on this one, and a registry, for development
  * and tests. */
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
 #include "policy/jwt.h"
@@ -41,6 +41,8 @@ static pl_err open_dev(struct dev **out, struct tool *t, bool make, int *fd)
     else if (pl_err_code(e) == PL_E_FILE_MISSING)
         e = PL_FAIL(DEV_NONE);
     PL_TRY(e);
+    d->team = pl_team_is_folder(d->h.dir);
+    tool_dev_follow(d);
     PL_TRY(tool_registry_read(&d->h, d->registry));
     PL_TRY(tool_dev_tees_read(d));
     return pl_crypto_new(&d->c);
@@ -77,6 +79,16 @@ static void machine_json(const struct dev *d, struct pl_jw *j, unsigned i)
     pl_jw_close(j, '}');
 }
 
+static void machines_json(const struct dev *d, struct pl_jw *j, const char *name, bool spare)
+{
+    pl_jw_key(j, name);
+    pl_jw_open(j, '[');
+    for (unsigned i = 1; i <= d->n; i++)
+        if (!d->dropped[i] && (d->role[i] == TOOL_DEV_SPARE) == spare)
+            machine_json(d, j, i);
+    pl_jw_close(j, ']');
+}
+
 static pl_err show_json(const struct dev *d)
 {
     struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(REPORT_MAX);
@@ -91,12 +103,8 @@ static pl_err show_json(const struct dev *d)
     pl_jw_key(&j, "pid");
     pl_jw_i64(&j, running(d, "registry", 0));
     pl_jw_close(&j, '}');
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
-    for (unsigned i = 1; i <= d->n; i++)
-        if (!d->dropped[i])
-            machine_json(d, &j, i);
-    pl_jw_close(&j, ']');
+    machines_json(d, &j, "vaults", false);
+    machines_json(d, &j, "spares", true);
     pl_jw_close(&j, '}');
     PL_TRY(pl_wr_end(&w));
     return tool_json(d->t, pl_wr_span(&w));
@@ -120,7 +128,7 @@ static pl_err show(const struct dev *d)
     for (unsigned i = 1; i <= d->n; i++) {
         if (d->dropped[i])
             continue;
-        tool_cellf(&tab, "vault-%u", i);
+        tool_cellf(&tab, "vault-%u%s", i, d->role[i] == TOOL_DEV_SPARE ? " (spare)" : "");
         tool_cellf(&tab, "%.16s", d->v[i - 1].id);
         tool_cell(&tab, d->v[i - 1].endpoint);
         process_cell(d, &tab, "vault", i);
@@ -223,21 +231,23 @@ static void tell_resealed(const struct dev *d)
 }
 
 /* The text of DEV_START speaks of a timeout, so the program's own reason replaces it. */
-static int fail_up(const struct dev *d, pl_err e)
+int tool_dev_report(const struct dev *d, pl_err e)
 {
+    if (e == PL_OK)
+        return -1;
+    tool_progress_end(d->t);
     if (pl_err_code(e) != PL_E_DEV_START || !*d->reason)
         return tool_fail(d->t, d->failed, e);
     tool_note(d->t, "%s: %s [%s]", d->failed, d->reason, pl_code_name(PL_E_DEV_START));
     return tool_exit_of(PL_E_DEV_START);
 }
 
-static pl_err start(struct dev *d)
+static pl_err keep_settings(struct dev *d)
 {
     PL_TRY(programs(d));
     PL_TRY(issuers(d));
     PL_TRY(of_birth(d));
-    PL_TRY(tool_dev_about(d, d->h.dir, tool_defaults_write(&d->h, d->t)));
-    return tool_dev_up(d);
+    return tool_dev_about(d, d->h.dir, tool_defaults_write(&d->h, d->t));
 }
 
 /* A folder may list more vaults than a struct dev has builds for. */
@@ -247,13 +257,24 @@ static int refuse_too_many(const struct dev *d)
                           (int)TOOL_DEV_VAULTS_MAX);
 }
 
-static int up(struct tool *t)
+static int choose_spares(struct dev *d)
 {
-    struct dev *d PL_CLEANUP(end) = NULL;
-    int fd PL_CLEANUP(unlock) = -1;
-    pl_err e = open_dev(&d, t, true, &fd);
-    if (e != PL_OK)
-        return tool_fail(t, d ? d->failed : NULL, e);
+    const unsigned spares = (unsigned)tool_number(d->t, "spare", 0);
+    if (d->n + spares > TOOL_DEV_VAULTS_MAX)
+        return tool_usage(d->t, "a folder runs at most %d vaults", (int)TOOL_DEV_VAULTS_MAX);
+    for (unsigned i = 0; i < spares; i++)
+        d->role[++d->n] = TOOL_DEV_SPARE;
+    return 0;
+}
+
+static int choose_vaults(struct dev *d)
+{
+    struct tool *t = d->t;
+    if (d->n == 0 && d->team && tool_dev_lists_vaults(d))
+        return tool_usage(t,
+                          "the team's vaults were not started from %s; name their folder with "
+                          "--dir, or change them with pleiad constellation",
+                          d->h.dir);
     unsigned want = (unsigned)tool_number(t, "vaults", d->n ? d->n : VAULTS);
     if (d->n && want != d->n)
         return tool_usage(t, "there are %u vaults in %s already; use another --dir", d->n,
@@ -267,17 +288,35 @@ static int up(struct tool *t)
     if (code == 0 && tool_defaults_check(t, tool_dev_members(d)) >= 0)
         code = TOOL_USAGE;
     if (code == 0)
+        code = choose_spares(d);
+    if (code == 0)
         code = tool_dev_tees_choose(d);
-    if (code)
-        return code;
-    e = start(d);
-    tool_progress_end(t);
+    return code ? code : -1;
+}
+
+static int up(struct tool *t)
+{
+    struct dev *d PL_CLEANUP(end) = NULL;
+    int fd PL_CLEANUP(unlock) = -1;
+    pl_err e = open_dev(&d, t, true, &fd);
     if (e != PL_OK)
-        return fail_up(d, e);
+        return tool_fail(t, d ? d->failed : NULL, e);
+    int code = choose_vaults(d);
+    if (code < 0)
+        code = tool_dev_report(d, keep_settings(d));
+    if (code < 0)
+        code = tool_dev_team_choose(d);
+    if (code < 0)
+        code = tool_dev_up(d);
+    tool_progress_end(t);
+    if (code >= 0)
+        return code;
     e = show(d);
     if (e != PL_OK)
         return tool_fail(t, "standard output", e);
     tell_resealed(d);
+    if (!t->json)
+        tool_dev_team_print(d);
     if (!t->json)
         printf(
             "\n%sSimulated hardware: nothing here protects a real secret.%s\nKeys, vault list and "
@@ -301,7 +340,7 @@ static int status(struct tool *t)
         return tool_fail(t, d ? d->failed : NULL, e);
     bool all = running(d, "registry", 0);
     for (unsigned i = 1; i <= d->n; i++)
-        all = all && (d->dropped[i] || running(d, "vault", i));
+        all = all && (d->dropped[i] || d->role[i] == TOOL_DEV_SPARE || running(d, "vault", i));
     e = show(d);
     if (e != PL_OK)
         return tool_fail(t, "standard output", e);
@@ -317,6 +356,7 @@ static int down(struct tool *t)
     /* Where it never came fully up there is no list; its processes have pid files all the same. */
     if (e != PL_OK && !(pl_err_code(e) == PL_E_DEV_NONE && d && *d->h.dir))
         return tool_fail(t, d ? d->failed : NULL, e);
+    tool_dev_team_stop(d);
     e = tool_dev_stop_all(d, &stopped);
     if (e != PL_OK)
         return tool_fail(t, d->failed, e);
@@ -336,13 +376,13 @@ static int build(struct tool *t)
     pl_err e = open_dev(&d, t, false, &fd);
     if (e == PL_OK && d->n > TOOL_DEV_VAULTS_MAX)
         return refuse_too_many(d);
-    if (e == PL_OK && !pl_team_is_folder(d->h.dir))
+    if (e == PL_OK && !d->team)
         return tool_usage(t, "only a team's vaults survive an update; begin with pleiad team init");
     if (e == PL_OK)
         e = tool_dev_build(d, &profiles);
     if (e == PL_OK)
         e = tool_dev_about(d, "standard output", pl_fd_write(STDOUT_FILENO, pl_wr_span(&profiles)));
-    return e == PL_OK ? TOOL_DONE : d ? fail_up(d, e) : tool_fail(t, NULL, e);
+    return e == PL_OK ? TOOL_DONE : d ? tool_dev_report(d, e) : tool_fail(t, NULL, e);
 }
 
 static unsigned vault_named(const struct dev *d, const char *name)
@@ -375,7 +415,7 @@ static int update(struct tool *t)
             return tool_usage(t, "%s: no vault has this number or address", t->args[i]);
     }
     e = tool_dev_update(d, chosen);
-    return e == PL_OK ? TOOL_DONE : fail_up(d, e);
+    return e == PL_OK ? TOOL_DONE : tool_dev_report(d, e);
 }
 
 static const struct tool_opt build_opts[] = {
@@ -388,6 +428,10 @@ static const struct tool_opt build_opts[] = {
 };
 static const struct tool_opt up_opts[] = {
     TOOL_HOME_OPT,
+    {.name = "team",
+     .arg = TOOL_FLAG,
+     .help =
+         "at the first start: found a team with witnesses, custodians, agents and an application"},
     {.name = "vaults",
      .letter = 'n',
      .arg = TOOL_NUMBER,
@@ -401,6 +445,12 @@ static const struct tool_opt up_opts[] = {
      .min = 1,
      .max = TOOL_DEV_VAULTS_MAX,
      .help = "add this many vaults; --program gives them another build"},
+    {.name = "spare",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = TOOL_DEV_VAULTS_MAX,
+     .help = "start this many empty vaults, for `pleiad constellation add`"},
     {.name = "drop",
      .arg = TOOL_TEXT,
      .meta = "I",
@@ -455,7 +505,7 @@ const struct tool_cmd tool_dev[] = {
      .summary = "create or restart a constellation of simulated machines and a registry",
      .args = "",
      .opts = up_opts,
-     .example = "pleiad dev up --vaults 4",
+     .example = "pleiad dev up --team",
      .run = up},
     {.verb = "build",
      .summary = "make a new build for a team's vaults, and print its profiles",

@@ -1,13 +1,12 @@
 /* The processes of a development constellation: starting them, saying why one failed, stopping. */
 #include "platform/platform.h"
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <sysexits.h>
 
 static const char *const kind_name[TOOL_DEV_KINDS] = {
     [TOOL_DEV_VAULT] = "vault", [TOOL_DEV_REGISTRY] = "registry", [TOOL_DEV_MACHINE] = "machine"};
@@ -137,15 +136,25 @@ bool tool_dev_was_locked(const struct dev *d, unsigned i)
     return d->started[TOOL_DEV_VAULT][i].proc.pid != 0 && has_logged(d, i, "\"locked\"");
 }
 
+bool tool_dev_is_running(const struct dev *d, unsigned i)
+{
+    char vault[PATH_MAX], service[PATH_MAX];
+    tool_dev_pid(vault, d, "vault", i);
+    tool_dev_pid(service, d, "service", i);
+    /* A service without a vault is about to restart it, or to end. */
+    for (int waited_ms = 0; !tool_proc_find(vault).pid; waited_ms++) {
+        if (!tool_proc_find(service).pid || waited_ms == TOOL_STOP_MS)
+            return false;
+        (void)poll(NULL, 0, 1);
+    }
+    return true;
+}
+
 pl_err tool_dev_may_restart(struct dev *d, unsigned i)
 {
     char log[PATH_MAX];
-    struct tool_dev_process *p = &d->started[TOOL_DEV_VAULT][i];
-    int status = 0;
-    if (p->proc.pid == 0 || waitpid(p->proc.pid, &status, 0) < 0)
-        return PL_OK;
-    p->proc.pid = 0;
-    if (WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL)
+    const struct tool_dev_process *p = &d->started[TOOL_DEV_VAULT][i];
+    if (p->proc.pid == 0)
         return PL_OK;
     tool_path(log, &d->h, "log/vault-%u.log", i);
     explain(d, log, p->log_from, "the program ended without a message");
@@ -167,10 +176,15 @@ pl_err tool_dev_registry_failed(struct dev *d, const char *log, pl_err e)
 
 pl_err tool_dev_stop(struct dev *d, enum tool_dev_kind kind, unsigned i, unsigned *stopped)
 {
-    char pid[PATH_MAX];
+    char pid[PATH_MAX], service[PATH_MAX];
     tool_dev_pid(pid, d, kind_name[kind], i);
+    tool_dev_pid(service, d, "service", i);
     const struct tool_proc p = tool_proc_find(pid);
-    pl_err e = tool_proc_stop(p, pid);
+    pl_err e = tool_proc_stop(p, NULL);
+    if (e == PL_OK && kind == TOOL_DEV_VAULT)
+        e = tool_proc_stop(tool_proc_find(service), service);
+    if (e == PL_OK) /* the service may have started another meanwhile */
+        e = tool_proc_stop(tool_proc_find(pid), pid);
     if (e != PL_OK)
         snprintf(d->failed, sizeof(d->failed), "%s-%u", kind_name[kind], i);
     else if (p.pid)
@@ -192,12 +206,13 @@ pl_err tool_dev_stop_all(struct dev *d, unsigned *stopped)
 void tool_dev_stop_started(struct dev *d)
 {
     char pid[PATH_MAX];
+    unsigned stopped = 0;
     for (unsigned kind = 0; kind < TOOL_DEV_KINDS; kind++)
         for (unsigned i = 0; i <= d->n; i++) {
             const struct tool_proc p = d->started[kind][i].proc;
             tool_dev_pid(pid, d, kind_name[kind], i);
             const bool was_running = p.pid == 0 && tool_proc_find(pid).pid != 0;
-            if (!was_running && tool_proc_stop(p, pid) != PL_OK)
+            if (!was_running && tool_dev_stop(d, (enum tool_dev_kind)kind, i, &stopped) != PL_OK)
                 tool_note(d->t, "process %d does not end", (int)p.pid);
         }
 }

@@ -6,7 +6,7 @@
  * measurement is unknown. Folders older than that file have the measurement in each vault's
  * entry.json and in the profiles. */
 #include "platform/platform.h"
-#include "tools/dev.h"
+#include "tools/dev/dev.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -1,0 +1,236 @@
+/* The people of `pleiad dev up --team`, who are set up with the commands that they would run.
+ *
+ * The file `founding` exists from the first step on, and is renamed to `reference` after the last.
+ * Every step can be repeated, so the next `dev up` finishes an interrupted one. */
+#include "platform/platform.h"
+#include "tools/dev/dev.h"
+#include "tools/team/team.h"
+
+#include <errno.h>
+#include <string.h>
+
+enum { CUSTODIANS = 3, QUORUM = 2, WORDS_MAX = 24, FILE_BYTES = 256 * 1024 };
+
+static const struct person {
+    const char *name, *role, *group; /* a custodian has no role, and is no member */
+} people[] = {
+    {"ben", "admin", NULL},          {"cy", "admin", NULL},      {"agent1", "creator", "agents"},
+    {"agent2", "creator", "agents"}, {"custodian1", NULL, NULL}, {"custodian2", NULL, NULL},
+    {"custodian3", NULL, NULL},
+};
+
+static const struct policy {
+    const char *kind, *user;
+} policies[] = {
+    {"kv", "--client=agents"},
+    {"transit", "--client=agents"},
+    {"disk", "--app=app/billing.profile"},
+    {"secret", "--app=app/billing.profile"},
+    {"signing", "--app=app/billing.profile"},
+    {"encryption", "--app=app/billing.profile"},
+};
+
+enum { PEOPLE = sizeof(people) / sizeof(*people), POLICIES = sizeof(policies) / sizeof(*policies) };
+
+static bool has_file(const struct dev *d, const char *name)
+{
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "%s", name);
+    return tool_exists(path);
+}
+
+bool tool_dev_is_reference(const struct dev *d)
+{
+    return has_file(d, "reference") || has_file(d, "founding");
+}
+
+const char *const *tool_dev_cosigners(const struct dev *d)
+{
+    static char ben[PATH_MAX], cy[PATH_MAX];
+    static const char *const keys[] = {ben, cy, NULL};
+    tool_path(ben, &d->h, "ben/identity.pem");
+    tool_path(cy, &d->h, "cy/identity.pem");
+    return tool_dev_is_reference(d) ? keys : NULL;
+}
+
+/* Runs a command in the folder, with its output in the file `out` unless that is NULL. The word
+ * "pleiad" stands for this program. */
+static pl_err run(struct dev *d, const char *out, const char *const *word)
+{
+    char self[PATH_MAX], log[PATH_MAX], path[PATH_MAX];
+    const char *argv[WORDS_MAX] = {"/usr/bin/env", "-C", d->h.dir, "PLEIAD_HOME=."};
+    PL_TRY(tool_dev_about(d, "pleiad", tool_program(self, "pleiad")));
+    for (size_t n = 4; *word; word++, n++) {
+        PL_ASSERT(n < WORDS_MAX - 1);
+        argv[n] = strcmp(*word, "pleiad") == 0 ? self : *word;
+    }
+    tool_path(log, &d->h, "log/team.log");
+    if (out)
+        tool_path(path, &d->h, "%s", out);
+    return tool_dev_run(d, argv, out ? path : NULL, log);
+}
+#define RUN(d, out, ...) run(d, out, (const char *const[]){__VA_ARGS__, NULL})
+
+static pl_err append_file(struct pl_wr *out, struct dev *d, const char *name)
+{
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "%s", name);
+    return tool_dev_about(d, path, pl_file_read(out, path, FILE_BYTES));
+}
+
+static pl_err write_file(struct dev *d, const char *name, struct pl_span bytes)
+{
+    char path[PATH_MAX];
+    tool_path(path, &d->h, "%s", name);
+    return tool_dev_about(d, path, pl_file_write(path, bytes, 0600, PL_FILE_REPLACE));
+}
+
+int tool_dev_team_choose(struct dev *d)
+{
+    if (!tool_flag(d->t, "team") || tool_dev_is_reference(d))
+        return -1;
+    if (d->team || has_file(d, "owner.pem") || has_file(d, "identity.pem"))
+        return tool_usage(d->t, "--team founds a new team, and %s is in use; name another --dir",
+                          d->h.dir);
+    return tool_dev_report(d, write_file(d, "founding", PL_LIT("")));
+}
+
+/* ---- Before the vaults: ann and the custodians ----------------------------------------------- */
+
+void tool_dev_team_stop(struct dev *d)
+{
+    char home[PATH_MAX], log[PATH_MAX];
+    const char *const argv[] = {"/usr/bin/env", "gpgconf",   "--homedir", home,
+                                "--kill",       "gpg-agent", NULL};
+    tool_path(log, &d->h, "log/team.log");
+    for (unsigned i = 1; i <= CUSTODIANS; i++) {
+        tool_path(home, &d->h, "custodian%u/gnupg", i);
+        if (tool_exists(home))
+            (void)!tool_proc_wait(argv, NULL, log);
+    }
+}
+
+static pl_err make_custodian(struct pl_wr *keyring, struct dev *d, unsigned i)
+{
+    char name[32], home[64], certificate[64];
+    snprintf(name, sizeof(name), "custodian%u", i);
+    snprintf(home, sizeof(home), "%s/gnupg", name);
+    snprintf(certificate, sizeof(certificate), "%s/certificate.asc", name);
+    tool_progress(d->t, "generating the custodians' keys", i, CUSTODIANS);
+    PL_TRY(tool_dev_folder(d, name));
+    PL_TRY(tool_dev_remove(d, home)); /* an interrupted command may have left half a key */
+    PL_TRY(tool_dev_folder(d, home));
+    PL_TRY(RUN(d, NULL, "gpg", "--homedir", home, "--batch", "--passphrase", "",
+               "--quick-generate-key", name, "future-default", "default", "never"));
+    PL_TRY(RUN(d, certificate, "gpg", "--homedir", home, "--batch", "--armor", "--export"));
+    return append_file(keyring, d, certificate);
+}
+
+static pl_err make_custodians(struct dev *d)
+{
+    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    pl_err e = PL_OK;
+    tool_dev_team_stop(d);
+    for (unsigned i = 1; e == PL_OK && i <= CUSTODIANS; i++)
+        e = make_custodian(&keyring, d, i);
+    tool_dev_team_stop(d);
+    return e == PL_OK ? write_file(d, "custodians.asc", pl_wr_span(&keyring)) : e;
+}
+
+static pl_err found(struct dev *d)
+{
+    if (!d->team)
+        PL_TRY(RUN(d, NULL, "pleiad", "team", "init", "ann", "--name=acme", "--no-passphrase"));
+    d->team = true;
+    return RUN(d, NULL, "pleiad", "team", "custodians", "--quorum=2", "custodians.asc");
+}
+
+int tool_dev_team_found(struct dev *d)
+{
+    if (!has_file(d, "founding") || has_file(d, "hosts"))
+        return -1;
+    const int code = has_file(d, "custodians.asc") ? -1 : tool_dev_report(d, make_custodians(d));
+    if (code >= 0)
+        tool_note(d->t, "the custodians' keys need the packages gpg and gpg-agent, and a folder "
+                        "whose path has at most 68 bytes");
+    return code < 0 ? tool_dev_report(d, found(d)) : code;
+}
+
+/* ---- After the vaults: everybody else -------------------------------------------------------- */
+
+static pl_err make_folders(struct dev *d)
+{
+    PL_TRY(RUN(d, "invitation.json", "pleiad", "team", "invite"));
+    for (size_t i = 0; i < PEOPLE; i++) {
+        tool_progress(d->t, "setting up the team", i, PEOPLE + POLICIES);
+        PL_TRY(RUN(d, NULL, "pleiad", "join", "invitation.json", "--no-passphrase", "--dir",
+                   people[i].name));
+    }
+    PL_TRY(tool_dev_folder(d, "policies"));
+    PL_TRY(tool_dev_folder(d, "app"));
+    PL_TRY(RUN(d, NULL, "cp", "-R", "anchor.json", "ben/authority", "app"));
+    return RUN(d, "app/billing.profile", "pleiad", "sim", "measure", "--as=billing",
+               "--measured=anchor.json", "--", "pleiad");
+}
+
+static pl_err add_member(struct dev *d, struct pl_team *team, const struct person *p)
+{
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX];
+    char path[PATH_MAX];
+    size_t n = 0;
+    tool_path(path, &d->h, "%s/identity.pem.pub", p->name);
+    PL_TRY(tool_dev_about(d, path, pl_public_key_read(spki, &n, path)));
+    PL_TRY(pl_team_change(team,
+                          &PL_TEAM_CHANGE(.member = p->name, .role = p->role, .key = {spki, n})));
+    return p->group ? pl_team_change(team, &PL_TEAM_CHANGE(.member = p->name, .group = p->group))
+                    : PL_OK;
+}
+
+static pl_err add_policy(struct dev *d, struct pl_team *team, const struct policy *p)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
+    char file[64];
+    snprintf(file, sizeof(file), "policies/%s.json", p->kind);
+    PL_TRY(RUN(d, file, "pleiad", "policy", "new", p->kind, p->user));
+    PL_TRY(append_file(&text, d, file));
+    return pl_team_change(team,
+                          &PL_TEAM_CHANGE(.policy_name = p->kind, .policy = {text.p, text.n}));
+}
+
+/* It takes two rosters, because a policy can name only a group that exists. */
+static pl_err complete(struct dev *d)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {.cosigner = tool_dev_cosigners(d)};
+    char from[PATH_MAX], to[PATH_MAX];
+    snprintf(d->failed, sizeof(d->failed), "roster");
+    PL_TRY(make_folders(d));
+    PL_TRY(tool_team_open(&team, &d->h));
+    for (size_t i = 0; i < PEOPLE; i++)
+        PL_TRY(people[i].role ? add_member(d, team.team, &people[i]) : PL_OK);
+    PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.quorum = QUORUM)));
+    PL_TRY(tool_team_commit_now(d->t, &team));
+    for (size_t i = 0; i < POLICIES; i++) {
+        tool_progress(d->t, "setting up the team", PEOPLE + i, PEOPLE + POLICIES);
+        PL_TRY(add_policy(d, team.team, &policies[i]));
+    }
+    PL_TRY(tool_team_commit_now(d->t, &team));
+    tool_path(from, &d->h, "founding");
+    tool_path(to, &d->h, "reference");
+    return tool_dev_about(d, to, rename(from, to) == 0 ? pl_folder_sync(to) : pl_file_err(errno));
+}
+
+int tool_dev_team_complete(struct dev *d)
+{
+    return has_file(d, "founding") ? tool_dev_report(d, complete(d)) : -1;
+}
+
+void tool_dev_team_print(const struct dev *d)
+{
+    if (tool_flag(d->t, "team"))
+        printf("\nYou are ann, an administrator of the team acme. The others have folders in %s:\n"
+               "  ben, cy          administrators; two of the three must agree\n"
+               "  custodian1 to 3  custodians; two of them can open the vaults and their backups\n"
+               "  agent1, agent2   agents, with policies/kv.json and policies/transit.json\n"
+               "  app              the attested application billing, with the other policies\n",
+               tool_home_name(d->t));
+}
