@@ -41,22 +41,31 @@ static void put_operations(struct pl_wr *w, uint64_t ops)
 }
 
 /* The creator uses the key. Any administrator looks after it, and only the quorum widens it. A
- * creator who is no administrator makes its first replicas. Names need no escapes. */
-static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creator, uint64_t ops)
+ * creator who is no administrator makes its first replicas. The group of auditors reads its
+ * metadata, if the team has one. Names need no escapes. */
+static pl_err put_default(struct pl_wr *w, const struct pl_roster_member *creator, uint64_t ops,
+                          bool has_auditors)
 {
     const uint64_t looks = PL_OP_BIT(PL_OP_DESCRIBE) | PL_OP_BIT(PL_OP_LIST) |
                            PL_OP_BIT(PL_OP_READ_POLICY) | PL_OP_BIT(PL_OP_AUDIT);
+    static const char auditors[] = "\"auditors\":{\"auditors\":{\"kind\":\"team\","
+                                   "\"group\":\"auditors\",\"team\":\"" ZEROS "\"}},";
     const char *name = creator->name;
     PUT(w, "{\"pleiad_policy\":1,\"salt\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"principals\":{",
         "\"owner\":{\"team\":{\"kind\":\"team\",\"team\":\"" ZEROS "\"}},",
         "\"managers\":{\"admins\":{\"kind\":\"team\",\"group\":\"admins\",\"team\":\"" ZEROS
         "\"}},",
-        "\"clients\":{\"", name, "\":{\"kind\":\"team\",\"member\":\"", name,
+        has_auditors ? auditors : "", "\"clients\":{\"", name,
+        "\":{\"kind\":\"team\",\"member\":\"", name,
         "\",\"team\":\"" ZEROS "\"}}},\"vault_profiles\":{\"team\":{\"team\":\"" ZEROS "\"}},",
         "\"operations\":[{\"id\":\"use\",\"to\":[\"clients/", name, "\"],\"allow\":[");
     put_operations(w, ops | looks);
     PUT(w, "]},{\"id\":\"maintain\",\"to\":[\"managers/admins\"],\"allow\":[");
     put_operations(w, looks | (ops & PL_OP_BIT(PL_OP_ROTATE)));
+    if (has_auditors) {
+        PUT(w, "]},{\"id\":\"inspect\",\"to\":[\"auditors/auditors\"],\"allow\":[");
+        put_operations(w, looks);
+    }
     PUT(w, "]}],\"lifecycle\":{\"recoverable\":true},\"staging\":{\"by\":[\"managers/"
            "admins\"]},\"mutability\":{");
     for (size_t i = 0; i < sizeof(quorum_guards) / sizeof(*quorum_guards); i++)
@@ -121,6 +130,7 @@ pl_err pl_team_policy(struct pl_wr *out, const struct pl_anchor *a, const struct
     if (!pl_manages(a, app))
         return explain_caller(a, app);
     w.n = 0;
-    PL_TRY(put_default(&w, pl_anchor_member(a, app), pl_type_operations(type, exportable)));
+    PL_TRY(put_default(&w, pl_anchor_member(a, app), pl_type_operations(type, exportable),
+                       pl_roster_has_group(pl_anchor_roster(a), PL_LIT("auditors"))));
     return pl_team_fill(out, pl_wr_span(&w), a->owner_sha256);
 }

@@ -71,6 +71,26 @@ def signed(*words):
     must(*words, '--sign-with', 'bob/identity.pem', '--sign-with', 'cy/identity.pem')
 
 
+def reads(folder, key):
+    return pleiad('policy', 'show', '--key', key, '--dir', folder).returncode == 0
+
+
+def check_auditors():
+    must('team', 'add', 'console=server/identity.pem.pub', '--group', 'auditors')
+    must('policy', 'new', 'signing', '--client', 'ann', '--out', 'signing.json')
+    for name, options in ('default', []), ('drafted', ['--policy', 'signing.json']):
+        must('key', 'create', '--type', 'ed25519', '--name', name, *options)
+        ok(reads('server', name) and not reads('dee', name), f'of the users, only auditors read a {name} policy')
+        used = pleiad('sign', '--key', name, '--dir', 'server', '--json', 'signing.json')
+        ok('DENIED' in used.stderr, 'and they cannot use the key', used.stderr)
+    for option in '--auditor', '--client':
+        ok(must('policy', 'new', 'signing', option, 'auditors').count('"group": "auditors"') == 1,
+           f'{option} can still name that group')
+    ok(not reads('server', 'release'), 'older keys do not name it')
+    must('key', 'allow', '--all', '--yes', '--to', 'auditors', '--op', 'describe,list,read_policy,audit')
+    ok(reads('server', 'release'), "until the guide's command adds it")
+
+
 def check_folders():
     refused = pleiad('console', '--listen', '127.0.0.1:0', '--url', 'https://localhost')
     ok('the administrator ann' in refused.stderr, "a server refuses an administrator's folder", refused.stderr)
@@ -176,7 +196,8 @@ def check_all():
     must('team', 'invite', '--out', 'invitation.json')
     for name in 'bob', 'cy', 'dee', 'ci', 'server':
         must('join', 'invitation.json', '--dir', name, '--no-passphrase')
-    must('team', 'add', 'dee=dee/identity.pem.pub', 'console=server/identity.pem.pub')
+    must('team', 'add', 'dee=dee/identity.pem.pub')
+    check_auditors()
     signed('team', 'add', '--role', 'admin', '--quorum', '2', 'bob=bob/identity.pem.pub', 'cy=cy/identity.pem.pub')
     a = check_folders()
     passkeys = check_enrolment(a)

@@ -149,17 +149,42 @@ static pl_err put_principal(struct draft *d, const struct group *g, const struct
     return PL_OK;
 }
 
+static bool option_names_auditors(const struct draft *d, const struct group *g)
+{
+    const char *value;
+    for (unsigned i = 0; (value = tool_nth(d->t, g->option, i)); i++) {
+        const char *equals = strchr(value, '=');
+        if (strcmp(equals ? equals + 1 : value, "auditors") == 0 ||
+            strstr(value, "auditors=") == value)
+            return true;
+    }
+    return false;
+}
+
+/* Whether the team has the group `auditors`, and no option has given it a place in the policy. */
+static bool adds_auditors(const struct draft *d)
+{
+    const char *kind = d->team.team ? tool_team_kind(&d->team, "auditors") : NULL;
+    return kind && strcmp(kind, "group") == 0 && !option_names_auditors(d, &auditors) &&
+           !option_names_auditors(d, &approvers) && !option_names_auditors(d, &clients);
+}
+
+static void put_team_group(struct draft *d, const char *name, const char *after)
+{
+    put(d, "\n      \"%s\": { \"kind\": \"team\", \"group\": \"%s\", \"team\": \"%064d\" }%s", name,
+        name, 0, after);
+}
+
 static int put_group(struct draft *d, const struct group *g)
 {
     const unsigned n = count(d, g);
     const bool has_admins = g == &auditors && d->team.team;
     if (n || has_admins)
         put(d, ",\n    \"%s\": {", g->word);
+    if (has_admins && adds_auditors(d))
+        put_team_group(d, "auditors", ",");
     if (has_admins)
-        put(d,
-            "\n      \"admins\": { \"kind\": \"team\", \"group\": \"admins\", \"team\": \"%064d\" "
-            "}%s",
-            0, n ? "," : "\n    }");
+        put_team_group(d, "admins", n ? "," : "\n    }");
     for (unsigned i = 0; i < n; i++) {
         struct member m;
         const int code = parse_member(d, &m, g, i);
@@ -247,8 +272,8 @@ static void put_operations(struct draft *d)
         "\"audit\"], \"to\": [\"owner/*\"",
         list);
     put_wildcard(d, &approvers, false);
-    put_wildcard(d, &auditors, false);
-    put(d, "%s] }\n  ],\n", count(d, &auditors) ? "" : admins(d));
+    put(d, "%s] }\n  ],\n",
+        count(d, &auditors) || adds_auditors(d) ? ", \"auditors/*\"" : admins(d));
 }
 
 /* The owner may change everything, with the approvals that a use needs: otherwise the owner could
