@@ -79,7 +79,7 @@ def while_running():
     kill(a, 1)  # its entry stays at the registry
     moved = [vault.get("resealed_from") for vault in b.json("dev", "up")["vaults"]]
     ok("another build says in JSON where the vaults came from", moved == [measurement(a)] * 2, moved)
-    ok("and has replaced every process", len(old) == len(processes()) == 6 and not old & processes())
+    ok("and has replaced every process", len(old) == len(processes()) == 8 and not old & processes())
     ok("the key is there", *recovers(b))
 
 

@@ -91,7 +91,7 @@ ok "a frozen key" fails "aes: it is frozen; run .pleiad key unfreeze. as owner/m
 
 pleiad profile stage --all --vault --name next .pleiad/vaults.profile > "$work/out" 2>&1
 ok "staging for a frozen key" grep -q "the key is frozen; run .pleiad key unfreeze. first" "$work/out"
-ok "a constellation command on development vaults" fails ".pleiad has development vaults, which .pleiad dev up. .*" constellation status
+ok "a constellation command on development vaults" fails "host9: .*no vault of this constellation.*" constellation remove host9
 mv .pleiad/owner.pem owner.pem && cp ci.pem .pleiad/owner.pem
 swapped="$rest: another key than this owner's has signed it; restore this folder's owner.pem $rest"
 ok "another owner's key" fails "$swapped" sign --key plain one

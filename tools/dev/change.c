@@ -213,18 +213,19 @@ static int plan(struct change *x)
     return code < 0 && c->pending ? plan_configuration(c, NULL) : code;
 }
 
-/* --successor may name a vault that an earlier command dropped. */
+/* A succession may concern a vault that an earlier command has dropped already. */
 static void add_late_successors(struct change *x)
 {
     const struct dev *d = x->d;
     struct record *r = &x->c->r;
     for (unsigned i = 1; i <= d->n && r->members < 2 * MEMBERS_MAX; i++) {
-        if (!d->successor[i] || record_find(r, d->v[i - 1].id))
+        const char *successor = successor_of(d, i);
+        if (!successor || record_find(r, d->v[i - 1].id))
             continue;
         struct member *m = &r->member[r->members++];
         *m = (struct member){.endpoint = "dropped", .leaves = true, .unseen = PL_FAIL(NET_CONNECT)};
         memcpy(m->id, d->v[i - 1].id, sizeof(m->id));
-        memcpy(m->successor, d->v[d->successor[i] - 1].id, sizeof(m->successor));
+        memcpy(m->successor, successor, sizeof(m->successor));
     }
 }
 

@@ -207,6 +207,8 @@ static pl_err complete(struct dev *d)
     PL_TRY(tool_team_open(&team, &d->h));
     for (size_t i = 0; i < PEOPLE; i++)
         PL_TRY(people[i].role ? add_member(d, team.team, &people[i]) : PL_OK);
+    /* New policies name this group, so a console that joins it later sees every key. */
+    PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.member = "ann", .group = "auditors")));
     PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.quorum = QUORUM)));
     PL_TRY(tool_team_commit_now(d->t, &team));
     for (size_t i = 0; i < POLICIES; i++) {
