@@ -330,6 +330,53 @@ TEST(a_vault_that_the_roster_drops_still_answers_and_marks_older_copies)
     world_close(&w);
 }
 
+/* Puts the operator's next configuration into force, which lists one retired vault. */
+static void configure_retirement(void)
+{
+    char text[256] = "", origin[PL_ORIGIN_LEN + 1];
+    struct pl_wr out = pl_wr_fixed(text, sizeof(text) - 1);
+    struct pl_note_key log;
+    pl_vault_origin(origin, w.other_spki);
+    CHECK_OK(
+        pl_note_key(w.c, &log, PL_NOTE_SIGN, pl_span_str(origin), w.self.use[PL_USE_WITNESS].raw));
+    pl_note_key_write(&out, &log);
+    const struct world_config next = {&w.owner, "pleiad", json(",'retired':['%s']", text)};
+    struct pl_config *config = world_config(&w, w.vault->config, &next);
+    NEED(config);
+    CHECK_OK(pl_vault_adopt(w.vault, w.c, &w.log, config, PL_TIME_UNKNOWN));
+    CHECK_OK(pl_vault_succeed(w.vault, &w.log, PL_TIME_UNKNOWN));
+    pl_config_put(config);
+}
+
+TEST(without_a_team_a_vault_leaves_when_a_configuration_first_retires_it)
+{
+    world_open(&w);
+    make_callers();
+    world_active(&w, 1, 40);
+    configure_retirement();
+    world_active(&w, 2, 40);
+    configure_retirement();
+    CHECK_OK(ask(&ann, HOLDINGS));
+    CHECK(page.copies.n == 2 && page.copies.v[0].vault_left && !page.copies.v[1].vault_left);
+    restarts_change_nothing();
+
+    /* A snapshot of release 0.2.0 lacks the second item, which says when the vault left. */
+    const struct pl_span state = world_state(w.vault);
+    struct pl_rd items = pl_rd(state);
+    pl_rd_bytes(&items, pl_rd_be32(&items) + 1);
+    const struct pl_span head = pl_span(state.p, state.n - pl_rd_left(&items));
+    pl_rd_bytes(&items, pl_rd_be32(&items) + 1);
+    pl_vault_free(w.vault);
+    CHECK_OK(pl_vault_new(&w.vault, &w.self, (const uint8_t[16]){1}));
+    CHECK_OK(pl_vault_load(w.vault, w.c, head, false));
+    CHECK_OK(pl_vault_load(w.vault, w.c, pl_rd_bytes(&items, pl_rd_left(&items)), true));
+    free((void *)(uintptr_t)state.p);
+    world_active(&w, 3, 40);
+    CHECK_OK(ask(&ann, HOLDINGS));
+    CHECK(page.copies.n == 3 && page.copies.v[1].vault_left && !page.copies.v[2].vault_left);
+    world_close(&w);
+}
+
 /* Whether Ben's request is answered by a vault whose witnesses have long been silent. */
 static pl_err ask_without_witnesses(const char *path)
 {
