@@ -359,14 +359,16 @@ static int check_counts(const struct constellation *c)
     size_t running = 0;
     if (staying == 0 || staying > MEMBERS_MAX)
         return refuse(c, c->r.name, "a constellation has 1 to 32 vaults");
+    if (c->r.no_witnesses)
+        return -1;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         running += m->retires || (!m->leaves && !m->joins);
     const bool resized = staying < c->r.members || c->r.config.n == 0;
-    if (resized && !c->r.no_witnesses && staying < MEMBERS_SAFE && !c->order.force)
+    if (resized && staying < MEMBERS_SAFE && !c->order.force)
         return refuse(c, c->r.name,
                       "with fewer than 4 vaults, losing one stops the others for good; add "
                       "another, or give --force");
-    if (c->r.config.n && !c->r.no_witnesses && running <= c->r.witnesses_needed && !c->quorum_lost)
+    if (c->r.config.n && running <= c->r.witnesses_needed && !c->quorum_lost)
         return refuse(c, c->r.name,
                       c->team.team
                           ? "too few vaults are running to witness the change; if the others are "

@@ -34,6 +34,15 @@ static bool has_served(const struct dev *d, unsigned i)
     return d->role[i] == TOOL_DEV_MEMBER || (d->role[i] == TOOL_DEV_SPARE && tool_exists(path));
 }
 
+/* Until an adoption is finished, the roster lists no vaults and the owner's list counts. */
+static pl_err read_listed(struct tool_vault out[static TOOL_VAULTS_MAX], size_t *n,
+                          const struct dev *d)
+{
+    *n = 0;
+    PL_TRY(d->team ? tool_vaults_read(&d->h, out, n) : PL_OK);
+    return *n ? PL_OK : derive_owners_vaults(out, n, &d->h);
+}
+
 /* Returns false if the list is unreadable. The command that needs it reports that. */
 static bool follow_list(struct dev *d)
 {
@@ -43,8 +52,7 @@ static bool follow_list(struct dev *d)
     char path[PATH_MAX];
     size_t n = 0;
     tool_path(path, &d->h, PENDING_FILE);
-    if ((d->team && tool_vaults_read(&d->h, vault, &n) != PL_OK) ||
-        (n == 0 && derive_owners_vaults(vault, &n, &d->h) != PL_OK) ||
+    if (read_listed(vault, &n, d) != PL_OK ||
         (tool_exists(path) && tool_read(&pending, path, RECORD_BYTES) != PL_OK))
         return false;
     for (size_t k = 0; k < n; k++)
