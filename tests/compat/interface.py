@@ -17,7 +17,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
-RELEASES = ["49fe2ed", "5eb86461"]
+RELEASES = ["49fe2ed", "5eb86461", "bbe2c74c"]
 DAEMONS = ["daemons/vaultd/pleiad-vaultd", "daemons/vaultd/pleiad-vaultd-sim", "daemons/registryd/pleiad-registryd",
            "daemons/witnessd/pleiad-witnessd", "daemons/simd/pleiad-simd", "integrations/locksmith/pleiad-locksmithd",
            "integrations/locksmith/pleiad-keymakerd", "integrations/locksmith/pleiad-locksmith-oneshot"]
@@ -25,7 +25,8 @@ LIBRARIES = ["client/libpleiad.so.0", "client/libpleiad-sim.so.0", "integrations
              "integrations/luks/plugin/libcryptsetup-token-pleiad.so"]
 # Callers get these one at a time through a pointer, so they may grow. So may a struct that begins with its size.
 LIBRARY_OWNED = ("pl_admin_plan", "pl_admin_vault", "pl_approval_info", "pl_approval_signature", "pl_approval_target",
-                 "pl_audit_entry", "pl_audit_position", "pl_holder_health", "pl_key_health")
+                 "pl_audit_entry", "pl_audit_position", "pl_backup_event", "pl_holder_health", "pl_key_health",
+                 "pl_repair_event")
 LOWER_BOUNDS = ("minimum", "minLength")
 UPPER_BOUNDS = ("maximum", "maxLength", "maxItems", "x-max-bytes")
 CC = shlex.split(os.environ.get("CC", "cc"))
@@ -199,7 +200,8 @@ def struct_assertions(name, body):
     yield f"{old} {{ {body} }};"
     may_grow = body.startswith("size_t size;") or name in LIBRARY_OWNED
     yield f'_Static_assert(sizeof({old}) {"<=" if may_grow else "=="} sizeof({new}), "size of {name}");'
-    for member in re.findall(r"(\w+)(?:\[[^;,]*\]|\)\[[^;,]*\])? ?[;,]", body):
+    members = re.sub(r"\(\*(\w+)\)\([^;]*\)", r"\1", body)  # a function pointer's parameters are no members
+    for member in re.findall(r"(\w+)(?:\[[^;,]*\]|\)\[[^;,]*\])? ?[;,]", members):
         a, b = (f"__typeof__(&(({struct} *)0)->{member})" for struct in (old, new))
         yield (f"_Static_assert(offsetof({old}, {member}) == offsetof({new}, {member}) && "
                f'__builtin_types_compatible_p({a}, {b}), "{name}.{member}");')
@@ -267,6 +269,8 @@ def checks(build):
         "another enum value": compiler_errors("enum", {"PL_STEP_NONE": "1"}),
         "another parameter": compiler_errors("function", {"pl_app_close": "void pl_app_close(int app)"}),
         "another callback": compiler_errors("typedef", {"pl_progress": "typedef void pl_progress(void *arg)"}),
+        "another callback in a struct": compiler_errors("struct", {"pl_descriptor_slot": (
+            "const void *descriptor; size_t descriptor_bytes; pl_err (*save)(void *arg); void *arg;")}),
         "a removed macro": compiler_errors("macro", {"PL_GONE": ""}),
         "an undeclared function": compiler_errors("function", {"pl_gone": "void pl_gone(void)"}),
     }

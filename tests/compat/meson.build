@@ -1,5 +1,5 @@
-# What the releases 49fe2ed and 5eb86461 stored and offered still works. A test that uses released.py takes `compat_env` and
-# `compat_depends`.
+# What the releases 49fe2ed, 5eb86461 and bbe2c74c stored and offered still works. A test that uses released.py takes
+# `compat_env` and `compat_depends`.
 compat_preload = shared_library('compat_preload', 'preload.c', c_args: ['-U_GNU_SOURCE', '-D_DEFAULT_SOURCE'],
   override_options: ['b_sanitize=none'])
 compat_env = {'PLEIAD': pleiad.full_path(), 'COMPAT_PRELOAD': compat_preload.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}
@@ -9,6 +9,10 @@ foreach name, commits : {'stored': ['49fe2ed', '5eb86461'], 'typed': ['c95443a',
     test('compat_' + name + '_' + commit, find_program(name + '.py'), args: commit, env: compat_env,
       depends: compat_depends, suite: 'e2e', protocol: 'tap', timeout: 240)
   endforeach
+endforeach
+foreach kind : ['owner', 'team']
+  test('compat_' + kind + '_bbe2c74c', find_program('deployments.py'), args: ['bbe2c74c', kind], env: compat_env,
+    depends: compat_depends + [pleiad_agent], suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 endforeach
 test('compat_agent_files', find_program('agent_files.py'), env: compat_env, depends: compat_depends + [pleiad_agent],
   suite: 'e2e', protocol: 'tap', timeout: 240)

@@ -20,9 +20,12 @@ meson.build): programs run as if the fixture had been written ten minutes ago, o
 their own. Start any other program with `env=f.env`. The command line above does neither.
 """
 import base64
+import contextlib
+import http.client
 import json
 import os
 import random
+import socket
 import subprocess
 import sys
 import time
@@ -82,6 +85,23 @@ class Commands:
         """The command's JSON document, or the list of them if it prints one on each of several lines."""
         documents = [json.loads(line) for line in self.must(*args, "--json").stdout.splitlines()]
         return documents[0] if len(documents) == 1 else documents
+
+    @contextlib.contextmanager
+    def agent(self, *options):
+        """Runs an agent, and yields a function that sends it a request and returns the response's `data`."""
+        def call(method, path, **body):
+            connection = http.client.HTTPConnection("localhost")
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(self.path("run/transit.sock"))
+            connection.request(method, "/v1/" + path, json.dumps(body))
+            return json.loads(connection.getresponse().read() or "{}").get("data")
+        with subprocess.Popen([self.pleiad, "agent", "--socket-dir", "run", "--json", *options], cwd=self.directory,
+                              env=self.env, stdout=subprocess.PIPE) as process:
+            try:
+                process.stdout.readline()
+                yield call
+            finally:
+                process.terminate()
 
     def new_anchor(self):
         self.write("anchor.json", self.must("identity", "anchor").stdout)

@@ -4,11 +4,8 @@
     secrets_by_path.py            opens 58247a4f/kv.tar.gz
     secrets_by_path.py --write    wrote it, with the programs of that commit; never write it again
 """
-import contextlib
-import http.client
 import json
 import os
-import socket
 import subprocess
 import sys
 import time
@@ -20,23 +17,7 @@ from scene import ok, play, work  # noqa: E402
 
 ARCHIVE = os.path.join(HERE, "58247a4f", "kv.tar.gz")
 LARGE = {"text": "two parts " * 6600}
-
-
-@contextlib.contextmanager
-def agent(c):
-    def call(method, path, **body):
-        connection = http.client.HTTPConnection("localhost")
-        connection.sock = socket.socket(socket.AF_UNIX)
-        connection.sock.connect(c.path("run/transit.sock"))
-        connection.request(method, "/v1/" + path, json.dumps(body))
-        return json.loads(connection.getresponse().read() or "{}").get("data")
-    with subprocess.Popen([c.pleiad, "agent", "--socket-dir", "run", "--json", "--kv", "secret", "--kv-v1", "old",
-                           "--kv-policy", "kv.json"], cwd=c.directory, env=c.env, stdout=subprocess.PIPE) as process:
-        try:
-            process.stdout.readline()
-            yield call
-        finally:
-            process.terminate()
+AGENT = "--kv", "secret", "--kv-v1", "old", "--kv-policy", "kv.json"
 
 
 def write(c):
@@ -44,7 +25,7 @@ def write(c):
     c.must("dev", "up", "--vaults", "2")
     c.must("policy", "new", "kv", "--client", "ann", "--out", "kv.json")
     c.must("team", "add", "--policy", "kv.json", "kv")
-    with agent(c) as call:
+    with c.agent(*AGENT) as call:
         call("PUT", "secret/config", max_versions=7)
         for data in {"n": 1}, {"n": 2}, LARGE:
             call("PUT", "secret/data/app/db", data=data)
@@ -62,7 +43,7 @@ def write(c):
 
 def test():
     f.must("dev", "up")
-    with agent(f) as call:
+    with f.agent(*AGENT) as call:
         ok("the metadata and settings are the same", call("GET", "secret/metadata/app/db") == f.manifest["metadata"]
            and call("GET", "secret/config")["max_versions"] == 7)
         ok("the paths are listed", call("LIST", "secret/metadata/app") == {"keys": ["db"]})

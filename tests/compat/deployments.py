@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+"""A sole owner's and a team's folder that a release made keep working, with every kind of item in them. TAP.
+
+    deployments.py COMMIT owner|team            opens COMMIT/owner.tar.gz or COMMIT/team.tar.gz
+    deployments.py COMMIT owner|team --write    wrote it, with the programs of that commit; never write it again
+
+Both have four vaults, the keys of KEYS, the split secret `db`, and disk.img, which an attested application formatted.
+The team's vaults witness each other. Ann and Ben administer it with a quorum of two, and its agent has stored a KV
+secret and created a Transit key.
+"""
+import glob
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+from released import Commands, Folder, secret  # noqa: E402
+from scene import ok, play, until, work  # noqa: E402
+from write_fixture import HEADER_BYTES, POLICY  # noqa: E402
+
+COMMIT, KIND = sys.argv[1:3]
+ARCHIVE = os.path.join(HERE, COMMIT, KIND + ".tar.gz")
+IS_TEAM = KIND == "team"
+KEYS = {"signer": ("ed25519", "--replicas", "3"), "joint-signer": ("ed25519", "--threshold", "2"),
+        "cipher": ("aes256_gcm", "--replicas", "3"), "joint-cipher": ("aes256_gcm", "--threshold", "2")}
+SIGNERS, CIPHERS = ("signer", "joint-signer"), ("cipher", "joint-cipher")
+AGENT = "--dir", "agent", "--policy", "transit.json", "--kv", "secret", "--kv-policy", "kv.json"
+MESSAGE, PLAINTEXT, PASSWORD = b"a message", "aGVsbG8=", {"password": "correct horse"}
+
+
+def found_team(c):
+    c.must("team", "init", "ann", "--name", "acme", "--no-passphrase")
+    c.must("dev", "up", "--witnesses")
+    c.must("team", "invite", "--out", "invitation.json")
+    for name in "agent", "ben":
+        c.must("join", "invitation.json", "--dir", name, "--no-passphrase")
+    c.must("team", "add", "--role", "creator", "--group", "agents", "agent=agent/identity.pem.pub")
+    c.must("team", "add", "--group", "agents", "ann")
+    for kind in "transit", "kv":
+        c.must("policy", "new", kind, "--client", "agents", "--out", kind + ".json")
+        c.must("team", "add", "--policy", kind + ".json", kind)
+
+
+def format_disk(c):
+    """Its policy accepts every program of the simulated signer, so that later builds may open it."""
+    c.new_anchor()
+    c.write("billing.profile", json.dumps(POLICY["profiles"]["billing-v1"]).encode())
+    c.must("policy", "new", "disk", "--app", "billing.profile", "--out", "disk.json")
+    if IS_TEAM:
+        c.must("team", "add", "--policy", "disk.json", "disk")
+    else:
+        c.must("grant", "issue", "--policy", "disk.json", "--out", "grant.json")
+    c.must(*c.app("luks", "format", "--grant", "disk.json" if IS_TEAM else "grant.json", "--anchor", "anchor.json",
+                  "--size", "17", "disk.img"))
+    size = os.path.getsize(c.path("disk.img"))
+    os.truncate(c.path("disk.img"), HEADER_BYTES)  # the rest is random filler
+    os.truncate(c.path("disk.img"), size)
+
+
+def pack_logs(c):
+    """A restart closes each vault's log segment, which the vault then packs into a fraction of its size."""
+    segments = glob.glob(c.path("home/vault-*/log." + "?" * 16))
+    c.must("dev", "down")
+    c.must("dev", "up")
+    assert until(lambda: not any(map(os.path.exists, segments)))
+
+
+def write(c):
+    manifest = {}
+    if IS_TEAM:
+        found_team(c)
+    else:
+        c.must("dev", "up")
+    for name, options in KEYS.items():
+        c.must("key", "create", "--name", name, "--type", *options)
+    for name in SIGNERS:
+        c.write(name + ".pem", c.must("key", "public", "--key", name, "--format", "pem").stdout)
+    for name in CIPHERS:
+        c.write(name + ".blob", c.must("wrap", "--key", name, stdin=secret(name)).stdout)
+    c.must("key", "rotate", "--key", "cipher")
+    c.must("key", "split", "--name", "db", "-k", "2", "-n", "4", stdin=secret("db"))
+    format_disk(c)
+    if IS_TEAM:
+        with c.agent(*AGENT) as call:
+            assert call("PUT", "secret/data/app/db", data=PASSWORD)
+            manifest["ciphertext"] = call("PUT", "transit/encrypt/orders", plaintext=PLAINTEXT)["ciphertext"]
+        c.must("team", "add", "--role", "admin", "--quorum", "2", "ben=ben/identity.pem.pub", "--out", "request.json")
+        c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
+        c.must("team", "apply", "signed.json")
+    pack_logs(c)
+    c.must("dev", "down")
+    c.write("manifest.json", json.dumps({"written": int(time.time()), **manifest}).encode())
+    os.makedirs(os.path.dirname(ARCHIVE), exist_ok=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
+                    "--exclude=./run", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+
+
+def check_keys():
+    f.write("message", MESSAGE)
+    for name in SIGNERS:
+        f.write("signature", f.must("sign", "--key", name, "message").stdout)
+        done = subprocess.run(["openssl", "pkeyutl", "-verify", "-pubin", "-inkey", name + ".pem", "-rawin", "-in",
+                               "message", "-sigfile", "signature"], cwd=work, capture_output=True)
+        ok(f"{name} signs under the recorded public key", done.returncode == 0, done)
+    for name in CIPHERS:
+        blobs = f.read(name + ".blob"), f.must("wrap", "--key", name, stdin=secret(name)).stdout
+        ok(f"{name} opens the recorded blob and a new one",
+           all(f.must("unwrap", "--key", name, stdin=blob).stdout == secret(name) for blob in blobs))
+    ok("the split secret is recovered", f.must("key", "recover", "--key", "db").stdout == secret("db"))
+    done = f.run(*f.app("luks", "open", "--test", "--anchor", "anchor.json", "disk.img"))
+    ok("the disk opens", done.returncode == 0, done)
+
+
+def check_agent():
+    with f.agent(*AGENT) as call:
+        ok("the KV secret is read", call("GET", "secret/data/app/db")["data"] == PASSWORD)
+        ok("and gets a second version", call("PUT", "secret/data/app/db", data={"n": 2})["version"] == 2)
+        ok("the Transit key decrypts",
+           call("PUT", "transit/decrypt/orders", ciphertext=f.manifest["ciphertext"])["plaintext"] == PLAINTEXT)
+
+
+def test():
+    f.must("dev", "up", *["--sign-with", "ben/identity.pem"] * IS_TEAM)  # the quorum accepts this build
+    f.new_anchor()
+    done = f.run("repair", "--all", "--json")
+    ok("a repair finds nothing to do", done.returncode == 0 and not done.stdout, done)
+    check_keys()
+    if IS_TEAM:
+        check_agent()
+
+
+if sys.argv[3:] == ["--write"]:
+    with Commands(work, os.environ["PLEIAD"]) as commands:
+        write(commands)
+    shutil.rmtree(work)
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))
