@@ -5,8 +5,8 @@ test_args = optimised_args + ['-O0', '-U_FORTIFY_SOURCE']
 # The runner, see test.h, and what tests share: each is linked with what it uses of it.
 lib_test = static_library('pl_test', 'test.c', 'fixture/authenticator.c', 'fixture/rows_evidence.c', 'fixture/scene.c',
   'fuzz/any_signature.c', 'kat/vectors.c', 'registry/wire.c', 'simd/sim_test.c', 'unit/api_sample.c', 'unit/entry_world.c',
-  'unit/grown_tree.c', 'unit/h2_pair.c', 'unit/tls_pair.c', 'unit/vault_world.c', c_args: optimised_args,
-  include_directories: test_inc)
+  'unit/grown_tree.c', 'unit/h2_pair.c', 'unit/tls_pair.c', 'unit/vault_world.c', 'fixture/pause.c',
+  c_args: optimised_args, include_directories: test_inc)
 # Suite `sweep`: what tries every call, byte or size. gcc's build runs it in each check, the sanitizers' in the long tier.
 subdir('unit')
 subdir('kat')

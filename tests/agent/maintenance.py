@@ -6,7 +6,10 @@ import shutil
 import sys
 
 from application import HELLO, Application
-from world import PLEIAD, Agent, end, ok, play, pleiad, read, run, write
+from world import PLEIAD, WAIT_S, Agent, end, ok, play, pleiad, read, run, write
+
+# Without a deadline, a call gives up after an outage of four seconds, and a busy machine can take longer to restart.
+PATIENT = '--deadline', str((WAIT_S - 5) * 1000)
 
 
 def numbers():
@@ -94,8 +97,8 @@ def test():
     pleiad('key', 'split', '--name', 'db', '-k', '2', '-n', '4', input='secret')
     sign = ['sign', '--key', 'signer', '--format', 'jws', write('message', 'hello')]
     following = application_folder()
-    applications = {"the owner's agent": Application(Agent('owner')),
-                    'an agent that follows the list': Application(Agent('follower', *following))}
+    applications = {"the owner's agent": Application(Agent('owner', *PATIENT)),
+                    'an agent that follows the list': Application(Agent('follower', *PATIENT, *following))}
     applications["the owner's agent"].call('encrypt/made', plaintext=HELLO)
     ok('the agent creates keys with the default number of replicas', len(holders('made')) == 3)
     without_repair(sign)

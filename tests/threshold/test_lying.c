@@ -1,6 +1,7 @@
 /* A member that corrupts every signature share and part is named and passed over. lying.sh starts
  * four vaults, of which the last lies. */
 #include "crypto/crypto.h"
+#include "fixture/pause.h"
 #include "pleiad/threshold.h"
 #include "test.h"
 
@@ -33,12 +34,12 @@ static void on_result(void *arg, struct pl_hsm_result *r)
     sem_post(&finished);
 }
 
-static void signal_vault(const char *variable, int number)
+static pid_t vault_pid(const char *variable)
 {
     const char *text = getenv(variable);
     const long pid = text ? strtol(text, NULL, 10) : 0;
     PL_ASSERT(pid > 1);
-    kill((pid_t)pid, number);
+    return (pid_t)pid;
 }
 
 static struct pl_span bytes_of(const struct pl_hsm_result *r)
@@ -59,8 +60,8 @@ static struct pl_hsm_result *run_with_liar(const char *name, const struct pl_hsm
         return NULL;
     liar_named = others_named = 0;
     result = NULL;
-    signal_vault("SECOND_PID", SIGSTOP);
-    signal_vault("THIRD_PID", SIGSTOP);
+    CHECK(pause_process(vault_pid("SECOND_PID")));
+    CHECK(pause_process(vault_pid("THIRD_PID")));
     const bool started = CHECK_OK(n > 1 ? pl_hsm_batch_start(key, calls, n, on_result, NULL)
                                         : pl_hsm_start(key, calls, on_result, NULL));
     for (unsigned i = 0; i < 2; i++) {
@@ -68,11 +69,12 @@ static struct pl_hsm_result *run_with_liar(const char *name, const struct pl_hsm
         CHECK_OK(pl_hsm_sign(probe, "probe", 5, NULL, &r));
         pl_hsm_result_free(r);
     }
-    signal_vault("SECOND_PID", SIGCONT);
-    signal_vault("THIRD_PID", SIGCONT);
+    kill(vault_pid("SECOND_PID"), SIGCONT);
+    kill(vault_pid("THIRD_PID"), SIGCONT);
     if (started && CHECK(sem_wait(&finished) == 0))
         CHECK_OK(pl_hsm_result_error(result));
-    CHECK(liar_named == 1 && others_named == 0);
+    CHECK(liar_named == 1);
+    CHECK(others_named == 0);
     pl_hsm_key_close(key);
     return result;
 }
@@ -120,7 +122,7 @@ static void check_blobs(void)
     pl_hsm_result_free(r);
 
     /* Two honest members still open a blob, but cannot confirm every part of a new one. */
-    signal_vault("FIRST_PID", SIGKILL);
+    kill(vault_pid("FIRST_PID"), SIGKILL);
     CHECK_OK(pl_hsm_unwrap(key, blob.p, blob.n, NULL, &r));
     CHECK_BYTES(bytes_of(r), PL_LIT("secret"));
     pl_hsm_result_free(r);

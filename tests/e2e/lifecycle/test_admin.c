@@ -2,6 +2,7 @@
  * key is behind a callback. */
 #include "client/hsm/silence.h"
 #include "crypto/crypto.h"
+#include "fixture/pause.h"
 #include "pleiad/approval.h"
 #include "pleiad/audit.h"
 #include "pleiad/policy.h"
@@ -346,7 +347,7 @@ TEST(a_silent_vault_is_waited_for_once_and_used_again_when_it_answers)
                                                      .owner = f.owner.key, .deadline_ms = 3000))));
     NEED(CHECK_OK(pl_admin_open(&f.admin, f.hsm, "./silent")));
     CHECK_OK(pl_admin_status(f.admin));
-    NEED(CHECK(kill(vault, SIGSTOP) == 0));
+    NEED(CHECK(pause_process(vault)));
     size_t without = 0;
     for (size_t i = 0; i < 300; i++)
         without += pl_admin_status(f.admin) == PL_OK &&

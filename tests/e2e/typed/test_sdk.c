@@ -1,5 +1,6 @@
 /* The SDK for typed keys against the two vaults of PLEIAD_HOME, which sdk.sh starts. */
 #include "crypto/crypto.h"
+#include "fixture/pause.h"
 #include "pleiad/key.h"
 #include "test.h"
 
@@ -81,6 +82,8 @@ static bool signal_vault(int number, int signal_number)
     const long pid = f && fgets(line, sizeof(line), f) ? strtol(line, NULL, 10) : 0;
     if (f)
         fclose(f);
+    if (signal_number == SIGSTOP)
+        return pause_process((pid_t)pid);
     return pid > 1 && kill((pid_t)pid, signal_number) == 0;
 }
 
@@ -190,7 +193,6 @@ TEST(a_silent_vault_ends_calls_at_their_deadline_or_at_close)
     struct slot s = {.done = &done};
     NEED(CHECK_OK(begin(&f, "ed25519", "silent")));
     CHECK(signal_vault(1, SIGSTOP) && signal_vault(2, SIGSTOP));
-    usleep(200000); /* the signal reaches each of a vault's threads on its own */
     CHECK_OK(pl_hsm_sign_start(f.key, "x", 1, NULL, keep, &s));
     CHECK_ERR(pl_hsm_sign(f.key, "x", 1, &PL_HSM_OPTIONS(.deadline_ms = 100), NULL), NET_DEADLINE);
     CHECK(strstr(pl_hsm_detail(), "127.0.0.1") != NULL);
