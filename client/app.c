@@ -1,9 +1,10 @@
 /* This process: the TEE it runs in, what it believes, its key and certificate on the channel. */
 #include "client/approval.h"
+#include "client/base/common.h"
+#include "platform/input/input.h"
 #include "client/internal.h"
 #include "client/lifecycle/signing_key.h"
 #include "pleiad/approval.h"
-#include "client/import/material.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,11 +20,6 @@ struct pl_interval pl_app_tls_now(void *arg)
 {
     (void)arg;
     return pl_app_now();
-}
-
-void pl_app_say(struct pl_app *app, const char *what, const char *more)
-{
-    snprintf(app->detail, sizeof(app->detail), "%s%s%s", what, *what && *more ? ": " : "", more);
 }
 
 const char *pl_app_detail(const struct pl_app *app) { return app ? app->detail : open_detail; }

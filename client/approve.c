@@ -1,6 +1,5 @@
 /* Asking for approvals: what each vault of a key has in force, made into one statement. */
 #include "client/approval.h"
-#include "client/lifecycle/signing_key.h"
 #include "client/internal.h"
 #include "client/update.h"
 
@@ -93,50 +92,3 @@ pl_err pl_approval_renew(char **out_json, struct pl_app *app, const void *like, 
 }
 
 /* ---- using them ---- */
-
-/* The owner's own request at this vault, where his key is another at each: the connection's is the
- * one that the approvals name. */
-static pl_err sign_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
-                           const struct pl_approval_seat *at, const struct pl_statement *like)
-{
-    const struct pl_act *act = &at->act;
-    struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_BYTES);
-    uint8_t target[1][32], fill[PL_STATEMENT_FILL];
-    struct pl_statement_draft d = {.typ = PL_TYP_REQUEST,
-                                   .op = act->op,
-                                   .params = &act->params,
-                                   .target = (const uint8_t(*)[32])target,
-                                   .targets = 1,
-                                   .iat_s = like->iat_s,
-                                   .exp_s = like->exp_s,
-                                   .policy = at->policy,
-                                   .next = at->next,
-                                   .requester = app->spki_sha256};
-    PL_TRY(pl_entropy(d.nonce, sizeof(d.nonce)));
-    PL_TRY(pl_entropy(fill, sizeof(fill)));
-    PL_TRY(pl_target(c, target[0], d.typ, d.nonce, act));
-    PL_TRY(pl_statement_build(&text, c, &d, fill));
-    PL_TRY(pl_locked_map(&locked, sizeof(struct pl_priv)));
-    struct pl_priv *key = (struct pl_priv *)(void *)locked.base;
-    PL_TRY(pl_owner_derive(c, key, app->owner, act->vault_id));
-    return pl_any_signed_make(c, out, key, pl_typ_word(d.typ), pl_wr_span(&text));
-}
-
-pl_err pl_owner_request_now(struct pl_wr *out, const struct pl_app *app,
-                            const struct pl_approval_seat *at)
-{
-    struct pl_statement like = {0};
-    PL_TRY(pl_clock_wall(&like.iat_s));
-    like.exp_s = like.iat_s + PL_CLOCK_SKEW_S + PL_STATEMENT_LIFE_S;
-    return sign_request(out, app->crypto, app, at, &like);
-}
-
-pl_err pl_owner_request(struct pl_wr *out, struct pl_crypto *c, const struct pl_app *app,
-                        const struct pl_approval_file *f, const uint8_t vault_id[static 32])
-{
-    for (size_t i = 0; i < f->vaults; i++)
-        if (memcmp(f->at[i].act.vault_id, vault_id, 32) == 0)
-            return sign_request(out, c, app, &f->at[i], &f->statement);
-    return PL_OK;
-}

@@ -1,10 +1,10 @@
-#include "client/change.h"
 #include "api/api.h"
+#include "client/change.h"
 #include "client/owner_grant.h"
+#include "client/vault_list/team.h"
+#include "platform/input/input.h"
 #include "policy/change.h"
 #include "policy/staged.h"
-#include "client/team/team.h"
-#include "platform/input/input.h"
 
 #include <stdio.h>
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #include "base/message.h"
 #include "client/internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,4 +91,9 @@ void pl_answer_free(struct pl_answer *a)
     pl_wipe(a->body, a->n);
     free(a->body);
     *a = (struct pl_answer){0};
+}
+
+void pl_app_say(struct pl_app *app, const char *what, const char *more)
+{
+    snprintf(app->detail, sizeof(app->detail), "%s%s%s", what, *what && *more ? ": " : "", more);
 }

@@ -1,6 +1,7 @@
 /* Files of a split under way: what survives kill -9 at any point. */
 #include "attest/entry.h"
 #include "client/split.h"
+#include "client/store/store.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -17,16 +18,9 @@ pl_err pl_split_paths(struct pl_split_files *out, const char *descriptor)
 {
     PL_REQUIRE(descriptor && *descriptor && strlen(descriptor) + 16 < PL_SPLIT_PATH, FILE_MISSING);
     snprintf(out->final, sizeof(out->final), "%s", descriptor);
-    snprintf(out->fresh, sizeof(out->fresh), "%.4000s.new", descriptor);
-    snprintf(out->journal, sizeof(out->journal), "%.4000s.journal", descriptor);
     PL_REQUIRE(strlen(descriptor) <= 4000, FILE_MISSING);
-    return PL_OK;
-}
-
-bool pl_file_there(const char *path)
-{
-    struct stat st;
-    return lstat(path, &st) == 0 || errno != ENOENT;
+    PL_TRY(pl_store_beside(out->fresh, descriptor, PL_STORE_NEW));
+    return pl_store_beside(out->journal, descriptor, PL_STORE_JOURNAL);
 }
 
 pl_err pl_journal_lock(int fd, const char *path)

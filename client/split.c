@@ -6,8 +6,7 @@
 #include "client/place.h"
 #include "client/records/sync.h"
 #include "client/split.h"
-#include "client/team/team.h"
-#include "client/unlock/unlock.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -541,9 +540,9 @@ static pl_err check_order(const struct pl_split_order *o)
 /* It would later be finished as a reshare of the new key, and replace that. */
 static pl_err refuse_earlier_reshare(const struct split *s)
 {
-    char path[PL_SPLIT_PATH + sizeof(".next.new")];
+    char path[PL_HSM_PATH_SIZE];
     for (unsigned fresh = 0; fresh < 2; fresh++) {
-        (void)snprintf(path, sizeof(path), "%s.next%s", s->files.final, fresh ? ".new" : "");
+        PL_TRY(pl_store_beside(path, s->files.final, fresh ? PL_STORE_NEXT_NEW : PL_STORE_NEXT));
         if (access(path, F_OK) != 0)
             continue;
         pl_app_say(s->w.app, path, "an earlier key of this name has an unfinished reshare");
@@ -784,5 +783,10 @@ pl_err pl_split_again(struct pl_app *app, const struct pl_split_order *order,
 
 pl_err pl_split(struct pl_app *app, const struct pl_split_order *order, struct pl_report *report)
 {
-    return pl_split_recorded(app, order, report);
+    struct pl_app_sync sync PL_CLEANUP(pl_app_sync_close) = {0};
+    if (report)
+        memset(report, 0, sizeof(*report));
+    PL_TRY(pl_app_sync_claim(&sync, app, order->anchor, order->descriptor));
+    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
+    return pl_app_sync_publish(&sync, app);
 }

@@ -2,6 +2,7 @@
 #ifndef PL_CLIENT_SPLIT_H
 #define PL_CLIENT_SPLIT_H
 
+#include "client/base/common.h"
 #include "client/internal.h"
 
 /* The journal: PATH.journal, a JSON line a fact, appended and synced before what it announces or
@@ -25,7 +26,6 @@ struct pl_split_files {
     char final[PL_SPLIT_PATH], fresh[PL_SPLIT_PATH], journal[PL_SPLIT_PATH];
 };
 PL_CHECKED pl_err pl_split_paths(struct pl_split_files *out, const char *descriptor);
-bool pl_file_there(const char *path);
 
 PL_CHECKED pl_err pl_journal_make(struct pl_journal *j, const char *path); /* new, empty, synced */
 PL_CHECKED pl_err pl_journal_target(struct pl_journal *j, const struct pl_place *p);

@@ -1,6 +1,5 @@
 #include "client/ask.h"
 #include "client/records/wanted.h"
-#include "client/split.h"
 #include "client/update.h"
 #include "policy/change.h"
 
@@ -327,18 +326,6 @@ pl_err pl_update_keep(const struct pl_update *u, struct pl_span document, struct
     if (more || was.most >= u->k)
         PL_TRY(write_journal(&text, u, document, more ? NULL : was.digest[was.best], &old));
     return pl_wanted_set_change(w, pl_wr_span(&text));
-}
-
-pl_err pl_update_lock(int *out_fd, const char *descriptor)
-{
-    *out_fd = open(descriptor, O_RDWR | O_CLOEXEC); /* NFS locks no other */
-    if (*out_fd < 0)
-        *out_fd = open(descriptor, O_RDONLY | O_CLOEXEC);
-    if (*out_fd < 0)
-        return pl_file_err(errno);
-    /* Where files cannot be locked there is none. */
-    PL_REQUIRE(flock(*out_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK, DESCRIPTOR_BUSY);
-    return PL_OK;
 }
 
 pl_err pl_update_overtaken(struct pl_update *u, const struct pl_wanted *w)

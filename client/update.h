@@ -71,8 +71,6 @@ PL_CHECKED pl_err pl_update_run(struct pl_update *u, struct pl_app *app,
  */
 
 struct pl_wanted;
-/* Held by whoever writes it, until the caller closes the descriptor's fd. DESCRIPTOR_BUSY. */
-PL_CHECKED pl_err pl_update_lock(int *out_fd, const char *descriptor);
 /* Whether *w has an unfinished change of this key. */
 bool pl_update_is_recorded(const struct pl_update *u, const struct pl_wanted *w);
 /* Puts the document of update_policy into *w, with the policies that it replaces. What an earlier

@@ -1,5 +1,5 @@
 /* Results, error details, and structs that callers fill. */
-#include "client/hsm/hsm.h"
+#include "client/base/common.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -136,4 +136,10 @@ size_t pl_hsm_result_count(const struct pl_hsm_result *r) { return r->items; }
 const struct pl_hsm_result *pl_hsm_result_item(const struct pl_hsm_result *r, size_t i)
 {
     return i < r->items ? r->item[i] : NULL;
+}
+
+bool pl_is_refusal(pl_err e)
+{
+    const enum pl_class c = pl_err_class(e);
+    return c == PL_C_DENIED || c == PL_C_INVALID || c == PL_C_CONFLICT || c == PL_C_LIMIT;
 }

@@ -1,7 +1,7 @@
 /* The loop, and its actions. Each may be interrupted or repeated. */
 #include "client/change.h"
 #include "client/custody/custody.h"
-#include "client/threshold/joint.h"
+#include "client/custody/threshold.h"
 #include "policy/change.h"
 
 #include <inttypes.h>
@@ -9,12 +9,6 @@
 #include <string.h>
 
 static void free_policy(struct pl_policy **p) { pl_policy_free(*p); }
-
-bool pl_is_refusal(pl_err e)
-{
-    const enum pl_class c = pl_err_class(e);
-    return c == PL_C_DENIED || c == PL_C_INVALID || c == PL_C_CONFLICT || c == PL_C_LIMIT;
-}
 
 bool pl_refuses_all_keys(pl_err e)
 {
@@ -232,7 +226,7 @@ static pl_err describe_removed(struct pl_custody *c, const struct pl_copy *remov
     while (memcmp(v->vault_id, pl_location_of(c, removed)->entry, PL_ID_BYTES) != 0)
         v++;
     PL_TRY(pl_descriptor_write(&text, &c->stored.d, v, 1));
-    return pl_custody_keep_descriptor(c, "removed", v->vault_id, pl_wr_span(&text));
+    return pl_custody_keep_descriptor(c, PL_STORE_REMOVED, v->vault_id, pl_wr_span(&text));
 }
 
 static pl_err change_holders(struct pl_custody *c, struct pl_action a)

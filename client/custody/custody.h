@@ -15,7 +15,8 @@
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
 #include "client/store/stored.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
+#include "pleiad/replicas.h"
 
 enum { PL_KEY_VERSIONS_MAX = 1024, PL_CUSTODY_PATIENCE_MS = 3000 };
 
@@ -33,12 +34,10 @@ struct pl_run {
         bool answered;
         uint8_t operator_id[32];
         char detail[PL_DETAIL_SIZE];
-    } * vault;                /* one for each place; NULL until pl_run_probe() */
-    struct pl_claims *claims; /* likewise */
-    bool synced;              /* the folder has followed all of its team's records */
-    bool scanned;
-    char **file; /* the folder's files that no fixed suffix of a descriptor names, sorted */
-    size_t files;
+    } * vault;                   /* one for each place; NULL until pl_run_probe() */
+    struct pl_claims *claims;    /* likewise */
+    bool synced;                 /* the folder has followed all of its team's records */
+    struct pl_store_index files; /* read by pl_each_key_run() */
     bool blobs_known;
     uint64_t blobs; /* the places at which the folder has a wrapped_blob, one bit each */
 };
@@ -50,15 +49,6 @@ PL_CHECKED pl_err pl_run_probe(struct pl_run *run);
 bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
 /* The index of a listed vault, or run->places. */
 size_t pl_run_find(const struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES]);
-bool pl_is_claimed_file(const char *path);
-/* Calls `found` for each DESCRIPTOR.removed-ID, .retired-ID, .claimed-ID and temporary file. */
-typedef pl_err pl_run_file_fn(void *arg, const char *path, bool temporary);
-PL_CHECKED pl_err pl_run_files(struct pl_run *run, const char *descriptor, pl_run_file_fn *found,
-                               void *arg);
-
-/* After pl_each_key_run(): removes the folder's temporary files that no command is still writing.
- */
-void pl_run_remove_temporary(const struct pl_run *run);
 
 /* A job for every key of the folder, on several threads and in constant memory. */
 struct pl_each_key {
@@ -115,11 +105,6 @@ struct pl_location {
     unsigned threshold;         /* and its k */
     bool skipped;               /* it is not asked */
     unsigned failed;            /* scratch space of pl_custody_left() */
-};
-
-struct pl_failure {
-    pl_err error; /* NULL: none */
-    char detail[PL_DETAIL_SIZE];
 };
 
 struct pl_custody {
@@ -193,7 +178,7 @@ PL_CHECKED pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c);
 /* Adds the copies of each DESCRIPTOR.removed-ID and DESCRIPTOR.retired-ID as former copies. */
 PL_CHECKED pl_err pl_custody_read_formers(struct pl_custody *c);
 /* Writes such a file, with which a person can reach copies that the descriptor no longer names. */
-PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, const char *kind,
+PL_CHECKED pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                              const uint8_t id[static 4], struct pl_span text);
 /* Removes those whose copies are all deleted, or with `gone` in vaults that have left, and what
  * interrupted writes have left. */
@@ -222,8 +207,6 @@ PL_CHECKED pl_err pl_custody_settle(struct pl_custody *c);
 /* Records a new policy as wanted, and sets it at this holder. The loop gives it to the others. */
 PL_CHECKED pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first,
                                            struct pl_span policy);
-/* Whether the vault has certainly not performed the request, and would refuse it again. */
-bool pl_is_refusal(pl_err e);
 /* Whether a vault that refuses a new copy with this error would refuse any. */
 bool pl_refuses_all_keys(pl_err e);
 /* Sends PL_DO_ROTATE or PL_DO_SET_MIN_VERSION, and returns the newest version at that vault. A copy
@@ -333,6 +316,10 @@ PL_CHECKED pl_err pl_custody_announce(const struct pl_hsm_key *key, const char *
  * key has been complete before. */
 PL_CHECKED pl_err pl_custody_complete(struct pl_hsm *hsm, const char *path, size_t copies,
                                       bool pending);
+/* The work of pl_hsm_key_replicate(). Returns the descriptor's path. */
+PL_CHECKED pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
+                                       const char *name_or_path,
+                                       const struct pl_replicate_order *order);
 /* Gives a key that was opened from a file what its wanted state knows. */
 void pl_custody_inform(struct pl_hsm_key *key);
 /* Before a key makes something that depends on it: adds the replicas that its creation lacks. */

@@ -14,7 +14,6 @@
  */
 #include "client/custody/custody.h"
 #include "client/place.h"
-#include "client/split.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +31,8 @@ enum {
 };
 
 /* ---- Descriptors of former copies ------------------------------------------------------------ */
+
+static bool is_claimed(const char *path) { return pl_store_former_kind(path) == PL_STORE_CLAIMED; }
 
 /* Leaves *d empty for a file that an earlier key of this name has left. */
 static pl_err read_descriptor(struct pl_descriptor *d, const struct pl_custody *c, const char *path)
@@ -55,7 +56,7 @@ static pl_err add_formers(void *arg, const char *path, bool temporary)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_custody *c = arg;
-    PL_TRY(temporary || pl_is_claimed_file(path) ? PL_OK : read_descriptor(&d, c, path));
+    PL_TRY(temporary || is_claimed(path) ? PL_OK : read_descriptor(&d, c, path));
     if (d.m.vaults.n && d.m.generation < c->stored.d.m.generation)
         pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(&d), 16));
     for (size_t i = 0; i < d.m.vaults.n; i++) {
@@ -71,10 +72,11 @@ static pl_err add_formers(void *arg, const char *path, bool temporary)
     return PL_OK;
 }
 
-static pl_err each_file(struct pl_custody *c, pl_run_file_fn *found, void *arg)
+static pl_err each_file(struct pl_custody *c, pl_store_leftover_fn *found, void *arg)
 {
-    PL_TRY(pl_run_files(c->run, c->path, found, arg));
-    for (size_t i = 0; c->run->scanned && i < c->kept.n; i += strlen((char *)c->kept.p + i) + 1)
+    PL_TRY(pl_store_leftovers(&c->run->files, c->path, found, arg));
+    for (size_t i = 0; c->run->files.directory && i < c->kept.n;
+         i += strlen((char *)c->kept.p + i) + 1)
         if (pl_file_there((char *)c->kept.p + i))
             PL_TRY(found(arg, (char *)c->kept.p + i, false));
     return PL_OK;
@@ -82,13 +84,11 @@ static pl_err each_file(struct pl_custody *c, pl_run_file_fn *found, void *arg)
 
 pl_err pl_custody_read_formers(struct pl_custody *c) { return each_file(c, add_formers, c); }
 
-pl_err pl_custody_keep_descriptor(struct pl_custody *c, const char *kind,
+pl_err pl_custody_keep_descriptor(struct pl_custody *c, enum pl_store_kind kind,
                                   const uint8_t id[static 4], struct pl_span text)
 {
-    char digits[9], suffix[32], path[PL_HSM_PATH_SIZE];
-    pl_hex(digits, pl_span(id, 4));
-    snprintf(suffix, sizeof(suffix), ".%s-%s", kind, digits);
-    PL_TRY(pl_hsm_join(path, c->path, suffix));
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_former_path(path, c->path, kind, id));
     if (!c->kept.max)
         c->kept = pl_wr_heap(PL_DESCRIPTOR_MAX);
     pl_wr_bytes(&c->kept, pl_span(path, strlen(path) + 1));
@@ -116,7 +116,7 @@ static pl_err remove_file(void *arg, const char *path, bool temporary)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct removal *r = arg;
-    PL_TRY(temporary || pl_is_claimed_file(path) ? PL_OK : read_descriptor(&d, r->c, path));
+    PL_TRY(temporary || is_claimed(path) ? PL_OK : read_descriptor(&d, r->c, path));
     bool settled = temporary || d.m.vaults.n > 0;
     for (size_t i = 0; i < d.m.vaults.n; i++)
         settled &= is_settled(r, &d.m.vaults.v[i]);
@@ -156,12 +156,12 @@ static pl_err parse_replication(struct pl_api_wanted *m, struct pl_span text)
 }
 
 static pl_err read_journal(bool *out_exists, struct pl_api_wanted *m, const struct pl_custody *c,
-                           const char *suffix,
+                           enum pl_store_kind kind,
                            pl_err (*parse)(struct pl_api_wanted *, struct pl_span))
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(JOURNAL_BYTES);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(path, c->path, suffix));
+    PL_TRY(pl_store_beside(path, c->path, kind));
     pl_err e = pl_file_read(&text, path, JOURNAL_BYTES);
     *out_exists = pl_err_code(e) != PL_E_FILE_MISSING;
     if (e == PL_OK && !m->has_incoming && parse(m, pl_wr_span(&text)) != PL_OK)
@@ -171,21 +171,20 @@ static pl_err read_journal(bool *out_exists, struct pl_api_wanted *m, const stru
 
 pl_err pl_custody_read_journals(struct pl_api_wanted *m, struct pl_custody *c)
 {
-    PL_TRY(read_journal(&c->marked, m, c, ".hand-over", parse_move));
-    return read_journal(&c->old_journal, m, c, ".replicate", parse_replication);
+    PL_TRY(read_journal(&c->marked, m, c, PL_STORE_HAND_OVER, parse_move));
+    return read_journal(&c->old_journal, m, c, PL_STORE_REPLICATE, parse_replication);
 }
 
 pl_err pl_custody_mark(struct pl_custody *c, const struct pl_api_wanted *m)
 {
-    char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES], path[PL_HSM_PATH_SIZE];
+    char from[ID_DIGITS + 1], to[ID_DIGITS + 1], text[JOURNAL_BYTES];
     if (c->marked == m->moves || (c->record && m->moves)) /* no such program knows teams */
         return PL_OK;
-    PL_TRY(pl_hsm_join(path, c->path, ".hand-over"));
     pl_hex(from, PL_ARR(m->leaving));
     pl_hex(to, PL_ARR(m->incoming));
     snprintf(text, sizeof(text), "%s %s\n", from, to);
-    const pl_err e = m->moves ? pl_file_write(path, pl_span_str(text), 0600, PL_FILE_REPLACE)
-                              : pl_remove_file(path);
-    c->marked ^= e == PL_OK;
-    return pl_hsm_explain(e, "%s", path);
+    PL_TRY(m->moves ? pl_store_replace(c->path, PL_STORE_HAND_OVER, pl_span_str(text))
+                    : pl_store_remove(c->path, PL_STORE_HAND_OVER));
+    c->marked = m->moves;
+    return PL_OK;
 }

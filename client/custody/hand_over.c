@@ -1,5 +1,5 @@
 /* The commands that move a key or a share from one vault to another, and remove the old copy. */
-#include "client/threshold/joint.h"
+#include "client/custody/threshold.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 /* From a descriptor and its wanted state to the copies of a plan, and back. */
 #include "client/custody/custody.h"
 #include "client/place.h"
-#include "client/split.h"
 #include "client/vault_list/list.h"
 
 #include <poll.h>
@@ -254,8 +253,6 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
 pl_err pl_custody_load(struct pl_custody *c)
 {
     const struct pl_descriptor *d = &c->stored.d;
-    char next[PL_HSM_PATH_SIZE];
-    struct pl_split_files files;
     forget_copies(c);
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
                                .split = d->type == PL_KEY_RAW_SHARE,
@@ -285,9 +282,9 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(add_transfer(c, &m));
     PL_TRY(add_candidates(c));
     take_wanted(c, &m);
-    c->plan.resharing = c->plan.split && *c->path && pl_hsm_join(next, c->path, ".next") == PL_OK &&
-                        pl_split_paths(&files, next) == PL_OK &&
-                        (pl_file_there(next) || pl_file_there(files.journal) || c->leased);
+    c->plan.resharing = c->plan.split && *c->path &&
+                        (pl_store_has(c->path, PL_STORE_NEXT) ||
+                         pl_store_has(c->path, PL_STORE_NEXT_JOURNAL) || c->leased);
     return PL_OK;
 }
 
@@ -297,10 +294,8 @@ pl_err pl_custody_load(struct pl_custody *c)
 static bool can_have_record(const char *path)
 {
     struct stat st;
-    const char *last = strrchr(path, '.');
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-           (!last || (strncmp(last, ".removed-", 9) != 0 && strncmp(last, ".retired-", 9) != 0 &&
-                      strncmp(last, ".claimed-", 9) != 0));
+           pl_store_former_kind(path) == PL_STORE_OTHER;
 }
 
 static pl_err find_file(struct pl_custody *c)
@@ -316,7 +311,9 @@ static pl_err find_file(struct pl_custody *c)
     if (o->text.n && (e != PL_OK || !can_have_record(c->path)))
         c->path[0] = '\0';
     PL_TRY(o->text.n ? PL_OK : e);
-    return *c->path ? pl_hsm_join(c->file, c->path, o->pending ? ".pending" : "") : PL_OK;
+    return *c->path
+               ? pl_store_beside(c->file, c->path, o->pending ? PL_STORE_PENDING : PL_STORE_KEY)
+               : PL_OK;
 }
 
 static pl_err lock_file(struct pl_custody *c)
@@ -463,7 +460,6 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
 {
     const struct pl_plan *p = &c->plan;
     struct pl_api_wanted *m = &c->wanted.m;
-    char path[PL_HSM_PATH_SIZE];
     c->creating &= pl_plan_staying(p) < p->copies;
     m->copies = p->split ? 0 : p->copies;
     m->creating = c->creating;
@@ -484,8 +480,7 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
     if (!c->old_journal)
         return PL_OK;
     c->old_journal = false;
-    PL_TRY(pl_hsm_join(path, c->path, ".replicate"));
-    return pl_hsm_explain(pl_remove_file(path), "%s", path);
+    return pl_store_remove(c->path, PL_STORE_REPLICATE);
 }
 
 pl_err pl_custody_record(struct pl_custody *c)

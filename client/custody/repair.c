@@ -86,7 +86,7 @@ static void report_left(struct job *j, struct pl_custody *c)
 static pl_err report_split(struct job *j, const char *path)
 {
     char journal[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(journal, path, ".journal"));
+    PL_TRY(pl_store_beside(journal, path, PL_STORE_JOURNAL));
     PL_REQUIRE(pl_file_there(journal), NAME_UNKNOWN);
     if (!j->repair->order.changes_only)
         report(j, PL_REPAIR_LEFT, "", NULL,
@@ -108,7 +108,7 @@ static pl_err finish_creation(bool *out_exists, struct job *j, const char *name)
         return PL_OK;
     PL_REQUIRE(hsm->folder && pl_hsm_folder_new_key(path, hsm->folder, name) == PL_OK,
                NAME_UNKNOWN);
-    PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    PL_TRY(pl_store_beside(pending, path, PL_STORE_PENDING));
     if (!pl_file_there(pending))
         return report_split(j, path);
     if (!pl_hsm_manages(hsm)) /* a refusal would be taken for a creation that has lapsed */
@@ -132,7 +132,7 @@ static pl_err spread_record(struct job *j, struct pl_custody *c)
 static pl_err report_claimed(void *arg, const char *path, bool temporary)
 {
     char text[2 * PL_HSM_PATH_SIZE];
-    if (temporary || !pl_is_claimed_file(path))
+    if (temporary || pl_store_former_kind(path) != PL_STORE_CLAIMED)
         return PL_OK;
     snprintf(text, sizeof(text),
              "no administrator recorded these former copies; check them, delete them with `pleiad "
@@ -178,7 +178,7 @@ static pl_err repair_key(struct job *j, const char *key)
         report(j, PL_REPAIR_ACTION, "record", NULL, "free the name of a destroyed key", NULL);
     else
         report_left(j, c);
-    return removed ? PL_OK : pl_run_files(c->run, c->path, report_claimed, j);
+    return removed ? PL_OK : pl_store_leftovers(&c->run->files, c->path, report_claimed, j);
 }
 
 /* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
@@ -249,7 +249,7 @@ static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
         return PL_OK;
     PL_TRY(pl_each_key_run(each));
     if (!r->order.dry_run)
-        pl_run_remove_temporary(&r->run);
+        pl_store_remove_temporary(&r->run.files);
     return PL_OK;
 }
 

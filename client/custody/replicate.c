@@ -1,8 +1,7 @@
 /* The commands that decide how many replicas a typed key has, and where. */
 #include "client/custody/custody.h"
-#include "client/split.h"
+#include "client/vault_list/team.h"
 #include "pleiad/replicas.h"
-#include "client/team/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -224,12 +223,10 @@ static pl_err keep_to_approved(struct pl_custody *c)
     return PL_OK;
 }
 
-pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path,
-                            const struct pl_replicate_order *order)
+pl_err pl_custody_replicate(char out_path[static PL_HSM_PATH_SIZE], struct pl_hsm *hsm,
+                            const char *name_or_path, const struct pl_replicate_order *order)
 {
     struct replication r PL_CLEANUP(replication_free) = {0};
-    if (out)
-        *out = NULL;
     PL_TRY(begin(&r, hsm, name_or_path, order, PL_CUSTODY_LOCKED));
     PL_TRY(count_replicas(&r));
     PL_TRY(check_limit(&r.c.plan, &r.order));
@@ -246,7 +243,7 @@ pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm, const c
         r.c.plan.copies = (unsigned)r.c.stored.d.m.vaults.n;
         PL_TRY(pl_custody_record(&r.c));
     }
-    return e == PL_OK && out ? pl_hsm_key_open(out, hsm, r.c.path) : e;
+    return e == PL_OK ? pl_hsm_join(out_path, r.c.path, "") : e;
 }
 
 pl_err pl_hsm_key_replicate_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
@@ -320,11 +317,10 @@ void pl_custody_inform(struct pl_hsm_key *key)
 {
     struct pl_crypto *crypto PL_CLEANUP(free_crypto) = NULL;
     struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    if (!key->path || pl_hsm_join(path, key->path, ".replicate") != PL_OK)
+    if (!key->path)
         return;
-    key->incomplete = pl_file_there(path);
-    if (pl_hsm_join(path, key->path, ".wanted") == PL_OK && pl_file_there(path) &&
+    key->incomplete = pl_store_has(key->path, PL_STORE_REPLICATE);
+    if (pl_store_has(key->path, PL_STORE_WANTED) &&
         read_wanted(&w, &crypto, key, key->path) == PL_OK) {
         key->incomplete = key->incomplete || w.m.creating;
         if (w.m.versions_due.n < key->replicas)

@@ -23,10 +23,18 @@ struct pl_recover_order pl_reshare_key(const struct pl_reshare *r, struct pl_spa
                                      .deadline_ms = r->o.deadline_ms};
 }
 
+/* Where entry i is now, which may be the successor that the anchor's vault list names. */
+static struct pl_place place_now(const struct pl_reshare *r, size_t i)
+{
+    struct pl_place place;
+    pl_anchor_locate(&place, r->o.anchor, &r->c->stored.d, i);
+    return place;
+}
+
 /* Whether entry i names this vault, or has moved to it according to the vault list. */
 static bool entry_is(const struct pl_reshare *r, size_t i, const char *prefix)
 {
-    const struct pl_place now = pl_stored_place(&r->c->stored, r->o.anchor, i);
+    const struct pl_place now = place_now(r, i);
     return pl_id_starts_with(r->c->stored.d.m.vaults.v[i].vault_id, prefix) ||
            pl_id_starts_with(now.vault_id, prefix);
 }
@@ -79,7 +87,7 @@ static pl_err retire_shares(const struct pl_reshare *r, struct pl_span descripto
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     PL_TRY(pl_descriptor_read(&d, r->app, descriptor));
-    return pl_custody_keep_descriptor(r->c, "retired", d.m.split_id, descriptor);
+    return pl_custody_keep_descriptor(r->c, PL_STORE_RETIRED, d.m.split_id, descriptor);
 }
 
 /* Gives up new shares, some of which may be active. */
@@ -229,9 +237,7 @@ static pl_err list_candidates(struct candidates *c, const struct pl_reshare *r)
     }
     c->added = c->n;
     for (size_t i = 0; i < m->vaults.n; i++)
-        add_candidate(c, r,
-                      pl_newest_place(pl_stored_place(&r->c->stored, r->o.anchor, i), r->o.place,
-                                      r->o.places));
+        add_candidate(c, r, pl_newest_place(place_now(r, i), r->o.place, r->o.places));
     c->preferred = c->n;
     for (size_t i = 0; i < r->o.places && !r->o.added; i++)
         add_candidate(c, r, r->o.place[i]);
@@ -333,7 +339,7 @@ static pl_err begin(struct pl_reshare *r, struct pl_custody *c)
     char next[PL_HSM_PATH_SIZE];
     r->c = c;
     memcpy(r->bound, c->stored.d.m.bound, sizeof(r->bound));
-    PL_TRY(pl_hsm_join(next, c->path, ".next"));
+    PL_TRY(pl_store_beside(next, c->path, PL_STORE_NEXT));
     return pl_split_paths(&r->next, next);
 }
 

@@ -1,18 +1,15 @@
 /* Rotation of a key with replicas. Each vault derives the same version from a secret that only the
  * replicas hold, so the loop only has to bring them all to the same number. */
 #include "client/custody/custody.h"
-#include "client/split.h"
-#include "client/threshold/joint.h"
+#include "client/custody/threshold.h"
 
 #include <stdio.h>
 #include <string.h>
 
 bool pl_custody_rotates(const struct pl_hsm_key *key)
 {
-    char path[PL_HSM_PATH_SIZE];
     return pl_hsm_key_follow(key, true)->replicas > 1 ||
-           (key->path && pl_hsm_manages(key->hsm) &&
-            pl_hsm_join(path, key->path, ".wanted") == PL_OK && pl_file_there(path));
+           (key->path && pl_hsm_manages(key->hsm) && pl_store_has(key->path, PL_STORE_WANTED));
 }
 
 /* For a caller who may rotate the key but not describe it. The first vault tells the number. */

@@ -1,25 +1,15 @@
 /* What the keys of one command share: the vaults' status, the folder's files, and threads. */
 #include "client/custody/custody.h"
 #include "client/inventory/health.h"
-#include "client/split.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-enum { JOBS = 32, JOBS_MAX = 256, TEMPORARY_DIGITS = 16, ID_DIGITS = 8, TEMPORARY_S = 60 };
-
-static void close_dir(DIR **dir)
-{
-    if (*dir)
-        closedir(*dir);
-}
+enum { JOBS = 32, JOBS_MAX = 256 };
 
 void pl_run_begin(struct pl_run *out, struct pl_hsm *hsm)
 {
@@ -35,9 +25,7 @@ void pl_run_begin(struct pl_run *out, struct pl_hsm *hsm)
 
 void pl_run_end(struct pl_run *run)
 {
-    for (size_t i = 0; i < run->files; i++)
-        free(run->file[i]);
-    free((void *)run->file);
+    pl_store_index_free(&run->files);
     free(run->vault);
     free(run->claims);
 }
@@ -91,117 +79,26 @@ pl_err pl_run_probe(struct pl_run *run)
 
 /* ---- Files ----------------------------------------------------------------------------------- */
 
-/* The length of the name without `before` and that many hex digits at its end; 0 if it has none. */
-static size_t without_id(const char *name, const char *before, size_t digits)
-{
-    const size_t n = strlen(name), tail = strlen(before) + digits;
-    const bool has = n > tail && strncmp(name + n - tail, before, tail - digits) == 0 &&
-                     strspn(name + n - digits, "0123456789abcdef") == digits;
-    return has ? n - tail : 0;
-}
-
-static size_t without_former(const char *name)
-{
-    return without_id(name, ".removed-", ID_DIGITS) + without_id(name, ".retired-", ID_DIGITS) +
-           without_id(name, ".claimed-", ID_DIGITS);
-}
-
-bool pl_is_claimed_file(const char *path) { return without_id(path, ".claimed-", ID_DIGITS) > 0; }
-
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-/* `folder` is empty or ends with a slash. A folder that cannot be listed has no such files. */
-static pl_err scan(struct pl_run *run, const char *folder)
-{
-    DIR *dir PL_CLEANUP(close_dir) = opendir(*folder ? folder : ".");
-    for (const struct dirent *entry; dir && (entry = readdir(dir));) {
-        if (!without_former(entry->d_name) && !without_id(entry->d_name, ".", TEMPORARY_DIGITS))
-            continue;
-        char **more = (char **)reallocarray((void *)run->file, run->files + 1, sizeof(*more));
-        PL_REQUIRE(more, NO_MEMORY);
-        run->file = more;
-        PL_REQUIRE(asprintf(&more[run->files], "%s%s", folder, entry->d_name) > 0, NO_MEMORY);
-        run->files++;
-    }
-    if (run->files)
-        qsort((void *)run->file, run->files, sizeof(*run->file), by_text);
-    return PL_OK;
-}
-
-static pl_err list_files(struct pl_run *run, const char *descriptor, pl_run_file_fn *found,
-                         void *arg)
-{
-    const size_t n = strlen(descriptor);
-    size_t low = 0;
-    for (size_t high = run->files; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (strcmp(run->file[middle], descriptor) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    for (; low < run->files && strncmp(run->file[low], descriptor, n) == 0; low++) {
-        const char *path = run->file[low];
-        const bool temporary = !without_former(path);
-        /* The name of another key may begin with this descriptor's name. */
-        const bool ours =
-            temporary ? path[n] == '.' && !strstr(path + n, ".key.") : without_former(path) == n;
-        if (ours && pl_file_there(path))
-            PL_TRY(found(arg, path, temporary));
-    }
-    return PL_OK;
-}
-
-pl_err pl_run_files(struct pl_run *run, const char *descriptor, pl_run_file_fn *found, void *arg)
-{
-    struct pl_run own PL_CLEANUP(pl_run_end) = {0};
-    char folder[PL_HSM_PATH_SIZE];
-    const char *slash = strrchr(descriptor, '/');
-    snprintf(folder, sizeof(folder), "%.*s", slash ? (int)(slash + 1 - descriptor) : 0, descriptor);
-    const size_t n = run->scanned ? strlen(run->hsm->folder) : 0;
-    if (n && strncmp(folder, run->hsm->folder, n) == 0 && strcmp(folder + n, "/keys/") == 0)
-        return list_files(run, descriptor, found, arg);
-    PL_TRY(scan(&own, folder));
-    return list_files(&own, descriptor, found, arg);
-}
-
-void pl_run_remove_temporary(const struct pl_run *run)
-{
-    struct stat st;
-    for (size_t i = 0; i < run->files; i++)
-        if (!without_former(run->file[i]) && strstr(strrchr(run->file[i], '/'), ".key.") &&
-            lstat(run->file[i], &st) == 0 && time(NULL) - st.st_mtime > TEMPORARY_S)
-            unlink(run->file[i]);
-}
-
-static void note_blob(struct pl_run *run, const char *folder, const char *file)
+static pl_err note_blob(void *arg, const struct pl_store_entry *file)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    const char *dot = strrchr(file, '.');
-    if (!dot || strcmp(dot, ".key") != 0 || pl_hsm_join(path, folder, file) != PL_OK ||
-        pl_file_read(&text, path, PL_DESCRIPTOR_MAX) != PL_OK ||
+    struct pl_run *run = arg;
+    if (file->kind != PL_STORE_KEY || pl_file_read(&text, file->path, PL_DESCRIPTOR_MAX) != PL_OK ||
         pl_descriptor_read(&d, NULL, pl_wr_span(&text)) != PL_OK || d.type != PL_KEY_WRAPPED_BLOB)
-        return;
+        return PL_OK;
     const size_t i = pl_run_find(run, d.m.vaults.v->vault_id);
     if (i < run->places)
         run->blobs |= UINT64_C(1) << i;
+    return PL_OK;
 }
 
 bool pl_run_has_blob(struct pl_run *run, const uint8_t vault_id[static PL_ID_BYTES])
 {
-    char folder[PL_HSM_PATH_SIZE];
     const size_t i = pl_run_find(run, vault_id);
     pthread_mutex_lock(&run->lock);
-    const bool reads = !run->blobs_known && run->hsm->folder &&
-                       pl_hsm_join(folder, run->hsm->folder, "/keys/") == PL_OK;
-    DIR *dir PL_CLEANUP(close_dir) = reads ? opendir(folder) : NULL;
-    for (const struct dirent *entry; dir && (entry = readdir(dir));)
-        note_blob(run, folder, entry->d_name);
+    if (!run->blobs_known && run->hsm->folder)
+        (void)!pl_store_each(run->hsm->folder, note_blob, run);
     run->blobs_known = true;
     const bool has = i < run->places && run->blobs >> i & 1;
     pthread_mutex_unlock(&run->lock);
@@ -234,36 +131,29 @@ static pl_err open_spool(struct batch *b)
     return b->names ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
 }
 
-static void spool_name(struct batch *b, int dir, char *file)
+static bool is_unfinished(const char *folder, const struct pl_store_entry *file)
 {
-    char *dot = strrchr(file, '.');
-    if (dot && b->each->with_pending &&
-        (strcmp(dot, ".pending") == 0 || strcmp(dot, ".journal") == 0)) {
-        *dot = '\0';
-        dot = faccessat(dir, file, F_OK, 0) == 0 ? NULL : strrchr(file, '.');
-    }
-    if (!dot || strcmp(dot, ".key") != 0)
-        return;
-    *dot = '\0';
-    if (pl_hsm_check_name(file) == PL_OK && fprintf(b->names, "%s\n", file) > 0)
+    char path[PL_HSM_PATH_SIZE];
+    return (file->kind == PL_STORE_PENDING || file->kind == PL_STORE_JOURNAL) &&
+           pl_store_path(path, folder, file->name, PL_STORE_KEY) == PL_OK && !pl_file_there(path);
+}
+
+static pl_err spool_name(void *arg, const struct pl_store_entry *file)
+{
+    struct batch *b = arg;
+    const bool wanted = file->kind == PL_STORE_KEY ||
+                        (b->each->with_pending && is_unfinished(b->each->run->hsm->folder, file));
+    if (wanted && fprintf(b->names, "%s\n", file->name) > 0)
         b->each->total++;
+    return PL_OK;
 }
 
 static pl_err list_names(struct batch *b)
 {
-    char path[PL_HSM_PATH_SIZE], file[sizeof(((struct dirent *)NULL)->d_name)];
-    PL_TRY(pl_hsm_join(path, b->each->run->hsm->folder, "/keys/"));
-    DIR *dir PL_CLEANUP(close_dir) = opendir(path);
-    if (!dir)
-        return errno == ENOENT ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
-    errno = 0;
-    for (const struct dirent *entry; (entry = readdir(dir)); errno = 0) {
-        snprintf(file, sizeof(file), "%s", entry->d_name);
-        spool_name(b, dirfd(dir), file);
-    }
-    PL_REQUIRE(!errno && !ferror(b->names) && fseek(b->names, 0, SEEK_SET) == 0, FILE_IO);
-    b->each->run->scanned = true;
-    return scan(b->each->run, path);
+    struct pl_run *run = b->each->run;
+    PL_TRY(pl_store_each(run->hsm->folder, spool_name, b));
+    PL_REQUIRE(!ferror(b->names) && fseek(b->names, 0, SEEK_SET) == 0, FILE_IO);
+    return pl_store_index_read(&run->files, run->hsm->folder);
 }
 
 static bool take_name(struct batch *b, char out[static PL_HSM_NAME_MAX + 2], pl_err previous)

@@ -14,12 +14,10 @@ enum { SEARCH_MS = 1000 }; /* a freeze waits no longer for a vault that should h
 static bool searches(const struct pl_state_order *o)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
-    const char *slash = o->path ? strrchr(o->path, '/') : NULL, *file = slash ? slash + 1 : o->path;
     const struct pl_span text = pl_span(o->key->descriptor, o->key->descriptor_bytes);
     if (pl_descriptor_read(&d, NULL, text) != PL_OK)
         return false;
-    return pl_descriptor_is_joint(&d) || (file && strncmp(file, d.m.name, strlen(d.m.name)) == 0 &&
-                                          strcmp(file + strlen(d.m.name), ".key") == 0);
+    return pl_descriptor_is_joint(&d) || (o->path && pl_store_is_named(o->path, d.m.name));
 }
 
 static pl_err open_key(struct pl_custody *c, struct pl_run *run, const struct pl_state_order *o,

@@ -1,7 +1,7 @@
 /* The survey: what each vault holds of a key, in the terms of the plan. */
-#include "client/custody/custody.h"
 #include "client/change.h"
-#include "client/threshold/joint.h"
+#include "client/custody/custody.h"
+#include "client/custody/threshold.h"
 #include "policy/change.h"
 #include "policy/transfer.h"
 

@@ -1,6 +1,6 @@
 /* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
  * them, since a command may have been interrupted after they changed. */
-#include "client/threshold/ceremony.h"
+#include "client/custody/threshold.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -198,6 +198,28 @@ static bool is_unfinished(const struct pl_custody *c, bool voted_only)
     return false;
 }
 
+static void free_places(struct pl_place **p) { free(*p); }
+
+static pl_err resume_ceremony(const struct pl_custody *c, struct pl_span proof)
+{
+    struct pl_place *live PL_CLEANUP(free_places) = calloc(c->capacity, sizeof(*live));
+    size_t n = 0;
+    PL_REQUIRE(live, NO_MEMORY);
+    PL_EACH_COPY(copy, &c->plan)
+        if (pl_copy_is_live(copy))
+            live[n++] = pl_location_of(c, copy)->replica.place;
+    struct pl_ceremony *ceremony = calloc(1, sizeof(*ceremony));
+    PL_REQUIRE(ceremony, NO_MEMORY);
+    ceremony->hsm = c->run->hsm;
+    ceremony->crypto = c->crypto;
+    ceremony->as = c->order.as;
+    ceremony->approved.deadline_ms = c->order.deadline_ms;
+    const pl_err e = pl_ceremony_resume(ceremony, c->plan.copy->handle, live, n, proof);
+    pl_ceremony_free(ceremony);
+    free(ceremony);
+    return e;
+}
+
 /* The vaults judge each proof, so one that is forged or outdated does no harm. */
 static pl_err send_proofs(struct pl_custody *c, bool votes)
 {
@@ -208,7 +230,7 @@ static pl_err send_proofs(struct pl_custody *c, bool votes)
         for (size_t earlier = 0; earlier < i; earlier++)
             fresh &= !pl_span_eq(s->m[earlier].proof, s->m[i].proof);
         if (fresh)
-            (void)!pl_ceremony_resume(c, s->m[i].proof);
+            (void)!resume_ceremony(c, s->m[i].proof);
     }
     pl_hsm_enter();
     return pl_members_survey(c);

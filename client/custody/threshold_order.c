@@ -1,5 +1,5 @@
 /* The calls that reshare a threshold key on a person's order. */
-#include "client/threshold/joint.h"
+#include "client/custody/threshold.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Ceremonies on an existing key: the custody loop's reshare, the command, and rotation. */
-#include "client/threshold/ceremony.h"
+#include "client/custody/threshold.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"

@@ -1,7 +1,7 @@
 /* Moving or copying a key from one vault to another, as its owner. The client carries a parcel that
  * only the target can open. Nothing here writes a file. */
 #include "client/custody/custody.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -261,3 +261,11 @@ void pl_engine_stop(struct pl_engine *engine)
     }
     engine_free(engine);
 }
+
+pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
+{
+    uint8_t random[16];
+    PL_TRY(pl_entropy(random, sizeof(random)));
+    pl_hex(x->idempotency_key, PL_ARR(random));
+    return PL_OK;
+}

@@ -3,11 +3,10 @@
 #ifndef PL_CLIENT_HSM_ENGINE_H
 #define PL_CLIENT_HSM_ENGINE_H
 
+#include "client/base/common.h"
 #include "client/internal.h"
 
 #include <semaphore.h>
-
-enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
 
 /* A vault that can answer a request. */
 struct pl_replica {
@@ -133,5 +132,8 @@ bool pl_engine_wait(struct pl_engine *engine, sem_t *ready, unsigned timeout_ms)
 void pl_engine_rest(struct pl_engine *engine);
 /* Whether the caller is a completion callback of this engine. */
 bool pl_engine_is_current(const struct pl_engine *engine);
+
+/* Gives the exchange a random idempotency key. */
+PL_CHECKED pl_err pl_hsm_idempotency_key(struct pl_exchange *x);
 
 #endif

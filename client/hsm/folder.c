@@ -2,10 +2,9 @@
 #include "client/hsm/hsm.h"
 #include "client/lifecycle/signing_key.h"
 #include "client/place.h"
-#include "client/split.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "client/team/team.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,8 +1,7 @@
 /* Copying the public part of a constellation's folder, for a program that is not its owner. */
 #include "client/hsm/hsm.h"
-#include "client/split.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "client/team/team.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -31,8 +30,8 @@ static const char *const public_paths[] = {
     "/threshold",
     "/vaults",
     "/vault-list.json",
-    "/keys",
-    "/keys/*.key",
+    PL_STORE_DIRECTORY,
+    PL_STORE_DESCRIPTORS,
     "/vaults*.profile",
 };
 enum { TRUSTED_PATHS = 8, PUBLIC_PATHS = sizeof(public_paths) / sizeof(*public_paths) };
@@ -153,7 +152,7 @@ static pl_err prune_entry(const struct copy *c, const char *relative, unsigned d
     struct stat st;
     PL_TRY(pl_hsm_join(from, c->from, relative));
     PL_TRY(pl_hsm_join(to, c->to, relative));
-    if (strcmp(relative, "/keys") == 0 || lstat(to, &st) != 0)
+    if (strcmp(relative, PL_STORE_DIRECTORY) == 0 || lstat(to, &st) != 0)
         return PL_OK;
     if (S_ISDIR(st.st_mode))
         return walk(c, c->to, relative, depth, prune_entry);

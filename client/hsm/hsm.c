@@ -1,8 +1,8 @@
 /* Opening and closing a pl_hsm: who the caller is, what it trusts, and where the vaults are. */
 #include "client/hsm/silence.h"
+#include "client/vault_list/team.h"
 #include "pleiad/signer.h"
 #include "pleiad/vault_list.h"
-#include "client/team/team.h"
 
 #include <libgen.h>
 #include <stdlib.h>

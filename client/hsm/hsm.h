@@ -4,7 +4,7 @@
 
 #include "client/approval.h"
 #include "client/hsm/engine.h"
-#include "client/text.h"
+#include "client/store/store.h"
 #include "pleiad/threshold.h"
 
 #include <pthread.h>
@@ -55,7 +55,8 @@ struct pl_hsm {
     bool has_refresher;
     _Atomic bool refresher_busy;
     struct pl_hsm_key *_Atomic doubted; /* counted; the next refresh reads its record */
-    _Atomic bool records_synced;        /* pl_hsm_sync() has looked at every file once */
+    void (*_Atomic after_refresh)(struct pl_hsm *hsm); /* on the refresher; NULL: nothing */
+    _Atomic bool records_synced; /* pl_hsm_sync() has looked at every file once */
 };
 
 enum { PL_HSM_OPS = PL_HSM_AGREE + 1 };
@@ -98,39 +99,6 @@ struct pl_hsm_key {
     size_t known_n;
 };
 
-/* ---- result.c -------------------------------------------------------------------------------- */
-
-struct pl_hsm_result {
-    pl_err error;
-    uint32_t version;
-    int status; /* HTTP, of an answer in a round; 0: there was no response */
-    struct pl_hsm_result **item;
-    size_t items;
-    size_t n; /* of `bytes`, which hold the detail when there is an error */
-    uint8_t *bytes;
-};
-
-/* These three never return NULL: without memory, the result is the error NO_MEMORY. */
-struct pl_hsm_result *pl_result_new(struct pl_span bytes, uint32_t version);
-struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail);
-struct pl_hsm_result *pl_result_list(size_t items); /* the caller sets each item */
-/* Ends a blocking call: returns the result's error and sets the thread's detail. Moves a successful
- * result to *out if `out` is not NULL, and frees it otherwise. */
-PL_CHECKED pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r);
-/* Delivers the contents of a writer. */
-PL_CHECKED pl_err pl_result_of(struct pl_hsm_result **out, const struct pl_wr *w, uint32_t version);
-void pl_result_cleanup(struct pl_hsm_result **r); /* for PL_CLEANUP */
-
-/* Sets the thread's detail unless `e` is success, and returns `e`. */
-pl_err pl_hsm_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Starts a public function: clears the thread's detail. */
-void pl_hsm_enter(void);
-/* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
- * has no size or sets members that this library does not know. */
-PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
-
-static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
-
 /* ---- hsm.c, folder.c ------------------------------------------------------------------------- */
 
 /* A pl_hsm around the caller's app and anchor, which outlive it, for one thread and blocking calls.
@@ -154,15 +122,6 @@ PL_CHECKED pl_err pl_folder_each_trusted(const char *folder, pl_trusted_file_fn 
 bool pl_folder_is_trusted_path(const char *relative);
 PL_CHECKED pl_err pl_folder_write_trusted(const char *folder, const char *relative,
                                           struct pl_span content);
-PL_CHECKED pl_err pl_hsm_check_name(const char *name);
-/* FOLDER/keys/NAME.key. NAME_FORM. */
-PL_CHECKED pl_err pl_hsm_key_path(char out[static PL_HSM_PATH_SIZE], const char *folder,
-                                  const char *name);
-/* FILE_KIND when the path does not fit. */
-PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
-                              const char *second);
-/* Whether there is a file at the path that pl_hsm_join() gives. */
-bool pl_hsm_has_file(const char *first, const char *second);
 
 /* ---- view.c ---------------------------------------------------------------------------------- */
 
@@ -197,22 +156,15 @@ static inline const struct pl_type_row *pl_hsm_row(const struct pl_hsm_key *key)
 struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *key, bool now);
 /* Makes it follow this descriptor, if that is valid and of the same key. */
 void pl_hsm_key_offer(struct pl_hsm_key *key, struct pl_span descriptor);
-/* For the I/O thread, when no replica serves a call: reads the key's record in the background. */
-void pl_hsm_key_doubt(struct pl_hsm_key *key);
 /* Names the descriptor's file of a key that was loaded from bytes, before anything else uses it.
  * NULL: the folder's file for its name. */
 void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path);
 /* Records the public key of a version. Without memory it is forgotten, and asked for again. */
 void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
+/* Completes *out from its version, or with `by_point` from its public key, if that is known. */
+bool pl_hsm_recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by_point);
 /* Whether another public key is known for this version. */
 bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span pub);
-/* Finds the public key with out->version, or the newest when that is 0. Asks the vault if needed.
- */
-PL_CHECKED pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
-                                      unsigned deadline_ms);
-/* Finds the version with out->pub. Asks the vault if needed. SIGNATURE_SIGNER. */
-PL_CHECKED pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out,
-                                    unsigned deadline_ms);
 /* The key as it is now, for the functions of pleiad.h. */
 struct pl_recover_order pl_hsm_order(const struct pl_hsm_key *key, const struct pl_hsm_options *o);
 void pl_hsm_key_cleanup(struct pl_hsm_key **key); /* for PL_CLEANUP */
@@ -248,15 +200,7 @@ PL_CHECKED pl_err pl_encoded_request(struct pl_exchange *x, struct pl_wr *body,
 struct pl_hsm_result *pl_decode(struct pl_hsm_key *key, enum pl_hsm_op op, size_t batch_items,
                                 struct pl_api_in *in);
 
-/* ---- format.c -------------------------------------------------------------------------------- */
-
-PL_CHECKED pl_err pl_hsm_no_format(const struct pl_hsm_key *key); /* FORMAT_TYPE, explained */
-/* The thumbprint of a public key (RFC 7638), in base64url. */
-enum { PL_KEY_ID_SIZE = 44 };
-PL_CHECKED pl_err pl_hsm_key_id(char out[static PL_KEY_ID_SIZE], const struct pl_type_row *row,
-                                const uint8_t *pub);
-
-/* ---- manage.c -------------------------------------------------------------------------------- */
+/* ---- statements.c ---------------------------------------------------------------------------- */
 
 /* The signed statements of a call's approval files. */
 struct pl_statements {
@@ -278,14 +222,21 @@ PL_CHECKED pl_err pl_statements_for(struct pl_statements *out, const struct pl_h
                                     const struct pl_hsm_options *o);
 void pl_statements_free(struct pl_statements *s);
 
-/* ---- call.c ---------------------------------------------------------------------------------- */
+/* ---- exchange.c ------------------------------------------------------------------------------ */
+
+/* Turns an asynchronous call into a blocking one. */
+struct pl_waiter {
+    struct pl_engine *engine;
+    sem_t ready;
+    struct pl_hsm_result *result;
+};
+PL_CHECKED pl_err pl_waiter_init(struct pl_waiter *w, const struct pl_hsm *hsm); /* CALL_BLOCKING */
+void pl_waiter_wake(void *arg, struct pl_hsm_result *result); /* the call's pl_hsm_done */
+/* Waits for the result if the call has started, and otherwise returns that error as a result. */
+struct pl_hsm_result *pl_waiter_finish(struct pl_waiter *w, pl_err started);
 
 /* chosen_ms: 0 for the default. */
 void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms);
-PL_CHECKED pl_err pl_hsm_idempotency_key(struct pl_exchange *x);
-/* Sends encoded calls and waits for the result. */
-PL_CHECKED pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_encoded *e,
-                                     struct pl_hsm_result **out);
 /* Sends any request and waits; the result is the response's body. The caller sets replica,
  * replicas, method, path and body, and optionally deadline_ms. Anything but a GET is sent with an
  * idempotency key, unless the caller sets `repeatable`.
@@ -296,14 +247,5 @@ PL_CHECKED pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x,
  * answers. `o` may be NULL. */
 PL_CHECKED pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,
                                         const struct pl_hsm_options *o);
-
-/* A message of api.def with the memory behind it. */
-struct pl_parsed {
-    void *scratch;
-};
-/* *out_message borrows from `p` and from `text`. Free `p` in any case. */
-PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
-                           struct pl_span text);
-void pl_parsed_free(struct pl_parsed *p);
 
 #endif

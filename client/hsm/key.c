@@ -1,5 +1,5 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
-#include "client/custody/custody.h"
+#include "client/hsm/hsm.h"
 #include "client/vault_list/list.h"
 
 #include <stdatomic.h>
@@ -189,45 +189,6 @@ void pl_hsm_key_watch(struct pl_hsm_key *key, const char *path)
     key->path = NULL;
 }
 
-static pl_err open_file(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *path,
-                        const char *name)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    PL_TRY(pl_file_read(&text, path, PL_DESCRIPTOR_MAX));
-    PL_TRY(pl_hsm_key_load(out, hsm, text.p, text.n, name));
-    pl_hsm_key_watch(*out, path);
-    pl_custody_inform(*out);
-    return PL_OK;
-}
-
-static pl_err open_recorded(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    PL_TRY(pl_sync_fetch(&text, hsm, name));
-    PL_TRY(pl_hsm_key_load(out, hsm, text.p, text.n, name));
-    (*out)->fetched = true;
-    return PL_OK;
-}
-
-/* A damaged file in a team's folder is fetched again. */
-pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
-{
-    char path[PL_HSM_PATH_SIZE];
-    bool named;
-    *out = NULL;
-    pl_err e = pl_hsm_key_find(path, &named, hsm, name_or_path);
-    if (pl_sync_is_uncached(hsm, e))
-        return open_recorded(out, hsm, name_or_path);
-    PL_TRY(e);
-    e = open_file(out, hsm, path, named ? name_or_path : NULL);
-    if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_KIND && named && pl_sync_has_cache(hsm)) {
-        (void)!pl_hsm_sync(hsm, name_or_path);
-        e = open_file(out, hsm, path, name_or_path);
-    }
-    return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
-                 : e;
-}
-
 const char *pl_hsm_descriptor_type(const void *descriptor, size_t n)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
@@ -286,17 +247,6 @@ void pl_hsm_key_offer(struct pl_hsm_key *key, struct pl_span descriptor)
         supersede(key, older, next);
 }
 
-void pl_hsm_key_doubt(struct pl_hsm_key *key)
-{
-    struct pl_hsm_key *none = NULL;
-    if (!pl_hsm_key_may_refetch(key))
-        return;
-    key->opened->references++;
-    if (!atomic_compare_exchange_strong(&key->hsm->doubted, &none, key->opened))
-        key->opened->references--;
-    pl_hsm_refresh_start(key->hsm, true);
-}
-
 struct pl_hsm_key *pl_hsm_key_follow(const struct pl_hsm_key *any, bool now)
 {
     struct pl_hsm_key *key = any->opened;
@@ -351,7 +301,7 @@ void pl_hsm_learn(struct pl_hsm_key *key, uint32_t version, struct pl_span pub)
     pthread_mutex_unlock(&key->lock);
 }
 
-static bool recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by_point)
+bool pl_hsm_recall(struct pl_hsm_key *key, struct pl_known_version *out, bool by_point)
 {
     pthread_mutex_lock(&key->lock);
     const uint8_t *k = lookup(key, out, by_point);
@@ -369,35 +319,4 @@ bool pl_hsm_contradicts(struct pl_hsm_key *key, uint32_t version, struct pl_span
                                                        pl_hsm_row(key)->public_n));
     pthread_mutex_unlock(&key->lock);
     return differs;
-}
-
-static pl_err refresh(struct pl_hsm_key *key, uint32_t *out_newest, unsigned deadline_ms)
-{
-    struct pl_hsm_result *r PL_CLEANUP(pl_result_cleanup) = NULL;
-    PL_TRY(pl_hsm_describe(key, &PL_HSM_OPTIONS(.deadline_ms = deadline_ms), &r));
-    *out_newest = r->version;
-    return PL_OK;
-}
-
-pl_err pl_hsm_find_version(struct pl_hsm_key *key, struct pl_known_version *out,
-                           unsigned deadline_ms)
-{
-    uint32_t newest;
-    if (out->version && recall(key, out, false))
-        return PL_OK;
-    PL_TRY(refresh(key, &newest, deadline_ms));
-    out->version = out->version ? out->version : newest;
-    if (recall(key, out, false))
-        return PL_OK;
-    return pl_hsm_explain(PL_FAIL(KEY_VERSION), "the newest is %u", (unsigned)newest);
-}
-
-pl_err pl_hsm_find_point(struct pl_hsm_key *key, struct pl_known_version *out, unsigned deadline_ms)
-{
-    uint32_t newest;
-    if (recall(key, out, true))
-        return PL_OK;
-    PL_TRY(refresh(key, &newest, deadline_ms));
-    PL_REQUIRE(recall(key, out, true), SIGNATURE_SIGNER);
-    return PL_OK;
 }

@@ -1,12 +1,7 @@
 /* What a pl_hsm knows about the vaults, and how it learns that they have changed. A view is never
  * modified, and is freed only with its pl_hsm, so every thread reads it without a lock. */
-#include "client/hsm/hsm.h"
-#include "client/records/sync.h"
-#include "client/vault_list/list.h"
-
-#include <stdatomic.h>
+#include "client/vault_list/team.h"
 #include "policy/transfer.h"
-#include "client/team/team.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -146,27 +141,12 @@ void pl_hsm_refresh_urgently(struct pl_hsm *hsm)
         refresh(hsm);
 }
 
-/* As a refresh does, it works without the engine, which may stop meanwhile. */
-static void refetch_doubted(struct pl_hsm *hsm)
-{
-    struct pl_hsm *borrowed = NULL;
-    if (!hsm->doubted)
-        return;
-    struct pl_app *app = pl_hsm_lock(hsm);
-    if (pl_hsm_key_may_refetch(hsm->doubted) &&
-        pl_hsm_borrow(&borrowed, app, hsm->anchor, hsm->given_place, hsm->given_places) == PL_OK)
-        pl_hsm_key_refetch(hsm->doubted, borrowed, 0);
-    pl_hsm_close(borrowed);
-    app->locked_in = hsm;
-    pl_hsm_unlock(hsm, PL_OK);
-    pl_hsm_key_close(atomic_exchange(&hsm->doubted, NULL));
-}
-
 static void *refresh_in_background(void *arg)
 {
     struct pl_hsm *hsm = arg;
     refresh(hsm);
-    refetch_doubted(hsm);
+    if (hsm->after_refresh)
+        hsm->after_refresh(hsm);
     hsm->refresher_busy = false;
     return NULL;
 }

@@ -3,7 +3,8 @@
 #ifndef PL_CLIENT_IDENTITY_IDENTITY_H
 #define PL_CLIENT_IDENTITY_IDENTITY_H
 
-#include "client/import/material.h"
+#include "client/base/material.h"
+#include "client/internal.h"
 #include "client/lifecycle/signing_key.h"
 
 #define PL_SSH_AGENT_PREFIX "ssh-agent:"

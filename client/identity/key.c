@@ -3,6 +3,7 @@
  * pipe is read only once. */
 #include "client/identity/identity.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

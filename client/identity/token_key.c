@@ -1,7 +1,8 @@
 /* A key that signs inside a PKCS#11 token. Its session stays open until the key is closed. */
 #include "client/identity/identity.h"
-#include "client/import/token.h"
+#include "client/identity/token.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #include "client/import/offline.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
-#include "client/threshold/joint.h"
 #include "crypto/hpke.h"
 #include "policy/params.h"
 

@@ -3,8 +3,8 @@
 #ifndef PL_CLIENT_IMPORT_OFFLINE_H
 #define PL_CLIENT_IMPORT_OFFLINE_H
 
-#include "client/team/team.h"
-#include "client/import/material.h"
+#include "client/base/material.h"
+#include "client/vault_list/team.h"
 
 struct pl_offline_vault {
     struct pl_claims claims;

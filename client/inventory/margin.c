@@ -2,8 +2,8 @@
 #include "client/inventory/health.h"
 #include "client/records/wanted.h"
 #include "client/split.h"
-#include "client/unlock/unlock.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,8 +68,8 @@ pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
         warn_of_gap(h, e, "a change of its state is unfinished");
     if (w.m.versions_due.n)
         warn_of_gap(h, e, "a change of its versions is unfinished");
-    if (w.m.has_incoming || w.m.has_leaving || pl_hsm_has_file(path, ".hand-over") ||
-        pl_hsm_has_file(path, ".replicate") || pl_hsm_has_file(path, ".next"))
+    if (w.m.has_incoming || w.m.has_leaving || pl_store_has(path, PL_STORE_HAND_OVER) ||
+        pl_store_has(path, PL_STORE_REPLICATE) || pl_store_has(path, PL_STORE_NEXT))
         warn_of_gap(h, e, "a move or copy to another vault is unfinished");
     return PL_OK;
 }

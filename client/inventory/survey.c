@@ -6,13 +6,6 @@
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
-struct pl_short_id pl_short_id(const struct pl_place *place)
-{
-    struct pl_short_id id;
-    pl_hex(id.text, pl_span(place->vault_id, sizeof(id.text) / 2));
-    return id;
-}
-
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
 /* What a round tells besides its answers. */

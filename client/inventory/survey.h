@@ -46,10 +46,4 @@ uint32_t pl_observed_version(const struct pl_observed *o);
 /* Whether the two vaults hold different material for a version that both have. */
 bool pl_observed_differ(const struct pl_observed *a, const struct pl_observed *b);
 
-/* The first 8 hex digits of a vault's id. */
-struct pl_short_id {
-    char text[9];
-};
-struct pl_short_id pl_short_id(const struct pl_place *place);
-
 #endif

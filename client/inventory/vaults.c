@@ -1,6 +1,6 @@
 /* The vaults of a report: whether they serve, and how many of them their witnesses can spare. */
 #include "client/inventory/health.h"
-#include "client/unlock/unlock.h"
+#include "client/vault_list/team.h"
 #include "ledger/note.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* Calls in flight: starting them, and waiting for them. */
 #include "client/custody/custody.h"
+#include "client/keys/keys.h"
 #include "client/threshold/joint.h"
 
 #include <stdlib.h>
@@ -26,54 +27,7 @@ struct call {
     } item[];
 };
 
-struct waiter {
-    struct pl_engine *engine;
-    sem_t ready;
-    struct pl_hsm_result *result;
-};
-
-static void wake_waiter(void *arg, struct pl_hsm_result *result)
-{
-    struct waiter *w = arg;
-    w->result = result;
-    sem_post(&w->ready);
-}
-
-static pl_err waiter_init(struct waiter *w, const struct pl_hsm *hsm)
-{
-    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    w->engine = hsm->engine;
-    PL_REQUIRE(sem_init(&w->ready, 0, 0) == 0, NET_SYSTEM);
-    return PL_OK;
-}
-
-/* Waits for the result if the call has started. */
-static struct pl_hsm_result *waiter_finish(struct waiter *w, pl_err started)
-{
-    while (started == PL_OK && !pl_engine_wait(w->engine, &w->ready, 60000))
-        continue;
-    pl_engine_rest(w->engine);
-    sem_destroy(&w->ready);
-    return started == PL_OK ? w->result : pl_result_failed(started, pl_hsm_detail());
-}
-
-pl_err pl_hsm_idempotency_key(struct pl_exchange *x)
-{
-    uint8_t random[16];
-    PL_TRY(pl_entropy(random, sizeof(random)));
-    pl_hex(x->idempotency_key, PL_ARR(random));
-    return PL_OK;
-}
-
-enum { REFETCH_PATIENCE_MS = 3000, RESTART_MS = 4000 };
-
-/* In an outage, vaults get the time for a restart, unless the caller chose a deadline. */
-void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms)
-{
-    const int64_t now_ms = pl_now_ms();
-    x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
-    x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + RESTART_MS : 0;
-}
+enum { REFETCH_PATIENCE_MS = 3000 };
 
 /* ---- Operations on a key --------------------------------------------------------------------- */
 
@@ -105,7 +59,7 @@ static bool follow_key(struct pl_exchange *x, bool now)
     x->avoid = c->located->lagging;
     x->spread = spread_of(c->located, c->op);
     /* A blocking call reads the record itself, unless it is kept waiting for a vault. */
-    if (now && c->located == before && (c->done != wake_waiter || x->failed))
+    if (now && c->located == before && (c->done != pl_waiter_wake || x->failed))
         pl_hsm_key_doubt(c->key);
     return c->located != before;
 }
@@ -282,11 +236,11 @@ static pl_err start_encoded(struct pl_hsm_key *key, const struct pl_encoded *e, 
 
 static struct pl_hsm_result *await_encoded(struct pl_hsm_key *key, const struct pl_encoded *e)
 {
-    struct waiter w;
-    const pl_err allowed = waiter_init(&w, key->hsm);
+    struct pl_waiter w;
+    const pl_err allowed = pl_waiter_init(&w, key->hsm);
     if (allowed != PL_OK)
         return pl_result_failed(allowed, "");
-    return waiter_finish(&w, start_encoded(key, e, wake_waiter, &w));
+    return pl_waiter_finish(&w, start_encoded(key, e, pl_waiter_wake, &w));
 }
 
 pl_err pl_hsm_run_encoded(struct pl_hsm_key *key, const struct pl_encoded *e,
@@ -388,85 +342,3 @@ pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
     return pl_hsm_explain(first, "version %u and older are retired and were not tried",
                           (unsigned)e.item->version);
 }
-
-/* ---- Any request ----------------------------------------------------------------------------- */
-
-struct raw_call {
-    struct pl_exchange exchange; /* first */
-    struct waiter waiter;
-    pl_err started;
-};
-
-static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
-{
-    struct raw_call *c = (struct raw_call *)(void *)x;
-    wake_waiter(&c->waiter, e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail));
-}
-
-static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x)
-{
-    c->exchange = *x;
-    c->exchange.at = 0;
-    c->exchange.repeatable = true;
-    c->exchange.done = on_raw_done;
-    if (!x->deadline_ms)
-        pl_hsm_set_deadline(&c->exchange, hsm, 0);
-    if (strcmp(x->method, "GET") != 0 && !x->repeatable)
-        PL_TRY(pl_hsm_idempotency_key(&c->exchange));
-    PL_TRY(waiter_init(&c->waiter, hsm));
-    c->started = pl_engine_submit(hsm->engine, &c->exchange);
-    return PL_OK;
-}
-
-static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *x)
-{
-    struct pl_hsm_result *r = waiter_finish(&c->waiter, c->started);
-    x->at = c->exchange.at;
-    x->signer = c->exchange.signer;
-    return r;
-}
-
-pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
-{
-    struct raw_call c;
-    PL_TRY(raw_start(&c, hsm, x));
-    return pl_result_deliver(out, raw_finish(&c, x));
-}
-
-pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,
-                             const struct pl_hsm_options *o)
-{
-    struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
-    struct pl_replica vault[PL_VAULTS_MAX];
-    *out = key->replica;
-    if (key->replicas == 1)
-        return PL_OK;
-    if (o && o->approvals) {
-        PL_TRY(pl_statements_read(&s, key, o));
-        *out = s.vault;
-        return PL_OK;
-    }
-    for (size_t i = 0; i < key->replicas; i++)
-        vault[i] = (struct pl_replica){.place = key->replica[i].place,
-                                       .successor = key->replica[i].successor};
-    struct pl_exchange x = {.replica = vault,
-                            .replicas = key->replicas,
-                            .avoid = key->lagging,
-                            .method = "GET",
-                            .path = "/v1/status"};
-    PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));
-    *out = &key->replica[x.at];
-    return PL_OK;
-}
-
-pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message, struct pl_span text)
-{
-    const size_t size = pl_api_scratch(kind) + 64;
-    p->scratch = malloc(size);
-    PL_REQUIRE(p->scratch, NO_MEMORY);
-    struct pl_arena scratch = pl_arena(p->scratch, size);
-    struct pl_api_in in = {.body = text, .scratch = &scratch};
-    return pl_api_read(kind, out_message, &in);
-}
-
-void pl_parsed_free(struct pl_parsed *p) { free(p->scratch); }

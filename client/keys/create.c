@@ -5,8 +5,7 @@
 #include "base/message.h"
 #include "client/custody/custody.h"
 #include "client/keys/create.h"
-#include "client/split.h"
-#include "client/threshold/joint.h"
+#include "client/keys/keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +24,7 @@ static pl_err open_record(struct pl_sync **out, struct pl_hsm *hsm,
     *out = NULL;
     if (!spec->descriptor && !pl_sync_has_cache(hsm))
         return PL_OK;
-    PL_TRY(spec->descriptor ? PL_OK : pl_hsm_key_path(path, hsm->folder, spec->name));
+    PL_TRY(spec->descriptor ? PL_OK : pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
     PL_TRY(pl_sync_open(out, hsm, spec->descriptor ? spec->descriptor : path, hsm->deadline_ms));
     if (*out && pl_sync_is_current(*out))
         return PL_OK;
@@ -48,7 +47,7 @@ static pl_err find_files(struct files *out, const struct pl_hsm *hsm,
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
     if (pl_file_there(out->final))
         return pl_hsm_explain(PL_FAIL(FILE_EXISTS), "%s", out->final);
-    return pl_hsm_join(out->pending, out->final, ".pending");
+    return pl_store_beside(out->pending, out->final, PL_STORE_PENDING);
 }
 
 /* ---- Activation ------------------------------------------------------------------------------ */
@@ -95,9 +94,9 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     struct pl_hsm_key *key PL_CLEANUP(pl_hsm_key_cleanup) = NULL;
-    char pending[PL_HSM_PATH_SIZE], lapsed[PL_HSM_PATH_SIZE];
+    char pending[PL_HSM_PATH_SIZE];
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
-    PL_TRY(pl_hsm_join(pending, path, ".pending"));
+    PL_TRY(pl_store_beside(pending, path, PL_STORE_PENDING));
     PL_TRY(pl_sync_open(&record, hsm, path, hsm->deadline_ms));
     PL_TRY(pl_sync_take(record, 0));
     if (record && !pl_file_there(pending)) /* another desk has dealt with it */
@@ -111,11 +110,8 @@ pl_err pl_hsm_resume_creation(struct pl_hsm *hsm, const char *path, const char *
     const enum pl_class refusal = pl_err_class(e);
     if (refusal != PL_C_DENIED && refusal != PL_C_NOT_FOUND && refusal != PL_C_CONFLICT)
         return e == PL_OK ? pl_custody_complete(hsm, path, 0, true) : e;
-    PL_TRY(pl_hsm_join(lapsed, path, ".lapsed"));
-    PL_TRY(pl_hsm_explain(pl_file_write(lapsed, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
-                          lapsed));
-    PL_TRY(pl_hsm_join(lapsed, path, ".wanted"));
-    PL_TRY(pl_hsm_explain(pl_remove_file(lapsed), "%s", lapsed));
+    PL_TRY(pl_store_replace(path, PL_STORE_LAPSED, pl_wr_span(&text)));
+    PL_TRY(pl_store_remove(path, PL_STORE_WANTED));
     pl_hsm_enter();
     return pl_hsm_explain(pl_remove_file(pending), "%s", pending);
 }
@@ -339,7 +335,7 @@ static pl_err generate_or_share(struct pl_hsm_key **out, struct pl_hsm *hsm,
 {
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_key_path(path, hsm->folder, spec->name));
+    PL_TRY(pl_store_path(path, hsm->folder, spec->name, PL_STORE_KEY));
     const bool known = pl_file_there(path);
     PL_TRY(open_record(&record, hsm, spec));
     pl_err e = PL_FAIL(NAME_TAKEN);

@@ -55,4 +55,24 @@ PL_CHECKED pl_err pl_hsm_finish_creation(struct pl_hsm_key **out, struct pl_hsm 
 PL_CHECKED pl_err pl_hsm_allowed_vaults(struct pl_place out[static PL_VAULTS_MAX], size_t *out_n,
                                         struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
 
+/* ---- create_race.c --------------------------------------------------------------------------- */
+
+struct pl_sync;
+/* Opens the record's key if it is what creating `spec` would have given, apart from its creator's
+ * name, and the caller may use it. NAME_TAKEN, with the difference. */
+PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
+                                    const struct pl_hsm_key_spec *spec);
+
+/* ---- create_threshold.c ---------------------------------------------------------------------- */
+
+/* Makes spec->threshold 0 for a whole key, or else completes it and spec->members from the
+ * defaults. `imports`: the key is not generated. */
+PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
+                                        bool imports);
+/* Generates the key, or with a seed imports it. */
+PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                      const struct pl_hsm_key_spec *spec, const uint8_t *seed);
+/* Activates the members of a new key. It is enough that k confirm, unless `all`. */
+PL_CHECKED pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all);
+
 #endif

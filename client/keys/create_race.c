@@ -1,7 +1,7 @@
 /* Two desks have created one name at once: whether the loser can take the winner's key. */
 #include "client/keys/create.h"
 #include "client/records/sync_internal.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "policy/change.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* A new threshold key. Its members keep it prepared until the descriptor is written, so an
  * interrupted ceremony leaves nothing that lasts. */
 #include "client/change.h"
+#include "client/custody/threshold.h"
 #include "client/keys/create.h"
-#include "client/threshold/ceremony.h"
 #include "policy/transfer.h"
 
 #include <stdlib.h>

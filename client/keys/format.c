@@ -1,6 +1,6 @@
 /* Public keys and bare signatures in the formats that other programs read. */
 #include "client/base/ssh.h"
-#include "client/hsm/hsm.h"
+#include "client/keys/keys.h"
 
 enum { TEXT_MAX = 4096, JWKS_MAX = 512 * 1024 };
 

@@ -8,81 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 static void free_report(struct pl_report **r) { free(*r); }
 static void free_text(char **text) { free(*text); }
-
-/* ---- Attaching approvals --------------------------------------------------------------------- */
-
-static pl_err add_carrier(struct pl_statements *s, struct pl_span carrier)
-{
-    PL_REQUIRE(s->n < PL_STATEMENTS_MAX, STATEMENT_COUNT);
-    s->carrier[s->n++] = carrier;
-    return PL_OK;
-}
-
-static pl_err add_file(struct pl_statements *s, struct pl_crypto *c, struct pl_span text)
-{
-    struct pl_approval_file *f = &s->file[s->files++];
-    const size_t before = s->n;
-    PL_TRY(pl_hsm_explain(pl_approval_read(f, c, pl_without_bom(text)), "approval %zu", s->files));
-    for (size_t i = 0; i < f->approvals; i++)
-        if (f->by[i].proof == PL_OK)
-            PL_TRY(add_carrier(s, f->by[i].carrier));
-    if (s->n > before)
-        return PL_OK;
-    return pl_hsm_explain(
-        PL_FAIL(CALL_ARGUMENT),
-        "nobody has signed approval %zu yet; have an approver run `pleiad approval sign` on it",
-        s->files);
-}
-
-/* If the file names none of the key's vaults, the first one will say so. */
-static const struct pl_replica *named_replica(const struct pl_approval_file *f,
-                                              const struct pl_replica *replica, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = 0; j < f->vaults; j++)
-            if (memcmp(f->at[j].act.vault_id, replica[i].place.vault_id, PL_ID_BYTES) == 0)
-                return &replica[i];
-    return replica;
-}
-
-pl_err pl_statements_read(struct pl_statements *out, const struct pl_hsm_key *key,
-                          const struct pl_hsm_options *o)
-{
-    return pl_statements_for(out, key->hsm, key->replica, key->replicas, o);
-}
-
-pl_err pl_statements_for(struct pl_statements *out, const struct pl_hsm *hsm,
-                         const struct pl_replica *replica, size_t n, const struct pl_hsm_options *o)
-{
-    struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
-    const struct pl_app *app = hsm->app; /* only its constant keys are read */
-    if (o->approvals == 0)
-        return PL_OK;
-    PL_REQUIRE(o->approvals <= PL_STATEMENTS_MAX, STATEMENT_COUNT);
-    PL_TRY(pl_crypto_new(&c));
-    out->file = calloc(o->approvals, sizeof(*out->file));
-    PL_REQUIRE(out->file, NO_MEMORY);
-    for (size_t i = 0; i < o->approvals; i++)
-        PL_TRY(add_file(out, c, pl_span_of(o->approval[i])));
-    if (!out->vault)
-        out->vault = named_replica(out->file, replica, n);
-    if (!app->owner || !app->own_key)
-        return PL_OK;
-    out->own = pl_wr_heap(PL_STATEMENT_BYTES);
-    PL_TRY(pl_owner_request(&out->own, c, app, out->file, out->vault->place.vault_id));
-    return out->own.n ? add_carrier(out, pl_wr_span(&out->own)) : PL_OK;
-}
-
-void pl_statements_free(struct pl_statements *s)
-{
-    for (size_t i = 0; i < s->files; i++)
-        pl_approval_free(&s->file[i]);
-    free(s->file);
-    pl_wr_free(&s->own);
-}
 
 /* ---- Asking for approvals -------------------------------------------------------------------- */
 
@@ -211,4 +138,16 @@ pl_err pl_hsm_key_change(struct pl_hsm_key *key, enum pl_hsm_change change,
         admin, change,
         &PL_ADMIN_OPTIONS(.approval = o.approval, .approvals = o.approvals, .client_key = true));
     return first_failure(e, pl_admin_report(admin));
+}
+
+/* ---- Replicas -------------------------------------------------------------------------------- */
+
+pl_err pl_hsm_key_replicate(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path,
+                            const struct pl_replicate_order *order)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (out)
+        *out = NULL;
+    PL_TRY(pl_custody_replicate(path, hsm, name_or_path, order));
+    return out ? pl_hsm_key_open(out, hsm, path) : PL_OK;
 }

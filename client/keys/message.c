@@ -1,6 +1,6 @@
 /* Signing and verifying a message that arrives in pieces, in the raw, DER, SSH and JWS formats. */
 #include "client/base/ssh.h"
-#include "client/hsm/hsm.h"
+#include "client/keys/keys.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <stdlib.h>
 #include <string.h>

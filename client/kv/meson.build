@@ -1,1 +1,1 @@
-client_sources += files('collect.c', 'entry.c', 'kv.c', 'list.c', 'seal.c')
+client_sources += files('collect.c', 'kv.c', 'list.c', 'seal.c')

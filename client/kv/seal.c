@@ -172,7 +172,7 @@ pl_err pl_sealed_discard_part(struct pl_hsm *hsm, const char *name)
     struct pl_admin *admin PL_CLEANUP(close_admin) = NULL;
     char path[PL_HSM_PATH_SIZE];
     PL_REQUIRE(pl_sync_has_cache(hsm), TEAM_FOLDER);
-    PL_TRY(pl_hsm_key_path(path, hsm->folder, name));
+    PL_TRY(pl_store_path(path, hsm->folder, name, PL_STORE_KEY));
     PL_TRY(pl_hsm_sync(hsm, name));
     if (!pl_file_there(path))
         return PL_OK;

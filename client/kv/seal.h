@@ -3,13 +3,7 @@
 #ifndef PL_CLIENT_KV_SEAL_H
 #define PL_CLIENT_KV_SEAL_H
 
-#include "client/store/kv_names.h"
-
-/* What an entry stores of a value. */
-struct pl_sealed {
-    uint8_t method, parts;
-    uint8_t id[PL_KV_ID_BYTES];
-};
+#include "client/records/kv_entry.h"
 
 /* Names a value of this length, without contacting a vault. */
 PL_CHECKED pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes);

@@ -3,7 +3,7 @@
 #define PL_CLIENT_LIFECYCLE_ACCESS_H
 
 #include "client/lifecycle/lifecycle.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "pleiad/access.h"
 #include "policy/rights.h"
 

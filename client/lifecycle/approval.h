@@ -3,7 +3,7 @@
 #define PL_CLIENT_LIFECYCLE_APPROVAL_H
 
 #include "client/lifecycle/lifecycle.h"
-#include "client/team/request.h"
+#include "client/lifecycle/roster_request.h"
 
 /* Everything that is replaced when a signature is added. */
 struct pl_approval_content {

@@ -150,7 +150,7 @@ static pl_err record(struct pl_admin *a, struct pl_sync *team, enum stage stage)
     PL_TRY(pl_wanted_write(&w));
     /* This lists the folder, so a change of many keys leaves it to a repair. */
     if (stage == FINISHED && a->update.op == PL_OP_UPDATE_POLICY &&
-        pl_hsm_join(path, a->path, ".wanted") == PL_OK)
+        pl_store_beside(path, a->path, PL_STORE_WANTED) == PL_OK)
         pl_file_drop_torn(path);
     a->plan.resumable = w.m.has_change && pl_wanted_is_writable(&w);
     return PL_OK;
@@ -163,7 +163,8 @@ static pl_err check_unmoved(const struct pl_admin *a)
     PL_TRY(pl_hsm_explain(pl_stored_read(&now, a->path, NULL, (struct pl_span){0}), "%s", a->path));
     bool same = now.d.m.vaults.n == a->info.vaults;
     for (size_t i = 0; same && i < a->info.vaults; i++) {
-        const struct pl_place place = pl_stored_place(&now, a->key.anchor, i);
+        struct pl_place place;
+        pl_anchor_locate(&place, a->key.anchor, &now.d, i);
         const uint8_t *known = a->info.vault[i].place.vault_id;
         same = memcmp(now.d.m.vaults.v[i].handle, a->info.vault[i].handle, 16) == 0 &&
                (memcmp(now.d.m.vaults.v[i].vault_id, known, PL_ID_BYTES) == 0 ||

@@ -1,7 +1,7 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
 #include "client/records/register.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>

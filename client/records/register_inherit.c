@@ -2,7 +2,7 @@
  * addresses and under that vault's key. An administrator's desk writes each again under its name,
  * and drops the originals after the confirmation. */
 #include "client/records/register.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <stdlib.h>
 #include <string.h>

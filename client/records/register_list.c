@@ -1,7 +1,7 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
 #include "client/records/register.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "policy/backup.h"
 
 #include <search.h>

@@ -2,7 +2,7 @@
 #include "client/hsm/round.h"
 #include "client/records/register.h"
 #include "client/store/stored.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <poll.h>
 #include <stdio.h>

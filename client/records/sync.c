@@ -1,9 +1,7 @@
 /* Opening a record, its lease, and pushing. */
 #include "client/records/sync_internal.h"
-#include "client/split.h"
 #include "client/store/kv_names.h"
-#include "client/team/team.h"
-#include "client/update.h"
+#include "client/vault_list/team.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,7 +40,7 @@ static bool is_cache(const struct pl_hsm *hsm, const char *folder)
         return text.n && memmem(text.p, text.n, team, strlen(team));
     return !pl_hsm_has_file(folder, "/owner.pem") && !pl_hsm_has_file(folder, "/owner.pub") &&
            ((hsm->folder && strcmp(folder, hsm->folder) == 0) ||
-            pl_hsm_has_file(folder, "/keys/" PL_RECORDS_DIR));
+            pl_store_cache_has(folder, PL_CACHE_DIRECTORY, ""));
 }
 
 bool pl_sync_has_cache(const struct pl_hsm *hsm)
@@ -50,37 +48,11 @@ bool pl_sync_has_cache(const struct pl_hsm *hsm)
     return hsm->folder && is_cache(hsm, hsm->folder);
 }
 
-/* Splits FOLDER/keys/NAME.key, with the folder resolved. */
-static bool split_path(char folder[static PATH_MAX], char name[static PL_HSM_NAME_MAX + 1],
-                       const char *descriptor)
-{
-    char dir[PL_HSM_PATH_SIZE], resolved[PATH_MAX];
-    const char *slash = strrchr(descriptor, '/'), *file = slash ? slash + 1 : descriptor;
-    const size_t n = strlen(file) > 4 ? strlen(file) - 4 : 0;
-    if (!n || n > PL_HSM_NAME_MAX || strcmp(file + n, ".key") != 0)
-        return false;
-    snprintf(name, PL_HSM_NAME_MAX + 1, "%.*s", (int)n, file);
-    snprintf(dir, sizeof(dir), "%.*s", slash ? (int)(slash - descriptor) : 1,
-             slash ? descriptor : ".");
-    const char *keys = strcmp(dir, "keys") == 0 ? "./keys" : dir;
-    if (strlen(keys) < 5 || strcmp(keys + strlen(keys) - 5, "/keys") != 0) {
-        if (!realpath(dir, resolved) || strlen(resolved) < 5 ||
-            strcmp(resolved + strlen(resolved) - 5, "/keys") != 0)
-            return false;
-        keys = resolved;
-    }
-    char parent[PL_HSM_PATH_SIZE];
-    snprintf(parent, sizeof(parent), "%.*s", (int)(strlen(keys) - 5), keys);
-    return pl_hsm_check_name(name) == PL_OK && realpath(parent, folder);
-}
-
 /* ---- Opening --------------------------------------------------------------------------------- */
 
 static pl_err lock_path(char out[static PL_HSM_PATH_SIZE], const struct pl_sync *r)
 {
-    char name[PL_HSM_NAME_MAX + 2];
-    snprintf(name, sizeof(name), "+%s", r->cell.name);
-    return pl_cache_path(out, &r->cache, name, NULL);
+    return pl_store_cache_path(out, r->cache.folder, PL_CACHE_LOCK, r->cell.name);
 }
 
 /* Its holder removes the file, so the one that was opened may be outdated by now. */
@@ -138,7 +110,8 @@ pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm, const struct pl
                               "key another name",
                               name);
     for (*out = innermost; *out; *out = (*out)->outer)
-        if (strcmp((*out)->cell.name, name) == 0 && strcmp((*out)->cache.keys, cache->keys) == 0) {
+        if (strcmp((*out)->cell.name, name) == 0 &&
+            strcmp((*out)->cache.folder, cache->folder) == 0) {
             (*out)->depth++;
             return PL_OK;
         }
@@ -172,7 +145,7 @@ pl_err pl_sync_open(struct pl_sync **out, struct pl_hsm *hsm, const char *descri
     char folder[PATH_MAX], name[PL_HSM_NAME_MAX + 1];
     struct pl_cache cache;
     *out = NULL;
-    if (!pl_register_exists(hsm) || !descriptor || !split_path(folder, name, descriptor) ||
+    if (!pl_register_exists(hsm) || !descriptor || !pl_store_locate(folder, name, descriptor) ||
         !is_cache(hsm, folder))
         return PL_OK;
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
@@ -191,7 +164,8 @@ void pl_sync_note(struct pl_sync *r, const char *path)
 {
     const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
     const size_t n = r ? strlen(r->cell.name) : 0;
-    if (r && strncmp(file, r->cell.name, n) == 0 && file[n] == '.' && pl_is_bundled(file + n + 1))
+    if (r && strncmp(file, r->cell.name, n) == 0 && file[n] == '.' &&
+        pl_store_row(pl_store_kind_of(file + n + 1))->recorded)
         (void)!pl_bundle_put(&r->noted, r->reg.crypto, file + n + 1, PL_LIT(""));
 }
 
@@ -262,10 +236,10 @@ static pl_err describe(struct pl_value *out, const struct pl_sync *r, const stru
     const bool leased = b->lease.until_s != 0;
     out->removed = !b->n && !leased;
     out->vouched = true;
-    out->hold_s = pl_bundle_find(b, "key") ? PL_HOLD_FOREVER
-                  : b->n                   ? CLAIM_S
-                  : leased                 ? LEASE_S
-                                           : 0;
+    out->hold_s = pl_bundle_file(b, PL_STORE_KEY) ? PL_HOLD_FOREVER
+                  : b->n                          ? CLAIM_S
+                  : leased                        ? LEASE_S
+                                                  : 0;
     const bool is_new = old->removed || (!r->cached.exists && old->hold_s != PL_HOLD_FOREVER);
     memcpy(out->maker, is_new ? r->reg.by.maker : old->maker, sizeof(out->maker));
     return pl_entropy(out->id, sizeof(out->id));
@@ -361,10 +335,12 @@ static pl_err keep(struct pl_sync *r)
     if (is_private(r))
         return PL_OK;
     PL_TRY(read_files(&local, r));
-    const struct pl_bundled *key = pl_bundle_find(&local, "key");
-    if (key && !r->held && !pl_bundle_has(&r->cached.bundle, key))
-        PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s/%s.key",
-                              r->cache.keys, r->cell.name));
+    const struct pl_bundled *key = pl_bundle_file(&local, PL_STORE_KEY);
+    if (key && !r->held && !pl_bundle_has(&r->cached.bundle, key)) {
+        char path[PL_HSM_PATH_SIZE];
+        PL_TRY(pl_store_path(path, r->cache.folder, r->cell.name, PL_STORE_KEY));
+        PL_TRY(pl_hsm_explain(pl_sync_verify(r, pl_wr_span(&key->bytes)), "%s", path));
+    }
     const int64_t age_s = time(NULL) - r->renewed_s;
     if (r->held && age_s >= 0 && age_s < RENEW_S && pl_bundle_equal(&local, &r->cached.bundle))
         return PL_OK;
@@ -420,7 +396,7 @@ pl_err pl_sync_remove(struct pl_sync *r)
     pl_err e = r->held ? PL_OK : check_before_lease(r);
     if (e == PL_OK)
         e = pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload);
-    const struct pl_bundled *key = pl_bundle_find(&recorded, "key");
+    const struct pl_bundled *key = pl_bundle_file(&recorded, PL_STORE_KEY);
     if (e == PL_OK && key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)
         e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s", r->cell.name);
     if (e == PL_OK)

@@ -86,23 +86,20 @@ struct pl_app_sync {
 PL_CHECKED pl_err pl_app_sync_open(struct pl_app_sync *out, struct pl_app *app,
                                    const struct pl_anchor *anchor, const char *descriptor);
 void pl_app_sync_close(struct pl_app_sync *a);
-/* pl_split(), with a claim on the name before and the descriptor's record after. */
-PL_CHECKED pl_err pl_split_recorded(struct pl_app *app, const struct pl_split_order *order,
-                                    struct pl_report *report);
+/* Opens the record of a key that is about to be split, and reserves its name. NAME_TAKEN. */
+PL_CHECKED pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
+                                    const struct pl_anchor *anchor, const char *descriptor);
+/* After the split: writes the new descriptor to that record. */
+PL_CHECKED pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app);
 /* Whether the key may have a record, and that has not been read within the last second. */
 bool pl_hsm_key_may_refetch(const struct pl_hsm_key *key);
 /* Makes the key follow its record, if that can be read. `through` is its pl_hsm or a borrowed one.
  */
 void pl_hsm_key_refetch(struct pl_hsm_key *key, struct pl_hsm *through, unsigned patience_ms);
+/* For the I/O thread, when no replica serves a call: reads the key's record in the background. */
+void pl_hsm_key_doubt(struct pl_hsm_key *key);
 /* For a descriptor that is in no cache: CALL_ARGUMENT if a record has the same key. */
 PL_CHECKED pl_err pl_sync_check_absent(struct pl_hsm *hsm, const struct pl_descriptor *d,
                                        struct pl_span descriptor);
-
-/* ---- sync_race.c ----------------------------------------------------------------------------- */
-
-/* Opens the record's key if it is what creating `spec` would have given, apart from its creator's
- * name, and the caller may use it. NAME_TAKEN, with the difference. */
-PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
-                                    const struct pl_hsm_key_spec *spec);
 
 #endif

@@ -1,11 +1,9 @@
 /* All names at once. keys/.records/.cursors has, for each vault, its id and a u64 from which its
  * list goes on. */
 #include "client/records/sync_internal.h"
-#include "client/split.h"
 #include "client/store/kv_names.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,25 +16,19 @@ struct pass {
     struct pl_register reg;
     struct pl_cache cache;
     struct pl_listing listing;
-    struct dirent **file; /* of keys/, sorted */
-    int files;
+    struct pl_store_list names; /* of the keys that the folder had at the start */
+    struct pl_store_index formers;
     bool skipped;   /* a record is left for the next time */
     pl_err failure; /* the first; NULL: none */
     char detail[PL_DETAIL_SIZE];
 };
 
-static void free_entries(struct dirent **entry, int n)
-{
-    for (int i = 0; i < n; i++)
-        free(entry[i]);
-    free((void *)entry);
-}
-
 static void pass_free(struct pass **s)
 {
     if (!*s)
         return;
-    free_entries((*s)->file, (*s)->files);
+    pl_store_list_free(&(*s)->names);
+    pl_store_index_free(&(*s)->formers);
     pl_listing_free(&(*s)->listing);
     pl_register_close(&(*s)->reg);
     free(*s);
@@ -56,7 +48,7 @@ static void note(struct pass *s, pl_err e)
 static pl_err read_cursors(struct pl_wr *out, struct pass *s)
 {
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_cache_path(path, &s->cache, ".cursors", NULL));
+    PL_TRY(pl_store_cache_path(path, s->cache.folder, PL_CACHE_CURSORS, ""));
     if (pl_file_read(out, path, CURSORS_BYTES) != PL_OK || s->order->fills || s->order->values)
         return PL_OK;
     for (struct pl_rd r = pl_rd(pl_wr_span(out)); pl_rd_left(&r);) {
@@ -78,7 +70,7 @@ static pl_err write_cursors(const struct pass *s, struct pl_span before)
         pl_wr_be64(&text, s->listing.vaults >> i & 1 ? s->listing.cursor[i] : 0);
     }
     PL_TRY(pl_wr_end(&text));
-    PL_TRY(pl_cache_path(path, &s->cache, ".cursors", NULL));
+    PL_TRY(pl_store_cache_path(path, s->cache.folder, PL_CACHE_CURSORS, ""));
     if (s->skipped || pl_span_eq(before, pl_wr_span(&text)))
         return PL_OK;
     return pl_hsm_explain(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s",
@@ -87,34 +79,20 @@ static pl_err write_cursors(const struct pass *s, struct pl_span before)
 
 /* ---- One name -------------------------------------------------------------------------------- */
 
-static int by_bytes(const struct dirent **a, const struct dirent **b)
+static pl_err note_former(void *record, const char *path, bool temporary)
 {
-    return strcmp((*a)->d_name, (*b)->d_name);
-}
-
-static int first_from(const struct pass *s, const char *text)
-{
-    int low = 0;
-    for (int high = s->files; low < high;) {
-        const int middle = low + (high - low) / 2;
-        if (strcmp(s->file[middle]->d_name, text) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    if (!temporary)
+        pl_sync_note(record, path);
+    return PL_OK;
 }
 
 static pl_err open_name(struct pl_sync **out, struct pass *s, const char *name)
 {
-    char prefix[PL_HSM_NAME_MAX + sizeof(".key.")];
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_path(path, s->cache.folder, name, PL_STORE_KEY));
     PL_TRY(pl_sync_open_in(out, s->hsm, &s->cache, name, PATIENCE_MS));
     (*out)->reg.accept_loss = s->order->accept_loss;
-    snprintf(prefix, sizeof(prefix), "%s.key.", name);
-    for (int i = first_from(s, prefix);
-         i < s->files && strncmp(s->file[i]->d_name, prefix, strlen(prefix)) == 0; i++)
-        pl_sync_note(*out, s->file[i]->d_name);
-    return PL_OK;
+    return s->order->only_listed ? PL_OK : pl_store_leftovers(&s->formers, path, note_former, *out);
 }
 
 /* What the folder has under a name, without taking its lock. */
@@ -188,42 +166,22 @@ static pl_err sync_name(struct pass *s, const char *name)
 
 /* ---- All names ------------------------------------------------------------------------------- */
 
-static bool strip(char *name, const char *suffix)
+static void sync_names(struct pass *s)
 {
-    const size_t n = strlen(name), tail = strlen(suffix);
-    if (n <= tail || strcmp(name + n - tail, suffix) != 0)
-        return false;
-    name[n - tail] = '\0';
-    return pl_hsm_check_name(name) == PL_OK;
-}
-
-static bool is_cached(const struct pass *s, const char *name)
-{
-    char path[PL_HSM_PATH_SIZE];
-    return pl_cache_path(path, &s->cache, name, NULL) == PL_OK && pl_file_there(path);
-}
-
-static pl_err sync_names(struct pass *s)
-{
-    char name[sizeof(s->file[0]->d_name)], path[PL_HSM_PATH_SIZE];
-    struct dirent **cached = NULL;
-    PL_TRY(pl_cache_path(path, &s->cache, "", NULL));
-    const bool all = !s->order->only_listed || s->listing.restarted == s->listing.vaults;
-    const int n = all ? scandir(path, &cached, NULL, NULL) : 0;
-    for (int i = 0; i < n; i++)
-        if (pl_hsm_check_name(cached[i]->d_name) == PL_OK &&
-            !pl_listing_find(&s->listing, cached[i]->d_name))
-            note(s, sync_name(s, cached[i]->d_name));
-    free_entries(cached, n);
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    if (!s->order->only_listed || s->listing.restarted == s->listing.vaults)
+        note(s, pl_store_cached_names(&cached, s->cache.folder));
+    for (size_t i = 0; i < cached.n; i++)
+        if (!pl_listing_find(&s->listing, cached.text[i]))
+            note(s, sync_name(s, cached.text[i]));
     for (size_t i = 0; i < s->listing.names; i++)
         note(s, sync_name(s, s->listing.name[i]->name));
-    for (int i = 0; i < s->files; i++) {
-        snprintf(name, sizeof(name), "%s", s->file[i]->d_name);
-        if ((strip(name, ".key") || strip(name, ".key.pending")) && !is_cached(s, name) &&
+    for (size_t i = 0; i < s->names.n; i++) {
+        const char *name = s->names.text[i];
+        if (!pl_store_cache_has(s->cache.folder, PL_CACHE_RECORD, name) &&
             !pl_listing_find(&s->listing, name))
             note(s, sync_name(s, name));
     }
-    return PL_OK;
 }
 
 /* A replaced vault that no roster has listed was a sole owner's, and had no records. */
@@ -243,14 +201,9 @@ static size_t count_replaced(const struct pl_chain *chain)
 /* The rosters remember replaced vaults, and the folder any record that it has seen. */
 enum pl_founding pl_cache_founding(const struct pl_register *reg, const struct pl_cache *cache)
 {
-    char path[PL_HSM_PATH_SIZE];
-    struct dirent **entry = NULL;
-    bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n;
-    const int n =
-        pl_cache_path(path, cache, "", NULL) == PL_OK ? scandir(path, &entry, NULL, NULL) : 0;
-    for (int i = 0; i < n; i++)
-        had_records |= pl_hsm_check_name(entry[i]->d_name) == PL_OK;
-    free_entries(entry, n);
+    struct pl_store_list cached PL_CLEANUP(pl_store_list_free) = {0};
+    const bool had_records = count_replaced(&reg->anchor->list->chain) >= reg->n ||
+                             pl_store_cached_names(&cached, cache->folder) != PL_OK || cached.n > 0;
     return had_records ? PL_FOUND_NEVER : PL_FOUND_IF_ALL;
 }
 
@@ -308,7 +261,10 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
     order->fills &= s->reg.by.admin && !order->dry_run;
     PL_TRY(pl_cache_open(&s->cache, s->reg.crypto, hsm->folder));
     PL_TRY(read_cursors(&cursors, s));
-    s->files = order->only_listed ? 0 : scandir(s->cache.keys, &s->file, NULL, by_bytes);
+    if (!order->only_listed) {
+        note(s, pl_store_names(&s->names, hsm->folder));
+        note(s, pl_store_index_read(&s->formers, hsm->folder));
+    }
     const enum pl_founding founding =
         order->fills ? pl_cache_founding(&s->reg, &s->cache) : PL_FOUND_NEVER;
     PL_TRY(list(s));
@@ -317,7 +273,7 @@ pl_err pl_sync_all(struct pl_hsm *hsm, struct pl_sync_order *order)
         note(s, pl_register_fill(&order->filled, &s->reg, &s->listing, founding));
     }
     PL_TRY(order->filled.inherited ? list_again(s) : PL_OK);
-    PL_TRY(sync_names(s));
+    sync_names(s);
     note(s, write_cursors(s, pl_wr_span(&cursors)));
     pl_hsm_enter();
     return s->failure ? pl_hsm_explain(s->failure, "%s", s->detail) : PL_OK;
@@ -335,7 +291,7 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
     PL_TRY(pl_bundle_parse(&b, reg.crypto, cell.value.payload));
-    const struct pl_bundled *key = pl_bundle_find(&b, "key");
+    const struct pl_bundled *key = pl_bundle_file(&b, PL_STORE_KEY);
     PL_REQUIRE(key, NAME_UNKNOWN);
     pl_wr_bytes(out, pl_wr_span(&key->bytes));
     return pl_wr_end(out);
@@ -350,7 +306,7 @@ pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl_span descr
     struct pl_value next = {.vouched = true, .hold_s = PL_HOLD_FOREVER};
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
-    PL_TRY(pl_bundle_put(&b, reg.crypto, "key", descriptor));
+    PL_TRY(pl_bundle_put(&b, reg.crypto, pl_store_row(PL_STORE_KEY)->suffix, descriptor));
     PL_TRY(pl_bundle_write(&payload, &b));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     memcpy(next.maker, reg.by.maker, sizeof(next.maker));

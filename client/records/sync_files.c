@@ -5,40 +5,16 @@
  * keys/.records/NAME has a magic line, 32 team, 16 the value's id, u8 committed, and the same with
  * the SHA-256 of each file for its contents. */
 #include "client/records/sync_internal.h"
-#include "client/split.h"
 #include "client/store/kv_names.h"
 #include "client/store/stored.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define MAGIC "pleiad-record-1\n"
 
-enum { CACHED_BYTES = 16 * 1024, ID_DIGITS = 8 };
-
-static const char *const fixed_suffixes[] = {
-    "crt",           "id",       "labels",     "transit",     "key.change", "key.hand-over",
-    "key.replicate", "key.next", "key.wanted", "key.pending", "key"};
-static const char *const numbered_suffixes[] = {"key.claimed-", "key.removed-", "key.retired-"};
-enum {
-    FIXED = sizeof(fixed_suffixes) / sizeof(*fixed_suffixes),
-    NUMBERED = sizeof(numbered_suffixes) / sizeof(*numbered_suffixes),
-};
-
-bool pl_is_bundled(const char *suffix)
-{
-    for (size_t i = 0; i < FIXED; i++)
-        if (strcmp(suffix, fixed_suffixes[i]) == 0)
-            return true;
-    for (size_t i = 0; i < NUMBERED; i++) {
-        const size_t n = strlen(numbered_suffixes[i]);
-        if (strncmp(suffix, numbered_suffixes[i], n) == 0)
-            return strspn(suffix + n, "0123456789abcdef") == ID_DIGITS && !suffix[n + ID_DIGITS];
-    }
-    return false;
-}
+enum { CACHED_BYTES = 16 * 1024 };
 
 /* ---- Bundles --------------------------------------------------------------------------------- */
 
@@ -54,6 +30,11 @@ struct pl_bundled *pl_bundle_find(const struct pl_bundle *b, const char *suffix)
         if (strcmp(b->file[i].suffix, suffix) == 0)
             return (struct pl_bundled *)(uintptr_t)&b->file[i];
     return NULL;
+}
+
+struct pl_bundled *pl_bundle_file(const struct pl_bundle *b, enum pl_store_kind kind)
+{
+    return pl_bundle_find(b, pl_store_row(kind)->suffix);
 }
 
 void pl_bundle_remove(struct pl_bundle *b, struct pl_bundled *file)
@@ -99,7 +80,7 @@ bool pl_bundle_equal(const struct pl_bundle *a, const struct pl_bundle *b)
 
 bool pl_bundle_has_key(const struct pl_bundle *b)
 {
-    return pl_bundle_find(b, "key") || pl_bundle_find(b, "key.pending");
+    return pl_bundle_file(b, PL_STORE_KEY) || pl_bundle_file(b, PL_STORE_PENDING);
 }
 
 static void write_bundle(struct pl_wr *out, const struct pl_bundle *b, bool digests)
@@ -131,7 +112,8 @@ static pl_err read_bundle(struct pl_bundle *out, struct pl_crypto *c, struct pl_
         const struct pl_span bytes = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
         PL_REQUIRE(name.n && (!digests || bytes.n == 32), RECORD_ALTERED);
         memcpy(suffix, name.p, name.n);
-        PL_REQUIRE(pl_is_bundled(suffix) && out->n < PL_BUNDLE_FILES, RECORD_ALTERED);
+        PL_REQUIRE(pl_store_row(pl_store_kind_of(suffix))->recorded && out->n < PL_BUNDLE_FILES,
+                   RECORD_ALTERED);
         PL_TRY(pl_bundle_put(out, c, suffix, digests ? PL_LIT("") : bytes));
         if (digests)
             memcpy(pl_bundle_find(out, suffix)->sha256, bytes.p, bytes.n);
@@ -153,30 +135,10 @@ pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, struct pl_spa
 
 /* ---- The folder ------------------------------------------------------------------------------ */
 
-pl_err pl_cache_path(char out[static PL_HSM_PATH_SIZE], const struct pl_cache *cache,
-                     const char *name, const char *suffix)
-{
-    const int n =
-        suffix ? snprintf(out, PL_HSM_PATH_SIZE, "%s/%s.%s", cache->keys, name, suffix)
-               : snprintf(out, PL_HSM_PATH_SIZE, "%s/" PL_RECORDS_DIR "/%s", cache->keys, name);
-    PL_REQUIRE(n > 0 && n < PL_HSM_PATH_SIZE, FILE_KIND);
-    return PL_OK;
-}
-
-static pl_err make_dir(const char *path)
-{
-    if (mkdir(path, 0700) == 0)
-        return pl_folder_sync(path);
-    return errno == EEXIST ? PL_OK : pl_hsm_explain(pl_file_err(errno), "%s", path);
-}
-
 static pl_err make_desk(const struct pl_cache *cache, const char *path)
 {
-    char dir[PL_HSM_PATH_SIZE];
     uint8_t random[PL_DESK_BYTES];
-    PL_TRY(make_dir(cache->keys));
-    PL_TRY(pl_hsm_join(dir, cache->keys, "/" PL_RECORDS_DIR));
-    PL_TRY(make_dir(dir));
+    PL_TRY(pl_store_create(cache->folder, true));
     PL_TRY(pl_entropy(random, sizeof(random)));
     const pl_err e = pl_file_write(path, PL_ARR(random), 0600, PL_FILE_NEW);
     return pl_err_code(e) == PL_E_FILE_EXISTS ? PL_OK : pl_hsm_explain(e, "%s", path);
@@ -189,8 +151,8 @@ pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *fold
     char path[PL_HSM_PATH_SIZE];
     uint8_t digest[32];
     struct stat file;
-    PL_TRY(pl_hsm_join(out->keys, folder, "/keys"));
-    PL_TRY(pl_cache_path(path, out, ".desk", NULL));
+    PL_TRY(pl_hsm_join(out->folder, folder, ""));
+    PL_TRY(pl_store_cache_path(path, folder, PL_CACHE_FOLDER_ID, ""));
     PL_TRY(pl_file_there(path) ? PL_OK : make_desk(out, path));
     PL_TRY(pl_hsm_explain(pl_file_read(&id, path, PL_DESK_BYTES), "%s", path));
     PL_REQUIRE(stat(path, &file) == 0, FILE_IO);
@@ -206,7 +168,7 @@ void pl_cached_read(struct pl_sync *r)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CACHED_BYTES);
     struct pl_cached *c = &r->cached;
     char path[PL_HSM_PATH_SIZE];
-    if (pl_cache_path(path, &r->cache, r->cell.name, NULL) != PL_OK ||
+    if (pl_store_cache_path(path, r->cache.folder, PL_CACHE_RECORD, r->cell.name) != PL_OK ||
         pl_file_read(&text, path, CACHED_BYTES) != PL_OK)
         return;
     struct pl_rd rd = pl_rd(pl_wr_span(&text));
@@ -225,7 +187,7 @@ pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CACHED_BYTES);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, NULL));
+    PL_TRY(pl_store_cache_path(path, r->cache.folder, PL_CACHE_RECORD, r->cell.name));
     pl_wr_str(&text, MAGIC);
     pl_wr_bytes(&text, PL_ARR(r->reg.team));
     pl_wr_bytes(&text, PL_ARR(r->cell.value.id));
@@ -246,7 +208,7 @@ static pl_err read_file(struct pl_bundle *out, struct pl_sync *r, const char *su
 {
     struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, suffix));
+    PL_TRY(pl_hsm_folder_file(path, r->cache.folder, r->cell.name, suffix));
     pl_err e = pl_file_read(&bytes, path, PL_DESCRIPTOR_MAX);
     if (e == PL_OK)
         e = pl_bundle_put(out, r->reg.crypto, suffix, pl_wr_span(&bytes));
@@ -256,33 +218,28 @@ static pl_err read_file(struct pl_bundle *out, struct pl_sync *r, const char *su
 pl_err pl_files_read(struct pl_bundle *out, struct pl_sync *r)
 {
     const struct pl_bundle *lists[] = {&r->cached.bundle, &r->noted};
-    for (size_t i = 0; i < FIXED; i++)
-        PL_TRY(read_file(out, r, fixed_suffixes[i]));
+    for (enum pl_store_kind kind = PL_STORE_OTHER; kind < PL_STORE_KINDS; kind++)
+        if (pl_store_row(kind)->recorded && !pl_store_is_former(kind))
+            PL_TRY(read_file(out, r, pl_store_row(kind)->suffix));
     for (size_t list = 0; list < 2; list++)
         for (size_t i = 0; i < lists[list]->n; i++)
-            if (strchr(lists[list]->file[i].suffix, '-'))
+            if (pl_store_is_former(pl_store_kind_of(lists[list]->file[i].suffix)))
                 PL_TRY(read_file(out, r, lists[list]->file[i].suffix));
     return PL_OK;
 }
 
 static pl_err write_file(const struct pl_sync *r, const struct pl_bundled *file, bool aside)
 {
-    char digits[ID_DIGITS + 1], suffix[2 * PL_SUFFIX_SIZE], path[PL_HSM_PATH_SIZE];
-    pl_hex(digits, pl_span(file->sha256, ID_DIGITS / 2));
-    snprintf(suffix, sizeof(suffix), "%s%s%s", file->suffix, aside ? ".kept-" : "",
-             aside ? digits : "");
-    PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, suffix));
-    const unsigned mode = strncmp(suffix, "key", 3) == 0 ? 0600 : 0644;
-    return pl_hsm_explain(pl_file_write(path, pl_wr_span(&file->bytes), mode, PL_FILE_REPLACE),
-                          "%s", path);
+    return pl_store_write(r->cache.folder, r->cell.name, file->suffix, aside ? file->sha256 : NULL,
+                          pl_wr_span(&file->bytes));
 }
 
 static pl_err set_aside(struct pl_sync *r, const struct pl_bundle *local,
                         const struct pl_bundle *next, bool other_key)
 {
     for (const struct pl_bundled *f = local->file; f < local->file + local->n; f++) {
-        const bool ends =
-            strcmp(f->suffix, "key") == 0 && (other_key || !pl_bundle_find(next, "key"));
+        const bool ends = pl_store_kind_of(f->suffix) == PL_STORE_KEY &&
+                          (other_key || !pl_bundle_file(next, PL_STORE_KEY));
         const bool unsent = !pl_bundle_has(&r->cached.bundle, f);
         if (pl_bundle_has(next, f) || (!ends && !unsent))
             continue;
@@ -295,7 +252,7 @@ static pl_err set_aside(struct pl_sync *r, const struct pl_bundle *local,
 pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
                         const struct pl_bundle *next, bool other_key)
 {
-    const struct pl_bundled *key = pl_bundle_find(next, "key");
+    const struct pl_bundled *key = pl_bundle_file(next, PL_STORE_KEY);
     char path[PL_HSM_PATH_SIZE];
     r->changed |= !pl_bundle_equal(local, next);
     /* Values come and go all the time, and their records are the only copies that count. */
@@ -305,7 +262,7 @@ pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *local,
         PL_TRY(f == key || pl_bundle_has(local, f) ? PL_OK : write_file(r, f, false));
     PL_TRY(!key || pl_bundle_has(local, key) ? PL_OK : write_file(r, key, false));
     for (const struct pl_bundled *f = local->file; f < local->file + local->n; f++) {
-        PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, f->suffix));
+        PL_TRY(pl_hsm_folder_file(path, r->cache.folder, r->cell.name, f->suffix));
         if (!pl_bundle_find(next, f->suffix))
             PL_TRY(pl_hsm_explain(pl_remove_file(path), "%s", path));
     }

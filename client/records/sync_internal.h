@@ -1,47 +1,11 @@
-/* Shared by client/team/sync*.c only. */
+/* The state behind sync.h. */
 #ifndef PL_CLIENT_RECORDS_SYNC_INTERNAL_H
 #define PL_CLIENT_RECORDS_SYNC_INTERNAL_H
 
+#include "client/records/bundle.h"
 #include "client/records/sync.h"
 
-#define PL_RECORDS_DIR ".records" /* in keys/ */
-
-enum { PL_BUNDLE_FILES = 96, PL_SUFFIX_SIZE = 24, PL_DESK_BYTES = 16 };
-
 /* ---- sync_files.c ---------------------------------------------------------------------------- */
-
-struct pl_lease {
-    uint8_t desk[PL_DESK_BYTES]; /* zeros: none */
-    int64_t until_s;
-};
-
-/* The files keys/NAME.SUFFIX of one name, sorted by suffix. */
-struct pl_bundle {
-    uint64_t version; /* counts the writes of the record */
-    struct pl_lease lease;
-    size_t n;
-    struct pl_bundled {
-        char suffix[PL_SUFFIX_SIZE];
-        uint8_t sha256[32];
-        struct pl_wr bytes; /* empty in a pl_cached */
-    } file[PL_BUNDLE_FILES];
-};
-void pl_bundle_free(struct pl_bundle *b);
-struct pl_bundled *pl_bundle_find(const struct pl_bundle *b, const char *suffix);
-/* Adds or replaces a file. RECORD_SIZE. */
-PL_CHECKED pl_err pl_bundle_put(struct pl_bundle *b, struct pl_crypto *c, const char *suffix,
-                                struct pl_span bytes);
-void pl_bundle_remove(struct pl_bundle *b, struct pl_bundled *file); /* NULL allowed */
-bool pl_bundle_has(const struct pl_bundle *b,
-                   const struct pl_bundled *file); /* with its contents */
-bool pl_bundle_equal(const struct pl_bundle *a, const struct pl_bundle *b);
-/* Whether it has a descriptor, if only of a key that is being created. */
-bool pl_bundle_has_key(const struct pl_bundle *b);
-PL_CHECKED pl_err pl_bundle_write(struct pl_wr *out, const struct pl_bundle *b);
-/* A payload that is not valid counts as one without files. */
-PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, struct pl_span text);
-/* Whether a record holds files with this suffix. */
-bool pl_is_bundled(const char *suffix);
 
 /* keys/.records/NAME: the record that the files were last equal to. */
 struct pl_cached {
@@ -50,16 +14,13 @@ struct pl_cached {
     struct pl_bundle bundle;
 };
 
-/* The directory keys/ of a team's folder. */
+/* A member's folder, and the id under which it takes leases. */
 struct pl_cache {
-    char keys[PL_HSM_PATH_SIZE];
+    char folder[PL_HSM_PATH_SIZE];
     uint8_t desk[PL_DESK_BYTES];
 };
 /* Creates what is missing. */
 PL_CHECKED pl_err pl_cache_open(struct pl_cache *out, struct pl_crypto *c, const char *folder);
-/* keys/NAME.SUFFIX, or without a suffix keys/.records/NAME. */
-PL_CHECKED pl_err pl_cache_path(char out[static PL_HSM_PATH_SIZE], const struct pl_cache *cache,
-                                const char *name, const char *suffix);
 
 struct pl_sync {
     struct pl_hsm *hsm;
@@ -97,9 +58,6 @@ PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *lo
 
 /* ---- sync_trust.c ---------------------------------------------------------------------------- */
 
-/* Leaves of a record that no administrator has written only what cannot make a repair delete,
- * unfreeze or change a policy. */
-PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);
 /* Whether `next` describes the key of `known`, or later shares of it. True if `known` is damaged.
  */
 bool pl_is_same_key(struct pl_span known, struct pl_span next);

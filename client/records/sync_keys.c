@@ -1,7 +1,7 @@
 /* The functions of pleiad/key.h that use a team's records, and keys that follow theirs. */
 #include "client/records/sync_internal.h"
-#include "client/split.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ static pl_err open_named(struct pl_sync **out, struct pl_hsm *hsm, const char *n
     *out = NULL;
     if (!pl_sync_has_cache(hsm))
         return PL_OK;
-    PL_TRY(pl_hsm_key_path(path, hsm->folder, name));
+    PL_TRY(pl_store_path(path, hsm->folder, name, PL_STORE_KEY));
     return pl_sync_open(out, hsm, path, PATIENCE_MS);
 }
 
@@ -132,20 +132,20 @@ static pl_err claim(struct pl_sync *r, const char *descriptor)
     return PL_OK;
 }
 
-pl_err pl_split_recorded(struct pl_app *app, const struct pl_split_order *order,
-                         struct pl_report *report)
+pl_err pl_app_sync_claim(struct pl_app_sync *out, struct pl_app *app,
+                         const struct pl_anchor *anchor, const char *descriptor)
 {
-    struct pl_app_sync a PL_CLEANUP(pl_app_sync_close) = {0};
-    if (report)
-        memset(report, 0, sizeof(*report));
-    PL_TRY(tell(app, pl_app_sync_open(&a, app, order->anchor, order->descriptor)));
-    const pl_err claimed = a.record ? claim(a.record, order->descriptor) : PL_OK;
-    if (pl_err_code(claimed) == PL_E_DENIED) /* the caller is no member */
-        pl_sync_close(&a.record);
-    else
-        PL_TRY(tell(app, claimed));
-    PL_TRY(pl_split_again(app, order, &(struct pl_resplit){0}, report));
-    const pl_err e = pl_sync_keep(a.record);
+    PL_TRY(tell(app, pl_app_sync_open(out, app, anchor, descriptor)));
+    const pl_err claimed = out->record ? claim(out->record, descriptor) : PL_OK;
+    if (pl_err_code(claimed) != PL_E_DENIED)
+        return tell(app, claimed);
+    pl_sync_close(&out->record); /* the caller is no member */
+    return PL_OK;
+}
+
+pl_err pl_app_sync_publish(struct pl_app_sync *a, struct pl_app *app)
+{
+    const pl_err e = pl_sync_keep(a->record);
     if (e != PL_OK && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY)
         pl_hsm_explain(e, "only this folder has the new descriptor, until `pleiad repair --all` "
                           "gives it to the vaults");
@@ -172,6 +172,34 @@ void pl_hsm_key_refetch(struct pl_hsm_key *any, struct pl_hsm *through, unsigned
         (void)!pl_sync_pull(r);
     key->refetch_ms = pl_now_ms() + REFETCH_MS;
     pl_hsm_key_follow(key, true);
+}
+
+/* As a refresh does, it works without the engine, which may stop meanwhile. */
+static void refetch_doubted(struct pl_hsm *hsm)
+{
+    struct pl_hsm *borrowed = NULL;
+    if (!hsm->doubted)
+        return;
+    struct pl_app *app = pl_hsm_lock(hsm);
+    if (pl_hsm_key_may_refetch(hsm->doubted) &&
+        pl_hsm_borrow(&borrowed, app, hsm->anchor, hsm->given_place, hsm->given_places) == PL_OK)
+        pl_hsm_key_refetch(hsm->doubted, borrowed, 0);
+    pl_hsm_close(borrowed);
+    app->locked_in = hsm;
+    pl_hsm_unlock(hsm, PL_OK);
+    pl_hsm_key_close(atomic_exchange(&hsm->doubted, NULL));
+}
+
+void pl_hsm_key_doubt(struct pl_hsm_key *key)
+{
+    struct pl_hsm_key *none = NULL;
+    if (!pl_hsm_key_may_refetch(key))
+        return;
+    key->hsm->after_refresh = refetch_doubted;
+    key->opened->references++;
+    if (!atomic_compare_exchange_strong(&key->hsm->doubted, &none, key->opened))
+        key->opened->references--;
+    pl_hsm_refresh_start(key->hsm, true);
 }
 
 /* A copy of the descriptor that changed elsewhere would leave the team with an outdated one. */

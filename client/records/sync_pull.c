@@ -19,7 +19,7 @@ static void sides_free(struct sides *s)
 
 static struct pl_span key_in(const struct pl_bundle *b)
 {
-    const struct pl_bundled *key = pl_bundle_find(b, "key");
+    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
     return key ? pl_wr_span(&key->bytes) : (struct pl_span){0};
 }
 
@@ -28,27 +28,28 @@ static bool has_own_lease(const struct pl_sync *r)
     return memcmp(r->lease.desk, r->cache.desk, PL_DESK_BYTES) == 0;
 }
 
-static bool agree(const struct pl_bundle *a, const struct pl_bundle *b, const char *suffix)
+static bool agree(const struct pl_bundle *a, const struct pl_bundle *b, enum pl_store_kind kind)
 {
-    const struct pl_bundled *file = pl_bundle_find(a, suffix);
-    return file ? pl_bundle_has(b, file) : !pl_bundle_find(b, suffix);
+    const struct pl_bundled *file = pl_bundle_file(a, kind);
+    return file ? pl_bundle_has(b, file) : !pl_bundle_file(b, kind);
 }
 
 /* Copies `next`, but keeps what only the folder has changed. A wanted state is about the vaults of
  * one descriptor. */
 static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct sides *s)
 {
-    static const char *const own[] = {"crt", "id", "labels", "transit", "key.wanted"};
+    static const enum pl_store_kind own[] = {PL_STORE_CERTIFICATE, PL_STORE_ID, PL_STORE_LABELS,
+                                             PL_STORE_TRANSIT, PL_STORE_WANTED};
     const struct pl_bundle *base = &r->cached.bundle;
-    const size_t n = sizeof(own) / sizeof(*own) - !agree(base, &s->next, "key");
+    const size_t n = sizeof(own) / sizeof(*own) - !agree(base, &s->next, PL_STORE_KEY);
     for (const struct pl_bundled *f = s->next.file; f < s->next.file + s->next.n; f++)
         PL_TRY(pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
     for (size_t i = 0; i < n; i++) {
-        const struct pl_bundled *f = pl_bundle_find(&s->local, own[i]);
+        const struct pl_bundled *f = pl_bundle_file(&s->local, own[i]);
         if (!agree(base, &s->next, own[i]))
             continue;
-        pl_bundle_remove(out, pl_bundle_find(out, own[i]));
-        PL_TRY(f ? pl_bundle_put(out, r->reg.crypto, own[i], pl_wr_span(&f->bytes)) : PL_OK);
+        pl_bundle_remove(out, pl_bundle_file(out, own[i]));
+        PL_TRY(f ? pl_bundle_put(out, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)) : PL_OK);
     }
     return PL_OK;
 }
@@ -56,12 +57,12 @@ static pl_err merge(struct pl_bundle *out, const struct pl_sync *r, const struct
 static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
 {
     struct pl_bundle merged PL_CLEANUP(pl_bundle_free) = {0};
-    const struct pl_bundled *key = pl_bundle_find(&s->next, "key");
+    const struct pl_bundled *key = pl_bundle_file(&s->next, PL_STORE_KEY);
     if (key && key_in(&s->local).n && !pl_bundle_has(&s->local, key))
         PL_TRY(pl_hsm_explain(pl_sync_verify(r, key_in(&s->next)),
                               "the team's record of %s was not taken", r->cell.name));
-    const bool merges =
-        key && !other_key && key_in(&s->local).n && agree(&r->cached.bundle, &s->local, "key");
+    const bool merges = key && !other_key && key_in(&s->local).n &&
+                        agree(&r->cached.bundle, &s->local, PL_STORE_KEY);
     PL_TRY(merges ? merge(&merged, r, s) : PL_OK);
     PL_TRY(pl_files_replace(r, &s->local, merges ? &merged : &s->next, other_key));
     return pl_cached_write(r, &s->next);
@@ -71,8 +72,8 @@ static pl_err install(struct pl_sync *r, const struct sides *s, bool other_key)
  * put back by hand, and must not replace the record's. */
 static bool has_lost_descriptor(const struct pl_sync *r, const struct pl_bundle *local)
 {
-    const struct pl_bundled *key = pl_bundle_find(&r->cached.bundle, "key");
-    const struct pl_bundled *own = key ? key : pl_bundle_find(&r->cached.bundle, "key.pending");
+    const struct pl_bundled *key = pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
+    const struct pl_bundled *own = key ? key : pl_bundle_file(&r->cached.bundle, PL_STORE_PENDING);
     if (key && !key_in(local).n)
         return !r->removing;
     return own && !has_own_lease(r) &&
@@ -96,7 +97,7 @@ static pl_err rolled_back(const struct pl_sync *r, const struct sides *s)
 static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 {
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_cache_path(path, &r->cache, r->cell.name, "key"));
+    PL_TRY(pl_store_path(path, r->cache.folder, r->cell.name, PL_STORE_KEY));
     return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
                           "%sto take the team's key, move %s out of the folder",
                           gone == PL_FALSE ? "" : "its vaults do not answer; ", path);
@@ -105,7 +106,7 @@ static pl_err other_key(const struct pl_sync *r, enum pl_tri gone)
 /* The record has no key, and the folder has one. A key that exists never loses its descriptor. */
 static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
 {
-    const bool known = r->cached.exists && pl_bundle_find(&r->cached.bundle, "key");
+    const bool known = r->cached.exists && pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
     if (!r->cell.newest)
         return PL_OK;
     const bool doubted = s->next.version > 0 ||
@@ -177,7 +178,7 @@ static pl_err follow(struct pl_sync *r, const struct sides *s)
         return follow_without_key(r, s, older);
     if (key_in(&s->next).n)
         return follow_key(r, s, older);
-    r->lacking = has_own_lease(r) && !pl_bundle_find(&r->cached.bundle, "key");
+    r->lacking = has_own_lease(r) && !pl_bundle_file(&r->cached.bundle, PL_STORE_KEY);
     if (r->lacking) /* this desk was creating it */
         return PL_OK;
     return older && pl_bundle_has_key(&s->next) ? rolled_back(r, s) : follow_absence(r, s);
@@ -189,14 +190,14 @@ static pl_err restore_transit(struct pl_sync *r, struct sides *s)
 {
     struct pl_bundle only PL_CLEANUP(pl_bundle_free) = {0};
     static const struct pl_bundle none;
-    const struct pl_bundled *f = pl_bundle_find(&s->next, "transit");
-    if (!f || pl_bundle_find(&s->local, "transit") ||
-        !pl_bundle_find(&r->cached.bundle, "transit") || !key_in(&s->local).n ||
+    const struct pl_bundled *f = pl_bundle_file(&s->next, PL_STORE_TRANSIT);
+    if (!f || pl_bundle_file(&s->local, PL_STORE_TRANSIT) ||
+        !pl_bundle_file(&r->cached.bundle, PL_STORE_TRANSIT) || !key_in(&s->local).n ||
         !key_in(&s->next).n || !pl_is_same_key(key_in(&s->local), key_in(&s->next)))
         return PL_OK;
-    PL_TRY(pl_bundle_put(&only, r->reg.crypto, "transit", pl_wr_span(&f->bytes)));
+    PL_TRY(pl_bundle_put(&only, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes)));
     PL_TRY(pl_files_replace(r, &none, &only, false));
-    return pl_bundle_put(&s->local, r->reg.crypto, "transit", pl_wr_span(&f->bytes));
+    return pl_bundle_put(&s->local, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes));
 }
 
 pl_err pl_sync_follow(struct pl_sync *r)

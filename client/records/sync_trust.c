@@ -6,7 +6,7 @@
 #include "client/hsm/round.h"
 #include "client/records/sync_internal.h"
 #include "client/records/wanted.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,8 +48,8 @@ static struct pl_bundled *find_deleting(const struct pl_bundle *b)
 {
     for (size_t i = 0; i < b->n; i++) {
         const char *suffix = b->file[i].suffix;
-        if (strcmp(suffix, "key.next") == 0 || strncmp(suffix, "key.removed-", 12) == 0 ||
-            strncmp(suffix, "key.retired-", 12) == 0)
+        const enum pl_store_kind kind = pl_store_kind_of(suffix);
+        if (kind == PL_STORE_NEXT || kind == PL_STORE_REMOVED || kind == PL_STORE_RETIRED)
             return pl_bundle_find(b, suffix);
     }
     return NULL;
@@ -58,19 +58,19 @@ static struct pl_bundled *find_deleting(const struct pl_bundle *b)
 pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
-    pl_bundle_remove(b, pl_bundle_find(b, "key.hand-over"));
-    pl_bundle_remove(b, pl_bundle_find(b, "key.replicate"));
+    pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_HAND_OVER));
+    pl_bundle_remove(b, pl_bundle_file(b, PL_STORE_REPLICATE));
     for (struct pl_bundled *f; (f = find_deleting(b));) {
         struct pl_wr bytes PL_CLEANUP(pl_wr_free) = f->bytes;
-        char suffix[PL_SUFFIX_SIZE] = "key.claimed-";
-        pl_hex(suffix + strlen(suffix), pl_span(f->sha256, 4));
+        char suffix[PL_SUFFIX_SIZE];
+        pl_store_former_suffix(suffix, PL_STORE_CLAIMED, f->sha256);
         f->bytes = (struct pl_wr){0};
         pl_bundle_remove(b, f);
         PL_TRY(pl_bundle_put(b, c, suffix, pl_wr_span(&bytes)));
     }
-    struct pl_bundled *wanted = pl_bundle_find(b, "key.wanted");
+    struct pl_bundled *wanted = pl_bundle_file(b, PL_STORE_WANTED);
     if (wanted && harmless_wanted(&text, pl_wr_span(&wanted->bytes)) == PL_OK)
-        return pl_bundle_put(b, c, "key.wanted", pl_wr_span(&text));
+        return pl_bundle_put(b, c, pl_store_row(PL_STORE_WANTED)->suffix, pl_wr_span(&text));
     pl_bundle_remove(b, wanted);
     return PL_OK;
 }

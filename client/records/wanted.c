@@ -2,7 +2,7 @@
 #include "client/records/sync.h"
 #include "client/records/wanted.h"
 #include "client/store/stored.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
 
 #include <string.h>
@@ -81,7 +81,7 @@ static pl_err read_old_journal(struct pl_wanted *w)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     char path[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_join(path, w->descriptor, ".change"));
+    PL_TRY(pl_store_beside(path, w->descriptor, PL_STORE_CHANGE));
     pl_err e = pl_file_read(&text, path, FILE_BYTES);
     if (pl_err_code(e) == PL_E_FILE_MISSING)
         return PL_OK;
@@ -149,7 +149,7 @@ pl_err pl_wanted_read(struct pl_wanted *out, struct pl_crypto *c, const struct p
     out->manages = anchor->team ? pl_manages(anchor, app) : out->owner != NULL;
     if (!descriptor)
         return PL_OK;
-    PL_TRY(pl_hsm_join(path, descriptor, ".wanted"));
+    PL_TRY(pl_store_beside(path, descriptor, PL_STORE_WANTED));
     pl_err e = pl_file_read(&out->text, path, FILE_BYTES);
     if (e == PL_OK && parse(out, anchor, ids) != PL_OK)
         e = PL_FAIL(JOURNAL_FORM);
@@ -171,7 +171,7 @@ static pl_err keep_record(const struct pl_wanted *w)
     return w->urgent && pl_err_code(e) != PL_E_DESCRIPTOR_BUSY ? PL_OK : e;
 }
 
-static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m, const char *path)
+static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m)
 {
     struct pl_wr wanted PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
@@ -191,8 +191,7 @@ static pl_err write_file(struct pl_wanted *w, struct pl_api_wanted *m, const cha
                            pl_span(&signed_part, sizeof(signed_part))));
     PL_TRY(pl_api_write_wanted_file(&text, &file));
     pl_wr_u8(&text, '\n');
-    PL_TRY(
-        pl_hsm_explain(pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE), "%s", path));
+    PL_TRY(pl_store_replace(w->descriptor, PL_STORE_WANTED, pl_wr_span(&text)));
     w->m.serial = m->serial;
     w->exists = true;
     w->written.n = 0;
@@ -210,24 +209,21 @@ static bool is_empty(const struct pl_api_wanted *m)
 
 pl_err pl_wanted_write(struct pl_wanted *w)
 {
-    char path[PL_HSM_PATH_SIZE];
     struct pl_api_wanted m = w->m;
     if (!w->manages) {
         m = (struct pl_api_wanted){.has_change = m.has_change, .change = m.change};
         memcpy(m.id, w->m.id, sizeof(m.id));
     }
-    PL_TRY(pl_hsm_join(path, w->descriptor, ".wanted"));
     if (pl_wanted_is_writable(w) && !is_empty(&m)) {
-        PL_TRY(write_file(w, &m, path));
+        PL_TRY(write_file(w, &m));
     } else if (pl_wanted_is_writable(w) && w->exists) {
         PL_TRY(keep_record(w));
-        PL_TRY(pl_hsm_explain(pl_remove_file(path), "%s", path));
+        PL_TRY(pl_store_remove(w->descriptor, PL_STORE_WANTED));
         w->exists = false;
         w->written.n = 0;
         PL_TRY(keep_record(w));
     }
     if (!w->has_old_journal || (!pl_wanted_is_writable(w) && m.has_change))
         return PL_OK;
-    PL_TRY(pl_hsm_join(path, w->descriptor, ".change"));
-    return pl_hsm_explain(pl_remove_file(path), "%s", path);
+    return pl_store_remove(w->descriptor, PL_STORE_CHANGE);
 }

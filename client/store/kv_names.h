@@ -3,7 +3,8 @@
 #ifndef PL_CLIENT_STORE_KV_NAMES_H
 #define PL_CLIENT_STORE_KV_NAMES_H
 
-#include "client/hsm/hsm.h"
+#include "client/base/common.h"
+#include "crypto/crypto.h"
 
 enum { PL_KV_ID_BYTES = 8, PL_KV_ENTRY_NAME = 43 };
 

@@ -1,2 +1,2 @@
 # The files in a folder's keys/.
-client_sources += files('kv_names.c', 'names.c', 'stored.c')
+client_sources += files('archive.c', 'beside.c', 'each.c', 'kv_names.c', 'paths.c', 'stored.c', 'table.c')

@@ -1,30 +1,11 @@
 #include "client/store/stored.h"
-#include "client/update.h"
-#include "client/vault_list/list.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { ID_DIGITS = 2 * PL_ID_BYTES, ID_DIGITS_MIN = 8 };
-
-pl_err pl_follow_link(char path[static PL_HSM_PATH_SIZE])
-{
-    struct stat st;
-    char target[PATH_MAX];
-    if (lstat(path, &st) != 0 || !S_ISLNK(st.st_mode))
-        return PL_OK;
-    if (!realpath(path, target))
-        return pl_file_err(errno);
-    snprintf(path, PL_HSM_PATH_SIZE, "%s", target);
-    return PL_OK;
-}
 
 static void unlock(struct pl_stored *s)
 {
@@ -48,17 +29,16 @@ static pl_err lock(struct pl_stored *s, const char *path)
 
 static pl_err lock_slot(struct pl_stored *s)
 {
-    char *path = NULL;
-    PL_REQUIRE(asprintf(&path, "%s.lock", s->path) > 0, NO_MEMORY);
+    char path[PL_HSM_PATH_SIZE];
+    PL_TRY(pl_store_beside(path, s->path, PL_STORE_LOCK));
     const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     const pl_err e = fd < 0 ? pl_file_err(errno) : lock(s, path);
     if (fd >= 0)
         close(fd);
-    if (e == PL_OK)
-        s->lock_file = path;
-    else
-        free(path);
-    return e;
+    PL_TRY(e);
+    s->lock_file = strdup(path);
+    PL_REQUIRE(s->lock_file, NO_MEMORY);
+    return PL_OK;
 }
 
 static pl_err parse(struct pl_stored *s)
@@ -119,50 +99,4 @@ void pl_stored_close(struct pl_stored *s)
     pl_wr_free(&s->text);
     pl_descriptor_free(&s->d);
     *s = (struct pl_stored){0};
-}
-
-bool pl_is_id_prefix(const char *text)
-{
-    const size_t n = text ? strspn(text, "0123456789abcdefABCDEF") : 0;
-    return n >= ID_DIGITS_MIN && n <= ID_DIGITS && !text[n];
-}
-
-bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix)
-{
-    char hex[ID_DIGITS + 1];
-    pl_hex(hex, pl_span(id, PL_ID_BYTES));
-    return strncasecmp(hex, prefix, strlen(prefix)) == 0;
-}
-
-const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix)
-{
-    const struct pl_place *found = NULL;
-    for (size_t i = 0; i < n; i++) {
-        if (!pl_id_starts_with(place[i].vault_id, prefix))
-            continue;
-        if (found && memcmp(found->vault_id, place[i].vault_id, PL_ID_BYTES) != 0)
-            return NULL;
-        found = &place[i];
-    }
-    return found;
-}
-
-struct pl_place pl_newest_place(struct pl_place known, const struct pl_place *place, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (memcmp(place[i].vault_id, known.vault_id, PL_ID_BYTES) == 0)
-            known = place[i];
-    return known;
-}
-
-struct pl_place pl_stored_place(const struct pl_stored *s, const struct pl_anchor *anchor, size_t i)
-{
-    struct pl_place place;
-    pl_anchor_locate(&place, anchor, &s->d, i);
-    return place;
-}
-
-pl_err pl_remove_file(const char *path)
-{
-    return unlink(path) == 0 || errno == ENOENT ? PL_OK : pl_file_err(errno);
 }

@@ -1,5 +1,6 @@
 /* The draft of a team's next roster. */
-#include "client/team/request.h"
+#include "client/lifecycle/roster_request.h"
+#include "client/team/team.h"
 #include "client/unlock/custodian.h"
 #include "pleiad/backup.h"
 #include "policy/change.h"

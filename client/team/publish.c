@@ -2,7 +2,8 @@
  * connections verify only that it has the listed id. */
 #include "client/hsm/round.h"
 #include "client/lifecycle/approval.h"
-#include "client/team/request.h"
+#include "client/lifecycle/roster_request.h"
+#include "client/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -222,4 +223,10 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     PL_TRY(pl_anchor_follow(team->anchor, team->app, taken));
     team->anchor->unconfirmed = false;
     return pl_team_inform(team);
+}
+
+pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
+{
+    pl_hsm_enter();
+    return pl_approval_use_roster(request, pl_anchor_roster(team->anchor));
 }

@@ -1,4 +1,5 @@
 /* The requests of a call, from its start to its result. */
+#include "client/records/sync.h"
 #include "client/threshold/call.h"
 
 #include <stdlib.h>

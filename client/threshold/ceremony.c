@@ -363,20 +363,20 @@ pl_err pl_ceremony_run(struct pl_ceremony *c)
     return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
 }
 
-static void locate(struct pl_ceremony *c, const struct pl_custody *custody)
+static void locate(struct pl_ceremony *c, const struct pl_place *live, size_t n)
 {
     for (size_t i = 0; i < c->parties; i++)
-        PL_EACH_COPY(copy, &custody->plan) {
-            if (!pl_copy_is_live(copy) ||
-                memcmp(copy->vault_id, c->terms.m.participants.v[i].vault_id, PL_ID_BYTES) != 0)
+        for (size_t j = 0; j < n; j++) {
+            if (memcmp(live[j].vault_id, c->terms.m.participants.v[i].vault_id, PL_ID_BYTES) != 0)
                 continue;
-            c->party[i].place = pl_location_of(custody, copy)->replica.place;
+            c->party[i].place = live[j];
             c->relay->replica[i].place = c->party[i].place;
             c->relay->reachable |= bit(i);
         }
 }
 
-static pl_err resume(struct pl_ceremony *c, const struct pl_custody *custody, struct pl_span proof)
+pl_err pl_ceremony_resume(struct pl_ceremony *c, const uint8_t handle[static PL_HANDLE_BYTES],
+                          const struct pl_place *live, size_t n, struct pl_span proof)
 {
     struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
     struct pl_api_ceremony m;
@@ -388,28 +388,14 @@ static pl_err resume(struct pl_ceremony *c, const struct pl_custody *custody, st
     pl_wr_bytes(&r->text, m.terms);
     PL_TRY(read_terms(c));
     PL_REQUIRE(signatures.n == c->parties && c->terms.m.has_handle &&
-                   memcmp(c->terms.m.handle, custody->plan.copy->handle, PL_HANDLE_BYTES) == 0,
+                   memcmp(c->terms.m.handle, handle, PL_HANDLE_BYTES) == 0,
                VAULT_ANSWER);
     memcpy(r->session, m.session, sizeof(r->session));
     memcpy(r->outcome, m.outcome, sizeof(r->outcome));
     memcpy(r->data[votes ? PL_API_STEP_CERTIFY : PL_API_STEP_VOTE], signatures.v,
            signatures.n * sizeof(*signatures.v));
-    locate(c, custody);
+    locate(c, live, n);
     /* The new members may have been lost since they certified, and a vote gives up a share. */
     PL_REQUIRE(!votes || can_use_key(c, r->reachable & r->members), THRESHOLD_FEW);
     return votes ? vote_and_commit(c) : commit(c);
-}
-
-pl_err pl_ceremony_resume(const struct pl_custody *custody, struct pl_span proof)
-{
-    struct pl_ceremony *c = calloc(1, sizeof(*c));
-    PL_REQUIRE(c, NO_MEMORY);
-    c->hsm = custody->run->hsm;
-    c->crypto = custody->crypto;
-    c->as = custody->order.as;
-    c->approved.deadline_ms = custody->order.deadline_ms;
-    const pl_err e = resume(c, custody, proof);
-    pl_ceremony_free(c);
-    free(c);
-    return e;
 }

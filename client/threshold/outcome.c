@@ -1,6 +1,5 @@
 /* What the members' answers amount to: agreement, another attempt, or an error. */
 #include "base/message.h"
-#include "client/inventory/survey.h"
 #include "client/threshold/call.h"
 
 #include <stdio.h>

@@ -1,6 +1,5 @@
 /* Reading and verifying a backup's files. */
 #include "client/unlock/backup.h"
-#include "client/split.h"
 #include "platform/input/input.h"
 #include "policy/config.h"
 

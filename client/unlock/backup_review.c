@@ -210,9 +210,8 @@ static bool is_usable(const struct pl_custody *c)
 static pl_err keep_descriptor(struct review *r, const char *name, struct pl_span text,
                               const char *why)
 {
-    char key[PL_HSM_PATH_SIZE], path[PL_HSM_PATH_SIZE], note[PL_HSM_PATH_SIZE + 160];
-    PL_TRY(pl_hsm_key_path(key, r->run.hsm->folder, name));
-    PL_TRY(pl_hsm_join(path, key, ".restored"));
+    char path[PL_HSM_PATH_SIZE], note[PL_HSM_PATH_SIZE + 160];
+    PL_TRY(pl_store_path(path, r->run.hsm->folder, name, PL_STORE_RESTORED));
     PL_TRY(pl_hsm_explain(pl_file_write(path, text, 0600, PL_FILE_REPLACE), "%s", path));
     snprintf(note, sizeof(note), "%s; the descriptor of the restored copies is %s", why, path);
     report(r, name, note, PL_OK);
@@ -225,7 +224,7 @@ static pl_err reinstate(struct review *r, const char *name, const struct pl_bund
     struct pl_sync *record PL_CLEANUP(pl_sync_close) = NULL;
     struct pl_bundle local PL_CLEANUP(pl_bundle_free) = {0};
     char key[PL_HSM_PATH_SIZE];
-    PL_TRY(pl_hsm_key_path(key, r->run.hsm->folder, name));
+    PL_TRY(pl_store_path(key, r->run.hsm->folder, name, PL_STORE_KEY));
     PL_TRY(pl_sync_open(&record, r->run.hsm, key, 0));
     PL_TRY(pl_sync_take(record, 0));
     PL_TRY(pl_files_read(&local, record));
@@ -247,7 +246,7 @@ static bool is_all_known(const struct pl_custody *c)
 static pl_err review_earlier(struct review *r, const char *name, struct pl_span known,
                              const struct pl_bundle *backup)
 {
-    const struct pl_span text = pl_wr_span(&pl_bundle_find(backup, "key")->bytes);
+    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
     struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
     struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(survey(&then, r, name, text));
@@ -278,7 +277,7 @@ static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *
                           const struct pl_bundle *backup, struct pl_span known)
 {
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    const struct pl_span text = pl_wr_span(&pl_bundle_find(backup, "key")->bytes);
+    const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
     *out = false;
     if (!known.n || !pl_is_same_key(known, text))
         return PL_OK;
@@ -298,8 +297,8 @@ static pl_err review_record(struct review *r, const struct pl_register *reg,
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_inherited_read(&value, reg, record));
     PL_TRY(pl_bundle_parse(&bundle, reg->crypto, value.payload));
-    const struct pl_bundled *key = pl_bundle_find(&bundle, "key");
-    PL_TRY(pl_hsm_key_path(path, r->run.hsm->folder, record->name));
+    const struct pl_bundled *key = pl_bundle_file(&bundle, PL_STORE_KEY);
+    PL_TRY(pl_store_path(path, r->run.hsm->folder, record->name, PL_STORE_KEY));
     const pl_err e = pl_file_read(&known, path, PL_DESCRIPTOR_MAX);
     PL_TRY(pl_err_code(e) == PL_E_FILE_MISSING ? PL_OK : pl_hsm_explain(e, "%s", path));
     if (!key || pl_span_eq(pl_wr_span(&known), pl_wr_span(&key->bytes)))

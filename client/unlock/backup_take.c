@@ -1,7 +1,6 @@
 /* Taking a backup. It is written under a temporary name, verified and renamed, and only then are
  * the vaults given receipts and older backups removed. */
 #include "client/hsm/round.h"
-#include "client/split.h"
 #include "client/store/stored.h"
 #include "client/unlock/backup.h"
 

@@ -30,15 +30,6 @@ static struct pl_bytes bytes_of(struct pl_span s) { return (struct pl_bytes){s.p
 
 /* ---- In the rosters -------------------------------------------------------------------------- */
 
-const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
-                                                        const char *fingerprint)
-{
-    for (size_t i = 0; i < roster->custodians.n; i++)
-        if (strcmp(roster->custodians.v[i].fingerprint, fingerprint) == 0)
-            return &roster->custodians.v[i];
-    return NULL;
-}
-
 static bool is_among(const char *const *texts, size_t n, const char *text)
 {
     while (n && strcmp(texts[n - 1], text) != 0)

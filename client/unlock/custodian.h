@@ -13,10 +13,6 @@ struct pl_custodian {
     struct pl_locked secrets;
 };
 
-/* NULL if the roster has no custodian with this fingerprint. */
-const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
-                                                        const char *fingerprint);
-
 /* A row of a vault that has not been asked yet. It borrows from `vault`. */
 struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault);
 

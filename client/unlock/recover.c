@@ -1,6 +1,6 @@
 /* A custodian opens locked vaults. Nothing is stored: the vaults say what is left to do. */
 #include "client/lifecycle/approval.h"
-#include "client/team/request.h"
+#include "client/lifecycle/roster_request.h"
 #include "client/unlock/custodian.h"
 #include "client/unlock/unlock.h"
 

@@ -72,15 +72,6 @@ void pl_unlock_view_free(struct pl_unlock_view *view)
     pl_wr_free(&view->text);
 }
 
-unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
-                            const uint8_t operator_id[static 32])
-{
-    const struct pl_roster *roster = a ? pl_anchor_roster(a) : NULL;
-    if (!roster || !pl_team_unlocks(c, roster->team, operator_id))
-        return 0;
-    return pl_peer_quorum(roster->m.vaults.n);
-}
-
 static void count_holders(struct pl_unlock_info *out, const struct pl_unlock_view *view,
                           const struct pl_roster *roster)
 {

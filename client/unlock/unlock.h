@@ -11,11 +11,6 @@
 PL_CHECKED pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoint,
                                  const char *path, struct pl_span body);
 
-/* If the anchor's team can open this vault, the number of vaults that suffices; otherwise 0.
- * Whoever breaks so many, and has the disks of the others, has every share of a split secret. */
-unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
-                            const uint8_t operator_id[static 32]);
-
 /* A vault's answer to GET /v1/unlock. A zeroed one may be freed. */
 struct pl_unlock_view {
     struct pl_api_unlock_status m;

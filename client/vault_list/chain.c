@@ -1,7 +1,8 @@
 /* A chain of rosters in the form of a vault list, so that whatever finds vaults serves teams too.
  */
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
+#include "policy/unlock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,4 +158,22 @@ pl_err pl_team_folder_list(struct pl_vault_list **out, struct pl_crypto *c, cons
                           folder, PL_TEAM_FILE));
     PL_TRY(pl_team_chain_path(path, folder, m.team));
     return pl_hsm_explain(load(out, c, m.team, path), "%s", path);
+}
+
+unsigned pl_opened_by_peers(const struct pl_anchor *a, struct pl_crypto *c,
+                            const uint8_t operator_id[static 32])
+{
+    const struct pl_roster *roster = a ? pl_anchor_roster(a) : NULL;
+    if (!roster || !pl_team_unlocks(c, roster->team, operator_id))
+        return 0;
+    return pl_peer_quorum(roster->m.vaults.n);
+}
+
+const struct pl_api_team_custodian *pl_roster_custodian(const struct pl_api_roster *roster,
+                                                        const char *fingerprint)
+{
+    for (size_t i = 0; i < roster->custodians.n; i++)
+        if (strcmp(roster->custodians.v[i].fingerprint, fingerprint) == 0)
+            return &roster->custodians.v[i];
+    return NULL;
 }

@@ -1,9 +1,9 @@
 /* Reading a vault list, and finding a key's vaults in it. */
-#include "client/vault_list/list.h"
 #include "client/place.h"
 #include "client/text.h"
+#include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
-#include "client/team/team.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,1 +1,2 @@
-client_sources += files('ask.c', 'chain.c', 'deliver.c', 'list.c', 'obtain.c', 'sign.c', 'team_policy.c')
+client_sources += files('ask.c', 'chain.c', 'deliver.c', 'list.c', 'obtain.c', 'sign.c', 'team_folder.c',
+  'team_policy.c')

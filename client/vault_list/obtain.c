@@ -2,7 +2,7 @@
  * candidate is current when a quorum of its own vaults, attested over fresh connections, knows no
  * newer one; that test needs neither a clock nor storage. */
 #include "client/vault_list/ask.h"
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The policies of a team's new keys. */
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* A team's records: one register for each 32-byte address, holding a value that the vault cannot
- * read. The vault is an acceptor of CASPaxos (Rystsov, arXiv:1802.07000); client/records/register.h is
- * the proposer.
+ * read. The vault is an acceptor of CASPaxos (Rystsov, arXiv:1802.07000); client/records/register.h
+ * is the proposer.
  *
  * A ballot is a roster's serial and a round. The vault takes only ballots of the roster in force,
  * so a new roster ends every older attempt and makes all rounds available again. A promise needs a

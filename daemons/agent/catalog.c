@@ -247,7 +247,7 @@ static pl_err synchronise(const struct agent *agent)
 {
     char path[PATH_MAX];
     struct stat now = {0};
-    snprintf(path, sizeof(path), "%s/keys", agent->config->hsm.folder);
+    PL_TRY(pl_hsm_folder_file(path, agent->config->hsm.folder, NULL, NULL));
     if (stat(path, &now) != 0)
         now = (struct stat){0};
     const bool reported = apply_events(agent);

@@ -4,18 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
-#include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
-enum { FILE_MAX = 1 << 20, SAME_SECOND_MAX = 100, SYNC_MS = 5000 };
+enum { FILE_MAX = 1 << 20, SYNC_MS = 5000 };
 
 pl_err agent_file_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
                        const char *suffix)
 {
-    const int n = snprintf(out, PATH_MAX, "%s/keys/%s.%s", agent->config->hsm.folder, name, suffix);
-    PL_REQUIRE(n > 0 && n < PATH_MAX, FILE_KIND);
-    return PL_OK;
+    return pl_hsm_folder_file(out, agent->config->hsm.folder, name, suffix);
 }
 
 pl_err agent_file_read(struct pl_wr *out, const char *path)
@@ -100,53 +96,13 @@ void agent_file_touch(const struct agent *agent, const char *name)
         utimensat(AT_FDCWD, path, NULL, 0);
 }
 
-static pl_err archived_path(char out[static PATH_MAX], const struct agent *agent, const char *name,
-                            const char *suffix, uint64_t number)
-{
-    char longer[64];
-    snprintf(longer, sizeof(longer), "%s.deleted-%s", suffix, pl_num(number));
-    return agent_file_path(out, agent, name, longer);
-}
-
-static pl_err move_if_present(const char *from, const char *to)
-{
-    return access(from, F_OK) == 0 ? agent_explain(pl_file_move(from, to), "%s", from) : PL_OK;
-}
-
-/* The wanted state is named after its descriptor's file. */
-static pl_err move_wanted_state(const struct agent *agent, const char *name, const char *descriptor)
-{
-    char from[PATH_MAX], to[PATH_MAX];
-    PL_TRY(agent_file_path(from, agent, name, "key.wanted"));
-    PL_REQUIRE(snprintf(to, sizeof(to), "%s.wanted", descriptor) < PATH_MAX, FILE_KIND);
-    return move_if_present(from, to);
-}
-
-/* Frees the name. The descriptor goes last, so that a later key never inherits the other files. */
-static pl_err archive(char to[static PATH_MAX], const struct agent *agent, const char *name)
-{
-    static const char *const suffixes[] = {"crt", "id", "labels", "transit", "key"};
-    const uint64_t now_s = (uint64_t)time(NULL);
-    uint64_t number = now_s - 1;
-    char from[PATH_MAX];
-    do
-        PL_TRY(archived_path(to, agent, name, "key", ++number));
-    while (access(to, F_OK) == 0 && number < now_s + SAME_SECOND_MAX);
-    for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
-        PL_TRY(agent_file_path(from, agent, name, suffixes[i]));
-        PL_TRY(archived_path(to, agent, name, suffixes[i], number));
-        PL_TRY(move_if_present(from, to));
-    }
-    return move_wanted_state(agent, name, to);
-}
-
 pl_err agent_key_delete(const struct agent_client *c, struct agent_key *key)
 {
     char archived[PATH_MAX];
     const pl_err e = agent_sdk(pl_hsm_key_change(key->handle, PL_HSM_DELETE, NULL));
     agent_file_touch(c->agent, key->name); /* some of its vaults may have obeyed in any case */
     PL_TRY(e);
-    PL_TRY(archive(archived, c->agent, key->name));
+    PL_TRY(agent_sdk(pl_hsm_folder_archive(archived, c->agent->config->hsm.folder, key->name)));
     agent_key_expire(key->name);
     PL_TRY(agent_sdk(pl_hsm_key_forget(key->session->hsm, key->name)));
     pl_event(PL_LOG_INFO, "key-deleted", "key", key->name, "uid", pl_num(c->user), "descriptor",

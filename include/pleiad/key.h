@@ -162,6 +162,15 @@ PL_API_CHECKED pl_err pl_hsm_folder_find(char out[PL_HSM_PATH_SIZE], bool *out_n
 /* The path for the descriptor of a new key; creates the directory keys/. NAME_FORM, NAME_TAKEN. */
 PL_API_CHECKED pl_err pl_hsm_folder_new_key(char out[PL_HSM_PATH_SIZE], const char *folder,
                                             const char *name);
+/* The path of a key's file keys/NAME.SUFFIX, which need not exist. The suffix is "key" for the
+ * descriptor, or "crt", "id", "labels" or "transit" for the agent's files. With NULL for both name
+ * and suffix, the path is that of keys/. NAME_FORM; CALL_ARGUMENT for an unknown suffix. */
+PL_API_CHECKED pl_err pl_hsm_folder_file(char out[PL_HSM_PATH_SIZE], const char *folder,
+                                         const char *name, const char *suffix);
+/* Renames those files of a deleted key to FILE.deleted-TIME, and returns the descriptor's new path.
+ * In a team, pl_hsm_key_forget() then frees the name. */
+PL_API_CHECKED pl_err pl_hsm_folder_archive(char out[PL_HSM_PATH_SIZE], const char *folder,
+                                            const char *name);
 /* pl_app_open() with the folder's development root, custom roots (roots/TEE/LABEL.pem) and
  * collateral, if it has them and `cfg` names no roots of its own. */
 PL_API_CHECKED pl_err pl_hsm_folder_app(struct pl_app **out, const struct pl_app_config *cfg,

@@ -3,7 +3,7 @@
 
 /* The readers in these two files are private. */
 #include "client/records/sync_all.c" // NOLINT(bugprone-suspicious-include)
-#include "tools/audit_follow.c"   // NOLINT(bugprone-suspicious-include)
+#include "tools/audit_follow.c"      // NOLINT(bugprone-suspicious-include)
 
 FUZZ_DOUBLE(pl_err, pl_audit_seek,
             (struct pl_audit_reader * reader, size_t vault, uint64_t next, uint64_t size,

@@ -4,7 +4,7 @@
 #include "fuzz.h"
 
 #include "base/message.h"
-#include "client/import/token.h"
+#include "client/identity/token.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * because an encrypted file chooses how long its key derivation takes. */
 #include "fuzz.h"
 
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

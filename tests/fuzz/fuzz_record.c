@@ -23,8 +23,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(pl_bundle_distrust(&b, c) == PL_OK);
     for (size_t i = 0; i < b.n; i++) {
         const char *suffix = b.file[i].suffix;
-        FUZZ_CHECK(pl_is_bundled(suffix) && !strchr(suffix, '/') && !strstr(suffix, "next") &&
-                   !strstr(suffix, "removed") && !strstr(suffix, "retired"));
+        FUZZ_CHECK(pl_store_row(pl_store_kind_of(suffix))->recorded && !strchr(suffix, '/') &&
+                   !strstr(suffix, "next") && !strstr(suffix, "removed") &&
+                   !strstr(suffix, "retired"));
     }
     return 0;
 }

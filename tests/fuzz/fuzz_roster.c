@@ -3,7 +3,7 @@
  * the same one. A chain only ever grows in its serial. */
 #include "named_files.h"
 
-#include "client/team/request.h"
+#include "client/lifecycle/roster_request.h"
 #include "client/unlock/backup.h"
 #include "policy/unlock.h"
 

@@ -5,7 +5,7 @@ int main(int argc, char **argv);
 
 #include "tools/agent/main.c" // NOLINT(bugprone-suspicious-include)
 #include "tools/policy/new.c" // NOLINT(bugprone-suspicious-include)
-#include "tools/tee/tee.c"        // NOLINT(bugprone-suspicious-include)
+#include "tools/tee/tee.c"    // NOLINT(bugprone-suspicious-include)
 
 /* ---- pleiad agent ---------------------------------------------------------------------------- */
 

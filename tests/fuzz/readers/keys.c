@@ -1,7 +1,7 @@
 #include "readers.h"
 
 #include "client/identity/token_key.c" // NOLINT(bugprone-suspicious-include)
-#include "client/import/pkix.c"        // NOLINT(bugprone-suspicious-include)
+#include "client/base/pkix.c"          // NOLINT(bugprone-suspicious-include)
 
 /* Only a public key is accepted, and it is stored as its SubjectPublicKeyInfo. */
 void fuzz_read_ml_dsa(struct pl_span file)

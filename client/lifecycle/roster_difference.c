@@ -1,7 +1,7 @@
 /* What a roster changes, in words. Each member of `roster` in api.def that has an effect must show
  * here, because administrators sign what they read here. */
-#include "client/team/request.h"
-#include "client/unlock/custodian.h"
+#include "client/lifecycle/roster_request.h"
+#include "client/vault_list/team.h"
 #include "policy/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"

@@ -1,5 +1,5 @@
 /* The text encodings of keys, as people save them. */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <string.h>
 

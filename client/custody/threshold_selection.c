@@ -1,6 +1,6 @@
 /* Which vaults become members. */
-#include "client/threshold/ceremony.h"
-#include "client/unlock/unlock.h"
+#include "client/custody/threshold.h"
+#include "client/vault_list/team.h"
 
 #include <string.h>
 

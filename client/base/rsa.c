@@ -1,5 +1,5 @@
 /* RSA keys, from the numbers that every file format has. */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* Keys as JSON Web Keys (RFC 7517, RFC 7518 section 6.2, RFC 8037, and AKP for ML-DSA). */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  *     u8 1, vec path, vec metadata, and for each value {u32 version, u8 method, u8 parts, 8 id}
  *
  * An announced value has version 0, and is followed by the i64 time at which it is abandoned. */
-#include "client/kv/kv.h"
+#include "client/records/kv_entry.h"
 
 #include <stdio.h>
 #include <stdlib.h>

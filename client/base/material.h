@@ -1,8 +1,8 @@
 /* Key material on its way to a vault, and the readers that produce it. */
-#ifndef PL_CLIENT_IMPORT_MATERIAL_H
-#define PL_CLIENT_IMPORT_MATERIAL_H
+#ifndef PL_CLIENT_BASE_MATERIAL_H
+#define PL_CLIENT_BASE_MATERIAL_H
 
-#include "client/hsm/hsm.h"
+#include "client/base/common.h"
 #include "crypto/rsa.h"
 #include "key/type.h"
 #include "platform/input/input.h"

@@ -1,6 +1,6 @@
 /* Wrapping a key out of a token, so that it crosses the module and the token's link encrypted. All
  * objects made here are session objects, which end with the session. */
-#include "client/import/token.h"
+#include "client/identity/token.h"
 
 #include <openssl/core_names.h>
 #include <openssl/err.h>

@@ -1,5 +1,5 @@
 /* Finding a key in a PKCS#11 token. */
-#include "client/import/token.h"
+#include "client/identity/token.h"
 
 #include <dlfcn.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* Finding a key in a PKCS#11 token, and taking it out. */
-#ifndef PL_CLIENT_IMPORT_TOKEN_H
-#define PL_CLIENT_IMPORT_TOKEN_H
+#ifndef PL_CLIENT_IDENTITY_TOKEN_H
+#define PL_CLIENT_IDENTITY_TOKEN_H
 
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <p11-kit/pkcs11.h>
 

@@ -1,5 +1,5 @@
 /* Reading a key file: which form it has, and whether its key fits the type. */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* A request for a team's next roster. A pl_approval holds one in place of an approval file. */
-#ifndef PL_CLIENT_TEAM_REQUEST_H
-#define PL_CLIENT_TEAM_REQUEST_H
+#ifndef PL_CLIENT_LIFECYCLE_ROSTER_REQUEST_H
+#define PL_CLIENT_LIFECYCLE_ROSTER_REQUEST_H
 
-#include "client/team/team.h"
+#include "client/vault_list/team.h"
 
 struct pl_roster_request {
     struct pl_api_roster_request m;
@@ -24,7 +24,8 @@ void pl_roster_request_free(struct pl_roster_request *r);
 PL_CHECKED pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
                                         const struct pl_roster_request *r, struct pl_span envelope);
 
-/* difference.c. Fails with APPROVAL_FILE if a document that the change refers to is missing. */
+/* roster_difference.c. Fails with APPROVAL_FILE if a document that the change refers to is missing.
+ */
 PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                                        const struct pl_roster_request *r);
 

@@ -1,5 +1,5 @@
 /* Encrypted OpenSSH keys need bcrypt_pbkdf, which OpenSSL lacks. libssh is loaded for them. */
-#include "client/import/material.h"
+#include "client/base/material.h"
 #include "platform/library.h"
 
 #include <libssh/libssh.h>

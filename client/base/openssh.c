@@ -1,5 +1,5 @@
 /* OpenSSH's private key file (PROTOCOL.key in its sources). */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <string.h>
 

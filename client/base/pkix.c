@@ -1,5 +1,5 @@
 /* Keys in PEM and DER, decoded by OpenSSL. */
-#include "client/import/material.h"
+#include "client/base/material.h"
 
 #include <openssl/core_names.h>
 #include <openssl/decoder.h>

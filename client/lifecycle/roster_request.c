@@ -1,5 +1,5 @@
-#include "client/team/request.h"
 #include "client/lifecycle/approval.h"
+#include "client/lifecycle/roster_request.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -102,10 +102,4 @@ unsigned pl_team_missing(const struct pl_approval *request, const char **out_who
         return 0;
     const unsigned before = lacking(r, r->current), after = lacking(r, r->next);
     return before > after ? before : after;
-}
-
-pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
-{
-    pl_hsm_enter();
-    return pl_approval_use_roster(request, pl_anchor_roster(team->anchor));
 }

@@ -1,5 +1,5 @@
 /* PKCS#11 URIs (RFC 7512). */
-#include "client/import/token.h"
+#include "client/identity/token.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,0 +1,97 @@
+/* What every layer of the library uses: results, parsing, files and vault ids. */
+#ifndef PL_CLIENT_BASE_COMMON_H
+#define PL_CLIENT_BASE_COMMON_H
+
+#include "api/api.h"
+#include "client/text.h"
+#include "platform/platform.h"
+#include "pleiad/key.h"
+
+enum { PL_DETAIL_SIZE = PL_REPORT_LINE };
+
+/* ---- result.c -------------------------------------------------------------------------------- */
+
+struct pl_hsm_result {
+    pl_err error;
+    uint32_t version;
+    int status; /* HTTP, of an answer in a round; 0: there was no response */
+    struct pl_hsm_result **item;
+    size_t items;
+    size_t n; /* of `bytes`, which hold the detail when there is an error */
+    uint8_t *bytes;
+};
+
+/* These three never return NULL: without memory, the result is the error NO_MEMORY. */
+struct pl_hsm_result *pl_result_new(struct pl_span bytes, uint32_t version);
+struct pl_hsm_result *pl_result_failed(pl_err e, const char *detail);
+struct pl_hsm_result *pl_result_list(size_t items); /* the caller sets each item */
+/* Ends a blocking call: returns the result's error and sets the thread's detail. Moves a successful
+ * result to *out if `out` is not NULL, and frees it otherwise. */
+PL_CHECKED pl_err pl_result_deliver(struct pl_hsm_result **out, struct pl_hsm_result *r);
+/* Delivers the contents of a writer. */
+PL_CHECKED pl_err pl_result_of(struct pl_hsm_result **out, const struct pl_wr *w, uint32_t version);
+void pl_result_cleanup(struct pl_hsm_result **r); /* for PL_CLEANUP */
+
+/* An error that is kept for later. */
+struct pl_failure {
+    pl_err error; /* NULL: none */
+    char detail[PL_DETAIL_SIZE];
+};
+
+/* Sets the thread's detail unless `e` is success, and returns `e`. */
+pl_err pl_hsm_explain(pl_err e, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Starts a public function: clears the thread's detail. */
+void pl_hsm_enter(void);
+/* Copies a caller's size-prefixed struct, which may be NULL, older or newer. CALL_ARGUMENT when it
+ * has no size or sets members that this library does not know. */
+PL_CHECKED pl_err pl_hsm_copy_sized(void *out, size_t out_size, const void *given);
+
+static inline struct pl_span pl_span_of(struct pl_bytes b) { return pl_span(b.p, b.n); }
+
+/* Whether the vault has certainly not performed the request, and would refuse it again. */
+bool pl_is_refusal(pl_err e);
+
+/* ---- parse.c --------------------------------------------------------------------------------- */
+
+/* A message of api.def with the memory behind it. */
+struct pl_parsed {
+    void *scratch;
+};
+/* *out_message borrows from `p` and from `text`. Free `p` in any case. */
+PL_CHECKED pl_err pl_parse(struct pl_parsed *p, enum pl_api_msg kind, void *out_message,
+                           struct pl_span text);
+void pl_parsed_free(struct pl_parsed *p);
+
+/* ---- file.c ---------------------------------------------------------------------------------- */
+
+/* FILE_KIND when the path does not fit. */
+PL_CHECKED pl_err pl_hsm_join(char out[static PL_HSM_PATH_SIZE], const char *first,
+                              const char *second);
+/* Whether there is a file at the path that pl_hsm_join() gives. */
+bool pl_hsm_has_file(const char *first, const char *second);
+/* Whether anything is at the path, or that cannot be determined. */
+bool pl_file_there(const char *path);
+/* Removes a file that may not exist. */
+PL_CHECKED pl_err pl_remove_file(const char *path);
+/* Replaces the path of a symbolic link by that of its target, which is the file to rewrite. */
+PL_CHECKED pl_err pl_follow_link(char path[static PL_HSM_PATH_SIZE]);
+/* Locks a file until *out_fd is closed. Close that also after an error, unless it is negative.
+ * DESCRIPTOR_BUSY. */
+PL_CHECKED pl_err pl_update_lock(int *out_fd, const char *descriptor);
+
+/* ---- vault_id.c ------------------------------------------------------------------------------ */
+
+/* The first 8 hex digits of a vault's id. */
+struct pl_short_id {
+    char text[9];
+};
+struct pl_short_id pl_short_id(const struct pl_place *place);
+/* Whether the text is 8 to 64 hex digits. NULL is not. */
+bool pl_is_id_prefix(const char *text);
+bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix);
+/* The only place with this prefix; NULL if there is none, or more than one. */
+const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix);
+/* The list's address of this vault, or else the one that is given. */
+struct pl_place pl_newest_place(struct pl_place known, const struct pl_place *place, size_t n);
+
+#endif

@@ -1,0 +1,48 @@
+/* Vault ids as people read and type them. */
+#include "client/base/common.h"
+
+#include <string.h>
+#include <strings.h>
+
+enum { ID_DIGITS = 2 * PL_ID_BYTES, ID_DIGITS_MIN = 8 };
+
+struct pl_short_id pl_short_id(const struct pl_place *place)
+{
+    struct pl_short_id id;
+    pl_hex(id.text, pl_span(place->vault_id, sizeof(id.text) / 2));
+    return id;
+}
+
+bool pl_is_id_prefix(const char *text)
+{
+    const size_t n = text ? strspn(text, "0123456789abcdefABCDEF") : 0;
+    return n >= ID_DIGITS_MIN && n <= ID_DIGITS && !text[n];
+}
+
+bool pl_id_starts_with(const uint8_t id[static PL_ID_BYTES], const char *prefix)
+{
+    char hex[ID_DIGITS + 1];
+    pl_hex(hex, pl_span(id, PL_ID_BYTES));
+    return strncasecmp(hex, prefix, strlen(prefix)) == 0;
+}
+
+const struct pl_place *pl_find_place(const struct pl_place *place, size_t n, const char *prefix)
+{
+    const struct pl_place *found = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (!pl_id_starts_with(place[i].vault_id, prefix))
+            continue;
+        if (found && memcmp(found->vault_id, place[i].vault_id, PL_ID_BYTES) != 0)
+            return NULL;
+        found = &place[i];
+    }
+    return found;
+}
+
+struct pl_place pl_newest_place(struct pl_place known, const struct pl_place *place, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (memcmp(place[i].vault_id, known.vault_id, PL_ID_BYTES) == 0)
+            known = place[i];
+    return known;
+}

@@ -1,0 +1,64 @@
+/* Threshold keys in the custody loop: choosing, finding and replacing their members. */
+#ifndef PL_CLIENT_CUSTODY_THRESHOLD_H
+#define PL_CLIENT_CUSTODY_THRESHOLD_H
+
+#include "client/custody/custody.h"
+#include "client/threshold/ceremony.h"
+
+/* ---- Commands ------------------------------------------------------------------------------- */
+
+/* pl_hsm_key_reshare() within a run, for full-sized structs. */
+PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct pl_run *run,
+                                       const char *key, const struct pl_threshold_order *order);
+
+/* ---- The custody loop. Pointers to copies become invalid, except in the first. -------------- */
+
+/* Concludes a survey: which copies have a usable share, and whether a reshare is unfinished. */
+void pl_members_observe(struct pl_custody *c);
+/* Finishes an interrupted ceremony, and replaces the members that do not stay. */
+PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
+/* Adds a version, or with *out_resumed finishes the ceremony that has added it. */
+PL_CHECKED pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c);
+/* As pl_hsm_key_reshare() and its request, for a key that was opened with every goal. */
+PL_CHECKED pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c,
+                                     const struct pl_threshold_order *order);
+PL_CHECKED pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custody *c,
+                                     const struct pl_threshold_order *order);
+
+/* ---- threshold_selection.c ------------------------------------------------------------------- */
+
+/* Vaults of a probed run, each on a machine of its own. */
+struct pl_selection {
+    const struct pl_run *run;
+    size_t place[PL_MEMBERS_MAX], n; /* indices of the run's places */
+};
+bool pl_selection_admits(const struct pl_selection *s, size_t place);
+/* Adds candidates, in their order, until there are n. Those of a further vendor come first while
+ * there are too few vendors. SPLIT_FEW, explained. */
+PL_CHECKED pl_err pl_selection_fill(struct pl_selection *s, const size_t *candidate,
+                                    size_t candidates, size_t n, size_t vendors);
+/* UNLOCK_THRESHOLD if fewer than k vaults can open the others' roots. */
+PL_CHECKED pl_err pl_selection_check_threshold(const struct pl_selection *s, struct pl_crypto *c,
+                                               size_t k);
+
+/* ---- threshold_members.c: the members as the vaults have them -------------------------------- */
+
+struct pl_members_view {
+    struct pl_wr text;
+    struct pl_membership m;
+    uint8_t digest[32];
+    /* The copy that has each member's share, or NULL. Valid until the plan changes. */
+    struct pl_copy *copy[PL_MEMBERS_MAX];
+};
+void pl_members_view_free(struct pl_members_view *v);
+/* After a survey: reads the newest membership that k vaults confirm. */
+PL_CHECKED pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c);
+/* After a survey: finishes any ceremony for which a dealer has voted, and surveys again. */
+PL_CHECKED pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c);
+/* Makes the descriptor name these members, if all of them answer, and then surveys again. */
+PL_CHECKED pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c,
+                                   const struct pl_members_view *v);
+/* Reads the files and asks the vaults again. */
+PL_CHECKED pl_err pl_members_survey(struct pl_custody *c);
+
+#endif

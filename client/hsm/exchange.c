@@ -1,0 +1,109 @@
+/* Sending one request through the engine, and waiting for its result. */
+#include "client/hsm/hsm.h"
+
+#include <string.h>
+
+enum { RESTART_MS = 4000 };
+
+void pl_waiter_wake(void *arg, struct pl_hsm_result *result)
+{
+    struct pl_waiter *w = arg;
+    w->result = result;
+    sem_post(&w->ready);
+}
+
+pl_err pl_waiter_init(struct pl_waiter *w, const struct pl_hsm *hsm)
+{
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    w->engine = hsm->engine;
+    PL_REQUIRE(sem_init(&w->ready, 0, 0) == 0, NET_SYSTEM);
+    return PL_OK;
+}
+
+struct pl_hsm_result *pl_waiter_finish(struct pl_waiter *w, pl_err started)
+{
+    while (started == PL_OK && !pl_engine_wait(w->engine, &w->ready, 60000))
+        continue;
+    pl_engine_rest(w->engine);
+    sem_destroy(&w->ready);
+    return started == PL_OK ? w->result : pl_result_failed(started, pl_hsm_detail());
+}
+
+/* In an outage, vaults get the time for a restart, unless the caller chose a deadline. */
+void pl_hsm_set_deadline(struct pl_exchange *x, const struct pl_hsm *hsm, unsigned chosen_ms)
+{
+    const int64_t now_ms = pl_now_ms();
+    x->deadline_ms = now_ms + (chosen_ms ? chosen_ms : hsm->deadline_ms);
+    x->redial_until_ms = !chosen_ms && hsm->default_deadline ? now_ms + RESTART_MS : 0;
+}
+
+/* ---- Any request ----------------------------------------------------------------------------- */
+
+struct raw_call {
+    struct pl_exchange exchange; /* first */
+    struct pl_waiter waiter;
+    pl_err started;
+};
+
+static void on_raw_done(struct pl_exchange *x, pl_err e, struct pl_api_in *in, const char *detail)
+{
+    struct raw_call *c = (struct raw_call *)(void *)x;
+    pl_waiter_wake(&c->waiter,
+                   e == PL_OK ? pl_result_new(in->body, 0) : pl_result_failed(e, detail));
+}
+
+static pl_err raw_start(struct raw_call *c, struct pl_hsm *hsm, const struct pl_exchange *x)
+{
+    c->exchange = *x;
+    c->exchange.at = 0;
+    c->exchange.repeatable = true;
+    c->exchange.done = on_raw_done;
+    if (!x->deadline_ms)
+        pl_hsm_set_deadline(&c->exchange, hsm, 0);
+    if (strcmp(x->method, "GET") != 0 && !x->repeatable)
+        PL_TRY(pl_hsm_idempotency_key(&c->exchange));
+    PL_TRY(pl_waiter_init(&c->waiter, hsm));
+    c->started = pl_engine_submit(hsm->engine, &c->exchange);
+    return PL_OK;
+}
+
+static struct pl_hsm_result *raw_finish(struct raw_call *c, struct pl_exchange *x)
+{
+    struct pl_hsm_result *r = pl_waiter_finish(&c->waiter, c->started);
+    x->at = c->exchange.at;
+    x->signer = c->exchange.signer;
+    return r;
+}
+
+pl_err pl_hsm_exchange(struct pl_hsm *hsm, struct pl_exchange *x, struct pl_hsm_result **out)
+{
+    struct raw_call c;
+    PL_TRY(raw_start(&c, hsm, x));
+    return pl_result_deliver(out, raw_finish(&c, x));
+}
+
+pl_err pl_hsm_choose_replica(const struct pl_replica **out, const struct pl_hsm_key *key,
+                             const struct pl_hsm_options *o)
+{
+    struct pl_statements s PL_CLEANUP(pl_statements_free) = {0};
+    struct pl_replica vault[PL_VAULTS_MAX];
+    *out = key->replica;
+    if (key->replicas == 1)
+        return PL_OK;
+    if (o && o->approvals) {
+        PL_TRY(pl_statements_read(&s, key, o));
+        *out = s.vault;
+        return PL_OK;
+    }
+    for (size_t i = 0; i < key->replicas; i++)
+        vault[i] = (struct pl_replica){.place = key->replica[i].place,
+                                       .successor = key->replica[i].successor};
+    struct pl_exchange x = {.replica = vault,
+                            .replicas = key->replicas,
+                            .avoid = key->lagging,
+                            .method = "GET",
+                            .path = "/v1/status"};
+    PL_TRY(pl_hsm_exchange(key->hsm, &x, NULL));
+    *out = &key->replica[x.at];
+    return PL_OK;
+}
