@@ -173,7 +173,7 @@ static int find_command(struct tool *t, int argc, char **argv, int *i)
         return TOOL_DONE;
     }
     if (is_help(argv[1])) {
-        tool_help(NULL, NULL);
+        tool_help_nouns(argc > 2 && strcmp(argv[2], "--all") == 0);
         return TOOL_DONE;
     }
     const struct tool_noun *noun = tool_nouns;

@@ -73,11 +73,81 @@ static void help_noun(const struct tool_noun *noun)
            noun->name, noun->name);
 }
 
-static void help_all(void)
+enum { GROUP_WORDS_MAX = 8, COLUMNS = 80 };
+
+static const struct group {
+    const char *heading;
+    const char *word[GROUP_WORDS_MAX];
+} groups[] = {
+#define GROUP(heading, ...) {heading, {__VA_ARGS__}},
+#define NOUN(...)
+#define NOUN_AS(...)
+#include "tools/nouns.def"
+    {0},
+};
+
+static bool is_grouped(const struct tool_noun *noun)
 {
-    printf("pleiad: a virtual HSM of several small servers that do not trust each other\n\n");
+    for (const struct group *g = groups; g->heading; g++)
+        for (size_t i = 0; i < GROUP_WORDS_MAX && g->word[i]; i++)
+            if (strcmp(g->word[i], noun->name) == 0)
+                return true;
+    return false;
+}
+
+/* Prints the heading before its first noun, because pleiad-agent and pleiad-console have only one.
+ */
+static void print_summary(const char **heading, const struct tool_noun *noun)
+{
+    if (*heading)
+        printf("\n%s:\n", *heading);
+    *heading = NULL;
+    printf("  pleiad %-14s %s\n", noun->name, noun->summary);
+}
+
+static void print_group(const struct group *g)
+{
+    const char *heading = g->heading;
+    for (size_t i = 0; i < GROUP_WORDS_MAX && g->word[i]; i++)
+        for (const struct tool_noun *n = tool_nouns; n->name; n++)
+            if (strcmp(g->word[i], n->name) == 0)
+                print_summary(&heading, n);
+}
+
+static void print_other_summaries(void)
+{
+    const char *heading = "Other commands";
     for (const struct tool_noun *n = tool_nouns; n->name; n++)
-        printf("  pleiad %-12s %s\n", n->name, n->summary);
+        if (!is_grouped(n))
+            print_summary(&heading, n);
+}
+
+static void print_other_names(void)
+{
+    size_t column = 0;
+    for (const struct tool_noun *n = tool_nouns; n->name; n++) {
+        if (is_grouped(n))
+            continue;
+        const size_t width = strlen(n->name) + 2;
+        const bool wraps = !column || column + width >= COLUMNS;
+        printf("%s%s%s", column ? "," : "\nOther commands, which `pleiad --help --all` explains:",
+               wraps ? "\n  " : " ", n->name);
+        column = wraps ? width : column + width;
+    }
+    if (column)
+        putchar('\n');
+}
+
+void tool_help_nouns(bool all)
+{
+    printf("pleiad: a virtual HSM of several servers that do not trust each other\n"
+           "Try it: pleiad dev up --team\n");
+    for (const struct group *g = groups; g->heading; g++)
+        print_group(g);
+    if (all)
+        print_other_summaries();
+    else
+        print_other_names();
     printf(
         "\nexit codes: 0 done, 1 denied, failed or not verified, 2 usage error, 3 too few "
         "vaults\nreachable, 4 locked. `pleiad NOUN --help` lists its commands; more: man pleiad\n");
@@ -85,9 +155,7 @@ static void help_all(void)
 
 void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd)
 {
-    if (!noun)
-        help_all();
-    else if (!cmd && *noun->cmds->verb)
+    if (!cmd && *noun->cmds->verb)
         help_noun(noun);
     else
         help_command(noun, cmd ? cmd : noun->cmds);

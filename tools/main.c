@@ -7,6 +7,7 @@
 /* The name tool_secret belongs to a function of tool.h. */
 #define tool_secret tool_secret_commands
 
+#define GROUP(...)
 #define NOUN(name, summary)          NOUN_AS(name, #name, summary)
 #define NOUN_AS(name, word, summary) extern const struct tool_cmd tool_##name[];
 #include "tools/nouns.def"

@@ -167,7 +167,8 @@ void tool_progress_end(struct tool *t);
 /* Parsing and help: main.c and the tests. parse returns -1 to go on, or an exit code to end with
  * (help was printed, or a usage error). */
 int tool_parse(struct tool *t, int argc, char **argv);
-void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd); /* NULL: one level up */
+void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd); /* cmd may be NULL */
+void tool_help_nouns(bool all); /* with `all`, also the summaries of those in no group */
 void tool_completion_bash(void);
 extern const struct tool_opt tool_common_opts[]; /* every command has these; ended by zeros */
 

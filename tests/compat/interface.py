@@ -71,7 +71,7 @@ def options(command, text):
 
 def flags(build):
     pleiad = os.path.join(build, "tools", "pleiad")
-    for noun in re.findall(r"^  pleiad ([\w-]+) ", output(pleiad, "--help"), re.M):
+    for noun in re.findall(r"^  pleiad ([\w-]+) ", output(pleiad, "--help", "--all"), re.M):
         text = output(pleiad, noun, "--help")
         if text.startswith("usage:"):
             yield from options(f"pleiad {noun}", text)

@@ -3,9 +3,20 @@
 . "$(dirname "$0")/lib.sh"
 man_dir=$(dirname "$0")/../../docs/man
 
-nouns=$("$PLEIAD" --help | sed -n 's/^  pleiad \([a-z-]*\) .*/\1/p')
+nouns=$("$PLEIAD" --help --all | sed -n 's/^  pleiad \([a-z-]*\) .*/\1/p')
 ok "there are nouns" test -n "$nouns"
 ok "help ends well" run 0 "$PLEIAD" --help
+ok "help starts with a first step" test "$("$PLEIAD" --help | sed -n 2p)" = "Try it: pleiad dev up --team"
+# Prints the nouns that have a line below this heading.
+below() { "$PLEIAD" --help "${@:2}" | sed -n "/^$1:/,/^$/s/^  pleiad \([a-z-]*\) .*/\1/p" | xargs; }
+grouped=
+while IFS=, read -r heading words; do
+    ok "help groups the nouns of '$heading'" test "$(below "$heading")" = "$(xargs <<< "${words//,/}")"
+    grouped+=${words//,/}
+done < <(sed -n 's/^GROUP(\(.*\))$/\1/p' "$man_dir/../../tools/nouns.def" | tr -d '"')
+others=$("$PLEIAD" --help | sed -n '/^Other commands/,/^$/s/^  //p' | tr -d , | xargs)
+ok "help names every other noun" test "$(xargs <<< "$grouped $others")" = "$(xargs <<< "$nouns")"
+ok "--all explains those too" test "$(below "Other commands" --all)" = "${others:-none}"
 ok "version" run 0 "$PLEIAD" --version
 ok "no command is a usage error" run 2 "$PLEIAD"
 ok "an unknown noun is a usage error" run 2 "$PLEIAD" nonsense

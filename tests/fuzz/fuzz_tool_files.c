@@ -35,6 +35,7 @@ pl_err tool_read(struct pl_wr *out, const char *path, size_t max)
     return pl_wr_end(out);
 }
 
+void tool_help_nouns(bool all) { (void)all; }
 void tool_help(const struct tool_noun *noun, const struct tool_cmd *cmd) { (void)noun, (void)cmd; }
 
 pl_err tool_dev_about(struct dev *d, const char *what, pl_err e)
