@@ -4,11 +4,12 @@
 The table in docs/ARCHITECTURE.md gives their order, and SEES must agree with it. Only a folder's
 public header, named after the folder, may be included from outside; base offers all of its headers.
 Subfolders (core/attest/snp/, core/vault/ops/, tools/key/) belong to the layer above them. Integrations
-and the agent may use any outside library.
+and the agent may use any outside library. rows.py divides client/ and tools/ further.
 """
 import os
 import re
-from rule import Exceptions, Tap, files, text
+import rows
+from rule import Exceptions, Tap, code, files, text
 
 BASE = {'base'}
 LEVEL2 = BASE | {'crypto', 'api'}
@@ -111,6 +112,11 @@ def own_include(file, name):
     return None if public(path) else f'"{name}" is internal to {there}, include its public header'
 
 
+def row_include(file, name, exceptions):
+    why = rows.refuses_include(file, resolve(file, name))
+    return why if why and not exceptions.allow(file, name) else None
+
+
 def system_include(file, name, exceptions):
     here = folder(file)
     if name.startswith('pleiad/'):
@@ -145,11 +151,18 @@ def main():
         source = text(file)
         for m in INCLUDE.finditer(source):
             why = own_include(file, m[2]) if m[1] == '"' else system_include(file, m[2], exceptions)
+            if not why and m[1] == '"':
+                why = row_include(file, m[2], exceptions)
             if why:
                 bad.append(f'{file}:{source.count(chr(10), 0, m.start()) + 1}: {why}')
+    divided = [f for f in files('.c', '.h', '.def', whole=True) if f.startswith(('client/', 'tools/'))]
+    graph = rows.calls({f: code(f) for f in divided if f.startswith('client/')})
     tap = Tap()
+    tap.check('every file of client/ and tools/ has a row', [*rows.misplaced(divided), *rows.stale(divided)])
+    tap.check('calls in client/ follow its rows', rows.upward_calls(graph, exceptions.allow) + rows.large_cycles(graph))
     tap.check('layers', bad + exceptions.errors())
-    tap.check('ARCHITECTURE lists the layers in their order', documented_order())
+    tap.check('ARCHITECTURE lists the layers in their order',
+              [*documented_order(), *rows.undocumented(text('docs/ARCHITECTURE.md'))])
     tap.end()
 
 
