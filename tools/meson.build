@@ -1,4 +1,4 @@
-# The `pleiad` command: one file a noun, listed in nouns.def.
+# The `pleiad` command: its nouns are listed in nouns.def.
 tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'attest/report.c', 'audit.c', 'audit_compare.c', 'audit_follow.c', 'audit_key.c', 'audit_read.c', 'audit_verify.c', 'client.c', 'completion.c', 'config.c', 'attest/evidence_files.c', 'document.c', 'fido2.c',
   'grant.c', 'help.c', 'home.c', 'identity.c', 'job.c', 'key.c', 'key_list.c', 'luks.c', 'main.c', 'output.c',
   'policy.c', 'policy_diff.c', 'policy_explain.c', 'policy_set.c', 'policy_simulate.c', 'policy_vaults.c', 'policy_what_if.c', 'proc.c', 'profile.c', 'profile_review.c', 'prompt.c', 'registry.c', 'attest/roots.c', 'seats.c', 'share.c', 'share/text.c',

@@ -139,7 +139,7 @@ pl_err pl_hsm_folder_list(struct pl_hsm_result **out, const char *folder)
     pl_hsm_enter();
     PL_TRY(sorted(&names, pl_store_each(folder, add_named_key, &names)));
     struct pl_hsm_result *list = pl_result_list(names.n);
-    for (size_t i = 0; i < list->items; i++) {
+    for (size_t i = 0; i < names.n && i < list->items; i++) {
         list->item[i] = pl_result_new(pl_span_str(names.text[i]), 0);
         if (list->item[i]->error != PL_OK)
             list->error = list->item[i]->error;

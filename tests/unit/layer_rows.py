@@ -12,7 +12,8 @@ tap = Tap()
 
 
 def expect(refused, name, violations):
-    tap.check(f'{"refuses" if refused else "accepts"} {name}', [] if bool(violations) == refused else [repr(violations)])
+    verb = 'refuses' if refused else 'accepts'
+    tap.check(f'{verb} {name}', [] if bool(violations) == refused else [repr(violations)])
 
 
 for refused, file, header in [
