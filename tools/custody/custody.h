@@ -37,6 +37,10 @@ size_t tool_collect(const struct tool *t, const char *option, const char **out);
 bool tool_is_threshold_key(const char *descriptor);
 int tool_threshold_reshare(struct tool *t, const char *descriptor);
 
+/* If `key` is a LUKS container and not the name of a key, sets *out to the path of a copy of its
+ * descriptor, which the caller frees. This forks, so call it before connecting to the vaults. */
+int tool_disk_descriptor(struct tool *t, const char *key, char **out);
+
 int tool_key_reshare(struct tool *t);
 int tool_luks_reshare(struct tool *t);
 int tool_luks_hand_over(struct tool *t);

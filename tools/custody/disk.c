@@ -17,6 +17,19 @@ struct token {
 static void token_end(struct token *k) { tool_luks_end(&k->disk); }
 static void free_info(struct pl_descriptor_info **info) { free(*info); }
 
+int tool_disk_descriptor(struct tool *t, const char *key, char **out)
+{
+    char named[PL_HSM_PATH_SIZE], copy[PATH_MAX];
+    if (!pl_luks_is_container(key) ||
+        (pl_hsm_folder_file(named, tool_home_name(t), key, "key") == PL_OK && tool_exists(named)))
+        return -1;
+    const int code = tool_luks_copy_descriptor(t, key, copy);
+    if (code >= 0)
+        return code;
+    *out = strdup(copy);
+    return *out ? -1 : tool_fail(t, key, PL_FAIL(NO_MEMORY));
+}
+
 static pl_err save(void *arg, const void *descriptor, size_t bytes)
 {
     struct token *k = arg;

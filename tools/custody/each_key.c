@@ -1,4 +1,5 @@
 #include "tools/custody/each_key.h"
+#include "tools/custody/custody.h"
 #include "tools/key_rows.h"
 #include "tools/seats.h"
 
@@ -70,8 +71,12 @@ static int add_named(struct tool_each *e)
     if (!e->named || !e->key)
         return tool_fail(e->t, "--key", PL_FAIL(NO_MEMORY));
     for (size_t i = 0; i < e->t->n_given && (e->named[i].name = tool_nth(e->t, "key", (unsigned)i));
-         i++)
+         i++) {
         add_key(e, &e->named[i]);
+        const int code = tool_disk_descriptor(e->t, e->named[i].name, &e->key[i].descriptor);
+        if (code >= 0)
+            return code;
+    }
     return -1;
 }
 
@@ -79,11 +84,11 @@ int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const cha
 {
     tool_each_init(e, t);
     e->use.own_approvals = true;
-    const int code = tool_use_connect(t, &e->use, as_owner, identity);
-    if (code >= 0)
+    int code = tool_flag(t, "all") ? -1 : add_named(e);
+    if (code < 0)
+        code = tool_use_connect(t, &e->use, as_owner, identity);
+    if (code >= 0 || !tool_flag(t, "all"))
         return code;
-    if (!tool_flag(t, "all"))
-        return add_named(e);
     return tool_each_list(e, (unsigned)tool_number(t, "deadline", 0));
 }
 
@@ -107,6 +112,8 @@ void tool_each_end(struct tool_each *e)
     for (size_t i = 0; i < e->texts; i++)
         free(e->text[i]);
     free(e->text);
+    for (size_t i = 0; i < e->keys; i++)
+        free(e->key[i].descriptor);
     free(e->key);
     free(e->named);
     pl_health_free(e->health);
@@ -185,7 +192,8 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
         if (key->outcome != from)
             continue;
         tool_progress(e->t, doing, done++, total);
-        pl_err why = pl_admin_open(&admin, e->use.hsm, key->health->name);
+        pl_err why = pl_admin_open(&admin, e->use.hsm,
+                                   key->descriptor ? key->descriptor : key->health->name);
         if (why == PL_OK)
             why = step(e, key, admin, arg);
         if (why != PL_OK)

@@ -20,6 +20,7 @@ enum tool_outcome {
 
 struct tool_each_key {
     const struct pl_key_health *health;
+    char *descriptor; /* for a disk, the path of a copy of its descriptor */
     enum tool_outcome outcome;
     const char *text;      /* the plan or the reason; keys with equal texts share the pointer */
     char id[65], seen[65]; /* of a promotion */
