@@ -11,6 +11,7 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator
 
+import deployment
 from chromium import Chromium
 from custody import write_policy
 from report import Row
@@ -49,6 +50,7 @@ def constellation(w: Any, keys: int) -> Iterator[str]:
     home = tempfile.mkdtemp(prefix='console.', dir=w.dir)
     w.homes.add(home)
     w.run(['pleiad', 'dev', 'up', '--vaults', '4', '--dir', home])
+    deployment.require(w, home, deployment.Setup(vaults=4))
     if keys:
         vault = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))['vaults'][0]['vault_id']
         w.run(['bench_custody', home, str(keys), write_policy(w, home), vault])

@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import deployment
 from report import Row
 
 SIZES, QUICK_SIZES, POLL_S = (1000, 10000), (100,), 0.01
@@ -103,6 +104,7 @@ def constellation(w: Any, vaults: int) -> Iterator[str]:
            'anyone'])
     w.homes.add(home)
     w.run(['pleiad', 'dev', 'up', '--vaults', str(vaults), '--dir', home])
+    deployment.require(w, home, deployment.Setup(vaults))
     yield home
     w.run(['pleiad', 'dev', 'down', '--dir', home])
     w.homes.remove(home)
@@ -136,6 +138,7 @@ def measure_update(w: Any, keys: int, rounds: int) -> list[float]:
     w.run(['pleiad', 'team', 'init', 'ann', '--no-passphrase', *here])
     w.homes.add(home)
     w.run(['pleiad', 'dev', 'up', '--witnesses', *here])
+    deployment.require(w, home, deployment.Setup(vaults=4, witnesses=3, administrators=1, quorum=1))
     w.run(['bench_custody', home, str(keys), str(REPLICAS)])
     endpoint = json.loads(w.run(['pleiad', 'dev', 'status', '--json', *here]))['vaults'][0]['endpoint']
     for _ in range(rounds):

@@ -1,23 +1,24 @@
-"""The rows of the agent's KV engine. Four vaults witness each other, and their time counts with the agent's."""
+"""The rows of the agent's KV engine, on the reference deployment. The vaults' time counts with the agent's."""
+import contextlib
 import http.client
 import json
 import os
 import random
-import signal
 import ssl
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import deployment
 import profiles
 import transit
 from report import Row
 
 CONNECTIONS, LARGE, FILLERS = 16, 32, 6
-FEW, MANY, READS, ROUNDS = 100, 10000, 400, 3
+FEW, READS, ROUNDS = 100, 400, 3
 POLICY = 'path "secret/*" { capabilities = ["create", "update", "read", "list"] }'
 
 
@@ -69,35 +70,32 @@ class Server:
         return self.rate(self.read, (random.randrange(secrets) for _ in range(reads)))
 
 
-def start_agent(w: Any, name: str, connections: int = CONNECTIONS) -> tuple[Server, Any]:
+@contextlib.contextmanager
+def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-agent',
+          member: str = 'agent1') -> Iterator[Server]:
+    """An agent of the reference deployment in `home`. Its process is the first of the server's `pids`."""
+    if not os.path.exists(w.path('kv.crt')):
+        w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
+               '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', 'kv.key', '-out', 'kv.crt'])
     with open(w.path(name + '.log'), 'w') as log:
-        agent = w.start(['pleiad-agent', '--dir', 'kv-home', '--socket-dir', 'kv-home/' + name, '--json', '--kv',
-                         'secret', '--kv-policy', 'kv.json', '--listen', '127.0.0.1:0', '--tls-cert', 'kv.crt',
-                         '--tls-key', 'kv.key'], stdout=subprocess.PIPE, stderr=log)
-    address = json.loads(agent.stdout.readline())['VAULT_ADDR'].removeprefix('https://')
-    status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', 'kv-home']))
-    pids = [agent.pid, *(vault['vault_pid'] for vault in status['vaults'])]
-    with open(w.path('kv-home', name, 'token')) as token:
-        return Server(address, w.path('kv.crt'), token.read().strip(), pids, connections), agent
+        process = w.start(['pleiad-agent', '--dir', f'{home}/{member}', '--socket-dir', f'{home}/{name}', '--json',
+                           '--policy', f'{home}/policies/transit.json', '--kv', 'secret', '--kv-policy',
+                           f'{home}/policies/kv.json', '--listen', '127.0.0.1:0', '--tls-cert', 'kv.crt',
+                           '--tls-key', 'kv.key'], stdout=subprocess.PIPE, stderr=log)
+    address = json.loads(process.stdout.readline())['VAULT_ADDR'].removeprefix('https://')
+    status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))
+    pids = [process.pid, *(vault['vault_pid'] for vault in status['vaults'])]
+    with open(f'{home}/{name}/token') as token:
+        server = Server(address, w.path('kv.crt'), token.read().strip(), pids, connections)
+    yield server
+    w.stop(process)
 
 
-def start_pleiad(w: Any, connections: int = CONNECTIONS) -> tuple[Server, Any]:
-    w.homes.add(w.path('kv-home'))
-    for command in ('team init ann --no-passphrase', 'dev up', 'policy new kv --client ann --out kv.json',
-                    'team add --policy kv.json kv'):
-        w.run(['pleiad', *command.split(), '--dir', 'kv-home'])
-    w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
-           '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', 'kv.key', '-out', 'kv.crt'])
-    return start_agent(w, 'kv-agent', connections)
-
-
-def fill(w: Any, numbers: range) -> None:
-    """Through several agents, since each splits only a few values at a time."""
-    agents = [start_agent(w, f'kv-filler-{i}', 6) for i in range(FILLERS)]
-    with ThreadPoolExecutor(FILLERS) as pool:
-        list(pool.map(lambda i: agents[i][0].rate(agents[i][0].write, numbers[i::FILLERS]), range(FILLERS)))
-    for _, agent in agents:
-        w.stop(agent, signal.SIGKILL)
+def fill(w: Any, home: str, numbers: range) -> None:
+    """Writes through several agents, since each splits only a few values at a time."""
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(FILLERS) as pool:
+        servers = [stack.enter_context(agent(w, home, 6, f'kv-filler-{i}', 'agent2')) for i in range(FILLERS)]
+        list(pool.map(lambda i: servers[i].rate(servers[i].write, numbers[i::FILLERS]), range(FILLERS)))
 
 
 def start_vault(w: Any) -> tuple[Server, transit.Transit]:
@@ -107,13 +105,6 @@ def start_vault(w: Any) -> tuple[Server, transit.Transit]:
     vault.call('sys/policies/acl/kv', {'policy': POLICY})
     token = vault.call('auth/token/create', {'policies': ['kv'], 'no_default_policy': True})['auth']['client_token']
     return Server(vault.address, os.path.join(vault.dir, 'cert.pem'), token, [vault.pid]), vault
-
-
-def close(w: Any, agent: Any) -> None:
-    w.stop(agent, signal.SIGKILL)
-    w.run(['pleiad', 'dev', 'down', '--dir', w.path('kv-home')])
-    w.homes.remove(w.path('kv-home'))
-    w.run(['rm', '-r', 'kv-home', 'kv.json'])
 
 
 def profile_reads(w: Any, row: Row, server: Server, secrets: int) -> None:
@@ -128,11 +119,8 @@ def profile_reads(w: Any, row: Row, server: Server, secrets: int) -> None:
     profiles.take(w, row, 'read', roles, load)
 
 
-def against_vault(b: Any) -> Row:
-    row = Row('kv-requests', 'KV secrets through the agent', ['pleiad-agent --kv secret'],
-              'at least as many reads as Vault for each CPU-second of the agent and its vaults together')
+def compare(b: Any, row: Row, ours: Server) -> None:
     few, reads = (10, 20) if b.quick else (FEW, READS)
-    ours, agent = start_pleiad(b.w)
     servers, vault = {'pleiad': ours}, None
     if b.quick or transit.why_not():
         print('  without Vault: ' + (transit.why_not() or 'this is a quick run'), file=sys.stderr)
@@ -154,50 +142,33 @@ def against_vault(b: Any) -> Row:
         profile_reads(b.w, row, ours, few)
     if vault:
         vault.close()
-    close(b.w, agent)
-    return row
 
 
-def growth(b: Any) -> Row:
-    row = Row('kv-growth', 'KV reads among many secrets', ['pleiad-agent --kv secret'],
-              'with 10,000 secrets, a read costs at most 1.5 times what it does with 100')
-    few, many, reads = (10, 30, 20) if b.quick else (FEW, MANY, READS)
-    server, agent = start_pleiad(b.w)
-    costs = {}
-    for start, end in (0, few), (few, many):
-        fill(b.w, range(start, end))
-        server.read_rate(end, reads // 4)
-        costs[end] = [1e6 / server.read_rate(end, reads) for _ in range(1 if b.quick else ROUNDS)]
-    row.put('processor time of a read', f'pleiad, {many:,} secrets', 'us', costs[many])
-    row.put('processor time of a read', f'{few:,} secrets', 'us', costs[few])
-    for which in 'first', 'next':
-        begin = time.monotonic()
-        if len(server.request(0, 'LIST', 'secret/metadata/1')['keys']) != len(range(1, many, 100)):
-            raise RuntimeError('a listing is incomplete')
-        row.put(f'{which} listing of a folder', 'pleiad', 'ms', [(time.monotonic() - begin) * 1000])
-        row.put(f'{which} `pleiad key list`', 'pleiad', 'ms',
-                [b.w.timed(['pleiad', 'key', 'list', '--json', '--dir', b.w.path('kv-home')])])
-    close(b.w, agent)
+def against_vault(b: Any) -> Row:
+    row = Row('kv-requests', 'KV secrets through the agent, on the reference deployment', ['pleiad-agent --kv secret'],
+              'at least as many reads as Vault for each CPU-second of the agent and its vaults together')
+    with deployment.reference(b.w) as home, agent(b.w, home) as server:
+        compare(b, row, server)
     return row
 
 
 def large_requests(b: Any) -> Row:
-    row = Row('kv-memory', 'The agent with 32 large requests at once', ['pleiad-agent --kv secret'], 'under 256 MiB')
+    row = Row('kv-memory', 'The agent with 32 large requests at once, on the reference deployment',
+              ['pleiad-agent --kv secret'], 'under 256 MiB')
     size, n = (70000, 2) if b.quick else (1000000, LARGE)
-    server, agent = start_pleiad(b.w, n)
     text = os.urandom(size // 2).hex()
-    server.request(0, 'POST', 'transit/keys/large', {'type': 'aes256-gcm96'})
     jobs = {'Transit encryptions': ('POST', 'transit/encrypt/large', {'plaintext': text}),
             'KV writes': ('POST', 'secret/data/large-{}', {'data': {'value': text}}),
             'KV reads': ('GET', 'secret/data/large-{}', None)}
-    for name, (method, path, body) in jobs.items():
-        with open(f'/proc/{agent.pid}/clear_refs', 'w') as f:
-            f.write('5')  # resets the peak
-        server.rate(lambda i, _: server.request(i, method, path.format(i), body), range(n))
-        with open(f'/proc/{agent.pid}/status') as f:
-            row.put(f'peak memory, {name}', 'pleiad', 'MiB', [int(f.read().split('VmHWM:')[1].split()[0]) / 1024])
-    close(b.w, agent)
+    with deployment.reference(b.w) as home, agent(b.w, home, n) as server:
+        server.request(0, 'POST', 'transit/keys/large', {'type': 'aes256-gcm96'})
+        for name, (method, path, body) in jobs.items():
+            with open(f'/proc/{server.pids[0]}/clear_refs', 'w') as f:
+                f.write('5')  # resets the peak
+            server.rate(lambda i, _: server.request(i, method, path.format(i), body), range(n))
+            with open(f'/proc/{server.pids[0]}/status') as f:
+                row.put(f'peak memory, {name}', 'pleiad', 'MiB', [int(f.read().split('VmHWM:')[1].split()[0]) / 1024])
     return row
 
 
-ROWS = {'kv-requests': against_vault, 'kv-growth': growth, 'kv-memory': large_requests}
+ROWS = {'kv-requests': against_vault, 'kv-memory': large_requests}

@@ -49,7 +49,7 @@ MAIN = [
     ('typed-operations', 'HMAC-SHA-256', 'HMAC-SHA-256 tags'),
     ('typed-batches', 'AES-256-GCM wrap', 'Wraps in batches of 256'),
     ('agent-busy', 'encryptions', 'Encryptions through one agent'),
-    ('typed-creation', 'Ed25519 keys', 'New Ed25519 keys'),
+    ('typed-creation', 'Ed25519 keys', "A sole owner's new Ed25519 keys"),
     ('growth-memory', '100,000 keys', 'Memory with 100,000 keys'),
     ('growth-log', 'a use', 'Disk for one use'),
     ('cold-start', "recover, the vaults cosign each other's logs", 'A new process recovers a disk key'),
@@ -59,7 +59,7 @@ SECTIONS = {
     'Using keys': r'typed-',
     'The agent': r'agent-|kv-',
     'Memory, disk and starts': r'growth-|share-memory|scale',
-    'Maintenance and the console': r'hand-over|repair|update|console-',
+    'Maintenance and the console': r'hand-over|repair|update|status|console-',
     'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
     'Under attack': r'hostile-peers|refusal-timing',
     'Components': r'',
@@ -252,6 +252,7 @@ def write(measured, order, compiler):
     text += [section(heading, rows, methods, machines) for heading in SECTIONS]
     parts = [', '.join(lines).split(', ') for lines in machines]
     text += ['## Machines', '\n'.join([f'1. {", ".join(parts[0])}'] + [
-        f'{i}. As 1, but ' + ', '.join(p for p in others if p not in parts[0]) for i, others in enumerate(parts[1:], 2)])]
+        f'{i}. As 1, but ' + (', '.join(p for p in others if p not in parts[0]) or "without Debian's peers")
+        for i, others in enumerate(parts[1:], 2)])]
     with open(MARKDOWN, 'w') as f:
         f.write('\n\n'.join(text) + '\n')

@@ -10,7 +10,9 @@ import time
 
 import console
 import custody
+import deployment
 import growth
+import items
 import kv
 import locksmith as quorum
 import registry
@@ -89,6 +91,7 @@ class Bench:
             self.serving()
             self.home = 'four'
             self.up(4, *([] if os.path.exists(self.w.path('four/vaults')) else ['--witnesses']))
+            deployment.require(self.w, self.w.path('four'), deployment.WITNESSED)
             with open(self.w.path('four/run/vault-1.pid')) as f:
                 self.watched = int(f.read().split()[0]), self.endpoints()[0]
             self.make(self.watched[1], 100, 'four.handles')
@@ -176,6 +179,7 @@ class Bench:
             procs.append(w.vault_ready(*begun)[0])
             floors.append(w.floor('bench_floor_cold', 'serve', *trust,
                                   before=w.attested(f'{home}/machine-{i}', 'floor')))
+        deployment.require(w, w.path(home), deployment.Setup(vaults=3, witnesses=2 if home == 'seen' else 0))
         get = [*w.attested(f'{home}/machine-0', 'floor'), 'bench_floor_cold', 'get', *trust]
         return procs, floors, get + [f'127.0.0.1:{port}' for _, port in floors]
 
@@ -656,6 +660,7 @@ ROWS = {
     **custody.ROWS,
     **console.ROWS,
     **kv.ROWS,
+    **items.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,
     'two-silent-vaults': p3,

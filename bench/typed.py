@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+import deployment
 import profiles
 import transit
 from report import Row
@@ -45,6 +46,7 @@ class Servers:
         shutil.copytree(self.w.path('authority'), f'{self.home}/authority')
         self.w.homes.add(self.home)
         self.up('--witnesses')
+        deployment.require(self.w, self.home, deployment.WITNESSED)
         for name, (_, key_type) in OPERATIONS.items():
             self.create(key_type, name)
 
@@ -205,14 +207,15 @@ def threshold_load(s: Servers, op: str, connections: int) -> Any:
 def threshold_signing(bench: Any) -> Row:
     row = Row('typed-threshold-sign', 'Threshold signatures, 2 of 4, with witnesses',
               [f'BENCH_KEY=joint bench_typed sdk FOLDER ed25519 1 {CONNECTIONS}|1 MS PID', 'bench_typed bare frost MS'],
-              "for a signer, Vault's rate and 0.7 of the arithmetic's; a latency within 4 times a whole key's")
+              "half of Vault's rate and 0.7 of the arithmetic's; a latency within 4 times a whole key's")
     with servers(bench) as s:
         s.pleiad('key', 'create', '--type', 'ed25519', '--name', 'joint', '--threshold', '2')
         rates = s.contenders(per_cpu_second, 'ed25519', 1, CONNECTIONS)
         del rates['floor']
-        rates['pleiad'] = lambda: 2 * per_cpu_second(threshold_load(s, 'ed25519', CONNECTIONS))
-        rates['floor: the arithmetic alone'] = lambda: per_cpu_second(json.loads(s.client('bare', 'frost', s.ms // 4)))
-        bench.turns(row, 'signatures for each signer', '1/cpu-s', rates)
+        rates['pleiad'] = lambda: per_cpu_second(threshold_load(s, 'ed25519', CONNECTIONS))
+        rates['floor: the arithmetic alone'] = lambda: per_cpu_second(
+            json.loads(s.client('bare', 'frost', s.ms // 4))) / 2  # a signature needs that of two signers
+        bench.turns(row, 'signatures', '1/cpu-s', rates)
         bench.turns(row, 'one signature at a time, median latency', 'us', {
             'pleiad': lambda: median_latency(threshold_load(s, 'ed25519', 1)),
             'a whole key': s.contenders(median_latency, 'ed25519', 1, 1)['pleiad']})
