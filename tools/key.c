@@ -8,6 +8,7 @@
 #include "tools/seats.h"
 #include "tools/registry.h"
 #include "tools/replicas/expiry.h"
+#include "tools/status/status.h"
 #include "tools/use/use.h"
 
 #include <stdio.h>
@@ -554,6 +555,14 @@ const struct tool_cmd tool_key[] = {
      .opts = tool_key_access_opts,
      .example = "pleiad key access --all --who ci",
      .run = tool_key_access},
+    {.verb = "track",
+     .summary = "add a disk or an outside descriptor to the inventory",
+     .args = "DISK|DESCRIPTOR",
+     .min_args = 1,
+     .max_args = 1,
+     .opts = tool_key_track_opts,
+     .example = "pleiad key track /dev/vdb --name billing-data",
+     .run = tool_key_track},
     {.verb = "attest",
      .summary = "write the vault's proof of a key's origin, flags and policy",
      .args = "",

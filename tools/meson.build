@@ -10,6 +10,7 @@ tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', '
 tool_sources += files('policy/new.c')
 subdir('collateral')
 subdir('replicas')
+subdir('status')
 subdir('boot')
 subdir('image')
 subdir('constellation')

@@ -283,8 +283,8 @@ static pl_err transfer(struct pl_custody *c, struct pl_action a)
 
 static pl_err reshare(struct pl_custody *c, struct pl_action a)
 {
-    struct pl_failure failure = {.error =
-                                     c->plan.joint ? pl_members_repair(c) : pl_custody_reshare(c)};
+    struct pl_failure failure = {.error = pl_plan_has_members(&c->plan) ? pl_members_repair(c)
+                                                                        : pl_custody_reshare(c)};
     snprintf(failure.detail, sizeof(failure.detail), "%s", pl_hsm_detail());
     if (failure.error == PL_OK)
         tell(c, a);

@@ -44,9 +44,10 @@ static pl_err read_descriptor(struct pl_descriptor *d, const struct pl_custody *
         e = pl_custody_verify(c, pl_wr_span(&text));
     PL_TRY(pl_hsm_explain(e, "%s: this record of former copies is unusable; move it away", path));
     PL_TRY(pl_descriptor_read(d, NULL, pl_wr_span(&text)));
-    const bool ours = c->plan.split ? d->m.generation <= now->m.generation + 1 &&
-                                          memcmp(d->m.bound, now->m.bound, 32) == 0
-                                    : memcmp(pl_wanted_id(d), pl_wanted_id(now), 16) == 0;
+    const bool ours =
+        pl_plan_has_own_handles(&c->plan)
+            ? d->m.generation <= now->m.generation + 1 && memcmp(d->m.bound, now->m.bound, 32) == 0
+            : memcmp(pl_wanted_id(d), pl_wanted_id(now), 16) == 0;
     if (d->type != now->type || !ours)
         pl_descriptor_free(d);
     return PL_OK;

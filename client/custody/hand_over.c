@@ -312,7 +312,7 @@ static pl_err run_key(enum pl_handed_over *out, struct mover *m, const char *key
     PL_EACH_COPY(copy, &c.plan)
         if (copy->role != PL_ROLE_UNRECORDED && pl_id_starts_with(copy->vault_id, m->o.from))
             m->source_named = true;
-    const bool reshares = c.plan.joint && m->o.action == PL_HAND_OVER_MOVE;
+    const bool reshares = pl_plan_has_members(&c.plan) && m->o.action == PL_HAND_OVER_MOVE;
     if (m->done && pl_custody_holder(&c, m->o.from) &&
         (reshares || m->o.action == PL_HAND_OVER_DESTROY_SOURCE)) {
         PL_TRY(pl_custody_survey(&c)); /* move() surveys once it has added the target */
@@ -377,7 +377,7 @@ pl_err pl_hsm_hand_over_request(struct pl_hsm_result **out, struct pl_hsm *hsm,
     *out = NULL;
     PL_TRY(mover_init(&m, hsm, order));
     PL_TRY(open_key(&c, &m, name_or_path, PL_CUSTODY_READING));
-    if (c.plan.joint && m.o.action == PL_HAND_OVER_MOVE) {
+    if (pl_plan_has_members(&c.plan) && m.o.action == PL_HAND_OVER_MOVE) {
         const struct pl_threshold_order reshare = as_reshare(&m.o);
         return pl_hsm_key_reshare_request(out, hsm, name_or_path, &reshare);
     }

@@ -271,7 +271,7 @@ static bool min_version_in_force(const struct pl_plan *p)
 /* Without a shared secret a new version is random, so only the key's one holder may add it. */
 static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return !p->joint && (c->derives || (c->versions_due && is_holder(c)));
+    return !pl_plan_has_members(p) && (c->derives || (c->versions_due && is_holder(c)));
 }
 
 /* Only a person makes a retired version usable again. */
@@ -283,7 +283,7 @@ static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
 
 static struct pl_action behind(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
-    const bool lost = p->joint && c->version && c->version < newest;
+    const bool lost = pl_plan_has_members(p) && c->version && c->version < newest;
     return left(lost ? PL_LEFT_VERSION_LOST : PL_LEFT_BEHIND, c);
 }
 
@@ -451,14 +451,14 @@ static unsigned survivors(const struct pl_plan *p, const struct pl_copy *former)
             c->pending || c->differs || c->unusable || c->version < former->version ||
             former->differs)
             continue;
-        n += p->insists && !p->joint && same_handle(c, former) ? p->needed : 1;
+        n += p->insists && !pl_plan_has_members(p) && same_handle(c, former) ? p->needed : 1;
     }
     return n;
 }
 
 static bool is_redundant(const struct pl_plan *p, const struct pl_copy *former)
 {
-    const bool margin = !p->insists && (!p->joint || count_holders(p) > p->needed);
+    const bool margin = !p->insists && (!pl_plan_has_members(p) || count_holders(p) > p->needed);
     return (p->goals & PL_GOAL_FORMERS) && !former->spared &&
            (p->assured || survivors(p, former) >= p->needed + margin);
 }
@@ -537,11 +537,21 @@ static struct pl_action tidy_profiles(const struct pl_plan *p)
     return act(PL_DO_UPDATE_PROFILES, pl_plan_find(p, PL_ROLE_HOLDER), NULL);
 }
 
+static struct pl_action replace_replicas(const struct pl_plan *p)
+{
+    return pl_plan_staying(p) < p->copies ? add_replica(p) : release(p, pl_plan_departing(p));
+}
+
 static struct pl_action plan_copies(const struct pl_plan *p)
 {
+    static struct pl_action (*const restore[])(const struct pl_plan *) = {
+        [PL_BY_REPLICATION] = replace_replicas,
+        [PL_BY_CEREMONY] = pl_plan_replace_members,
+        [PL_BY_RESHARING] = replace_shares};
+    const enum pl_restoration by = pl_kind_row(p->kind)->restored_by;
+    PL_ASSERT(by != PL_BY_REWRITING); /* records have no plan */
     struct pl_copy *holder = pl_plan_departing(p);
-    const bool lacks =
-        p->split || p->joint ? holder || p->resharing : pl_plan_staying(p) < p->copies;
+    const bool lacks = by == PL_BY_REPLICATION ? pl_plan_staying(p) < p->copies : p->resharing;
     if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
         pl_plan_find(p, PL_ROLE_INCOMING))
         return nothing;
@@ -549,9 +559,7 @@ static struct pl_action plan_copies(const struct pl_plan *p)
         return tidy_profiles(p);
     if (!p->owner)
         return left(PL_LEFT_NOT_OWNER, holder ? holder : p->copy);
-    if (p->joint)
-        return pl_plan_replace_members(p);
-    return p->split ? replace_shares(p) : lacks ? add_replica(p) : release(p, holder);
+    return restore[by](p);
 }
 
 /* ---- Transfers ------------------------------------------------------------------------------- */
@@ -589,7 +597,7 @@ static struct pl_action adopt(const struct pl_plan *p, struct pl_copy *target,
 static struct pl_action check_machines(const struct pl_plan *p, const struct pl_copy *target)
 {
     PL_EACH_COPY(c, p) {
-        if (!p->split || same_handle(c, target) || c->state == PL_COPY_ABSENT ||
+        if (!pl_plan_has_own_handles(p) || same_handle(c, target) || c->state == PL_COPY_ABSENT ||
             pl_plan_is_superseded(p, c))
             continue;
         if (equal(c->machine, target->machine) || equal(c->vault_id, target->vault_id))
@@ -716,7 +724,7 @@ static bool is_to_be_frozen(const struct pl_plan *p, const struct pl_copy *c)
 static bool may_be_awaited(const struct pl_plan *p, const struct pl_copy *c)
 {
     PL_EACH_COPY(h, p)
-        if (p->joint && is_holder(h) && !h->gone && !pl_copy_is_known(h))
+        if (pl_plan_has_members(p) && is_holder(h) && !h->gone && !pl_copy_is_known(h))
             return pl_copy_is_live(c) && c->empty;
     return false;
 }
@@ -731,7 +739,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
     if (is_kept_frozen(c) || may_be_awaited(p, c))
         return nothing;
     if (is_redundant(p, c) && c->state != PL_COPY_UNKNOWN)
-        return remove_copy(c, p->destroys || p->joint);
+        return remove_copy(c, p->destroys || pl_plan_has_members(p));
     if (is_to_be_frozen(p, c))
         return act(PL_DO_FREEZE, c, NULL);
     if (!reported || c->state == PL_COPY_DELETED)
@@ -742,7 +750,7 @@ static struct pl_action retire(const struct pl_plan *p, struct pl_copy *c)
 static struct pl_action plan_formers(const struct pl_plan *p)
 {
     struct pl_action a = nothing;
-    if (p->joint && p->resharing) /* any of them may turn out to be a member */
+    if (pl_plan_has_members(p) && p->resharing) /* any of them may turn out to be a member */
         return nothing;
     PL_EACH_COPY(c, p) {
         const bool retires = c->role == PL_ROLE_FORMER && !c->gone && !is_being_removed(p);

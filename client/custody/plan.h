@@ -13,6 +13,7 @@
 #ifndef PL_CLIENT_CUSTODY_PLAN_H
 #define PL_CLIENT_CUSTODY_PLAN_H
 
+#include "client/kinds/kinds.h"
 #include "pleiad/key.h"
 
 enum pl_copy_role {
@@ -102,8 +103,7 @@ struct pl_plan {
     /* The key. */
     unsigned needed; /* copies that give the key: k, or 1 */
     unsigned limit;  /* lifecycle.replicas */
-    bool split;
-    bool joint; /* a threshold key, whose holders are its members */
+    enum pl_custody_kind kind;
     bool of_team;
     bool resharing;     /* a reshare was interrupted */
     bool changing;      /* a change of policy is unfinished */
@@ -203,6 +203,18 @@ struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 unsigned pl_plan_staying(const struct pl_plan *p);
 /* Whether the copy is a share of an earlier split. */
 bool pl_plan_is_superseded(const struct pl_plan *p, const struct pl_copy *c);
+
+/* Whether the holders are members, who change the key only together. */
+static inline bool pl_plan_has_members(const struct pl_plan *p)
+{
+    return pl_kind_is_restored(p->kind, PL_BY_CEREMONY);
+}
+
+/* Whether each copy is another share, with its own handle. */
+static inline bool pl_plan_has_own_handles(const struct pl_plan *p)
+{
+    return pl_kind_row(p->kind)->own_handles;
+}
 
 static inline bool pl_is_removal(enum pl_hsm_change change)
 {

@@ -173,7 +173,7 @@ static pl_err add_transfer(struct pl_custody *c, const struct pl_api_wanted *m)
         source->leaving = !m->moves || !arrived;
     c->was_finished = arrived != NULL;
     if (!m->has_incoming || (arrived && (source || !m->moves)) ||
-        (c->plan.split && !source && !arrived))
+        (pl_plan_has_own_handles(&c->plan) && !source && !arrived))
         return PL_OK;
     return add_other_end(c, m, source, arrived);
 }
@@ -184,7 +184,8 @@ static pl_err add_candidates(struct pl_custody *c)
 {
     static const uint8_t none[16];
     const struct pl_descriptor *d = &c->stored.d;
-    const bool all = (c->order.goals & PL_GOAL_COPIES) || (c->order.searches && !c->plan.split);
+    const bool all = (c->order.goals & PL_GOAL_COPIES) ||
+                     (c->order.searches && !pl_plan_has_own_handles(&c->plan));
     struct pl_copy *copy;
     for (size_t n = 0; n < c->run->places; n++) {
         /* A handle is random, so this spreads new replicas over the vaults. */
@@ -192,8 +193,10 @@ static pl_err add_candidates(struct pl_custody *c)
             &c->run->place[(n + d->m.vaults.v->handle[0]) % c->run->places];
         const bool target = c->order.target && pl_id_starts_with(place->vault_id, c->order.target);
         if (all && !entry_of(c, place->vault_id))
-            PL_TRY(pl_custody_add(&copy, c, place, c->plan.split ? none : d->m.vaults.v->handle));
-        for (size_t i = 0; c->plan.split && c->order.searches && i < d->m.vaults.n; i++)
+            PL_TRY(pl_custody_add(
+                &copy, c, place, pl_plan_has_own_handles(&c->plan) ? none : d->m.vaults.v->handle));
+        for (size_t i = 0;
+             pl_plan_has_own_handles(&c->plan) && c->order.searches && i < d->m.vaults.n; i++)
             if (!same_id(d->origin[i].vault_id, d->m.vaults.v[i].vault_id) &&
                 (target || same_id(d->origin[i].vault_id, place->vault_id)))
                 PL_TRY(pl_custody_add(&copy, c, place, d->m.vaults.v[i].handle));
@@ -238,7 +241,7 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
     c->creating = m->creating;
     /* Another program may have added replicas, and an interrupted command may be removing one. */
     p->copies = pl_plan_staying(p) + p->moves;
-    if (m->copies > p->copies && !p->split && !p->joint)
+    if (m->copies > p->copies && pl_kind_is_restored(p->kind, PL_BY_REPLICATION))
         p->copies = (unsigned)m->copies;
     PL_EACH_COPY(copy, p) {
         copy->versions_due = lists(m->versions_due, copy->vault_id);
@@ -255,8 +258,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     const struct pl_descriptor *d = &c->stored.d;
     forget_copies(c);
     c->plan = (struct pl_plan){.needed = (unsigned)d->m.k,
-                               .split = d->type == PL_KEY_RAW_SHARE,
-                               .joint = pl_descriptor_is_joint(d),
+                               .kind = pl_kind_of(d->type, d->m.k),
                                .goals = c->order.goals,
                                .insists = c->order.insists,
                                .copy = c->plan.copy};
@@ -282,7 +284,7 @@ pl_err pl_custody_load(struct pl_custody *c)
     PL_TRY(add_transfer(c, &m));
     PL_TRY(add_candidates(c));
     take_wanted(c, &m);
-    c->plan.resharing = c->plan.split && *c->path &&
+    c->plan.resharing = pl_plan_has_own_handles(&c->plan) && *c->path &&
                         (pl_store_has(c->path, PL_STORE_NEXT) ||
                          pl_store_has(c->path, PL_STORE_NEXT_JOURNAL) || c->leased);
     return PL_OK;
@@ -461,7 +463,7 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
     const struct pl_plan *p = &c->plan;
     struct pl_api_wanted *m = &c->wanted.m;
     c->creating &= pl_plan_staying(p) < p->copies;
-    m->copies = p->split ? 0 : p->copies;
+    m->copies = pl_plan_has_own_handles(p) ? 0 : p->copies;
     m->creating = c->creating;
     m->min_version = p->min_version;
     m->moves = p->moves;

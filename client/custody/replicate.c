@@ -137,9 +137,9 @@ static pl_err begin(struct replication *r, struct pl_hsm *hsm, const char *key,
                                            .approvals = o->approvals,
                                            .approved = PL_DO_TRANSFER};
     PL_TRY(pl_custody_open(&r->c, &r->run, &order));
-    if (r->c.plan.split)
+    if (pl_plan_has_own_handles(&r->c.plan))
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "it is a split key, which is reshared");
-    if (r->c.plan.joint)
+    if (pl_plan_has_members(&r->c.plan))
         return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD),
                               "a threshold key has members instead of replicas; change them with "
                               "`pleiad key reshare`");

@@ -520,7 +520,7 @@ static pl_err open_command(struct command *m, const struct pl_reshare_order *giv
                                            .as = PL_AS_OWNER,
                                            .deadline_ms = r->o.deadline_ms};
     PL_TRY(pl_custody_open(&m->c, &m->run, &order));
-    PL_REQUIRE(m->c.plan.split, DESCRIPTOR_KIND);
+    PL_REQUIRE(pl_plan_has_own_handles(&m->c.plan), DESCRIPTOR_KIND);
     return begin(r, &m->c);
 }
 

@@ -175,7 +175,7 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     pl_run_begin(&run, key->hsm);
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));
-    if (c.plan.joint && !options->min_version)
+    if (pl_plan_has_members(&c.plan) && !options->min_version)
         return rotate_jointly(out, key, &c);
     PL_EACH_COPY(copy, &c.plan)
         seen |= copy->role == PL_ROLE_HOLDER && copy->version;

@@ -150,7 +150,7 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
                            "vault %s has left the constellation with a copy; erase its disk",
                            pl_short_id(&pl_location_of(c, copy)->replica.place).text);
-    if (c->plan.joint && c->plan.resharing)
+    if (pl_plan_has_members(&c->plan) && c->plan.resharing)
         pl_hsm_explain(PL_FAIL(KEYS_SOME), "the change has also reached any members that this "
                                            "descriptor does not name; `pleiad repair` updates it");
     if (!pl_custody_left(&left, c, PL_PART_FORMERS) || left.obstacle != PL_LEFT_STRAY)

@@ -74,16 +74,18 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
 static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t n)
 {
     struct pl_replica *replica PL_CLEANUP(free_replicas) = calloc(n + 1, sizeof(*replica));
-    struct pl_survey s PL_CLEANUP(pl_survey_free) = {
-        .hsm = c->run->hsm, .replica = replica, .as = PL_AS_OWNER, .joint = c->plan.joint};
+    struct pl_survey s PL_CLEANUP(pl_survey_free) = {.hsm = c->run->hsm,
+                                                     .replica = replica,
+                                                     .as = PL_AS_OWNER,
+                                                     .joint = pl_plan_has_members(&c->plan)};
     uint64_t policies = 0;
     PL_REQUIRE(replica, NO_MEMORY);
     for (size_t i = 0; i < n; i++)
         replica[i] = pl_location_of(c, copy[i])->replica;
     PL_TRY(pl_survey_describe(&s, n, c->order.deadline_ms));
     for (size_t i = 0; i < n; i++) {
-        const bool matters =
-            in_use(copy[i]) || copy[i]->successor || c->order.insists || c->plan.joint;
+        const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists ||
+                             pl_plan_has_members(&c->plan);
         policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
     }
     PL_TRY(pl_survey_policies_of(&s, policies));
@@ -192,7 +194,7 @@ static bool accepts(const struct pl_run *run, const struct pl_policy *p, size_t 
 static bool may_be_chosen(const struct pl_custody *c, const struct pl_copy *copy)
 {
     const struct pl_custody_order *o = &c->order;
-    if (c->plan.split)
+    if (pl_plan_has_own_handles(&c->plan))
         return copy->role == PL_ROLE_HOLDER || pl_span_zero(PL_ARR(copy->handle));
     return (!o->target || pl_id_starts_with(copy->vault_id, o->target) ||
             copy->role == PL_ROLE_INCOMING) &&
@@ -270,7 +272,7 @@ pl_err pl_custody_assess(struct pl_custody *c)
         copy->eligible = i < run->places && !run->vault[i].refusal && may_be_chosen(c, copy);
         copy->accepted = copy->eligible && accepts(run, policy, i);
         copy->acceptable = copy->eligible && accepts(run, updated, i);
-        if (c->plan.split && copy->eligible)
+        if (pl_plan_has_own_handles(&c->plan) && copy->eligible)
             copy->accepted |= copy->acceptable || suits_a_share(c, policy, i);
     }
     return PL_OK;
@@ -302,7 +304,7 @@ static pl_err use_probe(struct pl_custody *c, struct pl_copy *copy)
 static pl_err conclude(struct pl_custody *c)
 {
     compare_material(c);
-    if (c->plan.joint)
+    if (pl_plan_has_members(&c->plan))
         pl_members_observe(c);
     PL_TRY(compare_policies(c));
     pl_plan_observe(&c->plan);

@@ -37,7 +37,7 @@ static pl_err open_key(struct pl_custody *c, struct pl_run *run, const char *key
                                            .approvals = o->approvals,
                                            .approved = PL_DO_RESHARE};
     PL_TRY(pl_custody_open(c, run, &order));
-    if (!c->plan.joint)
+    if (!pl_plan_has_members(&c->plan))
         return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "it is not a threshold key");
     PL_REQUIRE(c->plan.owner, TRANSFER_OWNER);
     for (size_t i = 0; i < o->replaced; i++)

@@ -1,4 +1,5 @@
 #include "client/inventory/health.h"
+#include "client/vault_list/list.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -7,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { JSON_BYTES = 1 << 20 };
+enum { PROGRESS_STEP = 64 };
 
 struct pl_health_block {
     struct pl_health_block *next;
@@ -25,6 +26,12 @@ void *pl_health_alloc(struct pl_health *h, size_t bytes)
     return b->bytes;
 }
 
+void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes)
+{
+    void *copy = pl_health_alloc(h, bytes);
+    return copy && bytes ? memcpy(copy, from, bytes) : copy;
+}
+
 const char *pl_health_text(struct pl_health *h, const char *format, ...)
 {
     char text[PL_DETAIL_SIZE];
@@ -32,64 +39,140 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    char *copy = pl_health_alloc(h, strlen(text) + 1);
-    return copy ? memcpy(copy, text, strlen(text) + 1) : "";
+    const char *copy = *text ? pl_health_copy(h, text, strlen(text) + 1) : NULL;
+    return copy ? copy : "";
 }
 
-pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, size_t keys, unsigned deadline_ms)
+void pl_health_count(struct pl_health *h, const char *doing)
+{
+    h->done = doing == h->doing ? h->done + 1 : 1;
+    h->doing = doing;
+    if (h->progress && h->done % PROGRESS_STEP == 1)
+        h->progress(h->progress_arg, doing, h->done);
+}
+
+static void read_expiries(struct pl_health *h)
+{
+    const struct pl_vault_list *list = h->hsm->anchor->list;
+    struct pl_app *app = pl_hsm_lock(h->hsm);
+    pl_app_renew(app);
+    const int64_t collateral_s = pl_trust_expiry(&app->trust);
+    pl_hsm_unlock(h->hsm, PL_OK);
+    h->expiries.collateral_s = collateral_s == INT64_MAX ? 0 : collateral_s;
+    h->expiries.vault_list_s = list && list->m.has_not_after ? list->m.not_after : 0;
+}
+
+pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms)
 {
     struct pl_health *h = *out = calloc(1, sizeof(*h));
     PL_REQUIRE(h, NO_MEMORY);
-    h->entry = pl_health_alloc(h, keys * sizeof(*h->entry));
-    PL_REQUIRE(h->entry, NO_MEMORY);
-    h->entries = keys;
     h->hsm = hsm;
     h->deadline_ms = deadline_ms;
-    h->witness_margin = INT_MAX;
-    for (size_t i = 0; i < keys; i++)
-        h->entry[i].key = (struct pl_key_health){
-            .name = "", .type = "", .custody = "", .operation = "", .warning = "", .needed = 1};
-    return PL_OK;
+    h->witness_margin = h->records.margin = INT_MAX;
+    read_expiries(h);
+    return pl_crypto_new(&h->crypto);
+}
+
+pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms)
+{
+    if (!hsm->folder)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an inventory needs a folder");
+    (void)!pl_hsm_sync(hsm, NULL); /* without it, the folder's descriptors may be outdated */
+    return pl_health_new(out, hsm, deadline_ms ? deadline_ms : pl_round_ms(hsm, 0));
 }
 
 void pl_health_free(struct pl_health *h)
 {
-    while (h && h->blocks) {
+    if (!h)
+        return;
+    for (size_t i = 0; i < h->vaults; i++)
+        pl_wr_free(&h->vault[i]->held);
+    while (h->blocks) {
         struct pl_health_block *b = h->blocks;
         h->blocks = b->next;
         free(b);
     }
-    if (h)
-        pl_crypto_free(h->crypto);
+    pl_crypto_free(h->crypto);
+    free((void *)h->entry);
     free(h);
 }
 
 void pl_health_cleanup(struct pl_health **h) { pl_health_free(*h); }
 
-pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e,
-                       const struct pl_descriptor *d)
+/* ---- Entries --------------------------------------------------------------------------------- */
+
+pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const char *name)
+{
+    *out = pl_health_alloc(h, sizeof(**out));
+    PL_REQUIRE(*out, NO_MEMORY);
+    (*out)->key = (struct pl_key_health){.name = pl_health_text(h, "%s", name),
+                                         .type = "",
+                                         .custody = "",
+                                         .operation = "",
+                                         .warning = ""};
+    pl_entry_set_kind(*out, PL_KIND_REPLICAS, 1, 1);
+    return PL_OK;
+}
+
+void pl_entry_set_kind(struct pl_health_entry *e, enum pl_custody_kind kind, unsigned k, unsigned n)
+{
+    e->kind = kind;
+    e->total = n;
+    e->need = pl_kind_row(kind)->need(k, n);
+    e->key.needed = e->need.to_use;
+    e->key.threshold = pl_kind_is_restored(kind, PL_BY_CEREMONY) ? k : 0;
+}
+
+struct pl_copy_health *pl_entry_add_copy(struct pl_health_entry *e, struct pl_health_vault *v)
+{
+    struct pl_copy_health *c = &e->copy[e->key.holders++];
+    c->vault = v;
+    c->holder = (struct pl_holder_health){
+        .place = &v->place, .ready = true, .detail = "", .state = "", .frozen_by = ""};
+    return c;
+}
+
+pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const struct pl_descriptor *d)
 {
     const size_t n = d->m.vaults.n;
+    PL_TRY(pl_entry_new(out, h, d->m.name));
+    struct pl_health_entry *e = *out;
     e->copy = pl_health_alloc(h, n * sizeof(*e->copy));
     PL_REQUIRE(e->copy, NO_MEMORY);
     for (size_t i = 0; i < n; i++) {
-        struct pl_copy_health *c = &e->copy[i];
+        struct pl_health_vault *vault;
         struct pl_replica at = {0};
-        c->at_successor = pl_hsm_locate(&at, h->hsm, d, i);
-        PL_TRY(pl_health_vault(&c->vault, h, &at.place));
-        c->holder = (struct pl_holder_health){
-            .place = &c->vault->place, .ready = true, .detail = "", .state = "", .frozen_by = ""};
+        const bool at_successor = pl_hsm_locate(&at, h->hsm, d, i);
+        PL_TRY(pl_health_vault(&vault, h, &at.place));
+        struct pl_copy_health *c = pl_entry_add_copy(e, vault);
+        c->at_successor = at_successor;
+        pl_hex(c->named.text, pl_span(d->m.vaults.v[i].vault_id, sizeof(c->named.text) / 2));
         memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));
     }
-    e->key.name = pl_health_text(h, "%s", d->m.name);
+    pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n);
     e->key.type = pl_key_type_word(d->type);
-    e->key.custody = pl_api_custody_word(d->type == PL_KEY_RAW_SHARE ? PL_API_CUSTODY_SPLIT
-                                         : d->m.k > 1                ? PL_API_CUSTODY_THRESHOLD
-                                         : n > 1                     ? PL_API_CUSTODY_REPLICATED
-                                                                     : PL_API_CUSTODY_IN_VAULT);
-    e->key.holders = (unsigned)n;
-    e->key.threshold = pl_descriptor_is_joint(d) ? (unsigned)d->m.k : 0;
-    e->key.needed = (unsigned)d->m.k + (e->key.threshold && d->type != PL_KEY_ED25519);
+    e->key.custody =
+        pl_api_custody_word(n > 1 ? pl_kind_row(e->kind)->custody : PL_API_CUSTODY_IN_VAULT);
+    if (d->type == PL_KEY_RAW_SHARE)
+        e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
+    e->lineage.generation = d->m.generation;
+    memcpy(e->lineage.id, pl_wanted_id(d), sizeof(e->lineage.id));
+    memcpy(e->lineage.key_id, d->m.key_id, sizeof(e->lineage.key_id));
+    memcpy(e->lineage.bound, d->m.bound, sizeof(e->lineage.bound));
+    return PL_OK;
+}
+
+pl_err pl_health_add(struct pl_health *h, struct pl_health_entry *e)
+{
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    if (h->entries == h->capacity) {
+        const size_t capacity = 2 * h->capacity + 1;
+        void *more = reallocarray((void *)h->entry, capacity, sizeof(struct pl_health_entry *));
+        PL_REQUIRE(more, NO_MEMORY);
+        h->entry = (struct pl_health_entry **)more;
+        h->capacity = capacity;
+    }
+    h->entry[h->entries++] = e;
     return PL_OK;
 }
 
@@ -115,7 +198,7 @@ size_t pl_health_keys(const struct pl_health *h) { return h->entries; }
 
 const struct pl_key_health *pl_health_key(const struct pl_health *h, size_t i)
 {
-    return i < h->entries ? &h->entry[i].key : NULL;
+    return i < h->entries ? &h->entry[i]->key : NULL;
 }
 
 const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key, size_t i)
@@ -127,70 +210,4 @@ const struct pl_holder_health *pl_health_holder(const struct pl_key_health *key,
 const struct pl_health_expiries *pl_health_expiries(const struct pl_health *h)
 {
     return &h->expiries;
-}
-
-static void put_text(struct pl_jw *j, const char *name, const char *value)
-{
-    pl_jw_key(j, name);
-    pl_jw_text(j, value);
-}
-
-static void put_number(struct pl_jw *j, const char *name, int64_t value)
-{
-    pl_jw_key(j, name);
-    pl_jw_i64(j, value);
-}
-
-static void put_flag(struct pl_jw *j, const char *name, bool value)
-{
-    pl_jw_key(j, name);
-    pl_jw_bool(j, value);
-}
-
-static void put_holder(struct pl_jw *j, const struct pl_holder_health *v)
-{
-    pl_jw_open(j, '{');
-    put_text(j, "detail", v->detail);
-    put_text(j, "endpoint", v->place->endpoint);
-    put_text(j, "error", v->error ? pl_error_name(v->error) : "");
-    put_flag(j, "exercised", v->exercised);
-    put_text(j, "frozen_by", v->frozen_by);
-    put_flag(j, "permitted", v->permitted);
-    put_number(j, "policy_version", (int64_t)v->policy_version);
-    put_flag(j, "ready", v->ready);
-    put_text(j, "state", v->state);
-    pl_jw_key(j, "vault_id");
-    pl_jw_hex(j, PL_ARR(v->place->vault_id));
-    put_number(j, "version", v->version);
-    pl_jw_close(j, '}');
-}
-
-pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *key)
-{
-    static const char *const status[] = {[PL_HEALTH_UNAVAILABLE] = "unavailable",
-                                         [PL_HEALTH_DEGRADED] = "degraded",
-                                         [PL_HEALTH_OK] = "ok"};
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_BYTES);
-    struct pl_jw j = pl_jw(&w);
-    *out = NULL;
-    pl_jw_open(&j, '{');
-    put_flag(&j, "at_risk", key->at_risk);
-    put_text(&j, "custody", key->custody);
-    put_number(&j, "margin", key->margin);
-    put_text(&j, "name", key->name);
-    put_number(&j, "needed", key->needed);
-    put_text(&j, "operation", key->operation);
-    put_number(&j, "ready", key->ready);
-    put_flag(&j, "repairable", key->repairable);
-    put_text(&j, "status", status[key->status]);
-    put_number(&j, "threshold", key->threshold);
-    put_text(&j, "type", key->type);
-    pl_jw_key(&j, "vaults");
-    pl_jw_open(&j, '[');
-    for (size_t i = 0; i < key->holders; i++)
-        put_holder(&j, pl_health_holder(key, i));
-    pl_jw_close(&j, ']');
-    put_text(&j, "warning", key->warning);
-    pl_jw_close(&j, '}');
-    return pl_result_of(out, &w, 0);
 }

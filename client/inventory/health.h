@@ -1,12 +1,33 @@
-/* Building the reports of pleiad/drill.h. drill.c and inventory.c collect what the vaults say, in
- * different ways; margin.c draws every conclusion from it. */
+/* Building the reports of pleiad/drill.h and pleiad/inventory.h. An inventory (take.c), a list of
+ * named keys (named.c) and the drill of one key collect what the vaults say in different ways. Then
+ * copies.c assesses each copy, and judge.c draws the conclusion for the item. */
 #ifndef PL_CLIENT_INVENTORY_HEALTH_H
 #define PL_CLIENT_INVENTORY_HEALTH_H
 
 #include "client/inventory/survey.h"
-#include "pleiad/drill.h"
+#include "client/kinds/kinds.h"
+#include "client/records/wanted.h"
+#include "pleiad/inventory.h"
 
 enum { PL_HEALTH_VAULTS_MAX = 1024 };
+
+/* How a vault is asked for its copies. */
+enum pl_source {
+    PL_FROM_HOLDINGS = 0,
+    PL_FROM_DIGESTS, /* its holdings without details */
+    PL_FROM_LIST,    /* which omits what policies hide from the caller */
+    PL_FROM_OLD_LIST,
+};
+
+/* One copy that a vault has shown. */
+struct pl_held {
+    uint8_t digest[PL_SHA256_BYTES];    /* first: the table is sorted by it */
+    const struct pl_api_key_item *item; /* NULL: the caller may not list it */
+    const char *frozen_by;              /* NULL: it is not frozen, or the vault does not say why */
+    bool live, recoverable, backed_up;
+    bool stale;     /* the team owns it, and a vault has left since it was made */
+    bool explained; /* by a descriptor */
+};
 
 struct pl_health_vault {
     struct pl_place place;
@@ -19,9 +40,14 @@ struct pl_health_vault {
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;
-    /* inventory.c */
+    uint8_t config_root[32];
+    /* holdings.c */
     uint64_t page;
-    bool without_details;
+    enum pl_source source;
+    bool unwitnessed;  /* it has refused details because its witnesses are away */
+    struct pl_wr held; /* of struct pl_held */
+    int64_t backup_s;
+    struct pl_inventory_vault shown;
 };
 
 /* What a vault says of its share of a threshold key. */
@@ -30,6 +56,16 @@ struct pl_share_health {
     uint64_t member; /* 0: it has none */
     uint64_t generation;
     uint8_t membership[32];
+};
+
+/* Whether a vault has a current copy. It may have one in every case after PL_DELETED. */
+enum pl_presence {
+    PL_ABSENT = 0, /* or outdated, or its vault has left */
+    PL_DELETED,
+    PL_SILENT, /* its vault does not answer, or has handed it over to a vault that is not recorded
+                */
+    PL_HIDDEN,
+    PL_HELD,
 };
 
 /* A share or replica. What its vault has not said is 0, false or NULL. */
@@ -43,43 +79,111 @@ struct pl_copy_health {
     bool has_policy;
     uint8_t policy[32]; /* pl_policy_common() */
     struct pl_share_health share;
+    struct pl_short_id named; /* the vault that the descriptor names */
+    bool undescribed;         /* a member has a share, but does not say of which sharing */
+    bool version_due;         /* others have confirmed a change of versions, and it has not */
+    bool recoverable, backed_up;
+    enum pl_presence presence;
 };
 
+/* What ties the descriptors of one key together. */
+struct pl_lineage {
+    uint8_t id[16], key_id[32], bound[32];
+    uint64_t generation;
+};
+
+/* An item, or a part of one. */
 struct pl_health_entry {
     struct pl_key_health key; /* first */
     struct pl_copy_health *copy;
+    enum pl_custody_kind kind;
+    struct pl_need need;
+    unsigned total; /* how many copies it should have */
+    struct pl_lineage lineage;
+    const char *source; /* the name of its record or file; NULL outside an inventory */
+    const char *maker;  /* the member who made its record; "": one who has left; NULL: no record */
+    bool damaged;       /* its descriptor is unreadable, and key.warning says why */
+    bool fresh;         /* its copies may be newer than the vaults' answers */
+    bool ended;         /* it was deleted on request */
+    bool unfinished;    /* its wanted state has something that is still due */
+    bool lacks_copy;    /* one of its vaults has left */
+    bool hidden;        /* some vault has a copy that it does not list to the caller */
+    uint32_t value_version;               /* of the KV secret that it is a part of */
+    struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version;
     const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the first argument is declared here. */
+#define PL_EACH_HOLDER(c, e)                                                                       \
+    for (struct pl_copy_health *c = (e)->copy; (c) && (c) < (e)->copy + (e)->key.holders; (c)++)
+#define PL_EACH_HELD(c, v)                                                                         \
+    for (struct pl_held *c = (void *)(v)->held.p;                                                  \
+         (c) && (uint8_t *)(c) < (v)->held.p + (v)->held.n; (c)++)
+/* An item without parts is its own. */
+#define PL_EACH_PART(e, item)                                                                      \
+    for (const struct pl_health_entry *e = (item)->parts ? (item)->parts : (item); (e);            \
+         (e) = (e)->next)
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+/* The team's records as a whole. */
+struct pl_records_health {
+    int margin;    /* how many more vaults may fail; INT_MAX without records */
+    bool too_few;  /* vaults have listed them, so some may have been missed */
+    bool unspread; /* they have not all been written since the vaults changed */
+    bool lost;     /* and most of the earlier vaults have left */
+    const struct pl_health_vault *altered; /* one that has an unreadable record; NULL: none */
+};
+
 struct pl_health {
     struct pl_hsm *hsm;   /* only while the report is made */
     unsigned deadline_ms; /* of each request */
-    struct pl_health_entry *entry;
-    size_t entries;
+    struct pl_health_entry **entry;
+    size_t entries, capacity;
     struct pl_health_vault *vault[PL_HEALTH_VAULTS_MAX];
     size_t vaults;
     int witness_margin; /* how many more vaults may fail as witnesses; INT_MAX: any number */
     struct pl_health_expiries expiries;
-    struct pl_crypto *crypto;       /* for wanted states */
+    struct pl_crypto *crypto;
     struct pl_health_block *blocks; /* all memory of the report */
     bool no_memory;
+
+    /* Only in an inventory. */
+    struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
+    struct pl_records_health records;
+    struct pl_inventory_summary summary;
+    void (*progress)(void *arg, const char *doing, uint64_t done);
+    void *progress_arg;
+    const char *doing;
+    uint64_t done;
 };
 
 /* ---- health.c -------------------------------------------------------------------------------- */
 
-PL_CHECKED pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, size_t keys,
-                                unsigned deadline_ms);
+PL_CHECKED pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms);
+/* The same after the folder has fetched its team's records. deadline_ms may be 0. */
+PL_CHECKED pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm,
+                                          unsigned deadline_ms);
 void pl_health_cleanup(struct pl_health **h); /* for PL_CLEANUP */
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
+void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes);
 /* A string that lives as long as the report. Without memory it is "", and no_memory is set. */
 const char *pl_health_text(struct pl_health *h, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Fills in what the descriptor says. Every holder is ready until pl_holder_fail() is called. */
-PL_CHECKED pl_err pl_health_begin(struct pl_health *h, struct pl_health_entry *e,
-                                  const struct pl_descriptor *d);
+/* Reports one more step of progress. `doing` is a constant. */
+void pl_health_count(struct pl_health *h, const char *doing);
+/* An entry without copies. pl_health_add() makes it an item of the report. */
+PL_CHECKED pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const char *name);
+/* One with what the descriptor says. Every holder is ready until pl_holder_fail() is called. */
+PL_CHECKED pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h,
+                              const struct pl_descriptor *d);
+void pl_entry_set_kind(struct pl_health_entry *e, enum pl_custody_kind kind, unsigned k,
+                       unsigned n);
+/* e->copy must have room for it. */
+struct pl_copy_health *pl_entry_add_copy(struct pl_health_entry *e, struct pl_health_vault *v);
+PL_CHECKED pl_err pl_health_add(struct pl_health *h, struct pl_health_entry *e);
 /* The first reason stays. `detail` must live as long as the report. */
 void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *detail);
 /* Adds a warning, unless the key has it already. */
@@ -87,6 +191,9 @@ void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *
 
 /* ---- vaults.c -------------------------------------------------------------------------------- */
 
+/* NULL if the report has no such vault. */
+struct pl_health_vault *pl_health_vault_of(const struct pl_health *h,
+                                           const uint8_t vault_id[static PL_ID_BYTES]);
 /* Finds a vault of the report, or adds it. */
 PL_CHECKED pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health *h,
                                   const struct pl_place *place);
@@ -99,22 +206,79 @@ PL_CHECKED pl_err pl_vault_take_status(struct pl_health_vault *v, const struct p
 /* Reads the status of the vaults, and sets witness_margin. */
 PL_CHECKED pl_err pl_health_check_vaults(struct pl_health *h);
 
+/* ---- holdings.c ------------------------------------------------------------------------------ */
+
+/* Fills `held` of the report's first vaults, once. A vault that refuses `source` is asked in the
+ * next best way. One that fails has an empty table and an error. */
+PL_CHECKED pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source source);
+/* A new report with the same vaults, and the digests that they show to the caller of `hsm` now. */
+PL_CHECKED pl_err pl_holdings_again(struct pl_health **out, const struct pl_health *h,
+                                    struct pl_hsm *hsm);
+/* Adds the copies that only the same vault of such a report has shown. */
+PL_CHECKED pl_err pl_holdings_merge(struct pl_health *h, struct pl_health_vault *v,
+                                    const struct pl_health_vault *complete);
+/* Both give NULL if the vault has not shown that copy. */
+struct pl_held *pl_held_by_digest(const struct pl_health_vault *v, const uint8_t digest[static 32]);
+PL_CHECKED pl_err pl_held_find(struct pl_held **out, const struct pl_health *h,
+                               const struct pl_health_vault *v, const uint8_t handle[static 16]);
+/* Gives each copy of the entry what its vault has shown, and marks that as explained. */
+PL_CHECKED pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e);
+/* Whether a copy of the caller's team or folder is absent if the vault has not shown it. */
+static inline bool pl_vault_hides_nothing(const struct pl_health_vault *v)
+{
+    return v->shown.listed && v->source < PL_FROM_LIST;
+}
+
 /* ---- members.c: threshold keys --------------------------------------------------------------- */
 
+/* The digest of the sharing that the members use now; NULL if none of them says. */
+const uint8_t *pl_health_membership(const struct pl_health_entry *e);
 /* Fails the members that have no usable share. */
 void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e);
-/* Uses the key with each member that is still ready, and fails those with which that goes wrong. */
-PL_CHECKED pl_err pl_health_exercise_members(struct pl_health *h, struct pl_health_entry *e,
-                                             const struct pl_survey *s, struct pl_span descriptor);
 
-/* ---- margin.c -------------------------------------------------------------------------------- */
+/* ---- copies.c -------------------------------------------------------------------------------- */
 
-/* Reads the wanted state beside the descriptor's file, and warns of what it says is missing. */
-PL_CHECKED pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
-                                        const struct pl_descriptor *d, const char *path);
+bool pl_state_is_live(const char *state, const char *frozen_by);
+/* Warns of what a wanted state says is missing. */
+void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
+                           const struct pl_api_wanted *m, bool is_signed);
+void pl_health_note_transfer(struct pl_health *h, struct pl_health_entry *e);
+/* Both, from the files beside a descriptor. Free *out in any case. */
+void pl_health_read_wanted(struct pl_wanted *out, struct pl_health *h, struct pl_health_entry *e,
+                           const struct pl_descriptor *d, const char *path);
 /* Fails a copy whose vault, state, expiry or key-encryption key makes it unusable. */
 void pl_health_judge(struct pl_health *h, struct pl_health_entry *e, size_t i);
-/* Judges and compares the copies of every key, and sets its margin and status. */
-PL_CHECKED pl_err pl_health_conclude(struct pl_health *h);
+/* Compares the copies, sets their presence, and calls pl_entry_conclude(). */
+void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e);
+/* Sets the entry's verdict, margin and status from its judgement. */
+void pl_entry_conclude(const struct pl_health *h, struct pl_health_entry *e);
+
+/* ---- judge.c --------------------------------------------------------------------------------- */
+
+/* Numbers of an entry's copies. */
+struct pl_tally {
+    unsigned possible; /* that are current, or may be */
+    unsigned ready, hidden, deleted, active;
+    unsigned suspended; /* frozen on request */
+    bool affected;      /* as in struct pl_judgement */
+};
+struct pl_tally pl_tally(const struct pl_health_entry *e);
+bool pl_is_worse(struct pl_judgement a, struct pl_judgement b);
+
+/* ---- advice.c, summary.c, tracked.c ---------------------------------------------------------- */
+
+/* The members are those of struct pl_advice, but the text does not name the item. */
+struct pl_problem {
+    enum pl_health_status status;
+    char text[2 * PL_DETAIL_SIZE], command[PL_DETAIL_SIZE];
+    const char *as;
+};
+/* Of an item without parts, or of a part. False if it has no problem beyond a vault that is down.
+ */
+bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e);
+PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
+/* Completes h->summary, once the items are judged. */
+PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
+PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
 
 #endif

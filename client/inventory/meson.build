@@ -1,2 +1,3 @@
-# The health of replicas and shares: include/pleiad/drill.h and inventory.h.
-client_sources += files('drill.c', 'health.c', 'inventory.c', 'margin.c', 'members.c', 'survey.c', 'vaults.c')
+# What exists, and its health: include/pleiad/drill.h and inventory.h.
+client_sources += files('advice.c', 'copies.c', 'health.c', 'holdings.c', 'json.c', 'judge.c', 'members.c', 'named.c',
+  'secrets.c', 'sources.c', 'summary.c', 'survey.c', 'take.c', 'tracked.c', 'vaults.c')

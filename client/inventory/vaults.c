@@ -15,14 +15,21 @@ struct asking {
     void *arg;
 };
 
+struct pl_health_vault *pl_health_vault_of(const struct pl_health *h,
+                                           const uint8_t vault_id[static PL_ID_BYTES])
+{
+    for (size_t i = 0; i < h->vaults; i++)
+        if (memcmp(h->vault[i]->place.vault_id, vault_id, PL_ID_BYTES) == 0)
+            return h->vault[i];
+    return NULL;
+}
+
 pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health *h,
                        const struct pl_place *place)
 {
-    for (size_t i = 0; i < h->vaults; i++) {
-        *out = h->vault[i];
-        if (memcmp((*out)->place.vault_id, place->vault_id, PL_ID_BYTES) == 0)
-            return PL_OK;
-    }
+    *out = pl_health_vault_of(h, place->vault_id);
+    if (*out)
+        return PL_OK;
     PL_REQUIRE(h->vaults < PL_HEALTH_VAULTS_MAX, LIST_LONG);
     *out = pl_health_alloc(h, sizeof(**out));
     PL_REQUIRE(*out, NO_MEMORY);
@@ -77,6 +84,7 @@ pl_err pl_vault_take_status(struct pl_health_vault *v, const struct pl_hsm_resul
     PL_TRY(r->error);
     PL_TRY(pl_parse(&parsed, PL_API_status, &m, pl_span(r->bytes, r->n)));
     v->answered = true;
+    memcpy(v->config_root, m.config_root, sizeof(v->config_root));
     v->witnesses = (unsigned)m.witnesses;
     v->witnesses_needed = (unsigned)m.witnesses_needed;
     if (m.state == PL_API_VAULT_SERVING || m.state == PL_API_VAULT_DRAINING)
@@ -115,7 +123,7 @@ static void count_witnesses(struct pl_health *h)
     }
     for (size_t i = 0; i < h->vaults; i++) {
         const struct pl_health_vault *v = h->vault[i];
-        int spare = (int)v->witnesses - (int)v->witnesses_needed - down;
+        int spare = pl_witness_margin(v->witnesses + 1, v->witnesses_needed) - down;
         if (spare < 0 && (int)v->witnesses != members - 1)
             spare = 0;
         if (v->witnessed_by_peers && spare < h->witness_margin)

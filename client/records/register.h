@@ -113,6 +113,8 @@ struct pl_listing {
     bool fenced; /* only vaults with the same roster count; needed for pl_register_fill() */
     /* Hears of each value that all answering vaults have. May be NULL. */
     void (*agreed)(void *arg, struct pl_cell *cell);
+    /* Hears of each value that is newer than all that its name has shown so far. May be NULL. */
+    void (*newer)(void *arg, const struct pl_value *value);
     void *arg;
 
     uint64_t vaults;         /* that were listed to the end */
@@ -143,7 +145,8 @@ struct pl_listing {
     char detail[PL_DETAIL_SIZE];
     void *tree;
 };
-/* Fails only if no vault can be listed. Free *l in any case. */
+/* Fails only if no vault can be listed. A further call adds what has changed since. Free *l in any
+ * case. */
 PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l);
 const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name);
 void pl_listing_free(struct pl_listing *l);
@@ -220,6 +223,12 @@ PL_CHECKED pl_err pl_value_open(struct pl_value *out, const struct pl_register *
 /* Parses a vault's answer, or returns its error. Free *memory in any case. */
 PL_CHECKED pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
                                const struct pl_hsm_result *answer);
+struct pl_record_set {
+    unsigned size;
+    uint64_t vaults; /* those that are still in the roster */
+};
+/* Takes the next of a value's sets. */
+struct pl_record_set pl_sets_next(const struct pl_register *reg, struct pl_rd *sets);
 /* Whether these vaults are a majority of each set. */
 bool pl_sets_covered(const struct pl_register *reg, struct pl_span sets, uint64_t vaults);
 /* Whether the roster's vaults are the only set. */

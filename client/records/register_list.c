@@ -108,6 +108,8 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     memcpy(listed->id, v->id, sizeof(listed->id));
     memcpy(cell.name, v->name, sizeof(cell.name));
     cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
+    if (l->newer && order > 0)
+        l->newer(l->arg, v);
     if (l->agreed && listed->holders == l->vaults)
         l->agreed(l->arg, &cell);
     return PL_OK;

@@ -75,6 +75,15 @@ static size_t count_in(const struct pl_register *reg, struct pl_span set, uint64
     return count;
 }
 
+struct pl_record_set pl_sets_next(const struct pl_register *reg, struct pl_rd *sets)
+{
+    const struct pl_span tags = next_set(sets);
+    struct pl_record_set set = {.size = (unsigned)(tags.n / VAULT_TAG)};
+    for (size_t i = 0; i < reg->n; i++)
+        set.vaults |= (uint64_t)count_in(reg, tags, UINT64_C(1) << i) << i;
+    return set;
+}
+
 static bool has_majority(const struct pl_register *reg, struct pl_span set, uint64_t vaults)
 {
     return 2 * count_in(reg, set, vaults) > set.n / VAULT_TAG;

@@ -254,7 +254,7 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
         PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
         return keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name");
     }
-    if (!then.plan.split)
+    if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
     PL_TRY(survey(&now, r, name, (struct pl_span){0}));
     const bool reshared = pl_is_reshared(text, known);

@@ -84,11 +84,21 @@ bool pl_record_is_held(const struct record *r)
 
 /* ---- The answer ------------------------------------------------------------------------------ */
 
+const char *pl_record_frozen_by(const struct record *r)
+{
+    return r->state == PL_STATE_HANDED_OVER ? "hand_over"
+           : r->state == PL_STATE_ACTIVE    ? "configuration"
+           : r->birth.awaits_confirmation   ? "restore"
+                                            : "request";
+}
+
 static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
                        const struct pl_env *env, const struct record *r)
 {
     const struct milestones *when = &t->holdings.milestones;
     *out = (struct pl_api_holding){.backed_up = is_recoverable(r) && r->renewed < when->backup.size,
+                                   .has_frozen_by = pl_record_state(r, t->since) == PL_STATE_FROZEN,
+                                   .frozen_by = pl_record_frozen_by(r),
                                    .recoverable = is_recoverable(r),
                                    .team = is_teams(t, r),
                                    .vault_left = r->born < when->vault_left};

@@ -437,6 +437,8 @@ PL_CHECKED pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c);
 bool pl_holdings_reveal(const struct pl_turn *t, const struct record *r);
 /* Whether it has material, and is not prepared, deleted or handed over. */
 bool pl_record_is_held(const struct record *r);
+/* Why the key is frozen, if it is. */
+const char *pl_record_frozen_by(const struct record *r);
 /* Appends a holdings_page. `items` has one for each of t->list. */
 PL_CHECKED pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t,
                                     const struct pl_env *env, const struct pl_api_key_item *items);

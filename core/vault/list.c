@@ -108,10 +108,7 @@ pl_err pl_list_details(struct pl_api_key_item *item, const struct pl_turn *t,
     item->has_expires = facts->expires_s != INT64_MAX;
     item->expires = facts->expires_s;
     item->has_frozen_by = pl_record_state(r, t->since) == PL_STATE_FROZEN;
-    item->frozen_by = r->state == PL_STATE_HANDED_OVER ? "hand_over"
-                      : r->state == PL_STATE_ACTIVE    ? "configuration"
-                      : r->birth.awaits_confirmation   ? "restore"
-                                                       : "request";
+    item->frozen_by = pl_record_frozen_by(r);
     item->has_kek_state = r->birth.type == PL_KEY_WRAPPED_BLOB;
     item->kek_state = pl_state_word(facts->kek_state);
     item->has_version = item->has_min_version = r->birth.type != PL_KEY_RAW_SHARE;

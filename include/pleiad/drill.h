@@ -16,6 +16,24 @@ enum pl_health_status {
     PL_HEALTH_OK,
 };
 
+/* What is known of an item, more exactly than its status says. */
+enum pl_item_verdict {
+    PL_VERDICT_UNKNOWN = 0, /* the caller may not see enough, or its descriptor is damaged */
+    PL_VERDICT_LOST,        /* too few copies exist, even if every silent vault returns */
+    PL_VERDICT_UNAVAILABLE,
+    PL_VERDICT_DEGRADED,
+    PL_VERDICT_SUSPENDED, /* it was frozen or deleted on request */
+    PL_VERDICT_OK,
+    PL_VERDICTS,
+};
+
+enum pl_item_class {
+    PL_ITEM_KEY = 0, /* a typed key */
+    PL_ITEM_SECRET,  /* a split secret, or a KV secret */
+    PL_ITEM_DISK,
+    PL_ITEM_CLASSES,
+};
+
 /* One share, replica or member. */
 struct pl_holder_health {
     const struct pl_place *place;
@@ -49,6 +67,14 @@ struct pl_key_health {
     /* How many members can use a threshold key; otherwise 0. An encryption key needs one more to
      * wrap, which `needed` and the margin count. */
     unsigned threshold;
+
+    enum pl_item_verdict verdict;
+    enum pl_item_class item_class;
+    /* The next four are set only by pl_inventory_take(). */
+    bool is_path;       /* a KV secret: the name is its path, and the holders its weakest value's */
+    bool outside;       /* it is tracked, so only the descriptor's user can repair it */
+    bool not_backed_up; /* the team has custodians, and the last backup would not restore it */
+    bool unrecoverable; /* its policy keeps it out of backups */
 };
 
 /* When the things that every key depends on expire, in Unix time; 0: never. */

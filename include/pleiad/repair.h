@@ -23,7 +23,7 @@ enum pl_repair_news {
 /* It is valid during the callback. Later versions may add members. */
 struct pl_repair_event {
     enum pl_repair_news news;
-    const char *key;
+    const char *key; /* for a value of a KV secret, that secret's path */
     /* The action that was taken, or that failed, such as "transfer"; otherwise "". pleiad-repair(1)
      * lists them. */
     const char *action;
@@ -54,9 +54,11 @@ struct pl_repair_order {
 #define PL_REPAIR_ORDER(...)                                                                       \
     ((struct pl_repair_order){.size = sizeof(struct pl_repair_order), __VA_ARGS__})
 
-/* Repairs one key, or every key of the folder in constant memory. Blocks. It may be interrupted and
- * repeated, and applications can use the keys meanwhile. Errors: KEYS_SOME if something is left of
- * any key, NAME_UNKNOWN, CALL_ARGUMENT, and FILE_* of the folder. */
+/* Repairs one key, or every item of the inventory (pleiad/inventory.h). A member who is no
+ * administrator leaves out other members' KV secrets, and their keys if those are hidden. Blocks.
+ * It may be interrupted and repeated, and applications can use the keys meanwhile. Errors:
+ * KEYS_SOME if something is left of any key, NAME_UNKNOWN, CALL_ARGUMENT, and FILE_* of the folder.
+ */
 PL_API_CHECKED pl_err pl_hsm_repair(struct pl_hsm *hsm, const struct pl_repair_order *order);
 
 #ifdef __cplusplus

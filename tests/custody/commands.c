@@ -35,7 +35,7 @@ static void load(struct world *w, unsigned goals, bool insists)
                                .moves = r->moves,
                                .needed = r->split ? THRESHOLD : 1,
                                .limit = VAULTS,
-                               .split = r->split,
+                               .kind = r->split ? PL_KIND_SPLIT : PL_KIND_REPLICAS,
                                .changing = r->changing,
                                .reviewed = r->changing,
                                .goals = goals,
@@ -77,7 +77,7 @@ static void reshare(struct world *w)
 {
     const unsigned goals = w->plan.goals;
     if (split(w)) {
-        w->plan = (struct pl_plan){.split = true, .copy = w->copy, .n = w->plan.n};
+        w->plan = (struct pl_plan){.kind = PL_KIND_SPLIT, .copy = w->copy, .n = w->plan.n};
         store(w); /* a split has a journal of its own */
         load(w, goals, false);
         survey(w);
@@ -136,7 +136,8 @@ static bool is_honest_holder(struct world *w, const struct pl_copy *c)
 
 void create(struct world *w, bool is_split)
 {
-    w->plan = (struct pl_plan){.split = is_split, .copy = w->copy};
+    w->plan =
+        (struct pl_plan){.kind = is_split ? PL_KIND_SPLIT : PL_KIND_REPLICAS, .copy = w->copy};
     w->asked = w->acknowledged = (struct intent){.policy = 1, .version = !is_split};
     for (uint8_t machine = 1; machine <= 5; machine++)
         add_vault(w, machine < 5 ? machine : (uint8_t)(1 + roll(w, 5)));
@@ -159,7 +160,7 @@ void repair(struct world *w)
 void replicate(struct world *w, unsigned copies, bool replaces)
 {
     load(w, PL_GOAL_ALL & ~(unsigned)PL_GOAL_FORMERS, true);
-    if (w->plan.split || w->plan.moves)
+    if (pl_plan_has_own_handles(&w->plan) || w->plan.moves)
         return;
     PL_EACH_COPY(c, &w->plan)
         c->leaving &= !replaces;

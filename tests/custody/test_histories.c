@@ -154,7 +154,8 @@ static void check_repaired(struct world *w)
         if (c->role != PL_ROLE_HOLDER && (vault_of(w, c)->up || c->role != PL_ROLE_UNRECORDED))
             expect(held_by(w, c)->state <= PL_COPY_DELETED, "no other copy is left unnamed");
     }
-    expect(w->asked.removed || holders >= (w->plan.split ? SHARES : w->record.copies),
+    expect(w->asked.removed ||
+               holders >= (pl_plan_has_own_handles(&w->plan) ? SHARES : w->record.copies),
            "the key has all its copies");
 }
 

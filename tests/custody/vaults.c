@@ -24,7 +24,7 @@ struct pl_copy *copy_at(struct world *w, uint8_t vault, uint8_t handle)
 void add_vault(struct world *w, uint8_t machine)
 {
     w->vault[w->vaults] = (struct vault){.machine = machine, .listed = true, .up = true};
-    copy_at(w, w->vaults++, !w->plan.split);
+    copy_at(w, w->vaults++, !pl_plan_has_own_handles(&w->plan));
 }
 
 /* ---- Describing ------------------------------------------------------------------------------ */
@@ -42,9 +42,9 @@ static struct held lie(struct world *w, struct held h)
         h.state = PL_COPY_ABSENT + roll(w, PL_COPY_ACTIVE - PL_COPY_ABSENT + 1);
     if (chance(w, 20) || !h.policy)
         h.policy = (uint8_t)(1 + roll(w, w->asked.policy + 1));
-    if (!w->plan.split && (chance(w, 20) || !h.version))
+    if (!pl_plan_has_own_handles(&w->plan) && (chance(w, 20) || !h.version))
         h.version = (uint8_t)(1 + roll(w, w->asked.version + 1));
-    if (!w->plan.split && chance(w, 10))
+    if (!pl_plan_has_own_handles(&w->plan) && chance(w, 10))
         h.min_version = (uint8_t)(1 + roll(w, h.version));
     return h;
 }
@@ -63,8 +63,8 @@ void describe(struct world *w, struct pl_copy *c)
     const bool in_use = c->role == PL_ROLE_HOLDER || c->role == PL_ROLE_INCOMING;
     if (probed)
         c->machine[0] = v->machine;
-    c->eligible = c->accepted =
-        probed && (!w->plan.split || c->role == PL_ROLE_HOLDER || !c->handle[0]);
+    c->eligible = c->accepted = probed && (!pl_plan_has_own_handles(&w->plan) ||
+                                           c->role == PL_ROLE_HOLDER || !c->handle[0]);
     if (!is_asked(w, c)) {
         lose(w, c);
         return;

@@ -1,5 +1,6 @@
 /* pleiad repair. */
 #include "pleiad/repair.h"
+#include "pleiad/kv.h"
 #include "pleiad/luks.h"
 #include "pleiad/team.h"
 #include "tools/custody/custody.h"
@@ -15,7 +16,7 @@ struct group {
     char *text;
     pl_err error;
     size_t keys;
-    char name[NAMES_SHOWN][PL_HSM_NAME_MAX + 1];
+    char name[NAMES_SHOWN][PL_KV_PATH_MAX + 1];
 };
 
 struct tally {
@@ -145,7 +146,9 @@ static void on_event(void *arg, const struct pl_repair_event *event)
     const bool waits = code != TOOL_REFUSED && why != PL_E_REPLICA_LAGS && why != PL_E_RECOVER_FEW;
     if (event->error && tally->code != TOOL_REFUSED)
         tally->code = waits ? TOOL_UNREACHABLE : TOOL_REFUSED;
-    tally->reshared += event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0;
+    tally->reshared += event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0 &&
+                       (tool_text(tally->t, "key") ||
+                        !strchr(event->key, '/')); /* KV has no descriptors elsewhere */
     if (!tally->t->json)
         collect(tally, event);
     else if (tally->output == PL_OK)
@@ -215,7 +218,7 @@ static const struct tool_opt repair_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "KEY",
      .help = "a key's name in the folder, or its descriptor"},
-    {.name = "all", .arg = TOOL_FLAG, .help = "instead: every key in the folder"},
+    {.name = "all", .arg = TOOL_FLAG, .help = "instead: every key and secret"},
     {.name = "dry-run", .arg = TOOL_FLAG, .help = "change nothing, and show what would be done"},
     {.name = "accept-loss",
      .arg = TOOL_FLAG,

@@ -1,43 +1,19 @@
 /* pleiad drill. */
-#include "pleiad/drill.h"
-#include "platform/platform.h"
-#include "pleiad/luks.h"
-#include "tools/key_rows.h"
-#include "tools/use/use.h"
+#include "tools/status/status.h"
 
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 struct drill {
     struct tool_use use;
-    struct pl_app *app; /* for reading a container */
-    struct pl_luks *luks;
+    struct tool_container disk;
     struct pl_health *report;
 };
 
 static void drill_end(struct drill *d)
 {
     pl_health_free(d->report);
-    pl_luks_free(d->luks);
-    pl_app_close(d->app);
+    tool_container_end(&d->disk);
     tool_use_end(&d->use);
-}
-
-static pl_err read_container(struct drill *d, struct pl_drill_order *order, const char *name)
-{
-    unsigned token;
-    PL_TRY(pl_app_open(&d->app, &(struct pl_app_config){.no_tee = true}));
-    PL_TRY(pl_luks_new(&d->luks, d->app, order->key, NULL));
-    PL_TRY(pl_luks_load(d->luks));
-    PL_TRY(pl_luks_find(d->luks, name, &token));
-    const enum pl_luks_state state = pl_luks_token_state(d->luks, token);
-    PL_REQUIRE(state != PL_LUKS_NO_KEYSLOT, LUKS_KEYSLOT);
-    PL_REQUIRE(state == PL_LUKS_BOUND || state == PL_LUKS_STALE, LUKS_TOKEN);
-    order->key = NULL;
-    order->descriptor = pl_luks_token_descriptor(d->luks, token);
-    order->bound = pl_luks_bound(d->luks);
-    return PL_OK;
 }
 
 static pl_err examine(struct tool *t, struct drill *d)
@@ -49,10 +25,14 @@ static pl_err examine(struct tool *t, struct drill *d)
         PL_DRILL_ORDER(.key = key, .require_access = tool_flag(t, "require-access"),
                        .exercise = true);
     if (!key)
-        return pl_hsm_inventory(&d->report, d->use.hsm, 0);
+        return tool_inventory(&d->report, t, d->use.hsm);
     PL_TRY(pl_hsm_key_find(path, &named, d->use.hsm, key));
-    if (!named && pl_luks_is_container(path))
-        PL_TRY(read_container(d, &order, tool_text(t, "name")));
+    if (!named && pl_luks_is_container(path)) {
+        PL_TRY(tool_container_read(&d->disk, key, tool_text(t, "name")));
+        order.key = NULL;
+        order.descriptor = d->disk.descriptor;
+        order.bound = pl_luks_bound(d->disk.luks);
+    }
     return pl_hsm_drill(&d->report, d->use.hsm, &order);
 }
 
@@ -83,7 +63,9 @@ static void print_summary(const struct pl_key_health *k, bool with_cause, bool i
     static const char *const words[] = {[PL_HEALTH_UNAVAILABLE] = "UNAVAILABLE",
                                         [PL_HEALTH_DEGRADED] = "DEGRADED",
                                         [PL_HEALTH_OK] = "OK"};
-    printf("%s: ", k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK" : words[k->status]);
+    printf("%s: ", tool_is_hidden_path(k)                    ? "UNKNOWN"
+                   : k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK"
+                                                             : words[k->status]);
     tool_put(stdout, k->name);
     printf(": %u of %u vaults ready, %u needed", k->ready, k->holders, k->needed);
     fputs(k->threshold && k->needed > k->threshold ? " to wrap" : "", stdout);
@@ -94,13 +76,19 @@ static void print_summary(const struct pl_key_health *k, bool with_cause, bool i
               stdout);
     if (k->margin < (int)k->ready - (int)k->needed)
         fputs(", since the vaults witness each other", stdout);
+    if (k->verdict == PL_VERDICT_LOST)
+        fputs("; it is lost, unless a backup has it", stdout);
+    else if (k->verdict == PL_VERDICT_UNKNOWN && with_cause)
+        fputs("; its health is unknown", stdout);
     fputs(*k->warning ? "; " : "", stdout);
     tool_put(stdout, k->warning);
     if (with_cause)
         print_cause(k);
     if (k->repairable)
         printf("; `pleiad %s` restores what is missing",
-               is_disk ? "luks reshare --replace" : "repair");
+               is_disk                                         ? "luks reshare --replace"
+               : k->outside && k->item_class == PL_ITEM_SECRET ? "key reshare --replace"
+                                                               : "repair");
     putchar('\n');
 }
 
@@ -142,77 +130,12 @@ static pl_err print_key(const struct tool *t, const struct pl_key_health *k, boo
     return e;
 }
 
-/* ---- Metrics --------------------------------------------------------------------------------- */
-
-/* A key that its owner has frozen or deleted is unavailable, but that is no reason for an alert. */
-static const char *metric_status(const struct pl_key_health *k)
-{
-    for (size_t i = 0; k->status == PL_HEALTH_UNAVAILABLE && i < k->holders; i++) {
-        const struct pl_holder_health *v = pl_health_holder(k, i);
-        if (strcmp(v->frozen_by, "request") == 0 || tool_copy_is_deleted(v))
-            return "suspended";
-    }
-    return tool_key_health_word(k);
-}
-
-static void put_gauge(FILE *f, const char *name, const char *help)
-{
-    (void)fprintf(f, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
-}
-
-static void put_time(FILE *f, const char *name, const char *help, int64_t at_s)
-{
-    if (!at_s)
-        return;
-    put_gauge(f, name, help);
-    (void)fprintf(f, "%s %lld\n", name, (long long)at_s);
-}
-
-/* The names of a folder's keys need no escaping in a label. */
-static void put_metrics(FILE *f, const struct pl_health *h)
-{
-    static const char *const words[] = {"ok", "at_risk", "degraded", "unavailable", "suspended"};
-    put_gauge(f, "pleiad_drill_keys", "keys of each status");
-    for (size_t w = 0; w < sizeof(words) / sizeof(*words); w++) {
-        size_t n = 0;
-        for (size_t i = 0; i < pl_health_keys(h); i++)
-            n += strcmp(metric_status(pl_health_key(h, i)), words[w]) == 0;
-        (void)fprintf(f, "pleiad_drill_keys{status=\"%s\"} %zu\n", words[w], n);
-    }
-    put_gauge(f, "pleiad_key_margin", "how many more of a key's vaults may fail");
-    for (size_t i = 0; i < pl_health_keys(h); i++) {
-        const struct pl_key_health *k = pl_health_key(h, i);
-        (void)fprintf(f, "pleiad_key_margin{key=\"%s\",status=\"%s\"} %d\n", k->name,
-                      metric_status(k), k->margin);
-    }
-    put_time(f, "pleiad_vault_list_expiry_timestamp_seconds", "when the vault list expires",
-             pl_health_expiries(h)->vault_list_s);
-    put_time(f, "pleiad_collateral_expiry_timestamp_seconds",
-             "when the first of the collateral in use expires",
-             pl_health_expiries(h)->collateral_s);
-    put_time(f, "pleiad_drill_timestamp_seconds", "when the drill ran", time(NULL));
-}
-
-/* The file is replaced at once, so that a collector never reads half of it. */
-static pl_err write_metrics(const char *path, const struct pl_health *h)
-{
-    char *text = NULL;
-    size_t n = 0;
-    FILE *f = open_memstream(&text, &n);
-    PL_REQUIRE(f, NO_MEMORY);
-    put_metrics(f, h);
-    const bool whole = !ferror(f);
-    const pl_err e = fclose(f) == 0 && whole
-                         ? pl_file_write(path, pl_span(text, n), 0644, PL_FILE_REPLACE)
-                         : PL_FAIL(NO_MEMORY);
-    free(text);
-    return e;
-}
-
 /* ---- The command ----------------------------------------------------------------------------- */
 
 static int exit_status(const struct tool *t, const struct pl_key_health *k)
 {
+    if (tool_is_hidden_path(k))
+        return TOOL_DONE;
     if (k->status == PL_HEALTH_UNAVAILABLE)
         return TOOL_UNREACHABLE;
     const bool enough = tool_text(t, "min-margin")
@@ -230,9 +153,22 @@ static pl_err print_keys(int *worst, const struct tool *t, const struct drill *d
         const int status = exit_status(t, k);
         *worst = status > *worst ? status : *worst;
         PL_REQUIRE(!name || strcmp(name, k->name) == 0, ANCHOR_KEY);
-        PL_TRY(print_key(t, k, d->luks != NULL));
+        PL_TRY(print_key(t, k, k->item_class == PL_ITEM_DISK));
     }
     return PL_OK;
+}
+
+/* Reports what belongs to no item, and returns whether that fails the drill. */
+static bool has_gaps(const struct tool *t, const struct pl_inventory_summary *s)
+{
+    if (*s->unreadable)
+        tool_note(t, "the inventory is incomplete: %s", s->unreadable);
+    if (s->stale)
+        tool_note(t,
+                  "%zu copies are unaccounted, and a vault has left since they were made; give "
+                  "their disks or descriptors to `pleiad key track`",
+                  s->stale);
+    return s->stale || *s->unreadable;
 }
 
 /* An error proves nothing, so it has the status of an unavailable key and not of a degraded one. */
@@ -253,9 +189,11 @@ static int drill(struct tool *t)
     pl_err e = examine(t, &d);
     if (e == PL_OK)
         e = print_keys(&worst, t, &d);
+    if (e == PL_OK && !key && has_gaps(t, pl_inventory_summary(d.report)) && worst == TOOL_DONE)
+        worst = TOOL_REFUSED;
     if (e == PL_OK && tool_text(t, "metrics")) {
         key = tool_text(t, "metrics");
-        e = write_metrics(key, d.report);
+        e = tool_metrics_write(key, d.report);
     }
     if (e == PL_OK)
         return worst;
@@ -268,7 +206,9 @@ static const struct tool_opt drill_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "KEY",
      .help = "a key's name in the folder, its descriptor, or a LUKS2 container"},
-    {.name = "all", .arg = TOOL_FLAG, .help = "instead: a quick check of every key in the folder"},
+    {.name = "all",
+     .arg = TOOL_FLAG,
+     .help = "instead: a quick check of every key, secret and tracked disk"},
     {.name = "name",
      .arg = TOOL_TEXT,
      .meta = "NAME",

@@ -1,4 +1,4 @@
-/* From what the vaults said of a key's copies to its margin and status. */
+/* From what the vaults said of a key's copies to whether each is present, current and ready. */
 #include "client/inventory/health.h"
 #include "client/records/wanted.h"
 #include "client/split.h"
@@ -28,7 +28,7 @@ static void warn_of_expiry(struct pl_health *h, struct pl_health_entry *e, const
 static void warn_of_gap(struct pl_health *h, struct pl_health_entry *e, const char *text)
 {
     pl_health_warn(h, e, text);
-    e->key.repairable = true;
+    e->key.repairable = e->unfinished = true;
 }
 
 static const char *state_after(const char *change)
@@ -39,39 +39,54 @@ static const char *state_after(const char *change)
                                            : NULL;
 }
 
-/* A change that every vault has refused is recorded, but has not begun. */
-static bool is_changing(const struct pl_wanted *w)
+void pl_health_note_transfer(struct pl_health *h, struct pl_health_entry *e)
 {
-    return w->m.has_change && (w->m.reviewed || !w->is_signed);
+    warn_of_gap(h, e, "a move or copy to another vault is unfinished");
 }
 
-pl_err pl_health_read_wanted(struct pl_health *h, struct pl_health_entry *e,
-                             const struct pl_descriptor *d, const char *path)
+static bool is_due(struct pl_spans vaults, const struct pl_copy_health *c)
 {
-    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
-    if (!h->crypto)
-        PL_TRY(pl_crypto_new(&h->crypto));
-    if (pl_wanted_read(&w, h->crypto, h->hsm->app, h->hsm->anchor, path,
-                       pl_span(pl_wanted_id(d), 16)) != PL_OK) {
-        pl_health_warn(h, e, "the record of its wanted state is unreadable");
-        return PL_OK;
-    }
-    e->wanted_version = (uint32_t)w.m.version;
-    e->wanted_state = w.m.has_state ? state_after(w.m.state) : NULL;
-    if (d->type != PL_KEY_RAW_SHARE && w.m.copies > e->key.holders)
+    for (size_t i = 0; i < vaults.n; i++)
+        if (pl_span_eq(vaults.v[i], PL_ARR(c->vault->place.vault_id)))
+            return true;
+    return false;
+}
+
+void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
+                           const struct pl_api_wanted *m, bool is_signed)
+{
+    e->wanted_version = (uint32_t)m->version;
+    e->wanted_state = m->has_state ? state_after(m->state) : NULL;
+    if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
         warn_of_gap(h, e,
                     pl_health_text(h, "it has %u of the %u copies that are wanted", e->key.holders,
-                                   (unsigned)w.m.copies));
-    if (is_changing(&w))
+                                   (unsigned)m->copies));
+    /* A change that every vault has refused is recorded, but has not begun. */
+    if (m->has_change && (m->reviewed || !is_signed))
         warn_of_gap(h, e, "a change of its policy is unfinished");
-    if (w.m.state_due.n)
+    if (m->state_due.n)
         warn_of_gap(h, e, "a change of its state is unfinished");
-    if (w.m.versions_due.n)
+    if (m->versions_due.n)
         warn_of_gap(h, e, "a change of its versions is unfinished");
-    if (w.m.has_incoming || w.m.has_leaving || pl_store_has(path, PL_STORE_HAND_OVER) ||
-        pl_store_has(path, PL_STORE_REPLICATE) || pl_store_has(path, PL_STORE_NEXT))
-        warn_of_gap(h, e, "a move or copy to another vault is unfinished");
-    return PL_OK;
+    if (m->has_incoming || m->has_leaving)
+        pl_health_note_transfer(h, e);
+    PL_EACH_HOLDER(c, e)
+        c->version_due = m->versions_due.n < e->key.holders && is_due(m->versions_due, c);
+}
+
+void pl_health_read_wanted(struct pl_wanted *out, struct pl_health *h, struct pl_health_entry *e,
+                           const struct pl_descriptor *d, const char *path)
+{
+    if (pl_wanted_read(out, h->crypto, h->hsm->app, h->hsm->anchor, path,
+                       pl_span(pl_wanted_id(d), 16)) != PL_OK) {
+        pl_health_warn(h, e, "the record of its wanted state is unreadable");
+        pl_wanted_free(out);
+        return;
+    }
+    pl_health_take_wanted(h, e, &out->m, out->is_signed);
+    if (pl_store_has(path, PL_STORE_HAND_OVER) || pl_store_has(path, PL_STORE_REPLICATE) ||
+        pl_store_has(path, PL_STORE_NEXT))
+        pl_health_note_transfer(h, e);
 }
 
 static bool is_denied(const struct pl_holder_health *v)
@@ -144,17 +159,22 @@ static bool awaits_copy(const struct pl_copy_health *c)
     return c->at_successor && is_denied(&c->holder);
 }
 
+static bool has_left(const struct pl_health *h, const struct pl_copy_health *c)
+{
+    const struct pl_vault_list *list = h->hsm->anchor->list;
+    return list && !pl_vault_list_find(list, c->holder.place->vault_id);
+}
+
 static void check_lost(const struct pl_health *h, struct pl_health_entry *e,
                        struct pl_copy_health *c)
 {
-    const struct pl_vault_list *list = h->hsm->anchor->list;
     if (awaits_copy(c))
         c->holder.detail = "its vault was replaced, and this successor has no copy yet";
-    else if (!c->holder.ready && list && !pl_vault_list_find(list, c->holder.place->vault_id))
+    else if (!c->holder.ready && has_left(h, c))
         c->holder.detail = "its vault is no longer in the vault list";
     else
         return;
-    e->key.repairable = true;
+    e->key.repairable = e->lacks_copy = true;
 }
 
 static bool refuses_calls(const struct pl_copy_health *c)
@@ -184,7 +204,7 @@ static void follow_refusals(struct pl_health_entry *e)
 /* A split is refused with such a threshold, but the team may have had more vaults then. */
 static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
 {
-    const unsigned k = e->key.threshold ? e->key.threshold : e->key.needed;
+    const unsigned k = e->need.to_survive;
     const struct pl_app *app = k > 2 ? pl_hsm_lock(h->hsm) : NULL;
     unsigned enough = 0;
     for (size_t i = 0; app && !enough && i < e->key.holders; i++)
@@ -200,6 +220,102 @@ static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
                 enough));
 }
 
+/* ---- Presence -------------------------------------------------------------------------------- */
+
+bool pl_state_is_live(const char *state, const char *frozen_by)
+{
+    return strcmp(state, "active") == 0 ||
+           (strcmp(state, "frozen") == 0 && strcmp(frozen_by, "hand_over") != 0);
+}
+
+static enum pl_presence presence_of(const struct pl_health *h, const struct pl_copy_health *c)
+{
+    const struct pl_holder_health *v = &c->holder;
+    if (v->ready || pl_state_is_live(v->state, v->frozen_by))
+        return c->undescribed ? PL_HIDDEN : PL_HELD;
+    if (strcmp(v->frozen_by, "hand_over") == 0)
+        return PL_SILENT;
+    if (strcmp(v->state, "deleted") == 0)
+        return PL_DELETED;
+    if (*v->state || has_left(h, c) || pl_vault_hides_nothing(c->vault))
+        return PL_ABSENT;
+    return !is_denied(v) ? PL_SILENT : c->at_successor ? PL_ABSENT : PL_HIDDEN;
+}
+
+/* A recorded version that no vault shows counts only while a silent vault may have it. */
+static struct pl_material newest_material(const struct pl_health_entry *e)
+{
+    struct pl_material newest = {.membership = pl_health_membership(e)};
+    PL_EACH_HOLDER(c, e) {
+        const bool may_have_it = c->presence == PL_SILENT && !c->version_due;
+        const uint32_t version = may_have_it              ? e->wanted_version
+                                 : c->presence == PL_HELD ? c->holder.version
+                                                          : 0;
+        newest.version = version > newest.version ? version : newest.version;
+    }
+    return newest;
+}
+
+static void drop_outdated(struct pl_health_entry *e)
+{
+    const struct pl_material newest = newest_material(e);
+    unsigned confirmed = 0;
+    PL_EACH_HOLDER(c, e)
+        confirmed += c->presence > PL_DELETED && !c->version_due;
+    PL_EACH_HOLDER(c, e) {
+        const struct pl_material own = {c->holder.version,
+                                        c->share.member ? c->share.membership : NULL};
+        const bool current = c->share.described ? pl_kind_row(e->kind)->is_current(own, newest)
+                                                : !c->version_due || confirmed < e->need.to_survive;
+        if (c->presence == PL_HELD && !current)
+            c->presence = PL_ABSENT;
+    }
+}
+
+/* A tracked descriptor has no wanted state. It has ended if vaults that had copies have none. */
+static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    bool deleted = false, unknown = false;
+    PL_EACH_HOLDER(c, e) {
+        if (c->presence == PL_HELD || c->undescribed)
+            return false;
+        unknown |= c->presence > PL_DELETED;
+        deleted |=
+            c->presence == PL_DELETED || (e->key.outside && !c->at_successor && !has_left(h, c));
+    }
+    return (e->wanted_state && strcmp(e->wanted_state, "frozen") != 0) || (deleted && !unknown);
+}
+
+static void check_backup(const struct pl_health *h, struct pl_health_entry *e)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    unsigned saved = 0;
+    bool recoverable = false, shown = false;
+    PL_EACH_HOLDER(c, e) {
+        recoverable |= c->recoverable;
+        shown |= c->presence >= PL_HIDDEN && pl_vault_hides_nothing(c->vault);
+        saved += c->presence >= PL_HIDDEN && c->backed_up;
+    }
+    e->key.unrecoverable = shown && !recoverable && !e->fresh;
+    e->key.not_backed_up = roster && roster->m.custodians.n && recoverable &&
+                           saved < e->need.to_survive && e->key.verdict != PL_VERDICT_LOST;
+}
+
+/* ---- The entry ------------------------------------------------------------------------------- */
+
+void pl_entry_conclude(const struct pl_health *h, struct pl_health_entry *e)
+{
+    struct pl_key_health *k = &e->key;
+    const struct pl_judgement j = pl_inventory_judge(h, k, NULL, 0, false);
+    k->verdict = j.verdict;
+    k->ready = pl_tally(e).ready;
+    k->margin = j.margin;
+    k->at_risk = j.margin == 0;
+    k->status = j.margin < 0                 ? PL_HEALTH_UNAVAILABLE
+                : j.verdict == PL_VERDICT_OK ? PL_HEALTH_OK
+                                             : PL_HEALTH_DEGRADED;
+}
+
 /* Members that are not ready may still have what a repair needs, as in an unfinished reshare. */
 static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
 {
@@ -212,7 +328,7 @@ static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
         pl_health_warn(h, e, "it can still unwrap, but not wrap");
 }
 
-static void conclude(struct pl_health *h, struct pl_health_entry *e)
+void pl_entry_assess(struct pl_health *h, struct pl_health_entry *e)
 {
     struct pl_key_health *k = &e->key;
     if (k->threshold)
@@ -222,41 +338,23 @@ static void conclude(struct pl_health *h, struct pl_health_entry *e)
         compare(h, e, &e->copy[i]);
         compare_with_wanted(h, e, &e->copy[i].holder);
         check_lost(h, e, &e->copy[i]);
+        e->copy[i].presence = presence_of(h, &e->copy[i]);
         if (h->witness_margin < 0)
             pl_holder_fail(&e->copy[i].holder, PL_FAIL(WITNESSES_AWAY),
                            "too few of the vaults that witness it answer");
     }
-    if (strcmp(k->custody, pl_api_custody_word(PL_API_CUSTODY_REPLICATED)) == 0)
+    e->ended = !e->damaged && has_ended(h, e);
+    drop_outdated(e);
+    if (e->need.to_use == 1)
         follow_refusals(e);
     check_threshold(h, e);
     warn_of_expiry(h, e, "the vault list", h->expiries.vault_list_s, EXPIRY_WARNING_S);
     warn_of_expiry(h, e, "this client's collateral", h->expiries.collateral_s,
                    COLLATERAL_WARNING_S);
-    for (size_t i = 0; i < k->holders; i++)
-        k->ready += e->copy[i].holder.ready;
-    k->margin = (int)k->ready - (int)k->needed;
-    if (k->margin > 0 && k->margin > h->witness_margin)
-        k->margin = h->witness_margin;
-    k->at_risk = k->margin == 0;
+    pl_entry_conclude(h, e);
+    check_backup(h, e);
     if (k->threshold)
         conclude_members(h, e);
     else
         k->repairable &= k->margin >= 0;
-    if (k->margin >= 0)
-        k->status = k->ready < k->holders || *k->warning ? PL_HEALTH_DEGRADED : PL_HEALTH_OK;
-}
-
-pl_err pl_health_conclude(struct pl_health *h)
-{
-    const struct pl_vault_list *list = h->hsm->anchor->list;
-    struct pl_app *app = pl_hsm_lock(h->hsm);
-    pl_app_renew(app);
-    const int64_t collateral_s = pl_trust_expiry(&app->trust);
-    pl_hsm_unlock(h->hsm, PL_OK);
-    h->expiries.collateral_s = collateral_s == INT64_MAX ? 0 : collateral_s;
-    h->expiries.vault_list_s = list && list->m.has_not_after ? list->m.not_after : 0;
-    for (size_t i = 0; i < h->entries; i++)
-        conclude(h, &h->entry[i]);
-    PL_REQUIRE(!h->no_memory, NO_MEMORY);
-    return PL_OK;
 }

@@ -1,7 +1,7 @@
 /* A drill asks each vault of a key four things: the key's description, its policy, how a use would
- * be decided, and the vault's status. None of them uses the key. On request, members.c then
+ * be decided, and the vault's status. None of them uses the key. On request, trial.c then
  * uses a threshold key. */
-#include "client/inventory/health.h"
+#include "client/constellation/trial.h"
 #include "client/vault_list/list.h"
 
 #include <stdio.h>
@@ -59,7 +59,7 @@ static pl_err verify(struct drill *d, struct pl_app *app, struct pl_span text, c
     free(info);
     PL_TRY(e);
     PL_TRY(pl_descriptor_read(&d->d, app, text));
-    PL_TRY(pl_health_begin(d->report, d->entry, &d->d));
+    PL_TRY(pl_entry_of(&d->entry, d->report, &d->d));
     d->replica = pl_health_alloc(d->report, d->d.m.vaults.n * sizeof(*d->replica));
     PL_REQUIRE(d->replica, NO_MEMORY);
     for (size_t i = 0; i < d->d.m.vaults.n; i++)
@@ -85,7 +85,9 @@ static pl_err load(struct drill *d)
     if (!d->order.key &&
         (pl_hsm_folder_find(path, &named, d->hsm->folder, d->d.m.name) != PL_OK || !named))
         return PL_OK;
-    return pl_health_read_wanted(d->report, d->entry, &d->d, path);
+    struct pl_wanted wanted PL_CLEANUP(pl_wanted_free) = {0};
+    pl_health_read_wanted(&wanted, d->report, d->entry, &d->d, path);
+    return PL_OK;
 }
 
 /* ---- Custody --------------------------------------------------------------------------------- */
@@ -279,7 +281,8 @@ static pl_err run(struct drill *d)
         PL_TRY(check_keks(d));
     if (h->witness_margin < 0) /* the witnesses of a holder that is still ready have cosigned */
         h->witness_margin = 0;
-    return pl_health_conclude(h);
+    pl_entry_assess(h, d->entry);
+    return pl_health_add(h, d->entry);
 }
 
 pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm, const struct pl_drill_order *order)
@@ -288,11 +291,46 @@ pl_err pl_hsm_drill(struct pl_health **out, struct pl_hsm *hsm, const struct pl_
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(pl_hsm_copy_sized(&d.order, sizeof(d.order), order));
-    PL_TRY(pl_health_new(&d.report, hsm, 1, pl_round_ms(hsm, d.order.deadline_ms)));
-    d.entry = d.report->entry;
+    PL_TRY(pl_health_new(&d.report, hsm, pl_round_ms(hsm, d.order.deadline_ms)));
     PL_TRY(load(&d));
     PL_TRY(run(&d));
     *out = d.report;
     d.report = NULL;
     return PL_OK;
+}
+
+static bool was_silent(void *report, const struct pl_place *vault, unsigned waited_ms)
+{
+    const struct pl_report *r = *(const struct pl_report **)report;
+    (void)waited_ms;
+    for (const struct pl_report_vault *v = r->vault; v < r->vault + r->vaults; v++)
+        if (memcmp(v->vault_id, vault->vault_id, PL_ID_BYTES) == 0)
+            return v->why && (pl_err_code(v->why) == PL_E_NET_DEADLINE ||
+                              pl_err_code(v->why) == PL_E_NET_CONNECT_TIME);
+    return false;
+}
+
+pl_err pl_keys_health(struct pl_health **out, struct pl_app *app, const struct pl_list_order *order,
+                      const struct pl_report *report, const char *folder,
+                      struct pl_bytes descriptor)
+{
+    struct pl_hsm *hsm;
+    pl_give_up_callback *const give_up = app->give_up;
+    void *const give_up_arg = app->give_up_arg;
+    const unsigned request_ms = order->deadline_ms ? order->deadline_ms : PL_RECOVER_MS;
+    *out = NULL;
+    PL_TRY(pl_hsm_borrow(&hsm, app, order->anchor, order->place, order->places));
+    if (hsm->places == 0 && order->anchor->list)
+        hsm->places = pl_anchor_places(order->anchor, hsm->place);
+    hsm->folder = folder ? strdup(folder) : NULL;
+    hsm->deadline_ms = 3 * request_ms;
+    app->give_up = was_silent;
+    app->give_up_arg = &report;
+    const pl_err e = descriptor.n
+                         ? pl_hsm_drill(out, hsm, &PL_DRILL_ORDER(.descriptor = descriptor))
+                         : pl_hsm_inventory(out, hsm, request_ms);
+    app->give_up = give_up;
+    app->give_up_arg = give_up_arg;
+    pl_hsm_close(hsm);
+    return e;
 }

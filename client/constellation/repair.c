@@ -1,11 +1,14 @@
-/* Repair: the loop with every goal, and no new intent. */
+/* Repair: the custody loop with every goal, and no new intent. The inventory says whose each item
+ * is, what the loop cannot reach, and afterwards whether anything is still missing. */
 #include "client/custody/custody.h"
 #include "client/keys/create.h"
+#include "client/inventory/health.h"
 #include "client/kv/kv.h"
 #include "client/split.h"
 #include "pleiad/repair.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define COPIES_RECORDS "give the team's records to the vaults that lack them"
@@ -13,17 +16,59 @@
 struct repair {
     struct pl_run run;
     struct pl_repair_order order;
-    pthread_mutex_t lock; /* guards `left`, and calls of order.report */
-    size_t left;          /* keys with something left */
+    pthread_mutex_t lock;        /* guards `left`, and calls of order.report */
+    size_t left;                 /* keys with something left */
+    struct pl_health *inventory; /* its items are sorted by_source; NULL for one key */
 };
 
 struct job {
     struct repair *repair;
     struct pl_repair_event event;
-    struct pl_custody custody; /* of its key */
+    struct pl_custody custody;          /* of its key */
+    const struct pl_health_entry *item; /* that the key is, or is a value of; may be NULL */
 };
 
-static void repair_free(struct repair *r) { pl_run_end(&r->run); }
+static void repair_free(struct repair *r)
+{
+    pl_run_end(&r->run);
+    pl_health_free(r->inventory);
+}
+
+static int by_source(const void *a, const void *b)
+{
+    return strcmp((*(struct pl_health_entry *const *)a)->source,
+                  (*(struct pl_health_entry *const *)b)->source);
+}
+
+static const struct pl_health_entry *find_item(const struct pl_health *h, const char *key,
+                                               bool is_value)
+{
+    char source[PL_HSM_NAME_MAX + 1];
+    const struct pl_health_entry wanted = {.source = source}, *e = &wanted;
+    if (!h || !h->entries)
+        return NULL;
+    (void)snprintf(source, sizeof(source), "%.*s", is_value ? PL_KV_ENTRY_NAME : PL_HSM_NAME_MAX,
+                   key);
+    struct pl_health_entry **found =
+        (struct pl_health_entry **)bsearch((const void *)&e, (void *)h->entry, h->entries,
+                                           sizeof(struct pl_health_entry *), by_source);
+    return found ? *found : NULL;
+}
+
+/* The other member who made the item's record; NULL if it is the caller's, or has no record. */
+static const char *other_maker(const struct pl_health *h, const struct pl_health_entry *item)
+{
+    const char *maker = !item ? NULL : item->parts ? item->parts->maker : item->maker;
+    return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
+}
+
+/* Only an administrator may write another member's record. */
+static bool is_out_of_reach(const struct pl_health *h, const struct pl_health_entry *item)
+{
+    return other_maker(h, item) &&
+           strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) != 0 &&
+           (item->hidden || item->key.is_path || item->key.outside);
+}
 
 static void report(struct job *j, enum pl_repair_news news, const char *action,
                    const struct pl_copy *at, const char *text, pl_err e)
@@ -61,7 +106,13 @@ static void on_action(void *arg, struct pl_action a)
 static void report_error(struct job *j, const char *what, const struct pl_left *left)
 {
     char text[2 * PL_DETAIL_SIZE];
-    snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
+    const char *maker = other_maker(j->repair->inventory, j->item);
+    if (maker && *maker && left->failed == PL_DO_RESHARE && !j->item->key.threshold &&
+        pl_err_code(left->error) == PL_E_DENIED)
+        snprintf(text, sizeof(text),
+                 "%sthat needs the right to read it; run `pleiad repair --all` as %s", what, maker);
+    else
+        snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
     report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);
 }
 
@@ -197,6 +248,11 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
 {
     struct job j = {.repair = each->arg, .event = {.key = key, .keys = each->total}};
     const bool is_value = pl_kv_name_kind(pl_span_str(key)) == PL_KV_PART;
+    j.item = find_item(j.repair->inventory, key, is_value);
+    if (is_out_of_reach(j.repair->inventory, j.item))
+        return PL_OK;
+    if (j.item && is_value)
+        j.event.key = j.item->key.name;
     struct pl_left failure = {.error = is_value ? repair_value(&j, key) : repair_key(&j, key)};
     pl_custody_close(&j.custody);
     if (pl_err_code(failure.error) == PL_E_NAME_UNKNOWN && j.repair->order.key)
@@ -243,13 +299,72 @@ static bool repair_records(struct repair *r)
     return j.event.left > 0;
 }
 
+static bool needs_repair(const struct pl_health_entry *e)
+{
+    return !e->ended && (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
+}
+
+/* Counts the items, outside or not, that still need a repair. With `reports` it says why. */
+static size_t review(struct repair *r, bool outside, bool reports)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < r->inventory->entries; i++) {
+        const struct pl_health_entry *item = r->inventory->entry[i], *worst = NULL;
+        struct job j = {.repair = r, .event.key = item->key.name};
+        struct pl_problem p;
+        char text[sizeof(p.text) + sizeof(p.command) + 2];
+        PL_EACH_PART(e, item)
+            worst = needs_repair(e) ? e : worst;
+        if (!worst || item->key.outside != outside || is_out_of_reach(r->inventory, item))
+            continue;
+        found++;
+        if (!reports || !pl_problem_of(&p, worst))
+            continue;
+        (void)snprintf(text, sizeof(text), "%s%s%s", p.text, *p.command ? ": " : "", p.command);
+        report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
+        report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
+    }
+    return found;
+}
+
+/* An entry that this caller cannot remove is left for an administrator's repair. */
+static void untrack_deleted(struct repair *r)
+{
+    for (const struct pl_health_entry *e = r->inventory->obsolete; e; e = e->next) {
+        struct job j = {.repair = r, .event.key = e->key.name};
+        if ((e->ended || !pl_tally(e).possible) &&
+            (r->order.dry_run || pl_tracked_remove(r->run.hsm, e) == PL_OK))
+            report(&j, PL_REPAIR_ACTION, "record", NULL, "stop tracking copies that are deleted",
+                   NULL);
+    }
+}
+
+static pl_err take_inventory(struct repair *r)
+{
+    pl_health_free(r->inventory);
+    PL_TRY(pl_inventory_take(&r->inventory, r->run.hsm, NULL));
+    if (r->inventory->entries)
+        qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
+              by_source);
+    return PL_OK;
+}
+
 static pl_err repair_keys(struct repair *r, struct pl_each_key *each)
 {
     if (r->order.records_only)
         return PL_OK;
+    PL_TRY(r->order.changes_only ? PL_OK : take_inventory(r));
     PL_TRY(pl_each_key_run(each));
     if (!r->order.dry_run)
         pl_store_remove_temporary(&r->run.files);
+    if (!r->inventory)
+        return PL_OK;
+    if (!r->left && !r->order.dry_run && review(r, false, false)) {
+        PL_TRY(take_inventory(r));
+        (void)review(r, false, true);
+    }
+    each->total += review(r, true, true);
+    untrack_deleted(r);
     return PL_OK;
 }
 

@@ -1,0 +1,1 @@
+client_sources += files('drill.c', 'repair.c', 'trial.c')

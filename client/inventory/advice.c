@@ -1,0 +1,310 @@
+/* What needs attention, and what to run. Items with the same problem share one piece of advice. */
+#include "base/message.h"
+#include "client/inventory/health.h"
+#include "client/vault_list/team.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REPAIR "pleiad repair --all"
+
+enum { GROUPS_MAX = 256, GROUPS_EXACT = 128, NAMES_SHOWN = 3, TEXT_BYTES = 16384 };
+
+/* ---- The problem of one item ----------------------------------------------------------------- */
+
+__attribute__((format(printf, 3, 4))) static void say(struct pl_problem *p, const char *command,
+                                                      const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(p->text, sizeof(p->text), format, args);
+    va_end(args);
+    (void)snprintf(p->command, sizeof(p->command), "%s", command);
+}
+
+static const struct pl_copy_health *frozen_by(const struct pl_health_entry *e, const char *cause)
+{
+    PL_EACH_HOLDER(c, e)
+        if (strcmp(c->holder.frozen_by, cause) == 0)
+            return c;
+    return NULL;
+}
+
+/* A copy that is not ready although its vault serves. */
+static const struct pl_copy_health *find_failing(const struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e)
+        if (!c->holder.ready && c->vault->error == PL_OK && c->presence != PL_HIDDEN &&
+            pl_err_code(c->holder.error) != PL_E_WITNESSES_AWAY)
+            return c;
+    return NULL;
+}
+
+static void say_lost(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    char version[32] = "";
+    if (e->value_version)
+        (void)snprintf(version, sizeof(version), "version %u is ", (unsigned)e->value_version);
+    if (!e->key.holders)
+        say(p, "", "%slost, because its descriptor is gone; a backup may have it", version);
+    else
+        say(p, "", "%slost, with %u of %u %s left and %u needed; a backup may have it", version,
+            pl_tally(e).possible, e->total, pl_kind_row(e->kind)->copies, e->need.to_survive);
+}
+
+/* Only its user can replace an outside descriptor, so the command runs there. */
+static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, const char *what)
+{
+    const bool is_disk = e->key.item_class == PL_ITEM_DISK;
+    say(p, "pleiad repair --key DESCRIPTOR",
+        "%s; repair it where it is used, and then repeat `pleiad key track`", what);
+    if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING))
+        return;
+    memset(p->command, 0, sizeof(p->command));
+    struct pl_wr w = pl_wr_fixed(p->command, sizeof(p->command) - 1);
+    pl_wr_str(&w, is_disk ? "pleiad luks reshare DISK --grant POLICY"
+                          : "pleiad key reshare --key DESCRIPTOR");
+    PL_EACH_HOLDER(c, e)
+        if (c->presence <= PL_DELETED) {
+            pl_wr_str(&w, " --replace ");
+            pl_wr_str(&w, c->named.text);
+        }
+}
+
+static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    char what[PL_DETAIL_SIZE];
+    const unsigned left = e->kind == PL_KIND_RECORD ? t.ready : t.possible;
+    const struct pl_copy_health *failing = find_failing(e);
+    const char *warning = e->key.warning;
+    if (left < e->total)
+        (void)snprintf(what, sizeof(what), "%u of %u %s left%s%s", left, e->total,
+                       pl_kind_row(e->kind)->copies, *warning ? "; " : "", warning);
+    else
+        (void)snprintf(what, sizeof(what), "%s",
+                       *warning || !failing ? warning : failing->holder.detail);
+    if (t.suspended && !e->unfinished)
+        say(p, "", "%s, and it is frozen; a repair restores it once it is unfrozen", what);
+    else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)
+        say_outside(p, e, what);
+    else
+        say(p, REPAIR, "%s", what);
+    if (pl_kind_is_restored(e->kind, PL_BY_RESHARING) && left < e->total && e->maker &&
+        !e->key.outside)
+        p->as = e->maker;
+}
+
+static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    const struct pl_copy_health *c = find_failing(e);
+    if (c)
+        say(p, "", "in the vault at %s, %s", c->vault->place.endpoint,
+            *c->holder.detail ? c->holder.detail : pl_error_text(c->holder.error));
+    else if (e->key.verdict == PL_VERDICT_UNAVAILABLE)
+        say(p, "", "unavailable until more vaults serve");
+    else if (*e->key.warning)
+        say(p, "", "%s", e->key.warning);
+    else if (e->key.verdict == PL_VERDICT_UNKNOWN)
+        say(p, "", "health unknown, because the vaults do not show you all copies");
+}
+
+bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
+{
+    const enum pl_item_verdict verdict = e->key.verdict;
+    const bool unusable = verdict == PL_VERDICT_LOST || verdict == PL_VERDICT_UNAVAILABLE;
+    *out = (struct pl_problem){.status = unusable ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED,
+                               .as = ""};
+    if (verdict == PL_VERDICT_OK || verdict == PL_VERDICT_SUSPENDED)
+        return false;
+    if (e->damaged)
+        say(out, "", "%s", e->key.warning);
+    else if (verdict == PL_VERDICT_LOST)
+        say_lost(out, e);
+    else if (frozen_by(e, "restore"))
+        say(out, "pleiad constellation confirm", "frozen until the restore is confirmed");
+    else if (frozen_by(e, "configuration"))
+        say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
+    else if (e->key.repairable || e->unfinished || e->lacks_copy)
+        say_repairable(out, e);
+    else
+        say_other(out, e);
+    return *out->text != '\0';
+}
+
+/* ---- Grouping -------------------------------------------------------------------------------- */
+
+struct advisor {
+    struct pl_health *report;
+    size_t groups;
+    struct group {
+        struct pl_problem problem;
+        const char *name[NAMES_SHOWN];
+        size_t names;
+    } group[GROUPS_MAX];
+};
+
+static void free_advisor(struct advisor **a) { free(*a); }
+
+static struct group *find_group(struct advisor *a, const struct pl_problem *p)
+{
+    for (struct group *g = a->group; g < a->group + a->groups; g++)
+        if (g->problem.status == p->status && strcmp(g->problem.text, p->text) == 0 &&
+            strcmp(g->problem.command, p->command) == 0 && strcmp(g->problem.as, p->as) == 0)
+            return g;
+    return NULL;
+}
+
+/* `name` may be NULL, and must live as long as the report. */
+static void add(struct advisor *a, const char *name, struct pl_problem p)
+{
+    p.as = p.as ? p.as : "";
+    struct group *g = find_group(a, &p);
+    if (!g && a->groups >= GROUPS_EXACT) {
+        say(&p, "", "further problems, which `pleiad drill --all` lists");
+        p.as = "";
+        g = find_group(a, &p);
+    }
+    if (!g) {
+        g = &a->group[a->groups++];
+        g->problem = p;
+    }
+    if (!name ||
+        (g->names && g->name[(g->names < NAMES_SHOWN ? g->names : NAMES_SHOWN) - 1] == name))
+        return;
+    if (g->names < NAMES_SHOWN)
+        g->name[g->names] = name;
+    g->names++;
+}
+
+static void advise(struct advisor *a, enum pl_health_status status, const char *name,
+                   const char *text, const char *command)
+{
+    struct pl_problem p = {.status = status};
+    say(&p, command, "%s", text);
+    add(a, name, p);
+}
+
+/* ---- The constellation ----------------------------------------------------------------------- */
+
+static bool folder_has(const struct pl_health *h, const char *file)
+{
+    char path[PL_HSM_PATH_SIZE];
+    return pl_hsm_join(path, h->hsm->folder, file) == PL_OK && pl_file_there(path);
+}
+
+static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
+{
+    struct pl_health *h = a->report;
+    const bool outage = h->witness_margin < 0 || !h->summary.serving;
+    struct pl_problem p = {.status = outage ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED};
+    if (!pl_code_is_silence(pl_err_code(v->error)))
+        say(&p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",
+            pl_error_text(v->error), pl_error_name(v->error));
+    else if (folder_has(h, "/machine-0"))
+        say(&p, "pleiad dev up", "no answer; start the vault, or add --replace N if it is lost");
+    else
+        say(&p, pl_health_text(h, "pleiad constellation add NEW --replace %s", v->place.endpoint),
+            "no answer; start the vault, or replace it if its host is lost");
+    add(a, v->place.endpoint, p);
+}
+
+static void advise_on_vaults(struct advisor *a)
+{
+    const struct pl_health *h = a->report;
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    bool pending = folder_has(h, "/constellation.next.json");
+    if (!h->summary.members)
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL, "there are no vaults yet",
+               "pleiad constellation add ADDRESS...");
+    for (size_t i = 0; i < h->summary.members; i++) {
+        const struct pl_health_vault *v = h->vault[i];
+        if (v->error != PL_OK)
+            advise_on_vault(a, v);
+        pending |= v->answered && roster && roster->m.has_config &&
+                   memcmp(v->config_root, roster->m.config, sizeof(v->config_root)) != 0;
+    }
+    if (pending)
+        advise(a, PL_HEALTH_DEGRADED, NULL, "a change of the vaults is unfinished",
+               "pleiad constellation resume");
+}
+
+static void advise_on_records(struct advisor *a)
+{
+    const struct pl_records_health *r = &a->report->records;
+    if (r->lost)
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+               "most of the vaults that kept the team's records have left",
+               REPAIR " --accept-loss");
+    else if (r->too_few)
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+               "too few vaults show the team's records, so items may be missing here", "");
+    else if (r->unspread)
+        advise(a, PL_HEALTH_DEGRADED, NULL, "the team's records have not followed its vaults",
+               REPAIR);
+    if (r->altered)
+        advise(a, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
+}
+
+static void advise_on_leftovers(struct advisor *a)
+{
+    const struct pl_inventory_summary *s = &a->report->summary;
+    struct pl_problem p = {.status = s->stale ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    say(&p, "pleiad key track DISK|DESCRIPTOR",
+        "%zu unaccounted %s, as of a disk or an application's key%s", s->unaccounted,
+        s->unaccounted == 1 ? "copy" : "copies",
+        s->stale ? "; a vault has left since, so other copies may be missing" : "");
+    if (s->unaccounted)
+        add(a, NULL, p);
+    for (size_t i = 0; i < a->report->entries; i++)
+        if (a->report->entry[i]->key.not_backed_up)
+            advise(a, PL_HEALTH_OK, a->report->entry[i]->key.name, "AT RISK, in no backup",
+                   "pleiad constellation backup FOLDER");
+}
+
+static pl_err publish(const struct pl_advice **out, struct pl_health *h, const struct group *g)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_BYTES);
+    for (size_t i = 0; i < g->names && i < NAMES_SHOWN; i++) {
+        pl_wr_str(&text, i ? ", " : "");
+        pl_wr_str(&text, g->name[i]);
+    }
+    if (g->names > NAMES_SHOWN)
+        pl_wr_str(&text, pl_health_text(h, " and %zu more", g->names - NAMES_SHOWN));
+    pl_wr_str(&text, g->names ? ": " : "");
+    pl_wr_bytes(&text, pl_span(g->problem.text, strlen(g->problem.text) + 1));
+    PL_TRY(pl_wr_end(&text));
+    const struct pl_advice advice = {.status = g->problem.status,
+                                     .text = pl_health_copy(h, text.p, text.n),
+                                     .command = pl_health_text(h, "%s", g->problem.command),
+                                     .as = g->problem.as};
+    *out = pl_health_copy(h, &advice, sizeof(advice));
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    return PL_OK;
+}
+
+pl_err pl_health_advise(struct pl_health *h)
+{
+    struct advisor *a PL_CLEANUP(free_advisor) = calloc(1, sizeof(*a));
+    const struct pl_advice **advice =
+        (const struct pl_advice **)pl_health_alloc(h, GROUPS_MAX * sizeof(struct pl_advice *));
+    struct pl_problem p;
+    PL_REQUIRE(a && advice, NO_MEMORY);
+    a->report = h;
+    advise_on_vaults(a);
+    advise_on_records(a);
+    for (size_t i = 0; i < h->entries; i++)
+        PL_EACH_PART(e, h->entry[i])
+            if (pl_problem_of(&p, e))
+                add(a, h->entry[i]->key.name, p);
+    advise_on_leftovers(a);
+    h->summary.advice = advice;
+    for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
+        for (const struct group *g = a->group; g < a->group + a->groups; g++)
+            if (g->problem.status == status)
+                PL_TRY(publish(&advice[h->summary.pieces++], h, g));
+    h->summary.status = h->summary.pieces ? advice[0]->status : PL_HEALTH_OK;
+    return PL_OK;
+}

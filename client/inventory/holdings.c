@@ -1,0 +1,252 @@
+/* What the vaults hold: their holdings or lists, page by page, as one sorted table for each vault.
+ */
+#include "vault/holdings.h"
+#include "client/inventory/health.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { TABLE_BYTES = 1 << 30 };
+
+static int by_digest(const void *a, const void *b) { return memcmp(a, b, PL_SHA256_BYTES); }
+
+struct pl_held *pl_held_by_digest(const struct pl_health_vault *v, const uint8_t digest[static 32])
+{
+    const size_t n = v->held.n / sizeof(struct pl_held);
+    return n ? bsearch(digest, v->held.p, n, sizeof(struct pl_held), by_digest) : NULL;
+}
+
+pl_err pl_held_find(struct pl_held **out, const struct pl_health *h,
+                    const struct pl_health_vault *v, const uint8_t handle[static 16])
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    PL_TRY(pl_holding_digest(h->crypto, digest, v->place.vault_id, handle));
+    *out = pl_held_by_digest(v, digest);
+    return PL_OK;
+}
+
+/* ---- One page -------------------------------------------------------------------------------- */
+
+static const char *keep_word(struct pl_health *h, bool present, const char *word)
+{
+    if (!present)
+        return NULL;
+    return strcmp(word, "active") == 0 ? "active" : pl_health_text(h, "%s", word);
+}
+
+static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held held,
+                  const struct pl_api_key_item *item)
+{
+    if (item) {
+        struct pl_api_key_item *kept = pl_health_alloc(h, sizeof(*kept));
+        PL_REQUIRE(kept, NO_MEMORY);
+        *kept = *item;
+        kept->type = pl_key_type_word(pl_key_type_of(pl_span_str(item->type)));
+        kept->state = keep_word(h, true, item->state);
+        kept->frozen_by = keep_word(h, item->has_frozen_by, item->frozen_by);
+        kept->kek_state = keep_word(h, item->has_kek_state, item->kek_state);
+        held.item = kept;
+        held.frozen_by = held.frozen_by ? held.frozen_by : kept->frozen_by;
+        PL_TRY(pl_holding_digest(h->crypto, held.digest, v->place.vault_id, item->handle));
+    }
+    pl_wr_bytes(&v->held, pl_span(&held, sizeof(held)));
+    pl_health_count(h, "reading the vaults' copies");
+    return pl_wr_end(&v->held);
+}
+
+static void ask_page(struct pl_health_vault *v)
+{
+    static const char *const routes[] = {[PL_FROM_HOLDINGS] = "holdings?details=1&",
+                                         [PL_FROM_DIGESTS] = "holdings?",
+                                         [PL_FROM_LIST] = "keys?details=1&",
+                                         [PL_FROM_OLD_LIST] = "keys?"};
+    (void)snprintf(v->path, sizeof(v->path), "/v1/%spage=%" PRIu64, routes[v->source], v->page);
+}
+
+static pl_err turn_page(struct pl_health_vault *v, bool has_next, uint64_t next)
+{
+    PL_REQUIRE(!has_next || next > v->page, VAULT_ANSWER);
+    v->page = next;
+    v->shown.listed = !has_next;
+    if (has_next)
+        ask_page(v);
+    return PL_OK;
+}
+
+static pl_err take_list(struct pl_health *h, struct pl_health_vault *v, struct pl_span body)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_page m;
+    PL_TRY(pl_parse(&parsed, PL_API_key_page, &m, body));
+    for (size_t i = 0; i < m.keys.n; i++) {
+        const struct pl_api_key_item *item = &m.keys.v[i];
+        const bool live = pl_state_is_live(item->state, item->has_frozen_by ? item->frozen_by : "");
+        PL_TRY(add(h, v, (struct pl_held){.live = live}, item));
+    }
+    v->shown.complete = false;
+    return turn_page(v, m.has_next, m.next);
+}
+
+static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, struct pl_span body)
+{
+    struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_holdings_page m;
+    PL_TRY(pl_parse(&parsed, PL_API_holdings_page, &m, body));
+    for (size_t i = 0; i < m.copies.n; i++) {
+        const struct pl_api_holding *c = &m.copies.v[i];
+        struct pl_held held = {.live = true,
+                               .stale = c->team && c->vault_left,
+                               .recoverable = c->recoverable,
+                               .backed_up = c->backed_up,
+                               .frozen_by = keep_word(h, c->has_frozen_by, c->frozen_by)};
+        memcpy(held.digest, c->digest, sizeof(held.digest));
+        PL_TRY(add(h, v, held, c->key.n ? c->key.v : NULL));
+    }
+    for (size_t i = 0; i < m.ended.n; i++)
+        PL_TRY(add(h, v, (struct pl_held){0}, &m.ended.v[i]));
+    v->backup_s = m.has_backup ? m.backup : 0;
+    v->shown.complete = m.all && (v->shown.complete || v->page == 0);
+    return turn_page(v, m.has_next, m.next);
+}
+
+/* Returns the source to try after a refusal, or `source` if there is no other. Older vaults lack
+ * holdings or details, only members and operators get holdings, and details need witnesses. */
+static enum pl_source next_source(enum pl_source source, enum pl_code why)
+{
+    if (source == PL_FROM_LIST)
+        return why == PL_E_PATH_QUERY ? PL_FROM_OLD_LIST : source;
+    if (source == PL_FROM_OLD_LIST)
+        return source;
+    if (why == PL_E_NO_ROUTE || why == PL_E_DENIED || why == PL_E_PATH_QUERY)
+        return PL_FROM_LIST;
+    const bool unwitnessed =
+        why == PL_E_WITNESSES_AWAY || why == PL_E_TIME_UNKNOWN || why == PL_E_OUTCOME_UNKNOWN;
+    return unwitnessed ? PL_FROM_DIGESTS : source;
+}
+
+static pl_err take_page(void *arg, struct pl_health_vault *v, const struct pl_hsm_result *r)
+{
+    const enum pl_source next = next_source(v->source, pl_err_code(r->error));
+    if (next != v->source) {
+        v->source = next;
+        v->unwitnessed |= next == PL_FROM_DIGESTS;
+        ask_page(v);
+        return PL_OK;
+    }
+    PL_TRY(r->error);
+    return (v->source < PL_FROM_LIST ? take_holdings : take_list)(arg, v, pl_span(r->bytes, r->n));
+}
+
+/* ---- All pages ------------------------------------------------------------------------------- */
+
+static void sort(struct pl_health_vault *v)
+{
+    if (v->held.n)
+        qsort(v->held.p, v->held.n / sizeof(struct pl_held), sizeof(struct pl_held), by_digest);
+}
+
+pl_err pl_holdings_read(struct pl_health *h, size_t vaults, enum pl_source source)
+{
+    for (size_t i = 0; i < vaults; i++) {
+        h->vault[i]->held = pl_wr_heap(TABLE_BYTES);
+        h->vault[i]->source = source;
+        ask_page(h->vault[i]);
+    }
+    PL_TRY(pl_health_ask(h, take_page, h));
+    for (size_t i = 0; i < vaults; i++) {
+        struct pl_health_vault *v = h->vault[i];
+        v->shown.complete &= v->shown.listed;
+        v->held.n = v->shown.listed ? v->held.n : 0;
+        if (v->unwitnessed && v->error == PL_OK)
+            v->error = PL_FAIL(WITNESSES_AWAY);
+        sort(v);
+    }
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    return PL_OK;
+}
+
+pl_err pl_holdings_again(struct pl_health **out, const struct pl_health *h, struct pl_hsm *hsm)
+{
+    PL_TRY(pl_health_new(out, hsm, h->deadline_ms));
+    for (size_t i = 0; i < h->vaults; i++) {
+        struct pl_health_vault *v;
+        PL_TRY(pl_health_vault(&v, *out, &h->vault[i]->place));
+        v->error = h->vault[i]->shown.listed ? PL_OK : PL_FAIL(NET_DEADLINE);
+    }
+    return pl_holdings_read(*out, h->vaults, PL_FROM_DIGESTS);
+}
+
+pl_err pl_holdings_merge(struct pl_health *h, struct pl_health_vault *v,
+                         const struct pl_health_vault *complete)
+{
+    struct pl_wr hidden PL_CLEANUP(pl_wr_free) = pl_wr_heap(TABLE_BYTES);
+    PL_EACH_HELD(c, complete) {
+        struct pl_held held = *c;
+        held.item = NULL;
+        held.frozen_by = keep_word(h, c->frozen_by != NULL, c->frozen_by);
+        if (!pl_held_by_digest(v, c->digest))
+            pl_wr_bytes(&hidden, pl_span(&held, sizeof(held)));
+    }
+    PL_TRY(pl_wr_end(&hidden));
+    pl_wr_bytes(&v->held, pl_wr_span(&hidden));
+    PL_TRY(pl_wr_end(&v->held));
+    sort(v);
+    v->shown.complete = true;
+    v->source = PL_FROM_DIGESTS;
+    return PL_OK;
+}
+
+/* ---- Matching -------------------------------------------------------------------------------- */
+
+static void take_item(struct pl_copy_health *c, const struct pl_api_key_item *item)
+{
+    c->holder.state = item->state;
+    c->holder.policy_version = item->policy_version;
+    c->holder.version = (uint32_t)item->version;
+    c->min_version = item->min_version;
+    c->expires_s = item->expires;
+    c->kek_state = item->kek_state;
+    c->share = (struct pl_share_health){.described = item->has_version,
+                                        .voted = item->voted,
+                                        .member = item->member,
+                                        .generation = item->generation};
+    memcpy(c->share.membership, item->membership, sizeof(item->membership));
+    c->has_policy = item->has_policy_common;
+    memcpy(c->policy, item->policy_common, sizeof(c->policy));
+}
+
+static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struct pl_held *held)
+{
+    held->explained = true;
+    c->recoverable = held->recoverable;
+    c->backed_up = held->backed_up;
+    c->holder.frozen_by = held->frozen_by ? held->frozen_by : "";
+    c->holder.state = held->frozen_by ? "frozen" : "active";
+    if (held->item)
+        take_item(c, held->item);
+    e->hidden |= !held->item;
+    c->undescribed = !held->item && e->key.threshold;
+    if (c->undescribed && c->vault->error == PL_OK)
+        pl_holder_fail(&c->holder, PL_FAIL(DENIED),
+                       "the vault does not describe it to this caller");
+}
+
+pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e)
+{
+    PL_EACH_HOLDER(c, e) {
+        struct pl_held *held;
+        PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));
+        if (held)
+            take_held(e, c, held);
+        else if (e->fresh && !c->at_successor && c->vault->shown.listed)
+            c->holder.state = "active";
+        else if (c->vault->error == PL_OK)
+            pl_holder_fail(&c->holder, PL_FAIL(DENIED),
+                           pl_vault_hides_nothing(c->vault)
+                               ? "the vault has no live copy of it"
+                               : "the vault does not list it to this caller");
+    }
+    return PL_OK;
+}

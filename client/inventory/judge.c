@@ -1,0 +1,100 @@
+/* The judgement of an item, from the copies that copies.c has assessed. It is pure. */
+#include "client/inventory/health.h"
+
+#include <string.h>
+
+struct assumption {
+    const struct pl_place *without;
+    size_t n;
+    bool and_silent;
+};
+
+static bool is_left_out(const struct assumption *a, const struct pl_copy_health *c)
+{
+    for (size_t i = 0; i < a->n; i++)
+        if (memcmp(a->without[i].vault_id, c->vault->place.vault_id, PL_ID_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static struct pl_tally count(const struct pl_health_entry *e, const struct assumption *a)
+{
+    struct pl_tally t = {0};
+    PL_EACH_HOLDER(c, e) {
+        const bool possible = c->presence > PL_DELETED, left_out = is_left_out(a, c);
+        t.affected |= left_out && (possible || c->holder.ready);
+        if (left_out || (a->and_silent && c->presence == PL_SILENT))
+            continue;
+        t.possible += possible;
+        t.ready += c->holder.ready;
+        t.hidden += c->presence == PL_HIDDEN && c->vault->error == PL_OK;
+        t.deleted += c->presence == PL_DELETED;
+        t.active += strcmp(c->holder.state, "active") == 0;
+        t.suspended += strcmp(c->holder.frozen_by, "request") == 0;
+    }
+    return t;
+}
+
+struct pl_tally pl_tally(const struct pl_health_entry *e)
+{
+    return count(e, &(struct assumption){0});
+}
+
+static enum pl_item_verdict verdict_of(const struct pl_health *h, const struct pl_health_entry *e,
+                                       const struct pl_tally *t)
+{
+    /* A deleted copy can be restored for a while, but no removal may rely on that. */
+    if (t->possible + (t->affected ? 0 : t->deleted) < e->need.to_survive)
+        return PL_VERDICT_LOST;
+    if (t->suspended && !t->active)
+        return t->possible < e->total || e->unfinished ? PL_VERDICT_DEGRADED : PL_VERDICT_SUSPENDED;
+    if (t->ready + t->hidden < e->need.to_use || h->witness_margin < 0)
+        return PL_VERDICT_UNAVAILABLE;
+    if (t->ready + t->hidden < e->total || *e->key.warning)
+        return t->ready < e->need.to_use ? PL_VERDICT_UNKNOWN : PL_VERDICT_DEGRADED;
+    return t->hidden ? PL_VERDICT_UNKNOWN : PL_VERDICT_OK;
+}
+
+static struct pl_judgement judge_part(const struct pl_health *h, const struct pl_health_entry *e,
+                                      const struct assumption *a)
+{
+    const struct pl_tally t = count(e, a);
+    struct pl_judgement j = {.margin = (int)t.ready - (int)e->need.to_use};
+    if (j.margin > 0 && j.margin > h->witness_margin)
+        j.margin = h->witness_margin;
+    if (e->damaged || e->ended) {
+        j.verdict = e->ended ? PL_VERDICT_SUSPENDED : PL_VERDICT_UNKNOWN;
+        return j;
+    }
+    j.verdict = verdict_of(h, e, &t);
+    j.affected = t.affected;
+    j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST;
+    j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;
+    return j;
+}
+
+bool pl_is_worse(struct pl_judgement a, struct pl_judgement b)
+{
+    static const unsigned gravity[PL_VERDICTS] = {[PL_VERDICT_SUSPENDED] = 1,
+                                                  [PL_VERDICT_DEGRADED] = 2,
+                                                  [PL_VERDICT_UNKNOWN] = 3,
+                                                  [PL_VERDICT_UNAVAILABLE] = 4,
+                                                  [PL_VERDICT_LOST] = 5};
+    return a.verdict == b.verdict ? a.margin < b.margin : gravity[a.verdict] > gravity[b.verdict];
+}
+
+struct pl_judgement pl_inventory_judge(const struct pl_health *h, const struct pl_key_health *item,
+                                       const struct pl_place *without, size_t n, bool and_silent)
+{
+    const struct assumption a = {without, n, and_silent};
+    const struct pl_health_entry *e = (const void *)item;
+    struct pl_judgement all = judge_part(h, e->parts ? e->parts : e, &a);
+    for (e = e->parts ? e->parts->next : NULL; e; e = e->next) {
+        const struct pl_judgement j = judge_part(h, e, &a);
+        all.verdict = pl_is_worse(j, all) ? j.verdict : all.verdict;
+        all.margin = j.margin < all.margin ? j.margin : all.margin;
+        all.affected |= j.affected;
+        all.loses |= j.loses;
+    }
+    return all;
+}

@@ -1,0 +1,333 @@
+/* Reading descriptors from the team's records and from the folder. Whatever is damaged becomes an
+ * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
+#include "client/inventory/sources.h"
+#include "client/records/bundle.h"
+#include "client/vault_list/team.h"
+
+#include <search.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { MENTIONS_BYTES = 1 << 30 };
+
+static int by_name(const void *a, const void *b) { return strcmp(a, b); }
+static void keep_node(void *node) { (void)node; }
+
+void pl_sources_free(struct pl_sources *s)
+{
+    tdestroy(s->tree, keep_node);
+    pl_wr_free(&s->mentions);
+    pl_listing_free(&s->listing);
+    pl_kv_entry_free(s->reader);
+}
+
+struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name)
+{
+    struct pl_named **node = (struct pl_named **)tfind(name, &s->tree, by_name);
+    return node ? *node : NULL;
+}
+
+static pl_err find_or_add(struct pl_named **out, struct pl_sources *s, const char *name)
+{
+    *out = pl_sources_find(s, name);
+    if (*out)
+        return PL_OK;
+    struct pl_named *named = *out = pl_health_alloc(s->report, sizeof(*named));
+    PL_REQUIRE(named, NO_MEMORY);
+    (void)snprintf(named->name, sizeof(named->name), "%s", name);
+    PL_REQUIRE(tsearch(named, &s->tree, by_name), NO_MEMORY);
+    named->next = s->names;
+    s->names = named;
+    pl_health_count(s->report, "reading descriptors");
+    return PL_OK;
+}
+
+/* ---- Mentions -------------------------------------------------------------------------------- */
+
+static void mention(struct pl_sources *s, const struct pl_named *by,
+                    const uint8_t handle[static 16])
+{
+    struct pl_mention m = {.by = by};
+    memcpy(m.handle, handle, sizeof(m.handle));
+    pl_wr_bytes(&s->mentions, pl_span(&m, sizeof(m)));
+}
+
+static void mention_holders(struct pl_sources *s, const struct pl_named *by,
+                            const struct pl_descriptor *d)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        mention(s, by, d->m.vaults.v[i].handle);
+}
+
+static void mention_wanted(struct pl_sources *s, struct pl_named *by, const struct pl_api_wanted *m)
+{
+    by->handing_over |= m->moves;
+    for (size_t i = 0; i < m->formers.n; i++)
+        mention(s, by, m->formers.v[i].handle);
+}
+
+static bool is_former_or_unfinished(enum pl_store_kind kind)
+{
+    return pl_store_is_former(kind) || kind == PL_STORE_NEXT || kind == PL_STORE_PENDING ||
+           kind == PL_STORE_NEW || kind == PL_STORE_NEXT_NEW;
+}
+
+static void mention_text(struct pl_sources *s, const struct pl_named *by, struct pl_span text)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    if (pl_descriptor_read(&d, NULL, text) == PL_OK)
+        mention_holders(s, by, &d);
+}
+
+/* ---- Entries --------------------------------------------------------------------------------- */
+
+static pl_err damaged(struct pl_health_entry **out, struct pl_health *h, const char *name,
+                      const char *what, pl_err why)
+{
+    PL_REQUIRE(pl_err_code(why) != PL_E_NO_MEMORY, NO_MEMORY);
+    PL_TRY(pl_entry_new(out, h, name));
+    (*out)->damaged = true;
+    (*out)->key.warning = pl_health_text(h, "its %s is unreadable: %s [%s]", what,
+                                         pl_error_text(why), pl_error_name(why));
+    return PL_OK;
+}
+
+static pl_err read_named(struct pl_descriptor *out, struct pl_span text, const char *name)
+{
+    PL_TRY(pl_descriptor_read(out, NULL, text));
+    PL_REQUIRE(strcmp(out->m.name, name) == 0, ANCHOR_KEY);
+    return PL_OK;
+}
+
+static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
+                           const struct pl_named *named, struct pl_span text)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_span label, descriptor;
+    const pl_err e = pl_tracked_parse(&label, &descriptor, text)
+                         ? pl_descriptor_read(&d, NULL, descriptor)
+                         : PL_FAIL(DESCRIPTOR_FORM);
+    PL_TRY(e == PL_OK ? pl_entry_of(out, s->report, &d)
+                      : damaged(out, s->report, named->name, "descriptor", e));
+    if (e == PL_OK)
+        (*out)->key.name = pl_health_text(s->report, "%.*s", (int)label.n, (const char *)label.p);
+    (*out)->key.outside = true;
+    return PL_OK;
+}
+
+/* ---- The folder ------------------------------------------------------------------------------ */
+
+pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h, const char *name,
+                          struct pl_sources *s)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_wanted w PL_CLEANUP(pl_wanted_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    struct stat file;
+    *out = NULL;
+    PL_TRY(pl_store_path(path, h->hsm->folder, name, PL_STORE_KEY));
+    pl_err e = pl_file_read(&text, path, PL_DESCRIPTOR_MAX);
+    if (pl_err_code(e) == PL_E_FILE_MISSING && lstat(path, &file) != 0)
+        return PL_OK;
+    if (e == PL_OK)
+        e = read_named(&d, pl_wr_span(&text), name);
+    if (e != PL_OK)
+        return damaged(out, h, name, "descriptor", e);
+    PL_TRY(pl_entry_of(out, h, &d));
+    pl_health_read_wanted(&w, h, *out, &d, path);
+    if (s) {
+        struct pl_named *named = pl_sources_find(s, name);
+        named->handing_over |= pl_store_has(path, PL_STORE_HAND_OVER);
+        mention_holders(s, named, &d);
+        mention_wanted(s, named, &w.m);
+    }
+    return PL_OK;
+}
+
+/* A folder has descriptors of KV values only while a command works on them. */
+static pl_err take_file(void *arg, const struct pl_store_entry *file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    struct pl_sources *s = arg;
+    struct pl_named *named;
+    const bool is_item = file->kind == PL_STORE_KEY || file->kind == PL_STORE_TRACKED;
+    if (is_item ? pl_kv_name_kind(pl_span_str(file->name)) != PL_KV_OTHER
+                : !is_former_or_unfinished(file->kind))
+        return PL_OK;
+    PL_TRY(find_or_add(&named, s, file->name));
+    if (file->kind == PL_STORE_KEY)
+        return pl_entry_from_file(&named->local, s->report, file->name, s);
+    if (pl_file_read(&text, file->path, PL_DESCRIPTOR_MAX) != PL_OK)
+        text.n = 0;
+    if (is_item)
+        return take_tracked(&named->local, s, named, pl_wr_span(&text));
+    mention_text(s, named, pl_wr_span(&text));
+    return PL_OK;
+}
+
+/* ---- The records ----------------------------------------------------------------------------- */
+
+struct wanted {
+    struct pl_parsed file_memory, memory;
+    struct pl_api_wanted m;
+};
+
+static void wanted_free(struct wanted *w)
+{
+    pl_parsed_free(&w->file_memory);
+    pl_parsed_free(&w->memory);
+}
+
+static bool parse_wanted(struct wanted *out, const struct pl_bundle *b)
+{
+    const struct pl_bundled *f = pl_bundle_file(b, PL_STORE_WANTED);
+    struct pl_api_wanted_file file;
+    return f &&
+           pl_parse(&out->file_memory, PL_API_wanted_file, &file, pl_wr_span(&f->bytes)) == PL_OK &&
+           pl_parse(&out->memory, PL_API_wanted, &out->m, file.wanted) == PL_OK;
+}
+
+static void mention_bundle(struct pl_sources *s, struct pl_named *named, const struct pl_bundle *b)
+{
+    struct wanted w PL_CLEANUP(wanted_free) = {0};
+    if (parse_wanted(&w, b))
+        mention_wanted(s, named, &w.m);
+    for (const struct pl_bundled *f = b->file; f < b->file + b->n; f++)
+        if (is_former_or_unfinished(pl_store_kind_of(f->suffix)))
+            mention_text(s, named, pl_wr_span(&f->bytes));
+}
+
+/* The member who made a record, and can therefore reshare its secret; "" if they have left. */
+static const char *maker_of(struct pl_sources *s, const struct pl_value *v)
+{
+    const struct pl_roster *roster = pl_anchor_roster(s->reader->reg.anchor);
+    struct pl_register_caller by;
+    for (size_t i = 0; i < roster->m.members.n; i++)
+        if (pl_register_caller(&by, s->report->crypto, roster, &roster->member[i]) == PL_OK &&
+            memcmp(by.maker, v->maker, sizeof(by.maker)) == 0)
+            return pl_health_text(s->report, "%s", roster->member[i].name);
+    return "";
+}
+
+static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struct pl_value *v,
+                       struct pl_bundle *b)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct wanted w PL_CLEANUP(wanted_free) = {0};
+    struct pl_health *h = s->report;
+    const struct pl_bundled *key = pl_bundle_file(b, PL_STORE_KEY);
+    const pl_err e = read_named(&d, pl_wr_span(&key->bytes), named->name);
+    if (e != PL_OK)
+        return damaged(&named->recorded, h, named->name, "record", e);
+    PL_TRY(pl_entry_of(&named->recorded, h, &d));
+    struct pl_health_entry *entry = named->recorded;
+    if (!s->rereading)
+        memcpy(named->sha256, key->sha256, sizeof(named->sha256));
+    entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
+    entry->maker = maker_of(s, v);
+    mention_holders(s, named, &d);
+    if (pl_bundle_file(b, PL_STORE_NEXT))
+        pl_health_note_transfer(h, entry);
+    if (!v->vouched && memcmp(v->maker, s->reader->reg.by.maker, sizeof(v->maker)) != 0)
+        PL_TRY(pl_bundle_distrust(b, h->crypto));
+    if (parse_wanted(&w, b) && memcmp(w.m.id, pl_wanted_id(&d), sizeof(w.m.id)) == 0)
+        pl_health_take_wanted(h, entry, &w.m, true);
+    return PL_OK;
+}
+
+static pl_err take_path(struct pl_sources *s, struct pl_named *named, const struct pl_value *v)
+{
+    const struct pl_kv_slots *slots = &s->reader->slots;
+    const pl_err e = pl_kv_entry_parse(s->reader, v);
+    if (e != PL_OK)
+        return damaged(&named->recorded, s->report, named->name, "record", e);
+    named->path = pl_health_copy(s->report, s->reader->path, strlen(s->reader->path) + 1);
+    named->sets = (struct pl_span){pl_health_copy(s->report, v->sets.p, v->sets.n), v->sets.n};
+    named->slots.at = pl_health_copy(s->report, slots->at, slots->n * sizeof(*slots->at));
+    named->slots.n = slots->n;
+    if (!s->rereading)
+        named->settled = named->slots;
+    PL_REQUIRE(!s->report->no_memory, NO_MEMORY);
+    return PL_OK;
+}
+
+static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
+{
+    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    struct pl_span label, descriptor;
+    struct pl_named *named;
+    PL_TRY(find_or_add(&named, s, v->name));
+    named->recorded = NULL;
+    named->path = NULL;
+    named->removed = v->removed;
+    if (v->removed)
+        return PL_OK;
+    if (pl_kv_name_kind(pl_span_str(v->name)) == PL_KV_ENTRY)
+        return take_path(s, named, v);
+    if (pl_tracked_parse(&label, &descriptor, v->payload)) {
+        PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
+        named->recorded->maker = maker_of(s, v);
+        named->recorded->fresh = s->rereading;
+        return PL_OK;
+    }
+    PL_TRY(pl_bundle_parse(&b, s->report->crypto, v->payload));
+    if (!b.version && !b.n)
+        return damaged(&named->recorded, s->report, v->name, "record", PL_FAIL(RECORD_ALTERED));
+    mention_bundle(s, named, &b);
+    return pl_bundle_file(&b, PL_STORE_KEY) ? take_key(s, named, v, &b) : PL_OK;
+}
+
+static void on_newer(void *arg, const struct pl_value *v)
+{
+    struct pl_sources *s = arg;
+    const pl_err e = s->failure ? s->failure : take_value(s, v);
+    s->failure = e == PL_OK ? NULL : e;
+}
+
+/* A listing that reaches no vault leaves listing.vaults empty, which the caller reports. */
+static pl_err list_records(struct pl_sources *s)
+{
+    s->listing.newer = on_newer;
+    s->listing.arg = s;
+    const pl_err e = pl_register_list(&s->reader->reg, &s->listing);
+    s->listing.vaults = e == PL_OK ? s->listing.vaults : 0;
+    return s->failure ? s->failure : PL_OK;
+}
+
+pl_err pl_sources_read(struct pl_sources *s)
+{
+    struct pl_hsm *hsm = s->report->hsm;
+    s->mentions = pl_wr_heap(MENTIONS_BYTES);
+    if (pl_register_exists(hsm) && pl_anchor_member(hsm->anchor, hsm->app) &&
+        pl_anchor_roster(hsm->anchor)->m.vaults.n) {
+        PL_TRY(pl_kv_entry_new(&s->reader, hsm, NULL, ""));
+        s->reader->reg.deadline_ms = s->report->deadline_ms;
+        PL_TRY(list_records(s));
+    }
+    PL_TRY(pl_store_each(hsm->folder, take_file, s));
+    return pl_wr_end(&s->mentions);
+}
+
+pl_err pl_sources_reread(struct pl_sources *s)
+{
+    const struct pl_listing *l = &s->listing;
+    struct pl_records_health *r = &s->report->records;
+    if (!s->reader)
+        return PL_OK;
+    const struct pl_register *reg = &s->reader->reg;
+    s->rereading = true;
+    PL_TRY(l->vaults ? list_records(s) : PL_OK);
+    const bool founded = l->mark.ballot.serial != 0;
+    const int spare = __builtin_popcountll(l->vaults) -
+                      (int)pl_kind_row(PL_KIND_RECORD)->need(1, (unsigned)reg->n).to_use;
+    r->margin = spare;
+    r->too_few = spare < 0 || (founded && !pl_sets_covered(reg, l->mark.sets, l->vaults));
+    r->lost = founded && !pl_sets_covered(reg, l->mark.sets, UINT64_MAX);
+    r->unspread = founded && !pl_sets_are_current(reg, l->mark.sets);
+    for (size_t i = 0; i < l->strays; i++)
+        if (l->stray[i].altered)
+            r->altered = pl_health_vault_of(s->report, reg->vault_id[l->stray[i].vault]);
+    s->listed_all = !r->too_few && !r->altered;
+    return pl_wr_end(&s->mentions);
+}

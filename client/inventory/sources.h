@@ -1,0 +1,68 @@
+/* What should exist, according to the team's records and the folder. Only an inventory that is
+ * being taken uses this. */
+#ifndef PL_CLIENT_INVENTORY_SOURCES_H
+#define PL_CLIENT_INVENTORY_SOURCES_H
+
+#include "client/inventory/health.h"
+#include "client/records/kv_entry.h"
+
+/* One name of a record or of the folder. All of it is in the report's memory. */
+struct pl_named {
+    char name[PL_HSM_NAME_MAX + 1]; /* first, because the tree compares it */
+    struct pl_named *next;
+    struct pl_health_entry *recorded; /* from the record's descriptor; NULL: there is none */
+    struct pl_health_entry *local;    /* from the folder's, unless that is of the same key */
+    bool removed;                     /* the record says that the name is free */
+    bool handing_over;                /* the only live copy may be one that no descriptor names */
+    uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
+
+    /* Of a KV path. */
+    const char *path;
+    struct pl_span sets;
+    struct pl_kv_slots slots;
+    struct pl_kv_slots settled; /* as they were before the vaults were asked */
+};
+
+/* A handle that some descriptor or wanted state of a name mentions. */
+struct pl_mention {
+    uint8_t handle[16];
+    const struct pl_named *by;
+};
+
+struct pl_sources {
+    struct pl_health *report;
+    struct pl_kv_entry *reader; /* it has the register; NULL: the caller has no records */
+    struct pl_listing listing;
+    bool listed_all; /* no record can have been missed */
+    bool rereading;  /* the vaults have been asked for their copies */
+    pl_err failure;  /* within the listing's callback; NULL: none */
+    void *tree;
+    struct pl_named *names;
+    struct pl_wr mentions; /* of struct pl_mention */
+};
+void pl_sources_free(struct pl_sources *s);
+
+/* ---- sources.c ------------------------------------------------------------------------------- */
+
+/* Reads all records and then the folder. Zero *s and set `report` first. */
+PL_CHECKED pl_err pl_sources_read(struct pl_sources *s);
+/* Reads the records that have changed since, and notes what could not be read. */
+PL_CHECKED pl_err pl_sources_reread(struct pl_sources *s);
+struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name);
+/* The entry of one descriptor of the folder, which may be damaged. *out is NULL if the file no
+ * longer exists. `s` may be NULL. */
+PL_CHECKED pl_err pl_entry_from_file(struct pl_health_entry **out, struct pl_health *h,
+                                     const char *name, struct pl_sources *s);
+
+/* ---- secrets.c ------------------------------------------------------------------------------- */
+
+/* Matches and judges the values and the record of a KV path, and adds them as one item. */
+PL_CHECKED pl_err pl_secret_add(struct pl_sources *s, const struct pl_named *path);
+
+/* ---- tracked.c ------------------------------------------------------------------------------- */
+
+/* Splits a record's payload or a NAME.tracked. False if it is no tracked descriptor. */
+bool pl_tracked_parse(struct pl_span *out_label, struct pl_span *out_descriptor,
+                      struct pl_span text);
+
+#endif

@@ -1,0 +1,85 @@
+/* The totals of an inventory. */
+#include "client/inventory/health.h"
+#include "client/vault_list/team.h"
+
+#include <limits.h>
+
+static int least(int a, int b) { return a < b ? a : b; }
+
+static void describe_team(struct pl_health *h)
+{
+    struct pl_inventory_summary *s = &h->summary;
+    const struct pl_anchor *anchor = h->hsm->anchor;
+    const struct pl_roster *roster = pl_anchor_roster(anchor);
+    const struct pl_roster_member *caller = pl_anchor_member(anchor, h->hsm->app);
+    s->team = roster ? pl_health_text(h, "%s", roster->m.name) : "";
+    s->member = caller ? pl_health_text(h, "%s", caller->name) : "";
+    s->role = caller ? pl_api_role_word(caller->role) : "";
+    s->quorum = roster ? (unsigned)roster->m.quorum : 0;
+    s->custodians = roster ? (unsigned)roster->m.custodians.n : 0;
+    for (size_t i = 0; roster && i < roster->m.members.n; i++)
+        s->administrators += roster->member[i].admin_bit != 0;
+}
+
+/* A vault that answers without serving may still be a witness, but nothing proves that. */
+static pl_err describe_vaults(struct pl_health *h)
+{
+    struct pl_inventory_summary *s = &h->summary;
+    const struct pl_inventory_vault **shown = (const struct pl_inventory_vault **)pl_health_alloc(
+        h, s->vaults * sizeof(struct pl_inventory_vault *));
+    PL_REQUIRE(shown, NO_MEMORY);
+    s->vault = shown;
+    s->witness_margin = h->witness_margin;
+    for (size_t i = 0; i < s->vaults; i++) {
+        struct pl_health_vault *v = h->vault[i];
+        v->shown.place = &v->place;
+        v->shown.error = v->error == PL_OK ? NULL : v->error;
+        shown[i] = &v->shown;
+        if (i >= s->members)
+            continue;
+        s->serving += v->error == PL_OK;
+        s->backup_s = v->backup_s > s->backup_s ? v->backup_s : s->backup_s;
+        if (s->witness_margin > 0 && s->witness_margin != INT_MAX)
+            s->witness_margin -= v->answered && v->error != PL_OK;
+    }
+    return PL_OK;
+}
+
+/* How many vaults may fail before something that the entry can do now stops. */
+static int tolerance_of(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    const unsigned usable = t.ready + t.hidden;
+    if (usable >= e->need.to_use)
+        return (int)(usable - e->need.to_use);
+    return e->key.threshold && usable >= e->need.to_survive ? 0 : INT_MAX;
+}
+
+pl_err pl_health_summarise(struct pl_health *h)
+{
+    struct pl_inventory_summary *s = &h->summary;
+    describe_team(h);
+    PL_TRY(describe_vaults(h));
+    int may_fail = least(least((int)s->serving - 1, s->witness_margin), h->records.margin);
+    s->unreadable = h->records.too_few   ? "too few vaults show the team's records"
+                    : h->records.altered ? "a vault has a damaged record"
+                                         : "";
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_key_health *item = &h->entry[i]->key;
+        s->count[item->item_class][item->verdict]++;
+        s->not_backed_up += item->not_backed_up;
+        PL_EACH_PART(e, h->entry[i]) {
+            may_fail = least(may_fail, tolerance_of(e));
+            if (e->damaged && !*s->unreadable)
+                s->unreadable = pl_health_text(h, "%s: %s", item->name, e->key.warning);
+        }
+    }
+    /* Nobody knows the margin of what is unreadable, or of unaccounted copies that a vault left. */
+    s->may_fail = may_fail < 0 || s->stale || *s->unreadable ? 0 : (unsigned)may_fail;
+    return pl_health_advise(h);
+}
+
+const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *h)
+{
+    return h->summary.vault ? &h->summary : NULL;
+}

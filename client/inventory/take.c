@@ -1,0 +1,229 @@
+/* Taking an inventory while others keep writing:
+ *
+ *  1. Read the records and the folder.
+ *  2. Ask every vault for its copies.
+ *  3. Read the records that have changed. A descriptor that appears only now is fresh: the vaults
+ *     have just confirmed its copies to its writer, so they need not be in the answers of step 2.
+ *  4. Match copies to descriptors. If some are left, ask the vaults again. A copy that was live
+ * both times had to have its record in between, so it is unaccounted. */
+#include "client/inventory/sources.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+/* ---- Items ----------------------------------------------------------------------------------- */
+
+static pl_err add_item(struct pl_health *h, const struct pl_named *named, struct pl_health_entry *e)
+{
+    if (!e)
+        return PL_OK;
+    e->source = named->name;
+    PL_TRY(pl_holdings_match(h, e));
+    pl_entry_assess(h, e);
+    return pl_health_add(h, e);
+}
+
+/* Whether both are of one key, or `later` has later shares under the same name and binding. */
+static bool continues(const struct pl_health_entry *later, const struct pl_health_entry *e)
+{
+    const struct pl_lineage *a = &later->lineage, *b = &e->lineage;
+    if (later->damaged || e->damaged)
+        return false;
+    return memcmp(a->id, b->id, sizeof(a->id)) == 0 ||
+           (a->generation > b->generation && memcmp(a->key_id, b->key_id, sizeof(a->key_id)) == 0 &&
+            memcmp(a->bound, b->bound, sizeof(a->bound)) == 0);
+}
+
+/* A value that its path does not name is garbage, provided that the path's record was read. */
+static bool has_unreadable_path(const struct pl_sources *s, const struct pl_named *value)
+{
+    char name[PL_KV_ENTRY_NAME + 1];
+    (void)snprintf(name, sizeof(name), "%.*s", PL_KV_ENTRY_NAME, value->name);
+    const struct pl_named *path = pl_sources_find(s, name);
+    return path ? path->recorded != NULL : !s->listed_all;
+}
+
+static pl_err add_name(struct pl_sources *s, struct pl_named *named)
+{
+    struct pl_health_entry *local = named->local;
+    if (named->path)
+        return pl_secret_add(s, named);
+    if (pl_kv_name_kind(pl_span_str(named->name)) == PL_KV_PART && !has_unreadable_path(s, named))
+        return PL_OK;
+    if (local && named->recorded && continues(named->recorded, local))
+        named->local = NULL;
+    else if (local && named->removed)
+        local->wanted_state = "destroyed";
+    PL_TRY(add_item(s->report, named, named->recorded));
+    return add_item(s->report, named, named->local);
+}
+
+/* Two secrets may have one name, so later shares replace earlier ones only if both are bound to the
+ * same disk, or if the earlier ones are no longer in use. */
+static bool is_superseded(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    const bool is_disk = e->key.item_class == PL_ITEM_DISK;
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *later = h->entry[i];
+        if (later->lineage.generation > e->lineage.generation && later->key.outside &&
+            continues(later, e) && !later->ended && later->key.verdict != PL_VERDICT_LOST &&
+            (is_disk || (!pl_tally(e).active && strcmp(later->key.name, e->key.name) == 0)))
+            return true;
+    }
+    return false;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp((*(struct pl_health_entry *const *)a)->key.name,
+                  (*(struct pl_health_entry *const *)b)->key.name);
+}
+
+static pl_err add_items(struct pl_sources *s)
+{
+    struct pl_health *h = s->report;
+    for (struct pl_named *named = s->names; named; named = named->next)
+        PL_TRY(add_name(s, named));
+    for (size_t i = h->entries; i-- > 0;) {
+        struct pl_health_entry *e = h->entry[i];
+        if (!e->key.outside || (!e->ended && !is_superseded(h, e)))
+            continue;
+        h->entry[i] = h->entry[--h->entries];
+        e->next = h->obsolete;
+        h->obsolete = e;
+    }
+    if (h->entries)
+        qsort((void *)h->entry, h->entries, sizeof(struct pl_health_entry *), by_name);
+    return PL_OK;
+}
+
+/* ---- Unaccounted copies ---------------------------------------------------------------------- */
+
+static size_t count_unaccounted(struct pl_health *h)
+{
+    h->summary.unaccounted = h->summary.stale = 0;
+    for (size_t i = 0; i < h->vaults; i++) {
+        struct pl_health_vault *v = h->vault[i];
+        v->shown.unaccounted = 0;
+        PL_EACH_HELD(c, v) {
+            v->shown.unaccounted += c->live && !c->explained;
+            h->summary.stale += c->stale && !c->explained && v->member;
+        }
+        h->summary.unaccounted += v->member ? v->shown.unaccounted : 0;
+    }
+    return h->summary.unaccounted;
+}
+
+static bool is_lost(const struct pl_health_entry *e)
+{
+    return e && (e->damaged || e->key.verdict == PL_VERDICT_LOST);
+}
+
+/* A former or unfinished copy is spare only while its key does not depend on it. */
+static pl_err explain_spare_copies(const struct pl_sources *s)
+{
+    const struct pl_health *h = s->report;
+    const struct pl_mention *m = (const void *)s->mentions.p;
+    for (size_t n = s->mentions.n / sizeof(*m); n > 0; n--, m++) {
+        if (m->by->handing_over || is_lost(m->by->recorded) || is_lost(m->by->local))
+            continue;
+        for (size_t i = 0; i < h->vaults; i++) {
+            struct pl_held *held = NULL;
+            if (h->vault[i]->shown.unaccounted)
+                PL_TRY(pl_held_find(&held, h, h->vault[i], m->handle));
+            if (held)
+                held->explained = true;
+        }
+    }
+    return PL_OK;
+}
+
+static pl_err find_unaccounted(const struct pl_sources *s, struct pl_hsm *asking)
+{
+    struct pl_health *again PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_health *h = s->report;
+    (void)count_unaccounted(h);
+    PL_TRY(explain_spare_copies(s));
+    if (!count_unaccounted(h))
+        return PL_OK;
+    PL_TRY(pl_holdings_again(&again, h, asking));
+    for (size_t i = 0; i < h->vaults; i++) {
+        const struct pl_health_vault *now = again->vault[i], *v = h->vault[i];
+        if (!now->shown.listed || now->shown.complete != v->shown.complete ||
+            (asking != h->hsm && !now->shown.complete))
+            continue;
+        PL_EACH_HELD(c, v) {
+            const struct pl_held *still = pl_held_by_digest(now, c->digest);
+            c->explained |= !still || !still->live;
+        }
+    }
+    (void)count_unaccounted(h);
+    return PL_OK;
+}
+
+/* ---- The vaults ------------------------------------------------------------------------------ */
+
+static pl_err add_vaults(struct pl_health *h, const struct pl_inventory_order *order)
+{
+    struct pl_health_vault *v;
+    for (size_t i = 0; i < h->hsm->places; i++)
+        PL_TRY(pl_health_vault(&v, h, &h->hsm->place[i]));
+    h->summary.members = (unsigned)h->vaults;
+    for (size_t i = 0; i < order->places; i++)
+        PL_TRY(pl_health_vault(&v, h, &order->place[i]));
+    h->summary.vaults = h->vaults;
+    return PL_OK;
+}
+
+/* A sole owner's key lists only that owner's keys. The operator's key shows all copies. */
+static pl_err ask_as_operator(struct pl_hsm **out, struct pl_health *h, const char *key)
+{
+    struct pl_health *all PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_app_config app = {.client_key = key, .no_tee = true};
+    PL_TRY(
+        pl_hsm_open(out, &PL_HSM_CONFIG(.folder = h->hsm->folder, .app = &app, .connections = 1)));
+    PL_TRY(pl_holdings_again(&all, h, *out));
+    for (size_t i = 0; i < h->vaults; i++)
+        if (all->vault[i]->shown.complete)
+            PL_TRY(pl_holdings_merge(h, h->vault[i], all->vault[i]));
+    return PL_OK;
+}
+
+static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
+{
+    struct pl_sources s PL_CLEANUP(pl_sources_free) = {.report = h};
+    struct pl_hsm *as_operator PL_CLEANUP(close_hsm) = NULL;
+    PL_TRY(add_vaults(h, order));
+    PL_TRY(pl_sources_read(&s));
+    PL_TRY(pl_health_check_vaults(h));
+    for (size_t i = 0; i < h->summary.members; i++)
+        h->vault[i]->member = true;
+    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));
+    PL_TRY(order->operator_key ? ask_as_operator(&as_operator, h, order->operator_key) : PL_OK);
+    PL_TRY(pl_sources_reread(&s));
+    PL_TRY(add_items(&s));
+    PL_TRY(find_unaccounted(&s, as_operator ? as_operator : h->hsm));
+    return pl_health_summarise(h);
+}
+
+pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
+                         const struct pl_inventory_order *given)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_inventory_order order;
+    *out = NULL;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_hsm_copy_sized(&order, sizeof(order), given));
+    PL_TRY(pl_health_new_of_folder(&h, hsm, order.deadline_ms));
+    h->progress = order.progress;
+    h->progress_arg = order.arg;
+    PL_TRY(take(h, &order));
+    pl_hsm_enter();
+    *out = h;
+    h = NULL;
+    return PL_OK;
+}

@@ -1,0 +1,119 @@
+/* libpleiad: everything that a constellation holds, and whether it is safe. An inventory is a
+ * report of pleiad/drill.h, whose conventions apply. Its "keys" are items: named keys and split
+ * secrets, KV secrets by path, and tracked disks and descriptors. */
+#ifndef PLEIAD_INVENTORY_H
+#define PLEIAD_INVENTORY_H
+
+#include "drill.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct pl_inventory_order {
+    size_t size;
+    unsigned deadline_ms; /* of each request; default: a third of that of the pl_hsm */
+    /* Further vaults to ask, such as one that has left the list and is about to be retired. */
+    const struct pl_place *place;
+    size_t places;
+    /* Hears how many records or copies have been read, in the caller's thread. May be NULL. */
+    void (*progress)(void *arg, const char *doing, uint64_t done);
+    void *arg;
+    /* A sole owner sees only the copies that their key may list. With the file of the operator's
+     * key, the vaults show all. May be NULL. */
+    const char *operator_key;
+};
+#define PL_INVENTORY_ORDER(...)                                                                    \
+    ((struct pl_inventory_order){.size = sizeof(struct pl_inventory_order), __VA_ARGS__})
+
+/* Compares the team's records and the folder's descriptors with the copies in the vaults, in both
+ * directions. A silent vault or a damaged descriptor is no error: the report names it, and counts
+ * nothing as absent because of it. Blocks. `order` may be NULL. Free *out with pl_health_free().
+ * Errors: CALL_ARGUMENT without a folder, FILE_*. */
+PL_API_CHECKED pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
+                                        const struct pl_inventory_order *order);
+
+struct pl_inventory_vault {
+    const struct pl_place *place;
+    pl_err error; /* why it does not serve; NULL if it does */
+    bool listed;  /* it has shown the caller some or all of its copies */
+    /* It has shown all of them. An older vault cannot, and only administrators see everything. */
+    bool complete;
+    /* Live copies that no descriptor explains, including former copies of an item that is lost. */
+    size_t unaccounted;
+};
+
+/* One problem, which may concern many items, and its remedy. */
+struct pl_advice {
+    /* What it means for the whole: PL_HEALTH_OK if it is only a warning. */
+    enum pl_health_status status;
+    const char *text;
+    const char *command; /* words in capitals are for the user to fill in; may be "" */
+    const char *as;      /* the member who must run it; "" if the text says, or anybody may */
+};
+
+struct pl_inventory_summary {
+    const char *team, *member, *role; /* the team's name and the caller; "" if there is none */
+    unsigned administrators, quorum, custodians;
+    enum pl_health_status status; /* the worst of the advice */
+
+    size_t vaults; /* those of the constellation, and then those of the order */
+    const struct pl_inventory_vault *const *vault;
+    unsigned members, serving; /* of the constellation's vaults */
+    int witness_margin;        /* how many more may fail as witnesses; INT_MAX without any */
+    unsigned may_fail;         /* how many more may fail while all that works keeps working */
+
+    size_t count[PL_ITEM_CLASSES][PL_VERDICTS];
+    size_t unaccounted; /* copies */
+    size_t stale;       /* those of the team, from before a vault left: they may lack siblings */
+    /* What could not be read, so that items may be missing from the report; "" if nothing. */
+    const char *unreadable;
+
+    int64_t backup_s;     /* when the last stored backup began; 0: none is known */
+    size_t not_backed_up; /* items */
+
+    size_t pieces; /* of advice, the most serious first */
+    const struct pl_advice *const *advice;
+};
+/* NULL unless the report is from pl_inventory_take(). */
+PL_API const struct pl_inventory_summary *pl_inventory_summary(const struct pl_health *h);
+/* The summary as the JSON object of pleiad-status(1), with or without its member "items". */
+PL_API_CHECKED pl_err pl_inventory_json(struct pl_hsm_result **out, const struct pl_health *h,
+                                        bool with_items);
+
+struct pl_judgement {
+    enum pl_item_verdict verdict;
+    int margin;
+    bool affected; /* one of the vaults that were left out has a copy of it, or may have */
+    bool loses;    /* without them it is lost, or a further version of a KV secret is */
+    /* It can still decrypt, but it needs a further member to encrypt. */
+    bool only_unwraps;
+};
+/* Judges an item of the report as if these n vaults were gone for good, and with `and_silent` also
+ * those that did not answer. It does no I/O. Whether the remaining vaults can witness each other
+ * depends on their next configuration: see pl_witness_margin(). */
+PL_API struct pl_judgement pl_inventory_judge(const struct pl_health *h,
+                                              const struct pl_key_health *item,
+                                              const struct pl_place *without, size_t n,
+                                              bool and_silent);
+
+/* How many more of `serving` vaults may fail, if each needs `needed` others to cosign its log. It
+ * is negative if they have lost that quorum. */
+static inline int pl_witness_margin(size_t serving, unsigned needed)
+{
+    return (int)serving - 1 - (int)needed;
+}
+
+/* Verifies a descriptor that is kept outside the folder, such as a disk's, and records it in the
+ * team's vaults or a sole owner's folder. Inventories then judge it under `label`, which has 1 to
+ * 255 bytes. Blocks. Errors: DESCRIPTOR_FORM, ANCHOR_*, RECORD_*, CALL_ARGUMENT, FILE_*. */
+PL_API_CHECKED pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor,
+                                         const char *label);
+/* Stops tracking every descriptor with this label. Its copies stay. Blocks. NAME_UNKNOWN. */
+PL_API_CHECKED pl_err pl_inventory_untrack(struct pl_hsm *hsm, const char *label);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,1 @@
+tool_sources += files('metrics.c', 'status.c', 'track.c')

@@ -1,0 +1,151 @@
+/* pleiad status: the inventory on one screen. */
+#include "tools/status/status.h"
+
+#include <string.h>
+
+enum { ADVICE_SHOWN = 8 };
+
+static void show_progress(void *t, const char *doing, uint64_t done)
+{
+    tool_progress(t, doing, done, 0);
+}
+
+pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm)
+{
+    const pl_err e =
+        pl_inventory_take(out, hsm, &PL_INVENTORY_ORDER(.progress = show_progress, .arg = t));
+    tool_progress_end(t);
+    return e;
+}
+
+static void free_report(struct pl_health **h) { pl_health_free(*h); }
+static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
+
+static void print_headline(const struct tool *t, const struct pl_inventory_summary *s)
+{
+    tool_put(stdout, *s->team ? s->team : tool_home_name(t));
+    if (*s->member)
+        printf(", as %s (%s)", s->member,
+               strcmp(s->role, "admin") == 0 ? "administrator" : s->role);
+    printf(": %s", tool_tint(t, s->status == PL_HEALTH_UNAVAILABLE ? TOOL_BAD
+                                : s->pieces                        ? TOOL_WARN
+                                                                   : TOOL_GOOD));
+    if (s->pieces)
+        printf("%zu %s attention", s->pieces, s->pieces == 1 ? "thing needs" : "things need");
+    else
+        printf("all is well");
+    printf("%s\n\n", tool_tint(t, TOOL_PLAIN));
+}
+
+static void print_counts(const char *head, const size_t count[static PL_VERDICTS])
+{
+    static const char *const words[] = {[PL_VERDICT_UNKNOWN] = "unknown",
+                                        [PL_VERDICT_LOST] = "LOST",
+                                        [PL_VERDICT_UNAVAILABLE] = "UNAVAILABLE",
+                                        [PL_VERDICT_DEGRADED] = "degraded",
+                                        [PL_VERDICT_SUSPENDED] = "frozen or deleted",
+                                        [PL_VERDICT_OK] = "healthy"};
+    bool any = false;
+    printf("\n%-10s", head);
+    for (size_t i = PL_VERDICTS; i-- > 0;) {
+        if (count[i])
+            printf("%s%zu %s", any ? ", " : "", count[i], words[i]);
+        any |= count[i] > 0;
+    }
+    if (!any)
+        printf("none");
+}
+
+static void print_unaccounted(const struct pl_inventory_summary *s)
+{
+    bool complete = true;
+    for (size_t i = 0; i < s->members; i++)
+        complete &= s->vault[i]->complete;
+    if (s->unaccounted)
+        printf("; %zu unaccounted %s\n", s->unaccounted, s->unaccounted == 1 ? "copy" : "copies");
+    else
+        printf("; no unaccounted copies%s\n", complete ? "" : " that you can see");
+}
+
+static void print_team(const struct pl_inventory_summary *s)
+{
+    char when[PL_TIME_LEN + 1] = "none yet";
+    if (s->backup_s)
+        pl_time_format(when, s->backup_s);
+    printf("Backup    %s", s->custodians ? when : "none, because the team has no custodians");
+    if (s->not_backed_up)
+        printf("; %zu item%s AT RISK", s->not_backed_up, plural(s->not_backed_up));
+    printf("\nTeam      %u administrator%s, quorum %u; %u custodian%s\n", s->administrators,
+           plural(s->administrators), s->quorum, s->custodians, plural(s->custodians));
+}
+
+static void print_advice(const struct tool *t, const struct pl_inventory_summary *s)
+{
+    const size_t n = t->verbose || s->pieces < ADVICE_SHOWN ? s->pieces : ADVICE_SHOWN;
+    for (size_t i = 0; i < n; i++) {
+        const struct pl_advice *a = s->advice[i];
+        printf("%s%zu. ", i ? "" : "\n", i + 1);
+        tool_put(stdout, a->text);
+        if (*a->command && *a->as && strcmp(a->as, s->member) != 0)
+            printf("\n   Run as %s: ", a->as);
+        else if (*a->command)
+            printf("\n   Run: ");
+        tool_put(stdout, a->command);
+        putchar('\n');
+    }
+    if (n < s->pieces)
+        printf("--verbose shows %zu more.\n", s->pieces - n);
+}
+
+static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *h)
+{
+    const struct pl_inventory_summary *s = pl_inventory_summary(h);
+    if (t->json) {
+        struct pl_span text;
+        PL_TRY(pl_inventory_json(&u->result, h, true));
+        text.p = pl_hsm_result_bytes(u->result, &text.n);
+        return tool_json(t, text);
+    }
+    print_headline(t, s);
+    printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
+    print_counts("Keys", s->count[PL_ITEM_KEY]);
+    print_counts("Secrets", s->count[PL_ITEM_SECRET]);
+    print_counts("Disks", s->count[PL_ITEM_DISK]);
+    print_unaccounted(s);
+    if (*s->team)
+        print_team(s);
+    print_advice(t, s);
+    return PL_OK;
+}
+
+/* As in a drill, an error has the exit status of an unavailable key. */
+static int status(struct tool *t)
+{
+    static const int exits[] = {[PL_HEALTH_UNAVAILABLE] = TOOL_UNREACHABLE,
+                                [PL_HEALTH_DEGRADED] = TOOL_REFUSED,
+                                [PL_HEALTH_OK] = TOOL_DONE};
+    struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    struct pl_health *h PL_CLEANUP(free_report) = NULL;
+    const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
+    if (tool_use_connect(t, &u, as_owner, tool_text(t, "identity")) >= 0)
+        return TOOL_UNREACHABLE;
+    pl_err e = tool_inventory(&h, t, u.hsm);
+    if (e == PL_OK)
+        e = print(t, &u, h);
+    if (e == PL_OK)
+        return exits[pl_inventory_summary(h)->status];
+    tool_use_fail(t, NULL, e);
+    return TOOL_UNREACHABLE;
+}
+
+static const struct tool_opt status_opts[] = {TOOL_CALLER_OPTS, {0}};
+
+const struct tool_cmd tool_status[] = {
+    {.verb = "",
+     .summary = "show whether all is well, how many vaults may fail, and what to run next",
+     .args = "",
+     .opts = status_opts,
+     .example = "pleiad status",
+     .run = status},
+    {0},
+};

@@ -1,0 +1,33 @@
+/* The commands that show or extend the inventory: status, drill and key track. */
+#ifndef PL_TOOLS_STATUS_STATUS_H
+#define PL_TOOLS_STATUS_STATUS_H
+
+#include "pleiad/inventory.h"
+#include "pleiad/luks.h"
+#include "tools/use/use.h"
+
+/* Takes an inventory, and shows its progress. */
+PL_CHECKED pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm);
+PL_CHECKED pl_err tool_metrics_write(const char *path, const struct pl_health *h);
+
+/* Whether it is a KV secret whose shares the vaults do not show, as older vaults never do. */
+static inline bool tool_is_hidden_path(const struct pl_key_health *k)
+{
+    return k->is_path && k->verdict == PL_VERDICT_UNKNOWN;
+}
+
+struct tool_container {
+    struct pl_app *app;
+    struct pl_luks *luks;
+    struct pl_bytes descriptor;
+};
+/* Reads the descriptor of a LUKS2 container's only key, or of the one with this name. End a zeroed
+ * *out in any case. */
+PL_CHECKED pl_err tool_container_read(struct tool_container *out, const char *path,
+                                      const char *name);
+void tool_container_end(struct tool_container *c);
+
+int tool_key_track(struct tool *t);
+extern const struct tool_opt tool_key_track_opts[];
+
+#endif
