@@ -8,10 +8,27 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custodians'))
 from people import (PLEIAD, Custodian, appoint, desks, end, key_of, ok, play, pleiad, read, refused,  # noqa: E402,F401
                     roster, run, said, sign, three, until, write)
+from reference import CUSTODIANS, HOME, Reference  # noqa: E402
 
-BEN = '--sign-with', key_of('ben')
+BEN = '--sign-with', HOME + '/ben/identity.pem'
 APP = '--as', 'billing', '--measured', 'anchor.json', '--', PLEIAD
 stop, vaults = desks.stop, desks.vaults
+
+
+class ReferenceCustodian(Custodian):
+    """Has the GnuPG and the folder that `pleiad dev up --team` made."""
+
+    def __init__(self, name, fingerprint):
+        self.name, self.fingerprint, self.folder = name, fingerprint, desks.folder(name)
+        self.home = os.path.abspath(self.folder + '/gnupg')
+        self.env = {'GNUPGHOME': self.home, 'PLEIAD_HOME': self.folder}
+
+
+def deploy(*options):
+    """Starts the reference deployment, and returns its three custodians."""
+    desks.folders.update(Reference(*options).folders)
+    fingerprints = {custodian['name']: custodian['fingerprint'] for custodian in roster()['custodians']}
+    return [ReferenceCustodian(name, fingerprints[name]) for name in CUSTODIANS]
 
 
 def ann(*args, **more):

@@ -8,9 +8,9 @@ import shutil
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
-from disaster import (BEN, Custodian, ann, appoint, backup, create, desks, end, files, format_disk, fresh_desk, lose,
-                      luks, ok, play, pleiad, read, recover, recovers, refused, roster, said, signature, split,
-                      statuses, stop, three, until, untouched, vaults, verify)
+from disaster import (BEN, Custodian, ann, appoint, backup, create, deploy, desks, end, files, format_disk, fresh_desk,
+                      lose, luks, ok, play, pleiad, read, recover, recovers, refused, roster, said, signature, split,
+                      statuses, stop, until, untouched, vaults, verify)
 
 MANIFEST = {'manifest': '00' * 32}
 
@@ -87,8 +87,7 @@ def successors(dee, path):
 
 
 def test():
-    desks.found('--witnesses')
-    dee, eli, fay = three()
+    dee, eli, fay = deploy()
     gus = Custodian('Gus')
     create('signing')
     split('secret')
@@ -144,7 +143,7 @@ def test():
        recovers('reshared') and recovers('reshared', 'laptop'), said(reviewed))
     done = desks.at('ben', 'repair', '--all')
     ok('and a desk that knew the newer shares follows', done.returncode == 0 and
-       read('ben/keys/reshared.key') == read('.pleiad/keys/reshared.key'), said(done))
+       read('.pleiad/ben/keys/reshared.key') == read('.pleiad/keys/reshared.key'), said(done))
     refused('a disk that was reshared after the backup does not open', luks('open'))
     refused("it takes no other secret's descriptor", luks('set-descriptor', '.pleiad/keys/secret.key'))
     done = [luks('set-descriptor', *glob.glob('disk.img.token0.retired-*')), luks('open')]

@@ -4,8 +4,8 @@ import itertools
 import json
 import os
 
-from disaster import (BEN, ann, backup, binary, create, desks, end, files, fresh_desk, lose, ok, play, pleiad, read,
-                      recover, recovers, said, signature, split, statuses, stop, three, until, vaults, verify)
+from disaster import (BEN, ann, backup, binary, create, deploy, desks, end, files, fresh_desk, lose, ok, play, pleiad,
+                      read, recover, recovers, said, signature, split, statuses, stop, until, vaults, verify)
 
 LARGE = 'x' * 60000
 
@@ -56,8 +56,7 @@ def restoring(dee, eli):
 
 
 def test():
-    desks.found('--witnesses')
-    dee, eli, _ = three()
+    dee, eli, _ = deploy()
     create('signing')
     create('data', 'aes256_gcm')
     split('secret')

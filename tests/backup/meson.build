@@ -1,6 +1,6 @@
 # Backups of a team's vaults, restored by custodians with real gpg keys; see disaster.py.
 foreach name, suites : {'restore': [], 'survivor': ['long'], 'guards': ['long'], 'interrupted': ['long'],
     'unrecorded': ['long'], 'twice': ['long'], 'threshold': ['long']}
-  test('backup_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e', 'plain'] + suites,
-    depends: custodian_programs + [kill_at, kill_at_message], protocol: 'tap', timeout: 900)
+  test('backup_' + name, find_program(name + '.py'), env: custody_env + reference_env,
+    suite: ['e2e', 'plain'] + suites, depends: custodian_programs, protocol: 'tap', timeout: 900)
 endforeach

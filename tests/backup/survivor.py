@@ -3,8 +3,8 @@
 import json
 import os
 
-from disaster import (BEN, ann, approved, backup, create, desks, end, files, format_disk, fresh_desk, lose, luks, ok,
-                      play, pleiad, read, recover, recovers, refused, roster, said, signature, split, three, vaults,
+from disaster import (BEN, ann, approved, backup, create, deploy, desks, end, files, format_disk, fresh_desk, lose,
+                      luks, ok, play, pleiad, read, recover, recovers, refused, roster, said, signature, split, vaults,
                       write)
 
 EVERYWHERE = 'ed25519', '--replicas', '4'
@@ -26,8 +26,7 @@ def change_keys():
 
 
 def test():
-    desks.found('--witnesses')
-    dee, eli, fay = three()
+    dee, eli, fay = deploy()
     format_disk()
     for name in 'same', 'frozen', 'unrecorded', 'deleted', 'destroyed', 'narrowed', 'rotated', 'before':
         create(name, *EVERYWHERE)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Backups of threshold keys: of all vaults or some, and also older than a rotation or reshare."""
-from disaster import BEN, ann, backup, desks, end, lose, ok, play, pleiad, recover, refused, said, three, vaults, verify
+from disaster import (BEN, ann, backup, deploy, desks, end, lose, ok, play, pleiad, recover, refused, said, vaults,
+                      verify)
 from joint import Pair, reshare_by_quorum
 
 
@@ -77,8 +78,7 @@ def all_outdated(custodians, keys):
 
 
 def test():
-    desks.found('--witnesses', '--threshold', '2')
-    custodians = three()[1:]
+    custodians = deploy('--threshold', '2')[1:]
     first, second = Pair('first'), Pair('second')
     all_lost(custodians, first, second)
     for count in 1, 2:

@@ -3,13 +3,12 @@
 import os
 import shutil
 
-from disaster import (BEN, ann, backup, create, desks, end, lose, ok, play, recover, refused, said, signature, three,
+from disaster import (BEN, ann, backup, create, deploy, end, lose, ok, play, recover, refused, said, signature,
                       untouched, vaults)
 
 
 def test():
-    desks.found('--witnesses')
-    dee, eli, fay = three()
+    dee, eli, fay = deploy()
     empty = backup('empty')
     for name in 'precious', 'second':
         create(name, 'ed25519', '--replicas', '4')

@@ -1,12 +1,11 @@
 #!/usr/bin/python3
 """Keys without a record stay frozen if the one surviving vault shows a later change."""
-from disaster import (BEN, ann, approved, backup, create, desks, end, format_disk, lose, luks, ok, play, pleiad,
-                      recover, recovers, refused, roster, said, signature, three, vaults)
+from disaster import (BEN, ann, approved, backup, create, deploy, desks, end, format_disk, lose, luks, ok, play, pleiad,
+                      recover, recovers, refused, roster, said, signature, vaults)
 
 
 def test():
-    desks.found('--witnesses')
-    dee, eli, fay = three()
+    dee, eli, fay = deploy()
     format_disk()
     for name in 'same', 'frozen', 'deleted', 'narrowed':
         create(name, 'ed25519', '--replicas', '4', '--descriptor', name + '.key')

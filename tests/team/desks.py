@@ -13,9 +13,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'
 from constellation import (PLEIAD, Agent, end, holders, ok, play, pleiad, read, run, said, stop,  # noqa: E402,F401
                            until, vaults, write)
 
+folders = {'ann': '.pleiad'}  # any other member's folder has their name
+
 
 def folder(member):
-    return '.pleiad' if member == 'ann' else member
+    return folders.get(member, member)
 
 
 def key_of(member):
