@@ -191,8 +191,11 @@ static const struct pl_api_holding *find(struct key k)
 static struct pl_api_holding held(struct key k)
 {
     const struct pl_api_holding *found = find(k);
-    CHECK(found != NULL);
-    return found ? *found : (struct pl_api_holding){0};
+    if (!found) {
+        CHECK(found != NULL);
+        abort();
+    }
+    return *found;
 }
 
 static struct pl_vault *from_snapshot(void)
