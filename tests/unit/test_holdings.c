@@ -292,6 +292,8 @@ TEST(only_live_copies_are_held)
     CHECK(page.copies.n == 1 && held(frozen).key.n == 1 &&
           strcmp(held(frozen).key.v->state, "frozen") == 0);
     CHECK(page.ended.n == 1 && strcmp(page.ended.v->state, "deleted") == 0);
+    CHECK_OK(ask(&ann, HOLDINGS));
+    CHECK(held(frozen).has_frozen_by && strcmp(held(frozen).frozen_by, "request") == 0);
     world_close(&w);
 }
 
