@@ -4,11 +4,10 @@
  * one generation, were created at one time, and had one policy. Shares that agree in these are
  * called alike. A restored share stays frozen if all that are alike in the survivors have changed.
  * If only some have, a person must decide. */
-#include "client/inventory/survey.h"
+#include "client/inventory/health.h"
 #include "client/unlock/backup_unrecorded.h"
 #include "client/unlock/reply.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -72,19 +71,6 @@ pl_err pl_review_freeze(struct pl_hsm *hsm, const struct pl_replica *copy)
     return PL_OK;
 }
 
-static pl_err get(void *out, enum pl_api_msg kind, struct pl_reply *reply, struct pl_hsm *hsm,
-                  const struct pl_replica *at)
-{
-    reply->round.replica = at;
-    reply->round.vaults = 1;
-    reply->round.method = "GET";
-    reply->round.as = PL_AS_OWNER;
-    PL_TRY(pl_round_run(&reply->round, hsm));
-    const struct pl_hsm_result *a = reply->round.answer[0];
-    PL_TRY(pl_hsm_explain(a->error, "vault %s", pl_short_id(&at->place).text));
-    return pl_reply_parse(reply, kind, out);
-}
-
 static void add_copy(struct lists *l, const struct pl_replica *vault,
                      const struct pl_api_key_item *item)
 {
@@ -106,21 +92,30 @@ static void add_copy(struct lists *l, const struct pl_replica *vault,
         pl_wr_bytes(&l->memory, pl_span(&c, sizeof(c)));
 }
 
-static pl_err read_list(struct lists *l, const struct pl_replica *vault)
+static void add_copies(struct lists *l, const struct pl_replica *vault,
+                       const struct pl_health_vault *v)
 {
-    for (uint64_t page = 0;;) {
-        char path[64];
-        struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = path};
-        struct pl_api_key_page m;
-        snprintf(path, sizeof(path), "/v1/keys?details=1&page=%" PRIu64, page);
-        PL_TRY(get(&m, PL_API_key_page, &reply, l->hsm, vault));
-        for (size_t i = 0; i < m.keys.n; i++)
-            add_copy(l, vault, &m.keys.v[i]);
-        if (!m.has_next)
-            return PL_OK;
-        PL_REQUIRE(m.next > page, VAULT_ANSWER);
-        page = m.next;
-    }
+    PL_EACH_HELD(held, v)
+    add_copy(l, vault, held->item);
+    if (v->error == PL_OK)
+        return;
+    pl_hsm_enter();
+    const pl_err e = pl_hsm_explain(v->error, "vault %s", pl_short_id(&vault->place).text);
+    l->order->report(l->order->arg, "(keys without a record)", pl_hsm_detail(), e);
+}
+
+/* The review needs handles and policies, so it reads the lists and not the digests. */
+static pl_err read_lists(struct lists *l, size_t vaults)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_health_vault *v[PL_VAULTS_MAX];
+    PL_TRY(pl_health_new(&h, l->hsm, l->hsm->deadline_ms));
+    for (size_t i = 0; i < vaults; i++)
+        PL_TRY(pl_health_vault(&v[i], h, &l->vault[i].place));
+    PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_LIST));
+    for (size_t i = 0; i < vaults; i++)
+        add_copies(l, &l->vault[i], v[i]);
+    return pl_wr_end(&l->memory);
 }
 
 static struct pl_replica replica_of(const struct copy *c)
@@ -137,9 +132,12 @@ static pl_err describe(const struct lists *l, struct copy *c)
     if (c->described)
         return PL_OK;
     const struct pl_replica at = replica_of(c);
-    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {.round.path = ""};
+    struct pl_reply reply PL_CLEANUP(pl_reply_free) = {
+        .round = {.replica = &at, .vaults = 1, .method = "GET", .path = "", .as = PL_AS_OWNER}};
     struct pl_api_key m;
-    PL_TRY(get(&m, PL_API_key, &reply, l->hsm, &at));
+    PL_TRY(pl_round_run(&reply.round, l->hsm));
+    PL_TRY(pl_hsm_explain(reply.round.answer[0]->error, "vault %s", pl_short_id(&at.place).text));
+    PL_TRY(pl_reply_parse(&reply, PL_API_key, &m));
     c->generation = m.generation;
     c->earliest_s = m.created_earliest;
     c->latest_s = m.created_latest;
@@ -247,7 +245,6 @@ pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *or
                             struct pl_wr *recorded)
 {
     const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
-    const size_t vaults = roster->m.vaults.n;
     struct lists l PL_CLEANUP(lists_free) = {.hsm = hsm,
                                              .order = order,
                                              .recorded = recorded,
@@ -257,13 +254,7 @@ pl_err pl_review_unrecorded(struct pl_hsm *hsm, const struct pl_review_order *or
     PL_TRY(pl_wr_end(recorded));
     if (recorded->n)
         qsort(recorded->p, recorded->n / HANDLE, HANDLE, by_handle);
-    for (size_t i = 0; i < vaults; i++) {
-        pl_hsm_enter();
-        const pl_err e = read_list(&l, &l.vault[i]);
-        if (e != PL_OK)
-            order->report(order->arg, "(keys without a record)", pl_hsm_detail(), e);
-    }
-    PL_TRY(pl_wr_end(&l.memory));
+    PL_TRY(read_lists(&l, roster->m.vaults.n));
     l.copy = (void *)l.memory.p;
     l.copies = l.memory.n / sizeof(*l.copy);
     if (l.copies)

@@ -1,10 +1,11 @@
 /* pleiad constellation backup. */
 #include "tools/constellation/backup.h"
+#include "pleiad/inventory.h"
 #include "tools/constellation/constellation.h"
 
 #include <string.h>
 
-enum { JSON_BYTES = 64 << 20, ANCHOR_BYTES = 64 * 1024 };
+enum { JSON_BYTES = 64 << 20, ANCHOR_BYTES = 64 * 1024, NAMES_SHOWN = 20 };
 
 const struct tool_opt tool_backup_opts[] = {
     TOOL_HOME_OPT,
@@ -174,6 +175,73 @@ static int verify(struct tool *t)
     return code;
 }
 
+/* ---- What the new backup lacks --------------------------------------------------------------- */
+
+static void on_taken(void *arg, const struct pl_backup_event *event)
+{
+    struct tool_backup_output *out = arg;
+    if (event->error && event->vault_id)
+        memcpy(out->missing[out->failed++].vault_id, event->vault_id, PL_ID_BYTES);
+    out->saved += !event->error;
+    on_event(arg, event);
+}
+
+/* Returns NULL if the saved vaults would restore the item, as far as the caller can see. */
+static const char *why_unrestorable(const struct tool_backup_output *out, const struct pl_health *h,
+                                    const struct pl_key_health *item)
+{
+    if (item->verdict == PL_VERDICT_LOST)
+        return "it was lost before, so keep the earlier backups";
+    if (item->unrecoverable)
+        return "its policy does not set lifecycle.recoverable";
+    return pl_inventory_judge(h, item, out->missing, out->failed, false).loses
+               ? "the saved vaults have too few of its copies"
+               : NULL;
+}
+
+static void name_unrestorable(const struct tool_backup_output *out, const struct pl_health *h)
+{
+    const struct pl_inventory_summary *s = pl_inventory_summary(h);
+    size_t more = 0;
+    for (size_t i = 0, named = 0; i < pl_health_keys(h); i++) {
+        const struct pl_key_health *item = pl_health_key(h, i);
+        const char *why = why_unrestorable(out, h, item);
+        if (why && (out->t->verbose || named++ < NAMES_SHOWN))
+            tool_note(out->t, "this backup cannot restore %s: %s", item->name, why);
+        else
+            more += why != NULL;
+    }
+    if (more)
+        tool_note(out->t, "it cannot restore %zu more, which --verbose names", more);
+    if (*s->unreadable)
+        tool_note(out->t, "the backup may lack further items: %s", s->unreadable);
+    if (out->failed && s->unaccounted)
+        tool_note(out->t, "it is not known whether the backup can restore untracked disks and "
+                          "descriptors; record them with `pleiad key track`");
+}
+
+static void show_progress(void *t, const char *doing, uint64_t done)
+{
+    tool_progress(t, doing, done, 0);
+}
+
+/* It runs once the backup is stored, so that no fault of the inventory can prevent one. */
+static void check_coverage(const struct tool_backup_output *out, struct pl_hsm *hsm)
+{
+    struct pl_health *h = NULL;
+    const pl_err e =
+        pl_inventory_take(&h, hsm, &PL_INVENTORY_ORDER(.progress = show_progress, .arg = out->t));
+    tool_progress_end(out->t);
+    if (e == PL_OK)
+        name_unrestorable(out, h);
+    else
+        tool_note(out->t,
+                  "the backup is stored, but what it can restore was not checked [%s]; run `pleiad "
+                  "status`",
+                  pl_error_name(e));
+    pl_health_free(h);
+}
+
 int tool_backup(struct tool *t)
 {
     struct tool_backup_output out;
@@ -187,8 +255,11 @@ int tool_backup(struct tool *t)
         return tool_use_fail(t, tool_home_name(t), e);
     struct pl_backup_order order = tool_backup_order(&out, t, t->args[0]);
     order.keep = (unsigned)tool_number(t, "keep", 0);
+    order.report = on_taken;
     const pl_err taken = pl_backup_take(hsm, &order);
     const int code = tool_backup_end(&out, order.folder, taken);
+    if (out.saved)
+        check_coverage(&out, hsm);
     pl_hsm_close(hsm);
     if (out.left_out)
         tool_note(t,

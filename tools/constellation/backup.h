@@ -13,13 +13,15 @@ int tool_backup(struct tool *t);
 /* Prints events as they come: errors on standard error, and the others as lines or JSON. */
 struct tool_backup_output {
     struct tool *t;
-    const struct tool_pgp *pgp; /* NULL unless a custodian restores */
-    int declined;               /* the exit code if they did not agree; otherwise -1 */
-    char path[PATH_MAX];        /* of the backup that was named last */
-    uint8_t team[32];           /* that the backups must be of; zeros: any */
-    bool foreign;               /* one was of another */
-    uint64_t left_out;          /* keys */
-    size_t waiting;             /* vaults that need further custodians */
+    const struct tool_pgp *pgp;             /* NULL unless a custodian restores */
+    int declined;                           /* the exit code if they did not agree; otherwise -1 */
+    char path[PATH_MAX];                    /* of the backup that was named last */
+    uint8_t team[32];                       /* that the backups must be of; zeros: any */
+    bool foreign;                           /* one was of another */
+    uint64_t left_out;                      /* keys */
+    size_t waiting;                         /* vaults that need further custodians */
+    size_t saved, failed;                   /* vaults */
+    struct pl_place missing[PL_VAULTS_MAX]; /* the ids of those that failed */
     struct pl_wr json;
 };
 struct pl_backup_order tool_backup_order(struct tool_backup_output *out, struct tool *t,
