@@ -1,7 +1,7 @@
 # The console's server. Its command line and main() are in tools/console/.
 console_web = files('web/index.html', 'web/style.css', 'web/icon.svg', 'web/api.js', 'web/audit.js',
   'web/change.js', 'web/consent.js', 'web/dom.js', 'web/inbox.js', 'web/key.js', 'web/main.js', 'web/overview.js', 'web/people.js',
-  'web/request.js', 'web/team.js', 'web/trouble.js', 'web/upgrades.js', 'web/webauthn.js', 'web/words.js')
+  'web/request.js', 'web/status.js', 'web/team.js', 'web/trouble.js', 'web/upgrades.js', 'web/webauthn.js', 'web/words.js')
 console_assets = custom_target('console_assets', input: console_web, output: 'assets.c',
   command: [find_program('python3'), files('embed.py'), '@OUTPUT@', '@INPUT@'])
 console_deps = [jansson, openssl, threads, dependency('libmicrohttpd', version: '>=0.9.73'),

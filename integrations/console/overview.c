@@ -3,7 +3,7 @@
  * finishes changes and follows a team's roster. */
 #include "integrations/console/changes.h"
 #include "integrations/console/roster.h"
-#include "pleiad/drill.h"
+#include "pleiad/inventory.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,7 @@ struct overview {
     pthread_cond_t wake;
     bool wanted, busy, ending;
     uint64_t basis;   /* of the snapshot; see vaults_stamp() */
-    json_t *snapshot; /* taken, vaults, keys, counts, expiries and perhaps error */
+    json_t *snapshot; /* taken, vaults, keys, counts, expiries, and summary or error */
 };
 
 /* ---- Snapshots ------------------------------------------------------------------------------- */
@@ -41,23 +41,50 @@ static json_t *read_vault(const struct handle *h, const struct pl_place *place)
     return vault;
 }
 
-/* Lists the keys that need attention first, and counts the keys of each status. */
-static void add_keys(json_t *snapshot, const struct pl_health *health)
+enum rank { UNAVAILABLE, DEGRADED, UNKNOWN, AT_RISK, HEALTHY, RANKS };
+
+static enum rank rank_of(const struct pl_key_health *item)
 {
-    static const char *const names[] = {"unavailable", "degraded", "at_risk", "ok"};
+    if (item->verdict == PL_VERDICT_UNKNOWN)
+        return UNKNOWN;
+    if (item->status == PL_HEALTH_OK)
+        return item->at_risk ? AT_RISK : HEALTHY;
+    return item->status == PL_HEALTH_DEGRADED ? DEGRADED : UNAVAILABLE;
+}
+
+/* Only a named key has a page of its own; a KV secret and a tracked disk have none. */
+static void add_item(json_t *keys, const struct pl_key_health *item)
+{
+    struct pl_hsm_result *result = NULL;
+    json_t *row = pl_health_json(&result, item) == PL_OK ? json_of(result) : NULL;
+    json_object_set_new(row, "named", json_boolean(!item->is_path && !item->outside));
+    json_object_set_new(row, "not_backed_up", json_boolean(item->not_backed_up));
+    json_array_append_new(keys, row);
+}
+
+/* Lists the items that need attention first, and counts those of each rank. */
+static void add_items(json_t *snapshot, const struct pl_health *health)
+{
+    static const char *const names[RANKS] = {"unavailable", "degraded", "unknown", "at_risk", "ok"};
     json_t *keys = json_object_get(snapshot, "keys");
-    for (unsigned rank = 0; rank < sizeof(names) / sizeof(*names); rank++) {
+    for (enum rank rank = 0; rank < RANKS; rank++) {
         const size_t before = json_array_size(keys);
-        for (size_t i = 0; health && i < pl_health_keys(health); i++) {
-            struct pl_hsm_result *result = NULL;
-            const struct pl_key_health *key = pl_health_key(health, i);
-            const bool safe = key->status == PL_HEALTH_OK && !key->at_risk;
-            if (key->status + safe == rank && pl_health_json(&result, key) == PL_OK)
-                json_array_append_new(keys, json_of(result));
-        }
+        for (size_t i = 0; health && i < pl_health_keys(health); i++)
+            if (rank_of(pl_health_key(health, i)) == rank)
+                add_item(keys, pl_health_key(health, i));
         json_object_set_new(json_object_get(snapshot, "counts"), names[rank],
                             json_integer((json_int_t)(json_array_size(keys) - before)));
     }
+}
+
+/* Adds what `pleiad status --json` prints. Free *out in any case. */
+static pl_err add_summary(struct pl_health **out, json_t *snapshot, struct pl_hsm *hsm)
+{
+    struct pl_hsm_result *summary = NULL;
+    PL_TRY(pl_inventory_take(out, hsm, &PL_INVENTORY_ORDER(.deadline_ms = REQUEST_MS)));
+    PL_TRY(pl_inventory_json(&summary, *out, false));
+    json_object_set_new(snapshot, "summary", json_of(summary));
+    return PL_OK;
 }
 
 static json_t *take_snapshot(struct console *c)
@@ -68,10 +95,10 @@ static json_t *take_snapshot(struct console *c)
     json_t *snapshot = json_pack("{s[],s[],s{}}", "vaults", "keys", "counts");
     for (size_t i = 0; (place = pl_hsm_vault_at(h->hsm, i)); i++)
         json_array_append_new(json_object_get(snapshot, "vaults"), read_vault(h, place));
-    const pl_err e = pl_hsm_inventory(&health, h->hsm, REQUEST_MS);
+    const pl_err e = add_summary(&health, snapshot, h->hsm);
     if (e != PL_OK)
         json_object_set_new(snapshot, "error", json_string(pl_error_text(e)));
-    add_keys(snapshot, health);
+    add_items(snapshot, health);
     const struct pl_health_expiries ends =
         health ? *pl_health_expiries(health) : (struct pl_health_expiries){0};
     json_object_set_new(snapshot, "expiries",
@@ -188,7 +215,8 @@ static json_t *cut_page(json_t *snapshot, const json_t *query)
     json_array_foreach(json_object_get(snapshot, "keys"), i, key)
     {
         const char *own = text_of(key, "name");
-        if ((*name ? strcmp(own, name) == 0 : strcasestr(own, search) != NULL) &&
+        const bool named = json_is_true(json_object_get(key, "named"));
+        if ((*name ? named && strcmp(own, name) == 0 : strcasestr(own, search) != NULL) &&
             matches++ / PAGE_KEYS == number)
             json_array_append(keys, key);
     }

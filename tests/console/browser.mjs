@@ -347,6 +347,8 @@ await step('a vault that is down shows as down, and blocks nothing', async () =>
   await see(alice, '3 of 4');
   await alice.locator('.vault', { hasText: 'Vault 4' }).getByText('Down').waitFor();
   assert.match(await alice.locator('tr', { hasText: 'billing-disk' }).innerText(), /1 vault\s+Degraded/);
+  assert.match(await alice.locator('.total', { hasText: 'Secrets' }).innerText(), /\d+ degraded/);
+  assert.match(await alice.locator('.advice').innerText(), /Run: pleiad /);
   await look(alice, 'overview-degraded');
   await visit(alice, 'audit/billing-disk', 'The logs of 3 of 4 vaults verified');
 });

@@ -7,3 +7,5 @@ foreach name : ['outages', 'roster', 'team']
   test('console_' + name, find_program(name + '.py'), env: e2e_env, depends: typed_programs + [pleiad_console],
     suite: ['e2e', 'long'], protocol: 'tap', timeout: 900)
 endforeach
+test('console_overview', find_program('overview.py'), env: reference_env, depends: reference_programs + [pleiad_console],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)

@@ -1,6 +1,7 @@
 // Vaults, keys, and which vault holds which key.
 import { api, now } from './api.js';
 import { badge, button, el, empty, facts, fill, follow, heading, loading, notice, relative, seconds, table } from './dom.js';
+import { attention, totals } from './status.js';
 import { count, custody, failure, keyState, margin, rating, short } from './words.js';
 
 const DAY = 86400;
@@ -100,38 +101,36 @@ function holders(key, vaults) {
 }
 
 /** @param {Snapshot} snapshot */
-function totals({ vaults, keys, counts, expiries, error }) {
-  const serving = vaults.filter((vault) => vaultState(vault)[0] === 'good').length;
-  /** @param {string} label @param {Child} value @param {string | false} tone */
-  const total = (label, value, tone) => el('div', 'card total', el('p', 'faint', label), el('strong', tone || '', value));
+function constellation({ vaults, counts, summary, expiries, error }) {
   return [
     error && notice('bad', `The keys could not be listed: ${error}`),
     vaults.some((vault) => vault.status && vault.status.sim) && notice('plain', 'Simulated hardware: these vaults protect no real secret.'),
     outage(vaults, counts.unavailable > 0),
-    keys.some((key) => key.repairable) &&
-      notice('warn', 'Some keys lack a copy or a change. ', el('code', '', 'pleiad repair --all'), ' restores it.'),
     expiries.vault_list > 0 && notice('plain', 'The vault list ', expiry(expiries.vault_list, 7 * DAY), '.'),
     expiries.collateral > 0 && expiries.collateral - now() < 5 * DAY && notice('warn', 'This console\u2019s collateral ',
       expiry(expiries.collateral, 5 * DAY), '. Renew it with ', el('code', '', 'pleiad collateral fetch'), '.'),
     expiries.entries === false && notice('warn', 'The registry does not answer, so its entries were not checked.'),
-    el('div', 'totals', total('Vaults serving', `${serving} of ${vaults.length}`, serving < vaults.length && 'text-warn'),
-      total('Healthy keys', counts.ok.toLocaleString('en'), false),
-      total('At risk', counts.at_risk, counts.at_risk > 0 && 'text-warn'), total('Degraded', counts.degraded, counts.degraded > 0 && 'text-warn'),
-      total('Not usable', counts.unavailable, counts.unavailable > 0 && 'text-bad')),
+    summary && [totals(summary), attention(summary)],
     el('div', 'vaults', vaults.map((vault, i) => vaultCard(vault, i, expiries.entries)))];
 }
 
 /** @param {KeyHealth} key */
-const isHidden = ({ vaults }) => vaults.some(({ error }) => error === 'DENIED') && vaults.every(({ state }) => !state);
+const isHidden = ({ verdict, vaults }) => verdict === 'unknown' && vaults.some(({ error }) => error === 'DENIED');
 
 /** @param {Snapshot} snapshot */
-const hiddenKeys = ({ keys }) => keys.some(isHidden) && notice('warn', 'The vaults do not list some keys to this console, so it counts them ',
-  'as not usable. The owner lets it see them with ', el('code', '', 'pleiad console --add-auditor'), '.');
+const hiddenKeys = ({ keys, summary }) => keys.some(isHidden) && notice('plain',
+  'The vaults do not show some keys to this console, so their health is unknown. ', summary && summary.team
+    ? ['Put the console into the team\u2019s group auditors, and have the quorum run ',
+      el('code', '', 'pleiad key allow --all --to auditors --op describe,list,read_policy,audit')]
+    : ['The owner lets it see them with ', el('code', '', 'pleiad console --add-auditor')], '.');
+
+/** @param {KeyHealth} key */
+const itemName = ({ name, named }) => (named ? el('a', { href: `#/key/${name}` }, name) : name);
 
 /** @param {Snapshot} snapshot */
-const keyTable = ({ keys, vaults }) => el('section', 'card flush', table(['Key', 'Custody', 'Held by vaults', 'Can still lose', 'Status'],
-  keys.map((key) => [el('a', { href: `#/key/${key.name}` }, key.name), custody(key), holders(key, vaults), margin(key),
-    isHidden(key) ? badge('plain', 'Not listed') : badge(...keyState(key))]), 'keys'));
+const keyTable = ({ keys, vaults }) => el('section', 'card flush', table(['Name', 'Custody', 'Held by vaults', 'Can still lose', 'Status'],
+  keys.map((key) => [itemName(key), custody(key), holders(key, vaults), margin(key),
+    [isHidden(key) ? badge('plain', 'Not listed') : badge(...keyState(key)), key.not_backed_up && [' ', badge('warn', 'No backup')]]]), 'keys'));
 
 /** @param {View} view */
 export async function overviewPage(view) {
@@ -157,12 +156,12 @@ export async function overviewPage(view) {
     const content = JSON.stringify({ ...snapshot, taken: search.value, refreshing: false });
     if (content === shown) return;
     shown = content;
-    fill(top, totals(snapshot));
+    fill(top, constellation(snapshot));
     fill(list, snapshot.matches ? [hiddenKeys(snapshot), keyTable(snapshot), pager(snapshot)]
       : search.value ? empty('overview', 'No key matches', 'Try another part of its name.')
         : empty('overview', 'No keys yet', 'Make one with ', el('code', '', 'pleiad key create'), ' or ', el('code', '', 'pleiad key split'), '.'));
   };
-  fill(view.root, heading('Overview', checked), top, el('div', 'between', el('h2', 'section', 'Keys'), search), list);
+  fill(view.root, heading('Overview', checked), top, el('div', 'between', el('h2', 'section', 'Keys, secrets and disks'), search), list);
   const refresh = await follow(view, () => api(`overview?page=${page}&search=${encodeURIComponent(search.value.trim())}`), draw,
     (snapshot) => (!snapshot.taken ? 100 : snapshot.refreshing ? 300 : 2000));
   search.addEventListener('input', () => turn(0));

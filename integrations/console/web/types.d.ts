@@ -55,9 +55,11 @@ interface Policy {
 }
 interface KeyDetail { name: string; vaults: { error: string; policy?: Policy; staged?: Staged[] }[] }
 
+type Verdict = 'ok' | 'suspended' | 'degraded' | 'unavailable' | 'lost' | 'unknown';
 interface Holder { vault_id: string; endpoint: string; ready: boolean; state: string; error: string; detail: string }
 interface KeyHealth {
   name: string; type: string; custody: string; status: string; warning: string;
+  class: string; verdict: Verdict; named: boolean; not_backed_up: boolean;
   needed: number; threshold: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
 }
 interface Vault {
@@ -65,9 +67,16 @@ interface Vault {
   evidence?: { tee: string; tcb?: string; collateral_next_update?: string };
   status?: { state: string; sim: boolean; witnesses?: number; witnesses_needed?: number; witnesses_lying?: number };
 }
+interface Advice { status: string; text: string; command: string; as: string }
+/** The object of pleiad-status(1). */
+interface Inventory {
+  team: string; status: string; serving: number; may_fail: number; vaults: { complete: boolean }[]; advice: Advice[];
+  keys: Record<Verdict, number>; secrets: Record<Verdict, number>; disks: Record<Verdict, number>; unaccounted: number;
+  backup_time: number; not_backed_up: number; administrators: number; quorum: number; custodians: number;
+}
 interface Snapshot {
-  taken?: number; refreshing: boolean; error?: string; matches: number; page_size: number;
-  vaults: Vault[]; keys: KeyHealth[]; counts: { ok: number; at_risk: number; degraded: number; unavailable: number };
+  taken?: number; refreshing: boolean; error?: string; matches: number; page_size: number; summary?: Inventory;
+  vaults: Vault[]; keys: KeyHealth[]; counts: { ok: number; at_risk: number; degraded: number; unavailable: number; unknown: number };
   expiries: { vault_list: number; collateral: number; entries: Record<string, number> | false | null };
 }
 

@@ -97,9 +97,12 @@ export const isFrozen = (key) => key.vaults.some((holder) => holder.state === 'f
 
 /** @param {KeyHealth} key @returns {[Tone, string]} */
 export function keyState(key) {
+  if (key.verdict === 'unknown') return ['plain', 'Unknown'];
+  if (key.verdict === 'lost') return ['bad', 'Lost'];
+  if (key.verdict === 'suspended') return ['info', isFrozen(key) ? 'Frozen' : 'Deleted'];
   if (key.status === 'unavailable') return isFrozen(key) ? ['info', 'Frozen'] : ['bad', 'Unavailable'];
   if (key.status === 'degraded') return ['warn', 'Degraded'];
-  return key.at_risk ? ['warn', 'At risk'] : ['good', 'Healthy'];
+  return key.at_risk ? ['warn', 'No spare vault'] : ['good', 'Healthy'];
 }
 
 /** @param {KeyHealth} key */
