@@ -1,6 +1,7 @@
 /* pleiad key: splitting and recovering a secret, and the state of any key. The verbs for typed keys
  * are in use/keys.c. */
 #include "platform/platform.h"
+#include "tools/cli/tracking.h"
 #include "tools/access/access.h"
 #include "tools/custody/custody.h"
 #include "tools/custody/each_key.h"
@@ -203,6 +204,8 @@ static int split(struct tool *t)
     if (code >= 0)
         return code;
     pl_err e = do_split(t, &j, &how);
+    if (e == PL_OK)
+        tool_advise_tracking(t, tool_text(t, "descriptor"));
     if (e == PL_OK && t->json)
         e = tell_split(t, &j.j.report, how);
     return ended(t, &j, e);

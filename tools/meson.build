@@ -20,7 +20,7 @@ tool_sources += tool_input_parts + tool_input_sources
 subdir('custody')
 subdir('team')
 subdir('access')
-tool_sources += files('cli/launch.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
+tool_sources += files('cli/launch.c', 'cli/tracking.c', 'agent/command.c', 'agent/launch.c', 'agent/waiting.c')
 tool_sources += files('console/command.c', 'console/config.c', 'console/launch.c', 'console/send.c')
 tool_sources += files('secret/commands.c')
 subdir('custodian')

@@ -279,7 +279,9 @@ static void collect_entry(void *arg, const struct pl_cell *cell)
 static bool repair_records(struct repair *r)
 {
     struct job j = {.repair = r, .event.key = "(records)"};
+    struct pl_steps steps = {.progress = r->order.progress, .arg = r->order.arg};
     struct pl_sync_order order = {.fills = true,
+                                  .steps = &steps,
                                   .accept_loss = r->order.accept_loss,
                                   .dry_run = r->order.dry_run,
                                   .values = !r->order.records_only,
@@ -312,7 +314,7 @@ static size_t review(struct repair *r, bool outside, bool reports)
         const struct pl_health_entry *item = r->inventory->entry[i], *worst = NULL;
         struct job j = {.repair = r, .event.key = item->key.name};
         struct pl_problem p;
-        char text[sizeof(p.text) + sizeof(p.command) + 2];
+        char text[sizeof(p.text) + sizeof(p.command) + sizeof("; run ``")];
         PL_EACH_PART(e, item)
             worst = needs_repair(e) ? e : worst;
         if (!worst || item->key.outside != outside || is_out_of_reach(r->inventory, item))
@@ -320,7 +322,7 @@ static size_t review(struct repair *r, bool outside, bool reports)
         found++;
         if (!reports || !pl_problem_of(&p, worst))
             continue;
-        (void)snprintf(text, sizeof(text), "%s%s%s", p.text, *p.command ? ": " : "", p.command);
+        (void)snprintf(text, sizeof(text), *p.command ? "%s; run `%s`" : "%s%s", p.text, p.command);
         report(&j, PL_REPAIR_LEFT, "", NULL, text, PL_FAIL(RECOVER_FEW));
         report(&j, PL_REPAIR_FINISHED, "", NULL, "", NULL);
     }
@@ -342,7 +344,9 @@ static void untrack_deleted(struct repair *r)
 static pl_err take_inventory(struct repair *r)
 {
     pl_health_free(r->inventory);
-    PL_TRY(pl_inventory_take(&r->inventory, r->run.hsm, NULL));
+    PL_TRY(
+        pl_inventory_take(&r->inventory, r->run.hsm,
+                          &PL_INVENTORY_ORDER(.progress = r->order.progress, .arg = r->order.arg)));
     if (r->inventory->entries)
         qsort((void *)r->inventory->entry, r->inventory->entries, sizeof(struct pl_health_entry *),
               by_source);

@@ -59,7 +59,7 @@ static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, c
 {
     const bool is_disk = e->key.item_class == PL_ITEM_DISK;
     say(p, "pleiad repair --key DESCRIPTOR",
-        "%s; repair it where it is used, and then repeat `pleiad key track`", what);
+        "%s; it must be repaired where it is used, and then tracked again", what);
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING))
         return;
     memset(p->command, 0, sizeof(p->command));
@@ -108,7 +108,10 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
     else if (*e->key.warning)
         say(p, "", "%s", e->key.warning);
     else if (e->key.verdict == PL_VERDICT_UNKNOWN)
-        say(p, "", "health unknown, because the vaults do not show you all copies");
+        say(p, "", "health unknown, because the vaults do not describe all its copies to you");
+    /* The vaults have confirmed that the copies exist, and the policy hides only their details. */
+    if (e->key.verdict == PL_VERDICT_UNKNOWN && e->hidden && !c && !*e->key.warning)
+        p->status = PL_HEALTH_OK;
 }
 
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
@@ -234,6 +237,11 @@ static void advise_on_vaults(struct advisor *a)
 static void advise_on_records(struct advisor *a)
 {
     const struct pl_records_health *r = &a->report->records;
+    if (*a->report->summary.team && !*a->report->summary.member)
+        advise(a, PL_HEALTH_UNAVAILABLE, NULL,
+               "you are no member of the team, so the vaults do not show you what it has; an "
+               "administrator can add you with `pleiad team add`",
+               "");
     if (r->lost)
         advise(a, PL_HEALTH_UNAVAILABLE, NULL,
                "most of the vaults that kept the team's records have left",
@@ -253,7 +261,7 @@ static void advise_on_leftovers(struct advisor *a)
     const struct pl_inventory_summary *s = &a->report->summary;
     struct pl_problem p = {.status = s->stale ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
     say(&p, "pleiad key track DISK|DESCRIPTOR",
-        "%zu unaccounted %s, as of a disk or an application's key%s", s->unaccounted,
+        "%zu unaccounted %s, perhaps of a disk or an application's key%s", s->unaccounted,
         s->unaccounted == 1 ? "copy" : "copies",
         s->stale ? "; a vault has left since, so other copies may be missing" : "");
     if (s->unaccounted)

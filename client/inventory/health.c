@@ -1,4 +1,5 @@
 #include "client/inventory/health.h"
+#include "client/records/sync.h"
 #include "client/vault_list/list.h"
 
 #include <limits.h>
@@ -7,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { PROGRESS_STEP = 64 };
 
 struct pl_health_block {
     struct pl_health_block *next;
@@ -43,14 +42,6 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     return copy ? copy : "";
 }
 
-void pl_health_count(struct pl_health *h, const char *doing)
-{
-    h->done = doing == h->doing ? h->done + 1 : 1;
-    h->doing = doing;
-    if (h->progress && h->done % PROGRESS_STEP == 1)
-        h->progress(h->progress_arg, doing, h->done);
-}
-
 static void read_expiries(struct pl_health *h)
 {
     const struct pl_vault_list *list = h->hsm->anchor->list;
@@ -73,12 +64,16 @@ pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, unsigned deadli
     return pl_crypto_new(&h->crypto);
 }
 
-pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms)
+pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm,
+                               const struct pl_inventory_order *order)
 {
     if (!hsm->folder)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "an inventory needs a folder");
-    (void)!pl_hsm_sync(hsm, NULL); /* without it, the folder's descriptors may be outdated */
-    return pl_health_new(out, hsm, deadline_ms ? deadline_ms : pl_round_ms(hsm, 0));
+    struct pl_steps steps = {.progress = order->progress, .arg = order->arg};
+    (void)!pl_sync_folder(hsm, &steps); /* without it, the folder's descriptors may be outdated */
+    PL_TRY(pl_health_new(out, hsm, order->deadline_ms ? order->deadline_ms : pl_round_ms(hsm, 0)));
+    (*out)->steps = steps;
+    return PL_OK;
 }
 
 void pl_health_free(struct pl_health *h)

@@ -4,6 +4,7 @@
 #ifndef PL_CLIENT_INVENTORY_HEALTH_H
 #define PL_CLIENT_INVENTORY_HEALTH_H
 
+#include "client/base/steps.h"
 #include "client/inventory/survey.h"
 #include "client/kinds/kinds.h"
 #include "client/records/wanted.h"
@@ -153,18 +154,15 @@ struct pl_health {
     struct pl_health_entry *obsolete; /* tracked descriptors that are deleted or superseded */
     struct pl_records_health records;
     struct pl_inventory_summary summary;
-    void (*progress)(void *arg, const char *doing, uint64_t done);
-    void *progress_arg;
-    const char *doing;
-    uint64_t done;
+    struct pl_steps steps;
 };
 
 /* ---- health.c -------------------------------------------------------------------------------- */
 
 PL_CHECKED pl_err pl_health_new(struct pl_health **out, struct pl_hsm *hsm, unsigned deadline_ms);
-/* The same after the folder has fetched its team's records. deadline_ms may be 0. */
+/* The same after the folder has fetched its team's records. */
 PL_CHECKED pl_err pl_health_new_of_folder(struct pl_health **out, struct pl_hsm *hsm,
-                                          unsigned deadline_ms);
+                                          const struct pl_inventory_order *order);
 void pl_health_cleanup(struct pl_health **h); /* for PL_CLEANUP */
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
@@ -172,8 +170,6 @@ void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes);
 /* A string that lives as long as the report. Without memory it is "", and no_memory is set. */
 const char *pl_health_text(struct pl_health *h, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Reports one more step of progress. `doing` is a constant. */
-void pl_health_count(struct pl_health *h, const char *doing);
 /* An entry without copies. pl_health_add() makes it an item of the report. */
 PL_CHECKED pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const char *name);
 /* One with what the descriptor says. Every holder is ready until pl_holder_fail() is called. */

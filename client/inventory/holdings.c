@@ -52,7 +52,7 @@ static pl_err add(struct pl_health *h, struct pl_health_vault *v, struct pl_held
         PL_TRY(pl_holding_digest(h->crypto, held.digest, v->place.vault_id, item->handle));
     }
     pl_wr_bytes(&v->held, pl_span(&held, sizeof(held)));
-    pl_health_count(h, "reading the vaults' copies");
+    pl_steps_count(&h->steps, "reading the vaults' copies");
     return pl_wr_end(&v->held);
 }
 

@@ -38,7 +38,7 @@ static pl_err find_or_add(struct pl_named **out, struct pl_sources *s, const cha
     PL_REQUIRE(tsearch(named, &s->tree, by_name), NO_MEMORY);
     named->next = s->names;
     s->names = named;
-    pl_health_count(s->report, "reading descriptors");
+    pl_steps_count(&s->report->steps, "reading descriptors");
     return PL_OK;
 }
 

@@ -61,16 +61,17 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     return add_item(s->report, named, named->local);
 }
 
-/* Two secrets may have one name, so later shares replace earlier ones only if both are bound to the
- * same disk, or if the earlier ones are no longer in use. */
+/* Two secrets may have one name, and a disk may have a clone. Later shares therefore replace
+ * earlier ones only if two of these hold: both are bound to one disk, both are tracked under one
+ * label, and the earlier ones are no longer active. */
 static bool is_superseded(const struct pl_health *h, const struct pl_health_entry *e)
 {
-    const bool is_disk = e->key.item_class == PL_ITEM_DISK;
+    const int signs = (e->key.item_class == PL_ITEM_DISK) + !pl_tally(e).active;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *later = h->entry[i];
         if (later->lineage.generation > e->lineage.generation && later->key.outside &&
             continues(later, e) && !later->ended && later->key.verdict != PL_VERDICT_LOST &&
-            (is_disk || (!pl_tally(e).active && strcmp(later->key.name, e->key.name) == 0)))
+            signs + (strcmp(later->key.name, e->key.name) == 0) >= 2)
             return true;
     }
     return false;
@@ -218,9 +219,7 @@ pl_err pl_inventory_take(struct pl_health **out, struct pl_hsm *hsm,
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
     PL_TRY(pl_hsm_copy_sized(&order, sizeof(order), given));
-    PL_TRY(pl_health_new_of_folder(&h, hsm, order.deadline_ms));
-    h->progress = order.progress;
-    h->progress_arg = order.arg;
+    PL_TRY(pl_health_new_of_folder(&h, hsm, &order));
     PL_TRY(take(h, &order));
     pl_hsm_enter();
     *out = h;

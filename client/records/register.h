@@ -12,6 +12,7 @@
 #ifndef PL_CLIENT_RECORDS_REGISTER_H
 #define PL_CLIENT_RECORDS_REGISTER_H
 
+#include "client/base/steps.h"
 #include "client/hsm/hsm.h"
 #include "vault/register.h"
 
@@ -116,6 +117,7 @@ struct pl_listing {
     /* Hears of each value that is newer than all that its name has shown so far. May be NULL. */
     void (*newer)(void *arg, const struct pl_value *value);
     void *arg;
+    struct pl_steps *steps; /* may be NULL */
 
     uint64_t vaults;         /* that were listed to the end */
     uint64_t restarted;      /* of those: they were listed from the start */

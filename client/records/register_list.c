@@ -56,6 +56,7 @@ static pl_err find_or_add(struct pl_listed **out, struct pl_listing *l, const ch
         return PL_FAIL(NO_MEMORY);
     }
     *out = l->name[l->names++] = listed;
+    pl_steps_count(l->steps, "fetching records");
     return PL_OK;
 }
 
@@ -258,6 +259,7 @@ static pl_err spread(struct fill *f, const struct pl_listed *listed)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a vault has stopped answering");
     f->complete &= cell.holders;
     f->out->copied++;
+    pl_steps_count(f->l->steps, "copying records");
     return PL_OK;
 }
 

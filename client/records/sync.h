@@ -62,6 +62,7 @@ struct pl_sync_order {
     /* With `values`: hears of each entry of pleiad/kv.h that all vaults agree on. May be NULL. */
     void (*entry)(void *arg, const struct pl_cell *cell);
     void *arg;
+    struct pl_steps *steps; /* may be NULL */
     struct pl_filled filled;
 };
 /* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
@@ -74,6 +75,8 @@ PL_CHECKED pl_err pl_sync_create(struct pl_hsm *hsm, const char *name, struct pl
 
 /* ---- sync_keys.c ----------------------------------------------------------------------------- */
 
+/* pl_hsm_sync() of all names. `steps` may be NULL. */
+PL_CHECKED pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps);
 /* Whether this error of pl_hsm_key_find() calls for pl_sync_fetch(): there is no cache, or it is
  * read-only. */
 bool pl_sync_is_uncached(const struct pl_hsm *hsm, pl_err e);

@@ -63,20 +63,27 @@ static pl_err sync_record(struct pl_sync *r)
     return known && r->displaced ? pl_sync_overtaken(r) : PL_OK;
 }
 
+pl_err pl_sync_folder(struct pl_hsm *hsm, struct pl_steps *steps)
+{
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    if (pl_sync_has_cache(hsm))
+        pl_hsm_refresh(hsm);
+    PL_TRY(pl_sync_all(
+        hsm, &(struct pl_sync_order){.only_listed = hsm->records_synced, .steps = steps}));
+    hsm->records_synced = true;
+    return PL_OK;
+}
+
 pl_err pl_hsm_sync(struct pl_hsm *hsm, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
+    if (!name)
+        return pl_sync_folder(hsm, NULL);
     pl_hsm_enter();
     PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
-    if (name) {
-        PL_TRY(open_named(&r, hsm, name));
-        return sync_record(r);
-    }
-    if (pl_sync_has_cache(hsm))
-        pl_hsm_refresh(hsm);
-    PL_TRY(pl_sync_all(hsm, &(struct pl_sync_order){.only_listed = hsm->records_synced}));
-    hsm->records_synced = true;
-    return PL_OK;
+    PL_TRY(open_named(&r, hsm, name));
+    return sync_record(r);
 }
 
 pl_err pl_hsm_key_forget(struct pl_hsm *hsm, const char *name)

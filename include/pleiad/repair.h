@@ -50,6 +50,9 @@ struct pl_repair_order {
      * lost. */
     bool accept_loss;
     bool records_only; /* without `key`: only give the team's records to vaults that lack them */
+    /* Hears of the work before and after the keys, with `arg`, in the caller's thread. May be NULL.
+     */
+    void (*progress)(void *arg, const char *doing, uint64_t done);
 };
 #define PL_REPAIR_ORDER(...)                                                                       \
     ((struct pl_repair_order){.size = sizeof(struct pl_repair_order), __VA_ARGS__})

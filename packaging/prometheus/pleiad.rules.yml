@@ -130,6 +130,13 @@ groups:
         annotations:
           summary: "{{ $value }} keys are degraded. pleiad drill --all says why, and pleiad repair --all restores lost copies."
 
+      - alert: PleiadInventoryIncomplete
+        expr: pleiad_drill_keys{status="unknown"} > 0 or pleiad_stale_copies > 0 or pleiad_inventory_incomplete > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The health of some keys, secrets or disks is not known. Run pleiad status."
+
       - alert: PleiadKeysAtRisk
         expr: count by (instance) (pleiad_key_margin{status!="suspended"} == 0) > 0
         for: 30m

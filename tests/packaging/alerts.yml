@@ -94,6 +94,14 @@ tests:
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'pleiad_stale_copies{job="node", instance="bad"}', values: 3+0x40}
+      - {series: 'pleiad_stale_copies{job="node", instance="good"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="PleiadInventoryIncomplete", alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'pleiad_drill_keys{status="degraded", job="node", instance="bad"}', values: 2+0x40}
       - {series: 'pleiad_drill_keys{status="degraded", job="node", instance="good"}', values: 0+0x40}
     promql_expr_test:

@@ -155,6 +155,11 @@ static void on_event(void *arg, const struct pl_repair_event *event)
         tally->output = print_json(tally->t, event);
 }
 
+static void on_progress(void *arg, const char *doing, uint64_t done)
+{
+    tool_progress(((struct tally *)arg)->t, doing, done, 0);
+}
+
 static void print_summary(const struct tally *tally)
 {
     const bool dry_run = tool_flag(tally->t, "dry-run");
@@ -204,7 +209,8 @@ static int repair(struct tool *t)
     const pl_err e = pl_hsm_repair(
         u.hsm, &PL_REPAIR_ORDER(.key = key, .dry_run = tool_flag(t, "dry-run"),
                                 .jobs = (unsigned)tool_number(t, "jobs", 0), .report = on_event,
-                                .arg = tally, .accept_loss = tool_flag(t, "accept-loss")));
+                                .progress = on_progress, .arg = tally,
+                                .accept_loss = tool_flag(t, "accept-loss")));
     tool_progress_end(t);
     print_groups(tally);
     if (e != PL_OK && pl_err_code(e) != PL_E_KEYS_SOME)

@@ -1,4 +1,5 @@
 /* pleiad key reshare. */
+#include "tools/cli/tracking.h"
 #include "tools/custody/custody.h"
 #include "pleiad/team.h"
 
@@ -116,6 +117,8 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
     if (e != PL_OK)
         return code;
     print_outcome(t, o);
+    if (o->changed)
+        tool_advise_tracking(t, r->order.slot ? subject : r->order.descriptor);
     if (o->resumed)
         tool_note(t, "an interrupted reshare was completed");
     if (!o->changed && r->order.replaced)

@@ -1,5 +1,6 @@
 /* Opening the constellation and the key, and printing results. */
 #include "platform/platform.h"
+#include "tools/cli/tracking.h"
 #include "tools/use/use.h"
 
 #include <stdlib.h>
@@ -192,5 +193,6 @@ int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
                            const char *descriptor)
 {
     const pl_err e = print_created(t, key, descriptor);
+    tool_advise_tracking(t, descriptor);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, pl_hsm_key_name(key), e);
 }

@@ -1,0 +1,27 @@
+#include "tools/cli/tracking.h"
+#include "pleiad/key.h"
+#include "tools/home.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+static bool is_named(const struct tool *t, const char *path)
+{
+    char name[PL_HSM_NAME_MAX + 1], own[PL_HSM_PATH_SIZE];
+    const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
+    const char *dot = strrchr(file, '.');
+    struct stat given, named;
+    (void)snprintf(name, sizeof(name), "%.*s", dot ? (int)(dot - file) : 0, file);
+    return pl_hsm_folder_file(own, tool_home_name(t), name, "key") == PL_OK &&
+           stat(own, &named) == 0 && stat(path, &given) == 0 && given.st_dev == named.st_dev &&
+           given.st_ino == named.st_ino;
+}
+
+void tool_advise_tracking(const struct tool *t, const char *path)
+{
+    if (path && !t->json && !is_named(t, path))
+        tool_note(t,
+                  "to have its copies monitored, give %s to `pleiad key track` in the folder of an "
+                  "administrator or the owner",
+                  path);
+}
