@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+"""No repair touches a tracked descriptor's copies, or those of a damaged record.
+
+    records.py [PLEIAD]    also tries the repair of that program, which is an earlier release's
+"""
+import hashlib
+import os
+import sys
+
+from reference import HOME, PLEIAD, Reference, constellation, end, ok, play, run, said
+
+
+def items(team, who='ann'):
+    return {item['name']: (item['verdict'], item['spare']) for item in team.status(who)['items']}
+
+
+def tracked(team):
+    team.does('ann', 'key', 'split', '--name', 'db', '--descriptor', 'db.key', input='secret')
+    team.does('ann', 'key', 'track', 'db.key')
+    constellation.replace(next(iter(constellation.vaults())))
+    for program in PLEIAD, *sys.argv[1:]:
+        done = run(program, 'repair', '--all')
+        ok('a repair leaves a tracked descriptor alone', 'keys: ' in done.stdout.replace('key: ', 'keys: ')
+           and items(team) == {'db.key': ('degraded', 1)}
+           and team.does('ann', 'key', 'recover', '--descriptor', 'db.key') == 'secret', said(done))
+    approval = team.approval('ann', 'approval', 'request', '--op', 'delete', '--descriptor', 'db.key')
+    team.at('ann', 'key', 'delete', '--descriptor', 'db.key', *approval)  # the replaced vault cannot confirm it
+    ok('once its copies are deleted, a repair stops tracking it', 'stop tracking' in team.does('ann', 'repair', '--all')
+       and 'stop tracking' not in team.does('ann', 'repair', '--all') and items(team) == {})
+
+
+def damaged(team):
+    entry = 'kv-' + hashlib.sha256(b'secret/db').hexdigest()[:40]
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release')
+    team.agent().http('PUT', '/v1/secret/data/db', '{"data": {"value": "password"}}')
+    for name in 'release', entry:
+        assert run(os.environ['OVERWRITE_RECORD'], HOME, name, 'damaged').returncode == 0
+    status, before = team.status('cy'), items(team, 'cy')
+    ok('damaged records are named', before.pop('release')[0] == before.pop(entry)[0] == 'unknown'
+       and status['unreadable'] and status['status'] == 'degraded', status)
+    ok("the key's replicas are unaccounted, and the secret's value is still judged",
+       status['unaccounted'] == 3 and list(before.values()) == [('ok', 2)], status)
+    for who in 'cy', 'agent1':
+        done = team.at(who, 'repair', '--all')
+        ok(f'the repair of {who} fails, and destroys nothing',
+           done.returncode and before.items() <= items(team, 'cy').items(), said(done))
+    done = team.at('ben', 'repair', '--all')
+    ok('a folder that has the descriptor restores the record', items(team, 'cy')['release'] == ('ok', 2), said(done))
+
+
+def test():
+    team = Reference()
+    tracked(team)
+    damaged(team)
+
+
+play(test, end)
