@@ -1,0 +1,126 @@
+"""The five checks. Each raises a Violation.
+
+Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
+"""
+import advice
+from model import ACTIVE, DELETED, FROZEN, LOST, Violation
+from reference import Failed
+
+EXPECTED_FAILURE_S = 20
+
+
+def must_work(life, check, thing, action, *args):
+    try:
+        return life.team.insist(action, *args, patience_s=EXPECTED_FAILURE_S if life.expects_failure else None)
+    except Failed as failure:
+        raise Violation(check, thing, failure) from None
+
+
+def must_refuse(check, thing, otherwise, action, *args):
+    try:
+        action(*args)
+    except Failed:
+        return
+    raise Violation(check, thing, otherwise)
+
+
+def outsider(life, thing, preferred):
+    """An administrator to whom the thing's policy gives no use."""
+    return next(who for who in [preferred, *life.team.admins]
+                if who in life.team.admins and who not in (thing.user, *thing.guests))
+
+
+def nothing_is_lost_silently(life):
+    for thing in life.model.having(ACTIVE):
+        for result in life.sample(list({repr(result): result for result in thing.results}.values()), thing):
+            must_work(life, 'lost', thing, is_valid_or_named_lost, thing, result)
+    for thing in life.model.having(LOST):
+        must_work(life, 'lost', thing, loss_is_named, life, thing)
+
+
+def is_valid_or_named_lost(thing, result):
+    try:
+        thing.verify(result)
+    except Failed as failure:
+        if result not in thing.unsaved or ' lost' not in failure.text:
+            raise
+
+
+def loss_is_named(life, thing):
+    status = life.team.status(life.admin())
+    if life.model.awaits_restore:
+        if status['status'] != 'unavailable':
+            raise Failed(1, f'all vaults are empty, and the status is {status["status"]}')
+    elif verdicts(status).get(thing.label) != 'lost':
+        raise Failed(1, 'it is lost, and the status does not say so')
+
+
+def what_ended_stays_ended(life):
+    for thing in life.model.having(ACTIVE, FROZEN, DELETED):
+        ended = thing.barred + life.model.old_folders
+        if thing.state != ACTIVE:
+            ended += [thing.user, *thing.guests, *thing.old_builds]
+        for who, file in life.sample([(who, file) for who in ended for file in [None, *thing.old_files]], thing):
+            must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
+                        thing.attempt, who, file)
+
+
+def one_person_is_no_quorum(life):
+    """This tries to read or use. The events that end in -alone try to widen, replace and destroy."""
+    for thing in life.model.having(ACTIVE):
+        if life.is_over != (thing is life.thing):  # the step's thing now, and the others at the end
+            admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
+            must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
+                        thing.attempt, admin, file)
+
+
+def verdicts(status):
+    return {item['name']: item['verdict'] for item in status['items']}
+
+
+def agreeing_status(life):
+    """A slow vault makes the status worse for a moment, so a difference from the model is worth a repetition."""
+    status = life.team.status(life.admin())
+    for thing in life.model.having(ACTIVE):
+        verdict = verdicts(status).get(thing.label)
+        if verdict not in (('ok', 'degraded', 'unavailable') if life.model.missing() else ('ok',)):
+            raise Failed(1 if status['serving'] == len(life.team.hosts) else 3, f'{thing.label} is shown as {verdict}')
+    if not life.model.missing() and status['may_fail'] < 1:
+        raise Failed(3, 'nothing is missing, yet no vault may fail')
+    return status
+
+
+def status_is_true(life):
+    if life.is_over or life.model.having(LOST):
+        return
+    status = must_work(life, 'status', None, agreeing_status, life)
+    if status['may_fail'] < 1 or not (life.omits or life.dice.random() < 0.1):
+        return
+    stopped = life.dice.sample(life.team.hosts, status['may_fail'])
+    for host in stopped:
+        life.team.note(f'vault {host.number} is stopped, because {len(stopped)} may fail')
+        host.kill()
+    for thing in life.model.having(ACTIVE):
+        must_work(life, 'status', thing, thing.verify, thing.results[-1])
+        must_work(life, 'status', thing, thing.use)
+    for host in stopped:
+        host.start()
+    life.team.await_vaults()
+
+
+def advice_works(life):
+    """This waits for the end, or no omission would outlast its step. A refused replacement follows its own advice."""
+    if life.is_over and not life.model.having(LOST):
+        try:
+            advice.follow_status(life)
+        except Failed as failure:
+            raise Violation('advice', None, failure) from None
+
+
+CHECKS = {
+    'lost': nothing_is_lost_silently,
+    'ended': what_ended_stays_ended,
+    'quorum': one_person_is_no_quorum,
+    'status': status_is_true,
+    'advice': advice_works,
+}

@@ -1,0 +1,13 @@
+# Every kind of thing with every kind of event, on the reference deployment. CONTRIBUTING.md describes it.
+lifetime_programs = reference_programs + [kill_at, kill_at_message, compat_preload]
+alias_target('lifetime', lifetime_programs)
+foreach name, run : {
+  'lifetime': [['--seeds', '1', '2'], []],
+  'lifetime_pairs': [['--pairs'], ['long']],
+  'lifetime_waiting': [['--waiting'], ['long']],
+  'lifetime_seeds_a': [['--seeds', '101', '115'], ['long']],
+  'lifetime_seeds_b': [['--seeds', '116', '130'], ['long']],
+}
+  test(name, find_program('lifetime.py'), args: ['--build', meson.project_build_root()] + run[0],
+    depends: lifetime_programs, suite: ['e2e', 'plain'] + run[1], protocol: 'tap', timeout: 1800, priority: 1)
+endforeach

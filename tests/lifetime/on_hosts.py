@@ -1,0 +1,238 @@
+"""Events that happen to the machines, and what the deployment guide does about them."""
+import json
+import os
+import resource
+import shutil
+import signal
+from concurrent.futures import ThreadPoolExecutor, wait as wait_for
+from contextlib import contextmanager, suppress
+
+import on_things
+import vault_host
+from checks import must_work
+from model import ACTIVE, FROZEN, LOST, TOLERATED, Violation
+from reference import AGENTS, CUSTODIANS, Failed, Host, said, write
+
+WEEK_S = 7 * 24 * 3600
+
+
+def victims(life, thing, count):
+    """Prefers the hosts that hold the thing, and among those the oldest, which hold what has not been repaired."""
+    holders = [life.team.endpoints.get(vault) for vault in thing.holders()]
+    hosts = life.dice.sample(life.team.hosts, len(life.team.hosts))
+    return sorted(hosts, key=lambda host: (host.endpoint not in holders, max(host.number, len(hosts))))[:count]
+
+
+# ---- One vault fails for a while
+
+@contextmanager
+def killed(host, *_):
+    host.kill()
+    yield
+    host.start()
+
+
+@contextmanager
+def silent(host, *_):
+    host.process.send_signal(signal.SIGSTOP)
+    yield
+    host.process.send_signal(signal.SIGCONT)
+
+
+@contextmanager
+def full(host, *_):
+    resource.prlimit(host.process.pid, resource.RLIMIT_FSIZE, (0, 0))
+    yield
+    host.kill()
+    host.start()
+
+
+@contextmanager
+def rolled_back(host, life, thing, admin):
+    """The host starts a disk from before a freeze, or else from before a write. Both are witnessed changes."""
+    with killed(host):
+        shutil.copytree(host.disk, host.disk + '.kept')
+    life.team.await_vaults()
+    freezes = hasattr(thing, 'freeze')
+    if freezes:
+        on_things.freeze(life, thing, admin)
+    else:
+        on_things.use(life, thing, admin)
+    host.kill()
+    os.rename(host.disk, host.disk + '.newest')
+    os.rename(host.disk + '.kept', host.disk)
+    host.start()
+    yield
+    host.kill()
+    shutil.rmtree(host.disk)
+    os.rename(host.disk + '.newest', host.disk)
+    host.start()
+    if freezes:
+        life.team.await_vaults()
+        on_things.unfreeze(life, thing, admin)
+
+
+def outage(failure):
+    def happen(life, thing, admin):
+        host, = victims(life, thing, 1)
+        life.team.note(f'vault {host.number} is {failure.__name__}')
+        with failure(host, life, thing, admin):
+            if thing.state == ACTIVE:
+                on_things.use(life, thing, admin)
+            life.check('lost', 'ended')
+        life.team.await_vaults()
+        repair(life, thing, admin)
+    return happen
+
+
+# ---- Updates, restarts and time
+
+def update(life, _, admin):
+    """The command names each host in a file, and this restarts that host with the new build."""
+    team = life.team
+    build = os.path.abspath(shutil.copy(team.hosts[0].build, team.new_name('vaultd')))
+    with open(build, 'ab') as program:
+        program.write(b'\0')
+    profile = write(build + '.profile', team.does(admin, 'sim', 'measure', '--as', 'vault', '--', build))
+    with ThreadPoolExecutor() as pool:
+        command = pool.submit(team.must, admin, 'constellation', 'update', '--build', profile, '--wait', '300',
+                              '--run', f'touch "{build}-$PLEIAD_ENDPOINT"', *team.quorum(admin))
+        while wait_for([command], 0.05).not_done:
+            for host in team.hosts:
+                if host.build != build and os.path.exists(f'{build}-{host.endpoint}'):
+                    host.kill()
+                    host.build = build
+                    host.start()
+        command.result()
+    if any(host.build != build for host in team.hosts):
+        raise Violation('command', None, 'the update has left out a host')
+
+
+def restart_agents(life, _, admin):
+    for who in AGENTS:
+        life.team.restart_agent(who)
+
+
+def wait(life, _, admin):
+    """The power is off for more than a week, after which deleted copies are destroyed and all leases have ended."""
+    team = life.team
+    for host in team.hosts:
+        host.switch_off()
+    os.environ['COMPAT_CLOCK_SHIFT'] = str(int(os.environ['COMPAT_CLOCK_SHIFT']) + WEEK_S + 3600)
+    for host in team.hosts:
+        host.machine = vault_host.start_machine(host.number)
+        host.start()
+    team.await_vaults()
+    restart_agents(life, None, admin)
+
+
+# ---- Vaults leave
+
+def exchange(life, admin, old):
+    """Replaces hosts without --force. The successor of a dead host has its address."""
+    team = life.team
+    new = [Host(len(vault_host.hosts) + 1, None if host.process else host.endpoint, host.build, team.folder(admin))
+           for host in old]
+    ids = {endpoint: vault for vault, endpoint in team.endpoints.items()}
+    try:
+        team.insist(team.main, admin, 'constellation', 'add', '--yes', *[host.endpoint for host in new],
+                    *[word for host in old for word in ('--replace', ids[host.endpoint])], *team.quorum(admin))
+    except Failed:
+        for host in new:
+            host.switch_off()
+        raise
+    for host in old:
+        host.switch_off()
+    team.hosts = [host for host in team.hosts if host not in old] + new
+    team.await_vaults()
+
+
+def finish_exchange(life, admin, count):
+    life.model.vaults_left(count)
+    if not life.omits:
+        repair(life, None, admin)
+
+
+def replace(life, thing, admin):
+    """The host is running, so the product must refuse if anything would be lost."""
+    old = victims(life, thing, 1)
+    try:
+        exchange(life, admin, old)
+    except Failed as refusal:
+        if not life.model.missing() or 'pleiad repair --all' not in str(refusal):
+            raise
+        repair(life, None, admin)
+        if life.model.missing():  # A frozen key gets no new copy.
+            return
+        must_work(life, 'advice', None, exchange, life, admin, old)
+    finish_exchange(life, admin, 1)
+
+
+def destroy(life, admin, hosts):
+    for host in hosts:
+        life.team.note(f'vault {host.number} is lost')
+        host.switch_off()
+    exchange(life, admin, hosts)
+
+
+def lose(count):
+    def happen(life, thing, admin):
+        for each in () if life.expects_failure else life.model.having(ACTIVE):
+            if each.missing + count == TOLERATED:
+                life.team.insist(each.prepare_for_loss, admin, count)
+        destroy(life, admin, victims(life, thing, count))
+        finish_exchange(life, admin, count)
+    return happen
+
+
+def repair(life, _, admin):
+    """Everybody repairs what they may. Only the last repair must succeed, unless it has to leave a frozen key."""
+    team, model = life.team, life.model
+    for thing in model.having(ACTIVE):
+        if thing.missing:
+            team.insist(thing.repair, admin)
+
+    def everybody():
+        with suppress(Failed):
+            return team.main(admin, 'repair', '--all')
+        for who in sorted({thing.repairer() for thing in model.having(ACTIVE)} - {None, admin}):
+            team.at(who, 'repair', '--all')
+        done = team.at(admin, 'repair', '--all', '--json')
+        lines = [json.loads(line) for line in done.stdout.splitlines()]
+        left = {line['key'] for line in lines if line['status'] == 'left'}
+        if done.returncode and not (left and left <= {thing.label for thing in model.having(FROZEN, LOST)}):
+            raise Failed(done.returncode, said(done))
+    team.insist(everybody)
+    model.unrepaired = 0
+    for thing in model.having(ACTIVE):
+        thing.missing = 0
+
+
+# ---- Backups
+
+def back_up(life, _, admin):
+    life.team.insist(life.team.main, admin, 'constellation', 'backup', 'backups')
+    life.model.backed_up = {thing: (thing.state, len(thing.results)) for thing in life.model.having(ACTIVE, FROZEN)}
+
+
+def lose_all(life, _, admin):
+    model = life.model
+    if not life.omits:
+        back_up(life, None, admin)
+    destroy(life, admin, life.team.hosts)
+    model.awaits_restore = True
+    for thing in model.having(ACTIVE, FROZEN):
+        thing.state = LOST
+
+
+def restore(life, _, admin):
+    team, model = life.team, life.model
+    for custodian in life.dice.sample(CUSTODIANS, 2):
+        team.insist(team.join, custodian, admin)
+        team.insist(team.main, custodian, 'constellation', 'recover', '--backup', 'backups', '--yes')
+    team.must(admin, 'constellation', 'confirm', *team.quorum(admin))
+    model.awaits_restore = False
+    for thing, (state, saved) in model.backed_up.items():
+        thing.state = state
+        thing.unsaved += thing.results[saved:]
+    repair(life, None, admin)

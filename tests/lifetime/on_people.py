@@ -1,0 +1,39 @@
+"""Events that change the team's administrators."""
+import on_things
+from model import ACTIVE
+
+
+def change_roster(team, admin, *change):
+    team.insist(team.main, admin, 'team', *change, *team.quorum(admin), already='changes nothing|no member')
+
+
+def join(life, _, admin):
+    team = life.team
+    name = f'admin{len(team.admins) + len(life.model.old_folders) + 1}'
+    change_roster(team, admin, 'add', '--role', 'admin', f'{name}={team.insist(team.join, name, admin)}')
+    team.admins.append(name)
+
+
+def leave(life, _, leaver):
+    """The leaver keeps their folder. Three administrators remain, and take over the keys that only the leaver used."""
+    team, admin = life.team, life.team.colleague(leaver)
+    if len(team.admins) == 3:
+        join(life, None, admin)
+    team.admins.remove(leaver)
+    for thing in life.model.having(ACTIVE):
+        if thing.user == leaver:
+            if not thing.guests:
+                on_things.allow(life, thing, admin)
+            thing.user = thing.guests.pop()
+        thing.guests = [guest for guest in thing.guests if guest != leaver]
+    change_roster(team, admin, 'remove', leaver)
+    life.model.old_folders.append(team.folder(leaver))
+
+
+def lose_laptop(life, _, loser):
+    """The finder has the old folder, with its key."""
+    team, found = life.team, life.team.folder(loser)
+    team.admins.sort(key=lambda admin: admin == loser)  # so that the two others sign
+    team.folders[loser] = team.new_name(loser)
+    change_roster(team, team.admins[0], 'add', f'{loser}={team.insist(team.join, loser, team.admins[0])}')
+    life.model.old_folders.append(found)

@@ -1,0 +1,79 @@
+"""Events that concern one thing. Each changes the model only after the product has acknowledged the change."""
+from checks import must_refuse, outsider
+from model import ACTIVE, DELETED, FROZEN
+from reference import Build
+
+SAME_POLICY = 'already in this state'
+
+
+def create(life, thing, admin):
+    life.team.insist(thing.create, already='exists already|already exists')
+    if not life.omits:
+        life.team.insist(thing.follow_up, admin)
+    use(life, thing, admin)
+    life.model.things.append(thing)
+
+
+def use(life, thing, admin):
+    thing.results.append(life.team.insist(thing.use))
+
+
+def rotate(life, thing, admin):
+    life.team.insist(thing.rotate, admin)
+    use(life, thing, admin)
+
+
+def reshare(life, thing, admin):
+    life.team.insist(thing.reshare, admin)
+    if not life.omits:
+        life.team.insist(thing.follow_up, admin)
+
+
+def freeze(life, thing, admin):
+    life.team.insist(thing.freeze, admin)
+    thing.state = FROZEN
+
+
+def unfreeze(life, thing, admin):
+    life.team.insist(thing.unfreeze, admin)
+    thing.state = ACTIVE
+
+
+def allow(life, thing, admin):
+    guest = outsider(life, thing, admin)
+    life.team.insist(thing.allow, admin, guest, already=SAME_POLICY)
+    life.team.insist(thing.attempt, guest)
+    thing.guests.append(guest)
+    thing.barred = [who for who in thing.barred if who != guest]
+
+
+def disallow(life, thing, admin):
+    life.team.insist(thing.disallow, admin, thing.guests[-1])
+    thing.barred.append(thing.guests.pop())
+
+
+def promote(life, thing, admin):
+    build = Build(life.team.new_name('build'))
+    life.team.insist(thing.stage, admin, build)
+    must_refuse('quorum', thing, f'a build that only {admin} has staged uses it', thing.attempt, build)
+    life.team.insist(thing.promote, admin, build)
+    thing.old_builds.append(thing.user)
+    thing.user = build
+
+
+def retire(life, thing, admin):
+    life.team.insist(thing.retire, admin, thing.old_builds[-1])
+    thing.barred.append(thing.old_builds.pop())
+
+
+def delete(life, thing, admin):
+    life.team.insist(thing.delete, admin, already='it is deleted')
+    thing.state = DELETED
+
+
+def alone(method):
+    """One administrator tries what needs the quorum. The checks then show that the refusal has changed nothing."""
+    def happen(life, thing, admin):
+        admin = outsider(life, thing, admin)
+        must_refuse('quorum', thing, f'{admin} succeeds without the quorum', getattr(thing, method), admin)
+    return happen

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
+# usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
+set -eu
+release=bbe2c74c
+bin=${1:+$(realpath "$1")}
+cd "$(dirname "$0")/../.."
+if [[ -z $bin ]]; then
+    if ! git cat-file -e "$release^{commit}" 2> /dev/null; then
+        echo "ok - the losses of $release # SKIP the history of git lacks that release"
+        exit
+    fi
+    tree=$PWD/build/release-$release
+    mkdir -p "$tree"
+    git archive "$release" | tar -x -C "$tree"
+    "$tree/ci/meson.py" programs
+    bin=$tree/build/bin
+fi
+ci/meson.py build gcc lifetime > /dev/null
+
+# Three running hosts are replaced, and nobody gives the thing new shares in between.
+for thing in kv-secret disk; do
+    replace=replace:$thing:omitted
+    tests/lifetime/lifetime.py --release "$bin" --expect-loss "create:$thing" "$replace" "$replace" "$replace"
+done

@@ -1,0 +1,376 @@
+"""The table of things, and the public commands that create, use and change each.
+
+A thing takes part in an event if it has the method that the event's row names. Each method is one attempt: it raises
+Failed unless the product acknowledges it, and may be repeated.
+"""
+import glob
+import json
+import os
+import shutil
+
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives.serialization import load_pem_public_key
+
+from model import Promises, Violation
+from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, Failed, b64, policy, read, write
+from world import must
+
+
+class Thing(Promises):
+    """use() returns a result that verify() must accept from then on. attempt() only tries somebody's right."""
+    owner = None  # by default, the administrator who creates it
+    omissions = ()  # the events in which a guide asks for a further step
+
+    def __init__(self, team, kind, admin, options=''):
+        super().__init__(kind, team.new_name(kind), self.owner or admin)
+        self.team, self.options = team, options.split()
+        self.key = self.label = self.name  # what --key takes, and what `pleiad status` shows
+
+    def expect(self, got, wanted):
+        if got != wanted:
+            raise Violation('lost', self, f'it gives {got!r} instead of {wanted!r}')
+
+    def holders(self):
+        """The ids of its vaults, as far as a user can know them."""
+        return []
+
+    def keep_descriptor(self):
+        """Copies the present descriptor, if there is one, to `old_files`."""
+
+    def follow_up(self, admin):
+        """What the guides ask for after a creation or a reshare."""
+
+    def prepare_for_loss(self, admin, count):
+        """Makes sure that it was promised to survive the loss of so many vaults."""
+
+    def repairer(self):
+        """The member who must run `repair --all`, if not every administrator can."""
+
+    def repair(self, admin):
+        """What it needs beyond `repair --all`."""
+
+
+class Key(Thing):
+    """Anything that `pleiad key` manages."""
+
+    def descriptor(self):
+        return f'{self.team.folder(self.user)}/keys/{self.name}.key'
+
+    def holders(self):
+        file = json.loads(read(self.descriptor()))
+        return [vault['vault_id'] for vault in file.get('descriptor', file)['vaults']]
+
+    def keep_descriptor(self):
+        if not self.old_files or read(self.old_files[-1]) != read(self.descriptor()):
+            self.old_files.append(shutil.copy(self.descriptor(), self.team.new_name('./old') + '.key'))
+
+    def by_quorum(self, admin, verb, key):
+        approval = self.team.approval(admin, 'approval', 'request', '--op', verb, '--key', key, '--minutes', '30')
+        self.team.main(admin, 'key', verb, '--key', key, *approval)
+
+    def right(self, guest):
+        return '--key', self.key, '--to', guest, '--op', self.operations
+
+    def create(self):
+        self.team.main(self.user, 'key', 'create', '--name', self.name, *self.options)
+
+    def rotate(self, admin):
+        self.team.main(admin, 'key', 'rotate', '--key', self.key)
+
+    def allow(self, admin, guest):
+        command = 'key', 'allow', *self.right(guest)
+        self.team.main(admin, *command, *self.team.approval(admin, *command))
+
+    def disallow(self, admin, guest):
+        self.team.main(admin, 'key', 'disallow', *self.right(guest))
+
+    def freeze(self, admin):
+        self.team.main(admin, 'key', 'freeze', '--key', self.key)
+
+    def unfreeze(self, admin):
+        self.by_quorum(admin, 'unfreeze', self.key)
+
+    def delete(self, admin):
+        self.by_quorum(admin, 'delete', self.key)
+
+    def widen_alone(self, admin):
+        self.team.does(admin, 'key', 'allow', *self.right(admin))
+
+    def replace_alone(self, admin):
+        self.team.does(admin, 'key', 'split', '--name', self.name, input='chosen by ' + admin)
+
+    def destroy_alone(self, admin):
+        self.team.does(admin, 'key', 'delete', '--key', self.key)
+
+
+class Cipher(Key):
+    operations = 'wrap,unwrap'
+
+    def use(self):
+        text = self.team.new_name('text')
+        return text, self.team.main(self.user, 'wrap', '--key', self.key, input=text)
+
+    def verify(self, result):
+        self.expect(self.team.does(self.user, 'unwrap', '--key', self.key, input=result[1]), result[0])
+
+    def attempt(self, who, key=None):
+        self.team.does(who, 'unwrap', '--key', key or self.key, input=self.results[0][1])
+
+
+class Signer(Key):
+    operations = 'sign,verify'
+
+    def use(self):
+        """Returns the version that signed, and its public key."""
+        version = json.loads(self.team.main(self.user, 'sign', '--key', self.key, '--json', input='text'))['version']
+        return str(version), self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', str(version))
+
+    def verify(self, result):
+        """An old signature verifies without the private key, so this asks for a new one."""
+        version, public = result
+        if version != self.results[-1][0]:
+            return self.expect(self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', version),
+                               public)
+        try:
+            load_pem_public_key(public.encode()).verify(os.fsencode(self.attempt(self.user)), b'text')
+        except InvalidSignature:
+            raise Violation('lost', self, f'it no longer signs with version {version}') from None
+
+    def attempt(self, who, key=None):
+        return self.team.does(who, 'sign', '--key', key or self.key, input='text')
+
+
+class Imported(Signer):
+    def create(self):
+        file = self.name + '.pem'
+        if not self.results:
+            must('openssl', 'genpkey', '-algorithm', 'ed25519', '-out', file)
+            self.results.append(('1', must('openssl', 'pkey', '-in', file, '-pubout')))
+        self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
+
+
+class ThresholdSigner(Signer):
+    def reshare(self, admin):
+        self.team.main(admin, 'key', 'reshare', '--key', self.key)
+
+
+class Secret(Key):
+    operations, rotate = 'export', None
+
+    def create(self):
+        self.team.main(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
+
+    def use(self):
+        return 'the secret of ' + self.name
+
+    def verify(self, result):
+        self.expect(self.attempt(self.user), result)
+
+    def attempt(self, who, key=None):
+        return self.team.does(who, 'key', 'recover', '--key', key or self.key)
+
+    def reshare(self, admin):
+        self.team.main(self.user, 'key', 'reshare', '--key', self.key)
+
+    def repairer(self):
+        return self.user
+
+
+class Attested(Key):
+    """The application creates it and keeps its descriptor, which it lends to the administrators."""
+    owner, replace_alone = APP, None
+
+    def __init__(self, *args, **more):
+        super().__init__(*args, **more)
+        self.key = self.name + self.suffix
+
+    def descriptor(self):
+        return self.key
+
+    def follow_up(self, admin):
+        self.team.track(admin, self.key, '--name', self.label)
+
+    def stage(self, admin, build):
+        write(build + '.profile',
+              self.team.does(admin, 'sim', 'measure', '--as', build, '--measured', ANCHOR, '--', PLEIAD))
+        self.team.does(admin, 'profile', 'stage', '--key', self.key, '--app', APP, '--name', build, build + '.profile')
+
+    def promote(self, admin, build):
+        team, key, review = self.team, ('--key', self.key), self.team.new_name('review')
+        team.does(admin, 'profile', 'review', *key, '--out', review, build)
+        approval = team.approval(admin, 'approval', 'request', '--op', 'promote', '--profile', build, *key)
+        team.main(admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build)
+
+    def retire(self, admin, build):
+        self.team.main(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)
+
+
+class Disk(Attested):
+    operations, suffix, omissions, rotate = 'export', '.img', ('reshare',), None
+
+    def holders(self):
+        return []
+
+    def keep_descriptor(self):
+        """The first snapshot is enough, since no later one has older shares."""
+        if not self.old_files:
+            self.old_files.append(self.team.new_name('./old') + '.img')
+            must('cp', '--sparse=always', self.key, self.old_files[0])
+
+    def create(self):
+        self.team.main(self.user, 'luks', 'format', '--name', self.name, *self.options, '--size', '17', self.key)
+
+    def use(self):
+        """Opening is its only use, which verify() makes."""
+
+    def verify(self, result):
+        self.attempt(self.user)
+
+    def attempt(self, who, key=None):
+        """A person with the right to the key can add a passphrase to a copy of the disk."""
+        if isinstance(who, Build):
+            self.team.does(who, 'luks', 'open', '--key', self.name, key or self.key)
+        else:
+            must('cp', '--sparse=always', key or self.key, 'copy.img')
+            self.team.does(who, 'luks', 'add-passphrase', '--new-key-file', write('passphrase', 'a passphrase', 0o600),
+                           '--pbkdf', 'pbkdf2', '--pbkdf-force-iterations', '1000', 'copy.img')
+
+    def reshare(self, admin):
+        self.team.main(self.user, 'luks', 'reshare', *self.options, self.key)
+
+    def follow_up(self, admin):
+        super().follow_up(admin)
+        for old_shares in glob.glob(self.key + '.token*.retired-*[0-9a-f][0-9a-f][0-9a-f]'):
+            self.by_quorum(admin, 'delete', old_shares)
+            os.remove(old_shares)
+
+    def repair(self, admin):
+        self.team.insist(self.reshare, admin)
+        self.follow_up(admin)
+
+
+class ApplicationKey(Attested, Cipher):
+    suffix, omissions = '.key', ('create',)
+
+    def create(self):
+        self.team.main(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options)
+
+    def follow_up(self, admin):
+        self.team.does(admin, 'key', 'replicate', '--key', self.key)
+        super().follow_up(admin)
+
+    def repair(self, admin):
+        self.team.does(admin, 'repair', '--key', self.key)
+        super().follow_up(admin)
+
+
+class DataOwnersKey(ApplicationKey):
+    """A user of the application, who is no member, grants it a key, as in the guide to keys for each user."""
+
+    def create(self):
+        team, owner = self.team, self.team.new_name('data-owner')
+        team.does(owner, 'identity', 'new')
+        shutil.copytree(HOME + '/authority', owner + '/authority')
+        write(owner + '/vaults', ''.join(f'{vault}@{endpoint}\n' for vault, endpoint in team.endpoints.items()))
+        profile = json.loads(team.does(owner, 'sim', 'measure', '--as', 'vault', '--', team.hosts[0].build))
+        write(owner + '/vaults.profile', json.dumps({**profile, 'config_root': team.config_root}))
+        team.does(owner, 'identity', 'anchor', '--out', owner + '/anchor.json')
+        write(owner + '/app.profile', team.does(owner, 'sim', 'measure', '--as', APP, '--', PLEIAD))
+        team.does(owner, 'policy', 'new', 'encryption', '--app', owner + '/app.profile', '--out', owner + '/policy')
+        team.does(owner, 'grant', 'issue', *self.options, '--policy', owner + '/policy', '--out', owner + '/grant')
+        team.does(team.folder(APP), 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--', PLEIAD,
+                  'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options,
+                  '--grant', owner + '/grant', '--anchor', owner + '/anchor.json')
+
+
+class Served(Thing):
+    """One agent changes it, and the other one reads what that wrote."""
+    owner, reader = AGENTS
+
+    def call(self, method, route, **body):
+        return self.team.request(self.user, method, route, **body)
+
+
+class TransitKey(Served, Key):
+    operations = 'wrap,unwrap'
+
+    def create(self):
+        self.call('PUT', 'transit/keys/' + self.name, type='aes256-gcm96')
+
+    def use(self):
+        text = b64(self.team.new_name('text').encode())
+        return text, self.call('PUT', 'transit/encrypt/' + self.name, plaintext=text)['ciphertext']
+
+    def decrypt(self, agent, result):
+        return self.team.request(agent, 'PUT', 'transit/decrypt/' + self.name, ciphertext=result[1])['plaintext']
+
+    def verify(self, result):
+        self.expect(self.decrypt(self.reader, result), result[0])
+
+    def attempt(self, who, key=None):
+        if who in AGENTS and not key:
+            self.decrypt(self.reader, self.results[0])
+        else:
+            self.team.does(who, 'wrap', '--key', key or self.key, input='text')
+
+    def rotate(self, admin):
+        self.call('PUT', f'transit/keys/{self.name}/rotate')
+
+
+class KvSecret(Served):
+    def create(self):
+        self.label, self.route = 'secret/' + self.name, 'secret/data/' + self.name
+        self.call('PUT', 'secret/metadata/' + self.name, max_versions=1000)
+
+    def use(self):
+        data, running = {'value': self.team.new_name('text')}, [h.endpoint for h in self.team.hosts if h.process]
+        self.written_to = [vault for vault, endpoint in self.team.endpoints.items() if endpoint in running]
+        return data, self.call('PUT', self.route, data=data)['version']
+
+    def holders(self):
+        return self.written_to
+
+    def prepare_for_loss(self, admin, count):
+        """A write leaves out a vault that is down or slow, and no repair adds its share (see waiting.tsv). If the
+        status shows that, the value is written again and the earlier ones are destroyed."""
+        if not any(item['name'] == self.label and item['spare'] >= count for item in self.team.status(admin)['items']):
+            self.results = [self.use()]
+            self.call('PUT', 'secret/destroy/' + self.name, versions=list(range(1, self.results[0][1])))
+            raise Failed(3, 'a value had too few shares')
+
+    def verify(self, result):
+        self.expect(self.team.request(self.reader, 'GET', f'{self.route}?version={result[1]}')['data'], result[0])
+
+    def attempt(self, who, key=None):
+        if who in AGENTS:
+            self.team.request(self.reader, 'GET', self.route)
+        else:
+            self.team.request_once(who, policy('kv'), 'GET', self.route)
+
+    def delete(self, admin):
+        self.call('DELETE', 'secret/metadata/' + self.name)
+
+    def repairer(self):
+        return self.user
+
+    def replace_alone(self, admin):
+        """A policy that names only the team needs no approval."""
+        own = write('own.json', self.team.must(admin, 'policy', 'new', 'secret', '--client', 'creators'))
+        self.team.request_once(admin, own, 'PUT', self.route, data={'value': 'chosen by ' + admin})
+
+    def destroy_alone(self, admin):
+        self.team.request_once(admin, policy('kv'), 'DELETE', 'secret/metadata/' + self.name)
+
+
+THINGS = {  # the class, and the options of its creation
+    'replicated-key': (Cipher, '--type aes256_gcm --replicas 3'),
+    'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
+    'threshold-cipher': (Cipher, '--type aes256_gcm --threshold 2'),
+    'imported-key': (Imported, '--type ed25519'),
+    'split-secret': (Secret, '-k 2 -n 4'),
+    'disk': (Disk, '--grant ' + policy('disk')),
+    'transit-key': (TransitKey, ''),
+    'kv-secret': (KvSecret, ''),
+    'application-key': (ApplicationKey, '--type aes256_gcm --grant ' + policy('encryption')),
+    'data-owners-key': (DataOwnersKey, '--type aes256_gcm'),
+}
