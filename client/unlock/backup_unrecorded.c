@@ -96,7 +96,7 @@ static void add_copies(struct lists *l, const struct pl_replica *vault,
                        const struct pl_health_vault *v)
 {
     PL_EACH_HELD(held, v)
-    add_copy(l, vault, held->item);
+        add_copy(l, vault, held->item);
     if (v->error == PL_OK)
         return;
     pl_hsm_enter();
