@@ -232,7 +232,9 @@ int apply(struct constellation *c)
     pl_err e = c->pending && !c->same_config ? begin(c) : PL_OK;
     if (e != PL_OK)
         return tool_app_fail(c->t, c->app, c->h.dir, e);
-    const int code = converge(c);
+    int code = converge(c);
+    if (code < 0)
+        code = losses_check_retirement(c);
     if (code >= 0)
         return code;
     report.vaults = 0;

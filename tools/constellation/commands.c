@@ -375,6 +375,11 @@ static int status(struct tool *t)
         .help =                                                                                    \
             "accept fewer than four vaults, a quorum that needs new ones, and the loss of keys"    \
     }
+#define UNACCOUNTED_OPT                                                                            \
+    {                                                                                              \
+        .name = "accept-unaccounted", .arg = TOOL_FLAG,                                            \
+        .help = "remove a vault although it holds copies that no descriptor explains"              \
+    }
 #define ROSTER_OPTS TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT, TOOL_SIGN_WITH_OPT
 
 static const struct tool_opt init_opts[] = {
@@ -415,6 +420,7 @@ static const struct tool_opt add_opts[] = {
     PIN_OPT,
     ROSTER_OPTS,
     YES_OPT,
+    UNACCOUNTED_OPT,
     FORCE_OPT,
     WAIT_OPT,
     {0},
@@ -427,6 +433,7 @@ static const struct tool_opt remove_opts[] = {
      .help = "the vault to which its keys were handed over"},
     ROSTER_OPTS,
     YES_OPT,
+    UNACCOUNTED_OPT,
     FORCE_OPT,
     WAIT_OPT,
     {0},
@@ -469,7 +476,8 @@ static const struct tool_opt resume_opts[] = {
      .help = "ask the team's quorum to stop accepting the previous configuration"},
     {.name = "force",
      .arg = TOOL_FLAG,
-     .help = "if the configuration that the team's roster names is lost, make another"},
+     .help = "accept the loss of keys; or replace the roster's configuration, if that is lost"},
+    UNACCOUNTED_OPT,
     ROSTER_OPTS,
     YES_OPT,
     WAIT_OPT,

@@ -10,6 +10,7 @@
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
 #include "attest/attest.h"
+#include "pleiad/inventory.h"
 #include "pleiad/unlock.h"
 #include "tools/config.h"
 #include "tools/constellation/vault_list.h"
@@ -100,6 +101,7 @@ struct constellation {
     struct tool_team team; /* team.team is NULL for a sole owner */
     bool lacks_config;     /* r.config is empty, although the roster names r.root */
     bool only_reports;     /* the command waits once for vaults to start, not for each */
+    bool losses_named;     /* this command has accepted the losses of its change */
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
 };
 
@@ -283,6 +285,16 @@ int plan_configuration(struct constellation *c, const char *with);
 /* Signs a first configuration without witnesses, which needs no vault to exist yet. */
 int plan_unwitnessed(struct constellation *c);
 
+/* ---- losses.c ---- */
+
+/* Refuses if an item cannot do without the vaults that leave, or if a running one holds copies that
+ * no descriptor explains. With c->order.force, or after a lost quorum, it only names them. */
+int losses_check_removal(struct constellation *c);
+/* The same just before vaults are retired, since keys may have been created meanwhile. */
+int losses_check_retirement(const struct constellation *c);
+/* Names what is unavailable while this vault restarts. */
+void losses_tell_restart(const struct constellation *c, const struct member *m);
+
 /* ---- adopt.c ---- */
 
 /* Makes the folder's team the authority of the sole owner's vaults. */
@@ -307,8 +319,6 @@ void retire(const struct constellation *c);
 
 /* Refuses if the team's vaults cannot be changed from this folder now. */
 int roster_check(const struct constellation *c);
-/* Brings the folder's keys up to date with the team's records. */
-int roster_fetch_keys(const struct constellation *c);
 /* Puts the record into the next roster. It returns an exit code also if others must sign that. */
 int roster_propose(struct constellation *c);
 /* Puts other profiles into the draft. */

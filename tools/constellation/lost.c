@@ -24,7 +24,8 @@ static bool has_quorum(const struct constellation *c, struct pl_span document)
     uint64_t needed = 0, answering = 0;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         answering += is_named_in(witnesses, m);
-    return pl_undecimal(&needed, pl_json_member(witnesses, "w")) != PL_OK || answering > needed;
+    return pl_undecimal(&needed, pl_json_member(witnesses, "w")) != PL_OK ||
+           pl_witness_margin(answering, (unsigned)needed) >= 0;
 }
 
 static bool find_config_of(struct pl_wr *out, const struct constellation *c, const struct member *m)
@@ -55,7 +56,7 @@ static bool is_lost(const struct constellation *c)
         able += can_follow(c, m);
     if (c->r.no_witnesses) /* a majority must still log the roster */
         return 2 * able <= c->r.members;
-    return able <= c->r.witnesses_needed;
+    return pl_witness_margin(able, c->r.witnesses_needed) < 0;
 }
 
 /* Without the configuration that the roster names, the next one continues a survivor's. Without

@@ -1,17 +1,15 @@
 /* Planning a change: every check that can refuse it comes before anything is written or sent. */
 #include "platform/platform.h"
-#include "pleiad/key.h"
 #include "policy/config.h"
 #include "tools/constellation/constellation.h"
 #include "tools/image/image.h"
-#include "tools/key_rows.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-enum { FACT_SIZE = 129, DESCRIPTOR_BYTES = 2 << 20, OPEN_KEYS_MAX = 200000 };
+enum { FACT_SIZE = 129, ANCHOR_BYTES = 2 << 20, OPEN_KEYS_MAX = 200000 };
 
 struct fact {
     char text[FACT_SIZE];
@@ -204,109 +202,6 @@ int plan_removal(struct constellation *c, struct member *m, const char *successo
     return -1;
 }
 
-/* How the change affects one of the folder's keys. */
-struct exposure {
-    size_t staying, leaving;
-    unsigned needed;
-};
-
-static pl_err read_exposure(struct exposure *out, struct constellation *c, const char *name)
-{
-    static struct pl_descriptor_info info;
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
-    char path[PATH_MAX], id[HEX_SIZE];
-    tool_path(path, &c->h, "keys/%s.key", name);
-    PL_TRY(tool_read(&text, path, DESCRIPTOR_BYTES));
-    PL_TRY(pl_descriptor_info(&info, c->app, text.p, text.n));
-    out->needed = info.k;
-    for (size_t i = 0; i < info.vaults; i++) {
-        pl_hex(id, PL_ARR(info.vault[i].place.vault_id));
-        const struct member *m = record_find(&c->r, id);
-        out->staying += m && !m->leaves;
-        out->leaving += m && m->leaves;
-    }
-    return PL_OK;
-}
-
-/* What the vaults say of the folder's keys. It is read only if some key would be lost. */
-struct inventory {
-    bool requested;
-    struct pl_health *health; /* NULL if it could not be read */
-};
-
-static void read_inventory(struct inventory *inventory, const struct constellation *c)
-{
-    struct pl_hsm *hsm;
-    inventory->requested = true;
-    if (pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)) == PL_OK)
-        (void)!pl_hsm_inventory(&inventory->health, hsm, 0);
-    pl_hsm_close(hsm);
-}
-
-static void free_inventory(struct inventory *inventory) { pl_health_free(inventory->health); }
-
-/* Whether each of the key's vaults has deleted or destroyed it. */
-static bool is_deleted(struct inventory *inventory, const struct constellation *c, const char *name)
-{
-    const struct pl_key_health *key;
-    size_t deleted = 0, at = 0;
-    if (!inventory->requested)
-        read_inventory(inventory, c);
-    if (!inventory->health)
-        return false;
-    while ((key = pl_health_key(inventory->health, at)) && strcmp(key->name, name) != 0)
-        at++;
-    for (size_t i = 0; key && i < key->holders; i++)
-        deleted += tool_copy_is_deleted(pl_health_holder(key, i));
-    return key && deleted && deleted == key->holders;
-}
-
-static void tell_exposure(const struct constellation *c, size_t weakened, size_t lost)
-{
-    if (lost)
-        tool_note(c->t,
-                  "%zu of this folder's keys have too few surviving vaults, and can come back only "
-                  "from a backup",
-                  lost);
-    if (weakened && !c->quorum_lost)
-        tool_note(c->t,
-                  "%zu of this folder's keys will lack a vault; restore them with pleiad key "
-                  "reshare or pleiad key replicate",
-                  weakened);
-}
-
-/* Refuses to remove a vault that one of the folder's keys cannot do without. That includes a vault
- * that does not answer, because it may only be restarting. */
-static int check_keys(struct constellation *c)
-{
-    struct pl_hsm_result *names;
-    struct inventory inventory PL_CLEANUP(free_inventory) = {0};
-    size_t weakened = 0, lost = 0;
-    pl_err e = pl_hsm_folder_list(&names, c->h.dir);
-    int code = e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
-    for (size_t i = 0; code < 0 && i < pl_hsm_result_count(names); i++) {
-        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
-        struct exposure key = {0};
-        e = read_exposure(&key, c, name);
-        const bool is_lost = key.leaving && key.staying < key.needed;
-        if (e != PL_OK)
-            code = tool_fail(c->t, name, e);
-        else if (is_lost && c->quorum_lost)
-            lost++;
-        else if (is_lost && is_deleted(&inventory, c, name))
-            key.leaving = 0;
-        else if (is_lost && !c->order.force)
-            code = refuse(c, name,
-                          "this key would be lost; hand it over first, or give --force if it is "
-                          "lost already");
-        weakened += key.leaving > 0;
-    }
-    pl_hsm_result_free(names);
-    if (code < 0)
-        tell_exposure(c, weakened, lost);
-    return code;
-}
-
 /* An application that has saved no list finds the vaults only at the addresses in its anchor. */
 static void warn_of_anchors(struct constellation *c)
 {
@@ -315,7 +210,7 @@ static void warn_of_anchors(struct constellation *c)
     size_t staying = 0, leaving = 0;
     struct pl_json j;
     tool_path(path, &c->h, "anchor.json");
-    if (!tool_exists(path) || tool_read(&anchor, path, DESCRIPTOR_BYTES) != PL_OK)
+    if (!tool_exists(path) || tool_read(&anchor, path, ANCHOR_BYTES) != PL_OK)
         return;
     pl_json_init(&j, pl_json_member(pl_wr_span(&anchor), "sources"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_str(&j, source, sizeof(source), 0, NULL);)
@@ -368,7 +263,7 @@ static int check_counts(const struct constellation *c)
         return refuse(c, c->r.name,
                       "with fewer than 4 vaults, losing one stops the others for good; add "
                       "another, or give --force");
-    if (c->r.config.n && running <= c->r.witnesses_needed && !c->quorum_lost)
+    if (c->r.config.n && pl_witness_margin(running, c->r.witnesses_needed) < 0 && !c->quorum_lost)
         return refuse(c, c->r.name,
                       c->team.team
                           ? "too few vaults are running to witness the change; if the others are "
@@ -385,7 +280,8 @@ static int check_growth(const struct constellation *c)
     size_t kept = 0;
     for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
         kept += !m->leaves && !m->joins;
-    if (kept == record_staying(&c->r) || kept > c->r.witnesses_needed || c->order.force)
+    if (kept == record_staying(&c->r) || pl_witness_margin(kept, c->r.witnesses_needed) >= 0 ||
+        c->order.force)
         return -1;
     return refuse(c, c->r.name,
                   "the present vaults would stop unless they can reach the new ones; add one vault "
@@ -400,8 +296,7 @@ static int check_members(struct constellation *c)
     if (code >= 0 || record_staying(&c->r) == c->r.members)
         return code;
     warn_of_anchors(c);
-    code = c->team.team && !c->quorum_lost ? roster_fetch_keys(c) : -1;
-    return code < 0 ? check_keys(c) : code;
+    return losses_check_removal(c);
 }
 
 static void put_creator(struct pl_jw *j, const char *hash)

@@ -2,7 +2,7 @@
  * their next configuration, and accepts that one and the previous. Anybody can do the rest:
  *
  *  1. Deliver the configuration, and wait until all vaults serve under it.
- *  2. Retire the vaults that leave.
+ *  2. Retire the vaults that leave, unless that would now lose something.
  *
  * A closing roster then accepts only the new configuration. If this desk cannot sign it alone, it
  * is left to the next change of the vaults. */
@@ -59,20 +59,6 @@ int roster_check(const struct constellation *c)
             "desk that made it; if both are lost, `resume --force` makes another",
             c->r.root);
     return -1;
-}
-
-int roster_fetch_keys(const struct constellation *c)
-{
-    struct pl_hsm *hsm;
-    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true));
-    if (e == PL_OK)
-        e = pl_hsm_sync(hsm, NULL);
-    pl_hsm_close(hsm);
-    if (e == PL_OK || c->order.force)
-        return -1;
-    return tool_fail_with(c->t, c->h.dir, e,
-                          "without the team's records, it is unknown which keys would be lost; "
-                          "run `pleiad repair --all`, or give --force");
 }
 
 static pl_err draft(struct constellation *c)
@@ -188,6 +174,16 @@ static int close_change(struct constellation *c)
                : tool_use_fail(c->t, "roster", e);
 }
 
+static void tell_next_steps(const struct constellation *c)
+{
+    if (tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
+        tool_note(c->t, "if an application still has an anchor from before the adoption, run "
+                        "`pleiad constellation resume` now in the folder that has owner.pem");
+    if (tool_roster_field(&c->team, "lost").n)
+        tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
+                        "of the keys that survived");
+}
+
 int roster_apply(struct constellation *c)
 {
     const bool changes = c->pending;
@@ -195,7 +191,11 @@ int roster_apply(struct constellation *c)
      * roster is reported below. */
     (void)!pl_team_apply(c->team.team, NULL, NULL);
     pl_err e = changes ? update_owners_list(c, true) : PL_OK;
-    const int code = e == PL_OK ? converge(c) : tool_fail(c->t, "the owner's vault list", e);
+    int code = e == PL_OK ? converge(c) : tool_fail(c->t, "the owner's vault list", e);
+    if (code < 0 && changes)
+        tool_team_fill_vaults(c->t, &c->h);
+    if (code < 0)
+        code = losses_check_retirement(c);
     if (code >= 0)
         return code;
     retire(c);
@@ -204,15 +204,9 @@ int roster_apply(struct constellation *c)
     e = update_owners_list(c, false);
     if (e != PL_OK)
         return tool_fail(c->t, "the owner's vault list", e);
-    if (changes && tool_roster_field(&c->team, "adopted").n && !tool_has_owner_key(&c->h))
-        tool_note(c->t, "if an application still has an anchor from before the adoption, run "
-                        "`pleiad constellation resume` now in the folder that has owner.pem");
-    if (changes)
-        tool_team_fill_vaults(c->t, &c->h);
     parts_await(&c->team);
-    if (changes && tool_roster_field(&c->team, "lost").n)
-        tool_note(c->t, "the vaults have a quorum again; `pleiad repair --all` restores the copies "
-                        "of the keys that survived");
+    if (changes)
+        tell_next_steps(c);
     e = tool_keep_anchor(c->app, &c->h);
     return e == PL_OK ? close_change(c) : tool_app_fail(c->t, c->app, c->h.dir, e);
 }

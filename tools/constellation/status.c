@@ -100,7 +100,8 @@ static void explain(const struct constellation *c, const struct row *row, const 
 static void explain_outage(const struct constellation *c, const struct pl_outage *outage)
 {
     char text[PL_OUTAGE_SIZE];
-    if (outage->vaults - outage->silent <= c->r.witnesses_needed && pl_outage_detail(text, outage))
+    if (pl_witness_margin(outage->vaults - outage->silent, c->r.witnesses_needed) < 0 &&
+        pl_outage_detail(text, outage))
         tool_note(c->t, "%s", text);
 }
 
@@ -130,8 +131,8 @@ static void gather(struct summary *s, const struct constellation *c)
     for (const struct row *row = s->row; row < s->row + s->vaults; row++)
         parts_explain(c, row->m, &row->unlock, s->serving);
     explain_outage(c, &outage);
-    const size_t needed = c->r.witnesses_needed + 1;
-    s->spare = s->serving > needed ? s->serving - needed : 0;
+    const int margin = pl_witness_margin(s->serving, c->r.witnesses_needed);
+    s->spare = margin > 0 ? (size_t)margin : 0;
     s->threshold = default_threshold(c);
 }
 

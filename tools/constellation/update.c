@@ -229,7 +229,8 @@ static int check_ready(struct update *u, size_t i)
     if (code >= 0)
         return code;
     parts_explain(u->c, &u->c->r.member[i], info, u->serving);
-    if (u->c->r.members - 1 <= u->c->r.witnesses_needed || info->peers.holding < info->peers.quorum)
+    if (pl_witness_margin(u->serving, u->c->r.witnesses_needed) < 1 ||
+        info->peers.holding < info->peers.quorum)
         return refuse(u, i, "too few other vaults could open it");
     return parts_are_current(info) ? -1 : refuse(u, i, "the parts of its root are not current");
 }
@@ -292,6 +293,7 @@ static int update_host(struct update *u, size_t i)
         return code;
     const uint64_t epoch = u->sight[i].health.epoch;
     const bool runs = tool_text(u->c->t, "run") != NULL;
+    losses_tell_restart(u->c, m);
     tool_note(u->c->t, runs ? "updating %s" : "update and reboot the host of %s now, and no other",
               m->endpoint);
     code = runs ? run_command(u->c, m) : -1;

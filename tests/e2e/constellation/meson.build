@@ -24,3 +24,7 @@ foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'ro
   test('lost_quorum_' + name, find_program('lost.py'), args: name, depends: typed_programs,
     suite: ['e2e', 'plain'] + (name == 'dev' ? [] : ['long']), env: members_env, protocol: 'tap', timeout: 600)
 endforeach
+foreach name : ['guards', 'late', 'owner', 'owner_witnessed']
+  test('removal_' + name, find_program('removal.py'), args: name, depends: reference_programs, env: reference_env,
+    suite: ['e2e', 'plain'] + (name in ['guards', 'owner'] ? [] : ['long']), protocol: 'tap', timeout: 300)
+endforeach

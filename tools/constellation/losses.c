@@ -1,0 +1,234 @@
+/* What a removal would lose and what a restart interrupts, according to the inventory. */
+#include "tools/constellation/constellation.h"
+
+#include <string.h>
+
+enum { NAMED_MAX = 10, WITHOUT_QUORUM_MS = 1000 };
+
+struct survey {
+    const struct constellation *c;
+    struct pl_place without[2 * MEMBERS_MAX];
+    size_t n;
+    struct pl_health *health;
+    size_t lost, doubts;
+};
+
+static void survey_free(struct survey *s) { pl_health_free(s->health); }
+
+static pl_err leave_out(struct survey *s, const struct member *m)
+{
+    struct pl_place *p = &s->without[s->n++];
+    memcpy(p->endpoint, m->endpoint, sizeof(m->endpoint));
+    return pl_unhex(p->vault_id, PL_ID_BYTES, pl_span_str(m->id));
+}
+
+static void show_progress(void *tool, const char *doing, uint64_t done)
+{
+    tool_progress(tool, doing, done, 0);
+}
+
+/* Vaults that are about to be retired are `unlisted` already, and are asked too. */
+static pl_err take_inventory(struct survey *s, bool unlisted)
+{
+    const struct constellation *c = s->c;
+    char operator_key[PATH_MAX];
+    struct pl_hsm *hsm;
+    tool_path(operator_key, &c->h, "operator.pem");
+    const struct pl_inventory_order order =
+        PL_INVENTORY_ORDER(.deadline_ms = c->quorum_lost ? WITHOUT_QUORUM_MS : 0,
+                           .place = s->without, .places = unlisted ? s->n : 0,
+                           .progress = show_progress, .arg = c->t,
+                           .operator_key =
+                               !c->team.team && tool_exists(operator_key) ? operator_key : NULL);
+    PL_TRY(pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = c->h.dir, .as_owner = true)));
+    const pl_err e = pl_inventory_take(&s->health, hsm, &order);
+    pl_hsm_close(hsm);
+    tool_progress_end(c->t);
+    return e;
+}
+
+/* Without a quorum no vault serves, so silence says nothing about the survivors' copies. */
+static struct pl_judgement judge(const struct survey *s, const struct pl_key_health *item)
+{
+    return pl_inventory_judge(s->health, item, s->without, s->n, !s->c->quorum_lost);
+}
+
+/* Names the items that stop working `when`, and returns how many others lack a copy then. With
+ * `for_good`, it leaves out those that are lost. */
+static size_t name_interrupted(const struct survey *s, const char *when, bool for_good)
+{
+    const struct pl_key_health *item;
+    size_t stopped = 0, weakened = 0;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
+        const struct pl_judgement j = judge(s, item);
+        if (!j.affected || item->verdict == PL_VERDICT_LOST || (j.loses && for_good))
+            continue;
+        if (!j.loses && j.verdict != PL_VERDICT_UNAVAILABLE)
+            weakened++;
+        else if (stopped++ < NAMED_MAX)
+            tool_note(s->c->t, "%s will be unavailable%s %s", item->name,
+                      j.only_unwraps ? " for wrapping" : "", when);
+    }
+    if (stopped > NAMED_MAX)
+        tool_note(s->c->t, "%zu more will be unavailable %s", stopped - NAMED_MAX, when);
+    return weakened;
+}
+
+void losses_tell_restart(const struct constellation *c, const struct member *m)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    char when[sizeof(m->endpoint) + 32];
+    snprintf(when, sizeof(when), "while %s restarts", m->endpoint);
+    pl_err e = leave_out(&s, m);
+    if (e == PL_OK)
+        e = take_inventory(&s, false);
+    if (e == PL_OK)
+        (void)name_interrupted(&s, when, false);
+    else
+        tool_note(c->t, "it is unknown what will be unavailable %s [%s]", when, pl_error_name(e));
+}
+
+/* ---- Removal --------------------------------------------------------------------------------- */
+
+static bool accepts_losses(const struct constellation *c)
+{
+    return c->order.force || c->quorum_lost;
+}
+
+/* A loss that goes ahead is always named, however many there are. */
+static void name_lost(struct survey *s)
+{
+    const struct constellation *c = s->c;
+    const struct pl_key_health *item;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
+        const struct pl_judgement j = judge(s, item);
+        s->lost += j.loses;
+        if (j.loses && accepts_losses(c))
+            tool_note(c->t, "%s is lost with this change%s", item->name,
+                      c->team.team ? ", unless a backup has it" : "");
+        else if (j.loses && s->lost <= NAMED_MAX)
+            tool_note(c->t, "%s would be lost%s", item->name,
+                      item->outside ? "; reshare it where it is used, and track it again" : "");
+        else if (!j.loses && j.affected && j.verdict == PL_VERDICT_UNKNOWN &&
+                 s->doubts++ < NAMED_MAX)
+            tool_note(c->t, "it is unknown whether %s keeps enough copies", item->name);
+    }
+}
+
+static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)
+{
+    const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
+    char id[HEX_SIZE];
+    for (size_t i = 0; i < summary->vaults; i++) {
+        pl_hex(id, PL_ARR(summary->vault[i]->place->vault_id));
+        if (strcmp(id, m->id) == 0)
+            return summary->vault[i];
+    }
+    return NULL;
+}
+
+/* A vault that is down cannot say what it holds. That must not prevent its replacement. */
+static void name_unaccounted(struct survey *s, const struct member *m)
+{
+    const struct pl_inventory_vault *v = find_vault(s, m);
+    const struct tool *t = s->c->t;
+    if (!v || !v->listed) {
+        s->doubts += m->retires;
+        tool_note(t, "%s does not %s, so it may hold copies of disks or keys that nobody tracks",
+                  m->endpoint, m->retires ? "list its copies" : "answer");
+    } else if (v->unaccounted) {
+        s->doubts++;
+        tool_note(t, "%s holds %zu unaccounted %s, as of a disk or an application's key",
+                  m->endpoint, v->unaccounted, v->unaccounted == 1 ? "copy" : "copies");
+    } else if (!v->complete) {
+        tool_note(t, "%s may hold further copies that it does not show you", m->endpoint);
+    }
+}
+
+static int refuse(const struct survey *s, bool retiring)
+{
+    const struct constellation *c = s->c;
+    const pl_err e = PL_FAIL(CONSTELLATION_MEMBER);
+    const char *outcome = retiring ? "the old vault was not retired" : "nothing was changed";
+    const char *give = retiring ? "run `pleiad constellation resume` with" : "give";
+    if (s->lost)
+        tool_fail_as(
+            c->t, NULL, e,
+            "%s, because %zu %s would be lost; first run `pleiad repair --all` or hand the "
+            "copies over, or else %s --force",
+            outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets", give);
+    else
+        tool_fail_as(c->t, NULL, e,
+                     "%s, because not every copy is accounted for; name each disk and descriptor "
+                     "with `pleiad key track FILE`, or else %s --accept-unaccounted",
+                     outcome, give);
+    return TOOL_REFUSED;
+}
+
+static int without_inventory(const struct constellation *c, pl_err e)
+{
+    if (!accepts_losses(c))
+        return tool_fail_with(c->t, c->h.dir, e,
+                              "it is unknown what would be lost; see `pleiad status`, or give "
+                              "--force");
+    tool_note(c->t, "it is unknown what this change loses; run `pleiad status` afterwards [%s]",
+              pl_error_name(e));
+    return -1;
+}
+
+static int check(struct survey *s, bool retiring)
+{
+    const struct constellation *c = s->c;
+    const struct member *const end = c->r.member + c->r.members;
+    pl_err e = PL_OK;
+    for (const struct member *m = c->r.member; e == PL_OK && m < end; m++)
+        e = m->leaves ? leave_out(s, m) : PL_OK;
+    if (e == PL_OK)
+        e = take_inventory(s, retiring);
+    if (e != PL_OK)
+        return without_inventory(c, e);
+    name_lost(s);
+    const char *unreadable = pl_inventory_summary(s->health)->unreadable;
+    if (*unreadable) {
+        s->doubts++;
+        tool_note(c->t, "the inventory is incomplete: %s", unreadable);
+    }
+    for (const struct member *m = c->r.member; m < end; m++)
+        if (retiring ? m->retires && !c->order.accept_unaccounted : m->leaves)
+            name_unaccounted(s, m);
+    return -1;
+}
+
+static int conclude(const struct survey *s, bool retiring)
+{
+    const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
+    return is_safe || accepts_losses(s->c) ? -1 : refuse(s, retiring);
+}
+
+int losses_check_removal(struct constellation *c)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    int code = check(&s, false);
+    if (code < 0)
+        code = conclude(&s, false);
+    c->losses_named = accepts_losses(c);
+    if (code >= 0 || !s.health || c->quorum_lost)
+        return code;
+    const size_t weakened = name_interrupted(&s, "until `pleiad repair --all` has run", true);
+    if (weakened)
+        tool_note(c->t, "%zu %s will lack a copy; afterwards, run `pleiad repair --all`", weakened,
+                  weakened == 1 ? "key or secret" : "keys or secrets");
+    return -1;
+}
+
+int losses_check_retirement(const struct constellation *c)
+{
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    bool retires = false;
+    for (const struct member *m = c->r.member; m < c->r.member + c->r.members; m++)
+        retires |= m->retires && member_health(c, m).error == PL_OK;
+    if (!retires || c->r.no_witnesses || c->losses_named)
+        return -1;
+    const int code = check(&s, true);
+    return code < 0 ? conclude(&s, true) : code;
+}
