@@ -237,6 +237,7 @@ struct pl_fan {
     const struct pl_anchor *anchor; /* NULL: show only, nothing is asked */
     bool by_client_key;             /* connections are made with app->own_key */
     bool inspects;                  /* see PL_AS_INSPECTOR */
+    bool accepts_unlisted;          /* see PL_AS_SURVEYOR */
     const struct pl_fan_events *events;
     void *user;
     struct pl_report *report;

@@ -184,7 +184,9 @@ pl_err pl_vc_accept(struct pl_vc *vc, const struct pl_claims *claims)
     if (!a)
         return PL_OK;
     PL_REQUIRE(a->profiles, ANCHOR_FORM);
-    PL_REQUIRE(!a->follows || pl_vault_list_find(a->list, vc->place.vault_id), VAULT_UNLISTED);
+    PL_REQUIRE(!a->follows || vc->fan->accepts_unlisted ||
+                   pl_vault_list_find(a->list, vc->place.vault_id),
+               VAULT_UNLISTED);
     const struct pl_session_profiles any = {a->profile, a->profiles};
     PL_TRY(pl_session_match(claims, any, pl_app_now(), &vc->profile));
     vc->want = (struct pl_session_profiles){&a->profile[vc->profile], 1};

@@ -378,7 +378,8 @@ static void connect_failed(struct pl_channel *ch, const struct pl_report_vault *
 
 static bool by_client_key(const struct pl_channel *ch)
 {
-    return ch->all->app->own_key && ch->as != PL_AS_OWNER;
+    return ch->all->app->own_key && ch->as != PL_AS_OWNER &&
+           (ch->as != PL_AS_SURVEYOR || !ch->all->app->owner);
 }
 
 static const struct pl_anchor *anchor_of(const struct pl_channel *ch)
@@ -403,6 +404,7 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
     }
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
+    a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;
     a->begun_ms = pl_now_ms();
     ch->attempt = a;
     pl_fan_place(&a->fan, 0, &ch->place);

@@ -20,6 +20,9 @@ struct pl_replica {
 enum pl_connect_as {
     PL_AS_CALLER = 0, /* with the client key if there is one, else with the owner's */
     PL_AS_OWNER,      /* with the owner's key if there is one */
+    /* The same, to ask a vault that has left the list what it still holds. It must satisfy the
+     * anchor's profiles. No other request shares these connections. */
+    PL_AS_SURVEYOR,
     /* To look at whatever vault is at the endpoint. Its evidence is verified, but no anchor
      * applies, so it is shown no token and no owner's key. */
     PL_AS_OBSERVER,

@@ -64,7 +64,7 @@ static pl_err submit(struct run *run, size_t i)
                                 .path = own.path ? own.path : r->path,
                                 .body = own.body.n ? own.body : r->body,
                                 .if_match = own.if_match ? own.if_match : r->if_match,
-                                .as = r->as,
+                                .as = own.as ? own.as : r->as,
                                 .repeatable = !r->once,
                                 .no_redial = true,
                                 .deadline_ms = c->deadline_ms,

@@ -8,6 +8,7 @@
 struct pl_round_request {
     const char *path, *if_match;
     struct pl_span body;
+    enum pl_connect_as as;
     bool only_connect;
 };
 

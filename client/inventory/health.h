@@ -32,7 +32,8 @@ struct pl_held {
 
 struct pl_health_vault {
     struct pl_place place;
-    bool member; /* of the constellation */
+    bool member;  /* of the constellation */
+    bool leaving; /* the order names it, so it is asked even if it has left the list */
     bool answered;
     pl_err error; /* why it does not serve */
     const char *detail;

@@ -173,6 +173,7 @@ pl_err pl_holdings_again(struct pl_health **out, const struct pl_health *h, stru
     for (size_t i = 0; i < h->vaults; i++) {
         struct pl_health_vault *v;
         PL_TRY(pl_health_vault(&v, *out, &h->vault[i]->place));
+        v->leaving = h->vault[i]->leaving;
         v->error = h->vault[i]->shown.listed ? PL_OK : PL_FAIL(NET_DEADLINE);
     }
     return pl_holdings_read(*out, h->vaults, PL_FROM_DIGESTS);
@@ -233,8 +234,28 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
                        "the vault does not describe it to this caller");
 }
 
+/* A copy that a successor has not received may still be in the vault that is leaving. */
+static pl_err find_at_leavers(const struct pl_health *h, struct pl_copy_health *c)
+{
+    for (size_t i = 0; c->at_successor && i < h->vaults; i++) {
+        struct pl_held *before = NULL, *after = NULL;
+        if (!h->vault[i]->leaving)
+            continue;
+        PL_TRY(pl_held_find(&before, h, h->vault[i], c->holder.handle));
+        PL_TRY(pl_held_find(&after, h, c->vault, c->holder.handle));
+        if (before && before->live && !after) {
+            c->vault = h->vault[i];
+            c->holder.place = &c->vault->place;
+            c->at_successor = false;
+        }
+    }
+    return PL_OK;
+}
+
 pl_err pl_holdings_match(struct pl_health *h, struct pl_health_entry *e)
 {
+    PL_EACH_HOLDER(c, e)
+        PL_TRY(find_at_leavers(h, c));
     PL_EACH_HOLDER(c, e) {
         struct pl_held *held;
         PL_TRY(pl_held_find(&held, h, c->vault, c->holder.handle));

@@ -173,8 +173,10 @@ static pl_err add_vaults(struct pl_health *h, const struct pl_inventory_order *o
     for (size_t i = 0; i < h->hsm->places; i++)
         PL_TRY(pl_health_vault(&v, h, &h->hsm->place[i]));
     h->summary.members = (unsigned)h->vaults;
-    for (size_t i = 0; i < order->places; i++)
+    for (size_t i = 0; i < order->places; i++) {
         PL_TRY(pl_health_vault(&v, h, &order->place[i]));
+        v->leaving = true;
+    }
     h->summary.vaults = h->vaults;
     return PL_OK;
 }

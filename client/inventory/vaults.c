@@ -70,6 +70,7 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
         for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {
             replica[i] = (struct pl_replica){.place = a.vault[i]->place};
             each[i].path = a.vault[i]->path;
+            each[i].as = a.vault[i]->leaving ? PL_AS_SURVEYOR : PL_AS_OWNER;
             r.vaults |= (uint64_t)(a.vault[i]->error == PL_OK && a.vault[i]->path[0]) << i;
         }
         PL_TRY(pl_round_run(&r, h->hsm));

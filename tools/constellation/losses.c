@@ -1,6 +1,7 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { NAMED_MAX = 10, WITHOUT_QUORUM_MS = 1000 };
@@ -138,7 +139,7 @@ static void name_unaccounted(struct survey *s, const struct member *m)
                   m->endpoint, m->retires ? "list its copies" : "answer");
     } else if (v->unaccounted) {
         s->doubts++;
-        tool_note(t, "%s holds %zu unaccounted %s, as of a disk or an application's key",
+        tool_note(t, "%s holds %zu unaccounted %s, which may belong to disks or applications",
                   m->endpoint, v->unaccounted, v->unaccounted == 1 ? "copy" : "copies");
     } else if (!v->complete) {
         tool_note(t, "%s may hold further copies that it does not show you", m->endpoint);
@@ -151,7 +152,13 @@ static int refuse(const struct survey *s, bool retiring)
     const pl_err e = PL_FAIL(CONSTELLATION_MEMBER);
     const char *outcome = retiring ? "the old vault was not retired" : "nothing was changed";
     const char *give = retiring ? "run `pleiad constellation resume` with" : "give";
-    if (s->lost)
+    if (s->lost && retiring)
+        tool_fail_as(
+            c->t, NULL, e,
+            "%s, because the vaults that stay and answer have too few copies; start any that is "
+            "down and run `pleiad constellation resume`, or accept the loss with --force",
+            outcome);
+    else if (s->lost)
         tool_fail_as(
             c->t, NULL, e,
             "%s, because %zu %s would be lost; first run `pleiad repair --all` or hand the "
@@ -231,4 +238,42 @@ int losses_check_retirement(const struct constellation *c)
         return -1;
     const int code = check(&s, true);
     return code < 0 ? conclude(&s, true) : code;
+}
+
+/* ---- A request that was signed later --------------------------------------------------------- */
+
+static void free_constellation(struct constellation **c) { free(*c); }
+
+int tool_check_losses(struct tool *t, const struct tool_team *team,
+                      const struct pl_approval *request)
+{
+    struct constellation *c PL_CLEANUP(free_constellation) = calloc(1, sizeof(*c));
+    struct survey s PL_CLEANUP(survey_free) = {.c = c};
+    const struct pl_bytes text = pl_approval_bytes(request);
+    const struct pl_span next =
+        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+    struct pl_place listed[PL_VAULTS_MAX];
+    char id[HEX_SIZE];
+    size_t n = 0;
+    if (!c)
+        return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
+    c->t = t;
+    c->h = team->h;
+    c->team = *team;
+    c->order.force = tool_flag(t, "force");
+    pl_err e = next.n ? pl_hsm_folder_vaults(listed, &n, c->h.dir) : PL_OK;
+    for (size_t i = 0; e == PL_OK && i < n; i++) {
+        pl_hex(id, PL_ARR(listed[i].vault_id));
+        if (!pl_span_contains(pl_json_member(next, "vaults"), id) &&
+            !pl_span_contains(pl_json_member(next, "lost"), id))
+            s.without[s.n++] = listed[i];
+    }
+    if (e == PL_OK && s.n == 0)
+        return -1;
+    if (e == PL_OK)
+        e = take_inventory(&s, false);
+    if (e != PL_OK)
+        return without_inventory(c, e);
+    name_lost(&s);
+    return s.lost && !c->order.force ? refuse(&s, false) : -1;
 }

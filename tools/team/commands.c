@@ -253,10 +253,14 @@ static int enact(struct tool *t, struct tool_team *team, struct pl_approval *req
                  unsigned missing)
 {
     size_t configs = 0;
+    const bool is_next = request && pl_team_check(team->team, request) == PL_OK;
+    int code = is_next ? tool_check_losses(t, team, request) : -1;
+    if (code >= 0)
+        return code;
     const pl_err e = request ? tool_keep_configs(&configs, &team->h, request) : PL_OK;
     if (e != PL_OK)
         return tool_fail(t, team->h.dir, e);
-    const int code = missing ? tool_team_ask(t, team, request) : tool_team_apply(t, team, request);
+    code = missing ? tool_team_ask(t, team, request) : tool_team_apply(t, team, request);
     if (code < 0 && configs)
         tool_note(t, "now give the vaults their configuration with `pleiad constellation resume`");
     return code;
@@ -377,7 +381,12 @@ static const struct tool_opt custodians_opts[] = {
     TOOL_HOME_OPT,
     {0},
 };
-static const struct tool_opt apply_opts[] = {TOOL_CONSOLE_OPTS, TOOL_HOME_OPT, {0}};
+static const struct tool_opt apply_opts[] = {
+    {.name = "force", .arg = TOOL_FLAG, .help = "remove vaults although that loses keys"},
+    TOOL_CONSOLE_OPTS,
+    TOOL_HOME_OPT,
+    {0},
+};
 static const struct tool_opt home_opts[] = {TOOL_HOME_OPT, {0}};
 static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt anchor_opts[] = {

@@ -48,6 +48,10 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 
 /* Refuses a sole owner's command in a team's folder, and returns the exit code. */
 int tool_not_for_team(struct tool *t, const char *instead);
+/* Refuses a request whose removal of vaults would now lose something, unless --force is given.
+ * Afterwards no repair could reach those vaults. */
+int tool_check_losses(struct tool *t, const struct tool_team *team,
+                      const struct pl_approval *request);
 /* Saves the configurations that come with a request, for `pleiad constellation resume`. */
 PL_CHECKED pl_err tool_keep_configs(size_t *out_n, const struct tool_home *h,
                                     const struct pl_approval *request);

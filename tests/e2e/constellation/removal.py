@@ -53,7 +53,9 @@ def late():
     single_copy('late', 1)
     single_copy('other', 2)
     team.does('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
-    team.does('ann', 'team', 'apply', 'signed')
+    says('the request is judged again', team.at('cy', 'team', 'apply', 'signed'), 1, 'late would be lost')
+    team.does('ann', 'sign', '--key', 'late')
+    says('unless it is forced', team.at('ann', 'team', 'apply', 'signed', '--force'), 0, 'late is lost')
     says('the vault is judged again', team.at('ann', 'constellation', 'resume'), 1, 'late would be lost', 'not retired')
     ok('so the change is unfinished', json.loads(team.at('ann', 'constellation', 'status', '--json').stdout)['pending'])
     says('--force names the loss', team.at('ann', 'constellation', 'resume', '--force'), 0, 'late is lost',
@@ -96,7 +98,7 @@ def sole_owner(*options):
     pleiad('constellation', 'set', '--with', write('limits.json', '{"limits": {"log_days": 90}}'))
     pleiad('dev', 'up')
     ok('dev stops its host', list(hosts()) == [1, 3, 4, 5] and not os.path.exists(HOME + '/run/machine-2.pid'))
-    says('and the key signs', run(PLEIAD, 'sign', '--key', 'only', '--out', 'signature', 'limits.json'), 0)
+    says('and the key is available', run(PLEIAD, 'drill', '--key', 'only'), 0)
 
 
 CASES = {'guards': guards, 'late': late, 'owner': sole_owner, 'owner_witnessed': lambda: sole_owner('--witnesses')}
