@@ -123,11 +123,23 @@ def check_agent():
            call("PUT", "transit/decrypt/orders", ciphertext=f.manifest["ciphertext"])["plaintext"] == PLAINTEXT)
 
 
+def check_status():
+    status = f.json("status")
+    expected = {*KEYS, "db", *["orders", "secret/app/db"] * IS_TEAM}
+    ok("status finds every item healthy",
+       {item["name"]: item["verdict"] for item in status["items"]} == dict.fromkeys(expected, "ok"), status)
+    ok("but cannot account for the disk's shares", status["unaccounted"] == 4, status)
+    f.must("key", "track", "disk.img")
+    status = f.json("status")
+    ok("until the disk is tracked", (status["disks"]["ok"], status["unaccounted"]) == (1, 0), status)
+
+
 def test():
     f.must("dev", "up", *["--sign-with", "ben/identity.pem"] * IS_TEAM)  # the quorum accepts this build
     f.new_anchor()
     done = f.run("repair", "--all", "--json")
     ok("a repair finds nothing to do", done.returncode == 0 and not done.stdout, done)
+    check_status()
     check_keys()
     if IS_TEAM:
         check_agent()
