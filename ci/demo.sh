@@ -1,23 +1,35 @@
 #!/usr/bin/env bash
-# The demo as a test: it ends well, twice in a row, and leaves nothing beside its build. The second run is told to leave
-# its vaults, and what it prints to try next is tried, to the end.
+# The demo as a test: its stories end well and leave nothing beside the build. With --keep, the commands that a story
+# suggests are run too. Each of the two main stories runs with --keep in one tier, and without it in the other (--long).
 cd "$(dirname "$0")/.." || exit 1
 before=$(git status --porcelain)
-failed=0
+failed=0 count=0
 verdict() { # name; of the command before
     if [[ $? == 0 ]]; then echo "ok - $1"; else echo "not ok - $1"; failed=1; fi
+    count=$((count + 1))
+}
+plays() { # [STORY]
+    ./demo "$@"
+    verdict "./demo $*"
+}
+keeps() { # [STORY]
+    said=$(./demo "$@" --keep)
+    verdict "./demo $* --keep"
+    echo "$said"
+    next=$(sed -n '/To try next/,$s/^    //p' <<< "$said")
+    [[ -n $next ]] && bash -exc "$next" 2>&1
+    verdict 'what it prints to try next works'
 }
 
-./demo
-verdict 'the demo'
-said=$(./demo --keep)
-verdict 'the demo once more, with --keep'
-echo "$said"
-sed -n '/To try next/,$s/^    //p' <<< "$said" | bash -ex 2>&1
-verdict 'what it prints to try next works'
-./demo locksmith
-verdict 'the demo of the locksmith'
+if [[ ${1-} == --long ]]; then
+    keeps
+    plays tour
+else
+    plays
+    keeps tour
+    plays locksmith
+fi
 [[ $(git status --porcelain) == "$before" ]]
 verdict 'nothing is left in the tree'
-echo 1..5
+echo "1..$count"
 exit "$failed"

@@ -9,11 +9,34 @@ set -eu
 cd "$(dirname "$0")/.."
 source_dir=$PWD
 . ci/setup.sh
-if [[ -z ${DEMO_BUILD-} ]]; then
-    install_groups check build demo "${packages-}"
-    # shellcheck disable=SC2086 # a list of words
-    /usr/bin/python3 ci/meson.py programs ${targets-}
-fi
+
+# show_progress: on a terminal, shows each line of its input in place of the one before.
+show_progress() {
+    local line
+    [[ -t 1 && ${TERM-dumb} != dumb ]] || { cat > /dev/null && return; }
+    while IFS= read -r line; do printf '\e[K%.76s\r' "$line"; done
+    printf '\e[K'
+}
+# prepare: installs the packages and builds the programs. Their output goes to a log.
+prepare() {
+    local log=build/log/demo-setup.log groups=(check build demo "${packages-}")
+    mkdir -p build/log
+    if [[ -n $(missing_packages "${groups[@]}") ]]; then
+        echo "Installing Debian packages and building Pleiad, which takes a few minutes. The log is $log."
+    elif [[ ! -e build/bin/pleiad ]]; then
+        echo "Building Pleiad, which takes a few minutes. The log is $log."
+    fi
+    {
+        install_groups "${groups[@]}"
+        # shellcheck disable=SC2086 # a list of words
+        /usr/bin/python3 ci/meson.py programs ${targets-}
+    } 2>&1 | tee "$log" | show_progress
+    if [[ ${PIPESTATUS[0]} != 0 ]]; then
+        { tail -n 20 "$log" && echo "The installation or the build failed. The whole output is in $source_dir/$log."; } >&2
+        exit 1
+    fi
+}
+[[ -n ${DEMO_BUILD-} ]] || prepare
 build=$(realpath "${DEMO_BUILD:-$source_dir/build/gcc}")
 PATH=$build/tools:$build/integrations/locksmith:$build/daemons/simd:$PATH
 
@@ -64,4 +87,9 @@ expect_output() {
 expect() {
     echo "    \$ ${*:3}"
     expect_output "$@"
+}
+# run COMMAND...: shows the command but not its output. It must succeed.
+run() {
+    echo "    \$ $*"
+    quietly "$@"
 }
