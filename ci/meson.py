@@ -227,12 +227,22 @@ def rest():
     return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done and 'ct' not in suites(t)])
 
 
+def sanitized_files():
+    """What the check tier builds with sanitizers: every target, except the test programs that gcc builds for its share.
+    run_tests() adds those of them that a sanitized test needs too."""
+    by_gcc = {target for t in introspect('sanitize', 'tests')
+              if suites(t) & CHECKED_WITH_GCC and not suites(t) & NOT_IN_CHECK for target in t['depends']}
+    files = {t['id']: os.path.relpath(t['filename'][0], folder('sanitize')) for t in introspect('sanitize', 'targets')
+             if t['build_by_default']}
+    return [f for target, f in files.items() if not (target in by_gcc and f.startswith('tests/'))]
+
+
 def check(config):
-    """Runs the tests of the check tier that belong to `config`. The sanitizers' build compiles every target."""
+    """Runs the tests of the check tier that belong to `config`. Between them, the two builds compile every target."""
     if config == 'gcc':
         build_product(config)
     else:
-        build(config)
+        build(config, *sanitized_files())
     return run_tests(config, share(config))
 
 

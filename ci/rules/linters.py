@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
-With --quick, as in ./check, clang's analyzer follows fewer paths through each function. That can change its
-findings, so a run without an option does both. With --deep, only the slower run of clang-tidy takes place.
+With --quick, as in ./check, clang-tidy reads only the product's source files, without clang's analyzer. With --deep,
+as in the long tier, only clang-tidy runs, with the analyzer and on headers, tests and benchmarks too.
 """
 import json
 import os
@@ -18,11 +18,9 @@ from rule import Tap, files
 BUILD = Path('build/gcc').absolute()
 # For headers, and for sources that only another configuration compiles.
 DEFAULT_FLAGS = ['-I.', '-Icore', '-Iinclude', '-Itests', '-D_GNU_SOURCE', '-DPL_VERSION=""', '-DPL_SOURCE_ROOT=""']
-# Starting clang-tidy costs as much as checking a header, so a quick run gives each process several files. The valist
-# checks of clang 14 keep state from one file to the next, and are left out.
+# Starting clang-tidy costs as much as checking a header, so a quick run gives each process several files.
 QUICK_FILES = 12
-QUICK_OPTIONS = ['--checks=-clang-analyzer-valist.*',
-                 *(f'--extra-arg={word}' for word in ('-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=4000'))]
+QUICK_OPTIONS = ['--checks=-clang-analyzer-*']
 
 
 def run(command: list[str]) -> list[str]:
@@ -60,6 +58,8 @@ def clang_tidy(names: list[str], quick: bool) -> list[list[str]]:
     # A header may need the include folders of any library.
     libraries = sorted({flag for own in flags.values() for flag in own if flag.startswith('-I/usr/')})
     groups: dict[tuple[str, ...], list[str]] = {}
+    if quick:
+        names = [name for name in names if name.endswith('.c') and not name.startswith(('tests/', 'bench/'))]
     for name in names:
         groups.setdefault(tuple(flags.get(name, DEFAULT_FLAGS + libraries)), []).append(name)
     size, options = (QUICK_FILES, QUICK_OPTIONS) if quick else (1, [])
@@ -95,7 +95,7 @@ def main() -> None:
     python = [name for name in names if is_python(name)]
     c = [name for name in names if name.endswith(('.c', '.h'))]
     linters = {'clang-tidy': clang_tidy(c, quick=False)} if '--deep' in sys.argv else {
-        'clang-tidy': clang_tidy(c, quick=True) + ([] if '--quick' in sys.argv else clang_tidy(c, quick=False)),
+        'clang-tidy': clang_tidy(c, quick='--quick' in sys.argv),
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
         'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
         **web(names),

@@ -11,7 +11,7 @@ foreach name, run : {
   'repair_long': ['repair.py', ['--long'], ['plain', 'long']],
   'custody_guards': ['guards.py', [], ['plain']],
   'custody_owners': ['owners.py', [], ['plain']],
-  'custody_histories': ['histories.py', ['20'], ['plain']],
+  'custody_histories': ['histories.py', ['20'], ['plain', 'long']],
   'custody_histories_team': ['histories.py', [full_size ? '100' : '30', '1', 'team'], ['plain', 'long']],
   'custody_histories_long': ['histories.py', [full_size ? '200' : '50', '2'], ['plain', 'long']],
 }

@@ -124,10 +124,10 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'frame', 'h2', 'issued', 'issuers', 'jcs', 'journal', 'json', 'jwt', 'key_material', 'luks', 'note', 'pack', 'policy', 'qe_identity',
   'quote', 'ratls', 'receipt', 'registry', 'root', 'runtime', 'share', 'sim', 'snapshot', 'state', 'statement', 'tcb_info', 'webauthn',
   'witness']
-# These run only their seeds under the sanitizers of each check. The altered copies are in the suites given here.
-slow_targets = {'agent_server': ['sweep'], 'descriptor': ['sweep'], 'desk': ['sweep'], 'evidence': ['sweep'],
-  'devices': ['sweep'], 'pkcs11': ['sweep'], 'web': ['sweep'],
-  'state': ['sweep'], 'ceremony': ['long', 'plain'], 'request': ['long', 'plain']}
+# Each check runs only the seeds of these, and the long tier runs the altered copies: those of `slowest_targets` without
+# sanitizers.
+slowest_targets = ['ceremony', 'request']
+slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'pkcs11', 'state', 'web']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})
@@ -147,7 +147,8 @@ foreach name : fuzz_targets
   if get_option('fuzz')
     test('fuzz_' + name, exe, suite: 'fuzz', args: ['-runs=0', seeds])
   elif name in slow_targets
-    test('fuzz_' + name, exe, suite: ['fuzz'] + slow_targets[name], protocol: 'tap', args: seeds, timeout: 120)
+    test('fuzz_' + name, exe, suite: ['fuzz', 'long', name in slowest_targets ? 'plain' : 'sweep'], protocol: 'tap',
+      args: seeds, timeout: 120)
     test('fuzz_' + name + '_seeds', exe, suite: 'fuzz', protocol: 'tap', args: [seeds, 'seeds'])
   else
     test('fuzz_' + name, exe, suite: 'fuzz', protocol: 'tap', args: seeds)

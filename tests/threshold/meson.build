@@ -15,7 +15,7 @@ foreach name, run : {
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
   'losses': ['losses.py', [], ['plain', 'long']],
-  'kills': ['kills.py', ['29', 'ed25519'], ['plain']],
+  'kills': ['kills.py', ['29', 'ed25519'], ['plain', 'long']],
   'kills_signing': ['kills.py', [full_size ? '1' : '7', 'ed25519'], ['plain', 'long']],
   'kills_encryption': ['kills.py', [full_size ? '1' : '7', 'aes256_gcm'], ['plain', 'long']],
 }
