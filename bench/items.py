@@ -5,6 +5,7 @@ Storing the items takes most of the time, so one pass measures both rows. BENCH_
 import functools
 import json
 import os
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -13,7 +14,6 @@ import deployment
 import kv
 from custody import observe
 from report import Row
-from world import tell
 
 SIZES, QUICK_SIZES = (200, int(os.environ.get('BENCH_ITEMS', 2000))), (20, 40)
 ITEMS_PER_KEY, CREATORS = 20, 8
@@ -32,7 +32,7 @@ def grow(w: Any, home: str, before: int, items: int) -> None:
     def create(n: int) -> None:
         w.run(['pleiad', 'key', 'create', '--type', 'ed25519', '--name', f'key-{n}', '--dir', f'{home}/ben',
                *(('--threshold', '2') if n % 2 else ('--replicas', '3'))])
-    tell(f'  storing {items - before:,} items')
+    print(f'  storing {items - before:,} items', file=sys.stderr)
     with ThreadPoolExecutor(CREATORS) as pool:
         list(pool.map(create, range(keys_among(before), keys_among(items))))
     kv.fill(w, home, range(secrets_among(before), secrets_among(items)))
