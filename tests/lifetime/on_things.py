@@ -48,7 +48,7 @@ def allow(life, thing, admin):
 
 
 def disallow(life, thing, admin):
-    life.team.insist(thing.disallow, admin, thing.guests[-1])
+    life.team.insist(thing.disallow, admin, thing.guests[-1], already=SAME_POLICY)
     thing.barred.append(thing.guests.pop())
 
 

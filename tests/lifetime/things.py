@@ -273,12 +273,12 @@ class DataOwnersKey(ApplicationKey):
         shutil.copytree(HOME + '/authority', owner + '/authority')
         write(owner + '/vaults', ''.join(f'{vault}@{endpoint}\n' for vault, endpoint in team.endpoints.items()))
         profile = json.loads(team.does(owner, 'sim', 'measure', '--as', 'vault', '--', team.hosts[0].build))
-        write(owner + '/vaults.profile', json.dumps({**profile, 'config_root': team.config_root}))
+        write(owner + '/vaults.profile', json.dumps({**profile, 'config_root': [team.config_root]}))
         team.does(owner, 'identity', 'anchor', '--out', owner + '/anchor.json')
         write(owner + '/app.profile', team.does(owner, 'sim', 'measure', '--as', APP, '--', PLEIAD))
         team.does(owner, 'policy', 'new', 'encryption', '--app', owner + '/app.profile', '--out', owner + '/policy')
         team.does(owner, 'grant', 'issue', *self.options, '--policy', owner + '/policy', '--out', owner + '/grant')
-        team.does(team.folder(APP), 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--', PLEIAD,
+        team.does(owner, 'sim', 'run', '--socket', HOME + '/machine-0/simd.sock', '--as', APP, '--', PLEIAD,
                   'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options,
                   '--grant', owner + '/grant', '--anchor', owner + '/anchor.json')
 
@@ -315,6 +315,22 @@ class TransitKey(Served, Key):
 
     def rotate(self, admin):
         self.call('PUT', f'transit/keys/{self.name}/rotate')
+
+    def set_guest(self, admin, guest):
+        """`key allow` refuses a policy whose rules name all clients, and advises `policy set`."""
+        team, key = self.team, ('--key', self.key)
+        document = json.loads(team.does(admin, 'policy', 'show', *key, '--json'))[0]['policy']
+        clients = document['principals']['clients'] = {'agents': document['principals']['clients']['agents']}
+        if guest:
+            clients[guest] = {'kind': 'team', 'member': guest, 'team': clients['agents']['team']}
+        file = write('policy.json', json.dumps(document))
+        approval = team.approval(admin, 'approval', 'request', '--op', 'update-policy', '--policy', file, *key)
+        team.main(admin, 'policy', 'set', '--yes', *key, *approval, file)
+
+    allow = set_guest
+
+    def disallow(self, admin, guest):
+        self.set_guest(admin, None)
 
 
 class KvSecret(Served):
