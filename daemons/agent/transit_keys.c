@@ -137,6 +137,10 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
                   "supports_encryption", cipher, "supports_signing", key->type->public_n > 0);
     if (key->type->family == PL_FAMILY_ML_DSA)
         json_object_set_new(x->data, "parameter_set", json_string(ML_DSA_PARAMETER_SET));
+    if (key->type->slow && s->rotation_period_s)
+        x->warning[x->warning[0] != NULL] =
+            "automatic rotation ends at version 60 of an rsa-2048 key, 41 of rsa-3072, and 32 of "
+            "rsa-4096 or ML-DSA; create a new key before then";
     return PL_OK;
 }
 

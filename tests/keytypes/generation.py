@@ -17,6 +17,19 @@ def at_each_replica(name):
                    '--format', 'jwks') for vault in descriptor['vaults']]
 
 
+def last_version():
+    with open('oldest', 'wb') as blob:
+        subprocess.run([PLEIAD, 'wrap', '--key', 'key0'], input=b'text', stdout=blob, check=True)
+    for _ in range(59):
+        pleiad('key', 'rotate', '--key', 'key0')
+    done = run(PLEIAD, 'key', 'rotate', '--key', 'key0')
+    ok('an rsa2048 key has up to 60 versions', 'KEY_VERSIONS_FULL' in done.stderr, done.stderr)
+    ok('a decryption tries them all', pleiad('unwrap', '--key', 'key0', 'oldest') == 'text')
+    pleiad('key', 'replicate', '--key', 'key0', '--replicas', '2', '--update-policy')
+    first, second = at_each_replica('key0')
+    ok('and a new replica gets them all', first == second and len(json.loads(first)['keys']) == 60)
+
+
 def test():
     pleiad('dev', 'up', '--vaults', '2')
     vaults = json.loads(pleiad('dev', 'status', '--json'))['vaults']
@@ -45,6 +58,7 @@ def test():
     until(lambda: run(PLEIAD, 'key', 'rotate', '--key', 'rsa').returncode == 0)
     ok('after a restart it catches up to the same key', at_each_replica('rsa') == [before] * 2
        and len(json.loads(before)['keys']) == 2)
+    last_version()
 
 
 play(test, end)

@@ -22,7 +22,6 @@ enum {
     TICKET_S = 600,
     IMPORT_KEY_S = 7 * 86400,
     VERIFY_TRIES = 4096, /* key versions that one request may try when its items name none */
-    SLOW_TRY = VERIFY_TRIES / PL_LIMIT_SLOW_VERSIONS, /* what a try with a slow secret counts as */
 };
 #define WRAPS_MAX (UINT64_C(1) << 32) /* with random IVs under one key: SP 800-38D, section 8.3 */
 

@@ -212,9 +212,11 @@ pl_err pl_use_any_version(struct use_run *u, const struct pl_api_use *item, stru
                           enum pl_code mismatch)
 {
     const uint32_t oldest = item->has_version ? u->version : u->record->birth.typed.min_version;
+    /* A request may try each version of a slow secret once. */
+    const uint32_t slow_try = VERIFY_TRIES / pl_versions_max(u->record->birth.type);
     pl_err e = check(u, item);
     while (pl_err_code(e) == mismatch && u->version > oldest) {
-        u->tries += u->key->row->slow && u->turn->call.op != PL_OP_VERIFY ? SLOW_TRY : 1;
+        u->tries += u->key->row->slow && u->turn->call.op != PL_OP_VERIFY ? slow_try : 1;
         PL_REQUIRE(u->tries <= VERIFY_TRIES, USE_TRIES);
         PL_TRY(open_version(u, u->version - 1));
         e = check(u, item);
