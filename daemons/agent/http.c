@@ -238,6 +238,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     const struct transit_http http = {.method = method_of(connection, method),
                                       .path = path,
                                       .token = token_of(connection),
+                                      .name_space = header(connection, "X-Vault-Namespace"),
                                       .after = argument(connection, "after"),
                                       .limit = argument(connection, "limit"),
                                       .version = argument(connection, "version"),
@@ -248,11 +249,23 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     return send_response(connection, transit_respond(c, &http));
 }
 
-/* Escapes stay as they are, since %00 would cut a path short. Only KV decodes them. */
-static size_t keep_escapes(void *arg, struct MHD_Connection *connection, char *text)
+/* Decodes the path and each part of the query, once, before anything else looks at them. A NUL
+ * would cut the text short, so it and a malformed escape become DEL, which transit_respond()
+ * refuses. */
+static size_t unescape(void *arg, struct MHD_Connection *connection, char *text)
 {
+    size_t n = 0;
     (void)arg, (void)connection;
-    return strlen(text);
+    for (const char *p = text; *p; p++) {
+        uint8_t c = (uint8_t)*p;
+        if (c == '%' && strnlen(p, 3) == 3 && pl_unhex(&c, 1, pl_span(p + 1, 2)) == PL_OK && c)
+            p += 2;
+        else if (*p == '%')
+            c = 0x7f;
+        text[n++] = (char)c;
+    }
+    text[n] = '\0';
+    return n;
 }
 
 pl_err agent_http_load(const struct agent_config *config)
@@ -285,7 +298,7 @@ static struct MHD_Daemon *start_server(struct agent *agent, bool secure)
                            MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC | (secure ? MHD_USE_TLS : 0);
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, agent, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL,
-                            MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,
+                            MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL,
                             MHD_OPTION_CONNECTION_LIMIT, 2U * AGENT_CLIENTS_MAX,
                             MHD_OPTION_THREAD_STACK_SIZE, (size_t)AGENT_STACK_BYTES,
                             MHD_OPTION_ARRAY, secure ? options : options + 2, MHD_OPTION_END);

@@ -54,27 +54,13 @@ static pl_err find_route(const struct route **out, const struct kv_exchange *x, 
 
 /* ---- Paths ----------------------------------------------------------------------------------- */
 
-static pl_err unescape(struct pl_wr *out, const char *text)
-{
-    for (; *text; text++) {
-        uint8_t c = (uint8_t)*text;
-        if (c == '%' && (strnlen(text, 3) < 3 || pl_unhex(&c, 1, pl_span(text + 1, 2)) != PL_OK))
-            return TRANSIT_INVALID("the path has a %% that two hex digits do not follow");
-        text += *text == '%' ? 2 : 0;
-        if (c < ' ' || c == 0x7f)
-            return TRANSIT_INVALID("the path has a control character");
-        pl_wr_u8(out, c);
-    }
-    return PL_OK;
-}
-
 /* Rights are matched against this path, so no other spelling may reach the same secret. */
 static pl_err read_path(struct kv_exchange *x, const struct route *route, const char *rest)
 {
     struct pl_wr w = pl_wr_fixed(x->path, PL_KV_PATH_MAX);
     const bool lists = route->perform == kv_list;
     pl_wr_bytes(&w, pl_span(x->mount->path, x->mount->path_n));
-    PL_TRY(unescape(&w, rest + strlen(route->segment)));
+    pl_wr_str(&w, rest + strlen(route->segment));
     if (x->path[w.n - 1] != '/' && (lists || w.n == x->mount->path_n))
         pl_wr_u8(&w, '/');
     if (w.bad || !pl_utf8_ok(pl_wr_span(&w)))
@@ -143,7 +129,7 @@ struct transit_response kv_respond(struct agent_client *c, const struct transit_
                             .mount = mount,
                             .store = session->kv,
                             .data = pl_wr_heap(TRANSIT_RESPONSE_MAX)};
-    const char *rest = http->path + strlen("/v1/") + mount->path_n;
+    const char *rest = transit_below_mount(http, mount, http->path + strlen("/v1/"));
     const struct route *route;
     pl_err e = find_route(&route, &x, rest);
     const char *operation = route ? route->right : "unknown";

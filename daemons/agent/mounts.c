@@ -4,14 +4,32 @@
 #include <stdio.h>
 #include <string.h>
 
-const struct agent_mount *transit_mount_of(const struct agent_config *config, const char *path)
+/* The mount's path within the request's namespace; empty if it is outside. */
+static struct pl_span relative_path(const struct transit_http *http, const struct agent_mount *m)
+{
+    const size_t n = strlen(http->name_space);
+    return n < m->path_n && strncmp(m->path, http->name_space, n) == 0
+               ? pl_span(m->path + n, m->path_n - n)
+               : PL_LIT("");
+}
+
+const struct agent_mount *transit_mount_of(const struct agent_config *config,
+                                           const struct transit_http *http, const char *path)
 {
     const struct agent_mount *found = NULL;
-    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++)
-        if (strncmp(path, m->path, m->path_n) == 0 &&
-            (path[m->path_n] == '/' || !path[m->path_n]) && (!found || m->path_n >= found->path_n))
+    for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++) {
+        const struct pl_span own = relative_path(http, m);
+        if (own.n && strncmp(path, (const char *)own.p, own.n) == 0 &&
+            (path[own.n] == '/' || !path[own.n]) && (!found || m->path_n >= found->path_n))
             found = m;
+    }
     return found;
+}
+
+const char *transit_below_mount(const struct transit_http *http, const struct agent_mount *m,
+                                const char *path)
+{
+    return path + relative_path(http, m).n;
 }
 
 static json_t *options_of(const struct agent_mount *m)
@@ -32,8 +50,9 @@ pl_err transit_list_mounts(struct transit_exchange *x)
     x->data = json_object();
     for (const struct agent_mount *m = config->mount; m < config->mount + config->mounts; m++) {
         char path[PL_HSM_NAME_MAX + 2];
-        snprintf(path, sizeof(path), "%.*s/", (int)m->path_n, m->path);
-        PL_REQUIRE(json_object_set_new(x->data, path, describe(m)) == 0, NO_MEMORY);
+        const struct pl_span own = relative_path(x->http, m);
+        snprintf(path, sizeof(path), "%.*s/", (int)own.n, (const char *)own.p);
+        PL_REQUIRE(!own.n || json_object_set_new(x->data, path, describe(m)) == 0, NO_MEMORY);
     }
     return PL_OK;
 }
@@ -49,8 +68,9 @@ static const struct agent_mount *named_mount(const char **out_rest,
                                              const struct transit_exchange *x)
 {
     const char *path = x->http->path + strlen("/v1/sys/mounts/");
-    const struct agent_mount *m = transit_mount_of(x->client->agent->config, path);
-    *out_rest = m ? path + m->path_n + strspn(path + m->path_n, "/") : path;
+    const struct agent_mount *m = transit_mount_of(x->client->agent->config, x->http, path);
+    *out_rest = m ? transit_below_mount(x->http, m, path) : path;
+    *out_rest += strspn(*out_rest, "/");
     return m;
 }
 
@@ -71,13 +91,14 @@ pl_err transit_read_mount(struct transit_exchange *x)
 pl_err transit_find_mount(struct transit_exchange *x)
 {
     const char *path = x->http->path + strlen("/v1/sys/internal/ui/mounts/");
-    const struct agent_mount *m = transit_mount_of(x->client->agent->config, path);
+    const struct agent_mount *m = transit_mount_of(x->client->agent->config, x->http, path);
     if (!m)
         return no_such_mount();
     x->data = describe(m);
-    PL_REQUIRE(
-        json_object_set_new(x->data, "path", json_sprintf("%.*s/", (int)m->path_n, m->path)) == 0,
-        NO_MEMORY);
+    PL_REQUIRE(json_object_set_new(x->data, "path",
+                                   json_sprintf("%.*s/", (int)relative_path(x->http, m).n, path)) ==
+                   0,
+               NO_MEMORY);
     return PL_OK;
 }
 

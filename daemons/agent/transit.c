@@ -5,7 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PATH_BYTES_MAX = 512 };
+enum {
+    PATH_BYTES_MAX = 512,
+    /* Credentials do not expire, but Vault Agent logs in every second if it is told of no lifetime.
+     */
+    REPORTED_TTL_S = 3600,
+};
+
+/* Clients leave out the fields that are newer than the version that a server reports. */
+#define API_VERSION "1.19.0+pleiad."
 
 pl_err transit_name_key(struct transit_exchange *x, const char *name)
 {
@@ -60,8 +68,9 @@ void transit_end_exclusion(struct transit_exchange *x)
 static json_t *status_document(enum transit_op op)
 {
     if (op == TRANSIT_SEAL_STATUS)
-        return json_pack("{ss sb sb ss ss}", "type", "pleiad", "initialized", true, "sealed", false,
-                         "storage_type", "pleiad", "version", pl_library_version());
+        return json_pack("{ss sb sb ss ss+}", "type", "pleiad", "initialized", true, "sealed",
+                         false, "storage_type", "pleiad", "version", API_VERSION,
+                         pl_library_version());
     if (op == TRANSIT_INIT)
         return json_pack("{sb}", "initialized", true);
     return json_pack("{sb sb}", "ha_enabled", false, "is_self", false);
@@ -71,10 +80,10 @@ static json_t *status_document(enum transit_op op)
 static struct transit_response health(void)
 {
     const bool sealed = !agent_is_healthy();
-    return (struct transit_response){.status = sealed ? 503 : 200,
-                                     .body = json_pack("{sb sb sb ss}", "initialized", true,
-                                                       "sealed", sealed, "standby", false,
-                                                       "version", pl_library_version())};
+    return (struct transit_response){
+        .status = sealed ? 503 : 200,
+        .body = json_pack("{sb sb sb ss+}", "initialized", true, "sealed", sealed, "standby", false,
+                          "version", API_VERSION, pl_library_version())};
 }
 
 static struct transit_response status_of(enum transit_op op)
@@ -86,9 +95,12 @@ static struct transit_response status_of(enum transit_op op)
 static pl_err look_up_token(struct transit_exchange *x)
 {
     const struct agent_client *c = x->client;
-    x->data = json_pack("{so? ss+ sn s[] sb si}", "id", json_string(x->http->token), "display_name",
-                        c->peer ? "" : "uid-", c->peer ? agent_client_name(c) : pl_num(c->user),
-                        "expire_time", "policies", "renewable", false, "ttl", 0);
+    x->data = json_pack(
+        "{so? ss+ ss ss ss ss sn sn s[] sb sb si si si si si}", "id", json_string(x->http->token),
+        "display_name", c->peer ? "" : "uid-", c->peer ? agent_client_name(c) : pl_num(c->user),
+        "type", "service", "accessor", "", "entity_id", "", "path", "auth/token/create", "meta",
+        "expire_time", "policies", "orphan", true, "renewable", false, "ttl", REPORTED_TTL_S,
+        "creation_ttl", REPORTED_TTL_S, "creation_time", 0, "explicit_max_ttl", 0, "num_uses", 0);
     return PL_OK;
 }
 
@@ -100,7 +112,7 @@ static struct transit_response log_in(const struct agent_client *c)
         return transit_failure(PL_FAIL(DENIED));
     return (struct transit_response){
         .body = json_pack("{s{ss ss s[] si sb}}", "auth", "client_token", "certificate", "accessor",
-                          "", "policies", "lease_duration", 0, "renewable", false)};
+                          "", "policies", "lease_duration", REPORTED_TTL_S, "renewable", false)};
 }
 
 /* Vault answers so for a token that does not expire, and its clients then stop renewing. */
@@ -144,13 +156,24 @@ bool transit_is_public(const char *path)
            strncmp(path + 8, "internal", 8) != 0;
 }
 
+/* These paths exist in every namespace. */
+static bool is_builtin(const char *path)
+{
+    return strncmp(path, "/v1/sys/", 8) == 0 || strncmp(path, "/v1/auth/", 9) == 0;
+}
+
 /* Routes name a Transit path as it would be below /v1/transit. */
 static pl_err read_route(struct transit_exchange *x, const struct agent_mount *mount)
 {
     char path[PATH_BYTES_MAX], name[PL_HSM_NAME_MAX + 1];
-    const char *rest = mount ? x->http->path + strlen("/v1/") + mount->path_n : "";
+    const char *rest =
+        mount ? transit_below_mount(x->http, mount, x->http->path + strlen("/v1/")) : "";
     const bool mounted =
         mount && snprintf(path, sizeof(path), "/v1/transit%s", rest) < PATH_BYTES_MAX;
+    if (!mounted && *x->http->name_space && !is_builtin(x->http->path))
+        return TRANSIT_INVALID(
+            "the namespace has no such mount; start the agent with --kv or --mount "
+            "NAMESPACE/PATH, or with --ignore-namespaces");
     x->prefix = mounted ? mount->prefix : "";
     PL_TRY(transit_route_read(&x->request, x->http->method, mounted ? path : x->http->path));
     memcpy(name, x->request.name, sizeof(name));
@@ -196,13 +219,13 @@ static struct transit_response success(const struct transit_exchange *x)
     return (struct transit_response){.status = x->status, .body = body};
 }
 
-struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http)
+static struct transit_response dispatch(struct agent_client *c, const struct transit_http *http)
 {
-    struct transit_exchange x = {.client = c, .http = http};
-    const struct agent_mount *mount = strncmp(http->path, "/v1/", 4) == 0
-                                          ? transit_mount_of(c->agent->config, http->path + 4)
+    struct transit_exchange x = {.client = c, .http = http, .request.operation = "unknown"};
+    /* A public path comes without a credential, so it must never reach a mount such as prod/sys. */
+    const struct agent_mount *mount = strncmp(http->path, "/v1/", 4) == 0 && !is_builtin(http->path)
+                                          ? transit_mount_of(c->agent->config, http, http->path + 4)
                                           : NULL;
-    agent_detail_clear();
     if (mount && mount->kv_version)
         return kv_respond(c, http, mount);
     pl_err e = read_route(&x, mount);
@@ -225,4 +248,43 @@ struct transit_response transit_respond(struct agent_client *c, const struct tra
     json_decref(x.data);
     agent_log_failure(c, x.request.operation, x.request.name, e);
     return transit_failure(e);
+}
+
+static pl_err check_address(const struct transit_http *http)
+{
+    const char *const parts[] = {http->path, http->after, http->limit, http->version, http->depth};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+        const struct pl_span text = pl_span_str(parts[i]);
+        bool valid = pl_utf8_ok(text);
+        for (size_t k = 0; k < text.n; k++)
+            valid &= text.p[k] >= ' ' && text.p[k] != 0x7f;
+        if (!valid)
+            return TRANSIT_INVALID("an address must be UTF-8 without control characters, and two "
+                                   "hex digits must follow each %%");
+    }
+    return PL_OK;
+}
+
+/* Writes "NAME/", or nothing for the root namespace. A name that is cut short here is still longer
+ * than any mount's path. */
+static void read_namespace(char out[static PATH_BYTES_MAX], const char *header)
+{
+    struct pl_span name = pl_span_str(header + strspn(header, "/"));
+    while (name.n && name.p[name.n - 1] == '/')
+        name.n--;
+    if (name.n && !pl_span_is(name, "root"))
+        snprintf(out, PATH_BYTES_MAX, "%.*s/", (int)name.n, (const char *)name.p);
+}
+
+struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http)
+{
+    char name_space[PATH_BYTES_MAX] = "";
+    struct transit_http request = *http;
+    if (http->name_space && !c->agent->config->ignore_namespaces)
+        read_namespace(name_space, http->name_space);
+    request.name_space = name_space;
+    agent_detail_clear();
+    const pl_err e = check_address(http);
+    agent_log_failure(c, "receive", "", e);
+    return e == PL_OK ? dispatch(c, &request) : transit_failure(e);
 }

@@ -204,8 +204,10 @@ PL_CHECKED pl_err transit_older_decrypt(struct pl_wr *out, const struct transit_
 /* ---- transit.c, and the files of its routes -------------------------------------------------- */
 
 struct transit_http {
-    const char *method, *path;
-    const char *token;                           /* "" if absent */
+    const char *method, *path; /* the path is percent-decoded */
+    const char
+        *name_space;   /* NULL if absent; routes see "" or a prefix of mounts such as "prod/" */
+    const char *token; /* "" if absent */
     const char *after, *limit, *version, *depth; /* from the query; NULL if absent */
     const char *content_type;                    /* likewise, of the header */
     struct pl_span body;
@@ -243,7 +245,11 @@ void transit_end_exclusion(struct transit_exchange *x);
 struct transit_response transit_failure(pl_err e);
 
 /* The mount of a path below /v1/, or NULL. */
-const struct agent_mount *transit_mount_of(const struct agent_config *config, const char *path);
+const struct agent_mount *transit_mount_of(const struct agent_config *config,
+                                           const struct transit_http *http, const char *path);
+/* What follows the mount in that path. Both take a path within the request's namespace. */
+const char *transit_below_mount(const struct transit_http *http, const struct agent_mount *m,
+                                const char *path);
 PL_CHECKED pl_err transit_list_mounts(struct transit_exchange *x);
 PL_CHECKED pl_err transit_read_mount(struct transit_exchange *x);
 PL_CHECKED pl_err transit_find_mount(struct transit_exchange *x);

@@ -74,6 +74,9 @@ def identities(agent):
        connect(agent, READER).lookup_token()['data']['id'] == READER)
     ok("Vault's login with a certificate works",
        connect(agent, cert=pod).login('v1/auth/cert/login')['auth']['client_token'])
+    found = connect(agent, READER).lookup_token()['data']
+    ok('both have the type and lifetime that Vault Agent needs', (found['type'], found['ttl']) == ('service', 3600)
+       and connect(agent, cert=pod).login('v1/auth/cert/login')['auth']['lease_duration'] == 3600, found)
     certify('tls-ca+other', issuer=None)
     for what, more in (('no credential', {}), ('a wrong token', {'token': WRITER + 'x'}),
                        ("a token's hash", {'token': clients()['writer']['token_sha256']}),

@@ -72,6 +72,9 @@ FUZZ_DOUBLE(enum MHD_Result, MHD_queue_response,
 }
 
 /* Keeps the agent's callbacks. The options up to the last of them have two pointers each. */
+typedef size_t unescape_fn(void *arg, struct MHD_Connection *c, char *text);
+static unescape_fn *agent_unescape;
+
 FUZZ_DOUBLE(struct MHD_Daemon *, MHD_start_daemon,
             (unsigned flags, uint16_t port, MHD_AcceptPolicyCallback accepts, void *accepts_arg,
              MHD_AccessHandlerCallback request, void *arg, ...))
@@ -82,6 +85,9 @@ FUZZ_DOUBLE(struct MHD_Daemon *, MHD_start_daemon,
     while (va_arg(ap, int) != MHD_OPTION_NOTIFY_COMPLETED)
         (void)va_arg(ap, void *), (void)va_arg(ap, void *);
     agent_server = (struct callbacks){request, va_arg(ap, MHD_RequestCompletedCallback), arg};
+    (void)va_arg(ap, void *);
+    FUZZ_CHECK(va_arg(ap, int) == MHD_OPTION_UNESCAPE_CALLBACK);
+    agent_unescape = va_arg(ap, unescape_fn *);
     va_end(ap);
     return (void *)&agent_server;
 }
@@ -106,7 +112,12 @@ static void serve(const struct callbacks *server, void *client, struct pl_span b
     char *target = strsep(&rest, "\n");
     struct MHD_Connection c = {.method = strsep(&target, " "), .info.socket_context = client};
     void *state = NULL;
-    c.path = target ? strsep(&target, "?") : "";
+    char *path = strsep(&target, "?");
+    if (path && server == &agent_server) {
+        const size_t n = agent_unescape(NULL, &c, path);
+        FUZZ_CHECK(n == strlen(path));
+    }
+    c.path = path ? path : "";
     add_fields(&c, MHD_GET_ARGUMENT_KIND, target);
     add_fields(&c, MHD_HEADER_KIND, rest);
     const size_t part[] = {0, body.n, 0};

@@ -2,6 +2,7 @@
 """Vault's KV engine in the agent: answers as recorded from a real Vault, hvac, several agents, and rights. TAP."""
 import glob
 import hashlib
+import http.client
 import json
 import os
 import re
@@ -77,6 +78,34 @@ def bad_input(agent):
     ok('only the mounts of the options can be enabled',
        [agent.call('PUT', 'sys/mounts/' + name, type=kind)[0] for name, kind in
         (('secret', 'kv-v2'), ('old', 'kv'), ('secret', 'kv'), ('new', 'kv'))] == [204, 204, 400, 400])
+
+
+def namespaces(agent):
+    def get(space, route, server=agent):
+        return server.http('GET', '/v1/' + route, None, {'X-Vault-Namespace': space})
+    route = 'secret/data/target'
+    agent.send('PUT', '/v1/' + route, '{"data":{"value":"of prod"}}', {'X-Vault-Namespace': 'prod'})
+    values = [get(*where)[1]['data']['data']['value'] for where in
+              (('/prod/', route), ('', 'prod/' + route), ('root', route + '?v%65rsion=%31'))]
+    ok('a namespace is the start of the path', values == ['of prod', 'of prod', 'kept'], values)
+    ok('it has only its own mounts', list(get('prod', 'sys/mounts')[1]['data']) == ['secret/']
+       and get('prod', 'sys/internal/ui/mounts/secret/x')[1]['data']['path'] == 'secret/')
+    for where in ('staging', route), ('pro', route), ('old', route), ('prod', 'transit/keys/x'), ('x' * 600, route):
+        ok(f'{where[0][:8]} has no {where[1]}', 'no such mount' in str(get(*where)), get(*where))
+    agent.call('DELETE', 'prod/secret/metadata/target')
+    flat = Store('flat', 'app2', '--ignore-namespaces')
+    ok('--ignore-namespaces serves it all the same', get('staging', route, flat)[0] == 200 and flat.stop())
+
+
+def anonymous_addresses(agent):
+    def get(route, headers):
+        connection = http.client.HTTPConnection(agent.events('listening')[0]['address'])
+        connection.request('GET', route, headers=headers)
+        response = connection.getresponse()
+        return response.status, json.load(response)
+    ok('an escape does not make a path public', get('/v1/sys/%6dounts', {})[0] == 403)
+    ok('nor does a namespace lead from a public path to a mount',
+       get('/v1/sys/x', {'X-Vault-Namespace': 'prod'}) == (404, {'errors': ['unsupported path']}))
 
 
 def key_names(agent):
@@ -175,13 +204,15 @@ def transit_keys():
 
 def test():
     found()
-    agent = Store('first', 'app', '--listen', '127.0.0.1:0', '--clients', clients())
-    second = Store('second', 'app2')
+    agent = Store('first', 'app', '--listen', '127.0.0.1:0', '--clients', clients(), '--kv-v1', 'prod/sys')
+    second = Store('second', 'app2', '--kv', 'prod/secret')
     wrong = differences(json.loads(read(RECORDED)), list(comparison.answers(agent.send)))
     ok(f'{len(comparison.REQUESTS)} requests get the answers that Vault gave', not wrong, *wrong[:12])
     rights(agent, second)
     bad_input(second)
     key_names(second)
+    namespaces(second)
+    anonymous_addresses(agent)
     options()
     custody(agent)
     transit_keys()

@@ -147,6 +147,7 @@ static int read_policy(const struct tool *t, struct pl_bytes *out, struct pl_wr 
 static int read_engines(const struct tool *t, struct agent_config *config, struct pl_wr *policy)
 {
     int code = -1;
+    config->ignore_namespaces = tool_flag(t, "ignore-namespaces");
     config->mount[config->mounts++] =
         (struct agent_mount){.path = "transit", .path_n = strlen("transit"), .prefix = ""};
     for (unsigned kv_version = 0; code < 0 && kv_version <= 2; kv_version++)
