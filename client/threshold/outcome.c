@@ -36,11 +36,17 @@ static bool is_changing(pl_err e)
 
 static bool refuses(pl_err e) { return e && !is_unavailable(e) && !is_changing(e); }
 
+/* A newer vault list could explain the failure, and only a second request waits for that list. */
+static bool needs_newer_list(const struct member *member)
+{
+    return member->error && member->failures == 1 && member->x.unexpected;
+}
+
 bool pl_joint_is_refused(const struct joint *j, const struct item *item)
 {
     size_t refusals = 0;
     for (size_t m = 0; m < pl_joint_members(j); m++)
-        refusals += refuses(error_of(j, item, m));
+        refusals += refuses(error_of(j, item, m)) && !needs_newer_list(&j->member[m]);
     return pl_joint_members(j) - refusals < j->needed;
 }
 
@@ -74,7 +80,8 @@ static pl_member_set worth_asking(const struct joint *j, struct item *item)
     for (size_t m = 0; m < pl_joint_members(j); m++) {
         const pl_err e = error_of(j, item, m);
         /* The second request waits for a vault that is restarting. */
-        if (e && (is_changing(e) || (is_unavailable(e) && j->member[m].failures < 2)))
+        if (e && (is_changing(e) || needs_newer_list(&j->member[m]) ||
+                  (is_unavailable(e) && j->member[m].failures < 2)))
             again |= pl_bit(m);
         answered |= e ? 0 : pl_bit(m);
     }

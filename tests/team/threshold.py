@@ -115,6 +115,8 @@ def lose(vault_ids):
 
 
 def losses(pairs, agent):
+    beside = Agent('beside')
+    ok("an agent serves in Ann's own folder", agent_uses(beside, pairs[0]))
     for count in 1, 2:
         common = set.intersection(*[set(holders(name)) for name in pairs[0].names])
         lose(sorted(common)[:count])
@@ -123,6 +125,8 @@ def losses(pairs, agent):
         for keys in pairs:
             keys.is_healthy(f'{keys.signer} and {keys.data} are as before')
         ok('the agent follows', agent_uses(agent, pairs[0]))
+        ok('so does one that has the new descriptors before the vault list', agent_uses(beside, pairs[0]))
+    beside.stop()
 
 
 def forcing(keys):
