@@ -4,16 +4,19 @@
 #include "integrations/age/age.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
-#include "pleiad/key.h"
+#include "pleiad/import.h"
+#include "pleiad/signer.h"
 
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     LINE_BYTES = 64 * 1024,
     BODY_COLUMNS = 64,
+    BODY_BYTES = 22 * BODY_COLUMNS, /* holds a passphrase of 1024 bytes in base64 */
     WORDS_MAX = 5,
     IDENTITIES_MAX = 64,
     STANZAS_MAX = 1024, /* each costs a request to a vault for each key version */
@@ -24,7 +27,7 @@ enum {
 
 /* A command of the protocol. Words beyond WORDS_MAX and the rest of a long body are dropped. */
 struct command {
-    char line[LINE_BYTES], body[BODY_COLUMNS + 2];
+    char line[LINE_BYTES], body[BODY_BYTES + 1];
     const char *word[WORDS_MAX];
     size_t words;
 };
@@ -54,23 +57,32 @@ static bool read_line(char *out, size_t size)
     return end != NULL;
 }
 
+static bool read_body(struct command *c)
+{
+    char line[BODY_COLUMNS + 2];
+    struct pl_wr body = pl_wr_fixed(c->body, BODY_BYTES);
+    bool ended = false;
+    while (!ended && read_line(line, sizeof(line))) {
+        pl_wr_str(&body, line);
+        ended = strlen(line) < BODY_COLUMNS;
+    }
+    c->body[body.n] = '\0';
+    pl_wipe(line, sizeof(line));
+    return ended;
+}
+
 static bool read_command(struct command *c)
 {
-    char more[sizeof(c->body)];
-    if (!read_line(c->line, sizeof(c->line)) || strncmp(c->line, "-> ", 3) != 0 ||
-        !read_line(c->body, sizeof(c->body)))
+    if (!read_line(c->line, sizeof(c->line)) || strncmp(c->line, "-> ", 3) != 0 || !read_body(c))
         return false;
-    for (const char *last = c->body; strlen(last) == BODY_COLUMNS; last = more)
-        if (!read_line(more, sizeof(more)))
-            return false;
     c->words = 0;
     for (char *rest = c->line + 3; rest && c->words < WORDS_MAX;)
         c->word[c->words++] = strsep(&rest, " ");
     return true;
 }
 
-/* Sends a command, and reads the client's response. */
-static void send_command(struct session *s, const char *words, struct pl_span body)
+/* Sends a command, and reads the client's response. Returns whether that is `ok`. */
+static bool send_command(struct session *s, const char *words, struct pl_span body)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * MESSAGE_BYTES);
     pl_wr_b64(&text, body);
@@ -80,8 +92,8 @@ static void send_command(struct session *s, const char *words, struct pl_span bo
     for (size_t at = 0; at <= text.n; at += BODY_COLUMNS)
         printf("%.*s\n", (int)(text.n - at < BODY_COLUMNS ? text.n - at : BODY_COLUMNS),
                text.n ? (const char *)text.p + at : "");
-    if (fflush(stdout) == 0)
-        (void)read_command(&s->command);
+    return fflush(stdout) == 0 && read_command(&s->command) &&
+           strcmp(s->command.word[0], "ok") == 0;
 }
 
 static bool decode_exactly(uint8_t *out, size_t n, const char *text)
@@ -135,6 +147,38 @@ static bool receive(struct session *s)
             s->fault = add_stanza(s, c);
     }
     return false;
+}
+
+/* ---- The caller's passphrase or PIN ---------------------------------------------------------- */
+
+static pl_err read_passphrase(void *out, size_t cap, size_t *out_n, const char *file)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    /* age starts a plugin in the directory for temporary files, so find age's own directory. */
+    snprintf(path, sizeof(path), "/proc/%d/cwd/%s", (int)getppid(), file);
+    PL_TRY(pl_input_read(&text, *file == '/' ? file : path, cap));
+    *out_n = strcspn((const char *)text.p, "\n");
+    memcpy(out, text.p, *out_n);
+    return PL_OK;
+}
+
+/* A passphrase is never tried as a PIN, since tokens lock after a few failures. */
+static pl_err give_passphrase(void *session, const char *name, void *out, size_t cap, size_t *out_n)
+{
+    struct session *s = session;
+    char question[MESSAGE_BYTES], *body = s->command.body;
+    const char *file = getenv("PLEIAD_PASSPHRASE_FILE");
+    const bool pin = !pl_signing_key_names_file(name);
+    if (!pin && file && *file)
+        return read_passphrase(out, cap, out_n, file);
+    snprintf(question, sizeof(question), "%s of %.900s:", pin ? "PIN" : "Passphrase", name);
+    const bool given = send_command(s, "request-secret", pl_span_str(question)) &&
+                       sodium_base642bin(out, cap, body, strlen(body), NULL, out_n, NULL,
+                                         sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0;
+    pl_wipe(body, BODY_BYTES);
+    PL_REQUIRE(given, IMPORT_PASSPHRASE);
+    return PL_OK;
 }
 
 /* ---- Opening stanzas ------------------------------------------------------------------------- */
@@ -229,6 +273,14 @@ static pl_err try_identity(struct session *s, const char *next)
     return try_key(s, key);
 }
 
+static void explain(char out[static MESSAGE_BYTES], const char *name, pl_err e)
+{
+    const struct pl_input_fault *fault = pl_input_fault(e);
+    const char *detail = fault && !*fault->cause ? fault->where : pl_hsm_detail();
+    snprintf(out, MESSAGE_BYTES, "%.200s: %s [%s]", name, pl_error_message(e, detail),
+             pl_error_name(e));
+}
+
 /* An identity's failure is reported only if no other identity opens the file. */
 static void respond(struct session *s)
 {
@@ -237,8 +289,7 @@ static void respond(struct session *s)
         const char *name = (const char *)s->identity[i].p;
         const pl_err e = try_identity(s, name);
         if (e != PL_OK && !*message)
-            snprintf(message, sizeof(message), "%.200s: %s [%s]", name,
-                     pl_error_message(e, pl_hsm_detail()), pl_error_name(e));
+            explain(message, name, e);
     }
     if (s->fault)
         send_command(s, "error internal", pl_span_str(s->fault));
@@ -258,9 +309,13 @@ int main(int argc, char **argv)
               stderr);
         return 2;
     }
+    setvbuf(stdin, NULL, _IONBF, 0); /* a buffer would keep a copy of the passphrase */
     const bool ready = pl_crypto_new(&s.crypto) == PL_OK && receive(&s);
+    pl_passphrase_source(give_passphrase, &s);
+    pl_signing_keys_keep(true); /* so that several identities ask only once */
     if (ready)
         respond(&s);
+    pl_signing_keys_keep(false);
     for (size_t i = 0; i < s.identities; i++)
         pl_wr_free(&s.identity[i]);
     pl_crypto_free(s.crypto);

@@ -101,6 +101,23 @@ def age():
     refused('age needs X25519', 'x25519', 'key', 'public', '--key', 'p256_ecdh', '--format', 'age')
 
 
+def age_with_passphrase():
+    """The passphrase is longer than one line of the plugin protocol."""
+    owner, secret = '.pleiad/owner.pem', 'open sesame ' * 8 + 'now'
+    must('age', '-r', pleiad('key', 'public', '--key', 'x25519', '--format', 'age').strip(), '-o', 'note.age',
+         write('note', 'the note'))
+    write('identity', pleiad('key', 'public', '--key', 'x25519', '--format', 'age-identity'))
+    plain = read(owner)
+    write(owner, must('openssl', 'pkcs8', '-topk8', '-in', owner, '-passout', 'file:' + write('passphrase', secret)))
+    command = 'age -d -i identity note.age'
+    for file, expected in ('passphrase', 'the note'), ('note', 'IMPORT_PASSPHRASE'), ('absent', '/absent'):
+        done = run(*command.split(), env={'PLEIAD_PASSPHRASE_FILE': file})
+        ok(f'the passphrase file "{file}" gives {expected}', expected in done.stdout + done.stderr, done.stderr)
+    shown = must('script', '-qec', command, '/dev/null', input=secret + '\n')
+    ok('without a file, age asks once', shown.count('Passphrase of') == 1 and 'the note' in shown, shown)
+    write(owner, plain)
+
+
 def lagging_replica():
     """The first replica misses a rotation, and the client does not know of it either."""
     first = json.loads(pleiad('dev', 'status', '--json'))['vaults'][0]
@@ -165,6 +182,7 @@ def test():
         agreement(kind)
     approvals()
     age()
+    age_with_passphrase()
     pkcs11()
     lagging_replica()
 
