@@ -53,6 +53,10 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
                               .threshold = s->threshold};
     struct pl_refusal why;
     PL_REQUIRE(s->name && s->member, CALL_ARGUMENT);
+    if (!pl_is_policy_name(pl_span_str(s->member)))
+        return pl_hsm_explain(PL_FAIL(ROSTER_FORM),
+                              "the member's name is not a valid name: policies refer to it like a "
+                              "login name, so use 1 to 31 of a-z A-Z 0-9 - _ .");
     PL_TRY(pl_clock_wall(&m.date));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
     if (pl_api_write_roster(&text, &m) != PL_OK)

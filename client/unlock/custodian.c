@@ -1,6 +1,8 @@
 /* A custodian's recovery keys: generating them, decrypting them, and opening parts with them. */
 #include "client/unlock/custodian.h"
 
+#include "platform/name.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -98,7 +100,7 @@ pl_err pl_custodian_verify(const struct pl_team *team, const struct pl_api_team_
     PL_TRY(signed_text(&text, team, *entry));
     return pl_hsm_explain(openpgp->verify(openpgp->arg, entry->fingerprint,
                                           bytes_of(pl_wr_span(&text)), bytes_of(entry->signature)),
-                          "%s", entry->name);
+                          "%s", PL_NAME_SHOWN(entry->name));
 }
 
 pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
@@ -108,8 +110,10 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     struct pl_locked locked PL_CLEANUP(pl_locked_unmap) = {0};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
     uint8_t sealed[SEALED_BYTES], signature[SIGNATURE_BYTES];
+    char name[PL_PERSON_NAME_SIZE];
+    const bool valid = strlen(who.name) < sizeof(name) && pl_utf8_ok(pl_span_str(who.name));
     struct pl_api_team_custodian m = {.fingerprint = who.fingerprint,
-                                      .name = who.name,
+                                      .name = pl_name_escape(name, who.name),
                                       .sealed = PL_ARR(sealed),
                                       .signature = PL_ARR(signature)};
     PL_TRY(pl_locked_map(&locked, sizeof(struct secrets)));
@@ -122,7 +126,7 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     memcpy(m.signing_key, s->keys.signing_public.raw, sizeof(m.signing_key));
     m.has_hybrid_key = s->keys.has_hybrid;
     m.hybrid_key = PL_ARR(s->keys.hybrid_public.key);
-    if (signed_text(&text, team, m) != PL_OK)
+    if (!valid || signed_text(&text, team, m) != PL_OK)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a custodian's name is UTF-8 text of 1 to 127 "
                                                     "bytes, and their fingerprint has 40 to 64");
     if (signs)

@@ -38,6 +38,8 @@ def founding():
     refused('a quorum above the number of custodians founds no team',
             run(*init, '--custodians', three, '--custodian-quorum', '4'), 'keyring has 3')
     refused('nor does a missing keyring', run(*init, '--custodians', 'none.asc'), 'none.asc', 'FILE_MISSING')
+    refused("a member's name is a login name",
+            run(PLEIAD, 'team', 'init', 'ผู้ดูแล', '--no-passphrase', '--dir', 'thai'), 'a-z')
     ok('and nothing was written', not os.path.exists('.pleiad'))
     done = run(*init, '--custodians', three)
     ok('a team is founded with custodians', done.returncode == 0 and 'Any 2 of these 3' in done.stdout
@@ -109,8 +111,20 @@ def renewing():
        and 'signature' in entries()[gus.fingerprint])
 
 
+def scripts():
+    """Hindi, Thai, Persian with a non-joiner, a decomposed accent, and a character that reverses the text."""
+    name = 'संरक्षक ผู้ดูแล علی\u200cرضا Zoe\u0308'
+    fay.gpg('--utf8-strings', '--quick-add-uid', fay.fingerprint, name + '\u202e')
+    write('renamed.gpg', fay.gpg('--export-filter', 'keep-uid=uid !~ example', '--export').stdout)
+    done = custodians('next.asc', 'renamed.gpg')
+    ok('a name in any script is shown as it is written, apart from invisible characters',
+       done.returncode == 0 and name.replace('\u200c', '?') + '?' in pleiad('team', 'show'), said(done))
+    ok('and is escaped in the roster, and in the ASCII text that administrators sign', r'Add \u{938' in done.stderr
+       and entries()[fay.fingerprint]['name'].startswith(r'\u{938 902 930 915 94d'))
+
+
 def test():
-    for case in founding, guards, replacing, renewing:
+    for case in founding, guards, replacing, renewing, scripts:
         case()
 
 

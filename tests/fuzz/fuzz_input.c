@@ -3,6 +3,7 @@
 #include "fuzz.h"
 
 #include "platform/input/input.h"
+#include "platform/name.h"
 
 enum { FILE_MAX = 1 << 21 };
 
@@ -79,6 +80,25 @@ static void list(struct pl_span input)
     free(text);
 }
 
+/* An escaped name is canonical, and escaping it again changes nothing. */
+static void name(struct pl_span input)
+{
+    struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    struct pl_wr scratch PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_MAX);
+    char *text = fuzz_string(input), stored[PL_PERSON_NAME_SIZE], again[PL_PERSON_NAME_SIZE];
+    pl_wr_u8(&json, '"');
+    for (const char *c = pl_name_escape(stored, text); *c; c++) {
+        pl_wr_str(&json, *c == '"' || *c == '\\' ? "\\" : "");
+        pl_wr_u8(&json, (uint8_t)*c);
+    }
+    pl_wr_u8(&json, '"');
+    FUZZ_CHECK(pl_jcs_check(&scratch, pl_wr_span(&json)) == PL_OK);
+    FUZZ_CHECK(strcmp(stored, pl_name_escape(again, stored)) == 0);
+    FUZZ_CHECK(pl_utf8_ok(pl_span_str(pl_name_unescape(again, text))));
+    FUZZ_CHECK(!strpbrk(again, "\n\x1b") && !strstr(again, "\xe2\x80\x8f"));
+    free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct pl_span input = pl_span(data, size);
@@ -87,5 +107,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     values(input);
     bech32(input);
     list(input);
+    name(input);
     return 0;
 }

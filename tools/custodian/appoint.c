@@ -1,5 +1,6 @@
 /* Appointing custodians: pleiad team custodians, and its part in `team init` and `team show`. */
 #include "platform/input/input.h"
+#include "platform/name.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
@@ -19,7 +20,7 @@ pl_err tool_custodians_print(const struct tool *t, const struct pl_team *team)
         return PL_OK;
     struct tool_table table = tool_table(3, heads);
     for (; pl_custodian_at(team, n, &c) && !c.former; n++) {
-        tool_cell(&table, c.who.name);
+        tool_cell(&table, PL_NAME_SHOWN(c.who.name));
         tool_cell(&table, c.who.fingerprint);
         tool_cell(&table, c.renewed ? "the custodian" : "an administrator");
     }

@@ -1,5 +1,6 @@
 /* pleiad constellation drill, and its age in pleiad constellation status. */
 #include "platform/platform.h"
+#include "platform/name.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 
@@ -73,7 +74,7 @@ void tool_drills_put(struct pl_jw *j, const struct pl_team *team)
     for (size_t i = 0; pl_custodian_at(team, i, &c) && !c.former; i++) {
         pl_jw_open(j, '{');
         pl_jw_key(j, "name");
-        pl_jw_text(j, c.who.name);
+        pl_jw_text(j, PL_NAME_SHOWN(c.who.name));
         pl_jw_key(j, "fingerprint");
         pl_jw_text(j, c.who.fingerprint);
         pl_jw_key(j, "renewed");
@@ -102,7 +103,7 @@ pl_err tool_drills_print(const struct tool *t, const struct pl_team *team)
     for (size_t i = 0; pl_custodian_at(team, i, &c) && !c.former; i++) {
         const bool drilled = d.known && d.of[i].date_s;
         const unsigned long long days = drilled ? age_s(&d, i) / DAY_S : 0;
-        tool_cell(&table, c.who.name);
+        tool_cell(&table, PL_NAME_SHOWN(c.who.name));
         if (days)
             tool_cellf(&table, "%llu %s ago", days, days == 1 ? "day" : "days");
         else
