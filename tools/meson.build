@@ -5,7 +5,7 @@ tool_sources = files('approval.c', 'args.c', 'attest.c', 'attest/draft.c', 'atte
   'sim.c', 'tee/tee.c', 'tee/tpm.c', 'tee/tpm_ca.c', 'vault.c', 'vault_backup.c', 'vault_config.c')
 tool_sources += files('approval/show.c', 'audit/verify_key.c')
 tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_over.c', 'use/input.c', 'use/keys.c', 'use/session.c',
-  'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/packets.c')
+  'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/origin.c', 'openpgp/packets.c')
 tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
 tool_sources += files('policy/new.c')
 subdir('collateral')

@@ -5,6 +5,8 @@
 
 enum { SEED_MAX = 64, DER_SEQUENCE = 0x30, DER_MIN = 32, AMBIGUOUS_BYTES = 16 };
 
+#define AGE_PREFIX "AGE-SECRET-KEY-"
+
 pl_err pl_material_new(struct pl_import_key **out, const char *type)
 {
     const enum pl_key_type t = pl_key_type_of(pl_span_str(type));
@@ -36,6 +38,26 @@ static bool size_fits(const struct pl_type_row *row, size_t n)
     return n >= row->raw_min && n <= row->raw_max;
 }
 
+/* libsodium and Go store an Ed25519 seed and then its public key. Apple's frameworks store an
+ * uncompressed point and then its scalar. */
+static bool is_pair(const struct pl_type_row *row, struct pl_span raw)
+{
+    const size_t n = (size_t)row->raw_max + row->public_n;
+    if (row->type == PL_KEY_ED25519)
+        return raw.n == n;
+    return row->family == PL_FAMILY_EC && row->type != PL_KEY_BIP32_SEED && raw.n == 1 + n &&
+           raw.p[0] == 4;
+}
+
+static pl_err store_pair(struct pl_import_key *key, struct pl_span raw)
+{
+    const bool ec = key->row->family == PL_FAMILY_EC;
+    const size_t n = key->row->raw_max;
+    PL_TRY(pl_material_store_scalar(key, pl_span_sub(raw, ec ? raw.n - n : 0, n),
+                                    "a private key with its public key"));
+    return pl_pkix_check_pair(key, pl_span_sub(raw, ec ? 1 : n, key->row->public_n));
+}
+
 pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw, const char *source)
 {
     struct pl_rsa_numbers numbers;
@@ -44,6 +66,8 @@ pl_err pl_material_store(struct pl_import_key *key, struct pl_span raw, const ch
                    ? pl_material_store_rsa(key, &numbers, source)
                    : pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "read as %s, it is not an RSA key",
                                     source);
+    if (is_pair(key->row, raw))
+        return store_pair(key, raw);
     if (!size_fits(key->row, raw.n))
         return pl_hsm_explain(PL_FAIL(KEY_SIZE), "read as %s, it has %zu bytes", source, raw.n);
     memcpy(key->raw, raw.p, raw.n);
@@ -111,6 +135,11 @@ static pl_err unreadable(const char *why)
     return pl_hsm_explain(PL_FAIL(IMPORT_KEY_FILE), "%s", why);
 }
 
+pl_err pl_material_several(void)
+{
+    return unreadable("it holds several private keys; give a file with only one of them");
+}
+
 static bool is_text(struct pl_span s)
 {
     for (size_t i = 0; i < s.n; i++)
@@ -170,7 +199,8 @@ static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
     struct pl_wr base64 PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
     if (pl_decode_hex(&hex, text))
         return pl_material_store(key, pl_wr_span(&hex), "hex");
-    if (pl_decode_base64(&base64, text) && base64.n == key->row->raw_max)
+    if (pl_decode_base64(&base64, text) &&
+        (base64.n == key->row->raw_max || is_pair(key->row, pl_wr_span(&base64))))
         return pl_material_store(key, pl_wr_span(&base64), "base64");
     if (starts_with(text, "ssh-") || starts_with(text, "ecdsa-sha2-"))
         return unreadable("it is an OpenSSH public key; give the file without .pub");
@@ -181,12 +211,20 @@ static pl_err read_fixed_text(struct pl_import_key *key, struct pl_span text)
                           key->row->raw_max);
 }
 
+static bool starts_with_der(struct pl_span file)
+{
+    struct pl_rd r = pl_rd(file);
+    return pl_der(&r, PL_DER_SEQ).n > DER_MIN || pl_input_is_der(file);
+}
+
 static pl_err read_binary(struct pl_import_key *key, struct pl_span file, struct pl_span passphrase)
 {
+    if (pl_openpgp_is_binary(file))
+        return pl_openpgp_read(key, file, passphrase);
     if (file.p[0] == DER_SEQUENCE && file.n > DER_MIN) {
         const pl_err e = pl_pkix_read(key, file, passphrase);
         if (pl_err_code(e) != PL_E_IMPORT_KEY_FILE || key->row->family == PL_FAMILY_RSA ||
-            (pl_input_is_der(file) && !size_fits(key->row, file.n)))
+            (starts_with_der(file) && !size_fits(key->row, file.n) && !is_pair(key->row, file)))
             return e;
         pl_hsm_enter();
     }
@@ -201,7 +239,7 @@ static pl_err read_raw_text(struct pl_import_key *key, struct pl_span file)
     return pl_material_store(key, file, "raw bytes");
 }
 
-/* DER or PEM that was encoded once more, as in a Kubernetes secret. */
+/* A key file that was encoded once more, as in a Kubernetes secret. */
 static bool unwrap(struct pl_wr *out, struct pl_span text)
 {
     if (!pl_decode_hex(out, text)) {
@@ -210,8 +248,61 @@ static bool unwrap(struct pl_wr *out, struct pl_span text)
             return false;
     }
     const struct pl_span bytes = pl_wr_span(out);
-    return bytes.n > DER_MIN &&
-           (pl_input_is_der(bytes) || pl_text_from(bytes, "-----BEGIN ").n > 0);
+    return bytes.n > DER_MIN && (pl_input_is_der(bytes) || pl_openpgp_is_binary(bytes) ||
+                                 pl_text_from(bytes, "-----BEGIN ").n > 0);
+}
+
+/* Each PEM block has its label twice. The readers of OpenPGP and PKCS#12 count their own keys. */
+static pl_err refuse_several(struct pl_span text)
+{
+    const size_t secret = (count_of(text, "PRIVATE KEY-----") + 1) / 2 +
+                          count_of(text, AGE_PREFIX) +
+                          (count_of(text, PL_OPENPGP_BEGIN "PRIVATE") > 0);
+    if (secret > 1)
+        return pl_material_several();
+    if (!secret && count_of(text, "PUBLIC KEY-----") > 2)
+        return unreadable("it holds several public keys; give a file with only one of them");
+    if (!secret && count_of(text, "\"kty\"") > 1)
+        return unreadable(
+            "it is a set of JSON Web Keys; give the one member of \"keys\" that you want");
+    return PL_OK;
+}
+
+/* OpenSSH, OpenPGP, PEM or DER. */
+static pl_err read_container(struct pl_import_key *key, struct pl_span file,
+                             struct pl_span passphrase)
+{
+    const struct pl_span openssh = pl_text_from(file, PL_OPENSSH_BEGIN);
+    if (openssh.n)
+        return pl_openssh_read(key, openssh, passphrase);
+    if (pl_openpgp_is_binary(file) ||
+        (count_of(file, PL_OPENPGP_BEGIN) && !count_of(file, " KEY-----")))
+        return pl_openpgp_read(key, file, passphrase);
+    return pl_pkix_read(key, file, passphrase);
+}
+
+static pl_err read_key_set(struct pl_import_key *key, struct pl_span keys)
+{
+    struct pl_json j;
+    struct pl_span only = {0};
+    pl_json_init(&j, keys);
+    if (!pl_json_array(&j) || !pl_json_item(&j) || !pl_json_raw(&j, &only) || pl_json_item(&j))
+        return unreadable("a set of JSON Web Keys must have exactly one member in \"keys\"");
+    return pl_jwk_read(key, only);
+}
+
+/* As solana-keygen writes a key. */
+static pl_err read_byte_array(struct pl_import_key *key, struct pl_span text)
+{
+    struct pl_wr raw PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    struct pl_json j;
+    uint64_t byte = 0;
+    pl_json_init(&j, text);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_u53(&j, UINT8_MAX, &byte);)
+        pl_wr_u8(&raw, (uint8_t)byte);
+    if (pl_json_end(&j) != PL_OK)
+        return unreadable("it is not one JSON array of numbers from 0 to 255");
+    return pl_material_store(key, pl_wr_span(&raw), "a JSON array of bytes");
 }
 
 static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
@@ -219,15 +310,15 @@ static pl_err read_other_text(struct pl_import_key *key, struct pl_span text,
 {
     struct pl_wr inner PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
     if (pl_json_member(text, "keys").n)
-        return unreadable(
-            "it is a set of JSON Web Keys; give the one member of \"keys\" that you want");
+        return read_key_set(key, pl_json_member(text, "keys"));
     if (pl_json_member(text, "kty").n)
         return pl_jwk_read(key, text);
+    if (starts_with(text, "["))
+        return read_byte_array(key, text);
     if (!unwrap(&inner, text))
         return read_fixed_text(key, text);
-    const struct pl_span openssh = pl_text_from(pl_wr_span(&inner), PL_OPENSSH_BEGIN);
-    return openssh.n ? pl_openssh_read(key, openssh, passphrase)
-                     : pl_pkix_read(key, pl_wr_span(&inner), passphrase);
+    PL_TRY(refuse_several(pl_wr_span(&inner)));
+    return read_container(key, pl_wr_span(&inner), passphrase);
 }
 
 /* Key files that are not read, and what to do about each. Any bytes would pass as an HMAC key. */
@@ -238,7 +329,6 @@ static pl_err refuse_known_forms(struct pl_span file)
     } forms[] = {
         {"PuTTY-User-Key-File-",
          "it is a PuTTY key; convert it with `puttygen FILE -O private-openssh`"},
-        {"-----BEGIN PGP ", "it is an OpenPGP key, which cannot be imported; create a new key"},
         {"---- BEGIN SSH2 ", "it is in the format of RFC 4716; convert it with `ssh-keygen -i`"},
         {"\xfe\xed\xfe\xed",
          "it is a Java keystore; convert it with `keytool -importkeystore -deststoretype pkcs12`"},
@@ -248,8 +338,6 @@ static pl_err refuse_known_forms(struct pl_span file)
             return unreadable(forms[i].why);
     return PL_OK;
 }
-
-#define AGE_PREFIX "AGE-SECRET-KEY-"
 
 /* An identity file of age-keygen, which has comments before the key. */
 static pl_err read_age(struct pl_import_key *key, struct pl_span text)
@@ -268,16 +356,12 @@ static pl_err read_age(struct pl_import_key *key, struct pl_span text)
 static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_span text,
                      struct pl_span passphrase)
 {
-    const struct pl_span openssh = pl_text_from(text, PL_OPENSSH_BEGIN);
     PL_TRY(refuse_known_forms(pl_trimmed(text)));
-    if (count_of(text, "PRIVATE KEY-----") > 2 || count_of(text, AGE_PREFIX) > 1)
-        return unreadable("it holds several private keys; give a file with only one of them");
+    PL_TRY(refuse_several(text));
     if (count_of(text, AGE_PREFIX))
         return read_age(key, text);
-    if (openssh.n)
-        return pl_openssh_read(key, openssh, passphrase);
     if (pl_text_from(text, "-----BEGIN ").n)
-        return pl_pkix_read(key, text, passphrase);
+        return read_container(key, text, passphrase);
     if (!is_text(text))
         return read_binary(key, file, passphrase);
     const bool is_jwk = pl_json_member(text, "kty").n || pl_json_member(text, "keys").n;
@@ -290,6 +374,21 @@ static pl_err detect(struct pl_import_key *key, struct pl_span file, struct pl_s
     return read_other_text(key, pl_trimmed(text), passphrase);
 }
 
+/* Armor that is copied from a web page or an email may have no-break spaces. */
+static void restore_spaces(struct pl_wr *text)
+{
+    size_t n = 0;
+    if (!count_of(pl_wr_span(text), "-----BEGIN"))
+        return;
+    for (size_t i = 0; i < text->n; i++) {
+        const bool no_break = starts_with(pl_span(text->p + i, text->n - i), "\xc2\xa0");
+        text->p[n++] = no_break ? ' ' : text->p[i];
+        i += no_break;
+    }
+    pl_wipe(text->p + n, text->n - n);
+    text->n = n;
+}
+
 static pl_err read_file(struct pl_import_key *key, struct pl_span file,
                         const struct pl_import_options *o)
 {
@@ -300,6 +399,7 @@ static pl_err read_file(struct pl_import_key *key, struct pl_span file,
         return pl_material_store(key, file, "raw bytes");
     pl_plain_text(&text, file);
     PL_TRY(pl_wr_end(&text));
+    restore_spaces(&text);
     if (o->format == PL_IMPORT_DETECT)
         return detect(key, file, pl_wr_span(&text), pl_span_of(o->passphrase));
     PL_REQUIRE(o->format == PL_IMPORT_HEX || o->format == PL_IMPORT_BASE64, CALL_ARGUMENT);

@@ -17,7 +17,8 @@ struct pl_import_key {
     const struct pl_type_row *row;
     const char *source;
     bool typed; /* the file itself says which type of key it is */
-    bool is_public;
+    bool is_public, is_openpgp;
+    struct pl_import_openpgp openpgp;
     size_t n;
     uint8_t raw[PL_KEY_SECRET_MAX]; /* as pl_type_import() takes it */
 };
@@ -41,6 +42,17 @@ PL_CHECKED pl_err pl_material_store_scalar(struct pl_import_key *key, struct pl_
                                            const char *source);
 /* Stores public bytes, as a key that only verifies. */
 PL_CHECKED pl_err pl_material_store_public(struct pl_import_key *key, struct pl_span pub);
+
+/* IMPORT_KEY_FILE, explained, for a file with more than one key. */
+PL_CHECKED pl_err pl_material_several(void);
+
+/* ---- openpgp.c ------------------------------------------------------------------------------- */
+
+#define PL_OPENPGP_BEGIN "-----BEGIN PGP "
+bool pl_openpgp_is_binary(struct pl_span file);
+/* Reads the only secret key, or the only one that signs, of an armored or binary export. */
+PL_CHECKED pl_err pl_openpgp_read(struct pl_import_key *key, struct pl_span file,
+                                  struct pl_span passphrase);
 
 /* ---- rsa.c ----------------------------------------------------------------------------------- */
 
@@ -75,7 +87,7 @@ PL_CHECKED pl_err pl_pkix_check_pair(const struct pl_import_key *key, struct pl_
 /* Appends the EncryptedPrivateKeyInfo (RFC 5958) of a PKCS#8 key. */
 PL_CHECKED pl_err pl_pkix_encrypt(struct pl_wr *out, struct pl_span pkcs8,
                                   struct pl_span passphrase);
-/* Reads the first private key, or else the first public key, of PEM, DER or PKCS#12.
+/* Reads the private key, or else the public key, of PEM, DER or PKCS#12.
  * IMPORT_KEY_FILE when there is neither. */
 PL_CHECKED pl_err pl_pkix_read(struct pl_import_key *key, struct pl_span file,
                                struct pl_span passphrase);

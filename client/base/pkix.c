@@ -18,6 +18,7 @@ struct passphrase {
     struct pl_span text;
     bool asked;
     bool opened; /* a PKCS#12 file's MAC matches */
+    int keys;    /* in that file */
 };
 
 static void free_pkey(EVP_PKEY **p) { EVP_PKEY_free(*p); }
@@ -53,6 +54,39 @@ static bool has_passphrase(PKCS12 *bag, const char *text)
            (!*text && PKCS12_verify_mac(bag, NULL, 0) == 1);
 }
 
+/* Nested bags, which no common program writes, each count as a key. */
+static int count_in_bags(const STACK_OF(PKCS12_SAFEBAG) * bags)
+{
+    int n = 0;
+    for (int i = 0; i < sk_PKCS12_SAFEBAG_num(bags); i++) {
+        const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
+        const int kind = PKCS12_SAFEBAG_get_nid(bag);
+        n += kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag || kind == NID_secretBag;
+        if (kind == NID_safeContentsBag)
+            n += sk_PKCS12_SAFEBAG_num(PKCS12_SAFEBAG_get0_safes(bag));
+    }
+    return n;
+}
+
+/* PKCS12_parse() returns the first key, and does not report others. */
+static int count_keys(const PKCS12 *store, const char *passphrase)
+{
+    STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(store);
+    int n = 0;
+    for (int i = 0; i < sk_PKCS7_num(safes); i++) {
+        PKCS7 *safe = sk_PKCS7_value(safes, i);
+        STACK_OF(PKCS12_SAFEBAG) *bags = PKCS7_type_is_data(safe)
+                                             ? PKCS12_unpack_p7data(safe)
+                                             : PKCS12_unpack_p7encdata(safe, passphrase, -1);
+        if (!bags && !*passphrase)
+            bags = PKCS12_unpack_p7encdata(safe, NULL, 0);
+        n += count_in_bags(bags);
+        sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+    }
+    sk_PKCS7_pop_free(safes, PKCS7_free);
+    return n;
+}
+
 static EVP_PKEY *decode_pkcs12(struct pl_span der, struct passphrase *p)
 {
     char text[PEM_BUFSIZE + 1] = "";
@@ -65,6 +99,7 @@ static EVP_PKEY *decode_pkcs12(struct pl_span der, struct passphrase *p)
         (has_mac || PKCS12_set_mac(bag, text, -1, NULL, 0, 1, NULL)))
         (void)PKCS12_parse(bag, text, &key, NULL, NULL);
     p->opened = has_mac && has_passphrase(bag, text);
+    p->keys = key ? count_keys(bag, text) : 0;
     PKCS12_free(bag);
     pl_wipe(text, sizeof(text));
     return key;
@@ -285,11 +320,102 @@ static pl_err read_ml_dsa(struct pl_import_key *key, struct pl_span file, pl_err
                           knows_ml_dsa() ? "the ML-DSA key is damaged" : NEEDS_ML_DSA);
 }
 
+/* Writes version 1 of a key in PKCS#8 version 2 (RFC 5958), which OpenSSL 3.0 cannot decode, and
+ * finds the public key. Older releases of Rust's ring wrap that in an explicit tag. */
+static bool downgrade(struct pl_wr *out, struct pl_span *out_public, struct pl_span der)
+{
+    enum { IMPLICIT_PUBLIC = 0x81, EXPLICIT_PUBLIC = PL_DER_CTX | 1 };
+    struct pl_rd all = pl_rd(der), r = pl_rd(pl_der(&all, PL_DER_SEQ));
+    const uint64_t version = pl_der_u64(&r);
+    const size_t opened = pl_der_open(out, PL_DER_SEQ);
+    pl_der_put_u64(out, 0);
+    pl_der_put(out, PL_DER_SEQ, pl_der(&r, PL_DER_SEQ));
+    pl_der_put(out, PL_DER_OCTETS, pl_der(&r, PL_DER_OCTETS));
+    pl_der_close(out, opened);
+    if (pl_der_next_is(&r, PL_DER_CTX))
+        (void)pl_der(&r, PL_DER_CTX); /* attributes */
+    const bool wrapped = pl_der_next_is(&r, EXPLICIT_PUBLIC);
+    struct pl_rd inner = pl_rd(pl_der(&r, wrapped ? EXPLICIT_PUBLIC : IMPLICIT_PUBLIC));
+    *out_public = wrapped ? pl_der(&inner, PL_DER_BITS) : pl_rd_bytes(&inner, pl_rd_left(&inner));
+    return version == 1 && pl_rd_end(&r) == PL_OK && !out->bad && out_public->n > 1;
+}
+
+/* Replaces an EncryptedPrivateKeyInfo with its contents, if the passphrase opens it. */
+static void decrypt_pkcs8(struct pl_wr *der, struct pl_span passphrase)
+{
+    X509_SIG *info = d2i_X509_SIG(NULL, &(const uint8_t *){der->p}, (long)der->n);
+    const X509_ALGOR *how = NULL;
+    const ASN1_OCTET_STRING *sealed = NULL;
+    uint8_t *plain = NULL;
+    int n = 0;
+    if (info)
+        X509_SIG_get0(info, &how, &sealed);
+    if (info && PKCS12_pbe_crypt(how, (const char *)passphrase.p, (int)passphrase.n,
+                                 ASN1_STRING_get0_data(sealed), ASN1_STRING_length(sealed), &plain,
+                                 &n, 0)) {
+        der->n = 0;
+        pl_wr_bytes(der, pl_span(plain, (size_t)n));
+        OPENSSL_clear_free(plain, (size_t)n);
+    }
+    X509_SIG_free(info);
+}
+
+/* Returns NULL for any other file. */
+static pl_err read_version_2(struct pl_import_key *key, struct pl_span file,
+                             const struct passphrase *p)
+{
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * (size_t)PL_IMPORT_KEY_FILE_MAX);
+    struct pl_wr older PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_IMPORT_KEY_FILE_MAX);
+    struct pl_span bits = {0};
+    pl_wr_bytes(&der, file);
+    pl_input_pem(&der, p->asked ? "ENCRYPTED PRIVATE KEY" : "PRIVATE KEY");
+    pl_input_binary(&der);
+    if (p->asked && p->text.n)
+        decrypt_pkcs8(&der, p->text);
+    if (!downgrade(&older, &bits, pl_wr_span(&der)))
+        return NULL;
+    EVP_PKEY *pkey PL_CLEANUP(free_pkey) =
+        decode_der(pl_wr_span(&older), true, &(struct passphrase){0});
+    if (!pkey)
+        return NULL;
+    PL_TRY(take(key, pkey, "a private key in PKCS#8 version 2"));
+    /* The other families have their public key inside the private one, where take() checks it. */
+    return key->row->family == PL_FAMILY_OKP
+               ? pl_pkix_check_pair(key, pl_span_sub(bits, 1, bits.n - 1))
+               : PL_OK;
+}
+
+/* Whether the first DER value is followed by another private key. */
+static bool has_second_key(struct pl_span der)
+{
+    struct pl_rd r = pl_rd(der);
+    (void)pl_der(&r, PL_DER_SEQ);
+    while (!r.bad && pl_der_next_is(&r, PL_DER_SEQ)) {
+        struct pl_rd next = pl_rd(pl_der(&r, PL_DER_SEQ));
+        if (pl_der_next_is(&next, PL_DER_INT) ||
+            (pl_der(&next, PL_DER_SEQ).n && pl_der_next_is(&next, PL_DER_OCTETS)))
+            return true;
+    }
+    return false;
+}
+
 static pl_err read_key(struct pl_import_key *key, struct pl_span file, struct passphrase *p)
 {
     const bool pem = pl_text_from(file, "-----BEGIN ").n > 0;
     EVP_PKEY *(*decode)(struct pl_span, bool, struct passphrase *) = pem ? decode_pem : decode_der;
     EVP_PKEY *pkey PL_CLEANUP(free_pkey) = decode(file, true, p);
+    if (!pem && has_second_key(file))
+        return pl_material_several();
+    if (p->keys > 1)
+        return pl_hsm_explain(
+            PL_FAIL(IMPORT_KEY_FILE),
+            "the keystore holds %d keys; copy the one that you want with `keytool -importkeystore "
+            "-srckeystore FILE -srcalias ALIAS -destkeystore NEW.p12`",
+            p->keys);
+    /* A key that OpenSSL has decrypted is not worth a second key derivation. */
+    const pl_err newer = pkey && p->asked ? NULL : read_version_2(key, file, p);
+    if (newer)
+        return newer;
     /* A damaged private key must not turn into the public key that follows it. */
     if (!pkey && !p->asked && !pl_text_from(file, "PRIVATE KEY-----").n)
         pkey = decode(file, false, p);

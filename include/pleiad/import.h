@@ -29,7 +29,7 @@ struct pl_import_key;
 
 enum pl_import_format {
     /* PEM or DER (PKCS#8, encrypted PKCS#8, SEC 1, PKCS#12, SubjectPublicKeyInfo), a JWK, an
-     * unencrypted OpenSSH private key, an xprv, hex, base64 of 32 bytes, or raw bytes. An
+     * OpenSSH or OpenPGP private key, an xprv, hex, base64 of 32 bytes, or raw bytes. An
      * hmac_sha256 key may be text, of which a byte order mark and the final line ending are not a
      * part. */
     PL_IMPORT_DETECT = 0,
@@ -41,7 +41,7 @@ enum pl_import_format {
 struct pl_import_options {
     size_t size;
     enum pl_import_format format;
-    struct pl_bytes passphrase; /* of an encrypted PEM or DER file */
+    struct pl_bytes passphrase; /* of an encrypted file */
 };
 #define PL_IMPORT_OPTIONS(...)                                                                     \
     ((struct pl_import_options){.size = sizeof(struct pl_import_options), __VA_ARGS__})
@@ -67,6 +67,13 @@ PL_API_CHECKED pl_err pl_import_key_pkcs11(struct pl_import_key **out, const cha
 
 /* How the key was obtained, for people, such as "an OpenSSH private key". The text is static. */
 PL_API const char *pl_import_key_source(const struct pl_import_key *key);
+/* What identifies an OpenPGP key beyond its numbers. Vaults do not store it. */
+struct pl_import_openpgp {
+    uint32_t created_s; /* Unix time */
+    unsigned char fingerprint[20];
+};
+/* NULL unless the key came from an OpenPGP file. Valid until the key is freed. */
+PL_API const struct pl_import_openpgp *pl_import_key_openpgp(const struct pl_import_key *key);
 /* Wipes and frees the key. NULL is allowed. */
 PL_API void pl_import_key_free(struct pl_import_key *key);
 

@@ -11,6 +11,7 @@ sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 
 
 import jwt  # noqa: E402
 from cryptography.hazmat.primitives.asymmetric import utils  # noqa: E402
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes  # noqa: E402
 
 from programs import contents, public, refused, to_file  # noqa: E402
 from world import PLEIAD, end, must, ok, path, play, pleiad, read, run, write  # noqa: E402
@@ -152,11 +153,81 @@ def key_files():
     named('one for another type', 'symmetric', 'made', 'p256')
 
 
+def der(tag, *parts):
+    body = b''.join(parts)
+    size = len(body).to_bytes(1 + (len(body) > 255), 'big')
+    return bytes([tag] + [0x80 + len(size)] * (len(body) > 127)) + size + body
+
+
+def pem(label, body):
+    return f'-----BEGIN {label}-----\n{base64.encodebytes(body).decode()}-----END {label}-----\n'
+
+
+def pkcs(arcs, *parts):
+    """A sequence that starts with an identifier below 1.2.840.113549.1."""
+    return der(0x30, der(6, bytes.fromhex('2a864886f70d01'), bytes(arcs)), *parts)
+
+
+def encrypted(plain):
+    salt, pad = bytes(16), 16 - len(plain) % 16
+    aes = Cipher(algorithms.AES(hashlib.pbkdf2_hmac('sha1', b'correct horse', salt, 1, 16)), modes.CBC(salt))
+    scheme = der(0x30, pkcs((5, 12), der(0x30, der(4, salt), der(2, b'\1'))),
+                 der(0x30, der(6, bytes.fromhex('608648016503040102')), der(4, salt)))
+    return der(0x30, pkcs((5, 13), scheme), der(4, aes.encryptor().update(plain + bytes([pad] * pad))))
+
+
+def keystore(*keys):
+    def data(*parts):
+        return pkcs((7, 1), der(0xa0, der(4, der(0x30, *parts))))
+    return der(0x30, der(2, b'\3'), data(data(*(pkcs((12, 10, 1, 2), der(0xa0, encrypted(key))) for key in keys))))
+
+
+def library_forms():
+    """With the first key of RFC 8032 section 7.1."""
+    seed = bytes.fromhex('9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60')
+    point = bytes.fromhex('d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a')
+
+    def pkcs8(*more):
+        return der(0x30, der(2, bytes([bool(more)])), bytes.fromhex('300506032b6570'), der(4, der(4, seed)), *more)
+
+    def command(name, form, kind='ed25519'):
+        return 'key', 'import', '--type', kind, '--name', name, '--passphrase-file', 'pw', write('made', form)
+
+    def imports(name, form, kind='ed25519', expected=point):
+        done = run(PLEIAD, *command(name, form, kind))
+        ok(f'{name} imports', done.returncode == 0
+           and contents(to_file('point', 'key', 'public', '--key', name, '--format', 'raw')) == expected, done.stderr)
+
+    jwk = {'kty': 'OKP', 'crv': 'Ed25519', 'd': base64.urlsafe_b64encode(seed).decode()}
+    imports('libsodium', base64.b64encode(seed + point))
+    imports('solana', json.dumps(list(seed + point)))
+    imports('version-2', pkcs8(der(0xa0), der(0x81, b'\0', point)))
+    imports('ring', pem('PRIVATE KEY', pkcs8(der(0xa1, der(3, b'\0', point)))))
+    imports('encrypted-version-2', pem('ENCRYPTED PRIVATE KEY', encrypted(pkcs8(der(0x81, b'\0', point)))))
+    imports('no-break-spaces', pem('PRIVATE KEY', pkcs8()).replace(' ', '\xa0').encode())
+    imports('set-of-one', json.dumps({'keys': [jwk]}))
+    imports('keystore-of-one', keystore(pkcs8()))
+    base = b'\4' + b''.join(number.to_bytes(32, 'big') for number in BASE)
+    imports('point-and-scalar', base + bytes(31) + b'\1', 'secp256k1', base)
+    for title, words, form in (
+            ('64 bytes of two keys', 'does not match', seed + seed),
+            ('version 2 with another public key', 'does not match', pkcs8(der(0x81, b'\0', seed))),
+            ('an array with a large number', '0 to 255', json.dumps([256] * 32)),
+            ('a keystore with two keys', 'holds 2 keys', keystore(pkcs8(), pkcs8())),
+            ('DER twice', 'several private', pkcs8() * 2),
+            ('PEM twice, in base64', 'several private', base64.b64encode(pem('PRIVATE KEY', pkcs8()).encode() * 2)),
+            ('PEM with an age identity', 'several private', pem('PRIVATE KEY', pkcs8()) + 'AGE-SECRET-KEY-1'),
+            ('a JWK on each line', 'set of JSON Web Keys', (json.dumps(jwk) + '\n') * 2),
+            ('a list of public keys', 'several public', read(public('ring')) * 2)):
+        refused(title + ' is refused', words, *command('no', form))
+
+
 def test():
     pleiad('dev', 'up', '--vaults', '1')
     key_sets()
     secp256k1()
     key_files()
+    library_forms()
 
 
 play(test, end)

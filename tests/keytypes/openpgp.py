@@ -41,6 +41,58 @@ def signatures(kind):
        and done.stdout == ''.join(line.rstrip() + '\n' for line in TEXT.split('\n')), done.stdout, done.stderr)
 
 
+def imports():
+    owner = ('gpg', '--batch', '--homedir', path('owner'), '--pinentry-mode', 'loopback', '--passphrase-file', 'pw',
+             '--faked-system-time', '20200101T000000!')
+
+    def generate(*args):
+        return must(*owner, '--status-fd', '1', *args, 'never').split('KEY_CREATED')[1].split()[1]
+
+    def export(*args):
+        must(*owner, '--yes', '--output', 'export', *args)
+        return 'export'
+
+    def command(kind, name, file, passphrase='pw'):
+        return 'key', 'import', '--type', kind, '--name', name, '--passphrase-file', passphrase, file
+
+    def moves(title, kind, name, file):
+        done = run(PLEIAD, *command(kind, name, file))
+        must(*GPG, '--import', input=must(*owner, '--armor', '--export'))
+        ok(title + ' signs under its old certificate',
+           done.returncode == 0 and gpg_verifies(sign(name, 'openpgp', 'text'), 'text'), done.stderr)
+        return done.stderr
+
+    os.mkdir('owner', 0o700)
+    write('owner/gpg-agent.conf', 'disable-scdaemon\ns2k-count 65536\n')
+    write('pw', '\n')
+    first = generate('--quick-generate-key', 'Archive', 'ed25519', 'sign')
+    generate('--quick-add-key', first, 'cv25519', 'encr')
+    ok('the key for encryption is not dropped silently',
+       'its other keys' in moves('an armored key', 'ed25519', 'old', export('--armor', '--export-secret-keys')))
+    refused('another type is refused', 'it is ed25519, not p256', *command('p256', 'no', 'export'))
+    refused('so is half a file', 'damaged', *command('ed25519', 'no', write('half', contents('export')[:400])))
+    refused('and a certificate', 'without a secret key', *command('ed25519', 'no', export('--export')))
+    subkey = generate('--quick-add-key', first, 'rsa2048', 'sign')
+    refused('two signing keys are named', f'{first[-16:]}, {subkey[-16:]}'.lower(),
+            *command('ed25519', 'no', export('--export-secret-keys')))
+    moves('an RSA subkey in binary', 'rsa2048', 'subkey', export('--export-secret-subkeys', subkey + '!'))
+    refused('a name that is taken is refused', 'NAME_TAKEN', *command('rsa2048', 'old', 'export'))
+    ok('and its key keeps its fingerprint', first in must(*GPG, '--show-keys', certificate('old')))
+    pleiad('key', 'rotate', '--key', 'old')
+    ok('a later version has the usual time',
+       ':1704067200:' in must(*GPG, '--with-colons', '--show-keys', certificate('old')))
+    write('pw', 'open sesame\n')
+    second = generate('--quick-generate-key', 'Release', 'ed25519', 'cert')
+    generate('--quick-add-key', second, 'nistp384/ecdsa', 'sign')
+    moves('the only signing subkey, with a passphrase,', 'p384', 'locked', export('--export-secret-keys', second))
+    refused('a wrong passphrase is named', 'IMPORT_PASSPHRASE', *command('p384', 'no', 'export', 'text'))
+    write('offer', pleiad('import', 'prepare', '--type', 'p384', '--name', 'no'))
+    refused('a sealed import is refused', 'lose its fingerprint', 'import', 'seal', '--offer', 'offer',
+            '--passphrase-file', 'pw', 'export')
+    write('.pleiad/keys/old.transit', '{"openpgp": {"created": 1}}')
+    refused('damaged settings are named', 'old.transit', 'sign', '--key', 'old', '--format', 'openpgp', 'text')
+
+
 def edges():
     for text in ('', '\n', 'a\n\n', '-' * 19990):
         ok(f'a clear text of {len(text)} bytes verifies',
@@ -114,6 +166,10 @@ def test():
     write('text', TEXT)
     for kind in ('ed25519', 'p384', 'rsa2048'):
         signatures(kind)
+    try:
+        imports()
+    finally:
+        run('gpgconf', '--homedir', path('owner'), '--kill', 'gpg-agent')
     edges()
     approvals()
     apt()

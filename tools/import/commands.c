@@ -1,5 +1,6 @@
 /* pleiad key import, and pleiad import prepare, show, seal and load. */
 #include "tools/import/import.h"
+#include "tools/openpgp/origin.h"
 #include "tools/policy_set.h"
 
 #include <string.h>
@@ -29,6 +30,8 @@ int tool_key_import(struct tool *t)
         code = tool_key_spec(t, &spec, &text);
     if (code < 0)
         code = tool_key_source_read(t, &key, spec.type);
+    if (code < 0 && pl_import_key_openpgp(key))
+        code = openpgp_origin_write(t, &u, &spec, pl_import_key_openpgp(key));
     if (code >= 0)
         return code;
     const pl_err e = pl_hsm_key_import(&u.key, u.hsm, &spec, key);
@@ -96,6 +99,10 @@ static int seal(struct tool *t)
     code = tool_key_source_read(t, &key, type);
     if (code >= 0)
         return code;
+    if (pl_import_key_openpgp(key))
+        return tool_fail_with(t, tool_input_name(t), PL_FAIL(IMPORT_KEY_FILE),
+                              "an OpenPGP key would lose its fingerprint in a sealed import; use "
+                              "`pleiad key import`");
     const pl_err e = pl_import_seal(&sealed, o.app, o.anchor, tool_bytes(&offer), key);
     if (e != PL_OK)
         return tool_use_fail(t, tool_text(t, "offer"), e);

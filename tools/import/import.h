@@ -51,7 +51,7 @@ extern const struct tool_opt tool_key_import_opts[], tool_key_attest_opts[],
     {.name = "format", .arg = TOOL_CHOICE, .meta = "FORMAT", .choices = "raw,hex,base64", \
      .help = "how FILE is encoded (default: detect it)"}, \
     {.name = "passphrase-file", .arg = TOOL_FILE, .meta = "FILE", \
-     .help = "the passphrase of an encrypted PEM or DER key (default: ask)"}, \
+     .help = "the passphrase of an encrypted key file (default: ask)"}, \
     {.name = "from-pkcs11", .arg = TOOL_TEXT, .meta = "URI", \
      .help = "instead of FILE: the key in a token, such as pkcs11:token=root;object=release"}, \
     {.name = "module", .arg = TOOL_FILE, .meta = "FILE", \

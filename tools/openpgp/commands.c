@@ -1,7 +1,7 @@
 /* The OpenPGP formats of pleiad sign and pleiad key public. */
 #include "platform/input/input.h"
 #include "platform/platform.h"
-#include "tools/use/use.h"
+#include "tools/openpgp/origin.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -114,18 +114,34 @@ static int hash_input(struct tool *t, struct tool_use *u)
 
 /* ---- The call -------------------------------------------------------------------------------- */
 
+/* Only the imported version has the imported time. */
+static pl_err begin_dated(struct openpgp *s, const struct pl_type_row *row, struct pl_span raw,
+                          const struct pl_import_openpgp *origin)
+{
+    PL_TRY(openpgp_begin(s, row, raw, origin->created_s));
+    if (origin->created_s == OPENPGP_CREATED_S ||
+        memcmp(s->fingerprint, origin->fingerprint, sizeof(s->fingerprint)) == 0)
+        return PL_OK;
+    openpgp_free(s);
+    return openpgp_begin(s, row, raw, OPENPGP_CREATED_S);
+}
+
 static int begin(struct tool *t, struct tool_use *u)
 {
     const struct pl_type_row *row = tool_use_row(u);
     struct pl_hsm_result *key = NULL;
     struct pl_span raw;
+    struct pl_import_openpgp origin = {.created_s = OPENPGP_CREATED_S};
+    const int code = openpgp_origin_read(t, u, &origin);
+    if (code >= 0)
+        return code;
     pl_err e = pl_hsm_public_key(u->key, PL_HSM_RAW, &u->options, &key);
     if (e != PL_OK)
         return tool_use_fail(t, u->subject, e);
     raw.p = pl_hsm_result_bytes(key, &raw.n);
     u->options.version = pl_hsm_result_version(key);
     u->options.digest = row->digest_n > 0;
-    e = openpgp_begin(&u->openpgp, row, raw);
+    e = begin_dated(&u->openpgp, row, raw, &origin);
     pl_hsm_result_free(key);
     u->call = (struct pl_hsm_call){.op = PL_HSM_SIGN,
                                    .data = {u->openpgp.digest, u->openpgp.digest_n},
@@ -144,7 +160,7 @@ static int prepare_certificate(struct tool *t, struct tool_use *u, struct pl_spa
         return code;
     pl_err e = openpgp_hash_user_id(&u->openpgp, user_id);
     if (e == PL_OK)
-        e = openpgp_digest(&u->openpgp, OPENPGP_USER_ID, OPENPGP_CREATED_S);
+        e = openpgp_digest(&u->openpgp, OPENPGP_USER_ID, u->openpgp.created_s);
     return e == PL_OK ? -1 : tool_fail(t, u->subject, e);
 }
 
@@ -174,6 +190,9 @@ int tool_openpgp_prepare(struct tool *t, struct tool_use *u)
     int code = read_time(t, u, &time_s);
     if (code < 0)
         code = begin(t, u);
+    if (code < 0 && time_s < u->openpgp.created_s)
+        code = tool_usage(t, "the signature would be older than the imported OpenPGP key; check "
+                             "--signed-at and the clock");
     if (code < 0)
         code = hash_input(t, u);
     if (code >= 0)

@@ -38,11 +38,12 @@ static void put_subpacket(struct pl_wr *w, uint8_t type, struct pl_span body)
 }
 
 /* Section 5.5.5. An identifier is written as its length and its contents. */
-static pl_err put_key(struct pl_wr *w, const struct pl_type_row *row, struct pl_span raw)
+static pl_err put_key(struct pl_wr *w, const struct pl_type_row *row, struct pl_span raw,
+                      uint32_t created_s)
 {
     uint8_t pub[PL_KEY_PUBLIC_MAX] = {0x40}; /* the prefix of a native point */
     pl_wr_u8(w, VERSION);
-    pl_wr_be32(w, OPENPGP_CREATED_S);
+    pl_wr_be32(w, created_s);
     pl_wr_u8(w, algorithm_of(row));
     if (row->family == PL_FAMILY_RSA) {
         PL_REQUIRE(pl_public_from_raw(pub, row, raw), VAULT_ANSWER);
@@ -61,18 +62,20 @@ static pl_err put_key(struct pl_wr *w, const struct pl_type_row *row, struct pl_
 
 static void free_crypto(struct pl_crypto **c) { pl_crypto_free(*c); }
 
-pl_err openpgp_begin(struct openpgp *s, const struct pl_type_row *row, struct pl_span raw)
+pl_err openpgp_begin(struct openpgp *s, const struct pl_type_row *row, struct pl_span raw,
+                     uint32_t created_s)
 {
     struct pl_crypto *c PL_CLEANUP(free_crypto) = NULL;
     struct pl_wr packet PL_CLEANUP(pl_wr_free) = pl_wr_heap(PACKET_MAX);
     *s = (struct openpgp){.row = row,
+                          .created_s = created_s,
                           .key = pl_wr_heap(PACKET_MAX),
                           .hashed = pl_wr_heap(PACKET_MAX),
                           .digest_n = row->digest_n ? row->digest_n : PL_SHA256_BYTES};
     PL_REQUIRE(pl_type_has(row, PL_OP_SIGN) && row->family != PL_FAMILY_ML_DSA &&
                    !pl_span_is(pl_span_str(row->curve), "secp256k1"),
                FORMAT_TYPE);
-    PL_TRY(put_key(&s->key, row, raw));
+    PL_TRY(put_key(&s->key, row, raw, created_s));
     put_packet(&packet, TAG_KEY, pl_wr_span(&s->key));
     PL_TRY(pl_wr_end(&packet));
     PL_TRY(pl_crypto_new(&c));
