@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
-With --quick, as in ./check, clang-tidy reads only the product's source files, without clang's analyzer. With --deep,
-as in the long tier, only clang-tidy runs, with the analyzer and on headers, tests and benchmarks too.
+With --quick, as in ./check, clang-tidy runs without clang's analyzer. With --deep,
+as in the long tier, only clang-tidy runs, with the analyzer.
 """
 import json
 import os
@@ -58,8 +58,6 @@ def clang_tidy(names: list[str], quick: bool) -> list[list[str]]:
     # A header may need the include folders of any library.
     libraries = sorted({flag for own in flags.values() for flag in own if flag.startswith('-I/usr/')})
     groups: dict[tuple[str, ...], list[str]] = {}
-    if quick:
-        names = [name for name in names if name.endswith('.c') and not name.startswith(('tests/', 'bench/'))]
     for name in names:
         groups.setdefault(tuple(flags.get(name, DEFAULT_FLAGS + libraries)), []).append(name)
     size, options = (QUICK_FILES, QUICK_OPTIONS) if quick else (1, [])
