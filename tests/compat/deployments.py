@@ -129,7 +129,10 @@ def check_status():
     ok("status finds every item healthy",
        {item["name"]: item["verdict"] for item in status["items"]} == dict.fromkeys(expected, "ok"), status)
     ok("but cannot account for the disk's shares", status["unaccounted"] == 4, status)
-    f.must("key", "track", "disk.img")
+    if IS_TEAM:
+        f.must("key", "track", "disk.img")
+    else:  # the file that this commit's `key track` wrote for the same disk
+        shutil.copytree(os.path.join(HERE, "c50669cb"), f.path("home/keys"), dirs_exist_ok=True)
     status = f.json("status")
     ok("until the disk is tracked", (status["disks"]["ok"], status["unaccounted"]) == (1, 0), status)
 

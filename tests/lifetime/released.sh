@@ -23,3 +23,8 @@ for thing in kv-secret disk; do
     replace=replace:$thing:omitted
     tests/lifetime/lifetime.py --release "$bin" --expect-loss "create:$thing" "$replace" "$replace" "$replace"
 done
+
+# That release's repair must also leave a tracked descriptor alone.
+ci/meson.py build gcc tests/inventory/overwrite_record > /dev/null
+PLEIAD=$PWD/build/gcc/tools/pleiad OVERWRITE_RECORD=$PWD/build/gcc/tests/inventory/overwrite_record \
+    PYTHONPATH=$PWD/tests/fixture PYTHONDONTWRITEBYTECODE=1 tests/inventory/records.py "$bin/pleiad"
