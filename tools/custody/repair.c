@@ -129,6 +129,13 @@ static void collect(struct tally *tally, const struct pl_repair_event *event)
     g->keys++;
 }
 
+/* Among all items, only a KV secret has a slash in its name. Nobody keeps its descriptors. */
+static bool outdates_descriptor(const struct tool *t, const struct pl_repair_event *event)
+{
+    return event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0 &&
+           (tool_text(t, "key") || !strchr(event->key, '/'));
+}
+
 static void on_event(void *arg, const struct pl_repair_event *event)
 {
     struct tally *tally = arg;
@@ -146,9 +153,7 @@ static void on_event(void *arg, const struct pl_repair_event *event)
     const bool waits = code != TOOL_REFUSED && why != PL_E_REPLICA_LAGS && why != PL_E_RECOVER_FEW;
     if (event->error && tally->code != TOOL_REFUSED)
         tally->code = waits ? TOOL_UNREACHABLE : TOOL_REFUSED;
-    tally->reshared += event->news == PL_REPAIR_ACTION && strcmp(event->action, "reshare") == 0 &&
-                       (tool_text(tally->t, "key") ||
-                        !strchr(event->key, '/')); /* KV has no descriptors elsewhere */
+    tally->reshared += outdates_descriptor(tally->t, event);
     if (!tally->t->json)
         collect(tally, event);
     else if (tally->output == PL_OK)

@@ -58,14 +58,26 @@ static void print_cause(const struct pl_key_health *k)
     }
 }
 
-static void print_summary(const struct pl_key_health *k, bool with_cause, bool is_disk)
+static const char *headline(const struct pl_key_health *k)
 {
     static const char *const words[] = {[PL_HEALTH_UNAVAILABLE] = "UNAVAILABLE",
                                         [PL_HEALTH_DEGRADED] = "DEGRADED",
                                         [PL_HEALTH_OK] = "OK"};
-    printf("%s: ", tool_is_hidden_path(k)                    ? "UNKNOWN"
-                   : k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK"
-                                                             : words[k->status]);
+    if (tool_is_hidden_path(k))
+        return "UNKNOWN";
+    return k->status == PL_HEALTH_OK && k->at_risk ? "AT RISK" : words[k->status];
+}
+
+static const char *remedy(const struct pl_key_health *k)
+{
+    if (k->item_class == PL_ITEM_DISK)
+        return "luks reshare --replace";
+    return k->outside && k->item_class == PL_ITEM_SECRET ? "key reshare --replace" : "repair";
+}
+
+static void print_summary(const struct pl_key_health *k, bool with_cause)
+{
+    printf("%s: ", headline(k));
     tool_put(stdout, k->name);
     printf(": %u of %u vaults ready, %u needed", k->ready, k->holders, k->needed);
     fputs(k->threshold && k->needed > k->threshold ? " to wrap" : "", stdout);
@@ -85,10 +97,7 @@ static void print_summary(const struct pl_key_health *k, bool with_cause, bool i
     if (with_cause)
         print_cause(k);
     if (k->repairable)
-        printf("; `pleiad %s` restores what is missing",
-               is_disk                                         ? "luks reshare --replace"
-               : k->outside && k->item_class == PL_ITEM_SECRET ? "key reshare --replace"
-                                                               : "repair");
+        printf("; `pleiad %s` restores what is missing", remedy(k));
     putchar('\n');
 }
 
@@ -115,12 +124,12 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
 }
 
 /* With --json there is one line for each key. */
-static pl_err print_key(const struct tool *t, const struct pl_key_health *k, bool is_disk)
+static pl_err print_key(const struct tool *t, const struct pl_key_health *k)
 {
     struct pl_hsm_result *json;
     struct pl_span text;
     if (!t->json) {
-        print_summary(k, !tool_text(t, "key"), is_disk);
+        print_summary(k, !tool_text(t, "key"));
         return tool_text(t, "key") ? print_holders(t, k) : PL_OK;
     }
     PL_TRY(pl_health_json(&json, k));
@@ -144,20 +153,6 @@ static int exit_status(const struct tool *t, const struct pl_key_health *k)
     return enough ? TOOL_DONE : TOOL_REFUSED;
 }
 
-static pl_err print_keys(int *worst, const struct tool *t, const struct drill *d)
-{
-    const struct pl_health *report = d->report;
-    const char *name = tool_text(t, "name");
-    for (size_t i = 0; i < pl_health_keys(report); i++) {
-        const struct pl_key_health *k = pl_health_key(report, i);
-        const int status = exit_status(t, k);
-        *worst = status > *worst ? status : *worst;
-        PL_REQUIRE(!name || strcmp(name, k->name) == 0, ANCHOR_KEY);
-        PL_TRY(print_key(t, k, k->item_class == PL_ITEM_DISK));
-    }
-    return PL_OK;
-}
-
 /* Reports what belongs to no item, and returns whether that fails the drill. */
 static bool has_gaps(const struct tool *t, const struct pl_inventory_summary *s)
 {
@@ -169,6 +164,22 @@ static bool has_gaps(const struct tool *t, const struct pl_inventory_summary *s)
                   "their disks or descriptors to `pleiad key track`",
                   s->stale);
     return s->stale || *s->unreadable;
+}
+
+static pl_err print_keys(int *worst, const struct tool *t, const struct drill *d)
+{
+    const struct pl_health *report = d->report;
+    const char *name = tool_text(t, "name");
+    for (size_t i = 0; i < pl_health_keys(report); i++) {
+        const struct pl_key_health *k = pl_health_key(report, i);
+        const int status = exit_status(t, k);
+        *worst = status > *worst ? status : *worst;
+        PL_REQUIRE(!name || strcmp(name, k->name) == 0, ANCHOR_KEY);
+        PL_TRY(print_key(t, k));
+    }
+    if (tool_flag(t, "all") && has_gaps(t, pl_inventory_summary(report)) && *worst == TOOL_DONE)
+        *worst = TOOL_REFUSED;
+    return PL_OK;
 }
 
 /* An error proves nothing, so it has the status of an unavailable key and not of a degraded one. */
@@ -189,8 +200,6 @@ static int drill(struct tool *t)
     pl_err e = examine(t, &d);
     if (e == PL_OK)
         e = print_keys(&worst, t, &d);
-    if (e == PL_OK && !key && has_gaps(t, pl_inventory_summary(d.report)) && worst == TOOL_DONE)
-        worst = TOOL_REFUSED;
     if (e == PL_OK && tool_text(t, "metrics")) {
         key = tool_text(t, "metrics");
         e = tool_metrics_write(key, d.report);
