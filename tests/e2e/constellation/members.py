@@ -162,6 +162,7 @@ def settings(four):
     c.must("constellation", "set", "--replicas", "2")
     c.must("key", "create", "--type", "ed25519", "--name", "pair")
     ok("set gives new keys replicas", len(json.loads(c.read("home/keys/pair.key"))["vaults"]) == 2)
+    c.must("key", "delete", "--key", "pair")
     os.remove(c.path("home", "keys", "pair.key"))
     c.must("constellation", "set", "--replicas", "1")
     limits = json.loads(c.read("home/constellation.json"))["config"]["config"]["limits"]

@@ -113,7 +113,8 @@ def upgrade(operator, members):
     ok("one administrator hands a share over to the named successor", done.returncode == 0, done.stderr)
     c.must("key", "create", "--type", "ed25519", "--name", "only", "--replicas", "1", "--vault", members[1].id)
     done = c.run("constellation", "remove", members[1].address, "--yes", "--dir", "fresh")
-    ok("a key that another desk made is not lost with its vault", b"only: " in done.stderr and done.returncode, done)
+    ok("a key that another desk made is not lost with its vault",
+       b"only would be lost" in done.stderr and done.returncode, done)
     agree("home", "fresh", "remove", old.address, "--yes")
     shutil.rmtree(c.path("fresh"))
     members = members[1:] + [new]
