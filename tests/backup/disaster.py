@@ -53,7 +53,8 @@ def lose(vault_ids, *custodians):
     numbers = [str(vaults()[vault_id]['number']) for vault_id in vault_ids]
     for vault_id in vault_ids:
         stop(vault_id)
-    pleiad('dev', 'up', *[word for number in numbers for word in ('--replace', number)], *BEN)
+    pleiad('dev', 'up', *[word for number in numbers for word in ('--replace', number)],
+           '--sign-with', key_of('ben'))
     for custodian in custodians:
         custodian.join()
 
