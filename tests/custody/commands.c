@@ -33,9 +33,9 @@ static void load(struct world *w, unsigned goals, bool insists)
                                .version = r->version,
                                .min_version = r->min_version,
                                .moves = r->moves,
-                               .needed = r->split ? THRESHOLD : 1,
+                               .needed = pl_plan_has_own_handles(r) ? THRESHOLD : 1,
                                .limit = VAULTS,
-                               .kind = r->split ? PL_KIND_SPLIT : PL_KIND_REPLICAS,
+                               .kind = r->kind,
                                .changing = r->changing,
                                .reviewed = r->changing,
                                .goals = goals,
@@ -56,7 +56,7 @@ static void load(struct world *w, unsigned goals, bool insists)
                                       .versions_due = c->versions_due};
     }
     w->plan.copies = pl_plan_staying(&w->plan) + r->moves;
-    if (!r->split && r->copies > w->plan.copies)
+    if (!pl_plan_has_own_handles(r) && r->copies > w->plan.copies)
         w->plan.copies = r->copies;
 }
 
