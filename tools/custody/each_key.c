@@ -80,6 +80,22 @@ static int add_named(struct tool_each *e)
     return -1;
 }
 
+/* Another member may have reshared or moved a key since this folder fetched its descriptor. */
+static void fetch_named(struct tool_each *e)
+{
+    for (size_t i = 0; i < e->keys; i++) {
+        const char *name = e->named[i].name;
+        char path[PL_HSM_PATH_SIZE];
+        bool named;
+        if (pl_hsm_folder_find(path, &named, tool_home_name(e->t), name) != PL_OK || !named)
+            continue;
+        const pl_err failed = pl_hsm_sync(e->use.hsm, name);
+        if (failed != PL_OK)
+            tool_note(e->t, "%s: the folder's descriptor is used: %s", name,
+                      pl_error_message(failed, pl_hsm_detail()));
+    }
+}
+
 int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity)
 {
     tool_each_init(e, t);
@@ -87,8 +103,12 @@ int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const cha
     int code = tool_flag(t, "all") ? -1 : add_named(e);
     if (code < 0)
         code = tool_use_connect(t, &e->use, as_owner, identity);
-    if (code >= 0 || !tool_flag(t, "all"))
+    if (code >= 0)
         return code;
+    if (!tool_flag(t, "all")) {
+        fetch_named(e);
+        return -1;
+    }
     return tool_each_list(e, (unsigned)tool_number(t, "deadline", 0));
 }
 
