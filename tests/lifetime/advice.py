@@ -14,8 +14,16 @@ def remedies(life):
     return [piece for piece in status['advice'] if piece['command']]
 
 
+def track_all(life):
+    """The vaults cannot say whose copies are unaccounted."""
+    for thing in life.model.having(ACTIVE):
+        life.team.insist(thing.follow_up, life.admin())
+
+
 def carry_out(life, piece):
     team, admin, words = life.team, life.admin(), piece['command'].split()[1:]
+    if words[:2] == ['key', 'track']:
+        return track_all(life)
     outside = [thing for thing in life.model.having(ACTIVE) if re.search(rf'\b{thing.label}\b', piece['text'])
                and {'DISK', 'DESCRIPTOR'} & set(words)]
     for thing in outside:

@@ -7,6 +7,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor, wait as wait_for
 from contextlib import contextmanager, suppress
 
+import advice
 import on_things
 import vault_host
 from checks import must_work
@@ -159,7 +160,9 @@ def replace(life, thing, admin):
     try:
         exchange(life, admin, old)
     except Failed as refusal:
-        if not life.model.missing() or 'pleiad repair --all' not in str(refusal):
+        if 'pleiad key track' in refusal.text:
+            advice.track_all(life)
+        elif not life.model.missing() or 'pleiad repair --all' not in refusal.text:
             raise
         repair(life, None, admin)
         if life.model.missing():  # A frozen key gets no new copy.

@@ -57,11 +57,13 @@ class Key(Thing):
         return f'{self.team.folder(self.user)}/keys/{self.name}.key'
 
     def holders(self):
+        if not os.path.exists(self.descriptor()):  # A new laptop has not fetched it yet.
+            return []
         file = json.loads(read(self.descriptor()))
         return [vault['vault_id'] for vault in file.get('descriptor', file)['vaults']]
 
     def keep_descriptor(self):
-        if not self.old_files or read(self.old_files[-1]) != read(self.descriptor()):
+        if os.path.exists(self.descriptor()) and read(self.descriptor()) not in map(read, self.old_files):
             self.old_files.append(shutil.copy(self.descriptor(), self.team.new_name('./old') + '.key'))
 
     def by_quorum(self, admin, verb, key):
@@ -241,7 +243,7 @@ class Disk(Attested):
     def follow_up(self, admin):
         super().follow_up(admin)
         for old_shares in glob.glob(self.key + '.token*.retired-*[0-9a-f][0-9a-f][0-9a-f]'):
-            self.by_quorum(admin, 'delete', old_shares)
+            self.team.insist(self.by_quorum, admin, 'delete', old_shares, already='it is deleted')
             os.remove(old_shares)
 
     def repair(self, admin):
