@@ -3,6 +3,8 @@ lifetime_programs = reference_programs + [kill_at, kill_at_message, compat_prelo
 alias_target('lifetime', lifetime_programs)
 foreach name, run : {
   'lifetime': [['--seeds', '1', '2'], []],
+  'lifetime_unrepaired': [['create:kv-secret', 'create:disk', 'reshare:disk:omitted', 'replace:disk:omitted',
+                           'replace:disk:omitted', 'replace:disk:omitted'], ['long']],
   'lifetime_pairs': [['--pairs'], ['long']],
   'lifetime_waiting': [['--waiting'], ['long']],
   'lifetime_seeds_a': [['--seeds', '101', '115'], ['long']],

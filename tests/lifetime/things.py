@@ -124,15 +124,17 @@ class Signer(Key):
 
     def use(self):
         """Returns the version that signed, and its public key."""
-        version = json.loads(self.team.main(self.user, 'sign', '--key', self.key, '--json', input='text'))['version']
-        return str(version), self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', str(version))
+        signed = json.loads(self.team.main(self.user, 'sign', '--key', self.key, '--json', input='text'))
+        return signed['version'], self.public(signed['version'])
+
+    def public(self, version):
+        return self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', str(version))
 
     def verify(self, result):
         """An old signature verifies without the private key, so this asks for a new one."""
         version, public = result
         if version != self.results[-1][0]:
-            return self.expect(self.team.does(self.user, 'key', 'public', '--key', self.key, '--key-version', version),
-                               public)
+            return self.expect(self.public(version), public)
         try:
             load_pem_public_key(public.encode()).verify(os.fsencode(self.attempt(self.user)), b'text')
         except InvalidSignature:
@@ -147,7 +149,7 @@ class Imported(Signer):
         file = self.name + '.pem'
         if not self.results:
             must('openssl', 'genpkey', '-algorithm', 'ed25519', '-out', file)
-            self.results.append(('1', must('openssl', 'pkey', '-in', file, '-pubout')))
+            self.results.append((1, must('openssl', 'pkey', '-in', file, '-pubout')))
         self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
 
 
