@@ -53,6 +53,11 @@ static bool caller_gives_up(const struct run *run, size_t i, int64_t waited_ms)
            app->give_up(app->give_up_arg, &run->r->replica[i].place, (unsigned)waited_ms);
 }
 
+static bool needs_idempotency_key(const struct pl_round *r)
+{
+    return r->method && strcmp(r->method, "GET") != 0 && !r->repeatable && !r->once;
+}
+
 static pl_err submit(struct run *run, size_t i)
 {
     const struct pl_round *r = run->r;
@@ -77,7 +82,7 @@ static pl_err submit(struct run *run, size_t i)
     PL_REQUIRE(!r->stop && !caller_gives_up(run, i, 0), NET_DEADLINE);
     if (r->idempotency_key)
         snprintf(c->x.idempotency_key, sizeof(c->x.idempotency_key), "%s", r->idempotency_key);
-    else if (r->method && strcmp(r->method, "GET") != 0 && !r->repeatable && !r->once)
+    else if (needs_idempotency_key(r))
         PL_TRY(pl_hsm_idempotency_key(&c->x));
     return pl_engine_submit(run->hsm->engine, &c->x);
 }

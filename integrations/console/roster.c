@@ -235,12 +235,28 @@ json_t *roster_member(const struct console *c, const uint8_t spki_sha256[static 
     return name;
 }
 
+static bool removes_vault(const struct pl_team *team, const struct pl_approval *request)
+{
+    const struct pl_bytes now = pl_team_about(team)->roster, text = pl_approval_bytes(request);
+    const struct pl_span next =
+        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
+    json_auto_t *roster = json_loadb(now.p, now.n, 0, NULL);
+    const json_t *vaults = json_object_get(roster, "vaults");
+    for (size_t i = 0; i < json_array_size(vaults); i++)
+        if (!pl_span_contains(pl_json_member(next, "vaults"),
+                              text_of(json_array_get(vaults, i), "vault_id")))
+            return true;
+    return !roster;
+}
+
+/* A vault's removal is left to the command that waits for it, which first checks what it would lose
+ * now. */
 static pl_err publish(struct reading *fresh, const struct console *c, const char *file)
 {
     struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
     PL_TRY(read_roster(fresh, c));
     PL_TRY(pl_approval_open(&request, file, strlen(file)));
-    return pl_team_apply(fresh->team, request, NULL);
+    return removes_vault(fresh->team, request) ? PL_OK : pl_team_apply(fresh->team, request, NULL);
 }
 
 /* Adopting the new roster closes the request. */

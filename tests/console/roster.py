@@ -172,6 +172,17 @@ def check_keys(a, passkeys):
     signed('team', 'set', '--quorum', '2')
 
 
+def check_removal(a, passkeys):
+    signed('dev', 'up', '--add', '2')
+    vault = json.loads(must('dev', 'status', '--json'))['vaults'][-1]
+    must('constellation', 'remove', '--yes', vault['endpoint'], '--out', 'removal.json')
+    command, request = ask(a, 'team', 'apply', 'removal.json')
+    must('key', 'create', '--type', 'ed25519', '--name', 'late', '--vault', vault['vault_id'])
+    passkeys['bob'].tap(request)
+    ends(command, "a vault's removal is judged again after the last tap", 1, 'late would be lost')
+    ok(len(roster()['vaults']) == 5, 'and the vault stays')
+
+
 def check_own_folder():
     a = Administrator()
     bob = Passkey(a, 'bob-desk')
@@ -204,6 +215,7 @@ def check_all():
     check_change(a, passkeys)
     check_endings(a, passkeys)
     check_keys(a, passkeys)
+    check_removal(a, passkeys)
     ok(a.console.stop() == 0, "the server's console ends cleanly")
     check_own_folder()
 

@@ -253,27 +253,26 @@ int tool_check_losses(struct tool *t, const struct tool_team *team,
     const struct pl_span next =
         pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
     struct pl_place listed[PL_VAULTS_MAX];
-    char id[HEX_SIZE];
     size_t n = 0;
     if (!c)
         return tool_fail(t, NULL, PL_FAIL(NO_MEMORY));
     c->t = t;
     c->h = team->h;
     c->team = *team;
-    c->order.force = tool_flag(t, "force");
+    c->order.force = tool_takes(t, "force") && tool_flag(t, "force");
+    c->order.accept_unaccounted =
+        tool_takes(t, "accept-unaccounted") && tool_flag(t, "accept-unaccounted");
     pl_err e = next.n ? pl_hsm_folder_vaults(listed, &n, c->h.dir) : PL_OK;
     for (size_t i = 0; e == PL_OK && i < n; i++) {
-        pl_hex(id, PL_ARR(listed[i].vault_id));
-        if (!pl_span_contains(pl_json_member(next, "vaults"), id) &&
-            !pl_span_contains(pl_json_member(next, "lost"), id))
-            s.without[s.n++] = listed[i];
+        struct member *m = &c->r.member[c->r.members];
+        pl_hex(m->id, PL_ARR(listed[i].vault_id));
+        memcpy(m->endpoint, listed[i].endpoint, sizeof(m->endpoint));
+        m->leaves = !pl_span_contains(pl_json_member(next, "vaults"), m->id) &&
+                    !pl_span_contains(pl_json_member(next, "lost"), m->id);
+        c->r.members += m->leaves;
     }
-    if (e == PL_OK && s.n == 0)
-        return -1;
-    if (e == PL_OK)
-        e = take_inventory(&s, false);
     if (e != PL_OK)
         return without_inventory(c, e);
-    name_lost(&s);
-    return s.lost && !c->order.force ? refuse(&s, false) : -1;
+    const int code = c->r.members ? check(&s, false) : -1;
+    return code < 0 ? conclude(&s, false) : code;
 }

@@ -383,6 +383,9 @@ static const struct tool_opt custodians_opts[] = {
 };
 static const struct tool_opt apply_opts[] = {
     {.name = "force", .arg = TOOL_FLAG, .help = "remove vaults although that loses keys"},
+    {.name = "accept-unaccounted",
+     .arg = TOOL_FLAG,
+     .help = "remove a vault although it holds copies that no descriptor explains"},
     TOOL_CONSOLE_OPTS,
     TOOL_HOME_OPT,
     {0},

@@ -235,7 +235,7 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
     return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
 }
 
-/* The console applies a roster itself at the last tap, and then closes the request. */
+/* The console applies most rosters itself at the last tap, and then closes the request. */
 static int confirm_closed(struct tool *t, struct tool_team *team, const struct pl_approval *request)
 {
     const uint64_t replaced = pl_team_about(team->team)->serial;
@@ -250,6 +250,13 @@ static int confirm_closed(struct tool *t, struct tool_team *team, const struct p
                      now->serial > replaced ? PL_FAIL(ROSTER_STALE) : PL_FAIL(STATEMENT_SPENT));
 }
 
+/* Keys may have been created while the request waited for its signatures. */
+static int apply_approved(struct tool *t, struct tool_team *team, const struct pl_approval *request)
+{
+    const int code = tool_check_losses(t, team, request);
+    return code < 0 ? tool_team_apply(t, team, request) : code;
+}
+
 int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *request)
 {
     struct pl_inbox *inbox = NULL;
@@ -257,7 +264,7 @@ int tool_team_ask(struct tool *t, struct tool_team *team, struct pl_approval *re
     if (e != PL_OK)
         return tool_use_fail(t, "roster", e);
     e = tool_console_ask(&inbox, t, request);
-    const int code = e == PL_OK ? tool_team_apply(t, team, request)
+    const int code = e == PL_OK ? apply_approved(t, team, request)
                      : pl_err_code(e) == PL_E_STATEMENT_SPENT
                          ? confirm_closed(t, team, request)
                          : tool_use_fail(t, tool_text(t, "to"), e);

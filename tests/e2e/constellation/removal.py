@@ -50,9 +50,11 @@ def late():
     """A key is created while the request for a replacement waits for its second signature."""
     team = Reference('--spare', '1')
     says('a harmless replacement is requested', replace(team, 1, '--out', 'request'), 0)
+    team.does('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
+    team.does('ann', 'key', 'split', '--name', 'outside', '--descriptor', 'outside.key', input='secret')
+    says('a later outside secret stops it', team.at('cy', 'team', 'apply', 'signed'), 1, '1 unaccounted copy')
     single_copy('late', 1)
     single_copy('other', 2)
-    team.does('ben', 'approval', 'sign', 'request', '--yes', '--out', 'signed')
     says('the request is judged again', team.at('cy', 'team', 'apply', 'signed'), 1, 'late would be lost')
     team.does('ann', 'sign', '--key', 'late')
     says('unless it is forced', team.at('ann', 'team', 'apply', 'signed', '--force'), 0, 'late is lost')
