@@ -58,14 +58,15 @@ static const struct pl_health_entry *find_item(const struct pl_health *h, const 
 /* The other member who made the item's record; NULL if it is the caller's, or has no record. */
 static const char *other_maker(const struct pl_health *h, const struct pl_health_entry *item)
 {
-    const char *maker = !item ? NULL : item->parts ? item->parts->maker : item->maker;
+    const char *maker = item ? item->key.maker : NULL;
     return maker && strcmp(maker, h->summary.member) != 0 ? maker : NULL;
 }
 
-/* Only an administrator may write another member's record. */
+/* Only an administrator may write another member's record. What a former member has left is
+ * everybody's concern. */
 static bool is_out_of_reach(const struct pl_health *h, const struct pl_health_entry *item)
 {
-    return other_maker(h, item) &&
+    return other_maker(h, item) && *item->key.maker &&
            strcmp(h->summary.role, pl_api_role_word(PL_API_ROLE_ADMIN)) != 0 &&
            (item->hidden || item->key.is_path || item->key.outside);
 }
@@ -107,10 +108,11 @@ static void report_error(struct job *j, const char *what, const struct pl_left *
 {
     char text[2 * PL_DETAIL_SIZE];
     const char *maker = other_maker(j->repair->inventory, j->item);
-    if (maker && *maker && left->failed == PL_DO_RESHARE && !j->item->key.threshold &&
+    if (maker && left->failed == PL_DO_RESHARE && !j->item->key.threshold &&
         pl_err_code(left->error) == PL_E_DENIED)
         snprintf(text, sizeof(text),
-                 "%sthat needs the right to read it; run `pleiad repair --all` as %s", what, maker);
+                 "%sthat needs the right to read it; run `pleiad repair --all` as %s", what,
+                 *maker ? maker : "a new member with the name of its writer, who has left");
     else
         snprintf(text, sizeof(text), "%s%s", what, pl_error_message(left->error, left->text));
     report(j, PL_REPAIR_LEFT, pl_action_word(left->failed), left->at, text, left->error);

@@ -62,6 +62,11 @@ static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, c
         "%s; it must be repaired where it is used, and then tracked again", what);
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING))
         return;
+    if (!is_disk)
+        say(p, "",
+            "%s; its user must reshare it, with --grant if that is an application, and it must "
+            "then be tracked again",
+            what);
     memset(p->command, 0, sizeof(p->command));
     struct pl_wr w = pl_wr_fixed(p->command, sizeof(p->command) - 1);
     pl_wr_str(&w, is_disk ? "pleiad luks reshare DISK --grant POLICY"
@@ -71,6 +76,29 @@ static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, c
             pl_wr_str(&w, " --replace ");
             pl_wr_str(&w, c->named.text);
         }
+}
+
+static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
+                       bool lacks_copies)
+{
+    const struct pl_tally t = pl_tally(e);
+    const char *reader =
+        lacks_copies && pl_kind_is_restored(e->kind, PL_BY_RESHARING) ? e->key.maker : NULL;
+    if (t.suspended && !e->unfinished)
+        say(p, "", "%s; it is frozen, and can get new copies only once it is unfrozen", what);
+    else if (t.ready + t.hidden < e->need.to_survive && !e->unfinished && !e->key.repairable)
+        say(p, "", "%s; it is unavailable, and cannot be repaired until more vaults serve", what);
+    else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)
+        say_outside(p, e, what);
+    else if (reader && !*reader)
+        say(p, "",
+            "%s; its writer has left the team, so only a new member with the same name and groups, "
+            "or an administrator who may read it, can repair it",
+            what);
+    else {
+        say(p, REPAIR, "%s", what);
+        p->as = reader ? reader : "";
+    }
 }
 
 static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e)
@@ -86,15 +114,7 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
     else
         (void)snprintf(what, sizeof(what), "%s",
                        *warning || !failing ? warning : failing->holder.detail);
-    if (t.suspended && !e->unfinished)
-        say(p, "", "%s, and it is frozen; a repair restores it once it is unfrozen", what);
-    else if (e->key.outside || e->key.item_class == PL_ITEM_DISK)
-        say_outside(p, e, what);
-    else
-        say(p, REPAIR, "%s", what);
-    if (pl_kind_is_restored(e->kind, PL_BY_RESHARING) && left < e->total && e->maker &&
-        !e->key.outside)
-        p->as = e->maker;
+    say_remedy(p, e, what, left < e->total);
 }
 
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
@@ -114,15 +134,33 @@ static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
         p->status = PL_HEALTH_OK;
 }
 
+static void say_if_fragile(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (e->key.verdict == PL_VERDICT_OK && e->total == e->need.to_use && e->kind != PL_KIND_RECORD)
+        say(p, "", "no copy to spare; `pleiad key %s` can add some",
+            pl_kind_is_restored(e->kind, PL_BY_REPLICATION) ? "replicate" : "reshare");
+}
+
+static enum pl_health_status status_of(enum pl_item_verdict verdict)
+{
+    if (verdict == PL_VERDICT_LOST || verdict == PL_VERDICT_UNAVAILABLE)
+        return PL_HEALTH_UNAVAILABLE;
+    return verdict == PL_VERDICT_OK || verdict == PL_VERDICT_SUSPENDED ? PL_HEALTH_OK
+                                                                       : PL_HEALTH_DEGRADED;
+}
+
 bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
-    const bool unusable = verdict == PL_VERDICT_LOST || verdict == PL_VERDICT_UNAVAILABLE;
-    *out = (struct pl_problem){.status = unusable ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED,
-                               .as = ""};
-    if (verdict == PL_VERDICT_OK || verdict == PL_VERDICT_SUSPENDED)
-        return false;
-    if (e->damaged)
+    *out = (struct pl_problem){.status = status_of(verdict), .as = ""};
+    if (e->reshared)
+        say(out, "",
+            "the shares from before a reshare can still open it; unless a clone needs them, get "
+            "their descriptor with `pleiad key track NAME --out FILE`, and run `pleiad key freeze "
+            "--key FILE`");
+    else if (out->status == PL_HEALTH_OK)
+        say_if_fragile(out, e);
+    else if (e->damaged)
         say(out, "", "%s", e->key.warning);
     else if (verdict == PL_VERDICT_LOST)
         say_lost(out, e);
@@ -201,7 +239,9 @@ static bool folder_has(const struct pl_health *h, const char *file)
 static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
 {
     struct pl_health *h = a->report;
-    const bool outage = h->witness_margin < 0 || !h->summary.serving;
+    bool outage = h->witness_margin < 0 || !h->summary.serving;
+    for (size_t i = 0; i < PL_ITEM_CLASSES; i++)
+        outage |= h->summary.count[i][PL_VERDICT_UNAVAILABLE] > 0;
     struct pl_problem p = {.status = outage ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED};
     if (!pl_code_is_silence(pl_err_code(v->error)))
         say(&p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",

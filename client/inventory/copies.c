@@ -289,13 +289,15 @@ static bool has_ended(const struct pl_health *h, const struct pl_health_entry *e
 static void check_backup(const struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
-    unsigned saved = 0;
+    unsigned saved = 0, silent = 0;
     bool recoverable = false, shown = false;
     PL_EACH_HOLDER(c, e) {
         recoverable |= c->recoverable;
         shown |= c->presence >= PL_HIDDEN && pl_vault_hides_nothing(c->vault);
         saved += c->presence >= PL_HIDDEN && c->backed_up;
+        silent += c->presence == PL_SILENT;
     }
+    saved += saved ? silent : 0; /* only a backup of all vaults gets receipts */
     e->key.unrecoverable = shown && !recoverable && !e->fresh;
     e->key.not_backed_up = roster && roster->m.custodians.n && recoverable &&
                            saved < e->need.to_survive && e->key.verdict != PL_VERDICT_LOST;

@@ -102,15 +102,15 @@ struct pl_health_entry {
     struct pl_need need;
     unsigned total; /* how many copies it should have */
     struct pl_lineage lineage;
-    const char *source; /* the name of its record or file; NULL outside an inventory */
-    const char *maker;  /* the member who made its record; "": one who has left; NULL: no record */
-    bool damaged;       /* its descriptor is unreadable, and key.warning says why */
-    bool fresh;         /* its copies may be newer than the vaults' answers */
-    bool ended;         /* it was deleted on request */
-    bool unfinished;    /* its wanted state has something that is still due */
-    bool lacks_copy;    /* one of its vaults has left */
-    bool hidden;        /* some vault has a copy that it does not list to the caller */
-    uint32_t value_version;               /* of the KV secret that it is a part of */
+    const char *source;     /* the name of its record or file; NULL outside an inventory */
+    bool reshared;          /* it is tracked, and so are later shares of it */
+    bool damaged;           /* its descriptor is unreadable, and key.warning says why */
+    bool fresh;             /* its copies may be newer than the vaults' answers */
+    bool ended;             /* it was deleted on request */
+    bool unfinished;        /* its wanted state has something that is still due */
+    bool lacks_copy;        /* one of its vaults has left */
+    bool hidden;            /* some vault has a copy that it does not list to the caller */
+    uint32_t value_version; /* of the KV secret that it is a part of */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version;

@@ -86,6 +86,7 @@ static void show_weakest(struct pl_health *h, struct pl_health_entry *item,
     item->next = NULL;
     item->source = path->name;
     item->key.name = path->path;
+    item->key.maker = parts->key.maker;
     item->key.type = parts->key.type;
     item->key.custody = parts->key.custody;
     item->key.item_class = PL_ITEM_SECRET;

@@ -109,8 +109,11 @@ static pl_err take_tracked(struct pl_health_entry **out, struct pl_sources *s,
                          : PL_FAIL(DESCRIPTOR_FORM);
     PL_TRY(e == PL_OK ? pl_entry_of(out, s->report, &d)
                       : damaged(out, s->report, named->name, "descriptor", e));
-    if (e == PL_OK)
+    if (e == PL_OK) {
         (*out)->key.name = pl_health_text(s->report, "%.*s", (int)label.n, (const char *)label.p);
+        (*out)->key.descriptor =
+            (struct pl_bytes){pl_health_copy(s->report, descriptor.p, descriptor.n), descriptor.n};
+    }
     (*out)->key.outside = true;
     return PL_OK;
 }
@@ -225,7 +228,7 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     if (!s->rereading)
         memcpy(named->sha256, key->sha256, sizeof(named->sha256));
     entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
-    entry->maker = maker_of(s, v);
+    entry->key.maker = maker_of(s, v);
     mention_holders(s, named, &d);
     if (pl_bundle_file(b, PL_STORE_NEXT))
         pl_health_note_transfer(h, entry);
@@ -267,7 +270,7 @@ static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
         return take_path(s, named, v);
     if (pl_tracked_parse(&label, &descriptor, v->payload)) {
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
-        named->recorded->maker = maker_of(s, v);
+        named->recorded->key.maker = maker_of(s, v);
         named->recorded->fresh = s->rereading;
         return PL_OK;
     }

@@ -61,20 +61,25 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     return add_item(s->report, named, named->local);
 }
 
-/* Two secrets may have one name, and a disk may have a clone. Later shares therefore replace
- * earlier ones only if two of these hold: both are bound to one disk, both are tracked under one
- * label, and the earlier ones are no longer active. */
-static bool is_superseded(const struct pl_health *h, const struct pl_health_entry *e)
+/* Two secrets may have one name, so later shares count only for the same disk or the same label. */
+static bool is_reshared(const struct pl_health *h, const struct pl_health_entry *e)
 {
-    const int signs = (e->key.item_class == PL_ITEM_DISK) + !pl_tally(e).active;
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *later = h->entry[i];
         if (later->lineage.generation > e->lineage.generation && later->key.outside &&
             continues(later, e) && !later->ended && later->key.verdict != PL_VERDICT_LOST &&
-            signs + (strcmp(later->key.name, e->key.name) == 0) >= 2)
+            (e->key.item_class == PL_ITEM_DISK || strcmp(later->key.name, e->key.name) == 0))
             return true;
     }
     return false;
+}
+
+/* A disk's clone may depend on earlier shares, so they stay an item while they could open it. */
+static bool is_obsolete(const struct pl_health_entry *e)
+{
+    const struct pl_tally t = pl_tally(e);
+    return e->ended ||
+           (e->reshared && (e->key.verdict == PL_VERDICT_LOST || (t.suspended && !t.active)));
 }
 
 static int by_name(const void *a, const void *b)
@@ -90,7 +95,11 @@ static pl_err add_items(struct pl_sources *s)
         PL_TRY(add_name(s, named));
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
-        if (!e->key.outside || (!e->ended && !is_superseded(h, e)))
+        e->reshared = e->key.outside && is_reshared(h, e);
+        if (e->reshared)
+            e->key.name = pl_health_text(h, "%s@%llu", e->key.name,
+                                         (unsigned long long)e->lineage.generation);
+        if (!e->key.outside || !is_obsolete(e))
             continue;
         h->entry[i] = h->entry[--h->entries];
         e->next = h->obsolete;

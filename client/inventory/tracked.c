@@ -92,19 +92,25 @@ static pl_err verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
     return e;
 }
 
-/* The custody loop keeps the descriptor of a named key current, and a tracked copy would not be. */
-static pl_err check_outside(struct pl_hsm *hsm, const struct pl_descriptor *d)
+/* A label belongs to one key. The custody loop keeps the descriptor of a named key current, and a
+ * tracked copy of it would not be. */
+static pl_err check_new(struct pl_hsm *hsm, const struct pl_descriptor *d, const char *label)
 {
-    struct pl_hsm_result *text PL_CLEANUP(pl_result_cleanup) = NULL;
-    struct pl_descriptor named PL_CLEANUP(pl_descriptor_free) = {0};
-    char path[PL_HSM_PATH_SIZE];
-    if (pl_store_path(path, hsm->folder, d->m.name, PL_STORE_KEY) == PL_OK &&
-        pl_hsm_descriptor(&text, hsm, path) == PL_OK &&
-        pl_descriptor_read(&named, NULL, pl_span(text->bytes, text->n)) == PL_OK &&
-        memcmp(pl_wanted_id(&named), pl_wanted_id(d), ID_BYTES) == 0)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "this is the named key %s, which needs no tracking", d->m.name);
-    pl_hsm_enter();
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    PL_TRY(pl_inventory_take(&h, hsm, NULL));
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        const bool same = memcmp(e->lineage.id, pl_wanted_id(d), ID_BYTES) == 0;
+        const bool reshared = e->key.outside && e->lineage.generation != d->m.generation &&
+                              memcmp(e->lineage.key_id, d->m.key_id, sizeof(d->m.key_id)) == 0 &&
+                              memcmp(e->lineage.bound, d->m.bound, sizeof(d->m.bound)) == 0;
+        if (same && !e->key.outside)
+            return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                  "this is the named key %s, which needs no tracking", e->key.name);
+        if (!same && !reshared && strcmp(e->key.name, label) == 0)
+            return pl_hsm_explain(PL_FAIL(NAME_TAKEN),
+                                  "another item is called %s; choose a name with --name", label);
+    }
     return PL_OK;
 }
 
@@ -122,7 +128,7 @@ pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor, const 
                               LABEL_MAX);
     PL_TRY(verify(hsm, descriptor));
     PL_TRY(pl_descriptor_read(&d, NULL, pl_span_of(descriptor)));
-    PL_TRY(check_outside(hsm, &d));
+    PL_TRY(check_new(hsm, &d, label));
     pl_hex(name + strlen(name), pl_span(pl_wanted_id(&d), ID_BYTES));
     pl_wr_bytes(&contents, PL_ARR(head));
     pl_wr_vec(&contents, PL_LIT(MARK));

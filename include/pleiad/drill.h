@@ -70,11 +70,15 @@ struct pl_key_health {
 
     enum pl_item_verdict verdict;
     enum pl_item_class item_class;
-    /* The next four are set only by pl_inventory_take(). */
+    /* The remaining members are set only by pl_inventory_take(). */
     bool is_path;       /* a KV secret: the name is its path, and the holders its weakest value's */
     bool outside;       /* it is tracked, so only the descriptor's user can repair it */
     bool not_backed_up; /* the team has custodians, and the last backup would not restore it */
     bool unrecoverable; /* its policy keeps it out of backups */
+    /* The member who made its record in the team: "" if they have left, and NULL without a record.
+     */
+    const char *maker;
+    struct pl_bytes descriptor; /* of a tracked item; otherwise empty */
 };
 
 /* When the things that every key depends on expire, in Unix time; 0: never. */

@@ -106,7 +106,8 @@ static inline int pl_witness_margin(size_t serving, unsigned needed)
 
 /* Verifies a descriptor that is kept outside the folder, such as a disk's, and records it in the
  * team's vaults or a sole owner's folder. Inventories then judge it under `label`, which has 1 to
- * 255 bytes. Blocks. Errors: DESCRIPTOR_FORM, ANCHOR_*, RECORD_*, CALL_ARGUMENT, FILE_*. */
+ * 255 bytes. Blocks. Errors: NAME_TAKEN if another item has that name, DESCRIPTOR_FORM, ANCHOR_*,
+ * RECORD_*, CALL_ARGUMENT, FILE_*. */
 PL_API_CHECKED pl_err pl_inventory_track(struct pl_hsm *hsm, struct pl_bytes descriptor,
                                          const char *label);
 /* Stops tracking every descriptor with this label. Its copies stay. Blocks. NAME_UNKNOWN. */

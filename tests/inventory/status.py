@@ -41,7 +41,10 @@ def tracking(team):
     for why, args, word in [('a forged descriptor', [forged], 'ANCHOR_'),
                             ('a named key', [HOME + '/keys/release.key'], 'needs no tracking'),
                             ('a long name', ['disk.img', '--name', 'x' * 256], '255'),
-                            ('the removal of what is not tracked', ['--remove', 'release'], 'nothing is tracked')]:
+                            ('the removal of what is not tracked', ['--remove', 'release'], 'no readable'),
+                            ('to forget a descriptor', ['--remove', DISK], '--out'),
+                            ("another item's name", ['disk.img', '--name', 'release'], 'NAME_TAKEN'),
+                            ('another kind of file', [HOME + '/anchor.json'], 'neither')]:
         done = team.at('ann', 'key', 'track', *args)
         ok('tracking refuses ' + why, done.returncode and word in done.stderr, said(done))
 
@@ -97,15 +100,24 @@ def degraded(team):
     done = team.at('ann', 'repair', '--all')
     ok('a repair names what others must do', done.returncode == 1 and 'left: secret/db' in done.stdout
        and 'as agent1' in done.stdout and 'luks reshare' in done.stdout, said(done))
+    done = team.at('ann', 'team', 'remove', 'agent1', *team.quorum())
+    ok("a writer's removal warns, and no repair passes over their secret", 'such as secret/db' in done.stderr
+       and 'same name' in advice(team.status(), 'secret/db')['text']
+       and team.at('agent2', 'repair', '--all').returncode, said(done))
+    team.folders['agent1'] = 'successor'
+    team.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', 'agent1=' + team.join('agent1'), *team.quorum())
     piece = advice(status, 'secret/db')
     team.does(piece['as'], *shlex.split(piece['command'])[1:])
-    team.does('ann', 'key', 'track', '--remove', DISK)
+    team.does('ann', 'key', 'track', '--remove', DISK, '--out', 'disk.key')
     ok('stale copies alone fail the drill', drill(team) == (1, dict.fromkeys(NAMES[:-1], 'ok'))
        and 'pleiad_stale_copies 3' in read('metrics'), read('metrics'))
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
     command = advice(status, DISK)['command'].replace('DISK', 'disk.img').replace('POLICY', policy('disk'))
     team.does(APP, *shlex.split(command)[1:])
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
+    ok('the earlier shares stay an item, because a clone may need them', verdicts(team.status())[DISK + '@0'] == 'degraded')
+    team.does('cy', 'key', 'track', DISK + '@0', '--out', 'earlier.key')
+    team.at('cy', 'key', 'freeze', '--key', 'earlier.key')  # the replaced vault cannot confirm it
     status = team.status()
     ok('the advice restores everything', [item['verdict'] for item in status['items']] == ['ok'] * 5
        and (status['may_fail'], status['unaccounted']) == (1, 0), status)

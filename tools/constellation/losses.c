@@ -12,6 +12,7 @@ struct survey {
     size_t n;
     struct pl_health *health;
     size_t lost, doubts;
+    const char *first_lost;
 };
 
 static void survey_free(struct survey *s) { pl_health_free(s->health); }
@@ -103,13 +104,15 @@ static void name_lost(struct survey *s)
     const struct pl_key_health *item;
     for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
         const struct pl_judgement j = judge(s, item);
-        s->lost += j.loses;
+        if (j.loses && s->lost++ == 0)
+            s->first_lost = item->name;
         if (j.loses && accepts_losses(c))
             tool_note(c->t, "%s is lost with this change%s", item->name,
                       c->team.team ? ", unless a backup has it" : "");
         else if (j.loses && s->lost <= NAMED_MAX)
             tool_note(c->t, "%s would be lost%s", item->name,
-                      item->outside ? "; reshare it where it is used, and track it again" : "");
+                      item->outside ? "; give it new copies where it is used, and track it again"
+                                    : "");
         else if (!j.loses && j.affected && j.verdict == PL_VERDICT_UNKNOWN &&
                  s->doubts++ < NAMED_MAX)
             tool_note(c->t, "it is unknown whether %s keeps enough copies", item->name);
@@ -159,11 +162,10 @@ static int refuse(const struct survey *s, bool retiring)
             "down and run `pleiad constellation resume`, or accept the loss with --force",
             outcome);
     else if (s->lost)
-        tool_fail_as(
-            c->t, NULL, e,
-            "%s, because %zu %s would be lost; first run `pleiad repair --all` or hand the "
-            "copies over, or else %s --force",
-            outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets", give);
+        tool_fail_as(c->t, NULL, e,
+                     "%s, because %zu %s would be lost; first do what `pleiad status` advises or "
+                     "hand the copies over, or else %s --force",
+                     outcome, s->lost, s->lost == 1 ? "key or secret" : "keys or secrets", give);
     else
         tool_fail_as(c->t, NULL, e,
                      "%s, because not every copy is accounted for; name each disk and descriptor "
@@ -212,12 +214,28 @@ static int conclude(const struct survey *s, bool retiring)
     return is_safe || accepts_losses(s->c) ? -1 : refuse(s, retiring);
 }
 
+/* A request's reason must be printable, so the name is cut at its first other character. */
+static void warn_signers(struct constellation *c, const struct survey *s)
+{
+    static char caveat[256];
+    int n = 0;
+    while (n < 64 && s->first_lost[n] >= ' ' && s->first_lost[n] <= '~')
+        n++;
+    (void)snprintf(
+        caveat, sizeof(caveat),
+        "This change LOSES %zu of the team's keys, secrets and disks, starting with %.*s.", s->lost,
+        n, s->first_lost);
+    c->team.caveat = caveat;
+}
+
 int losses_check_removal(struct constellation *c)
 {
     struct survey s PL_CLEANUP(survey_free) = {.c = c};
     int code = check(&s, false);
     if (code < 0)
         code = conclude(&s, false);
+    if (code < 0 && s.lost && !c->team.caveat)
+        warn_signers(c, &s);
     c->losses_named = accepts_losses(c);
     if (code >= 0 || !s.health || c->quorum_lost)
         return code;

@@ -18,7 +18,6 @@ pl_err tool_inventory(struct pl_health **out, struct tool *t, struct pl_hsm *hsm
     return e;
 }
 
-static void free_report(struct pl_health **h) { pl_health_free(*h); }
 static const char *plural(size_t n) { return n == 1 ? "" : "s"; }
 
 static void print_headline(const struct tool *t, const struct pl_inventory_summary *s)
@@ -79,6 +78,17 @@ static void print_team(const struct pl_inventory_summary *s)
            plural(s->administrators), s->quorum, s->custodians, plural(s->custodians));
 }
 
+static void print_rows(const struct pl_inventory_summary *s)
+{
+    printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
+    print_counts("Keys", s->count[PL_ITEM_KEY]);
+    print_counts("Secrets", s->count[PL_ITEM_SECRET]);
+    print_counts("Disks", s->count[PL_ITEM_DISK]);
+    print_unaccounted(s);
+    if (*s->team)
+        print_team(s);
+}
+
 static void print_advice(const struct tool *t, const struct pl_inventory_summary *s)
 {
     const size_t n = t->verbose || s->pieces < ADVICE_SHOWN ? s->pieces : ADVICE_SHOWN;
@@ -107,13 +117,8 @@ static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *
         return tool_json(t, text);
     }
     print_headline(t, s);
-    printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
-    print_counts("Keys", s->count[PL_ITEM_KEY]);
-    print_counts("Secrets", s->count[PL_ITEM_SECRET]);
-    print_counts("Disks", s->count[PL_ITEM_DISK]);
-    print_unaccounted(s);
-    if (*s->team)
-        print_team(s);
+    if (*s->member || !*s->team) /* the vaults show anybody else too little to count */
+        print_rows(s);
     print_advice(t, s);
     return PL_OK;
 }
@@ -125,7 +130,7 @@ static int status(struct tool *t)
                                 [PL_HEALTH_DEGRADED] = TOOL_REFUSED,
                                 [PL_HEALTH_OK] = TOOL_DONE};
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    struct pl_health *h PL_CLEANUP(free_report) = NULL;
+    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
     const bool as_owner = tool_job_who(t, TOOL_APP) == TOOL_OWNER;
     if (tool_use_connect(t, &u, as_owner, tool_text(t, "identity")) >= 0)
         return TOOL_UNREACHABLE;

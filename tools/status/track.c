@@ -1,5 +1,8 @@
 /* pleiad key track. */
+#include "platform/platform.h"
 #include "tools/status/status.h"
+
+#include <string.h>
 
 pl_err tool_container_read(struct tool_container *out, const char *path, const char *name)
 {
@@ -33,31 +36,76 @@ static pl_err track(const struct tool *t, struct pl_hsm *hsm, const char *label)
     return pl_inventory_track(hsm, (struct pl_bytes){text.p, text.n}, label);
 }
 
+static int tell(const struct tool *t, const char *label, bool tracked, const char *text)
+{
+    if (t->json) {
+        printf("{\"tracked\":%s}\n", tracked ? "true" : "false");
+        return TOOL_DONE;
+    }
+    tool_put(stdout, label);
+    puts(text);
+    return TOOL_DONE;
+}
+
+static const struct pl_key_health *find_tracked(const struct pl_health *h, const char *label)
+{
+    const struct pl_key_health *item;
+    for (size_t i = 0; (item = pl_health_key(h, i)); i++)
+        if (item->outside && strcmp(item->name, label) == 0)
+            break;
+    return item;
+}
+
+/* The inventory may have the last copy of a descriptor, without which nobody can delete the key. */
+static int save_or_remove(struct tool *t, struct pl_hsm *hsm, const char *label)
+{
+    struct pl_health *h PL_CLEANUP(tool_inventory_free) = NULL;
+    const char *out = tool_text(t, "out");
+    pl_err e = tool_inventory(&h, t, hsm);
+    if (e != PL_OK)
+        return tool_use_fail(t, NULL, e);
+    const struct pl_key_health *item = find_tracked(h, label);
+    if (!item || (out && !item->descriptor.n)) {
+        tool_fail_as(t, label, PL_FAIL(NAME_UNKNOWN),
+                     "no readable descriptor is tracked under this name; `pleiad drill --all` "
+                     "lists the names");
+        return tool_exit_of(PL_E_NAME_UNKNOWN);
+    }
+    if (!out && item->descriptor.n)
+        return tool_usage(
+            t, "only its descriptor can delete its copies later, so keep that with --out FILE");
+    e = out ? pl_file_write(out, pl_span(item->descriptor.p, item->descriptor.n), 0600, PL_FILE_NEW)
+            : PL_OK;
+    if (e != PL_OK)
+        return tool_fail(t, out, e);
+    if (!tool_flag(t, "remove"))
+        return tell(t, label, true, ": its descriptor is saved");
+    e = pl_inventory_untrack(hsm, label);
+    return e == PL_OK ? tell(t, label, false,
+                             " is no longer tracked; any copies that remain count as unaccounted")
+                      : tool_use_fail(t, label, e);
+}
+
 int tool_key_track(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
-    const bool removes = tool_flag(t, "remove");
     const char *label = tool_text(t, "name") ? tool_text(t, "name") : t->args[0];
     const int code =
         tool_use_connect(t, &u, tool_job_who(t, TOOL_APP) == TOOL_OWNER, tool_text(t, "identity"));
     if (code >= 0)
         return code;
-    const pl_err e = removes ? pl_inventory_untrack(u.hsm, label) : track(t, u.hsm, label);
-    if (removes && pl_err_code(e) == PL_E_NAME_UNKNOWN) {
-        tool_fail_as(t, label, e,
-                     "nothing is tracked under this name; `pleiad drill --all` lists the names");
-        return tool_exit_of(PL_E_NAME_UNKNOWN);
+    if (tool_flag(t, "remove") || tool_text(t, "out"))
+        return save_or_remove(t, u.hsm, label);
+    const pl_err e = track(t, u.hsm, label);
+    if (strncmp(pl_error_name(e), "JSON_", 5) == 0) {
+        tool_fail_as(t, t->args[0], e,
+                     "this is neither a LUKS2 container nor an intact descriptor; give the disk, "
+                     "or the file that --descriptor named");
+        return tool_exit_of(pl_err_code(e));
     }
-    if (e != PL_OK)
-        return tool_use_fail(t, t->args[0], e);
-    if (t->json) {
-        printf("{\"tracked\":%s}\n", removes ? "false" : "true");
-        return TOOL_DONE;
-    }
-    tool_put(stdout, label);
-    puts(removes ? " is no longer tracked; any copies that remain count as unaccounted"
-                 : " is tracked; repeat this after it is reshared or moved");
-    return TOOL_DONE;
+    return e == PL_OK
+               ? tell(t, label, true, " is tracked; repeat this after it is reshared or moved")
+               : tool_use_fail(t, t->args[0], e);
 }
 
 const struct tool_opt tool_key_track_opts[] = {
@@ -69,7 +117,11 @@ const struct tool_opt tool_key_track_opts[] = {
      .arg = TOOL_TEXT,
      .meta = "NAME",
      .help = "select one key of a container that has several"},
-    {.name = "remove", .arg = TOOL_FLAG, .help = "instead: stop tracking what has this name"},
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "instead: save the descriptor of what is tracked under this name"},
+    {.name = "remove", .arg = TOOL_FLAG, .help = "with --out: and stop tracking it"},
     TOOL_CALLER_OPTS,
     {0},
 };

@@ -244,6 +244,8 @@ static int remove_(struct tool *t)
 {
     if (tool_flag(t, "policy") && tool_text(t, "group"))
         return tool_usage(t, "give --policy or --group, not both");
+    if (!tool_flag(t, "policy"))
+        tool_team_warn_of_secrets(t);
     return change_each(t, remove_one);
 }
 

@@ -48,6 +48,9 @@ void tool_team_say_next(const struct tool *t, const struct pl_approval *request)
 
 /* Refuses a sole owner's command in a team's folder, and returns the exit code. */
 int tool_not_for_team(struct tool *t, const char *instead);
+/* Warns if the members that the arguments name have written secrets, which only they can reshare.
+ */
+void tool_team_warn_of_secrets(const struct tool *t);
 /* Refuses a request whose removal of vaults would now lose something, unless --force is given.
  * Afterwards no repair could reach those vaults. */
 int tool_check_losses(struct tool *t, const struct tool_team *team,
