@@ -230,10 +230,12 @@ cp home/vaults once
 { cat once; head -1 once | sed 's/127.0.0.1/localhost/'; } > home/vaults
 ok "a vault that is listed twice would count twice" run 1 split x --descriptor x.key
 ok "which is said" says 'DEV_LIST'
+mv home/hosts . # without this file, as in an older folder, every listed vault is a host
 for i in $(seq 33); do printf '%064x@127.0.0.1:%d\n' "$i" "$i"; done > home/vaults
 ok "more vaults than a development folder runs are not updated" run 1 "$PLEIAD" dev update 33
 ok "and the limit is named" says 'at most 32 vaults'
 cp once home/vaults
+mv hosts home
 
 cold() { "$PLEIAD" key "$1" --as owner --anchor anchor.json --descriptor cold.key; }
 sed 's/"mine"/"his"/' own.json > mended.json
