@@ -12,6 +12,11 @@ def active(model, thing):
     return thing.state == ACTIVE
 
 
+def usable(model, thing):
+    """A threshold key needs one more member to wrap than to survive."""
+    return active(model, thing) and thing.missing < TOLERATED
+
+
 def always(model, thing):
     return True
 
@@ -43,7 +48,7 @@ ANY = KILLED, CONCURRENT, OMITTED
 REPAIR = 'repair', 'reshare'
 EVENTS = {
     'create': Event(on_things.create, 'create', always, DISTURBED, 3, keeps_backup=True),
-    'use': Event(on_things.use, 'use', active, DISTURBED, keeps_backup=True),
+    'use': Event(on_things.use, 'use', usable, DISTURBED, keeps_backup=True),
     'rotate': Event(on_things.rotate, 'rotate', active, DISTURBED, 2, keeps_backup=True),
     'reshare': Event(on_things.reshare, 'reshare', active, DISTURBED, 2),
     'freeze': Event(on_things.freeze, 'freeze', active, DISTURBED, 2),
@@ -61,8 +66,7 @@ EVENTS = {
     'kill': Event(on_hosts.outage(on_hosts.killed), None, whole),
     'silence': Event(on_hosts.outage(on_hosts.silent), None, whole, weight=0.3),
     'fill': Event(on_hosts.outage(on_hosts.full), None, whole, weight=0.5),
-    'roll-back': Event(on_hosts.outage(on_hosts.rolled_back), None, lambda *now: whole(*now) and active(*now),
-                       includes=('freeze',)),
+    'roll-back': Event(on_hosts.outage(on_hosts.rolled_back), None, lambda *now: whole(*now) and active(*now)),
     'update': Event(on_hosts.update, None, always, weight=0.5, keeps_backup=True),
     'replace': Event(on_hosts.replace, None, always, ANY, 1.5, REPAIR),
     'lose': Event(on_hosts.lose(1), None, spare(1), ANY, 1, REPAIR),
