@@ -305,7 +305,8 @@ static bool repair_records(struct repair *r)
 
 static bool needs_repair(const struct pl_health_entry *e)
 {
-    return !e->ended && (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
+    return !e->ended && !e->superseded &&
+           (e->damaged || e->lacks_copy || e->key.verdict == PL_VERDICT_LOST);
 }
 
 /* Counts the items, outside or not, that still need a repair. With `reports` it says why. */

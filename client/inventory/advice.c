@@ -42,6 +42,20 @@ static const struct pl_copy_health *find_failing(const struct pl_health_entry *e
     return NULL;
 }
 
+static void say_damaged(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    if (e->key.outside)
+        say(p, "", "%s; track its descriptor again, or run `pleiad key track --remove NAME`",
+            e->key.warning);
+    else if (e->key.maker)
+        say(p, "",
+            "%s; it is %s's, and a repair in a folder that has its descriptor restores it; "
+            "otherwise `pleiad repair --give-up --key NAME` discards it",
+            e->key.warning, *e->key.maker ? e->key.maker : "a former member");
+    else
+        say(p, "", "%s", e->key.warning);
+}
+
 static void say_lost(struct pl_problem *p, const struct pl_health_entry *e)
 {
     char version[32] = "";
@@ -153,7 +167,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
 {
     const enum pl_item_verdict verdict = e->key.verdict;
     *out = (struct pl_problem){.status = status_of(verdict), .as = ""};
-    if (e->reshared)
+    if (e->reshared && !e->superseded)
         say(out, "",
             "the shares from before a reshare can still open it; unless a clone needs them, get "
             "their descriptor with `pleiad key track NAME --out FILE`, and run `pleiad key freeze "
@@ -161,7 +175,7 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
     else if (out->status == PL_HEALTH_OK)
         say_if_fragile(out, e);
     else if (e->damaged)
-        say(out, "", "%s", e->key.warning);
+        say_damaged(out, e);
     else if (verdict == PL_VERDICT_LOST)
         say_lost(out, e);
     else if (frozen_by(e, "restore"))

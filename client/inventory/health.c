@@ -31,6 +31,18 @@ void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes)
     return copy && bytes ? memcpy(copy, from, bytes) : copy;
 }
 
+char *pl_health_make_text(char *bytes)
+{
+    const uint8_t *end = (const uint8_t *)bytes + strlen(bytes);
+    for (uint8_t *p = (uint8_t *)bytes; p < end;) {
+        const size_t n = *p < 0x80 ? 1 : pl_utf8_one(p, end);
+        if (!n)
+            *p = '?';
+        p += n;
+    }
+    return bytes;
+}
+
 const char *pl_health_text(struct pl_health *h, const char *format, ...)
 {
     char text[PL_DETAIL_SIZE];
@@ -38,7 +50,8 @@ const char *pl_health_text(struct pl_health *h, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    const char *copy = *text ? pl_health_copy(h, text, strlen(text) + 1) : NULL;
+    const char *copy =
+        *text ? pl_health_copy(h, pl_health_make_text(text), strlen(text) + 1) : NULL;
     return copy ? copy : "";
 }
 

@@ -104,6 +104,8 @@ struct pl_health_entry {
     struct pl_lineage lineage;
     const char *source;     /* the name of its record or file; NULL outside an inventory */
     bool reshared;          /* it is tracked, and so are later shares of it */
+    bool superseded;        /* and its own were frozen on request */
+    bool by_admin;          /* its maker is an administrator */
     bool damaged;           /* its descriptor is unreadable, and key.warning says why */
     bool fresh;             /* its copies may be newer than the vaults' answers */
     bool ended;             /* it was deleted on request */
@@ -168,6 +170,8 @@ void pl_health_cleanup(struct pl_health **h); /* for PL_CLEANUP */
 /* Zeroed memory that lives as long as the report; NULL without memory. */
 void *pl_health_alloc(struct pl_health *h, size_t bytes);
 void *pl_health_copy(struct pl_health *h, const void *from, size_t bytes);
+/* Replaces each byte that is not part of a UTF-8 character by a question mark. */
+char *pl_health_make_text(char *bytes);
 /* A string that lives as long as the report. Without memory it is "", and no_memory is set. */
 const char *pl_health_text(struct pl_health *h, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

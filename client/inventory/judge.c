@@ -67,6 +67,10 @@ static struct pl_judgement judge_part(const struct pl_health *h, const struct pl
         return j;
     }
     j.verdict = verdict_of(h, e, &t);
+    if (e->superseded) {
+        j.verdict = j.verdict == PL_VERDICT_LOST ? j.verdict : PL_VERDICT_SUSPENDED;
+        return j;
+    }
     j.affected = t.affected;
     j.loses = t.affected && j.verdict == PL_VERDICT_LOST && e->key.verdict != PL_VERDICT_LOST;
     j.only_unwraps = e->key.threshold && j.margin < 0 && t.ready >= e->need.to_survive;

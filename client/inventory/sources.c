@@ -87,8 +87,10 @@ static pl_err damaged(struct pl_health_entry **out, struct pl_health *h, const c
     PL_REQUIRE(pl_err_code(why) != PL_E_NO_MEMORY, NO_MEMORY);
     PL_TRY(pl_entry_new(out, h, name));
     (*out)->damaged = true;
-    (*out)->key.warning = pl_health_text(h, "its %s is unreadable: %s [%s]", what,
-                                         pl_error_text(why), pl_error_name(why));
+    (*out)->key.warning = pl_err_code(why) == PL_E_RECORD_ALTERED
+                              ? "its record is unreadable"
+                              : pl_health_text(h, "its %s is unreadable: %s [%s]", what,
+                                               pl_error_text(why), pl_error_name(why));
     return PL_OK;
 }
 
@@ -201,16 +203,18 @@ static void mention_bundle(struct pl_sources *s, struct pl_named *named, const s
             mention_text(s, named, pl_wr_span(&f->bytes));
 }
 
-/* The member who made a record, and can therefore reshare its secret; "" if they have left. */
-static const char *maker_of(struct pl_sources *s, const struct pl_value *v)
+/* The member who made a record is the one who can reshare its secret. */
+static void set_maker(struct pl_health_entry *e, struct pl_sources *s, const struct pl_value *v)
 {
     const struct pl_roster *roster = pl_anchor_roster(s->reader->reg.anchor);
     struct pl_register_caller by;
-    for (size_t i = 0; i < roster->m.members.n; i++)
+    e->key.maker = "";
+    for (size_t i = 0; !*e->key.maker && i < roster->m.members.n; i++)
         if (pl_register_caller(&by, s->report->crypto, roster, &roster->member[i]) == PL_OK &&
-            memcmp(by.maker, v->maker, sizeof(by.maker)) == 0)
-            return pl_health_text(s->report, "%s", roster->member[i].name);
-    return "";
+            memcmp(by.maker, v->maker, sizeof(by.maker)) == 0) {
+            e->key.maker = pl_health_text(s->report, "%s", roster->member[i].name);
+            e->by_admin = by.admin;
+        }
 }
 
 static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struct pl_value *v,
@@ -228,7 +232,6 @@ static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struc
     if (!s->rereading)
         memcpy(named->sha256, key->sha256, sizeof(named->sha256));
     entry->fresh = memcmp(named->sha256, key->sha256, sizeof(named->sha256)) != 0;
-    entry->key.maker = maker_of(s, v);
     mention_holders(s, named, &d);
     if (pl_bundle_file(b, PL_STORE_NEXT))
         pl_health_note_transfer(h, entry);
@@ -245,7 +248,8 @@ static pl_err take_path(struct pl_sources *s, struct pl_named *named, const stru
     const pl_err e = pl_kv_entry_parse(s->reader, v);
     if (e != PL_OK)
         return damaged(&named->recorded, s->report, named->name, "record", e);
-    named->path = pl_health_copy(s->report, s->reader->path, strlen(s->reader->path) + 1);
+    named->path = pl_health_copy(s->report, pl_health_make_text(s->reader->path),
+                                 strlen(s->reader->path) + 1);
     named->sets = (struct pl_span){pl_health_copy(s->report, v->sets.p, v->sets.n), v->sets.n};
     named->slots.at = pl_health_copy(s->report, slots->at, slots->n * sizeof(*slots->at));
     named->slots.n = slots->n;
@@ -270,7 +274,6 @@ static pl_err take_value(struct pl_sources *s, const struct pl_value *v)
         return take_path(s, named, v);
     if (pl_tracked_parse(&label, &descriptor, v->payload)) {
         PL_TRY(take_tracked(&named->recorded, s, named, v->payload));
-        named->recorded->key.maker = maker_of(s, v);
         named->recorded->fresh = s->rereading;
         return PL_OK;
     }
@@ -286,6 +289,9 @@ static void on_newer(void *arg, const struct pl_value *v)
     struct pl_sources *s = arg;
     const pl_err e = s->failure ? s->failure : take_value(s, v);
     s->failure = e == PL_OK ? NULL : e;
+    const struct pl_named *named = pl_sources_find(s, v->name);
+    if (named && named->recorded)
+        set_maker(named->recorded, s, v);
 }
 
 /* A listing that reaches no vault leaves listing.vaults empty, which the caller reports. */

@@ -61,7 +61,10 @@ pl_err pl_health_summarise(struct pl_health *h)
     describe_team(h);
     PL_TRY(describe_vaults(h));
     int may_fail = least(least((int)s->serving - 1, s->witness_margin), h->records.margin);
-    s->unreadable = h->records.too_few   ? "too few vaults show the team's records"
+    const bool outsider = *s->team && !*s->member;
+    s->records_unread = outsider || h->records.too_few;
+    s->unreadable = outsider             ? "you are no member of the team"
+                    : h->records.too_few ? "too few vaults show the team's records"
                     : h->records.altered ? "a vault has a damaged record"
                                          : "";
     for (size_t i = 0; i < h->entries; i++) {

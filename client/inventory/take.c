@@ -61,25 +61,43 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     return add_item(s->report, named, named->local);
 }
 
+/* A creator could invent later shares of another member's disk. */
+static bool may_succeed(const struct pl_health_entry *later, const struct pl_health_entry *e)
+{
+    return !later->key.maker || later->by_admin ||
+           (e->key.maker && strcmp(later->key.maker, e->key.maker) == 0);
+}
+
 /* Two secrets may have one name, so later shares count only for the same disk or the same label. */
 static bool is_reshared(const struct pl_health *h, const struct pl_health_entry *e)
 {
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *later = h->entry[i];
         if (later->lineage.generation > e->lineage.generation && later->key.outside &&
-            continues(later, e) && !later->ended && later->key.verdict != PL_VERDICT_LOST &&
+            continues(later, e) && may_succeed(later, e) && !later->ended &&
+            later->key.verdict != PL_VERDICT_LOST &&
             (e->key.item_class == PL_ITEM_DISK || strcmp(later->key.name, e->key.name) == 0))
             return true;
     }
     return false;
 }
 
-/* A disk's clone may depend on earlier shares, so they stay an item while they could open it. */
-static bool is_obsolete(const struct pl_health_entry *e)
+/* A disk's clone may depend on earlier shares, so they stay an item while they could open it. Once
+ * they are frozen, they need no repair and no backup. */
+static void mark_reshared(struct pl_health *h, struct pl_health_entry *e)
 {
     const struct pl_tally t = pl_tally(e);
-    return e->ended ||
-           (e->reshared && (e->key.verdict == PL_VERDICT_LOST || (t.suspended && !t.active)));
+    e->reshared = true;
+    e->superseded = t.suspended && !t.active;
+    e->key.name =
+        pl_health_text(h, "%s@%llu", e->key.name, (unsigned long long)e->lineage.generation);
+    e->key.not_backed_up &= !e->superseded;
+    pl_entry_conclude(h, e);
+}
+
+static bool is_obsolete(const struct pl_health_entry *e)
+{
+    return e->ended || (e->reshared && e->key.verdict == PL_VERDICT_LOST);
 }
 
 static int by_name(const void *a, const void *b)
@@ -95,10 +113,8 @@ static pl_err add_items(struct pl_sources *s)
         PL_TRY(add_name(s, named));
     for (size_t i = h->entries; i-- > 0;) {
         struct pl_health_entry *e = h->entry[i];
-        e->reshared = e->key.outside && is_reshared(h, e);
-        if (e->reshared)
-            e->key.name = pl_health_text(h, "%s@%llu", e->key.name,
-                                         (unsigned long long)e->lineage.generation);
+        if (e->key.outside && is_reshared(h, e))
+            mark_reshared(h, e);
         if (!e->key.outside || !is_obsolete(e))
             continue;
         h->entry[i] = h->entry[--h->entries];

@@ -27,13 +27,23 @@ struct pl_health_vault *pl_health_vault_of(const struct pl_health *h,
 pl_err pl_health_vault(struct pl_health_vault **out, struct pl_health *h,
                        const struct pl_place *place)
 {
+    /* Descriptors can name any number of unlisted vaults, so beyond a limit those share one row. */
+    static const struct pl_place unlisted;
+    const struct pl_vault_list *list = h->hsm->anchor->list;
     *out = pl_health_vault_of(h, place->vault_id);
+    if (!*out && h->vaults >= PL_HEALTH_VAULTS_MAX / 2 && list &&
+        !pl_vault_list_find(list, place->vault_id)) {
+        place = &unlisted;
+        *out = pl_health_vault_of(h, place->vault_id);
+    }
     if (*out)
         return PL_OK;
     PL_REQUIRE(h->vaults < PL_HEALTH_VAULTS_MAX, LIST_LONG);
     *out = pl_health_alloc(h, sizeof(**out));
     PL_REQUIRE(*out, NO_MEMORY);
-    **out = (struct pl_health_vault){.place = *place, .error = PL_OK, .detail = ""};
+    **out = (struct pl_health_vault){.place = *place,
+                                     .error = place == &unlisted ? PL_FAIL(VAULT_UNLISTED) : PL_OK,
+                                     .detail = ""};
     h->vault[h->vaults++] = *out;
     return PL_OK;
 }

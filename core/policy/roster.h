@@ -70,6 +70,7 @@ bool pl_roster_is_quorum(const struct pl_roster *of, uint32_t admins);
 /* How proof i was made, and the SPKI hash of its key. */
 enum pl_proof_form pl_roster_proof(uint8_t out_spki_sha256[static 32], const struct pl_roster *r,
                                    size_t i);
+bool pl_roster_same_custodians(const struct pl_roster *a, const struct pl_roster *b);
 /* Custodians count too. */
 bool pl_roster_same_admins(const struct pl_roster *a, const struct pl_roster *b);
 /* Whether `next` may replace `now`, apart from its signatures: ROSTER_TEAM, ROSTER_STALE,

@@ -47,7 +47,7 @@ static bool keeps_admins(const struct pl_roster *a, const struct pl_roster *b)
     return true;
 }
 
-static bool same_custodians(const struct pl_roster *a, const struct pl_roster *b)
+bool pl_roster_same_custodians(const struct pl_roster *a, const struct pl_roster *b)
 {
     return a->m.custodian_quorum == b->m.custodian_quorum &&
            pl_span_eq(pl_json_member(a->statement, "custodians"),
@@ -57,7 +57,7 @@ static bool same_custodians(const struct pl_roster *a, const struct pl_roster *b
 bool pl_roster_same_admins(const struct pl_roster *a, const struct pl_roster *b)
 {
     return a->m.quorum == b->m.quorum && keeps_admins(a, b) && keeps_admins(b, a) &&
-           same_custodians(a, b);
+           pl_roster_same_custodians(a, b);
 }
 
 static bool names_previous(const struct pl_roster *next, const struct pl_roster *now)

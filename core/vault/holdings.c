@@ -7,12 +7,14 @@
 
 /* ---- Milestones ------------------------------------------------------------------------------ */
 
-bool pl_roster_drops_vault(const struct pl_roster *now, const struct pl_roster *next)
+void pl_milestones_follow(struct milestones *m, const struct pl_roster *now,
+                          const struct pl_roster *next, uint64_t index)
 {
     for (size_t i = 0; now && i < now->m.vaults.n; i++)
         if (!pl_roster_vault(next, now->m.vaults.v[i].vault_id))
-            return true;
-    return false;
+            m->vault_left = index;
+    if (now && !pl_roster_same_custodians(now, next))
+        m->backup = (struct backup_start){0};
 }
 
 bool pl_config_drops_vault(const struct pl_config *now, const struct pl_config *next)

@@ -417,9 +417,12 @@ struct milestones {
     uint64_t vault_left;        /* the entry by which a vault last left; 0: none has */
     struct backup_start backup; /* the last one with a receipt */
 };
+/* Notes a vault that leaves with the roster in entry `index`, and forgets the last backup if the
+ * custodians change, since the new ones may be unable to open it. `now` may be NULL. */
+void pl_milestones_follow(struct milestones *m, const struct pl_roster *now,
+                          const struct pl_roster *next, uint64_t index);
 /* Whether a vault leaves with `next`. A team's vaults leave by its roster, and not again when a
  * configuration retires them. `now` may be NULL. */
-bool pl_roster_drops_vault(const struct pl_roster *now, const struct pl_roster *next);
 bool pl_config_drops_vault(const struct pl_config *now, const struct pl_config *next);
 /* Whether a backup that began before this change may lack the key's material: the change brings new
  * material, or backups left the key out until now. `old` is NULL for a new key. */

@@ -41,8 +41,7 @@ pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const stru
         return PL_OK;
     PL_TRY(pl_chain_reserve(&v->rosters));
     PL_TRY(pl_vault_write(v, log, &ch));
-    if (pl_roster_drops_vault(pl_chain_head(&v->rosters), r))
-        v->milestones.vault_left = v->applied - 1;
+    pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, v->applied - 1);
     pl_chain_append(&v->rosters, r);
     v->roster_wait = v->applied;
     return PL_OK;
@@ -53,8 +52,8 @@ pl_err pl_vault_load_roster(struct pl_vault *v, struct pl_crypto *c, struct pl_s
 {
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
     PL_TRY(pl_roster_load(&r, c, text, NULL));
-    if (index && pl_roster_drops_vault(pl_chain_head(&v->rosters), r))
-        v->milestones.vault_left = index;
+    if (index)
+        pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, index);
     return pl_chain_extend(&v->rosters, r);
 }
 

@@ -68,6 +68,8 @@ struct pl_inventory_summary {
     size_t stale;       /* those of the team, from before a vault left: they may lack siblings */
     /* What could not be read, so that items may be missing from the report; "" if nothing. */
     const char *unreadable;
+    bool records_unread; /* any item may be missing: too few vaults answer, or the caller is no
+                            member */
 
     int64_t backup_s;     /* when the last stored backup began; 0: none is known */
     size_t not_backed_up; /* items */

@@ -1,30 +1,31 @@
-/* overwrite_record FOLDER NAME TEXT: makes TEXT the payload of a team's record, as a faulty program
- * of an administrator could. */
+/* overwrite_record FOLDER NAME: makes standard input the payload of a team's record, as a member's
+ * faulty program could. */
 #include "client/records/register.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static pl_err overwrite(struct pl_hsm *hsm, const char *name, const char *text)
+static pl_err overwrite(struct pl_hsm *hsm, const char *name, struct pl_span payload)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_value next = {.hold_s = PL_HOLD_FOREVER, .payload = pl_span_str(text)};
+    struct pl_value next = {.hold_s = PL_HOLD_FOREVER, .payload = payload};
     (void)snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
-    memcpy(next.maker, cell.value.maker, sizeof(next.maker));
+    memcpy(next.maker, cell.value.removed ? reg.by.maker : cell.value.maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
     return pl_register_swap(&reg, &cell, &next);
 }
 
 int main(int argc, char **argv)
 {
+    static uint8_t input[PL_LIMIT_RECORD_BYTES];
     struct pl_hsm *hsm;
-    if (argc != 4 ||
+    if (argc != 3 ||
         pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)) != PL_OK)
         return 2;
-    const pl_err e = overwrite(hsm, argv[2], argv[3]);
+    const pl_err e = overwrite(hsm, argv[2], pl_span(input, fread(input, 1, sizeof(input), stdin)));
     pl_hsm_close(hsm);
     return e != PL_OK;
 }

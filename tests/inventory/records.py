@@ -4,14 +4,24 @@
     records.py [PLEIAD]    also tries the repair of that program, which is an earlier release's
 """
 import hashlib
+import json
 import os
+import subprocess
 import sys
 
-from reference import HOME, PLEIAD, Reference, constellation, end, ok, play, run, said
+from reference import HOME, PLEIAD, Reference, constellation, end, ok, play, read, run, said
 
 
 def items(team, who='ann'):
     return {item['name']: (item['verdict'], item['spare']) for item in team.status(who)['items']}
+
+
+def overwrite(name, payload, folder=HOME):
+    subprocess.run([os.environ['OVERWRITE_RECORD'], folder, name], input=payload, check=True)
+
+
+def vec(data):
+    return len(data).to_bytes(4, 'big') + data
 
 
 def tracked(team):
@@ -34,7 +44,7 @@ def damaged(team):
     team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release')
     team.agent().http('PUT', '/v1/secret/data/db', '{"data": {"value": "password"}}')
     for name in 'release', entry:
-        assert run(os.environ['OVERWRITE_RECORD'], HOME, name, 'damaged').returncode == 0
+        overwrite(name, b'damaged')
     status, before = team.status('cy'), items(team, 'cy')
     ok('damaged records are named', before.pop('release')[0] == before.pop(entry)[0] == 'unknown'
        and status['unreadable'] and status['status'] == 'degraded', status)
@@ -48,10 +58,30 @@ def damaged(team):
     ok('a folder that has the descriptor restores the record', items(team, 'cy')['release'] == ('ok', 2), said(done))
 
 
+def invented(team):
+    """A creator's records cannot stop the inventory."""
+    folder = team.folder('agent2')
+    overwrite('junk', b'junk', folder)
+    ok("a junk record's maker is named", any("agent2's" in piece['text'] for piece in team.status()['advice']))
+    team.does('ann', 'repair', '--give-up', '--key', 'junk')
+    path = b'secret/\xff'
+    overwrite('kv-' + hashlib.sha256(path).hexdigest()[:40],
+              b'\1' + vec(path) + vec(b'') + b'\0\0\0\1\1\1' + bytes(8), folder)
+    key = json.loads(read(team.folder('ben') + '/keys/release.key'))
+    vault = {**key['vaults'][0], 'statement': {}}
+    for i in range(17):
+        key['vaults'] = [{**vault, 'vault_id': os.urandom(32).hex()} for _ in range(64)]
+        overwrite(f'tracked-{i}', bytes(32) + vec(b'tracked') + vec(b'invented') + vec(json.dumps(key).encode()), folder)
+    found = items(team)
+    ok('it can be discarded, and neither a path that is no text nor 1,088 vaults hide the rest', 'junk' not in found
+       and [found[name][0] for name in ('secret/?', 'invented', 'release')] == ['lost', 'lost', 'ok'], found)
+
+
 def test():
     team = Reference()
     tracked(team)
     damaged(team)
+    invented(team)
 
 
 play(test, end)

@@ -64,6 +64,9 @@ def healthy(team):
        said(done))
     team.does('ann', *shlex.split(advice(status, 'AT RISK')['command'])[1:])
     ok('after the advised backup, all is well', 'all is well' in team.does('ann', 'status'))
+    team.does('ann', 'team', 'custodians', '--quorum', '3', HOME + '/custodians.asc', *team.quorum())
+    ok('until the custodians change', team.status()['not_backed_up'] == 5)
+    team.does('ann', 'constellation', 'backup', 'backups')
 
 
 def busy(team, agent):
@@ -119,7 +122,7 @@ def degraded(team):
     team.does('cy', 'key', 'track', DISK + '@0', '--out', 'earlier.key')
     team.at('cy', 'key', 'freeze', '--key', 'earlier.key')  # the replaced vault cannot confirm it
     status = team.status()
-    ok('the advice restores everything', [item['verdict'] for item in status['items']] == ['ok'] * 5
+    ok('the advice restores everything', drill(team) == (0, {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended'})
        and (status['may_fail'], status['unaccounted']) == (1, 0), status)
 
 
@@ -127,7 +130,7 @@ def damaged(team):
     file = write(HOME + '/keys/tracked-0.tracked', 'damaged')
     status = team.status()
     ok('a damaged file is named, and the rest is judged', 'tracked-0' in status['unreadable'] and status['may_fail'] == 0
-       and verdicts(status) == {**dict.fromkeys(NAMES, 'ok'), 'tracked-0': 'unknown'}, status)
+       and verdicts(status) == {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended', 'tracked-0': 'unknown'}, status)
     os.remove(file)
 
 

@@ -119,6 +119,20 @@ static void name_lost(struct survey *s)
     }
 }
 
+/* These are meant to end, so they prevent no removal. */
+static void name_superseded(const struct survey *s)
+{
+    const struct pl_key_health *item;
+    for (size_t i = 0; (item = pl_health_key(s->health, i)); i++) {
+        const struct pl_judgement j = judge(s, item);
+        if (item->verdict == PL_VERDICT_SUSPENDED && j.verdict == PL_VERDICT_LOST && !j.loses)
+            tool_note(s->c->t,
+                      "%s, the frozen shares from before a reshare, cannot be used again after "
+                      "this change",
+                      item->name);
+    }
+}
+
 static const struct pl_inventory_vault *find_vault(const struct survey *s, const struct member *m)
 {
     const struct pl_inventory_summary *summary = pl_inventory_summary(s->health);
@@ -197,7 +211,15 @@ static int check(struct survey *s, bool retiring)
     if (e != PL_OK)
         return without_inventory(c, e);
     name_lost(s);
+    name_superseded(s);
     const char *unreadable = pl_inventory_summary(s->health)->unreadable;
+    if (pl_inventory_summary(s->health)->records_unread && !accepts_losses(c)) {
+        tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),
+                     "it is unknown what would be lost, because %s; repeat this in a member's "
+                     "folder once `pleiad status` there shows all items, or give --force",
+                     unreadable);
+        return TOOL_REFUSED;
+    }
     if (*unreadable) {
         s->doubts++;
         tool_note(c->t, "the inventory is incomplete: %s", unreadable);

@@ -143,7 +143,7 @@ static pl_err print_key(const struct tool *t, const struct pl_key_health *k)
 
 static int exit_status(const struct tool *t, const struct pl_key_health *k)
 {
-    if (tool_is_hidden_path(k))
+    if (tool_is_hidden_path(k) || (k->outside && k->verdict == PL_VERDICT_SUSPENDED))
         return TOOL_DONE;
     if (k->status == PL_HEALTH_UNAVAILABLE)
         return TOOL_UNREACHABLE;

@@ -321,6 +321,6 @@ int tool_team_commit(struct tool *t, struct tool_team *team)
     if (request && pl_team_missing(request, NULL))
         return tool_nth_if_taken(t, "to", 0)
                    ? tool_team_ask(t, team, request)
-                   : leave_request(t, team, request, "anybody runs `pleiad team apply");
+                   : leave_request(t, team, request, "any member runs `pleiad team apply");
     return tool_team_apply(t, team, request);
 }

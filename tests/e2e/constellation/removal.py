@@ -59,6 +59,8 @@ def late():
     single_copy('late', 1)
     single_copy('other', 2)
     says('the request is judged again', team.at('cy', 'team', 'apply', 'signed'), 1, 'late would be lost')
+    says('somebody who sees no records cannot apply it',
+         team.at('custodian1', 'team', 'apply', 'signed', '--accept-unaccounted'), 1, 'no member')
     team.does('ann', 'sign', '--key', 'late')
     says('unless it is forced', team.at('ann', 'team', 'apply', 'signed', '--force'), 0, 'late is lost')
     says('the vault is judged again', team.at('ann', 'constellation', 'resume'), 1, 'late would be lost', 'not retired')
