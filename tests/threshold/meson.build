@@ -11,7 +11,7 @@ test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], 
     link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps))
 # The programs, on a development constellation.
 foreach name, run : {
-  'custody': ['custody.py', [], []],
+  'custody': ['custody.py', [], ['long']],
   'custody_long': ['custody.py', ['--long', full_size ? '120' : '24'], ['plain', 'long']],
   'policies': ['policies.py', [], []],
   'losses': ['losses.py', [], ['plain', 'long']],
