@@ -31,7 +31,7 @@ static const char *const public_paths[] = {
     "/vaults",
     "/vault-list.json",
     PL_STORE_DIRECTORY,
-    PL_STORE_DESCRIPTORS,
+    (PL_STORE_DESCRIPTORS),
     "/vaults*.profile",
 };
 enum { TRUSTED_PATHS = 8, PUBLIC_PATHS = sizeof(public_paths) / sizeof(*public_paths) };

@@ -108,7 +108,8 @@ def degraded(team):
        and 'same name' in advice(team.status(), 'secret/db')['text']
        and team.at('agent2', 'repair', '--all').returncode, said(done))
     team.folders['agent1'] = 'successor'
-    team.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', 'agent1=' + team.join('agent1'), *team.quorum())
+    team.does('ann', 'team', 'add', '--role', 'creator', '--group', 'agents', 'agent1=' + team.join('agent1'),
+              *team.quorum())
     piece = advice(status, 'secret/db')
     team.does(piece['as'], *shlex.split(piece['command'])[1:])
     team.does('ann', 'key', 'track', '--remove', DISK, '--out', 'disk.key')
@@ -118,7 +119,8 @@ def degraded(team):
     command = advice(status, DISK)['command'].replace('DISK', 'disk.img').replace('POLICY', policy('disk'))
     team.does(APP, *shlex.split(command)[1:])
     team.does('ann', 'key', 'track', 'disk.img', '--name', DISK)
-    ok('the earlier shares stay an item, because a clone may need them', verdicts(team.status())[DISK + '@0'] == 'degraded')
+    ok('the earlier shares stay an item, because a clone may need them',
+       verdicts(team.status())[DISK + '@0'] == 'degraded')
     team.does('cy', 'key', 'track', DISK + '@0', '--out', 'earlier.key')
     team.at('cy', 'key', 'freeze', '--key', 'earlier.key')  # the replaced vault cannot confirm it
     status = team.status()
@@ -129,7 +131,8 @@ def degraded(team):
 def damaged(team):
     file = write(HOME + '/keys/tracked-0.tracked', 'damaged')
     status = team.status()
-    ok('a damaged file is named, and the rest is judged', 'tracked-0' in status['unreadable'] and status['may_fail'] == 0
+    ok('a damaged file is named, and the rest is judged',
+       'tracked-0' in status['unreadable'] and status['may_fail'] == 0
        and verdicts(status) == {**dict.fromkeys(NAMES, 'ok'), DISK + '@0': 'suspended', 'tracked-0': 'unknown'}, status)
     os.remove(file)
 
@@ -137,7 +140,8 @@ def damaged(team):
 def lost(team):
     team.does('ann', 'key', 'freeze', '--key', 'split')
     status = team.status()
-    ok('a frozen secret needs no attention', (verdicts(status)['split'], status['status']) == ('suspended', 'ok'), status)
+    ok('a frozen secret needs no attention',
+       (verdicts(status)['split'], status['status']) == ('suspended', 'ok'), status)
     for vault in constellation.holders('release')[:3]:
         constellation.replace(vault)
     done = team.at('ann', 'status')
