@@ -85,12 +85,14 @@ static pl_err damaged(struct pl_health_entry **out, struct pl_health *h, const c
                       const char *what, pl_err why)
 {
     PL_REQUIRE(pl_err_code(why) != PL_E_NO_MEMORY, NO_MEMORY);
-    PL_TRY(pl_entry_new(out, h, name));
-    (*out)->damaged = true;
-    (*out)->key.warning = pl_err_code(why) == PL_E_RECORD_ALTERED
-                              ? "its record is unreadable"
-                              : pl_health_text(h, "its %s is unreadable: %s [%s]", what,
-                                               pl_error_text(why), pl_error_name(why));
+    struct pl_health_entry *e;
+    PL_TRY(pl_entry_new(&e, h, name));
+    *out = e;
+    e->damaged = true;
+    e->key.warning = pl_err_code(why) == PL_E_RECORD_ALTERED
+                         ? "its record is unreadable"
+                         : pl_health_text(h, "its %s is unreadable: %s [%s]", what,
+                                          pl_error_text(why), pl_error_name(why));
     return PL_OK;
 }
 
