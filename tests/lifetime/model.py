@@ -66,6 +66,12 @@ class Model:
     def missing(self):
         return max([self.unrepaired] + [thing.missing for thing in self.having(ACTIVE, FROZEN)])
 
+    def repaired(self):
+        """A frozen key gets no new copy."""
+        self.unrepaired = 0
+        for thing in self.having(ACTIVE):
+            thing.missing = 0
+
     def vaults_left(self, count):
         self.unrepaired += count
         for thing in self.things:

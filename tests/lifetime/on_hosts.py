@@ -162,10 +162,11 @@ def replace(life, thing, admin):
     except Failed as refusal:
         if 'pleiad key track' in refusal.text:
             advice.track_all(life)
-        elif not life.model.missing() or 'pleiad repair --all' not in refusal.text:
+        elif not life.model.missing() or '`pleiad status` advises' not in refusal.text:
             raise
-        repair(life, None, admin)
-        if life.model.missing():  # A frozen key gets no new copy.
+        must_work(life, 'advice', None, advice.follow_status, life)
+        life.model.repaired()
+        if life.model.missing():
             return
         must_work(life, 'advice', None, exchange, life, admin, old)
     finish_exchange(life, admin, 1)
@@ -206,9 +207,7 @@ def repair(life, _, admin):
         if done.returncode and not (left and left <= {thing.label for thing in model.having(FROZEN, LOST)}):
             raise Failed(done.returncode, said(done))
     team.insist(everybody)
-    model.unrepaired = 0
-    for thing in model.having(ACTIVE):
-        thing.missing = 0
+    model.repaired()
 
 
 # ---- Backups
