@@ -52,6 +52,16 @@ static bool is_due(struct pl_spans vaults, const struct pl_copy_health *c)
     return false;
 }
 
+/* No repair can finish a change at a vault that has left. */
+static bool has_listed(const struct pl_health *h, struct pl_spans vaults)
+{
+    const struct pl_anchor *anchor = h->hsm->anchor;
+    for (size_t i = 0; i < vaults.n; i++)
+        if (!anchor->follows || pl_vault_list_find(anchor->list, vaults.v[i].p))
+            return true;
+    return false;
+}
+
 void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
@@ -64,9 +74,9 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
     /* A change that every vault has refused is recorded, but has not begun. */
     if (m->has_change && (m->reviewed || !is_signed))
         warn_of_gap(h, e, "a change of its policy is unfinished");
-    if (m->state_due.n)
+    if (has_listed(h, m->state_due))
         warn_of_gap(h, e, "a change of its state is unfinished");
-    if (m->versions_due.n)
+    if (has_listed(h, m->versions_due))
         warn_of_gap(h, e, "a change of its versions is unfinished");
     if (m->has_incoming || m->has_leaving)
         pl_health_note_transfer(h, e);
