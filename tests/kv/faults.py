@@ -99,7 +99,7 @@ def vaults_lost(agents):
         done = at('ann', 'repair', '--all')
         if n == 0:
             ok('an administrator who may not read the values cannot give them new shares',
-               'clients/kv may export' in said(done), said(done))
+               'run `pleiad repair --all` as app [DENIED]' in said(done), said(done))
             done = at('app2', 'repair', '--all')
         ok('after a lost vault, a repair by a member of the group does', done.returncode == 0, said(done))
     ok('running agents read every version after three of the four vaults were lost',

@@ -121,9 +121,9 @@ static void collect(struct tally *tally, const struct pl_repair_event *event)
         tally->groups += g->text != NULL;
         tally->output = g->text ? tally->output : PL_FAIL(NO_MEMORY);
     }
-    if (g->keys &&
-        strcmp(g->name[(g->keys < NAMES_SHOWN ? g->keys : NAMES_SHOWN) - 1], event->key) == 0)
-        return;
+    for (size_t i = 0; i < g->keys && i < NAMES_SHOWN; i++)
+        if (strcmp(g->name[i], event->key) == 0)
+            return;
     if (g->keys < NAMES_SHOWN)
         snprintf(g->name[g->keys], sizeof(*g->name), "%s", event->key);
     g->keys++;
