@@ -233,6 +233,8 @@ static pl_err discover(struct search *s)
         return PL_OK;
     memcpy(b->place, s->address, sizeof(b->place));
     b->places = s->addresses;
+    /* After a lost quorum, only vaults that wait for witnesses may have the roster that ends it. */
+    b->inspects = s->anchor->team && s->anchor->is_folders;
     PL_TRY(request_list(s, b));
     if (!s->anchor->list && pl_err_class(s->why) == pl_code_class(PL_E_VAULT_LIST_NONE))
         explain_failure(s, &b->report, "");

@@ -337,6 +337,19 @@ def killed():
     usable("the secret is the same")
 
 
+def unsaved():
+    """The waiting survivors have the roster, and the folder does not, as if the command was killed in between."""
+    four = found()
+    add_ben()
+    new, command = lose(*four[:2])
+    c.must("constellation", *command, "--yes", "--out", "request.json")
+    c.must("approval", "sign", "request.json", "--dir", "ben", "--yes", "--out", "signed.json")
+    c.must("team", "apply", "signed.json", "--dir", "ben")
+    restart(*four[2:])
+    changes("repeating the command finishes the change", four[2:] + new, *command, "--yes", *BOTH)
+    usable("the secret is the same")
+
+
 def stop():
     end()
     if os.path.exists(c.path("home", "run")):
@@ -344,5 +357,5 @@ def stop():
 
 
 SCENARIOS = {"dev": lambda: dev("--witnesses"), "dev_unwitnessed": dev, "running": running, "restarted": restarted,
-             "pending": pending, "rolled_back": rolled_back, "pinned": pinned, "killed": killed}
+             "pending": pending, "rolled_back": rolled_back, "pinned": pinned, "killed": killed, "unsaved": unsaved}
 play(SCENARIOS[sys.argv[1]], stop)

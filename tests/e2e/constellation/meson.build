@@ -20,7 +20,8 @@ test('constellation_adopt', find_program('adopt.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
 test('constellation_threshold', find_program('threshold.py'), depends: typed_programs,
   suite: ['e2e', 'plain', 'long'], env: members_env, protocol: 'tap', timeout: 600)
-foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed']
+foreach name : ['dev', 'dev_unwitnessed', 'running', 'restarted', 'pending', 'rolled_back', 'pinned', 'killed',
+                'unsaved']
   test('lost_quorum_' + name, find_program('lost.py'), args: name, depends: typed_programs,
     suite: ['e2e', 'plain'] + (name == 'dev' ? [] : ['long']), env: members_env, protocol: 'tap', timeout: 600)
 endforeach
