@@ -68,6 +68,8 @@ step "Two hosts are lost. The others have no quorum until Ann confirms the loss"
 lose 1 2
 quietly pleiad repair --all
 quietly app luks reshare --grant disk.json disk.img
+quietly pleiad luks reshare --retire disk.img
+quietly pleiad key track disk.img
 expect 0 OK pleiad drill --all
 everything_works
 
