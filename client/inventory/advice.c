@@ -2,6 +2,7 @@
 #include "base/message.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
+#include "policy/backup.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -310,6 +311,34 @@ static void advise_on_records(struct advisor *a)
         advise(a, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
 }
 
+static bool awaits_restore(const struct pl_roster *roster, const uint8_t vault_id[static 32])
+{
+    for (size_t i = 0; i < roster->m.lost.n; i++)
+        if (pl_roster_succeeds(roster, roster->m.lost.v[i].p, vault_id))
+            return !pl_roster_restored(roster, vault_id);
+    return false;
+}
+
+/* The records are lost with the last vault, so no item may be left to show that loss. Once the team
+ * has healthy items again, it is only a warning. */
+static void advise_on_total_loss(struct advisor *a)
+{
+    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
+    size_t healthy = 0;
+    if (!roster || !roster->m.vaults.n)
+        return;
+    for (size_t i = 0; i < roster->m.vaults.n; i++)
+        if (!awaits_restore(roster, roster->m.vaults.v[i].vault_id))
+            return;
+    for (size_t i = 0; i < PL_ITEM_CLASSES; i++)
+        healthy += a->report->summary.count[i][PL_VERDICT_OK];
+    advise(a, healthy ? PL_HEALTH_OK : PL_HEALTH_UNAVAILABLE, NULL,
+           "all earlier vaults were lost with everything that they held; if there is a backup, the "
+           "custodians restore it with `pleiad constellation recover --backup`, and an "
+           "administrator then runs `pleiad constellation confirm`",
+           "");
+}
+
 static void advise_on_leftovers(struct advisor *a)
 {
     const struct pl_inventory_summary *s = &a->report->summary;
@@ -356,6 +385,7 @@ pl_err pl_health_advise(struct pl_health *h)
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
     advise_on_vaults(a);
+    advise_on_total_loss(a);
     advise_on_records(a);
     for (size_t i = 0; i < h->entries; i++)
         PL_EACH_PART(e, h->entry[i])
