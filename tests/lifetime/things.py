@@ -203,7 +203,9 @@ class Attested(Key):
         team, key, review = self.team, ('--key', self.key), self.team.new_name('review')
         team.does(admin, 'profile', 'review', *key, '--out', review, build)
         approval = team.approval(admin, 'approval', 'request', '--op', 'promote', '--profile', build, *key)
-        team.main(admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build)
+        # After a kill, the same command is repeated: a build that is promoted already cannot be reviewed again.
+        team.insist(team.main, admin, 'profile', 'promote', *key, '--reviewed', review, *approval, build,
+                    already='STAGED_NONE')
 
     def retire(self, admin, build):
         self.team.main(admin, 'profile', 'retire', '--key', self.key, 'billing-v1' if build == APP else build)
