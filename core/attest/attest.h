@@ -272,6 +272,17 @@ struct pl_claim_list {
     uint8_t bytes[PL_CLAIM_LIST_BYTES];
 };
 
+/* The entry `generation`: a secret that this very program generated and sealed, after it had
+ * verified a team's rosters. policy/generation.h says what that proves. */
+enum { PL_GENERATION_BASES = 4 };
+struct pl_generation_claim {
+    uint64_t number; /* 0: the evidence has no such entry */
+    bool original;   /* this program also generated the vault's root */
+    uint8_t key[PL_P256_PUB_BYTES];
+    uint8_t basis[PL_GENERATION_BASES][32]; /* its own basis, then the ones before it, or zeros */
+    uint8_t offer[2][32]; /* pl_offer_digest() of the X25519 and the hybrid import key, or zeros */
+};
+
 /* Configuration of a vault or app inside its evidence: the `pleiad` entry of the signed claims. */
 struct pl_pleiad_claims {
     uint8_t config_root[32];
@@ -280,6 +291,7 @@ struct pl_pleiad_claims {
     int64_t not_before_s, not_after_s;
     /* The entry `unlock` beside it: the operator of a vault that a team can open. Zeros: none. */
     uint8_t unlock[32];
+    struct pl_generation_claim generation;
 };
 
 struct pl_claims {

@@ -88,6 +88,19 @@ static pl_err pleiad_entry(struct pl_pleiad_claims *out, struct pl_rd value)
     return PL_OK;
 }
 
+/* Later releases may append to it. */
+static pl_err generation_entry(struct pl_generation_claim *out, struct pl_rd value)
+{
+    struct pl_rd r = pl_rd(pl_cbor_bytes(&value));
+    out->number = pl_rd_be64(&r);
+    out->original = pl_rd_u8(&r) == 1;
+    pl_rd_copy(&r, out->key, sizeof(out->key));
+    pl_rd_copy(&r, (uint8_t *)out->basis, sizeof(out->basis));
+    pl_rd_copy(&r, (uint8_t *)out->offer, sizeof(out->offer));
+    PL_REQUIRE(!r.bad && out->number > 0, RATLS_PLEIAD);
+    return PL_OK;
+}
+
 /* [evidence, claims], nothing behind. */
 static pl_err with_claims(struct pl_ratls *out, struct pl_ratls_evidence *e, struct pl_rd r)
 {
@@ -106,6 +119,9 @@ static pl_err with_claims(struct pl_ratls *out, struct pl_ratls_evidence *e, str
         PL_REQUIRE(operator_id.n == sizeof(out->pleiad.unlock), RATLS_PLEIAD);
         memcpy(out->pleiad.unlock, operator_id.p, operator_id.n);
     }
+    map = pl_rd(e->claims);
+    if (pl_cbor_map_find(&map, "generation", &entry))
+        PL_TRY(generation_entry(&out->pleiad.generation, entry));
     map = pl_rd(e->claims);
     out->has_pleiad = pl_cbor_map_find(&map, "pleiad", &entry);
     return out->has_pleiad ? pleiad_entry(&out->pleiad, entry) : PL_OK;

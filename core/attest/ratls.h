@@ -18,7 +18,7 @@
 enum {
     PL_RATLS_MAX = 16 * 1024,       /* the certificate, DER */
     PL_RATLS_CLAIMS_MAX = 4 * 1024, /* bytes of the claims map */
-    PL_RATLS_CLAIMS_BYTES = 304,    /* what pl_ratls_claims writes at most */
+    PL_RATLS_CLAIMS_BYTES = 592,    /* what pl_ratls_claims writes at most */
 };
 
 #define PL_RATLS_MEDIA_TYPE "application/vnd.pleiad.evidence+cbor"

@@ -35,6 +35,19 @@ static void pleiad_entry(struct pl_wr *w, const struct pl_pleiad_claims *p)
     pl_cbor_put_bytes(w, pl_wr_span(&m));
 }
 
+static void generation_entry(struct pl_wr *w, const struct pl_generation_claim *g)
+{
+    uint8_t bytes[sizeof(*g)];
+    struct pl_wr m = pl_wr_fixed(bytes, sizeof(bytes));
+    pl_wr_be64(&m, g->number);
+    pl_wr_u8(&m, g->original);
+    pl_wr_bytes(&m, PL_ARR(g->key));
+    pl_wr_bytes(&m, PL_ARR(g->basis));
+    pl_wr_bytes(&m, PL_ARR(g->offer));
+    pl_cbor_put_text(w, "generation");
+    pl_cbor_put_bytes(w, pl_wr_span(&m));
+}
+
 void pl_ratls_claims(struct pl_wr *w, const uint8_t spki_sha256[static PL_SHA256_BYTES],
                      const struct pl_pleiad_claims *pleiad)
 {
@@ -46,13 +59,16 @@ void pl_ratls_claims(struct pl_wr *w, const uint8_t spki_sha256[static PL_SHA256
     PL_ASSERT(!h.bad && (!pleiad || (pleiad->not_before_s >= 0 &&
                                      pleiad->not_before_s <= pleiad->not_after_s)));
     const bool unlocks = pleiad && !pl_span_zero(PL_ARR(pleiad->unlock));
-    pl_cbor_put(w, PL_CBOR_MAP, unlocks ? 3 : pleiad ? 2 : 1);
+    const bool has_generation = pleiad && pleiad->generation.number;
+    pl_cbor_put(w, PL_CBOR_MAP, 1u + (pleiad != NULL) + unlocks + has_generation);
     if (pleiad)
         pleiad_entry(w, pleiad);
     if (unlocks) {
         pl_cbor_put_text(w, "unlock");
         pl_cbor_put_bytes(w, PL_ARR(pleiad->unlock));
     }
+    if (has_generation)
+        generation_entry(w, &pleiad->generation);
     pl_cbor_put_text(w, "pubkey-hash");
     pl_cbor_put_bytes(w, pl_wr_span(&h));
 }

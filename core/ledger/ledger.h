@@ -215,20 +215,37 @@ bool pl_frame_next(struct pl_frame_reader *r, struct pl_entry *out);
  * under which log and snapshots are sealed, of the epochs from `from` on, the newest first. An
  * older one is forgotten once no file needs it: from then on nobody reads what was destroyed
  * before, even who gets the seal key later. */
-enum { PL_LOG_SECRETS = 80 };
+enum {
+    PL_LOG_SECRETS = 80,      /* of a root without a generation, as earlier releases read it */
+    PL_LOG_SECRETS_MAX = 400, /* of a root with one */
+    PL_GENERATIONS_KEPT = 16,
+    PL_LIVES_REOPENED = 2, /* `lives` of a root that has ever been opened without its seal */
+};
 struct pl_log_secret {
     uint64_t from; /* 0: none */
     int64_t made_s;
     uint8_t secret[PL_ROOT_KEY_BYTES];
 };
+enum {
+    PL_GENERATION_OWN = 1,      /* the program that sealed the root has generated secret[0] */
+    PL_GENERATION_ACCEPTED = 2, /* and the roster accepted the vault's configurations then */
+};
+/* See policy/generation.h. The state is a snapshot of at least `index` entries, and the entries of
+ * the epochs from `epoch` on. Earlier files serve only as history. */
+struct pl_root_generation {
+    uint64_t number; /* 0: none */
+    uint64_t flags, index, epoch;
+    uint8_t secret[PL_GENERATIONS_KEPT][PL_ROOT_KEY_BYTES]; /* the newest first */
+};
 struct pl_vault_root {
     uint8_t key[PL_ROOT_KEY_BYTES];
     uint8_t operator_id[32]; /* struct pl_vault_self */
     uint64_t lives;          /* 1: an entry became durable once, so there has to be a log */
-    struct pl_log_secret log[PL_LOG_SECRETS];
+    struct pl_log_secret log[PL_LOG_SECRETS_MAX];
     /* Of a vault that peers can open: its roster when log[0] was generated. Serial 0: none. */
     uint64_t roster_serial;
     uint8_t roster_basis[32];
+    struct pl_root_generation generation; /* it began under that basis */
 };
 /* That of this epoch; NULL when it was forgotten: the zeros in its place are everybody's key. */
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
@@ -238,13 +255,16 @@ const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch);
  * fresh each time), AAD = the first 56 bytes. `sealer` names what the seal key comes from (a TEE
  * back end, "peers", ...), padded with zeros: it is shown when the blob does not open.
  * That has room for two secrets. With more, the magic is "PLROOT02" and each adds 48 bytes.
- * With a roster it is "PLROOT03", and u64 serial and 32 basis follow the secrets. */
+ * With a roster it is "PLROOT03", and u64 serial and 32 basis follow the secrets.
+ * With a generation it is "PLROOT04", and u64 number, flags, index and epoch and its secrets follow
+ * those. */
 enum {
     PL_ROOT_BLOB_BYTES = 240,
     PL_ROOT_SECRET_BYTES = 48,
     PL_ROOT_ROSTER_BYTES = 40,
-    PL_ROOT_BLOB_MAX =
-        PL_ROOT_BLOB_BYTES + (PL_LOG_SECRETS - 2) * PL_ROOT_SECRET_BYTES + PL_ROOT_ROSTER_BYTES,
+    PL_ROOT_GENERATION_BYTES = 32 + PL_GENERATIONS_KEPT * PL_ROOT_KEY_BYTES,
+    PL_ROOT_BLOB_MAX = PL_ROOT_BLOB_BYTES + (PL_LOG_SECRETS_MAX - 2) * PL_ROOT_SECRET_BYTES +
+                       PL_ROOT_ROSTER_BYTES + PL_ROOT_GENERATION_BYTES,
     PL_SEALER_BYTES = 16,
 };
 

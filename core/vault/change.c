@@ -42,6 +42,7 @@
  *     CONFIG            vec the signed document that is now; empty: that of the last CONFIG_CHANGE
  *     ROSTER            vec the signed roster
  *     COSIGNED          32 SHA-256 of the log's origin, vec the page that is kept of it
+ *     LINE              32 the other vault's id, vec its line (vault/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
  *     PART              32 id of the locked vault; the caller is its evidence
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
@@ -258,7 +259,7 @@ static void code_change(struct coder *k, struct change *ch)
     code_spent(k, ch);
     pl_code_vec(k, &ch->charges, CHARGES_BYTES);
     pl_code_need(k, ch->charges.n % CHARGE_BYTES == 0);
-    if (ch->kind == PL_ENTRY_COSIGNED)
+    if (ch->kind == PL_ENTRY_COSIGNED || ch->kind == PL_ENTRY_LINE)
         code_page(k, ch);
     else if (ch->kind == PL_ENTRY_RECORD)
         pl_code_vec(k, &ch->cell, CELL_BYTES);

@@ -54,6 +54,7 @@ struct pl_vault_keys {
     uint8_t record[32];  /* parent of the keys that seal material */
     uint8_t request[32]; /* digests of requests in the log: no guess can be tested by readers */
     uint8_t number[32];  /* enciphers what numbers of refusals say */
+    const struct pl_lineage *lineage; /* not derived from the root: vault/generation.h; or NULL */
 };
 PL_CHECKED pl_err pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out,
                                 struct pl_vault_self *out_self,
@@ -283,6 +284,8 @@ struct pl_generation {
     struct pl_key_material key;
 };
 
+struct pl_vault_line;
+
 /* What a worker brings. */
 struct pl_env {
     struct pl_crypto *crypto;
@@ -296,7 +299,9 @@ struct pl_env {
     bool unwitnessed;                 /* no witness will see it soon: it is told as pending */
     /* Verifies the evidence in another vault's certificate. NULL: no key can be sealed to one. */
     pl_err (*vault_claims)(void *arg, struct pl_claims *out, struct pl_span certificate);
-    void *vault_claims_arg;
+    /* Calls pl_vault_line() under the mutex. It is needed once the vault has a generation. */
+    void (*vault_line)(void *arg, struct pl_vault_line *out, const uint8_t vault_id[static 32]);
+    void *vault_claims_arg;      /* of both */
     uint64_t settled;            /* entries that are durable and cosigned */
     struct pl_generation *order; /* in locked memory. NULL: the turn generates every key itself */
     const struct pl_generation *generated; /* or NULL */
