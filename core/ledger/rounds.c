@@ -295,14 +295,19 @@ bool pl_rounds_settle(struct pl_rounds *r)
 
 bool pl_rounds_lost(const struct pl_rounds *r)
 {
-    const unsigned spare = r->quorum->n - r->quorum->w;
-    unsigned proved = 0, claimed = 0;
-    for (unsigned i = 0; i < r->quorum->n; i++) {
+    unsigned proved = 0;
+    for (unsigned i = 0; i < r->quorum->n; i++)
         proved += r->seat[i].conflict;
+    return proved > r->quorum->n - r->quorum->w;
+}
+
+bool pl_rounds_disputed(const struct pl_rounds *r)
+{
+    unsigned claimed = 0;
+    for (unsigned i = 0; i < r->quorum->n; i++)
         claimed += r->seat[i].conflict || r->seat[i].disputes;
-    }
-    /* Anybody on the network can forge a claim, so claims never stop a vault that is serving. */
-    return proved > spare || (!r->cosigned && claimed > spare && claimed > r->quorum->f);
+    return !r->cosigned && !pl_rounds_lost(r) && claimed > r->quorum->n - r->quorum->w &&
+           claimed > r->quorum->f;
 }
 
 bool pl_rounds_spoiled(const struct pl_rounds *r)

@@ -16,7 +16,7 @@
  * An `external` witness need not serve what it keeps: tlog-witness requires only add-checkpoint. If
  * it does not, it is probed instead. It is sent this log's checkpoint at the size that it claims to
  * have, which moves it nowhere and which it cosigns only if the roots are equal. Its refusals are
- * unsigned, so they end a start only when more witnesses refuse than may be faulty.
+ * unsigned, and anybody on the network can forge them, so they delay a start but never end it.
  */
 #ifndef PL_LEDGER_ROUNDS_H
 #define PL_LEDGER_ROUNDS_H
@@ -95,6 +95,9 @@ bool pl_rounds_settle(struct pl_rounds *r);
 /* So many know another history that this one will never have a quorum. Fewer may have met an older
  * copy that the others refused. */
 bool pl_rounds_lost(const struct pl_rounds *r);
+/* Whether unsigned reports of another history keep this start from its quorum, from more witnesses
+ * than may be faulty. The caller reports that and keeps asking. */
+bool pl_rounds_disputed(const struct pl_rounds *r);
 /* So few can be shown how the log grew that there will be no quorum. */
 bool pl_rounds_spoiled(const struct pl_rounds *r);
 /* Has a head waited for its quorum for longer than `most_ms`? */

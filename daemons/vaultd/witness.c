@@ -53,6 +53,7 @@ struct round {
     bool public;       /* everybody sees that head, else witnesses alone */
     unsigned busy;     /* see BUSY_ROUNDS */
     int gathering_ms;  /* until the next round may begin */
+    bool dispute_told;
     struct team_claim claim;
     struct pl_rounds of;
     struct seat seat[PL_WITNESSES_MAX];
@@ -314,13 +315,21 @@ static void tell_lost(const struct round *r)
     char what[96];
     const struct witnesses *ws = &r->vd->witnesses;
     uint64_t disk = atomic_load(&ws->size) ? pl_store_durable(r->vd->store) : ws->disk;
-    bool proved = false;
-    for (unsigned i = 0; i < quorum(r)->n; i++)
-        proved |= r->of.seat[i].conflict;
+    const bool proved = pl_rounds_lost(&r->of);
     snprintf(what, sizeof(what), "witnesses saw size %llu%s, disk has %llu",
              (unsigned long long)r->of.seen, proved ? "" : " (unsigned)", (unsigned long long)disk);
     pl_event_error("rolled-back", what,
                    r->of.seen > disk ? PL_FAIL(LOG_ROLLED_BACK) : r->of.conflict);
+}
+
+/* Reports an unsigned claim of a rollback once. The vault keeps waiting, since it may be forged. */
+static void tell_disputed(struct round *r)
+{
+    if (r->dispute_told || !pl_rounds_disputed(&r->of))
+        return;
+    r->dispute_told = true;
+    tell_lost(r);
+    pl_notify("STATUS=Waiting for witnesses, which report a rollback without proof");
 }
 
 static void wait_for_news(struct round *r)
@@ -353,6 +362,7 @@ static void *run(void *arg)
         settle(r);
         atomic_store(&ws->away, pl_rounds_late(&r->of, pl_clock_mono_ms(), ANSWER_MS));
         tell(r);
+        tell_disputed(r);
         atomic_store(&ws->failing, count_failing(r));
     }
     const bool is_lost = pl_rounds_lost(&r->of), is_spoiled = pl_rounds_spoiled(&r->of);

@@ -33,13 +33,15 @@ def operator(config):
 
 
 class Vault:
+    awaited = '"ready"'  # the event at which the constructor returns
+
     def __init__(self, machine, folder, config, *more, build="vault"):
         self.log = tempfile.NamedTemporaryFile(dir=work, prefix="vault-log.", delete=False).name
         command = [PLEIAD, "sim", "run", "--as", build, "--socket", machine.socket, "--", VAULTD,
                    "--dir", folder, "--listen", "127.0.0.1:0", "--snapshot-every", "40", *more]
         self.p = subprocess.Popen(command + (["--config", config] if config else []),
                                   stdout=open(self.log, "w"), stderr=subprocess.STDOUT)
-        until(lambda: '"ready"' in self.text() or self.p.poll() is not None)
+        until(lambda: self.awaited in self.text() or self.p.poll() is not None)
         port = re.search(r'"ready".*"port":"?(\d+)', self.text())
         self.url = "https://127.0.0.1:%s/v1/" % port[1] if port else None
 

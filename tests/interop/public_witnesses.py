@@ -94,6 +94,14 @@ class Front:
             return f.read().partition("\n\n")[0]
 
 
+class DisputedVault(Vault):
+    awaited = '"rolled-back"'
+
+    def keeps_asking(self, fronts):
+        asked = [len(f.posts) for f in fronts]
+        return vaultd.until(lambda: all(len(f.posts) > n + 1 for f, n in zip(fronts, asked))) and self.p.poll() is None
+
+
 def configure(fronts):
     client, kit = vaultd.Client("owner"), path("kit")
     listed = [{"key": f.witness.key, "url": f"https://{f.authority}/w" + "/" * (i == 0)} for i, f in enumerate(fronts)]
@@ -134,11 +142,22 @@ def test():
        vault.url and "WITNESS_DISPUTE" in vault.text() and make_keys(vault, client, 5), vault.text())
     vault.end(signal.SIGTERM)
 
+    for front in fronts:
+        front.refusals = [(409, b"1000000\n", [])] * 1000
+    vault = DisputedVault(machine, folder, client.config)
+    ok("forged claims of all witnesses do not end a start", vault.keeps_asking(fronts), vault.text())
+    for front in fronts:
+        front.refusals = []
+    ok("the vault serves once they stop", vaultd.until(lambda: '"ready"' in vault.text()), vault.text())
+    vault.end(signal.SIGTERM)
+
     before = [f.kept() for f in fronts]
-    vault = Vault(machine, old, client.config)
+    vault = DisputedVault(machine, old, client.config)
     said = event(vault.text(), "rolled-back")
-    ok("an older copy reports the rollback and exits",
-       not vault.url and vault.end(signal.SIGTERM) == 1 and said and "(unsigned)" in said["what"], vault.text())
+    ok("an older copy reports the rollback once, and waits without serving",
+       said and "(unsigned)" in said["what"] and vault.keeps_asking(fronts) and '"ready"' not in vault.text()
+       and vault.text().count('"rolled-back"') == 1, vault.text())
+    vault.end(signal.SIGTERM)
     ok("it has moved no witness", [f.kept() for f in fronts] == before)
     vault = Vault(machine, folder, client.config)
     ok("the newest copy still serves", vault.url and make_keys(vault, client, 1), vault.text())
