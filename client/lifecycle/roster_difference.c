@@ -2,6 +2,7 @@
  * here, because administrators sign what they read here. */
 #include "client/lifecycle/roster_request.h"
 #include "client/vault_list/team.h"
+#include "policy/annex.h"
 #include "policy/backup.h"
 #include "policy/change.h"
 #include "policy/config.h"
@@ -381,6 +382,11 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
 {
     struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
     uint8_t digest[32];
+    if (strcmp(one->name, PL_ANNEX_POLICY) == 0) {
+        say(p, "Give the roster the annex ");
+        put_text(p, p->is->annex);
+        return PL_OK;
+    }
     for (size_t i = 0; i < given.n; i++) {
         PL_TRY(pl_policy_common(p->c, digest, given.v[i]));
         if (memcmp(digest, one->sha256, sizeof(digest)) != 0)

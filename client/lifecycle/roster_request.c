@@ -1,5 +1,6 @@
 #include "client/lifecycle/approval.h"
 #include "client/lifecycle/roster_request.h"
+#include "policy/annex.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -41,6 +42,26 @@ static void list_unsigned(struct pl_wr *w, const struct pl_roster_request *r,
     }
 }
 
+static pl_err read_annexes(struct pl_roster_request *r, struct pl_crypto *c)
+{
+    const char *why = "";
+    for (size_t i = 0; i < r->m.policies.n; i++) {
+        PL_TRY(pl_annex_offer(r->current, c, r->m.policies.v[i]));
+        PL_TRY(pl_annex_offer(r->next, c, r->m.policies.v[i]));
+    }
+    const pl_err e = pl_annex_follows(r->current, r->next, &why);
+    return pl_hsm_explain(e, "%s", why);
+}
+
+pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_crypto *c)
+{
+    pl_wr_free(&r->display);
+    r->display = pl_wr_heap(DISPLAY_BYTES);
+    PL_TRY(pl_roster_difference(&r->display, c, r));
+    pl_wr_u8(&r->display, 0);
+    return pl_wr_end(&r->display);
+}
+
 pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c,
                               struct pl_span text)
 {
@@ -55,10 +76,8 @@ pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c
     struct pl_wr names = pl_wr_fixed(out->unsigned_admins, sizeof(out->unsigned_admins) - 1);
     list_unsigned(&names, out, out->current, NULL);
     list_unsigned(&names, out, out->next, lacking(out, out->current) ? out->current : NULL);
-    out->display = pl_wr_heap(DISPLAY_BYTES);
-    PL_TRY(pl_roster_difference(&out->display, c, out));
-    pl_wr_u8(&out->display, 0);
-    return pl_wr_end(&out->display);
+    PL_TRY(read_annexes(out, c));
+    return pl_roster_request_show(out, c);
 }
 
 static bool has_new_signer(const struct pl_roster *more, const struct pl_roster_request *r)
@@ -81,7 +100,8 @@ pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
         proof[i] = r->next->envelopes.v[i];
     proof[n] = pl_json_member(envelope, "proof");
     PL_TRY(pl_api_write_signed_roster(
-        &text, &(struct pl_api_signed_roster){{proof, n + 1}, r->next->statement}));
+        &text,
+        &(struct pl_api_signed_roster){.proofs = {proof, n + 1}, .roster = r->next->statement}));
     PL_TRY(pl_roster_load(&more, c, pl_wr_span(&text), NULL));
     const struct pl_roster_member *was = pl_roster_signer(more, n, r->current);
     const struct pl_roster_member *is = pl_roster_signer(more, n, r->next);

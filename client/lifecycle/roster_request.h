@@ -7,6 +7,7 @@
 struct pl_roster_request {
     struct pl_api_roster_request m;
     struct pl_roster *current, *next;
+    uint32_t verified; /* the custodians of `next` whose signatures this process has verified */
     struct pl_wr envelopes; /* each proof with the roster, as other requests have signatures */
     struct pl_wr display;   /* the difference, a line for each change, with a NUL */
     char unsigned_admins[PL_ROSTER_ADMINS * 2 * (PL_POLICY_NAME + 3)];
@@ -23,6 +24,8 @@ void pl_roster_request_free(struct pl_roster_request *r);
  * roster, TEAM_ROLE if its signer is no administrator, APPROVAL_TWICE. */
 PL_CHECKED pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
                                         const struct pl_roster_request *r, struct pl_span envelope);
+/* Writes r->display again. */
+PL_CHECKED pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_crypto *c);
 
 /* roster_difference.c. Fails with APPROVAL_FILE if a document that the change refers to is missing.
  */

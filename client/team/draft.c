@@ -1,6 +1,6 @@
 /* The draft of a team's next roster. */
 #include "client/lifecycle/roster_request.h"
-#include "client/team/team.h"
+#include "client/team/documents.h"
 #include "client/unlock/custodian.h"
 #include "pleiad/backup.h"
 #include "policy/change.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MEMBERS_MAX = 256, LIST_MAX = 64, REQUEST_POLICIES = 8, ORIGINS_MAX = 8 };
+enum { MEMBERS_MAX = 256, LIST_MAX = 64, DOCUMENTS_MAX = LIST_MAX + PL_CUSTODIANS_MAX };
 
 struct pl_roster_draft {
     struct pl_api_roster m; /* it borrows from the present roster, and from `kept` */
@@ -22,8 +22,10 @@ struct pl_roster_draft {
     struct pl_api_team_custodian custodian[PL_CUSTODIANS_MAX];
     struct pl_span lost[PL_VAULTS_MAX];
     struct pl_api_team_restore restore[PL_VAULTS_MAX];
-    struct pl_span policy_text[REQUEST_POLICIES], config[2];
-    size_t policy_texts, configs;
+    struct pl_span document[DOCUMENTS_MAX + 2], config[2]; /* the last two: annexes */
+    size_t documents, configs;
+    struct pl_span annex; /* empty: it stays as it is */
+    bool new_basis;
     struct pl_wr kept; /* pointers to free */
 };
 
@@ -109,6 +111,15 @@ static pl_err check_name(const char *name)
     return pl_is_policy_name(pl_span_str(name))
                ? PL_OK
                : refuse("a name has 1 to 31 of a-z A-Z 0-9 - _ . and no other character", name);
+}
+
+/* For the signers. */
+static pl_err add_document(struct pl_roster_draft *d, struct pl_span text)
+{
+    if (d->documents == DOCUMENTS_MAX)
+        return refuse("a team has at most 64 policies and 16 custodians", "");
+    d->document[d->documents++] = keep(d, text);
+    return PL_OK;
 }
 
 /* ---- Members --------------------------------------------------------------------------------- */
@@ -351,19 +362,53 @@ static pl_err digest_policy(uint8_t out[static 32], struct pl_team *team, struct
     PL_TRY(pl_hsm_explain(e, "policy at %s: %s", why.pointer, why.text));
     if (pl_policy_team_owner(p, team->info.id) != pl_policy_group(p, PL_GROUP_OWNER))
         return refuse("the team must be the policy's only owner", "");
-    if (d->policy_texts == REQUEST_POLICIES)
-        return refuse("one change approves at most 8 policies", "");
-    d->policy_text[d->policy_texts++] = keep(d, pl_policy_text(p));
+    PL_TRY(add_document(d, pl_policy_text(p)));
     return pl_policy_common(team->app->crypto, out, pl_policy_text(p));
+}
+
+static size_t find_policy(const struct pl_roster_draft *d, const char *name)
+{
+    size_t i = 0;
+    while (i < d->m.policies.n && strcmp(d->policy[i].name, name) != 0)
+        i++;
+    return i;
+}
+
+static pl_err set_annex(struct pl_team *team, struct pl_span canonical)
+{
+    struct pl_roster_draft *d = team->draft;
+    const size_t i = find_policy(d, PL_ANNEX_POLICY);
+    if (i == LIST_MAX)
+        return refuse("the annex counts as one of a team's 64 policies; first withdraw one", "");
+    PL_TRY(pl_annex_digest(team->app->crypto, d->policy[i].sha256, canonical));
+    d->policy[i].name = PL_ANNEX_POLICY;
+    d->m.policies.n += i == d->m.policies.n;
+    d->annex = keep(d, canonical);
+    d->new_basis |= !team->info.upgraded;
+    return PL_OK;
+}
+
+/* Unless it is `required`, a team whose vaults cannot take the annex goes on without one. */
+static pl_err upgrade(struct pl_team *team, bool required)
+{
+    if (team->info.upgraded || team->draft->annex.n)
+        return PL_OK;
+    pl_err e = pl_team_supports_annex(team, &team->draft->m);
+    if (e == PL_OK)
+        e = set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
+    if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
+        return e;
+    pl_hsm_enter();
+    return PL_OK;
 }
 
 static pl_err change_policy(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
-    size_t i = 0;
+    const size_t i = find_policy(d, c->policy_name);
     PL_TRY(check_name(c->policy_name));
-    while (i < d->m.policies.n && strcmp(d->policy[i].name, c->policy_name) != 0)
-        i++;
+    if (strcmp(c->policy_name, PL_ANNEX_POLICY) == 0)
+        return refuse("this name is reserved for the roster's annex", c->policy_name);
     if (c->remove && i == d->m.policies.n)
         return refuse("the team has approved no such policy", c->policy_name);
     if (c->remove) {
@@ -493,6 +538,8 @@ pl_err pl_team_change(struct pl_team *team, const struct pl_team_change *given)
         change_lost(team, c.quorum_lost);
     PL_TRY(c.config.n ? change_config(team, &c) : PL_OK);
     PL_TRY(c.restores ? change_restored(team, &c) : PL_OK);
+    PL_TRY(c.upgrade ? upgrade(team, true) : PL_OK);
+    d->new_basis |= c.new_basis;
     PL_REQUIRE(!d->kept.bad, NO_MEMORY);
     return PL_OK;
 }
@@ -528,7 +575,7 @@ static pl_err number(struct pl_roster **next, const struct pl_team *team,
     for (size_t i = 0; i < rivals; i++)
         previous[1 + i] = pl_span(rival[i], 32);
     m.previous = (struct pl_spans){previous, 1 + rivals};
-    m.new_basis = rivals > 0 || !pl_roster_same_admins(now, *next);
+    m.new_basis = team->draft->new_basis || rivals > 0 || !pl_roster_same_admins(now, *next);
     m.serial++;
     m.has_basis = m.has_team = true;
     m.has_nonce = false;
@@ -536,6 +583,16 @@ static pl_err number(struct pl_roster **next, const struct pl_team *team,
     memcpy(m.team, now->team, sizeof(m.team));
     PL_TRY(pl_clock_wall(&m.date));
     return load_draft(next, team, &m);
+}
+
+static struct pl_spans list_documents(struct pl_roster_draft *d, const struct pl_roster *now)
+{
+    size_t n = d->documents;
+    if (d->annex.n)
+        d->document[n++] = d->annex;
+    if (now->annex.n && !pl_span_is(now->annex, PL_ANNEX_EMPTY))
+        d->document[n++] = now->annex;
+    return (struct pl_spans){d->document, n};
 }
 
 pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_approval **out)
@@ -548,16 +605,19 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(begin(team));
-    const struct pl_roster_draft *d = team->draft;
+    struct pl_roster_draft *d = team->draft;
+    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. */
+    if (now->m.vaults.n == 0 && !now->m.has_adopted)
+        PL_TRY(upgrade(team, false));
     PL_TRY(load_draft(&next, team, &d->m));
     PL_TRY(pl_team_rivals(rival, &rivals, team));
-    if (rivals == 0 && pl_span_eq(next->statement, now->statement))
+    if (rivals == 0 && !d->new_basis && pl_span_eq(next->statement, now->statement))
         return PL_OK;
     PL_TRY(number(&next, team, (const uint8_t(*)[32])rival, rivals));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,
                                             .next = next->text,
-                                            .policies = {d->policy_text, d->policy_texts},
+                                            .policies = list_documents(d, now),
                                             .has_reason = reason && *reason,
                                             .reason = reason};
     if (pl_api_write_roster_request(&text, &m) != PL_OK)

@@ -114,7 +114,8 @@ pl_err pl_team_inform(struct pl_team *team)
                                        .serial = r->m.serial,
                                        .quorum = (unsigned)r->m.quorum,
                                        .confirmed = !team->anchor->unconfirmed,
-                                       .roster = {r->statement.p, r->statement.n}};
+                                       .roster = {r->statement.p, r->statement.n},
+                                       .upgraded = pl_roster_has_annex(r)};
     memcpy(team->info.id, r->team, sizeof(r->team));
     memcpy(team->info.roster_sha256, r->sha256, sizeof(r->sha256));
     return pl_team_operator(team->app->crypto, team->info.operator_id, r->team);

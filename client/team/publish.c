@@ -106,7 +106,7 @@ static pl_err put(struct delivery *d, const struct pl_roster *roster, uint64_t v
     struct pl_round r PL_CLEANUP(pl_round_free) = round_of(d, vaults);
     r.method = "PUT";
     r.path = "/v1/team/roster";
-    r.body = roster->text;
+    r.body = roster->whole;
     PL_TRY(vaults ? pl_round_run_as(&r, d->team->app, NULL) : PL_OK);
     for (size_t i = 0; i < d->vaults; i++)
         if (vaults >> i & 1)

@@ -1,5 +1,6 @@
 /* Loading a roster, and looking things up in it. */
 #include "policy/roster.h"
+#include "policy/annex.h"
 #include "policy/internal.h"
 #include "policy/statement.h"
 #include "policy/webauthn.h"
@@ -386,6 +387,24 @@ static pl_err load_proof(const struct loader *l, struct pl_span proof)
     return PL_OK;
 }
 
+/* r->text starts with the member `annex`, unless `given` is empty. It is cut off here. */
+static pl_err load_annex(const struct loader *l, struct pl_span given)
+{
+    struct pl_roster *r = l->r;
+    for (size_t i = 0; i < r->m.policies.n; i++)
+        if (strcmp(r->m.policies.v[i].name, PL_ANNEX_POLICY) == 0)
+            r->annex_sha256 = r->m.policies.v[i].sha256;
+    if (given.n) {
+        const size_t comma = (size_t)(given.p - r->text.p) + given.n;
+        ((uint8_t *)r->copy)[comma] = '{';
+        r->text = pl_span_sub(r->text, comma, r->text.n - comma);
+    }
+    r->whole = r->text;
+    PL_TRY(pl_annex_offer(r, l->c, given.n ? given : PL_LIT(PL_ANNEX_EMPTY)));
+    PL_REQUIRE(r->annex.n || !given.n, ROSTER_ANNEX);
+    return PL_OK;
+}
+
 static pl_err parse(const struct loader *l, struct pl_span text)
 {
     struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
@@ -405,7 +424,7 @@ static pl_err parse(const struct loader *l, struct pl_span text)
     if (e == PL_OK)
         e = pl_api_read_roster(&r->m, &in);
     return e == PL_OK
-               ? e
+               ? load_annex(l, whole.annex)
                : pl_load_refuse_at(l->why, e, in.pointer, "%s", pl_code_text(pl_err_code(e)));
 }
 
@@ -454,6 +473,7 @@ void pl_roster_put(struct pl_roster *r)
     free(r->build);
     free(r->scratch);
     free(r->copy);
+    free(r->annexed);
     free(r);
 }
 

@@ -24,7 +24,7 @@
 #define PL_GROUP_CREATORS "creators"
 
 enum {
-    PL_ROSTER_BYTES = 160 * 1024, /* with its proofs */
+    PL_ROSTER_BYTES = 160 * 1024, /* with its proofs and its annex */
     PL_ROSTER_ADMINS = 16,
     PL_ROSTER_BUILDS = 8,
     PL_CHAIN_ROSTERS = 4096,
@@ -44,6 +44,10 @@ struct pl_roster {
     uint8_t sha256[32], team[32];
     uint8_t basis[32];               /* of the rosters that follow it */
     struct pl_roster_member *member; /* one for each of m.members */
+    /* See policy/annex.h. `annex` is empty if the roster names none, or if its text is not known.
+     * `whole` is `text` with that annex, as vaults exchange and store it. */
+    struct pl_span annex, whole;
+    const uint8_t *annex_sha256; /* NULL: it names none */
 
     /* Private. */
     struct pl_roster_credential *credential;
@@ -51,11 +55,12 @@ struct pl_roster {
     struct pl_roster_proof *proof;
     size_t proofs;
     struct pl_profile *build;
-    void *scratch, *copy;
+    void *scratch, *copy, *annexed;
 };
 
 /* Reads a signed_roster and verifies each of its proofs, however few there are. `why` may be NULL.
- * Errors: JSON_*, ROSTER_FORM, ROSTER_FORGED, NO_MEMORY. One reference is the caller's. */
+ * Errors: JSON_*, ROSTER_FORM, ROSTER_FORGED, ROSTER_ANNEX, NO_MEMORY. The caller has a reference.
+ */
 PL_CHECKED pl_err pl_roster_load(struct pl_roster **out, struct pl_crypto *c, struct pl_span text,
                                  struct pl_refusal *why);
 void pl_roster_put(struct pl_roster *r); /* NULL allowed */
@@ -82,6 +87,8 @@ PL_CHECKED pl_err pl_roster_follows(const struct pl_roster *now, const struct pl
 
 /* ---- Lookups; each returns NULL or false for a roster that is NULL --------------------------- */
 
+/* Whether the roster names an annex (policy/annex.h). All that follow it then do. */
+static inline bool pl_roster_has_annex(const struct pl_roster *r) { return r && r->annex_sha256; }
 const struct pl_roster_member *pl_roster_named(const struct pl_roster *r, struct pl_span name);
 /* The member whose key, and not passkey, has this SPKI hash. */
 const struct pl_roster_member *pl_roster_by_key(const struct pl_roster *r,

@@ -279,7 +279,7 @@ static bool take_head(struct pl_frozen *f)
     struct pl_span config[] = {text_of(f->config), text_of(f->next_config)};
     size_t from = begin_item(&f->item, f->part ? TAG_ROSTER : TAG_HEAD);
     if (f->part)
-        pl_wr_bytes(&f->item, f->rosters.roster[f->part - 1]->text);
+        pl_wr_bytes(&f->item, f->rosters.roster[f->part - 1]->whole);
     else
         code_head(&k, &f->boots, &f->applied, f->since, &f->believed_s, config);
     end_item(&f->item, from);

@@ -1,6 +1,7 @@
 /* A team's vault: the roster in its state, and the team's consent to a new key. It
  * accepts a parcel on one member's word only with a voucher from a listed vault. */
 #include "vault/team.h"
+#include "policy/annex.h"
 #include "policy/change.h"
 #include "policy/unlock.h"
 #include "vault/member/member.h"
@@ -33,13 +34,16 @@ static pl_err check_team(const struct pl_vault *v, struct pl_crypto *c, const st
 pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c, const struct pl_log *log,
                              struct pl_roster *r, struct pl_interval now)
 {
-    struct change ch = {.kind = PL_ENTRY_ROSTER, .now = now, .config = r->text};
     bool is_new;
     PL_TRY(check_team(v, c, r));
     PL_TRY(pl_chain_check(&is_new, &v->rosters, r));
     if (!is_new)
         return PL_OK;
+    if (pl_roster_has_annex(r)) /* a released client sends none */
+        PL_TRY(pl_annex_offer(r, c, pl_annex_find(&v->rosters, r->annex_sha256)));
+    PL_TRY(pl_annex_follows(pl_chain_head(&v->rosters), r, NULL));
     PL_TRY(pl_chain_reserve(&v->rosters));
+    struct change ch = {.kind = PL_ENTRY_ROSTER, .now = now, .config = r->whole};
     PL_TRY(pl_vault_write(v, log, &ch));
     pl_milestones_follow(&v->milestones, pl_chain_head(&v->rosters), r, v->applied - 1);
     pl_chain_append(&v->rosters, r);
@@ -162,8 +166,9 @@ bool pl_team_limits_creator(const struct pl_turn *t, struct pl_interval created)
 bool pl_team_could_create(const struct pl_turn *t)
 {
     const struct pl_roster_member *member = caller_of(t);
+    const size_t annexes = pl_roster_has_annex(t->roster);
     return pl_member_creates(member) ||
-           (t->roster && t->roster->m.policies.n > 0 && (member || t->peer.claims));
+           (t->roster && t->roster->m.policies.n > annexes && (member || t->peer.claims));
 }
 
 /* An administrator is not enough here: they would know a secret that the policy's application

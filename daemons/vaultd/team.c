@@ -1,5 +1,6 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
  * other pass them on (vault/team.h). A vault does all of this before it serves, too. */
+#include "policy/annex.h"
 #include "vaultd.h"
 
 #include <stdio.h>
@@ -38,7 +39,7 @@ static void put_next(struct pl_wr *out, struct vaultd *vd, uint64_t serial)
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
     const size_t at = pl_chain_from(chain, serial + 1);
     if (at < chain->n)
-        pl_wr_bytes(out, chain->roster[at]->text);
+        pl_wr_bytes(out, chain->roster[at]->whole);
     pthread_mutex_unlock(&vd->mutex);
 }
 
@@ -96,6 +97,24 @@ static pl_err get_chain(struct pl_conn *c, struct pl_span from, struct parked *p
     return e;
 }
 
+/* A client asks for the empty annex to learn whether this build supports annexes. */
+static pl_err get_annex(struct pl_conn *c, struct pl_span hex, struct parked *p)
+{
+    const struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    uint8_t digest[32], empty[32];
+    PL_REQUIRE(pl_unhex(digest, sizeof(digest), hex) == PL_OK, NO_ROUTE);
+    PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
+    PL_TRY(pl_annex_digest(w->env.crypto, empty, PL_LIT(PL_ANNEX_EMPTY)));
+    pthread_mutex_lock(&w->vd->mutex);
+    pl_wr_bytes(&p->body, memcmp(digest, empty, sizeof(empty)) == 0
+                              ? PL_LIT(PL_ANNEX_EMPTY)
+                              : pl_annex_find(pl_vault_rosters(w->vd->vault), digest));
+    pthread_mutex_unlock(&w->vd->mutex);
+    PL_TRY(pl_wr_end(&p->body));
+    PL_REQUIRE(p->body.n > 0, ROSTER_NONE);
+    return PL_OK;
+}
+
 static pl_err get_config(const struct vaultd *vd, struct parked *p)
 {
     PL_REQUIRE(vd->config && vd->config->authority.is_team, METHOD);
@@ -111,6 +130,8 @@ bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *
     *p = (struct parked){.status = 200, .body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     if (skip(&rest, chain_route))
         *out = get ? get_chain(c, rest, p) : PL_FAIL(METHOD);
+    else if (skip(&rest, PL_ANNEX_ROUTE))
+        *out = get ? get_annex(c, rest, p) : PL_FAIL(METHOD);
     else if (skip(&rest, "/v1/team/survivor/"))
         *out = get ? survivor_status(c, rest, &p->body) : PL_FAIL(METHOD);
     else if (pl_span_is(r->path, TEAM_ROSTER_PATH))

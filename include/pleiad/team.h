@@ -68,6 +68,7 @@ struct pl_team_info {
     unsigned quorum;
     bool confirmed;         /* half of the vaults know no newer roster */
     struct pl_bytes roster; /* the message `roster` of the vaults' OpenAPI document */
+    bool upgraded;          /* the roster has an annex; see `upgrade` in pl_team_change */
 };
 PL_API const struct pl_team_info *pl_team_about(const struct pl_team *team);
 /* The member whose key has this SPKI hash, or NULL. */
@@ -131,6 +132,16 @@ struct pl_team_change {
     /* New ed25519 and aes256_gcm keys are threshold keys that this many members can use, unless
      * their creator says otherwise; 1: they are whole. */
     unsigned threshold;
+
+    /* With `renew_custodian`: their binary OpenPGP certificate, which the request carries to its
+     * signers. */
+    struct pl_bytes certificate;
+    /* Gives the roster its annex, which a new team gets with its first vaults. Every vault must
+     * answer and support it: TEAM_CHANGE. It cannot be undone. */
+    bool upgrade;
+    /* Makes the roster a new basis, as a change of administrators does, so that the vaults renew
+     * their secrets. */
+    bool new_basis;
 };
 #define PL_TEAM_CHANGE(...)                                                                        \
     ((struct pl_team_change){.size = sizeof(struct pl_team_change), __VA_ARGS__})

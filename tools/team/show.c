@@ -1,5 +1,6 @@
 /* pleiad team show: the roster, for people. */
 #include "api/api.h"
+#include "policy/annex.h"
 #include "tools/custodian/custodian.h"
 
 #include <stdlib.h>
@@ -79,7 +80,8 @@ static void print_builds(const struct page *p)
                (int)measurements.n, (const char *)measurements.p);
     }
     for (size_t i = 0; i < p->m.policies.n; i++)
-        printf("policy  %s is approved\n", p->m.policies.v[i].name);
+        if (strcmp(p->m.policies.v[i].name, PL_ANNEX_POLICY) != 0)
+            printf("policy  %s is approved\n", p->m.policies.v[i].name);
 }
 
 static size_t count_admins(const struct pl_api_roster *m)

@@ -1,0 +1,81 @@
+#include "policy/annex.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+pl_err pl_annex_digest(struct pl_crypto *c, uint8_t out[static 32], struct pl_span canonical)
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad annex 1\0"), canonical};
+    return pl_sha256(c, out, parts, 2);
+}
+
+pl_err pl_annex_offer(struct pl_roster *r, struct pl_crypto *c, struct pl_span text)
+{
+    const struct pl_span lead = PL_LIT("{\"annex\":");
+    const size_t size = lead.n + text.n + r->text.n;
+    uint8_t digest[32];
+    if (!r->annex_sha256 || r->annex.n || !text.n)
+        return PL_OK;
+    PL_TRY(pl_annex_digest(c, digest, text));
+    if (memcmp(digest, r->annex_sha256, sizeof(digest)) != 0)
+        return PL_OK;
+    PL_REQUIRE(text.n <= PL_ANNEX_BYTES && size <= PL_ROSTER_BYTES, ROSTER_ANNEX);
+    r->annexed = malloc(size);
+    PL_REQUIRE(r->annexed, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(r->annexed, size);
+    pl_wr_bytes(&w, lead);
+    pl_wr_bytes(&w, text);
+    pl_wr_u8(&w, ',');
+    pl_wr_bytes(&w, pl_span_sub(r->text, 1, r->text.n - 1));
+    r->whole = pl_wr_span(&w);
+    r->annex = pl_span_sub(r->whole, lead.n, text.n);
+    return PL_OK;
+}
+
+struct pl_span pl_annex_find(const struct pl_chain *chain, const uint8_t sha256[static 32])
+{
+    for (size_t i = chain->n; i-- > 0;)
+        if (chain->roster[i]->annex.n && memcmp(chain->roster[i]->annex_sha256, sha256, 32) == 0)
+            return chain->roster[i]->annex;
+    return (struct pl_span){0};
+}
+
+static bool is_understood(struct pl_span text, struct pl_arena *scratch)
+{
+    struct pl_api_in in = {.body = text, .scratch = scratch};
+    struct pl_api_annex m;
+    return pl_api_read_annex(&m, &in) == PL_OK && strcmp(m.typ, PL_ANNEX_TYP) == 0;
+}
+
+static const char *find_fault(const struct pl_roster *now, const struct pl_roster *next,
+                              struct pl_arena *scratch)
+{
+    size_t named = 0;
+    for (size_t i = 0; i < next->m.policies.n; i++)
+        named += strcmp(next->m.policies.v[i].name, PL_ANNEX_POLICY) == 0;
+    if (named == 0)
+        return pl_roster_has_annex(now) ? "it drops the annex" : NULL;
+    if (named > 1)
+        return "it names more than one annex";
+    if (!pl_roster_has_annex(now) && !next->m.new_basis)
+        return "it adds the annex without starting a new basis";
+    if (!next->annex.n)
+        return "the annex that it names is missing";
+    return is_understood(next->annex, scratch) ? NULL
+                                               : "its annex has a member that this release lacks";
+}
+
+pl_err pl_annex_follows(const struct pl_roster *now, const struct pl_roster *next,
+                        const char **out_why)
+{
+    const size_t size = pl_api_scratch(PL_API_annex) + 64;
+    void *memory = malloc(size);
+    PL_REQUIRE(memory, NO_MEMORY);
+    struct pl_arena scratch = pl_arena(memory, size);
+    const char *fault = find_fault(now, next, &scratch);
+    free(memory);
+    if (out_why && fault)
+        *out_why = fault;
+    PL_REQUIRE(!fault, ROSTER_ANNEX);
+    return PL_OK;
+}
