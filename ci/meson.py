@@ -52,6 +52,7 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
                 'UBSAN_OPTIONS': 'print_stacktrace=1', 'PL_ASAN': '1',
                 'TSAN_OPTIONS': 'halt_on_error=1',
                 'LSAN_OPTIONS': f'suppressions={ROOT}/ci/lsan.txt:print_suppressions=0'}
+HUGE_PAGES = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216'}  # fewer page faults in compilers
 NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'siege', 'ct'}, {'plain', 'sweep'}
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim'}
 ALWAYS_SANITIZED = {'client_combine', 'console', 'import_forms', 'lifecycle', 'locksmith_delivery', 'registryd',
@@ -79,8 +80,8 @@ def configure(config, source=ROOT):
     # Set by ./check; in any other build a new compiler's warning is only a warning. The builds of ci/fuzz.py stay the
     # same, so that running it by hand does not rebuild them; `sanitize` compiles their files with clang too.
     if os.environ.get('CHECK_WERROR') and config not in ('fuzz', 'coverage'):
-        # Line tables are enough for a test's backtrace, and save a quarter of the compiler's time.
-        options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dc_args=-g1', '-Dct_check=true'] if config == 'gcc' else [])]
+        # Debug information costs the compiler time, and also each test that measures a program by hashing it.
+        options = [*options, '-Dwerror=true', *(['-Ddebug=false', '-Dct_check=true'] if config == 'gcc' else [])]
     if os.environ.get('CHECK_FULL'):
         options = [*options, '-Dfull_size=true']
     out = os.path.join(source, 'build', config)
@@ -141,7 +142,7 @@ def link_programs():
 
 def build(config, *targets):
     with locked(config) as out:
-        quiet(['ninja', '-C', out, *targets])
+        quiet(['ninja', '-C', out, *targets], env={**os.environ, **HUGE_PAGES})
     if config == 'gcc' and not targets:
         link_programs()
 
@@ -241,6 +242,7 @@ def check(config):
     """Runs the tests of the check tier that belong to `config`. Between them, the two builds compile every target."""
     if config == 'gcc':
         build_product(config)
+        os.environ['MALLOC_PERTURB_'] = '0'  # meson's default fills every allocation; the long tier has the sanitizers
     else:
         build(config, *sanitized_files())
     return run_tests(config, share(config))

@@ -36,6 +36,7 @@ def calls(table):
 
 
 RULES = calls(EVERYWHERE) + [(re.compile(r'\b(goto)\b'), 'cleanup is by scope')]
+WORDS = {'goto', *' '.join(EVERYWHERE).split()}  # RULES can match only in a file that has one of these
 CORE_RULES = calls(CORE) + [(re.compile(rf'\b({word})\b'), why) for word, why in CORE_WORDS.items()]
 
 # A compiler may delete a memset of what is freed or goes out of scope right after it. Not so for
@@ -55,8 +56,9 @@ def memset_wipes(source):
 
 def violations(file, exceptions):
     source = code(file)
-    hits = [(m.start(), m[1], why) for pattern, why in
-            RULES + (CORE_RULES if file.startswith('core/') else []) for m in pattern.finditer(source)]
+    words = set(re.findall(r'\w+', source))
+    rules = RULES * bool(words & WORDS) + CORE_RULES * file.startswith('core/')
+    hits = [(m.start(), m[1], why) for pattern, why in rules for m in pattern.finditer(source)]
     hits += [(at, 'memset', 'the compiler may delete it: only pl_wipe wipes') for at in memset_wipes(source)]
     for at, word, why in sorted(hits):
         if not (word in TESTS_MAY and file.startswith('tests/')) and not exceptions.allow(file, word):
@@ -69,7 +71,8 @@ def main():
     tap.check('no banned function', bad + exceptions.errors())
     tap.check('nothing left for later', [
         f'{f}:{i}: {line.strip()}' for f in files('.c', '.h', '.def', '.sh', '.py', '.build', '.md', '.txt', '.tsv')
-        if f != 'ci/rules/banned.py' for i, line in enumerate(text(f).splitlines(), 1)
+        if f != 'ci/rules/banned.py' and re.search('TODO|FIXME|XXX|HACK', text(f))
+        for i, line in enumerate(text(f).splitlines(), 1)
         if re.search(r'\b(TODO|FIXME|XXX|HACK)\b', line)])
     tap.end()
 

@@ -53,14 +53,29 @@ def compile_flags() -> dict[str, list[str]]:
     return flags
 
 
+def included(sources: list[str]) -> set[str]:
+    """Returns the project's headers that these sources name."""
+    found = set()
+    for source in sources:
+        for name in re.findall(r'^#include ["<](.*?)[">]', Path(source).read_text(), re.M):
+            paths = (os.path.join(folder, name) for folder in (os.path.dirname(source), '', 'core', 'include', 'tests'))
+            found.add(next(filter(os.path.exists, paths), ''))
+    return found
+
+
 def clang_tidy(names: list[str], quick: bool) -> list[list[str]]:
     flags = compile_flags()
     # A header may need the include folders of any library.
     libraries = sorted({flag for own in flags.values() for flag in own if flag.startswith('-I/usr/')})
     groups: dict[tuple[str, ...], list[str]] = {}
-    for name in names:
+    # A quick run checks a header as part of the sources that include it, instead of parsing it once more.
+    covered = included([name for name in names if name.endswith('.c')]) if quick else set()
+    headers = sorted(name for name in names if name.endswith('.h') and name in covered)
+    for name in sorted(set(names) - set(headers)):
         groups.setdefault(tuple(flags.get(name, DEFAULT_FLAGS + libraries)), []).append(name)
     size, options = (QUICK_FILES, QUICK_OPTIONS) if quick else (1, [])
+    if headers:
+        options = [*options, f'--header-filter=(^|/)({"|".join(headers)})$']
     return [['clang-tidy-14', '--quiet', *options, *group[at:at + size],
              '--', '-xc', '-std=gnu17', '-w', '-fno-caret-diagnostics', *own]
             for own, group in groups.items() for at in range(0, len(group), size)]
