@@ -37,8 +37,10 @@ pl_err pl_anchor_follow(struct pl_anchor *a, struct pl_app *app, struct pl_vault
     a->list = list;
     a->follows = true;
     const struct pl_roster *roster = pl_chain_head(&list->chain);
-    if (roster)
+    if (roster) {
         a->owner = (struct pl_pub){.type = PL_PUB_NONE};
+        pl_app_learn_authorities(app, roster->statement);
+    }
     if (roster && roster->m.has_adopted)
         PL_TRY(pl_pub_from_spki(&a->owner, roster->m.adopted));
     return load_profiles(a, app, &list->m.vault_profiles);

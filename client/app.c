@@ -88,6 +88,22 @@ static pl_err load_trust(struct pl_app *app, const struct pl_app_config *cfg)
     return e;
 }
 
+void pl_app_learn_authorities(struct pl_app *app, struct pl_span statement)
+{
+    const struct pl_authorities before = app->authorities;
+    pl_authorities_of_roster(&app->authorities, statement);
+    /* A cached chain may have the name of the authority's file instead of the roster's. */
+    if (memcmp(before.one, app->authorities.one, sizeof(before.one)) != 0)
+        app->chains = (struct pl_chain_cache){0};
+}
+
+struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval now)
+{
+    struct pl_verifier v = pl_trust_verifier(app->trust, app->crypto, &app->chains, now);
+    v.authorities = &app->authorities;
+    return v;
+}
+
 /* ---- the channel's keys and certificates ----
  *
  * Each connection has a key and a certificate of its own, so that two vaults see nothing in common.

@@ -8,6 +8,7 @@
 #include "attest/identity.h"
 #include "attest/ratls.h"
 #include "attest/session_state.h"
+#include "attest/tpm/authority.h"
 #include "platform/net/net.h"
 #include "platform/platform.h"
 #include "platform/tee/tee.h"
@@ -43,6 +44,7 @@ struct pl_app {
     struct pl_tee_files measured;
     struct pl_roots roots;
     struct pl_wr root_mem[PL_ROOTS_MAX];
+    struct pl_authorities authorities; /* of the rosters that it has followed */
     struct pl_trust_set *_Atomic trust;
     char *collateral; /* the folder it comes from; NULL: none */
     uint64_t collateral_mark;
@@ -90,6 +92,9 @@ static inline bool pl_gives_up(const struct pl_app *app, const struct pl_place *
 
 /* What the folder of collateral holds now, if that changed; then no older connection is used. */
 void pl_app_renew(struct pl_app *app);
+/* Trusts the TPM enrolment authorities in a verified roster's statement for vaults' evidence. */
+void pl_app_learn_authorities(struct pl_app *app, struct pl_span statement);
+struct pl_verifier pl_app_vault_verifier(struct pl_app *app, struct pl_interval now);
 
 struct pl_interval pl_app_now(void);
 struct pl_interval pl_app_tls_now(void *unused); /* the same, as channels ask for it */

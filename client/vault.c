@@ -170,7 +170,7 @@ static struct pl_verifier verifier(const struct pl_vc *vc)
 {
     struct pl_app *app = app_of(vc);
     const struct pl_anchor *a = vc->fan->anchor;
-    struct pl_verifier v = pl_trust_verifier(app->trust, app->crypto, &app->chains, pl_app_now());
+    struct pl_verifier v = pl_app_vault_verifier(app, pl_app_now());
     /* Expired collateral gets as far as the profiles only if one of them may accept it. */
     for (size_t i = 0; a && i < a->profiles; i++)
         if (a->profile[i].collateral_max_age_s > v.grace_s)

@@ -72,7 +72,7 @@ def resolve(file, name):
 
 # A folder with more than one contract.
 PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/runtime.h', 'core/attest/snp/snp.h',
-              'core/attest/tpm/eventlog.h', 'core/attest/tpm/tpm.h', 'core/attest/x509.h',
+              'core/attest/tpm/authority.h', 'core/attest/tpm/eventlog.h', 'core/attest/tpm/tpm.h', 'core/attest/x509.h',
               'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h', 'core/attest/issued.h',
               'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h',
               'core/ledger/note.h', 'core/ledger/pack.h', 'core/ledger/receipt.h',

@@ -14,7 +14,7 @@ static bool is_unexpected(const struct pl_report_vault *seen)
 {
     const enum pl_code code = pl_err_code(seen->why);
     return strncmp(pl_code_name(code), "PROFILE_", 8) == 0 || code == PL_E_VAULT_OTHER ||
-           code == PL_E_VAULT_UNLISTED || pl_is_handed_over(seen);
+           code == PL_E_VAULT_UNLISTED || code == PL_E_UNTRUSTED_ROOT || pl_is_handed_over(seen);
 }
 
 static bool is_restarting(const struct pl_report_vault *seen)

@@ -50,7 +50,7 @@ pl_err pl_offline_vault_verify(struct pl_offline_vault *out, struct pl_app *app,
     PL_REQUIRE(cert.pleiad.epoch > 0, VAULT_LOCKED); /* its host chooses what it claims */
     pl_app_renew(app);
     const struct pl_interval when = evidence_time(app->crypto, &cert, at_s);
-    const struct pl_verifier v = pl_trust_verifier(app->trust, app->crypto, &app->chains, when);
+    const struct pl_verifier v = pl_app_vault_verifier(app, when);
     pl_err e = pl_ratls_verify_signed_at(&v, &out->claims, &cert, cert.pleiad.not_after_s);
     if (e == PL_OK)
         e = pl_session_match(&out->claims, profiles, when, NULL);

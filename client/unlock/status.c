@@ -49,8 +49,7 @@ pl_err pl_unlock_call(struct pl_wr *out, struct pl_app *app, const char *endpoin
 pl_err pl_unlock_look(struct pl_unlock_view *out, struct pl_app *app,
                       const struct pl_api_team_vault *vault)
 {
-    const struct pl_verifier v =
-        pl_trust_verifier(app->trust, app->crypto, &app->chains, pl_app_now());
+    const struct pl_verifier v = pl_app_vault_verifier(app, pl_app_now());
     struct pl_parts *parts = &out->request.parts;
     memset(out, 0, sizeof(*out));
     out->text = pl_wr_heap(PL_NET_REQUEST_MAX);

@@ -235,7 +235,11 @@ static pl_err discover(struct search *s)
     b->places = s->addresses;
     /* After a lost quorum, only vaults that wait for witnesses may have the roster that ends it. */
     b->inspects = s->anchor->team && s->anchor->is_folders;
-    PL_TRY(request_list(s, b));
+    /* The team may have moved every vault to a TPM authority that only the newer roster names. */
+    s->app->authorities.insecure_any = s->anchor->team && !s->app->locked_in;
+    const pl_err e = request_list(s, b);
+    s->app->authorities.insecure_any = false;
+    PL_TRY(e);
     if (!s->anchor->list && pl_err_class(s->why) == pl_code_class(PL_E_VAULT_LIST_NONE))
         explain_failure(s, &b->report, "");
     return consider(s, &b->newer);

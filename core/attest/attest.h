@@ -240,6 +240,7 @@ struct pl_verifier {
     struct pl_span pck_chain; /* PEM, for quotes that carry no chain; empty: such are refused */
     const struct pl_endorsement *endorsement; /* for evidence that does not carry its own */
     size_t endorsements;
+    const struct pl_authorities *authorities; /* see tpm/authority.h; NULL: only `roots` count */
 };
 
 /* What the caller demands of the 64 bytes of report data. Zeroed: nothing passes. */
@@ -299,6 +300,7 @@ struct pl_claims {
     enum pl_trust trust;
     char name[PL_TEE_NAME_MAX + 1]; /* "sgx", "sim-sgx", "custom-<label>": what profiles name */
     char root_label[PL_LABEL_MAX + 1];
+    bool root_of_roster; /* a roster named the root, so a profile must pin its key */
     uint8_t root_spki_sha256[PL_SHA256_BYTES];
     bool debug;
     uint32_t svn; /* of the program: SGX ISVSVN, SNP GUEST_SVN; else 0 */

@@ -1,5 +1,6 @@
 #include "attest/path.h"
 #include "attest/internal.h"
+#include "attest/tpm/authority.h"
 
 #include <string.h>
 
@@ -93,8 +94,12 @@ pl_err pl_path_claims(const struct pl_verifier *v, struct pl_claims *out, enum p
     PL_REQUIRE(path->n > 0, CHAIN_LENGTH);
     const struct pl_cert *top = &path->cert[path->n - 1];
     const bool self_issued = pl_span_eq(top->issuer, top->subject);
-    const struct pl_root *root =
-        self_issued ? pl_root_find(v->roots, tee, top->spki) : signing_root(v, tee, top);
+    struct pl_root named;
+    out->root_of_roster =
+        self_issued && tee == PL_TEE_TPM && pl_authority_root(&named, v, top->spki);
+    const struct pl_root *root = out->root_of_roster ? &named
+                                 : self_issued       ? pl_root_find(v->roots, tee, top->spki)
+                                                     : signing_root(v, tee, top);
     PL_REQUIRE(root, UNTRUSTED_ROOT);
     if (self_issued) /* its dates and constraints are used, so they must be the root's own */
         PL_TRY(link_verify(v, top, root->spki));

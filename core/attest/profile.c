@@ -62,7 +62,7 @@ static pl_err trust(const struct pl_claims *c, const struct pl_profile *p)
 {
     PL_REQUIRE(c->tee != PL_TEE_NONE && c->trust != PL_TRUST_NONE && c->name[0], PROFILE_TEE);
     PL_REQUIRE(strncmp(c->name, p->tee, sizeof(c->name)) == 0, PROFILE_TEE);
-    if (p->roots > 0)
+    if (p->roots > 0 || c->root_of_roster)
         PL_REQUIRE(
             in_list(p->root_spki_sha256[0], p->roots, PL_PROFILE_ROOTS_MAX, c->root_spki_sha256),
             PROFILE_ROOT);
