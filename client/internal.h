@@ -221,6 +221,13 @@ void pl_vc_fail(struct pl_vc *vc, pl_err why); /* closes; the first reason stays
 
 /* Claims that the anchor accepts, and by which profile. */
 PL_CHECKED pl_err pl_vc_accept(struct pl_vc *vc, const struct pl_claims *claims);
+/* GENERATION_STALE if the vault may be an old disk that a former quorum can read. It is still asked
+ * for public documents, and given rosters. A vault needs a moment to follow a new roster, so the
+ * caller tries a new connection every PL_GENERATION_MS, PL_GENERATION_TRIES times. */
+enum { PL_GENERATION_MS = 150, PL_GENERATION_TRIES = 12 };
+PL_CHECKED pl_err pl_anchor_accepts_request(const struct pl_anchor *a,
+                                            const struct pl_session_state *session,
+                                            struct pl_span path);
 
 /* ---- connections between calls ---- */
 

@@ -1,6 +1,8 @@
 /* One vault: connect, verify, bind the session, ask. The order is the state's: a request needs
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
+#include "policy/generation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -113,6 +115,9 @@ static void lost(struct pl_vc *vc, pl_err why)
 {
     if (redial(vc, why) || unserved(vc, why))
         return;
+    if (pl_err_code(why) == PL_E_GENERATION_STALE && vc->tries++ < PL_GENERATION_TRIES &&
+        start_anew(vc, pl_now_ms() + PL_GENERATION_MS, why))
+        return;
     bool outlived = vc->kept && !vc->anew && repeatable(vc);
     bool late = pl_err_code(why) == PL_E_NET_DEADLINE;
     if (!outlived || late || !start_anew(vc, pl_now_ms(), why))
@@ -193,6 +198,20 @@ pl_err pl_vc_accept(struct pl_vc *vc, const struct pl_claims *claims)
     return PL_OK;
 }
 
+pl_err pl_anchor_accepts_request(const struct pl_anchor *a, const struct pl_session_state *session,
+                                 struct pl_span path)
+{
+    static const char *const public[] = {
+        "/log/",           "/v1/attestation",    "/v1/config",      "/v1/identity",
+        "/v1/status",      "/v1/team/annex",     "/v1/team/drills", "/v1/team/generation/",
+        "/v1/team/roster", "/v1/team/survivor/", "/v1/team/verify", "/v1/unlock"};
+    const pl_err e = a ? pl_roster_accepts_generation(pl_anchor_roster(a), &session->leaf) : PL_OK;
+    for (size_t i = 0; e != PL_OK && i < sizeof(public) / sizeof(*public); i++)
+        if (path.n >= strlen(public[i]) && memcmp(path.p, public[i], strlen(public[i])) == 0)
+            return PL_OK;
+    return e;
+}
+
 /* The channel's evidence, whose vault it is, and which of the anchor's profiles it satisfies. */
 static pl_err judge(struct pl_vc *vc)
 {
@@ -228,6 +247,7 @@ static pl_err send(struct pl_vc *vc)
 {
     uint32_t stream;
     PL_TRY(pl_session_bound(&vc->session));
+    PL_TRY(pl_anchor_accepts_request(vc->fan->anchor, &vc->session, pl_span_str(vc->path)));
     const struct pl_request r = {
         .method = pl_span_str(vc->method),
         .path = pl_span_str(vc->path),

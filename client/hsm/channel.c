@@ -258,6 +258,9 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     c->retired |= expired;
     if (r->status == 429 && pl_code_retry(code) && delay(all, x, retry_ms, seen.why))
         return;
+    if (code == PL_E_GENERATION_AWAITED && x->generation_waits++ < PL_GENERATION_TRIES &&
+        delay(all, x, PL_GENERATION_MS, seen.why))
+        return;
     if ((expired || (unknown && (x->idempotency_key[0] || x->idempotent))) &&
         x->repeats++ < REPEATS_MAX)
         pl_channels_route(all, x);
@@ -472,6 +475,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     pl_wr_str(&path, replica->prefix);
     pl_wr_str(&path, x->path);
     PL_TRY(pl_wr_end(&path));
+    PL_TRY(pl_anchor_accepts_request(anchor_of(c->channel), &c->session, pl_wr_span(&path)));
     const struct pl_request r = {
         .method = pl_span_str(x->method),
         .path = pl_wr_span(&path),
@@ -495,6 +499,20 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
     return PL_OK;
 }
 
+/* Either side may be behind the other's roster, or the connection may be older than both. */
+static bool awaits_generation(struct connection *c, struct pl_exchange *x, pl_err why)
+{
+    struct pl_channels *all = c->channel->all;
+    if (pl_err_code(why) != PL_E_GENERATION_STALE)
+        return false;
+    c->retired = true;
+    pl_hsm_refresh_start(all->hsm, false);
+    if (x->generation_waits > 0 && x->replicas > 1)
+        mark_down(c->channel, BACKOFF_MS);
+    return x->generation_waits < PL_GENERATION_TRIES &&
+           delay(all, x, x->generation_waits++ ? PL_GENERATION_MS : 0, why);
+}
+
 static void send_waiting(struct pl_channel *ch, int64_t now_ms)
 {
     for (struct connection *c; ch->waiting.first && (c = least_busy(ch));) {
@@ -505,7 +523,7 @@ static void send_waiting(struct pl_channel *ch, int64_t now_ms)
             pl_queue_push(&ch->waiting, x);
         } else if (pl_err_code(e) == PL_E_NET_STREAMS && delay(ch->all, x, TICK_MS, e)) {
             return;
-        } else if (e != PL_OK) {
+        } else if (e != PL_OK && !awaits_generation(c, x, e)) {
             fail_over(ch->all, x, &(struct pl_report_vault){.why = e});
         }
     }

@@ -91,12 +91,13 @@ struct pl_exchange {
     bool list_checked; /* this round began after a later refresh of the list */
     pl_err refusal;    /* of a replica that lacks the key version; NULL: none */
     size_t refused_at;
-    unsigned repeats;    /* after lost responses and expired sessions */
-    int64_t due_ms;      /* while it is delayed */
-    pl_err delay_reason; /* the error to report if the deadline passes first */
-    enum pl_step step;   /* how far it has come */
-    bool routed;         /* only its first attempt can be spread */
-    bool diverted;       /* `at` is not the preferred replica, although that is up */
+    unsigned repeats;          /* after lost responses and expired sessions */
+    unsigned generation_waits; /* see pl_anchor_accepts_request() */
+    int64_t due_ms;            /* while it is delayed */
+    pl_err delay_reason;       /* the error to report if the deadline passes first */
+    enum pl_step step;         /* how far it has come */
+    bool routed;               /* only its first attempt can be spread */
+    bool diverted;             /* `at` is not the preferred replica, although that is up */
     int64_t sent_ms;
     int status; /* of the last response; 0: none */
     _Atomic bool cancelled;

@@ -3,6 +3,7 @@
 #include "client/unlock/backup.h"
 #include "client/unlock/custodian.h"
 #include "client/unlock/reply.h"
+#include "policy/generation.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +87,7 @@ static pl_err fetch_import_key(const struct restoring *r, struct target *t)
     struct pl_pub signer;
     PL_TRY(ask(&offer, PL_API_import_offer, &reply, r, t));
     PL_TRY(pl_roster_accepts_vault(r->roster, &t->claims, pl_app_now()));
+    PL_TRY(pl_roster_accepts_generation(r->roster, &t->claims));
     PL_TRY(pl_signed_read(c, &text, &signer, "pleiad-import-key-1", offer.import_key));
     PL_TRY(pl_parse(&memory, PL_API_import_key, &key, text));
     PL_REQUIRE(pl_same_key(&signer, &t->self.use[PL_USE_ATTESTATION]) &&

@@ -1,8 +1,9 @@
 #include "ledger/internal.h"
 
-static const char magic[3][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
+static const char magic[4][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
                                  {'P', 'L', 'R', 'O', 'O', 'T', '0', '2'},
-                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '3'}};
+                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '3'},
+ {'P', 'L', 'R', 'O', 'O', 'T', '0', '4'}};
 enum {
     CLEAR = sizeof(magic[0]) + PL_SEALER_BYTES + PL_EPOCH_SALT_BYTES,
     PLAIN_MAX = PL_ROOT_BLOB_MAX - CLEAR - PL_GCM_TAG_BYTES,
@@ -14,15 +15,28 @@ static bool has_roster(size_t blob_bytes)
            (blob_bytes - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES == PL_ROOT_ROSTER_BYTES;
 }
 
+/* The size of the same blob without its generation, if it has one. */
+static size_t without_generation(size_t n)
+{
+    _Static_assert((PL_ROOT_ROSTER_BYTES + PL_ROOT_GENERATION_BYTES) % PL_ROOT_SECRET_BYTES == 8,
+                   "the size tells the formats apart");
+    return n > PL_ROOT_GENERATION_BYTES && has_roster(n - PL_ROOT_GENERATION_BYTES)
+               ? n - PL_ROOT_GENERATION_BYTES
+               : n;
+}
+
 static struct pl_span magic_of(size_t blob_bytes)
 {
+    if (without_generation(blob_bytes) != blob_bytes)
+        return PL_ARR(magic[3]);
     return PL_ARR(magic[has_roster(blob_bytes) ? 2 : blob_bytes > PL_ROOT_BLOB_BYTES]);
 }
 
 /* The places for secrets in a blob of this size; 0: no blob has it. */
 static size_t places_in(size_t n)
 {
-    if (n < PL_ROOT_BLOB_BYTES || n > PL_ROOT_BLOB_MAX ||
+    n = without_generation(n);
+    if (n < PL_ROOT_BLOB_BYTES || n > PL_ROOT_BLOB_MAX - PL_ROOT_GENERATION_BYTES ||
         ((n - PL_ROOT_BLOB_BYTES) % PL_ROOT_SECRET_BYTES != 0 && !has_roster(n)))
         return 0;
     return 2 + (n - PL_ROOT_BLOB_BYTES) / PL_ROOT_SECRET_BYTES;
@@ -31,9 +45,9 @@ static size_t places_in(size_t n)
 size_t pl_root_blob_bytes(const struct pl_vault_root *root)
 {
     size_t n = PL_ROOT_BLOB_BYTES + (root->roster_serial ? PL_ROOT_ROSTER_BYTES : 0);
-    for (size_t i = 2; i < PL_LOG_SECRETS && root->log[i].from != 0; i++)
+    for (size_t i = 2; i < PL_LOG_SECRETS_MAX && root->log[i].from != 0; i++)
         n += PL_ROOT_SECRET_BYTES;
-    return n;
+    return n + (root->roster_serial && root->generation.number ? PL_ROOT_GENERATION_BYTES : 0);
 }
 
 /* The nonce is zero: the salt, and so the key, is fresh for every blob. */
@@ -49,7 +63,7 @@ static pl_err derive(struct pl_crypto *c, uint8_t out[static PL_AES_KEY_BYTES], 
 
 const uint8_t *pl_root_secret(const struct pl_vault_root *r, uint64_t epoch)
 {
-    for (size_t i = 0; i < PL_LOG_SECRETS && r->log[i].from != 0; i++)
+    for (size_t i = 0; i < PL_LOG_SECRETS_MAX && r->log[i].from != 0; i++)
         if (r->log[i].from <= epoch)
             return r->log[i].secret;
     return NULL;
@@ -69,6 +83,13 @@ static void write_plain(struct pl_wr *w, const struct pl_vault_root *r, size_t p
         return;
     pl_wr_be64(w, r->roster_serial);
     pl_wr_bytes(w, PL_ARR(r->roster_basis));
+    if (!r->generation.number)
+        return;
+    pl_wr_be64(w, r->generation.number);
+    pl_wr_be64(w, r->generation.flags);
+    pl_wr_be64(w, r->generation.index);
+    pl_wr_be64(w, r->generation.epoch);
+    pl_wr_bytes(w, PL_ARR(r->generation.secret));
 }
 
 static void read_plain(struct pl_vault_root *out, struct pl_span in, size_t places)
@@ -86,6 +107,13 @@ static void read_plain(struct pl_vault_root *out, struct pl_span in, size_t plac
         return;
     out->roster_serial = pl_rd_be64(&r);
     pl_rd_copy(&r, out->roster_basis, sizeof(out->roster_basis));
+    if (pl_rd_left(&r) == 0)
+        return;
+    out->generation.number = pl_rd_be64(&r);
+    out->generation.flags = pl_rd_be64(&r);
+    out->generation.index = pl_rd_be64(&r);
+    out->generation.epoch = pl_rd_be64(&r);
+    pl_rd_copy(&r, (uint8_t *)out->generation.secret, sizeof(out->generation.secret));
 }
 
 pl_err pl_root_seal(struct pl_crypto *c, uint8_t *out, const struct pl_vault_root *root,

@@ -11,6 +11,13 @@ static pl_err derive(struct pl_crypto *c, struct pl_snapshot_codec *k, const uin
                    PL_LIT("pleiad snapshot 1"));
 }
 
+/* A generation's first snapshot follows a frame of the generation before. Using the new secret for
+ * it also means that no earlier or forged snapshot opens. */
+static const uint8_t *secret_of(const struct pl_vault_root *root, uint64_t epoch)
+{
+    return pl_root_secret(root, epoch > root->generation.epoch ? epoch : root->generation.epoch);
+}
+
 pl_err pl_snapshot_begin(struct pl_crypto *c, struct pl_snapshot_codec *out,
                          const struct pl_snapshot *info, const struct pl_vault_root *root,
                          const uint8_t salt[static PL_EPOCH_SALT_BYTES])
@@ -27,7 +34,7 @@ pl_err pl_snapshot_begin(struct pl_crypto *c, struct pl_snapshot_codec *out,
     pl_wr_bytes(&w, PL_ARR(info->at.tag));
     pl_wr_bytes(&w, PL_ARR(info->tree));
     PL_TRY(pl_wr_end(&w));
-    return derive(c, out, pl_root_secret(root, info->at.epoch));
+    return derive(c, out, secret_of(root, info->at.epoch));
 }
 
 /* The chunk's number and whether it is the last are in the nonce: no chunk opens at another's
@@ -79,7 +86,7 @@ pl_err pl_snapshot_read(struct pl_crypto *c, struct pl_snapshot_codec *out,
                    out_info->at.index != PL_INDEX_ANY && out_info->at.epoch > 0 &&
                    out_info->at.sequence < PL_EPOCH_FRAMES_MAX,
                SNAPSHOT_HEADER);
-    return derive(c, out, pl_root_secret(root, out_info->at.epoch));
+    return derive(c, out, secret_of(root, out_info->at.epoch));
 }
 
 pl_err pl_snapshot_open(struct pl_crypto *c, struct pl_snapshot_codec *k, uint8_t *out,

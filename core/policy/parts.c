@@ -35,6 +35,23 @@ static pl_err hash_share(struct pl_crypto *c, uint8_t out[static 32],
     return pl_sha256(c, out, text, 3);
 }
 
+/* A former quorum can sign as the vault, and could move its shares into a statement that names
+ * another machine. The shares are sealed for the salt, so the salt commits to the machine: it has a
+ * mark, 10 random bytes, and a digest of both and of the machine. Earlier salts are random. */
+static const uint8_t salt_mark[] = {'P', 'L', 'S', 'A', 'L', 'T'};
+
+static pl_err bind_salt(uint8_t out[static 32], struct pl_crypto *c,
+                        const struct pl_api_root_parts *m)
+{
+    uint8_t digest[32];
+    memmove(out, m->salt, sizeof(m->salt));
+    memcpy(out, salt_mark, sizeof(salt_mark));
+    const struct pl_span text[] = {pl_span(out, 16), pl_span(m->machine, m->has_machine ? 32 : 0)};
+    PL_TRY(pl_sha256(c, digest, text, 2));
+    memcpy(out + 16, digest, 16);
+    return PL_OK;
+}
+
 /* ---- Making ---------------------------------------------------------------------------------- */
 
 struct holders {
@@ -145,6 +162,7 @@ pl_err pl_parts_make(struct pl_wr *out, struct pl_crypto *c, const struct pl_par
     PL_ASSERT(order->peers <= PL_PARTS_PEERS);
     list_holders(k, c, order);
     describe(k, order);
+    PL_TRY(bind_salt(k->m.salt, c, &k->m));
     pl_err e = deal(&k->peers, c, &k->m, order, "pleiad parts of peers 1", secrets);
     pl_arena_release(secrets, mark);
     if (e == PL_OK)
@@ -172,6 +190,11 @@ static pl_err verify(struct pl_parts *out, struct pl_crypto *c, struct pl_arena 
     const struct pl_pub *attestation = &out->self.use[PL_USE_ATTESTATION];
     PL_REQUIRE(signer.type == attestation->type &&
                    memcmp(signer.raw, attestation->raw, sizeof(signer.raw)) == 0,
+               SIGNATURE);
+    uint8_t salt[sizeof(out->m.salt)];
+    PL_TRY(bind_salt(salt, c, &out->m));
+    PL_REQUIRE(memcmp(out->m.salt, salt_mark, sizeof(salt_mark)) != 0 ||
+                   memcmp(out->m.salt, salt, sizeof(salt)) == 0,
                SIGNATURE);
     return pl_sha256_one(c, out->sha256, in.body);
 }

@@ -110,6 +110,9 @@ pl_err pl_backup_collect(struct pl_backup_call *call, struct pl_vault *v)
                DENIED);
     PL_REQUIRE(pl_config_unlocks(v->config, &v->self), BACKUP_SEALED);
     PL_REQUIRE(call->roster->m.custodians.n > 0, BACKUP_CUSTODIANS);
+    /* Under the mutex, the generation is that of this roster and its custodians. */
+    const struct pl_own_generation *g = pl_generation_newest(call->env->keys);
+    call->log_secret = g ? g->secret : call->log_secret;
     call->wait = v->applied;
     call->roster_serial = call->roster->m.serial;
     if (!call->m->has_after) {

@@ -34,6 +34,7 @@ pl_err pl_vault_keys(struct pl_crypto *c, struct pl_vault_keys *out, struct pl_v
     };
     uint8_t spki[PL_SPKI_MAX];
     *out_self = (struct pl_vault_self){0};
+    out->lineage = NULL;
     out->identity.type = PL_PUB_P256;
     PL_TRY(derive_key(c, &out->identity, &out_self->identity, root, "pleiad identity 1"));
     for (unsigned u = 0; u < PL_USES; u++) {

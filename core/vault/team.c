@@ -4,6 +4,7 @@
 #include "policy/annex.h"
 #include "policy/change.h"
 #include "policy/unlock.h"
+#include "vault/lines.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -77,21 +78,19 @@ static struct pl_span claim_text(uint8_t out[static CLAIM_TEXT_BYTES], const uin
 }
 
 pl_err pl_roster_claim_sign(struct pl_crypto *c, uint8_t out[static PL_ROSTER_CLAIM_BYTES],
-                            const struct pl_priv *log_key, const uint8_t roster_sha256[static 32],
+                            const struct pl_priv *key, const uint8_t roster_sha256[static 32],
                             const struct pl_head *head)
 {
     uint8_t text[CLAIM_TEXT_BYTES];
-    return pl_priv_sign(c, out, log_key, claim_text(text, roster_sha256, head));
+    return pl_priv_sign(c, out, key, claim_text(text, roster_sha256, head));
 }
 
 bool pl_roster_claim_holds(struct pl_crypto *c, const uint8_t claim[static PL_ROSTER_CLAIM_BYTES],
-                           const struct pl_note_key *log, const uint8_t roster_sha256[static 32],
+                           const struct pl_pub *key, const uint8_t roster_sha256[static 32],
                            const struct pl_head *head)
 {
     uint8_t text[CLAIM_TEXT_BYTES];
-    struct pl_pub key = {.type = PL_PUB_ED25519};
-    memcpy(key.raw, log->pub, PL_ED25519_PUB_BYTES);
-    return pl_pub_verify(c, &key, claim_text(text, roster_sha256, head), claim) == PL_OK;
+    return pl_pub_verify(c, key, claim_text(text, roster_sha256, head), claim) == PL_OK;
 }
 
 /* ---- Vouchers -------------------------------------------------------------------------------- */
@@ -104,6 +103,30 @@ static pl_err vouched_text(uint8_t out[static VOUCHED_BYTES], struct pl_crypto *
 {
     memcpy(out, voucher_label, sizeof(voucher_label));
     return pl_sha256_one(c, out + sizeof(voucher_label), parcel);
+}
+
+/* NULL: vouchers are signed by attestation keys, since the vaults do not follow each other's lines.
+ */
+static const struct pl_own_generation *vouching(const struct pl_turn *t, const struct pl_env *env)
+{
+    return t->config->vaults > 0 ? pl_generation_newest(env->keys) : NULL;
+}
+
+static pl_err voucher_key(struct pl_pub *out, const struct pl_turn *t, const struct pl_env *env,
+                          const struct pl_api_voucher *voucher)
+{
+    struct pl_vault_self source;
+    struct pl_vault_line line;
+    if (!vouching(t, env)) {
+        PL_TRY(pl_key_list_read(env->crypto, &source, voucher->vault_id, voucher->key_list));
+        *out = source.use[PL_USE_ATTESTATION];
+        return PL_OK;
+    }
+    env->vault_line(env->vault_claims_arg, &line, voucher->vault_id);
+    PL_REQUIRE(line.verified, GENERATION_AWAITED);
+    out->type = PL_PUB_P256;
+    memcpy(out->raw, line.key, sizeof(out->raw));
+    return PL_OK;
 }
 
 pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
@@ -119,8 +142,9 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
     PL_TRY(vouched_text(text, env->crypto, parcel));
-    PL_TRY(
-        pl_priv_sign(env->crypto, m.signature, &env->keys->use[PL_USE_ATTESTATION], PL_ARR(text)));
+    const struct pl_own_generation *g = vouching(t, env);
+    PL_TRY(pl_priv_sign(env->crypto, m.signature, g ? &g->key : &env->keys->use[PL_USE_ATTESTATION],
+                        PL_ARR(text)));
     return pl_api_write_voucher(out, &m);
 }
 
@@ -129,18 +153,16 @@ static pl_err check_voucher(const struct pl_turn *t, const struct pl_env *env,
 {
     struct pl_api_in in = {.body = m->voucher, .scratch = env->secrets};
     struct pl_api_voucher voucher;
-    struct pl_vault_self source;
+    struct pl_pub key;
     uint8_t text[VOUCHED_BYTES];
     PL_REQUIRE(m->has_voucher, PARCEL);
     PL_TRY(pl_api_read_voucher(&voucher, &in));
     PL_REQUIRE(pl_roster_vault(t->roster, voucher.vault_id) ||
                    pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
                PARCEL);
-    PL_TRY(pl_key_list_read(env->crypto, &source, voucher.vault_id, voucher.key_list));
+    PL_TRY(voucher_key(&key, t, env, &voucher));
     PL_TRY(vouched_text(text, env->crypto, t->ceremony ? pl_ceremony_terms(t) : m->parcel));
-    PL_REQUIRE(pl_pub_verify(env->crypto, &source.use[PL_USE_ATTESTATION], PL_ARR(text),
-                             voucher.signature) == PL_OK,
-               PARCEL);
+    PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(text), voucher.signature) == PL_OK, PARCEL);
     return PL_OK;
 }
 

@@ -20,16 +20,16 @@ PL_CHECKED pl_err pl_vault_adopt_roster(struct pl_vault *v, struct pl_crypto *c,
                                         const struct pl_log *log, struct pl_roster *r,
                                         struct pl_interval now);
 
-/* The log key's signature over a roster's digest and a checkpoint. A host cannot replay it for a
- * vault that it has rolled back. */
+/* A signature over a roster's digest and a checkpoint, by the generation's key, or else the log's.
+ * A host cannot replay it for a vault that it has rolled back. */
 enum { PL_ROSTER_CLAIM_BYTES = 64 };
 PL_CHECKED pl_err pl_roster_claim_sign(struct pl_crypto *c,
                                        uint8_t out[static PL_ROSTER_CLAIM_BYTES],
-                                       const struct pl_priv *log_key,
+                                       const struct pl_priv *key,
                                        const uint8_t roster_sha256[static 32],
                                        const struct pl_head *head);
 bool pl_roster_claim_holds(struct pl_crypto *c, const uint8_t claim[static PL_ROSTER_CLAIM_BYTES],
-                           const struct pl_note_key *log, const uint8_t roster_sha256[static 32],
+                           const struct pl_pub *key, const uint8_t roster_sha256[static 32],
                            const struct pl_head *head);
 
 #endif

@@ -3,7 +3,7 @@
  * before the answer, and part of its state: an older copy, which forgot it, is found out by its own
  * witnesses, and gives no cosignature before these have spoken. No such entry waits for a witness
  * or asks for a head, so that vaults who witness each other come to rest. */
-#include "vaultd.h"
+#include "generation.h"
 
 #include <string.h>
 
@@ -71,7 +71,14 @@ static pl_err route(struct asked *a, struct pl_conn *c, const struct pl_request 
     const bool add = pl_span_is(pl_span(path.p, n), "/add-checkpoint");
     PL_REQUIRE(pl_span_is(r->method, add ? "POST" : "GET"), METHOD);
     PL_REQUIRE(pl_conn_budget(c, 0), PEER_BUDGET);
-    return add ? cosign(a, pl_span_sub(path, n, path.n - n), r->body) : show(a, path);
+    struct pl_span query = pl_span_sub(path, n, path.n - n);
+    const pl_err e = add ? cosign(a, query, r->body) : show(a, pl_span(path.p, n));
+    const bool counts = e == PL_OK ? a->p->status == 200 : pl_err_code(e) == PL_E_WITNESS_STARTS;
+    if (!counts || !countersign_asked(&query))
+        return e;
+    pl_conn_budget(c, !add);
+    PL_TRY(countersign(a->w, &a->p->body));
+    return e;
 }
 
 bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)

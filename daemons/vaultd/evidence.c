@@ -1,4 +1,4 @@
-/* The evidence thread: it alone talks to the TEE once the vault runs. Whatever waits when it turns
+/* The evidence thread: it gets the TEE's quotes once the vault runs. Whatever waits when it turns
  * becomes leaves of one tree under one quote, so a device that takes half a second still serves
  * thousands of sessions. It renews the leaf certificate twice in its life. */
 #include "vaultd.h"
@@ -19,6 +19,8 @@ struct making {
     uint8_t spki[PL_SPKI_MAX], spki_sha256[32];
     size_t spki_n;
     struct pl_period valid;
+    struct pl_generation_claim generation;
+    _Alignas(max_align_t) uint8_t scratch[8192]; /* for deriving the import keys */
 };
 
 /* Before witnesses told the time there is only the host's clock, if it goes. Nobody is served then
@@ -52,8 +54,10 @@ static pl_err make_key(struct vaultd *vd, struct pl_crypto *c, struct making *m)
 /* What the hardware signs with the key: configuration, vault, epoch, life. */
 static pl_err put_claims(struct vaultd *vd, const struct making *m, struct pl_wr *w)
 {
-    struct pl_pleiad_claims p = {
-        .epoch = vd->epoch, .not_before_s = m->valid.from_s, .not_after_s = m->valid.to_s};
+    struct pl_pleiad_claims p = {.epoch = vd->epoch,
+                                 .not_before_s = m->valid.from_s,
+                                 .not_after_s = m->valid.to_s,
+                                 .generation = m->generation};
     memcpy(p.config_root, vd->config_root, sizeof(p.config_root));
     memcpy(p.vault_id, vd->self.vault_id, sizeof(p.vault_id));
     if (pl_operator_unlocks(vd->self.operator_id))
@@ -109,6 +113,10 @@ static pl_err make_leaf(struct vaultd *vd, struct pl_crypto *c, struct making *m
     snprintf(name, sizeof(name), "pleiad vault %s, %s time", pl_tee_self(vd->tee)->tee,
              vaultd_witnessed(vd) ? "witnessed" : "host's");
     PL_TRY(make_key(vd, c, m));
+    struct pl_arena secrets = pl_arena(m->scratch, sizeof(m->scratch));
+    const struct pl_env env = {.crypto = c, .keys = vd->keys, .secrets = &secrets};
+    PL_TRY(pl_generation_claim(&m->generation, &out->offered, &env,
+                               m->valid.from_s + PL_LEAF_BACKDATE_S));
     PL_TRY(put_claims(vd, m, &claims));
     PL_TRY(put_extensions(vd, c, m, pl_wr_span(&claims), &ext));
     PL_TRY(pl_entropy(n.serial, sizeof(n.serial)));
@@ -129,6 +137,7 @@ static pl_err renew_and_sign(struct vaultd *vd, struct pl_crypto *c, struct pl_w
     struct leaf fresh = {0}, old;
     PL_TRY(pl_locked_map(&locked, sizeof(struct making)));
     struct making *m = (void *)locked.base;
+    pthread_mutex_lock(&vd->tee_mutex);
     pl_err e = make_leaf(vd, c, m, &fresh);
     if (e == PL_OK && out)
         e = pl_signed_make(c, out, &m->key, typ, statement);
@@ -141,6 +150,7 @@ static pl_err renew_and_sign(struct vaultd *vd, struct pl_crypto *c, struct pl_w
         pthread_mutex_unlock(&vd->quote_mutex);
         fresh = old;
     }
+    pthread_mutex_unlock(&vd->tee_mutex);
     pl_wr_free(&fresh.der);
     pl_tls_ctx_free(fresh.ctx);
     return e;
@@ -155,6 +165,20 @@ pl_err evidence_sign(struct vaultd *vd, struct pl_wr *out, const char *typ,
                      struct pl_span statement)
 {
     return renew_and_sign(vd, vd->crypto, out, typ, statement);
+}
+
+void evidence_follow(struct vaultd *vd, struct pl_crypto *c)
+{
+    pthread_mutex_lock(&vd->quote_mutex);
+    const bool is_current = vd->leaf.offered.generation == pl_generation_newest(vd->keys);
+    pthread_mutex_unlock(&vd->quote_mutex);
+    if (is_current)
+        return;
+    const pl_err e = renew_leaf(vd, c);
+    if (e == PL_OK)
+        vaultd_wake_main(vd);
+    else
+        pl_event_error("leaf-renewal", "retrying in a second", e);
 }
 
 /* ---- sessions ---- */
@@ -188,7 +212,10 @@ static pl_err quote_batch(struct vaultd *vd, struct pl_crypto *c, struct job *jo
     for (struct job *j = jobs; j; j = j->next)
         PL_TRY(pl_batch_add(c, batch, j->binding, &index));
     PL_TRY(pl_batch_seal(c, batch, report_data));
-    PL_TRY(pl_tee_evidence(vd->tee, &quote, report_data, QUOTE_TIMEOUT_MS));
+    pthread_mutex_lock(&vd->tee_mutex);
+    const pl_err e = pl_tee_evidence(vd->tee, &quote, report_data, QUOTE_TIMEOUT_MS);
+    pthread_mutex_unlock(&vd->tee_mutex);
+    PL_TRY(e);
     index = 0;
     for (struct job *j = jobs; j; j = j->next) {
         pl_batch_proof(batch, index++, &proof);
@@ -217,7 +244,10 @@ static struct job *wait_for_work(struct vaultd *vd, int64_t until_ms, bool *out_
 static int64_t look_at_leaf(struct vaultd *vd, struct pl_crypto *c)
 {
     int64_t now_s, next_ms = pl_clock_mono_ms() + PL_LEAF_LOOK_MS;
-    if (when(vd, &now_s) != PL_OK || !pl_leaf_is_old(vd->leaf.not_after_s, now_s))
+    pthread_mutex_lock(&vd->quote_mutex);
+    const int64_t not_after_s = vd->leaf.not_after_s;
+    pthread_mutex_unlock(&vd->quote_mutex);
+    if (when(vd, &now_s) != PL_OK || !pl_leaf_is_old(not_after_s, now_s))
         return next_ms;
     pl_err e = renew_leaf(vd, c);
     if (e == PL_OK)

@@ -1,4 +1,4 @@
-#include "vaultd.h"
+#include "generation.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -95,6 +95,7 @@ static bool read_options(struct options *o)
 
 static pl_err serve(struct vaultd *vd)
 {
+    pthread_mutex_lock(&vd->quote_mutex); /* a roster from a witness may already renew the leaf */
     const struct pl_server_config cfg = {
         .address = vd->opt.listen,
         .workers = vd->opt.workers,
@@ -108,6 +109,7 @@ static pl_err serve(struct vaultd *vd)
         .work_per_s = vd->opt.work_rate,
     };
     pl_err e = pl_server_start(&vd->server, &cfg);
+    pthread_mutex_unlock(&vd->quote_mutex);
     if (e != PL_OK) {
         pl_event_error("listen", vd->opt.listen, e);
         return e;
@@ -254,8 +256,11 @@ static int run(struct vaultd *vd, int signals)
     pl_err e = vaultd_start(vd);
     if (e == PL_OK)
         e = evidence_leaf(vd);
+    if (e == PL_OK)
+        e = generation_start(vd);
     if (e == PL_OK) {
-        e = witnesses_start(vd);
+        e = lines_start(vd);
+        e = e == PL_OK ? witnesses_start(vd) : e;
         if (e != PL_OK)
             pl_event_error("witnesses", NULL, e);
     }
@@ -277,6 +282,7 @@ static int run(struct vaultd *vd, int signals)
     evidence_stop(vd);
     job_queue_stop(&vd->history);
     job_queue_stop(&vd->generator);
+    lines_stop(vd);
     verdicts_free(vd);
     vaultd_stop(vd);
     return !vd->opened && pl_err_code(e) == PL_E_NET_CANCELLED ? 0 : exit_status(vd, e);
@@ -301,6 +307,9 @@ int main(int argc, char **argv)
         return 1;
     }
     pthread_mutex_init(&vd.mutex, NULL);
+    pthread_mutex_init(&vd.roster_mutex, NULL);
+    pthread_mutex_init(&vd.tee_mutex, NULL);
+    sem_init(&vd.files, 0, 1);
     pthread_mutex_init(&vd.quote_mutex, NULL);
     pthread_mutex_init(&vd.verdict_mutex, NULL);
     pthread_mutex_init(&vd.wake_mutex, NULL);

@@ -1,10 +1,11 @@
 /* The file root.parts: "PLPARTS1", a signed_parts, and the root sealed under the key that those
- * parts open; the last two each follow their 32-bit length.
+ * parts open; the last two each follow their 32-bit length. With a generation, an HMAC of the
+ * signed_parts follows, because a former quorum could sign parts that name its own keys.
  *
  * A log secret is used only after the parts include it. The root names the roster under which its
  * newest secret was generated, and no parts are made under an older or a forked one. A host that
  * rolls the log back therefore cannot have a newer root dealt to former custodians. */
-#include "unlock.h"
+#include "generation.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -35,6 +36,7 @@ static pl_err use_file(struct vaultd *vd, struct pl_crypto *c, struct pl_wr *fil
     struct pl_parts parts;
     const struct pl_span magic = pl_rd_bytes(&r, MAGIC.n), text = pl_rd_vec(&r, PL_PARTS_BYTES);
     const struct pl_span root = pl_rd_vec(&r, PL_ROOT_BLOB_MAX);
+    const struct pl_span mac = pl_rd_bytes(&r, pl_rd_left(&r) ? PL_SHA256_BYTES : 0);
     PL_REQUIRE(pl_rd_end(&r) == PL_OK && pl_span_eq(magic, MAGIC), UNLOCK_PARTS);
     PL_TRY(pl_parts_load(&parts, c, text));
     pthread_mutex_lock(&vd->parts.mutex);
@@ -43,6 +45,7 @@ static pl_err use_file(struct vaultd *vd, struct pl_crypto *c, struct pl_wr *fil
     vd->parts.now = parts;
     vd->parts.file = *file;
     vd->parts.root = root;
+    vd->parts.mac = mac;
     pthread_mutex_unlock(&vd->parts.mutex);
     *file = (struct pl_wr){0};
     return PL_OK;
@@ -97,7 +100,9 @@ pl_err parts_check_root(struct vaultd *vd)
 struct renewal {
     struct vaultd *vd;
     struct pl_crypto *c;
-    struct pl_roster *roster; /* NULL: this vault makes no parts now */
+    struct pl_roster *roster;                   /* NULL: this vault makes no parts now */
+    const struct pl_own_generation *generation; /* of that roster */
+    bool has_mutex;                             /* the caller holds that of the state */
     uint8_t config_root[32], machine[32];
     bool has_machine, changed;
     /* The roster's other vaults; `known` says for which of them `peer` has a key. */
@@ -114,36 +119,59 @@ static void renewal_free(struct renewal **k)
 {
     if (!*k)
         return;
-    pthread_mutex_lock(&(*k)->vd->mutex);
+    if (!(*k)->has_mutex)
+        pthread_mutex_lock(&(*k)->vd->mutex);
     pl_roster_put((*k)->roster);
-    pthread_mutex_unlock(&(*k)->vd->mutex);
+    if (!(*k)->has_mutex)
+        pthread_mutex_unlock(&(*k)->vd->mutex);
     pl_locked_unmap(&(*k)->locked);
     free(*k);
 }
 
-/* Under the mutex. */
+/* Under the mutex, as is the next. True at a start, or after a generation has failed. */
+static bool awaits_generation(const struct vaultd *vd)
+{
+    const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(vd->vault));
+    const struct pl_own_generation *g = pl_generation_newest(vd->keys);
+    return pl_roster_has_annex(roster) &&
+           (!g || g->claim.number != vd->root->generation.number ||
+            memcmp(g->claim.basis[0], roster->basis, sizeof(roster->basis)) != 0);
+}
+
 static bool may_deal(struct vaultd *vd, const struct pl_config *config)
 {
     const struct pl_chain *chain = pl_vault_rosters(vd->vault);
     const struct pl_roster *roster = pl_chain_head(chain);
     return pl_config_unlocks(config, &vd->self) && pl_roster_vault(roster, vd->self.vault_id) &&
-           roster->m.serial >= vd->root->roster_serial &&
+           !awaits_generation(vd) && roster->m.serial >= vd->root->roster_serial &&
            (!vd->root->roster_serial || pl_chain_has_basis(chain, vd->root->roster_basis));
 }
 
-/* Only parts that this vault signed are a source of keys. */
-static const struct pl_parts *own_parts(const struct vaultd *vd)
+static pl_err authenticate(uint8_t out[static 32], struct pl_crypto *c,
+                           const struct pl_own_generation *g, struct pl_span text)
+{
+    const struct pl_span parts[] = {PL_LIT("pleiad own parts 1"), text};
+    return pl_hmac(c, out, PL_ARR(g->secret), parts, 2);
+}
+
+/* Only parts that this generation made are a source of keys. Under the parts' mutex. */
+static const struct pl_parts *own_parts(const struct vaultd *vd, struct pl_crypto *c,
+                                        const struct pl_own_generation *g)
 {
     const struct pl_parts *parts = &vd->parts.now;
-    return parts->memory && parts->m.has_machine &&
-                   memcmp(parts->m.vault_id, vd->self.vault_id, 32) == 0
+    uint8_t mac[PL_SHA256_BYTES];
+    if (!parts->memory || !parts->m.has_machine ||
+        memcmp(parts->m.vault_id, vd->self.vault_id, 32) != 0)
+        return NULL;
+    return !g || (authenticate(mac, c, g, parts->text) == PL_OK && vd->parts.mac.n == sizeof(mac) &&
+                  pl_ct_eq(vd->parts.mac.p, mac, sizeof(mac)))
                ? parts
                : NULL;
 }
 
-static void list_peer(struct renewal *k, const struct pl_api_team_vault *v)
+static void list_peer(struct renewal *k, const struct pl_parts *old,
+                      const struct pl_api_team_vault *v)
 {
-    const struct pl_parts *old = own_parts(k->vd);
     const struct pl_api_root_part *part = old ? pl_parts_find(old, v->vault_id) : NULL;
     struct pl_parts_peer *peer = &k->peer[k->peers];
     k->listed[k->peers] = v;
@@ -158,28 +186,13 @@ static void list_peer(struct renewal *k, const struct pl_api_team_vault *v)
     k->changed |= strcmp(part->endpoint, v->endpoint) != 0;
 }
 
-static pl_err begin(struct renewal **out, struct vaultd *vd, struct pl_crypto *c)
+static void compare(struct renewal *k, const struct pl_parts *old)
 {
-    struct renewal *k = *out = calloc(1, sizeof(*k));
-    const struct pl_parts *old = own_parts(vd);
-    PL_REQUIRE(k, NO_MEMORY);
-    k->vd = vd;
-    k->c = c;
-    k->missing = PL_OK;
-    pthread_mutex_lock(&vd->mutex);
-    struct pl_config *config = pl_vault_config(vd->vault);
-    if (may_deal(vd, config)) {
-        k->roster = pl_vault_roster(vd->vault);
-        memcpy(k->config_root, config->root, sizeof(k->config_root));
-    }
-    pl_config_put(config);
-    pthread_mutex_unlock(&vd->mutex);
-    if (!k->roster)
-        return PL_OK;
+    const struct vaultd *vd = k->vd;
     const struct pl_api_roster *m = &k->roster->m;
     for (size_t i = 0; i < m->vaults.n && k->peers < PL_PARTS_PEERS; i++)
         if (memcmp(m->vaults.v[i].vault_id, vd->self.vault_id, 32) != 0)
-            list_peer(k, &m->vaults.v[i]);
+            list_peer(k, old, &m->vaults.v[i]);
     k->has_machine = old != NULL;
     if (old)
         memcpy(k->machine, old->m.machine, sizeof(k->machine));
@@ -188,13 +201,39 @@ static pl_err begin(struct renewal **out, struct vaultd *vd, struct pl_crypto *c
                   old->m.peer_quorum != pl_peer_quorum(m->vaults.n) ||
                   memcmp(old->m.basis, k->roster->basis, 32) != 0 ||
                   memcmp(old->m.config_root, k->config_root, 32) != 0;
+}
+
+static pl_err begin(struct renewal **out, struct vaultd *vd, struct pl_crypto *c, bool has_mutex)
+{
+    struct renewal *k = *out = calloc(1, sizeof(*k));
+    PL_REQUIRE(k, NO_MEMORY);
+    k->vd = vd;
+    k->c = c;
+    k->missing = PL_OK;
+    k->has_mutex = has_mutex;
+    if (!has_mutex)
+        pthread_mutex_lock(&vd->mutex);
+    struct pl_config *config = pl_vault_config(vd->vault);
+    if (may_deal(vd, config)) {
+        k->roster = pl_vault_roster(vd->vault);
+        k->generation = pl_generation_newest(vd->keys);
+        memcpy(k->config_root, config->root, sizeof(k->config_root));
+    }
+    pl_config_put(config);
+    if (!has_mutex)
+        pthread_mutex_unlock(&vd->mutex);
+    if (!k->roster)
+        return PL_OK;
+    pthread_mutex_lock(&vd->parts.mutex);
+    compare(k, own_parts(vd, c, k->generation));
+    pthread_mutex_unlock(&vd->parts.mutex);
     PL_TRY(pl_locked_map(&k->locked, ARENA_BYTES));
     k->secrets = pl_locked_arena(&k->locked);
     return PL_OK;
 }
 
 static pl_err put_parts(struct pl_wr *out, struct renewal *k, const uint8_t *key,
-                        const uint8_t *entropy)
+                        const uint8_t *entropy, uint8_t out_mac[static 32])
 {
     struct pl_wr key_list PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_KEY_LIST_BYTES);
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_PARTS_BYTES);
@@ -216,22 +255,23 @@ static pl_err put_parts(struct pl_wr *out, struct renewal *k, const uint8_t *key
     PL_TRY(pl_entropy(order.salt, sizeof(order.salt)));
     PL_TRY(pl_parts_make(&text, k->c, &order, &k->secrets));
     pl_wr_vec(out, pl_wr_span(&text));
-    return PL_OK;
+    return k->generation ? authenticate(out_mac, k->c, k->generation, pl_wr_span(&text)) : PL_OK;
 }
 
 static pl_err write_file(struct renewal *k)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     uint8_t *key = pl_arena_take(&k->secrets, 2 * (size_t)PL_PART_BYTES);
-    uint8_t blob[PL_ROOT_BLOB_MAX], salt[PL_EPOCH_SALT_BYTES];
+    uint8_t blob[PL_ROOT_BLOB_MAX], salt[PL_EPOCH_SALT_BYTES], mac[PL_SHA256_BYTES] = {0};
     char path[PATH_MAX];
     PL_REQUIRE(key, NO_MEMORY);
     PL_TRY(pl_entropy(key, 2 * (size_t)PL_PART_BYTES));
     PL_TRY(pl_entropy(salt, sizeof(salt)));
     PL_TRY(pl_root_seal(k->c, blob, k->vd->root, key, salt, "parts"));
     pl_wr_bytes(&file, MAGIC);
-    PL_TRY(put_parts(&file, k, key, key + PL_PART_BYTES));
+    PL_TRY(put_parts(&file, k, key, key + PL_PART_BYTES, mac));
     pl_wr_vec(&file, pl_span(blob, pl_root_blob_bytes(k->vd->root)));
+    pl_wr_bytes(&file, pl_span(mac, k->generation ? sizeof(mac) : 0));
     PL_TRY(pl_wr_end(&file));
     file_path(path, k->vd);
     PL_TRY(pl_file_write(path, pl_wr_span(&file), 0600, PL_FILE_REPLACE));
@@ -248,6 +288,8 @@ void parts_choose_renewal(struct vaultd *vd, struct pl_store_renewal *how)
 {
     struct pl_config *config = pl_vault_config(vd->vault);
     const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(vd->vault));
+    if (awaits_generation(vd)) /* which brings its own; the present parts must fit until then */
+        how->next_epoch = 0;
     if (may_deal(vd, config)) {
         how->roster_serial = roster->m.serial;
         how->roster_basis = roster->basis;
@@ -260,9 +302,60 @@ void parts_choose_renewal(struct vaultd *vd, struct pl_store_renewal *how)
 pl_err parts_start(struct vaultd *vd)
 {
     struct renewal *k PL_CLEANUP(renewal_free) = NULL;
-    pl_err e = begin(&k, vd, vd->crypto);
+    pl_err e = begin(&k, vd, vd->crypto, false);
     if (e == PL_OK && k->roster && k->has_machine)
         e = write_file(k);
+    if (e != PL_OK)
+        pl_event_error("root-parts", "root.parts", e);
+    return e;
+}
+
+/* ---- Generations ----------------------------------------------------------------------------- */
+
+void parts_hold_files(struct vaultd *vd)
+{
+    while (sem_wait(&vd->files) != 0)
+        PL_ASSERT(errno == EINTR);
+}
+
+bool parts_exist(struct vaultd *vd)
+{
+    pthread_mutex_lock(&vd->parts.mutex);
+    const bool exist = vd->parts.now.memory != NULL;
+    pthread_mutex_unlock(&vd->parts.mutex);
+    return exist;
+}
+
+pl_err parts_find_machine(struct vaultd *vd, struct pl_crypto *c, uint8_t out[static 32])
+{
+    struct pl_wr leaf PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RATLS_MAX);
+    struct pl_claims claims;
+    struct pl_interval now;
+    pthread_mutex_lock(&vd->quote_mutex);
+    pl_wr_bytes(&leaf, pl_wr_span(&vd->leaf.der));
+    pthread_mutex_unlock(&vd->quote_mutex);
+    PL_TRY(vaultd_claims_early(vd, c, &claims, &now, pl_wr_span(&leaf)));
+    return pl_machine_digest(c, out, &claims);
+}
+
+pl_err parts_begin_generation(struct vaultd *vd, struct pl_crypto *c, const uint8_t *machine)
+{
+    struct renewal *k PL_CLEANUP(renewal_free) = NULL;
+    PL_TRY(begin(&k, vd, c, true));
+    if (!k->roster || !machine)
+        return parts_erase(vd);
+    memcpy(k->machine, machine, sizeof(k->machine));
+    return write_file(k);
+}
+
+pl_err parts_complete(struct vaultd *vd)
+{
+    const struct pl_own_generation *g = pl_generation_newest(vd->keys);
+    uint8_t machine[32];
+    if (!g || !parts_exist(vd) || own_parts(vd, vd->crypto, g))
+        return PL_OK;
+    const bool has_machine = parts_find_machine(vd, vd->crypto, machine) == PL_OK;
+    const pl_err e = parts_begin_generation(vd, vd->crypto, has_machine ? machine : NULL);
     if (e != PL_OK)
         pl_event_error("root-parts", "root.parts", e);
     return e;
@@ -276,17 +369,15 @@ static pl_err claims_of(void *arg, struct pl_claims *out, struct pl_span certifi
     return vaultd_claims(k->vd, k->c, NULL, out, certificate);
 }
 
-/* Only verified evidence identifies a machine, so the vault verifies its own. */
+static void line_of(void *arg, struct pl_vault_line *out, const uint8_t vault_id[static 32])
+{
+    lines_get(out, ((struct renewal *)arg)->vd, vault_id);
+}
+
 static pl_err find_machine(struct renewal *k)
 {
-    struct pl_wr leaf PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RATLS_MAX);
-    struct pl_claims claims;
     uint8_t machine[32];
-    pthread_mutex_lock(&k->vd->quote_mutex);
-    pl_wr_bytes(&leaf, pl_wr_span(&k->vd->leaf.der));
-    pthread_mutex_unlock(&k->vd->quote_mutex);
-    PL_TRY(claims_of(k, &claims, pl_wr_span(&leaf)));
-    PL_TRY(pl_machine_digest(k->c, machine, &claims));
+    PL_TRY(parts_find_machine(k->vd, k->c, machine));
     k->changed |= memcmp(machine, k->machine, sizeof(machine)) != 0;
     memcpy(k->machine, machine, sizeof(machine));
     k->has_machine = true;
@@ -301,6 +392,7 @@ static void take_offer(void *arg, size_t i, const struct pl_response *a, pl_err 
                                .secrets = &k->secrets,
                                .now = vaultd_now(k->vd),
                                .vault_claims = claims_of,
+                               .vault_line = line_of,
                                .vault_claims_arg = k};
     struct pl_parts_peer peer;
     if (a)
@@ -308,7 +400,11 @@ static void take_offer(void *arg, size_t i, const struct pl_response *a, pl_err 
                              : PL_FAIL(VAULT_ANSWER);
     if (e != PL_OK && !k->known[i])
         k->missing = e;
-    if (!a || e != PL_OK || (k->known[i] && k->peer[i].key.kem == peer.key.kem))
+    if (!a || e != PL_OK)
+        return;
+    /* A peer keeps only its last generations, so its part moves to its newest key. */
+    if (k->known[i] && k->peer[i].key.kem == peer.key.kem &&
+        (!k->generation || memcmp(k->peer[i].key.key, peer.key.key, PL_X25519_BYTES) == 0))
         return;
     k->peer[i] = peer;
     k->known[i] = k->changed = true;
@@ -332,16 +428,30 @@ static pl_err fetch_keys(struct renewal *k, bool all)
     return PL_OK;
 }
 
+/* The holders were chosen for one generation, and must not get the next. */
+static pl_err write_unless_outdated(struct renewal *k)
+{
+    struct vaultd *vd = k->vd;
+    parts_hold_files(vd);
+    pthread_mutex_lock(&vd->mutex);
+    const bool outdated = awaits_generation(vd) || k->generation != pl_generation_newest(vd->keys);
+    pthread_mutex_unlock(&vd->mutex);
+    const pl_err e = outdated ? PL_FAIL(GENERATION_AWAITED) : write_file(k);
+    sem_post(&vd->files);
+    return e;
+}
+
 static pl_err renew(struct vaultd *vd, struct pl_crypto *c, bool refresh)
 {
     struct renewal *k PL_CLEANUP(renewal_free) = NULL;
-    PL_TRY(begin(&k, vd, c));
+    PL_TRY(begin(&k, vd, c, false));
     PL_REQUIRE(k->roster, UNLOCK_UNLISTED);
     const pl_err e = refresh || !k->has_machine ? find_machine(k) : PL_OK;
     if (!k->has_machine)
         return e;
+    PL_REQUIRE(!k->generation || k->generation->accepted, GENERATION_STALE);
     PL_TRY(fetch_keys(k, refresh));
-    PL_TRY(k->changed ? write_file(k) : PL_OK);
+    PL_TRY(k->changed ? write_unless_outdated(k) : PL_OK);
     return k->missing;
 }
 
@@ -350,6 +460,10 @@ void parts_step(struct vaultd *vd, struct pl_crypto *c)
     struct parts *p = &vd->parts;
     const uint64_t serial = atomic_load(&vd->roster_serial);
     const int64_t now_ms = pl_clock_mono_ms();
+    if (atomic_exchange(&p->outdated, false)) {
+        p->serial = 0;
+        p->refresh_ms = now_ms;
+    }
     if (!pl_config_unlocks(vd->config, &vd->self) || (serial == p->serial && now_ms < p->due_ms))
         return;
     const bool refresh = now_ms >= p->refresh_ms;
@@ -373,11 +487,12 @@ pl_err parts_status(struct worker *w, struct pl_wr *body)
     struct vaultd *vd = w->vd;
     const enum pl_code problem = atomic_load(&vd->parts.problem);
     pthread_mutex_lock(&vd->parts.mutex);
-    const struct pl_api_unlock_status m = {.has_parts = own_parts(vd) != NULL,
-                                           .parts = vd->parts.now.text,
-                                           .has_problem = has_problem(problem),
-                                           .problem = pl_code_name(problem),
-                                           .unlockable = pl_config_unlocks(vd->config, &vd->self)};
+    const struct pl_api_unlock_status m = {
+        .has_parts = own_parts(vd, w->env.crypto, pl_generation_newest(vd->keys)) != NULL,
+        .parts = vd->parts.now.text,
+        .has_problem = has_problem(problem),
+        .problem = pl_code_name(problem),
+        .unlockable = pl_config_unlocks(vd->config, &vd->self)};
     const pl_err e = pl_api_write_unlock_status(body, &m);
     pthread_mutex_unlock(&vd->parts.mutex);
     return e;

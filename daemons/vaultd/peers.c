@@ -1,7 +1,7 @@
 /* Who a connection is. Its certificate's evidence is judged after the handshake and before the
  * first byte; it makes nobody a `tee` principal yet. That takes /v1/session: evidence over a value
  * of this very connection, from the same instance. */
-#include "vaultd.h"
+#include "generation.h"
 
 #include "api/api.h"
 
@@ -59,16 +59,37 @@ bool peers_known(void *arg, const uint8_t leaf_sha256[static 32])
 }
 
 /* Not cached, so that a key is never sealed to a vault that newer collateral has revoked. */
-pl_err vaultd_claims(struct vaultd *vd, struct pl_crypto *c, struct pl_chain_cache *chains,
-                     struct pl_claims *out, struct pl_span certificate)
+static pl_err claims_at(struct vaultd *vd, struct pl_crypto *c, struct pl_chain_cache *chains,
+                        struct pl_claims *out, struct pl_span certificate, struct pl_interval now)
 {
     struct pl_ratls cert;
     PL_TRY(pl_ratls_parse(c, &cert, certificate, PL_RATLS_CHANNEL));
     struct pl_trust_set *trust = pl_trust_hold(&vd->trust);
-    const struct pl_verifier v = pl_trust_verifier(trust, c, chains, vaultd_now(vd));
+    const struct pl_verifier v = pl_trust_verifier(trust, c, chains, now);
     pl_err e = pl_ratls_verify(&v, out, &cert);
     pl_trust_free(trust);
     return e;
+}
+
+pl_err vaultd_claims(struct vaultd *vd, struct pl_crypto *c, struct pl_chain_cache *chains,
+                     struct pl_claims *out, struct pl_span certificate)
+{
+    return claims_at(vd, c, chains, out, certificate, vaultd_now(vd));
+}
+
+pl_err vaultd_claims_early(struct vaultd *vd, struct pl_crypto *c, struct pl_claims *out,
+                           struct pl_interval *out_now, struct pl_span certificate)
+{
+    const int64_t proved_s = vaultd_witnessed(vd) ? vaultd_now(vd).earliest_s : 0;
+    *out_now = pl_clock_about(PL_TIME_HOST_SKEW_S);
+    if (proved_s > 0 && (!witnesses_away(vd) || out_now->latest_s < proved_s))
+        *out_now = vaultd_now(vd);
+    return claims_at(vd, c, NULL, out, certificate, *out_now);
+}
+
+void peers_vault_line(void *arg, struct pl_vault_line *out, const uint8_t vault_id[static 32])
+{
+    lines_get(out, ((struct worker *)arg)->vd, vault_id);
 }
 
 pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate)

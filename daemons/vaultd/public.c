@@ -25,7 +25,7 @@ static void put_status(struct vaultd *vd, const struct pl_vault_status *s, struc
         .has_now_latest = !witnessed && now.latest_s < INT64_MAX, /* nobody proved one */
         .now_latest = now.latest_s,
         .has_sealed_at = true,
-        .sealed_at = vd->root->log[0].made_s,
+        .sealed_at = vd->sealed_s,
         .sim = strncmp(tee->tee, "sim", 3) == 0,
         .state = !s->born      ? PL_API_VAULT_UNBORN
                  : locked      ? PL_API_VAULT_LOCKED
@@ -113,15 +113,22 @@ static pl_err write_offer(struct worker *w, struct pl_wr *body, enum pl_offer of
 {
     struct vaultd *vd = w->vd;
     struct pl_wr key PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
+    struct pl_wr leaf PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RATLS_MAX);
     w->env.now = vaultd_now(vd);
-    PL_TRY(pl_import_key(&key, &w->env, offer));
-    struct pl_api_import_offer m = {.import_key = pl_wr_span(&key),
-                                    .key_list = pl_wr_span(&vd->key_list)};
     pthread_mutex_lock(&vd->quote_mutex);
-    m.certificate = pl_wr_span(&vd->leaf.der);
-    pl_err e = pl_api_write_import_offer(body, &m);
+    const struct pl_offered offered = vd->leaf.offered;
+    pl_wr_bytes(&leaf, pl_wr_span(&vd->leaf.der));
     pthread_mutex_unlock(&vd->quote_mutex);
-    return e;
+    PL_TRY(pl_wr_end(&leaf));
+    PL_REQUIRE(offered.generation == pl_generation_newest(vd->keys), GENERATION_AWAITED);
+    /* A certificate from before the time was known could name keys that outlast spent parcels. */
+    PL_REQUIRE(!offered.generation || !vaultd_witnessed(vd) || vd->open, TIME_UNKNOWN);
+    PL_TRY(offered.generation ? pl_import_key_of(&key, &w->env, offer, offered)
+                              : pl_import_key(&key, &w->env, offer));
+    const struct pl_api_import_offer m = {.certificate = pl_wr_span(&leaf),
+                                          .import_key = pl_wr_span(&key),
+                                          .key_list = pl_wr_span(&vd->key_list)};
+    return pl_api_write_import_offer(body, &m);
 }
 
 static pl_err read_import_key(struct worker *w, struct pl_wr *body)

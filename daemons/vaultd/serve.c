@@ -718,6 +718,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
                              .host_readable = pl_tee_self(vd->tee)->host_readable,
                              .vault_claims = peers_vault_claims,
+                             .vault_line = peers_vault_line,
                              .vault_claims_arg = w,
                              .secrets = &w->secrets};
     w->env.order = (void *)pl_arena_take(&w->secrets, sizeof(*w->env.order));

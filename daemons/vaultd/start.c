@@ -2,7 +2,7 @@
  * skipped. */
 #include "crypto/edwards.h"
 #include "platform/input/input.h"
-#include "unlock.h"
+#include "generation.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -86,8 +86,17 @@ static pl_err take_secrets(struct vaultd *vd)
     vd->secrets = pl_locked_arena(&vd->locked);
     vd->root = (struct pl_vault_root *)(void *)pl_arena_take(&vd->secrets, sizeof(*vd->root));
     vd->keys = (struct pl_vault_keys *)(void *)pl_arena_take(&vd->secrets, sizeof(*vd->keys));
-    PL_ASSERT(vd->root && vd->keys);
+    vd->lineage = (void *)pl_arena_take(&vd->secrets, sizeof(*vd->lineage));
+    PL_ASSERT(vd->root && vd->keys && vd->lineage);
     return PL_OK;
+}
+
+pl_err vaultd_seal_key(struct vaultd *vd, uint8_t out[static PL_TEE_SEAL_KEY_BYTES])
+{
+    pthread_mutex_lock(&vd->tee_mutex);
+    const pl_err e = pl_tee_seal_key(vd->tee, out, seal_label, vd->sealer);
+    pthread_mutex_unlock(&vd->tee_mutex);
+    return e;
 }
 
 /* With the key that this TEE gives this code, which is there for this call alone. */
@@ -95,7 +104,7 @@ static pl_err with_seal_key(struct vaultd *vd, pl_err (*use)(struct vaultd *vd, 
 {
     size_t mark = pl_arena_mark(&vd->secrets);
     uint8_t *key = pl_arena_take(&vd->secrets, PL_TEE_SEAL_KEY_BYTES);
-    pl_err e = key ? pl_tee_seal_key(vd->tee, key, seal_label, vd->sealer) : PL_FAIL(NO_MEMORY);
+    pl_err e = key ? vaultd_seal_key(vd, key) : PL_FAIL(NO_MEMORY);
     if (e == PL_OK)
         e = use(vd, key);
     pl_arena_release(&vd->secrets, mark);
@@ -176,6 +185,7 @@ static pl_err renew_root(struct vaultd *vd, const uint8_t *seal_key)
     PL_TRY(pl_entropy(fresh, PL_ROOT_KEY_BYTES));
     parts_choose_renewal(vd, &how);
     PL_TRY(pl_store_root_renew(vd->dir, vd->root, &how));
+    vd->sealed_s = vd->root->log[0].made_s;
     vd->resealed = vd->root->log[0].from != was;
     if (vd->resealed)
         pl_event(PL_LOG_INFO, "resealed", "from_epoch", pl_num(vd->root->log[0].from), NULL);
@@ -187,7 +197,7 @@ static pl_err reseal_root(struct vaultd *vd, const uint8_t *seal_key)
 {
     uint8_t salt[PL_EPOCH_SALT_BYTES];
     PL_TRY(pl_entropy(salt, sizeof(salt)));
-    vd->root->lives = 1;
+    vd->root->lives = vd->root->lives ? vd->root->lives : 1;
     return pl_store_root_reseal(vd->dir, vd->root, seal_key, salt, vd->sealer);
 }
 
@@ -240,7 +250,11 @@ static pl_err open_by_parts(struct vaultd *vd)
     PL_TRY(check_sealing(vd, pl_err_code(pl_tee_check_sealing(vd->tee)) == PL_E_TEE_WEAK_SEALING));
     pl_tee_sealer(vd->tee, vd->sealer, "");
     PL_TRY(with_root(vd, use_nothing));
-    return locked_wait(vd);
+    PL_TRY(locked_wait(vd));
+    /* Anybody can invent a root and its parts, so this program vouches for nothing in it. */
+    vd->root->lives = PL_LIVES_REOPENED;
+    vd->root->generation.flags = 0;
+    return PL_OK;
 }
 
 static pl_err open_existing(struct vaultd *vd)
@@ -346,6 +360,7 @@ static pl_err on_replayed(void *ctx, struct pl_store_report *report)
     PL_TRY(parts_check_root(vd));
     if (vd->opened != PL_API_UNLOCK_SEAL)
         PL_TRY(with_seal_key(vd, reseal_root));
+    PL_TRY(generation_load(vd));
     PL_TRY(with_seal_key(vd, renew_root));
     return parts_start(vd);
 }
@@ -427,6 +442,7 @@ static pl_err adopt(struct vaultd *vd)
         pl_err e = vaultd_read_config(vd, &cfg, pointer);
         if (e == PL_OK && !vd->config) {
             vd->config = cfg;
+            vd->initialised = true;
             pl_config_get(cfg);
         }
         if (e == PL_OK)

@@ -1,7 +1,7 @@
 /* A team's rosters on the network: clients read and deliver them, and vaults that witness each
  * other pass them on (vault/team.h). A vault does all of this before it serves, too. */
 #include "policy/annex.h"
-#include "vaultd.h"
+#include "generation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -55,13 +55,17 @@ static pl_err adopt(struct vaultd *vd, struct pl_crypto *c, struct pl_span text,
     struct pl_roster *r;
     PL_TRY(pl_roster_load(&r, c, text, NULL));
     const uint64_t serial = r->m.serial;
+    struct generation_job job = {.vd = vd, .c = c};
+    pl_err e = generation_prepare(&job, r);
     pthread_mutex_lock(&vd->mutex);
-    const pl_err e = pl_vault_adopt_roster(vd->vault, c, &vd->log, r, vaultd_now(vd));
+    e = e == PL_OK ? pl_vault_adopt_roster(vd->vault, c, &vd->log, r, vaultd_now(vd)) : e;
     const bool is_new = e == PL_OK && atomic_exchange(&vd->roster_serial, serial) != serial;
+    e = e == PL_OK ? generation_begin(&job) : e;
     *out_wait = pl_vault_roster_wait(vd->vault);
     pl_roster_put(r);
     pthread_mutex_unlock(&vd->mutex);
-    if (!is_new)
+    generation_end(&job);
+    if (!is_new || e != PL_OK)
         return e;
     pl_event(PL_LOG_INFO, "roster", "serial", pl_num(serial), NULL);
     witnesses_want(vd, *out_wait); /* which passes it on */
@@ -134,6 +138,10 @@ bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *
         *out = get ? get_annex(c, rest, p) : PL_FAIL(METHOD);
     else if (skip(&rest, "/v1/team/survivor/"))
         *out = get ? survivor_status(c, rest, &p->body) : PL_FAIL(METHOD);
+    else if (skip(&rest, GENERATION_PATH))
+        *out = get ? lines_report(c, rest, &p->body) : PL_FAIL(METHOD);
+    else if (pl_span_is(r->path, "/v1/team/verify"))
+        *out = pl_span_is(r->method, "POST") ? lines_verify(c, r->body, &p->body) : PL_FAIL(METHOD);
     else if (pl_span_is(r->path, TEAM_ROSTER_PATH))
         *out = pl_span_is(r->method, "PUT") ? put_roster(c, r->body, p) : PL_FAIL(METHOD);
     else if (get && pl_span_is(r->path, "/v1/config"))
@@ -145,7 +153,7 @@ bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *
 
 /* ---- Witnesses ------------------------------------------------------------------------------- */
 
-static bool has_team(const struct vaultd *vd)
+bool team_configures(const struct vaultd *vd)
 {
     return (vd->config && vd->config->authority.is_team) ||
            (vd->next && vd->next->authority.is_team);
@@ -156,12 +164,14 @@ pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *cla
 {
     uint8_t digest[32], signature[PL_ROSTER_CLAIM_BYTES];
     char text[PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES) + 1];
-    const uint64_t serial = has_team(vd) ? newest(vd, digest) : 0;
+    const uint64_t serial = team_configures(vd) ? newest(vd, digest) : 0;
     if (serial == claim->serial && head->size == claim->size)
         return PL_OK;
     claim->query[0] = '\0';
     if (serial) {
-        PL_TRY(pl_roster_claim_sign(c, signature, &vd->keys->use[PL_USE_LOG], digest, head));
+        const struct pl_own_generation *g = pl_generation_newest(vd->keys);
+        PL_TRY(pl_roster_claim_sign(c, signature, g ? &g->key : &vd->keys->use[PL_USE_LOG], digest,
+                                    head));
         pl_b64u(text, PL_ARR(signature));
         snprintf(claim->query, sizeof(claim->query), "%s%llu.%s", query_name,
                  (unsigned long long)serial, text);
@@ -171,14 +181,38 @@ pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team_claim *cla
     return PL_OK;
 }
 
+/* The key that signs the requester's claims. False if this vault has not verified it. */
+static bool claimant(struct pl_pub *out, struct vaultd *vd, const struct pl_note_key *log,
+                     uint64_t generation)
+{
+    struct pl_vault_line line;
+    uint8_t id[32];
+    if (!pl_generation_newest(vd->keys)) {
+        *out = (struct pl_pub){.type = PL_PUB_ED25519};
+        memcpy(out->raw, log->pub, PL_ED25519_PUB_BYTES);
+        return true;
+    }
+    if (!vault_of_log(id, log))
+        return false;
+    lines_get(&line, vd, id);
+    out->type = PL_PUB_P256;
+    memcpy(out->raw, line.key, sizeof(out->raw));
+    if (line.verified && generation_tag(line.key) == generation)
+        return true;
+    lines_suspect(vd, id);
+    return false;
+}
+
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p)
 {
     struct pl_wr next PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
     const size_t digits = PL_B64U_LEN(PL_ROSTER_CLAIM_BYTES);
     uint8_t digest[32], claim[PL_ROSTER_CLAIM_BYTES];
+    const uint64_t generation = countersign_asked(&query);
+    struct pl_pub key;
     uint64_t theirs = 0;
-    if (!has_team(w->vd))
+    if (!team_configures(w->vd))
         return false;
     const uint64_t ours = newest(w->vd, digest);
     if (!skip(&query, query_name) || query.n < digits + 2 ||
@@ -186,8 +220,13 @@ bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign
         pl_unb64u_exact(claim, sizeof(claim), pl_span_sub(query, query.n - digits, digits)) !=
             PL_OK)
         theirs = 0;
-    if (theirs == ours && (ours == 0 || pl_roster_claim_holds(w->env.crypto, claim, x->log.keys,
-                                                              digest, &x->r.checkpoint.head)))
+    if (theirs == ours && !claimant(&key, w->vd, x->log.keys, generation)) {
+        p->status = pl_code_http(PL_E_GENERATION_AWAITED);
+        pl_wr_str(&p->body, pl_code_name(PL_E_GENERATION_AWAITED));
+        return true;
+    }
+    if (theirs == ours && (ours == 0 || pl_roster_claim_holds(w->env.crypto, claim, &key, digest,
+                                                              &x->r.checkpoint.head)))
         return false;
     if (theirs < ours)
         put_next(&next, w->vd, theirs);

@@ -24,6 +24,18 @@ PL_CHECKED pl_err parts_check_root(struct vaultd *vd);
 void parts_choose_renewal(struct vaultd *vd, struct pl_store_renewal *how);
 /* Makes new parts for the root as it is now, before the log uses a new secret. Logs its error. */
 PL_CHECKED pl_err parts_start(struct vaultd *vd);
+/* Takes vd->files. */
+void parts_hold_files(struct vaultd *vd);
+bool parts_exist(struct vaultd *vd);
+/* Only verified evidence identifies a machine, so the vault verifies its own. */
+PL_CHECKED pl_err parts_find_machine(struct vaultd *vd, struct pl_crypto *c,
+                                     uint8_t out[static 32]);
+/* With vd->files and the state's mutex: deals a new generation's root to the custodians. Peers get
+ * theirs as they show their own generations. Without a machine, the old parts are removed. */
+PL_CHECKED pl_err parts_begin_generation(struct vaultd *vd, struct pl_crypto *c,
+                                         const uint8_t *machine);
+/* At the start: does the same if a crash came between sealing a generation and dealing it. */
+PL_CHECKED pl_err parts_complete(struct vaultd *vd);
 /* In the history thread: follows changes of the peers, the custodians and the configuration. */
 void parts_step(struct vaultd *vd, struct pl_crypto *c);
 PL_CHECKED pl_err parts_erase(const struct vaultd *vd);

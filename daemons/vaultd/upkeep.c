@@ -71,6 +71,7 @@ static void *write_snapshot(void *arg)
     pthread_mutex_lock(&vd->mutex);
     pl_frozen_free(job.state);
     pthread_mutex_unlock(&vd->mutex);
+    sem_post(&vd->files);
     atomic_store(&vd->storage.snapshot_taken, true);
     job_queue_wake(&vd->history);
     return NULL;
@@ -97,7 +98,8 @@ static void snapshot(struct vaultd *vd)
 {
     if (vd->snapshot_runs)
         vd->snapshot_runs = pthread_tryjoin_np(vd->snapshot_thread, NULL) != 0;
-    if (vd->snapshot_runs || pl_store_state(vd->store) == PL_STORE_LOCKED || !snapshot_due(vd))
+    if (vd->snapshot_runs || pl_store_state(vd->store) == PL_STORE_LOCKED || !snapshot_due(vd) ||
+        sem_trywait(&vd->files) != 0)
         return;
     vd->snapshot_at_ms = pl_clock_mono_ms() + SNAPSHOT_MS;
     pthread_mutex_lock(&vd->mutex);
@@ -107,6 +109,7 @@ static void snapshot(struct vaultd *vd)
     pthread_mutex_unlock(&vd->mutex);
     if (e != PL_OK) {
         pl_event_error("snapshot", "not enough memory for a copy of the state", e);
+        sem_post(&vd->files);
         return;
     }
     vd->snapshot_runs = pthread_create(&vd->snapshot_thread, NULL, write_snapshot, vd) == 0;
@@ -115,6 +118,7 @@ static void snapshot(struct vaultd *vd)
     pthread_mutex_lock(&vd->mutex);
     pl_frozen_free(job.state);
     pthread_mutex_unlock(&vd->mutex);
+    sem_post(&vd->files);
 }
 
 /* Once, with the place: only a restart leaves this state, and a person must know. */
@@ -141,6 +145,7 @@ static void heads(struct vaultd *vd)
 void upkeep(struct vaultd *vd)
 {
     tell_locked(vd);
+    evidence_follow(vd, vd->crypto);
     if (!vd->open)
         return;
     heads(vd);
@@ -168,7 +173,7 @@ void upkeep_end(struct vaultd *vd)
 
 static uint64_t reseal_age(const struct vaultd *vd)
 {
-    int64_t now_s = vaultd_clock_s(), made_s = vd->root->log[0].made_s;
+    int64_t now_s = vaultd_clock_s(), made_s = vd->sealed_s;
     return now_s > made_s ? (uint64_t)(now_s - made_s) : 0;
 }
 

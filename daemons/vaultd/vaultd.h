@@ -28,11 +28,13 @@
 #include "policy/unlock.h"
 #include "vault/backup.h"
 #include "vault/cosign.h"
+#include "vault/lines.h"
 #include "vault/register.h"
 #include "vault/team.h"
 #include "vault/wait.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 enum {
@@ -45,7 +47,7 @@ enum {
     QUOTE_QUEUE_STRANGERS = QUOTE_QUEUE / 2, /* so long that callers without evidence may join it */
     QUOTE_TIMEOUT_MS = 10000,
     VERDICTS = 1024,
-    ROOT_ARENA_BYTES = 64 * 1024 + PL_SHARE_MAX,
+    ROOT_ARENA_BYTES = 96 * 1024 + PL_SHARE_MAX,
     WORKER_ARENA_BYTES = PL_TURN_SECRETS + 4096, /* and a struct pl_generation */
     UPKEEP_MS = 1000,
     LAPSE_MS = 10000,
@@ -80,7 +82,8 @@ struct options {
 struct leaf {
     struct pl_wr der;
     int64_t not_after_s;
-    struct pl_tls_ctx *ctx; /* one reference */
+    struct pl_tls_ctx *ctx;    /* one reference */
+    struct pl_offered offered; /* the import keys that its evidence names */
 };
 
 /* A request that a thread of its own answers, and what came of it. */
@@ -167,14 +170,16 @@ struct storage {
     atomic_uint_fast64_t packed;
 };
 
-/* The file root.parts. The start writes it, and then the history thread. */
+/* The file root.parts. Whoever has vd->files writes it. */
 struct parts {
-    pthread_mutex_t mutex; /* over the next three, for other threads */
+    pthread_mutex_t mutex; /* over the next four, for other threads */
     struct pl_wr file;
     struct pl_parts now; /* zeroed: there are none */
     struct pl_span root; /* sealed under their key */
+    struct pl_span mac;  /* by the generation that made them; or empty */
     _Atomic enum pl_code problem;
-    uint64_t serial; /* of the roster at the last look */
+    atomic_bool outdated; /* a peer has a new generation */
+    uint64_t serial;      /* of the roster at the last look */
     int64_t due_ms, pause_ms, refresh_ms;
 };
 
@@ -186,8 +191,15 @@ struct vaultd {
     struct pl_vault_root *root;
     struct pl_vault_self self;
     struct pl_wr key_list;
-    struct pl_crypto *crypto;  /* the main thread's */
-    struct pl_tee_device *tee; /* the evidence thread's, once it runs */
+    struct pl_crypto *crypto;     /* the main thread's */
+    struct pl_tee_device *tee;    /* under tee_mutex, once there are threads */
+    pthread_mutex_t tee_mutex;    /* taken before quote_mutex, and never with the state's */
+    struct pl_lineage *lineage;   /* in locked memory */
+    struct lines *lines;          /* NULL unless it is a team's vault */
+    pthread_mutex_t roster_mutex; /* over the adoption of a roster; taken before all others */
+    sem_t files; /* held while a snapshot or root.parts is written, or the root changes */
+    atomic_int_fast64_t sealed_s; /* when the newest log secret was generated */
+    bool initialised;             /* this start gave it its first configuration */
 
     pthread_mutex_t mutex; /* over vault, and over store's room and append */
     struct pl_vault *vault;
@@ -268,6 +280,8 @@ int64_t vaultd_clock_s(void); /* the host's clock; 0: it cannot be read */
 PL_CHECKED pl_err vaultd_start(struct vaultd *vd);
 /* Its directory, root, keys and state, up to a log that could be written: logs its error. */
 PL_CHECKED pl_err vaultd_open(struct vaultd *vd, struct pl_store_report *report);
+/* The key that the TEE gives this program for its root. The caller wipes it. */
+PL_CHECKED pl_err vaultd_seal_key(struct vaultd *vd, uint8_t out[static PL_TEE_SEAL_KEY_BYTES]);
 /* restore.c: takes the keys out of the copy of --restore, if that was not done; logs its error. */
 PL_CHECKED pl_err vaultd_restore(struct vaultd *vd);
 /* The document of --config; one reference is the caller's. `pointer`, which may be NULL: where in
@@ -281,6 +295,8 @@ void vaultd_stop(struct vaultd *vd);
 
 /* evidence.c */
 PL_CHECKED pl_err evidence_leaf(struct vaultd *vd); /* the first one; logs its error */
+/* Any thread: makes a leaf unless the present one shows the newest generation; logs its error. */
+void evidence_follow(struct vaultd *vd, struct pl_crypto *c);
 /* Makes a leaf before that, and appends a statement that its key has signed. */
 PL_CHECKED pl_err evidence_sign(struct vaultd *vd, struct pl_wr *out, const char *typ,
                                 struct pl_span statement);
@@ -306,8 +322,13 @@ void peers_closed(struct pl_conn *c, pl_err why);
 PL_CHECKED pl_err vaultd_claims(struct vaultd *vd, struct pl_crypto *c,
                                 struct pl_chain_cache *chains, struct pl_claims *out,
                                 struct pl_span certificate);
+/* The same, by the host's clock while no witness has told the time. Vaults that have all begun a
+ * generation must verify each other before any of them can. */
+PL_CHECKED pl_err vaultd_claims_early(struct vaultd *vd, struct pl_crypto *c, struct pl_claims *out,
+                                      struct pl_interval *out_now, struct pl_span certificate);
 /* For pl_env.vault_claims; arg is the worker. */
 pl_err peers_vault_claims(void *arg, struct pl_claims *out, struct pl_span certificate);
+void peers_vault_line(void *arg, struct pl_vault_line *out, const uint8_t vault_id[static 32]);
 bool peers_known(void *arg, const uint8_t leaf_sha256[static 32]);
 /* POST /v1/session. PL_OK: answered later. */
 PL_CHECKED pl_err peers_session(struct pl_conn *c, uint32_t stream, struct pl_span body,
@@ -424,7 +445,8 @@ bool cosign_request(struct pl_conn *c, const struct pl_request *r, struct parked
 
 /* team.c */
 #define TEAM_ROSTER_PATH "/v1/team/roster"
-void team_start(struct vaultd *vd); /* once the log is replayed */
+bool team_configures(const struct vaultd *vd); /* now, or under the next configuration */
+void team_start(struct vaultd *vd);            /* once the log is replayed */
 /* False: it is no request for a team's documents. Otherwise *out, and on success *p, is the answer;
  * the caller frees its body. */
 bool team_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
@@ -438,7 +460,8 @@ PL_CHECKED pl_err team_claim(struct vaultd *vd, struct pl_crypto *c, struct team
 /* Whether witnesses must confirm the roster before this prepared request is decided. If so, it
  * calls pl_wait_suspend(). */
 bool team_awaits_round(struct vaultd *vd, const struct pl_turn *t);
-/* As a witness: whether the requester claims another roster. *p is then the answer. */
+/* As a witness: whether the requester claims another roster, or a generation that this vault has
+ * not verified. *p is then the answer. */
 bool team_differs(struct worker *w, struct pl_span query, const struct pl_cosign *x,
                   struct parked *p);
 /* Whether a witness gave that answer. team_catch_up() then adopts the roster that came with it, or

@@ -5,7 +5,7 @@
  * what was given away is in the log that everybody else will see.
  *
  * What they are asked and what their answers are worth is ledger/rounds.h; this carries it. */
-#include "vaultd.h"
+#include "generation.h"
 
 #include "attest/entry.h"
 
@@ -38,9 +38,10 @@ struct seat {
     bool open, busy, heard; /* heard: it answered something on this link */
     int64_t again_ms;       /* not called before */
     int64_t pause_ms;       /* after its last refusal */
-    struct pl_wr roster;    /* that it lacks, and is sent before the next question */
-    bool delivering;        /* that is on its way */
-    enum pl_code told;      /* what the log says of it */
+    int64_t awaited_ms;  /* the same, while one of the two does not know the other's generation */
+    struct pl_wr roster; /* that it lacks, and is sent before the next question */
+    bool delivering;     /* that is on its way */
+    enum pl_code told;   /* what the log says of it */
 };
 
 struct round {
@@ -79,7 +80,7 @@ static pl_err deliver_roster(struct seat *s)
 static pl_err ask(struct seat *s)
 {
     struct round *r = s->round;
-    char path[PL_WITNESS_PATH + 1], whole[2 * PL_CONFIG_URL_MAX];
+    char path[PL_WITNESS_PATH + 1], whole[3 * PL_CONFIG_URL_MAX];
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROUND_QUESTION_MAX);
     uint32_t stream;
     if (s->roster.n)
@@ -88,6 +89,10 @@ static pl_err ask(struct seat *s)
     PL_TRY(pl_rounds_ask(&r->of, number(s), path, &body));
     int n = snprintf(whole, sizeof(whole), "%s%s%s", s->at->path, path,
                      body.n && s->w->log.kind ? r->claim.query : "");
+    const struct pl_own_generation *g = s->w->log.kind ? pl_generation_newest(r->vd->keys) : NULL;
+    if (g)
+        n += snprintf(whole + n, sizeof(whole) - (size_t)n, "%c" GENERATION_QUERY "%llu",
+                      body.n ? '&' : '?', (unsigned long long)generation_tag(g->claim.key));
     const struct pl_request q = {.method = pl_span_str(body.n ? "POST" : "GET"),
                                  .path = pl_span(whole, (size_t)n),
                                  .body = pl_wr_span(&body)};
@@ -108,7 +113,11 @@ static void give_up(struct seat *s, pl_err why)
     if (pl_err_code(why) == PL_E_STORE_BEHIND) /* the log's thread tries again in its next turn */
         heads_cut(s->round->vd, PL_CUT_BARE);
     pl_rounds_give_up(&s->round->of, number(s), why);
-    s->again_ms = pl_clock_mono_ms() + look_ms(s->round);
+    /* Verifying a new generation takes a few round trips, during which requests wait. */
+    const bool soon =
+        pl_err_code(why) == PL_E_GENERATION_AWAITED && s->awaited_ms < look_ms(s->round);
+    s->awaited_ms += soon ? GATHER_MS + s->awaited_ms / 8 : 0;
+    s->again_ms = pl_clock_mono_ms() + (soon ? s->awaited_ms : look_ms(s->round));
 }
 
 /* An external witness that refuses is asked less and less often, and not before its Retry-After.
@@ -133,11 +142,31 @@ static pl_err on_established(struct pl_link *l)
     return PL_OK;
 }
 
+/* A page that is not countersigned still says where to begin, so that rosters can be exchanged. */
+static pl_err take_countersigned(struct seat *s, const struct pl_response *a)
+{
+    struct round *r = s->round;
+    struct pl_seat *seat = &r->of.seat[number(s)];
+    struct pl_span body = a->body;
+    PL_REQUIRE(!pl_span_is(body, pl_code_name(PL_E_GENERATION_AWAITED)), GENERATION_AWAITED);
+    if (countersigned(r->vd, r->c, &s->w->log, &body)) {
+        s->awaited_ms = 0;
+        return pl_rounds_take(&r->of, number(s), a->status, body);
+    }
+    PL_REQUIRE(seat->page || (a->status != 200 && body.n == a->body.n), GENERATION_AWAITED);
+    PL_REQUIRE(a->status != 503 && a->status != 429, WITNESS_STARTS);
+    const pl_err e = pl_rounds_take(&r->of, number(s), a->status, body);
+    seat->conflict = false;
+    return e;
+}
+
 static pl_err take(struct seat *s, const struct pl_response *a)
 {
     struct round *r = s->round;
     if (s->delivering)
         return a->status == 200 ? PL_OK : PL_FAIL(ROSTER_FORK);
+    if (s->w->log.kind && !team_is_answer(a) && pl_generation_newest(r->vd->keys))
+        return take_countersigned(s, a);
     if (!s->w->log.kind || !team_is_answer(a))
         return pl_rounds_take(&r->of, number(s), a->status, a->body);
     s->roster = pl_wr_heap(PL_ROSTER_BYTES);
@@ -338,6 +367,13 @@ static void wait_for_news(struct round *r)
     const int due = r->gathering_ms ? r->gathering_ms : heads_due_ms(r->vd);
     int wait_ms, look = look_ms(r) < due ? look_ms(r) : due;
     uint64_t n;
+    for (unsigned i = 0; i < quorum(r)->n; i++) {
+        const struct seat *s = &r->seat[i];
+        look =
+            s->awaited_ms && s->awaited_ms < look && s->again_ms >= pl_clock_mono_ms() - GATHER_MS
+                ? (int)s->awaited_ms
+                : look;
+    }
     size_t links = pl_client_poll(r->client, fds + 1, PL_WITNESSES_MAX, &wait_ms);
     if (poll(fds, 1 + links, wait_ms < 0 || wait_ms > look ? look : wait_ms) <= 0)
         return;

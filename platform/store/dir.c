@@ -218,7 +218,7 @@ pl_err pl_finish_file(struct pl_store_dir *d, int fd, const char *from, const ch
 {
     int r = d->io->sync(d->io->ctx, fd);
     d->io->close(d->io->ctx, fd);
-    if (r >= 0)
+    if (r >= 0 && to)
         r = d->io->rename(d->io->ctx, d->fd, from, to);
     if (r < 0)
         return pl_io_failed(NULL, from, r);
@@ -285,7 +285,7 @@ pl_err pl_store_root_make(struct pl_store_dir *d, const struct pl_vault_root *ro
 static size_t secrets_needed(const struct pl_vault_root *root, uint64_t first_epoch)
 {
     size_t n = 1;
-    while (n < PL_LOG_SECRETS && root->log[n].from != 0 && first_epoch < root->log[n - 1].from)
+    while (n < PL_LOG_SECRETS_MAX && root->log[n].from != 0 && first_epoch < root->log[n - 1].from)
         n++;
     return n;
 }
@@ -294,12 +294,13 @@ pl_err pl_store_root_renew(struct pl_store_dir *d, struct pl_vault_root *root,
                            const struct pl_store_renewal *how)
 {
     const size_t needed = secrets_needed(root, how->first_epoch);
-    const bool gone = needed < PL_LOG_SECRETS && root->log[needed].from != 0;
+    const size_t most = root->generation.number ? PL_LOG_SECRETS_MAX : PL_LOG_SECRETS;
+    const bool gone = needed < PL_LOG_SECRETS_MAX && root->log[needed].from != 0;
     const bool due = (how->at_once || how->now_s - root->log[0].made_s >= how->every_s) &&
-                     how->next_epoch > root->log[0].from && needed < PL_LOG_SECRETS;
+                     how->next_epoch > root->log[0].from && needed < most;
     if (!gone && !due)
         return PL_OK;
-    pl_wipe(root->log + needed, (PL_LOG_SECRETS - needed) * sizeof(*root->log));
+    pl_wipe(root->log + needed, (PL_LOG_SECRETS_MAX - needed) * sizeof(*root->log));
     if (due) {
         memmove(root->log + 1, root->log, needed * sizeof(*root->log));
         root->log[0] = (struct pl_log_secret){.from = how->next_epoch, .made_s = how->now_s};

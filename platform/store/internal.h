@@ -53,6 +53,15 @@ PL_CHECKED pl_err pl_read_all(struct pl_store_dir *d, int fd, void *out, size_t 
 PL_CHECKED pl_err pl_sync_names(struct pl_store_dir *d);
 /* Syncs and closes fd, renames `from` to `to` and makes that durable. */
 PL_CHECKED pl_err pl_finish_file(struct pl_store_dir *d, int fd, const char *from, const char *to);
+
+#define SNAPSHOT_NEW "snapshot.new"
+/* As pl_store_snapshot(). If `unnamed`, the file is made durable as SNAPSHOT_NEW. */
+PL_CHECKED pl_err pl_snapshot_store(struct pl_store *s, const struct pl_store_mark *mark,
+                                    pl_store_pull *pull, void *ctx, bool unnamed);
+void pl_snapshots_prune(struct pl_store *s);
+/* Gives the first snapshot of the root's generation its name, unless it or a later one has that
+ * already. GENERATION_SNAPSHOT if there is none. */
+PL_CHECKED pl_err pl_generation_settle(struct pl_store_dir *d, const struct pl_vault_root *root);
 /* Zeroed memory of whole pages, left out of core dumps. unmap wipes the first `used` bytes. */
 uint8_t *pl_map_pages(size_t n);
 void pl_unmap_pages(uint8_t *p, size_t n, size_t used);
@@ -297,6 +306,7 @@ struct pl_store {
     uint64_t cut_size;        /* of the last public cut */
     struct pl_frontier shown; /* of the last cut */
     bool end_wanted;          /* pl_store_end_segment */
+    _Atomic uint64_t least_epoch; /* of the next frame: a generation has begun since the last */
     bool marked_known, stopping, running;
     bool tree_unsynced; /* this start rebuilt it, and no snapshot has synced it since */
     enum beginning beginning;

@@ -178,6 +178,7 @@ static pl_err give_entries(struct reading *r, struct pl_frame_reader *frame)
     while (pl_frame_next(frame, &entry)) {
         PL_TRY(grow_tree(r, &entry));
         bool covered = r->has_snapshot && entry.index < r->snapshot.at.index;
+        PL_REQUIRE(covered || r->end.epoch >= r->o->root->generation.epoch, FRAME_ORDER);
         r->report->entries_read += !covered;
         if (!covered && r->o->on_entry)
             PL_TRY(r->o->on_entry(r->o->ctx, &entry));
@@ -435,7 +436,9 @@ static pl_err begin_tree(struct reading *r)
 
 static pl_err read_everything(struct reading *r)
 {
+    PL_TRY(pl_generation_settle(r->dir, r->o->root));
     PL_TRY(pl_dir_names(r->dir, &r->names));
+    PL_REQUIRE(r->names.newest >= r->o->root->generation.index, GENERATION_SNAPSHOT);
     PL_TRY(pl_spans_list(&r->spans, r->dir));
     PL_TRY(newest_snapshot(r));
     PL_TRY(check_beginning(r));

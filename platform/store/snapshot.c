@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define NEXT_NAME "snapshot.new"
+#define NEXT_NAME SNAPSHOT_NEW
 enum { SYNC_CHUNKS = 16 }; /* a megabyte: the log's next write waits for what the disk has not */
 
 struct writing {
@@ -15,6 +15,7 @@ struct writing {
     pl_store_pull *pull;
     void *ctx;
     struct pl_frontier tree;
+    bool unnamed; /* it stays SNAPSHOT_NEW */
 };
 
 static pl_err put(struct writing *w, const uint8_t *p, size_t n)
@@ -70,11 +71,11 @@ static pl_err write_file(struct writing *w, const struct pl_snapshot *info)
     }
     char name[NAME_BYTES];
     pl_snapshot_name(name, info->at.index);
-    return pl_finish_file(s->dir, w->fd, NEXT_NAME, name);
+    return pl_finish_file(s->dir, w->fd, NEXT_NAME, w->unnamed ? NULL : name);
 }
 
 /* Removes all but the newest two. One that cannot be removed costs room, no more. */
-static void prune(struct pl_store *s)
+void pl_snapshots_prune(struct pl_store *s)
 {
     struct names names;
     char name[NAME_BYTES];
@@ -106,8 +107,14 @@ static pl_err write_snapshot(struct writing *w, struct pl_snapshot *info)
 pl_err pl_store_snapshot(struct pl_store *s, const struct pl_store_mark *mark, pl_store_pull *pull,
                          void *ctx)
 {
+    return pl_snapshot_store(s, mark, pull, ctx, false);
+}
+
+pl_err pl_snapshot_store(struct pl_store *s, const struct pl_store_mark *mark, pl_store_pull *pull,
+                         void *ctx, bool unnamed)
+{
     const struct pl_io *io = s->dir->io;
-    struct writing w = {.s = s, .pull = pull, .ctx = ctx};
+    struct writing w = {.s = s, .pull = pull, .ctx = ctx, .unnamed = unnamed};
     struct pl_snapshot info;
     PL_REQUIRE(mark->index > 0, SNAPSHOT_EMPTY);
     PL_TRY(pl_store_wait(s, mark->index));
@@ -128,7 +135,7 @@ pl_err pl_store_snapshot(struct pl_store *s, const struct pl_store_mark *mark, p
     s->tree_unsynced &= e != PL_OK;
     PL_ASSERT(pthread_mutex_unlock(&s->mutex) == 0);
     if (e == PL_OK)
-        prune(s);
+        pl_snapshots_prune(s);
     else
         io->unlink(io->ctx, s->dir->fd, NEXT_NAME);
     return e;

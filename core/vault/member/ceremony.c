@@ -26,7 +26,7 @@ static pl_err signed_text(uint8_t out[static SIGNED_BYTES], const struct ceremon
     struct pl_wr w = pl_wr_fixed(out, SIGNED_BYTES);
     pl_wr_bytes(&w, PL_ARR(label));
     pl_wr_u8(&w, (uint8_t)step);
-    pl_wr_bytes(&w, step == PL_API_STEP_OPEN ? PL_ARR(c->terms.sha256) : PL_ARR(c->id));
+    pl_wr_bytes(&w, step == PL_API_STEP_OPEN ? PL_ARR(c->offered) : PL_ARR(c->id));
     PL_REQUIRE(step <= PL_API_STEP_DEAL || data.n == 0, CEREMONY_SIGNATURE);
     return pl_sha256_one(crypto, out + w.n, step <= PL_API_STEP_DEAL ? data : PL_ARR(c->outcome));
 }
@@ -52,7 +52,7 @@ static pl_err verify(const struct ceremony *c, const struct pl_env *env, enum pl
     PL_REQUIRE(contribution.n >= PL_CONTRIBUTION_SIGNATURE_BYTES, CEREMONY_SIGNATURE);
     const struct pl_span data = pl_without_signature(contribution);
     PL_TRY(signed_text(text, c, env->crypto, step, data));
-    PL_REQUIRE(pl_pub_from_spki(&key, c->terms.m.participants.v[i].key) == PL_OK &&
+    PL_REQUIRE(pl_signers_key(&key, c, i) == PL_OK &&
                    pl_pub_verify(env->crypto, &key, PL_ARR(text), contribution.p + data.n) == PL_OK,
                CEREMONY_SIGNATURE);
     return PL_OK;
@@ -71,7 +71,7 @@ static pl_err sign(struct pl_wr *contribution, const struct ceremony *c, const s
     PL_TRY(signed_text(text, c, env->crypto, c->m.step, pl_wr_span(contribution)));
     uint8_t *signature = pl_wr_take(contribution, PL_CONTRIBUTION_SIGNATURE_BYTES);
     PL_REQUIRE(signature, NO_SPACE);
-    return pl_priv_sign(env->crypto, signature, &env->keys->use[PL_USE_ATTESTATION], PL_ARR(text));
+    return pl_priv_sign(env->crypto, signature, c->signer, PL_ARR(text));
 }
 
 /* ---- Reading -------------------------------------------------------------------------------- */
@@ -214,6 +214,7 @@ static pl_err read_offers(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(c->round.ends_s && env->now.earliest_s <= c->round.ends_s &&
                    memcmp(c->round.binding, c->terms.sha256, sizeof(c->terms.sha256)) == 0,
                CEREMONY_CLOSED);
+    PL_TRY(pl_signers_choose(t, env));
     for (size_t i = 0; i < c->m.offers.n; i++) {
         PL_TRY(pl_contribution_verify(t, env, PL_API_STEP_OPEN, i, c->m.offers.v[i]));
         PL_TRY(pl_ceremony_blame(t, i, pl_offer_read(&c->offer[i], &c->terms, c->m.offers.v[i])));
@@ -237,6 +238,7 @@ static pl_err deal(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_ceremony_may_deal(c));
     PL_TRY(pl_ceremony_check_policy(t, env)); /* a later one may not accept the new members */
     memcpy(next.dealt, c->id, sizeof(c->id));
+    next.signers[SIGNERS_DEALT] = c->signers;
     return pl_member_rewrite(t, env, &next, true);
 }
 

@@ -30,6 +30,9 @@ struct ceremony {
     uint8_t outcome[32];      /* from certify on */
     struct pl_membership old; /* in certify; zero for a new key */
     struct pl_offer_parts offer[PL_PARTICIPANTS_MAX]; /* in deal and certify */
+    struct pl_span signers;       /* of this ceremony; only until the commit */
+    const struct pl_priv *signer; /* this vault's key among them */
+    uint8_t offered[32];          /* what an offer's signature covers */
 };
 
 /* ---- ceremony.c ----------------------------------------------------------------------------- */
@@ -45,6 +48,14 @@ static inline struct pl_span pl_without_signature(struct pl_span contribution)
 {
     return pl_span_sub(contribution, 0, contribution.n - PL_CONTRIBUTION_SIGNATURE_BYTES);
 }
+
+/* ---- signers.c ------------------------------------------------------------------------------ */
+
+/* Sets c->signers, c->signer and c->offered for this step, from c->member. CEREMONY_CLOSED,
+ * GENERATION_STALE. */
+PL_CHECKED pl_err pl_signers_choose(struct pl_turn *t, const struct pl_env *env);
+/* The key with which participant i signs. */
+PL_CHECKED pl_err pl_signers_key(struct pl_pub *out, const struct ceremony *c, size_t i);
 
 /* ---- open.c --------------------------------------------------------------------------------- */
 

@@ -134,6 +134,7 @@ pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *env)
     /* The commit of a ceremony in which it left would erase the share with which it returns. */
     if (c->old.generation > c->member.of.generation)
         memset(c->member.dealt, 0, sizeof(c->member.dealt));
+    c->member.signers[SIGNERS_PENDING] = c->signers;
     c->closes = true; /* so it certifies one outcome, and forgets the ceremony key */
     PL_TRY(pl_member_rewrite(t, env, &c->member, false));
     return pl_seal_version(t, env,

@@ -41,6 +41,7 @@ pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
     struct ceremony *c = t->ceremony;
     struct member next = c->member;
     PL_REQUIRE(has_dealt(c), CEREMONY_CLOSED);
+    PL_TRY(pl_signers_choose(t, env));
     PL_TRY(verify_certificates(t, env));
     if (has_committed(c))
         return PL_OK;
@@ -113,6 +114,7 @@ pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)
     struct member next = {0};
     if (has_committed(c))
         return PL_OK;
+    PL_TRY(pl_signers_choose(t, env));
     PL_TRY(is_new ? verify_certificates(t, env) : verify_votes(t, env));
     PL_TRY(c->self->member ? install(&next, t, env) : leave(t, env));
     PL_TRY(is_new ? PL_OK : pl_api_write_ceremony(&proof, &c->m));
@@ -123,8 +125,10 @@ pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env)
     next.proof = pl_wr_span(&proof);
     next.promised = pl_wr_span(&promised);
     memcpy(next.digest, c->outcome, sizeof(next.digest));
-    if (has_dealt(c)) /* it can repeat its vote for a member that has not seen enough */
+    if (has_dealt(c)) { /* it can repeat its vote for a member that has not seen enough */
         memcpy(next.dealt, c->id, sizeof(next.dealt));
+        next.signers[SIGNERS_DEALT] = c->member.signers[SIGNERS_DEALT];
+    }
     c->closes = true;
     return pl_member_seal(t, env, &next);
 }

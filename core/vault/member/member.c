@@ -19,8 +19,14 @@ static void code_member(struct coder *k, struct member *m)
     pl_code_vec(k, &m->of.head, UINT16_MAX);
     pl_code_vec(k, &m->promised, (size_t)PL_PROMISED_LINES_MAX * PL_LINE_BYTES);
     pl_code_vec(k, &m->proof, UINT16_MAX);
-    if (k->w ? m->joined : pl_rd_left(&k->r) > 0)
+    bool has_signers = false;
+    for (size_t i = 0; i < SIGNERS_KINDS; i++)
+        has_signers |= m->signers[i].n > 0;
+    if (k->w ? m->joined || has_signers : pl_rd_left(&k->r) > 0)
         pl_code_flag(k, &m->joined);
+    has_signers = k->w ? has_signers : pl_rd_left(&k->r) > 0;
+    for (size_t i = 0; has_signers && i < SIGNERS_KINDS; i++)
+        pl_code_vec(k, &m->signers[i], UINT16_MAX);
 }
 
 pl_err pl_member_read(struct member *out, const struct record *r)

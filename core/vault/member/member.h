@@ -19,6 +19,10 @@
 enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = 32 };
 #define PENDING UINT32_MAX
 
+/* The ceremonies whose signatures a member may have to verify: the last that it opened, the last in
+ * which it dealt, and that of its pending share. */
+enum signers { SIGNERS_OPENED, SIGNERS_DEALT, SIGNERS_PENDING, SIGNERS_KINDS };
+
 /* Spans borrow the record. */
 struct member {
     unsigned number; /* 0: this vault has no share, either not yet or no longer */
@@ -30,6 +34,7 @@ struct member {
     struct pl_membership of; /* without the body; zero without a share */
     struct pl_span promised; /* lines of ceremonies that it has opened since */
     struct pl_span proof;    /* see ceremony_state in api.def */
+    struct pl_span signers[SIGNERS_KINDS]; /* see signers.c; stored after `joined`, if any is set */
 };
 PL_CHECKED pl_err pl_member_read(struct member *out, const struct record *r);
 /* Whether this is a threshold key of which the vault has no share, not even a pending one. */

@@ -25,33 +25,54 @@ static pl_err check_attestation_key(const struct pl_api_participant *p, const st
 }
 
 static pl_err check_build(const struct pl_turn *t, const struct pl_env *env,
-                          const struct pl_api_participant *p, struct pl_span evidence)
+                          const struct pl_api_participant *p, const struct pl_claims *claims)
 {
-    struct pl_api_import_key key;
-    struct pl_claims claims;
+    const bool rotates = t->ceremony->terms.m.kind == PL_API_CEREMONY_ROTATE;
     uint8_t machine[32];
-    PL_TRY(pl_import_offer_read(&key, &claims, env, p->vault_id, evidence));
-    PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
-    PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, &claims));
-    PL_TRY(pl_sha256_one(env->crypto, machine, pl_span(claims.platform_id, claims.platform_id_n)));
-    PL_REQUIRE(memcmp(machine, p->machine, sizeof(machine)) == 0, TRANSFER_TARGET);
+    if (rotates && pl_roster_accepts_vault(t->roster, claims, env->now) == PL_OK)
+        return PL_OK;
+    PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, claims, env->now));
+    PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, claims));
+    PL_TRY(pl_sha256_one(env->crypto, machine, pl_span(claims->platform_id, claims->platform_id_n)));
+    PL_REQUIRE(rotates || memcmp(machine, p->machine, sizeof(machine)) == 0, TRANSFER_TARGET);
     return PL_OK;
 }
 
-/* A rotation stays with the vaults that have the key, so it needs only their identities. */
-static pl_err check_participants(struct pl_turn *t, const struct pl_env *env)
+/* Sets out_key if participant i has a generation. A rotation stays with the vaults that have the
+ * key, so without generations it needs only their identities. */
+static pl_err check_participant(uint8_t out_key[static PL_P256_PUB_BYTES], const struct pl_turn *t,
+                                const struct pl_env *env, size_t i)
 {
     const struct ceremony *c = t->ceremony;
+    const struct pl_api_participant *p = &c->terms.m.participants.v[i];
+    const struct pl_own_generation *own = pl_generation_newest(env->keys);
+    struct pl_api_import_key key;
+    struct pl_claims claims;
+    PL_TRY(check_attestation_key(p, env, c->m.evidence.v[i]));
+    if (p == c->self && own)
+        memcpy(out_key, own->claim.key, PL_P256_PUB_BYTES);
+    if (p == c->self || (c->terms.m.kind == PL_API_CEREMONY_ROTATE && !own))
+        return PL_OK;
+    PL_TRY(pl_import_offer_read(&key, &claims, env, p->vault_id, c->m.evidence.v[i]));
+    PL_TRY(check_build(t, env, p, &claims));
+    memcpy(out_key, claims.pleiad.generation.key, PL_P256_PUB_BYTES);
+    return pl_generation_check_target(env, t->roster, &claims, &key);
+}
+
+static pl_err check_participants(struct pl_turn *t, const struct pl_env *env)
+{
+    struct ceremony *c = t->ceremony;
+    const size_t n = c->terms.m.participants.n * PL_P256_PUB_BYTES;
+    uint8_t *keys = pl_arena_take(env->secrets, n);
+    PL_REQUIRE(keys, NO_MEMORY);
     for (size_t i = 0; i < c->terms.m.participants.n; i++) {
-        const struct pl_api_participant *p = &c->terms.m.participants.v[i];
         const size_t mark = pl_arena_mark(env->secrets);
-        pl_err e = check_attestation_key(p, env, c->m.evidence.v[i]);
-        if (e == PL_OK && p != c->self && c->terms.m.kind != PL_API_CEREMONY_ROTATE)
-            e = check_build(t, env, p, c->m.evidence.v[i]);
+        const pl_err e = check_participant(keys + i * PL_P256_PUB_BYTES, t, env, i);
         pl_arena_release(env->secrets, mark);
         PL_TRY(pl_ceremony_blame(t, i, e));
     }
-    return PL_OK;
+    c->member.signers[SIGNERS_OPENED] = pl_span(keys, pl_span_zero(pl_span(keys, n)) ? 0 : n);
+    return pl_signers_choose(t, env);
 }
 
 /* ---- The policy ----------------------------------------------------------------------------- */
@@ -220,10 +241,8 @@ static pl_err promise_lines(struct pl_turn *t, const struct pl_env *env)
             pl_lines_add(&promised, line);
     }
     PL_REQUIRE(!promised.bad, SUBKEY_HISTORY);
-    if (promised.n == c->member.promised.n)
-        return PL_OK;
     c->member.promised = pl_wr_span(&promised);
-    return pl_member_rewrite(t, env, &c->member, true);
+    return PL_OK;
 }
 
 static pl_err check_as_dealer(struct pl_turn *t)
@@ -259,6 +278,7 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     struct ceremony *c = t->ceremony;
     const struct pl_api_terms *m = &c->terms.m;
     const bool deals_old = c->self->dealer && !pl_terms_are_new(&c->terms);
+    const struct member before = c->member;
     PL_REQUIRE(m->date - DATE_SKEW_S <= env->now.latest_s &&
                    m->date + DATE_SKEW_S >= env->now.earliest_s,
                CEREMONY_TERMS);
@@ -268,6 +288,9 @@ pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(check_participants(t, env));
     if (deals_old && c->member.of.encrypts && m->kind == PL_API_CEREMONY_RESHARE)
         PL_TRY(promise_lines(t, env));
+    if (t->call.op != PL_OP_CREATE && (c->member.promised.n != before.promised.n ||
+                                       !pl_span_eq(c->signers, before.signers[SIGNERS_OPENED])))
+        PL_TRY(pl_member_rewrite(t, env, &c->member, true));
     PL_TRY(copy_promised(c, env));
     c->round = (struct round){.ends_s = pl_ends_after(env->now, PL_LIMIT_CEREMONY_S)};
     memcpy(c->round.binding, c->terms.sha256, sizeof(c->round.binding));

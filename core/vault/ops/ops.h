@@ -14,6 +14,7 @@
 #define PL_VAULT_OPS_OPS_H
 
 #include "key/type.h"
+#include "vault/generation.h"
 #include "vault/internal.h"
 
 enum {
@@ -150,7 +151,7 @@ PL_CHECKED pl_err pl_ticket_open(struct ticket *out, const struct pl_turn *t,
 
 /* One of this vault's import keys, in the arena, whether or not it has expired. */
 PL_CHECKED pl_err pl_import_private(const struct pl_hpke_private **out, const struct pl_env *env,
-                                    bool hybrid, int64_t not_after_s);
+                                    bool hybrid, struct pl_offered of);
 /* Verifies another vault's import_offer, but neither its build nor its date. *out lies in the
  * arena. TRANSFER_TARGET. */
 PL_CHECKED pl_err pl_import_offer_read(struct pl_api_import_key *out, struct pl_claims *out_claims,

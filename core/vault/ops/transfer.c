@@ -34,6 +34,7 @@ static pl_err verify_target(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, &claims, env->now));
     /* The target would refuse the key, but whoever opens its root could read the parcel. */
     PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, &claims));
+    PL_TRY(pl_generation_check_target(env, t->roster, &claims, &key));
     PL_REQUIRE(pl_time_before(env->now, key.not_after) == PL_TRUE, IMPORT_EXPIRED);
     t->transfer.not_after_s = key.not_after;
     return choose_kem(t, env, &key);
