@@ -16,6 +16,7 @@
 #include "tools/seats.h"
 #include "tools/use/use.h"
 #include "platform/input/input.h"
+#include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
 
 #include <dirent.h>
@@ -158,21 +159,22 @@ static pl_err read_one(struct pl_approval **out, const char *path)
     return pl_approval_open(out, text.p, text.n);
 }
 
-/* Reads a file that can still be signed, and shows the approver what it asks for. */
-static pl_err read_and_show(struct pl_approval **out, const struct tool *t, const char *path)
+/* Shows the approver what a request asks for, if it can still be signed. */
+static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
 {
-    PL_TRY(read_one(out, path));
-    PL_TRY(tool_team_check(t, *out));
-    PL_TRY(pl_approval_current(*out));
-    tool_approval_show(stderr, *out);
-    return tool_approval_show_policy(stderr, *out);
+    PL_TRY(tool_team_check(t, a));
+    PL_TRY(pl_approval_current(a));
+    tool_approval_show(stderr, a);
+    return tool_approval_show_policy(stderr, a);
 }
 
 /* The first step of an approval by sign-in: whoever reads on from here knows what it is for. */
 static int nonce(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    const pl_err e = read_and_show(&a, t, t->args[0]);
+    pl_err e = read_one(&a, t->args[0]);
+    if (e == PL_OK)
+        e = check_and_show(a, t);
     if (e != PL_OK)
         return tool_fail(t, t->args[0], e);
     printf(t->json ? "{\"nonce\":\"%s\"}\n" : "%s\n", pl_approval_about(a)->nonce);
@@ -252,7 +254,11 @@ static int sign(struct tool *t)
     struct stat st;
     if (stat(t->args[0], &st) == 0 && S_ISDIR(st.st_mode))
         return sign_folder(t);
-    pl_err e = read_and_show(&a, t, t->args[0]);
+    pl_err e = read_one(&a, t->args[0]);
+    const int code = e == PL_OK ? tool_custodians_verify(t, a) : tool_use_fail(t, t->args[0], e);
+    if (code >= 0)
+        return code;
+    e = check_and_show(a, t);
     if (e == PL_OK && !agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
     if (e == PL_OK)
@@ -497,6 +503,7 @@ static const struct tool_opt request_opts[] = {
     {0},
 };
 static const struct tool_opt sign_opts[] = {
+    TOOL_CERTIFICATES_OPT,
     {.name = "identity",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -2,6 +2,7 @@
 #include "base/message.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
+#include "platform/name.h"
 #include "policy/backup.h"
 
 #include <stdarg.h>
@@ -311,6 +312,27 @@ static void advise_on_records(struct advisor *a)
         advise(a, PL_HEALTH_DEGRADED, r->altered->place.endpoint, "a record is damaged", REPAIR);
 }
 
+static void advise_on_roster(struct advisor *a)
+{
+    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
+    if (!roster || !roster->m.vaults.n)
+        return;
+    if (!pl_roster_has_annex(roster))
+        advise(
+            a, PL_HEALTH_OK, NULL,
+            "one administrator, or a former quorum, can get around this team's quorum; update all "
+            "vaults to this release, and then upgrade the team",
+            "pleiad team upgrade");
+    for (size_t i = 0; i < roster->m.custodians.n; i++)
+        if (!roster->m.custodians.v[i].has_signature)
+            advise(a, PL_HEALTH_OK,
+                   pl_health_text(a->report, "%s", PL_NAME_SHOWN(roster->m.custodians.v[i].name)),
+                   "an administrator generated this custodian's recovery key, and could have kept "
+                   "it; the "
+                   "custodian replaces it with `pleiad team custodians --renew`",
+                   "");
+}
+
 static bool awaits_restore(const struct pl_roster *roster, const uint8_t vault_id[static 32])
 {
     for (size_t i = 0; i < roster->m.lost.n; i++)
@@ -392,6 +414,7 @@ pl_err pl_health_advise(struct pl_health *h)
             if (pl_problem_of(&p, e))
                 add(a, h->entry[i]->key.name, p);
     advise_on_leftovers(a);
+    advise_on_roster(a);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

@@ -1,19 +1,18 @@
-/* What a roster changes, in words. Each member of `roster` in api.def that has an effect must show
- * here, because administrators sign what they read here. */
+/* What a roster changes, as its signers read it. Sentences explain the paths in `explained`, and
+ * every other difference between the two documents is printed as it is. */
+#include "client/lifecycle/roster_display.h"
 #include "client/lifecycle/roster_request.h"
 #include "client/vault_list/team.h"
 #include "policy/annex.h"
 #include "policy/backup.h"
 #include "policy/change.h"
-#include "policy/config.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 struct page {
     struct pl_wr *w;
     struct pl_crypto *c;
+    const struct pl_roster_request *request;
     const struct pl_roster *was, *is;
 };
 
@@ -35,23 +34,20 @@ static struct hex digest_of(const struct page *p, struct pl_span bytes)
     return hex(digest);
 }
 
-/* No text of a roster can begin a line of its own or steer a terminal. */
-static void put_text(const struct page *p, struct pl_span text)
+static struct hex digest_of_entry(const struct page *p, enum pl_api_msg kind, const void *entry)
 {
-    for (size_t i = 0; i < text.n; i++)
-        pl_wr_u8(p->w, text.p[i] >= ' ' && text.p[i] <= '~' ? text.p[i] : '?');
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_ROSTER_BYTES);
+    p->w->bad |= pl_api_write(kind, &text, entry) != PL_OK;
+    return digest_of(p, pl_wr_span(&text));
 }
 
-/* Starts a line. */
-__attribute__((format(printf, 2, 3))) static void say(const struct page *p, const char *format, ...)
+/* An id is abbreviated only if a roster lists that vault, whose whole id its signers then see. */
+static struct hex vault_name(const struct page *p, const uint8_t id[static 32])
 {
-    char line[1024];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(line, sizeof(line), format, args);
-    va_end(args);
-    pl_wr_str(p->w, p->w->n ? "\n" : "");
-    put_text(p, pl_span_str(line));
+    struct hex h = hex(id);
+    if (pl_roster_vault(p->was, id) || pl_roster_vault(p->is, id))
+        h.text[16] = '\0';
+    return h;
 }
 
 /* ---- People ---------------------------------------------------------------------------------- */
@@ -73,14 +69,15 @@ static void tell_member(const struct page *p, const struct pl_api_team_member *i
 {
     const struct pl_api_team_member *was = member_in(p->was, is->name);
     if (!was)
-        say(p, "Add %s as %s, with any rights that a policy gives that name.", is->name,
-            role_text(is->role));
+        pl_display_line(p->w, "Add %s as %s, with any rights that a policy gives that name.",
+                        is->name, role_text(is->role));
     else if (was->role != is->role)
-        say(p, "Make %s %s instead of %s.", is->name, role_text(is->role), role_text(was->role));
+        pl_display_line(p->w, "Make %s %s instead of %s.", is->name, role_text(is->role),
+                        role_text(was->role));
     if (was && was->has_key && !pl_span_eq(was->key, is->key))
-        say(p, "Withdraw %s's key %s.", is->name, digest_of(p, was->key).text);
+        pl_display_line(p->w, "Withdraw %s's key %s.", is->name, digest_of(p, was->key).text);
     if (is->has_key && (!was || !pl_span_eq(was->key, is->key)))
-        say(p, "Accept the key %s as %s.", digest_of(p, is->key).text, is->name);
+        pl_display_line(p->w, "Accept the key %s as %s.", digest_of(p, is->key).text, is->name);
 }
 
 static void tell_passkeys(const struct page *p, const struct pl_roster *of,
@@ -90,13 +87,15 @@ static void tell_passkeys(const struct page *p, const struct pl_roster *of,
         const struct pl_api_team_passkey *k = &of->m.passkeys.v[i];
         if (pl_roster_has_passkey(other, k))
             continue;
-        say(p, "%s %s's passkey %.16s for %s, at", verb, k->member,
-            digest_of(p, k->public_key).text, k->rp_id);
+        pl_display_line(p->w, "%s %s's passkey %.16s for %s, at", verb, k->member,
+                        digest_of(p, k->public_key).text, k->rp_id);
         for (size_t n = 0; n < k->origins.n; n++) {
             pl_wr_u8(p->w, ' ');
-            put_text(p, k->origins.v[n]);
+            pl_display_text(p->w, k->origins.v[n]);
         }
         pl_wr_u8(p->w, '.');
+        pl_display_line(p->w, "    Its credential id has the digest %.16s.",
+                        digest_of(p, k->credential_id).text);
     }
 }
 
@@ -107,12 +106,12 @@ static void tell_groups(const struct page *p, const struct pl_roster *of,
         const struct pl_api_team_group *group = &of->m.groups.v[g];
         const struct pl_span name = pl_span_str(group->name);
         if (!pl_roster_has_group(other, name))
-            say(p, "%s the group %s.", adds ? "Add" : "Remove", group->name);
+            pl_display_line(p->w, "%s the group %s.", adds ? "Add" : "Remove", group->name);
         for (size_t i = 0; i < group->members.n; i++) {
             const struct pl_span who = group->members.v[i];
             if (!pl_roster_in_group(other, pl_roster_named(other, who), name))
-                say(p, "%s %.*s %s the group %s.", adds ? "Add" : "Remove", (int)who.n,
-                    (const char *)who.p, adds ? "to" : "from", group->name);
+                pl_display_line(p->w, "%s %.*s %s the group %s.", adds ? "Add" : "Remove",
+                                (int)who.n, (const char *)who.p, adds ? "to" : "from", group->name);
         }
     }
 }
@@ -121,43 +120,59 @@ static void tell_people(const struct page *p)
 {
     for (size_t i = 0; i < p->was->m.members.n; i++)
         if (!member_in(p->is, p->was->member[i].name))
-            say(p, "Remove %s, %s.", p->was->member[i].name, role_text(p->was->member[i].role));
+            pl_display_line(p->w, "Remove %s, %s.", p->was->member[i].name,
+                            role_text(p->was->member[i].role));
     for (size_t i = 0; i < p->is->m.members.n; i++)
         tell_member(p, &p->is->m.members.v[i]);
     tell_passkeys(p, p->was, p->is, "Withdraw");
     tell_passkeys(p, p->is, p->was, "Accept");
     tell_groups(p, p->was, p->is, false);
     tell_groups(p, p->is, p->was, true);
-    if (p->was->m.quorum != p->is->m.quorum)
-        say(p, "Change the QUORUM of administrators from %u to %u.", (unsigned)p->was->m.quorum,
-            (unsigned)p->is->m.quorum);
+    if (!p->was->m.quorum)
+        pl_display_line(p->w, "Require a QUORUM of %u of the administrators.",
+                        (unsigned)p->is->m.quorum);
+    else if (p->was->m.quorum != p->is->m.quorum)
+        pl_display_line(p->w, "Change the QUORUM of administrators from %u to %u.",
+                        (unsigned)p->was->m.quorum, (unsigned)p->is->m.quorum);
 }
 
 /* ---- Custodians ------------------------------------------------------------------------------ */
 
-static bool same_custodian(const struct pl_api_team_custodian *a,
-                           const struct pl_api_team_custodian *b)
+bool pl_roster_has_custodian(const struct pl_roster *r, const struct pl_api_team_custodian *entry)
 {
-    return strcmp(a->name, b->name) == 0 && memcmp(a->key, b->key, sizeof(a->key)) == 0 &&
+    const struct pl_api_team_custodian *a = pl_roster_custodian(&r->m, entry->fingerprint),
+                                       *b = entry;
+    return a && strcmp(a->name, b->name) == 0 && memcmp(a->key, b->key, sizeof(a->key)) == 0 &&
            memcmp(a->signing_key, b->signing_key, sizeof(a->signing_key)) == 0 &&
            pl_span_eq(a->hybrid_key, b->hybrid_key) && pl_span_eq(a->sealed, b->sealed) &&
            pl_span_eq(a->signature, b->signature);
 }
 
+static const char *key_origin(const struct page *p, const struct pl_api_team_custodian *is)
+{
+    if (pl_roster_has_custodian(p->request->current, is))
+        return is->has_signature ? "It is marked as signed by that custodian. To verify that, give "
+                                   "`pleiad approval "
+                                   "sign` their certificate with --custodians."
+                                 : "An administrator generated it, and could have kept it.";
+    return is->has_signature
+               ? "It is marked as generated and signed by that custodian. The console and `pleiad "
+                 "approval "
+                 "sign` refuse it unless that signature verifies."
+               : "It was generated at the requester's desk, so the requester could have kept "
+                 "it and act as this custodian.";
+}
+
 static void tell_custodian(const struct page *p, const struct pl_api_team_custodian *is)
 {
-    const struct pl_api_team_custodian *was = pl_roster_custodian(&p->was->m, is->fingerprint);
-    if (was && same_custodian(was, is))
+    if (pl_roster_has_custodian(p->was, is))
         return;
-    say(p,
-        was ? "Give the CUSTODIAN %s (%s) the new recovery key %.16s."
-            : "Add %s (%s) as a CUSTODIAN, with the recovery key %.16s.",
-        is->name, is->fingerprint, hex(is->key).text);
-    say(p, is->has_signature
-               ? "    It is marked as generated and signed by that custodian. Ask them before you "
-                 "sign; their next drill verifies it."
-               : "    It was generated at the requester's desk, so the requester could have kept "
-                 "it and act as this custodian.");
+    pl_display_line(p->w,
+                    pl_roster_custodian(&p->was->m, is->fingerprint)
+                        ? "Give the CUSTODIAN %s (%s) the new recovery key %.32s."
+                        : "Add %s (%s) as a CUSTODIAN, with the recovery key %.32s.",
+                    is->name, is->fingerprint, digest_of_entry(p, PL_API_team_custodian, is).text);
+    pl_display_line(p->w, "    %s", key_origin(p, is));
 }
 
 static void tell_custodians(const struct page *p)
@@ -165,13 +180,15 @@ static void tell_custodians(const struct page *p)
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
     for (size_t i = 0; i < was->custodians.n; i++)
         if (!pl_roster_custodian(is, was->custodians.v[i].fingerprint))
-            say(p, "Remove the custodian %s (%s), who keeps their part of earlier backups.",
+            pl_display_line(
+                p->w, "Remove the custodian %s (%s), who keeps their part of earlier backups.",
                 was->custodians.v[i].name, was->custodians.v[i].fingerprint);
     for (size_t i = 0; i < is->custodians.n; i++)
         tell_custodian(p, &is->custodians.v[i]);
     if (is->custodians.n &&
         (was->custodian_quorum != is->custodian_quorum || was->custodians.n != is->custodians.n))
-        say(p,
+        pl_display_line(
+            p->w,
             "Let any %u of the %zu custodians together open the vaults and read the team's keys.",
             (unsigned)is->custodian_quorum, is->custodians.n);
 }
@@ -183,15 +200,17 @@ static void tell_vaults(const struct page *p)
     for (size_t i = 0; i < p->was->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->was->m.vaults.v[i];
         if (!pl_roster_vault(p->is, v->vault_id))
-            say(p, "Remove the vault %.16s at %s.", hex(v->vault_id).text, v->endpoint);
+            pl_display_line(p->w, "Remove the vault %.16s at %s.", hex(v->vault_id).text,
+                            v->endpoint);
     }
     for (size_t i = 0; i < p->is->m.vaults.n; i++) {
         const struct pl_api_team_vault *v = &p->is->m.vaults.v[i];
         const struct pl_api_team_vault *was = pl_roster_vault(p->was, v->vault_id);
         if (!was)
-            say(p, "Add the vault %s at %s.", hex(v->vault_id).text, v->endpoint);
+            pl_display_line(p->w, "Add the vault %s at %s.", hex(v->vault_id).text, v->endpoint);
         else if (strcmp(was->endpoint, v->endpoint) != 0)
-            say(p, "Move the vault %.16s to %s.", hex(v->vault_id).text, v->endpoint);
+            pl_display_line(p->w, "Move the vault %.16s to %s.", hex(v->vault_id).text,
+                            v->endpoint);
     }
 }
 
@@ -199,8 +218,9 @@ static void tell_lost(const struct page *p)
 {
     for (size_t i = 0; i < p->is->m.lost.n; i++)
         if (!pl_roster_has_lost(p->was, p->is->m.lost.v[i].p))
-            say(p, "Declare the vault %.16s LOST, with any change that only it knows of.",
-                hex(p->is->m.lost.v[i].p).text);
+            pl_display_line(p->w,
+                            "Declare the vault %s LOST, with any change that only it knows of.",
+                            vault_name(p, p->is->m.lost.v[i].p).text);
 }
 
 static void tell_successors(const struct page *p, const struct pl_roster *of,
@@ -209,8 +229,8 @@ static void tell_successors(const struct page *p, const struct pl_roster *of,
     for (size_t i = 0; i < of->m.successors.n; i++) {
         const struct pl_api_succession *s = &of->m.successors.v[i];
         if (!pl_roster_succeeds(other, s->from, s->to))
-            say(p, "%s the vault %.16s take the place of %.16s.", verb, hex(s->to).text,
-                hex(s->from).text);
+            pl_display_line(p->w, "%s the vault %s take the place of %s.", verb,
+                            vault_name(p, s->to).text, vault_name(p, s->from).text);
     }
 }
 
@@ -226,143 +246,45 @@ static void tell_restored(const struct page *p)
         if (was && was->date == is->date && was->log_size == is->log_size)
             continue;
         pl_time_format(date, is->date);
-        say(p, "UNFREEZE the team's keys that the vault %.16s has restored from a backup of %s.",
-            hex(is->vault_id).text, date);
+        pl_display_line(p->w,
+                        "UNFREEZE the team's keys that the vault %s has restored from a backup of "
+                        "%s, at entry %llu.",
+                        vault_name(p, is->vault_id).text, date, (unsigned long long)is->log_size);
         any = true;
     }
     if (any)
-        say(p, "    This undoes each later freeze, deletion and change of policy that the "
-               "requester has not found.");
-}
-
-/* Whether two profiles are the same, apart from `skipped`. Both are canonical. */
-static bool same_but(struct pl_span a, struct pl_span b, const char *skipped)
-{
-    const struct pl_span x = pl_json_member(a, skipped), y = pl_json_member(b, skipped);
-    if (!x.n || !y.n)
-        return pl_span_eq(a, b);
-    const size_t at_a = (size_t)(x.p - a.p), at_b = (size_t)(y.p - b.p);
-    return pl_span_eq(pl_span(a.p, at_a), pl_span(b.p, at_b)) &&
-           pl_span_eq(pl_span_sub(a, at_a + x.n, a.n - at_a - x.n),
-                      pl_span_sub(b, at_b + y.n, b.n - at_b - y.n));
-}
-
-static bool has_build(const struct pl_roster *r, struct pl_span profile, const char *skipped)
-{
-    for (size_t i = 0; i < r->m.vault_profiles.n; i++)
-        if (same_but(r->m.vault_profiles.v[i], profile, skipped))
-            return true;
-    return false;
-}
-
-/* A profile of `r` that has the same kinds of measurement, and differs at most in their values. */
-static struct pl_span twin_in(const struct pl_roster *r, struct pl_span profile)
-{
-    for (size_t i = 0; i < r->m.vault_profiles.n; i++) {
-        const struct pl_span other = r->m.vault_profiles.v[i];
-        const struct pl_span a = pl_json_member(profile, "measurements");
-        const struct pl_span b = pl_json_member(other, "measurements");
-        bool same = a.n && same_but(other, profile, "measurements");
-        for (unsigned claim = 1; same && claim < PL_CLAIM_COUNT; claim++)
-            same = !pl_json_member(a, pl_claim_text(claim)).n ==
-                   !pl_json_member(b, pl_claim_text(claim)).n;
-        if (same)
-            return other;
-    }
-    return (struct pl_span){0};
-}
-
-static void tell_values(const struct page *p, const char *words, struct pl_span of,
-                        struct pl_span other)
-{
-    for (unsigned claim = 1; claim < PL_CLAIM_COUNT; claim++) {
-        const char *name = pl_claim_text(claim);
-        const struct pl_span there = pl_json_member(pl_json_member(other, "measurements"), name);
-        struct pl_span value;
-        struct pl_json j;
-        pl_json_init(&j, pl_json_member(pl_json_member(of, "measurements"), name));
-        for (pl_json_array(&j); there.n && pl_json_item(&j) && pl_json_raw(&j, &value);)
-            if (!memmem(there.p, there.n, value.p, value.n))
-                say(p, "%s%s %.*s", words, name, (int)value.n, (const char *)value.p);
-    }
-}
-
-static void tell_builds(const struct page *p)
-{
-    static const char withdraw[] = "Withdraw the build ",
-                      accept[] =
-                          "Accept a BUILD, which can then receive and read the team's keys: ";
-    for (size_t i = 0; i < p->was->m.vault_profiles.n; i++) {
-        const struct pl_span profile = p->was->m.vault_profiles.v[i],
-                             twin = twin_in(p->is, profile);
-        if (has_build(p->is, profile, "config_root"))
-            continue;
-        tell_values(p, withdraw, profile, twin);
-        if (!twin.n) {
-            say(p, "%s", withdraw);
-            put_text(p, profile);
-        }
-    }
-    for (size_t i = 0; i < p->is->m.vault_profiles.n; i++) {
-        const struct pl_span profile = p->is->m.vault_profiles.v[i],
-                             twin = twin_in(p->was, profile);
-        const bool known = has_build(p->was, profile, "config_root");
-        if (has_build(p->was, profile, ""))
-            continue;
-        tell_values(p, accept, profile, twin);
-        if (twin.n)
-            continue;
-        say(p, "%s", known ? "Accept a present build under the configurations " : accept);
-        put_text(p, known ? pl_json_member(profile, "config_root") : profile);
-    }
+        pl_display_line(p->w,
+                        "    This undoes each later freeze, deletion and change of policy that the "
+                        "requester has not found.");
 }
 
 /* ---- Documents ------------------------------------------------------------------------------- */
 
-static struct pl_span find_config(const struct page *p, struct pl_spans given,
-                                  const struct pl_roster *of)
+static bool same_config(const struct pl_roster *a, const struct pl_roster *b)
 {
-    uint8_t root[32];
-    for (size_t i = 0; of->m.has_config && i < given.n; i++)
-        if (pl_config_root(p->c, root, given.v[i]) == PL_OK && memcmp(root, of->m.config, 32) == 0)
-            return given.v[i];
-    return (struct pl_span){0};
+    return a->m.has_config == b->m.has_config && memcmp(a->m.config, b->m.config, 32) == 0;
 }
 
-/* The members of `of` that `other` lacks, or with `values` has otherwise. */
-static void tell_members(const struct page *p, struct pl_span of, struct pl_span other, bool values)
+static pl_err tell_config(const struct page *p)
 {
-    char name[PL_JSON_KEY_BYTES + 1];
-    struct pl_span key, value;
-    struct pl_json j;
-    pl_json_init(&j, of);
-    for (pl_json_object(&j); pl_json_key(&j, &key);) {
-        (void)snprintf(name, sizeof(name), "%.*s", (int)key.n, (const char *)key.p);
-        pl_json_raw(&j, &value); /* which overwrites `key` */
-        const struct pl_span there = pl_json_member(other, name);
-        if (strcmp(name, "serial") == 0 || strcmp(name, "replaces") == 0 ||
-            (values ? pl_span_eq(value, there) : there.n > 0))
-            continue;
-        say(p, "    %s: %s", name, values ? "" : "removed");
-        put_text(p, values ? value : (struct pl_span){0});
-    }
-}
-
-static pl_err tell_config(const struct page *p, struct pl_spans given)
-{
-    if (p->was->m.has_config == p->is->m.has_config &&
-        memcmp(p->was->m.config, p->is->m.config, 32) == 0)
+    if (same_config(p->was, p->is))
         return PL_OK;
-    const struct pl_span was = find_config(p, given, p->was), is = find_config(p, given, p->is);
-    PL_REQUIRE(is.n, APPROVAL_FILE);
-    say(p, "Give the vaults the configuration %s, %s:", hex(p->is->m.config).text,
-        was.n ? "which differs in" : "with");
-    tell_members(p, is, was, true);
-    tell_members(p, was, is, false);
+    const struct pl_span was = pl_roster_request_config(p->request, p->c, p->was);
+    const struct pl_span is = pl_roster_request_config(p->request, p->c, p->is);
+    if (!is.n && !same_config(p->request->current, p->is))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE),
+                              "it lacks the configuration that it authorises");
+    pl_display_line(p->w, "Give the vaults the configuration %s, %s", hex(p->is->m.config).text,
+                    was.n  ? "which differs in:"
+                    : is.n ? "with:"
+                           : "which this request LACKS.");
+    pl_display_paths(p->w, was, is, NULL);
     const struct pl_span survivors = pl_json_member(is, "survivors");
     if (survivors.n > strlen("[]") && !pl_span_eq(survivors, pl_json_member(was, "survivors")))
-        say(p, "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
-               "they run from older copies, freezes and deletions since then are undone.");
+        pl_display_line(
+            p->w,
+            "Let those survivors go on WITHOUT THEIR WITNESSES, from the listed checkpoints. If "
+            "they run from older copies, freezes and deletions since then are undone.");
     return PL_OK;
 }
 
@@ -382,75 +304,182 @@ static pl_err tell_policy(const struct page *p, const struct pl_api_team_policy 
 {
     struct pl_policy *policy PL_CLEANUP(free_policy) = NULL;
     uint8_t digest[32];
-    if (strcmp(one->name, PL_ANNEX_POLICY) == 0) {
-        say(p, "Give the roster the annex ");
-        put_text(p, p->is->annex);
-        return PL_OK;
-    }
     for (size_t i = 0; i < given.n; i++) {
         PL_TRY(pl_policy_common(p->c, digest, given.v[i]));
         if (memcmp(digest, one->sha256, sizeof(digest)) != 0)
             continue;
         PL_TRY(pl_policy_load(&policy, p->c, given.v[i], NULL));
-        say(p, "Let the apps and clients of the policy %s create keys under it:", one->name);
+        pl_display_line(
+            p->w, "Let the apps and clients of the policy %s create keys under it:", one->name);
         pl_wr_u8(p->w, '\n');
         PL_TRY(pl_policy_render(p->w, policy));
         p->w->n--;
         return PL_OK;
     }
-    return PL_FAIL(APPROVAL_FILE);
-}
-
-static pl_err tell_policies(const struct page *p, struct pl_spans given)
-{
-    for (size_t i = 0; i < p->was->m.policies.n; i++)
-        if (!has_policy(p->is, &p->was->m.policies.v[i]))
-            say(p, "Withdraw the approval of the policy %s.", p->was->m.policies.v[i].name);
-    for (size_t i = 0; i < p->is->m.policies.n; i++)
-        if (!has_policy(p->was, &p->is->m.policies.v[i]))
-            PL_TRY(tell_policy(p, &p->is->m.policies.v[i], given));
+    if (!has_policy(p->request->current, one))
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it lacks the policy %s, which it approves",
+                              one->name);
+    pl_display_line(
+        p->w,
+        "Let keys be created under the policy %s, of which the roster keeps only the digest %s.",
+        one->name, hex(one->sha256).text);
     return PL_OK;
 }
+
+static bool is_changed_policy(const struct pl_api_team_policy *one, const struct pl_roster *other)
+{
+    return strcmp(one->name, PL_ANNEX_POLICY) != 0 && !has_policy(other, one);
+}
+
+static pl_err tell_policies(const struct page *p)
+{
+    for (size_t i = 0; i < p->was->m.policies.n; i++)
+        if (is_changed_policy(&p->was->m.policies.v[i], p->is))
+            pl_display_line(p->w, "Withdraw the approval of the policy %s.",
+                            p->was->m.policies.v[i].name);
+    for (size_t i = 0; i < p->is->m.policies.n; i++)
+        if (is_changed_policy(&p->is->m.policies.v[i], p->was))
+            PL_TRY(tell_policy(p, &p->is->m.policies.v[i], p->request->m.policies));
+    return PL_OK;
+}
+
+static void tell_annex(const struct page *p)
+{
+    if (pl_span_eq(p->was->annex, p->is->annex))
+        return;
+    pl_display_line(
+        p->w,
+        pl_roster_has_annex(p->was)
+            ? "Change the roster's annex:"
+            : "Have the vaults renew their secrets whenever the administrators change, keep each "
+              "name "
+              "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
+    pl_display_paths(p->w, p->was->annex, p->is->annex, NULL);
+}
+
+/* ---- The page -------------------------------------------------------------------------------- */
 
 static void tell_settings(const struct page *p)
 {
     const struct pl_api_roster *was = &p->was->m, *is = &p->is->m;
     if (strcmp(was->name, is->name) != 0)
-        say(p, "Rename the team to %s.", is->name);
-    if (was->replicas != is->replicas)
-        say(p, "Give new keys %u replicas instead of %u.", (unsigned)is->replicas,
-            (unsigned)was->replicas);
+        pl_display_line(p->w, *was->name ? "Rename the team to %s." : "Name the team %s.",
+                        is->name);
+    if (!was->replicas)
+        pl_display_line(p->w, "Give new keys %u replicas.", (unsigned)is->replicas);
+    else if (was->replicas != is->replicas)
+        pl_display_line(p->w, "Give new keys %u replicas instead of %u.", (unsigned)is->replicas,
+                        (unsigned)was->replicas);
     if (is->has_threshold && was->threshold != is->threshold)
-        say(p, "Make new ed25519 and aes256_gcm keys threshold keys that %u vaults can use.",
+        pl_display_line(
+            p->w, "Make new ed25519 and aes256_gcm keys threshold keys that %u vaults can use.",
             (unsigned)is->threshold);
     if (was->has_threshold && !is->has_threshold)
-        say(p, "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
+        pl_display_line(p->w,
+                        "Keep new ed25519 and aes256_gcm keys WHOLE in each of their vaults.");
     if (was->has_adopted && !pl_span_eq(was->adopted, is->adopted))
-        say(p, "Stop accepting the descriptors of the owner %s.", digest_of(p, was->adopted).text);
+        pl_display_line(p->w, "Stop accepting the descriptors of the owner %s.",
+                        digest_of(p, was->adopted).text);
     if (is->has_adopted && !pl_span_eq(was->adopted, is->adopted))
-        say(p, "Accept the descriptors of the owner %s.", digest_of(p, is->adopted).text);
+        pl_display_line(p->w, "Accept the descriptors of the owner %s.",
+                        digest_of(p, is->adopted).text);
+}
+
+static void tell_descent(const struct page *p)
+{
+    const struct pl_api_roster *is = &p->is->m;
     for (size_t i = 0; i < is->previous.n; i++)
         if (!pl_span_eq(is->previous.v[i], PL_ARR(p->was->sha256)))
-            say(p, "Discard the rival roster %s, and whatever it changed.",
-                hex(is->previous.v[i].p).text);
+            pl_display_line(p->w, "Discard the rival roster %s, and whatever it changed.",
+                            hex(is->previous.v[i].p).text);
+    if (is->new_basis && pl_roster_same_admins(p->was, p->is))
+        pl_display_line(
+            p->w, "Have the vaults renew their secrets now, as after a change of administrators.");
+}
+
+/* A path belongs here only if each change of it alters the sentences. */
+static const char *const explained[] = {
+    /* pl_roster_request_read() allows only one value of these, and the title has the date. */
+    "/basis", "/serial", "/team", "/typ", "-/nonce", "/date",
+    /* tell_descent() */
+    "/new_basis", "/previous[]",
+    /* tell_people() */
+    "/members[]/key", "/members[]/name", "/members[]/role", "/groups[]/name", "/groups[]/members[]",
+    "/passkeys[]", "/quorum",
+    /* tell_custodians() */
+    "/custodians[]", "/custodian_quorum",
+    /* tell_vaults(), tell_lost(), tell_successors() and tell_restored() */
+    "/vaults[]/endpoint", "/vaults[]/vault_id", "+/lost[]", "/successors[]/from",
+    "/successors[]/to", "+/restored[]",
+    /* These are compared path by path, or shown in full. */
+    "/vault_profiles", "/config", "/policies[]/name", "/policies[]/sha256",
+    /* tell_settings() */
+    "/name", "/replicas", "/threshold", "/adopted", NULL};
+
+static void tell_rest(const struct page *p)
+{
+    const size_t before = p->w->n;
+    pl_display_line(p->w, "Also change the roster at these paths:");
+    const size_t headed = p->w->n;
+    pl_display_paths(p->w, p->was->statement, p->is->statement, explained);
+    if (p->w->n == headed)
+        p->w->n = before;
+}
+
+static pl_err tell_all(const struct page *p)
+{
+    tell_people(p);
+    tell_custodians(p);
+    tell_vaults(p);
+    tell_lost(p);
+    tell_successors(p, p->was, p->is, "No longer let");
+    tell_successors(p, p->is, p->was, "Let");
+    tell_restored(p);
+    pl_display_builds(p->w, p->was->m.vault_profiles, p->is->m.vault_profiles);
+    PL_TRY(tell_config(p));
+    PL_TRY(tell_policies(p));
+    tell_annex(p);
+    tell_settings(p);
+    tell_rest(p);
+    return PL_OK;
+}
+
+/* Nobody has signed the first roster, so its other administrators have not seen it yet. */
+static bool is_founding(const struct pl_roster *now, const struct pl_roster *next)
+{
+    return now->m.quorum > 1 && now->m.vaults.n == 0 && next->m.vaults.n > 0;
+}
+
+bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roster *next)
+{
+    for (size_t i = 0; i < next->m.members.n; i++) {
+        const struct pl_api_team_member *is = &next->m.members.v[i],
+                                        *was = member_in(now, is->name);
+        if (is->role == PL_API_ROLE_ADMIN &&
+            (!was || was->role != is->role || !pl_span_eq(was->key, is->key)))
+            return true;
+    }
+    return next->m.quorum > now->m.quorum || is_founding(now, next);
 }
 
 pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                             const struct pl_roster_request *r)
 {
-    const struct page p = {out, c, r->current, r->next};
-    say(&p, "Replace roster %llu of the team %s (%.16s):", (unsigned long long)p.was->m.serial,
-        p.was->m.name, hex(p.was->team).text);
-    tell_people(&p);
-    tell_custodians(&p);
-    tell_vaults(&p);
-    tell_lost(&p);
-    tell_successors(&p, p.was, p.is, "No longer let");
-    tell_successors(&p, p.is, p.was, "Let");
-    tell_restored(&p);
-    tell_builds(&p);
-    PL_TRY(tell_config(&p, r->m.configs));
-    PL_TRY(tell_policies(&p, r->m.policies));
-    tell_settings(&p);
+    static const struct pl_roster nothing = {.m.name = ""};
+    const struct page change = {out, c, r, r->current, r->next};
+    const struct page whole = {out, c, r, &nothing, r->next};
+    char date[PL_TIME_LEN + 1];
+    pl_time_format(date, r->next->m.date);
+    pl_display_line(out, "Replace roster %llu of the team %s (%.16s), as proposed at %s:",
+                    (unsigned long long)r->current->m.serial, r->current->m.name,
+                    hex(r->current->team).text, date);
+    PL_TRY(is_founding(r->current, r->next) ? PL_OK : tell_all(&change));
+    tell_descent(&change);
+    if (pl_roster_is_shown_whole(r->current, r->next)) {
+        pl_display_line(
+            out, "Your signature also accepts all that was decided before. This is the WHOLE "
+                 "new roster, as if the team were founded now:");
+        PL_TRY(tell_all(&whole));
+    }
     return pl_wr_end(out);
 }

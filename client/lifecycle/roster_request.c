@@ -1,6 +1,7 @@
 #include "client/lifecycle/approval.h"
 #include "client/lifecycle/roster_request.h"
 #include "policy/annex.h"
+#include "policy/config.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,6 +17,7 @@ void pl_roster_request_free(struct pl_roster_request *r)
 {
     pl_roster_put(r->current);
     pl_roster_put(r->next);
+    pl_wr_free(&r->config);
     pl_wr_free(&r->envelopes);
     pl_wr_free(&r->display);
     pl_parsed_free(&r->memory);
@@ -40,6 +42,24 @@ static void list_unsigned(struct pl_wr *w, const struct pl_roster_request *r,
         pl_wr_str(w, w->n ? ", " : "");
         pl_wr_str(w, who->name);
     }
+}
+
+bool pl_roster_names_config(const struct pl_roster *r, struct pl_crypto *c, struct pl_span config)
+{
+    uint8_t root[32];
+    return r->m.has_config && config.n && pl_config_root(c, root, config) == PL_OK &&
+           memcmp(root, r->m.config, sizeof(root)) == 0;
+}
+
+struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struct pl_crypto *c,
+                                        const struct pl_roster *of)
+{
+    for (size_t i = 0; i <= r->m.configs.n; i++) {
+        const struct pl_span text = i < r->m.configs.n ? r->m.configs.v[i] : pl_wr_span(&r->config);
+        if (pl_roster_names_config(of, c, text))
+            return text;
+    }
+    return (struct pl_span){0};
 }
 
 static pl_err read_annexes(struct pl_roster_request *r, struct pl_crypto *c)
@@ -86,6 +106,20 @@ static bool has_new_signer(const struct pl_roster *more, const struct pl_roster_
            pl_roster_signers(more, r->next) != pl_roster_signers(r->next, r->next);
 }
 
+/* The other administrators have agreed to the configuration before, and can sign without it. */
+static pl_err check_seen(const struct pl_roster_request *r, struct pl_crypto *c, bool is_new_admin)
+{
+    if (!is_new_admin && r->next->m.quorum <= r->current->m.quorum)
+        return PL_OK;
+    if (!pl_roster_is_shown_whole(r->current, r->next) || !r->next->m.has_config ||
+        pl_roster_request_config(r, c, r->next).n)
+        return PL_OK;
+    return pl_hsm_explain(
+        PL_FAIL(TEAM_CHANGE),
+        "the signer must see the vaults' configuration, which neither the request, "
+        "this folder nor a vault has; first run `pleiad constellation resume`");
+}
+
 pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
                              const struct pl_roster_request *r, struct pl_span envelope)
 {
@@ -108,7 +142,11 @@ pl_err pl_roster_request_add(struct pl_wr *out, struct pl_crypto *c,
     if (!(was && was->admin_bit) && !(is && is->admin_bit))
         return pl_hsm_explain(PL_FAIL(TEAM_ROLE), "only an administrator signs a roster");
     PL_REQUIRE(has_new_signer(more, r), APPROVAL_TWICE);
+    PL_TRY(check_seen(r, c, !was || !was->admin_bit));
+    const struct pl_span config = pl_wr_span(&r->config);
     struct pl_api_roster_request m = r->m;
+    if (config.n)
+        m.configs = (struct pl_spans){&config, 1};
     m.next = more->text;
     return pl_api_write_roster_request(out, &m);
 }

@@ -7,7 +7,7 @@
 struct pl_roster_request {
     struct pl_api_roster_request m;
     struct pl_roster *current, *next;
-    uint32_t verified; /* the custodians of `next` whose signatures this process has verified */
+    struct pl_wr config;    /* that of `next`, if the request lacks it and it was found elsewhere */
     struct pl_wr envelopes; /* each proof with the roster, as other requests have signatures */
     struct pl_wr display;   /* the difference, a line for each change, with a NUL */
     char unsigned_admins[PL_ROSTER_ADMINS * 2 * (PL_POLICY_NAME + 3)];
@@ -31,5 +31,14 @@ PL_CHECKED pl_err pl_roster_request_show(struct pl_roster_request *r, struct pl_
  */
 PL_CHECKED pl_err pl_roster_difference(struct pl_wr *out, struct pl_crypto *c,
                                        const struct pl_roster_request *r);
+/* Whether the signers see all of `next`: it has a new administrator or a higher quorum, or is the
+ * first with vaults of a team that was founded with a quorum. */
+bool pl_roster_is_shown_whole(const struct pl_roster *now, const struct pl_roster *next);
+bool pl_roster_names_config(const struct pl_roster *r, struct pl_crypto *c, struct pl_span config);
+/* The configuration of one of the request's rosters; empty if it is not known. */
+struct pl_span pl_roster_request_config(const struct pl_roster_request *r, struct pl_crypto *c,
+                                        const struct pl_roster *of);
+/* Whether `r` has exactly this entry. */
+bool pl_roster_has_custodian(const struct pl_roster *r, const struct pl_api_team_custodian *entry);
 
 #endif

@@ -5,7 +5,28 @@
 #include "client/team/team.h"
 #include "policy/annex.h"
 
-/* TEAM_CHANGE, with the cause, unless every vault of this roster says that it supports annexes. */
-PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m);
+/* TEAM_CHANGE, with the cause, if a vault of this roster does not support annexes. */
+PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
+                                         bool must_answer);
+
+/* Where documents are looked for: in a folder, and then at the vaults of a roster. */
+struct pl_document_sources {
+    struct pl_app *app;
+    const char *folder;
+    const struct pl_api_roster *vaults;
+};
+struct pl_document_sources pl_team_sources(const struct pl_team *team);
+
+enum { PL_DOCUMENT_NAME_SIZE = 96 };
+/* The name of an annex's file in a folder or a backup, with a leading slash. */
+void pl_annex_file_name(char out[static PL_DOCUMENT_NAME_SIZE], const uint8_t sha256[static 32]);
+/* These two leave *out empty if no source has the document. Free it in any case. */
+PL_CHECKED pl_err pl_annex_obtain(struct pl_wr *out, struct pl_document_sources from,
+                                  const struct pl_roster *of);
+PL_CHECKED pl_err pl_config_obtain(struct pl_wr *out, struct pl_document_sources from,
+                                   const struct pl_roster *of);
+/* Gives the team's rosters the annexes that can be found, and keeps those in the folder. The file
+ * of the rosters cannot have them, because released programs read it. */
+PL_CHECKED pl_err pl_team_keep_annexes(const struct pl_team *team);
 
 #endif

@@ -312,6 +312,16 @@ static pl_err set_custodians(struct pl_team *team, const struct pl_team_change *
     return PL_OK;
 }
 
+/* Signers must get a certificate that is too large for a request from a file. */
+static pl_err add_certificate(struct pl_roster_draft *d, struct pl_bytes certificate)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_api_custodian_certificate m = {pl_span_of(certificate)};
+    return pl_api_write_custodian_certificate(&text, &m) == PL_OK
+               ? add_document(d, pl_wr_span(&text))
+               : PL_OK;
+}
+
 static pl_err renew_custodian(struct pl_team *team, const struct pl_team_change *c)
 {
     struct pl_roster_draft *d = team->draft;
@@ -322,7 +332,7 @@ static pl_err renew_custodian(struct pl_team *team, const struct pl_team_change 
     PL_TRY(new_custodian(&next, team, (struct pl_custodian_name){old->name, old->fingerprint},
                          c->openpgp, true));
     d->custodian[old - d->custodian] = next;
-    return PL_OK;
+    return add_certificate(d, c->certificate);
 }
 
 static pl_err change_custodians(struct pl_team *team, const struct pl_team_change *c)
@@ -393,7 +403,7 @@ static pl_err upgrade(struct pl_team *team, bool required)
 {
     if (team->info.upgraded || team->draft->annex.n)
         return PL_OK;
-    pl_err e = pl_team_supports_annex(team, &team->draft->m);
+    pl_err e = pl_team_supports_annex(team, &team->draft->m, true);
     if (e == PL_OK)
         e = set_annex(team, PL_LIT(PL_ANNEX_EMPTY));
     if (required || pl_err_code(e) != PL_E_TEAM_CHANGE)
@@ -423,6 +433,18 @@ static pl_err change_policy(struct pl_team *team, const struct pl_team_change *c
     return PL_OK;
 }
 
+static pl_err check_newcomers(const struct pl_team *team)
+{
+    const struct pl_roster_draft *d = team->draft;
+    struct pl_api_team_vault vault[PL_VAULTS_MAX];
+    struct pl_api_roster added = {.vaults.v = vault};
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        if (!pl_roster_vault(pl_anchor_roster(team->anchor), d->vault[i].vault_id))
+            vault[added.vaults.n++] = d->vault[i];
+    return team->info.upgraded && added.vaults.n ? pl_team_supports_annex(team, &added, false)
+                                                 : PL_OK;
+}
+
 static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spec *spec)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
@@ -441,7 +463,7 @@ static pl_err change_vaults(struct pl_team *team, const struct pl_vault_list_spe
     d->m.successors.v = list.successors.v;
     d->m.successors.n = list.successors.n;
     d->m.vault_profiles = list.vault_profiles;
-    return PL_OK;
+    return check_newcomers(team);
 }
 
 static bool keeps_vault(const struct pl_roster_draft *d, const uint8_t *id)
@@ -565,17 +587,22 @@ static pl_err load_draft(struct pl_roster **out, const struct pl_team *team,
     return PL_OK;
 }
 
+pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team)
+{
+    return load_draft(r, team, &team->draft->m);
+}
+
 /* *next is the draft under the present serial, and becomes the roster that follows `now`. */
 static pl_err number(struct pl_roster **next, const struct pl_team *team,
-                     const uint8_t (*rival)[32], size_t rivals)
+                     const struct pl_rivals *rivals)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_span previous[1 + PL_RIVALS_MAX] = {PL_ARR(now->sha256)};
     struct pl_api_roster m = team->draft->m;
-    for (size_t i = 0; i < rivals; i++)
-        previous[1 + i] = pl_span(rival[i], 32);
-    m.previous = (struct pl_spans){previous, 1 + rivals};
-    m.new_basis = team->draft->new_basis || rivals > 0 || !pl_roster_same_admins(now, *next);
+    for (size_t i = 0; i < rivals->n; i++)
+        previous[1 + i] = PL_ARR(rivals->sha256[i]);
+    m.previous = (struct pl_spans){previous, 1 + rivals->n};
+    m.new_basis = team->draft->new_basis || rivals->n > 0 || !pl_roster_same_admins(now, *next);
     m.serial++;
     m.has_basis = m.has_team = true;
     m.has_nonce = false;
@@ -600,28 +627,32 @@ pl_err pl_team_request(struct pl_team *team, const char *reason, struct pl_appro
     struct pl_roster *next PL_CLEANUP(pl_roster_cleanup) = NULL;
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_APPROVAL_FILE);
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
-    uint8_t rival[PL_RIVALS_MAX][32];
-    size_t rivals = 0;
+    struct pl_rivals rivals;
     *out = NULL;
     pl_hsm_enter();
     PL_TRY(begin(team));
     struct pl_roster_draft *d = team->draft;
-    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. */
-    if (now->m.vaults.n == 0 && !now->m.has_adopted)
+    PL_TRY(pl_team_rivals(&rivals, team));
+    /* An adopted owner's vaults have keys already, whose names an upgrade shows first. A vault
+     * whose rival roster has the annex would refuse one without. */
+    if ((now->m.vaults.n == 0 && !now->m.has_adopted) || rivals.has_annex)
         PL_TRY(upgrade(team, false));
     PL_TRY(load_draft(&next, team, &d->m));
-    PL_TRY(pl_team_rivals(rival, &rivals, team));
-    if (rivals == 0 && !d->new_basis && pl_span_eq(next->statement, now->statement))
+    if (rivals.n == 0 && !d->new_basis && pl_span_eq(next->statement, now->statement))
         return PL_OK;
-    PL_TRY(number(&next, team, (const uint8_t(*)[32])rival, rivals));
+    PL_TRY(number(&next, team, &rivals));
     const struct pl_api_roster_request m = {.configs = {d->config, d->configs},
                                             .current = now->text,
                                             .next = next->text,
                                             .policies = list_documents(d, now),
                                             .has_reason = reason && *reason,
                                             .reason = reason};
-    if (pl_api_write_roster_request(&text, &m) != PL_OK)
-        return refuse("a reason is UTF-8 text of at most 1024 bytes", "");
+    const pl_err e = pl_api_write_roster_request(&text, &m);
+    if (e != PL_OK)
+        return refuse(pl_err_code(e) == PL_E_NO_SPACE
+                          ? "a request has at most 1 MiB; approve fewer policies at once"
+                          : "a reason is UTF-8 text of at most 1024 bytes",
+                      "");
     PL_TRY(pl_approval_open(out, text.p, text.n));
     return pl_team_check(team, *out);
 }

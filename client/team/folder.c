@@ -1,5 +1,5 @@
 /* A member's folder: founding a team, inviting to it, and joining it. */
-#include "client/team/team.h"
+#include "client/team/documents.h"
 #include "platform/input/input.h"
 
 #include <stdlib.h>
@@ -69,6 +69,33 @@ static pl_err first_roster(struct pl_roster **out, struct pl_crypto *c,
     return pl_hsm_explain(e, "%s", why.text);
 }
 
+/* Other changes depend on the team's id, which is the digest of this roster. */
+static pl_err change_people(struct pl_team *team, const struct pl_team_change *given)
+{
+    struct pl_team_change c;
+    PL_TRY(pl_hsm_copy_sized(&c, sizeof(c), given));
+    if (c.policy_name || c.vaults || c.config.n || c.renew_custodian || c.restores || c.upgrade)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "a first roster has only people and defaults");
+    return pl_team_change(team, &c);
+}
+
+/* Drafts the changes for a team that exists only in memory, and replaces *r by the result. */
+static pl_err add_founders(struct pl_roster **r, struct pl_crypto *c, const struct pl_team_spec *s)
+{
+    struct pl_vault_list *list PL_CLEANUP(pl_vault_list_free) = NULL;
+    PL_TRY(pl_team_list_extend(&list, NULL, *r));
+    struct pl_team team = {.app = &(struct pl_app){.crypto = c},
+                           .anchor = &(struct pl_anchor){.list = list}};
+    pl_err e = PL_OK;
+    for (size_t i = 0; e == PL_OK && i < s->changes; i++)
+        e = change_people(&team, s->change[i]);
+    if (e == PL_OK)
+        e = pl_roster_draft_load(r, &team);
+    pl_roster_draft_free(&team.draft);
+    return e;
+}
+
 static pl_err choose_instance(uint8_t out[static 32], const char *folder)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
@@ -96,6 +123,7 @@ pl_err pl_team_create(const char *folder, const struct pl_team_spec *given)
     PL_TRY(spec.threshold ? PL_OK : pl_hsm_folder_number(&spec.threshold, folder, "/threshold"));
     PL_TRY(pl_crypto_new(&c));
     PL_TRY(first_roster(&r, c, &spec));
+    PL_TRY(spec.changes ? add_founders(&r, c, &spec) : PL_OK);
     PL_ASSERT(r);
     PL_TRY(choose_instance(anchor.instance_id, folder));
     PL_TRY(pl_team_list_extend(&list, NULL, r));
@@ -130,6 +158,7 @@ static pl_err open_team(struct pl_team *team, const char *folder)
     PL_TRY(pl_hsm_join(team->folder, folder, ""));
     const pl_err e = pl_hsm_folder_anchor(&team->anchor, team->app, folder);
     PL_TRY(*team->app->detail ? pl_hsm_explain(e, "%s", team->app->detail) : e);
+    PL_TRY(pl_team_keep_annexes(team));
     return pl_team_inform(team);
 }
 

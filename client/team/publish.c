@@ -3,7 +3,7 @@
 #include "client/hsm/round.h"
 #include "client/lifecycle/approval.h"
 #include "client/lifecycle/roster_request.h"
-#include "client/team/team.h"
+#include "client/team/documents.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,7 +59,7 @@ static struct pl_round round_of(struct delivery *d, uint64_t vaults)
 /* ---- Rivals ---------------------------------------------------------------------------------- */
 
 /* A faulty vault gains nothing by an invented rival: only a vault that has it could leave it. */
-static bool find_rival(uint8_t out[static 32], const struct pl_team *team, struct pl_span answer)
+static void add_rival(struct pl_rivals *rivals, const struct pl_team *team, struct pl_span answer)
 {
     const struct pl_roster *now = pl_anchor_roster(team->anchor);
     struct pl_roster *r PL_CLEANUP(pl_roster_cleanup) = NULL;
@@ -67,14 +67,19 @@ static bool find_rival(uint8_t out[static 32], const struct pl_team *team, struc
     struct pl_api_roster_chain m;
     if (pl_parse(&parsed, PL_API_roster_chain, &m, answer) != PL_OK || m.rosters.n != 1 ||
         pl_roster_load(&r, team->app->crypto, m.rosters.v[0], NULL) != PL_OK)
-        return false;
-    memcpy(out, r->sha256, sizeof(r->sha256));
-    return r->m.serial == now->m.serial && memcmp(r->team, now->team, sizeof(r->team)) == 0 &&
-           memcmp(r->sha256, now->sha256, sizeof(r->sha256)) != 0;
+        return;
+    bool is_new = r->m.serial == now->m.serial &&
+                  memcmp(r->team, now->team, sizeof(r->team)) == 0 &&
+                  memcmp(r->sha256, now->sha256, sizeof(r->sha256)) != 0;
+    for (size_t k = 0; k < rivals->n; k++)
+        is_new = is_new && memcmp(rivals->sha256[k], r->sha256, sizeof(r->sha256)) != 0;
+    if (!is_new)
+        return;
+    memcpy(rivals->sha256[rivals->n++], r->sha256, sizeof(r->sha256));
+    rivals->has_annex |= pl_roster_has_annex(r);
 }
 
-pl_err pl_team_rivals(uint8_t out[static PL_RIVALS_MAX][32], size_t *out_n,
-                      const struct pl_team *team)
+pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team)
 {
     struct delivery *d PL_CLEANUP(delivery_free) = calloc(1, sizeof(*d));
     char path[64];
@@ -85,17 +90,13 @@ pl_err pl_team_rivals(uint8_t out[static PL_RIVALS_MAX][32], size_t *out_n,
     r.method = "GET";
     r.path = path;
     r.deadline_ms = SURVEY_MS;
-    *out_n = 0;
+    *out = (struct pl_rivals){0};
     if (!r.vaults)
         return PL_OK;
     PL_TRY(pl_round_run_as(&r, team->app, NULL));
-    for (size_t i = 0; i < d->vaults && *out_n < PL_RIVALS_MAX; i++) {
-        const struct pl_hsm_result *a = r.answer[i];
-        bool is_new = a->error == PL_OK && find_rival(out[*out_n], team, pl_span(a->bytes, a->n));
-        for (size_t k = 0; k < *out_n; k++)
-            is_new = is_new && memcmp(out[k], out[*out_n], 32) != 0;
-        *out_n += is_new;
-    }
+    for (size_t i = 0; i < d->vaults && out->n < PL_RIVALS_MAX; i++)
+        if (r.answer[i]->error == PL_OK)
+            add_rival(out, team, pl_span(r.answer[i]->bytes, r.answer[i]->n));
     return PL_OK;
 }
 
@@ -222,11 +223,28 @@ pl_err pl_team_apply(struct pl_team *team, const struct pl_approval *request,
     list = NULL;
     PL_TRY(pl_anchor_follow(team->anchor, team->app, taken));
     team->anchor->unconfirmed = false;
+    PL_TRY(pl_team_keep_annexes(team));
     return pl_team_inform(team);
+}
+
+/* A request carries an unchanged configuration only from its first signature on, and not at all if
+ * a released program made that. */
+static pl_err show_config(const struct pl_team *team, struct pl_approval *request)
+{
+    struct pl_roster_request *r = &request->content->roster;
+    if (!r->next || !r->next->m.has_config || !pl_roster_is_shown_whole(r->current, r->next) ||
+        pl_roster_request_config(r, request->crypto, r->next).n)
+        return PL_OK;
+    pl_wr_free(&r->config);
+    PL_TRY(pl_config_obtain(&r->config, pl_team_sources(team), r->next));
+    const pl_err e = pl_roster_request_show(r, request->crypto);
+    request->content->info.display = e == PL_OK ? (const char *)r->display.p : "";
+    return e;
 }
 
 pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request)
 {
     pl_hsm_enter();
-    return pl_approval_use_roster(request, pl_anchor_roster(team->anchor));
+    PL_TRY(pl_approval_use_roster(request, pl_anchor_roster(team->anchor)));
+    return show_config(team, request);
 }

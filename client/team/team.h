@@ -14,11 +14,17 @@ struct pl_team {
     struct pl_roster_draft *draft; /* NULL: nothing was changed */
 };
 void pl_roster_draft_free(struct pl_roster_draft **d);
+/* Replaces *r, which may be NULL, by the draft under the present serial. */
+PL_CHECKED pl_err pl_roster_draft_load(struct pl_roster **r, const struct pl_team *team);
 
 enum { PL_RIVALS_MAX = 7 };
-/* The digests of other rosters that vaults have under this one's serial. */
-PL_CHECKED pl_err pl_team_rivals(uint8_t out[static PL_RIVALS_MAX][32], size_t *out_n,
-                                 const struct pl_team *team);
+/* Other rosters that vaults have under this one's serial. */
+struct pl_rivals {
+    uint8_t sha256[PL_RIVALS_MAX][32];
+    size_t n;
+    bool has_annex; /* one of them has */
+};
+PL_CHECKED pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

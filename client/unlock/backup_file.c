@@ -1,7 +1,7 @@
 /* Reading and verifying a backup's files. */
+#include "client/lifecycle/roster_request.h"
 #include "client/unlock/backup.h"
 #include "platform/input/input.h"
-#include "policy/config.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -85,9 +85,7 @@ void pl_backup_close(struct pl_backup_set *set)
 
 bool pl_backup_is_config(struct pl_crypto *c, const struct pl_roster *roster, struct pl_span text)
 {
-    uint8_t root[32];
-    return text.n && pl_config_root(c, root, pl_json_member(text, "config")) == PL_OK &&
-           memcmp(root, roster->m.config, sizeof(root)) == 0;
+    return pl_roster_names_config(roster, c, pl_json_member(text, "config"));
 }
 
 /* ---- A vault's file -------------------------------------------------------------------------- */

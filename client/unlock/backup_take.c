@@ -2,6 +2,7 @@
  * the vaults given receipts and older backups removed. */
 #include "client/hsm/round.h"
 #include "client/store/stored.h"
+#include "client/team/documents.h"
 #include "client/unlock/backup.h"
 
 #include <errno.h>
@@ -161,6 +162,22 @@ static pl_err add_config(struct taking *t)
     return PL_OK;
 }
 
+/* A new vault needs the annex of each roster in the chain. */
+static pl_err add_annex(struct taking *t, const struct pl_roster *r)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char name[PL_DOCUMENT_NAME_SIZE];
+    if (!pl_roster_has_annex(r))
+        return PL_OK;
+    pl_annex_file_name(name, r->annex_sha256);
+    if (pl_hsm_has_file(t->temporary, name))
+        return PL_OK;
+    const struct pl_document_sources from = {pl_hsm_lock(t->hsm), t->hsm->folder, &t->roster->m};
+    PL_TRY(pl_hsm_unlock(t->hsm, pl_annex_obtain(&text, from, r)));
+    PL_REQUIRE(text.n > 0, ROSTER_ANNEX);
+    return add_file(t, name, pl_wr_span(&text));
+}
+
 static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_MANIFEST_BYTES);
@@ -171,6 +188,8 @@ static pl_err write_manifest(uint8_t out_sha256[static 32], struct taking *t)
     PL_TRY(pl_entropy(t->manifest.nonce, sizeof(t->manifest.nonce)));
     PL_TRY(pl_team_chain_path(path, "", t->roster->team));
     PL_TRY(add_file(t, path, pl_wr_span(&t->list->text)));
+    for (size_t i = 0; i < t->list->chain.n; i++)
+        PL_TRY(add_annex(t, t->list->chain.roster[i]));
     PL_TRY(add_config(t));
     PL_TRY(pl_folder_each_trusted(t->hsm->folder, add_file, t));
     PL_TRY(pl_api_write_backup_manifest(&text, &t->manifest));

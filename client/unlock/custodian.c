@@ -1,6 +1,7 @@
 /* A custodian's recovery keys: generating them, decrypting them, and opening parts with them. */
 #include "client/unlock/custodian.h"
 
+#include "client/lifecycle/approval.h"
 #include "platform/name.h"
 
 #include <stdio.h>
@@ -77,11 +78,11 @@ struct pl_custodian_vault pl_custodian_row(const struct pl_api_team_vault *vault
 /* ---- New entries ----------------------------------------------------------------------------- */
 
 /* What a custodian signs: a label, the team's id and the entry without a signature, one a line. */
-static pl_err signed_text(struct pl_wr *out, const struct pl_team *team,
+static pl_err signed_text(struct pl_wr *out, const uint8_t team[static 32],
                           struct pl_api_team_custodian entry)
 {
     char id[65];
-    pl_hex(id, PL_ARR(team->info.id));
+    pl_hex(id, pl_span(team, 32));
     entry.has_signature = false;
     pl_wr_str(out, "pleiad-custodian-1\n");
     pl_wr_str(out, id);
@@ -97,7 +98,7 @@ pl_err pl_custodian_verify(const struct pl_team *team, const struct pl_api_team_
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
     if (!entry->has_signature)
         return PL_OK;
-    PL_TRY(signed_text(&text, team, *entry));
+    PL_TRY(signed_text(&text, team->info.id, *entry));
     return pl_hsm_explain(openpgp->verify(openpgp->arg, entry->fingerprint,
                                           bytes_of(pl_wr_span(&text)), bytes_of(entry->signature)),
                           "%s", PL_NAME_SHOWN(entry->name));
@@ -126,7 +127,7 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     memcpy(m.signing_key, s->keys.signing_public.raw, sizeof(m.signing_key));
     m.has_hybrid_key = s->keys.has_hybrid;
     m.hybrid_key = PL_ARR(s->keys.hybrid_public.key);
-    if (!valid || signed_text(&text, team, m) != PL_OK)
+    if (!valid || signed_text(&text, team->info.id, m) != PL_OK)
         return pl_hsm_explain(PL_FAIL(TEAM_CHANGE), "a custodian's name is UTF-8 text of 1 to 127 "
                                                     "bytes, and their fingerprint has 40 to 64");
     if (signs)
@@ -135,6 +136,52 @@ pl_err pl_custodian_generate(struct pl_wr *out, const struct pl_team *team,
     m.has_signature = signs;
     PL_TRY(pl_custodian_verify(team, &m, openpgp));
     return pl_api_write_team_custodian(out, &m);
+}
+
+/* ---- For the signers of a request ------------------------------------------------------------ */
+
+static bool lacks_certificate(pl_err e) { return pl_err_code(e) == PL_E_CUSTODIAN_UNKNOWN; }
+
+static pl_err verify_in_request(const struct pl_roster_request *r,
+                                const struct pl_api_team_custodian *entry, struct pl_bytes keyring,
+                                pl_keyring_verify_fn *verify)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(ENTRY_BYTES);
+    PL_REQUIRE(verify, CUSTODIAN_UNKNOWN);
+    PL_TRY(signed_text(&w, r->next->team, *entry));
+    const struct pl_bytes text = bytes_of(pl_wr_span(&w)), signature = bytes_of(entry->signature);
+    pl_err e = keyring.n ? verify(keyring, entry->fingerprint, text, signature)
+                         : PL_FAIL(CUSTODIAN_UNKNOWN);
+    for (size_t i = 0; lacks_certificate(e) && i < r->m.policies.n; i++) {
+        struct pl_parsed parsed PL_CLEANUP(pl_parsed_free) = {0};
+        struct pl_api_custodian_certificate m;
+        if (pl_parse(&parsed, PL_API_custodian_certificate, &m, r->m.policies.v[i]) == PL_OK)
+            e = verify(bytes_of(m.certificate), entry->fingerprint, text, signature);
+    }
+    return e;
+}
+
+pl_err pl_custodian_verify_request(const struct pl_approval *request, struct pl_bytes keyring,
+                                   pl_keyring_verify_fn *verify)
+{
+    const struct pl_roster_request *r = &request->content->roster;
+    pl_hsm_enter();
+    for (size_t i = 0; r->next && i < r->next->m.custodians.n; i++) {
+        const struct pl_api_team_custodian *entry = &r->next->m.custodians.v[i];
+        /* The first roster had no signers who could have verified it. */
+        const bool required =
+            keyring.n || r->current->m.serial == 1 || !pl_roster_has_custodian(r->current, entry);
+        const pl_err e =
+            entry->has_signature && required ? verify_in_request(r, entry, keyring, verify) : PL_OK;
+        if (lacks_certificate(e))
+            return pl_hsm_explain(
+                PL_FAIL(TEAM_CHANGE),
+                "the signature of the custodian %s cannot be verified without their certificate; "
+                "give it to `pleiad approval sign` with --custodians",
+                PL_NAME_SHOWN(entry->name));
+        PL_TRY(pl_hsm_explain(e, "%s", PL_NAME_SHOWN(entry->name)));
+    }
+    return PL_OK;
 }
 
 /* ---- At the custodian's desk ----------------------------------------------------------------- */

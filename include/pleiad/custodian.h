@@ -44,6 +44,18 @@ struct pl_custodian_info {
 PL_API bool pl_custodian_at(const struct pl_team *team, size_t i, struct pl_custodian_info *out);
 PL_API unsigned pl_custodian_quorum(const struct pl_team *team); /* 0: there are none */
 
+/* Verifies a detached signature with the certificate of `keyring` that has this fingerprint. The
+ * keyring may come from an attacker. CUSTODIAN_UNKNOWN if it lacks that certificate. */
+typedef pl_err pl_keyring_verify_fn(struct pl_bytes keyring, const char *fingerprint,
+                                    struct pl_bytes text, struct pl_bytes signature);
+/* For each signer of a request: verifies the custodians' signatures that it adds, or all of them if
+ * `keyring` is not empty. The certificates come from `keyring`, or else from the request.
+ * CUSTODIAN_SIGNATURE if a signature is false; TEAM_CHANGE if a certificate is missing, or if there
+ * is something to verify and `verify` is NULL. */
+PL_API_CHECKED pl_err pl_custodian_verify_request(const struct pl_approval *request,
+                                                  struct pl_bytes keyring,
+                                                  pl_keyring_verify_fn *verify);
+
 struct pl_custodian;
 
 /* Acts as this present or former custodian. The seed is decrypted when it is first needed. `team`

@@ -32,6 +32,8 @@ PL_API_CHECKED pl_err pl_folder_key_name(char out[PL_HSM_PATH_SIZE], const char 
 /* Records the name of the member's key; NULL: it is the folder's identity.pem. */
 PL_API_CHECKED pl_err pl_team_set_identity(const char *folder, const char *key_name);
 
+struct pl_team_change;
+
 struct pl_team_spec {
     size_t size;
     const char *name, *member; /* of the team, and of its first administrator */
@@ -39,10 +41,14 @@ struct pl_team_spec {
     unsigned replicas;         /* of a new typed key; 0: the folder's default, or three */
     struct pl_bytes adopted;   /* the SubjectPublicKeyInfo of a sole owner, or empty */
     unsigned threshold;        /* as in pl_team_change; 0: the folder's default, or 1 */
+    /* Further members, groups, custodians and the quorum. They are part of the first roster, which
+     * nobody signs, so the founder is never a quorum alone. */
+    const struct pl_team_change *const *change;
+    size_t changes;
 };
 #define PL_TEAM_SPEC(...) ((struct pl_team_spec){.size = sizeof(struct pl_team_spec), __VA_ARGS__})
-/* Makes an existing folder that of a new team of one. It keeps the folder's instance id, if there
- * is one. Errors: TEAM_FOLDER, ROSTER_FORM, FILE_*. */
+/* Makes an existing folder that of a new team. It keeps the folder's instance id, if there
+ * is one. Errors: TEAM_FOLDER, TEAM_CHANGE, ROSTER_FORM, FILE_*. */
 PL_API_CHECKED pl_err pl_team_create(const char *folder, const struct pl_team_spec *spec);
 
 /* Fills an existing folder from an invitation, which decides whom the folder trusts and must come
@@ -159,7 +165,9 @@ PL_API_CHECKED pl_err pl_team_request(struct pl_team *team, const char *reason,
 
 /* Tells any request who the team's members are, so that it names its signers and accepts their
  * passkeys. A request for a roster cannot be signed before this, because the file could show a
- * false difference: ROSTER_STALE, ROSTER_FORK or ROSTER_TEAM unless it replaces this roster. */
+ * false difference: ROSTER_STALE, ROSTER_FORK or ROSTER_TEAM unless it replaces this roster.
+ * If a new administrator must see a configuration that the request lacks, it asks the vaults and
+ * writes the display again. Also call pl_custodian_verify_request() before signing. */
 PL_API_CHECKED pl_err pl_team_check(const struct pl_team *team, struct pl_approval *request);
 /* How many more administrators must sign a request for a roster, at least. *out_who, unless it is
  * NULL, becomes their possible names, valid until a signature is added. */

@@ -151,7 +151,7 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
     if (e == PL_OK)
         e = pl_entropy(random, sizeof(random));
     if (e != PL_OK)
-        return reply_error(e, "");
+        return reply_error(e, is_roster_request(request) ? pl_hsm_detail() : "");
     if (info->expires_s > console_now() + LIFE_MAX_S && !is_roster_request(request))
         return reply_refuse(422, "LIFETIME", "the request is valid for longer than vaults accept");
     pl_hex(id, PL_ARR(info->challenge));

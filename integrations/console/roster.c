@@ -1,6 +1,7 @@
 /* The roster of the team whose folder the console serves. The overview's thread reads it again, so
  * that no page and no requester waits for a vault. */
 #include "integrations/console/roster.h"
+#include "pleiad/custodian.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -193,13 +194,18 @@ void roster_stop(struct console *c)
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
+/* A console that is built without OpenPGP refuses a request with a new custodian's signature. */
+extern pl_keyring_verify_fn pl_ls_custodian_verify __attribute__((weak));
+
 pl_err roster_check(const struct console *c, struct pl_approval *request)
 {
     struct roster *r = c->roster;
     if (!r)
         return is_roster_request(request) ? PL_FAIL(ROSTER_TEAM) : PL_OK;
     pthread_mutex_lock(&r->lock);
-    const pl_err e = pl_team_check(r->now.team, request);
+    pl_err e = pl_team_check(r->now.team, request);
+    if (e == PL_OK)
+        e = pl_custodian_verify_request(request, (struct pl_bytes){0}, pl_ls_custodian_verify);
     pthread_mutex_unlock(&r->lock);
     return e;
 }

@@ -1,7 +1,8 @@
 # Quorum unlock by people. Neither the vault nor `pleiad` links any of this.
 librnp = dependency('librnp', version: '>=0.16.3')
 lib_locksmith = static_library('pl_locksmith',
-  'binding.c', 'bundle.c', 'collector.c', 'derive.c', 'derived_key.c', 'env.c', 'generate.c', 'holders.c', 'json.c',
+  'binding.c', 'bundle.c', 'collector.c', 'custodian.c',
+  'derive.c', 'derived_key.c', 'env.c', 'generate.c', 'holders.c', 'json.c',
   'packets.c', 'pcrs.c', 'pgp_cert.c', 'pgp_message.c', 'primitives.c', 'reply.c', 'secrets.c', 'shardfile.c',
   'shares.c', 'socket.c', 'util.c', 'wire.c',
   include_directories: root_inc, dependencies: [librnp, jansson] + crypto_deps)

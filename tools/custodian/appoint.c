@@ -64,7 +64,8 @@ static int renew(struct tool *t, struct tool_custodian *c)
     const int code = tool_custodian_begin(t, c);
     return code >= 0 ? code
                      : commit(t, &c->team, c->pgp,
-                              PL_TEAM_CHANGE(.renew_custodian = c->pgp->who[0].fingerprint));
+                              PL_TEAM_CHANGE(.renew_custodian = c->pgp->who[0].fingerprint,
+                                             .certificate = c->pgp->certificate));
 }
 
 static int replace(struct tool *t, struct tool_custodian *c)
@@ -151,12 +152,17 @@ int tool_custodians_ask(struct tool_pgp **out, struct tool *t)
     return code;
 }
 
-int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp)
+struct pl_team_change tool_custodians_first(const struct tool *t, const struct tool_pgp *pgp)
 {
     const unsigned quorum = (unsigned)tool_number(t, "custodian-quorum", DEFAULT_QUORUM);
-    pl_err e = pl_team_change(
-        team->team, &PL_TEAM_CHANGE(.custodian = pgp->who, .custodians = pgp->n,
-                                    .custodian_quorum = quorum, .openpgp = &pgp->openpgp));
+    return PL_TEAM_CHANGE(.custodian = pgp->who, .custodians = pgp->n, .custodian_quorum = quorum,
+                          .openpgp = &pgp->openpgp);
+}
+
+int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp)
+{
+    const struct pl_team_change change = tool_custodians_first(t, pgp);
+    pl_err e = pl_team_change(team->team, &change);
     if (e == PL_OK)
         e = tool_team_commit_now(t, team);
     if (e == PL_OK)

@@ -14,11 +14,14 @@ struct tool_pgp {
     int (*read_keyrings)(struct tool_pgp *pgp, const char *const *paths, size_t n);
     /* Puts into who[0] the one custodian whose secret key GnuPG has, or whom --custodian names. */
     int (*identify)(struct tool_pgp *pgp, const struct pl_team *team);
+    /* pl_custodian_verify_request(), with the keyrings of --custodians. */
+    int (*verify_request)(struct tool_pgp *pgp, const struct pl_approval *request);
     /* Reports an error of libpleiad, which may come from `openpgp`. */
     int (*fail)(const struct tool_pgp *pgp, const char *what, pl_err e);
     void (*close)(struct tool_pgp *pgp);
     struct pl_custodian_name who[PL_CUSTODIANS_MAX];
     size_t n;
+    struct pl_bytes certificate; /* of the custodian whom `identify` found */
 };
 /* In `pleiad` this starts the command again in pleiad-secret, so call it before any other effect.
  */
@@ -50,11 +53,26 @@ int tool_custodians_set(struct tool *t); /* pleiad team custodians */
 /* For `pleiad team init`: reads the keyrings of --custodians, or of the answer at a terminal. *out
  * stays NULL if there are none. Call it before any other effect. */
 int tool_custodians_ask(struct tool_pgp **out, struct tool *t);
+/* The change that appoints them. */
+struct pl_team_change tool_custodians_first(const struct tool *t, const struct tool_pgp *pgp);
 /* Makes those the custodians of the new team. */
 int tool_custodians_found(struct tool *t, struct tool_team *team, struct tool_pgp *pgp);
 /* Their part of `pleiad team show`: a table, and warnings. */
 PL_CHECKED pl_err tool_custodians_print(const struct tool *t, const struct pl_team *team);
 void tool_custodians_warn(const struct tool *t, const struct pl_team *team);
+
+/* ---- verify.c -------------------------------------------------------------------------------- */
+
+/* Verifies the custodians' signatures in the request that the command's first argument names. It
+ * may use tool_pgp_open(), so call it before any output. The command needs TOOL_CERTIFICATES_OPT.
+ */
+int tool_custodians_verify(struct tool *t, const struct pl_approval *request);
+
+#define TOOL_CERTIFICATES_OPT                                                                      \
+    {                                                                                              \
+        .name = "custodians", .arg = TOOL_FILE, .meta = "KEYRING", .repeats = true,                \
+        .help = "verify all custodians' signatures in a roster with these OpenPGP certificates"    \
+    }
 
 /* ---- recover.c, drill.c, report.c ------------------------------------------------------------ */
 

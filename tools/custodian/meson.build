@@ -1,1 +1,1 @@
-tool_sources += files('appoint.c', 'drill.c', 'recover.c', 'report.c', 'session.c')
+tool_sources += files('appoint.c', 'drill.c', 'recover.c', 'report.c', 'session.c', 'verify.c')

@@ -9,13 +9,17 @@
 #include <errno.h>
 #include <string.h>
 
-enum { CUSTODIANS = 3, QUORUM = 2, WORDS_MAX = 24, FILE_BYTES = 256 * 1024 };
+enum { CUSTODIANS = 3, WORDS_MAX = 24, FILE_BYTES = 256 * 1024 };
 
 static const struct person {
-    const char *name, *role, *group; /* a custodian has no role, and is no member */
+    const char *name, *role, *group; /* without a role, they are in the first roster */
 } people[] = {
-    {"ben", "admin", NULL},          {"cy", "admin", NULL},      {"agent1", "creator", "agents"},
-    {"agent2", "creator", "agents"}, {"custodian1", NULL, NULL}, {"custodian2", NULL, NULL},
+    {"ben", NULL, NULL},
+    {"cy", NULL, NULL},
+    {"agent1", "creator", "agents"},
+    {"agent2", "creator", "agents"},
+    {"custodian1", NULL, NULL},
+    {"custodian2", NULL, NULL},
     {"custodian3", NULL, NULL},
 };
 
@@ -95,7 +99,7 @@ int tool_dev_team_choose(struct dev *d)
     return tool_dev_report(d, write_file(d, "founding", PL_LIT("")));
 }
 
-/* ---- Before the vaults: ann and the custodians ----------------------------------------------- */
+/* ---- Before the vaults: the administrators and the custodians -------------------------------- */
 
 void tool_dev_team_stop(struct dev *d)
 {
@@ -137,12 +141,39 @@ static pl_err make_custodians(struct dev *d)
     return e == PL_OK ? write_file(d, "custodians.asc", pl_wr_span(&keyring)) : e;
 }
 
+static pl_err make_key(struct dev *d, const char *name)
+{
+    char key[64];
+    snprintf(key, sizeof(key), "%s/identity.pem", name);
+    PL_TRY(tool_dev_remove(d, name)); /* an interrupted command may have left half a key */
+    PL_TRY(tool_dev_folder(d, name));
+    return RUN(d, NULL, "pleiad", "identity", "new", "--no-passphrase", "--out", key);
+}
+
+static pl_err renew_recovery_keys(struct dev *d)
+{
+    char home[64];
+    pl_err e = PL_OK;
+    for (unsigned i = 1; e == PL_OK && i <= CUSTODIANS; i++) {
+        snprintf(home, sizeof(home), "GNUPGHOME=custodian%u/gnupg", i);
+        e = RUN(d, NULL, home, "pleiad", "team", "custodians", "--renew",
+                "--sign-with=ben/identity.pem");
+    }
+    tool_dev_team_stop(d);
+    return e;
+}
+
 static pl_err found(struct dev *d)
 {
-    if (!d->team)
-        PL_TRY(RUN(d, NULL, "pleiad", "team", "init", "ann", "--name=acme", "--no-passphrase"));
+    if (!d->team) {
+        PL_TRY(make_key(d, "ben"));
+        PL_TRY(make_key(d, "cy"));
+        PL_TRY(RUN(d, NULL, "pleiad", "team", "init", "ann", "--name=acme", "--no-passphrase",
+                   "--admin=ben=ben/identity.pem.pub", "--admin=cy=cy/identity.pem.pub",
+                   "--quorum=2", "--custodians=custodians.asc", "--custodian-quorum=2"));
+    }
     d->team = true;
-    return RUN(d, NULL, "pleiad", "team", "custodians", "--quorum=2", "custodians.asc");
+    return renew_recovery_keys(d);
 }
 
 int tool_dev_team_found(struct dev *d)
@@ -209,7 +240,6 @@ static pl_err complete(struct dev *d)
         PL_TRY(people[i].role ? add_member(d, team.team, &people[i]) : PL_OK);
     /* New policies name this group, so a console that joins it later sees every key. */
     PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.member = "ann", .group = "auditors")));
-    PL_TRY(pl_team_change(team.team, &PL_TEAM_CHANGE(.quorum = QUORUM)));
     PL_TRY(tool_team_commit_now(d->t, &team));
     for (size_t i = 0; i < POLICIES; i++) {
         tool_progress(d->t, "setting up the team", PEOPLE + i, PEOPLE + POLICIES);

@@ -1,5 +1,6 @@
 /* OpenPGP for a team's custodians, who are treated as the holders of a quorum are. */
 #include "tools/custodian/custodian.h"
+#include "integrations/locksmith/custodian.h"
 #include "tools/secret/internal.h"
 
 #include <stdlib.h>
@@ -76,14 +77,8 @@ static pl_err sign_entry(void *arg, const char *fingerprint, struct pl_bytes in,
 static pl_err verify_entry(void *arg, const char *fingerprint, struct pl_bytes text,
                            struct pl_bytes signature)
 {
-    const struct pl_pgp_cert *cert = &find(arg, fingerprint)->cert;
-    for (size_t i = 0; i < cert->keys; i++)
-        if (cert->key[i].signs &&
-            pl_pgp_verify_detached(cert, i, pl_span(text.p, text.n),
-                                   pl_span(signature.p, signature.n)) == PL_OK)
-            return PL_OK;
-    pl_ls_forget();
-    return PL_FAIL(CUSTODIAN_SIGNATURE);
+    const struct pl_wr *own = &find(arg, fingerprint)->bytes;
+    return pl_ls_custodian_verify((struct pl_bytes){own->p, own->n}, fingerprint, text, signature);
 }
 
 /* ---- For commands ---------------------------------------------------------------------------- */
@@ -153,8 +148,27 @@ static int identify(struct tool_pgp *pgp, const struct pl_team *team)
         return tool_fail_with(s->t, "GnuPG", PL_FAIL(CUSTODIAN_UNKNOWN), "%s", pl_ls_detail(e));
     if (e != PL_OK)
         return fail(pgp, "GnuPG", e);
-    add_name(s, &s->holders.at[s->gnupg.holder]->cert);
+    const struct pl_ls_holder *own = s->holders.at[s->gnupg.holder];
+    add_name(s, &own->cert);
+    pgp->certificate = (struct pl_bytes){own->bytes.p, own->bytes.n};
     return -1;
+}
+
+static int verify_request(struct tool_pgp *pgp, const struct pl_approval *request)
+{
+    struct session *s = (struct session *)pgp;
+    struct pl_wr keyring PL_CLEANUP(pl_wr_free) = {0};
+    const char *path;
+    for (unsigned i = 0; (path = tool_nth(s->t, "custodians", i)); i++) {
+        const pl_err e = secret_keyring_read(&s->holders, path);
+        if (e != PL_OK)
+            return fail(pgp, path, e);
+    }
+    pl_err e = pl_ls_holders_bytes(&keyring, &s->holders);
+    if (e == PL_OK)
+        e = pl_custodian_verify_request(request, (struct pl_bytes){keyring.p, keyring.n},
+                                        pl_ls_custodian_verify);
+    return e == PL_OK ? -1 : fail(pgp, "the request", e);
 }
 
 static void close_session(struct tool_pgp *pgp)
@@ -175,6 +189,7 @@ int tool_pgp_open(struct tool_pgp **out, struct tool *t)
     s->pgp = (struct tool_pgp){.openpgp = {s, encrypt_seed, decrypt_seed, sign_entry, verify_entry},
                                .read_keyrings = read_keyrings,
                                .identify = identify,
+                               .verify_request = verify_request,
                                .fail = fail,
                                .close = close_session};
     *out = &s->pgp;

@@ -4,7 +4,8 @@
 #include "tools/constellation/vault_list.h"
 #include "tools/custodian/custodian.h"
 #include "tools/input/input.h"
-#include "tools/team/adopt.h"
+#include "tools/seats.h"
+#include "tools/team/commands.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,56 +15,7 @@ enum { DOCUMENT_MAX = 256 * 1024, INVITATION_MAX = 48 << 20, NAME_SIZE = 128 };
 static void close_request(struct pl_approval **a) { pl_approval_close(*a); }
 static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
 
-/* ---- init, join, invite ---------------------------------------------------------------------- */
-
-static int present_new(struct tool *t, struct tool_pgp *custodians)
-{
-    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
-    int code = tool_team_begin(t, &team);
-    if (code < 0 && custodians)
-        code = tool_custodians_found(t, &team, custodians);
-    return code >= 0 ? code : tool_team_print(t, &team, true);
-}
-
-static int found(struct tool *t, struct tool_pgp *custodians)
-{
-    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
-    struct pl_team_spec spec =
-        PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
-                     .member = t->args[0], .key = {spki, 0},
-                     .replicas = (unsigned)tool_number(t, "replicas", 0),
-                     .threshold = (unsigned)tool_number(t, "threshold", 0));
-    struct tool_home h;
-    pl_err e = tool_home(&h, t, true);
-    if (e != PL_OK)
-        return tool_fail(t, tool_home_name(t), e);
-    const bool adopts = tool_flag(t, "adopt"), exists = pl_team_is_folder(h.dir);
-    if (adopts && exists)
-        return adopt(t, &h);
-    if (exists || (!adopts && tool_has_owner_key(&h)))
-        return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
-                              exists ? "a team already"
-                                     : "a sole owner, whose vaults and keys --adopt takes over");
-    int code = adopts ? adopt_prepare(t, &h, &spec, owner) : -1;
-    if (code < 0)
-        code = tool_member_key(t, &h, spki, &spec.key.n);
-    if (code >= 0)
-        return code;
-    e = pl_team_create(h.dir, &spec);
-    if (e != PL_OK)
-        return tool_use_fail(t, h.dir, e);
-    return adopts ? adopt(t, &h) : present_new(t, custodians);
-}
-
-static int init(struct tool *t)
-{
-    struct tool_pgp *custodians PL_CLEANUP(tool_pgp_close) = NULL;
-    const bool adopts = tool_flag(t, "adopt");
-    if (adopts && (tool_text(t, "custodians") || tool_text(t, "custodian-quorum")))
-        return tool_usage(t, "after --adopt, add the custodians with `pleiad team custodians`");
-    const int code = adopts ? -1 : tool_custodians_ask(&custodians, t);
-    return code >= 0 ? code : found(t, custodians);
-}
+/* ---- join, invite ---------------------------------------------------------------------------- */
 
 static int tell_joined(struct tool *t, const struct tool_team *team, struct pl_span spki)
 {
@@ -119,7 +71,13 @@ static int write_document(struct tool *t, bool invitation)
     const int code = tool_team_begin(t, &team);
     if (code >= 0)
         return code;
-    if (pl_span_is(tool_roster_field(&team, "vaults"), "[]"))
+    /* The other founders need folders in which to sign the roster with the first vaults. */
+    const bool for_founders = invitation && pl_team_about(team.team)->quorum > 1;
+    const bool has_vaults = !pl_span_is(tool_roster_field(&team, "vaults"), "[]");
+    if (!has_vaults && for_founders)
+        tool_note(t, "the team has no vaults yet, so this invitation serves only for signing; "
+                     "everybody joins with a new one once the vaults are added");
+    else if (!has_vaults)
         return tool_fail_with(t, team.h.dir, PL_FAIL(TEAM_FOLDER),
                               "the team has no vaults yet; first run `pleiad constellation add` or "
                               "`pleiad dev up`");
@@ -251,6 +209,13 @@ static int remove_(struct tool *t)
 
 static int set(struct tool *t) { return change_each(t, NULL); }
 
+static bool changes_config(const struct pl_approval *request)
+{
+    const struct pl_span current = pl_json_member(tool_span(pl_approval_bytes(request)), "current");
+    return !pl_span_eq(pl_json_member(pl_json_member(current, "roster"), "config"),
+                       pl_json_member(tool_span(pl_approval_about(request)->statement), "config"));
+}
+
 static int enact(struct tool *t, struct tool_team *team, struct pl_approval *request,
                  unsigned missing)
 {
@@ -263,7 +228,7 @@ static int enact(struct tool *t, struct tool_team *team, struct pl_approval *req
     if (e != PL_OK)
         return tool_fail(t, team->h.dir, e);
     code = missing ? tool_team_ask(t, team, request) : tool_team_apply(t, team, request);
-    if (code < 0 && configs)
+    if (code < 0 && configs && changes_config(request))
         tool_note(t, "now give the vaults their configuration with `pleiad constellation resume`");
     return code;
 }
@@ -323,6 +288,17 @@ static const struct tool_opt init_opts[] = {
     {.name = "adopt",
      .arg = TOOL_FLAG,
      .help = "take over this sole owner's folder, with its vaults and keys; repeat it to resume"},
+    {.name = "admin",
+     .arg = TOOL_TEXT,
+     .meta = "NAME=KEY",
+     .repeats = true,
+     .help = "another administrator, with their public key"},
+    {.name = "quorum",
+     .arg = TOOL_NUMBER,
+     .meta = "N",
+     .min = 1,
+     .max = 16,
+     .help = "this many administrators must agree (default: 2 with --admin)"},
     {.name = "custodians",
      .arg = TOOL_FILE,
      .meta = "KEYRING",
@@ -383,6 +359,9 @@ static const struct tool_opt custodians_opts[] = {
     TOOL_HOME_OPT,
     {0},
 };
+static const struct tool_opt upgrade_opts[] = {TOOL_ROSTER_REASON_OPT, TOOL_ROSTER_OUT_OPT,
+                                               TOOL_SIGN_WITH_OPT,     TOOL_CONSOLE_OPTS,
+                                               TOOL_HOME_OPT,          {0}};
 static const struct tool_opt apply_opts[] = {
     {.name = "force", .arg = TOOL_FLAG, .help = "remove vaults although that loses keys"},
     {.name = "accept-unaccounted",
@@ -410,8 +389,9 @@ static const struct tool_opt join_opts[] = {
     TOOL_MEMBER_KEY_OPT, TOOL_NO_PASSPHRASE_OPT, TOOL_HOME_OPT, {0}};
 
 const struct tool_cmd tool_team[] = {
-    {"init", "found a team with you as its first administrator", "YOUR-NAME", 1, 1, init_opts,
-     "pleiad team init --name acme ann", init},
+    {"init", "found a team with you and any others as its administrators", "YOUR-NAME", 1, 1,
+     init_opts, "pleiad team init ann --admin ben=ben.pub --admin cy=cy.pub --quorum 2",
+     tool_team_init},
     {"add", "add members, or change their key, role or groups", "NAME[=KEY]...", 1, 64, add_opts,
      "pleiad team add --role admin --quorum 2 ben=ben.pub cy=cy.pub", add},
     {"remove", "remove members or groups", "NAME...", 1, 64, remove_opts, "pleiad team remove cy",
@@ -421,6 +401,8 @@ const struct tool_cmd tool_team[] = {
     {"custodians", "set or replace the people who can open the vaults after a disaster",
      "[KEYRING...]", 0, 64, custodians_opts, "pleiad team custodians --quorum 2 custodians.asc",
      tool_custodians_set},
+    {"upgrade", "switch on the protections that a team of an earlier release lacks", "", 0, 0,
+     upgrade_opts, "pleiad team upgrade --out request.json", tool_team_upgrade},
     {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
      "[REQUEST]", 0, 1, apply_opts, "pleiad team apply signed.json", apply},
     {"show", "show the members, vaults and builds", "", 0, 0, home_opts, "pleiad team show", show},

@@ -1,1 +1,2 @@
-tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'records.c', 'session.c', 'show.c')
+tool_sources += files('adopt.c', 'adopt_policy.c', 'commands.c', 'init.c', 'records.c', 'session.c', 'show.c',
+  'upgrade.c')

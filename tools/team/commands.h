@@ -1,0 +1,10 @@
+/* The commands of `pleiad team` that have files of their own. */
+#ifndef PL_TOOLS_TEAM_COMMANDS_H
+#define PL_TOOLS_TEAM_COMMANDS_H
+
+#include "tools/team/team.h"
+
+int tool_team_init(struct tool *t);
+int tool_team_upgrade(struct tool *t);
+
+#endif

@@ -1,0 +1,127 @@
+/* pleiad team init. */
+#include "tools/constellation/vault_list.h"
+#include "tools/custodian/custodian.h"
+#include "tools/team/adopt.h"
+#include "tools/team/commands.h"
+
+#include <string.h>
+
+enum { OTHERS_MAX = 15, NAME_SIZE = 128, DEFAULT_QUORUM = 2 };
+
+/* What the first roster has besides the founder: a change for each --admin, and one for the rest.
+ */
+struct founders {
+    char name[OTHERS_MAX][NAME_SIZE];
+    uint8_t key[OTHERS_MAX][PL_PUBLIC_KEY_SPKI_MAX];
+    struct pl_team_change change[OTHERS_MAX + 1];
+    const struct pl_team_change *list[OTHERS_MAX + 1];
+    unsigned n;
+};
+
+static void add_change(struct founders *f, struct pl_team_change change)
+{
+    f->change[f->n] = change;
+    f->list[f->n] = &f->change[f->n];
+    f->n++;
+}
+
+static int add_admin(struct founders *f, struct tool *t, const char *argument)
+{
+    const char *equals = strchr(argument, '=');
+    size_t n = 0;
+    if (!equals || f->n == OTHERS_MAX)
+        return tool_usage(t, "--admin takes NAME=KEY, for at most %d others", OTHERS_MAX);
+    char *name = f->name[f->n];
+    snprintf(name, NAME_SIZE, "%.*s", (int)(equals - argument), argument);
+    bool repeated = strcmp(name, t->args[0]) == 0;
+    for (unsigned i = 0; i < f->n; i++)
+        repeated |= strcmp(name, f->name[i]) == 0;
+    if (repeated)
+        return tool_usage(t, "%s is named twice; --admin names each of the others once", name);
+    const pl_err e = pl_public_key_read(f->key[f->n], &n, equals + 1);
+    if (e != PL_OK)
+        return tool_use_fail(t, equals + 1, e);
+    add_change(f, PL_TEAM_CHANGE(.member = name, .role = "admin", .key = {f->key[f->n], n}));
+    return -1;
+}
+
+static int read_founders(struct founders *f, struct tool *t, const struct tool_pgp *custodians)
+{
+    for (const char *argument; (argument = tool_nth(t, "admin", f->n));) {
+        const int code = add_admin(f, t, argument);
+        if (code >= 0)
+            return code;
+    }
+    struct pl_team_change rest =
+        custodians ? tool_custodians_first(t, custodians) : PL_TEAM_CHANGE();
+    rest.quorum = (unsigned)tool_number(t, "quorum", f->n ? DEFAULT_QUORUM : 1);
+    if (rest.quorum > f->n + 1)
+        return tool_usage(
+            t, "a quorum of %u needs that many administrators; name the others with --admin",
+            rest.quorum);
+    if (f->n)
+        add_change(f, rest);
+    return -1;
+}
+
+static int present_new(struct tool *t, struct tool_pgp *custodians)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    int code = tool_team_begin(t, &team);
+    if (code < 0 && custodians && !pl_custodian_quorum(team.team))
+        code = tool_custodians_found(t, &team, custodians);
+    return code >= 0 ? code : tool_team_print(t, &team, true);
+}
+
+static int create(struct tool *t, const struct tool_home *h, const struct founders *others,
+                  struct tool_pgp *custodians)
+{
+    uint8_t spki[PL_PUBLIC_KEY_SPKI_MAX], owner[PL_PUBLIC_KEY_SPKI_MAX];
+    struct pl_team_spec spec =
+        PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
+                     .member = t->args[0], .key = {spki, 0},
+                     .replicas = (unsigned)tool_number(t, "replicas", 0),
+                     .threshold = (unsigned)tool_number(t, "threshold", 0), .change = others->list,
+                     .changes = others->n);
+    const bool adopts = tool_flag(t, "adopt");
+    int code = adopts ? adopt_prepare(t, h, &spec, owner) : -1;
+    if (code < 0)
+        code = tool_member_key(t, h, spki, &spec.key.n);
+    if (code >= 0)
+        return code;
+    const pl_err e = pl_team_create(h->dir, &spec);
+    if (e != PL_OK)
+        return custodians ? custodians->fail(custodians, h->dir, e) : tool_use_fail(t, h->dir, e);
+    return adopts ? adopt(t, h) : present_new(t, custodians);
+}
+
+static int found(struct tool *t, const struct founders *others, struct tool_pgp *custodians)
+{
+    struct tool_home h;
+    const pl_err e = tool_home(&h, t, true);
+    if (e != PL_OK)
+        return tool_fail(t, tool_home_name(t), e);
+    const bool adopts = tool_flag(t, "adopt"), exists = pl_team_is_folder(h.dir);
+    if (adopts && exists)
+        return adopt(t, &h);
+    if (exists || (!adopts && tool_has_owner_key(&h)))
+        return tool_fail_with(t, h.dir, PL_FAIL(TEAM_FOLDER), "it belongs to %s",
+                              exists ? "a team already"
+                                     : "a sole owner, whose vaults and keys --adopt takes over");
+    return create(t, &h, others, custodians);
+}
+
+int tool_team_init(struct tool *t)
+{
+    struct tool_pgp *custodians PL_CLEANUP(tool_pgp_close) = NULL;
+    struct founders others = {0};
+    const bool adopts = tool_flag(t, "adopt");
+    if (adopts && (tool_text(t, "custodians") || tool_text(t, "custodian-quorum")))
+        return tool_usage(t, "after --adopt, add the custodians with `pleiad team custodians`");
+    if (adopts && tool_text(t, "admin"))
+        return tool_usage(t, "after --adopt, add the administrators with `pleiad team add`");
+    int code = adopts ? -1 : tool_custodians_ask(&custodians, t);
+    if (code < 0)
+        code = read_founders(&others, t, custodians);
+    return code >= 0 ? code : found(t, &others, custodians);
+}
