@@ -237,6 +237,7 @@ struct pl_call {
     struct pl_span idempotency_key; /* empty: none */
     struct pl_span authorization;   /* "Bearer TOKEN"; empty: none */
     struct pl_span if_match;        /* the version that a change of the policy is meant for */
+    struct pl_span on_behalf_of;    /* whom the caller says it acts for; only logged */
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
     bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
