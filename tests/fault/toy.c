@@ -1,4 +1,5 @@
 #include "fault/toy.h"
+#include "platform/store/generation.h"
 #include "test.h"
 
 #include <string.h>
@@ -96,6 +97,8 @@ static pl_err root(struct toy *t, enum pl_store_found found)
         PL_TRY(pl_store_root_make(t->dir, &t->root, t->seal_key, salt, "toy"));
     }
     PL_TRY(pl_store_root_load(t->dir, &got, NULL, t->seal_key));
+    if (t->has_generations && memcmp(got.key, t->root.key, sizeof(got.key)) == 0)
+        t->root = got;
     if (memcmp(&got, &t->root, sizeof(got)) != 0)
         broken(t, "another root key");
     t->born = true;
@@ -208,6 +211,34 @@ pl_err toy_snapshot(struct toy *t)
         t->meanwhile(t);
     struct pulled p = {t, 0, FILLER + 8 * mark.index};
     return pl_store_snapshot(t->store, &mark, pull, &p);
+}
+
+static pl_err on_sealed(void *ctx)
+{
+    (void)ctx;
+    return PL_OK;
+}
+
+pl_err toy_generation(struct toy *t)
+{
+    static const uint8_t basis[32] = {1};
+    t->has_generations = true;
+    PL_REQUIRE(toy_append(t, 8), LOG_LOCKED);
+    toy_turn(t);
+    struct pulled p = {t, 0, FILLER + 8 * t->count};
+    const struct pl_store_generation how = {.root = &t->root,
+                                            .seal_key = t->seal_key,
+                                            .sealer = "toy",
+                                            .flags = PL_GENERATION_OWN,
+                                            .roster_serial = 1,
+                                            .roster_basis = basis,
+                                            .pull = pull,
+                                            .sealed = on_sealed,
+                                            .ctx = &p};
+    const pl_err e = pl_store_begin_generation(t->store, &how);
+    if (e != PL_OK)
+        pl_store_lock(t->store, e);
+    return e;
 }
 
 static pl_err link_all(struct toy *t, struct pl_crypto *c, struct pl_store_place *out_place)

@@ -12,6 +12,7 @@ struct toy {
     const char *path;
     size_t frame_bytes, segment_bytes;
     bool archived;
+    bool has_generations; /* so a start takes the secrets that root.sealed has */
     void (*wake)(void *toy);
     void (*meanwhile)(struct toy *t); /* when a snapshot is marked, and not yet written */
     pl_err (*on_replayed)(void *toy, struct pl_store_report *report);
@@ -55,6 +56,7 @@ bool toy_append(struct toy *t, size_t bytes);
 void toy_turn(struct toy *t);
 void toy_acknowledge(struct toy *t);
 pl_err toy_snapshot(struct toy *t);
+pl_err toy_generation(struct toy *t); /* after one more entry */
 /* Links every older file, and packs every closed segment. */
 pl_err toy_pack(struct toy *t, bool extend);
 /* Links every older file, and scrubs all closed ones up to the first error. */

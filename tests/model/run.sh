@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The models of start, witnesses, time and rosters: each holds in every state that it can reach, and each planted
+# The models of start, witnesses, time, rosters and generations: each holds in every state that it can reach, and each planted
 # weakness is found. Prints TAP.
 set -u
 cd "$(dirname "$0")" || exit 1
@@ -56,4 +56,8 @@ found time 'assertion violated' -DFLOOR_AS_CEILING
 found time 'assertion violated' -DSMALLEST
 found time 'assertion violated' -DOLD_HEAD
 holds roster
+holds generation
+found generation 'assertion violated' -DSNAPSHOT_FIRST
+found generation 'assertion violated' -DPARTS_LAST
+holds lines
 exit $failed
