@@ -59,7 +59,7 @@ end:
 active proctype world()
 {
     if
-    :: timeout -> assert(misled > 0 || (serves(0) && serves(1) && serves(2)))
+    :: true -> timeout; assert(misled > 0 || (serves(0) && serves(1) && serves(2)))
     :: true
     fi;
     away = false;

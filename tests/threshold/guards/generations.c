@@ -1,7 +1,6 @@
 /* Vaults with generations, against a former quorum that knows the keys of vault 0's root. The
  * rosters are doubles that have only a basis and an annex. */
 #include "relay.h"
-#include "policy/annex.h"
 #include "policy/unlock.h"
 #include "test.h"
 #include "vault/lines.h"
@@ -54,14 +53,13 @@ static void renew(const char *vaults)
 /* The key is from before the generations. */
 static void start_generations(void)
 {
-    static struct pl_api_team_policy annex = {.name = PL_ANNEX_POLICY};
     static struct pl_api_team_vault listed;
     memset(root, 0, sizeof(root));
     memset(lineage, 0, sizeof(lineage));
     start_with_key("ed25519");
     memcpy(listed.vault_id, vault[0].self.vault_id, sizeof(listed.vault_id));
-    roster = (struct pl_roster){.m = {.policies = {&annex, 1}, .vaults = {&listed, 1}, .serial = 1},
-                                .basis = {1}};
+    roster = (struct pl_roster){
+        .m = {.vaults = {&listed, 1}, .serial = 1}, .basis = {1}, .annex_sha256 = roster.basis};
     renew("01234");
 }
 
