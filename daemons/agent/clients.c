@@ -165,26 +165,21 @@ static bool share_a_limit(const struct agent_client *a, const struct agent_clien
     return a->user == b->user && (a->socket == AGENT_TCP) == (b->socket == AGENT_TCP);
 }
 
-/* The oldest anonymous connection makes way for a new one, since otherwise a user without the token
- * could occupy every TCP connection. */
+/* TCP connections have their own slots, and take none from the Unix sockets. */
 static bool enrol(struct agent_client *c)
 {
-    struct agent_client *oldest = NULL;
-    size_t all = 0, same = 0;
+    static struct pl_slots tcp_slots = PL_SLOTS(AGENT_USER_CLIENTS_MAX);
+    size_t local = 0, same = 0;
+    if (c->socket == AGENT_TCP)
+        c->slot = pl_slot_take(&tcp_slots, c->fd);
     pthread_mutex_lock(&lock);
-    for (struct agent_client *other = clients; other; other = other->next) {
-        const bool counts = share_a_limit(c, other) && !other->evicted;
-        all++;
-        same += counts;
-        if (counts && other->anonymous)
-            oldest = other;
+    for (const struct agent_client *other = clients; other; other = other->next) {
+        local += other->socket != AGENT_TCP;
+        same += share_a_limit(c, other);
     }
-    if (same == AGENT_USER_CLIENTS_MAX && oldest) {
-        oldest->evicted = true;
-        shutdown(oldest->fd, SHUT_RDWR);
-        same--;
-    }
-    const bool room = all < AGENT_CLIENTS_MAX && same < AGENT_USER_CLIENTS_MAX;
+    const bool room = c->socket == AGENT_TCP
+                          ? c->slot != NULL
+                          : local < AGENT_CLIENTS_MAX && same < AGENT_USER_CLIENTS_MAX;
     if (room) {
         c->next = clients;
         clients = c;
@@ -219,6 +214,7 @@ void agent_client_release(struct agent_client *c)
         }
     pthread_mutex_unlock(&lock);
     if (c) {
+        pl_slot_release(c->slot);
         json_decref(c->peer);
         json_decref(c->certified);
         agent_credentials_put(&c->credentials);

@@ -22,7 +22,8 @@ struct upload {
     bool authenticated;
 };
 
-static struct MHD_Daemon *plain_server, *tls_server;
+/* They are separate, so that TCP clients cannot use up the library's limit for both. */
+static struct MHD_Daemon *unix_server, *tcp_server;
 
 static void on_connection(void *agent, struct MHD_Connection *connection, void **state,
                           enum MHD_ConnectionNotificationCode code)
@@ -146,6 +147,7 @@ static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *
 {
     struct upload *u = malloc(sizeof(*u));
     const bool known = authenticate(c, connection);
+    pl_slot_set_authenticated(c->slot, known);
     if (known)
         c->anonymous = false;
     if (u)
@@ -307,15 +309,15 @@ static struct MHD_Daemon *start_server(struct agent *agent, bool secure)
 pl_err agent_http_start(struct agent *agent)
 {
     PL_TRY(agent_http_load(agent->config));
-    plain_server = start_server(agent, false);
-    tls_server = agent->config->tls_cert ? start_server(agent, true) : NULL;
-    PL_REQUIRE(plain_server && (tls_server || !agent->config->tls_cert), DAEMON_START);
+    unix_server = start_server(agent, false);
+    tcp_server = start_server(agent, agent->config->tls_cert != NULL);
+    PL_REQUIRE(unix_server && tcp_server, DAEMON_START);
     return PL_OK;
 }
 
 void agent_http_serve(enum agent_socket socket, int fd)
 {
-    struct MHD_Daemon *server = socket == AGENT_TCP && tls_server ? tls_server : plain_server;
+    struct MHD_Daemon *server = socket == AGENT_TCP ? tcp_server : unix_server;
     struct sockaddr_storage peer = {0};
     socklen_t size = sizeof(peer);
     if (getpeername(fd, (struct sockaddr *)&peer, &size) != 0)
@@ -326,11 +328,11 @@ void agent_http_serve(enum agent_socket socket, int fd)
 
 void agent_http_stop(void)
 {
-    if (plain_server)
-        MHD_stop_daemon(plain_server);
-    if (tls_server)
-        MHD_stop_daemon(tls_server);
-    plain_server = tls_server = NULL;
+    if (unix_server)
+        MHD_stop_daemon(unix_server);
+    if (tcp_server)
+        MHD_stop_daemon(tcp_server);
+    unix_server = tcp_server = NULL;
     agent_peers_forget();
     agent_tls_forget();
 }

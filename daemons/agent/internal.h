@@ -8,6 +8,7 @@
 #include "integrations/agent_protocol/agent_protocol.h"
 #include "key/key.h"
 #include "platform/input/input.h"
+#include "platform/net/slots.h"
 #include "platform/platform.h"
 #include "pleiad/import.h"
 #include "pleiad/kv.h"
@@ -69,9 +70,10 @@ struct agent_client {
     pid_t pid;                   /* 0 over TCP */
     _Atomic int64_t deadline_ms; /* the connection is shut down then; 0: never */
     _Atomic bool anonymous;      /* it is a TCP client that has not shown the token yet */
-    bool evicted, waiting;       /* under the lock of clients.c */
+    bool waiting;                /* under the lock of clients.c */
     struct agent_client *next;
     /* Over TCP. */
+    struct pl_slot *slot;
     char address[64];
     json_t *peer;          /* the entry of --clients that makes the present request, or NULL */
     const char *operation; /* of that request */

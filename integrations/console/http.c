@@ -2,6 +2,7 @@
 #include "integrations/console/owners.h"
 #include "integrations/console/roster.h"
 #include "platform/input/input.h"
+#include "platform/net/slots.h"
 
 #include <microhttpd.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 
 enum {
     CONNECTIONS_MAX = 512,
-    CONNECTIONS_OF_ONE = 160, /* of one address, unless a proxy is in front */
+    CLOSING_MAX = 256, /* displaced connections whose threads have not ended yet */
     IDLE_S = 15,
     BODY_MAX = 32 * 1024,
     PEM_MAX = 256 * 1024,
@@ -118,6 +119,27 @@ static enum MHD_Result send_reply(struct MHD_Connection *connection, struct repl
 
 /* ---- Guards ---------------------------------------------------------------------------------- */
 
+static void on_connection(void *arg, struct MHD_Connection *connection, void **slot,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    static struct pl_slots slots = PL_SLOTS(CONNECTIONS_MAX);
+    (void)arg;
+    if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
+        pl_slot_release(*slot);
+        return;
+    }
+    const int fd =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    *slot = pl_slot_take(&slots, fd);
+    if (!*slot)
+        shutdown(fd, SHUT_RDWR);
+}
+
+static struct pl_slot *slot_of(struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
 static const char *header(struct MHD_Connection *connection, const char *name)
 {
     const char *value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
@@ -214,6 +236,7 @@ static struct reply admit(const struct console *c, struct exchange *x,
     const size_t limit = needed == ROLE_REQUESTER ? PL_APPROVAL_BYTES_MAX : BODY_MAX;
     uint64_t length = 0;
     x->role = access_role(x->person, c, bearer(connection));
+    pl_slot_set_authenticated(slot_of(connection), x->role != ROLE_NONE);
     x->body = pl_wr_heap(limit);
     struct reply r = needed == ROLE_REQUESTER ? check_requester(connection, x->role)
                                               : check_browser(c, connection, method);
@@ -280,6 +303,8 @@ static enum MHD_Result on_request(void *console, struct MHD_Connection *connecti
 {
     struct exchange *x = *context;
     (void)version;
+    if (!slot_of(connection))
+        return MHD_NO;
     if (!x)
         return begin(console, connection, path, method, context);
     if (*n > 0) {
@@ -329,7 +354,6 @@ pl_err server_start(struct console *c)
         {MHD_OPTION_HTTPS_MEM_CERT, 0, s->cert.p},
         {MHD_OPTION_HTTPS_MEM_KEY, 0, s->key.p},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
-        {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_OF_ONE, NULL},
         {MHD_OPTION_END, 0, NULL},
     };
     struct MHD_OptionItem plain[] = {{MHD_OPTION_END, 0, NULL}};
@@ -338,7 +362,8 @@ pl_err server_start(struct console *c)
     s->daemon =
         MHD_start_daemon(flags, 0, NULL, NULL, on_request, c, MHD_OPTION_LISTEN_SOCKET, s->fd,
                          MHD_OPTION_NOTIFY_COMPLETED, on_end, c, MHD_OPTION_CONNECTION_LIMIT,
-                         (unsigned)CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
+                         (unsigned)(CONNECTIONS_MAX + CLOSING_MAX), MHD_OPTION_NOTIFY_CONNECTION,
+                         on_connection, NULL, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S,
                          MHD_OPTION_ARRAY, secure ? tls : plain, MHD_OPTION_END);
     s->fd = -1;
     if (!s->daemon && secure)

@@ -9,3 +9,5 @@ foreach name : ['outages', 'roster', 'team']
 endforeach
 test('console_overview', find_program('overview.py'), env: reference_env, depends: reference_programs + [pleiad_console],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+test('connections', find_program('connections.py'), env: reference_env, depends: reference_programs + [pleiad_console],
+  suite: 'e2e', protocol: 'tap', timeout: 300)
