@@ -119,6 +119,11 @@ static pl_err write_root(struct pl_jw *j, const struct pl_root_path *r, const ch
     return PL_OK;
 }
 
+pl_err tool_config_write_root(struct pl_jw *j, const struct pl_root_path *r)
+{
+    return write_root(j, r, "custom");
+}
+
 /* What is being made, and from what. */
 struct making {
     const struct tool *t;

@@ -64,4 +64,8 @@ int tool_vault_config(struct tool *t);
 int tool_vault_operator(struct tool *t);
 int tool_vault_backup(struct tool *t); /* vault_backup.c */
 
+struct pl_root_path;
+/* Writes the certificate in a file as a custom root of a configuration. */
+PL_CHECKED pl_err tool_config_write_root(struct pl_jw *j, const struct pl_root_path *r);
+
 #endif

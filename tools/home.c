@@ -18,7 +18,7 @@ enum { LIST_MAX = 16384 };
 
 const char *tool_home_name(const struct tool *t)
 {
-    const char *dir = tool_text(t, "dir");
+    const char *dir = tool_takes(t, "dir") ? tool_text(t, "dir") : NULL;
     if (!dir)
         dir = getenv("PLEIAD_HOME");
     return dir && *dir ? dir : ".pleiad";

@@ -4,6 +4,7 @@
 #include "client/hsm/redial.h"
 #include "client/hsm/silence.h"
 #include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -405,6 +406,10 @@ static void begin_attempt(struct pl_channel *ch, int64_t deadline_ms)
         connect_failed(ch, &(struct pl_report_vault){.why = PL_FAIL(NO_MEMORY)});
         return;
     }
+    /* The I/O thread has an app of its own, which follows no roster. */
+    const struct pl_anchor *anchor = ch->all->hsm->anchor;
+    if (anchor && pl_anchor_roster(anchor))
+        pl_app_learn_authorities(ch->all->app, pl_anchor_roster(anchor)->statement);
     a->fan.by_client_key = by_client_key(ch);
     a->fan.inspects = ch->as == PL_AS_INSPECTOR;
     a->fan.accepts_unlisted = ch->as == PL_AS_SURVEYOR;

@@ -290,6 +290,26 @@ static void advise_on_vaults(struct advisor *a)
                "pleiad constellation resume");
 }
 
+static void advise_on_authorities(struct advisor *a)
+{
+    const struct pl_roster *roster = pl_anchor_roster(a->report->hsm->anchor);
+    struct pl_authorities listed = {0};
+    if (roster)
+        pl_authorities_of_roster(&listed, roster->statement);
+    for (const struct pl_authority *one = listed.one; one < listed.one + listed.n; one++) {
+        const char *keeper = pl_health_former_keeper(a->report, one);
+        struct pl_problem p = {.status = PL_HEALTH_OK};
+        if (!keeper)
+            continue;
+        say(&p, "",
+            "the TPM enrolment authority %s is older than the present administrators, so %s's "
+            "former folder may have its key, which can forge a vault's evidence; replace it as "
+            "pleiad-tpm(1) describes",
+            one->label, keeper);
+        add(a, NULL, p);
+    }
+}
+
 static void advise_on_records(struct advisor *a)
 {
     const struct pl_records_health *r = &a->report->records;
@@ -407,6 +427,7 @@ pl_err pl_health_advise(struct pl_health *h)
     PL_REQUIRE(a && advice, NO_MEMORY);
     a->report = h;
     advise_on_vaults(a);
+    advise_on_authorities(a);
     advise_on_total_loss(a);
     advise_on_records(a);
     for (size_t i = 0; i < h->entries; i++)

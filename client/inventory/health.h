@@ -190,6 +190,12 @@ void pl_holder_fail(struct pl_holder_health *holder, pl_err why, const char *det
 /* Adds a warning, unless the key has it already. */
 void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *text);
 
+/* ---- authorities.c --------------------------------------------------------------------------- */
+
+/* The latest former administrator in whose time the team accepted this authority, or NULL. */
+const char *pl_health_former_keeper(const struct pl_health *h,
+                                    const struct pl_authority *authority);
+
 /* ---- vaults.c -------------------------------------------------------------------------------- */
 
 /* NULL if the report has no such vault. */

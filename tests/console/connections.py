@@ -94,7 +94,7 @@ def test():
          '-addext subjectAltName=DNS:localhost -keyout tls.key -out tls.pem'.split())
     token = write('token', 'a-token-of-some-length', 0o600)
     for tls in (), TLS:
-        agent = Agent('agent', '--dir', team.folder('agent1'), '--listen', '127.0.0.1:0', '--token-file', token, *tls)
+        agent = Agent('agent', '--dir', team.folder('agent1'), '--listen', '127.0.0.1:0', '--listen-token', token, *tls)
         with socket.create_server(('127.0.0.1', 0)) as free:
             port = free.getsockname()[1]
         console = start(PLEIAD, 'console', '--dir', team.folder('agent2'), '--listen', f'127.0.0.1:{port}', '--json',

@@ -14,3 +14,5 @@ foreach name, how : {'year': [['simulator', '5', '1'], ['long']],
   test(name, find_program('year.py'), args: how[0], env: unlock_env + {'VAULTD': vaultd.full_path()},
     suite: ['e2e', 'plain'] + how[1], depends: typed_programs + [pleiad_agent, pleiad_secret, vaultd], protocol: 'tap', timeout: 3600)
 endforeach
+test('tpm_authority', find_program('authority.py'), env: unlock_env + {'VAULTD': vaultd.full_path()},
+  suite: ['e2e', 'plain', 'long'], depends: typed_programs + [pleiad_agent, vaultd], protocol: 'tap', timeout: 900)

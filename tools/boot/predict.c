@@ -142,9 +142,12 @@ static pl_err put_profile(struct pl_wr *out, struct boot_prediction *p, struct p
     struct pl_jw j = pl_jw(out);
     pl_jw_open(&j, '{');
     pl_jw_key(&j, "tee");
-    pl_jw_text(&j, has_root ? "custom-" TOOL_TPM_CA_LABEL : self->tee);
-    if (has_root)
+    if (has_root) {
+        tool_tpm_ca_put_tee(&j, tool_home_name(p->t), root);
         put_list(&j, "roots", root);
+    } else {
+        pl_jw_text(&j, self->tee);
+    }
     pl_jw_key(&j, "measurements");
     pl_jw_open(&j, '{');
     for (size_t i = 0; i < self->measurements; i++)

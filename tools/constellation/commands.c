@@ -140,13 +140,33 @@ static int begin(struct constellation **out, struct tool *t, bool *out_resumed)
 
 static bool sets_tcb(const struct tool *t) { return is_given(t, "tcb") || is_given(t, "min-tcb"); }
 
-static int finish(struct constellation *c, const char *with)
+static bool sets_config(const struct tool *t)
+{
+    return is_given(t, "pin-witnesses") || is_given(t, "with") || is_given(t, "allow") ||
+           is_given(t, "disallow");
+}
+
+static bool sets_nothing(const struct tool *t)
+{
+    return !sets_config(t) && !sets_tcb(t) && !sets_defaults(t) &&
+           !is_given(t, "withdraw-authority");
+}
+
+static int ask_for_setting(struct tool *t)
+{
+    return tool_usage(t, "give --with, --allow, --disallow, --replicas, --threshold, "
+                         "--pin-witnesses, --tcb, --min-tcb or --withdraw-authority, or put a "
+                         "team's new enrolment authority into roots/tpm");
+}
+
+/* Carries out what has been planned, including the authorities. */
+static int carry_out(struct constellation *c, const char *with)
 {
     int code = tcb_check(c);
     if (code < 0 && c->pending)
         code = plan_configuration(c, with);
-    const bool changes = c->pending || sets_tcb(c->t) || is_given(c->t, "succeeds") ||
-                         (c->team.team && sets_defaults(c->t));
+    const bool changes = c->pending || c->new_authorities || sets_tcb(c->t) ||
+                         is_given(c->t, "succeeds") || (c->team.team && sets_defaults(c->t));
     if (code < 0 && changes)
         code = profiles_check_builds(c);
     if (code < 0 && changes && c->team.team)
@@ -154,6 +174,12 @@ static int finish(struct constellation *c, const char *with)
     if (code < 0 && changes)
         code = apply(c);
     return code < 0 ? status_print(c) : code;
+}
+
+static int finish(struct constellation *c, enum proposal proposal)
+{
+    const int code = authorities_plan(c, proposal, NULL);
+    return code < 0 ? carry_out(c, NULL) : code;
 }
 
 static int unknown_member(const struct tool *t, const char *name)
@@ -227,7 +253,7 @@ static int add(struct tool *t)
         return code;
     c->pending |= tool_flag(t, "pin-witnesses") && !c->r.pin_witnesses;
     c->r.pin_witnesses |= tool_flag(t, "pin-witnesses");
-    return finish(c, NULL);
+    return finish(c, PROPOSE_NEW);
 }
 
 static int remove_vaults(struct tool *t)
@@ -244,7 +270,7 @@ static int remove_vaults(struct tool *t)
         else if (!resumed)
             code = unknown_member(t, t->args[i]);
     }
-    return code < 0 ? finish(c, NULL) : code;
+    return code < 0 ? finish(c, PROPOSE_NONE) : code;
 }
 
 static int change_creators(struct constellation *c, const char *option, bool allow)
@@ -280,16 +306,29 @@ static int set_defaults(const struct constellation *c)
     return e == PL_OK ? -1 : tool_fail(c->t, c->h.dir, e);
 }
 
+/* The file of --with may have roots of its own, so that option changes no authority. */
+static int set_authorities(struct constellation *c, bool resumed)
+{
+    struct tool *t = c->t;
+    const enum proposal proposal = is_given(t, "with") ? PROPOSE_NONE
+                                   : sets_nothing(t)   ? PROPOSE_ALL
+                                                       : PROPOSE_NEW;
+    const int code = authorities_plan(c, proposal, tool_text(t, "withdraw-authority"));
+    const bool has_purpose =
+        !sets_nothing(t) || resumed || c->new_authorities || c->r.authorities.n > 1;
+    return code >= 0 || has_purpose ? code : ask_for_setting(t);
+}
+
 static int set(struct tool *t)
 {
     struct constellation *c PL_CLEANUP(constellation_close) = NULL;
     bool resumed;
     const bool pin = tool_flag(t, "pin-witnesses");
-    const bool configures =
-        pin || tool_text(t, "with") || tool_nth(t, "allow", 0) || tool_nth(t, "disallow", 0);
-    if (!configures && !sets_tcb(t) && !sets_defaults(t))
-        return tool_usage(t, "give --with, --allow, --disallow, --replicas, --threshold, "
-                             "--pin-witnesses, --tcb or --min-tcb");
+    const bool configures = sets_config(t);
+    if (sets_nothing(t) && !pl_team_is_folder(tool_home_name(t)))
+        return ask_for_setting(t);
+    if (is_given(t, "with") && is_given(t, "withdraw-authority"))
+        return tool_usage(t, "give --with and --withdraw-authority in separate changes");
     int code = begin(&c, t, &resumed);
     if (code < 0)
         code = set_defaults(c);
@@ -303,7 +342,8 @@ static int set(struct tool *t)
         return code;
     c->r.pin_witnesses |= pin;
     c->pending = c->order.configures = configures;
-    return finish(c, tool_text(t, "with"));
+    code = set_authorities(c, resumed);
+    return code < 0 ? carry_out(c, tool_text(t, "with")) : code;
 }
 
 /* The roster names a configuration that was lost before any vault had it. */
@@ -312,7 +352,7 @@ static int configure_again(struct constellation *c)
     const pl_err e = derive_from_previous(c);
     if (e != PL_OK)
         return tool_fail_with(c->t, c->h.dir, e, "all vaults must answer, and be as they were");
-    return finish(c, NULL);
+    return finish(c, PROPOSE_NEW);
 }
 
 static int resume(struct tool *t)
@@ -454,6 +494,10 @@ static const struct tool_opt set_opts[] = {
      .meta = "HEX",
      .repeats = true,
      .help = "undo an earlier --allow"},
+    {.name = "withdraw-authority",
+     .arg = TOOL_TEXT,
+     .meta = "NAME",
+     .help = "stop trusting this TPM enrolment authority, which no vault may still need"},
     TCB_OPT,
     MIN_TCB_OPT,
     TOOL_DEFAULT_REPLICAS_OPT,

@@ -9,7 +9,7 @@
 #ifndef PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 #define PL_TOOLS_CONSTELLATION_CONSTELLATION_H
 
-#include "attest/attest.h"
+#include "attest/tpm/authority.h"
 #include "pleiad/inventory.h"
 #include "pleiad/unlock.h"
 #include "tools/config.h"
@@ -64,6 +64,7 @@ struct record {
     char root[HEX_SIZE], replaces[HEX_SIZE];
     char development_root[HEX_SIZE]; /* the digest of the development authority's key, or "" */
     unsigned witnesses_needed;
+    struct pl_authorities authorities; /* from authorities_plan(); each gets a profile */
 };
 
 /* A build that the caller has measured, and the file of the folder that is to hold its profile. */
@@ -103,6 +104,8 @@ struct constellation {
     bool only_reports;     /* the command waits once for vaults to start, not for each */
     bool losses_named;     /* this command has accepted the losses of its change */
     bool quorum_lost;      /* this command replaces vaults without their quorum: see lost.c */
+    bool new_authorities;  /* the change adds or withdraws a TPM enrolment authority */
+    struct pl_wr roots;    /* the next configuration's; empty if they stay */
 };
 
 /* Functions that return int give -1 to go on, or else the exit code of an error that they have
@@ -181,6 +184,20 @@ PL_CHECKED pl_err lost_put_survivors(struct pl_jw *j, const struct constellation
 /* Says what the change risks, and returns the question to confirm. */
 const char *lost_warn(const struct constellation *c);
 
+/* ---- authorities.c ---- */
+
+/* Which TPM enrolment authorities of the folder a team's change proposes for its vaults. */
+enum proposal {
+    PROPOSE_NONE,
+    PROPOSE_NEW, /* those that the configuration lacks, unless they were withdrawn */
+    PROPOSE_ALL, /* also those that it has, which may have been meant only for applications */
+};
+/* Sets c->r.authorities, c->new_authorities and c->roots, once the members are planned. It refuses
+ * if a vault that stays would lack its authority. `withdraws` is a label, or NULL. */
+int authorities_plan(struct constellation *c, enum proposal what, const char *withdraws);
+/* Whether the member runs on an enrolled TPM, and if so the digest of its authority's key. */
+bool member_authority(uint8_t out_sha256[static PL_SHA256_BYTES], const struct member *m);
+
 /* ---- profiles.c ---- */
 
 /* The claims that identify a vault's program. The first one tells which TEE they are from. */
@@ -207,7 +224,7 @@ void profiles_free(struct profiles *p);
 /* Appends `text` with `with` in place of `part`, which lies within it. */
 void put_replaced(struct pl_wr *out, struct pl_span text, struct pl_span part, struct pl_span with);
 PL_CHECKED pl_err profiles_add(struct profiles *p, struct pl_span text);
-/* The same profiles in memory. */
+/* The same profiles in memory, with one for each of r->authorities in place of the TPM's. */
 PL_CHECKED pl_err profiles_draft(struct profiles *out, const struct record *r, bool transition);
 /* Those of a canonical JSON array. With `root` they accept only that configuration. */
 PL_CHECKED pl_err profiles_copy(struct profiles *out, struct pl_span array, const char *root);

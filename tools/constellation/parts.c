@@ -83,6 +83,12 @@ void parts_explain(const struct constellation *c, const struct member *m,
                   "unverified: compare it with your own build or prediction, then have the quorum "
                   "sign `pleiad constellation update --measurement %s`",
                   m->endpoint, measurement, measurement);
+    else if (info->locked && pl_err_code(info->verdict) == PL_E_UNLOCK_MACHINE &&
+             strstr(info->evidence, PL_CUSTOM_TEE))
+        tool_note(c->t,
+                  "%s is locked. If its enrolment authority changed together with its build, "
+                  "restart it once with its previous TPM certificate. Otherwise %s",
+                  m->endpoint, pl_code_text(PL_E_UNLOCK_MACHINE));
     else if (info->locked && info->verdict != PL_OK)
         tool_note(c->t, "%s is locked: %s", m->endpoint, pl_code_text(pl_err_code(info->verdict)));
     else if (info->locked)

@@ -398,6 +398,10 @@ static pl_err put_changes(struct pl_wr *out, struct draft *d, const struct const
         pl_jw_key(&j, "limits");
         pl_jw_raw(&j, PL_LIT("{\"log_days\":365,\"archive_days\":30}"));
     }
+    if (c->roots.n) {
+        pl_jw_key(&j, "roots");
+        pl_jw_raw(&j, pl_wr_span(&c->roots));
+    }
     PL_TRY(put_create(&j, c));
     pl_jw_close(&j, '}');
     return pl_wr_end(out);
@@ -497,7 +501,10 @@ int plan_configuration(struct constellation *c, const char *with)
         return code;
     pl_err e = profiles_draft(&profiles, &c->r, false);
     if (e != PL_OK)
-        return refuse(c, c->r.name, "the vaults on one kind of TEE must have one root of trust");
+        return refuse(c, c->r.name,
+                      pl_err_code(e) == PL_E_JSON_LENGTH
+                          ? "a roster has at most 8 profiles; withdraw an enrolment authority first"
+                          : "the vaults on one kind of TEE must have one root of trust");
     e = sign(c, with, failed, &freezes);
     if (e != PL_OK)
         return c->quorum_lost ? tool_use_fail(c->t, failed, e) : tool_fail(c->t, failed, e);

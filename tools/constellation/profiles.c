@@ -67,16 +67,24 @@ static void put_config_roots(struct pl_jw *j, const struct record *r, bool trans
     pl_jw_close(j, ']');
 }
 
+/* Unless `authority` is NULL, it takes the place of the members' own root of trust. */
 static void put_profile(struct pl_jw *j, const struct record *r, const struct member *first,
-                        bool transition)
+                        const struct pl_authority *authority, bool transition)
 {
     const struct kind *kind = kind_of(first);
     char tee[PL_TEE_NAME_MAX + 1];
     tool_json_text(tee, sizeof(tee), pl_span_str(first->evidence), "tee");
+    if (authority)
+        snprintf(tee, sizeof(tee), PL_CUSTOM_TEE "%s", authority->label);
     pl_jw_open(j, '{');
     pl_jw_key(j, "tee");
     pl_jw_text(j, tee);
-    if (strncmp(tee, "sim-", 4) == 0 || strncmp(tee, "custom-", 7) == 0) {
+    if (authority) {
+        pl_jw_key(j, "roots");
+        pl_jw_open(j, '[');
+        pl_jw_hex(j, PL_ARR(authority->spki_sha256));
+        pl_jw_close(j, ']');
+    } else if (strncmp(tee, "sim-", 4) == 0 || strncmp(tee, "custom-", 7) == 0) {
         pl_jw_key(j, "roots");
         put_values(j, r, kind, "root_spki_sha256");
     }
@@ -99,7 +107,14 @@ static void put_profile(struct pl_jw *j, const struct record *r, const struct me
     pl_jw_close(j, '}');
 }
 
-/* Sets *out to the first member of a kind, or NULL. One profile names one root of trust. */
+static bool is_enrolled(const struct record *r, const struct member *m)
+{
+    uint8_t digest[PL_SHA256_BYTES];
+    return member_authority(digest, m) && pl_authorities_find(&r->authorities, digest);
+}
+
+/* Sets *out to the first member of a kind, or NULL. They must have one root of trust, unless all
+ * are under r->authorities. */
 static pl_err find_first(const struct member **out, const struct record *r, const struct kind *kind)
 {
     *out = NULL;
@@ -108,7 +123,9 @@ static pl_err find_first(const struct member **out, const struct record *r, cons
         if (!counts(m, kind))
             continue;
         *out = *out ? *out : m;
-        PL_REQUIRE(pl_span_eq(fact(m, "tee"), fact(*out, "tee")), PROFILE_ROOT);
+        PL_REQUIRE(pl_span_eq(fact(m, "tee"), fact(*out, "tee")) ||
+                       (is_enrolled(r, m) && is_enrolled(r, *out)),
+                   PROFILE_ROOT);
     }
     return PL_OK;
 }
@@ -118,7 +135,7 @@ static pl_err write_one(const struct record *r, const struct member *first, cons
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PROFILE_BYTES);
     struct pl_jw j = pl_jw(&text);
-    put_profile(&j, r, first, transition);
+    put_profile(&j, r, first, NULL, transition);
     pl_wr_u8(&text, '\n');
     PL_TRY(pl_wr_end(&text));
     return pl_file_write(path, pl_wr_span(&text), 0600, PL_FILE_REPLACE);
@@ -225,9 +242,13 @@ pl_err profiles_draft(struct profiles *out, const struct record *r, bool transit
         PL_TRY(find_first(&first, r, kind));
         if (!first)
             continue;
-        struct pl_jw j = pl_jw(begin_profile(out));
-        put_profile(&j, r, first, transition);
-        PL_TRY(end_profile(out));
+        const bool enrolled = is_enrolled(r, first);
+        for (size_t i = 0; i < (enrolled ? r->authorities.n : 1); i++) {
+            PL_REQUIRE(out->n < PROFILES_MAX, JSON_LENGTH);
+            struct pl_jw j = pl_jw(begin_profile(out));
+            put_profile(&j, r, first, enrolled ? &r->authorities.one[i] : NULL, transition);
+            PL_TRY(end_profile(out));
+        }
     }
     return PL_OK;
 }

@@ -109,7 +109,8 @@ static int open_for_team(struct constellation *c)
 {
     pl_err e = tool_team_open(&c->team, &c->h);
     if (e != PL_OK)
-        return tool_use_fail(c->t, c->h.dir, e);
+        return c->team.app ? tool_use_fail(c->t, c->h.dir, e)
+                           : tool_app_fail(c->t, NULL, c->h.dir, e);
     c->app = c->team.app;
     c->team.cosigner = c->order.cosigner;
     pl_app_redial(c->app, !c->order.unattended);
@@ -137,7 +138,8 @@ static int open_for_owner(struct constellation *c)
 
 static int refuse_team_options(struct tool *t)
 {
-    static const char *const names[] = {"sign-with", "reason", "out", "succeeds"};
+    static const char *const names[] = {"sign-with", "reason", "out", "succeeds",
+                                        "withdraw-authority"};
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
         if (tool_takes(t, names[i]) && tool_nth(t, names[i], 0))
             return tool_usage(t, "--%s is for a team's folder", names[i]);
@@ -216,6 +218,7 @@ void constellation_close(struct constellation **c)
     tool_team_close(&(*c)->team);
     pl_wr_free(&(*c)->r.config);
     pl_wr_free(&(*c)->list);
+    pl_wr_free(&(*c)->roots);
     if ((*c)->lock >= 0)
         close((*c)->lock);
     free(*c);

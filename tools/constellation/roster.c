@@ -65,7 +65,8 @@ static pl_err draft(struct constellation *c)
 {
     struct listing l PL_CLEANUP(listing_free) = {0};
     struct pl_wr previous PL_CLEANUP(pl_wr_free) = {0};
-    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost);
+    struct pl_team_change change = PL_TEAM_CHANGE(.vaults = &l.spec, .quorum_lost = c->quorum_lost,
+                                                  .new_basis = c->new_authorities);
     const bool configures = c->pending && !c->same_config;
     /* Without a quorum nothing serves under the previous configuration. */
     const bool transition = configures && !c->quorum_lost;

@@ -157,6 +157,8 @@ static int remove_one(struct tool *t, struct tool_team *team, const char *name)
         c.group = name;
     else
         c.member = name;
+    if (c.member && !c.group)
+        tool_team_warn_of_authorities(t, team, name);
     return change(t, team, name, c);
 }
 

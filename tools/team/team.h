@@ -51,6 +51,9 @@ int tool_not_for_team(struct tool *t, const char *instead);
 /* Warns if the members that the arguments name have written secrets, which only they can reshare.
  */
 void tool_team_warn_of_secrets(const struct tool *t);
+/* If the leaver is an administrator, says how to replace the TPM enrolment authorities. */
+void tool_team_warn_of_authorities(const struct tool *t, const struct tool_team *team,
+                                   const char *leaver);
 /* Refuses a request whose removal of vaults would now lose something, unless --force is given.
  * Afterwards no repair could reach those vaults. */
 int tool_check_losses(struct tool *t, const struct tool_team *team,

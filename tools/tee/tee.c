@@ -205,13 +205,17 @@ static void put_list(struct pl_jw *j, const char *name, struct pl_span value)
 
 /* Registers are listed in place of their digest, so that a refusal can name the one that differs.
  */
-static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const struct pins *pins)
+static void put_profile(struct pl_jw *j, const struct pl_tee_self *self, const struct pins *pins,
+                        const char *folder)
 {
     pl_jw_open(j, '{');
     pl_jw_key(j, "tee");
-    pl_jw_text(j, pins->has_root ? "custom-" TOOL_TPM_CA_LABEL : self->tee);
-    if (pins->has_root)
+    if (pins->has_root) {
+        tool_tpm_ca_put_tee(j, folder, pins->root);
         put_list(j, "roots", PL_ARR(pins->root));
+    } else {
+        pl_jw_text(j, self->tee);
+    }
     pl_jw_key(j, "measurements");
     pl_jw_open(j, '{');
     for (size_t i = 0; i < self->measurements; i++) {
@@ -245,7 +249,7 @@ static int write_profile(struct tool *t, const struct machine *m)
     e = find_tpm_authority(&pins, m);
     if (e != PL_OK)
         return tool_tee_fail(t, m->self->tee, e);
-    put_profile(&j, m->self, &pins);
+    put_profile(&j, m->self, &pins, tool_home_name(t));
     pl_wr_u8(&w, 0);
     e = pl_wr_end(&w);
     if (e != PL_OK)

@@ -2,9 +2,11 @@
 
 #include "attest/attest.h"
 #include "attest/runtime.h"
+#include "attest/tpm/authority.h"
 #include "attest/tpm/tpm.h"
 #include "base/der.h"
 #include "platform/platform.h"
+#include "tools/roots.h"
 
 #include <errno.h>
 #include <string.h>
@@ -229,4 +231,32 @@ pl_err tool_tpm_ca_of(bool *out_found, uint8_t out_sha256[static PL_SHA256_BYTES
     pl_err e = pl_sha256_one(c, out_sha256, last->spki);
     pl_crypto_free(c);
     return e;
+}
+
+static bool has_key(const char *path, const uint8_t sha256[static PL_SHA256_BYTES])
+{
+    struct pl_wr der PL_CLEANUP(pl_wr_free) = {0};
+    uint8_t digest[PL_SHA256_BYTES];
+    struct pl_crypto *c = NULL;
+    struct pl_cert cert;
+    const bool readable = tool_root_read(&der, path) == PL_OK &&
+                          pl_cert_parse(&cert, pl_wr_span(&der), PL_CERT_MAX, NULL, 0) == PL_OK &&
+                          pl_crypto_new(&c) == PL_OK &&
+                          pl_sha256_one(c, digest, cert.spki) == PL_OK;
+    pl_crypto_free(c);
+    return readable && memcmp(digest, sha256, sizeof(digest)) == 0;
+}
+
+void tool_tpm_ca_put_tee(struct pl_jw *j, const char *folder,
+                         const uint8_t sha256[static PL_SHA256_BYTES])
+{
+    struct pl_root_paths files = {0};
+    char tee[PL_TEE_NAME_MAX + 1];
+    size_t i = 0;
+    (void)!pl_root_paths_of_folder(&files, folder); /* a vault's host needs no folder */
+    while (i < files.n && !has_key(files.root[i].path, sha256))
+        i++;
+    snprintf(tee, sizeof(tee), PL_CUSTOM_TEE "%s",
+             i < files.n ? files.root[i].label : TOOL_TPM_CA_LABEL);
+    pl_jw_text(j, tee);
 }

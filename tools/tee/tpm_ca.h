@@ -23,6 +23,11 @@ PL_CHECKED pl_err tool_tpm_ca_certify(const struct tool_home *h, struct pl_wr *o
 PL_CHECKED pl_err tool_tpm_ca_of(bool *out_found, uint8_t out_sha256[static PL_SHA256_BYTES],
                                  struct pl_span evidence);
 
+/* Writes the TEE name of the machines that this authority certified. Its label is that of its file
+ * in the folder's roots/tpm, or without one TOOL_TPM_CA_LABEL. */
+void tool_tpm_ca_put_tee(struct pl_jw *j, const char *folder,
+                         const uint8_t sha256[static PL_SHA256_BYTES]);
+
 /* Skips what precedes the first PEM block, such as a byte order mark or a login banner. */
 struct pl_span tool_from_pem(struct pl_span text);
 
