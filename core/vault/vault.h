@@ -243,6 +243,7 @@ struct pl_call {
     bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
+    bool provenance;                /* describe: it reads those about the provenance */
     bool ceremony;                  /* describe: the state of a threshold key instead */
     uint8_t staged[32];             /* promote, revoke: which */
     bool batch;                     /* the body holds several uses */

@@ -213,6 +213,12 @@ PL_API_CHECKED pl_err pl_hsm_key_load(struct pl_hsm_key **out, struct pl_hsm *hs
                                       const void *descriptor, size_t n, const char *name);
 /* Releases the handle; calls that are in flight still complete. NULL is allowed. */
 PL_API void pl_hsm_key_close(struct pl_hsm_key *key);
+/* Asks the key's vaults whether one member can have planted it for the users of `policy`, which is
+ * given as in a pl_hsm_key_spec. It succeeds if one of that policy's apps or clients created the
+ * key under it, if the quorum created the key or has changed its policy, or if the key predates the
+ * team's upgrade. Otherwise it returns DENIED, or the error of vaults that cannot be reached. It
+ * checks nothing unless an upgraded team has approved `policy`. */
+PL_API_CHECKED pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy);
 /* The key's name, valid until the key is closed. */
 PL_API const char *pl_hsm_key_name(const struct pl_hsm_key *key);
 /* The key's type, such as "ed25519", valid until the key is closed. */
