@@ -361,7 +361,7 @@ static pl_err perform(struct pl_vault *v, struct pl_turn *t, const struct pl_log
         pl_tell_unplaced(t->record, log, t->change.now);
     if (t->has_parent && t->change.birth.typed.origin == PL_API_ORIGIN_DERIVED)
         PL_TRY(pl_mark_parent(v, t, log));
-    PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : PL_OK);
+    PL_TRY(t->ceremony ? pl_check_ceremony(v, t) : pl_check_arrival(v, t));
     PL_TRY(write_entry(v, t, item));
     PL_TRY(next_record(v, t, &fresh));
     pl_err e = pl_vault_reserve(v, &t->change, fresh);

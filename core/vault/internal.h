@@ -5,6 +5,7 @@
 #include "crypto/hpke.h"
 #include "api/api.h"
 #include "policy/staged.h"
+#include "vault/arrival.h"
 #include "vault/map.h"
 #include "vault/team.h"
 #include "vault/versions.h"
@@ -503,6 +504,7 @@ struct pl_vault {
     struct pl_map pages;    /* SHA-256 of a log's origin -> struct page */
     struct pl_map rounds;   /* see member/rounds.c */
     size_t round_slots;
+    struct searches searches;
     struct order order;
     struct registers *registers;           /* NULL: there never was one */
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */
@@ -741,6 +743,7 @@ struct pl_turn {
     struct pl_wr sealed;              /* new material */
     struct use_request use;
     struct transfer_request transfer;
+    struct arrival arrival;
     struct ceremony *ceremony; /* in the arena, as the items of a use are; NULL: none */
     struct round opened;       /* the key's open ceremony when the turn began */
     bool received;             /* create: from a parcel, or as a new member of a threshold key */

@@ -148,7 +148,7 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     return pl_api_write_voucher(out, &m);
 }
 
-static pl_err check_voucher(const struct pl_turn *t, const struct pl_env *env,
+static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m)
 {
     struct pl_api_in in = {.body = m->voucher, .scratch = env->secrets};
@@ -157,6 +157,7 @@ static pl_err check_voucher(const struct pl_turn *t, const struct pl_env *env,
     uint8_t text[VOUCHED_BYTES];
     PL_REQUIRE(m->has_voucher, PARCEL);
     PL_TRY(pl_api_read_voucher(&voucher, &in));
+    pl_arrival_vouched(t, voucher.vault_id);
     PL_REQUIRE(pl_roster_vault(t->roster, voucher.vault_id) ||
                    pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
                PARCEL);

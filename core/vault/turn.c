@@ -79,6 +79,7 @@ void pl_turn_begin(struct pl_vault *v, struct pl_turn *t, const struct pl_call *
     t->record = pl_vault_find_called(v, call);
     if (t->record)
         pl_record_get(t->record);
+    pl_note_search(v, t);
     if (call->op == PL_OP_CEREMONY)
         pl_open_rounds_get_ceremony(&t->opened, v, call->handle);
     t->policy = t->record ? t->record->policy : pl_vault_decoy(v, call->handle);
@@ -160,6 +161,7 @@ void pl_turn_end(struct pl_vault *v, struct pl_turn *t)
     pl_wr_free(&t->transfer.uses);
     pl_release_uses(t);
     pl_wr_free(&t->document);
+    pl_wipe(t->arrival.question.mac, sizeof(t->arrival.question.mac));
     pl_wipe(&t->opened, sizeof(t->opened));
 }
 

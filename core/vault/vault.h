@@ -307,6 +307,9 @@ struct pl_env {
     uint64_t settled;            /* entries that are durable and cosigned */
     struct pl_generation *order; /* in locked memory. NULL: the turn generates every key itself */
     const struct pl_generation *generated; /* or NULL */
+    /* See vault/confirm.h. Both may be NULL. The key is 32 random bytes that are never stored. */
+    const uint8_t *stamp_key;
+    const struct pl_confirmation *confirmation;
 };
 
 struct pl_turn; /* one request on its way; about 32 KiB of plain heap, reusable */

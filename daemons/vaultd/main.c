@@ -108,7 +108,9 @@ static pl_err serve(struct vaultd *vd)
         .allowed_per_s = vd->opt.allowed_rate,
         .work_per_s = vd->opt.work_rate,
     };
-    pl_err e = pl_server_start(&vd->server, &cfg);
+    pl_err e = confirm_start(vd);
+    if (e == PL_OK)
+        e = pl_server_start(&vd->server, &cfg);
     pthread_mutex_unlock(&vd->quote_mutex);
     if (e != PL_OK) {
         pl_event_error("listen", vd->opt.listen, e);
@@ -277,6 +279,7 @@ static int run(struct vaultd *vd, int signals)
     pl_server_stop(vd->server, STOP_GRACE_MS);
     vd->server = NULL;
     upkeep_end(vd);
+    confirm_stop(vd);
     witnesses_stop(vd);
     advertise_stop(vd);
     evidence_stop(vd);

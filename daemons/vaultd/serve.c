@@ -122,8 +122,10 @@ static void release_parked(struct worker *w, uint64_t now_ms)
 
 /* ---- requests that hang on how late it is: vault/wait.h ---- */
 
-/* Until a head that nobody has seen yet is cosigned. */
-static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narrows)
+/* Until a head that nobody has seen yet is cosigned. `asked` is NULL, or the job that has
+ * started that round already, and has asked the source of the request's parcel. */
+static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narrows,
+                 const struct job *asked)
 {
     const struct pl_told told = {
         .code = vaultd_witnessed(w->vd) ? PL_E_TIME_UNKNOWN : PL_E_WITNESSES_AWAY,
@@ -133,10 +135,12 @@ static void hold(struct worker *w, struct pl_conn *c, uint32_t stream, bool narr
     const struct pl_known k = vaultd_known(w->vd);
     struct parked p = {.held = true,
                        .status = pl_code_http(told.code),
-                       .on = pl_wait_hold(&k),
+                       .on = asked ? asked->on : pl_wait_hold(&k),
                        .body = pl_wr_heap(PL_NET_REQUEST_MAX)};
     if (write_problem(&p.body, told, NULL) != PL_OK)
         p.body.n = 0;
+    if (asked)
+        p.confirmation = asked->confirmation;
     p.generation = w->generation;
     w->generation = (struct pl_locked){0};
     witnesses_want(w->vd, p.on.size);
@@ -161,10 +165,13 @@ static void decide_held(struct worker *w)
         const pl_conn_id conn = p->conn;
         const uint32_t stream = p->stream;
         const struct pl_locked generation = p->generation;
+        const struct pl_confirmation confirmation = p->confirmation;
         p->generation = (struct pl_locked){0};
         unpark(w, &w->held);
         w->proved = &now;
+        w->env.confirmation = &confirmation;
         decide_again(w, conn, stream, generation);
+        w->env.confirmation = NULL;
         w->proved = NULL;
     }
 }
@@ -246,8 +253,12 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
                     const struct parked *p, pl_err *e)
 {
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
+    if (pl_err_code(*e) == PL_E_TIME_UNKNOWN && pl_confirm_is_due(w->turn)) {
+        *e = confirm_queue(w, c, stream);
+        return *e == PL_OK;
+    }
     if (pl_err_code(*e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream, pl_op_row(call->op)->narrows);
+        hold(w, c, stream, pl_op_row(call->op)->narrows, NULL);
         return true;
     }
     if (pl_err_code(*e) == PL_E_KEY_GENERATING) {
@@ -545,7 +556,7 @@ static void records(struct pl_conn *c, uint32_t stream, const struct pl_request 
     }
     pl_wr_free(&p.body);
     if (pl_err_code(e) == PL_E_TIME_UNKNOWN) {
-        hold(w, c, stream, false);
+        hold(w, c, stream, false, NULL);
         return;
     }
     pl_conn_budget(c, work_of(r->body.n));
@@ -569,7 +580,7 @@ static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_requ
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p;
     pl_err e = PL_OK;
-    if (!cosign_request(c, r, &p) && !release_request(c, r, &p, &e) &&
+    if (!cosign_request(c, r, &p) && !confirm_request(c, r, &p, &e) && !release_request(c, r, &p, &e) &&
         !team_request(c, r, &p, &e) && !drills_request(c, r, &p, &e))
         return false;
     if (e != PL_OK) {
@@ -642,7 +653,9 @@ static void on_wake(struct pl_worker *pw)
             continue;
         }
         pl_address_charge(pw, j->address, j->work);
-        if (c && j->err == PL_OK && j->on.witnessed)
+        if (c && j->confirmation.verdict)
+            hold(w, c, j->stream, false, j);
+        else if (c && j->err == PL_OK && j->on.witnessed)
             wait_for_witnesses(w, c, j);
         else if (j->err == PL_OK)
             send_body(w, j->conn, j->stream, 200, false, pl_wr_span(&j->body));
@@ -715,6 +728,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
     w->env = (struct pl_env){.crypto = pl_worker_crypto(pw),
                              .keys = vd->keys,
                              .self = &vd->self,
+                             .stamp_key = vd->stamp_key,
                              .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
                              .host_readable = pl_tee_self(vd->tee)->host_readable,
                              .vault_claims = peers_vault_claims,

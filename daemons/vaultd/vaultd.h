@@ -27,6 +27,7 @@
 #include "platform/trust/trust.h"
 #include "policy/unlock.h"
 #include "vault/backup.h"
+#include "vault/confirm.h"
 #include "vault/cosign.h"
 #include "vault/lines.h"
 #include "vault/register.h"
@@ -99,6 +100,10 @@ struct job {
     uint64_t from;
     struct pl_wait on;
     struct pl_locked generation; /* a key, for generator.c */
+    /* A parcel, for confirm.c. Only such a job has a verdict. */
+    struct pl_confirm_question question;
+    uint32_t question_stream; /* 0: it has not been sent */
+    struct pl_confirmation confirmation;
     pl_err err;
     unsigned work;     /* that the caller's address pays when it is done */
     struct pl_wr body; /* the answer */
@@ -232,6 +237,8 @@ struct vaultd {
     struct heads heads;
     struct witnesses witnesses;
     struct job_queue history, generator;
+    struct confirmer *confirmer; /* NULL unless vaults are witnesses */
+    uint8_t *stamp_key;          /* likewise; in locked memory */
     struct storage storage;
     struct parts parts;
     enum pl_api_unlock opened; /* how this start got the root; 0: it has not yet */
@@ -338,6 +345,7 @@ void verdicts_free(struct vaultd *vd);
 /* serve.c: one worker's own. */
 struct parked {
     struct pl_locked generation; /* of a held request that has its key already */
+    struct pl_confirmation confirmation; /* of a held request with a parcel */
     pl_conn_id conn;
     unsigned address; /* pl_conn_address */
     uint32_t stream;
@@ -406,6 +414,15 @@ static inline struct pl_generation *generation_in(const struct pl_locked *memory
 {
     return (struct pl_generation *)(void *)memory->base;
 }
+
+/* confirm.c */
+PL_CHECKED pl_err confirm_start(struct vaultd *vd); /* before the workers start */
+void confirm_stop(struct vaultd *vd);               /* after they have stopped */
+/* Asks the source of the turn's parcel, beside the round of cosignatures that confirms the roster.
+ * The request is decided again after both. PEER_BUDGET if too many are waiting. */
+PL_CHECKED pl_err confirm_queue(struct worker *w, struct pl_conn *c, uint32_t stream);
+/* As team_request(). */
+bool confirm_request(struct pl_conn *c, const struct pl_request *r, struct parked *p, pl_err *out);
 
 /* history.c */
 PL_CHECKED pl_err history_start(struct vaultd *vd);

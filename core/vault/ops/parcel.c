@@ -2,9 +2,14 @@
 
 void pl_code_parcel(struct coder *k, struct parcel *p)
 {
-    uint8_t version = 1;
+    uint8_t version = p->stamp.n ? 2 : 1;
     pl_code_u8(k, &version);
-    pl_code_need(k, version == 1);
+    pl_code_need(k, version == 1 || version == 2);
+    if (version == 2) {
+        pl_code_vec(k, &p->stamp, PL_STAMP_BYTES);
+        pl_code_vec(k, &p->secret, PARCEL_SECRET_BYTES);
+        pl_code_need(k, p->stamp.n == PL_STAMP_BYTES && p->secret.n == PARCEL_SECRET_BYTES);
+    }
     pl_code_bytes(k, p->id, sizeof(p->id));
     pl_code_bytes(k, p->handle, sizeof(p->handle));
     pl_code_birth(k, &p->birth);

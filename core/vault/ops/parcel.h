@@ -2,7 +2,8 @@
  *
  *     u8 enum pl_hpke_kem, be56 expiry of the target's import key,
  *     then sealed to that key with HPKE:
- *     u8 1, 32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation,
+ *     u8 1, or u8 2, vec stamp and vec secret (vault/confirm.h); then
+ *     32 id, 16 handle, the key's fixed facts (pl_code_birth), its time of creation,
  *     flag frozen, its copies, quota windows and passkey counters (pl_code_annex), then per version
  *     u32 number, i64 time of creation, 16 seed, vec its material
  *
@@ -19,6 +20,7 @@ enum {
     PARCEL_HEAD_BYTES = 512, /* the most that everything but holders, windows and material takes */
     PARCEL_VERSION_BYTES = 4 + 8 + VERSION_SEED_BYTES + 4, /* besides its material */
     PARCEL_KEM_SHIFT = 56,
+    PARCEL_SECRET_BYTES = 32,
 };
 
 struct parcel {
@@ -28,8 +30,15 @@ struct parcel {
     bool frozen;
     struct copies copies;
     struct pl_span uses;
+    struct pl_span stamp, secret; /* both empty in version 1 */
 };
 void pl_code_parcel(struct coder *k, struct parcel *p);
+/* At the source: sets the stamp and the secret, in the arena, if the target may need them. */
+PL_CHECKED pl_err pl_parcel_stamp(struct parcel *p, const struct pl_turn *t,
+                                  const struct pl_env *env, const struct record *r);
+/* At the target: prepares the question for the source, and takes env->confirmation. */
+PL_CHECKED pl_err pl_arrival_prepare(struct pl_turn *t, const struct pl_env *env,
+                                     const struct parcel *p);
 
 struct parcel_version {
     uint32_t number;

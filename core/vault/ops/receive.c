@@ -106,6 +106,7 @@ pl_err pl_prepare_received_key(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(p.birth.generation <= PL_U53_MAX && p.birth.typed.wraps <= WRAPS_MAX, PARCEL);
     PL_REQUIRE(pl_uses_are_valid(p.uses) && !p.birth.typed.threshold, PARCEL);
     adopt(t, &p, env->self->vault_id);
+    PL_TRY(pl_arrival_prepare(t, env, &p));
     t->transfer.uses = pl_wr_heap(USES_BYTES);
     pl_wr_bytes(&t->transfer.uses, p.uses);
     PL_TRY(pl_wr_end(&t->transfer.uses));

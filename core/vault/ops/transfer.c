@@ -197,6 +197,7 @@ static pl_err put_parcel(struct pl_wr *out, const struct pl_turn *t, const struc
                                     PL_ARR(r->handle), PL_ARR(born)};
     PL_TRY(pl_sha256(env->crypto, head.id, parts, 4));
     memcpy(head.handle, r->handle, sizeof(head.handle));
+    PL_TRY(pl_parcel_stamp(&head, t, env, r));
     pl_code_parcel(&(struct coder){.w = out}, &head);
     return put_material(out, env, r);
 }
@@ -205,7 +206,7 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
                           struct pl_wr *body)
 {
     const struct record *r = p->record;
-    const size_t room = head_bytes(t) + t->transfer.uses.n + r->sealed_n;
+    const size_t room = head_bytes(t) + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + t->transfer.uses.n + r->sealed_n;
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
     struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
     struct parcel_binding bound;
