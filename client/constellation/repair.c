@@ -225,6 +225,8 @@ static pl_err repair_key(struct job *j, const char *key)
         copy->serves_blob = c->stored.d.type == PL_KEY_AES256_GCM && copy->role == PL_ROLE_FORMER &&
                             pl_copy_is_live(copy) && pl_run_has_blob(c->run, copy->vault_id);
     PL_TRY(pl_custody_settle(c));
+    /* Any other descriptor may be outdated, and the further copy the only one in use. */
+    PL_TRY(c->record ? pl_custody_freeze_further(c) : PL_OK);
     PL_TRY(pl_custody_remove_files(c, all));
     PL_TRY(pl_custody_forget(&removed, c));
     if (removed)

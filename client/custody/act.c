@@ -310,7 +310,13 @@ static pl_err hold(struct pl_custody *c, struct pl_action a, bool rewrites)
     return pl_custody_hold(c, rewrites || a.kind == PL_DO_TRANSFER || a.kind == PL_DO_RESHARE);
 }
 
-static pl_err perform(struct pl_custody *c, struct pl_action a)
+static bool may_narrow(enum pl_action_kind kind)
+{
+    return kind == PL_DO_FREEZE || kind == PL_DO_DELETE || kind == PL_DO_SET_POLICY ||
+           kind == PL_DO_SET_MIN_VERSION;
+}
+
+pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a)
 {
     static pl_err (*const actions[PL_DO_KINDS])(struct pl_custody *, struct pl_action) = {
         [PL_DO_FREEZE] = change_state,    [PL_DO_UNFREEZE] = change_state,
@@ -327,6 +333,7 @@ static pl_err perform(struct pl_custody *c, struct pl_action a)
     const pl_err e = actions[a.kind] && !c->order.dry_run ? actions[a.kind](c, a) : PL_OK;
     if (e == PL_OK) {
         tell(c, a);
+        c->surveyed &= !may_narrow(a.kind);
         pl_plan_apply(&c->plan, a);
         return a.kind == PL_DO_SET_POLICY && !c->order.dry_run ? pl_custody_assess(c) : PL_OK;
     }
@@ -340,7 +347,7 @@ static pl_err perform(struct pl_custody *c, struct pl_action a)
 pl_err pl_custody_settle(struct pl_custody *c)
 {
     for (struct pl_action a; (a = pl_plan_next(&c->plan)).kind;)
-        PL_TRY(perform(c, a));
+        PL_TRY(pl_custody_perform(c, a));
     pl_hsm_enter();
     return pl_custody_record(c);
 }

@@ -104,6 +104,7 @@ struct pl_location {
     uint64_t split;             /* of an old share with a descriptor: the start of its split's id */
     unsigned threshold;         /* and its k */
     bool skipped;               /* it is not asked */
+    bool lagged;                /* the search found it usable without the last change */
     unsigned failed;            /* scratch space of pl_custody_left() */
 };
 
@@ -125,6 +126,7 @@ struct pl_custody {
     bool reshared;    /* the file has a later generation than the descriptor that the caller gave */
     bool moved;       /* it names other vaults than that one */
     bool was_finished; /* the descriptor already has the recorded transfer */
+    bool surveyed;     /* and no copy has lost access since */
     struct pl_plan plan;
     struct pl_location *location;
     size_t capacity;
@@ -204,6 +206,8 @@ void pl_custody_lose(struct pl_custody *c, struct pl_copy *copy, pl_err e, const
 
 /* An action that a vault refuses or misses is no error; pl_custody_left() reports it. */
 PL_CHECKED pl_err pl_custody_settle(struct pl_custody *c);
+/* The same for one action. */
+PL_CHECKED pl_err pl_custody_perform(struct pl_custody *c, struct pl_action a);
 /* Records a new policy as wanted, and sets it at this holder. The loop gives it to the others. */
 PL_CHECKED pl_err pl_custody_change_policy(struct pl_custody *c, struct pl_copy *first,
                                            struct pl_span policy);
@@ -213,6 +217,21 @@ bool pl_refuses_all_keys(pl_err e);
  * whose version is 0 gets the next one, whichever that is. */
 PL_CHECKED pl_err pl_custody_send_rotation(uint32_t *out_version, struct pl_custody *c,
                                            struct pl_action a);
+
+/* ---- search.c: these do nothing unless the team has an annex --------------------------------- */
+
+/* Whether a change through this descriptor must hold for every copy in the roster's vaults. */
+bool pl_custody_binds_all(const struct pl_custody *c);
+/* After the loop: freezes the plan's other copies if they lack a change that the holders have. */
+PL_CHECKED pl_err pl_custody_freeze_further(struct pl_custody *c);
+/* The same at every vault, for the command that has made `change`. KEYS_SOME names a copy that does
+ * not have that change. Pointers to copies become invalid. */
+PL_CHECKED pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change);
+/* A silent vault that a repair must ask for a further copy, or NULL. */
+const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c);
+/* Opens the key and searches, after a change of its policy. `hsm` and `path` may be NULL. */
+PL_CHECKED pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
+                                            const struct pl_recover_order *key, const char *path);
 
 /* ---- transfer.c ------------------------------------------------------------------------------ */
 

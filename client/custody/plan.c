@@ -103,6 +103,11 @@ static bool state_is_witnessed(const struct pl_plan *p)
     return p->changes_state;
 }
 
+bool pl_plan_is_stopped(const struct pl_plan *p)
+{
+    return pl_is_narrowing(p->state) && state_in_force(p);
+}
+
 static bool is_being_removed(const struct pl_plan *p)
 {
     return pl_is_removal(p->state) && state_in_force(p);
@@ -391,7 +396,7 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c)
 {
     return !(c->state_due && state_in_force(p)) && !(c->policy_due && policy_in_force(p)) &&
            !(c->versions_due && min_version_in_force(p)) && c->version >= pl_plan_newest(p) &&
-           !(pl_is_narrowing(p->state) && state_in_force(p) && !pl_copy_has_state(c, p->state));
+           !(pl_plan_is_stopped(p) && !pl_copy_has_state(c, p->state));
 }
 
 /* A holder that is leaving is the source only if none of the others answers. */

@@ -187,6 +187,8 @@ void pl_plan_want_state(struct pl_plan *p, enum pl_hsm_change change);
 void pl_plan_want_versions(struct pl_plan *p, uint32_t version, uint32_t min_version);
 /* Whether some holder has confirmed the wanted state. */
 bool pl_plan_state_begun(const struct pl_plan *p);
+/* Whether a recorded freeze or deletion is in force. */
+bool pl_plan_is_stopped(const struct pl_plan *p);
 /* Whether the key is deleted, and some holder may still have it. */
 bool pl_plan_removal_is_due(const struct pl_plan *p);
 /* The version that every replica is to have. */

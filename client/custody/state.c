@@ -135,12 +135,24 @@ static bool only_searches(const struct pl_custody *c)
     return true;
 }
 
+static void note_unsearched(const struct pl_custody *c)
+{
+    const struct pl_copy *silent = pl_custody_unsearched(c);
+    if (silent)
+        pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                       "vault %s could not be asked for a further copy; run `pleiad repair` when it "
+                       "is back",
+                       pl_short_id(&pl_location_of(c, silent)->replica.place).text);
+}
+
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
     struct pl_left left;
     if (!pl_is_narrowing(change))
         return PL_OK;
+    PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
+    note_unsearched(c);
     if (pl_custody_left(&left, c, PL_PART_NARROWING))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
@@ -175,6 +187,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
                         const struct pl_api_wanted *before)
 {
     const bool refused = take_report(c, o, wanted);
+    c->surveyed = false;
     if (o->change == PL_HSM_FREEZE && only_searches(c))
         c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))

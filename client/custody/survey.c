@@ -85,7 +85,7 @@ static pl_err ask_some(struct pl_custody *c, struct pl_copy *const *copy, size_t
     PL_TRY(pl_survey_describe(&s, n, c->order.deadline_ms));
     for (size_t i = 0; i < n; i++) {
         const bool matters = in_use(copy[i]) || copy[i]->successor || c->order.insists ||
-                             pl_plan_has_members(&c->plan);
+                             pl_plan_has_members(&c->plan) || pl_custody_binds_all(c);
         policies |= (uint64_t)(matters && s.at[i].error == PL_OK) << i;
     }
     PL_TRY(pl_survey_policies_of(&s, policies));
@@ -324,6 +324,7 @@ pl_err pl_custody_survey(struct pl_custody *c)
         copy->leaving |= is_succeeded(c, copy) && !copy->gone && !c->plan.moves &&
                          !c->plan.insists && (c->plan.goals & PL_GOAL_COPIES);
     PL_TRY(conclude(c));
+    c->surveyed = true;
     return pl_custody_assess(c);
 }
 

@@ -279,7 +279,7 @@ static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
     return e;
 }
 
-pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
+static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
                    struct pl_copy *target)
 {
     struct reply created PL_CLEANUP(reply_free) = {0};
@@ -307,6 +307,16 @@ pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_
     const bool spent = pl_err_code(e) == PL_E_IMPORT_USED;
     *out_blamed = spent || pl_err_code(e) == PL_E_PARCEL ? source : target;
     return e;
+}
+
+/* A source does not confirm a parcel that it sealed before a restart, but seals another. */
+pl_err pl_transfer(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
+                   struct pl_copy *target)
+{
+    const pl_err e = carry(out_blamed, c, source, target);
+    return pl_err_code(e) == PL_E_PARCEL && c->plan.of_team && !c->order.approvals
+               ? carry(out_blamed, c, source, target)
+               : e;
 }
 
 /* ---- The target's entry ---------------------------------------------------------------------- */

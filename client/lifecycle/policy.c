@@ -409,5 +409,8 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
         e = PL_FAIL(ACCESS_REMAINS);
     }
     admin->apply = NULL;
-    return pl_admin_leave(admin, e);
+    PL_TRY(pl_admin_leave(admin, e));
+    if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
+        return PL_OK;
+    return pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path);
 }

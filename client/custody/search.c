@@ -1,0 +1,167 @@
+/* The search for further copies of a team's key, after its holders have lost some access.
+ *
+ * One administrator can deliver a parcel without recording the new copy. The quorum's approvals name
+ * only the recorded vaults, but freezing needs none, and only the quorum can undo it. So a further
+ * copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive later. */
+#include "client/custody/custody.h"
+#include "client/custody/plan_shared.h"
+
+/* A former descriptor exists to reach its own copies, and no others. */
+bool pl_custody_binds_all(const struct pl_custody *c)
+{
+    const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
+    return roster && pl_roster_has_annex(roster) &&
+           (!c->order.key || pl_store_former_kind(c->order.key) == PL_STORE_OTHER);
+}
+
+static bool is_further(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return !is_holder(copy) && !pl_plan_is_superseded(&c->plan, copy);
+}
+
+/* A copy that was handed over can repeat that. A vault gives no reason for an unknown handle. */
+static bool is_open(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return copy->state == PL_COPY_ACTIVE || copy->state == PL_COPY_HANDED_OVER ||
+           (copy->state == PL_COPY_HIDDEN && pl_location_of(c, copy)->seen.explained);
+}
+
+/* Whether the key is frozen or deleted, or no holder has the copy's policy or its old versions. */
+static bool lags(const struct pl_plan *p, const struct pl_copy *copy)
+{
+    bool compared = false;
+    if (pl_plan_is_stopped(p))
+        return true;
+    PL_EACH_COPY(h, p) {
+        if (!is_holder(h) || !is_set(h->policy))
+            continue;
+        if (equal(h->policy, copy->policy) &&
+            (!copy->min_version || copy->min_version >= h->min_version))
+            return false;
+        compared = true;
+    }
+    return compared;
+}
+
+static pl_err add_every_vault(struct pl_custody *c)
+{
+    const struct pl_api_descriptor *d = &c->stored.d.m;
+    const size_t before = c->plan.n;
+    struct pl_copy *copy;
+    for (size_t place = 0; place < c->run->places; place++)
+        for (size_t i = 0; i < d->vaults.n; i++)
+            PL_TRY(pl_custody_add(&copy, c, &c->run->place[place], d->vaults.v[i].handle));
+    c->surveyed &= c->plan.n == before;
+    return PL_OK;
+}
+
+/* Returns how many further copies exist that lag, whether or not they were frozen already. */
+static pl_err freeze_lagging(size_t *out_found, struct pl_custody *c)
+{
+    *out_found = 0;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (!is_further(c, copy) || !lags(&c->plan, copy))
+            continue;
+        *out_found += is_open(c, copy) || pl_copy_exists(copy);
+        if (!is_open(c, copy) || pl_location_of(c, copy)->lagged)
+            continue;
+        pl_location_of(c, copy)->lagged = true;
+        PL_TRY(pl_custody_perform(c, (struct pl_action){PL_DO_FREEZE, .at = copy}));
+    }
+    return PL_OK;
+}
+
+/* Until it was frozen, a copy could be replicated to a vault that had answered already. So the
+ * search ends only with a survey that shows nothing new. */
+pl_err pl_custody_freeze_further(struct pl_custody *c)
+{
+    size_t known = 0, found = 0;
+    bool any = false;
+    PL_EACH_COPY(copy, &c->plan)
+        any |= is_further(c, copy);
+    if (!any || !pl_custody_binds_all(c))
+        return PL_OK;
+    do {
+        PL_TRY(c->surveyed || c->order.dry_run ? PL_OK : pl_custody_survey(c));
+        PL_TRY(freeze_lagging(&found, c));
+        c->surveyed &= found <= known;
+        known = found > known ? found : known;
+    } while (!c->surveyed && !c->order.dry_run);
+    return PL_OK;
+}
+
+static pl_err name_copy(const struct pl_custody *c, const struct pl_copy *copy, bool frozen)
+{
+    char id[9], holder[9] = "";
+    pl_hex(id, pl_span(copy->vault_id, 4));
+    PL_EACH_COPY(h, &c->plan)
+        if (is_holder(h) && memcmp(h->handle, copy->handle, sizeof(h->handle)) == 0)
+            pl_hex(holder, pl_span(h->vault_id, 4));
+    if (!frozen)
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                              "vault %s holds a further copy, which lacks the change and could not "
+                              "be frozen; have an administrator repeat the command",
+                              id);
+    return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                          "vault %s holds a further copy, which was frozen instead; unless this "
+                          "descriptor is outdated, remove it with `pleiad key hand-over --key %s "
+                          "--from %s --to %s --destroy-source`",
+                          id, c->name, id, holder);
+}
+
+pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)
+{
+    if (!pl_custody_binds_all(c))
+        return PL_OK;
+    /* Every write of a KV secret destroys a value, and a successor is asked in any case. */
+    if (pl_kv_name_kind(pl_span_str(c->name)) != PL_KV_PART)
+        PL_TRY(add_every_vault(c));
+    if (pl_custody_freeze_further(c) != PL_OK)
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                              "the search for further copies was cut short; run `pleiad repair`");
+    const bool removes = change == PL_DO_DELETE || change == PL_DO_DESTROY;
+    PL_EACH_COPY(copy, &c->plan) {
+        const bool lagged = pl_location_of(c, copy)->lagged;
+        if (lagged && has_failed(copy, PL_DO_FREEZE))
+            return name_copy(c, copy, false);
+        if (copy->role == PL_ROLE_UNRECORDED && change != PL_DO_FREEZE &&
+            (lagged || (removes && pl_copy_is_live(copy))))
+            return name_copy(c, copy, true);
+    }
+    return PL_OK;
+}
+
+const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c)
+{
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_UNKNOWN && !copy->gone &&
+            !pl_plan_has_own_handles(&c->plan) && pl_custody_binds_all(c))
+            return copy;
+    return NULL;
+}
+
+static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
+
+pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
+                                 const struct pl_recover_order *key, const char *path)
+{
+    struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
+    struct pl_run run PL_CLEANUP(pl_run_end) = {0};
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const struct pl_roster *roster = pl_anchor_roster(key->anchor);
+    const struct pl_custody_order order = {.key = path,
+                                           .text = pl_span(key->descriptor, key->descriptor_bytes),
+                                           .name = key->name,
+                                           .mode = PL_CUSTODY_READING,
+                                           .urgent = true,
+                                           .as = PL_AS_OWNER,
+                                           .deadline_ms = key->deadline_ms};
+    if (!roster || !pl_roster_has_annex(roster))
+        return PL_OK;
+    if (!hsm)
+        PL_TRY(pl_hsm_borrow(&borrowed, app, key->anchor, key->place,
+                             key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
+    pl_run_begin(&run, hsm ? hsm : borrowed);
+    PL_TRY(pl_custody_open(&c, &run, &order));
+    return pl_custody_search(&c, PL_DO_SET_POLICY);
+}
