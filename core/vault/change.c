@@ -45,6 +45,7 @@
  *     LINE              32 the other vault's id, vec its line (vault/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
  *     PART              32 id of the locked vault; the caller is its evidence
+ *     COLLATERAL        vec a new item (collateral.h); if empty, u64 the entry whose item is dropped
  *     BOOT              16 random, u64 bytes of a torn tail that was cut
  *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
  *     BACKUP            32 vault id, u64 entries, u64 keys to come; for a backup in pages, 32
@@ -195,6 +196,13 @@ static void code_page(struct coder *k, struct change *ch)
     pl_code_need(k, ch->page.n > 0);
 }
 
+static void code_collateral(struct coder *k, struct change *ch)
+{
+    pl_code_vec(k, &ch->collateral, PL_COLLATERAL_ITEM_MAX);
+    if (ch->collateral.n == 0)
+        pl_code_u64(k, &ch->index);
+}
+
 static const char *kind_word(unsigned v)
 {
     return v ? pl_api_ceremony_kind_word((enum pl_api_ceremony_kind)v) : "";
@@ -263,6 +271,8 @@ static void code_change(struct coder *k, struct change *ch)
         code_page(k, ch);
     else if (ch->kind == PL_ENTRY_RECORD)
         pl_code_vec(k, &ch->cell, CELL_BYTES);
+    else if (ch->kind == PL_ENTRY_COLLATERAL)
+        code_collateral(k, ch);
     else if (ch->kind == PL_ENTRY_KEEP)
         pl_code_bytes(k, ch->child, sizeof(ch->child));
     else if (ch->kind == PL_ENTRY_USE || ch->kind == PL_ENTRY_ROTATE ||

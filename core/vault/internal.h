@@ -6,6 +6,7 @@
 #include "api/api.h"
 #include "policy/staged.h"
 #include "vault/arrival.h"
+#include "vault/collateral.h"
 #include "vault/map.h"
 #include "vault/team.h"
 #include "vault/versions.h"
@@ -160,6 +161,7 @@ struct change {
     struct pl_backup backup;         /* BACKUP */
     struct backup_start stored;      /* BACKED_UP, if it is a receipt */
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
+    struct pl_span collateral; /* COLLATERAL; if empty, that of entry `index` is dropped */
     uint8_t log[32];
     struct pl_span cell; /* RECORD: see register_state.c */
     struct pl_span
@@ -505,6 +507,7 @@ struct pl_vault {
     struct pl_map rounds;   /* see member/rounds.c */
     size_t round_slots;
     struct searches searches;
+    struct pl_logged_collateral *collateral;
     struct order order;
     struct registers *registers;           /* NULL: there never was one */
     struct refused refusals[REFUSALS + 1]; /* the last one: of all others */

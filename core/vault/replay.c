@@ -200,6 +200,8 @@ static pl_err replay(struct pl_vault *v, struct pl_crypto *c, struct change *ch,
         ch->kind == PL_ENTRY_FAILED || ch->kind == PL_ENTRY_LIST)
         return PL_OK; /* these only tell */
     PL_TRY(pl_vault_reserve(v, ch, NULL));
+    if (ch->kind == PL_ENTRY_COLLATERAL)
+        PL_TRY(pl_vault_load_collateral(v, ch->collateral.n ? index : ch->index, ch->collateral));
     if (pl_entry_makes_key(ch->kind))
         return replay_create(v, c, ch, index);
     if (ch->kind == PL_ENTRY_CONFIG || ch->kind == PL_ENTRY_CONFIG_CHANGE)

@@ -21,6 +21,7 @@ enum tag {
     TAG_CELL,       /* and these come before the end */
     TAG_MILESTONES, /* may follow the head */
     TAG_RENEWED,    /* may follow a record */
+    TAG_COLLATERAL, /* these come before the end */
 };
 enum { STREAM_VERSION = 7, ITEM_HEAD = 5, RECORDS_STEP = 64, PARTS_STEP = 4 };
 
@@ -35,6 +36,7 @@ struct pl_frozen {
     uint64_t born; /* where the next step takes records */
     uint64_t cell; /* and cells of registers */
     size_t part;   /* where it takes entries of a table */
+    uint64_t collateral; /* and items of collateral */
     enum tag at;
     struct pl_wr item; /* being given out */
     size_t given;
@@ -257,6 +259,21 @@ static bool take_cell(struct pl_frozen *f, const struct pl_vault *v)
     return taken;
 }
 
+static bool take_collateral(struct pl_frozen *f, const struct pl_vault *v)
+{
+    const struct pl_logged_collateral *item = v->collateral;
+    while (item && item->index < f->collateral)
+        item = item->next;
+    if (!item)
+        return false;
+    const size_t from = begin_item(&f->item, TAG_COLLATERAL);
+    pl_wr_be64(&f->item, item->index);
+    pl_wr_bytes(&f->item, pl_span(item->bytes, item->n));
+    end_item(&f->item, from);
+    f->collateral = item->index + 1;
+    return true;
+}
+
 static struct pl_span text_of(const struct pl_config *config)
 {
     return config ? config->text : pl_span(NULL, 0);
@@ -308,7 +325,7 @@ bool pl_frozen_step(struct pl_frozen *f, struct pl_vault *v)
     bool more = false;
     if (f->at == TAG_NONE)
         return false;
-    if (f->at == TAG_END && take_cell(f, v))
+    if (f->at == TAG_END && (take_collateral(f, v) || take_cell(f, v)))
         return true;
     if (f->at == TAG_HEAD)
         more = take_head(f);
@@ -436,6 +453,13 @@ static pl_err load_renewed(struct pl_vault *v, struct coder *k)
     return PL_OK;
 }
 
+static pl_err load_collateral(struct pl_vault *v, struct coder *k)
+{
+    const uint64_t index = pl_rd_be64(&k->r);
+    PL_REQUIRE(!k->r.bad && pl_rd_left(&k->r) > 0, SNAPSHOT_STATE);
+    return pl_vault_load_collateral(v, index, pl_rd_bytes(&k->r, pl_rd_left(&k->r)));
+}
+
 static pl_err load_table(struct pl_vault *v, enum tag tag, struct coder *k)
 {
     uint8_t key[PL_MAP_KEY_BYTES];
@@ -456,6 +480,8 @@ static pl_err load_item(struct pl_vault *v, struct pl_crypto *c, enum tag tag, s
     struct coder k = {.r = pl_rd(body)};
     if (tag == TAG_RECORD)
         return load_record(v, c, &k); /* checks its own end */
+    if (tag == TAG_COLLATERAL)
+        return load_collateral(v, &k);
     if (tag == TAG_ROSTER)
         return pl_vault_load_roster(v, c, body, 0);
     if (tag == TAG_HEAD)

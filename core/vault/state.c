@@ -49,6 +49,7 @@ void pl_vault_free(struct pl_vault *v)
     pl_map_free(&v->callers);
     pl_map_free(&v->owners);
     pl_uses_free(v);
+    pl_vault_free_collateral(v);
     pl_open_rounds_free(v);
     pl_registers_free(v);
     pl_map_free(&v->policies);

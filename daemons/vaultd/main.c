@@ -189,6 +189,7 @@ static pl_err open_up(struct vaultd *vd)
         return PL_OK;
     if (vd->next) /* they saw the entry that says so: it is older than that of this start */
         return go_over(vd);
+    collateral_log(vd);
     PL_TRY(evidence_start(vd));
     use_leaf(vd);
     PL_TRY(history_start(vd));
@@ -230,6 +231,7 @@ static pl_err loop(struct vaultd *vd, int signals)
         if (fds[0].revents || pl_clock_mono_ms() >= trust_at) {
             if (vd->config && vd->opt.collateral)
                 pl_daemon_trust(&vd->trust, vd->crypto, vd->opt.collateral, vaultd_now(vd));
+            collateral_log(vd);
             trust_at = pl_clock_mono_ms() + trust_ms;
         }
         if (fds[1].revents)

@@ -504,6 +504,8 @@ static pl_err load_trust(struct vaultd *vd)
     struct pl_trust_set *trust;
     pl_err e = pl_daemon_trust_load(&trust, vd->crypto, roots, dir, &bad);
     vd->trust = trust;
+    if (e == PL_OK)
+        e = collateral_recall(vd);
     return e == PL_OK ? e : fail("collateral", bad, e);
 }
 

@@ -415,6 +415,11 @@ static inline struct pl_generation *generation_in(const struct pl_locked *memory
     return (struct pl_generation *)(void *)memory->base;
 }
 
+/* collateral.c. At the start, gives vd->trust what the log remembers. Older files are only
+ * reported. */
+PL_CHECKED pl_err collateral_recall(struct vaultd *vd);
+void collateral_log(struct vaultd *vd); /* before the vault serves, and after each reload */
+
 /* confirm.c */
 PL_CHECKED pl_err confirm_start(struct vaultd *vd); /* before the workers start */
 void confirm_stop(struct vaultd *vd);               /* after they have stopped */

@@ -134,7 +134,7 @@ static pl_err read_part(struct pl_wr *out, const struct pl_trust_entry *e, struc
     return pl_wr_end(out);
 }
 
-static pl_err verify_files(struct pl_trust_entry *e, struct pl_crypto *c,
+pl_err pl_trust_verify_files(struct pl_trust_entry *e, struct pl_crypto *c,
                            const struct pl_roots *roots)
 {
     struct pl_span part[PL_COLLATERAL_FILES];
@@ -153,11 +153,11 @@ static bool is_bad_signature(pl_err e)
 static pl_err verify_entry(struct pl_trust_entry *e, struct pl_crypto *c,
                            const struct pl_roots *roots)
 {
-    pl_err why = verify_files(e, c, roots);
+    pl_err why = pl_trust_verify_files(e, c, roots);
     for (unsigned i = 0; i < PL_COLLATERAL_FILES && is_bad_signature(why); i++) {
         if (strcmp(pl_collateral_file[i].name, pl_collateral_file_at_fault(why)) == 0) {
             pl_input_compact(&e->file[i]);
-            why = verify_files(e, c, roots);
+            why = pl_trust_verify_files(e, c, roots);
         }
     }
     return why;

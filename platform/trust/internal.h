@@ -23,6 +23,17 @@ PL_CHECKED pl_err pl_trust_read_folder(struct pl_trust_set *t, struct pl_crypto 
 /* Sets *out to the member of a JSON file of collateral that stands for this file of a folder.
  * COLLATERAL_MISSING when there is none. */
 PL_CHECKED pl_err pl_trust_bundle_part(struct pl_wr *out, struct pl_span bundle, const char *file);
+/* Fills e->collateral from e->file. */
+PL_CHECKED pl_err pl_trust_verify_files(struct pl_trust_entry *e, struct pl_crypto *c,
+                                        const struct pl_roots *roots);
+bool pl_trust_matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
+                      struct pl_interval now);
+/* Keeps a copy of a CRL if a trusted root of SEV-SNP signed it, and it revokes something new. */
+PL_CHECKED pl_err pl_trust_keep_revocation(struct pl_trust_set *t, struct pl_crypto *c,
+                                           struct pl_span der);
+/* The same for all CRLs that `from` has read or kept. It may be `t`. */
+PL_CHECKED pl_err pl_trust_keep_revocations(struct pl_trust_set *t, struct pl_crypto *c,
+                                            const struct pl_trust_set *from);
 /* Records the path that an error is about, and returns this thread's copy of it. */
 const char *pl_trust_blame(const char *path);
 

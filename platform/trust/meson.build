@@ -1,4 +1,5 @@
 # What a process believes about TEEs: roots, and collateral from a folder.
-lib_trust = static_library('pl_trust', 'bundle.c', 'folder.c', 'forms.c', 'root_files.c', 'trust.c', include_directories: root_inc,
+lib_trust = static_library('pl_trust', 'bundle.c', 'folder.c', 'forms.c', 'items.c', 'revocations.c', 'root_files.c', 'trust.c',
+  include_directories: root_inc,
   link_with: lib_platform)
 trust_dep = declare_dependency(link_with: [lib_trust, lib_platform])

@@ -29,6 +29,7 @@ void pl_trust_free(struct pl_trust_set *t)
     for (size_t i = t->n; i < t->helds; i++)
         pl_trust_entry_free(t->held[i]);
     pl_wr_free(&t->endorsement_bytes);
+    pl_wr_free(&t->revocation_bytes);
     free(t->endorsement);
     free(t->collateral);
     free((void *)t->held);
@@ -175,7 +176,7 @@ static void mark_in_force(const struct pl_trust_set *t)
 
 /* Whether `e` still says something that the first `kept` entries do not: it is in force, or was the
  * last in force for its family, or has not begun, or revokes a certificate. */
-static bool matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
+bool pl_trust_matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
                     struct pl_interval now)
 {
     const struct pl_collateral *c = e->collateral;
@@ -198,7 +199,7 @@ static void forget(struct pl_trust_set *t, struct pl_interval now)
 {
     size_t kept = t->n;
     for (size_t i = t->n; i < t->helds; i++)
-        if (matters(t, kept, t->held[i], now))
+        if (pl_trust_matters(t, kept, t->held[i], now))
             t->held[kept++] = t->held[i];
         else
             pl_trust_entry_free(t->held[i]);
@@ -213,6 +214,13 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     if (out_bad)
         *out_bad = pl_trust_blame(NULL);
     PL_TRY(load(&fresh, c, &old->roots, dir, old->helds));
+    pl_err kept = pl_trust_keep_revocations(fresh, c, old);
+    if (kept == PL_OK)
+        kept = pl_trust_keep_revocations(fresh, c, fresh);
+    if (kept != PL_OK) {
+        pl_trust_free(fresh);
+        return kept;
+    }
     fresh->generation = old->generation + 1;
     for (size_t i = 0; i < old->helds; i++) {
         old->held[i]->references++;
@@ -235,6 +243,18 @@ pl_err pl_trust_renew(struct pl_trust_set *_Atomic *set, struct pl_crypto *c, co
     return e;
 }
 
+pl_err pl_trust_resume(struct pl_trust_set *t, struct pl_crypto *c, const char **out_bad)
+{
+    if (out_bad)
+        *out_bad = pl_trust_blame(NULL);
+    link_lists(t);
+    PL_TRY(pl_trust_keep_revocations(t, c, t));
+    const pl_err e = follow(t, PL_TIME_UNKNOWN);
+    mark_in_force(t);
+    copy_in_force(t);
+    return e;
+}
+
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
                                      struct pl_chain_cache *cache, struct pl_interval now)
 {
@@ -247,7 +267,7 @@ struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_cry
         .cache = cache,
         .now = now,
         .endorsement = t->endorsement,
-        .endorsements = t->endorsements,
+        .endorsements = t->endorsements + t->revocations,
     };
 }
 

@@ -10,7 +10,8 @@
  * In place of the folder, one JSON file may hold Intel's files as members without their endings.
  *
  * Collateral is signed. Whoever can write the folder can make verification fail, or at a start
- * bring back older collateral that has not expired, but cannot make false evidence verify.
+ * bring back older collateral that has not expired, but cannot make false evidence verify. A process
+ * that stores pl_trust_items() refuses older collateral at a start too.
  * A CRL applies to every platform of its CA, whichever sub-folder it is in.
  */
 #ifndef PL_PLATFORM_TRUST_TRUST_H
@@ -38,6 +39,8 @@ struct pl_trust_set {
     struct pl_endorsement *endorsement;
     size_t endorsements;
     struct pl_wr endorsement_bytes;
+    size_t revocations; /* AMD's earlier CRLs, which follow the endorsements in their array */
+    struct pl_wr revocation_bytes;
     uint64_t generation;
     _Atomic unsigned references;
 };
@@ -67,6 +70,20 @@ int64_t pl_trust_expiry(struct pl_trust_set *_Atomic *set);
 /* A verifier over it for one thread; cache may be NULL. */
 struct pl_verifier pl_trust_verifier(const struct pl_trust_set *t, struct pl_crypto *c,
                                      struct pl_chain_cache *cache, struct pl_interval now);
+
+/* ---- Across a restart; only for the renewing thread ---- */
+
+/* Appends, each as a vec, what a resumed or renewed set must remember. Unchanged collateral gives
+ * the same items. The caller must protect them against changes and rollback. */
+PL_CHECKED pl_err pl_trust_items(struct pl_wr *out, const struct pl_trust_set *t,
+                                 struct pl_interval now);
+/* Gives a set that was just loaded one stored item; call it for the oldest first. An item under a
+ * root that is no longer trusted is ignored. ENTRY_BODY if it is malformed. */
+PL_CHECKED pl_err pl_trust_recall(struct pl_trust_set *t, struct pl_crypto *c, struct pl_span item);
+/* After the last item, and before the set is used: judges the folder as pl_trust_renew() would. The
+ * set is usable after COLLATERAL_ROLLBACK, with the remembered collateral in force. */
+PL_CHECKED pl_err pl_trust_resume(struct pl_trust_set *t, struct pl_crypto *c,
+                                  const char **out_bad);
 
 /* ---- Files ---- */
 

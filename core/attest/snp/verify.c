@@ -68,6 +68,15 @@ static pl_err check_signature(struct pl_crypto *c, const uint8_t *report, struct
     return PL_OK;
 }
 
+/* For a CRL that the verifier remembers from earlier collateral, whatever its dates. */
+static bool revokes(const struct pl_verifier *v, const struct pl_path *path, struct pl_span der)
+{
+    struct pl_crl crl;
+    return pl_crl_parse(&crl, der) == PL_OK &&
+           pl_crl_lists(&crl, path->cert[PL_SNP_ISSUER].serial) &&
+           pl_crl_verify(v, &crl, der, path->cert[PL_SNP_ARK].spki) == PL_OK;
+}
+
 /* Every list of this ARK may revoke the ASK or ASVK; *out_valid is the period of the newest. AMD
  * revokes no VCEK. */
 static pl_err check_crls(const struct pl_verifier *v, const struct pl_path *path,
@@ -77,6 +86,8 @@ static pl_err check_crls(const struct pl_verifier *v, const struct pl_path *path
     for (size_t i = 0; i < v->endorsements; i++) {
         const struct pl_span der = v->endorsement[i].bytes;
         struct pl_crl crl;
+        if (strcmp(v->endorsement[i].name, "revoked.der") == 0)
+            PL_REQUIRE(!revokes(v, path, der), SNP_REVOKED);
         if (strcmp(v->endorsement[i].name, "crl.der") != 0)
             continue;
         PL_TRY(pl_crl_parse(&crl, der));
