@@ -5,12 +5,13 @@
  * copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive later. */
 #include "client/custody/custody.h"
 #include "client/custody/plan_shared.h"
+#include "client/store/kv_names.h"
 
 /* A former descriptor exists to reach its own copies, and no others. */
 bool pl_custody_binds_all(const struct pl_custody *c)
 {
     const struct pl_roster *roster = pl_anchor_roster(c->run->anchor);
-    return roster && pl_roster_has_annex(roster) &&
+    return pl_roster_has_annex(roster) &&
            (!c->order.key || pl_store_former_kind(c->order.key) == PL_STORE_OTHER);
 }
 
@@ -156,7 +157,7 @@ pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
                                            .urgent = true,
                                            .as = PL_AS_OWNER,
                                            .deadline_ms = key->deadline_ms};
-    if (!roster || !pl_roster_has_annex(roster))
+    if (!pl_roster_has_annex(roster))
         return PL_OK;
     if (!hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, app, key->anchor, key->place,

@@ -24,9 +24,9 @@ client_env = {
   'EXAMPLE': example_recover.full_path(), 'LIBPLEIAD': libpleiad.full_path(),
   'SOURCE': meson.project_source_root(), 'PYTHONDONTWRITEBYTECODE': '1',
 }
-foreach name : ['recover', 'relay', 'split', 'stays', 'strangers']
+foreach name : ['recover', 'relay', 'restarted', 'split', 'stays', 'strangers']
   test('client_' + name, python, args: files(name + '.py'), env: client_env,
-    suite: name in ['recover', 'stays'] ? ['client', 'long'] : 'client',
+    suite: name in ['recover', 'restarted', 'stays'] ? ['client', 'long'] : 'client',
     depends: [client_probe, relay, strangers, pleiad, simd, vaultd_sim, vaultd_lying, example_recover, libpleiad], protocol: 'tap', timeout: 240)
 endforeach
 test('client_join', python, args: files('join.py'), suite: 'client', protocol: 'tap', timeout: 240,

@@ -3,6 +3,7 @@
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
 import advice
+import smuggling
 from model import ACTIVE, DELETED, FROZEN, LOST, Violation
 from reference import Failed
 
@@ -60,6 +61,8 @@ def what_ended_stays_ended(life):
         ended = thing.barred + life.model.old_folders
         if thing.state != ACTIVE:
             ended += [thing.user, *thing.guests, *thing.old_builds]
+            if thing.kept:
+                smuggling.no_copy_is_active(life, thing)
         for who, file in life.sample([(who, file) for who in ended for file in [None, *thing.old_files]], thing):
             must_refuse('ended', thing, f'it is {thing.state}, and {who} still uses it through {file or "its name"}',
                         thing.attempt, who, file)
@@ -67,6 +70,9 @@ def what_ended_stays_ended(life):
 
 def one_person_is_no_quorum(life):
     """This tries to read or use. The events that end in -alone try to widen, replace and destroy."""
+    for thing in life.model.having(ACTIVE, FROZEN, DELETED):
+        if thing.kept:
+            smuggling.parcel_is_useless(life, thing)
     for thing in life.model.having(ACTIVE):
         if life.is_over != (thing is life.thing):  # the step's thing now, and the others at the end
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])

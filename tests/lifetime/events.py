@@ -4,6 +4,7 @@ from typing import Callable, NamedTuple
 import on_hosts
 import on_people
 import on_things
+import smuggling
 from model import ACTIVE, CONCURRENT, FROZEN, KILLED, OMITTED, TOLERATED
 from things import THINGS
 
@@ -30,6 +31,10 @@ def whole(model, thing):
     return not model.missing()
 
 
+def movable(model, thing):
+    return whole(model, thing) and active(model, thing)
+
+
 class Event(NamedTuple):
     happen: Callable  # gets the Life, the thing and the administrator
     needs: str | None  # the method that the thing must have; None if the event concerns all things at once
@@ -51,6 +56,9 @@ EVENTS = {
     'use': Event(on_things.use, 'use', usable, DISTURBED, keeps_backup=True),
     'rotate': Event(on_things.rotate, 'rotate', active, DISTURBED, 2, keeps_backup=True),
     'reshare': Event(on_things.reshare, 'reshare', active, DISTURBED, 2),
+    'hide-copy': Event(smuggling.hide_copy, 'seal', lambda model, thing: movable(model, thing) and not thing.has_hidden,
+                       weight=2),
+    'keep-parcel': Event(smuggling.keep_parcel, 'seal', movable, weight=4),
     'freeze': Event(on_things.freeze, 'freeze', active, DISTURBED, 2),
     'unfreeze': Event(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN, DISTURBED, 4),
     'allow': Event(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,

@@ -45,6 +45,7 @@ class Promises:
     old_builds: list = field(default_factory=list)  # earlier builds that are not yet retired
     barred: list = field(default_factory=list)  # people and builds whose right has ended
     old_files: list = field(default_factory=list)  # copies of its earlier descriptors
+    kept: tuple = ()  # a target, a parcel that an administrator keeps for it, and the guests of that time
     missing: int = 0  # vaults that have left since its last repair
     history: list = field(default_factory=list)  # for each step that concerned it, the names of what happened
 

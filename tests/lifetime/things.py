@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 from model import Promises, Violation
 from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, Failed, b64, policy, read, write
+from smuggling import Smuggled
 from world import must
 
 
@@ -151,6 +152,10 @@ class Imported(Signer):
             must('openssl', 'genpkey', '-algorithm', 'ed25519', '-out', file)
             self.results.append((1, must('openssl', 'pkey', '-in', file, '-pubout')))
         self.team.main(self.user, 'key', 'import', '--name', self.name, *self.options, file)
+
+
+class SmuggledSigner(Smuggled, Signer):
+    pass
 
 
 class ThresholdSigner(Signer):
@@ -389,6 +394,7 @@ THINGS = {  # the class, and the options of its creation
     'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
     'threshold-cipher': (Cipher, '--type aes256_gcm --threshold 2'),
     'imported-key': (Imported, '--type ed25519'),
+    'smuggled-key': (SmuggledSigner, '--type ed25519 --replicas 3'),
     'split-secret': (Secret, '-k 2 -n 4'),
     'disk': (Disk, '--grant ' + policy('disk')),
     'transit-key': (TransitKey, ''),

@@ -56,7 +56,7 @@ pl_err pl_parcel_stamp(struct parcel *p, const struct pl_turn *t, const struct p
     struct stamp_keys keys PL_CLEANUP(wipe_keys) = {0};
     const uint8_t *target = t->act.params.to_vault;
     /* Any other target may be of a release that cannot read a stamp. */
-    if (!env->stamp_key || !t->roster || !pl_roster_has_annex(t->roster) ||
+    if (!env->stamp_key || !pl_roster_has_annex(t->roster) ||
         !pl_roster_vault(t->roster, target))
         return PL_OK;
     uint8_t *stamp = pl_arena_take(env->secrets, PL_STAMP_BYTES + PARCEL_SECRET_BYTES);

@@ -1,0 +1,187 @@
+#!/usr/bin/python3
+"""Ann, one administrator of three, keeps parcels or delivers them without a record. The argument names the part."""
+import contextlib
+import json
+import socket
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from reference import Failed, Reference, constellation, end, ok, play, said, until, write
+from parcel import Courier, copies
+from world import free_port
+
+CHANGED = 'has changed or deleted the key'
+
+
+class Key:
+    """Two replicas, of the four that its policy allows."""
+
+    def __init__(self, team):
+        self.team, self.ann, self.name = team, team.courier, team.new_name('key')
+        team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', self.name, '--replicas', '2',
+                  '--policy', 'policy.json')
+        held = copies(f'{team.folder("ben")}/keys/{self.name}.key')
+        self.source, self.handle = next(iter(held.items()))
+        self.target, self.other = (vault for vault in self.ann.endpoints if vault not in held)
+
+    def seal(self, route='replicate'):
+        return self.ann.seal(self.handle, self.source, self.target, route)
+
+    def hide(self):
+        self.ann.deliver(self.target, self.seal())
+        return self
+
+    def state(self):
+        return self.ann.state(self.target, self.handle)
+
+    def run(self, verb, *options):
+        return self.team.at('ben', 'key', verb, '--key', self.name, *options)
+
+    def by_quorum(self, verb, *options):
+        request = 'approval', 'request', '--op', verb, '--key', self.name
+        return self.run(verb, *options, *self.team.approval('ben', *request))
+
+    def narrow(self):
+        return self.run('disallow', '--to', 'ann', '--op', 'sign')
+
+    def retire_version(self):
+        self.run('rotate')
+        return self.run('rotate', '--min-version', '2')
+
+    def refuses(self, what, parcel, cause):
+        try:
+            text = self.ann.deliver(self.target, parcel)
+        except Failed as failure:
+            text = failure.text
+        ok(what, cause in text and self.source[:8] in text and self.state() is None, text)
+
+
+def kept(team):
+    key = Key(team)
+    parcel = key.seal()
+    key.by_quorum('delete')
+    key.refuses('a parcel does not revive a deleted key', parcel, CHANGED)
+    done = key.by_quorum('destroy', '--yes')
+    ok('the key is destroyed', done.returncode == 0, said(done))
+    key.refuses('nor a destroyed one', parcel, CHANGED)
+
+    key = Key(team).hide()
+    ok('the parcel of an unchanged key gives an active copy', key.state() == 'active')
+    key.ann.deliver(key.other, key.ann.seal(key.handle, key.target, key.other, 'hand_over'))
+    done = key.run('freeze')
+    ok('a freeze reaches a copy that nothing records',
+       done.returncode == 0 and key.ann.state(key.other, key.handle) == 'frozen', said(done))
+    ok('and one that could repeat its hand-over',
+       'handed_over' not in key.ann.call(key.target, f'keys/{key.handle}?copies'))
+
+
+def changes(team):
+    for what, change in {'freeze': lambda key: key.run('freeze'), 'narrowing': Key.narrow,
+                         'retirement of a version': Key.retire_version}.items():
+        key = Key(team)
+        parcel, done = key.seal(), change(key)
+        ok(f'a {what} succeeds', done.returncode == 0, said(done))
+        key.refuses('and a parcel does not undo it', parcel, CHANGED)
+
+    key = Key(team)
+    parcel = key.seal('hand_over')
+    key.by_quorum('unfreeze')
+    key.refuses('the parcel of an aborted hand-over is refused', parcel, CHANGED)
+    key.ann.seal(key.handle, key.source, key.other, 'hand_over')
+    key.refuses('also during a later hand-over', parcel, CHANGED)
+
+    key = Key(team)
+    parcel = key.seal()
+    key.ann.seal(key.handle, key.source, key.other)
+    key.ann.deliver(key.target, parcel)
+    ok('another replication does not outdate a parcel', key.state() == 'active')
+
+
+def unrecorded(team):
+    for what, change in {'narrowing': Key.narrow, 'retirement of a version': Key.retire_version,
+                         'deletion': lambda key: key.by_quorum('delete')}.items():
+        key = Key(team).hide()
+        done = change(key)
+        ok(f'a {what} freezes a further copy, fails and names it', done.returncode != 0 and key.state() == 'frozen' and
+           f'vault {key.target[:8]} holds a further copy' in said(done), said(done))
+    remedy = said(done).split('`pleiad ')[1].split('`')[0].split()
+    team.does('ben', *remedy, *team.approval('ben', *remedy, option='--request'))
+    ok('the command in the message deletes it', key.state() == 'deleted')
+
+
+class Relay:
+    """Takes over a vault's address, and can hold back what the vault sends."""
+
+    def __init__(self, host):
+        host.kill()
+        self.listener = socket.create_server(('127.0.0.1', int(host.endpoint.split(':')[1])))
+        self.port, self.gate = free_port(), threading.Lock()
+        host.endpoint = f'127.0.0.1:{self.port}'
+        host.start()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        while True:
+            with contextlib.suppress(OSError):
+                caller, vault = self.listener.accept()[0], socket.create_connection(('127.0.0.1', self.port))
+                for args in (caller, vault, contextlib.nullcontext()), (vault, caller, self.gate):
+                    threading.Thread(target=self.carry, args=args, daemon=True).start()
+
+    @staticmethod
+    def carry(sender, receiver, gate):
+        with contextlib.suppress(OSError):
+            while data := sender.recv(65536):
+                with gate:
+                    receiver.sendall(data)
+            receiver.shutdown(socket.SHUT_RDWR)
+
+
+def outages(team):
+    key, hidden = Key(team), Key(team).hide()
+    team.take_over_hosts()
+    hosts = {vault: host for vault, at in key.ann.endpoints.items() for host in team.hosts if host.endpoint == at}
+
+    def await_vaults():
+        until(lambda: team.at('ben', 'constellation', 'status').returncode == 0)
+        time.sleep(1.5)  # Vaults call a witness again a second after it has failed.
+
+    await_vaults()
+    hosts[hidden.target].kill()
+    done = hidden.run('freeze')
+    ok('a freeze names a vault that it could not search',
+       done.returncode == 0 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+    hosts[hidden.target].start()
+    await_vaults()
+    done = team.at('cy', 'repair', '--all')
+    ok('a repair freezes the copy there', hidden.state() == 'frozen', said(done))
+
+    parcel = key.seal()
+    hosts[key.source].kill()
+    key.refuses('a parcel is refused while its source is down', parcel, 'did not confirm')
+    relay = Relay(hosts[key.source])
+    key.ann.endpoints[key.source] = hosts[key.source].endpoint
+    await_vaults()
+    key.refuses('and after its restart', parcel, 'before its restart')
+
+    parcel = key.seal()
+    with ThreadPoolExecutor() as pool, relay.gate:
+        # On a slow machine, the cause may be that the target has stopped waiting.
+        delivery = pool.submit(key.refuses, 'a delayed confirmation does not outlast a search', parcel, '')
+        time.sleep(0.7)
+        key.ann.call(key.source, f'keys/{key.handle}/freeze', {})
+        key.state()
+    delivery.result()
+
+
+def test():
+    team = Reference()
+    team.courier = Courier(team, 'ann', {vault: v['endpoint'] for vault, v in constellation.vaults().items()})
+    policy = json.loads(team.does('ben', 'policy', 'new', 'signing', '--client', 'ann', '--client', 'ben'))
+    policy.setdefault('lifecycle', {})['replicas'] = 4
+    write('policy.json', json.dumps(policy))
+    {part.__name__: part for part in (kept, changes, unrecorded, outages)}[sys.argv[1]](team)
+
+
+play(test, end)
