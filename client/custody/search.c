@@ -1,8 +1,9 @@
 /* The search for further copies of a team's key, after its holders have lost some access.
  *
- * One administrator can deliver a parcel without recording the new copy. The quorum's approvals name
- * only the recorded vaults, but freezing needs none, and only the quorum can undo it. So a further
- * copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive later. */
+ * One administrator can deliver a parcel without recording the new copy. The quorum's approvals
+ * name only the recorded vaults, but freezing needs none, and only the quorum can undo it. So a
+ * further copy that lacks the change is frozen. core/vault/confirm.h explains why none can arrive
+ * later. */
 #include "client/custody/custody.h"
 #include "client/custody/plan_shared.h"
 #include "client/store/kv_names.h"

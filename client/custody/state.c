@@ -139,10 +139,11 @@ static void note_unsearched(const struct pl_custody *c)
 {
     const struct pl_copy *silent = pl_custody_unsearched(c);
     if (silent)
-        pl_hsm_explain(PL_FAIL(KEYS_SOME),
-                       "vault %s could not be asked for a further copy; run `pleiad repair` when it "
-                       "is back",
-                       pl_short_id(&pl_location_of(c, silent)->replica.place).text);
+        pl_hsm_explain(
+            PL_FAIL(KEYS_SOME),
+            "vault %s could not be asked for a further copy; run `pleiad repair` when it "
+            "is back",
+            pl_short_id(&pl_location_of(c, silent)->replica.place).text);
 }
 
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */

@@ -72,7 +72,8 @@ pl_err pl_custody_replace(struct pl_custody *c, struct pl_span text)
 pl_err pl_custody_forget(bool *out_removed, struct pl_custody *c)
 {
     const struct pl_plan *p = &c->plan;
-    *out_removed = c->record && c->records && !c->order.dry_run && pl_is_removal(p->state) && !pl_custody_unsearched(c);
+    *out_removed = c->record && c->records && !c->order.dry_run && pl_is_removal(p->state) &&
+                   !pl_custody_unsearched(c);
     PL_EACH_COPY(copy, p) {
         const bool destroyed = p->state == PL_HSM_DESTROY && !copy->state_due &&
                                copy->role == PL_ROLE_HOLDER && !pl_copy_exists(copy);

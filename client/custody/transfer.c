@@ -280,7 +280,7 @@ static pl_err offer_and_seal(struct reply *out, struct pl_copy **out_blamed,
 }
 
 static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl_copy *source,
-                   struct pl_copy *target)
+                    struct pl_copy *target)
 {
     struct reply created PL_CLEANUP(reply_free) = {0};
     struct reply sealed PL_CLEANUP(reply_free) = {0};

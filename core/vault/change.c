@@ -45,14 +45,13 @@
  *     LINE              32 the other vault's id, vec its line (vault/lines.h)
  *     RECORD            vec an operation on a register (register_state.c)
  *     PART              32 id of the locked vault; the caller is its evidence
- *     COLLATERAL        vec a new item (collateral.h); if empty, u64 the entry whose item is dropped
- *     BOOT              16 random, u64 bytes of a torn tail that was cut
- *     ARCHIVE           u64 epoch, u64 index, i64 time: pl_archived
- *     BACKUP            32 vault id, u64 entries, u64 keys to come; for a backup in pages, 32
- *                       digest of its parts, i64 its date, u64 pages, 32 digest of the last, u64
- *                       keys, flag complete, flag confirmed: pl_backup
- *     BACKED_UP         nothing at the start of a backup; in its receipt, u64 entries and i64 time
- * of that start. `request` is the digest of the backup's parts
+ *     COLLATERAL        vec a new item (collateral.h); if empty, u64 the entry whose item is
+ * dropped BOOT              16 random, u64 bytes of a torn tail that was cut ARCHIVE           u64
+ * epoch, u64 index, i64 time: pl_archived BACKUP            32 vault id, u64 entries, u64 keys to
+ * come; for a backup in pages, 32 digest of its parts, i64 its date, u64 pages, 32 digest of the
+ * last, u64 keys, flag complete, flag confirmed: pl_backup BACKED_UP         nothing at the start
+ * of a backup; in its receipt, u64 entries and i64 time of that start. `request` is the digest of
+ * the backup's parts
  *
  * Words and names, not numbers of tables, so that a later build reads an older log. The material
  * itself stands in the MATERIAL entry before its CREATE (version, 16 handle, vec): the entry

@@ -17,7 +17,8 @@ struct pl_logged_collateral {
 
 /* The oldest item, or NULL. An item is valid until it is dropped. */
 const struct pl_logged_collateral *pl_vault_collateral(const struct pl_vault *v);
-/* Logs an item, unless the vault has it. TRUST_FULL beyond the limits above, and the log's errors. */
+/* Logs an item, unless the vault has it. TRUST_FULL beyond the limits above, and the log's errors.
+ */
 PL_CHECKED pl_err pl_vault_add_collateral(struct pl_vault *v, const struct pl_log *log,
                                           struct pl_span item, struct pl_interval now);
 PL_CHECKED pl_err pl_vault_drop_collateral(struct pl_vault *v, const struct pl_log *log,

@@ -44,8 +44,8 @@ struct pl_confirm_question {
 };
 
 /* Whether a prepared turn needs a confirmation that it lacks. pl_turn_commit() then changes nothing
- * and returns TIME_UNKNOWN. The caller asks the source, and repeats the same request with the result
- * as env->confirmation. */
+ * and returns TIME_UNKNOWN. The caller asks the source, and repeats the same request with the
+ * result as env->confirmation. */
 bool pl_confirm_is_due(const struct pl_turn *t);
 /* Under the mutex, for such a turn. The caller sets out_result->verdict from the answer. */
 void pl_confirm_ask(struct pl_confirm_question *out, struct pl_confirmation *out_result,
@@ -64,8 +64,9 @@ struct pl_stamp {
 /* PARCEL if the question has the wrong size. A stamp that does not open counts as expired. */
 PL_CHECKED pl_err pl_confirm_read(struct pl_stamp *out, const struct pl_env *env,
                                   struct pl_span question);
-/* Under the mutex: appends the answer, and returns whether it confirms. A confirmation must wait for
- * a fresh round of cosignatures, or a second instance of the vault could give it from an old state.
+/* Under the mutex: appends the answer, and returns whether it confirms. A confirmation must wait
+ * for a fresh round of cosignatures, or a second instance of the vault could give it from an old
+ * state.
  */
 bool pl_confirm_answer(struct pl_wr *out, const struct pl_vault *v, const struct pl_stamp *stamp);
 

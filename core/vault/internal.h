@@ -161,7 +161,7 @@ struct change {
     struct pl_backup backup;         /* BACKUP */
     struct backup_start stored;      /* BACKED_UP, if it is a receipt */
     struct pl_span page;             /* COSIGNED: what is kept of the log `log` now */
-    struct pl_span collateral; /* COLLATERAL; if empty, that of entry `index` is dropped */
+    struct pl_span collateral;       /* COLLATERAL; if empty, that of entry `index` is dropped */
     uint8_t log[32];
     struct pl_span cell; /* RECORD: see register_state.c */
     struct pl_span

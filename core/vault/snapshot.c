@@ -33,9 +33,9 @@ struct pl_frozen {
     struct milestones milestones;
     struct record *record[RECORDS_STEP]; /* counted */
     size_t records, next;
-    uint64_t born; /* where the next step takes records */
-    uint64_t cell; /* and cells of registers */
-    size_t part;   /* where it takes entries of a table */
+    uint64_t born;       /* where the next step takes records */
+    uint64_t cell;       /* and cells of registers */
+    size_t part;         /* where it takes entries of a table */
     uint64_t collateral; /* and items of collateral */
     enum tag at;
     struct pl_wr item; /* being given out */

@@ -580,8 +580,9 @@ static bool signed_call(struct pl_conn *c, uint32_t stream, const struct pl_requ
     struct worker *w = pl_worker_arg(pl_conn_worker(c));
     struct parked p;
     pl_err e = PL_OK;
-    if (!cosign_request(c, r, &p) && !confirm_request(c, r, &p, &e) && !release_request(c, r, &p, &e) &&
-        !team_request(c, r, &p, &e) && !drills_request(c, r, &p, &e))
+    if (!cosign_request(c, r, &p) && !confirm_request(c, r, &p, &e) &&
+        !release_request(c, r, &p, &e) && !team_request(c, r, &p, &e) &&
+        !drills_request(c, r, &p, &e))
         return false;
     if (e != PL_OK) {
         pl_wr_free(&p.body);

@@ -344,7 +344,7 @@ void verdicts_free(struct vaultd *vd);
 
 /* serve.c: one worker's own. */
 struct parked {
-    struct pl_locked generation; /* of a held request that has its key already */
+    struct pl_locked generation;         /* of a held request that has its key already */
     struct pl_confirmation confirmation; /* of a held request with a parcel */
     pl_conn_id conn;
     unsigned address; /* pl_conn_address */

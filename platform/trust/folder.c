@@ -135,7 +135,7 @@ static pl_err read_part(struct pl_wr *out, const struct pl_trust_entry *e, struc
 }
 
 pl_err pl_trust_verify_files(struct pl_trust_entry *e, struct pl_crypto *c,
-                           const struct pl_roots *roots)
+                             const struct pl_roots *roots)
 {
     struct pl_span part[PL_COLLATERAL_FILES];
     for (unsigned i = 0; i < PL_COLLATERAL_FILES; i++)

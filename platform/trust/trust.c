@@ -177,7 +177,7 @@ static void mark_in_force(const struct pl_trust_set *t)
 /* Whether `e` still says something that the first `kept` entries do not: it is in force, or was the
  * last in force for its family, or has not begun, or revokes a certificate. */
 bool pl_trust_matters(const struct pl_trust_set *t, size_t kept, const struct pl_trust_entry *e,
-                    struct pl_interval now)
+                      struct pl_interval now)
 {
     const struct pl_collateral *c = e->collateral;
     const int64_t since_s = now.earliest_s > CRL_KEPT_S ? now.earliest_s - CRL_KEPT_S : 0;

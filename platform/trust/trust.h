@@ -10,9 +10,9 @@
  * In place of the folder, one JSON file may hold Intel's files as members without their endings.
  *
  * Collateral is signed. Whoever can write the folder can make verification fail, or at a start
- * bring back older collateral that has not expired, but cannot make false evidence verify. A process
- * that stores pl_trust_items() refuses older collateral at a start too.
- * A CRL applies to every platform of its CA, whichever sub-folder it is in.
+ * bring back older collateral that has not expired, but cannot make false evidence verify. A
+ * process that stores pl_trust_items() refuses older collateral at a start too. A CRL applies to
+ * every platform of its CA, whichever sub-folder it is in.
  */
 #ifndef PL_PLATFORM_TRUST_TRUST_H
 #define PL_PLATFORM_TRUST_TRUST_H

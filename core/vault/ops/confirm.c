@@ -56,8 +56,7 @@ pl_err pl_parcel_stamp(struct parcel *p, const struct pl_turn *t, const struct p
     struct stamp_keys keys PL_CLEANUP(wipe_keys) = {0};
     const uint8_t *target = t->act.params.to_vault;
     /* Any other target may be of a release that cannot read a stamp. */
-    if (!env->stamp_key || !pl_roster_has_annex(t->roster) ||
-        !pl_roster_vault(t->roster, target))
+    if (!env->stamp_key || !pl_roster_has_annex(t->roster) || !pl_roster_vault(t->roster, target))
         return PL_OK;
     uint8_t *stamp = pl_arena_take(env->secrets, PL_STAMP_BYTES + PARCEL_SECRET_BYTES);
     PL_REQUIRE(stamp, NO_MEMORY);
@@ -181,8 +180,8 @@ enum pl_parcel_verdict pl_confirm_verdict(const struct pl_confirm_question *q,
 void pl_note_search(struct pl_vault *v, const struct pl_turn *t)
 {
     const struct pl_op_row *op = pl_op_row(t->call.op);
-    if (!t->record && (op->event == PL_EVENT_LOOK || op->changes) && t->roster &&
-        t->peer.has_key && pl_roster_by_key(t->roster, t->peer.spki_sha256))
+    if (!t->record && (op->event == PL_EVENT_LOOK || op->changes) && t->roster && t->peer.has_key &&
+        pl_roster_by_key(t->roster, t->peer.spki_sha256))
         memcpy(v->searches.handle[v->searches.n++ % SEARCHES_KEPT], t->call.handle,
                PL_HANDLE_BYTES);
 }

@@ -206,7 +206,8 @@ pl_err pl_finish_transfer(const struct pl_turn *t, const struct pl_env *env, con
                           struct pl_wr *body)
 {
     const struct record *r = p->record;
-    const size_t room = head_bytes(t) + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + t->transfer.uses.n + r->sealed_n;
+    const size_t room =
+        head_bytes(t) + PL_STAMP_BYTES + PARCEL_SECRET_BYTES + t->transfer.uses.n + r->sealed_n;
     struct pl_wr parcel PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PARCEL_BYTES);
     struct pl_wr voucher PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * PL_KEY_LIST_BYTES);
     struct parcel_binding bound;
