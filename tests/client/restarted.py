@@ -26,9 +26,11 @@ class Hosts(w.World):
 def test(x, t):
     def refused(what):
         r = x.app("recover")
-        t.ok(r["error"] and not r["secret"] and x.all_say("PCK_REVOKED"), what, r)
+        t.ok(not r["secret"] and {vault["why"] for vault in r["vaults"]} == {"PCK_REVOKED"}, what, r)
 
     x.app("split")
+    for _ in range(16):  # enough entries for a snapshot
+        x.app("status")
     x.restart()
     r = x.app("recover")
     t.ok(r["exit"] == 0, "the application recovers its secret after a restart", r)
@@ -43,7 +45,7 @@ def test(x, t):
     t.ok(x.all_say("collateral-renewed"), "the vaults see the revocation")
     shutil.copytree(older, collateral, dirs_exist_ok=True)
 
-    x.restart("--snapshot-every", "2")
+    x.restart("--snapshot-every", "16")
     refused("a restart with the older files takes the revocation from the log")
     t.ok(x.all_say("snapshot"), "the vaults write snapshots")
     x.restart()
