@@ -129,6 +129,7 @@ TEST(a_profile_gives_each_reason)
     MATCH(memcpy(c.name, "sim-sgx", 8), PROFILE_TEE);
     MATCH(c.trust = PL_TRUST_NONE, PROFILE_TEE);
     MATCH(p.roots = 1, PROFILE_ROOT);
+    MATCH(c.root_of_roster = true, PROFILE_ROOT);
     MATCH((p.roots = 1, test_fill(p.root_spki_sha256[0], 32, 6)), OK);
     MATCH(p.measurements = 0, PROFILE_MEASUREMENT);
     MATCH(p.measurement[0].want[31] ^= 1, PROFILE_MEASUREMENT);

@@ -159,14 +159,19 @@ static int ask_for_setting(struct tool *t)
                          "team's new enrolment authority into roots/tpm");
 }
 
+static bool has_change(const struct constellation *c)
+{
+    return c->pending || c->new_authorities || sets_tcb(c->t) || is_given(c->t, "succeeds") ||
+           (c->team.team && sets_defaults(c->t));
+}
+
 /* Carries out what has been planned, including the authorities. */
 static int carry_out(struct constellation *c, const char *with)
 {
     int code = tcb_check(c);
     if (code < 0 && c->pending)
         code = plan_configuration(c, with);
-    const bool changes = c->pending || c->new_authorities || sets_tcb(c->t) ||
-                         is_given(c->t, "succeeds") || (c->team.team && sets_defaults(c->t));
+    const bool changes = has_change(c);
     if (code < 0 && changes)
         code = profiles_check_builds(c);
     if (code < 0 && changes && c->team.team)
