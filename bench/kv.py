@@ -35,14 +35,14 @@ class Server:
         self.context = ssl.create_default_context(cafile=certificate)
         self.connections = [http.client.HTTPSConnection(address, context=self.context) for _ in range(n)]
 
-    def request(self, i: int, method: str, path: str, body: Any = None) -> Any:
+    def request(self, i: int, method: str, path: str, body: Any = None, member: str = 'data') -> Any:
         self.connections[i].request(method, '/v1/' + path, body and json.dumps(body),
                                     {'X-Vault-Token': self.token})
         response = self.connections[i].getresponse()
         text = response.read()
         if response.status != 200:
             raise RuntimeError(f'{method} {path}: {response.status} {text[:300]!r}')
-        return json.loads(text)['data']
+        return json.loads(text)[member]
 
     def write(self, i: int, n: int) -> None:
         self.request(i, 'POST', f'secret/data/{n % 100}/{n}', {'data': {'password': f'{n:032}'}})
@@ -72,7 +72,7 @@ class Server:
 
 @contextlib.contextmanager
 def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-agent',
-          member: str = 'agent1') -> Iterator[Server]:
+          member: str = 'agent1', options: Iterable[str] = ()) -> Iterator[Server]:
     """An agent of the reference deployment in `home`. Its process is the first of the server's `pids`."""
     if not os.path.exists(w.path('kv.crt')):
         w.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
@@ -81,7 +81,7 @@ def agent(w: Any, home: str, connections: int = CONNECTIONS, name: str = 'kv-age
         process = w.start(['pleiad-agent', '--dir', f'{home}/{member}', '--socket-dir', f'{home}/{name}', '--json',
                            '--policy', f'{home}/policies/transit.json', '--kv', 'secret', '--kv-policy',
                            f'{home}/policies/kv.json', '--listen', '127.0.0.1:0', '--tls-cert', 'kv.crt',
-                           '--tls-key', 'kv.key'], stdout=subprocess.PIPE, stderr=log)
+                           '--tls-key', 'kv.key', *options], stdout=subprocess.PIPE, stderr=log)
     address = json.loads(process.stdout.readline())['VAULT_ADDR'].removeprefix('https://')
     status = json.loads(w.run(['pleiad', 'dev', 'status', '--json', '--dir', home]))
     pids = [process.pid, *(vault['vault_pid'] for vault in status['vaults'])]

@@ -14,6 +14,7 @@ import deployment
 import growth
 import items
 import kv
+import logins
 import locksmith as quorum
 import registry
 import typed
@@ -660,6 +661,7 @@ ROWS = {
     **custody.ROWS,
     **console.ROWS,
     **kv.ROWS,
+    **logins.ROWS,
     **items.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,

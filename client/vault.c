@@ -1,6 +1,7 @@
 /* One vault: connect, verify, bind the session, ask. The order is the state's: a request needs
  * PL_VC_READY, which only the vault's evidence over this very connection gives. */
 #include "client/vault_list/list.h"
+#include "client/base/behalf.h"
 #include "client/vault_list/team.h"
 #include "policy/generation.h"
 
@@ -255,6 +256,8 @@ static pl_err send(struct pl_vc *vc)
         .idempotency_key = vc->idem[0] ? pl_span_str(vc->idem) : (struct pl_span){0},
         .authorization =
             vc->fan->anchor ? pl_token_for(app_of(vc), vc->place.vault_id) : (struct pl_span){0},
+        .on_behalf_of = vc->fan->anchor && *pl_on_behalf_of() ? pl_span_str(pl_on_behalf_of())
+                                                              : (struct pl_span){0},
         .body = pl_wr_span(&vc->body),
     };
     return pl_link_request(vc->link, &stream, &r, left_ms(vc));

@@ -18,7 +18,7 @@ CLIENT_ROWS = [
     'inventory/',
     'custody/',
     'keys/ lifecycle/ import/',
-    'team/ kv/ unlock/ inbox/',
+    'team/ kv/ unlock/ inbox/ logins/',
     'constellation/',
 ]
 CYCLE_FILES_MAX = 15

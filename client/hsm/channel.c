@@ -491,6 +491,7 @@ static pl_err send_request(struct connection *c, struct pl_exchange *x, int64_t 
         .authorization = anchor_of(c->channel)
                              ? pl_token_for(c->channel->all->app, replica->place.vault_id)
                              : (struct pl_span){0},
+        .on_behalf_of = *x->on_behalf_of ? pl_span_str(x->on_behalf_of) : (struct pl_span){0},
         .body = x->body,
     };
     PL_TRY(pl_link_request(c->link, &c->stream[c->streams].id, &r,

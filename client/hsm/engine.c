@@ -1,10 +1,12 @@
 /* The I/O thread and the queue through which other threads reach it. */
 #include "client/hsm/channel.h"
+#include "client/base/behalf.h"
 
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -59,6 +61,8 @@ static void wake(const struct pl_engine *engine)
 pl_err pl_engine_submit(struct pl_engine *engine, struct pl_exchange *x)
 {
     const bool inside = pl_engine_is_current(engine);
+    if (!*x->on_behalf_of && !pl_only_observes(x->as))
+        memcpy(x->on_behalf_of, pl_on_behalf_of(), strlen(pl_on_behalf_of()) + 1);
     pthread_mutex_lock(&engine->lock);
     pl_err e = PL_OK;
     if (engine->stop)

@@ -182,3 +182,33 @@ pl_err pl_inbox_http_call(struct pl_inbox_http *h, const char *path, struct pl_s
         return pl_hsm_explain(PL_FAIL(NET_CONNECT), "HTTP status %ld", *out_status);
     return PL_OK;
 }
+
+static void close_http(struct pl_inbox_http **h) { pl_inbox_http_close(*h); }
+
+static bool trust_only(struct pl_inbox_http *h, struct pl_span ca_pem)
+{
+    struct curl_blob blob = {.len = ca_pem.n, .flags = CURL_BLOB_COPY};
+    memcpy((void *)&blob.data, (const void *)&ca_pem.p, sizeof(blob.data)); /* it is only read */
+    return h->set(h->curl, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK &&
+           h->set(h->curl, CURLOPT_CAINFO, NULL) == CURLE_OK &&
+           h->set(h->curl, CURLOPT_CAPATH, NULL) == CURLE_OK;
+}
+
+pl_err pl_http_get(struct pl_wr *out, const char *url, struct pl_span ca_pem)
+{
+    struct pl_inbox_http *h PL_CLEANUP(close_http) = calloc(1, sizeof(*h));
+    long status = 0;
+    PL_REQUIRE(h, NO_MEMORY);
+    PL_REQUIRE(strncmp(url, "https://", 8) == 0, NET_ADDRESS);
+    PL_TRY(set_base(h, url));
+    PL_TRY(load(h));
+    PL_ASSERT(h->set);
+    if (!configure(h, NULL) || (ca_pem.n && !trust_only(h, ca_pem)))
+        return pl_hsm_explain(PL_FAIL(LIBRARY_MISSING), "this libcurl lacks an option");
+    if (pl_inbox_http_call(h, url + strlen(h->base), (struct pl_span){0}, out, &status) != PL_OK &&
+        !status)
+        return pl_hsm_explain(PL_FAIL(NET_CONNECT), "%s: %s", url,
+                              out->bad ? "the document is too large" : h->reason);
+    return pl_hsm_explain(status == 200 ? PL_OK : PL_FAIL(NET_CONNECT), "%s: HTTP status %ld", url,
+                          status);
+}

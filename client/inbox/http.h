@@ -16,4 +16,8 @@ void pl_inbox_http_close(struct pl_inbox_http *h); /* NULL is allowed */
 PL_CHECKED pl_err pl_inbox_http_call(struct pl_inbox_http *h, const char *path, struct pl_span body,
                                      struct pl_wr *out_body, long *out_status);
 
+/* Fetches any public document over HTTPS, without following redirections. The server is verified
+ * with the certificates in `ca_pem`, or if that is empty with the system's. */
+PL_CHECKED pl_err pl_http_get(struct pl_wr *out, const char *url, struct pl_span ca_pem);
+
 #endif

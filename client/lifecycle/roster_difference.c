@@ -355,6 +355,10 @@ static void tell_annex(const struct page *p)
               "name "
               "with its key, and refuse old parcels. This cannot be undone. It adds the annex:");
     pl_display_paths(p->w, p->was->annex, p->is->annex, NULL);
+    const struct pl_span logins = pl_json_member(p->is->annex, "logins");
+    if (logins.n && !pl_span_eq(logins, pl_json_member(p->was->annex, "logins")))
+        pl_display_line(p->w, "Whoever generated a secret id has its role. Whoever controls a "
+                              "mount's keys or jwks_url has all of its roles.");
 }
 
 /* ---- The page -------------------------------------------------------------------------------- */

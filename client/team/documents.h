@@ -9,6 +9,10 @@
 PL_CHECKED pl_err pl_team_supports_annex(const struct pl_team *team, const struct pl_api_roster *m,
                                          bool must_answer);
 
+/* draft.c. The annex of the next roster; empty if there is none, or if its text is not known. */
+struct pl_span pl_team_draft_annex(const struct pl_team *team);
+PL_CHECKED pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical);
+
 /* Where documents are looked for: in a folder, and then at the vaults of a roster. */
 struct pl_document_sources {
     struct pl_app *app;

@@ -398,6 +398,19 @@ static pl_err set_annex(struct pl_team *team, struct pl_span canonical)
     return PL_OK;
 }
 
+struct pl_span pl_team_draft_annex(const struct pl_team *team)
+{
+    const struct pl_roster_draft *d = team->draft;
+    return d && d->annex.n ? d->annex : pl_anchor_roster(team->anchor)->annex;
+}
+
+pl_err pl_team_draft_set_annex(struct pl_team *team, struct pl_span canonical)
+{
+    PL_TRY(begin(team));
+    PL_TRY(set_annex(team, canonical));
+    return pl_wr_end(&team->draft->kept);
+}
+
 /* Unless it is `required`, a team whose vaults cannot take the annex goes on without one. */
 static pl_err upgrade(struct pl_team *team, bool required)
 {

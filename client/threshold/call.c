@@ -1,5 +1,6 @@
 /* The requests of a call, from its start to its result. */
 #include "client/records/sync.h"
+#include "client/base/behalf.h"
 #include "client/threshold/call.h"
 
 #include <stdlib.h>
@@ -283,6 +284,7 @@ void pl_joint_send(struct joint *j, size_t m, enum errand errand)
                                      .deadline_ms = deadline_of(j, m, errand),
                                      .redial_until_ms = j->redial_until_ms,
                                      .done = on_answer};
+    memcpy(member->x.on_behalf_of, j->on_behalf_of, sizeof(j->on_behalf_of));
     pl_hsm_enter();
     pl_err e = write_request(j, m);
     /* An approval is spent even if nobody waits for the answer. */
@@ -480,6 +482,7 @@ static pl_err prepare(struct joint *j, const struct pl_encoded *e)
     pl_hsm_set_deadline(&j->timer, j->key->hsm, e->options.deadline_ms);
     j->deadline_ms = j->timer.deadline_ms;
     j->redial_until_ms = j->timer.redial_until_ms;
+    memcpy(j->on_behalf_of, pl_on_behalf_of(), strlen(pl_on_behalf_of()) + 1);
     j->timer.done = on_start;
     return pl_engine_submit(j->key->hsm->engine, &j->timer);
 }

@@ -54,6 +54,7 @@ struct joint {
     const struct joint_kind *kind;
     struct pl_encoded request; /* without items */
     struct pl_wr input;        /* what the items' spans borrow */
+    char on_behalf_of[PL_LIMIT_ON_BEHALF_BYTES + 1];
     int64_t deadline_ms, redial_until_ms;
     pl_hsm_done *done; /* NULL once the result is delivered */
     void *arg;

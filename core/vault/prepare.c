@@ -472,6 +472,20 @@ static void name_principals(struct pl_turn *t)
     t->change.approvers = pl_principal_names(t->approvers, t->policy->policy, approvers);
 }
 
+/* A principal's claim follows its names as "for/NAME". It has no comma, so it cannot add a name. */
+static void name_beneficiary(struct pl_turn *t)
+{
+    const struct pl_span lead = PL_LIT(",for/"), name = t->call.on_behalf_of;
+    struct pl_wr w = pl_wr_fixed(t->principals, PRINCIPALS_TEXT);
+    w.n = t->change.principals.n;
+    if (!name.n || !w.n || w.cap - w.n <= lead.n)
+        return;
+    pl_wr_bytes(&w, lead);
+    for (size_t i = 0; i < name.n && i < PL_LIMIT_ON_BEHALF_BYTES && w.n < w.cap; i++)
+        pl_wr_u8(&w, name.p[i] > ' ' && name.p[i] <= '~' && name.p[i] != ',' ? name.p[i] : '?');
+    t->change.principals = pl_wr_span(&w);
+}
+
 static pl_err digest_request(struct pl_turn *t, const struct pl_env *env)
 {
     const char *word = pl_op_row(t->call.op)->word;
@@ -623,6 +637,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     name_principals(t);
     bool hidden = !t->record || (t->record->state == PL_STATE_PREPARED && !t->creator);
     t->principal = !hidden && (pl_facts_is(&t->facts) || t->creator);
+    name_beneficiary(t);
     t->facts.op = t->asked;
     if (e == PL_OK)
         return prepare_change(t, env, &m);

@@ -43,7 +43,8 @@ struct agent_config {
     const char *token_file;    /* for `listen`; NULL: `token` in the socket directory */
     uid_t listen_user;         /* whose keys the holder of the token may use */
     const char
-        *clients_file; /* for `listen`; with it, there is no token unless token_file is set */
+        *clients_file;  /* for `listen`; with it, there is no token unless token_file is set */
+    const char *logins; /* the name of an approved document; it has that effect too; NULL: none */
     const char *tls_cert, *tls_key, *tls_client_ca;
     struct pl_inbox_config console; /* also receives waiting requests, if it has a url */
     unsigned approval_wait_s, client_timeout_s;

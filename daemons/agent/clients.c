@@ -1,5 +1,6 @@
 /* The connected clients: who they are, what they may use, and how long they may take. */
 #include "daemons/agent/internal.h"
+#include "pleiad/logins.h"
 #include "platform/input/input.h"
 
 #include <fnmatch.h>
@@ -77,6 +78,14 @@ const char *agent_client_protocol(const struct agent_client *c)
 const char *agent_client_name(const struct agent_client *c)
 {
     return c->peer ? json_string_value(json_object_get(c->peer, "name")) : "";
+}
+
+void agent_act_for(const struct agent_client *c)
+{
+    char user[16] = "";
+    if (!c->peer && c->user != geteuid())
+        snprintf(user, sizeof(user), "uid-%u", c->user);
+    pl_hsm_on_behalf_of(c->peer ? agent_client_name(c) : user);
 }
 
 /* Anyone may be able to connect, so the log has only a share for clients without any rights. */
@@ -216,6 +225,7 @@ void agent_client_release(struct agent_client *c)
     if (c) {
         pl_slot_release(c->slot);
         json_decref(c->peer);
+        json_decref(c->token);
         json_decref(c->certified);
         agent_credentials_put(&c->credentials);
     }

@@ -68,6 +68,7 @@ static void *serve(void *arg)
     struct agent_client *c = arg;
     struct pl_wr in = pl_wr_heap(LENGTH_BYTES + PL_AGENT_REQUEST_MAX + CHUNK_BYTES);
     const int fd = c->fd;
+    agent_act_for(c);
     if (c->socket == AGENT_KMS)
         agent_kms_serve(c);
     else

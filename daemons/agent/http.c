@@ -1,5 +1,6 @@
 /* HTTP/1.1 for Vault's API, through libmicrohttpd with a thread for each connection. */
-#include "daemons/agent/transit.h"
+#include "daemons/agent/logins.h"
+#include "api/api.h"
 
 #include <gnutls/abstract.h>
 #include <microhttpd.h>
@@ -11,15 +12,14 @@
 
 enum {
     IDLE_PERIODS = 6, /* client timeouts for which a connection may wait for its next request */
-    ANONYMOUS_BODY_MAX = 4096, /* no more is kept of a request without the token */
-    DISCARD_MAX = 32 << 20,    /* of a body with a stated length */
+    DISCARD_MAX = 32 << 20, /* of a body with a stated length */
     DISCARD_CHUNKED_MAX = 4 << 20,
 };
 
 struct upload {
     struct pl_wr body; /* `bad` once it is too large */
     size_t received;
-    bool authenticated;
+    pl_err refusal; /* of its credential; the thread's detail has the cause */
 };
 
 /* They are separate, so that TCP clients cannot use up the library's limit for both. */
@@ -116,23 +116,6 @@ static const char *token_of(struct MHD_Connection *connection)
     return token ? token : "";
 }
 
-/* Every request over TCP is authenticated again, so that a removed client loses its rights at once.
- * A known token goes before a certificate, which may be that of a proxy. */
-static bool authenticate(struct agent_client *c, struct MHD_Connection *connection)
-{
-    const char *given = token_of(connection), *own = c->agent->token;
-    json_decref(c->peer);
-    c->peer = NULL;
-    if (c->socket != AGENT_TCP ||
-        (*own && strlen(given) == strlen(own) &&
-         pl_ct_eq((const uint8_t *)given, (const uint8_t *)own, strlen(own))))
-        return true;
-    c->peer = agent_peer_of_token(given);
-    if (!c->peer)
-        c->peer = agent_peer_of_certificate(agent_tls_client_names(c));
-    return c->peer != NULL;
-}
-
 /* An oversized body is normally read and discarded, because most clients do not see a response
  * until they have sent everything. It is not if the client awaits permission to send, or if it is
  * huge. */
@@ -143,22 +126,27 @@ static bool refuses_unread(struct MHD_Connection *connection)
     return length && strtoull(length, NULL, 10) > max;
 }
 
-static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *connection)
+static struct upload *new_upload(struct agent_client *c, struct MHD_Connection *connection,
+                                 const char *path)
 {
     struct upload *u = malloc(sizeof(*u));
-    const bool known = authenticate(c, connection);
+    agent_detail_clear();
+    const pl_err refusal = agent_authenticate(c, token_of(connection));
+    const bool known = refusal == PL_OK, large = known && !auth_login_mount(path).n;
     pl_slot_set_authenticated(c->slot, known);
     if (known)
         c->anonymous = false;
     if (u)
-        *u = (struct upload){.body = pl_wr_heap(known ? TRANSIT_BODY_MAX : ANONYMOUS_BODY_MAX),
-                             .authenticated = known};
+        *u = (struct upload){.body =
+                                 pl_wr_heap(large ? TRANSIT_BODY_MAX : PL_LIMIT_LOGIN_BODY_BYTES),
+                             .refusal = refusal};
     return u;
 }
 
 static pl_err too_large(void)
 {
-    return agent_explain(PL_FAIL(INPUT_SIZE), "a body may have at most 1 MiB");
+    return agent_explain(PL_FAIL(INPUT_SIZE),
+                         "a body may have at most 1 MiB, and a login's 16 KiB");
 }
 
 /* libmicrohttpd sends no response before a body has ended, so this one goes past it. */
@@ -187,9 +175,7 @@ static enum MHD_Result receive(struct agent_client *c, struct MHD_Connection *co
 static pl_err check_request(struct MHD_Connection *connection, const char *path,
                             const struct upload *u)
 {
-    agent_detail_clear();
-    if (!u->authenticated && !transit_is_public(path))
-        return agent_explain(PL_FAIL(DENIED), "the request has no known token or certificate");
+    PL_TRY(transit_is_public(path) ? PL_OK : u->refusal);
     if (u->body.bad)
         return too_large();
     /* Ignoring this header would hand the client a plaintext that it meant to pass on wrapped. */
@@ -221,7 +207,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         return MHD_NO;
     if (!u) {
         agent_client_deadline(c, 1);
-        *state = u = new_upload(c, connection);
+        *state = u = new_upload(c, connection, path);
         if (!u || !refuses_unread(connection))
             return u ? MHD_YES : MHD_NO;
         u->body.bad = true;

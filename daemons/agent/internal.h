@@ -25,6 +25,7 @@ enum {
     AGENT_STACK_BYTES = 1 << 20,
     AGENT_TOKEN_MIN = 16,
     AGENT_TOKEN_MAX = 256,
+    AGENT_TOKEN_DIGITS = 64, /* of its SHA-256 */
     AGENT_DIGEST_MAX = 64,
 };
 
@@ -75,7 +76,8 @@ struct agent_client {
     /* Over TCP. */
     struct pl_slot *slot;
     char address[64];
-    json_t *peer;          /* the entry of --clients that makes the present request, or NULL */
+    json_t *peer;          /* the entry of --clients or the login that makes the request, or NULL */
+    json_t *token;         /* its token, if an agent has issued that; see logins.h */
     const char *operation; /* of that request */
     void *tls;             /* the GnuTLS session, or NULL */
     struct agent_credentials *credentials;
@@ -100,10 +102,12 @@ size_t agent_clients_sweep(bool stopping);
  * success or only a negative verdict. */
 void agent_log_failure(const struct agent_client *c, const char *operation, const char *key,
                        pl_err e);
-/* Logs a successful request of a named client, whom the vaults cannot tell from the agent. */
+/* Logs a successful request of a named client. */
 void agent_log_success(const struct agent_client *c, const char *operation, const char *key);
 const char *agent_client_protocol(const struct agent_client *c);
-const char *agent_client_name(const struct agent_client *c); /* from --clients, or "" */
+const char *agent_client_name(const struct agent_client *c); /* from --clients or a login, or "" */
+/* Has the vaults log this thread's calls as made for the client, unless it is the agent's user. */
+void agent_act_for(const struct agent_client *c);
 
 bool agent_name_matches(const char *patterns, const char *name);
 /* Whether the client may use the key with this name, or also manage it. */
@@ -116,8 +120,11 @@ bool agent_permits_path(const struct agent_client *c, const char *path, const ch
 /* Replaces the clients by those of the file, unless it has an error. */
 PL_CHECKED pl_err agent_peers_load(const char *path);
 void agent_peers_forget(void);
+/* False if it is too short for a static token. */
+bool agent_token_digest(char out[static AGENT_TOKEN_DIGITS + 1], const char *token);
 /* Each returns a reference to the client's entry, or NULL. */
 json_t *agent_peer_of_token(const char *token);
+json_t *agent_peer_of_digest(const char *digits);
 json_t *agent_peer_of_certificate(const json_t *names);
 bool agent_peer_permits(const json_t *peer, const char *name, const char *operation);
 bool agent_peer_permits_path(const json_t *peer, const char *path, const char *right);

@@ -1,5 +1,5 @@
 /* The network clients that the file of --clients names, each with its own credential and rights. */
-#include "daemons/agent/transit.h"
+#include "daemons/agent/logins.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
@@ -37,13 +37,9 @@ static bool is_list_of_strings(const json_t *list)
 
 static pl_err check_rule(json_t *rule)
 {
-    static const char of_paths[] = "read, list, write, delete, destroy, configure";
-    static const char of_keys[] =
-        "encrypt, decrypt, rewrap, datakey, sign, verify, hmac, read, list, "
-        "create, rotate, configure, delete, restore";
     const json_t *operations = json_object_get(rule, "operations");
     const json_t *keys = json_object_get(rule, "keys"), *paths = json_object_get(rule, "paths");
-    const char *known = paths ? of_paths : of_keys;
+    const char *known = paths ? PL_LOGIN_PATH_OPERATIONS : PL_LOGIN_KEY_OPERATIONS;
     PL_TRY(check_members(rule, "keys, paths, operations"));
     if (keys && paths)
         return TRANSIT_INVALID("give keys and paths in separate rules");
@@ -151,15 +147,22 @@ static json_t *find(const char *kind, const char *value)
     return client;
 }
 
-json_t *agent_peer_of_token(const char *token)
+bool agent_token_digest(char out[static AGENT_TOKEN_DIGITS + 1], const char *token)
 {
     uint8_t digest[DIGEST_BYTES];
-    char digits[DIGEST_DIGITS + 1];
     if (strlen(token) < AGENT_TOKEN_MIN ||
         !EVP_Digest(token, strlen(token), digest, NULL, EVP_sha256(), NULL))
-        return NULL;
-    pl_hex(digits, PL_ARR(digest));
-    return find("token_sha256", digits);
+        return false;
+    pl_hex(out, PL_ARR(digest));
+    return true;
+}
+
+json_t *agent_peer_of_digest(const char *digits) { return find("token_sha256", digits); }
+
+json_t *agent_peer_of_token(const char *token)
+{
+    char digits[AGENT_TOKEN_DIGITS + 1];
+    return agent_token_digest(digits, token) ? agent_peer_of_digest(digits) : NULL;
 }
 
 json_t *agent_peer_of_certificate(const json_t *names)

@@ -1,5 +1,5 @@
 /* Starting the agent, its main loop, and stopping it. */
-#include "daemons/agent/internal.h"
+#include "daemons/agent/logins.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -153,6 +153,7 @@ static pl_err start(struct agent *agent, int ready)
 {
     const struct agent_config *config = agent->config;
     PL_TRY(agent_session_start(agent));
+    PL_TRY(agent_logins_start(config));
     config->keys_read();
     PL_TRY(pl_process_harden()); /* after the TEE has measured this process */
     PL_TRY(agent_approvals_start(agent));
@@ -171,6 +172,7 @@ static void stop(struct agent *agent)
     while (agent_clients_sweep(true) > 0)
         poll(NULL, 0, PAUSE_MS);
     agent_http_stop();
+    agent_logins_stop();
     agent_catalog_forget();
     agent_session_stop();
     agent_faulty_log(true);

@@ -225,7 +225,8 @@ pl_err agent_sockets_open(struct agent *agent)
     if (!agent->config->listen)
         return PL_OK;
     PL_TRY(listen_tcp(agent));
-    return agent->config->clients_file && !agent->config->token_file ? PL_OK : read_token(agent);
+    const bool has_clients = agent->config->clients_file || agent->config->logins;
+    return has_clients && !agent->config->token_file ? PL_OK : read_token(agent);
 }
 
 void agent_sockets_close(struct agent *agent)

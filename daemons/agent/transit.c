@@ -1,16 +1,12 @@
 /* Dispatches requests of Vault's HTTP API, and puts results and errors into its envelopes. */
 #include "daemons/agent/kv.h"
+#include "daemons/agent/logins.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
-enum {
-    PATH_BYTES_MAX = 512,
-    /* Credentials do not expire, but Vault Agent logs in every second if it is told of no lifetime.
-     */
-    REPORTED_TTL_S = 3600,
-};
+enum { PATH_BYTES_MAX = 512 };
 
 /* Clients leave out the fields that are newer than the version that a server reports. */
 #define API_VERSION "1.19.0+pleiad."
@@ -91,36 +87,6 @@ static struct transit_response status_of(enum transit_op op)
     return op == TRANSIT_HEALTH ? health() : (struct transit_response){.body = status_document(op)};
 }
 
-/* `vault login` stores the `id` as its token. */
-static pl_err look_up_token(struct transit_exchange *x)
-{
-    const struct agent_client *c = x->client;
-    x->data = json_pack(
-        "{so? ss+ ss ss ss ss sn sn s[] sb sb si si si si si}", "id", json_string(x->http->token),
-        "display_name", c->peer ? "" : "uid-", c->peer ? agent_client_name(c) : pl_num(c->user),
-        "type", "service", "accessor", "", "entity_id", "", "path", "auth/token/create", "meta",
-        "expire_time", "policies", "orphan", true, "renewable", false, "ttl", REPORTED_TTL_S,
-        "creation_ttl", REPORTED_TTL_S, "creation_time", 0, "explicit_max_ttl", 0, "num_uses", 0);
-    return PL_OK;
-}
-
-/* The certificate authenticates every request, so the token that clients expect is a placeholder.
- */
-static struct transit_response log_in(const struct agent_client *c)
-{
-    if (!json_object_get(c->peer, "certificate"))
-        return transit_failure(PL_FAIL(DENIED));
-    return (struct transit_response){
-        .body = json_pack("{s{ss ss s[] si sb}}", "auth", "client_token", "certificate", "accessor",
-                          "", "policies", "lease_duration", REPORTED_TTL_S, "renewable", false)};
-}
-
-/* Vault answers so for a token that does not expire, and its clients then stop renewing. */
-static struct transit_response not_renewable(void)
-{
-    return transit_failure(agent_explain(PL_FAIL(CALL_ARGUMENT), "lease is not renewable"));
-}
-
 struct transit_response transit_failure(pl_err e)
 {
     static const unsigned statuses[] = {
@@ -152,6 +118,8 @@ struct transit_response transit_failure(pl_err e)
 
 bool transit_is_public(const char *path)
 {
+    if (auth_login_mount(path).n)
+        return true;
     return strncmp(path, "/v1/sys/", 8) == 0 && strncmp(path + 8, "mounts", 6) != 0 &&
            strncmp(path + 8, "internal", 8) != 0;
 }
@@ -183,7 +151,11 @@ static pl_err read_route(struct transit_exchange *x, const struct agent_mount *m
 static pl_err perform(struct transit_exchange *x)
 {
     static pl_err (*const handlers[])(struct transit_exchange *) = {
-        [TRANSIT_TOKEN_LOOKUP] = look_up_token,
+        [TRANSIT_TOKEN_LOOKUP] = auth_look_up,
+        [TRANSIT_TOKEN_RENEW] = auth_renew,
+        [TRANSIT_TOKEN_CREATE] = auth_create,
+        [TRANSIT_TOKEN_REVOKE] = auth_revoke,
+        [TRANSIT_LOGIN] = auth_log_in_certified,
         [TRANSIT_MOUNTS] = transit_list_mounts,
         [TRANSIT_READ_MOUNT] = transit_read_mount,
         [TRANSIT_FIND_MOUNT] = transit_find_mount,
@@ -201,18 +173,18 @@ static pl_err perform(struct transit_exchange *x)
     const enum transit_op op = x->request.op;
     PL_TRY(transit_body_read(&x->request, x->http->body));
     PL_TRY(op >= TRANSIT_ENCRYPT ? transit_use(x) : handlers[op](x));
-    PL_REQUIRE(x->data || x->status, NO_MEMORY);
+    PL_REQUIRE(x->data || x->auth || x->status, NO_MEMORY);
     return PL_OK;
 }
 
-static struct transit_response success(const struct transit_exchange *x)
+struct transit_response transit_success(const struct transit_exchange *x)
 {
-    if (!x->data)
+    if (!x->data && !x->auth)
         return (struct transit_response){.status = x->status, .body = json_pack("{s[]}", "errors")};
-    json_t *body =
-        json_pack("{ss ss sb si so sn so? sn}", "request_id", "", "lease_id", "", "renewable",
-                  false, "lease_duration", 0, "data", x->data, "wrap_info", "warnings",
-                  x->warning[0] ? json_pack("[s s*]", x->warning[0], x->warning[1]) : NULL, "auth");
+    json_t *body = json_pack(
+        "{ss ss sb si so? sn so? so?}", "request_id", "", "lease_id", "", "renewable", false,
+        "lease_duration", 0, "data", x->data, "wrap_info", "warnings",
+        x->warning[0] ? json_pack("[s s*]", x->warning[0], x->warning[1]) : NULL, "auth", x->auth);
     /* Vault repeats these for its older clients. */
     if (body && (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT))
         json_object_update_missing(body, x->data);
@@ -228,13 +200,11 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
                                           : NULL;
     if (mount && mount->kv_version)
         return kv_respond(c, http, mount);
+    if (auth_login_mount(http->path).n)
+        return auth_log_in(c, http);
     pl_err e = read_route(&x, mount);
     if (e == PL_OK && transit_is_public(http->path))
         return status_of(x.request.op);
-    if (e == PL_OK && x.request.op == TRANSIT_TOKEN_RENEW)
-        return not_renewable();
-    if (e == PL_OK && x.request.op == TRANSIT_LOGIN)
-        return log_in(c);
     c->operation = x.request.operation;
     if (e == PL_OK)
         e = perform(&x);
@@ -243,7 +213,7 @@ static struct transit_response dispatch(struct agent_client *c, const struct tra
     json_decref(x.request.body);
     if (e == PL_OK) {
         agent_log_success(c, x.request.operation, x.request.name);
-        return success(&x);
+        return transit_success(&x);
     }
     json_decref(x.data);
     agent_log_failure(c, x.request.operation, x.request.name, e);
@@ -283,6 +253,7 @@ struct transit_response transit_respond(struct agent_client *c, const struct tra
     if (http->name_space && !c->agent->config->ignore_namespaces)
         read_namespace(name_space, http->name_space);
     request.name_space = name_space;
+    agent_act_for(c);
     agent_detail_clear();
     const pl_err e = check_address(http);
     agent_log_failure(c, "receive", "", e);

@@ -15,7 +15,7 @@ enum {
     TRANSIT_VALUES_MAX = 8 * TRANSIT_ITEMS_MAX,
     TRANSIT_CONTAINERS_MAX = TRANSIT_ITEMS_MAX + 64,
 };
-#define TRANSIT_TOO_LARGE    "the request body is larger than 1 MiB"
+#define TRANSIT_TOO_LARGE    "the request body is larger than 1 MiB, or for a login 16 KiB"
 #define TRANSIT_INVALID(...) agent_explain(PL_FAIL(CALL_ARGUMENT), __VA_ARGS__)
 /* Starts, with its NUL, the context of a blob that is not only a request's associated data. */
 #define TRANSIT_CONTEXT_MARKER "\0transit context"
@@ -36,6 +36,8 @@ enum transit_op {
     TRANSIT_HASH,
     TRANSIT_TOKEN_LOOKUP,
     TRANSIT_TOKEN_RENEW,
+    TRANSIT_TOKEN_CREATE,
+    TRANSIT_TOKEN_REVOKE,
     TRANSIT_LOGIN,
     TRANSIT_LIST,
     TRANSIT_READ,
@@ -228,11 +230,11 @@ struct transit_exchange {
     bool is_changer;
     struct transit_exchange *next_changer;
     unsigned status;
-    json_t *data;           /* the response's member `data` */
+    json_t *data, *auth;    /* the response's members of these names */
     const char *warning[2]; /* static texts, or NULL */
 };
 
-/* Whether a request asks for the agent's status, which needs no token. */
+/* Whether a request logs in or asks for the agent's status, and so needs no token. */
 bool transit_is_public(const char *path);
 struct transit_response transit_respond(struct agent_client *c, const struct transit_http *http);
 /* Sets the request's name from a name in its mount. NAME_FORM. */
@@ -241,6 +243,8 @@ PL_CHECKED pl_err transit_name_key(struct transit_exchange *x, const char *name)
  * transit_end_exclusion() or the end of this request. */
 void transit_exclusively(struct transit_exchange *x);
 void transit_end_exclusion(struct transit_exchange *x);
+/* It takes over x->data and x->auth. */
+struct transit_response transit_success(const struct transit_exchange *x);
 /* The response for an error with the thread's detail. */
 struct transit_response transit_failure(pl_err e);
 

@@ -53,6 +53,8 @@ static const struct route {
     {"GET", "auth/token/lookup-self", "token", TRANSIT_TOKEN_LOOKUP},
     {"PUT", "auth/cert/login", "login", TRANSIT_LOGIN},
     {"PUT", "auth/token/renew-self", "token", TRANSIT_TOKEN_RENEW},
+    {"PUT", "auth/token/create", "token", TRANSIT_TOKEN_CREATE},
+    {"PUT", "auth/token/revoke-self", "token", TRANSIT_TOKEN_REVOKE},
 };
 
 static bool matches(const char *pattern, const char *path, struct pl_span *name,

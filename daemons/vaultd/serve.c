@@ -420,7 +420,8 @@ static void keys(struct pl_conn *c, uint32_t stream, const struct pl_request *r)
     struct pl_call call = {.body = r->body,
                            .idempotency_key = r->idempotency_key,
                            .authorization = r->authorization,
-                           .if_match = r->if_match};
+                           .if_match = r->if_match,
+                           .on_behalf_of = r->on_behalf_of};
     pl_err e = pl_call_route(&call, r->method, r->path);
     struct follow_up next = {.due = false};
     if (e == PL_OK)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NV_MAX = 10, PROBLEM_MAX = 512 };
+enum { NV_MAX = 11, PROBLEM_MAX = 512 };
 
 struct nv_list {
     nghttp2_nv nv[NV_MAX];
@@ -151,6 +151,7 @@ static pl_err submit_request(struct pl_h2 *h, struct h2_stream *s, const struct 
     put_optional(&l, "idempotency-key", r->idempotency_key, true);
     put_optional(&l, "if-match", r->if_match, false);
     put_optional(&l, "if-none-match", r->if_none_match, false);
+    put_optional(&l, "pleiad-on-behalf-of", r->on_behalf_of, true);
     if (r->body.n)
         put(&l, "content-length", pl_span_str(length), false);
     PL_TRY(set_body(h, s, r->body));

@@ -64,6 +64,13 @@ FUZZ_DOUBLE(int, pthread_create,
     return 0;
 }
 
+/* A refused login is not delayed. */
+int __real_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
+FUZZ_DOUBLE(int, poll, (struct pollfd * fds, nfds_t n, int timeout_ms))
+{
+    return n ? __real_poll(fds, n, timeout_ms) : 0;
+}
+
 /* Nobody reads the responses, so the connection also ends when they fill the socket. */
 static void converse(enum agent_socket socket, struct pl_span bytes)
 {

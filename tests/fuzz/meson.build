@@ -11,7 +11,7 @@ lib_relay = static_library('pl_relay', '../threshold/guards/relay.c', '../thresh
 fuzz_more = {
   'request': {'libs': [lib_relay], 'wraps': ['pl_hpke_open', 'pl_rsa_generate'], 'any_signature': true},
   'ceremony': {'libs': [lib_relay], 'wraps': ['world_call'], 'any_signature': true},
-  'agent_server': {'deps': [agent_dep], 'sources': 'agent_doubles.c', 'wraps': agent_doubles + ['pthread_create']},
+  'agent_server': {'deps': [agent_dep], 'sources': 'agent_doubles.c', 'wraps': agent_doubles + ['poll', 'pthread_create']},
   'desk': {'deps': [client_sim_dep, locksmith_dep], 'any_signature': true,
            'wraps': ['pl_file_read', 'pl_gcm_open', 'pl_offline_vault_verify']},
   'settings': {'libs': [lib_daemon], 'deps': [client_sim_dep], 'sources': '../../integrations/luks/plugin/settings.c',
@@ -82,6 +82,7 @@ fuzz_more = {
   'descriptor': {'deps': [client_sim_dep], 'any_signature': true},
   'journal': {'deps': [client_sim_dep], 'wraps': ['pl_file_read']},
   'luks': {'deps': luks_headers + [client_sim_dep], 'wraps': ['pl_cryptsetup']},
+  'logins': {'deps': [client_sim_dep], 'wraps': ['pl_http_get', 'time'], 'any_signature': true},
   'agent_messages': {'deps': [agent_dep]},
   'agent_transit': {'deps': [agent_dep]},
   'locksmith_bundle': {'deps': [locksmith_dep]},
@@ -114,7 +115,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
-  'subkeys', 'threshold',
+  'logins', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',
   'documents', 'host', 'options',
@@ -127,7 +128,8 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
 # Each check runs only the seeds of these, and the long tier runs the altered copies: those of `slowest_targets` without
 # sanitizers.
 slowest_targets = ['ceremony', 'request']
-slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'pkcs11', 'state', 'web']
+slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'logins', 'pkcs11',
+  'state', 'web']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})

@@ -19,7 +19,7 @@ class Broken(Exception):
 class Operators(Reference):
     def __init__(self, patience_s, verbose):
         self.patience_s, self.verbose = patience_s, verbose
-        self.agents = {}
+        self.agents, self.agent_options = {}, ()
         self.busy = threading.Event()  # set at each command
         self.disturb = None  # runs the next main command
         super().__init__()
@@ -109,4 +109,4 @@ class Operators(Reference):
         self.note(f'{who} is killed and started again')
         self.agents[who].process.kill()
         self.agents[who].process.wait()
-        self.agents[who] = self.agent(who)
+        self.agents[who] = self.agent(who, *self.agent_options)

@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
 from model import Promises, Violation
 from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, Failed, b64, policy, read, write
+from roles import Role
 from smuggling import Smuggled
 from world import must
 
@@ -389,6 +390,10 @@ class KvSecret(Served):
         self.team.request_once(admin, policy('kv'), 'DELETE', 'secret/metadata/' + self.name)
 
 
+class LoginRole(Role, Served):
+    pass
+
+
 THINGS = {  # the class, and the options of its creation
     'replicated-key': (Cipher, '--type aes256_gcm --replicas 3'),
     'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
@@ -399,6 +404,7 @@ THINGS = {  # the class, and the options of its creation
     'disk': (Disk, '--grant ' + policy('disk')),
     'transit-key': (TransitKey, ''),
     'kv-secret': (KvSecret, ''),
+    'login-role': (LoginRole, ''),
     'application-key': (ApplicationKey, '--type aes256_gcm --grant ' + policy('encryption')),
     'data-owners-key': (DataOwnersKey, '--type aes256_gcm'),
 }

@@ -57,11 +57,14 @@ static int read_rules(const struct tool *t, struct agent_config *config, const c
 static int read_network(const struct tool *t, struct agent_config *config)
 {
     config->clients_file = tool_text(t, "clients");
+    config->logins = tool_text(t, "logins");
     config->tls_cert = tool_text(t, "tls-cert");
     config->tls_key = tool_text(t, "tls-key");
     config->tls_client_ca = tool_text(t, "tls-client-ca");
     if ((config->clients_file || config->tls_cert) && !config->listen)
         return tool_usage(t, "--clients and --tls-cert go with --listen");
+    if (config->logins && tool_text(t, "anchor"))
+        return tool_usage(t, "--logins needs a member's folder, and does not go with --anchor");
     if (!config->tls_cert != !config->tls_key)
         return tool_usage(t, "give both --tls-cert and --tls-key");
     if (config->tls_client_ca && !(config->tls_cert && config->clients_file))

@@ -1,5 +1,6 @@
 /* pleiad team and pleiad join. */
 #include "platform/platform.h"
+#include "tools/team/logins.h"
 #include "tools/console/send.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/custodian/custodian.h"
@@ -95,6 +96,8 @@ static int show(struct tool *t)
 {
     struct tool_team team PL_CLEANUP(tool_team_close) = {0};
     const int code = tool_team_begin(t, &team);
+    if (code < 0 && tool_flag(t, "logins"))
+        return tool_logins_show(t, &team);
     return code >= 0 ? code : tool_team_print(t, &team, true);
 }
 
@@ -190,8 +193,18 @@ static int change_each(struct tool *t, int (*one)(struct tool *, struct tool_tea
     return code >= 0 ? code : tool_team_print(t, &team, false);
 }
 
+static int add_logins(struct tool *t)
+{
+    if (t->n_args > 1 || tool_text(t, "policy") || tool_text(t, "passkey") ||
+        tool_text(t, "role") || tool_text(t, "group") || tool_flag(t, "drop-passkeys"))
+        return tool_usage(t, "--logins takes one name, and no option for members or policies");
+    return change_each(t, tool_logins_add);
+}
+
 static int add(struct tool *t)
 {
+    if (tool_text(t, "logins"))
+        return add_logins(t);
     if (t->n_args > 1 && (tool_text(t, "policy") || tool_text(t, "passkey")))
         return tool_usage(t, "--policy and --passkey take one name");
     if (tool_text(t, "policy") &&
@@ -202,6 +215,10 @@ static int add(struct tool *t)
 
 static int remove_(struct tool *t)
 {
+    if (tool_flag(t, "logins") && (tool_flag(t, "policy") || tool_text(t, "group")))
+        return tool_usage(t, "--logins takes neither --policy nor --group");
+    if (tool_flag(t, "logins"))
+        return change_each(t, tool_logins_remove);
     if (tool_flag(t, "policy") && tool_text(t, "group"))
         return tool_usage(t, "give --policy or --group, not both");
     if (!tool_flag(t, "policy"))
@@ -334,6 +351,10 @@ static const struct tool_opt add_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "instead, approve this policy as NAME, so that its apps and clients can create keys"},
+    {.name = "logins",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .help = "instead, approve these roles of workloads, for `pleiad agent --logins NAME`"},
     CHANGE_OPTS,
     {0},
 };
@@ -343,6 +364,7 @@ static const struct tool_opt remove_opts[] = {
      .meta = "GROUP",
      .help = "only take them out of this group"},
     {.name = "policy", .arg = TOOL_FLAG, .help = "the names are those of approved policies"},
+    {.name = "logins", .arg = TOOL_FLAG, .help = "the names are those of approved logins"},
     CHANGE_OPTS,
     {0},
 };
@@ -373,7 +395,25 @@ static const struct tool_opt apply_opts[] = {
     TOOL_HOME_OPT,
     {0},
 };
-static const struct tool_opt home_opts[] = {TOOL_HOME_OPT, {0}};
+static const struct tool_opt show_opts[] = {
+    {.name = "logins", .arg = TOOL_FLAG, .help = "instead, print the approved logins as JSON"},
+    TOOL_HOME_OPT,
+    {0},
+};
+static const struct tool_opt secret_id_opts[] = {
+    {.name = "out",
+     .arg = TOOL_FILE,
+     .meta = "FILE",
+     .required = true,
+     .help = "write the secret id to this new file"},
+    {.name = "days",
+     .arg = TOOL_NUMBER,
+     .meta = "DAYS",
+     .min = 1,
+     .max = 3660,
+     .help = "it expires after so many days (default: never)"},
+    {0},
+};
 static const struct tool_opt invite_opts[] = {OUT_OPT, TOOL_HOME_OPT, {0}};
 static const struct tool_opt anchor_opts[] = {
     {.name = "k",
@@ -407,7 +447,10 @@ const struct tool_cmd tool_team[] = {
      upgrade_opts, "pleiad team upgrade --out request.json", tool_team_upgrade},
     {"apply", "bring a signed request into force, or send the roster to vaults that lack it",
      "[REQUEST]", 0, 1, apply_opts, "pleiad team apply signed.json", apply},
-    {"show", "show the members, vaults and builds", "", 0, 0, home_opts, "pleiad team show", show},
+    {"show", "show the members, vaults and builds", "", 0, 0, show_opts, "pleiad team show", show},
+    {"secret-id", "generate a workload's AppRole secret, and print its entry for approval", "NAME",
+     1, 1, secret_id_opts, "pleiad team secret-id host-1 --days 90 --out secret-id",
+     tool_logins_secret_id},
     {"invite", "write the file with which others join", "", 0, 0, invite_opts,
      "pleiad team invite --out invitation.json", invite},
     {"anchor", "write the anchor for applications", "", 0, 0, anchor_opts,

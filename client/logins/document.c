@@ -1,0 +1,401 @@
+/* The schema of a logins document. */
+#include "client/logins/logins.h"
+#include "platform/input/input.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+const char *pl_login_text(char out[static LOGIN_TEXT_SIZE], struct pl_span value)
+{
+    struct pl_json j;
+    pl_json_init(&j, value.n ? value : PL_LIT("null"));
+    if (!pl_json_str(&j, out, LOGIN_TEXT_SIZE, 0, NULL))
+        out[0] = '\0';
+    return out;
+}
+
+bool pl_login_is_name(const char *name)
+{
+    const size_t n =
+        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/");
+    return n && n < LOGIN_NAME_SIZE && !name[n] && name[0] != '/' && name[n - 1] != '/';
+}
+
+int64_t pl_login_ttl_s(struct pl_span value)
+{
+    char text[LOGIN_TEXT_SIZE];
+    uint64_t s = 0, ms = 0;
+    if (!value.n)
+        return LOGIN_DEFAULT_TTL_S;
+    if (pl_undecimal(&s, value) != PL_OK)
+        s = pl_input_duration(&ms, pl_span_str(pl_login_text(text, value))) ? 0 : ms / 1000;
+    return s <= PL_LIMIT_LOGIN_TTL_S ? (int64_t)s : 0;
+}
+
+/* Each role has its own audience, which replaces the one that is given here. */
+pl_err pl_login_keys_read(struct pl_issuers *out, struct pl_crypto *c, struct pl_span mount,
+                          struct pl_span keys)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_LIMIT_LOGIN_JWKS_BYTES);
+    struct pl_json j;
+    PL_REQUIRE(keys.n, TRUNCATED);
+    pl_json_init(&j, keys);
+    pl_json_skip(&j);
+    PL_TRY(pl_json_end(&j));
+    pl_wr_str(&text, "[{\"audience\":\"-\",\"issuer\":");
+    pl_wr_bytes(&text, pl_json_member(mount, "issuer"));
+    pl_wr_str(&text, ",\"keys\":");
+    pl_wr_bytes(&text, keys);
+    pl_wr_str(&text, "}]");
+    PL_TRY(pl_wr_end(&text));
+    pl_json_init(&j, pl_wr_span(&text));
+    pl_issuers_read(&j, c, out);
+    return pl_json_end(&j);
+}
+
+/* ---- Containers ------------------------------------------------------------------------------ */
+
+struct reader {
+    struct pl_json j;
+    struct pl_crypto *c;
+    struct pl_span document, mount, secret_ids;
+    const struct member *role; /* the members of this mount's roles */
+    size_t mounts;
+    char text[LOGIN_TEXT_SIZE]; /* the last string or name */
+    char cause[2 * LOGIN_TEXT_SIZE];
+};
+
+typedef void check_fn(struct reader *r); /* reads one value */
+
+struct member {
+    const char *name;
+    check_fn *check;
+    bool optional;
+};
+
+__attribute__((format(printf, 3, 4))) static void require(struct reader *r, bool condition,
+                                                          const char *format, ...)
+{
+    va_list args;
+    if (condition || r->j.err != PL_OK)
+        return;
+    va_start(args, format);
+    vsnprintf(r->cause, sizeof(r->cause), format, args);
+    va_end(args);
+    pl_json_refuse(&r->j, PL_FAIL(JSON_VALUE));
+}
+
+static struct pl_span peek(const struct reader *r)
+{
+    struct pl_json j = r->j;
+    struct pl_span value;
+    return pl_json_raw(&j, &value) ? value : PL_LIT("null");
+}
+
+static void check_object(struct reader *r, const struct member *members)
+{
+    const struct pl_span object = peek(r);
+    struct pl_span key;
+    require(r, object.p[0] == '{', "expected an object");
+    for (const struct member *m = members; m->name; m++)
+        require(r, m->optional || pl_json_member(object, m->name).n, "\"%s\" is missing", m->name);
+    for (pl_json_object(&r->j); pl_json_key(&r->j, &key);) {
+        const struct member *m = members;
+        while (m->name && !pl_span_is(key, m->name))
+            m++;
+        require(r, m->name, "there is no such member here");
+        if (m->name)
+            m->check(r);
+    }
+}
+
+static void check_list(struct reader *r, check_fn *each)
+{
+    require(r, peek(r).p[0] == '[', "expected a list");
+    for (pl_json_array(&r->j); pl_json_item(&r->j);)
+        each(r);
+}
+
+static void check_some(struct reader *r, check_fn *each)
+{
+    require(r, !pl_span_is(peek(r), "[]"), "the list is empty");
+    check_list(r, each);
+}
+
+static void require_name(struct reader *r)
+{
+    require(r, pl_login_is_name(r->text), "a name has 1 to 63 of a-z A-Z 0-9 - _ . and inner /");
+}
+
+static void check_named(struct reader *r, check_fn *each)
+{
+    struct pl_span key;
+    require(r, peek(r).p[0] == '{', "expected an object with a member for each name");
+    for (pl_json_object(&r->j); pl_json_key(&r->j, &key);) {
+        snprintf(r->text, sizeof(r->text), "%.*s", (int)key.n, (const char *)key.p);
+        require_name(r);
+        each(r);
+    }
+}
+
+static void check_text(struct reader *r)
+{
+    require(r, *pl_login_text(r->text, peek(r)), "expected a string of 1 to 255 bytes");
+    pl_json_skip(&r->j);
+}
+
+/* The next value is this member of one of the container's objects. */
+static void require_unique(struct reader *r, struct pl_span container, const char *member)
+{
+    const struct pl_span own = peek(r);
+    const bool named = container.p[0] == '{';
+    struct pl_span key, other;
+    struct pl_json j;
+    size_t same = 0;
+    pl_json_init(&j, container);
+    (named ? pl_json_object : pl_json_array)(&j);
+    while ((named ? pl_json_key(&j, &key) : pl_json_item(&j)) && pl_json_raw(&j, &other))
+        same += pl_span_eq(pl_json_member(other, member), own);
+    require(r, same == 1, "another entry has the same %s", member);
+}
+
+/* ---- Policies -------------------------------------------------------------------------------- */
+
+static void check_operation(struct reader *r, const char *known)
+{
+    const char *rest = known;
+    bool found = false;
+    check_text(r);
+    for (struct pl_span word; pl_text_item(&word, &rest, ", ");)
+        found |= pl_span_is(word, r->text);
+    require(r, found, "the operations are %s", known);
+}
+
+static void check_key_operation(struct reader *r) { check_operation(r, PL_LOGIN_KEY_OPERATIONS); }
+static void check_path_operation(struct reader *r) { check_operation(r, PL_LOGIN_PATH_OPERATIONS); }
+static void check_key_operations(struct reader *r) { check_some(r, check_key_operation); }
+static void check_path_operations(struct reader *r) { check_some(r, check_path_operation); }
+static void check_texts(struct reader *r) { check_some(r, check_text); }
+
+static void check_rule(struct reader *r)
+{
+    static const struct member of_keys[] = {
+        {"keys", check_texts, false}, {"operations", check_key_operations, false}, {0}};
+    static const struct member of_paths[] = {
+        {"paths", check_texts, false}, {"operations", check_path_operations, false}, {0}};
+    const bool has_keys = pl_json_member(peek(r), "keys").n;
+    require(r, has_keys == !pl_json_member(peek(r), "paths").n, "a rule has either keys or paths");
+    check_object(r, has_keys ? of_keys : of_paths);
+}
+
+static void check_rules(struct reader *r) { check_list(r, check_rule); }
+static void check_policies(struct reader *r) { check_named(r, check_rules); }
+
+/* ---- Roles ----------------------------------------------------------------------------------- */
+
+static void check_policy_name(struct reader *r)
+{
+    check_text(r);
+    require(r, pl_json_member(pl_json_member(r->document, "policies"), r->text).n,
+            "the document has no such policy");
+}
+
+static void check_policy_names(struct reader *r) { check_some(r, check_policy_name); }
+
+static void check_ttl(struct reader *r)
+{
+    require(r, pl_login_ttl_s(peek(r)), "expected a duration from 1s to 24h");
+    pl_json_skip(&r->j);
+}
+
+static void check_pattern(struct reader *r)
+{
+    check_text(r);
+    const char *star = strchr(r->text, '*');
+    require(r, !star || (star > r->text && !star[1]), "* may only end a longer value");
+}
+
+/* Every token that the mount accepts has the same issuer and audience, so those select nobody. */
+static void check_claims(struct reader *r)
+{
+    struct pl_span key;
+    bool selects = false;
+    require(r, peek(r).p[0] == '{', "expected an object with a list of values for each claim");
+    for (pl_json_object(&r->j); pl_json_key(&r->j, &key);) {
+        selects |= !pl_span_is(key, "iss") && !pl_span_is(key, "aud");
+        check_some(r, check_pattern);
+    }
+    require(r, selects, "without a claim such as sub, all of the issuer's users have this role");
+}
+
+static void check_account(struct reader *r)
+{
+    check_pattern(r);
+    const char *slash = strchr(r->text, '/');
+    require(r, slash && slash > r->text && slash[1] && !strchr(slash + 1, '/'),
+            "expected NAMESPACE/NAME");
+}
+
+static void check_accounts(struct reader *r) { check_some(r, check_account); }
+
+static void check_role_id(struct reader *r)
+{
+    require_unique(r, pl_json_member(r->mount, "roles"), "role_id");
+    check_text(r);
+}
+
+static void check_secret_name(struct reader *r)
+{
+    require_unique(r, r->secret_ids, "name");
+    check_text(r);
+    require_name(r);
+}
+
+static void check_digest(struct reader *r)
+{
+    require_unique(r, r->secret_ids, "sha256");
+    check_text(r);
+    require(r, strspn(r->text, "0123456789abcdef") == 64 && !r->text[64],
+            "expected 64 lower-case hex digits, as `pleiad team secret-id` prints them");
+}
+
+static void check_time(struct reader *r)
+{
+    int64_t s;
+    check_text(r);
+    const char *fault = pl_input_time(&s, pl_span_str(r->text));
+    require(r, !fault, "%s", fault ? fault : "");
+}
+
+static void check_secret_id(struct reader *r)
+{
+    static const struct member members[] = {{"name", check_secret_name, false},
+                                            {"sha256", check_digest, false},
+                                            {"expires", check_time, true},
+                                            {0}};
+    check_object(r, members);
+}
+
+static void check_secret_ids(struct reader *r)
+{
+    r->secret_ids = peek(r);
+    check_list(r, check_secret_id);
+}
+
+static void check_role(struct reader *r)
+{
+    require(r, !strchr(r->text, '/'), "a role's name has no slash");
+    check_object(r, r->role);
+}
+
+static void check_roles(struct reader *r) { check_named(r, check_role); }
+
+/* ---- Mounts ---------------------------------------------------------------------------------- */
+
+static void check_url(struct reader *r)
+{
+    check_text(r);
+    require(r, strncmp(r->text, "https://", 8) == 0 && r->text[8] && !strpbrk(r->text, " #"),
+            "expected an https:// URL");
+}
+
+static void check_keys(struct reader *r)
+{
+    struct pl_issuers keys PL_CLEANUP(pl_issuers_free) = {0};
+    require(r, pl_login_keys_read(&keys, r->c, r->mount, peek(r)) == PL_OK,
+            "expected a JWK Set of 1 to 32 public RS256, ES256 or Ed25519 keys");
+    pl_json_skip(&r->j);
+}
+
+static void check_ca(struct reader *r)
+{
+    const struct pl_span pem = peek(r);
+    require(r, pl_json_member(r->mount, "jwks_url").n, "ca goes with jwks_url");
+    require(r,
+            pem.p[0] == '"' && pl_text_from(pem, "-----BEGIN CERTIFICATE-----").n &&
+                !pl_text_from(pem, "PRIVATE KEY").n,
+            "expected certificates in PEM, and no private key");
+    pl_json_skip(&r->j);
+}
+
+static const struct member plain_mount[] = {
+    {"type", check_text, false}, {"roles", check_roles, false}, {0}};
+static const struct member issuer_mount[] = {{"type", check_text, false},
+                                             {"roles", check_roles, false},
+                                             {"issuer", check_url, false},
+                                             {"keys", check_keys, true},
+                                             {"jwks_url", check_url, true},
+                                             {"ca", check_ca, true},
+                                             {0}};
+
+static const struct {
+    const char *type;
+    const struct member *mount;
+    struct member role[5];
+} methods[] = {
+    {"kubernetes",
+     issuer_mount,
+     {{"audience", check_text, false},
+      {"service_accounts", check_accounts, false},
+      {"policies", check_policy_names, false},
+      {"ttl", check_ttl, true}}},
+    {"jwt",
+     issuer_mount,
+     {{"audience", check_text, false},
+      {"claims", check_claims, false},
+      {"policies", check_policy_names, false},
+      {"ttl", check_ttl, true}}},
+    {"approle",
+     plain_mount,
+     {{"role_id", check_role_id, false},
+      {"secret_ids", check_secret_ids, false},
+      {"policies", check_policy_names, false},
+      {"ttl", check_ttl, true}}},
+};
+
+static void check_mount(struct reader *r)
+{
+    r->mount = peek(r);
+    require(r, ++r->mounts <= LOGIN_MOUNTS_MAX, "a document has at most 32 mounts");
+    require(r, strcmp(r->text, "cert") != 0 && strcmp(r->text, "token") != 0,
+            "the names cert and token are reserved");
+    pl_login_text(r->text, pl_json_member(r->mount, "type"));
+    for (size_t i = 0; i < sizeof(methods) / sizeof(*methods); i++) {
+        if (strcmp(methods[i].type, r->text) != 0)
+            continue;
+        require(r,
+                methods[i].mount != issuer_mount ||
+                    !pl_json_member(r->mount, "keys").n != !pl_json_member(r->mount, "jwks_url").n,
+                "give either keys or jwks_url");
+        r->role = methods[i].role;
+        check_object(r, methods[i].mount);
+        return;
+    }
+    require(r, false, "a mount's type is kubernetes, jwt or approle");
+}
+
+static void check_mounts(struct reader *r) { check_named(r, check_mount); }
+
+static void check_version(struct reader *r)
+{
+    require(r, pl_span_is(peek(r), "1"), "this release reads only version 1");
+    pl_json_skip(&r->j);
+}
+
+pl_err pl_logins_validate(struct pl_crypto *c, struct pl_span document)
+{
+    static const struct member members[] = {{"pleiad_logins", check_version, false},
+                                            {"agents", check_text, false},
+                                            {"policies", check_policies, false},
+                                            {"mounts", check_mounts, false},
+                                            {0}};
+    struct reader r = {.c = c, .document = document};
+    char pointer[PL_JSON_POINTER_MAX];
+    pl_json_init(&r.j, document);
+    check_object(&r, members);
+    const pl_err e = pl_json_end(&r.j);
+    pl_json_pointer(&r.j, pointer, sizeof(pointer));
+    return pl_hsm_explain(e, "at %s: %s; see pleiad-logins(5)", *pointer ? pointer : "the top",
+                          r.cause);
+}

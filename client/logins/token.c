@@ -1,0 +1,244 @@
+/* An agent's tokens. After the prefix comes base64url of:
+ *
+ *     vec   SubjectPublicKeyInfo of the agent that signed
+ *     vec   mount, vec role, vec subject
+ *     32    digest of the conditions that admitted it
+ *     8     accessor
+ *     be64  issued, be64 expires
+ *     64    signature of a label, the team's id, vec the document's name, and all of the above */
+#include "client/lifecycle/signing_key.h"
+#include "client/logins/logins.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+enum { TOKEN_BYTES = 640, SIGNED_BYTES = TOKEN_BYTES + 128, SIGNATURE_BYTES = 64 };
+
+struct login_mount *pl_login_mount(struct pl_logins *l, const char *name)
+{
+    for (size_t i = 0; i < l->mounts; i++)
+        if (strcmp(l->mount[i].name, name) == 0)
+            return &l->mount[i];
+    return NULL;
+}
+
+static struct pl_span role_of(struct pl_logins *l, const struct login_token *t)
+{
+    const struct login_mount *m = pl_login_mount(l, t->mount);
+    return m ? pl_json_member(pl_json_member(m->text, "roles"), t->role) : (struct pl_span){0};
+}
+
+struct pl_span pl_login_secret_entry(struct pl_span role, const char *member, const char *text)
+{
+    const struct pl_span entries = pl_json_member(role, "secret_ids");
+    char found[LOGIN_TEXT_SIZE];
+    struct pl_span entry;
+    struct pl_json j;
+    pl_json_init(&j, entries.n ? entries : PL_LIT("[]"));
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &entry);)
+        if (strcmp(pl_login_text(found, pl_json_member(entry, member)), text) == 0)
+            return entry;
+    return (struct pl_span){0};
+}
+
+/* It covers whatever decides who may log in, and of the secret ids only the token's own. */
+static pl_err digest_conditions(uint8_t out[static 32], struct pl_logins *l,
+                                const struct login_token *t)
+{
+    static const char *const of_mount[] = {"issuer", "keys", "jwks_url", "ca"};
+    static const char *const of_role[] = {"audience", "claims", "service_accounts", "role_id"};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(l->document.n + 64);
+    const struct login_mount *m = pl_login_mount(l, t->mount);
+    const struct pl_span role = role_of(l, t);
+    if (*t->mount && !role.n)
+        return LOGIN_REFUSED("the token's role %s/%s was removed", t->mount, t->role);
+    for (size_t i = 0; m && i < sizeof(of_mount) / sizeof(*of_mount); i++)
+        pl_wr_vec(&text, pl_json_member(m->text, of_mount[i]));
+    for (size_t i = 0; i < sizeof(of_role) / sizeof(*of_role); i++)
+        pl_wr_vec(&text, pl_json_member(role, of_role[i]));
+    pl_wr_vec(&text, pl_login_secret_entry(role, "name", t->subject));
+    PL_TRY(pl_wr_end(&text));
+    return pl_sha256_one(l->crypto, out, pl_wr_span(&text));
+}
+
+static struct pl_span signed_text(uint8_t room[static SIGNED_BYTES], const struct pl_logins *l,
+                                  struct pl_span body)
+{
+    struct pl_wr w = pl_wr_fixed(room, SIGNED_BYTES);
+    pl_wr_bytes(&w, PL_LIT("pleiad agent token 1\0"));
+    pl_wr_bytes(&w, PL_ARR(l->team));
+    pl_wr_vec(&w, pl_span_str(l->name));
+    pl_wr_bytes(&w, body);
+    PL_ASSERT(!w.bad);
+    return pl_wr_span(&w);
+}
+
+/* ---- Issuing --------------------------------------------------------------------------------- */
+
+static pl_err write_token(struct pl_wr *w, struct pl_logins *l, struct login_token *t)
+{
+    uint8_t spki[PL_SPKI_MAX], room[SIGNED_BYTES];
+    PL_TRY(digest_conditions(t->conditions, l, t));
+    pl_wr_vec(w, pl_span(spki, pl_pub_to_spki(spki, &l->pub)));
+    pl_wr_vec(w, pl_span_str(t->mount));
+    pl_wr_vec(w, pl_span_str(t->role));
+    pl_wr_vec(w, pl_span_str(t->subject));
+    pl_wr_bytes(w, PL_ARR(t->conditions));
+    pl_wr_bytes(w, PL_ARR(t->accessor));
+    pl_wr_be64(w, (uint64_t)t->issued_s);
+    pl_wr_be64(w, (uint64_t)t->expires_s);
+    const struct pl_span message = signed_text(room, l, pl_wr_span(w));
+    uint8_t *signature = pl_wr_take(w, SIGNATURE_BYTES);
+    PL_REQUIRE(signature, NO_MEMORY);
+    return pl_any_sign(l->crypto, signature, l->key, message);
+}
+
+pl_err pl_login_issue(struct pl_hsm_result **out, struct pl_logins *l, struct login_token *t,
+                      int64_t ttl_s)
+{
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOKEN_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * TOKEN_BYTES);
+    t->issued_s = time(NULL);
+    if (t->issued_s + ttl_s < t->expires_s)
+        t->expires_s = t->issued_s + ttl_s;
+    PL_TRY(pl_entropy(t->accessor, sizeof(t->accessor)));
+    pthread_mutex_lock(&l->lock);
+    const pl_err e = write_token(&bytes, l, t);
+    pthread_mutex_unlock(&l->lock);
+    PL_TRY(e);
+    pl_wr_str(&text, PL_LOGIN_TOKEN_PREFIX);
+    pl_wr_b64u(&text, pl_wr_span(&bytes));
+    return pl_result_of(out, &text, 0);
+}
+
+/* ---- Checking -------------------------------------------------------------------------------- */
+
+static void read_text(struct pl_rd *r, char *out, size_t size)
+{
+    const struct pl_span text = pl_rd_vec(r, size - 1);
+    r->bad |= !pl_utf8_ok(text);
+    snprintf(out, size, "%.*s", (int)text.n, text.n ? (const char *)text.p : "");
+}
+
+static bool is_agents_key(const struct pl_logins *l, struct pl_span spki)
+{
+    for (struct pl_rd r = pl_rd(pl_wr_span(&l->agents)); !r.bad && pl_rd_left(&r);)
+        if (pl_span_eq(pl_rd_vec(&r, l->agents.n), spki))
+            return true;
+    return false;
+}
+
+static pl_err read_signed(struct login_token *t, struct pl_logins *l, struct pl_span bytes)
+{
+    uint8_t room[SIGNED_BYTES], conditions[32];
+    struct pl_rd r = pl_rd(bytes);
+    struct pl_pub pub;
+    const struct pl_span spki = pl_rd_vec(&r, PL_SPKI_MAX);
+    read_text(&r, t->mount, sizeof(t->mount));
+    read_text(&r, t->role, sizeof(t->role));
+    read_text(&r, t->subject, sizeof(t->subject));
+    pl_rd_copy(&r, t->conditions, sizeof(t->conditions));
+    pl_rd_copy(&r, t->accessor, sizeof(t->accessor));
+    const uint64_t issued_s = pl_rd_be64(&r), expires_s = pl_rd_be64(&r);
+    const struct pl_span signature = pl_rd_bytes(&r, SIGNATURE_BYTES);
+    if (pl_rd_end(&r) != PL_OK || (issued_s | expires_s) > PL_U53_MAX)
+        return LOGIN_REFUSED("the token is malformed");
+    t->issued_s = (int64_t)issued_s;
+    t->expires_s = (int64_t)expires_s;
+    const struct pl_span message = signed_text(room, l, pl_span(bytes.p, bytes.n - signature.n));
+    if (!is_agents_key(l, spki) || pl_pub_from_spki(&pub, spki) != PL_OK ||
+        pl_pub_verify(l->crypto, &pub, message, signature.p) != PL_OK)
+        return LOGIN_REFUSED("no agent of these logins has signed the token");
+    PL_TRY(digest_conditions(conditions, l, t));
+    if (memcmp(conditions, t->conditions, sizeof(conditions)) != 0)
+        return LOGIN_REFUSED("the conditions that admitted %s to %s/%s have changed", t->subject,
+                             t->mount, t->role);
+    return PL_OK;
+}
+
+static bool has_prefix(const char *text)
+{
+    return strncmp(text, PL_LOGIN_TOKEN_PREFIX, strlen(PL_LOGIN_TOKEN_PREFIX)) == 0;
+}
+
+static pl_err read_token(struct login_token *t, struct pl_logins *l, const char *text)
+{
+    uint8_t bytes[TOKEN_BYTES];
+    char accessor[2 * sizeof(t->accessor) + 1];
+    size_t n = 0;
+    if (!has_prefix(text) || pl_unb64u(bytes, sizeof(bytes), &n,
+                                       pl_span_str(text + strlen(PL_LOGIN_TOKEN_PREFIX))) != PL_OK)
+        n = 0;
+    pthread_mutex_lock(&l->lock);
+    const pl_err e = read_signed(t, l, pl_span(bytes, n));
+    pthread_mutex_unlock(&l->lock);
+    pl_wipe(bytes, sizeof(bytes));
+    PL_TRY(e);
+    pl_hex(accessor, PL_ARR(t->accessor));
+    return time(NULL) < t->expires_s ? PL_OK : LOGIN_REFUSED("the token %s has expired", accessor);
+}
+
+pl_err pl_logins_child(struct pl_logins *l, const char *parent, uint32_t ttl_s,
+                       struct pl_hsm_result **out)
+{
+    struct login_token t = {.expires_s = time(NULL) + PL_LIMIT_LOGIN_TTL_S};
+    *out = NULL;
+    pl_hsm_enter();
+    if (has_prefix(parent))
+        PL_TRY(read_token(&t, l, parent));
+    else if (snprintf(t.subject, sizeof(t.subject), "%s", parent) >= LOGIN_TEXT_SIZE)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "the name of the parent is too long");
+    return pl_login_issue(out, l, &t, ttl_s ? ttl_s : LOGIN_DEFAULT_TTL_S);
+}
+
+/* MOUNT/ROLE/SUBJECT#ACCESSOR. The subject is percent-encoded, and cut to leave room. */
+static void write_name(char out[static LOGIN_TEXT_SIZE], const struct login_token *t,
+                       const char *accessor)
+{
+    const size_t end = LOGIN_TEXT_SIZE - sizeof("%00#") - strlen(accessor);
+    size_t n = (size_t)snprintf(out, LOGIN_TEXT_SIZE, "%s/%s/", t->mount, t->role);
+    for (const char *p = t->subject; *p && n <= end; p++) {
+        if (*p > ' ' && *p <= '~' && !strchr(",#%", *p))
+            out[n++] = *p;
+        else
+            n += (size_t)snprintf(out + n, LOGIN_TEXT_SIZE - n, "%%%02X", (uint8_t)*p);
+    }
+    snprintf(out + n, LOGIN_TEXT_SIZE - n, "#%s", accessor);
+}
+
+static void put_text(struct pl_jw *j, const char *key, const char *text)
+{
+    pl_jw_key(j, key);
+    pl_jw_text(j, text);
+}
+
+pl_err pl_logins_check(struct pl_logins *l, const char *token, struct pl_hsm_result **out)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(l->document.n + 4096);
+    struct login_token t = {0};
+    char accessor[2 * sizeof(t.accessor) + 1], name[LOGIN_TEXT_SIZE];
+    struct pl_jw j = pl_jw(&text);
+    *out = NULL;
+    pl_hsm_enter();
+    PL_TRY(read_token(&t, l, token));
+    pl_hex(accessor, PL_ARR(t.accessor));
+    pl_jw_open(&j, '{');
+    put_text(&j, "accessor", accessor);
+    pl_jw_key(&j, "issued");
+    pl_jw_u64(&j, (uint64_t)t.issued_s);
+    pl_jw_key(&j, "expires");
+    pl_jw_u64(&j, (uint64_t)t.expires_s);
+    if (*t.mount) {
+        write_name(name, &t, accessor);
+        put_text(&j, "name", name);
+        put_text(&j, "mount", t.mount);
+        put_text(&j, "role", t.role);
+        pl_jw_key(&j, "policies");
+        pl_jw_raw(&j, pl_json_member(role_of(l, &t), "policies"));
+    } else {
+        put_text(&j, "parent", t.subject);
+    }
+    pl_jw_close(&j, '}');
+    return pl_result_of(out, &text, 0);
+}

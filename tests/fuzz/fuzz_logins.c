@@ -1,0 +1,91 @@
+/* A logins document, and after a NUL one line each with a mount, a role and a credential. A
+ * credential that starts with a brace is the claims of a JWT. The rest is both what jwks_url serves
+ * and the bytes of a token. Any signature is valid (any_signature.c). */
+#include "client/logins/logins.h"
+#include "fuzz.h"
+
+#include <time.h>
+
+static struct pl_span rest;
+
+FUZZ_DOUBLE(time_t, time, (time_t * out))
+{
+    FUZZ_CHECK(!out);
+    return 1000;
+}
+
+FUZZ_DOUBLE(pl_err, pl_http_get, (struct pl_wr * out, const char *url, struct pl_span ca_pem))
+{
+    FUZZ_CHECK(strncmp(url, "https://", 8) == 0 && (ca_pem.p || !ca_pem.n));
+    pl_wr_bytes(out, rest);
+    return pl_wr_end(out);
+}
+
+static char *credential_of(struct pl_span line)
+{
+    static const uint8_t signature[64] = {1, 2, 3};
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * line.n + 256);
+    if (!line.n || line.p[0] != '{')
+        return fuzz_string(line);
+    pl_wr_b64u(&w, PL_LIT("{\"alg\":\"EdDSA\"}"));
+    pl_wr_u8(&w, '.');
+    pl_wr_b64u(&w, line);
+    pl_wr_u8(&w, '.');
+    pl_wr_b64u(&w, PL_ARR(signature));
+    return fuzz_string(pl_wr_span(&w));
+}
+
+/* The name of an accepted token fits a vault's log, and keeps its accessor there. */
+static bool is_accepted(struct pl_logins *l, const char *token)
+{
+    struct pl_hsm_result *said PL_CLEANUP(pl_result_cleanup) = NULL;
+    char name[LOGIN_TEXT_SIZE];
+    if (pl_logins_check(l, token, &said) != PL_OK)
+        return false;
+    const struct pl_span json = pl_span(said->bytes, said->n);
+    const char *accessor = strchr(pl_login_text(name, pl_json_member(json, "name")), '#');
+    FUZZ_CHECK(!pl_json_member(json, "role").n ||
+               (accessor && strlen(accessor) == 17 && !strpbrk(name, ", \n")));
+    return true;
+}
+
+static void log_in(struct pl_logins *l)
+{
+    struct pl_hsm_result *token PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *child PL_CLEANUP(pl_result_cleanup) = NULL;
+    char *mount = fuzz_string(fuzz_until(&rest, PL_LIT("\n")));
+    char *role = fuzz_string(fuzz_until(&rest, PL_LIT("\n")));
+    char *credential = credential_of(fuzz_until(&rest, PL_LIT("\n")));
+    FUZZ_CHECK(!is_accepted(l, credential));
+    if (pl_logins_admit(l, mount, role, credential, &token) == PL_OK)
+        FUZZ_CHECK(pl_logins_child(l, pl_hsm_result_bytes(token, NULL), 0, &child) == PL_OK &&
+                   is_accepted(l, pl_hsm_result_bytes(child, NULL)));
+    free(mount), free(role), free(credential);
+}
+
+static void present_token(struct pl_logins *l)
+{
+    struct pl_wr bytes PL_CLEANUP(pl_wr_free) = pl_wr_heap(rest.n + 256);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(2 * bytes.max);
+    pl_wr_bytes(&bytes, pl_wr_span(&l->agents));
+    pl_wr_bytes(&bytes, rest);
+    pl_wr_str(&text, PL_LOGIN_TOKEN_PREFIX);
+    pl_wr_b64u(&text, pl_wr_span(&bytes));
+    pl_wr_u8(&text, 0);
+    (void)is_accepted(l, (const char *)text.p);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct pl_logins *l;
+    rest = pl_span(data, size);
+    FUZZ_CHECK(pl_logins_open(&l, NULL, NULL, NULL) == PL_OK);
+    const pl_err e = pl_logins_load(l, fuzz_until(&rest, PL_LIT("\0")));
+    FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
+    if (e == PL_OK) {
+        log_in(l);
+        present_token(l);
+    }
+    pl_logins_close(l);
+    return 0;
+}

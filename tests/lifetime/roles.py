@@ -1,0 +1,74 @@
+"""A workload's role: it logs in at one agent, and uses a Transit key at the other."""
+import json
+
+from reference import AGENTS, Failed, b64, read, until, write
+
+
+class Role:
+    """The methods of a served thing. It is deleted by removing the role."""
+
+    def approve(self, admin, role, *signers):
+        approved = json.loads(self.team.does(admin, 'team', 'show', '--logins'))
+        roles = approved['main']['mounts']['approle']['roles'] if approved else {}
+        roles = {name: each for name, each in {**roles, self.name: role}.items() if each}
+        file = write(self.team.new_name('logins'), json.dumps({
+            'pleiad_logins': 1, 'agents': 'agents', 'mounts': {'approle': {'type': 'approle', 'roles': roles}},
+            'policies': {name: [{'keys': [name], 'operations': ['encrypt', 'decrypt']}] for name in roles}}))
+        self.team.main(admin, 'team', 'add', '--logins', file, 'main', '--out', file + '.request', *signers)
+        if not signers:  # Writing a request succeeds, and changes nothing.
+            self.team.does(admin, 'team', 'apply', file + '.request')
+
+    def new_role(self, who):
+        """Returns a new secret id, and a role that admits it."""
+        file = self.team.new_name('secret-id')
+        entry = json.loads(self.team.does(who, 'team', 'secret-id', 'host', '--out', file))
+        return read(file), {'role_id': self.name, 'secret_ids': [entry], 'policies': [self.name]}
+
+    def put(self, agent, route, token='', **body):
+        """A role that an agent has not seen yet is worth a repetition, like an agent that is down."""
+        try:
+            status, response = self.team.agents[agent].http('PUT', '/v1/' + route, json.dumps(body),
+                                                            {'X-Vault-Token': token})
+        except OSError as error:
+            status, response = 503, repr(error)
+        if status != 200:
+            raise Failed(503 if not self.results else status, f'{agent}: {route}: {response}')
+        return response['auth'] or response['data']
+
+    def log_in(self, secret):
+        return self.put(self.user, 'auth/approle/login', role_id=self.name, secret_id=secret)['client_token']
+
+    def create(self):
+        team, admin = self.team, self.team.admins[0]
+        self.call('PUT', 'transit/keys/' + self.name, type='aes256-gcm96')
+        self.secret, role = self.new_role(self.user)
+        self.approve(admin, role, *team.quorum(admin))
+        if not team.agent_options:
+            team.agent_options = '--logins', 'main'
+            for who in AGENTS:
+                team.restart_agent(who)
+
+    def use(self):
+        self.token, text = self.log_in(self.secret), b64(self.team.new_name('text').encode())
+        return text, self.put(self.reader, 'transit/encrypt/' + self.name, self.token, plaintext=text)['ciphertext']
+
+    def decrypt(self, token, result):
+        return self.put(self.reader, 'transit/decrypt/' + self.name, token, ciphertext=result[1])['plaintext']
+
+    def verify(self, result):
+        self.expect(self.decrypt(self.log_in(self.secret), result), result[0])
+
+    def attempt(self, who, key=None):
+        """The workload has its last token, and a person only a secret id of their own."""
+        self.decrypt(self.token if who in AGENTS else self.log_in(self.new_role(who)[0]), self.results[0])
+
+    def delete(self, admin):
+        reader = self.team.agents[self.reader]
+        self.approve(admin, None, *self.team.quorum(admin))
+        until(lambda: reader.http('GET', '/v1/auth/token/lookup-self', None, {'X-Vault-Token': self.token})[0] == 403)
+
+    def replace_alone(self, admin):
+        self.approve(admin, self.new_role(admin)[1])
+
+    def destroy_alone(self, admin):
+        self.approve(admin, None)
