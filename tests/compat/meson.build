@@ -34,6 +34,8 @@ test('compat_backup', find_program('backup.py'), env: compat_env, depends: compa
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_receipts', find_program('receipts.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
+test('compat_collateral', find_program('collateral.py'), env: compat_env, depends: compat_depends,
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_history', find_program('history.py'), env: compat_env, depends: compat_depends, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 test('compat_rsa', find_program('rsa_keys.py'), env: compat_env, depends: compat_depends, suite: 'e2e',

@@ -200,8 +200,8 @@ static pl_err refuse(struct pl_turn *t)
         [PL_PARCEL_OUTDATED] = " has changed or deleted the key since it sealed the parcel",
         [PL_PARCEL_EXPIRED] =
             " sealed the parcel over an hour ago, or before its restart or the team's upgrade",
-        [PL_PARCEL_UNANSWERED] = " did not confirm the parcel; it must be serving, and the target "
-                                 "must reach it at its address in the roster",
+        [PL_PARCEL_UNANSWERED] =
+            " did not confirm the parcel; the target must reach it at its address in the roster",
     };
     struct pl_wr w = pl_wr_fixed(t->why.text, sizeof(t->why.text) - 1);
     char id[9];

@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""Vaults still know a revocation that their collateral folder lacks. TAP.
+
+    collateral.py            opens 594f60f2/collateral.tar.gz
+    collateral.py --write    wrote it, with the programs of that commit; never write it again
+
+Vault 1 has the revocation in a snapshot, and vault 2 in its log.
+"""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "e2e"))
+from released import Commands, Folder  # noqa: E402
+from scene import ok, play, work  # noqa: E402
+from write_fixture import snapshot  # noqa: E402
+
+ARCHIVE = os.path.join(HERE, "594f60f2", "collateral.tar.gz")
+
+
+def write(c):
+    c.must("dev", "up", "--vaults", "2")
+    c.new_anchor()
+    c.must("key", "split", "--name", "secret", "-k", "2", "-n", "2", stdin=b"secret")
+    for _ in range(16):  # enough entries for a snapshot
+        c.must("key", "status", "--key", "secret")
+    c.must("dev", "down")
+    shutil.copytree(c.path("home/authority"), c.path("older"))
+    shutil.copytree(c.path("home/machine-0"), c.path("twin"))
+    with subprocess.Popen([os.environ["SIMD"], "--dir", "twin", "--authority", "home/authority", "--revoked",
+                           "--ready-fd", "1"], cwd=c.directory, stdout=subprocess.PIPE) as machine:
+        machine.stdout.read(1)
+        machine.terminate()
+    c.must("dev", "up")
+    snapshot(c, 1, c.json("dev", "status")["vaults"][0])
+    c.must("dev", "down")
+    shutil.rmtree(c.path("home/authority"))
+    os.rename(c.path("older"), c.path("home/authority"))
+    c.write("manifest.json", json.dumps({"written": int(time.time())}).encode())
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--exclude=*.log",
+                    "--exclude=./twin", "--exclude=tree.*", "-czf", ARCHIVE, "."], cwd=c.directory, check=True)
+
+
+def test():
+    f.must("dev", "up")
+    f.new_anchor()
+    ok("the owner recovers the secret", f.must("key", "recover", "--key", "secret").stdout == b"secret")
+    done = f.run(*f.app("key", "status", *f.key("home/keys/secret", as_owner=False)))
+    ok("both vaults refuse the revoked machine", done.stderr.count(b"PCK_REVOKED") == 2, done.stderr)
+
+
+if sys.argv[1:] == ["--write"]:
+    with Commands(work, os.environ["PLEIAD"]) as commands:
+        write(commands)
+else:
+    f = Folder(work, os.environ["PLEIAD"], ARCHIVE)
+    play(test, lambda: f.run("dev", "down"))
