@@ -8,6 +8,7 @@ tool_sources += files('key/name.c', 'key/rows.c', 'use/commands.c', 'use/hand_ov
   'use/age.c', 'use/types.c', 'openpgp/commands.c', 'openpgp/origin.c', 'openpgp/packets.c')
 tool_sources += files('approval/fido2_library.c', 'luks/bind.c', 'luks/key.c', 'luks/list.c', 'luks/passphrase.c')
 tool_sources += files('policy/new.c')
+tool_sources += files('sim/trial.c')
 subdir('collateral')
 subdir('replicas')
 subdir('status')
@@ -26,7 +27,7 @@ tool_sources += files('secret/commands.c')
 subdir('custodian')
 tool_sources += files('import/attestation.c', 'import/commands.c', 'import/input.c', 'import/offline.c')
 tool_deps = crypto_deps + [sim_dep, client_sim_dep, libfido2.partial_dependency(compile_args: true, includes: true),
-  libcurl_headers]
+  libcurl_headers, measure_dep]
 pleiad = executable('pleiad', tool_sources, collateral_tool_sources, 'secret/launch.c', include_directories: root_inc,
   link_with: core_libs + [lib_platform], dependencies: tool_deps, install: true)
 # Commands that need OpenPGP execute this program, which must lie beside it.

@@ -5,6 +5,7 @@
 #include "platform/platform.h"
 #include "platform/sim/sim.h"
 #include "tools/proc.h"
+#include "tools/sim/trial.h"
 
 #include <elf.h>
 #include <errno.h>
@@ -70,6 +71,7 @@ static int gather(struct tool *t, struct input *in)
 {
     const char *path, *tee = tool_text(t, "tee");
     in->image.tee = tee ? pl_sim_tee_parse(pl_span_str(tee)) : PL_SIM_SGX;
+    in->image.generated_code = tool_flag(t, "generated-code");
     in->image.prod_id = (uint16_t)tool_number(t, "prod-id", 0);
     in->image.svn = (uint16_t)tool_number(t, "svn", 1);
     pl_err e = copy_name(in->image.name, sizeof(in->image.name), tool_text(t, "as"));
@@ -295,10 +297,11 @@ static pl_err count_libraries(struct program *p, struct pl_span text)
 
 static pl_err count_all(struct program *p, const char *name)
 {
-    char path[PATH_BYTES], interpreter[PATH_BYTES];
+    char found[PATH_BYTES], path[PATH_BYTES], interpreter[PATH_BYTES];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(LIST_MAX);
-    PL_TRY(pl_crypto_new(&p->c));
-    PL_TRY(find(path, name));
+    PL_TRY(find(found, name));
+    PL_REQUIRE(realpath(found, path),
+               LAUNCH_PROGRAM); /* $ORIGIN is the folder of a link's target */
     PL_TRY(loader(interpreter, path));
     PL_TRY(count(p, path));
     if (!*interpreter)
@@ -339,6 +342,13 @@ static pl_err profile(struct pl_wr *w, const struct input *in, const uint8_t *me
     return pl_wr_end(w);
 }
 
+static pl_err predict(uint8_t out[static PL_SHA256_BYTES], struct program *p,
+                      const struct pl_sim_image *image, const char *name)
+{
+    PL_TRY(count_all(p, name));
+    return pl_sim_mrenclave(p->c, out, p->digest, p->n, image);
+}
+
 static int measure(struct tool *t)
 {
     struct input in PL_CLEANUP(free_input) = {0};
@@ -348,9 +358,13 @@ static int measure(struct tool *t)
     int code = gather(t, &in);
     if (code)
         return code;
-    pl_err e = count_all(&p, t->args[0]);
-    if (e == PL_OK)
-        e = pl_sim_mrenclave(p.c, mrenclave, p.digest, p.n, &in.image);
+    pl_err e = pl_crypto_new(&p.c);
+    if (e == PL_OK && tool_flag(t, "run"))
+        code = tool_sim_trial(t, p.c, mrenclave, &in.image);
+    else if (e == PL_OK)
+        e = predict(mrenclave, &p, &in.image, t->args[0]);
+    if (code)
+        return code;
     if (e == PL_OK)
         e = pl_sim_measurement(p.c, measurement, in.image.tee, mrenclave);
     if (e == PL_OK)
@@ -376,6 +390,9 @@ static int measure(struct tool *t)
          .meta = "FILE",                                                                           \
          .repeats = true,                                                                          \
          .help = "measured input: its name and bytes are part of the measurement"},                \
+        {.name = "generated-code",                                                                 \
+         .arg = TOOL_FLAG,                                                                         \
+         .help = "allow code that is generated at run time; this changes the measurement"},        \
         {.name = "prod-id",                                                                        \
          .arg = TOOL_NUMBER,                                                                       \
          .meta = "N",                                                                              \
@@ -398,7 +415,14 @@ static const struct tool_opt run_opts[] = {
      .help = "restart the program when it exits with status 75, and keep its pid in this file"},
     {0},
 };
-static const struct tool_opt measure_opts[] = {IMAGE_OPTS, {0}};
+static const struct tool_opt measure_opts[] = {
+    IMAGE_OPTS,
+    {.name = "run",
+     .arg = TOOL_FLAG,
+     .help =
+         "run the program until it opens its TEE, to include the libraries that it loads itself"},
+    {0},
+};
 
 const struct tool_cmd tool_sim[] = {
     {.verb = "run",

@@ -32,7 +32,7 @@ SEES = {
     'daemons/simd': LEVEL2 | {'attest', 'platform'},
     'daemons/agent': INTEGRATION | {'daemons/common', 'integrations'},
     'client': CLIENT | {'platform', 'vault'},  # vault: to read entries of a log
-    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent'},  # of client/, only include/
+    'tools': CLIENT | {'platform', 'integrations', 'daemons/agent', 'daemons/simd'},  # of client/, only include/
     'include': set(),
     'integrations': INTEGRATION | {'daemons/common'},
     'examples': {'include', 'integrations'},
@@ -85,7 +85,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/crypto/aead.h', 'core/crypto/edwards.h',
               'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
               'core/threshold/membership.h', 'core/threshold/terms.h',
-              'daemons/common/daemon.h', 'daemons/common/service.h', 'integrations/luks/disk.h',
+              'daemons/common/daemon.h', 'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h', 'platform/net/slots.h',
               'core/policy/unlock.h', 'core/vault/unlock.h', 'platform/net/calls.h'}
 

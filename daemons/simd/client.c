@@ -166,7 +166,7 @@ static bool do_register(struct client *k)
 static pl_err measure(struct client *k, struct pl_machine *m)
 {
     struct pl_measured files;
-    PL_TRY(pl_measure_process(m->c, &files, k->pid, k->pidfd));
+    PL_TRY(pl_measure_process(m->c, &files, k->pid, k->pidfd, k->image.generated_code));
     k->mem = files.mem;
     k->probe_at = files.probe_at;
     k->verdict.prod_id = k->image.prod_id;

@@ -11,7 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-enum { CHUNK = 64 * 1024, PATH_BYTES = 4096, KEPT_BYTES = 64 << 20 };
+enum { CHUNK = 64 * 1024, PATH_BYTES = 4096, KEPT_BYTES = 64 << 20, ATTEMPTS = 4 };
 
 /* An executable mapping. */
 struct region {
@@ -107,12 +107,14 @@ static pl_err parse(struct region *r, const char *at)
 }
 
 /* Does this mapping count? Not when it holds no code, or is a page of the kernel's own. */
-static pl_err counts(const struct region *r, bool *out)
+static pl_err counts(const struct region *r, bool generated_code, bool *out)
 {
     *out = r->permissions[2] == 'x' && strcmp(r->path, "[vdso]") != 0 &&
            strcmp(r->path, "[vsyscall]") != 0;
-    PL_REQUIRE(!*out || (r->inode != 0 && r->path[0] == '/' && r->permissions[1] != 'w'),
-               MEASURE_CODE);
+    const bool of_file = r->inode != 0 && r->path[0] == '/' && r->permissions[1] != 'w';
+    if (generated_code && (!of_file || strncmp(r->path, "/memfd:", 7) == 0))
+        *out = false;
+    PL_REQUIRE(!*out || of_file, MEASURE_CODE);
     return PL_OK;
 }
 
@@ -292,7 +294,7 @@ static pl_err count_all(struct measuring *m)
 }
 
 /* The lines of maps that count: the rest, such as the heap, may change while we look. */
-static pl_err code_map(int proc, struct pl_wr *out)
+static pl_err code_map(int proc, bool generated_code, struct pl_wr *out)
 {
     char line[PATH_BYTES];
     struct region r;
@@ -303,7 +305,7 @@ static pl_err code_map(int proc, struct pl_wr *out)
         at = next_line(at, line, sizeof(line));
         PL_REQUIRE(at, MEASURE_LIMIT);
         PL_TRY(parse(&r, line));
-        PL_TRY(counts(&r, &code));
+        PL_TRY(counts(&r, generated_code, &code));
         pl_wr_str(out, code ? line : "");
         pl_wr_str(out, code ? "\n" : "");
     }
@@ -312,7 +314,8 @@ static pl_err code_map(int proc, struct pl_wr *out)
     return PL_OK;
 }
 
-pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid, int pidfd)
+static pl_err measure_once(struct pl_crypto *c, struct pl_measured *out, pid_t pid, int pidfd,
+                           bool generated_code)
 {
     char name[32];
     struct pl_wr before PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_MEASURE_MAPS_MAX);
@@ -325,19 +328,29 @@ pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pi
      * answers no more when the process has ended, whoever gets the number next. */
     PL_REQUIRE(alive(pidfd), MEASURE_GONE);
     PL_TRY(not_traced(proc));
-    PL_TRY(code_map(proc, &before));
+    PL_TRY(code_map(proc, generated_code, &before));
     int mem PL_CLEANUP(close_fd) = openat(proc, "mem", O_RDONLY | O_CLOEXEC);
     PL_REQUIRE(mem >= 0, MEASURE_ACCESS);
     struct measuring m = {
         .c = c, .proc = proc, .mem = mem, .maps = (const char *)before.p, .out = out};
     PL_TRY(count_all(&m));
-    PL_TRY(code_map(proc, &after));
+    PL_TRY(code_map(proc, generated_code, &after));
     PL_REQUIRE(pl_span_eq(pl_wr_span(&before), pl_wr_span(&after)), MEASURE_UNSTABLE);
     PL_TRY(not_traced(proc));
     PL_REQUIRE(alive(pidfd), MEASURE_GONE);
     out->mem = mem;
     mem = -1;
     return PL_OK;
+}
+
+/* Other threads keep running, and the kernel may repeat a line of maps while they map memory. */
+pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid, int pidfd,
+                          bool generated_code)
+{
+    pl_err e = PL_FAIL(MEASURE_UNSTABLE);
+    for (int i = 0; i < ATTEMPTS && pl_err_code(e) == PL_E_MEASURE_UNSTABLE; i++)
+        e = measure_once(c, out, pid, pidfd, generated_code);
+    return e;
 }
 
 /* The descriptor holds on to the memory, not to the process: exec gives the process another one,

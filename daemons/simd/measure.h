@@ -19,7 +19,7 @@
 #include <sys/types.h>
 
 enum {
-    PL_MEASURE_FILES_MAX = 64,
+    PL_MEASURE_FILES_MAX = 512,
     PL_MEASURE_MAPS_MAX = 1 << 20,         /* text of /proc/PID/maps */
     PL_MEASURE_FILE_BYTES_MAX = 256 << 20, /* one program or library */
 };
@@ -37,8 +37,9 @@ bool pl_measured_lives(int mem, uint64_t probe_at);
 
 /* The process that pidfd names; pid is its number here. MEASURE_GONE, MEASURE_TRACED,
  * MEASURE_CODE (code without a file, or writable), MEASURE_REPLACED, MEASURE_PATCHED,
- * MEASURE_UNSTABLE, MEASURE_LIMIT, MEASURE_ACCESS (not ours to read). */
+ * MEASURE_UNSTABLE, MEASURE_LIMIT, MEASURE_ACCESS (not ours to read). With generated_code, what
+ * would be MEASURE_CODE is left out instead. */
 PL_CHECKED pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid,
-                                     int pidfd);
+                                     int pidfd, bool generated_code);
 
 #endif

@@ -1,5 +1,6 @@
 #include "platform/sim/backend.h"
 #include "platform/sim/sim.h"
+#include "platform/tee/internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,6 +11,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define ONLY_ONE_PROCESS                                                                           \
+    "children of the process that `pleiad sim run` started are not measured; start this one "      \
+    "directly"
+
 /* A process is measured once, and cannot be read afterwards. So it has one connection to its
  * machine, which stays open and which every device shares. */
 static struct sim {
@@ -17,6 +22,8 @@ static struct sim {
     int fd;               /* -1: none */
     bool owed;            /* the answer of a call that timed out has yet to come */
     bool spent;
+    _Atomic pid_t pid; /* the process that has used the connection; 0: none yet */
+    pl_err verdict;    /* of its measurement */
     enum pl_sim_tee tee;
     struct pl_tee_self self;
 } machine = {.lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
@@ -54,9 +61,18 @@ static pl_err call_locked(struct sim *s, enum pl_sim_op op, struct pl_span body,
     return e;
 }
 
+/* A request from a child would end its parent's connection. */
+static pl_err check_process(const struct sim *s)
+{
+    if (s->pid == 0 || s->pid == getpid())
+        return PL_OK;
+    return pl_tee_explain(PL_FAIL(TEE_REFUSED), ONLY_ONE_PROCESS);
+}
+
 static pl_err call(struct sim *s, enum pl_sim_op op, struct pl_span body, struct pl_wr *out,
                    unsigned timeout_ms)
 {
+    PL_TRY(check_process(s));
     pthread_mutex_lock(&s->lock);
     const pl_err e = call_locked(s, op, body, out, timeout_ms);
     pthread_mutex_unlock(&s->lock);
@@ -122,6 +138,7 @@ static pl_err connect_machine(struct sim *s)
 {
     s->fd = inherited();
     PL_REQUIRE(s->fd >= 0, TEE_NONE);
+    s->pid = getpid();
     const pl_err e = fcntl(s->fd, F_SETFD, FD_CLOEXEC) == 0 && unsetenv(PL_SIM_FD_ENV) == 0
                          ? hello(s, &s->self)
                          : PL_FAIL(TEE_DEVICE);
@@ -134,8 +151,21 @@ static pl_err connect_machine(struct sim *s)
 
 static pl_err sim_open(void **out_dev, struct pl_tee_self *self)
 {
-    if (machine.fd < 0)
-        PL_TRY(connect_machine(&machine));
+    static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER;
+    PL_TRY(check_process(&machine));
+    pthread_mutex_lock(&opening);
+    if (machine.pid == 0)
+        machine.verdict = connect_machine(&machine);
+    const pl_err e = machine.verdict;
+    pthread_mutex_unlock(&opening);
+    if (pl_err_code(e) == PL_E_TEE_REFUSED)
+        return pl_tee_explain(
+            e,
+            "the simulator cannot measure this program; see why with `pleiad sim measure --run`");
+    if (pl_err_code(e) == PL_E_TEE_DEVICE)
+        return pl_tee_explain(e,
+                              "the simulated machine closed the connection, and " ONLY_ONE_PROCESS);
+    PL_TRY(e);
     *self = machine.self;
     *out_dev = &machine;
     return PL_OK;

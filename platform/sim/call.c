@@ -65,6 +65,8 @@ void pl_sim_image_write(struct pl_wr *w, const struct pl_sim_image *image)
     }
     if (image->tee != PL_SIM_SGX)
         pl_wr_u8(w, (uint8_t)image->tee);
+    if (image->generated_code)
+        pl_wr_u8(w, PL_SIM_GENERATED_CODE);
 }
 
 /* A name for people and for profiles: printable ASCII without a slash. */
@@ -95,8 +97,10 @@ pl_err pl_sim_image_read(struct pl_sim_image *out, struct pl_span in)
         PL_REQUIRE(ok, TEE_REFUSED);
         out->file[i].bytes = pl_rd_vec(&r, PL_SIM_FILE_MAX);
     }
-    if (!r.bad && pl_rd_left(&r) == 1 && r.p[0] > PL_SIM_SGX && r.p[0] < PL_SIM_TEES)
+    if (!r.bad && pl_rd_left(&r) >= 1 && r.p[0] > PL_SIM_SGX && r.p[0] < PL_SIM_TEES)
         out->tee = (enum pl_sim_tee)pl_rd_u8(&r);
+    if (!r.bad && pl_rd_left(&r) == 1 && r.p[0] == PL_SIM_GENERATED_CODE)
+        out->generated_code = pl_rd_u8(&r);
     return pl_rd_end(&r);
 }
 

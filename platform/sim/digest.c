@@ -7,8 +7,8 @@
 static int digest_order(const void *a, const void *b) { return memcmp(a, b, PL_SHA256_BYTES); }
 
 /* "pleiad simulated enclave 1\0" || u32 n || digests || u16 prod_id || u16 svn || vec name || u8 m
- * || m times {vec name, SHA-256 of the bytes}. Sorted digests: where the loader puts a library and
- * what its path is do not matter, its bytes do. */
+ * || m times {vec name, SHA-256 of the bytes} || u8 0x80 if generated code is allowed. Sorted
+ * digests: where the loader puts a library and what its path is do not matter, its bytes do. */
 pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32], uint8_t (*digest)[32],
                         size_t n, const struct pl_sim_image *image)
 {
@@ -27,6 +27,8 @@ pl_err pl_sim_mrenclave(struct pl_crypto *c, uint8_t out[static 32], uint8_t (*d
         pl_wr_vec(&w, pl_span_str(image->file[i].name));
         pl_wr_bytes(&w, PL_ARR(file));
     }
+    if (image->generated_code)
+        pl_wr_u8(&w, PL_SIM_GENERATED_CODE);
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(c, out, pl_wr_span(&w));
 }

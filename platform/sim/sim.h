@@ -6,7 +6,8 @@
  *     vec       u32 length, bytes
  *
  *     REGISTER   u16 prod_id, u16 svn, vec name, u8 n, n times {vec name, vec bytes},
- *                then u8 enum pl_sim_tee unless that is SGX                           -> nothing
+ *                then u8 enum pl_sim_tee unless that is SGX,
+ *                then u8 0x80 if the program may generate code                        -> nothing
  *     HELLO      nothing              -> u8 flags, mrenclave 32, mrsigner 32, u16 prod_id, u16 svn
  *                                        (other TEEs: their main measurement, padded to 64)
  *     EVIDENCE   report data 64       -> the quote, report or document
@@ -40,6 +41,7 @@ enum {
     PL_SIM_FILE_MAX = 64 * 1024,              /* one measured file */
     PL_SIM_REQUEST_MAX = 9 * PL_SIM_FILE_MAX, /* PL_TEE_MEASURED_MAX files and the rest */
     PL_SIM_ANSWER_MAX = 2 * 1024 * 1024,
+    PL_SIM_GENERATED_CODE = 0x80,
     PL_SIM_HELLO_BYTES = 1 + 32 + 32 + 2 + 2,
     PL_SIM_ANSWER_MS = 10000, /* how long any answer but evidence may take */
 };
@@ -82,6 +84,7 @@ struct pl_sim_image {
     char name[PL_SIM_NAME_MAX + 1]; /* printable ASCII, 1 to 64 */
     uint16_t prod_id, svn;
     enum pl_sim_tee tee;
+    bool generated_code; /* it is allowed, and not measured */
     size_t files;
     struct {
         char name[PL_TEE_FILE_NAME_MAX + 1]; /* base name, printable ASCII; each once */

@@ -184,7 +184,7 @@ static void read_maps(struct pl_span in)
     static struct pl_crypto *crypto;
     struct pl_measured m;
     FUZZ_CHECK(crypto || pl_crypto_new(&crypto) == PL_OK);
-    if (pl_measure_process(crypto, &m, 2, -1) != PL_OK)
+    if (pl_measure_process(crypto, &m, 2, -1, false) != PL_OK)
         return;
     FUZZ_CHECK(m.n >= 1 && m.n <= PL_MEASURE_FILES_MAX && pl_measured_lives(m.mem, m.probe_at));
     FUZZ_CHECK(pl_span_contains(in, "\nTracerPid:\t0\n"));

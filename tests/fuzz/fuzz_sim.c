@@ -24,8 +24,10 @@ static bool lives, measurable;
 
 bool pl_measured_lives(int mem, uint64_t probe_at) { return lives && mem == -1 && probe_at == 7; }
 
-pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid, int pidfd)
+pl_err pl_measure_process(struct pl_crypto *c, struct pl_measured *out, pid_t pid, int pidfd,
+                          bool generated_code)
 {
+    (void)generated_code;
     (void)c, (void)pid, (void)pidfd;
     PL_REQUIRE(measurable, MEASURE_CODE);
     *out = (struct pl_measured){.n = 1, .mem = -1, .probe_at = 7};

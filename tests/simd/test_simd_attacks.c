@@ -306,10 +306,10 @@ TEST(a_reused_process_number_is_not_measured)
     int pidfd = (int)syscall(SYS_pidfd_open, dead, 0);
     CHECK(pidfd >= 0 && waitpid(dead, &status, 0) == dead);
     /* As if our own number were the dead one's, given out again. */
-    CHECK_ERR(pl_measure_process(c, &got, getpid(), pidfd), MEASURE_GONE);
+    CHECK_ERR(pl_measure_process(c, &got, getpid(), pidfd, false), MEASURE_GONE);
     close(pidfd);
     pidfd = (int)syscall(SYS_pidfd_open, getpid(), 0);
-    CHECK_OK(pl_measure_process(c, &got, getpid(), pidfd));
+    CHECK_OK(pl_measure_process(c, &got, getpid(), pidfd, false));
     CHECK(got.n >= 2 && pl_measured_lives(got.mem, got.probe_at));
     close(got.mem), close(pidfd);
     pl_crypto_free(c);
