@@ -22,6 +22,7 @@ subdir('kv')
 subdir('unlock')
 subdir('inbox')
 subdir('logins')
+subdir('sdk')
 lib_client = static_library('pl_client', client_sources, objects: vault_entry_objects,
   include_directories: root_inc,
   link_with: lib_platform, dependencies: [pkcs11_header, libssh_header, inbox_headers])

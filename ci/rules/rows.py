@@ -19,7 +19,7 @@ CLIENT_ROWS = [
     'custody/',
     'keys/ lifecycle/ import/',
     'team/ kv/ unlock/ inbox/ logins/',
-    'constellation/',
+    'constellation/ sdk/',
 ]
 CYCLE_FILES_MAX = 15
 
@@ -32,7 +32,8 @@ TOOL_FAMILIES = [
     'policy/ approval/ approval.c approval_show.h document.c document.h fido2.c fido2.h policy.c policy_explain.c '
     'policy_new.h policy_simulate.c policy_simulate.h policy_vaults.c policy_vaults.h policy_what_if.c profile.c '
     'profile.h profile_review.c',
-    'constellation/ team/ custodian/ dev/ config.c config.h identity.c sim.c vault.c vault_backup.c vault_config.c',
+    'constellation/ team/ custodian/ dev/ sim/ config.c config.h identity.c sim.c vault.c '
+    'vault_backup.c vault_config.c',
     'luks/ boot/ image/ tee/ luks.c luks.h',
     'attest/ collateral/ attest.c attest.h evidence_files.h',
     'audit/ audit.c audit.h audit_compare.c audit_follow.c audit_key.c audit_key.h audit_read.c audit_verify.c',
@@ -56,6 +57,7 @@ TOOL_SEES = {
     'luks/': 'integrations/luks/',
     'policy/': 'core/policy/',
     'secret/': 'core/api/ core/attest/ core/policy/ integrations/locksmith/',
+    'sim/': 'daemons/simd/',
     'tee/': 'core/attest/ core/crypto/ core/policy/',
 }
 

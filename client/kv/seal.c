@@ -1,6 +1,6 @@
 /* A value as split keys of up to 64 KiB each. They have ordinary records, so the custody loop looks
  * after them, but they get files in a folder only while that loop needs them. */
-#include "client/hsm/round.h"
+#include "client/keys/shares.h"
 #include "client/kv/seal.h"
 #include "client/records/sync.h"
 #include "client/split.h"
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { METHOD_SPLIT = 1, PART_BYTES = 64 * 1024, SPARE_SHARES = 2, LINGER_MS = 200 };
+enum { METHOD_SPLIT = 1, PART_BYTES = 64 * 1024 };
 
 pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes)
 {
@@ -20,21 +20,6 @@ pl_err pl_sealed_new(struct pl_sealed *out, size_t bytes)
 }
 
 static void free_report(struct pl_report **r) { free(*r); }
-
-/* A refusal explains more than a vault that does not answer. */
-static pl_err explain(pl_err e, const struct pl_app *app, const struct pl_report *report)
-{
-    char line[PL_REPORT_LINE] = "";
-    for (size_t i = 0; e != PL_OK && i < report->vaults; i++) {
-        const pl_err why = report->vault[i].why;
-        const enum pl_class c = why ? pl_err_class(why) : PL_C_PEER;
-        if (why)
-            pl_report_line(line, &report->vault[i]);
-        if (c == PL_C_DENIED || c == PL_C_LIMIT || (why && pl_err_code(why) == PL_E_STATE))
-            return pl_hsm_explain(why, "%s", line);
-    }
-    return pl_hsm_explain(e, "%s", *line ? line : pl_app_detail(app));
-}
 
 /* ---- Sealing --------------------------------------------------------------------------------- */
 
@@ -49,25 +34,12 @@ static pl_err record_part(void *arg, struct pl_span descriptor)
     return pl_sync_create(p->hsm, p->name, descriptor);
 }
 
-/* A new value survives the loss of a vault, if the team has a vault to spare. */
-static struct pl_split_order order_for(const struct pl_hsm *hsm)
-{
-    struct pl_split_order o = {.anchor = hsm->anchor,
-                               .place = hsm->place,
-                               .places = hsm->places,
-                               .deadline_ms = pl_round_ms(hsm, 0)};
-    o.k = o.anchor->k > 2 ? o.anchor->k : 2;
-    o.n = o.places < o.k + SPARE_SHARES ? (unsigned)o.places : o.k + SPARE_SHARES;
-    o.min_vaults = o.n > o.k ? o.k + 1 : o.n;
-    return o;
-}
-
 static pl_err split_part(struct part *p, struct pl_app *app, struct pl_span policy,
                          struct pl_span bytes)
 {
     struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
     const struct pl_secret secret = {.p = (uint8_t *)(uintptr_t)bytes.p, .n = bytes.n};
-    struct pl_split_order o = order_for(p->hsm);
+    struct pl_split_order o = pl_shares_order(p->hsm, 0);
     PL_REQUIRE(report, NO_MEMORY);
     o.name = p->name;
     o.secret = &secret;
@@ -75,7 +47,7 @@ static pl_err split_part(struct part *p, struct pl_app *app, struct pl_span poli
     o.policy_bytes = policy.n;
     const struct pl_resplit how = {.record = record_part, .arg = p};
     const pl_err e = pl_split_again(app, &o, &how, report);
-    return e == PL_OK || *pl_hsm_detail() ? e : explain(e, app, report);
+    return e == PL_OK || *pl_hsm_detail() ? e : pl_shares_explain(e, app, report);
 }
 
 pl_err pl_seal(struct pl_hsm *hsm, const char *entry, const struct pl_sealed *s,
@@ -99,27 +71,9 @@ pl_err pl_seal(struct pl_hsm *hsm, const char *entry, const struct pl_sealed *s,
 static pl_err recover_part(struct pl_wr *out, struct pl_hsm *hsm, const char *name,
                            struct pl_span descriptor)
 {
-    struct pl_report *report PL_CLEANUP(free_report) = malloc(sizeof(*report));
-    struct pl_secret secret PL_CLEANUP(pl_secret_free) = {0};
-    PL_REQUIRE(report, NO_MEMORY);
-    /* A recovery closes the connections of the vaults that it does not wait for, and new ones cost
-     * more than all the rest of a read. */
-    pl_hsm_unreachable(hsm, report);
-    const unsigned linger_ms = report->vaults ? 0 : LINGER_MS;
-    struct pl_app *app = pl_hsm_take_app(hsm, false);
-    const struct pl_recover_order order = {.descriptor = descriptor.p,
-                                           .descriptor_bytes = descriptor.n,
-                                           .anchor = hsm->anchor,
-                                           .name = name,
-                                           .place = hsm->place,
-                                           .places = hsm->places,
-                                           .deadline_ms = pl_round_ms(hsm, 0),
-                                           .linger_ms = linger_ms};
-    const pl_err e = explain(pl_recover(app, &order, &secret, report), app, report);
-    pl_hsm_return_app(hsm, app, false);
-    PL_TRY(e);
-    pl_wr_bytes(out, pl_span(secret.p, secret.n));
-    return pl_wr_end(out);
+    const struct pl_recover_order order = {
+        .descriptor = descriptor.p, .descriptor_bytes = descriptor.n, .name = name};
+    return pl_shares_recover(out, hsm, order);
 }
 
 /* A repair may have replaced the shares, or the vaults, since the descriptor was fetched. */

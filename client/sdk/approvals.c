@@ -1,0 +1,62 @@
+/* The actions on approvals. A request travels as the text of its file. */
+#include "client/sdk/manage.h"
+
+#include <string.h>
+
+static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
+static void close_key(struct pl_signing_key **key) { pl_signing_key_close(*key); }
+
+static void put_approval(struct pl_manage_call *c, const struct pl_approval *a)
+{
+    pl_jw_key(&c->json, "approval");
+    pl_jw_str(&c->json, pl_span_of(pl_approval_bytes(a)));
+    pl_put_text(&c->json, "code", pl_approval_about(a)->code);
+}
+
+pl_err pl_manage_approval_request(struct pl_manage_call *c)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_request_spec spec =
+        PL_REQUEST_SPEC(.life_s = (int64_t)c->in.life_s, .reason = c->in.reason);
+    uint8_t requester[PL_SHA256_BYTES];
+    if (c->in.requester) {
+        PL_TRY(pl_hsm_explain(pl_unhex(requester, sizeof(requester), pl_span_str(c->in.requester)),
+                              "arguments/requester"));
+        spec.requester = requester;
+    }
+    PL_TRY(pl_manage_plan(c, c->in.op));
+    spec.op = pl_admin_planned(c->admin) ? NULL : c->in.op;
+    PL_TRY(pl_admin_request(c->admin, &spec, &a));
+    put_approval(c, a);
+    return PL_OK;
+}
+
+pl_err pl_manage_approval_show(struct pl_manage_call *c)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    PL_TRY(pl_approval_open(&a, c->in.approval, strlen(c->in.approval)));
+    return pl_approval_describe(a, &c->result);
+}
+
+pl_err pl_manage_approval_sign(struct pl_manage_call *c)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    struct pl_signing_key *named PL_CLEANUP(close_key) = NULL;
+    const struct pl_app *app = c->hsm->app; /* only its constant keys are read */
+    const struct pl_signing_key *own = app->opened_client ? app->opened_client : app->opened_owner;
+    char digest[2 * PL_SHA256_BYTES + 1];
+    PL_TRY(pl_approval_open(&a, c->in.approval, strlen(c->in.approval)));
+    pl_hex(digest, PL_ARR(pl_approval_about(a)->challenge));
+    if (strcmp(digest, c->in.seen) != 0)
+        return pl_hsm_explain(
+            PL_FAIL(APPROVAL_FILE),
+            "`seen` is not this request's statement_sha256; read it with approval.show");
+    if (c->in.identity)
+        PL_TRY(pl_signing_key_open(&named, c->in.identity));
+    else if (!own)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "this caller has no key to sign with; name one in `identity`");
+    PL_TRY(pl_approval_sign(a, named ? named : own));
+    put_approval(c, a);
+    return PL_OK;
+}

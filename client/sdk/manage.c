@@ -1,0 +1,119 @@
+/* pl_hsm_manage(): the table of actions. docs/man/libpleiad-sdk.3 describes each row. */
+#include "client/sdk/manage.h"
+
+#include <string.h>
+
+enum { RESULT_BYTES = 256 << 20 };
+
+#define KEY "key deadline_ms? "
+static const struct action {
+    const char *name, *takes;
+    pl_manage_action *perform;
+    enum pl_hsm_change change;
+} actions[] = {
+    {"status", "deadline_ms?", pl_manage_status, 0},
+    {"registry.list", "url tee? measurement? label? deadline_ms?", pl_manage_registry_list, 0},
+    {"vault.list", "", pl_manage_vault_list, 0},
+    {"vault.status", "vault", pl_manage_vault_status, 0},
+    {"vault.call", "vault path method? body? deadline_ms?", pl_manage_vault_call, 0},
+    {"key.list", "", pl_manage_key_list, 0},
+    {"key.descriptor", KEY, pl_manage_key_descriptor, 0},
+    {"key.status", KEY, pl_manage_key_status, 0},
+    {"key.freeze", KEY "approvals?", pl_manage_key_change, PL_HSM_FREEZE},
+    {"key.unfreeze", KEY "approvals?", pl_manage_key_change, PL_HSM_UNFREEZE},
+    {"key.delete", KEY "approvals?", pl_manage_key_change, PL_HSM_DELETE},
+    {"key.restore", KEY "approvals?", pl_manage_key_change, PL_HSM_RESTORE},
+    {"key.destroy", KEY "approvals?", pl_manage_key_change, PL_HSM_DESTROY},
+    {"policy.show", KEY, pl_manage_policy_show, 0},
+    {"policy.set", KEY "policy seen approvals?", pl_manage_policy_set, 0},
+    {"profile.list", KEY, pl_manage_profile_list, 0},
+    {"profile.stage", KEY "app name profile claims? note?", pl_manage_profile_stage, 0},
+    {"profile.review", KEY "name", pl_manage_profile_review, 0},
+    {"profile.promote", KEY "name seen approvals?", pl_manage_profile_promote, 0},
+    {"profile.revoke", KEY "name approvals?", pl_manage_profile_revoke, 0},
+    {"profile.retire", KEY "name approvals?", pl_manage_profile_retire, 0},
+    {"approval.request", KEY "op name? policy? seen? requester? life_s? reason?",
+     pl_manage_approval_request, 0},
+    {"approval.show", "approval", pl_manage_approval_show, 0},
+    {"approval.sign", "approval seen identity?", pl_manage_approval_sign, 0},
+    {"audit.read", KEY "limit?", pl_manage_audit_read, 0},
+};
+
+static const struct action *find_action(const char *name)
+{
+    for (size_t i = 0; i < sizeof(actions) / sizeof(*actions); i++)
+        if (strcmp(actions[i].name, name) == 0)
+            return &actions[i];
+    return NULL;
+}
+
+static void end_call(struct pl_manage_call *c)
+{
+    pl_admin_close(c->admin);
+    pl_hsm_result_free(c->result);
+    pl_wr_free(&c->in.memory);
+}
+
+static pl_err open_key(struct pl_manage_call *c)
+{
+    struct pl_hsm_result *descriptor PL_CLEANUP(pl_result_cleanup) = NULL;
+    /* A colleague may have moved the key. Without its record, a freeze must still be sent. */
+    pl_hsm_refresh(c->hsm);
+    (void)!pl_hsm_sync(c->hsm, c->in.key);
+    pl_err e = pl_admin_open(&c->admin, c->hsm, c->in.key);
+    if (pl_err_code(e) == PL_E_NAME_UNKNOWN) { /* without a folder, only the record has it */
+        PL_TRY(pl_hsm_descriptor(&descriptor, c->hsm, c->in.key));
+        e = pl_admin_load(&c->admin, c->hsm, descriptor->bytes, descriptor->n, c->in.key);
+    }
+    if (e == PL_OK && c->in.deadline_ms)
+        c->admin->key.deadline_ms = (unsigned)c->in.deadline_ms;
+    return e;
+}
+
+/* Replaces a summary by a vault's refusal, unless another vault has done what was asked. */
+static pl_err specific(pl_err e, const struct pl_admin *admin)
+{
+    const struct pl_report_vault *refusal = NULL;
+    char detail[PL_DETAIL_SIZE];
+    if (!admin || (pl_err_code(e) != PL_E_KEYS_SOME && pl_err_code(e) != PL_E_RECOVER_FEW))
+        return e;
+    for (size_t i = 0; i < admin->report.vaults; i++) {
+        const struct pl_report_vault *v = &admin->report.vault[i];
+        if (!v->why || v->why == PL_OK || pl_err_code(v->why) == PL_E_KEYS_PENDING)
+            return e;
+        if (!refusal && pl_is_refusal(v->why))
+            refusal = v;
+    }
+    if (!refusal)
+        return e;
+    pl_vault_detail(detail, refusal);
+    return pl_hsm_explain(refusal->why, "%s", detail);
+}
+
+pl_err pl_hsm_manage(struct pl_hsm *hsm, const char *action, struct pl_bytes arguments,
+                     struct pl_hsm_result **out)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(RESULT_BYTES);
+    struct pl_manage_call c PL_CLEANUP(end_call) = {.hsm = hsm, .json = pl_jw(&text)};
+    pl_hsm_enter();
+    PL_REQUIRE(out, CALL_ARGUMENT);
+    *out = NULL;
+    PL_REQUIRE(hsm && action && (arguments.p || !arguments.n), CALL_ARGUMENT);
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    const struct action *row = find_action(action);
+    if (!row)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "there is no action \"%.64s\"; see libpleiad-sdk(3) for the list",
+                              action);
+    PL_TRY(pl_manage_read(&c.in, pl_span_of(arguments), row->takes));
+    PL_TRY(c.in.key ? open_key(&c) : PL_OK);
+    c.change = row->change;
+    pl_jw_open(&c.json, '{');
+    PL_TRY(specific(row->perform(&c), c.admin));
+    pl_jw_close(&c.json, '}');
+    if (!c.result)
+        return pl_result_of(out, &text, 0);
+    *out = c.result;
+    c.result = NULL;
+    return PL_OK;
+}

@@ -1,0 +1,55 @@
+/* What the actions of pl_hsm_manage() share. */
+#ifndef PL_CLIENT_SDK_MANAGE_H
+#define PL_CLIENT_SDK_MANAGE_H
+
+#include "client/lifecycle/lifecycle.h"
+#include "pleiad/sdk.h"
+
+enum { PL_MANAGE_LIST_MAX = 16 };
+
+struct pl_manage_list {
+    const char *text[PL_MANAGE_LIST_MAX];
+    size_t n;
+};
+
+/* The arguments of all actions. One that is absent is zero. */
+struct pl_manage_arguments {
+    const char *app, *approval, *identity, *key, *label, *measurement, *method, *name, *note, *op,
+        *path, *reason, *requester, *seen, *tee, *url, *vault;
+    struct pl_bytes body, policy, profile;
+    struct pl_manage_list approvals, claims;
+    uint64_t deadline_ms, life_s, limit;
+    struct pl_wr memory; /* of the strings */
+};
+
+/* `takes` has the names of the arguments, separated by spaces; an optional one ends with "?".
+ * *out borrows from `json`. Free out->memory in any case. JSON_*, explained. */
+PL_CHECKED pl_err pl_manage_read(struct pl_manage_arguments *out, struct pl_span json,
+                                 const char *takes);
+
+struct pl_manage_call {
+    struct pl_hsm *hsm;
+    struct pl_manage_arguments in;
+    struct pl_admin *admin;       /* of in.key, if the action has that argument */
+    enum pl_hsm_change change;    /* from the action's row */
+    struct pl_jw json;            /* an open object, which becomes the result */
+    struct pl_hsm_result *result; /* if an action sets this, it is the result instead */
+};
+
+typedef pl_err pl_manage_action(struct pl_manage_call *c);
+
+/* vaults.c */
+pl_manage_action pl_manage_status, pl_manage_registry_list, pl_manage_vault_list,
+    pl_manage_vault_status, pl_manage_vault_call;
+/* keys.c */
+pl_manage_action pl_manage_key_list, pl_manage_key_descriptor, pl_manage_key_status,
+    pl_manage_key_change, pl_manage_policy_show, pl_manage_policy_set, pl_manage_profile_list,
+    pl_manage_profile_stage, pl_manage_profile_review, pl_manage_profile_promote,
+    pl_manage_profile_revoke, pl_manage_profile_retire, pl_manage_audit_read;
+/* Plans the operation with the call's arguments, if it is one that changes the policy or the staged
+ * profiles. POLICY_VERSION if in.seen is given and outdated. */
+PL_CHECKED pl_err pl_manage_plan(struct pl_manage_call *c, const char *op);
+/* approvals.c */
+pl_manage_action pl_manage_approval_request, pl_manage_approval_show, pl_manage_approval_sign;
+
+#endif

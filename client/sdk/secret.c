@@ -1,0 +1,142 @@
+/* Split secrets by name. */
+#include "client/keys/shares.h"
+#include "client/owner_grant.h"
+#include "pleiad/sdk.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void free_report(struct pl_report **r) { free(*r); }
+
+static pl_err choose_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *hsm,
+                          const struct pl_hsm_secret_spec *spec)
+{
+    PL_TRY(pl_hsm_check_name(spec->name));
+    if (spec->descriptor)
+        return pl_hsm_join(out, spec->descriptor, "");
+    if (!hsm->folder)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
+    return pl_hsm_folder_new_key(out, hsm->folder, spec->name);
+}
+
+static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *order,
+                              struct pl_report *report)
+{
+    enum pl_resumed earlier;
+    PL_TRY(pl_split_resume(app, order, &earlier, report));
+    if (earlier != PL_RESUMED_DONE)
+        return pl_split(app, order, report);
+    PL_TRY(pl_descriptor_sync(app, order->anchor, order->descriptor));
+    pl_app_say(app, "", "its interrupted creation is now complete");
+    return PL_FAIL(NAME_TAKEN);
+}
+
+static pl_err split(struct pl_hsm *hsm, const struct pl_split_order *order)
+{
+    struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
+    PL_REQUIRE(report, NO_MEMORY);
+    struct pl_app *app = pl_hsm_take_app(hsm, true);
+    /* The team's record is written over the app's own connections, because nobody may wait for the
+     * I/O thread while holding the pl_hsm's lock. */
+    struct pl_hsm *locked_in = app->locked_in;
+    app->locked_in = NULL;
+    const pl_err e = pl_shares_explain(resume_or_split(app, order, report), app, report);
+    app->locked_in = locked_in;
+    pl_hsm_return_app(hsm, app, true);
+    return e;
+}
+
+pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec *spec,
+                            struct pl_bytes secret)
+{
+    struct pl_wr fallback PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    const struct pl_secret borrowed = {.p = (uint8_t *)(uintptr_t)secret.p, .n = secret.n};
+    struct pl_hsm_secret_spec s;
+    char path[PL_HSM_PATH_SIZE];
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_copy_sized(&s, sizeof(s), spec));
+    PL_REQUIRE(hsm && s.name, CALL_ARGUMENT);
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_REQUIRE(secret.p && secret.n, SECRET_EMPTY);
+    PL_REQUIRE(secret.n <= PL_SECRET_MAX, SECRET_SIZE);
+    PL_REQUIRE(s.threshold <= PL_VAULTS_MAX && s.shares <= PL_VAULTS_MAX &&
+                   s.vendors <= PL_VAULTS_MAX,
+               SHARE_PARAMS);
+    if (s.grant.n && s.policy.n)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
+    PL_TRY(choose_path(path, hsm, &s));
+    if (!s.grant.n && !s.policy.n) {
+        PL_TRY(pl_owner_policy(&fallback, PL_KEY_RAW_SHARE, true));
+        s.policy = (struct pl_bytes){fallback.p, fallback.n};
+    }
+    pl_hsm_refresh(hsm);
+    struct pl_split_order order = pl_shares_order(hsm, (unsigned)s.threshold);
+    if (s.shares)
+        order.n = order.min_vaults = (unsigned)s.shares;
+    order.name = s.name;
+    order.secret = &borrowed;
+    order.descriptor = path;
+    order.grant = s.grant.n ? s.grant.p : NULL;
+    order.grant_bytes = s.grant.n;
+    order.policy = s.policy.p;
+    order.policy_bytes = s.policy.n;
+    order.owner_name = "me";
+    order.vendors = (unsigned)s.vendors;
+    order.anew = true;
+    return split(hsm, &order);
+}
+
+static pl_err find_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,
+                              const struct pl_hsm_secret_options *o)
+{
+    if (!o->descriptor.n)
+        return pl_hsm_descriptor(out, hsm, name);
+    PL_REQUIRE(o->descriptor.n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
+    return pl_result_deliver(out, pl_result_new(pl_span_of(o->descriptor), 0));
+}
+
+static pl_err recover(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,
+                      const struct pl_hsm_result *descriptor, const struct pl_hsm_secret_options *o)
+{
+    struct pl_wr secret PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_SECRET_MAX);
+    const struct pl_recover_order order = {.descriptor = descriptor->bytes,
+                                           .descriptor_bytes = descriptor->n,
+                                           .name = name,
+                                           .deadline_ms = o->deadline_ms,
+                                           .approval = o->approval,
+                                           .approvals = o->approvals};
+    PL_TRY(pl_shares_recover(&secret, hsm, order));
+    return pl_result_of(out, &secret, 0);
+}
+
+pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
+                             const struct pl_hsm_secret_options *options,
+                             struct pl_hsm_result **out)
+{
+    struct pl_hsm_result *first PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_result *again PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_hsm_secret_options o;
+    char detail[PL_DETAIL_SIZE];
+    pl_hsm_enter();
+    PL_REQUIRE(out, CALL_ARGUMENT);
+    *out = NULL;
+    PL_REQUIRE(hsm && name, CALL_ARGUMENT);
+    PL_REQUIRE(!pl_engine_is_current(hsm->engine), CALL_BLOCKING);
+    PL_TRY(pl_hsm_copy_sized(&o, sizeof(o), options));
+    PL_TRY(find_descriptor(&first, hsm, name, &o));
+    const struct pl_anchor *anchor = hsm->anchor;
+    const pl_err e = recover(out, hsm, name, first, &o);
+    if (e == PL_OK)
+        return PL_OK;
+    /* A repair may have replaced the shares, or the vaults. */
+    (void)snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
+    if (pl_err_code(e) != PL_E_DENIED)
+        pl_hsm_refresh_urgently(hsm);
+    if (!o.descriptor.n)
+        (void)!pl_hsm_sync(hsm, name);
+    if (find_descriptor(&again, hsm, name, &o) != PL_OK ||
+        (anchor == hsm->anchor &&
+         pl_span_eq(pl_span(first->bytes, first->n), pl_span(again->bytes, again->n))))
+        return pl_hsm_explain(e, "%s", detail);
+    return recover(out, hsm, name, again, &o);
+}

@@ -1,0 +1,85 @@
+/* libpleiad for applications. These functions are all that an application needs, and the Go, Rust
+ * and Python bindings call no others. The last three are declared here. The rest come from
+ * pleiad/key.h and pleiad/pleiad.h, where their contracts are; libpleiad-sdk(3) describes them all.
+ *
+ *     Connecting    pl_hsm_open, pl_hsm_close
+ *     Keys          pl_hsm_key_create, pl_hsm_key_open, pl_hsm_key_load, pl_hsm_key_type,
+ *                   pl_hsm_key_close
+ *     Operations    pl_hsm_run, pl_hsm_start, pl_hsm_verify_any, pl_hsm_approval_request
+ *     Formats       pl_hsm_public_key, pl_hsm_signature_encode
+ *     Results       pl_hsm_result_bytes, pl_hsm_result_version, pl_hsm_result_free, and after
+ *                   pl_hsm_start also pl_hsm_result_error and pl_hsm_result_detail
+ *     Errors        pl_ok, pl_error_name, pl_error_class, pl_error_message, pl_hsm_detail
+ *     Secrets       pl_hsm_secret_create, pl_hsm_secret_recover
+ *     Management    pl_hsm_manage
+ *
+ * The conventions of pleiad/key.h apply. The three functions below block, and any number of threads
+ * may call them at once. When the vaults refuse, the error is a vault's own, such as DENIED. */
+#ifndef PLEIAD_SDK_H
+#define PLEIAD_SDK_H
+
+#include "key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* ---- Split secrets --------------------------------------------------------------------------- */
+
+struct pl_hsm_secret_spec {
+    size_t size;
+    const char *name;       /* as in struct pl_hsm_key_spec, and so are the next three */
+    struct pl_bytes policy; /* a sole owner's entry is principals.owner.me */
+    struct pl_bytes grant;  /* on a team: a policy that the team has approved */
+    const char *descriptor;
+    size_t threshold; /* how many shares recover it; default: the anchor's minimum, or 2 */
+    /* How many vaults must take a share. By default threshold + 2 are asked if so many are listed,
+     * and threshold + 1 suffice. */
+    size_t shares;
+    size_t vendors; /* the shares are on TEEs of at least so many vendors */
+};
+#define PL_HSM_SECRET_SPEC(...)                                                                    \
+    ((struct pl_hsm_secret_spec){.size = sizeof(struct pl_hsm_secret_spec), __VA_ARGS__})
+
+/* Splits a secret of 1 byte to 64 KiB over the vaults, and writes its descriptor. An interrupted
+ * call for that name is discarded, unless it had stored its secret (NAME_TAKEN). Errors: NAME_FORM,
+ * NAME_TAKEN, SECRET_*, SHARE_PARAMS, POLICY_*, SPLIT_FEW, FILE_*, and a vault's refusal. */
+PL_API_CHECKED pl_err pl_hsm_secret_create(struct pl_hsm *hsm,
+                                           const struct pl_hsm_secret_spec *spec,
+                                           struct pl_bytes secret);
+
+struct pl_hsm_secret_options {
+    size_t size;
+    /* The descriptor's bytes, which need not be trusted. By default they come from the folder or
+     * from the team's record. */
+    struct pl_bytes descriptor;
+    unsigned deadline_ms;            /* of the requests for shares */
+    const struct pl_bytes *approval; /* signed requests for the operation "export" */
+    size_t approvals;
+};
+#define PL_HSM_SECRET_OPTIONS(...)                                                                 \
+    ((struct pl_hsm_secret_options){.size = sizeof(struct pl_hsm_secret_options), __VA_ARGS__})
+
+/* Recovers the secret with this name. The result has its bytes, in ordinary memory that
+ * pl_hsm_result_free() wipes. `options` may be NULL. Errors: NAME_UNKNOWN, ANCHOR_KEY for the
+ * descriptor of another secret, DESCRIPTOR_*, RECOVER_FEW, and a vault's refusal. */
+PL_API_CHECKED pl_err pl_hsm_secret_recover(struct pl_hsm *hsm, const char *name,
+                                            const struct pl_hsm_secret_options *options,
+                                            struct pl_hsm_result **out);
+
+/* ---- Management ------------------------------------------------------------------------------ */
+
+/* Performs an action, such as "vault.list", "profile.promote" or "audit.read"; libpleiad-sdk(3)
+ * lists them. `arguments` is a JSON object, or empty. The result is a JSON object, to which later
+ * versions may add members. Its strings come from other parties: show them as text.
+ *
+ * An unknown action (CALL_ARGUMENT) or argument (JSON_UNKNOWN) is refused before anything is sent.
+ * KEYS_SOME means that only some vaults made a change; the same call then does what is left. */
+PL_API_CHECKED pl_err pl_hsm_manage(struct pl_hsm *hsm, const char *action,
+                                    struct pl_bytes arguments, struct pl_hsm_result **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
