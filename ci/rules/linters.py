@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Linters: clang-tidy, flake8, eslint, tsc and, outside tests/, mypy --strict, on all that unlinted.txt omits.
 
+The bindings also pass gofmt, go vet, rustfmt and clippy.
 With --quick, as in ./check, clang-tidy runs without clang's analyzer. With --deep,
 as in the long tier, only clang-tidy runs, with the analyzer.
 """
@@ -13,6 +14,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from bindings import Toolchains
 from rule import Tap, files
 
 BUILD = Path('build/gcc').absolute()
@@ -102,6 +104,20 @@ def web(names: list[str]) -> dict[str, list[list[str]]]:
     return {'eslint': [eslint] if wanted else [], 'tsc': [['/usr/bin/tsc', '--project', console]] if wanted else []}
 
 
+def bindings(names: list[str]) -> dict[str, list[list[str]]]:
+    """Each binding is checked as a whole. go vet and clippy check types too, and need no built library."""
+    go, rust, python = ([name for name in names if name.startswith('sdk/') and name.endswith(suffix)]
+                        for suffix in ('.go', '.rs', '.py'))
+    tools = Toolchains(BUILD)
+    gofmt = ['sh', '-c', '! /usr/bin/gofmt -d "$@" 2>&1 | grep .', 'gofmt', *go]
+    return {
+        'gofmt and go vet': [gofmt, tools.go('vet', './...')] if go else [],
+        'rustfmt and clippy': [['/usr/bin/rustfmt', '--check', '--edition=2021', *rust],
+                               tools.cargo('clippy', '--all-targets', '--', '--deny=warnings')] if rust else [],
+        'mypy --strict on the binding': mypy(['sdk/python']) if python else [],
+    }
+
+
 def main() -> None:
     unlinted = set(Path('ci/rules/unlinted.txt').read_text().splitlines())
     names = [name for name in files() if name not in unlinted]
@@ -110,7 +126,8 @@ def main() -> None:
     linters = {'clang-tidy': clang_tidy(c, quick=False)} if '--deep' in sys.argv else {
         'clang-tidy': clang_tidy(c, quick='--quick' in sys.argv),
         'flake8': [['/usr/bin/python3', '-m', 'flake8', '--jobs=1', *python]] if python else [],
-        'mypy --strict': mypy([name for name in python if not name.startswith('tests/')]),
+        'mypy --strict': mypy([name for name in python if not name.startswith(('tests/', 'sdk/'))]),
+        **bindings(names),
         **web(names),
     }
     os.environ['GLIBC_TUNABLES'] = 'glibc.malloc.hugetlb=1'  # saves clang-tidy a fifth of its time, in page faults

@@ -1,0 +1,36 @@
+package pleiad
+
+import "sync"
+
+// A gate keeps a C object alive while calls use it. The zero value is closed.
+type gate struct {
+	mutex sync.Mutex
+	open  bool
+	calls sync.WaitGroup
+	once  sync.Once
+}
+
+func (g *gate) enter() bool {
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	if g.open {
+		g.calls.Add(1)
+	}
+	return g.open
+}
+
+func (g *gate) leave() { g.calls.Done() }
+
+// close refuses new calls, waits for the others, and frees the object. No caller returns earlier.
+func (g *gate) close(free func()) {
+	g.once.Do(func() {
+		g.mutex.Lock()
+		wasOpen := g.open
+		g.open = false
+		g.mutex.Unlock()
+		g.calls.Wait()
+		if wasOpen {
+			free()
+		}
+	})
+}

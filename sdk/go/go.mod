@@ -1,0 +1,3 @@
+module pleiad.invalid/pleiad
+
+go 1.19

@@ -1,0 +1,222 @@
+// tests/sdk/story.py runs these in the folder of its reference deployment.
+package pleiad_test
+
+import (
+	"bytes"
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha512"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"pleiad.invalid/pleiad"
+)
+
+var ctx, message = context.Background(), []byte("message")
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func expect(t *testing.T, want, got error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func equal[T any](t *testing.T, want, got T) {
+	t.Helper()
+	if fmt.Sprint(want) != fmt.Sprint(got) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func open(t *testing.T, folder string) *pleiad.Client {
+	client := must(pleiad.Open(ctx, pleiad.Config{Folder: folder, AsOwner: true, Timeout: 2 * time.Minute}))
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func create(client *pleiad.Client, name, keyType string) *pleiad.Key {
+	return must(client.CreateKey(ctx, pleiad.KeySpec{Name: name, Type: keyType}))
+}
+
+func signedByBen(t *testing.T, request string) string {
+	ben := open(t, ".pleiad/ben")
+	return must(ben.SignApproval(ctx, request, must(ben.ShowApproval(ctx, request)).Seen))
+}
+
+func TestPromotion(t *testing.T) {
+	ann, key := open(t, ".pleiad"), ".pleiad/app/keys/orders.key"
+	expect(t, nil, ann.Stage(ctx, key, "billing", "billing-v2", must(os.ReadFile("v2.profile"))))
+	review := must(ann.Review(ctx, key, "billing-v2"))
+	expect(t, pleiad.ErrDenied, ann.Promote(ctx, review))
+	expect(t, nil, ann.Promote(ctx, review, signedByBen(t, must(ann.RequestPromotion(ctx, review)))))
+	for _, entry := range must(ann.Audit(ctx, key, 0))[0].Entries {
+		if entry.Op == "promote" && entry.Error == "" {
+			return
+		}
+	}
+	t.Error("the log lacks the promotion")
+}
+
+func TestVaults(t *testing.T) {
+	ann := open(t, ".pleiad")
+	registered := must(ann.Registry(ctx, strings.TrimSpace(string(must(os.ReadFile(".pleiad/registry"))))))
+	equal(t, []int{4, 4}, []int{len(registered), len(must(ann.Vaults(ctx)))})
+	var status pleiad.Vault
+	expect(t, nil, json.Unmarshal(must(ann.CallVault(ctx, registered[2], "GET", "/v1/status", nil)), &status))
+	equal(t, registered[2].ID, status.ID)
+}
+
+func TestEveryType(t *testing.T) {
+	ann := open(t, ".pleiad")
+	for name, algorithm := range map[string]x509.SignatureAlgorithm{
+		"ed25519": x509.PureEd25519, "p256": x509.ECDSAWithSHA256, "p384": x509.ECDSAWithSHA384, "secp256k1": 0,
+		"rsa2048": x509.SHA256WithRSA, "rsa3072": x509.SHA384WithRSA, "rsa4096": x509.SHA512WithRSA, "ml_dsa_65": 0,
+	} {
+		key, err := ann.CreateKey(ctx, pleiad.KeySpec{Name: name, Type: name})
+		if name == "ml_dsa_65" && errors.Is(err, pleiad.Code("NO_POST_QUANTUM")) { // it needs OpenSSL 3.5
+			continue
+		}
+		expect(t, nil, err)
+		signature := must(key.Sign(ctx, message))
+		expect(t, nil, key.Verify(ctx, message, signature))
+		expect(t, pleiad.ErrMismatch, key.Verify(ctx, nil, signature))
+		signer, err := key.PrivateKey(ctx, 0)
+		if equal(t, algorithm == 0, err != nil); err != nil {
+			continue
+		}
+		if key.Type() == "p256" { // the signer must keep its version
+			equal(t, 2, must(key.Rotate(ctx)))
+		}
+		der := must(x509.CreateCertificateRequest(nil, &x509.CertificateRequest{SignatureAlgorithm: algorithm}, signer))
+		expect(t, nil, must(x509.ParseCertificateRequest(der)).CheckSignature())
+	}
+	for _, name := range []string{"x25519", "p256_ecdh", "p384_ecdh"} {
+		a, b := create(ann, name, name), create(ann, name+"-peer", name)
+		equal(t, must(a.Agree(ctx, must(b.PublicKey(ctx, pleiad.FormatRaw, 0)).Data)),
+			must(b.Agree(ctx, must(a.PublicKey(ctx, pleiad.FormatRaw, 1)).Data)))
+	}
+	call := pleiad.Call{Op: pleiad.OpWrap, Data: message, PlainGCM: true, IV: []byte("twelve bytes")}
+	equal(t, len(message)+16, len(must(create(ann, "iv", "aes256_gcm_caller_iv").Run(ctx, call)).Data))
+	mac := create(ann, "mac", "hmac_sha256")
+	expect(t, nil, mac.VerifyMAC(ctx, message, must(mac.MAC(ctx, message))))
+	equal(t, "xpub", must(create(ann, "seed", "bip32_seed").Derive(ctx, "m/0'"))[:4])
+}
+
+func TestRSAPaddings(t *testing.T) {
+	signer := must(create(open(t, ".pleiad"), "rsa", "rsa2048").PrivateKey(ctx, 0))
+	public, digest := signer.Public().(*rsa.PublicKey), sha512.Sum512(message)
+	pss := &rsa.PSSOptions{Hash: crypto.SHA512, SaltLength: rsa.PSSSaltLengthEqualsHash}
+	expect(t, nil, rsa.VerifyPSS(public, crypto.SHA512, digest[:], must(signer.Sign(nil, digest[:], pss)), pss))
+	oaep := &rsa.OAEPOptions{Hash: crypto.SHA512, Label: []byte("label")}
+	ciphertext := must(rsa.EncryptOAEP(sha512.New(), rand.Reader, public, message, oaep.Label))
+	equal(t, message, must(signer.(crypto.Decrypter).Decrypt(nil, ciphertext, oaep)))
+	expect(t, pleiad.Code("CALL_ARGUMENT"), errorOf(signer.(crypto.Decrypter).Decrypt(nil, ciphertext, nil)))
+	expect(t, pleiad.Code("CALL_ARGUMENT"), errorOf(signer.Sign(nil, digest[:], nil)))
+	expect(t, pleiad.Code("SIGN_SCHEME"), errorOf(signer.Sign(nil, digest[:], crypto.SHA3_512)))
+}
+
+func TestSecrets(t *testing.T) {
+	ann := open(t, ".pleiad")
+	expect(t, nil, ann.CreateSecret(ctx, pleiad.SecretSpec{Name: "password", Threshold: 3}, message))
+	equal(t, message, must(ann.RecoverSecret(ctx, "password", nil)))
+	expect(t, pleiad.ErrDenied, errorOf(open(t, ".pleiad/ben").RecoverSecret(ctx, "password", nil)))
+}
+
+func TestApprovals(t *testing.T) {
+	key, call := must(open(t, ".pleiad").OpenKey(ctx, "guarded")), pleiad.Call{Op: pleiad.OpSign, Data: message}
+	expect(t, pleiad.ErrDenied, errorOf(key.Run(ctx, call)))
+	call.Approvals = []string{signedByBen(t, must(key.RequestApproval(ctx, call, "a test", time.Minute)))}
+	expect(t, nil, errorOf(key.Run(ctx, call)))
+	expect(t, pleiad.Code("STATEMENT_SPENT"), errorOf(key.Run(ctx, call)))
+}
+
+func TestWrongArguments(t *testing.T) {
+	ann := open(t, ".pleiad")
+	key := must(ann.OpenKey(ctx, "www"))
+	for _, err := range []error{
+		errorOf(pleiad.Open(ctx, pleiad.Config{})),
+		errorOf(ann.OpenKey(ctx, "www\x00")),
+		errorOf(ann.CreateKey(ctx, pleiad.KeySpec{Name: "new", Type: "p256", Policy: []byte{}})),
+		errorOf(key.Sign(nil, message)),
+		errorOf(key.Run(ctx, pleiad.Call{})),
+		errorOf(key.Run(ctx, pleiad.Call{Op: 1 << 31})),
+		errorOf(key.Run(ctx, pleiad.Call{Op: pleiad.OpSign, Version: -1})),
+		errorOf(must(key.PrivateKey(ctx, 0)).Sign(nil, message, crypto.SHA512)),
+		ann.Manage(ctx, "key.freeze", pleiad.Args{"key": t.Name}, nil),
+	} {
+		expect(t, pleiad.Code("CALL_ARGUMENT"), err)
+	}
+	equal(t, true, errorOf(key.PublicKey(ctx, 1<<31, 0)) != nil && errorOf(ann.LoadKey(ctx, "www", nil)) != nil)
+	for _, closed := range []*pleiad.Key{key, nil, {}} {
+		expect(t, nil, closed.Close())
+		expect(t, pleiad.ErrClosed, errorOf(closed.Sign(ctx, message)))
+	}
+	for _, closed := range []*pleiad.Client{ann, nil, {}} {
+		expect(t, nil, closed.Close())
+		expect(t, pleiad.ErrClosed, errorOf(closed.Vaults(ctx)))
+	}
+}
+
+func TestCloseDuringCalls(t *testing.T) {
+	ann := open(t, ".pleiad")
+	key := create(ann, "shared", "aes256_gcm")
+	var callers sync.WaitGroup
+	for i := 0; i < 64; i++ {
+		callers.Add(1)
+		go func(text []byte) {
+			defer callers.Done()
+			defer ann.Close()
+			defer key.Close()
+			blob, err := key.Wrap(ctx, text, nil)
+			for n := 0; err == nil && n < 20; n++ {
+				var plain []byte
+				if plain, err = key.Unwrap(ctx, blob, nil); err == nil && !bytes.Equal(plain, text) {
+					t.Error("a caller got another's result")
+				}
+			}
+			if err != nil {
+				expect(t, pleiad.ErrClosed, err)
+			}
+		}([]byte{byte(i)})
+	}
+	callers.Wait()
+}
+
+func TestContextEndsWhileVaultsAreSilent(t *testing.T) {
+	ann := open(t, ".pleiad")
+	key := create(ann, "silent", "hmac_sha256")
+	tag := must(key.MAC(ctx, message))
+	var pids []int
+	expect(t, nil, json.Unmarshal(must(os.ReadFile("vault-pids.json")), &pids))
+	for _, pid := range pids {
+		expect(t, nil, syscall.Kill(pid, syscall.SIGSTOP))
+		defer syscall.Kill(pid, syscall.SIGCONT)
+	}
+	for _, call := range []pleiad.Call{{Op: pleiad.OpMAC}, {Op: pleiad.OpVerifyMAC, Proof: tag}} {
+		cancelled, cancel := context.WithCancel(ctx)
+		time.AfterFunc(50*time.Millisecond, cancel)
+		expect(t, context.Canceled, errorOf(key.Run(cancelled, call)))
+		short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+		expect(t, context.DeadlineExceeded, errorOf(key.Run(short, call)))
+		cancel()
+	}
+}

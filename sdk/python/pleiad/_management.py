@@ -1,0 +1,76 @@
+"""Methods for the common actions of libpleiad-sdk(3). `key` is a key's name, or the path of its descriptor."""
+import abc
+import dataclasses
+from collections.abc import Sequence
+from typing import Any
+
+
+@dataclasses.dataclass(frozen=True)
+class Vault:
+    """A vault's id in hex, and its host:port."""
+    id: str
+    endpoint: str
+
+    def __str__(self) -> str:
+        """The argument `vault` of an action."""
+        return f'{self.id}@{self.endpoint}'
+
+
+@dataclasses.dataclass(frozen=True)
+class Review:
+    """What a promotion would change. `id` names the proposal, and `seen` is the digest of the resulting policy.
+
+    Show `plan` to the person who decides. It has the new profile in 'document', and the present ones in 'current'.
+    """
+    key: str
+    id: str
+    seen: str
+    plan: dict[str, Any]
+
+
+class Management(abc.ABC):
+    @abc.abstractmethod
+    def manage(self, action: str, /, **arguments: object) -> dict[str, Any]:
+        """Performs any action of libpleiad-sdk(3), such as manage('key.freeze', key='orders')."""
+
+    def vaults(self) -> list[Vault]:
+        """Lists the constellation's vaults."""
+        return [Vault(v['vault_id'], v['endpoint']) for v in self.manage('vault.list')['vaults']]
+
+    def registry(self, url: str) -> list[Vault]:
+        """Lists the vaults in a registry whose evidence verifies. They need not belong to this constellation."""
+        return [Vault(v['vault_id'], v['endpoint']) for v in self.manage('registry.list', url=url)['vaults']]
+
+    def call_vault(self, vault: Vault, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
+        """Sends one request of the HTTP API to a vault that satisfies the anchor, and returns the JSON response."""
+        return self.manage('vault.call', vault=str(vault), method=method, path=path, body=body).get('body')
+
+    def stage(self, key: str, app: str, name: str, profile: str | dict[str, Any]) -> None:
+        """Proposes a build of the application `app`, which gives it no access yet."""
+        self.manage('profile.stage', key=key, app=app, name=name, profile=profile)
+
+    def review(self, key: str, name: str) -> Review:
+        """Returns what promoting a staged build would change."""
+        plan = self.manage('profile.review', key=key, name=name)['plan']
+        return Review(key, plan['id'], plan['becomes'], plan)
+
+    def request_promotion(self, review: Review) -> str:
+        """Returns the request that the rest of the quorum signs."""
+        request = self.manage('approval.request', key=review.key, op='promote', name=review.id, seen=review.seen)
+        return str(request['approval'])
+
+    def promote(self, review: Review, *, approvals: Sequence[str] = ()) -> None:
+        """Lets the reviewed build use the key. The error is POLICY_VERSION if the review is outdated."""
+        self.manage('profile.promote', key=review.key, name=review.id, seen=review.seen, approvals=approvals)
+
+    def show_approval(self, request: str) -> dict[str, Any]:
+        """Verifies a request and describes it. 'display' is the sentence that an approver signs."""
+        return self.manage('approval.show', approval=request)
+
+    def sign_approval(self, request: str, seen: str) -> str:
+        """Adds this client's signature. `seen` is the 'statement_sha256' that show_approval returned."""
+        return str(self.manage('approval.sign', approval=request, seen=seen)['approval'])
+
+    def audit(self, key: str, limit: int = 0) -> list[dict[str, Any]]:
+        """Returns each vault's newest 'entries' for the key, by default 1000. Check each vault's 'error' too."""
+        return list(self.manage('audit.read', key=key, limit=limit)['vaults'])

@@ -1,0 +1,13 @@
+# include/pleiad/sdk.h, its bindings, and the simulator's measurement of interpreters. The suite sdk-long of
+# ci/suites.tsv runs the stories in Go and Rust. An interpreter cannot load a library that has sanitizers.
+sdk_programs = reference_programs + [libpleiad_sim]
+if get_option('b_sanitize') == 'none'
+  foreach name, run : {
+    'sdk_declarations': ['declarations.py'],
+    'sdk_interpreters': ['interpreters.py'],
+    'sdk_python': ['story.py', ['python', 'Story']],
+  }
+    test(name, find_program(run[0]), args: [meson.project_build_root()] + run.get(1, []), env: reference_env,
+      depends: sdk_programs, suite: ['e2e', 'plain'], protocol: 'tap', timeout: 300)
+  endforeach
+endif
