@@ -1,6 +1,6 @@
 #!/bin/bash
 # Pleiad as users install it, on a clean Debian 12: from its packages, and from a clone with meson.
-# usage: long.sh [packages|boot|source|measurement|alerts]...
+# usage: long.sh [packages|bindings|boot|source|measurement|alerts]...
 cd "$(dirname "$0")/../.." || exit 1
 unshare -m true 2> /dev/null || { echo 'ok - installation # SKIP nothing can be mounted here' && exit; }
 PLEIAD=none
@@ -93,6 +93,22 @@ packages() {
         apt-get -qq purge ${all[*]}; test -e /var/lib/pleiad-vaultd/root.sealed; ! command -v pleiad"
 }
 
+# Each binding's README, with Debian's toolchains and the binding from a git URL.
+bindings() {
+    build_debs
+    snapshot
+    ok "a clean root is made" new_root
+    ok "the Python package installs" run 0 install_debs "$root" pleiad pleiad-{sim,locksmith} python3-pleiad
+    ok "and calls the production library" inside "! python3 -c 'import pleiad; pleiad.Client()'"
+    ok "which refuses a client without an anchor" says CALL_ARGUMENT
+    ok "the toolchains install" run 0 install_debs "$root" libpleiad-dev git gpg{,-agent} gcc libc6-dev golang-go cargo \
+        librust-{serde-json,zeroize}-dev python3-{pip,setuptools,wheel}
+    cp -a "$work/repository" "$root/srv/"
+    for language in python go rust; do
+        ok "the README of sdk/$language works" inside "/srv/repository/tests/sdk/installed.sh file:///srv/repository $language"
+    done
+}
+
 # The units under systemd itself, in a virtual machine with a TPM. guest.sh has the checks.
 boot() {
     build_debs
@@ -175,11 +191,12 @@ alerts() {
     ok "each fires when it should, and only then" run 0 promtool test rules tests/packaging/alerts.yml
 }
 
-[[ $# -gt 0 ]] || set -- alerts packages boot source measurement
+[[ $# -gt 0 ]] || set -- alerts packages bindings boot source measurement
 for part; do
     case $part in
     alerts) alerts ;;
     packages) packages ;;
+    bindings) bindings ;;
     boot) boot ;;
     source) source_install ;;
     measurement) measurement ;;
