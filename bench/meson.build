@@ -33,3 +33,4 @@ foreach name, sources : {
 endforeach
 bench_programs += executable('bench_registry', 'registry.c', include_directories: root_inc,
   link_with: registryd_libs, dependencies: registryd_deps)
+bench_programs += executable('bench_languages', 'languages.c', dependencies: [libpleiad_dep, threads])

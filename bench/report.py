@@ -56,7 +56,7 @@ MAIN = [
 ]
 # The page's sections, each with a pattern for the names of its rows. The first that matches takes a row.
 SECTIONS = {
-    'Using keys': r'typed-',
+    'Using keys': r'typed-|sdk-',
     'The agent': r'agent-|kv-',
     'Memory, disk and starts': r'growth-|share-memory|scale',
     'Maintenance and the console': r'hand-over|repair|update|status|console-',

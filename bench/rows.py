@@ -14,6 +14,7 @@ import deployment
 import growth
 import items
 import kv
+import languages
 import logins
 import locksmith as quorum
 import registry
@@ -657,6 +658,7 @@ def locksmith(b):
 # In the order of the page.
 ROWS = {
     **typed.ROWS,
+    **languages.ROWS,
     **growth.ROWS,
     **custody.ROWS,
     **console.ROWS,
