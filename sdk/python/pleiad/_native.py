@@ -104,9 +104,9 @@ INSTANT_FUNCTIONS: dict[str, tuple[Any, ...]] = {
 class Library(ctypes.CDLL):
     def __init__(self, name: str) -> None:
         super().__init__(name)
-        for prototype, table in (ctypes.CFUNCTYPE, FUNCTIONS), (ctypes.PYFUNCTYPE, INSTANT_FUNCTIONS):
-            for function, types in table.items():
-                setattr(self, function, prototype(*types)((function, self)))
+        for function, types in (FUNCTIONS | INSTANT_FUNCTIONS).items():
+            prototype = ctypes.CFUNCTYPE(*types) if function in FUNCTIONS else ctypes.PYFUNCTYPE(*types)
+            setattr(self, function, prototype((function, self)))
 
     def check(self, error: int) -> None:
         """Raises the error of the call that this thread has just made."""

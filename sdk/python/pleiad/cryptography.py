@@ -1,5 +1,5 @@
 """Signing keys as private keys of the package `cryptography`, for certificates, CSRs and JWT libraries."""
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
@@ -41,7 +41,7 @@ class _Remote:
     def _refuse(self, *arguments: Any, **keywords: Any) -> NoReturn:
         raise UnsupportedAlgorithm('this object only signs; use the methods of pleiad.Key')
 
-    private_bytes = private_bytes_raw = private_numbers = exchange = decrypt = _refuse
+    private_bytes = private_bytes_raw = private_numbers = exchange = decrypt = cast(Any, _refuse)
 
 
 class _Ed25519(_Remote, ed25519.Ed25519PrivateKey):
