@@ -30,8 +30,10 @@ pl_err pl_shares_explain(pl_err e, const struct pl_app *app, const struct pl_rep
         const enum pl_class c = why ? pl_err_class(why) : PL_C_PEER;
         if (why)
             pl_report_line(line, &report->vault[i]);
-        if (c == PL_C_DENIED || c == PL_C_LIMIT || (why && pl_err_code(why) == PL_E_STATE))
+        if (c == PL_C_DENIED || c == PL_C_LIMIT || (why && pl_err_code(why) == PL_E_STATE)) {
+            pl_vault_detail(line, &report->vault[i]);
             return pl_hsm_explain(why, "%s", line);
+        }
     }
     return pl_hsm_explain(e, "%s", *line ? line : pl_app_detail(app));
 }

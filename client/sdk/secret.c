@@ -73,6 +73,10 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
     struct pl_split_order order = pl_shares_order(hsm, (unsigned)s.threshold);
     if (s.shares)
         order.n = order.min_vaults = (unsigned)s.shares;
+    if (order.n > order.places || order.k > order.places)
+        return pl_hsm_explain(PL_FAIL(SPLIT_FEW),
+                              "only %zu vaults are listed; ask for at most that many shares",
+                              order.places);
     order.name = s.name;
     order.secret = &borrowed;
     order.descriptor = path;

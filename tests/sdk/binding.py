@@ -95,6 +95,7 @@ class Story(Case):
         self.refused('INPUT_SIZE', key.sign, bytes(1 << 20))
         self.refused('SECRET_SIZE', ann.create_secret, 'new', bytes(65537))
         self.refused('SHARE_PARAMS', ann.create_secret, 'new', b'x', threshold=1)
+        self.assertIn('only 4 vaults', self.refused('SPLIT_FEW', ann.create_secret, 'new', b'x', shares=5).message)
         self.refused('NAME_FORM', ann.create_secret, '../new', b'x')
         self.refused('CALL_ARGUMENT', ann.manage, 'key.melt', key='www')
         self.refused('CALL_ARGUMENT', ann.manage, 'approval.request', key='www', op='delete', name='v1')

@@ -96,7 +96,7 @@ int tool_sim_trial(struct tool *t, struct pl_crypto *c, uint8_t mrenclave[static
     if (pl_err_code(e) == PL_E_MEASURE_CODE)
         return tool_fail_with(
             t, program, e,
-            "it generates code at run time; add --generated-code here and to `pleiad sim run`");
+            "a JIT compiler has such code; add --generated-code here and to `pleiad sim run`");
     if (e == PL_OK) {
         close(files.mem);
         e = pl_sim_mrenclave(c, mrenclave, files.digest, files.n, image);
