@@ -109,9 +109,10 @@ def bindings(names: list[str]) -> dict[str, list[list[str]]]:
     go, rust, python = ([name for name in names if name.startswith('sdk/') and name.endswith(suffix)]
                         for suffix in ('.go', '.rs', '.py'))
     tools = Toolchains(BUILD)
+    quickly = ['-toolexec', os.path.abspath('ci/rules/go_tool.sh')] if '--quick' in sys.argv else []
     gofmt = ['sh', '-c', '! /usr/bin/gofmt -d "$@" 2>&1 | grep .', 'gofmt', *go]
     return {
-        'gofmt and go vet': [gofmt, tools.go('vet', './...')] if go else [],
+        'gofmt and go vet': [gofmt, tools.go('vet', *quickly, './...')] if go else [],
         'rustfmt and clippy': [['/usr/bin/rustfmt', '--check', '--edition=2021', *rust],
                                tools.cargo('clippy', '--all-targets', '--', '--deny=warnings')] if rust else [],
         'mypy --strict on the binding': mypy(['sdk/python']) if python else [],
