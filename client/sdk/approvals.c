@@ -31,10 +31,21 @@ pl_err pl_manage_approval_request(struct pl_manage_call *c)
     return PL_OK;
 }
 
+/* A roster needs checks that only the command makes, such as those of the custodians' keys. */
+static pl_err open_request(struct pl_approval **out, const struct pl_manage_call *c)
+{
+    PL_TRY(pl_approval_open(out, c->in.approval, strlen(c->in.approval)));
+    if (pl_approval_about(*out)->targets == 0)
+        return pl_hsm_explain(
+            PL_FAIL(CALL_ARGUMENT),
+            "this request changes the team, not a key; use `pleiad approval sign`");
+    return PL_OK;
+}
+
 pl_err pl_manage_approval_show(struct pl_manage_call *c)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
-    PL_TRY(pl_approval_open(&a, c->in.approval, strlen(c->in.approval)));
+    PL_TRY(open_request(&a, c));
     return pl_approval_describe(a, &c->result);
 }
 
@@ -45,7 +56,7 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
     const struct pl_app *app = c->hsm->app; /* only its constant keys are read */
     const struct pl_signing_key *own = app->opened_client ? app->opened_client : app->opened_owner;
     char digest[2 * PL_SHA256_BYTES + 1];
-    PL_TRY(pl_approval_open(&a, c->in.approval, strlen(c->in.approval)));
+    PL_TRY(open_request(&a, c));
     pl_hex(digest, PL_ARR(pl_approval_about(a)->challenge));
     if (strcmp(digest, c->in.seen) != 0)
         return pl_hsm_explain(

@@ -205,6 +205,10 @@ class Long(Case):
         approvals = approved(key='guarded-secret', op='export')
         self.assertEqual(ann.recover_secret('guarded-secret', approvals=approvals), bytes(65536))
 
+    def test_requests_that_are_not_signed(self):
+        subprocess.run([os.environ['PLEIAD'], 'team', 'remove', 'agent2', '--out=roster.json'], check=True)
+        self.refused('CALL_ARGUMENT', ben.sign_approval, Path('roster.json').read_text(), '')
+
     def test_everything_at_once(self):
         def work(client, name):
             key = client.create_key(name, 'aes256_gcm')
