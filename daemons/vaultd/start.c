@@ -250,11 +250,7 @@ static pl_err open_by_parts(struct vaultd *vd)
     PL_TRY(check_sealing(vd, pl_err_code(pl_tee_check_sealing(vd->tee)) == PL_E_TEE_WEAK_SEALING));
     pl_tee_sealer(vd->tee, vd->sealer, "");
     PL_TRY(with_root(vd, use_nothing));
-    PL_TRY(locked_wait(vd));
-    /* Anybody can invent a root and its parts, so this program vouches for nothing in it. */
-    vd->root->lives = PL_LIVES_REOPENED;
-    vd->root->generation.flags = 0;
-    return PL_OK;
+    return locked_wait(vd);
 }
 
 static pl_err open_existing(struct vaultd *vd)
@@ -358,8 +354,12 @@ static pl_err on_replayed(void *ctx, struct pl_store_report *report)
     if (vd->copy)
         return PL_OK;
     PL_TRY(parts_check_root(vd));
-    if (vd->opened != PL_API_UNLOCK_SEAL)
+    if (vd->opened != PL_API_UNLOCK_SEAL) {
+        /* Anybody can invent a root and its parts, so this program vouches for nothing in it. */
+        vd->root->lives = PL_LIVES_REOPENED;
+        vd->root->generation.flags = 0;
         PL_TRY(with_seal_key(vd, reseal_root));
+    }
     PL_TRY(generation_load(vd));
     PL_TRY(with_seal_key(vd, renew_root));
     return parts_start(vd);

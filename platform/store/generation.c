@@ -76,7 +76,8 @@ pl_err pl_store_begin_generation(struct pl_store *s, const struct pl_store_gener
     root->generation.number++;
     root->generation.flags = how->flags;
     root->generation.index = mark.index;
-    root->generation.epoch = s->least_epoch = end.epoch + 1;
+    root->generation.epoch = end.epoch + 1;
+    atomic_store(&s->least_epoch, root->generation.epoch);
     root->roster_serial = how->roster_serial;
     memcpy(root->roster_basis, how->roster_basis, sizeof(root->roster_basis));
     PL_TRY(add_secrets(s, root, how->now_s));

@@ -75,10 +75,13 @@ def while_cut_off(ally, others):
     ok('it creates no key, even before it has missed its witnesses', answer.get('code') == 'witnesses-away', answer)
     uses = sum(signs() for _ in range(UNWITNESSED + 3))
     ok(f'it signs for her at most {UNWITNESSED} times', 0 < uses <= UNWITNESSED, uses)
-    ok('it still signs with a key that allows more', signs('ann', 'model'))
+    signing = f'/v1/keys/{handle_at(ally, "model")}/sign', {'data': ''}, 'POST', 'ann'
+    ok('it still signs with a key that allows more', 'data' in http(ally['endpoint'], *signing))
+    ok('but a client that has the new roster sends it nothing', not signs('ann', 'model'))
     answer = http(ally['endpoint'], f'/v1/keys/{handle_at(ally, "hers")}/freeze', {'statements': []}, 'POST', 'cy')
     ok('it freezes no key, and says when to try again', 'repeat the command' in answer.get('detail', ''), answer)
-    ok('but the attempt suspends its keys, since she might be an administrator', not signs('ann', 'model'))
+    ok('but the attempt suspends its keys, since she might be an administrator',
+       'data' not in http(ally['endpoint'], *signing))
     attempts('while it is cut off')
     pleiad('dev', 'up')
     return before
