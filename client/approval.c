@@ -54,10 +54,9 @@ static void set_words(struct pl_statement_draft *d, const struct pl_approval_sea
 /* What the approver reads must be what every one of these vaults would show him. */
 static pl_err same_labels(const struct pl_statement_draft *d, const struct pl_approval_seat *s)
 {
-    uint8_t text[2][PL_STATEMENT_DISPLAY];
     struct pl_statement_draft other = *d;
-    struct pl_wr a = pl_wr_fixed(text[0], sizeof(text[0])),
-                 b = pl_wr_fixed(text[1], sizeof(text[1]));
+    struct pl_wr a PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    struct pl_wr b PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
     set_words(&other, s);
     PL_TRY(pl_statement_display(&a, d));
     PL_TRY(pl_statement_display(&b, &other));
@@ -185,6 +184,9 @@ pl_err pl_approval_make(struct pl_wr *out, struct pl_crypto *c, const struct pl_
     pl_err e = PL_OK;
     for (size_t i = 0; i < spec->vaults; i++) {
         pl_err one = set_seat(&m.all[i], c, spec->op, &spec->vault[i], spec->document, spec->why);
+        set_words(&d, &m.all[i]);
+        if (one == PL_OK) /* a change that cannot be put into words must not pass for none */
+            one = same_labels(&d, &m.all[i]);
         if (one == PL_OK)
             continue;
         free_seats(&m.all[i], 1); /* one vault that shows what cannot be holds nobody up */
@@ -206,6 +208,7 @@ void pl_approval_free(struct pl_approval_file *f)
     free_seats(f->at, f->vaults);
     free(f->scratch);
     pl_wr_free(&f->copy);
+    pl_wr_free(&f->display);
     *f = (struct pl_approval_file){0};
 }
 
@@ -278,7 +281,10 @@ static pl_err read_content(struct pl_approval_file *f, struct pl_crypto *c)
     }
     PL_TRY(build(&again, c, &d, f->m.fill, act, f->vaults));
     PL_REQUIRE(pl_span_eq(pl_wr_span(&again), f->text), APPROVAL_FILE);
-    return PL_OK;
+    f->display = pl_wr_heap(PL_STATEMENT_WORDS);
+    PL_TRY(pl_statement_display(&f->display, &d));
+    pl_wr_u8(&f->display, 0);
+    return pl_wr_end(&f->display);
 }
 
 /* ---- tokens of OpenID Connect ---- */

@@ -58,6 +58,7 @@ struct pl_approval_file {
     char name[PL_APPROVAL_NAME + 1];
     struct pl_statement statement; /* form and fields; proved by nobody */
     struct pl_span text;           /* of it */
+    struct pl_wr display;          /* its sentence with the whole change, and a NUL */
     size_t vaults;
     struct pl_approval_seat {
         struct pl_act act;

@@ -6,9 +6,10 @@
 #include "policy/jwt.h"
 #include "policy/statement.h"
 #include "platform/input/input.h"
-#include "tools/access/access.h"
 #include "tools/agent/command.h"
+#include "tools/approval/names.h"
 #include "tools/approval_show.h"
+#include "tools/cli/keys.h"
 #include "tools/console/send.h"
 #include "tools/document.h"
 #include "tools/fido2.h"
@@ -23,7 +24,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum { LIST_FILES = 1024 };
 
@@ -159,10 +159,16 @@ static pl_err read_one(struct pl_approval **out, const char *path)
     return pl_approval_open(out, text.p, text.n);
 }
 
+static pl_err check_names(const struct tool *t, struct pl_approval *a)
+{
+    struct tool_names names PL_CLEANUP(tool_names_close) = {0};
+    return pl_approval_about(a)->targets ? tool_names_check(&names, t, a) : tool_team_check(t, a);
+}
+
 /* Shows the approver what a request asks for, if it can still be signed. */
 static pl_err check_and_show(struct pl_approval *a, const struct tool *t)
 {
-    PL_TRY(tool_team_check(t, a));
+    PL_TRY(check_names(t, a));
     PL_TRY(pl_approval_current(a));
     tool_approval_show(stderr, a);
     return tool_approval_show_policy(stderr, a);
@@ -251,8 +257,7 @@ static int sign(struct tool *t)
     const char *stick = tool_text(t, "fido2"), *token = tool_text(t, "token");
     if ((tool_text(t, "identity") != NULL) + (stick != NULL) + (token != NULL) > 1)
         return tool_usage(t, "name the approver with --identity, --fido2 or --token");
-    struct stat st;
-    if (stat(t->args[0], &st) == 0 && S_ISDIR(st.st_mode))
+    if (tool_is_folder(t->args[0]))
         return sign_folder(t);
     pl_err e = read_one(&a, t->args[0]);
     const int code = e == PL_OK ? tool_custodians_verify(t, a) : tool_use_fail(t, t->args[0], e);
@@ -288,9 +293,11 @@ static pl_err print_one(const struct tool *t, const struct pl_approval *a, const
 static int show(struct tool *t)
 {
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    if (tool_is_folder(t->args[0]))
+        return tool_show_folder(t, t->args[0]);
     pl_err e = read_one(&a, t->args[0]);
     if (e == PL_OK)
-        e = tool_team_check(t, a);
+        e = check_names(t, a);
     if (e == PL_OK)
         e = print_one(t, a, t->args[0]);
     if (e == PL_OK && !t->json)
@@ -304,7 +311,7 @@ static int verify(struct tool *t)
     struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
     pl_err e = read_one(&a, t->args[0]);
     if (e == PL_OK)
-        e = tool_team_check(t, a);
+        e = check_names(t, a);
     if (e == PL_OK)
         e = print_one(t, a, t->args[0]);
     for (size_t i = 0; e == PL_OK && i < pl_approval_about(a)->signatures; i++)
@@ -576,7 +583,7 @@ const struct tool_cmd tool_approval[] = {
      .run = sign},
     {.verb = "show",
      .summary = "show a request, who has signed it, and the policy that it is about",
-     .args = "FILE",
+     .args = "FILE|FOLDER",
      .min_args = 1,
      .max_args = 1,
      .opts = verify_opts,

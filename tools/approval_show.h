@@ -2,13 +2,19 @@
 #ifndef PL_TOOLS_APPROVAL_SHOW_H
 #define PL_TOOLS_APPROVAL_SHOW_H
 
-#include "pleiad/approval.h"
+#include "pleiad/team.h"
 #include "tools/tool.h"
 
 enum { TOOL_APPROVAL_JSON = 16 << 20 };
 
 /* Prints what is signed, for which key and vaults, and who has signed. */
 void tool_approval_show(FILE *out, const struct pl_approval *a);
+/* Two parts of that: what is signed, with the requester's claims; and who has signed. */
+void tool_approval_show_change(FILE *out, const struct pl_approval *a);
+void tool_approval_show_signatures(FILE *out, const struct pl_approval *a);
+/* Prints n > 0 requests for keys, with each distinct change and policy once. `team` may be NULL. */
+PL_CHECKED pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, size_t n,
+                                          const struct pl_team *team);
 /* Prints the policy once for each distinct one, since a faulty vault may claim another. */
 PL_CHECKED pl_err tool_approval_show_policy(FILE *out, const struct pl_approval *a);
 /* Writes the object of pl_approval_describe(), with the member `file` added. */

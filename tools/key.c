@@ -4,7 +4,7 @@
 #include "tools/cli/tracking.h"
 #include "tools/access/access.h"
 #include "tools/custody/custody.h"
-#include "tools/custody/each_key.h"
+#include "tools/custody/each_change.h"
 #include "tools/import/import.h"
 #include "tools/seats.h"
 #include "tools/registry.h"
@@ -403,6 +403,8 @@ static int conclude(struct tool *t, struct job *j, enum pl_hsm_change change, pl
 static int at_each(struct tool *t, enum pl_hsm_change change, const char *question)
 {
     struct job j PL_CLEANUP(job_end) = {.j.cached = change == PL_HSM_FREEZE};
+    if (tool_many_keys(t))
+        return tool_keys_change_state(t, change);
     int code = begin_with_descriptor(t, &j);
     if (code >= 0)
         return code;
@@ -489,23 +491,22 @@ static const struct tool_opt recover_opts[] = {
     TOOL_REPORT_OPT,      TOOL_HOME_OPT,       {0},
 };
 #define EACH_OPTS                                                                                  \
-    TOOL_KEY_OPT(true), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT,            \
-        TOOL_DEADLINE_OPT, TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT,        \
-        TOOL_APPROVAL_OPT, TOOL_REPORT_OPT, TOOL_HOME_OPT
-static const struct tool_opt each_opts[] = {EACH_OPTS, {0}};
-static const struct tool_opt status_opts[] = {EACH_OPTS, TOOL_REGISTRY_OPT, {0}};
+    TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT, TOOL_DEADLINE_OPT,             \
+        TOOL_AS_OPT(TOOL_AS_DEFAULT), TOOL_IDENTITY_OPT, TOOL_TOKEN_OPT, TOOL_REPORT_OPT,          \
+        TOOL_HOME_OPT
+#define CHANGE_OPTS TOOL_KEYS_OPT(true), TOOL_CHANGE_OPTS, TOOL_YES_OPT, EACH_OPTS
+static const struct tool_opt each_opts[] = {CHANGE_OPTS, {0}};
+static const struct tool_opt status_opts[] = {
+    TOOL_KEY_OPT(true), EACH_OPTS, TOOL_APPROVAL_OPT, TOOL_REGISTRY_OPT, {0}};
 static const struct tool_opt unfreeze_opts[] = {
-    EACH_OPTS,
+    CHANGE_OPTS,
     {.name = "all",
      .arg = TOOL_FLAG,
      .help = "instead of --key: the keys that a change of the vaults' configuration has frozen"},
     {.name = "include-deliberate",
      .arg = TOOL_FLAG,
      .help = "with --all: also the keys that were frozen on request"},
-    {.name = "yes", .arg = TOOL_FLAG, .help = "with --all: do not ask for confirmation"},
     {0}};
-static const struct tool_opt destroy_opts[] = {
-    EACH_OPTS, {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"}, {0}};
 static const struct tool_opt list_opts[] = {
     TOOL_KEY_OPT(false),
     TOOL_OWN_ANCHOR_OPT,
@@ -673,7 +674,7 @@ const struct tool_cmd tool_key[] = {
     {.verb = "destroy",
      .summary = "destroy a deleted key permanently, without waiting seven days",
      .args = "",
-     .opts = destroy_opts,
+     .opts = each_opts,
      .example = "pleiad key destroy " ONE,
      .run = destroy},
     {0},

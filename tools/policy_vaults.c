@@ -1,6 +1,8 @@
 /* pleiad policy set and show: the policy of a key at each of its vaults. */
 #include "tools/policy_vaults.h"
 #include "policy/change.h"
+#include "policy/statement.h"
+#include "tools/custody/each_change.h"
 #include "tools/policy_diff.h"
 #include "tools/policy_set.h"
 #include "tools/seats.h"
@@ -173,20 +175,31 @@ static void tell_effect(struct tool *t, const struct tool_seats *s)
 
 /* ---- the change ---- */
 
+static int read_policy(struct tool *t, struct pl_wr *out)
+{
+    char name[TOOL_PROFILE_NAME];
+    const int code = tool_policy_set(t, t->args[0], out, name);
+    if (code < 0 && !out->n) /* an empty policy would resume the journal */
+        return tool_fail_with(t, t->args[0], PL_FAIL(JSON_SYNTAX), "the file is empty");
+    return code;
+}
+
+static struct pl_policy_spec spec_of(const struct tool *t, const struct pl_wr *policy)
+{
+    return PL_POLICY_SPEC(.policy = {policy->p, policy->n}, .owner_name = tool_text(t, "owner"),
+                          .seen = tool_text(t, "seen"),
+                          .auto_migrate = tool_flag(t, "auto-migrate"));
+}
+
 /* Plans the file, or what an interrupted change left. An exit code, or -1. */
 static int plan(struct tool *t, struct tool_seats *s)
 {
     struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
-    char name[TOOL_PROFILE_NAME];
-    const int code = t->n_args ? tool_policy_set(t, t->args[0], &policy, name) : -1;
+    const int code = t->n_args ? read_policy(t, &policy) : -1;
     if (code >= 0)
         return code;
-    if (t->n_args && !policy.n) /* an empty policy would resume the journal */
-        return tool_fail_with(t, t->args[0], PL_FAIL(JSON_SYNTAX), "the file is empty");
-    pl_err e = pl_admin_plan_policy(
-        s->admin, &PL_POLICY_SPEC(.policy = {policy.p, policy.n},
-                                  .owner_name = tool_text(t, "owner"), .seen = tool_text(t, "seen"),
-                                  .auto_migrate = tool_flag(t, "auto-migrate")));
+    const struct pl_policy_spec spec = spec_of(t, &policy);
+    pl_err e = pl_admin_plan_policy(s->admin, &spec);
     if (e == PL_OK)
         e = tool_seats_load(s);
     if (e == PL_OK)
@@ -233,12 +246,67 @@ static int check_usage(const struct tool *t)
     return -1;
 }
 
+/* ---- several keys ---- */
+
+/* Appends each distinct change once. */
+static pl_err say_changes(struct pl_wr *out, struct tool_seats *s)
+{
+    PL_TRY(pl_crypto_new(&s->crypto));
+    PL_TRY(tool_seats_load(s));
+    for (size_t i = 0; i < s->vaults; i++) {
+        bool said = !is_due(s, i);
+        for (size_t k = 0; !said && k < i; k++)
+            said = is_due(s, k) && same_change(&s->at[i], &s->at[k]);
+        if (said)
+            continue;
+        pl_wr_str(out, out->n ? "\nAt other vaults:" : "Replace the policy.");
+        PL_TRY(pl_policy_say_change(out, s->at[i].was, s->at[i].next));
+    }
+    pl_wr_u8(out, 0);
+    return pl_wr_end(out);
+}
+
+/* Applying a plan without changes confirms that every vault has the policy. */
+static pl_err plan_each(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                        void *spec)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
+    PL_TRY(pl_admin_plan_policy(admin, spec));
+    if (!tool_plan_is_due(admin)) {
+        PL_TRY(pl_admin_apply(admin, NULL));
+        return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
+    }
+    struct tool_seats s = {.admin = admin, .vaults = pl_admin_key(admin)->vaults};
+    const pl_err why = say_changes(&text, &s);
+    s.admin = NULL; /* it is the caller's */
+    tool_seats_end(&s);
+    PL_TRY(why);
+    return tool_each_set(e, key, TOOL_KEY_PLANNED, (const char *)text.p);
+}
+
+static int set_each(struct tool *t)
+{
+    struct pl_wr policy PL_CLEANUP(pl_wr_free) = {0};
+    if (!t->n_args)
+        return tool_usage(t, "--resume is for one key; for several, give the policy again");
+    const int code = read_policy(t, &policy);
+    if (code >= 0)
+        return code;
+    struct pl_policy_spec spec = spec_of(t, &policy);
+    return tool_change_keys(t, plan_each,
+                            &(struct tool_change){.question = "Change the policy of these keys?",
+                                                  .done = "changed",
+                                                  .always_asks = true,
+                                                  .prepare = plan_each,
+                                                  .arg = &spec});
+}
+
 int tool_policy_set_run(struct tool *t)
 {
     struct tool_seats s PL_CLEANUP(tool_seats_end) = {0};
     int code = check_usage(t);
     if (code < 0)
-        code = begin(t, &s);
+        code = tool_many_keys(t) ? set_each(t) : begin(t, &s);
     if (code < 0)
         code = plan(t, &s);
     if (code >= 0)
@@ -260,12 +328,12 @@ int tool_policy_set_run(struct tool *t)
 
 const struct tool_opt tool_policy_show_opts[] = {TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
 const struct tool_opt tool_policy_set_opts[] = {
-    TOOL_SEATS_OPTS,
+    TOOL_MANY_SEATS_OPTS,
     TOOL_PINNED_NAME_OPT,
     TOOL_SET_OPT,
     TOOL_OWNER_NAME_OPT,
     TOOL_MIGRATE_OPT,
-    TOOL_APPROVAL_OPT,
+    TOOL_CHANGE_OPTS,
     {.name = "resume",
      .arg = TOOL_FLAG,
      .help = "instead of FILE: finish a change that was interrupted or did not reach all vaults"},

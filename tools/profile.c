@@ -1,7 +1,7 @@
 /* pleiad profile: the upgrade gate. A new build of an app reaches a key once its owner promoted it.
  */
 #include "tools/profile.h"
-#include "tools/custody/each_key.h"
+#include "tools/custody/each_change.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +17,8 @@ static void profiles_end(struct tool_profiles **p)
         tool_seats_end(&(*p)->s);
     free(*p);
 }
+
+static bool is_for_many(const struct tool *t) { return tool_flag(t, "all") || tool_many_keys(t); }
 
 static int begin(struct tool *t, struct tool_profiles **out)
 {
@@ -213,7 +215,7 @@ static int stage(struct tool *t)
         PL_STAGE_SPEC(.app = tool_text(t, "app"), .name = tool_text(t, "name"),
                       .profile = {profile.p, profile.n}, .claim = claim, .claims = claims,
                       .note = tool_text(t, "note"));
-    const int code = tool_flag(t, "all") ? tool_profile_stage_all(t, &spec) : begin(t, &p);
+    const int code = is_for_many(t) ? tool_profile_stage_all(t, &spec) : begin(t, &p);
     if (code >= 0)
         return code;
     char id[65];
@@ -249,7 +251,7 @@ static int promote(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
     const bool reviewed = tool_text(t, "reviewed") != NULL;
-    if (tool_flag(t, "all"))
+    if (is_for_many(t))
         return tool_profile_promote_all(t);
     if (!reviewed && tool_flag(t, "yes") && (strlen(t->args[0]) != 64 || !tool_text(t, "seen")))
         return tool_fail_with(
@@ -284,6 +286,8 @@ static bool agrees_to_retire(struct tool *t, const struct tool_profiles *p)
 static int revoke(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
+    if (tool_many_keys(t))
+        return tool_profile_revoke_all(t);
     const int code = plan(t, &p, pl_admin_plan_drop, t->args[0]);
     if (code < 0)
         return apply(t, p, agrees_to_retire(t, p));
@@ -331,8 +335,8 @@ static void note_if_unknown(const struct tool *t, const struct tool_profiles *p)
 static int retire(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    const int code = tool_flag(t, "all") ? tool_profile_retire_all(t)
-                                         : plan(t, &p, pl_admin_plan_retire, t->args[0]);
+    const int code =
+        is_for_many(t) ? tool_profile_retire_all(t) : plan(t, &p, pl_admin_plan_retire, t->args[0]);
     if (code >= 0)
         return code;
     note_if_unknown(t, p);
@@ -385,7 +389,7 @@ static int list(struct tool *t)
 static int review(struct tool *t)
 {
     struct tool_profiles *p PL_CLEANUP(profiles_end) = NULL;
-    int code = tool_flag(t, "all") ? tool_profile_review_all(t) : show(t, &p);
+    int code = is_for_many(t) ? tool_profile_review_all(t) : show(t, &p);
     if (code < 0)
         code = tool_profile_write_pin(t, p->s.admin);
     if (code >= 0)
@@ -422,7 +426,7 @@ int tool_profile_document(struct tool *t, enum pl_op op, const char *which, stru
 
 static const struct tool_opt look_opts[] = {TOOL_SEATS_OPTS, TOOL_PINNED_NAME_OPT, {0}};
 static const struct tool_opt review_opts[] = {
-    TOOL_SEATS_OPTS,
+    TOOL_MANY_SEATS_OPTS,
     TOOL_ALL_KEYS_OPT,
     TOOL_PINNED_NAME_OPT,
     {.name = "out",
@@ -430,26 +434,22 @@ static const struct tool_opt review_opts[] = {
      .meta = "FILE",
      .help = "record what was shown in this file, for `promote --reviewed`"},
     {0}};
-static const struct tool_opt retire_opts[] = {
-    TOOL_SEATS_OPTS,
-    TOOL_ALL_KEYS_OPT,
-    TOOL_PINNED_NAME_OPT,
-    TOOL_APPROVAL_OPT,
-    {.name = "yes", .arg = TOOL_FLAG, .help = "with --all: do not ask for confirmation"},
-    {0}};
+static const struct tool_opt retire_opts[] = {TOOL_MANY_SEATS_OPTS, TOOL_ALL_KEYS_OPT,
+                                              TOOL_PINNED_NAME_OPT, TOOL_CHANGE_OPTS,
+                                              TOOL_YES_OPT,         {0}};
 static const struct tool_opt revoke_opts[] = {
-    TOOL_SEATS_OPTS,
+    TOOL_MANY_SEATS_OPTS,
     TOOL_PINNED_NAME_OPT,
-    TOOL_APPROVAL_OPT,
+    TOOL_CHANGE_OPTS,
     {.name = "yes",
      .arg = TOOL_FLAG,
      .help = "do not ask before retiring it where it was already promoted"},
     {0}};
 static const struct tool_opt promote_opts[] = {
-    TOOL_SEATS_OPTS,
+    TOOL_MANY_SEATS_OPTS,
     TOOL_ALL_KEYS_OPT,
     TOOL_PINNED_NAME_OPT,
-    TOOL_APPROVAL_OPT,
+    TOOL_CHANGE_OPTS,
     {.name = "reviewed",
      .arg = TOOL_FILE,
      .meta = "FILE",
@@ -461,7 +461,7 @@ static const struct tool_opt promote_opts[] = {
      .help = "refuse unless the resulting policy has this digest, which `review` prints"},
     {0}};
 static const struct tool_opt stage_opts[] = {
-    TOOL_SEATS_OPTS,
+    TOOL_MANY_SEATS_OPTS,
     TOOL_ALL_KEYS_OPT,
     {.name = "app",
      .arg = TOOL_TEXT,

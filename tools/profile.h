@@ -32,6 +32,7 @@ int tool_profile_check_pin(const struct tool *t, const struct pl_admin *admin); 
 int tool_profile_stage_all(struct tool *t, struct pl_stage_spec *spec);
 int tool_profile_review_all(struct tool *t);
 int tool_profile_promote_all(struct tool *t);
+int tool_profile_revoke_all(struct tool *t);
 int tool_profile_retire_all(struct tool *t);
 
 #endif

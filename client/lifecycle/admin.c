@@ -294,6 +294,40 @@ struct change {
     struct pl_admin_options options;
 };
 
+/* A vault denies every request for a copy that it has destroyed. That is taken as the cause only
+ * if another vault has allowed this caller the destruction. */
+static bool has_made(enum pl_hsm_change change, pl_err refusal, const struct pl_report_vault *now,
+                     bool allowed)
+{
+    static const char *const result[] = {[PL_HSM_FREEZE] = "frozen",
+                                         [PL_HSM_UNFREEZE] = "active",
+                                         [PL_HSM_DELETE] = "deleted",
+                                         [PL_HSM_RESTORE] = "frozen"};
+    const enum pl_code code = pl_err_code(refusal);
+    if (change == PL_HSM_DESTROY)
+        return allowed && code == PL_E_DENIED && now->why && pl_err_code(now->why) == PL_E_DENIED;
+    return (code == PL_E_STATE || code == PL_E_STATEMENT_SPENT) && !now->why && !now->pending &&
+           strcmp(now->state, result[change]) == 0;
+}
+
+static pl_err excuse_repetition(struct pl_admin *a, enum pl_hsm_change change)
+{
+    const struct pl_recover_order order = pl_admin_order(a, NULL);
+    bool allowed = false;
+    a->step.vaults = 0;
+    (void)!pl_keys_status(a->app, &order, &a->step); /* the rows have its errors */
+    for (size_t i = 0; i < a->report.vaults; i++)
+        allowed |= !a->report.vault[i].why;
+    for (size_t i = 0; i < a->step.vaults; i++) {
+        struct pl_report_vault *v = &a->report.vault[i];
+        if (!v->why || !has_made(change, v->why, &a->step.vault[i], allowed))
+            continue;
+        *v = a->step.vault[i];
+        v->why = NULL;
+    }
+    return pl_admin_all_done(a);
+}
+
 static pl_err send_change(void *arg)
 {
     static pl_err (*const act[])(struct pl_app *, const struct pl_recover_order *,
@@ -305,7 +339,10 @@ static pl_err send_change(void *arg)
     const struct change *c = arg;
     PL_TRY(pl_admin_begin(c->admin));
     const struct pl_recover_order order = pl_admin_order(c->admin, &c->options);
-    return pl_admin_leave(c->admin, act[c->change](c->admin->app, &order, &c->admin->report));
+    pl_err e = act[c->change](c->admin->app, &order, &c->admin->report);
+    if (c->options.resume && pl_err_code(e) == PL_E_KEYS_SOME)
+        e = excuse_repetition(c->admin, c->change);
+    return pl_admin_leave(c->admin, e);
 }
 
 static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }

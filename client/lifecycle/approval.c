@@ -46,12 +46,10 @@ static void fill_info(struct pl_approval_content *c)
 {
     const struct pl_approval_file *f = &c->file;
     const struct pl_statement *s = &f->statement;
-    (void)snprintf(c->display, sizeof(c->display), "%.*s", (int)s->display.n,
-                   (const char *)s->display.p);
     c->info = (struct pl_approval_info){
         .key = f->name,
         .op = pl_op_row(s->op)->word,
-        .display = c->display,
+        .display = (const char *)f->display.p,
         .signs = f->at[0].note,
         .document = f->m.has_document ? pl_bytes_of(f->m.document) : (struct pl_bytes){0},
         .statement = pl_bytes_of(f->text),
@@ -180,6 +178,7 @@ static pl_err replace(struct pl_approval *a, struct pl_span text)
     content_free(e == PL_OK ? a->content : c);
     PL_TRY(e);
     a->content = c;
+    c->info.known_key = a->known_key;
     name_members(c, a->team);
     return PL_OK;
 }

@@ -10,7 +10,6 @@ struct pl_approval_content {
     struct pl_approval_file file;    /* zero in a request for a roster */
     struct pl_roster_request roster; /* zero in any other */
     struct pl_wr text;               /* of the file, with a NUL */
-    char display[PL_STATEMENT_DISPLAY + 1];
     struct pl_approval_info info;
     struct pl_approval_target target[PL_STATEMENT_TARGETS];
     struct pl_approval_signature signature[2 * PL_ROSTER_ADMINS];
@@ -20,6 +19,7 @@ struct pl_approval {
     struct pl_crypto *crypto;
     struct pl_approval_content *content;
     struct pl_roster *team; /* its own copy of the roster in force; NULL: not known */
+    char known_key[PL_APPROVAL_NAME + 1];
 };
 
 /* pl_team_check() for a roster. */

@@ -221,13 +221,17 @@ static void say_grant(struct pl_wr *w, const struct pl_statement_draft *d)
 /* A statement's text holds no escapes: quotes are single here. */
 static pl_err say_change(struct pl_wr *w, const struct pl_statement_draft *d)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(4 * PL_POLICY_BYTES);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_STATEMENT_WORDS);
     PL_REQUIRE(d->policy && d->next, STATEMENT_DISPLAY);
     PL_TRY(pl_policy_say_change(&text, d->policy, d->next));
     for (size_t i = 0; i < text.n; i++)
         text.p[i] = text.p[i] == '"' ? '\'' : text.p[i];
-    PL_REQUIRE(text.n <= w->cap - w->n, STATEMENT_LONG);
-    pl_wr_bytes(w, pl_wr_span(&text));
+    /* The targets bind both policies, so the signer's program can show what does not fit. */
+    if (w->heap || text.n <= w->cap - w->n)
+        pl_wr_bytes(w, pl_wr_span(&text));
+    else
+        pl_wr_str(w,
+                  " It changes more of the policy than this sentence can hold, and may WIDEN it.");
     return PL_OK;
 }
 

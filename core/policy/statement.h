@@ -65,8 +65,9 @@ enum {
     PL_STATEMENTS_MAX = 16,         /* in one request */
     PL_STATEMENT_BYTES = 24 * 1024, /* a carrier */
     PL_STATEMENT_TARGETS = 32,
-    PL_STATEMENT_DISPLAY = 4096, /* a change that takes more words is agreed to in parts */
-    PL_PROOF_BYTES = 10 * 1024,  /* of a passkey's proof, decoded; what a signer keeps of a token */
+    PL_STATEMENT_DISPLAY = 4096,  /* a change that takes more words is shown beside it */
+    PL_STATEMENT_WORDS = 4 << 20, /* the display with the whole of such a change */
+    PL_PROOF_BYTES = 10 * 1024, /* of a passkey's proof, decoded; what a signer keeps of a token */
     PL_PARAMS_SUMMARY = 512,
     PL_NONCE_BYTES = 16,
     PL_GRANT_ID_BYTES = 16,
@@ -160,7 +161,8 @@ PL_CHECKED pl_err pl_statement_build(struct pl_wr *out, struct pl_crypto *c,
                                      const struct pl_statement_draft *d,
                                      const uint8_t fill[static PL_STATEMENT_FILL]);
 /* The text of `display`, one line of ASCII. An approval's names the rules of draft->policy, that of
- * a change of policy says what it changes. STATEMENT_LONG. */
+ * a change of policy says what it changes. A fixed writer without room for that gets one sentence
+ * instead, and a heap writer always gets all of it. */
 PL_CHECKED pl_err pl_statement_display(struct pl_wr *out, const struct pl_statement_draft *d);
 
 /* The carrier, signed with a key in memory. */

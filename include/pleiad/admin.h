@@ -88,6 +88,7 @@ struct pl_admin_options {
     bool client_key;      /* an owner connects with the client key, even without approvals */
     bool retire_promoted; /* applying a drop: retire the profile where it is already promoted */
     const uint8_t *bound; /* recovery: the 32 bytes that the key is bound to; NULL: zeros */
+    bool resume; /* a change of state: a vault that has made it before does not count as failed */
 };
 #define PL_ADMIN_OPTIONS(...)                                                                      \
     ((struct pl_admin_options){.size = sizeof(struct pl_admin_options), __VA_ARGS__})

@@ -70,7 +70,7 @@ PL_API struct pl_bytes pl_approval_bytes(const struct pl_approval *a);
 struct pl_approval_info {
     const char *key;     /* the key's name according to the requester; not verified */
     const char *op;      /* such as "sign", "export" or "promote" */
-    const char *display; /* the sentence that is signed */
+    const char *display; /* the signed sentence, with the whole of a change too long for it */
     const char *signs;   /* the digest or text that a typed key would sign; "" otherwise */
     /* The operation's parameter, JSON; may be empty. For a batch, its array `items` describes each
      * item in a line that was verified against the statement. Show them all to the approver. */
@@ -85,6 +85,7 @@ struct pl_approval_info {
     size_t targets, signatures;
     /* The requester's claims, or "". They may hold any character: show them as text, as claims. */
     const char *reason, *file_name;
+    const char *known_key; /* the key's name according to pl_approval_find_key(); "" if unknown */
 };
 PL_API const struct pl_approval_info *pl_approval_about(const struct pl_approval *a);
 
@@ -118,6 +119,13 @@ PL_API_CHECKED pl_err pl_approval_current(const struct pl_approval *a);
 /* All of the above as JSON, with the policy's differences and the passkeys that it names;
  * libpleiad-admin(3) lists the members. Its strings come from other parties: show them as text. */
 PL_API_CHECKED pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **out);
+
+/* Looks for the request's vaults and handles in the folder's descriptors, and sets `known_key` if
+ * one key has them all. Only descriptors that verify against `anchor` count, unless it is NULL. No
+ * vault is contacted, so a member of a team calls pl_hsm_sync() first. APPROVAL_FILE if any handle
+ * belongs to another key than the request names; `known_key` is then that key. FILE_*. */
+PL_API_CHECKED pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app *app,
+                                           const struct pl_anchor *anchor, const char *folder);
 
 /* ---- Signing --------------------------------------------------------------------------------- */
 

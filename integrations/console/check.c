@@ -130,13 +130,27 @@ static bool is_due(const json_t *record)
                       json_integer_value(json_object_get(check, "at")) + AGAIN_S <= console_now());
 }
 
+/* A team's key may be newer than the console's copy of the records. */
+static void find_key_again(struct console *c, json_t *record)
+{
+    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    const char *file = text_of(record, "file");
+    if (!c->roster || json_is_true(json_object_get(record, "key_known")) ||
+        pl_approval_open(&request, file, strlen(file)) != PL_OK)
+        return;
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
+    (void)!pl_hsm_sync(handle->hsm, NULL); /* without it, the name stays a claim */
+    json_object_set_new(record, "key_known", request_key_known(c, request));
+}
+
 struct reply request_check(const struct call *call)
 {
     json_auto_t *record = inbox_get(call->console, call->subject);
     if (is_due(record)) {
+        find_key_again(call->console, record);
         json_t *check = check_record(call->console, record);
         json_object_set_new(check, "at", json_integer(console_now()));
-        inbox_set_check(call->console, call->subject, check);
+        inbox_set_check(call->console, call->subject, check, json_object_get(record, "key_known"));
     }
     return request_show(call);
 }

@@ -241,13 +241,14 @@ struct reply inbox_settle(struct console *c, const char *id, const char *state, 
     return r.status == 200 ? settle(c, record, state, note) : r;
 }
 
-void inbox_set_check(struct console *c, const char *id, json_t *check)
+void inbox_set_check(struct console *c, const char *id, json_t *check, json_t *key_known)
 {
     LOCK_INBOX(c);
     json_auto_t *owned = check;
     json_t *record = json_object_get(c->inbox, id);
     if (record)
-        json_decref(update(c, record, json_pack("{sO}", "check", owned)).body);
+        json_decref(
+            update(c, record, json_pack("{sO,sO?}", "check", owned, "key_known", key_known)).body);
 }
 
 json_t *inbox_get(struct console *c, const char *id)

@@ -133,8 +133,9 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
 void inbox_follow_roster(struct console *c);
 /* A copy of a record, in which `state` may be "expired"; NULL if there is none. */
 json_t *inbox_get(struct console *c, const char *id);
-void inbox_set_check(struct console *c, const char *id, json_t *check); /* takes over `check` */
-json_t *inbox_list(struct console *c);                                  /* a few members of each */
+/* Takes over `check`, and borrows `key_known`. */
+void inbox_set_check(struct console *c, const char *id, json_t *check, json_t *key_known);
+json_t *inbox_list(struct console *c); /* a few members of each */
 struct reply inbox_add_passkey(struct console *c, const char *id,
                                const struct pl_passkey_assertion *assertion);
 /* Sets the state and the note of a waiting request. */
@@ -145,7 +146,7 @@ struct reply inbox_check_waiting(const json_t *record);
 /* summary.c: pl_approval_describe() with `needed`, `missing`, `requester_name`, and in a team
  * `requester_member`. The request has passed roster_check(). */
 json_t *request_summary(const struct console *c, const struct pl_approval *request);
-json_t *request_key_known(const struct console *c, const struct pl_approval *request);
+json_t *request_key_known(const struct console *c, struct pl_approval *request);
 /* GROUP/NAME of the principal whose key has this hash, or null. */
 json_t *principal_with(const json_t *policy, const char *hash);
 /* The position of the target among the key's vaults; key->vaults if it is not one of them. */

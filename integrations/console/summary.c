@@ -1,10 +1,9 @@
 /* What the page shows of a request. */
 #include "integrations/console/roster.h"
+#include "pleiad/team.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { DESCRIPTOR_MAX = 1 << 20 };
 
 json_t *principal_with(const json_t *policy, const char *hash)
 {
@@ -31,66 +30,29 @@ size_t target_position(const struct pl_descriptor_info *key,
     return key->vaults;
 }
 
-/* How many of the request's targets belong to the folder's key `name`; -1 without such a key. */
-static int count_held(struct pl_app *app, const struct pl_anchor *anchor, const char *folder,
-                      const char *name, const struct pl_approval *request)
-{
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(DESCRIPTOR_MAX);
-    const struct pl_approval_target *target;
-    struct pl_descriptor_info key;
-    char path[PL_HSM_PATH_SIZE];
-    bool named = false;
-    int held = 0;
-    if (!console_is_name(name, PL_HSM_NAME_MAX) ||
-        pl_hsm_folder_find(path, &named, folder, name) != PL_OK || !named ||
-        pl_file_read(&text, path, DESCRIPTOR_MAX) != PL_OK ||
-        pl_descriptor_info(&key, app, text.p, text.n) != PL_OK)
-        return -1;
-    pl_descriptor_follow(&key, anchor);
-    for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
-        held += target_position(&key, target) < key.vaults;
-    return held;
-}
-
-/* The name of another key of the folder that the request acts on, or NULL. */
-static json_t *other_key(struct pl_app *app, const struct pl_anchor *anchor, const char *folder,
-                         const struct pl_approval *request)
-{
-    struct pl_hsm_result *list = NULL;
-    json_t *found = NULL;
-    if (pl_hsm_folder_list(&list, folder) != PL_OK)
-        return NULL;
-    for (size_t i = 0; !found && i < pl_hsm_result_count(list); i++) {
-        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(list, i), NULL);
-        if (strcmp(name, pl_approval_about(request)->key) != 0 &&
-            count_held(app, anchor, folder, name, request) > 0)
-            found = json_string(name);
-    }
-    pl_hsm_result_free(list);
-    return found;
-}
-
 static void anchor_free(struct pl_anchor **anchor) { pl_anchor_free(*anchor); }
 
-static json_t *check_name(struct pl_app *app, const char *folder, const struct pl_approval *request)
+static json_t *check_name(struct pl_app *app, const char *folder, struct pl_approval *request)
 {
     const struct pl_approval_info *info = pl_approval_about(request);
     struct pl_anchor *anchor PL_CLEANUP(anchor_free) = NULL;
-    (void)!pl_hsm_folder_anchor(&anchor, app, folder); /* without it, successors are unknown */
-    const int held = count_held(app, anchor, folder, info->key, request);
-    if (held == (int)info->targets)
-        return json_true();
-    json_t *other = other_key(app, anchor, folder, request);
-    if (other)
-        return other;
-    return held < 0 ? json_null() : json_false();
+    char path[PL_HSM_PATH_SIZE];
+    bool named = false;
+    /* Other members write a team's descriptors, so those count only if they verify. */
+    if (pl_hsm_folder_anchor(&anchor, app, folder) != PL_OK && pl_team_is_folder(folder))
+        return json_null();
+    const pl_err e = pl_approval_find_key(request, app, anchor, folder);
+    if (*info->known_key)
+        return e == PL_OK ? json_true() : json_string(info->known_key);
+    const bool exists = pl_hsm_folder_find(path, &named, folder, info->key) == PL_OK && named;
+    return exists ? json_false() : json_null();
 }
 
 /* A request names its key by handles; the name beside them is the requester's claim. The result is
  * true if the folder confirms the name, the real name if the handles are those of another key, and
  * otherwise false, or null if the folder has no key of that name. The console's own handle is not
  * used, since a call to a silent vault may be holding it. */
-json_t *request_key_known(const struct console *c, const struct pl_approval *request)
+json_t *request_key_known(const struct console *c, struct pl_approval *request)
 {
     static pthread_mutex_t reading = PTHREAD_MUTEX_INITIALIZER;
     pthread_mutex_lock(&reading);

@@ -247,7 +247,7 @@ FUZZ_DOUBLE(pl_err, pl_hsm_folder_find,
     return PL_FAIL(NAME_UNKNOWN);
 }
 
-FUZZ_DOUBLE(json_t *, request_key_known, (const struct console *c, const struct pl_approval *a))
+FUZZ_DOUBLE(json_t *, request_key_known, (const struct console *c, struct pl_approval *a))
 {
     (void)c, (void)a;
     return json_true();

@@ -11,9 +11,6 @@ int tool_key_disallow(struct tool *t);
 int tool_key_access(struct tool *t);
 extern const struct tool_opt tool_key_allow_opts[], tool_key_access_opts[];
 
-/* `pleiad approval sign FOLDER`. */
-int tool_sign_folder(struct tool *t, const char *folder, const char *key_name);
-
 /* Whom an option names. `spec` points into the struct. */
 struct tool_grantee {
     struct pl_access_spec spec;
@@ -29,12 +26,6 @@ pl_err tool_access_failed(struct tool_each *e, struct tool_each_key *key, pl_err
 /* Fails if every key was skipped, so that a misspelt name does not pass for success. */
 int tool_access_check_skipped(const struct tool_each *e);
 
-#define TOOL_ACCESS_KEYS_OPTS                                                                      \
-    {.name = "key",                                                                                \
-     .arg = TOOL_TEXT,                                                                             \
-     .meta = "KEY",                                                                                \
-     .repeats = true,                                                                              \
-     .help = "the key's name, or the path of its descriptor"},                                     \
-        TOOL_ALL_KEYS_OPT
+#define TOOL_ACCESS_KEYS_OPTS TOOL_KEYS_OPT(false), TOOL_ALL_KEYS_OPT
 
 #endif

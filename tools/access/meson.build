@@ -1,1 +1,1 @@
-tool_sources += files('allow.c', 'sign_folder.c', 'view.c')
+tool_sources += files('allow.c', 'view.c')

@@ -44,13 +44,12 @@ int tool_access_begin(struct tool_each *e, struct tool *t, bool approved)
 pl_err tool_access_failed(struct tool_each *e, struct tool_each_key *key, pl_err why)
 {
     const enum pl_code code = pl_err_code(why);
-    const bool all = tool_flag(e->t, "all");
     if (why == PL_OK || !*pl_hsm_detail() || code == PL_E_KEYS_SOME || code == PL_E_RECOVER_FEW) {
         if (why != PL_OK && e->keys == 1 && *pl_hsm_detail())
             tool_note(e->t, "%s", pl_hsm_detail());
         return why;
     }
-    const bool skipped = all && (code == PL_E_POLICY_NAME || code == PL_E_KEY_TYPE);
+    const bool skipped = !key->named && (code == PL_E_POLICY_NAME || code == PL_E_KEY_TYPE);
     return tool_each_set(e, key, skipped ? TOOL_KEY_SKIPPED : TOOL_KEY_FAILED, pl_hsm_detail());
 }
 

@@ -56,10 +56,9 @@ static void show_claim(FILE *out, const char *label, const char *text)
     (void)fputc('\n', out);
 }
 
-void tool_approval_show(FILE *out, const struct pl_approval *a)
+void tool_approval_show_change(FILE *out, const struct pl_approval *a)
 {
     const struct pl_approval_info *info = pl_approval_about(a);
-    char hex[65], handle[PL_B64U_LEN(16) + 1];
     show_display(out, pl_span_str(info->display));
     if (info->signs[0])
         (void)fprintf(out, "signs      %s\n", info->signs);
@@ -70,9 +69,24 @@ void tool_approval_show(FILE *out, const struct pl_approval *a)
                       (const char *)info->document.p);
     show_claim(out, "reason", info->reason);
     show_claim(out, "file", info->file_name);
+}
+
+void tool_approval_show_signatures(FILE *out, const struct pl_approval *a)
+{
+    for (size_t i = 0; i < pl_approval_about(a)->signatures; i++)
+        show_signature(out, pl_approval_signature_at(a, i));
+}
+
+void tool_approval_show(FILE *out, const struct pl_approval *a)
+{
+    const struct pl_approval_info *info = pl_approval_about(a);
+    char hex[65], handle[PL_B64U_LEN(16) + 1];
+    tool_approval_show_change(out, a);
     (void)fprintf(out, "code       %s\n", info->code);
-    if (info->targets)
-        (void)fprintf(out, "key        %s, as named by the requester\n", info->key);
+    if (*info->known_key)
+        (void)fprintf(out, "key        %s, as verified by your folder\n", info->known_key);
+    else if (info->targets)
+        (void)fprintf(out, "key        %s, as named by the requester; NOT VERIFIED\n", info->key);
     for (size_t i = 0; i < info->targets; i++) {
         const struct pl_approval_target *at = pl_approval_target_at(a, i);
         pl_hex(hex, PL_ARR(at->vault_id));
@@ -82,8 +96,7 @@ void tool_approval_show(FILE *out, const struct pl_approval *a)
         (void)fprintf(out, "  policy %.16s, version %llu\n", hex,
                       (unsigned long long)at->policy_version);
     }
-    for (size_t i = 0; i < info->signatures; i++)
-        show_signature(out, pl_approval_signature_at(a, i));
+    tool_approval_show_signatures(out, a);
 }
 
 /* ---- The policy ------------------------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 #define PL_TOOLS_CUSTODY_CUSTODY_H
 
 #include "pleiad/custody.h"
+#include "pleiad/threshold.h"
 #include "tools/registry.h"
 #include "tools/use/use.h"
 
@@ -24,7 +25,9 @@ PL_CHECKED pl_err tool_reshare_run(const struct tool *t, struct tool_reshare *r)
 int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *subject, pl_err e);
 void tool_reshare_end(struct tool_reshare *r);
 
-/* Opens the constellation as the owner, and fills the order from TOOL_HAND_OVER_OPTS. */
+/* Fills the order from TOOL_HAND_OVER_OPTS, except for its approvals. */
+int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order);
+/* Fills all of it, and opens the constellation as the owner. */
 int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over_order *order);
 /* These two report about one key, and return the exit code. The second takes the outcome of a call
  * that made the approval file of --request in u->result. */
@@ -35,6 +38,8 @@ int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const cha
 /* The values of a repeated option; `out` has room for TOOL_VALUES_MAX. */
 size_t tool_collect(const struct tool *t, const char *option, const char **out);
 bool tool_is_threshold_key(const char *descriptor);
+/* Names the members that may have kept their old shares. */
+void tool_threshold_warn(const struct tool *t, const struct pl_threshold_outcome *o);
 int tool_threshold_reshare(struct tool *t, const char *descriptor);
 
 /* If `key` is a LUKS container and not the name of a key, sets *out to the path of a copy of its

@@ -3,6 +3,7 @@
 #include "tools/key_rows.h"
 #include "tools/seats.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +43,8 @@ static void add_key(struct tool_each *e, const struct pl_key_health *health)
         deleted |= tool_copy_is_deleted(v);
         live |= *v->state && !tool_copy_is_deleted(v);
     }
-    if (deleted && !live)
+    key->deleted = deleted && !live;
+    if (key->deleted)
         tool_each_set(e, key, TOOL_KEY_SKIPPED, "deleted");
 }
 
@@ -53,63 +55,94 @@ void tool_each_init(struct tool_each *e, struct tool *t)
 
 int tool_each_begin(struct tool_each *e, struct tool *t)
 {
-    const char *identity = tool_text(t, "identity");
-    if (tool_text(t, "descriptor"))
+    const char *identity = tool_use_option(t, "identity");
+    if (tool_use_option(t, "all") && (tool_text(t, "key") || tool_use_option(t, "descriptor")))
         return tool_usage(t, "give either --key or --all");
-    if (tool_use_option(t, "approval"))
-        return tool_usage(t, "an approval is for one key; give --key instead of --all");
+    if (tool_use_option(t, "approval") && tool_exists(tool_text(t, "approval")) &&
+        !tool_is_folder(tool_text(t, "approval")))
+        return tool_usage(t, "an approval file is for one key; give the folder that --out wrote");
     if (!tool_takes(t, "app") && tool_use_option(t, "name"))
-        return tool_usage(t, "--name goes with --key");
-    const bool as_owner = tool_job_who(t, identity ? TOOL_APP : TOOL_OWNER) == TOOL_OWNER;
-    return tool_each_open(e, t, as_owner, identity);
+        return tool_usage(t, "--name goes with --key, for one key");
+    const char *as = tool_use_option(t, "as");
+    return tool_each_open(e, t, as ? strcmp(as, "owner") == 0 : !identity, identity);
 }
 
 static int add_named(struct tool_each *e)
 {
-    e->named = calloc(e->t->n_given, sizeof(*e->named));
-    e->key = calloc(e->t->n_given, sizeof(*e->key));
+    const pl_err failed = tool_key_items_read(&e->items, e->t);
+    if (failed != PL_OK)
+        return tool_fail(e->t, "--key", failed);
+    e->named = calloc(e->items.n, sizeof(*e->named));
+    e->key = calloc(e->items.n, sizeof(*e->key));
     if (!e->named || !e->key)
         return tool_fail(e->t, "--key", PL_FAIL(NO_MEMORY));
-    for (size_t i = 0; i < e->t->n_given && (e->named[i].name = tool_nth(e->t, "key", (unsigned)i));
-         i++) {
+    for (size_t i = 0; i < e->items.n; i++) {
+        struct tool_each_key *key = &e->key[e->keys];
+        if (tool_key_is_pattern(e->items.item[i]))
+            continue;
+        e->named[i].name = e->items.item[i];
         add_key(e, &e->named[i]);
-        const int code = tool_disk_descriptor(e->t, e->named[i].name, &e->key[i].descriptor);
+        key->named = true;
+        const int code = tool_disk_descriptor(e->t, key->health->name, &key->descriptor);
         if (code >= 0)
             return code;
     }
     return -1;
 }
 
+/* Destroying a key frees its name, so the repeated command no longer finds it. */
+static bool may_be_gone(const struct tool *t)
+{
+    return strcmp(t->cmd->verb, "destroy") == 0 && tool_use_option(t, "approval");
+}
+
 /* Another member may have reshared or moved a key since this folder fetched its descriptor. */
 static void fetch_named(struct tool_each *e)
 {
     for (size_t i = 0; i < e->keys; i++) {
-        const char *name = e->named[i].name;
+        const char *name = e->key[i].health->name;
         char path[PL_HSM_PATH_SIZE];
         bool named;
-        if (pl_hsm_folder_find(path, &named, tool_home_name(e->t), name) != PL_OK || !named)
-            continue;
-        const pl_err failed = pl_hsm_sync(e->use.hsm, name);
+        tool_progress(e->t, "fetching descriptors", i, e->keys);
+        pl_err failed = pl_hsm_key_find(path, &named, e->use.hsm, name);
+        if (pl_err_code(failed) == PL_E_NAME_UNKNOWN && may_be_gone(e->t))
+            tool_each_set(e, &e->key[i], TOOL_KEY_SKIPPED, "no such key exists any longer");
+        failed = failed == PL_OK && named ? pl_hsm_sync(e->use.hsm, name) : PL_OK;
         if (failed != PL_OK)
             tool_note(e->t, "%s: the folder's descriptor is used: %s", name,
                       pl_error_message(failed, pl_hsm_detail()));
     }
+    tool_progress_end(e->t);
 }
 
 int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity)
 {
     tool_each_init(e, t);
     e->use.own_approvals = true;
-    int code = tool_flag(t, "all") ? -1 : add_named(e);
+    int code = tool_use_option(t, "all") ? -1 : add_named(e);
     if (code < 0)
         code = tool_use_connect(t, &e->use, as_owner, identity);
     if (code >= 0)
         return code;
-    if (!tool_flag(t, "all")) {
-        fetch_named(e);
+    fetch_named(e);
+    if (e->items.n && !e->items.has_pattern)
         return -1;
-    }
     return tool_each_list(e, (unsigned)tool_number(t, "deadline", 0));
+}
+
+/* Returns whether the pattern matches any key. */
+static bool add_matches(struct tool_each *e, const char *pattern)
+{
+    bool matches = false;
+    for (size_t i = 0; i < pl_health_keys(e->health); i++) {
+        const struct pl_key_health *health = pl_health_key(e->health, i);
+        if (fnmatch(pattern, health->name, 0) != 0)
+            continue;
+        matches = true;
+        if (!tool_each_find(e, health->name))
+            add_key(e, health);
+    }
+    return matches;
 }
 
 int tool_each_list(struct tool_each *e, unsigned deadline_ms)
@@ -119,11 +152,21 @@ int tool_each_list(struct tool_each *e, unsigned deadline_ms)
         pl_hsm_inventory(&e->health, e->use.hsm, deadline_ms ? deadline_ms : REQUEST_MS);
     if (failed != PL_OK)
         return tool_use_fail(t, tool_home_name(t), failed);
-    e->key = calloc(pl_health_keys(e->health) + 1, sizeof(*e->key));
-    if (!e->key)
+    struct tool_each_key *more =
+        reallocarray(e->key, e->keys + pl_health_keys(e->health) + 1, sizeof(*more));
+    if (!more)
         return tool_fail(t, tool_home_name(t), PL_FAIL(NO_MEMORY));
-    for (size_t i = 0; i < pl_health_keys(e->health); i++)
+    e->key = more;
+    for (size_t i = 0; !e->items.n && i < pl_health_keys(e->health); i++)
         add_key(e, pl_health_key(e->health, i));
+    for (size_t i = 0; i < e->items.n; i++) {
+        const char *item = e->items.item[i];
+        if (!tool_key_is_pattern(item) || add_matches(e, item))
+            continue;
+        if (!may_be_gone(t))
+            return tool_fail(t, item, PL_FAIL(NAME_UNKNOWN));
+        tool_note(t, "no key matches %s any longer", item);
+    }
     return -1;
 }
 
@@ -136,6 +179,7 @@ void tool_each_end(struct tool_each *e)
         free(e->key[i].descriptor);
     free(e->key);
     free(e->named);
+    tool_key_items_free(&e->items);
     pl_health_free(e->health);
     tool_use_end(&e->use);
 }
@@ -147,7 +191,17 @@ static int by_name(const void *name, const void *key)
 
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name)
 {
-    return bsearch(name, e->key, e->keys, sizeof(*e->key), by_name);
+    if (!e->items.n)
+        return bsearch(name, e->key, e->keys, sizeof(*e->key), by_name);
+    for (size_t i = 0; i < e->keys; i++)
+        if (by_name(name, &e->key[i]) == 0)
+            return &e->key[i];
+    return NULL;
+}
+
+const char *tool_each_path(const struct tool_each_key *key)
+{
+    return key->descriptor ? key->descriptor : key->health->name;
 }
 
 static const char *keep_text(struct tool_each *e, const char *text)
@@ -196,7 +250,10 @@ static void fail(struct tool_each *e, struct tool_each_key *key, const struct pl
         (void)snprintf(vault, sizeof(vault), "vault %.8s: ", id);
     }
     e->unreachable |= is_unanswered(why) || pl_err_code(why) == PL_E_KEYS_PENDING;
-    (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault, reason(key->health, why),
+    e->denied |= pl_err_code(why) == PL_E_DENIED;
+    const bool detailed = !*vault && *pl_hsm_detail();
+    (void)snprintf(text, sizeof(text), "%s%s [%s]%s", vault,
+                   detailed ? pl_error_message(why, pl_hsm_detail()) : reason(key->health, why),
                    pl_error_name(why),
                    key->health->repairable ? "; run `pleiad repair` first" : "");
     tool_each_set(e, key, TOOL_KEY_FAILED, text);
@@ -212,8 +269,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
         if (key->outcome != from)
             continue;
         tool_progress(e->t, doing, done++, total);
-        pl_err why = pl_admin_open(&admin, e->use.hsm,
-                                   key->descriptor ? key->descriptor : key->health->name);
+        pl_err why = pl_admin_open(&admin, e->use.hsm, tool_each_path(key));
         if (why == PL_OK)
             why = step(e, key, admin, arg);
         if (why != PL_OK)
@@ -233,6 +289,14 @@ size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome)
     size_t n = 0;
     for (size_t i = 0; i < e->keys; i++)
         n += e->key[i].outcome == outcome;
+    return n;
+}
+
+size_t tool_each_to_request(const struct tool_each *e)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < e->keys; i++)
+        n += e->key[i].outcome == TOOL_KEY_PLANNED && e->key[i].approvals > 0;
     return n;
 }
 

@@ -1,10 +1,11 @@
-/* Commands that act on every key of the folder, in one or more passes. Functions that return int
+/* Commands that act on several keys of the folder, in one or more passes. Functions that return int
  * give -1 to go on, or the exit code. */
 #ifndef PL_TOOLS_CUSTODY_EACH_KEY_H
 #define PL_TOOLS_CUSTODY_EACH_KEY_H
 
 #include "pleiad/admin.h"
 #include "pleiad/drill.h"
+#include "tools/cli/keys.h"
 #include "tools/use/use.h"
 
 enum tool_outcome {
@@ -24,32 +25,39 @@ struct tool_each_key {
     enum tool_outcome outcome;
     const char *text;      /* the plan or the reason; keys with equal texts share the pointer */
     char id[65], seen[65]; /* of a promotion */
+    bool named;            /* by --key, and not through a pattern; `health` has only its name */
+    bool deleted;
+    bool has_it;        /* it seems to have the change, so it may lack a request */
+    unsigned approvals; /* that its change needs, if the plan tells */
 };
 
 struct tool_each {
     struct tool *t;
     struct tool_use use;
     struct pl_health *health;
-    struct pl_key_health *named; /* instead, for the keys of --key: only their names */
-    struct tool_each_key *key;   /* sorted by name */
+    struct tool_key_items items; /* of --key; none with --all */
+    struct pl_key_health *named; /* one for each item */
+    struct tool_each_key *key;   /* in the order of the items, and otherwise by name */
     size_t keys;
     char **text;
     size_t texts;
     uint8_t down[PL_VAULTS_MAX][PL_ID_BYTES]; /* vaults that are not asked again */
     size_t downs;
     bool unreachable; /* a key failed because a vault did not answer */
+    bool denied;      /* or because a vault denied the request */
 };
 
-/* Connects, and takes an inventory. Deleted keys are skipped. End *e in any case. */
+/* Connects, and selects the keys of --key or --all. Deleted keys are skipped unless they are named.
+ * End *e in any case. */
 int tool_each_begin(struct tool_each *e, struct tool *t);
-/* The same for a command that takes --key, perhaps several times, as well as --all. The keys then
- * stay in the order given. */
+/* The same for a command that chooses its caller. */
 int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const char *identity);
 /* The same in two steps, between which the caller opens e->use.hsm. */
 void tool_each_init(struct tool_each *e, struct tool *t);
 int tool_each_list(struct tool_each *e, unsigned deadline_ms); /* 0: the default */
 void tool_each_end(struct tool_each *e);
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
+const char *tool_each_path(const struct tool_each_key *key); /* for pl_admin_open() */
 
 /* Calls `step` for each key that has the outcome `from`. Unless it sets another outcome, the key
  * fails with the error that it returns. */
@@ -61,6 +69,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
 pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
                      const char *text);
 size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome);
+size_t tool_each_to_request(const struct tool_each *e); /* planned keys with `approvals` */
 /* Prints each distinct text of the keys with this outcome once, with their names. */
 void tool_each_show(const struct tool_each *e, enum tool_outcome outcome);
 /* Shows the plan, and asks whether to carry it out unless it is empty. */

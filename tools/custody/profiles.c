@@ -1,6 +1,6 @@
-/* pleiad profile with --all, and the file in which a review pins a promotion. */
+/* pleiad profile for several keys, and the file in which a review pins a promotion. */
 #include "platform/platform.h"
-#include "tools/custody/each_key.h"
+#include "tools/custody/each_change.h"
 #include "tools/profile.h"
 
 #include <stdlib.h>
@@ -174,11 +174,11 @@ static pl_err settle(struct tool_each *e, struct tool_each_key *key, const struc
     return tool_each_set(e, key, changed ? TOOL_KEY_CHANGED : TOOL_KEY_ALREADY, "");
 }
 
-static pl_err apply(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin)
+static pl_err apply(const struct tool_changing *k)
 {
-    PL_TRY(pl_admin_apply(admin,
-                          &PL_ADMIN_OPTIONS(.client_key = tool_text(e->t, "identity") != NULL)));
-    return settle(e, key, admin);
+    const struct pl_admin_options options = tool_change_options(k);
+    PL_TRY(pl_admin_apply(k->admin, &options));
+    return settle(k->each, k->key, k->admin);
 }
 
 /* ---- stage ----------------------------------------------------------------------------------- */
@@ -229,7 +229,8 @@ static pl_err not_staged(struct tool_each *e, struct tool_each_key *key,
     const struct census n = count_vaults(admin, key, e->t->args[0]);
     const size_t done = key->seen[0] ? n.as_pinned : n.having;
     if (!key->seen[0] && done == 0)
-        return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
+        return tool_each_set(e, key, TOOL_KEY_SKIPPED,
+                             e->items.n ? "no such profile is staged" : "");
     PL_TRY(all_answered(admin));
     if (done == n.answered)
         return tool_each_set(e, key, TOOL_KEY_ALREADY, "");
@@ -254,8 +255,8 @@ static pl_err review(struct tool_each *e, struct tool_each_key *key, struct pl_a
     return why;
 }
 
-static pl_err promote(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                      void *arg)
+static pl_err plan_pinned(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                          void *arg)
 {
     (void)arg;
     const pl_err why = pl_admin_plan_promote(admin, e->t->args[0]);
@@ -265,7 +266,7 @@ static pl_err promote(struct tool_each *e, struct tool_each_key *key, struct pl_
     if (!is_pinned(key, admin))
         return tool_each_set(e, key, TOOL_KEY_FAILED,
                              "the proposal or the policy has changed; review it again");
-    return apply(e, key, admin);
+    return PL_OK;
 }
 
 int tool_profile_review_all(struct tool *t)
@@ -285,7 +286,7 @@ static void take_pin(void *arg, const char *name, const struct tool_each_key *pi
     struct tool_each *e = arg;
     struct tool_each_key *key = tool_each_find(e, name);
     if (!key) {
-        tool_note(e->t, "%s was reviewed, but is not in the folder", name);
+        tool_note(e->t, "%s was reviewed, but is not in the folder or not selected", name);
     } else if (key->outcome == TOOL_KEY_OPEN) {
         key->outcome = TOOL_KEY_PLANNED;
         memcpy(key->id, pinned->id, sizeof(key->id));
@@ -296,18 +297,19 @@ static void take_pin(void *arg, const char *name, const struct tool_each_key *pi
 int tool_profile_promote_all(struct tool *t)
 {
     struct tool_each e PL_CLEANUP(tool_each_end) = {0};
-    if (tool_text(t, "seen") || (tool_flag(t, "yes") && !tool_text(t, "reviewed")))
+    /* An approver could have staged another build under the same name, but not the same id. */
+    const bool pinned =
+        tool_text(t, "reviewed") || (tool_text(t, "approval") && strlen(t->args[0]) == 64);
+    if (tool_text(t, "seen") || (tool_flag(t, "yes") && !pinned))
         return tool_usage(t, "to promote without a question, write a review with `pleiad profile "
                              "review --all --out FILE`, and give --reviewed FILE");
     int code = tool_each_begin(&e, t);
     if (code >= 0)
         return code;
-    if (tool_text(t, "reviewed")) {
+    if (tool_text(t, "reviewed"))
         code = read_pins(t, take_pin, &e);
-    } else {
+    else
         tool_each_run(&e, "reviewing", TOOL_KEY_OPEN, review, NULL);
-        code = tool_each_ask(&e, "Promote it for these keys?");
-    }
     if (code >= 0)
         return code;
     const size_t concerned = tool_each_count(&e, TOOL_KEY_PLANNED) +
@@ -315,8 +317,12 @@ int tool_profile_promote_all(struct tool *t)
                              tool_each_count(&e, TOOL_KEY_FAILED);
     if (!concerned && !tool_text(t, "reviewed"))
         return tool_fail(t, t->args[0], PL_FAIL(STAGED_NONE));
-    tool_each_run(&e, "promoting", TOOL_KEY_PLANNED, promote, NULL);
-    return tool_each_finish(&e, "promoted");
+    return tool_change_planned(&e, &(struct tool_change){.question = "Promote it for these keys?",
+                                                         .done = "promoted",
+                                                         .always_asks = true,
+                                                         .never_asks = pinned,
+                                                         .prepare = plan_pinned,
+                                                         .apply = apply});
 }
 
 /* ---- retire ---------------------------------------------------------------------------------- */
@@ -337,12 +343,11 @@ static pl_err find_profile(struct tool_each *e, struct tool_each_key *key, struc
     return tool_each_set(e, key, TOOL_KEY_SKIPPED, "");
 }
 
-static pl_err retire(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                     void *arg)
+static pl_err plan_retirement(struct tool_each *e, struct tool_each_key *key,
+                              struct pl_admin *admin, void *arg)
 {
-    (void)arg;
-    PL_TRY(pl_admin_plan_retire(admin, e->t->args[0]));
-    return apply(e, key, admin);
+    (void)key, (void)arg;
+    return pl_admin_plan_retire(admin, e->t->args[0]);
 }
 
 int tool_profile_retire_all(struct tool *t)
@@ -354,9 +359,38 @@ int tool_profile_retire_all(struct tool *t)
     tool_each_run(&e, "reading policies", TOOL_KEY_OPEN, find_profile, NULL);
     if (tool_each_count(&e, TOOL_KEY_SKIPPED) == e.keys)
         tool_note(t, "no key has a profile `%s`, so nothing is retired", t->args[0]);
-    code = tool_each_ask(&e, "Retire the profile of these keys?");
-    if (code >= 0)
-        return code;
-    tool_each_run(&e, "retiring", TOOL_KEY_PLANNED, retire, NULL);
-    return tool_each_finish(&e, "retired");
+    return tool_change_planned(
+        &e, &(struct tool_change){.question = "Retire the profile of these keys?",
+                                  .done = "retired",
+                                  .prepare = plan_retirement,
+                                  .apply = apply});
+}
+
+/* ---- revoke ---------------------------------------------------------------------------------- */
+
+static pl_err plan_drop(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
+                        void *arg)
+{
+    (void)arg;
+    const pl_err why = pl_admin_plan_drop(admin, e->t->args[0]);
+    const struct pl_admin_vault *v;
+    bool promoted = why != PL_OK && count_vaults(admin, key, e->t->args[0]).having;
+    for (size_t i = 0; (v = pl_admin_vault_at(admin, i)); i++)
+        promoted |= v->in_force;
+    if (promoted)
+        return tool_each_set(e, key, TOOL_KEY_FAILED,
+                             "it was promoted; withdraw it with `pleiad profile retire`");
+    if (why == PL_OK)
+        return tool_each_set(e, key, TOOL_KEY_PLANNED, "Discard the staged profile.");
+    PL_TRY(pl_err_code(why) == PL_E_STAGED_NONE ? all_answered(admin) : why);
+    return tool_each_set(e, key, TOOL_KEY_SKIPPED, "no such profile is staged");
+}
+
+int tool_profile_revoke_all(struct tool *t)
+{
+    return tool_change_keys(t, plan_drop,
+                            &(struct tool_change){.question = "Revoke it for these keys?",
+                                                  .done = "revoked",
+                                                  .prepare = plan_drop,
+                                                  .apply = apply});
 }

@@ -1,6 +1,7 @@
 /* pleiad key reshare. */
 #include "tools/cli/tracking.h"
 #include "tools/custody/custody.h"
+#include "tools/custody/each_change.h"
 #include "pleiad/team.h"
 
 #include <inttypes.h>
@@ -67,7 +68,7 @@ int tool_reshare_begin(struct tool *t, struct tool_reshare *r, enum tool_who as_
     if (!tool_diversity(t, &o->vendors))
         return TOOL_USAGE;
     int code = open_callers(t, r, as_app);
-    if (code < 0)
+    if (code < 0 && !tool_many_keys(t))
         code = tool_approvals_read(t, &r->approvals);
     o->anchor = r->job.anchor;
     o->exporter = r->exporter;
@@ -145,6 +146,8 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
 int tool_key_reshare(struct tool *t)
 {
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
+    if (tool_many_keys(t))
+        return tool_keys_reshare(t);
     if (tool_is_threshold_key(tool_text(t, "descriptor")))
         return tool_threshold_reshare(t, tool_text(t, "descriptor"));
     if (tool_flag(t, "force") || tool_text(t, "request") || tool_number(t, "threshold", 0))
@@ -162,7 +165,7 @@ int tool_key_reshare(struct tool *t)
 }
 
 const struct tool_opt tool_key_reshare_opts[] = {
-    TOOL_KEY_OPT(true),
+    TOOL_KEYS_OPT(true),
     TOOL_DESCRIPTOR_OPT,
     TOOL_PINNED_NAME_OPT,
     TOOL_RESHARE_OPTS,
@@ -176,5 +179,7 @@ const struct tool_opt tool_key_reshare_opts[] = {
      .arg = TOOL_FLAG,
      .help = "threshold keys: go on although the absent members could still use the key"},
     TOOL_REQUEST_OPTS,
+    TOOL_REQUESTS_OUT_OPT,
+    TOOL_YES_OPT,
     {0},
 };

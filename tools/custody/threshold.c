@@ -29,9 +29,20 @@ static void print_json(const struct pl_threshold_outcome *o)
            o->members, o->resumed ? "true" : "false");
 }
 
-static void print_outcome(struct tool *t, const struct pl_threshold_outcome *o, bool encrypts)
+void tool_threshold_warn(const struct tool *t, const struct pl_threshold_outcome *o)
 {
     char id[2 * PL_ID_BYTES + 1];
+    for (size_t i = 0; i < o->absent; i++) {
+        pl_hex(id, PL_ARR(o->absent_id[i]));
+        tool_note(t, "vault %.8s took no part, and may still have its old share", id);
+    }
+    if (o->forced)
+        tool_note(t, "WARNING: enough of those vaults could still use the key together; erase "
+                     "their disks and backups");
+}
+
+static void print_outcome(struct tool *t, const struct pl_threshold_outcome *o, bool encrypts)
+{
     if (t->json)
         print_json(o);
     else
@@ -41,13 +52,7 @@ static void print_outcome(struct tool *t, const struct pl_threshold_outcome *o, 
         tool_note(t, "an interrupted reshare was completed");
     if (encrypts && !o->changed && !o->resumed)
         tool_note(t, "subkeys cannot be refreshed; `pleiad key rotate` generates new ones");
-    for (size_t i = 0; i < o->absent; i++) {
-        pl_hex(id, PL_ARR(o->absent_id[i]));
-        tool_note(t, "vault %.8s took no part, and may still have its old share", id);
-    }
-    if (o->forced)
-        tool_note(t, "WARNING: enough of those vaults could still use the key together; erase "
-                     "their disks and backups");
+    tool_threshold_warn(t, o);
     if (o->changed && !encrypts && pl_team_is_folder(tool_home_name(t)))
         tool_note(t, "earlier backups have only the old shares; take a new one, and erase those");
 }

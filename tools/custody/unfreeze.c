@@ -1,5 +1,5 @@
 /* pleiad key unfreeze --all: accepting a change of the vaults' configuration for every key. */
-#include "tools/custody/each_key.h"
+#include "tools/custody/each_change.h"
 #include "tools/seats.h"
 
 #include <string.h>
@@ -77,13 +77,11 @@ static pl_err plan_again(struct tool_each *e)
     return PL_OK;
 }
 
-static pl_err unfreeze(struct tool_each *e, struct tool_each_key *key, struct pl_admin *admin,
-                       void *arg)
+static pl_err unfreeze(const struct tool_changing *k)
 {
-    (void)arg;
-    PL_TRY(pl_admin_change(admin, PL_HSM_UNFREEZE,
-                           &PL_ADMIN_OPTIONS(.client_key = tool_text(e->t, "identity") != NULL)));
-    return tool_each_set(e, key, TOOL_KEY_CHANGED, "");
+    const struct pl_admin_options options = tool_change_options(k);
+    PL_TRY(pl_admin_change(k->admin, PL_HSM_UNFREEZE, &options));
+    return tool_each_set(k->each, k->key, TOOL_KEY_CHANGED, "");
 }
 
 int tool_key_unfreeze_all(struct tool *t)
@@ -93,13 +91,11 @@ int tool_key_unfreeze_all(struct tool *t)
     for (size_t i = 0; code < 0 && i < e.keys; i++)
         if (e.key[i].outcome == TOOL_KEY_OPEN)
             plan(&e, &e.key[i]);
-    if (code < 0)
-        code = tool_each_ask(&e, "Unfreeze these keys?");
     if (code >= 0)
         return code;
-    const pl_err failed = tool_flag(t, "yes") ? PL_OK : plan_again(&e);
-    if (failed != PL_OK)
-        return tool_use_fail(t, tool_home_name(t), failed);
-    tool_each_run(&e, "unfreezing keys", TOOL_KEY_PLANNED, unfreeze, NULL);
-    return tool_each_finish(&e, "unfrozen");
+    return tool_change_planned(&e, &(struct tool_change){.question = "Unfreeze these keys?",
+                                                         .done = "unfrozen",
+                                                         .answered = plan_again,
+                                                         .op = "unfreeze",
+                                                         .apply = unfreeze});
 }

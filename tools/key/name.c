@@ -3,9 +3,11 @@
 #include "platform/tee/tee.h"
 #include "pleiad/approval.h"
 #include "pleiad/key.h"
+#include "tools/cli/keys.h"
 #include "tools/luks.h"
 #include "pleiad/team.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,6 +57,8 @@ static int resolve_key(struct tool *t)
         return -1;
     if (is_given(t, "descriptor"))
         return tool_usage(t, "give --key or --descriptor, not both");
+    if (tool_many_keys(t))
+        return -1;
     pl_err e = pl_hsm_folder_find(path, &named, tool_home_name(t), tool_text(t, "key"));
     /* A team's key is fetched to its place once the command has connected. */
     if (pl_err_code(e) == PL_E_NAME_UNKNOWN && pl_team_is_folder(tool_home_name(t)) &&
@@ -174,11 +178,27 @@ static bool was_requested_by(const char *approval, const char *key)
     return same;
 }
 
+/* The file of --approval, or any request in its folder. */
+static const char *first_approval(char path[static PATH_MAX], const struct tool *t)
+{
+    const char *given = tool_text(t, "approval");
+    DIR *dir = opendir(given);
+    if (!dir)
+        return given;
+    const struct dirent *file = readdir(dir);
+    while (file && !tool_is_request_file(file))
+        file = readdir(dir);
+    (void)snprintf(path, PATH_MAX, "%s/%s", given, file ? file->d_name : "");
+    closedir(dir);
+    return path;
+}
+
 static int default_requester(struct tool *t)
 {
+    char path[PATH_MAX];
     if (!is_given(t, "approval") || !tool_takes(t, "identity") || is_given(t, "identity") ||
         tool_job_who(t, TOOL_APP) != TOOL_OWNER || pl_team_is_folder(tool_home_name(t)) ||
-        !was_requested_by(tool_text(t, "approval"), tool_owner_requester(t)))
+        !was_requested_by(first_approval(path, t), tool_owner_requester(t)))
         return -1;
     return tool_default(t, "identity", tool_owner_requester(t));
 }

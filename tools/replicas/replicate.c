@@ -1,6 +1,7 @@
 /* pleiad key replicate. */
 #include "pleiad/replicas.h"
 #include "tools/custody/custody.h"
+#include "tools/custody/each_change.h"
 #include "tools/use/use.h"
 
 enum { JSON_BYTES = 8192 };
@@ -42,6 +43,8 @@ int tool_key_replicate(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
     const char *key = tool_text(t, "key");
+    if (tool_many_keys(t))
+        return tool_keys_replicate(t);
     const int code = tool_use_connect(t, &u, !tool_text(t, "identity"), tool_text(t, "identity"));
     if (code >= 0)
         return code;
@@ -72,7 +75,7 @@ int tool_key_replicate(struct tool *t)
 }
 
 const struct tool_opt tool_key_replicate_opts[] = {
-    TOOL_KEY_OPT(true),
+    TOOL_KEYS_OPT(true),
     TOOL_REPLICAS_OPT("keep it in this many vaults (default: as its policy says)"),
     {.name = "to",
      .arg = TOOL_TEXT,
@@ -96,6 +99,8 @@ const struct tool_opt tool_key_replicate_opts[] = {
      .max = 55,
      .help = "how long that request is valid (default 5)"},
     TOOL_CLAIM_OPTS,
+    TOOL_REQUESTS_OUT_OPT,
+    TOOL_YES_OPT,
     {.name = "approval",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -3,6 +3,7 @@
 #include "pleiad/luks.h"
 #include "tools/console/send.h"
 #include "tools/custody/custody.h"
+#include "tools/custody/each_change.h"
 
 #include <stdio.h>
 
@@ -80,7 +81,7 @@ int tool_hand_over_requested(struct tool *t, const struct tool_use *u, const cha
     return e == PL_OK ? TOOL_DONE : tool_fail(t, tool_text(t, "request"), e);
 }
 
-int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over_order *order)
+int tool_hand_over_order(const struct tool *t, struct pl_hand_over_order *order)
 {
     *order = PL_HAND_OVER_ORDER(.from = tool_text(t, "from"), .to = tool_text(t, "to"),
                                 .allow_unreachable = tool_flag(t, "allow-unreachable"),
@@ -91,7 +92,14 @@ int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over
         order->action = PL_HAND_OVER_ABORT;
     if (tool_flag(t, "destroy-source"))
         order->action = PL_HAND_OVER_DESTROY_SOURCE;
-    const int code = tool_use_connect(t, u, true, NULL);
+    return -1;
+}
+
+int tool_hand_over_begin(struct tool *t, struct tool_use *u, struct pl_hand_over_order *order)
+{
+    int code = tool_hand_over_order(t, order);
+    if (code < 0)
+        code = tool_use_connect(t, u, true, NULL);
     order->approval = u->approvals.file;
     order->approvals = u->approvals.n;
     return code;
@@ -115,8 +123,10 @@ int tool_key_hand_over(struct tool *t)
     const char *key = tool_text(t, "key");
     if (!key == !tool_flag(t, "all"))
         return tool_usage(t, "give either --key or --all");
+    if (tool_many_keys(t))
+        return tool_keys_hand_over(t);
     if (!key && (tool_text(t, "request") || tool_text(t, "approval")))
-        return tool_usage(t, "an approval is for one key: give --key");
+        return tool_usage(t, "an approval is for one key: give --key, or use --out FOLDER");
     if (key && pl_luks_is_container(key))
         return tool_usage(t, "this is a disk: use `pleiad luks hand-over`");
     const int code = tool_hand_over_begin(t, &u, &order);
@@ -139,7 +149,7 @@ int tool_key_hand_over(struct tool *t)
 }
 
 const struct tool_opt tool_key_hand_over_opts[] = {
-    TOOL_KEY_OPT(false),
+    TOOL_KEYS_OPT(false),
     {.name = "all", .arg = TOOL_FLAG, .help = "every key of the folder that the source holds"},
     {.name = "jobs",
      .arg = TOOL_NUMBER,
@@ -150,6 +160,8 @@ const struct tool_opt tool_key_hand_over_opts[] = {
     {.name = "disk",
      .arg = TOOL_FLAG,
      .help = "accept a copy of a disk's descriptor, for `pleiad luks set-descriptor`"},
+    TOOL_REQUESTS_OUT_OPT,
+    TOOL_YES_OPT,
     TOOL_HAND_OVER_OPTS,
     {0},
 };

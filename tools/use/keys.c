@@ -1,6 +1,7 @@
 /* pleiad key create, public, rotate and export. */
 #include "pleiad/team.h"
 #include "tools/policy_set.h"
+#include "tools/custody/each_change.h"
 #include "tools/use/use.h"
 
 #include <string.h>
@@ -136,6 +137,8 @@ static int perform(struct tool *t, struct tool_use *u, enum pl_hsm_op op)
 int tool_key_rotate(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
+    if (tool_many_keys(t))
+        return tool_keys_rotate(t);
     const int code = perform(t, &u, PL_HSM_ROTATE);
     if (u.key)
         tool_key_changed(t);
@@ -204,7 +207,8 @@ const struct tool_opt tool_key_public_opts[] = {
     TOOL_USE_OPTS,
     {0},
 };
-const struct tool_opt tool_key_rotate_opts[] = {
-    TOOL_KEY_OPT(true), TOOL_MIN_VERSION_OPT, TOOL_USE_OPTS, {0}};
+const struct tool_opt tool_key_rotate_opts[] = {TOOL_KEYS_OPT(true), TOOL_MIN_VERSION_OPT,
+                                                TOOL_CHANGE_OPTS,    TOOL_YES_OPT,
+                                                TOOL_CALLER_OPTS,    {0}};
 const struct tool_opt tool_key_export_opts[] = {
     TOOL_KEY_OPT(true), TOOL_KEY_VERSION_OPT, TOOL_USE_OPTS, {0}};

@@ -1,9 +1,10 @@
-/* Approving a folder of policy changes at once. A vault accepts only a statement about its own key,
+/* Approving a folder of requests at once. A vault accepts only a statement about its own key,
  * so each request still gets a signature of its own. */
-#include "platform/input/input.h"
 #include "platform/platform.h"
-#include "tools/access/access.h"
+#include "policy/params.h"
+#include "tools/approval/names.h"
 #include "tools/approval_show.h"
+#include "tools/cli/keys.h"
 #include "tools/seats.h"
 
 #include <dirent.h>
@@ -18,6 +19,7 @@ struct folder {
     struct dirent **file;
     struct pl_approval **request;
     size_t n;
+    struct tool_names names;
     struct pl_signing_key *key;
     char path[PATH_MAX]; /* of the file that is being handled */
 };
@@ -28,15 +30,10 @@ static void folder_free(struct folder *f)
         free(f->file[i]);
         pl_approval_close(f->request ? f->request[i] : NULL);
     }
+    tool_names_close(&f->names);
     free(f->file);
     free(f->request);
     pl_signing_key_close(f->key);
-}
-
-static int is_request_name(const struct dirent *file)
-{
-    const char *dot = strrchr(file->d_name, '.');
-    return file->d_name[0] != '.' && dot && strcmp(dot, ".json") == 0;
 }
 
 static pl_err set_path(struct folder *f, const char *folder, size_t i)
@@ -46,9 +43,9 @@ static pl_err set_path(struct folder *f, const char *folder, size_t i)
     return PL_OK;
 }
 
-static pl_err read_all(struct folder *f, const char *folder)
+static pl_err read_all(struct folder *f, struct tool *t, const char *folder)
 {
-    const int n = scandir(folder, &f->file, is_request_name, alphasort);
+    const int n = scandir(folder, &f->file, tool_is_request_file, alphasort);
     f->n = n > 0 ? (size_t)n : 0;
     PL_REQUIRE(n > 0, FILE_MISSING);
     PL_REQUIRE(n <= REQUESTS_MAX, LIST_LONG);
@@ -60,52 +57,48 @@ static pl_err read_all(struct folder *f, const char *folder)
         PL_TRY(tool_read(&text, f->path, PL_APPROVAL_BYTES_MAX));
         PL_TRY(pl_approval_open(&f->request[i], text.p, text.n));
         PL_TRY(pl_approval_current(f->request[i]));
+        PL_TRY(tool_names_check(&f->names, t, f->request[i]));
+        tool_progress(t, "checking requests", i, f->n);
     }
     return PL_OK;
 }
 
-/* The signed sentence from the first difference on; what precedes it has the expiry. */
-static struct pl_span change_of(const struct pl_approval_info *info)
+/* The use of a key needs a look at its data, and a roster has a display of its own. */
+static int read_and_show(struct folder *f, struct tool *t, const char *folder, FILE *out)
 {
-    const struct pl_span change = pl_text_from(pl_span_str(info->display), " It ");
-    return change.n ? change : pl_span_str(info->display);
-}
-
-static bool are_alike(const struct pl_approval *x, const struct pl_approval *y)
-{
-    const struct pl_approval_info *a = pl_approval_about(x), *b = pl_approval_about(y);
-    return pl_span_eq(change_of(a), change_of(b)) && strcmp(a->reason, b->reason) == 0 &&
-           strcmp(a->file_name, b->file_name) == 0 &&
-           memcmp(a->requester, b->requester, sizeof(a->requester)) == 0;
-}
-
-/* Each distinct change is shown once, with the keys that it is for. */
-static void show_all(const struct folder *f)
-{
+    pl_err e = read_all(f, t, folder);
+    tool_progress_end(t);
+    if (e != PL_OK && f->n == 0)
+        return tool_fail_with(t, folder, e, "the folder has no requests; write them with --out");
+    if (e != PL_OK)
+        return tool_use_fail(t, *f->path ? f->path : folder, e);
     for (size_t i = 0; i < f->n; i++) {
-        size_t first = 0, others = 0;
-        while (!are_alike(f->request[first], f->request[i]))
-            first++;
-        if (first < i)
-            continue;
-        tool_approval_show(stderr, f->request[i]);
-        for (size_t k = i + 1; k < f->n; k++) {
-            if (!are_alike(f->request[i], f->request[k]))
-                continue;
-            (void)fputs(others++ ? ", " : "The same change of: ", stderr);
-            tool_put(stderr, pl_approval_about(f->request[k])->key);
-        }
-        (void)fputs(others ? "\n\n" : "\n", stderr);
+        const struct pl_approval_info *info = pl_approval_about(f->request[i]);
+        if (!info->targets || pl_op_is_use(pl_op_of(pl_span_str(info->op))))
+            return tool_usage(t, "%s is no change of a key; sign it on its own",
+                              f->file[i]->d_name);
     }
+    e = tool_approval_show_many(out, f->request, f->n, f->names.team);
+    return e == PL_OK ? -1 : tool_fail(t, folder, e);
 }
 
-static pl_err sign_all(struct folder *f, const char *folder, const char *key_name)
+int tool_show_folder(struct tool *t, const char *folder)
+{
+    struct folder f PL_CLEANUP(folder_free) = {0};
+    if (t->json)
+        return tool_usage(t, "`pleiad approval list --json` prints a folder as JSON");
+    const int code = read_and_show(&f, t, folder, stdout);
+    return code < 0 ? TOOL_DONE : code;
+}
+
+static pl_err sign_all(struct folder *f, struct tool *t, const char *folder, const char *key_name)
 {
     PL_TRY(pl_signing_key_open(&f->key, key_name));
     if (mkdir(folder, 0700) != 0)
         PL_REQUIRE(errno == EEXIST, FILE_ACCESS);
     for (size_t i = 0; i < f->n; i++) {
         PL_TRY(set_path(f, folder, i));
+        tool_progress(t, "signing", i, f->n);
         const pl_err e = pl_approval_sign(f->request[i], f->key);
         PL_TRY(pl_err_code(e) == PL_E_APPROVAL_TWICE ? PL_OK : e);
         const struct pl_bytes text = pl_approval_bytes(f->request[i]);
@@ -121,19 +114,15 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
     char question[64];
     if (out && tool_exists(out))
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
-    pl_err e = read_all(&f, folder);
-    if (e != PL_OK)
-        return tool_use_fail(t, *f.path ? f.path : folder, e);
-    for (size_t i = 0; i < f.n; i++)
-        if (strcmp(pl_approval_about(f.request[i])->op, "update_policy") != 0)
-            return tool_usage(t, "%s is no change of a policy; sign it on its own",
-                              f.file[i]->d_name);
-    show_all(&f);
+    const int code = read_and_show(&f, t, folder, stderr);
+    if (code >= 0)
+        return code;
     (void)snprintf(question, sizeof(question), "Approve these %zu requests?", f.n);
     if (!tool_agreed(t, question))
         return tool_fail(t, folder, PL_FAIL(APPROVAL_REFUSED));
     *f.path = '\0';
-    e = sign_all(&f, out ? out : folder, key_name);
+    const pl_err e = sign_all(&f, t, out ? out : folder, key_name);
+    tool_progress_end(t);
     if (e != PL_OK)
         return tool_use_fail(t, *f.path ? f.path : key_name, e);
     tool_note(t, "signed %zu requests in %s", f.n, out ? out : folder);

@@ -1,0 +1,26 @@
+/* What an approver's own folder knows about the keys and people in a request. */
+#ifndef PL_TOOLS_APPROVAL_NAMES_H
+#define PL_TOOLS_APPROVAL_NAMES_H
+
+#include "pleiad/team.h"
+#include "tools/tool.h"
+
+/* Zero it first. The members are opened when a request needs them. */
+struct tool_names {
+    struct pl_app *app;
+    struct pl_team *team; /* NULL unless the folder is a team's */
+    struct pl_anchor *anchor;
+    struct pl_hsm *hsm;
+    bool synced; /* all records were fetched, or they cannot be */
+};
+/* pl_team_check() and pl_approval_find_key(), with the team's records if the vaults answer. Without
+ * a folder, the request's key stays unknown. */
+PL_CHECKED pl_err tool_names_check(struct tool_names *names, const struct tool *t,
+                                   struct pl_approval *request);
+void tool_names_close(struct tool_names *names);
+
+/* folder.c: `pleiad approval sign FOLDER` and `show FOLDER`. They return the exit code. */
+int tool_sign_folder(struct tool *t, const char *folder, const char *key_name);
+int tool_show_folder(struct tool *t, const char *folder);
+
+#endif

@@ -1,0 +1,78 @@
+#include "tools/cli/keys.h"
+#include "platform/input/input.h"
+
+#include <dirent.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* A name has none of these characters, but the path of a descriptor may. */
+static bool has_syntax(const char *value, const char *characters)
+{
+    return strpbrk(value, characters) && !strchr(value, '/') && !tool_exists(value);
+}
+
+bool tool_key_is_pattern(const char *item) { return has_syntax(item, "*?["); }
+
+bool tool_is_folder(const char *path)
+{
+    struct stat st;
+    return path && stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+int tool_is_request_file(const struct dirent *file)
+{
+    const char *dot = strrchr(file->d_name, '.');
+    return file->d_name[0] != '.' && dot && strcmp(dot, ".json") == 0;
+}
+
+bool tool_many_keys(const struct tool *t)
+{
+    bool repeats = false;
+    for (const struct tool_opt *o = t->cmd->opts; o && o->name; o++)
+        repeats |= o->repeats && strcmp(o->name, "key") == 0;
+    if (!repeats)
+        return false;
+    const char *first = tool_text(t, "key");
+    if (first && (tool_nth(t, "key", 1) || has_syntax(first, "*?[,")))
+        return true;
+    return tool_takes(t, "approval") &&
+           (tool_nth_if_taken(t, "out", 0) || tool_is_folder(tool_text(t, "approval")));
+}
+
+static pl_err add(struct tool_key_items *items, struct pl_span item)
+{
+    for (size_t i = 0; i < items->n; i++)
+        if (pl_span_is(item, items->item[i]))
+            return PL_OK;
+    char **more = reallocarray(items->item, items->n + 1, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    items->item = more;
+    more[items->n] = strndup((const char *)item.p, item.n);
+    PL_REQUIRE(more[items->n], NO_MEMORY);
+    items->has_pattern |= tool_key_is_pattern(more[items->n++]);
+    return PL_OK;
+}
+
+pl_err tool_key_items_read(struct tool_key_items *out, const struct tool *t)
+{
+    const char *value;
+    for (unsigned i = 0; (value = tool_nth(t, "key", i)); i++) {
+        const bool is_list = has_syntax(value, ",");
+        for (struct pl_span item; pl_text_item(&item, &value, is_list ? "," : "");) {
+            item = is_list ? pl_trimmed(item) : item;
+            PL_TRY(item.n ? add(out, item) : PL_OK);
+        }
+    }
+    value = tool_text(t, "key") ? NULL : tool_nth_if_taken(t, "descriptor", 0);
+    PL_TRY(value ? add(out, pl_span_str(value)) : PL_OK);
+    PL_REQUIRE(out->n > 0, NAME_UNKNOWN);
+    return PL_OK;
+}
+
+void tool_key_items_free(struct tool_key_items *items)
+{
+    for (size_t i = 0; i < items->n; i++)
+        free(items->item[i]);
+    free(items->item);
+}

@@ -1,0 +1,34 @@
+/* --key for commands that take several keys. Each value is the path of a file, or a list of names
+ * and shell patterns with commas between them. */
+#ifndef PL_TOOLS_CLI_KEYS_H
+#define PL_TOOLS_CLI_KEYS_H
+
+#include "tools/job.h"
+
+/* Whether the command line has the form for several keys: it gives several, a pattern, or a folder
+ * of requests. Always false for a command whose --key cannot be repeated. */
+bool tool_many_keys(const struct tool *t);
+
+/* The distinct items of --key and --descriptor, in the order given. */
+struct tool_key_items {
+    char **item;
+    size_t n;
+    bool has_pattern;
+};
+PL_CHECKED pl_err tool_key_items_read(struct tool_key_items *out, const struct tool *t);
+void tool_key_items_free(struct tool_key_items *items);
+bool tool_key_is_pattern(const char *item);
+
+bool tool_is_folder(const char *path); /* false for NULL */
+/* A filter for scandir() that selects the requests of a folder. */
+struct dirent;
+int tool_is_request_file(const struct dirent *file);
+
+#define TOOL_KEYS_OPT(needed)                                                                      \
+    {                                                                                              \
+        .name = "key", .arg = TOOL_TEXT, .meta = "KEY", .required = (needed), .repeats = true,     \
+        .unless = "descriptor",                                                                    \
+        .help = "a key's name, descriptor file or LUKS2 container, or a pattern such as 'web-*'"   \
+    }
+
+#endif
