@@ -2,6 +2,7 @@
 #include "tools/audit.h"
 #include "platform/platform.h"
 #include "tools/audit_key.h"
+#include "tools/cli/keys.h"
 #include "platform/input/input.h"
 
 #include <inttypes.h>
@@ -228,9 +229,19 @@ static const struct tool_opt receipt_opts[] = {
     {0},
 };
 
+/* clang-format off */
+#define HISTORY_OPTS \
+    TOOL_KEYS_OPT(true), \
+    {.name = "all", .arg = TOOL_FLAG, .help = "instead of --key: every named or tracked key"}, \
+    {.name = "since", .arg = TOOL_TIME, .meta = "TIME", .help = "leave out earlier events"}, \
+    {.name = "by", .arg = TOOL_TEXT, .meta = "NAME", .repeats = true, \
+     .help = "only what this member or principal requested or approved"}, \
+    AUDIT_CALLER_OPTS
+/* clang-format on */
+
 static const struct tool_opt compare_opts[] = {AUDIT_KEY_OPTS(true), {0}};
 static const struct tool_opt follow_opts[] = {
-    AUDIT_KEY_OPTS(true),
+    HISTORY_OPTS,
     {.name = "every",
      .arg = TOOL_NUMBER,
      .meta = "S",
@@ -246,7 +257,7 @@ static const struct tool_opt follow_opts[] = {
     {0},
 };
 static const struct tool_opt read_opts[] = {
-    AUDIT_KEY_OPTS(true),
+    HISTORY_OPTS,
     {.name = "save",
      .arg = TOOL_FILE,
      .meta = "FOLDER",

@@ -1,93 +1,45 @@
 /* pleiad audit follow: what happens to a key, a line of JSON each, as soon as it is proved. */
 #include "platform/platform.h"
 #include "tools/audit.h"
+#include "tools/audit/positions.h"
 #include "tools/audit_key.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-enum { STATE_MAX = 16 << 20, LINE_BYTES = 8192, EVERY_S = 60, TURN_S = 60 };
+enum { LINE_BYTES = 8192, EVERY_S = 60, TURN_S = 60 };
 
 struct following {
     struct audit_key k;
     pl_err told[PL_VAULTS_MAX]; /* why a vault was silent when last asked; a change is a line */
-    struct pl_wr others;        /* lines of the state that are not about this key */
+    struct audit_positions positions;
 };
 
 /* ---- where it was ---------------------------------------------------------------------------- */
 
-/* Lines of "vault_id handle index size root", the last two of its log's head; there may be some of
- * other keys, and of vaults that the key has no more. */
-static bool word(struct pl_span *rest, struct pl_span *out)
-{
-    const uint8_t *end = memchr(rest->p, ' ', rest->n);
-    const size_t n = end ? (size_t)(end - rest->p) : 0;
-    *out = pl_span(rest->p, n);
-    *rest = end ? pl_span_sub(*rest, n + 1, rest->n - n - 1) : *rest;
-    return end;
-}
-
-static pl_err load_line(struct following *f, struct pl_span line)
-{
-    const struct pl_span whole = line;
-    struct pl_span part[4];
-    uint64_t next;
-    struct pl_head kept;
-    for (int i = 0; i < 4; i++)
-        PL_REQUIRE(word(&line, &part[i]), AUDIT_STATE);
-    PL_REQUIRE(pl_undecimal(&next, part[2]) == PL_OK &&
-                   pl_undecimal(&kept.size, part[3]) == PL_OK &&
-                   line.n == 2 * sizeof(kept.root.v) &&
-                   pl_unhex(kept.root.v, sizeof(kept.root.v), line) == PL_OK,
-               AUDIT_STATE);
-    for (size_t i = 0; i < f->k.info->vaults; i++) {
-        const struct audit_vault *v = &f->k.vault[i];
-        if (!pl_span_is(part[0], v->id) || !pl_span_is(part[1], v->handle))
-            continue;
-        return pl_audit_seek(f->k.reader, i, next, kept.size, kept.root.v);
-    }
-    pl_wr_bytes(&f->others, whole);
-    pl_wr_str(&f->others, "\n");
-    return PL_OK;
-}
-
 static pl_err load(struct following *f, const char *path)
 {
-    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(STATE_MAX);
-    pl_err e = path ? pl_file_read(&text, path, STATE_MAX) : PL_OK;
-    if (pl_err_code(e) == PL_E_FILE_MISSING)
-        return PL_OK;
-    PL_TRY(e);
-    struct pl_span rest = pl_wr_span(&text);
-    while (rest.n) {
-        const uint8_t *end = memchr(rest.p, '\n', rest.n);
-        PL_REQUIRE(end, AUDIT_STATE);
-        size_t n = (size_t)(end - rest.p);
-        PL_TRY(load_line(f, pl_span(rest.p, n)));
-        rest = pl_span_sub(rest, n + 1, rest.n - n - 1);
+    struct audit_position *at;
+    PL_TRY(audit_positions_load(&f->positions, path));
+    for (size_t i = 0; i < f->k.info->vaults; i++) {
+        PL_TRY(audit_position_of(&at, &f->positions, &f->k.info->vault[i]));
+        PL_TRY(pl_audit_seek(f->k.reader, i, at->next, at->size, at->root));
     }
     return PL_OK;
 }
 
-/* After the lines have left: what was not noted is told again, nothing is left out. */
-static pl_err save(const struct following *f, const char *path)
+static pl_err save(struct following *f, const char *path)
 {
-    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(STATE_MAX);
-    PL_TRY(tool_out_end());
-    pl_wr_bytes(&w, pl_wr_span(&f->others));
+    struct audit_position *at;
     for (size_t i = 0; i < f->k.info->vaults; i++) {
-        const struct audit_vault *v = &f->k.vault[i];
-        char line[256], root[2 * PL_SHA256_BYTES + 1];
-        const struct pl_audit_position *at = pl_audit_tell(f->k.reader, i);
-        pl_hex(root, PL_ARR(at->root));
-        snprintf(line, sizeof(line), "%s %s %" PRIu64 " %" PRIu64 " %s\n", v->id, v->handle,
-                 at->next, at->size, root);
-        pl_wr_str(&w, line);
+        const struct pl_audit_position *now = pl_audit_tell(f->k.reader, i);
+        PL_TRY(audit_position_of(&at, &f->positions, &f->k.info->vault[i]));
+        at->next = now->next;
+        at->size = now->size;
+        memcpy(at->root, now->root, sizeof(at->root));
     }
-    PL_TRY(pl_wr_end(&w));
-    return path ? pl_file_write(path, pl_wr_span(&w), 0600, PL_FILE_REPLACE) : PL_OK;
+    return audit_positions_save(&f->positions, path);
 }
 
 /* ---- lines ----------------------------------------------------------------------------------- */
@@ -118,6 +70,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     if (strcmp(m->kind, "AUDIT") == 0)
         return PL_OK;
     pl_jw_open(&j, '{');
+    put(&j, "approved_by", m->approved_by != NULL, m->approved_by);
     put(&j, "approvers", m->approvers != NULL, m->approvers);
     put(&j, "ceremony", m->ceremony != NULL, m->ceremony);
     put(&j, "counter_back", m->counter_back != NULL, m->counter_back);
@@ -127,6 +80,7 @@ static pl_err take(void *ctx, const struct pl_audit_entry *m)
     audit_put_count(&j, m->index);
     put(&j, "kind", true, m->kind);
     put_time(&j, "latest", m->latest_s != 0, m->latest_s);
+    put(&j, "member", m->member != NULL, m->member);
     put(&j, "op", true, m->op);
     put(&j, "operation", m->operation != NULL, m->operation);
     put(&j, "principals", m->principals != NULL, m->principals);
@@ -190,8 +144,9 @@ static pl_err follow(struct following *f, struct tool *t)
 int audit_follow(struct tool *t)
 {
     static struct following f;
+    if (audit_is_merged(t))
+        return audit_merged(t, true);
     f.k.options = PL_AUDIT_OPTIONS(.proved_only = true, .patience_s = TURN_S);
-    f.others = pl_wr_heap(STATE_MAX);
     int code = audit_key_open(&f.k, t);
     if (code < 0) {
         pl_err e = follow(&f, t);
@@ -199,7 +154,7 @@ int audit_follow(struct tool *t)
             pl_err_code(e) == PL_E_AUDIT_STATE ? tool_text(t, "state") : tool_text(t, "descriptor");
         code = tool_job_done(t, &f.k.s.j, what, e);
     }
-    pl_wr_free(&f.others);
+    audit_positions_free(&f.positions);
     audit_key_close(&f.k);
     return code;
 }

@@ -34,8 +34,9 @@ PL_CHECKED pl_err audit_key_read(struct audit_key *k, size_t i, audit_take *take
 PL_CHECKED pl_err audit_key_read_all(struct audit_key *k, audit_take *take, void *ctx);
 
 /* The options that audit_key_open reads. */
-#define AUDIT_KEY_OPTS(needed)                                                                     \
-    TOOL_KEY_OPT(needed), TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT,          \
+#define AUDIT_KEY_OPTS(needed) TOOL_KEY_OPT(needed), AUDIT_CALLER_OPTS
+#define AUDIT_CALLER_OPTS                                                                          \
+    TOOL_DESCRIPTOR_OPT, TOOL_OWN_ANCHOR_OPT, TOOL_PINNED_NAME_OPT,                                \
         {.name = "patience",                                                                       \
          .arg = TOOL_NUMBER,                                                                       \
          .meta = "S",                                                                              \

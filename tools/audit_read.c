@@ -31,8 +31,14 @@ static pl_err show(struct reading *r, const struct pl_audit_entry *m)
     tool_cellf(&r->table, "%.8s", r->k->vault[m->vault].id);
     tool_cellf(&r->table, "%" PRIu64, m->index);
     tool_cellf(&r->table, "%.*s", PL_TIME_LEN, when);
-    tool_cell(&r->table, m->text);
-    tool_cell(&r->table, m->principals ? m->principals : "");
+    char cell[2 * AUDIT_WORDS];
+    snprintf(cell, sizeof(cell), "%s%s%s", m->text, m->approved_by ? "; approved by " : "",
+             m->approved_by ? m->approved_by : "");
+    tool_cell(&r->table, cell);
+    const char *by = m->principals ? m->principals : "";
+    if (m->member)
+        snprintf(cell, sizeof(cell), "%s%steam/%s", by, *by ? "," : "", m->member);
+    tool_cell(&r->table, m->member ? cell : by);
     tool_cell(&r->table, m->rule ? m->rule : "");
     tool_cell(&r->table, m->receipt ? "yes" : "not yet");
     tool_cell(&r->table, m->reason ? m->reason : "");
@@ -115,7 +121,9 @@ static void put_member(struct pl_wr *w, const char *name, const char *text)
 static void put_entry(struct pl_wr *w, const struct pl_audit_entry *m)
 {
     pl_wr_bytes(w, pl_span(m->json.p, m->json.n - 1));
+    put_member(w, "approved_by", m->approved_by);
     put_member(w, "ceremony", m->ceremony);
+    put_member(w, "member", m->member);
     put_member(w, "operation", m->operation);
     put_member(w, "reason", m->reason);
     put_member(w, "step", m->step);
@@ -168,6 +176,8 @@ int audit_read(struct tool *t)
                                                "BY",    "RULE",  "PROVED", "REASON"};
     static struct audit_key k;
     const char *folder = tool_text(t, "save");
+    if (audit_is_merged(t))
+        return audit_merged(t, false);
     int code = audit_key_open(&k, t);
     pl_err e = code < 0 && folder ? make_folder(folder) : PL_OK;
     if (e != PL_OK)

@@ -186,8 +186,7 @@ static pl_err take_page(const struct visit *x, const struct pl_api_key_log *m, b
             return PL_OK;
         }
         if (x->each)
-            PL_TRY(pl_entry_deliver(x->reader->admin->info.vault[x->i].handle, entry, x->i, x->each,
-                                    x->arg));
+            PL_TRY(pl_entry_deliver(x->reader->admin, entry, x->i, x->each, x->arg));
         v->position.entries++;
         v->position.unproved += !entry->has_receipt;
         v->page = v->delivered = entry->index + 1;

@@ -32,7 +32,7 @@ struct pl_audit_reader {
 PL_CHECKED pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],
                                  const struct pl_api_key_log_entry *m);
 /* Calls `each` with the entry. NET_CANCELLED if it returns false. */
-PL_CHECKED pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
+PL_CHECKED pl_err pl_entry_deliver(const struct pl_admin *admin,
                                    const struct pl_api_key_log_entry *m, size_t vault,
                                    pl_audit_callback *each, void *arg);
 

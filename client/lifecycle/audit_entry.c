@@ -1,6 +1,8 @@
 /* One log entry: checking the vault's description of it, and presenting it to the caller. */
 #include "client/lifecycle/audit.h"
+#include "client/vault_list/team.h"
 #include "ledger/ledger.h"
+#include "platform/input/input.h"
 #include "policy/denial.h"
 #include "vault/vault.h"
 
@@ -120,15 +122,46 @@ static void write_reason(char out[static PL_DENIAL_TEXT], const struct pl_entry_
 
 static const char *optional(bool has, const char *text) { return has ? text : NULL; }
 
-pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
-                        const struct pl_api_key_log_entry *m, size_t vault, pl_audit_callback *each,
-                        void *arg)
+/* If the key has had several names, the last one before the entry counts. */
+static void name_member(struct pl_audit_entry *entry, const struct pl_anchor *anchor,
+                        const uint8_t key[static 32])
+{
+    const struct pl_roster *newest = pl_anchor_roster(anchor);
+    for (size_t i = 0; newest && i < anchor->list->chain.n; i++) {
+        const struct pl_roster *roster = anchor->list->chain.roster[i];
+        const struct pl_roster_member *member = pl_roster_by_key(roster, key);
+        if (member && (!entry->member || roster->m.date <= entry->when_s))
+            entry->member = member->name;
+    }
+    entry->former = entry->member != NULL;
+    for (size_t i = 0; newest && entry->former && i < newest->m.members.n; i++)
+        entry->former = strcmp(newest->m.members.v[i].name, entry->member) != 0;
+}
+
+static const char *approving_members(char out[static TEXT_SIZE], const char *approvers)
+{
+    const struct pl_span prefix = PL_LIT("team/");
+    struct pl_wr w = pl_wr_fixed(out, TEXT_SIZE - 1);
+    for (struct pl_span name; pl_text_item(&name, &approvers, ",");) {
+        if (name.n <= prefix.n || memcmp(name.p, prefix.p, prefix.n) != 0)
+            continue;
+        pl_wr_str(&w, w.n ? "," : "");
+        pl_wr_bytes(&w, pl_span_sub(name, prefix.n, name.n - prefix.n));
+    }
+    out[w.n] = '\0';
+    return optional(w.n > 0, out);
+}
+
+pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_log_entry *m,
+                        size_t vault, pl_audit_callback *each, void *arg)
 {
     struct pl_wr json PL_CLEANUP(pl_wr_free) = pl_wr_heap(JSON_MAX);
     char text[TEXT_SIZE], summary[TEXT_SIZE], reason[PL_DENIAL_TEXT];
     struct pl_entry_said said;
     char operation[2 * sizeof(said.operation) + 1];
-    PL_TRY(read_payload(&said, handle, m));
+    char caller[2 * sizeof(said.caller) + 1], approved_by[TEXT_SIZE];
+    PL_TRY(read_payload(&said, admin->info.vault[vault].handle, m));
+    pl_hex(caller, PL_ARR(said.caller));
     write_reason(reason, &said);
     PL_TRY(pl_api_write_key_log_entry(&json, m));
     write_text(text, m, &said, m->has_times);
@@ -137,7 +170,7 @@ pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
     if (said.has_operation)
         (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), ", operation %s",
                        operation);
-    const struct pl_audit_entry entry = {
+    struct pl_audit_entry entry = {
         .vault = vault,
         .index = m->index,
         .earliest_s = m->has_earliest ? m->earliest : 0,
@@ -163,7 +196,12 @@ pl_err pl_entry_deliver(const uint8_t handle[static PL_HANDLE_BYTES],
         .operation = optional(said.has_operation, operation),
         .ceremony = said.ceremony,
         .step = said.step,
+        .caller = optional(said.has_caller, caller),
+        .approved_by = approving_members(approved_by, optional(m->has_approvers, m->approvers)),
+        .of_vault = said.of_vault,
     };
+    if (said.has_caller)
+        name_member(&entry, admin->key.anchor, said.caller);
     PL_REQUIRE(each(arg, &entry), NET_CANCELLED);
     return PL_OK;
 }

@@ -31,6 +31,7 @@ static bool keep(void *arg, const struct pl_audit_entry *e)
     pl_jw_key(&j, "index");
     pl_jw_u64(&j, e->index);
     pl_put_text(&j, "kind", e->kind);
+    pl_put_text(&j, "member", e->member);
     pl_put_text(&j, "op", e->op);
     pl_put_text(&j, "principals", e->principals);
     pl_jw_key(&j, "proved");

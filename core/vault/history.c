@@ -53,7 +53,10 @@ bool pl_entry_about(struct pl_entry_said *out, const struct pl_entry *entry,
         .times = counted ? ch.count : 0,
         .version = ch.use.version,
         .has_input = ch.use.has_input,
+        .has_caller = ch.has_key && !counted,
+        .of_vault = !own,
     };
+    memcpy(out->caller, ch.caller, sizeof(out->caller));
     memcpy(out->input, ch.use.input, sizeof(out->input));
     out->has_operation = ch.use.has_operation;
     memcpy(out->operation, ch.use.operation, sizeof(out->operation));

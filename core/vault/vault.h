@@ -401,6 +401,9 @@ struct pl_entry_said {
     bool has_target;
     uint8_t target[32];  /* a transfer: the vault that it went to */
     struct pl_span gone; /* and the ids, of 32 bytes each, of the holders that it declared gone */
+    bool has_caller;
+    uint8_t caller[32]; /* the SPKI hash of the key of the connection */
+    bool of_vault;      /* it concerns every key of the vault */
 };
 /* When it happened; false: it does not say until when. */
 bool pl_entry_when(struct pl_interval *out, const struct pl_entry *entry);

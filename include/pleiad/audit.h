@@ -53,6 +53,13 @@ struct pl_audit_entry {
     const char *operation;
     /* A step of a threshold key's ceremony, such as "reshare" and "commit". */
     const char *ceremony, *step;
+    const char *caller; /* the SPKI hash of the connection's key, in hex */
+    /* The member of the team who has or had that key. Rosters keep every former administrator, but
+     * another former member only if they were one when the administrators changed. */
+    const char *member;
+    const char *approved_by; /* the members among `approvers`, with commas between them */
+    bool former;             /* the newest roster does not have that member */
+    bool of_vault;           /* it concerns every key of the vault, such as a backup */
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */
@@ -90,8 +97,8 @@ PL_API_CHECKED pl_err pl_audit_seek(struct pl_audit_reader *reader, size_t vault
 /* Reads every vault, and returns a JSON array with one object for each: `vault_id`, `endpoint`,
  * `error` ("" if all of its entries verified), `entries` and `omitted`. `entries` has the newest
  * `limit` (0: 1000; at most 100000), each with `index`, `kind`, `op`, `text` and `proved`, and
- * where known `when`, `error`, `reason`, `principals`, `approvers` and `rule`. RECOVER_FEW if no
- * vault could be read. */
+ * where known `when`, `error`, `reason`, `principals`, `member`, `approvers` and `rule`.
+ * RECOVER_FEW if no vault could be read. */
 PL_API_CHECKED pl_err pl_admin_history(struct pl_admin *admin, size_t limit,
                                        struct pl_hsm_result **out);
 

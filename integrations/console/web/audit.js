@@ -39,7 +39,7 @@ const spaced = (list) => list.replace(/,\s*/g, ', ');
 const cells = (entry) => [
   [el('span', entry.error ? 'text-bad' : '', sentence(entry.text)),
     entry.reason && el('p', 'faint', sentence(entry.reason)), entry.rule && el('p', 'faint', `Rule: ${entry.rule}`)],
-  [spaced(entry.principals || '\u2013'), entry.approvers && el('p', 'faint', `approved by ${spaced(entry.approvers)}`)],
+  [spaced(entry.member || entry.principals || '\u2013'), entry.approvers && el('p', 'faint', `approved by ${spaced(entry.approvers)}`)],
   el('span', 'nowrap', entry.when ? date(entry.when) : '\u2013'),
   el('code', 'faint nowrap', `${short(entry.vault)} #${entry.index}`),
   entry.proved ? badge('good', 'Verified') : badge('plain', 'Pending')];
@@ -56,7 +56,7 @@ function drawHistory(root, logs) {
   const draw = (limit) => {
     const words = search.value.trim().toLowerCase();
     const matches = rows.filter(KINDS[kind.selectedIndex][2]).filter((entry) => entry.vault.startsWith(vault.value)
-      && [entry.text, entry.reason, entry.op, entry.error, entry.principals, entry.approvers, entry.rule].join(' ').toLowerCase().includes(words));
+      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.approvers, entry.rule].join(' ').toLowerCase().includes(words));
     fill(list, matches.length
       ? el('section', 'card flush', table(['Event', 'By', 'When', 'Vault', 'Proof'], matches.slice(0, limit).map(cells), 'log'))
       : empty('audit', 'No entry matches', 'Change the filters to see more.'),

@@ -82,7 +82,7 @@ interface Snapshot {
 
 interface LogEntry {
   index: number; op?: string; text: string; proved: boolean;
-  when?: string; error?: string; reason?: string; principals?: string; approvers?: string; rule?: string;
+  when?: string; error?: string; reason?: string; member?: string; principals?: string; approvers?: string; rule?: string;
 }
 interface VaultLog { vault_id: string; endpoint: string; error: string; omitted: number; entries: LogEntry[] }
 

@@ -1,0 +1,444 @@
+/* pleiad audit read and follow, for several keys or with a filter: one history of acts. */
+#include "base/message.h"
+#include "platform/input/input.h"
+#include "platform/platform.h"
+#include "tools/audit.h"
+#include "tools/audit/positions.h"
+#include "tools/audit/sources.h"
+#include "tools/audit_key.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+    EVERY_S = 60,
+    FORMER_S = 3600,      /* a replaced descriptor of a busy key is read this long */
+    BATCH = 50000,        /* entries that a follower takes from one copy before it prints */
+    EVENTS_MAX = 2000000, /* that `read` can sort */
+    PROBLEMS_MAX = 64 << 20,
+    LINE_BYTES = 8192,
+};
+
+/* What one pass over the logs has learnt of a vault. */
+struct vault {
+    uint8_t id[PL_ID_BYTES];
+    pl_err silent; /* NULL: it is still asked */
+    bool checked;  /* its log was compared with the last checkpoint */
+};
+
+struct history {
+    struct tool *t;
+    bool follows;
+    struct pl_hsm *hsm;
+    struct audit_sources sources;
+    struct audit_positions positions;
+    struct audit_events ready;
+    struct pl_wr problems, earlier; /* JSON lines, of this pass and of the last */
+    struct vault vault[2 * PL_VAULTS_MAX];
+    size_t vaults;
+    bool unreachable, incomplete, has_more, matched;
+};
+
+/* One source in one pass. */
+struct reading {
+    struct history *h;
+    struct audit_source *source;
+    struct pl_admin *admin;
+    struct pl_audit_reader *reader;
+    struct audit_events events;
+    pl_err fatal;
+    size_t taken;
+    struct {
+        uint64_t next; /* behind the last entry with a receipt */
+        pl_err error;
+    } at[PL_VAULTS_MAX];
+};
+
+static void history_end(struct history *h)
+{
+    audit_sources_free(&h->sources);
+    audit_positions_free(&h->positions);
+    audit_events_free(&h->ready);
+    pl_wr_free(&h->problems);
+    pl_wr_free(&h->earlier);
+    pl_hsm_close(h->hsm);
+}
+
+static void reading_end(struct reading *r)
+{
+    audit_events_free(&r->events);
+    pl_audit_close(r->reader);
+    pl_admin_close(r->admin);
+}
+
+/* ---- Problems -------------------------------------------------------------------------------- */
+
+static bool has_line(const struct pl_wr *lines, struct pl_span line)
+{
+    return lines->n && memmem(lines->p, lines->n, line.p, line.n);
+}
+
+/* Prints a problem of a key, a vault or both, once for as long as it lasts. */
+static pl_err report(struct history *h, const char *key, const uint8_t *vault, const char *problem,
+                     const char *text)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(LINE_BYTES);
+    struct pl_jw j = pl_jw(&w);
+    char id[2 * PL_ID_BYTES + 1] = "";
+    if (vault)
+        pl_hex(id, pl_span(vault, PL_ID_BYTES));
+    pl_jw_open(&j, '{');
+    audit_put_text(&j, "key", key);
+    audit_put_text(&j, "problem", problem);
+    audit_put_text(&j, "state", text);
+    audit_put_text(&j, "vault_id", vault ? id : NULL);
+    pl_jw_close(&j, '}');
+    PL_TRY(pl_wr_end(&w));
+    if (has_line(&h->problems, pl_wr_span(&w)))
+        return PL_OK;
+    pl_wr_bytes(&h->problems, pl_wr_span(&w));
+    pl_wr_str(&h->problems, "\n");
+    if (h->follows || h->t->json)
+        return has_line(&h->earlier, pl_wr_span(&w)) ? PL_OK : tool_json(h->t, pl_wr_span(&w));
+    tool_note(h->t, "%s%s%s%.8s%s%s [%s]", key ? key : "", key ? ": " : "", vault ? "vault " : "",
+              id, vault ? ": " : "", text, problem);
+    return PL_OK;
+}
+
+static pl_err report_error(struct history *h, const char *key, const uint8_t *vault, pl_err why)
+{
+    char text[AUDIT_WORDS];
+    if (why == PL_OK)
+        return PL_OK;
+    h->incomplete = true;
+    h->unreachable |= tool_exit_of(pl_err_code(why)) != TOOL_REFUSED;
+    (void)snprintf(text, sizeof(text), "%s: %s",
+                   key || vault ? "its log is not read to the end" : "keys may be missing",
+                   pl_error_text(why));
+    return report(h, key, vault, pl_error_name(why), text);
+}
+
+/* Prints the problems of the last pass that this one did not meet. */
+static pl_err report_resolved(struct history *h)
+{
+    for (size_t at = 0; at < h->earlier.n;) {
+        const uint8_t *start = h->earlier.p + at, *end = memchr(start, '\n', h->earlier.n - at);
+        const struct pl_span line = pl_span(start, (size_t)(end - start));
+        if (!has_line(&h->problems, line))
+            printf("{\"resolved\":%.*s}\n", (int)line.n, (const char *)line.p);
+        at += line.n + 1;
+    }
+    pl_wr_free(&h->earlier);
+    h->earlier = h->problems;
+    h->problems = pl_wr_heap(PROBLEMS_MAX);
+    return pl_wr_end(&h->earlier);
+}
+
+/* ---- Entries --------------------------------------------------------------------------------- */
+
+/* Whether a list of GROUP/NAME has this principal, with or without its group. */
+static bool lists(const char *principals, const char *name)
+{
+    const size_t n = strlen(name);
+    for (struct pl_span one; pl_text_item(&one, &principals, ",");)
+        if (one.n >= n && memcmp(one.p + one.n - n, name, n) == 0 &&
+            (one.n == n || one.p[one.n - n - 1] == '/'))
+            return true;
+    return false;
+}
+
+static bool is_by(const struct pl_audit_entry *m, const char *name)
+{
+    const char *member = strncmp(name, "team/", 5) == 0 ? name + 5 : name;
+    return lists(m->member, member) || lists(m->principals, name) || lists(m->approvers, name) ||
+           (m->caller && strlen(name) >= 8 && strncmp(m->caller, name, strlen(name)) == 0);
+}
+
+/* Reading the log is logged too, so showing those entries would never end. */
+static bool is_selected(const struct tool *t, const struct pl_audit_entry *m)
+{
+    const char *name;
+    if (strcmp(m->kind, "AUDIT") == 0 || (m->when_s && m->when_s < tool_time(t, "since", 0)))
+        return false;
+    for (unsigned i = 0; (name = tool_nth(t, "by", i)); i++)
+        if (is_by(m, name))
+            return true;
+    return !tool_text(t, "by");
+}
+
+static bool take(void *arg, const struct pl_audit_entry *m)
+{
+    struct reading *r = arg;
+    struct history *h = r->h;
+    if (is_selected(h->t, m)) {
+        if (h->follows && r->taken++ == BATCH) {
+            h->has_more |= m->receipt != NULL;
+            return false;
+        }
+        h->matched = true;
+        r->fatal = h->follows || h->ready.n + r->events.n < EVENTS_MAX
+                       ? audit_events_add(&r->events, m, r->source->name, pl_admin_key(r->admin))
+                       : PL_FAIL(AUDIT_LONG);
+    }
+    if (m->receipt)
+        r->at[m->vault].next = m->index + 1;
+    return r->fatal == PL_OK;
+}
+
+/* ---- One copy -------------------------------------------------------------------------------- */
+
+/* If the table is full, its last row serves all further vaults in turn. */
+static struct vault *vault_of(struct history *h, const uint8_t id[static PL_ID_BYTES])
+{
+    for (size_t i = 0; i < h->vaults; i++)
+        if (memcmp(h->vault[i].id, id, PL_ID_BYTES) == 0)
+            return &h->vault[i];
+    h->vaults += h->vaults < sizeof(h->vault) / sizeof(*h->vault);
+    struct vault *v = &h->vault[h->vaults - 1];
+    *v = (struct vault){0};
+    memcpy(v->id, id, PL_ID_BYTES);
+    return v;
+}
+
+/* Checks that the vault's log extends the largest checkpoint that any of its keys has seen. */
+static pl_err check_growth(struct reading *r, size_t i, struct audit_position *own)
+{
+    const struct audit_positions *all = &r->h->positions;
+    const struct audit_position *largest = own;
+    for (const struct audit_position *at = all->at; at < all->at + all->n; at++)
+        if (at->size > largest->size && memcmp(at->vault_id, own->vault_id, PL_ID_BYTES) == 0)
+            largest = at;
+    PL_TRY(pl_audit_seek(r->reader, i, own->next, largest->size, largest->root));
+    PL_TRY(pl_audit_check_growth(r->reader, i));
+    own->size = pl_audit_tell(r->reader, i)->size;
+    memcpy(own->root, pl_audit_tell(r->reader, i)->root, sizeof(own->root));
+    return PL_OK;
+}
+
+static pl_err report_archive(struct history *h, const struct vault *v, int64_t archived_s)
+{
+    char text[128], when[PL_TIME_LEN + 1];
+    if (archived_s <= tool_time(h->t, "since", 0))
+        return PL_OK;
+    pl_time_format(when, archived_s);
+    (void)snprintf(text, sizeof(text), "events before %s were archived, and may be missing", when);
+    return report(h, NULL, v->id, "ARCHIVED", text);
+}
+
+static pl_err read_copy(struct reading *r, size_t i)
+{
+    const struct pl_descriptor_place *copy = &pl_admin_key(r->admin)->vault[i];
+    struct history *h = r->h;
+    struct vault *v = vault_of(h, copy->place.vault_id);
+    struct audit_position *position;
+    PL_TRY(audit_position_of(&position, &h->positions, copy));
+    PL_TRY(pl_audit_seek(r->reader, i, position->next, 0, NULL));
+    r->at[i].next = position->next;
+    r->taken = 0;
+    const pl_err why = v->silent ? v->silent : pl_audit_read(r->reader, i, take, r);
+    PL_TRY(r->fatal);
+    r->at[i].error = r->taken > BATCH ? PL_OK : why;
+    if (pl_code_is_silence(pl_err_code(r->at[i].error))) {
+        v->silent = why;
+        return report_error(h, NULL, v->id, why);
+    }
+    if (h->follows && !v->checked)
+        PL_TRY(report_error(h, NULL, v->id, check_growth(r, i, position)));
+    v->checked = true;
+    return report_archive(h, v, pl_audit_tell(r->reader, i)->archived_s);
+}
+
+/* ---- One key --------------------------------------------------------------------------------- */
+
+/* A vault denies the log of a copy that it has destroyed. Another may have left for good. */
+static bool is_gone(const struct reading *r, size_t i)
+{
+    const uint8_t *id = pl_admin_key(r->admin)->vault[i].place.vault_id;
+    const struct pl_place *listed;
+    if (pl_err_code(r->at[i].error) == PL_E_DENIED)
+        return true;
+    for (size_t k = 0; (listed = pl_hsm_vault_at(r->h->hsm, k)); k++)
+        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
+            return false;
+    return r->at[i].error != PL_OK && !r->source->listed;
+}
+
+/* One line for a cause that all vaults of the key share. */
+static pl_err report_refusals(const struct reading *r)
+{
+    const struct pl_descriptor_info *key = pl_admin_key(r->admin);
+    bool same = true;
+    for (size_t i = 0; i < key->vaults; i++)
+        same &= pl_err_code(r->at[i].error) == pl_err_code(r->at[0].error);
+    for (size_t i = 0; i < key->vaults; i++) {
+        const uint8_t *vault = same ? NULL : key->vault[i].place.vault_id;
+        if (!r->source->listed && is_gone(r, i))
+            PL_TRY(report(r->h, r->source->name, vault, "GONE",
+                          "it was destroyed or moved, and its last entries can no longer be read"));
+        else if (same || !pl_code_is_silence(pl_err_code(r->at[i].error)))
+            PL_TRY(report_error(r->h, r->source->name, vault, r->at[i].error));
+    }
+    return PL_OK;
+}
+
+/* Held entries are read again in the next pass. If their copy is gone by then, they are printed
+ * from memory without a receipt. */
+static pl_err hold_back(struct reading *r)
+{
+    const struct pl_descriptor_info *key = pl_admin_key(r->admin);
+    struct audit_events *before = &r->source->held;
+    int64_t now_s;
+    PL_TRY(pl_clock_wall(&now_s));
+    for (size_t i = 0; i < before->n; i++)
+        before->event[i].held = !is_gone(r, before->event[i].vault);
+    PL_TRY(audit_events_move(&r->h->ready, before));
+    audit_events_merge(&r->events);
+    audit_events_hold(&r->events, now_s);
+    PL_TRY(audit_events_move(&r->h->ready, &r->events));
+    audit_events_free(before);
+    *before = r->events;
+    r->events = (struct audit_events){0};
+    for (size_t i = 0; i < before->n; i++)
+        if (before->event[i].index < r->at[before->event[i].vault].next)
+            r->at[before->event[i].vault].next = before->event[i].index;
+    r->source->listed_s = r->source->listed ? now_s : r->source->listed_s;
+    r->source->finished &= before->n == 0 || now_s - r->source->listed_s > FORMER_S;
+    for (size_t i = 0; i < key->vaults; i++) {
+        struct audit_position *position;
+        PL_TRY(audit_position_of(&position, &r->h->positions, &key->vault[i]));
+        position->next = r->at[i].next;
+        r->source->finished &= r->at[i].error == PL_OK || is_gone(r, i);
+    }
+    return PL_OK;
+}
+
+static pl_err open_source(struct reading *r)
+{
+    const struct audit_source *s = r->source;
+    const char *name = tool_text(r->h->t, "name");
+    const unsigned patience_s = (unsigned)tool_number(r->h->t, "patience", 0);
+    PL_TRY(s->error);
+    PL_TRY(pl_admin_load(&r->admin, r->h->hsm, s->descriptor.p, s->descriptor.n,
+                         s->named && !name ? s->name : name));
+    return pl_audit_open(&r->reader, r->admin, &PL_AUDIT_OPTIONS(.patience_s = patience_s));
+}
+
+static pl_err read_source(struct history *h, struct audit_source *source)
+{
+    struct reading r PL_CLEANUP(reading_end) = {.h = h, .source = source, .fatal = PL_OK};
+    const pl_err why = open_source(&r);
+    source->finished = !source->listed;
+    if (why != PL_OK)
+        return source->listed ? report_error(h, source->name, NULL, why) : PL_OK;
+    for (size_t i = 0; i < pl_admin_key(r.admin)->vaults; i++)
+        PL_TRY(read_copy(&r, i));
+    PL_TRY(report_refusals(&r));
+    source->finished &= !h->has_more;
+    return h->follows ? hold_back(&r) : audit_events_move(&h->ready, &r.events);
+}
+
+/* ---- The commands ---------------------------------------------------------------------------- */
+
+/* A new handle has the newest roster. After an error, the old one stays in use. */
+static pl_err connect_again(struct history *h)
+{
+    const struct tool *t = h->t;
+    const char *folder = tool_home_name(t), *anchor = tool_text(t, "anchor");
+    const bool is_app = tool_job_who(t, TOOL_OWNER) == TOOL_APP;
+    const struct pl_app_config app = {.client_key = tool_text(t, "identity"), .no_tee = !is_app};
+    struct pl_hsm *hsm;
+    if (h->hsm && is_app) /* a process is measured only once */
+        return PL_OK;
+    PL_TRY(pl_hsm_open(&hsm,
+                       &PL_HSM_CONFIG(.folder = anchor && !tool_exists(folder) ? NULL : folder,
+                                      .anchor = anchor, .as_owner = !is_app && !app.client_key,
+                                      .app = &app, .connections = 1,
+                                      .deadline_ms = (unsigned)tool_number(t, "deadline", 5000))));
+    pl_hsm_close(h->hsm);
+    h->hsm = hsm;
+    return PL_OK;
+}
+
+static pl_err read_pass(struct history *h)
+{
+    h->vaults = 0;
+    h->has_more = false;
+    PL_TRY(report_error(h, NULL, NULL, audit_sources_update(&h->sources, h->t, h->hsm)));
+    if (h->sources.secrets)
+        PL_TRY(report(h, NULL, NULL, "KV", "the logs of KV secrets are not included"));
+    for (size_t i = 0; i < h->sources.n; i++) {
+        tool_progress(h->t, "reading logs", i, h->sources.n);
+        PL_TRY(read_source(h, &h->sources.source[i]));
+        if (h->follows && h->ready.n >= BATCH)
+            PL_TRY(audit_events_print(&h->ready, h->t, true));
+    }
+    tool_progress_end(h->t);
+    return audit_events_print(&h->ready, h->t, h->follows || h->t->json);
+}
+
+static uint64_t distance_read(const struct history *h)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < h->positions.n; i++)
+        sum += h->positions.at[i].next;
+    return sum;
+}
+
+static pl_err follow(struct history *h)
+{
+    const struct timespec pause = {.tv_sec = (time_t)tool_number(h->t, "every", EVERY_S)};
+    const char *state = tool_text(h->t, "state");
+    PL_TRY(audit_positions_load(&h->positions, state));
+    for (;;) {
+        const uint64_t before = distance_read(h);
+        PL_TRY(read_pass(h));
+        PL_TRY(report_resolved(h));
+        PL_TRY(audit_positions_save(&h->positions, state));
+        if (h->has_more && distance_read(h) != before)
+            continue;
+        if (tool_flag(h->t, "once"))
+            return PL_OK;
+        nanosleep(&pause, NULL);
+        PL_TRY(report_error(h, NULL, NULL, connect_again(h)));
+    }
+}
+
+bool audit_is_merged(const struct tool *t)
+{
+    return tool_flag(t, "all") || tool_text(t, "since") || tool_text(t, "by") || tool_many_keys(t);
+}
+
+static int begin(struct history *h)
+{
+    const struct tool *t = h->t;
+    if (tool_flag(t, "all") && tool_key_given(t))
+        return tool_usage(t, "give either --key or --all");
+    if (tool_nth_if_taken(t, "save", 0))
+        return tool_usage(t, "--save takes one key, without --since and --by");
+    pl_err e = tool_flag(t, "all") ? PL_OK : tool_key_items_read(&h->sources.items, t);
+    if (e != PL_OK)
+        return tool_fail(t, "--key", e);
+    e = connect_again(h);
+    return e == PL_OK ? -1 : tool_use_fail(t, NULL, e);
+}
+
+int audit_merged(struct tool *t, bool follows)
+{
+    struct history h PL_CLEANUP(history_end) = {
+        .t = t, .follows = follows, .problems = pl_wr_heap(PROBLEMS_MAX)};
+    const int code = begin(&h);
+    if (code >= 0)
+        return code;
+    const pl_err e = follows ? follow(&h) : read_pass(&h);
+    if (e != PL_OK)
+        return tool_fail(t, ferror(stdout) ? "standard output" : tool_nth_if_taken(t, "state", 0),
+                         e);
+    if (!follows && !h.matched && tool_text(t, "by"))
+        tool_note(t, "no entry names %s as its caller or approver", tool_text(t, "by"));
+    if (!h.incomplete)
+        return TOOL_DONE;
+    (void)fflush(stdout);
+    tool_note(t, "this history is incomplete, because some logs could not be read");
+    return h.unreachable ? TOOL_UNREACHABLE : TOOL_REFUSED;
+}

@@ -1,0 +1,137 @@
+#include "tools/audit/sources.h"
+#include "pleiad/inventory.h"
+#include "pleiad/luks.h"
+#include "tools/audit_key.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
+static void free_health(struct pl_health **h) { pl_health_free(*h); }
+
+static void source_free(struct audit_source *source)
+{
+    free(source->name);
+    pl_wr_free(&source->descriptor);
+    audit_events_free(&source->held);
+}
+
+void audit_sources_free(struct audit_sources *s)
+{
+    for (size_t i = 0; i < s->n; i++)
+        source_free(&s->source[i]);
+    free(s->source);
+    tool_key_items_free(&s->items);
+}
+
+static pl_err add(struct audit_sources *s, const char *name, struct pl_span descriptor, bool named,
+                  pl_err error)
+{
+    for (size_t i = 0; i < s->n; i++)
+        if (strcmp(s->source[i].name, name) == 0 &&
+            pl_span_eq(pl_wr_span(&s->source[i].descriptor), descriptor)) {
+            s->source[i].listed = true;
+            s->source[i].error = error;
+            return PL_OK;
+        }
+    struct audit_source *more = audit_grow(s->source, s->n, sizeof(*more));
+    PL_REQUIRE(more, NO_MEMORY);
+    s->source = more;
+    struct audit_source *source = &more[s->n];
+    *source = (struct audit_source){.name = strdup(name),
+                                    .descriptor = pl_wr_heap(TOOL_FILE_MAX),
+                                    .error = error,
+                                    .named = named,
+                                    .listed = true};
+    PL_REQUIRE(source->name, NO_MEMORY);
+    s->n++;
+    pl_wr_bytes(&source->descriptor, descriptor);
+    return pl_wr_end(&source->descriptor);
+}
+
+/* `key` is a name or the path of a descriptor. */
+static pl_err add_key(struct audit_sources *s, struct pl_hsm *hsm, const char *key)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    char path[PL_HSM_PATH_SIZE];
+    bool named = false;
+    pl_err e = pl_hsm_key_find(path, &named, hsm, key);
+    if (e == PL_OK)
+        e = tool_read(&text, path, TOOL_FILE_MAX);
+    return add(s, key, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named, e);
+}
+
+static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm,
+                          const char *pattern)
+{
+    struct pl_hsm_result *names PL_CLEANUP(free_result) = NULL;
+    bool matches = false;
+    PL_TRY(pl_hsm_folder_list(&names, tool_home_name(t)));
+    for (size_t i = 0; i < pl_hsm_result_count(names); i++) {
+        const char *name = pl_hsm_result_bytes(pl_hsm_result_item(names, i), NULL);
+        if (fnmatch(pattern, name, 0) != 0)
+            continue;
+        matches = true;
+        PL_TRY(add_key(s, hsm, name));
+    }
+    return matches || !s->items.n ? PL_OK
+                                  : add(s, pattern, PL_LIT(""), true, PL_FAIL(NAME_UNKNOWN));
+}
+
+/* Disks and applications keep their own descriptors, of which the inventory has copies. */
+static pl_err add_tracked(struct audit_sources *s, struct pl_hsm *hsm)
+{
+    struct pl_health *inventory PL_CLEANUP(free_health) = NULL;
+    const struct pl_key_health *item;
+    PL_TRY(pl_inventory_take(&inventory, hsm, NULL));
+    s->secrets = 0;
+    for (size_t i = 0; (item = pl_health_key(inventory, i)); i++) {
+        s->secrets += item->is_path;
+        if (item->descriptor.n)
+            PL_TRY(add(s, item->name, tool_span(item->descriptor), false, PL_OK));
+    }
+    return PL_OK;
+}
+
+/* For one key, --descriptor is its file, or a copy of what a disk's header has. */
+static pl_err add_only_key(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    const char *given = tool_key_given(t);
+    if (!pl_luks_is_container(given))
+        return add_key(s, hsm, given);
+    PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
+    return add(s, given, pl_wr_span(&text), false, PL_OK);
+}
+
+static pl_err add_selected(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
+{
+    if (!s->items.n) {
+        PL_TRY(add_matches(s, t, hsm, "*"));
+        return add_tracked(s, hsm);
+    }
+    if (!tool_many_keys(t))
+        return add_only_key(s, t, hsm);
+    for (size_t i = 0; i < s->items.n; i++) {
+        const char *item = s->items.item[i];
+        PL_TRY(tool_key_is_pattern(item) ? add_matches(s, t, hsm, item) : add_key(s, hsm, item));
+    }
+    return PL_OK;
+}
+
+pl_err audit_sources_update(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        s->source[i].listed = false;
+        if (s->source[i].finished)
+            source_free(&s->source[i]);
+        else
+            s->source[kept++] = s->source[i];
+    }
+    s->n = kept;
+    const pl_err synced = pl_hsm_sync(hsm, NULL);
+    PL_TRY(add_selected(s, t, hsm));
+    return !s->items.n || s->items.has_pattern ? synced : PL_OK;
+}
