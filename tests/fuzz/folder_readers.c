@@ -1,31 +1,19 @@
 #include "folder_readers.h"
 #include "fuzz.h"
+#include "tools/audit/positions.h"
 
-/* The readers in these two files are private. */
+/* The reader in this file is private. */
 #include "client/records/sync_all.c" // NOLINT(bugprone-suspicious-include)
-#include "tools/audit_follow.c"      // NOLINT(bugprone-suspicious-include)
-
-FUZZ_DOUBLE(pl_err, pl_audit_seek,
-            (struct pl_audit_reader * reader, size_t vault, uint64_t next, uint64_t size,
-             const uint8_t root[32]))
-{
-    (void)reader, (void)next, (void)size;
-    FUZZ_CHECK(vault == 0 && root);
-    return PL_OK;
-}
 
 void fuzz_read_positions(void)
 {
-    static const struct pl_descriptor_info key = {.vaults = 1};
-    static struct following f = {.k = {.info = &key, .vault = {{.id = "id", .handle = "handle"}}}};
+    struct audit_positions positions PL_CLEANUP(audit_positions_free) = {0};
     static struct pl_sync_order order;
     static struct pass pass = {.order = &order, .reg.n = 2};
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CURSORS_BYTES);
     FUZZ_CHECK(read_cursors(&text, &pass) == PL_OK && pass.listing.cursor[0] <= PL_U53_MAX);
-    f.others = pl_wr_heap(STATE_MAX);
-    if (load(&f, "follow.state") == PL_OK)
-        FUZZ_CHECK(!f.others.n || f.others.p[f.others.n - 1] == '\n');
-    pl_wr_free(&f.others);
+    FUZZ_CHECK(pl_err_code(audit_positions_load(&positions, "follow.state")) != PL_E_BUG);
+    FUZZ_CHECK(!positions.n == !positions.at);
 }
 
 void fuzz_read_signature(struct pl_span signature)

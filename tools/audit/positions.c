@@ -1,7 +1,6 @@
 #include "tools/audit/positions.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
-#include "tools/audit_key.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -11,7 +10,7 @@ enum { FILE_MAX = 64 << 20, LINE_SIZE = 256, WORDS = 5 };
 
 static pl_err add(struct audit_positions *p, const struct audit_position *at)
 {
-    struct audit_position *more = audit_grow(p->at, p->n, sizeof(*more));
+    struct audit_position *more = reallocarray(p->at, p->n + 1, sizeof(*more));
     PL_REQUIRE(more, NO_MEMORY);
     p->at = more;
     p->at[p->n++] = *at;
