@@ -283,13 +283,14 @@ static const char *member_of(char out[static AUDIT_WORDS], const struct audit_ev
 
 static void put_caller(struct tool_table *table, const struct audit_event *event)
 {
-    char text[AUDIT_WORDS];
+    char text[AUDIT_WORDS], list[AUDIT_WORDS];
+    const char *principals = member_of(list, event, "principals");
+    const char *workload = strstr(principals, ",for/"); /* on whose behalf an agent asked */
     const bool former = pl_json_member(pl_span_str(event->json), "former").n > 0;
     if (*member_of(text, event, "member")) {
-        tool_cellf(table, "%s%s", text, former ? " (former)" : "");
+        tool_cellf(table, "%s%s%s", text, former ? " (former)" : "", workload ? workload : "");
         return;
     }
-    const char *principals = member_of(text, event, "principals");
     if (event->caller)
         tool_cellf(table, "%s%s(key %.8s)", principals, *principals ? " " : "", event->caller);
     else
