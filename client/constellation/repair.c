@@ -294,6 +294,8 @@ static bool repair_records(struct repair *r)
     struct pl_left failure = {.error = pl_sync_all(r->run.hsm, &order)};
     snprintf(failure.text, sizeof(failure.text), "%s", pl_hsm_detail());
     r->run.synced = failure.error == PL_OK;
+    if (order.pinned)
+        report(&j, PL_REPAIR_ACTION, "record", NULL, "pin names to their keys", NULL);
     if (order.filled.copied)
         report(&j, PL_REPAIR_ACTION, "record", NULL, COPIES_RECORDS, NULL);
     if (failure.error != PL_OK)

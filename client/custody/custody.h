@@ -108,6 +108,12 @@ struct pl_location {
     unsigned failed;            /* scratch space of pl_custody_left() */
 };
 
+/* The commitment ties a copy to its key's name. */
+static inline struct pl_span pl_stated_commitment(struct pl_span envelope)
+{
+    return pl_json_member(pl_json_member(envelope, "statement"), "commitment");
+}
+
 struct pl_custody {
     struct pl_run *run;
     struct pl_custody_order order;
@@ -119,12 +125,13 @@ struct pl_custody {
     bool outside;           /* it is known to have no record */
     struct pl_stored stored;
     struct pl_wanted wanted;
-    bool records;     /* the caller is the owner, and holds the lock */
-    bool creating;    /* the key has never had all its replicas */
-    bool marked;      /* DESCRIPTOR.hand-over exists */
-    bool old_journal; /* DESCRIPTOR.replicate exists */
-    bool reshared;    /* the file has a later generation than the descriptor that the caller gave */
-    bool moved;       /* it names other vaults than that one */
+    struct pl_wr commitments; /* of the copies in its verified descriptors, as JSON strings */
+    bool records;             /* the caller is the owner, and holds the lock */
+    bool creating;            /* the key has never had all its replicas */
+    bool marked;              /* DESCRIPTOR.hand-over exists */
+    bool old_journal;         /* DESCRIPTOR.replicate exists */
+    bool reshared; /* the file has a later generation than the descriptor that the caller gave */
+    bool moved;    /* it names other vaults than that one */
     bool was_finished; /* the descriptor already has the recorded transfer */
     bool surveyed;     /* and no copy has lost access since */
     struct pl_plan plan;

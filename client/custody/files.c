@@ -64,6 +64,7 @@ static pl_err add_formers(void *arg, const char *path, bool temporary)
         struct pl_place place;
         struct pl_copy *copy;
         pl_place_of(&place, &d.m.vaults.v[i]);
+        pl_wr_bytes(&c->commitments, pl_stated_commitment(d.m.vaults.v[i].statement));
         PL_TRY(pl_custody_add(&copy, c, &place, d.m.vaults.v[i].handle));
         if (copy->role == PL_ROLE_UNRECORDED && !copy->successor)
             copy->role = PL_ROLE_FORMER;

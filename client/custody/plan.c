@@ -129,6 +129,8 @@ static bool may_serve(const struct pl_copy *c)
 /* Deletes a copy, or freezes it if the caller may only do that. */
 static struct pl_action remove_copy(struct pl_copy *c, bool destroy)
 {
+    if (c->unproven && c->state != PL_COPY_DELETED)
+        return may_serve(c) ? act(PL_DO_FREEZE, c, NULL) : nothing;
     if (c->state == PL_COPY_DELETED)
         return destroy ? act(PL_DO_DESTROY, c, NULL) : nothing;
     if (!pl_copy_is_live(c) && !may_serve(c))

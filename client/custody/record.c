@@ -18,6 +18,7 @@ static void forget_copies(struct pl_custody *c)
     c->plan.n = 0;
     pl_wanted_free(&c->wanted);
     pl_wr_free(&c->ids);
+    pl_wr_free(&c->commitments);
     pl_wr_free(&c->profiles);
 }
 
@@ -112,6 +113,7 @@ static pl_err add_holder(struct pl_custody *c, size_t i)
     const struct pl_api_listed_vault *next =
         pl_anchor_locate(&now, c->run->anchor, &c->stored.d, i);
     pl_place_of(&place, v);
+    pl_wr_bytes(&c->commitments, pl_stated_commitment(v->statement));
     PL_TRY(pl_custody_add(&copy, c, next ? &place : &now, v->handle));
     copy->role = PL_ROLE_HOLDER;
     memcpy(pl_location_of(c, copy)->entry, v->vault_id, PL_ID_BYTES);
@@ -133,6 +135,10 @@ static pl_err add_former(struct pl_custody *c, const struct pl_api_former_copy *
     struct pl_copy *copy;
     memcpy(place.vault_id, f->vault_id, PL_ID_BYTES);
     snprintf(place.endpoint, sizeof(place.endpoint), "%s", f->endpoint);
+    /* Any administrator can write another key's handle into a team's wanted state. */
+    if (c->plan.of_team && !pl_plan_has_own_handles(&c->plan) &&
+        memcmp(f->handle, pl_wanted_id(&c->stored.d), sizeof(f->handle)) != 0)
+        return PL_OK;
     PL_TRY(pl_custody_add(&copy, c, &place, f->handle));
     if (copy->role == PL_ROLE_UNRECORDED)
         copy->role = PL_ROLE_FORMER;
@@ -263,6 +269,7 @@ pl_err pl_custody_load(struct pl_custody *c)
                                .insists = c->order.insists,
                                .copy = c->plan.copy};
     c->ids = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    c->commitments = pl_wr_heap(PL_DESCRIPTOR_MAX);
     pl_wr_bytes(&c->ids, pl_span(pl_wanted_id(d), 16));
     for (size_t i = 0; i < d->m.vaults.n; i++)
         PL_TRY(add_holder(c, i));

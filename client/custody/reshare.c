@@ -156,6 +156,21 @@ static bool is_outdated(struct pl_reshare *r, struct pl_span next)
            memcmp(old.common_sha256, fresh.common_sha256, sizeof(old.common_sha256)) != 0;
 }
 
+static pl_err recover_secret(struct pl_secret *out, struct pl_reshare *r);
+
+/* Any administrator can put DESCRIPTOR.next into a team's record, and this caller's write would
+ * give those shares the name. The new ones are read first, so that a refusal spends no approval. */
+static bool may_be_forged(struct pl_reshare *r, struct pl_span next)
+{
+    struct pl_secret old PL_CLEANUP(pl_secret_free) = {0};
+    struct pl_secret fresh PL_CLEANUP(pl_secret_free) = {0};
+    const struct pl_recover_order key = pl_reshare_key(r, next);
+    if (!pl_sync_has_pins(r->c->record))
+        return false;
+    return pl_recover(r->o.exporter ? r->o.exporter : r->app, &key, &fresh, &r->ignored) != PL_OK ||
+           recover_secret(&old, r) != PL_OK || old.n != fresh.n || !pl_ct_eq(old.p, fresh.p, old.n);
+}
+
 static pl_err resume_commit(struct pl_reshare *r)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
@@ -169,7 +184,8 @@ static pl_err resume_commit(struct pl_reshare *r)
     PL_TRY(pl_descriptor_read(&next, r->app, pl_wr_span(&text)));
     const bool stored = memcmp(next.m.split_id, m->split_id, sizeof(m->split_id)) == 0;
     if (!stored && (next.m.generation != m->generation + 1 || is_outdated(r, pl_wr_span(&text)) ||
-                    !has_k_active(r, pl_wr_span(&text), (unsigned)next.m.k, &r->ignored)))
+                    !has_k_active(r, pl_wr_span(&text), (unsigned)next.m.k, &r->ignored) ||
+                    may_be_forged(r, pl_wr_span(&text))))
         return abandon(r, r->next.final);
     r->outcome.resumed = r->outcome.changed = true;
     if (!stored)

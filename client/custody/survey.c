@@ -53,6 +53,14 @@ static enum pl_copy_state state_of(const struct pl_observed *o, bool owner)
     return o->error == PL_OK ? PL_COPY_HIDDEN : PL_COPY_UNKNOWN;
 }
 
+/* Any administrator can put another key's handle into a team's record, for a member who may delete
+ * that key. Only its vault can say under which name a copy was created. */
+static bool is_of_this_name(const struct pl_custody *c, const struct pl_observed *o)
+{
+    const struct pl_span own = pl_stated_commitment(o->key.statement);
+    return own.n && c->commitments.n && memmem(c->commitments.p, c->commitments.n, own.p, own.n);
+}
+
 static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed *fresh)
 {
     struct pl_observed *o = &pl_location_of(c, copy)->seen;
@@ -62,6 +70,7 @@ static void take(struct pl_custody *c, struct pl_copy *copy, struct pl_observed 
     const bool described = o->error == PL_OK;
     copy->state = state_of(o, c->plan.owner);
     copy->gone = copy->state == PL_COPY_UNKNOWN && !is_listed(c, copy);
+    copy->unproven = described && c->plan.of_team && !is_of_this_name(c, o);
     copy->pending = described && o->key.pending;
     copy->derives = described && o->key.custody == PL_API_CUSTODY_REPLICATED;
     copy->version = pl_observed_version(o);

@@ -1,6 +1,6 @@
 /* Key handles: a verified descriptor, and the public keys seen so far. */
 #include "client/hsm/hsm.h"
-#include "client/vault_list/list.h"
+#include "client/vault_list/team.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -105,7 +105,9 @@ static pl_err add_replica(struct pl_hsm_key *key, struct pl_crypto *c,
     if (successor) /* the statement is its predecessor's */
         replica->signer.type = PL_PUB_NONE;
     PL_TRY(pl_parse(&parsed, PL_API_key_statement, &m, text));
-    if (m.has_public_key && m.has_version)
+    /* A pin vouches for the first public key. A writer of the record could invent later ones. */
+    if (m.has_public_key && m.has_version &&
+        (m.version == 1 || !pl_roster_has_annex(pl_anchor_roster(key->hsm->anchor))))
         pl_hsm_learn(key, (uint32_t)m.version, m.public_key);
     key->exportable = m.exportable;
     key->fault_check = m.fault_check;

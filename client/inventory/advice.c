@@ -353,6 +353,26 @@ static void advise_on_roster(struct advisor *a)
                    "");
 }
 
+static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
+{
+    struct pl_problem p = {.status = e->contest ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
+    if (e->pins == PL_PINS_DISPUTED)
+        say(&p, "",
+            "the name is disputed between the keys of %s; the quorum deletes the wrong one with "
+            "`pleiad key delete --key FILE`, from an administrator's keys/",
+            e->contest);
+    else if (e->pins == PL_PINS_CONTESTED)
+        say(&p, REPAIR,
+            "the name is contested: %s wrote a record without its key, which readers ignore",
+            e->contest);
+    else if (e->key.unpinned && pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor)))
+        say(&p, REPAIR,
+            "the name is not pinned at every holder, so one administrator might give it to another "
+            "key");
+    if (*p.text)
+        add(a, e->key.name, p);
+}
+
 static bool awaits_restore(const struct pl_roster *roster, const uint8_t vault_id[static 32])
 {
     for (size_t i = 0; i < roster->m.lost.n; i++)
@@ -434,6 +454,8 @@ pl_err pl_health_advise(struct pl_health *h)
         PL_EACH_PART(e, h->entry[i])
             if (pl_problem_of(&p, e))
                 add(a, h->entry[i]->key.name, p);
+    for (size_t i = 0; i < h->entries; i++)
+        advise_on_name(a, h->entry[i]);
     advise_on_leftovers(a);
     advise_on_roster(a);
     h->summary.advice = advice;

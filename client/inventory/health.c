@@ -163,10 +163,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         pl_api_custody_word(n > 1 ? pl_kind_row(e->kind)->custody : PL_API_CUSTODY_IN_VAULT);
     if (d->type == PL_KEY_RAW_SHARE)
         e->key.item_class = pl_span_zero(PL_ARR(d->m.bound)) ? PL_ITEM_SECRET : PL_ITEM_DISK;
-    e->lineage.generation = d->m.generation;
-    memcpy(e->lineage.id, pl_wanted_id(d), sizeof(e->lineage.id));
-    memcpy(e->lineage.key_id, d->m.key_id, sizeof(e->lineage.key_id));
-    memcpy(e->lineage.bound, d->m.bound, sizeof(e->lineage.bound));
+    e->lineage = pl_descent_of(d);
     return PL_OK;
 }
 

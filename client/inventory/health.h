@@ -7,6 +7,8 @@
 #include "client/base/steps.h"
 #include "client/inventory/survey.h"
 #include "client/kinds/kinds.h"
+#include "client/records/lineage.h"
+#include "client/records/register.h"
 #include "client/records/wanted.h"
 #include "pleiad/inventory.h"
 
@@ -88,12 +90,6 @@ struct pl_copy_health {
     enum pl_presence presence;
 };
 
-/* What ties the descriptors of one key together. */
-struct pl_lineage {
-    uint8_t id[16], key_id[32], bound[32];
-    uint64_t generation;
-};
-
 /* An item, or a part of one. */
 struct pl_health_entry {
     struct pl_key_health key; /* first */
@@ -101,7 +97,9 @@ struct pl_health_entry {
     enum pl_custody_kind kind;
     struct pl_need need;
     unsigned total; /* how many copies it should have */
-    struct pl_lineage lineage;
+    struct pl_descent lineage;
+    enum pl_pin_state pins;
+    const char *contest;    /* who has contested or disputed its name; NULL: nobody */
     const char *source;     /* the name of its record or file; NULL outside an inventory */
     bool reshared;          /* it is tracked, and so are later shares of it */
     bool superseded;        /* and its own were frozen on request */

@@ -1,6 +1,7 @@
 /* Reading descriptors from the team's records and from the folder. Whatever is damaged becomes an
  * item of unknown health. It then explains no copy, so its copies count as unaccounted. */
 #include "client/inventory/sources.h"
+#include "client/records/pins.h"
 #include "client/records/bundle.h"
 #include "client/vault_list/team.h"
 
@@ -208,15 +209,9 @@ static void mention_bundle(struct pl_sources *s, struct pl_named *named, const s
 /* The member who made a record is the one who can reshare its secret. */
 static void set_maker(struct pl_health_entry *e, struct pl_sources *s, const struct pl_value *v)
 {
-    const struct pl_roster *roster = pl_anchor_roster(s->reader->reg.anchor);
-    struct pl_register_caller by;
-    e->key.maker = "";
-    for (size_t i = 0; !*e->key.maker && i < roster->m.members.n; i++)
-        if (pl_register_caller(&by, s->report->crypto, roster, &roster->member[i]) == PL_OK &&
-            memcmp(by.maker, v->maker, sizeof(by.maker)) == 0) {
-            e->key.maker = pl_health_text(s->report, "%s", roster->member[i].name);
-            e->by_admin = by.admin;
-        }
+    const struct pl_roster_member *maker = pl_register_member(&s->reader->reg, v->maker);
+    e->key.maker = maker ? pl_health_text(s->report, "%s", maker->name) : "";
+    e->by_admin = maker && maker->role == PL_API_ROLE_ADMIN;
 }
 
 static pl_err take_key(struct pl_sources *s, struct pl_named *named, const struct pl_value *v,
@@ -296,6 +291,63 @@ static void on_newer(void *arg, const struct pl_value *v)
         set_maker(named->recorded, s, v);
 }
 
+/* A pull has left an administrator this file. */
+static const char *rival_text(const struct pl_sources *s, const struct pl_value *v)
+{
+    uint8_t digest[PL_SHA256_BYTES] = {0};
+    char id[2 * PL_STORE_ID_BYTES + 1];
+    s->report->no_memory |= pl_sha256_one(s->report->crypto, digest,
+                                          pl_payload_file(v->payload, PL_STORE_KEY)) != PL_OK;
+    pl_hex(id, pl_span(digest, PL_STORE_ID_BYTES));
+    return pl_health_text(s->report, "%s (%s.key.kept-%s)",
+                          pl_register_name(&s->reader->reg, v->maker), v->name, id);
+}
+
+/* The item of a contested name is the pinned key. */
+static pl_err take_pins(struct pl_sources *s, const char *name)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_pins *pins = &cell.pins;
+    memcpy(cell.name, name, sizeof(cell.name));
+    if (pl_register_read(&s->reader->reg, &cell) != PL_OK || pins->state < PL_PINS_CONTESTED)
+        return PL_OK;
+    on_newer(s, pins->key);
+    PL_TRY(s->failure ? s->failure : PL_OK);
+    struct pl_health_entry *e = pl_sources_find(s, name)->recorded;
+    if (!e)
+        return PL_OK;
+    e->fresh = false;
+    e->pins = pins->state;
+    e->contest =
+        pins->state == PL_PINS_DISPUTED
+            ? pl_health_text(s->report, "%s and %s", rival_text(s, &pins->key[0]),
+                             rival_text(s, &pins->key[1]))
+            : pl_health_text(s->report, "%s", pl_register_name(&s->reader->reg, pins->writer));
+    return PL_OK;
+}
+
+static pl_err take_doubted(struct pl_sources *s)
+{
+    for (size_t i = 0; s->listing.vaults && i < s->listing.names; i++)
+        if (pl_listed_is_doubted(s->listing.name[i]))
+            PL_TRY(take_pins(s, s->listing.name[i]->name));
+    return PL_OK;
+}
+
+void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named)
+{
+    const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
+    struct pl_health_entry *e = named->recorded;
+    if (!e || !listed || e->key.outside || e->fresh ||
+        pl_kv_name_kind(pl_span_str(named->name)) != PL_KV_OTHER)
+        return;
+    PL_EACH_HOLDER(c, e)
+        for (size_t i = 0; c->presence == PL_HELD && i < s->reader->reg.n; i++)
+            e->key.unpinned |=
+                ((s->listing.vaults & ~listed->pinned) >> i & 1) &&
+                memcmp(s->reader->reg.vault_id[i], c->vault->place.vault_id, PL_ID_BYTES) == 0;
+}
+
 /* A listing that reaches no vault leaves listing.vaults empty, which the caller reports. */
 static pl_err list_records(struct pl_sources *s)
 {
@@ -329,6 +381,7 @@ pl_err pl_sources_reread(struct pl_sources *s)
     const struct pl_register *reg = &s->reader->reg;
     s->rereading = true;
     PL_TRY(l->vaults ? list_records(s) : PL_OK);
+    PL_TRY(take_doubted(s));
     const bool founded = l->mark.ballot.serial != 0;
     const int spare = __builtin_popcountll(l->vaults) -
                       (int)pl_kind_row(PL_KIND_RECORD)->need(1, (unsigned)reg->n).to_use;

@@ -48,6 +48,8 @@ void pl_sources_free(struct pl_sources *s);
 PL_CHECKED pl_err pl_sources_read(struct pl_sources *s);
 /* Reads the records that have changed since, and notes what could not be read. */
 PL_CHECKED pl_err pl_sources_reread(struct pl_sources *s);
+/* Sets key.unpinned of the name's recorded entry, once that has been matched with the holdings. */
+void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named);
 struct pl_named *pl_sources_find(const struct pl_sources *s, const char *name);
 /* The entry of one descriptor of the folder, which may be damaged. *out is NULL if the file no
  * longer exists. `s` may be NULL. */

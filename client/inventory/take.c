@@ -29,12 +29,8 @@ static pl_err add_item(struct pl_health *h, const struct pl_named *named, struct
 /* Whether both are of one key, or `later` has later shares under the same name and binding. */
 static bool continues(const struct pl_health_entry *later, const struct pl_health_entry *e)
 {
-    const struct pl_lineage *a = &later->lineage, *b = &e->lineage;
-    if (later->damaged || e->damaged)
-        return false;
-    return memcmp(a->id, b->id, sizeof(a->id)) == 0 ||
-           (a->generation > b->generation && memcmp(a->key_id, b->key_id, sizeof(a->key_id)) == 0 &&
-            memcmp(a->bound, b->bound, sizeof(a->bound)) == 0);
+    return !later->damaged && !e->damaged &&
+           pl_kin_continues(pl_kinship(&e->lineage, &later->lineage));
 }
 
 /* A value that its path does not name is garbage, provided that the path's record was read. */
@@ -58,6 +54,7 @@ static pl_err add_name(struct pl_sources *s, struct pl_named *named)
     else if (local && named->removed)
         local->wanted_state = "destroyed";
     PL_TRY(add_item(s->report, named, named->recorded));
+    pl_sources_note_unpinned(s, named);
     return add_item(s->report, named, named->local);
 }
 

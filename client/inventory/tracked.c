@@ -97,13 +97,12 @@ static pl_err verify(struct pl_hsm *hsm, struct pl_bytes descriptor)
 static pl_err check_new(struct pl_hsm *hsm, const struct pl_descriptor *d, const char *label)
 {
     struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    const struct pl_descent lineage = pl_descent_of(d);
     PL_TRY(pl_inventory_take(&h, hsm, NULL));
     for (size_t i = 0; i < h->entries; i++) {
         const struct pl_health_entry *e = h->entry[i];
-        const bool same = memcmp(e->lineage.id, pl_wanted_id(d), ID_BYTES) == 0;
-        const bool reshared = e->key.outside && e->lineage.generation != d->m.generation &&
-                              memcmp(e->lineage.key_id, d->m.key_id, sizeof(d->m.key_id)) == 0 &&
-                              memcmp(e->lineage.bound, d->m.bound, sizeof(d->m.bound)) == 0;
+        const enum pl_kinship kin = pl_kinship(&e->lineage, &lineage);
+        const bool same = kin == PL_KIN_SAME, reshared = e->key.outside && pl_kin_is_reshared(kin);
         if (same && !e->key.outside)
             return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                                   "this is the named key %s, which needs no tracking", e->key.name);

@@ -38,6 +38,8 @@ bool pl_bundle_has_key(const struct pl_bundle *b);
 PL_CHECKED pl_err pl_bundle_write(struct pl_wr *out, const struct pl_bundle *b);
 /* A payload that is not valid counts as one without files. */
 PL_CHECKED pl_err pl_bundle_parse(struct pl_bundle *out, struct pl_crypto *c, struct pl_span text);
+/* One file of a payload, as pl_bundle_parse() would find it; empty if there is none. */
+struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind);
 /* Leaves of a record that no administrator has written only what cannot make a repair delete,
  * unfreeze or change a policy. */
 PL_CHECKED pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c);

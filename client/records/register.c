@@ -1,6 +1,6 @@
 /* Reading and swapping the value of one name. */
 #include "base/message.h"
-#include "client/records/register.h"
+#include "client/records/pins.h"
 #include "client/vault_list/team.h"
 
 #include <stdio.h>
@@ -11,20 +11,28 @@
  * majority cannot be had otherwise. */
 enum { ATTEMPTS = 8, FAIR_ATTEMPTS = 3, FAIR_ROUND = 1 << 30 };
 
-void pl_cell_free(struct pl_cell *cell) { pl_value_free(&cell->value); }
+void pl_cell_free(struct pl_cell *cell)
+{
+    pl_value_free(&cell->value);
+    pl_pins_free(&cell->pins);
+}
 
-/* The answers of one exchange. Each member but `value` and `error` is a set of vaults. */
+/* The answers of one exchange. Each integer is a set of vaults. */
 struct votes {
     struct pl_asked x;
     uint64_t answered, granted, pending, by_admin, altered;
     struct pl_value value[PL_VAULTS_MAX]; /* the name's, or else the mark */
     pl_err error[PL_VAULTS_MAX];
+    struct pl_shown_pin pin[]; /* one for each vault */
 };
 
 static void votes_free(struct votes **v)
 {
-    for (size_t i = 0; *v && i < PL_VAULTS_MAX; i++)
+    for (size_t i = 0; *v && i < PL_VAULTS_MAX; i++) {
         pl_value_free(&(*v)->value[i]);
+        if ((*v)->x.vaults >> i & 1)
+            pl_value_free(&(*v)->pin[i].value);
+    }
     if (*v)
         pl_asked_free(&(*v)->x);
     free(*v);
@@ -32,7 +40,7 @@ static void votes_free(struct votes **v)
 
 static struct votes *votes_new(const struct pl_register *reg)
 {
-    struct votes *v = calloc(1, sizeof(*v));
+    struct votes *v = calloc(1, sizeof(*v) + reg->n * sizeof(*v->pin));
     for (size_t i = 0; v && i < reg->n; i++)
         v->x.vaults |= UINT64_C(1) << i;
     return v;
@@ -58,6 +66,7 @@ static pl_err take_answer(struct votes *v, const struct pl_register *reg, struct
     cell->promised[i] = own ? own->promised : mark ? mark->promised : 0;
     if (mark && mark->promised > cell->dropped)
         cell->dropped = mark->promised;
+    PL_TRY(pl_pin_read(&v->pin[i], reg, i, own));
     if (shown && v->x.op != PL_REGISTER_ACCEPT) {
         PL_TRY(pl_value_open(&v->value[i], reg, i, shown));
         PL_REQUIRE(strcmp(v->value[i].name, shown == own ? cell->name : "") == 0, RECORD_ALTERED);
@@ -83,6 +92,7 @@ static pl_err ask(struct votes *v, const struct pl_register *reg, struct pl_cell
     struct pl_api_record_request m = {
         .has_address = true, .has_roster = round > 0, .has_round = round > 0, .round = round};
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
+    m.has_pins = m.pins = pl_pins_apply(reg, cell->name);
     v->x.op = round ? PL_REGISTER_PREPARE : PL_REGISTER_READ;
     for (size_t i = 0; i < reg->n; i++) {
         v->x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
@@ -208,6 +218,9 @@ pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
     cell->round = 0;
     PL_TRY(ask(v, reg, cell, 0));
     const bool any = choose(cell, v, reg, v->answered) != 0;
+    PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
+    if (cell->pins.state != PL_PINS_NONE)
+        return PL_OK;
     /* The refused value may be the only one. */
     if (!any || (cell->altered && cell->value.removed && !cell->newest))
         return too_few(v, reg, "one");
@@ -244,6 +257,7 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
     PL_REQUIRE(round <= (reg->by.admin ? UINT32_MAX : PL_ROUND_CREATOR), RECORD_DENIED);
     PL_TRY(ask(v, reg, cell, round));
     const uint64_t counted = choose(cell, v, reg, v->granted);
+    PL_TRY(pl_pins_judge(cell, reg, v->pin, v->answered | v->altered));
     const bool refused = v->answered != v->granted;
     if (!is_majority(reg, counted))
         return refused ? PL_OK : no_majority(v, reg);
@@ -255,7 +269,22 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
     return cell->round || refused ? PL_OK : e != PL_OK ? e : no_majority(v, reg);
 }
 
-/* Likewise. Afterwards the next round is the cell's too. */
+/* A value that is merely copied may be forged. It lifts no pin, and is pinned only if others agree.
+ */
+static pl_err send_value(struct pl_asked *x, const struct pl_register *reg,
+                         const struct pl_cell *cell, const struct pl_value *value, bool copied)
+{
+    struct pl_pin_order pins = {.lifts = !copied && cell->pinning};
+    if (!pl_pins_apply(reg, cell->name))
+        return pl_value_send(x, reg, value);
+    if (pins.lifts || (copied && cell->pins.state == PL_PINS_AGREE))
+        pl_pin_order_of(&pins, reg, value->payload);
+    if (cell->pinning == PL_PIN_AT_PINS)
+        pins.vaults &= ~cell->pins.vacant;
+    return pl_value_send_pinned(x, reg, value, &pins);
+}
+
+/* As prepare(). Afterwards the next round is the cell's too. */
 static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
                      const struct pl_value *value, struct pl_span sets)
 {
@@ -269,7 +298,7 @@ static pl_err accept(const struct pl_register *reg, struct pl_cell *cell,
     if (!reg->by.admin)
         memcpy(own.maker, reg->by.maker, sizeof(own.maker));
     PL_TRY(pl_value_make(&sent, &own, cell->name, sets, (struct pl_ballot){reg->by.serial, round}));
-    PL_TRY(pl_value_send(&v->x, reg, &sent));
+    PL_TRY(send_value(&v->x, reg, cell, &sent, value == &cell->value));
     take_answers(v, reg, cell);
     if (!pl_sets_covered(reg, sets, v->granted))
         return v->answered != v->granted ? PL_OK : no_majority(v, reg);

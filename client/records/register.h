@@ -41,6 +41,8 @@ struct pl_register {
     /* Sets an answer for each selected vault. The failure of a vault is no error. */
     pl_err (*exchange)(const struct pl_register *reg, struct pl_asked *x);
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */
+    /* Checks a descriptor against the anchor and a name. NULL without register_net.c. */
+    pl_err (*verify)(const struct pl_register *reg, const char *name, struct pl_span descriptor);
     void *arg;
     const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
@@ -66,15 +68,36 @@ struct pl_value {
 };
 void pl_value_free(struct pl_value *v);
 
+/* What the pins of a name say about its newest value; see pins.h. */
+struct pl_pins {
+    enum pl_pin_state {
+        PL_PINS_NONE = 0,
+        PL_PINS_AGREE,
+        PL_PINS_CONTESTED, /* the newest value does not describe the pinned key */
+        PL_PINS_DISPUTED,  /* the name is pinned to several keys */
+    } state;
+    bool too_few;                    /* no majority has answered, so a pin may have been missed */
+    uint64_t vacant;                 /* the vaults that have answered without a pin */
+    struct pl_value key[2];          /* the pinned value, and a rival; `maker` is who pinned each */
+    uint8_t writer[PL_RECORD_MAKER]; /* of the newest value; zeros if that is not known */
+};
+
 /* One name, as the vaults last showed it. Zero it and set `name`. */
 struct pl_cell {
     char name[PL_HSM_NAME_MAX + 1];
     struct pl_value value;
-    bool newest;      /* enough vaults answered to rule out a newer committed value */
-    bool committed;   /* enough of them have this one */
-    uint64_t holders; /* the vaults that have it */
-    uint64_t lacking; /* those that answer with another */
-    uint64_t altered; /* those whose answer was refused */
+    bool newest;         /* enough vaults answered to rule out a newer committed value */
+    bool committed;      /* enough of them have this one */
+    uint64_t holders;    /* the vaults that have it */
+    uint64_t lacking;    /* those that answer with another */
+    uint64_t altered;    /* those whose answer was refused */
+    struct pl_pins pins; /* as they were before the last write */
+    /* Where a new value is pinned. Set it only after checking which key that value describes. */
+    enum {
+        PL_PIN_NOWHERE = 0,
+        PL_PIN_AT_HOLDERS,
+        PL_PIN_AT_PINS /* at holders that have a pin */
+    } pinning;
 
     uint64_t round; /* that a majority has promised to this cell; 0: none */
     uint64_t promised[PL_VAULTS_MAX];
@@ -105,7 +128,11 @@ struct pl_listed {
     uint8_t id[PL_VALUE_ID];
     bool removed, joint;
     uint64_t holders;
-    uint64_t promised; /* the highest round */
+    uint64_t promised;      /* the highest round */
+    uint64_t pinned;        /* the vaults that have a pin */
+    uint64_t to_pin;        /* those that should have one; only in a fenced listing */
+    uint8_t descriptor[32]; /* its SHA-256, if the name can have pins */
+    bool doubted;           /* a pin is not of its vault's value */
 };
 
 struct pl_listing {
@@ -151,6 +178,11 @@ struct pl_listing {
  * case. */
 PL_CHECKED pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l);
 const struct pl_listed *pl_listing_find(const struct pl_listing *l, const char *name);
+/* Whether the name must be read to learn what its pins say. */
+static inline bool pl_listed_is_doubted(const struct pl_listed *l)
+{
+    return l->doubted || (l->pinned & ~l->holders);
+}
 void pl_listing_free(struct pl_listing *l);
 
 /* What is known of earlier vaults, when no vault has a mark. */
@@ -215,9 +247,16 @@ PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_re
 /* Makes *out the value `v` with this name, these sets and this round. */
 PL_CHECKED pl_err pl_value_make(struct pl_value *out, const struct pl_value *v, const char *name,
                                 struct pl_span sets, struct pl_ballot ballot);
+struct pl_pin_order;
 /* Sends such a value to x->vaults. */
 PL_CHECKED pl_err pl_value_send(struct pl_asked *x, const struct pl_register *reg,
                                 const struct pl_value *v);
+/* The same with pins, unless `pins` is NULL. */
+PL_CHECKED pl_err pl_value_send_pinned(struct pl_asked *x, const struct pl_register *reg,
+                                       const struct pl_value *v, const struct pl_pin_order *pins);
+/* pl_value_open() without checking what the value claims about its writer. */
+PL_CHECKED pl_err pl_value_decrypt(struct pl_value *out, const struct pl_register *reg,
+                                   size_t vault, const struct pl_api_record_slot *slot);
 /* Decrypts a slot, and checks that it is what its vault says. RECORD_ALTERED. Free *out in any
  * case. */
 PL_CHECKED pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t vault,

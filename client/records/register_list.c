@@ -1,6 +1,7 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
-#include "client/records/register.h"
+#include "client/records/bundle.h"
+#include "client/records/pins.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
 
@@ -87,6 +88,51 @@ static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *re
     return PL_OK;
 }
 
+static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
+
+/* A pin keeps its name listed even if the value, which is then NULL, is unreadable or dropped. */
+static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                       const struct pl_api_record_slot *slot, const struct pl_value *value)
+{
+    struct pl_shown_pin pin PL_CLEANUP(pin_free) = {0};
+    struct pl_listed *listed;
+    PL_TRY(pl_pin_read(&pin, reg, vault, slot));
+    const char *name = value ? value->name : pin.value.name;
+    if (!pin.live || !pl_pins_apply(reg, name))
+        return PL_OK;
+    PL_TRY(find_or_add(&listed, l, name));
+    listed->pinned |= UINT64_C(1) << vault;
+    listed->doubted |= !value || value->removed ||
+                       !pl_is_same_key(pl_payload_file(pin.value.payload, PL_STORE_KEY),
+                                       pl_payload_file(value->payload, PL_STORE_KEY));
+    return PL_OK;
+}
+
+static void take_newer(struct pl_listing *l, struct pl_listed *listed,
+                       const struct pl_register *reg, const struct pl_value *v)
+{
+    struct pl_pin_order order;
+    if (l->fenced && pl_pins_apply(reg, v->name)) {
+        pl_pin_order_of(&order, reg, v->payload);
+        listed->to_pin = order.vaults;
+    }
+    if (l->newer)
+        l->newer(l->arg, v);
+}
+
+/* A writer can send different values under one ballot, so the descriptors are compared too. */
+static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_register *reg,
+                                  const struct pl_value *v, int order)
+{
+    uint8_t digest[sizeof(listed->descriptor)];
+    if (!pl_pins_apply(reg, v->name))
+        return PL_OK;
+    PL_TRY(pl_sha256_one(reg->crypto, digest, pl_payload_file(v->payload, PL_STORE_KEY)));
+    listed->doubted |= order == 0 && memcmp(digest, listed->descriptor, sizeof(digest)) != 0;
+    memcpy(listed->descriptor, digest, sizeof(digest));
+    return PL_OK;
+}
+
 static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                         const struct pl_api_record_slot *slot)
 {
@@ -94,6 +140,7 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     const struct pl_value *v = &cell.value;
     struct pl_listed *listed;
     const pl_err e = pl_value_open(&cell.value, reg, vault, slot);
+    PL_TRY(take_pin(l, reg, vault, slot, e == PL_OK ? v : NULL));
     if (pl_err_code(e) == PL_E_RECORD_ALTERED || (e == PL_OK && !*v->name))
         return take_unreadable(l, reg, vault, slot);
     PL_TRY(e);
@@ -109,9 +156,12 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     memcpy(listed->id, v->id, sizeof(listed->id));
     memcpy(cell.name, v->name, sizeof(cell.name));
     cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
-    if (l->newer && order > 0)
-        l->newer(l->arg, v);
-    if (l->agreed && listed->holders == l->vaults)
+    cell.pins.too_few =
+        pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
+    PL_TRY(compare_descriptors(listed, reg, v, order));
+    if (order > 0)
+        take_newer(l, listed, reg, v);
+    if (l->agreed && listed->holders == l->vaults && !listed->doubted)
         l->agreed(l->arg, &cell);
     return PL_OK;
 }
@@ -173,7 +223,8 @@ static void lose(struct pl_listing *l, const struct pl_register *reg, size_t vau
 static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct pl_listing *l)
 {
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {.op = PL_REGISTER_LIST, .vaults = *open};
-    struct pl_api_record_request m = {.has_from = true, .has_roster = l->fenced};
+    struct pl_api_record_request m = {
+        .has_from = true, .has_pins = reg->by.pins, .pins = true, .has_roster = l->fenced};
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     for (size_t i = 0; i < reg->n; i++) {
         m.from = l->cursor[i];
@@ -239,13 +290,14 @@ struct fill {
 
 static bool is_spread(const struct fill *f, const struct pl_listed *listed)
 {
-    return !listed->joint && (listed->holders & f->l->vaults) == f->l->vaults;
+    /* Without holders it has only a pin, from which it is written again afterwards. */
+    return !listed->holders || (!listed->joint && (listed->holders & f->l->vaults) == f->l->vaults);
 }
 
 static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
 {
-    return listed->removed && !listed->joint && listed->holders == pl_first_vaults(f->reg->n) &&
-           listed->promised <= DROPPED_ROUND_MAX;
+    return listed->removed && !listed->pinned && !listed->joint &&
+           listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= DROPPED_ROUND_MAX;
 }
 
 static pl_err spread(struct fill *f, const struct pl_listed *listed)
@@ -355,7 +407,7 @@ static bool is_replaced(const struct fill *f, const struct pl_stray *s)
 {
     uint8_t address[32];
     for (size_t i = 0; i < f->l->names; i++)
-        if (!(f->l->name[i]->holders >> s->vault & 1) &&
+        if (f->l->name[i]->holders && !(f->l->name[i]->holders >> s->vault & 1) &&
             pl_register_address(address, f->reg, s->vault, f->l->name[i]->name) == PL_OK &&
             memcmp(address, s->address, sizeof(address)) == 0)
             return true;

@@ -53,6 +53,20 @@ static void pause_randomly(const struct pl_register *reg, unsigned attempt)
     poll(NULL, 0, chance % (PAUSE_MS << attempt));
 }
 
+static pl_err verify(const struct pl_register *reg, const char *name, struct pl_span descriptor)
+{
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .anchor = reg->anchor,
+                                           .name = name};
+    struct pl_descriptor_info *info = malloc(sizeof(*info));
+    PL_REQUIRE(info, NO_MEMORY);
+    const pl_err e =
+        pl_hsm_unlock(reg->arg, pl_descriptor_verify(info, pl_hsm_lock(reg->arg), &order));
+    free(info);
+    return e;
+}
+
 bool pl_register_exists(const struct pl_hsm *hsm)
 {
     const struct pl_anchor *anchor = hsm->anchor;
@@ -67,6 +81,7 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .accept_loss = reg->accept_loss,
                                 .exchange = exchange,
                                 .pause = pause_randomly,
+                                .verify = verify,
                                 .arg = hsm,
                                 .anchor = anchor,
                                 .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};

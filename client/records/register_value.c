@@ -7,7 +7,7 @@
  * so a vault can neither move a value nor make an old one look new. The zeros pad it to 1 KiB
  * without files, and otherwise to 8 KiB or a power of two above that. */
 #include "client/owner_grant.h"
-#include "client/records/register.h"
+#include "client/records/pins.h"
 #include "client/store/kv_names.h"
 
 #include <stdlib.h>
@@ -227,7 +227,7 @@ static struct binding binding_of(const uint8_t address[static 32], struct pl_bal
 }
 
 static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, size_t vault,
-                           const struct pl_value *v)
+                           const struct pl_value *v, const struct pl_pin_order *pins)
 {
     struct keys keys PL_CLEANUP(wipe_keys) = {0};
     struct pl_wr sealed PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
@@ -242,6 +242,11 @@ static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, siz
                                       .round = v->ballot.round,
                                       .has_value = true,
                                       .value = pl_wr_span(&sealed)};
+    m.has_lifts = pins != NULL;
+    m.lifts = pins && pins->lifts;
+    m.has_pin = pins && (pins->vaults >> vault & 1);
+    if (m.has_pin)
+        memcpy(m.pin, pins->handle[vault], sizeof(m.pin));
     memcpy(m.maker, v->maker, sizeof(m.maker));
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     PL_TRY(pl_register_address(m.address, reg, vault, v->name));
@@ -256,10 +261,16 @@ static pl_err write_accept(struct pl_wr *out, const struct pl_register *reg, siz
 
 pl_err pl_value_send(struct pl_asked *x, const struct pl_register *reg, const struct pl_value *v)
 {
+    return pl_value_send_pinned(x, reg, v, NULL);
+}
+
+pl_err pl_value_send_pinned(struct pl_asked *x, const struct pl_register *reg,
+                            const struct pl_value *v, const struct pl_pin_order *pins)
+{
     x->op = PL_REGISTER_ACCEPT;
     for (size_t i = 0; i < reg->n; i++)
         if (x->vaults >> i & 1)
-            PL_TRY(write_accept(&x->body[i], reg, i, v));
+            PL_TRY(write_accept(&x->body[i], reg, i, v, pins));
     return reg->exchange(reg, x);
 }
 
@@ -270,8 +281,8 @@ static bool has_true_claims(const struct pl_value *v, const struct pl_api_record
            slot->claim == (v->hold_s != PL_HOLD_FOREVER) && (!slot->claim || v->hold_s <= 86400);
 }
 
-pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t vault,
-                     const struct pl_api_record_slot *slot)
+pl_err pl_value_decrypt(struct pl_value *out, const struct pl_register *reg, size_t vault,
+                        const struct pl_api_record_slot *slot)
 {
     struct keys keys PL_CLEANUP(wipe_keys) = {0};
     const struct pl_span sealed = slot->value;
@@ -289,8 +300,15 @@ pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t
                RECORD_ALTERED);
     PL_TRY(parse(out));
     PL_TRY(pl_register_address(address, reg, vault, out->name));
-    PL_REQUIRE(memcmp(address, slot->address, sizeof(address)) == 0 && has_true_claims(out, slot),
-               RECORD_ALTERED);
+    PL_REQUIRE(memcmp(address, slot->address, sizeof(address)) == 0, RECORD_ALTERED);
+    return PL_OK;
+}
+
+pl_err pl_value_open(struct pl_value *out, const struct pl_register *reg, size_t vault,
+                     const struct pl_api_record_slot *slot)
+{
+    PL_TRY(pl_value_decrypt(out, reg, vault, slot));
+    PL_REQUIRE(has_true_claims(out, slot), RECORD_ALTERED);
     return PL_OK;
 }
 
@@ -300,7 +318,8 @@ pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
 {
     PL_TRY(answer->error);
     const size_t size = answer->n + PL_LIMIT_RECORD_BYTES +
-                        (size_t)2 * (PL_RECORD_PAGE + 1) * sizeof(struct pl_api_record_slot);
+                        (size_t)2 * (PL_RECORD_PAGE + 1) *
+                            (sizeof(struct pl_api_record_slot) + sizeof(struct pl_api_record_pin));
     memory->scratch = malloc(size);
     PL_REQUIRE(memory->scratch, NO_MEMORY);
     struct pl_arena scratch = pl_arena(memory->scratch, size);

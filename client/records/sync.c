@@ -182,6 +182,8 @@ static int64_t lease_left_s(const struct pl_sync *r)
 
 bool pl_sync_is_leased(const struct pl_sync *r) { return r && lease_left_s(r) > 0; }
 
+bool pl_sync_has_pins(const struct pl_sync *r) { return r && pl_pins_apply(&r->reg, r->cell.name); }
+
 bool pl_sync_is_current(const struct pl_sync *r) { return r->pulled && !lease_left_s(r); }
 
 static pl_err check_lease(const struct pl_sync *r)
@@ -232,7 +234,7 @@ pl_err pl_sync_overtaken(const struct pl_sync *r)
 
 static pl_err describe(struct pl_value *out, const struct pl_sync *r, const struct pl_bundle *b)
 {
-    const struct pl_value *old = &r->cell.value;
+    const struct pl_value *old = r->overruled ? r->cell.pins.key : &r->cell.value;
     const bool leased = b->lease.until_s != 0;
     out->removed = !b->n && !leased;
     out->vouched = true;
@@ -271,7 +273,42 @@ static uint64_t next_version(const struct pl_sync *r)
     struct pl_rd payload = pl_rd(r->cell.value.payload);
     const uint64_t theirs = pl_rd_be64(&payload), ours = r->cached.bundle.version;
     const uint64_t highest = theirs > ours ? theirs : ours;
+    /* A forged value hides the versions that other folders have seen. None has counted this far. */
+    if (r->overruled && highest < (uint64_t)time(NULL))
+        return (uint64_t)time(NULL);
     return highest + (highest < UINT64_MAX);
+}
+
+static bool leaves_pinned_key(const struct pl_sync *r, struct pl_span payload)
+{
+    const struct pl_pins *pins = &r->cell.pins;
+    return pins->state != PL_PINS_NONE &&
+           !pl_is_same_key(pl_payload_file(pins->key->payload, PL_STORE_KEY),
+                           pl_payload_file(payload, PL_STORE_KEY));
+}
+
+static pl_err read_pins(struct pl_sync *r)
+{
+    struct pl_cell now PL_CLEANUP(pl_cell_free) = {0};
+    memcpy(now.name, r->cell.name, sizeof(now.name));
+    PL_TRY(pl_register_read(&r->reg, &now));
+    pl_pins_free(&r->cell.pins);
+    r->cell.pins = now.pins;
+    now.pins = (struct pl_pins){0};
+    return PL_OK;
+}
+
+/* The caller must not go on to retire shares that the name still belongs to. */
+static pl_err check_lifted(struct pl_sync *r)
+{
+    PL_TRY(read_pins(r));
+    if (r->cell.pins.state < PL_PINS_CONTESTED)
+        return PL_OK;
+    (void)!pl_sync_follow(r);
+    return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                          "%s stays with its key, since only a member who may recover a secret can "
+                          "replace its shares; `pleiad repair --all` restores the record",
+                          r->cell.name);
 }
 
 static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
@@ -289,12 +326,17 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     PL_TRY(describe(&next, r, b));
     next.payload = pl_wr_span(&payload);
     r->held = false;
+    /* If another key fails to lift the pins, pins of its own would leave the name disputed. So it
+     * gets those with the next write. */
+    const bool replaces = leaves_pinned_key(r, next.payload);
+    r->cell.pinning = replaces ? PL_PIN_AT_PINS : PL_PIN_AT_HOLDERS;
     const pl_err e = swap(r, &next);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && pl_sync_follow(r) == PL_OK)
         return pl_sync_overtaken(r);
     PL_TRY(e);
+    PL_TRY(replaces ? check_lifted(r) : PL_OK);
     r->held = leased;
-    r->lacking = false;
+    r->lacking = r->overruled = false;
     r->lease = b->lease;
     r->renewed_s = now_s;
     return pl_cached_write(r, b);
@@ -320,8 +362,8 @@ static pl_err check_before_lease(struct pl_sync *r)
     PL_TRY(check_lease(r));
     PL_REQUIRE(pl_sync_is_writable(r), RECORD_DENIED);
     /* The files were left alone only because too few vaults answered to overrule them. */
-    const bool followed =
-        !r->cached.exists || r->lacking || memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
+    const bool followed = !r->cached.exists || r->lacking || r->overruled ||
+                          memcmp(r->cached.id, r->cell.value.id, PL_VALUE_ID) == 0;
     if (!followed)
         return pl_hsm_explain(PL_FAIL(RECORD_FEW), "those that answer lack the record of %s",
                               r->cell.name);
@@ -375,9 +417,30 @@ pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms)
     }
 }
 
+static bool is_being_removed(struct pl_span payload)
+{
+    const struct pl_span file = pl_payload_file(payload, PL_STORE_WANTED);
+    const struct pl_span state = pl_json_member(pl_json_member(file, "wanted"), "state");
+    return pl_span_is(state, "\"delete\"") || pl_span_is(state, "\"destroy\"");
+}
+
+bool pl_sync_needs_pins(const struct pl_sync *r)
+{
+    struct pl_pin_order order;
+    if (r->overruled || !r->cell.pins.vacant || pl_sync_is_leased(r) ||
+        is_being_removed(r->cell.value.payload))
+        return r->overruled;
+    pl_pin_order_of(&order, &r->reg, r->cell.value.payload);
+    return (order.vaults & r->cell.pins.vacant) != 0;
+}
+
 pl_err pl_sync_spread(bool *out_written, struct pl_sync *r)
 {
-    *out_written = r && r->pulled && !r->held && !r->cell.value.removed && pl_sync_is_writable(r) &&
+    const bool may_write = r && r->pulled && !r->held && pl_sync_is_writable(r);
+    *out_written = may_write && pl_sync_needs_pins(r);
+    if (*out_written)
+        return pl_sync_keep(r);
+    *out_written = may_write && !r->cell.value.removed &&
                    (r->cell.lacking || !pl_sets_are_current(&r->reg, r->cell.value.sets));
     if (!*out_written)
         return PL_OK;
@@ -397,7 +460,10 @@ pl_err pl_sync_remove(struct pl_sync *r)
     if (e == PL_OK)
         e = pl_bundle_parse(&recorded, r->reg.crypto, r->cell.value.payload);
     const struct pl_bundled *key = pl_bundle_file(&recorded, PL_STORE_KEY);
-    if (e == PL_OK && key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)
+    if (e == PL_OK && r->cell.pins.state != PL_PINS_NONE)
+        e = read_pins(r);
+    if (e == PL_OK && (r->cell.pins.state != PL_PINS_NONE ||
+                       (key && pl_key_is_gone(r, pl_wr_span(&key->bytes)) != PL_TRUE)))
         e = pl_hsm_explain(PL_FAIL(STATE), "a vault may still have the key %s", r->cell.name);
     if (e == PL_OK)
         e = pl_files_read(&local, r);

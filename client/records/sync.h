@@ -39,6 +39,8 @@ PL_CHECKED pl_err pl_sync_await(struct pl_sync *r, unsigned patience_ms);
 bool pl_sync_is_current(const struct pl_sync *r);
 /* Whether another desk had the lease at the last pull. */
 bool pl_sync_is_leased(const struct pl_sync *r);
+/* Whether its name can be pinned; see pins.h. */
+bool pl_sync_has_pins(const struct pl_sync *r);
 /* Whether the caller's role allows pl_sync_keep(). */
 bool pl_sync_is_writable(const struct pl_sync *r);
 /* Needs a majority. DESCRIPTOR_BUSY if another desk has the lease, or has changed the record; the
@@ -46,7 +48,7 @@ bool pl_sync_is_writable(const struct pl_sync *r);
 PL_CHECKED pl_err pl_sync_keep(struct pl_sync *r);
 /* pl_sync_await() and pl_sync_keep(), again while other desks are first. */
 PL_CHECKED pl_err pl_sync_take(struct pl_sync *r, unsigned patience_ms);
-/* After a pull: writes the record to all vaults if one that answers lacks it. */
+/* After a pull: writes the record to all vaults if one that answers lacks it or its pin. */
 PL_CHECKED pl_err pl_sync_spread(bool *out_written, struct pl_sync *r);
 /* Frees the name, and sets its files aside. STATE if a vault still has the key. */
 PL_CHECKED pl_err pl_sync_remove(struct pl_sync *r);
@@ -64,6 +66,7 @@ struct pl_sync_order {
     void *arg;
     struct pl_steps *steps; /* may be NULL */
     struct pl_filled filled;
+    size_t pinned; /* with `fills`: the names that got pins, or their pinned key again */
 };
 /* Pulls the records that have changed, and uploads the files that have. It goes on after a key has
  * failed, and returns the first error. */

@@ -146,6 +146,24 @@ static void take_agreed(void *arg, struct pl_cell *cell)
     r->cell.value = (struct pl_value){0}; /* it is the listing's */
 }
 
+static bool has_doubtful_pins(const struct pass *s, const struct pl_listed *listed)
+{
+    return listed &&
+           (pl_listed_is_doubted(listed) || (listed->to_pin & s->listing.vaults & ~listed->pinned));
+}
+
+static pl_err upload(struct pass *s, struct pl_sync *r)
+{
+    const bool pins = s->order->fills && pl_sync_needs_pins(r);
+    if (s->order->dry_run || !pl_sync_is_writable(r) || (!pins && !pl_sync_is_unsent(r)))
+        return PL_OK;
+    PL_TRY(pl_sync_keep(r));
+    s->order->pinned += pins;
+    if (pins)
+        pl_steps_count(s->order->steps, "pinning names");
+    return PL_OK;
+}
+
 static pl_err sync_name(struct pass *s, const char *name)
 {
     struct pl_sync *r PL_CLEANUP(pl_sync_close) = NULL;
@@ -155,13 +173,11 @@ static pl_err sync_name(struct pass *s, const char *name)
     const struct glance g = glance_at(s, name, listed ? listed->id : NULL);
     const bool differs = listed ? !g.has_id && (g.cached || !listed->removed)
                                 : g.cached && s->listing.restarted == s->listing.vaults;
-    if (!differs && !g.unsent)
+    if (!differs && !g.unsent && !has_doubtful_pins(s, listed))
         return PL_OK;
     PL_TRY(open_name(&r, s, name));
     PL_TRY(pl_sync_pull(r));
-    if (s->order->dry_run || !pl_sync_is_writable(r) || !pl_sync_is_unsent(r))
-        return PL_OK;
-    return pl_sync_keep(r);
+    return upload(s, r);
 }
 
 /* ---- All names ------------------------------------------------------------------------------- */
@@ -286,15 +302,15 @@ pl_err pl_sync_fetch(struct pl_wr *out, struct pl_hsm *hsm, const char *name)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    struct pl_bundle b PL_CLEANUP(pl_bundle_free) = {0};
+    const struct pl_value *value;
     PL_REQUIRE(pl_register_exists(hsm) && pl_hsm_check_name(name) == PL_OK, NAME_UNKNOWN);
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_open(&reg, hsm, 0));
     PL_TRY(pl_register_read(&reg, &cell));
-    PL_TRY(pl_bundle_parse(&b, reg.crypto, cell.value.payload));
-    const struct pl_bundled *key = pl_bundle_file(&b, PL_STORE_KEY);
-    PL_REQUIRE(key, NAME_UNKNOWN);
-    pl_wr_bytes(out, pl_wr_span(&key->bytes));
+    PL_TRY(pl_pins_choose(&value, &reg, &cell));
+    const struct pl_span descriptor = pl_payload_file(value->payload, PL_STORE_KEY);
+    PL_REQUIRE(descriptor.n, NAME_UNKNOWN);
+    pl_wr_bytes(out, descriptor);
     return pl_wr_end(out);
 }
 

@@ -101,18 +101,43 @@ pl_err pl_bundle_write(struct pl_wr *out, const struct pl_bundle *b)
     return PL_OK;
 }
 
+static bool next_file(char out_suffix[static PL_SUFFIX_SIZE], struct pl_span *out_bytes,
+                      struct pl_rd *r)
+{
+    const struct pl_span name = pl_rd_vec(r, PL_SUFFIX_SIZE - 1);
+    *out_bytes = pl_rd_vec(r, PL_LIMIT_RECORD_BYTES);
+    if (r->bad || !name.n)
+        return false;
+    memcpy(out_suffix, name.p, name.n);
+    out_suffix[name.n] = '\0';
+    return pl_store_row(pl_store_kind_of(out_suffix))->recorded;
+}
+
+struct pl_span pl_payload_file(struct pl_span payload, enum pl_store_kind kind)
+{
+    struct pl_rd r = pl_rd(payload);
+    struct pl_span found = {0}, bytes;
+    char suffix[PL_SUFFIX_SIZE];
+    (void)pl_rd_bytes(&r, 2 * sizeof(uint64_t) + PL_DESK_BYTES);
+    for (size_t files = 0; pl_rd_left(&r); files++) {
+        if (files == PL_BUNDLE_FILES || !next_file(suffix, &bytes, &r))
+            return (struct pl_span){0};
+        if (strcmp(suffix, pl_store_row(kind)->suffix) == 0)
+            found = bytes;
+    }
+    return found;
+}
+
 static pl_err read_bundle(struct pl_bundle *out, struct pl_crypto *c, struct pl_rd r, bool digests)
 {
     out->version = pl_rd_be64(&r);
     pl_rd_copy(&r, out->lease.desk, sizeof(out->lease.desk));
     out->lease.until_s = (int64_t)pl_rd_be64(&r);
     while (pl_rd_left(&r)) {
-        char suffix[PL_SUFFIX_SIZE] = "";
-        const struct pl_span name = pl_rd_vec(&r, sizeof(suffix) - 1);
-        const struct pl_span bytes = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
-        PL_REQUIRE(name.n && (!digests || bytes.n == 32), RECORD_ALTERED);
-        memcpy(suffix, name.p, name.n);
-        PL_REQUIRE(pl_store_row(pl_store_kind_of(suffix))->recorded && out->n < PL_BUNDLE_FILES,
+        char suffix[PL_SUFFIX_SIZE];
+        struct pl_span bytes;
+        PL_REQUIRE(next_file(suffix, &bytes, &r) && (!digests || bytes.n == 32) &&
+                       out->n < PL_BUNDLE_FILES,
                    RECORD_ALTERED);
         PL_TRY(pl_bundle_put(out, c, suffix, digests ? PL_LIT("") : bytes));
         if (digests)
@@ -185,13 +210,14 @@ void pl_cached_read(struct pl_sync *r)
 
 pl_err pl_cached_write(struct pl_sync *r, const struct pl_bundle *b)
 {
+    static const uint8_t no_id[PL_VALUE_ID] = {1}; /* zeros are the mark's */
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(CACHED_BYTES);
     char path[PL_HSM_PATH_SIZE];
     PL_TRY(pl_store_cache_path(path, r->cache.folder, PL_CACHE_RECORD, r->cell.name));
     pl_wr_str(&text, MAGIC);
     pl_wr_bytes(&text, PL_ARR(r->reg.team));
-    pl_wr_bytes(&text, PL_ARR(r->cell.value.id));
-    pl_wr_u8(&text, r->cell.committed);
+    pl_wr_bytes(&text, pl_span(r->overruled ? no_id : r->cell.value.id, PL_VALUE_ID));
+    pl_wr_u8(&text, r->cell.committed && !r->overruled);
     write_bundle(&text, b, true);
     PL_TRY(pl_wr_end(&text));
     const pl_err e = pl_bundle_has_key(b)

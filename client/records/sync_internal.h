@@ -3,6 +3,8 @@
 #define PL_CLIENT_RECORDS_SYNC_INTERNAL_H
 
 #include "client/records/bundle.h"
+#include "client/records/lineage.h"
+#include "client/records/pins.h"
 #include "client/records/sync.h"
 
 /* ---- sync_files.c ---------------------------------------------------------------------------- */
@@ -40,6 +42,7 @@ struct pl_sync {
     bool displaced; /* and that file had a change of its own */
     bool lacking;   /* the files are to be uploaded although they have not changed */
     bool removing;  /* a missing descriptor is not restored */
+    bool overruled; /* the files follow the pins, and the newest value does not */
     bool held;
     int64_t renewed_s;
     pl_err failure; /* of pl_sync_keep(); NULL: none */
@@ -58,10 +61,6 @@ PL_CHECKED pl_err pl_files_replace(struct pl_sync *r, const struct pl_bundle *lo
 
 /* ---- sync_trust.c ---------------------------------------------------------------------------- */
 
-/* Whether `next` describes the key of `known`, or later shares of it. True if `known` is damaged.
- */
-bool pl_is_same_key(struct pl_span known, struct pl_span next);
-bool pl_is_reshared(struct pl_span known, struct pl_span next);
 /* Checks a descriptor against the anchor and the record's name. */
 PL_CHECKED pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor);
 /* Asks the key's vaults. PL_TRUE if it is deleted or destroyed, or the caller has no right to it.
@@ -76,6 +75,8 @@ bool pl_key_is_lost(const struct pl_sync *r, struct pl_span descriptor);
 PL_CHECKED pl_err pl_sync_open_in(struct pl_sync **out, struct pl_hsm *hsm,
                                   const struct pl_cache *cache, const char *name,
                                   unsigned patience_ms);
+/* After a pull: whether a write would restore the pinned key's record, or add a pin. */
+bool pl_sync_needs_pins(const struct pl_sync *r);
 /* DESCRIPTOR_BUSY, explained. */
 PL_CHECKED pl_err pl_sync_overtaken(const struct pl_sync *r);
 

@@ -215,7 +215,7 @@ pl_err pl_sync_check_absent(struct pl_hsm *hsm, const struct pl_descriptor *d,
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
     const pl_err e = pl_sync_fetch(&text, hsm, d->m.name);
-    if (e == PL_OK && pl_is_same_key(descriptor, pl_wr_span(&text)))
+    if (e == PL_OK && pl_kin_continues(pl_kinship_of(descriptor, pl_wr_span(&text))))
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
                               "the team keeps this descriptor, so a copy cannot be changed; give "
                               "--key %s in a member's folder",

@@ -2,7 +2,8 @@
  *
  * A desk accepts another key under a known name only if the first is gone, and uploads a key whose
  * record is missing. Destroying a key frees its name, and a later repair drops the record once
- * every vault has the removal. */
+ * every vault has the removal. Pins (pins.h) come first: the files follow the pinned key, whatever
+ * the newest value says. */
 #include "client/records/sync_internal.h"
 
 #include <string.h>
@@ -127,16 +128,16 @@ static pl_err follow_absence(struct pl_sync *r, const struct sides *s)
 /* Both have a key. */
 static pl_err follow_key(struct pl_sync *r, const struct sides *s, bool older)
 {
-    if (!pl_is_same_key(key_in(&s->local), key_in(&s->next))) {
+    const enum pl_kinship kin = pl_kinship_of(key_in(&s->local), key_in(&s->next));
+    if (!pl_kin_continues(kin) && !(kin == PL_KIN_EARLIER && r->cell.pins.state == PL_PINS_AGREE)) {
         const enum pl_tri gone = pl_key_is_gone(r, key_in(&s->local));
         if (gone == PL_TRUE && (r->cell.newest || !older))
             return install(r, s, true);
         if (!older)
             return other_key(r, gone);
     }
-    if (!older) /* nothing proves that new shares are of the same secret, so the old ones are noted
-                 */
-        return install(r, s, pl_is_reshared(key_in(&s->local), key_in(&s->next)));
+    if (!older) /* a reader can have changed the secret, so the old shares are noted */
+        return install(r, s, pl_kin_is_reshared(kin));
     r->lacking = r->reg.accept_loss && r->cell.newest;
     return r->lacking ? PL_OK : rolled_back(r, s);
 }
@@ -200,18 +201,94 @@ static pl_err restore_transit(struct pl_sync *r, struct sides *s)
     return pl_bundle_put(&s->local, r->reg.crypto, f->suffix, pl_wr_span(&f->bytes));
 }
 
+static struct pl_span older_versions(const struct pl_bundled *transit)
+{
+    return transit ? pl_json_member(pl_wr_span(&transit->bytes), "older") : (struct pl_span){0};
+}
+
+/* Those versions never change, so a record with others must not take the last copy with it. */
+static pl_err keep_older_versions(const struct pl_sync *r, const struct sides *s)
+{
+    const struct pl_bundled *own = pl_bundle_file(&s->local, PL_STORE_TRANSIT);
+    const struct pl_span older = older_versions(own);
+    if (!own || !older.n || !key_in(&s->next).n ||
+        pl_span_eq(older, older_versions(pl_bundle_file(&s->next, PL_STORE_TRANSIT))))
+        return PL_OK;
+    return pl_store_write(r->cache.folder, r->cell.name, own->suffix, own->sha256,
+                          pl_wr_span(&own->bytes));
+}
+
+/* The rest of a pinned value is as old as its pin, and must not make a repair act. */
+static void keep_lasting_files(struct pl_bundle *b)
+{
+    b->lease = (struct pl_lease){0};
+    for (size_t i = b->n; i-- > 0;)
+        if (strncmp(b->file[i].suffix, "key.", strlen("key.")) == 0)
+            pl_bundle_remove(b, &b->file[i]);
+}
+
+/* A folder that knows the pinned key keeps its own files, which may be newer than the pin. */
+static pl_err follow_pin(struct pl_sync *r, struct sides *s)
+{
+    const struct pl_span known = key_in(&s->local);
+    r->overruled = true;
+    r->lease = (struct pl_lease){0};
+    if (pl_is_same_key(known, key_in(&s->next)) && pl_sync_verify(r, known) == PL_OK)
+        return PL_OK;
+    if (known.n && pl_kinship_of(known, key_in(&s->next)) == PL_KIN_NONE) {
+        const enum pl_tri gone = pl_key_is_gone(r, known);
+        PL_TRY(gone == PL_TRUE ? PL_OK : other_key(r, gone));
+    }
+    keep_lasting_files(&s->next);
+    return install(r, s, true);
+}
+
+/* The quorum needs the descriptor of the key that it is to delete. */
+static pl_err keep_rivals(const struct pl_sync *r)
+{
+    for (const struct pl_value *v = r->cell.pins.key; v < r->cell.pins.key + 2; v++) {
+        const struct pl_span text = pl_payload_file(v->payload, PL_STORE_KEY);
+        uint8_t digest[32];
+        PL_TRY(pl_sha256_one(r->reg.crypto, digest, text));
+        PL_TRY(pl_store_write(r->cache.folder, r->cell.name, pl_store_row(PL_STORE_KEY)->suffix,
+                              digest, text));
+    }
+    return PL_OK;
+}
+
+/* News of the key that the folder knows needs no majority. */
+static pl_err choose_value(const struct pl_value **out, const struct pl_sync *r,
+                           struct pl_span known)
+{
+    const struct pl_pins *pins = &r->cell.pins;
+    *out = pins->state == PL_PINS_CONTESTED ? pins->key : &r->cell.value;
+    if (pins->state == PL_PINS_DISPUTED)
+        PL_TRY(r->reg.by.admin ? keep_rivals(r) : PL_OK);
+    else if (pins->too_few && pl_is_same_key(known, pl_payload_file((*out)->payload, PL_STORE_KEY)))
+        return PL_OK;
+    return pl_pins_choose(out, &r->reg, &r->cell);
+}
+
+static pl_err follow_newest(struct pl_sync *r, struct sides *s)
+{
+    const struct pl_value *v = &r->cell.value;
+    if (!v->vouched && memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) != 0)
+        PL_TRY(pl_bundle_distrust(&s->next, r->reg.crypto));
+    r->lease = s->next.lease;
+    PL_TRY(restore_transit(r, s));
+    PL_TRY(keep_older_versions(r, s));
+    return follow(r, s);
+}
+
 pl_err pl_sync_follow(struct pl_sync *r)
 {
     struct sides s PL_CLEANUP(sides_free) = {0};
-    const struct pl_value *v = &r->cell.value;
-    r->pulled = r->lacking = false;
+    const struct pl_value *v;
+    r->pulled = r->lacking = r->overruled = false;
     PL_TRY(pl_files_read(&s.local, r));
+    PL_TRY(choose_value(&v, r, key_in(&s.local)));
     PL_TRY(pl_bundle_parse(&s.next, r->reg.crypto, v->payload));
-    if (!v->vouched && memcmp(v->maker, r->reg.by.maker, sizeof(v->maker)) != 0)
-        PL_TRY(pl_bundle_distrust(&s.next, r->reg.crypto));
-    r->lease = s.next.lease;
-    PL_TRY(restore_transit(r, &s));
-    PL_TRY(follow(r, &s));
+    PL_TRY(v == &r->cell.value ? follow_newest(r, &s) : follow_pin(r, &s));
     r->pulled = true;
     return PL_OK;
 }

@@ -77,39 +77,9 @@ pl_err pl_bundle_distrust(struct pl_bundle *b, struct pl_crypto *c)
 
 /* ---- Descriptors ----------------------------------------------------------------------------- */
 
-bool pl_is_same_key(struct pl_span known, struct pl_span next)
-{
-    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
-    if (pl_descriptor_read(&a, NULL, known) != PL_OK)
-        return true;
-    if (pl_descriptor_read(&b, NULL, next) != PL_OK || a.type != b.type)
-        return false;
-    return memcmp(pl_wanted_id(&a), pl_wanted_id(&b), 16) == 0 ||
-           (a.type == PL_KEY_RAW_SHARE && b.m.generation > a.m.generation &&
-            memcmp(a.m.bound, b.m.bound, sizeof(a.m.bound)) == 0);
-}
-
-bool pl_is_reshared(struct pl_span known, struct pl_span next)
-{
-    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
-    return pl_descriptor_read(&a, NULL, known) == PL_OK &&
-           pl_descriptor_read(&b, NULL, next) == PL_OK && a.type == PL_KEY_RAW_SHARE &&
-           b.m.generation != a.m.generation;
-}
-
 pl_err pl_sync_verify(const struct pl_sync *r, struct pl_span descriptor)
 {
-    const struct pl_recover_order order = {.descriptor = descriptor.p,
-                                           .descriptor_bytes = descriptor.n,
-                                           .anchor = r->reg.anchor,
-                                           .name = r->cell.name};
-    struct pl_descriptor_info *info = malloc(sizeof(*info));
-    PL_REQUIRE(info, NO_MEMORY);
-    const pl_err e = pl_hsm_unlock(r->hsm, pl_descriptor_verify(info, pl_hsm_lock(r->hsm), &order));
-    free(info);
-    return e;
+    return r->reg.verify(&r->reg, r->cell.name, descriptor);
 }
 
 /* ---- Whether a key still exists -------------------------------------------------------------- */

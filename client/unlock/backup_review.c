@@ -250,14 +250,14 @@ static pl_err review_earlier(struct review *r, const char *name, struct pl_span 
     struct pl_custody then PL_CLEANUP(pl_custody_close) = {0};
     struct pl_custody now PL_CLEANUP(pl_custody_close) = {0};
     PL_TRY(survey(&then, r, name, text));
-    if (!known.n || !pl_is_same_key(text, known)) {
+    if (!known.n || !pl_kin_continues(pl_kinship_of(text, known))) {
         PL_TRY(keep_frozen(r, &then, "stays frozen, because the team's record no longer has it"));
         return keep_descriptor(r, name, text, known.n ? "names another key now" : "is a free name");
     }
     if (!pl_plan_has_own_handles(&then.plan))
         return PL_OK;
     PL_TRY(survey(&now, r, name, (struct pl_span){0}));
-    const bool reshared = pl_is_reshared(text, known);
+    const bool reshared = pl_kin_is_reshared(pl_kinship_of(text, known));
     const char *why = reshared && is_usable(&now) ? "has newer shares, so the restored ones stay "
                                                     "frozen"
                       : reshared                  ? verdict(r, &then)
@@ -279,7 +279,7 @@ static pl_err is_outdated(bool *out, const struct pl_register *reg, const char *
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     const struct pl_span text = pl_wr_span(&pl_bundle_file(backup, PL_STORE_KEY)->bytes);
     *out = false;
-    if (!known.n || !pl_is_same_key(known, text))
+    if (!known.n || !pl_kin_continues(pl_kinship_of(known, text)))
         return PL_OK;
     snprintf(cell.name, sizeof(cell.name), "%s", name);
     PL_TRY(pl_register_read(reg, &cell));

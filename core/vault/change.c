@@ -10,7 +10,8 @@
  *                 (those of them whose passkey's counter went back)
  *     handle      flag {16}
  *     idem        flag {32}
- *     spent       u8 n, n * {32, i64 exp}
+ *     spent       u8 n, n * {32, i64 exp}. If the last exp is -2^63, those 32 bytes are the key's
+ *                 provenance instead: here, auditors of earlier releases skip it
  *     grant       flag {32, i64 exp}
  *     charges     vec of n * {16 window of a quota, i64 its end, u32 0}; of a passkey that signed:
  *                 {16 of its key's hash, i64 2^63 - 1, u32 its counter}
@@ -59,6 +60,8 @@
  */
 #include "vault/internal.h"
 
+#include <string.h>
+
 enum { CHANGE_VERSION = 4 };
 
 enum pl_entry_kind pl_change_kind(enum pl_op op)
@@ -76,16 +79,37 @@ enum pl_entry_kind pl_change_kind(enum pl_op op)
 static const char *op_word(unsigned v) { return pl_op_row((enum pl_op)v)->word; }
 static const char *code_name(unsigned v) { return pl_code_name((enum pl_code)v); }
 
+static void write_provenance(struct pl_wr *w, const struct change *ch)
+{
+    pl_wr_bytes(w, pl_span(&ch->birth.provenance, sizeof(ch->birth.provenance)));
+    pl_wr_be64(w, (uint64_t)INT64_MIN);
+}
+
+static void read_provenance(struct change *ch)
+{
+    const struct spent *last = ch->spends ? &ch->spent[ch->spends - 1] : NULL;
+    if (!last || last->exp_s != INT64_MIN || !last->sha256[0])
+        return;
+    memcpy(&ch->birth.provenance, last->sha256, sizeof(ch->birth.provenance));
+    ch->spends--;
+}
+
 static void code_spent(struct coder *k, struct change *ch)
 {
-    uint8_t n = (uint8_t)ch->spends;
+    const bool with_provenance = k->w && ch->birth.provenance.by;
+    uint8_t n = (uint8_t)(ch->spends + with_provenance);
     pl_code_u8(k, &n);
     pl_code_need(k, n <= PL_STATEMENTS_MAX);
-    ch->spends = n <= PL_STATEMENTS_MAX ? n : 0;
+    if (!k->w)
+        ch->spends = n <= PL_STATEMENTS_MAX ? n : 0;
     for (unsigned i = 0; i < ch->spends; i++) {
         pl_code_bytes(k, ch->spent[i].sha256, 32);
         pl_code_i64(k, &ch->spent[i].exp_s);
     }
+    if (with_provenance)
+        write_provenance(k->w, ch);
+    else if (!k->w)
+        read_provenance(ch);
     if (pl_code_flag(k, &ch->has_grant)) {
         pl_code_bytes(k, ch->grant, 32);
         pl_code_i64(k, &ch->grant_exp_s);
@@ -137,7 +161,9 @@ static void code_start(struct coder *k, struct change *ch)
 
 static void code_new_key(struct coder *k, struct change *ch)
 {
-    pl_code_birth(k, &ch->birth);
+    struct birth written = ch->birth;
+    written.provenance.by = 0; /* code_spent() has it */
+    pl_code_birth(k, k->w ? &written : &ch->birth);
     pl_code_vec(k, &ch->policy, PL_POLICY_BYTES);
     pl_code_bytes(k, ch->sealed_sha256, 32);
     if (ch->kind == PL_ENTRY_CREATE)
@@ -284,6 +310,7 @@ static void code_change(struct coder *k, struct change *ch)
 pl_err pl_change_write(struct pl_wr *w, struct change *ch)
 {
     struct coder k = {.w = w};
+    PL_REQUIRE(!ch->birth.provenance.by || ch->spends < PL_STATEMENTS_MAX, LIST_LONG);
     code_change(&k, ch);
     return pl_wr_end(w);
 }

@@ -145,9 +145,9 @@ void pl_code_birth(struct coder *k, struct birth *b)
     pl_code_bytes(k, b->commitment, 32);
     pl_code_bytes(k, b->tag, 32);
     uint8_t by = (uint8_t)((b->has_sponsor ? 2 : b->by_anyone) | (b->received_share ? 4 : 0) |
-                           (b->awaits_confirmation ? 8 : 0));
+                           (b->awaits_confirmation ? 8 : 0) | (b->provenance.by ? 16 : 0));
     pl_code_u8(k, &by);
-    pl_code_need(k, by < 16 && (by & 3) != 3);
+    pl_code_need(k, by < 32 && (by & 3) != 3);
     if (!k->w) {
         b->by_anyone = (by & 1) != 0;
         b->has_sponsor = (by & 2) != 0;
@@ -156,6 +156,8 @@ void pl_code_birth(struct coder *k, struct birth *b)
     }
     if (b->has_sponsor)
         pl_code_bytes(k, b->sponsor, 32);
+    if (by & 16)
+        pl_code_bytes(k, &b->provenance, sizeof(b->provenance));
     if (pl_code_flag(k, &b->has_subject)) {
         pl_code_flag(k, &b->subject_is_profile);
         pl_code_bytes(k, b->subject, 32);

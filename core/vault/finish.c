@@ -85,11 +85,25 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     return PL_OK;
 }
 
+static void state_provenance(struct pl_api_key_statement *m, char name[static PL_POLICY_NAME + 1],
+                             const struct provenance *p)
+{
+    memcpy(name, p->policy, sizeof(p->policy));
+    name[sizeof(p->policy)] = '\0';
+    m->has_approved_policy = *name != '\0';
+    m->approved_policy = name;
+    m->has_provenance = true;
+    m->provenance = !p->by               ? PL_API_PROVENANCE_EARLIER
+                    : p->by == BY_QUORUM ? PL_API_PROVENANCE_QUORUM
+                                         : PL_API_PROVENANCE_MEMBER;
+}
+
 /* What the vault says of a key it made, signed with its attestation key. */
 static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct pl_wr *out,
                        const struct record *r)
 {
     struct owners owners;
+    char approved[PL_POLICY_NAME + 1];
     struct pl_span members[PL_MEMBERS_MAX];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_api_key_statement m = {
@@ -102,6 +116,8 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
         PL_TRY(state_typed(&m, r, t->call.copies));
     if (r->birth.typed.threshold)
         PL_TRY(pl_member_state(&m, members, r));
+    if (t->call.provenance)
+        state_provenance(&m, approved, &r->birth.provenance);
     find_owners(&owners, r);
     m.owners = (struct pl_spans){owners.v, owners.n};
     m.other_owners =

@@ -54,6 +54,14 @@ struct typed {
     uint64_t wraps;
 };
 
+/* Who stands behind a key that a team with an annex created; all zeros for any other key. It is
+ * stored and sent as these 32 bytes. */
+enum { BY_MEMBER = 1, BY_QUORUM = 2 };
+struct provenance {
+    uint8_t by;      /* BY_QUORUM also once the quorum has changed its policy */
+    char policy[31]; /* the name of the approved policy of its creation, padded with zeros */
+};
+
 /* What a CREATE decides once and for all. */
 struct birth {
     enum pl_key_type type;
@@ -75,11 +83,13 @@ struct birth {
     bool has_subject, subject_is_profile; /* whom the grant named */
     uint8_t subject[32];
     uint64_t consents; /* the policy's principals that are owners and agreed */
+    struct provenance provenance;
 };
 /* type word, u64 generation, 32 commitment, 32 tag, u8 (1: by anyone; 2: {32 sponsor}; plus 4: a
- * received share; plus 8: it awaits confirmation), flag {flag is a profile, 32 subject}, u64
- * consents. For every type but raw_share then: flags exportable and fault check, u8 (1: replicated;
- * 2: threshold), origin word, u32 versions, u32 minimum version, u64 wraps. */
+ * received share; plus 8: it awaits confirmation; plus 16: {32 provenance}), flag {flag is a
+ * profile, 32 subject}, u64 consents. For every type but raw_share then: flags exportable and fault
+ * check, u8 (1: replicated; 2: threshold), origin word, u32 versions, u32 minimum version, u64
+ * wraps. */
 void pl_code_birth(struct coder *k, struct birth *b);
 
 enum { HOLDER_BYTES = 32, HOLDERS_MAX = PL_REPLICAS_MAX };
@@ -217,6 +227,9 @@ struct record {
     uint32_t refs;
     struct tally unplaced; /* refused.c */
     uint32_t minute;       /* of the vault, in which unplaced.told counts */
+    /* Likewise: who last exported it with approvals, and until when they may lift its pin. */
+    uint8_t exporter[16];
+    int64_t exporter_until_s;
     uint8_t handle[PL_HANDLE_BYTES];
     enum pl_state state;
     bool kept;               /* see struct copies; it is never cleared */
@@ -403,7 +416,9 @@ PL_CHECKED pl_err pl_uses_write(struct pl_wr *w, const struct pl_vault *v,
 
 /* ---- register_state.c: for state.c and snapshot.c -------------------------------------------- */
 
-enum { CELL_BYTES = PL_LIMIT_RECORD_BYTES + 256 };
+enum { CELL_BYTES = 2 * PL_LIMIT_RECORD_BYTES + 1024 };
+/* register_pin.c: sets record.exporter if this change is an export that statements allowed. */
+void pl_note_approved_export(struct pl_vault *v, const struct change *ch);
 PL_CHECKED pl_err pl_registers_reserve(struct pl_vault *v, const struct change *ch);
 /* Before v->applied moves. */
 void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t index);

@@ -42,22 +42,63 @@ static void show(struct pl_api_record_slot *slot, struct pl_register_answer *out
     depend_on(out, c);
 }
 
+/* Adds a slot, and its pin if the caller asks for that. */
+static void show_cell(struct pl_register_answer *out, const struct pl_vault *v,
+                      const struct cell *c, const struct pl_register_call *call)
+{
+    struct pl_api_record_pin *pin = &out->pin[out->m.slots.n];
+    struct pl_api_record_slot *slot = &out->slot[out->m.slots.n++];
+    show(slot, out, c, call);
+    if (!call->m.pins || call->op > PL_REGISTER_PREPARE || !pl_cell_has_pin(c))
+        return;
+    const bool live = pl_pinned_copy(v, c, call->now) != NULL;
+    const struct pl_span value = live ? pl_cell_older_value(c) : (struct pl_span){0};
+    *pin = (struct pl_api_record_pin){.has_handle = live,
+                                      .lifted.n = c->pin.lifted.n,
+                                      .round = c->pin.ballot.round,
+                                      .serial = c->pin.ballot.serial,
+                                      .has_value = value.n > 0,
+                                      .value.n = value.n};
+    memcpy(pin->by, c->pin.by, sizeof(pin->by));
+    memcpy(pin->handle, c->pin.handle, sizeof(pin->handle));
+    memcpy(pin->writer, c->pin.writer, sizeof(pin->writer));
+    pl_wr_bytes(&out->values, value);
+    pl_wr_bytes(&out->values, c->pin.lifted);
+    slot->has_pin = true;
+    slot->pin.v = pin;
+    slot->pin.n = 1;
+}
+
 static void show_page(struct pl_register_answer *out, const struct pl_vault *v,
                       const struct pl_register_call *call)
 {
     const struct cell *mark = pl_cell_mark(v), *c = pl_cell_from(v, call->m.from);
     /* A cursor beyond the log is from before the vault was set back. */
     out->m.next = call->m.from <= v->applied ? call->m.from : 0;
-    for (; c && out->m.slots.n < PL_RECORD_PAGE && out->values.n + c->value.n <= PAGE_BYTES;
+    for (; c && out->m.slots.n < PL_RECORD_PAGE &&
+           out->values.n + c->value.n + pl_cell_older_value(c).n <= PAGE_BYTES;
          c = pl_cell_from(v, out->m.next)) {
         if (c != mark)
-            show(&out->slot[out->m.slots.n++], out, c, call);
+            show_cell(out, v, c, call);
         out->m.next = c->changed + 1;
     }
     out->m.more = c != NULL;
     out->m.dropped = mark ? mark->dropped : 0;
     if (!c && out->m.dropped && out->m.next <= out->m.dropped)
         out->m.next = out->m.dropped + 1;
+}
+
+static void point_into_values(struct pl_register_answer *out)
+{
+    struct pl_rd r = pl_rd(pl_wr_span(&out->values));
+    out->mark.value = pl_rd_bytes(&r, out->mark.value.n);
+    for (size_t i = 0; i < out->m.slots.n; i++) {
+        out->slot[i].value = pl_rd_bytes(&r, out->slot[i].value.n);
+        if (!out->slot[i].has_pin)
+            continue;
+        out->pin[i].value = pl_rd_bytes(&r, out->pin[i].value.n);
+        out->pin[i].lifted = pl_rd_bytes(&r, out->pin[i].lifted.n);
+    }
 }
 
 static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,
@@ -71,13 +112,9 @@ static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,
     if (call->op == PL_REGISTER_LIST)
         show_page(out, v, call);
     else if (c)
-        show(&out->slot[out->m.slots.n++], out, c, call);
+        show_cell(out, v, c, call);
     PL_TRY(pl_wr_end(&out->values));
-    out->mark.value.p = out->values.p;
-    for (size_t i = 0, at = out->mark.value.n; i < out->m.slots.n; i++) {
-        out->slot[i].value = pl_span_sub(pl_wr_span(&out->values), at, out->slot[i].value.n);
-        at += out->slot[i].value.n;
-    }
+    point_into_values(out);
     return PL_OK;
 }
 
@@ -147,11 +184,30 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
     const struct ballot seen = {call->by.serial, call->m.round};
     *out_granted = mark && mark->accepted.serial == call->by.serial &&
                    (!old || !pl_ballot_below(seen, old->promised));
-    if (!*out_granted || !old)
+    const bool pinned = pl_pinned_copy(v, old, call->now) != NULL;
+    if (!*out_granted || !old || (pinned && !old->value.n))
         return PL_OK;
     struct cell c = {.promised = old->promised};
+    if (pinned)
+        c.pin = old->pin;
+    memcpy(c.pin.writer, call->by.maker, sizeof(c.pin.writer));
     memcpy(c.address, old->address, sizeof(c.address));
     return pl_cell_write(v, log, PL_REGISTER_DROP, c, call->now);
+}
+
+/* Pinned values have as much room again as the newest ones. */
+static pl_err accept(struct pl_vault *v, const struct pl_log *log, const struct cell *old,
+                     const struct pl_register_call *call)
+{
+    uint8_t lifted[PL_LIFTS_BYTES];
+    struct cell c = accepted_cell(call);
+    const uint64_t had = old ? old->pin.value.n : 0, quarters = call->by.admin ? 4 : 3;
+    pl_pin_follow(&c, lifted, v, call);
+    PL_REQUIRE(!v->registers || c.pin.value.n <= had ||
+                   v->registers->pinned_bytes + c.pin.value.n - had <=
+                       PL_LIMIT_RECORDS_BYTES / 4 * quarters,
+               RECORDS_FULL);
+    return pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now);
 }
 
 static pl_err vote(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
@@ -172,7 +228,9 @@ static pl_err vote(bool *out_granted, struct pl_vault *v, const struct pl_log *l
     if (!*out_granted)
         return PL_OK;
     PL_TRY(check_room(v, old, call));
-    struct cell c = accepts ? accepted_cell(call) : (struct cell){.promised = ballot};
+    if (accepts)
+        return accept(v, log, old, call);
+    struct cell c = {.promised = ballot};
     memcpy(c.address, call->m.address, sizeof(c.address));
     return pl_cell_write(v, log, call->op, c, call->now);
 }

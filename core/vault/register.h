@@ -7,7 +7,13 @@
  * round above the last one, so rounds need no proposer's id, by which vaults could pair records.
  * Accepting a round also promises the next one to the same proposer.
  *
- * The value at the address of zeros is the mark. It stands for every address without a value. */
+ * The value at the address of zeros is the mark. It stands for every address without a value.
+ *
+ * In a team with an annex, a write can pin its value to one of the vault's copies. While that copy
+ * is live, the vault keeps the pinned value beside the newest, whatever is written or dropped. Only
+ * a writer who may export a pinned share lifts its pin, for a reshare. The vault remembers the last
+ * lifts, so that readers can disregard the pin of a holder that missed one. A writer who knows no
+ * pins names no new share, so their value stays pinned to the old one. */
 #ifndef PL_VAULT_REGISTER_H
 #define PL_VAULT_REGISTER_H
 
@@ -15,6 +21,7 @@
 #include "crypto/crypto.h"
 
 struct pl_log;
+struct pl_peer;
 struct pl_roster;
 struct pl_roster_member;
 struct pl_vault;
@@ -30,6 +37,8 @@ enum pl_register_op {
 enum {
     PL_RECORD_MAKER = 16, /* bytes of the SHA-256 of a member's name */
     PL_RECORD_PAGE = 64,
+    PL_LIFT_BYTES = 32, /* a handle and a ballot */
+    PL_LIFTS_BYTES = 8 * PL_LIFT_BYTES,
     PL_ROUND_FIRST = 2,            /* the rounds below it are the mark's */
     PL_ROUND_CREATOR = 0x7fffffff, /* higher ones are reserved for administrators */
 };
@@ -39,6 +48,7 @@ struct pl_register_caller {
     uint64_t serial; /* 0: the vault has no team */
     uint8_t roster[32];
     bool vault_listed;
+    bool pins;                             /* the roster has an annex */
     bool attested, member, creator, admin; /* each of the last three implies the one before it */
     uint8_t maker[PL_RECORD_MAKER];
 };
@@ -53,12 +63,16 @@ struct pl_register_call {
     struct pl_api_record_request m;
     struct pl_register_caller by;
     struct pl_interval now;
+    /* For the policy of a pinned share. Without a peer, no pin is lifted. */
+    const struct pl_peer *peer;
+    struct pl_span vendor;
 };
 
 /* `m` borrows from the rest. */
 struct pl_register_answer {
     struct pl_api_record_page m;
     struct pl_api_record_slot slot[PL_RECORD_PAGE], mark;
+    struct pl_api_record_pin pin[PL_RECORD_PAGE];
     struct pl_wr values;
     uint64_t wait; /* the log entries that the answer depends on */
 };

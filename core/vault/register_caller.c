@@ -9,6 +9,7 @@ pl_err pl_register_caller(struct pl_register_caller *out, struct pl_crypto *c,
 {
     uint8_t digest[32];
     *out = (struct pl_register_caller){.serial = roster ? roster->m.serial : 0,
+                                       .pins = pl_roster_has_annex(roster),
                                        .member = who != NULL,
                                        .creator = pl_member_creates(who),
                                        .admin = who && who->role == PL_API_ROLE_ADMIN};

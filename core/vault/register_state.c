@@ -4,8 +4,13 @@
  *     32 address, u64 serial and u64 round promised, the same accepted, u64 dropped,
  *     flag {i64 the end of a claim}, flag by an administrator, 16 maker, vec value
  *
- * An ACCEPT holds the whole cell. A snapshot therefore leaves out the cells that change while it is
- * taken, and replay makes them again. */
+ * A cell with a pin continues:
+ *
+ *     16 handle, u64 serial, u64 round, 16 who pinned it, 16 writer, vec lifts,
+ *     flag {vec the pinned value, which is otherwise the cell's}
+ *
+ * An ACCEPT holds the whole cell, as does a DROP that leaves a pin. A snapshot therefore leaves out
+ * the cells that change while it is taken, and replay makes them again. */
 #include "vault/register_state.h"
 
 #include <stdlib.h>
@@ -28,12 +33,32 @@ void pl_code_cell(struct coder *k, struct cell *c)
     pl_code_vec(k, &c->value, PL_LIMIT_RECORD_BYTES);
 }
 
+static void code_pinned_cell(struct coder *k, struct cell *c)
+{
+    struct pin *pin = &c->pin;
+    pl_code_cell(k, c);
+    if (k->w ? !pl_cell_has_pin(c) : pl_rd_left(&k->r) == 0)
+        return;
+    bool differs = pin->value.p != c->value.p;
+    pl_code_bytes(k, pin->handle, sizeof(pin->handle));
+    pl_code_u64(k, &pin->ballot.serial);
+    pl_code_u64(k, &pin->ballot.round);
+    pl_code_bytes(k, pin->by, sizeof(pin->by));
+    pl_code_bytes(k, pin->writer, sizeof(pin->writer));
+    pl_code_vec(k, &pin->lifted, PL_LIFTS_BYTES);
+    if (pl_code_flag(k, &differs))
+        pl_code_vec(k, &pin->value, PL_LIMIT_RECORD_BYTES);
+    else
+        pin->value = c->value;
+    pl_code_need(k, pin->lifted.n % PL_LIFT_BYTES == 0 && pl_cell_has_pin(c));
+}
+
 static pl_err read_entry(enum pl_register_op *out_op, struct cell *out, struct pl_span body)
 {
     struct coder k = {.r = pl_rd(body)};
     const uint8_t op = pl_rd_u8(&k.r);
     *out = (struct cell){0};
-    pl_code_cell(&k, out);
+    code_pinned_cell(&k, out);
     PL_REQUIRE(pl_rd_end(&k.r) == PL_OK && op >= PL_REGISTER_PREPARE && op <= PL_REGISTER_DROP &&
                    (op == PL_REGISTER_ACCEPT) == (out->value.n > 0),
                ENTRY_BODY);
@@ -105,7 +130,8 @@ static pl_err reserve(struct pl_vault *v, const struct cell *cell)
     PL_TRY(pl_map_reserve(&r->at, cell->address, 0));
     PL_TRY(reserve_order(r));
     free(r->next);
-    r->next = malloc(sizeof(*cell) + cell->value.n);
+    r->next =
+        malloc(sizeof(*cell) + cell->value.n + pl_cell_older_value(cell).n + cell->pin.lifted.n);
     PL_REQUIRE(r->next, NO_MEMORY);
     return PL_OK;
 }
@@ -116,8 +142,18 @@ static void remove_cell(struct registers *r, struct cell *cell)
         return;
     r->order[position(r, cell->changed)].cell = NULL;
     r->bytes -= cell->value.n;
+    r->pinned_bytes -= cell->pin.value.n;
     pl_map_remove(&r->at, cell->address);
     free(cell);
+}
+
+static struct pl_span copy_to(uint8_t **at, struct pl_span bytes)
+{
+    if (!bytes.n)
+        return (struct pl_span){0};
+    memcpy(*at, bytes.p, bytes.n);
+    *at += bytes.n;
+    return pl_span(*at - bytes.n, bytes.n);
 }
 
 static void put_cell(struct registers *r, const struct cell *from)
@@ -125,12 +161,15 @@ static void put_cell(struct registers *r, const struct cell *from)
     struct cell *cell = r->next;
     r->next = NULL;
     *cell = *from;
-    if (from->value.n)
-        memcpy(cell + 1, from->value.p, from->value.n);
-    cell->value = pl_span(cell + 1, from->value.n);
+    uint8_t *at = (uint8_t *)(cell + 1);
+    cell->value = copy_to(&at, from->value);
+    cell->pin.value =
+        from->pin.value.p == from->value.p ? cell->value : copy_to(&at, from->pin.value);
+    cell->pin.lifted = copy_to(&at, from->pin.lifted);
     *(struct cell **)pl_map_put(&r->at, cell->address) = cell;
     r->order[r->n++] = (struct listed){cell->changed, cell};
     r->bytes += cell->value.n;
+    r->pinned_bytes += cell->pin.value.n;
 }
 
 static void promise(struct cell *cell, struct ballot ballot, uint64_t index)
@@ -169,7 +208,7 @@ void pl_registers_apply(struct pl_vault *v, const struct change *ch, uint64_t in
     }
     remove_cell(v->registers, old);
     cell.changed = cell.last = index;
-    if (op != PL_REGISTER_DROP)
+    if (op != PL_REGISTER_DROP || pl_cell_has_pin(&cell))
         put_cell(v->registers, &cell);
 }
 
@@ -178,7 +217,7 @@ pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log, enum pl_regis
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(CELL_BYTES);
     pl_wr_u8(&body, (uint8_t)op);
-    pl_code_cell(&(struct coder){.w = &body}, &cell);
+    code_pinned_cell(&(struct coder){.w = &body}, &cell);
     PL_TRY(pl_wr_end(&body));
     struct change ch = {.kind = PL_ENTRY_RECORD, .now = now, .cell = pl_wr_span(&body)};
     return pl_vault_write(v, log, &ch);
@@ -203,7 +242,7 @@ static void code_item(struct coder *k, struct cell *cell)
 {
     pl_code_u64(k, &cell->changed);
     pl_code_u64(k, &cell->last);
-    pl_code_cell(k, cell);
+    code_pinned_cell(k, cell);
 }
 
 bool pl_registers_take(struct pl_wr *out, const struct pl_vault *v, uint64_t *cursor,

@@ -9,6 +9,15 @@ struct ballot {
     uint64_t serial, round;
 };
 
+struct pin {
+    uint8_t handle[PL_HANDLE_BYTES];
+    struct ballot ballot; /* of `value` */
+    uint8_t by[PL_RECORD_MAKER];
+    uint8_t writer[PL_RECORD_MAKER]; /* of the cell's own value */
+    struct pl_span value;            /* empty: nothing is pinned; it may be the cell's own span */
+    struct pl_span lifted;           /* as in a record_pin */
+};
+
 struct cell {
     uint8_t address[32];
     /* The mark's promise holds for every address that has no cell. */
@@ -19,7 +28,8 @@ struct cell {
     int64_t open_s;   /* of a claim: after this time, any creator may write */
     bool claim, by_admin;
     uint8_t maker[PL_RECORD_MAKER];
-    struct pl_span value; /* empty: it has only a promise */
+    struct pl_span value; /* empty: it has only a promise or a pin */
+    struct pin pin;
 };
 
 struct registers {
@@ -29,7 +39,8 @@ struct registers {
         struct cell *cell; /* NULL: it has changed again, or is gone */
     } * order;
     size_t n, capacity;
-    uint64_t bytes;    /* of all values */
+    uint64_t bytes; /* of all values */
+    uint64_t pinned_bytes;
     struct cell *next; /* reserved for the next change */
 };
 
@@ -38,6 +49,18 @@ static inline bool pl_ballot_below(struct ballot a, struct ballot b)
     return a.serial != b.serial ? a.serial < b.serial : a.round < b.round;
 }
 
+static inline bool pl_cell_has_pin(const struct cell *c)
+{
+    return c->pin.value.n || c->pin.lifted.n;
+}
+
+/* The pinned value, unless it is the cell's own. */
+static inline struct pl_span pl_cell_older_value(const struct cell *c)
+{
+    return c->pin.value.p == c->value.p ? (struct pl_span){0} : c->pin.value;
+}
+
+/* Without its pin. */
 void pl_code_cell(struct coder *k, struct cell *c);
 
 /* Each returns NULL if there is none. */
@@ -49,5 +72,15 @@ const struct cell *pl_cell_from(const struct pl_vault *v, uint64_t changed);
 /* Logs and applies a PREPARE, an ACCEPT or a DROP. */
 PL_CHECKED pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log,
                                 enum pl_register_op op, struct cell cell, struct pl_interval now);
+
+/* ---- register_pin.c -------------------------------------------------------------------------- */
+
+/* The live copy to which the cell is pinned; NULL if there is none. `c` may be NULL. */
+const struct record *pl_pinned_copy(const struct pl_vault *v, const struct cell *c,
+                                    struct pl_interval now);
+/* Sets the pin of a cell that is being accepted. It borrows from the old cell and from `storage`.
+ */
+void pl_pin_follow(struct cell *next, uint8_t storage[static PL_LIFTS_BYTES],
+                   const struct pl_vault *v, const struct pl_register_call *call);
 
 #endif

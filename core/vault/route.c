@@ -126,6 +126,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     PL_TRY(read_staged(out, &word));
     PL_TRY(match(out, method, word));
     out->copies = out->op == PL_OP_DESCRIBE && take(&query, "?copies");
+    out->provenance = out->op == PL_OP_DESCRIBE && take(&query, "?provenance");
     PL_REQUIRE(query.n == 0 || out->op == PL_OP_LIST || out->op == PL_OP_AUDIT, PATH_QUERY);
     return read_query(out, query);
 }

@@ -269,6 +269,8 @@ static void change_policy(struct record *r, struct policy_ref *policy, const str
     r->policy = policy;
     r->policy_version++;
     r->birth.consents = ch->birth.consents;
+    if (ch->birth.provenance.by)
+        r->birth.provenance = ch->birth.provenance;
 }
 
 /* See changed_s of struct record. Any principal can repeat the later steps of a ceremony. */
@@ -340,6 +342,7 @@ void pl_vault_apply(struct pl_vault *v, const struct change *ch, uint64_t index,
     spend(v, ch, index);
     pl_uses_apply(v, ch, index);
     count_wrap(v, ch);
+    pl_note_approved_export(v, ch);
     track_backups(v, ch, index, fresh);
     pl_registers_apply(v, ch, index);
     v->applied = index >= v->applied ? index + 1 : v->applied;

@@ -99,10 +99,11 @@ static const char voucher_label[] = "pleiad parcel voucher 1"; /* signed with it
 enum { VOUCHED_BYTES = sizeof(voucher_label) + 32 };
 
 static pl_err vouched_text(uint8_t out[static VOUCHED_BYTES], struct pl_crypto *c,
-                           struct pl_span parcel)
+                           struct pl_span parcel, const struct pl_api_voucher *m)
 {
+    const struct pl_span parts[] = {parcel, PL_ARR(m->provenance)};
     memcpy(out, voucher_label, sizeof(voucher_label));
-    return pl_sha256_one(c, out + sizeof(voucher_label), parcel);
+    return pl_sha256(c, out + sizeof(voucher_label), parts, m->has_provenance ? 2 : 1);
 }
 
 /* NULL: vouchers are signed by attestation keys, since the vaults do not follow each other's lines.
@@ -141,7 +142,9 @@ pl_err pl_voucher_write(struct pl_wr *out, const struct pl_turn *t, const struct
     PL_TRY(pl_key_list_make(env->crypto, &key_list, env->self, &env->keys->identity));
     struct pl_api_voucher m = {.key_list = pl_wr_span(&key_list)};
     memcpy(m.vault_id, env->self->vault_id, sizeof(m.vault_id));
-    PL_TRY(vouched_text(text, env->crypto, parcel));
+    m.has_provenance = t->ceremony && r->birth.provenance.by;
+    memcpy(m.provenance, &r->birth.provenance, sizeof(m.provenance));
+    PL_TRY(vouched_text(text, env->crypto, parcel, &m));
     const struct pl_own_generation *g = vouching(t, env);
     PL_TRY(pl_priv_sign(env->crypto, m.signature, g ? &g->key : &env->keys->use[PL_USE_ATTESTATION],
                         PL_ARR(text)));
@@ -161,9 +164,14 @@ static pl_err check_voucher(struct pl_turn *t, const struct pl_env *env,
     PL_REQUIRE(pl_roster_vault(t->roster, voucher.vault_id) ||
                    pl_roster_succeeds(t->roster, voucher.vault_id, env->self->vault_id),
                PARCEL);
+    if (!voucher.has_provenance)
+        memset(voucher.provenance, 0, sizeof(voucher.provenance));
     PL_TRY(voucher_key(&key, t, env, &voucher));
-    PL_TRY(vouched_text(text, env->crypto, t->ceremony ? pl_ceremony_terms(t) : m->parcel));
+    PL_TRY(
+        vouched_text(text, env->crypto, t->ceremony ? pl_ceremony_terms(t) : m->parcel, &voucher));
     PL_REQUIRE(pl_pub_verify(env->crypto, &key, PL_ARR(text), voucher.signature) == PL_OK, PARCEL);
+    if (t->ceremony)
+        memcpy(&t->change.birth.provenance, voucher.provenance, sizeof(voucher.provenance));
     return PL_OK;
 }
 
@@ -196,15 +204,32 @@ bool pl_team_could_create(const struct pl_turn *t)
 
 /* An administrator is not enough here: they would know a secret that the policy's application
  * takes for its own. */
-static pl_err is_approved(bool *out, const struct pl_turn *t, struct pl_crypto *c)
+static pl_err find_approved(const char **out_name, const struct pl_turn *t, struct pl_crypto *c)
 {
     const struct pl_policy *p = t->policy->policy;
     const uint64_t users = pl_policy_group(p, PL_GROUP_APPS) | pl_policy_group(p, PL_GROUP_CLIENTS);
     uint8_t digest[32];
     PL_TRY(pl_policy_common(c, digest, pl_policy_text(p)));
     for (size_t i = 0; (t->facts.is & users) && i < t->roster->m.policies.n; i++)
-        *out |= memcmp(t->roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0;
+        if (memcmp(t->roster->m.policies.v[i].sha256, digest, sizeof(digest)) == 0)
+            *out_name = t->roster->m.policies.v[i].name;
     return PL_OK;
+}
+
+/* A parcel brings the key's provenance, and so does the voucher of a ceremony. The quorum needs no
+ * voucher, but its consent to a new member does not say that it accepts the key. */
+static void note_provenance(struct pl_turn *t, const struct pl_env *env,
+                            const struct pl_api_create *m, bool by_quorum, const char *approved)
+{
+    struct provenance *p = &t->change.birth.provenance;
+    if (!pl_roster_has_annex(t->roster))
+        return;
+    if (!t->received)
+        p->by = by_quorum ? BY_QUORUM : BY_MEMBER;
+    else if (t->ceremony && by_quorum && check_voucher(t, env, m) != PL_OK)
+        p->by = BY_MEMBER;
+    if (approved)
+        memcpy(p->policy, approved, strlen(approved));
 }
 
 /* Anybody can seal a parcel with a handle and material of their choice, so only a vault of the team
@@ -223,8 +248,11 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     }
     consents |= creates && (t->received || pl_policy_is_teams_alone(p, t->roster->team));
     /* The digest of an approved policy does not cover the keys of other owners. */
-    if (!consents && !t->received && owner == pl_policy_group(p, PL_GROUP_OWNER))
-        PL_TRY(is_approved(&consents, t, env->crypto));
+    const char *approved = NULL;
+    if (!t->received && owner == pl_policy_group(p, PL_GROUP_OWNER))
+        PL_TRY(find_approved(&approved, t, env->crypto));
+    consents |= approved != NULL;
+    note_provenance(t, env, m, (t->facts.is & owner) != 0, approved);
     t->facts.consent |= consents ? owner : 0;
     t->team_consents = consents;
     /* The configuration may let another owner create a key that names the team too. */

@@ -80,7 +80,12 @@ pl_err pl_prepare_update(struct pl_turn *t, const struct pl_env *env, struct pl_
         t->agreed |=
             (uint64_t)(pl_is_known_owner(who) && who->kind == PL_KIND_KEY && agrees(t, who)) << i;
     }
-    t->agreed |= team_agrees(t, env);
+    const uint64_t team = team_agrees(t, env);
+    t->agreed |= team;
+    if (team && t->record && t->record->birth.provenance.by == BY_MEMBER) {
+        t->change.birth.provenance = t->record->birth.provenance;
+        t->change.birth.provenance.by = BY_QUORUM;
+    }
     return PL_OK;
 }
 

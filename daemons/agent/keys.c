@@ -156,6 +156,12 @@ static pl_err load(struct agent_key **out, const char *name)
     const struct pl_type_row *type =
         pl_type_row(pl_key_type_of(pl_span_str(pl_hsm_key_type(handle))));
     const bool served = type->agent && strcmp(pl_hsm_key_name(handle), name) == 0;
+    const pl_err planted =
+        served ? agent_sdk(pl_hsm_key_check_provenance(handle, session->new_key.policy)) : PL_OK;
+    if (planted != PL_OK) {
+        pl_hsm_key_close(handle);
+        return planted;
+    }
     json_auto_t *descriptor = descriptor_of(handle);
     *out = served && descriptor ? malloc(sizeof(**out)) : NULL;
     if (!*out) {

@@ -66,7 +66,10 @@ pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct pa
     PL_REQUIRE(q, NO_MEMORY);
     struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
     q->answer.values = (struct pl_wr){0};
-    q->call = (struct pl_register_call){.op = register_route(r->path), .now = vaultd_now(w->vd)};
+    q->call = (struct pl_register_call){.op = register_route(r->path),
+                                        .now = vaultd_now(w->vd),
+                                        .peer = &cl->peer,
+                                        .vendor = w->env.vendor};
     PL_TRY(pl_api_read_record_request(&q->call.m,
                                       &(struct pl_api_in){.body = r->body, .scratch = &scratch}));
     pthread_mutex_lock(&w->vd->mutex);

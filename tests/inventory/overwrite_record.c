@@ -1,11 +1,11 @@
-/* overwrite_record FOLDER NAME: makes standard input the payload of a team's record, as a member's
- * faulty program could. */
+/* overwrite_record FOLDER NAME [--pin]: makes standard input the payload of a team's record, as a
+ * member's faulty program could. */
 #include "client/records/register.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static pl_err overwrite(struct pl_hsm *hsm, const char *name, struct pl_span payload)
+static pl_err overwrite(struct pl_hsm *hsm, const char *name, struct pl_span payload, bool pin)
 {
     struct pl_register reg PL_CLEANUP(pl_register_close) = {0};
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
@@ -15,6 +15,7 @@ static pl_err overwrite(struct pl_hsm *hsm, const char *name, struct pl_span pay
     PL_TRY(pl_register_read(&reg, &cell));
     memcpy(next.maker, cell.value.removed ? reg.by.maker : cell.value.maker, sizeof(next.maker));
     PL_TRY(pl_entropy(next.id, sizeof(next.id)));
+    cell.pinning = pin ? PL_PIN_AT_HOLDERS : PL_PIN_NOWHERE;
     return pl_register_swap(&reg, &cell, &next);
 }
 
@@ -22,10 +23,12 @@ int main(int argc, char **argv)
 {
     static uint8_t input[PL_LIMIT_RECORD_BYTES];
     struct pl_hsm *hsm;
-    if (argc != 3 ||
+    const bool pin = argc == 4 && strcmp(argv[3], "--pin") == 0;
+    if (argc != 3 + pin ||
         pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = argv[1], .as_owner = true)) != PL_OK)
         return 2;
-    const pl_err e = overwrite(hsm, argv[2], pl_span(input, fread(input, 1, sizeof(input), stdin)));
+    const pl_err e =
+        overwrite(hsm, argv[2], pl_span(input, fread(input, 1, sizeof(input), stdin)), pin);
     pl_hsm_close(hsm);
     return e != PL_OK;
 }

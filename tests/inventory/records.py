@@ -46,16 +46,17 @@ def damaged(team):
     for name in 'release', entry:
         overwrite(name, b'damaged')
     status, before = team.status('cy'), items(team, 'cy')
-    ok('damaged records are named', before.pop('release')[0] == before.pop(entry)[0] == 'unknown'
+    ok('damaged records are named', before.pop(entry)[0] == 'unknown'
+       and any('release: the name is contested: ann' in piece['text'] for piece in status['advice'])
        and status['unreadable'] and status['status'] == 'degraded', status)
-    ok("the key's replicas are unaccounted, and the secret's value is still judged",
-       status['unaccounted'] == 3 and list(before.values()) == [('ok', 2)], status)
+    ok("the pinned key and the secret's value are still judged",
+       status['unaccounted'] == 0 and list(before.values()) == [('ok', 2)] * 2, status)
     for who in 'cy', 'agent1':
         done = team.at(who, 'repair', '--all')
         ok(f'the repair of {who} fails, and destroys nothing',
            done.returncode and before.items() <= items(team, 'cy').items(), said(done))
-    done = team.at('ben', 'repair', '--all')
-    ok('a folder that has the descriptor restores the record', items(team, 'cy')['release'] == ('ok', 2), said(done))
+    ok("the pin has restored the key's record", items(team, 'cy')['release'] == ('ok', 2)
+       and 'contested' not in team.at('cy', 'status').stdout)
 
 
 def invented(team):

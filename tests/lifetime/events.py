@@ -2,6 +2,7 @@
 from typing import Callable, NamedTuple
 
 import on_hosts
+import on_names
 import on_people
 import on_things
 import smuggling
@@ -37,7 +38,7 @@ def movable(model, thing):
 
 class Event(NamedTuple):
     happen: Callable  # gets the Life, the thing and the administrator
-    needs: str | None  # the method that the thing must have; None if the event concerns all things at once
+    needs: str | None  # the attribute that the thing must have; None if the event concerns all things at once
     when: Callable = active  # whether the model allows it now
     twists: tuple = ()
     weight: float = 1
@@ -69,6 +70,8 @@ EVENTS = {
     'widen-alone': Event(on_things.alone('widen_alone'), 'widen_alone', keeps_backup=True),
     'replace-alone': Event(on_things.alone('replace_alone'), 'replace_alone', keeps_backup=True),
     'destroy-alone': Event(on_things.alone('destroy_alone'), 'destroy_alone', keeps_backup=True),
+    'substitute': Event(on_names.substitute, 'has_named_shares', lambda *now: whole(*now) and active(*now)),
+    'plant': Event(on_names.plant, 'is_created_on_demand', lambda *now: whole(*now) and active(*now)),
     'delete': Event(on_things.delete, 'delete', always, DISTURBED),
 
     'kill': Event(on_hosts.outage(on_hosts.killed), None, whole),

@@ -166,6 +166,7 @@ class ThresholdSigner(Signer):
 
 class Secret(Key):
     operations, rotate = 'export', None
+    has_named_shares = True
 
     def create(self):
         self.team.main(self.user, 'key', 'split', '--name', self.name, *self.options, input=self.use())
@@ -304,6 +305,7 @@ class Served(Thing):
 
 
 class TransitKey(Served, Key):
+    is_created_on_demand = True
     operations = 'wrap,unwrap'
 
     def create(self):

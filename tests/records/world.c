@@ -1,4 +1,6 @@
 #include "records/world.h"
+#include "client/owner_grant.h"
+#include "records/copies.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +49,18 @@ void vault_restart(size_t vault)
             CHECK_OK(pl_vault_replay(v->state, world.crypto, &e));
     }
     CHECK_OK(pl_vault_boot(v->state, &log, &(struct pl_boot){.now = {world.now_s, world.now_s}}));
+}
+
+/* The owner's key in this policy is all zeros. */
+void vault_add_share(size_t vault, uint8_t handle)
+{
+    struct pl_wr policy PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_POLICY_BYTES);
+    struct vault *v = &world.vault[vault];
+    CHECK_OK(pl_owner_policy(&policy, PL_KEY_RAW_SHARE, true));
+    CHECK_OK(pl_jcs(&canonical, pl_wr_span(&policy)));
+    CHECK_OK(copy_create(v->state, world.crypto, &(struct pl_log){room, append, v}, handle,
+                         pl_wr_span(&canonical)));
 }
 
 bool vault_snapshot_step(size_t vault)
@@ -131,7 +145,9 @@ struct pl_hsm_result *deliver(size_t vault, const struct pl_register_caller *by,
                               enum pl_register_op op, struct pl_span body)
 {
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RESPONSE_BYTES);
-    struct pl_register_call call = {.op = op, .by = *by, .now = {world.now_s, world.now_s}};
+    const struct pl_peer peer = {.has_key = true, .spki_sha256 = {by->maker[0] != READER}};
+    struct pl_register_call call = {
+        .op = op, .by = *by, .now = {world.now_s, world.now_s}, .peer = &peer};
     const pl_err e = serve(&out, vault, &call, body);
     world.requests++;
     return e == PL_OK ? pl_result_new(pl_wr_span(&out), 0) : pl_result_failed(e, "");

@@ -7,7 +7,7 @@
 #include "test.h"
 #include "vault/vault.h"
 
-enum { VAULTS = 12, ROSTERS = 64 };
+enum { VAULTS = 12, ROSTERS = 64, READER = 'r' };
 enum role { STRANGER, APP, USER, CREATOR, ADMIN };
 
 struct vault {
@@ -46,6 +46,8 @@ struct pl_hsm_result *deliver(size_t vault, const struct pl_register_caller *by,
 bool vault_snapshot_step(size_t vault);
 /* Rebuilds its state from its last snapshot and its log. */
 void vault_restart(size_t vault);
+/* Gives it a share that only the member named READER may export. */
+void vault_add_share(size_t vault, uint8_t handle);
 /* A fenced listing and pl_register_fill(). */
 pl_err fill(struct pl_filled *out, const struct pl_register *reg, enum pl_founding founding);
 

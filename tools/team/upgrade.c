@@ -1,13 +1,42 @@
 /* pleiad team upgrade: gives the roster of an earlier release its annex. */
+#include "pleiad/inventory.h"
 #include "tools/constellation/constellation.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/commands.h"
+
+/* A repair will pin each name to the key that its record has then, whoever wrote that. */
+static void show_unpinned(struct tool *t, const struct tool_team *team)
+{
+    struct pl_hsm *hsm = NULL;
+    struct pl_health *inventory = NULL;
+    size_t names = 0;
+    pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = team->h.dir, .as_owner = true));
+    if (e == PL_OK)
+        e = pl_inventory_take(&inventory, hsm, NULL);
+    pl_hsm_close(hsm);
+    if (e != PL_OK) {
+        tool_note(t, "the team's names could not be listed [%s]; `pleiad status` shows them",
+                  pl_error_name(e));
+        return;
+    }
+    for (size_t i = 0; i < pl_health_keys(inventory); i++) {
+        const struct pl_key_health *key = pl_health_key(inventory, i);
+        if (!key->unpinned)
+            continue;
+        if (names++ == 0)
+            tool_note(t, "after the upgrade, `pleiad repair --all` pins these names to their "
+                         "present keys; first have their users check them:");
+        tool_note(t, "  %s (%s)", key->name, key->type);
+    }
+    pl_health_free(inventory);
+}
 
 static int propose(struct tool *t, struct tool_team *team)
 {
     const pl_err e = pl_team_change(team->team, &PL_TEAM_CHANGE(.upgrade = true));
     if (e != PL_OK)
         return tool_use_fail(t, "upgrade", e);
+    show_unpinned(t, team);
     const int code = tool_team_commit(t, team);
     if (code < 0)
         parts_await(team);

@@ -78,6 +78,7 @@ static void adopt(struct pl_turn *t, const struct parcel *p, const uint8_t *self
     *b = (struct birth){.type = p->birth.type,
                         .generation = p->birth.generation,
                         .typed = p->birth.typed,
+                        .provenance = p->birth.provenance,
                         .received_share = p->birth.type == PL_KEY_RAW_SHARE};
     memcpy(b->commitment, p->birth.commitment, sizeof(b->commitment));
     memcpy(b->tag, p->birth.tag, sizeof(b->tag));

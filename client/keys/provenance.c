@@ -1,0 +1,137 @@
+/* Whether one member can have planted a key for the users of an approved policy. */
+#include "client/hsm/round.h"
+#include "client/records/sync.h"
+#include "client/vault_list/team.h"
+#include "policy/change.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct inquiry {
+    const struct pl_chain *rosters;
+    struct pl_crypto *crypto;
+    uint8_t policy[32];
+    bool accepted, refused;
+    pl_err failure; /* of a vault; NULL: none */
+};
+
+static void inquiry_free(struct inquiry *q) { pl_crypto_free(q->crypto); }
+
+/* Whether a roster has approved the policy under this name, or under any if that is NULL. The
+ * quorum may replace a name's policy, and the keys from before stay with that name. */
+static bool is_approved_as(const struct inquiry *q, const char *name)
+{
+    for (size_t at = 0; at < q->rosters->n; at++) {
+        const struct pl_api_roster *m = &q->rosters->roster[at]->m;
+        for (size_t i = 0; i < m->policies.n; i++)
+            if (memcmp(m->policies.v[i].sha256, q->policy, sizeof(q->policy)) == 0 &&
+                (!name || strcmp(m->policies.v[i].name, name) == 0))
+                return true;
+    }
+    return false;
+}
+
+static pl_err read_statement(struct pl_api_key_statement *out, struct pl_parsed *memory,
+                             const struct inquiry *q, struct pl_span envelope)
+{
+    struct pl_span text;
+    struct pl_pub signer;
+    PL_TRY(pl_signed_read(q->crypto, &text, &signer, "pleiad-key-1", envelope));
+    return pl_parse(memory, PL_API_key_statement, out, text);
+}
+
+/* The attested connection authenticates the answer. */
+static pl_err take_answer(struct inquiry *q, const struct pl_hsm_result *answer)
+{
+    struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+    struct pl_api_key_statement m;
+    PL_TRY(answer->error);
+    PL_TRY(read_statement(&m, &memory, q,
+                          pl_json_member(pl_span(answer->bytes, answer->n), "statement")));
+    PL_REQUIRE(m.has_provenance, VAULT_ANSWER);
+    q->accepted |= m.provenance != PL_API_PROVENANCE_MEMBER ||
+                   (m.has_approved_policy && is_approved_as(q, m.approved_policy));
+    q->refused = !q->accepted;
+    return PL_OK;
+}
+
+static bool on_answer(struct pl_round *round, size_t i)
+{
+    struct inquiry *q = round->user;
+    const pl_err e = take_answer(q, round->answer[i]);
+    if (e != PL_OK && (!q->failure || pl_err_code(e) == PL_E_DENIED))
+        q->failure = e;
+    round->stop = q->accepted;
+    return false;
+}
+
+/* An older key's policy may let the caller use it but not describe it. The descriptor then shows
+ * its age. Anybody can write the signer of a statement there, so this must be the vault's own. */
+static bool predates_upgrade(const struct inquiry *q, const struct pl_hsm_key *key,
+                             const struct pl_vault_self *self)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    size_t upgrade = 0;
+    while (!pl_roster_has_annex(q->rosters->roster[upgrade]))
+        upgrade++;
+    if (pl_descriptor_read(&d, NULL, pl_wr_span(&key->descriptor)) != PL_OK)
+        return false;
+    for (size_t i = 0; i < key->replicas && i < d.m.vaults.n; i++) {
+        struct pl_parsed memory PL_CLEANUP(pl_parsed_free) = {0};
+        const struct pl_pub *own = &self[i].use[PL_USE_ATTESTATION];
+        struct pl_api_key_statement m;
+        if (own->type && memcmp(key->replica[i].signer.raw, own->raw, sizeof(own->raw)) == 0 &&
+            read_statement(&m, &memory, q, d.m.vaults.v[i].statement) == PL_OK &&
+            m.has_created_latest && m.created_latest < q->rosters->roster[upgrade]->m.date)
+            return true;
+    }
+    return false;
+}
+
+static void free_selves(struct pl_vault_self **self) { free(*self); }
+
+static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
+{
+    struct pl_vault_self *self PL_CLEANUP(free_selves) = calloc(key->replicas, sizeof(*self));
+    struct pl_round round PL_CLEANUP(pl_round_free) = {.replica = key->replica,
+                                                       .vaults = pl_first_vaults(key->replicas),
+                                                       .method = "GET",
+                                                       .path = "?provenance",
+                                                       .need = 1,
+                                                       .answered = on_answer,
+                                                       .user = q,
+                                                       .self = self};
+    PL_REQUIRE(self, NO_MEMORY);
+    PL_TRY(pl_round_run(&round, key->hsm));
+    if (q->accepted || (!q->refused && predates_upgrade(q, key, self)))
+        return PL_OK;
+    if (!q->refused && q->failure)
+        return pl_hsm_explain(q->failure, "no vault describes %s, so its provenance is unknown",
+                              key->name);
+    return pl_hsm_explain(PL_FAIL(DENIED),
+                          "%s was not created under the approved policy; the quorum can delete it, "
+                          "or accept it by changing its policy with `pleiad policy set`",
+                          key->name);
+}
+
+pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
+    struct inquiry q PL_CLEANUP(inquiry_free) = {0};
+    const struct pl_anchor *anchor = key->hsm->anchor;
+    pl_hsm_enter();
+    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    if (!policy.n || !anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
+        return PL_OK;
+    q.rosters = &anchor->list->chain;
+    PL_TRY(pl_crypto_new(&q.crypto));
+    PL_TRY(pl_team_fill(&text, pl_without_bom(pl_span_of(policy)), anchor->owner_sha256));
+    PL_TRY(pl_policy_common(q.crypto, q.policy, pl_wr_span(&text)));
+    if (!is_approved_as(&q, NULL))
+        return PL_OK;
+    const pl_err e = inquire(&q, pl_hsm_key_follow(key, false));
+    if (e == PL_OK || q.refused || !pl_hsm_key_may_refetch(key))
+        return e;
+    pl_hsm_key_refetch(key, key->hsm, 0); /* the key may have moved */
+    return inquire(&q, pl_hsm_key_follow(key, true));
+}

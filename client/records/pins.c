@@ -1,0 +1,331 @@
+#include "client/records/pins.h"
+#include "client/records/bundle.h"
+#include "client/store/kv_names.h"
+#include "client/vault_list/team.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { HANDLE_BYTES = 16 };
+
+bool pl_pins_apply(const struct pl_register *reg, const char *name)
+{
+    return reg->by.pins && *name && pl_kv_name_kind(pl_span_str(name)) == PL_KV_OTHER;
+}
+
+void pl_pins_free(struct pl_pins *pins)
+{
+    pl_value_free(&pins->key[0]);
+    pl_value_free(&pins->key[1]);
+    *pins = (struct pl_pins){0};
+}
+
+pl_err pl_pin_read(struct pl_shown_pin *out, const struct pl_register *reg, size_t vault,
+                   const struct pl_api_record_slot *slot)
+{
+    if (!slot || !slot->pin.n)
+        return PL_OK;
+    const struct pl_api_record_pin *pin = slot->pin.v;
+    struct pl_api_record_slot pinned = *slot;
+    *out = (struct pl_shown_pin){.live = pin->has_handle, .lifted_n = pin->lifted.n};
+    memcpy(out->handle, pin->handle, sizeof(out->handle));
+    memcpy(out->by, pin->by, sizeof(out->by));
+    memcpy(out->writer, pin->writer, sizeof(out->writer));
+    if (pin->lifted.n)
+        memcpy(out->lifted, pin->lifted.p, pin->lifted.n);
+    pinned.serial = pin->serial;
+    pinned.round = pin->round;
+    pinned.value = pin->has_value ? pin->value : slot->value;
+    const pl_err e = out->live ? pl_value_decrypt(&out->value, reg, vault, &pinned) : PL_OK;
+    if (e != PL_OK)
+        pl_value_free(&out->value);
+    return pl_err_code(e) == PL_E_RECORD_ALTERED ? PL_OK : e;
+}
+
+/* ---- Descriptors ----------------------------------------------------------------------------- */
+
+static bool has_handle(const struct pl_descriptor *d, const uint8_t *handle)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        if (memcmp(d->m.vaults.v[i].handle, handle, HANDLE_BYTES) == 0)
+            return true;
+    return false;
+}
+
+static bool has_same_copies(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    bool same = true;
+    for (size_t i = 0; i < a->m.vaults.n; i++)
+        same &= has_handle(b, a->m.vaults.v[i].handle);
+    for (size_t i = 0; i < b->m.vaults.n; i++)
+        same &= has_handle(a, b->m.vaults.v[i].handle);
+    return same;
+}
+
+static struct pl_span stated(const struct pl_descriptor *d, size_t entry, const char *member)
+{
+    return pl_json_member(pl_json_member(d->m.vaults.v[entry].statement, "statement"), member);
+}
+
+/* Nothing certifies the statements in a team's descriptor, so a writer can invent a public key. */
+static bool has_same_public_keys(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    for (size_t i = 0; i < a->m.vaults.n; i++)
+        for (size_t j = 0; j < b->m.vaults.n; j++)
+            if (pl_span_eq(stated(a, i, "version"), stated(b, j, "version")) &&
+                !pl_span_eq(stated(a, i, "public_key"), stated(b, j, "public_key")))
+                return false;
+    return true;
+}
+
+static bool is_same(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    if (a->type != b->type || a->prior_versions != b->prior_versions || !has_same_copies(a, b))
+        return false;
+    if (a->type != PL_KEY_RAW_SHARE)
+        return has_same_public_keys(a, b);
+    return pl_span_eq(a->text, b->text) && memcmp(a->mac, b->mac, sizeof(a->mac)) == 0;
+}
+
+bool pl_is_same_key(struct pl_span a, struct pl_span b)
+{
+    struct pl_descriptor x PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor y PL_CLEANUP(pl_descriptor_free) = {0};
+    return a.n &&
+           (pl_span_eq(a, b) || (pl_descriptor_read(&x, NULL, a) == PL_OK &&
+                                 pl_descriptor_read(&y, NULL, b) == PL_OK && is_same(&x, &y)));
+}
+
+static void locate(struct pl_pin_order *out, const struct pl_register *reg,
+                   const struct pl_descriptor *d)
+{
+    for (size_t entry = 0; entry < d->m.vaults.n && d->m.vaults.n <= PL_VAULTS_MAX; entry++) {
+        const struct pl_api_descriptor_vault *holder = &d->m.vaults.v[entry];
+        struct pl_place successor;
+        const bool moved = reg->anchor && pl_anchor_locate(&successor, reg->anchor, d, entry);
+        for (size_t i = 0; i < reg->n; i++)
+            if (memcmp(reg->vault_id[i], holder->vault_id, PL_ID_BYTES) == 0 ||
+                (moved && memcmp(reg->vault_id[i], successor.vault_id, PL_ID_BYTES) == 0)) {
+                out->vaults |= UINT64_C(1) << i;
+                memcpy(out->handle[i], holder->handle, HANDLE_BYTES);
+            }
+    }
+}
+
+void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
+                     struct pl_span payload)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_span text = pl_payload_file(payload, PL_STORE_KEY);
+    out->vaults = 0;
+    if (text.n && pl_descriptor_read(&d, NULL, text) == PL_OK)
+        locate(out, reg, &d);
+}
+
+/* ---- Judging --------------------------------------------------------------------------------- */
+
+struct judgement {
+    const struct pl_register *reg;
+    struct pl_cell *cell;
+    struct pl_shown_pin *shown;
+    struct pl_descriptor d[PL_VAULTS_MAX];
+    uint64_t counting; /* the vaults whose pins count */
+};
+
+static void judgement_free(struct judgement **j)
+{
+    for (size_t i = 0; *j && i < PL_VAULTS_MAX; i++)
+        pl_descriptor_free(&(*j)->d[i]);
+    free(*j);
+}
+
+static struct pl_span descriptor_of(const struct pl_value *v)
+{
+    return pl_payload_file(v->payload, PL_STORE_KEY);
+}
+
+/* A reader whose program knows no pins leaves new shares pinned to the share that they replace. */
+static bool describes_its_copy(const struct pl_descriptor *d, const struct pl_shown_pin *pin)
+{
+    return has_handle(d, pin->handle) ||
+           (pin->lifted_n && memcmp(pin->lifted, pin->handle, HANDLE_BYTES) == 0);
+}
+
+static bool is_lifted(const struct judgement *j, size_t vault)
+{
+    for (const struct pl_shown_pin *other = j->shown; other < j->shown + j->reg->n; other++)
+        for (struct pl_rd r = pl_rd(pl_span(other->lifted, other->lifted_n));
+             pl_rd_left(&r) >= PL_LIFT_BYTES;) {
+            const struct pl_span handle = pl_rd_bytes(&r, HANDLE_BYTES);
+            const uint64_t serial = pl_rd_be64(&r);
+            const struct pl_ballot at = {serial, pl_rd_be64(&r)};
+            if (has_handle(&j->d[vault], handle.p) &&
+                pl_ballot_compare(j->shown[vault].value.ballot, at) < 0)
+                return true;
+        }
+    return false;
+}
+
+static uint64_t pins_of_key(const struct judgement *j, size_t vault)
+{
+    uint64_t same = 0;
+    for (size_t i = 0; i < j->reg->n; i++)
+        if ((j->counting >> i & 1) && has_same_copies(&j->d[i], &j->d[vault]))
+            same |= UINT64_C(1) << i;
+    return same;
+}
+
+/* Only the quorum removes vaults. The name is then free for the shares of a backup. */
+static bool is_lost(const struct judgement *j, size_t vault)
+{
+    const struct pl_descriptor *d = &j->d[vault];
+    uint64_t holders = pins_of_key(j, vault);
+    for (size_t i = 0; i < j->reg->n; i++)
+        for (size_t entry = 0; entry < d->m.vaults.n; entry++)
+            if (memcmp(j->reg->vault_id[i], d->m.vaults.v[entry].vault_id, PL_ID_BYTES) == 0)
+                holders |= UINT64_C(1) << i;
+    return d->type == PL_KEY_RAW_SHARE && (uint64_t)__builtin_popcountll(holders) < d->m.k;
+}
+
+static bool verifies(const struct judgement *j, const struct pl_value *v)
+{
+    return !j->reg->verify || j->reg->verify(j->reg, j->cell->name, descriptor_of(v)) == PL_OK;
+}
+
+static pl_err find_counting(struct judgement *j)
+{
+    uint64_t lost = 0;
+    for (size_t i = 0; i < j->reg->n; i++) {
+        const struct pl_value *v = &j->shown[i].value;
+        if (strcmp(v->name, j->cell->name) != 0)
+            continue;
+        const pl_err e = pl_descriptor_read(&j->d[i], NULL, descriptor_of(v));
+        PL_REQUIRE(pl_err_code(e) != PL_E_NO_MEMORY, NO_MEMORY);
+        if (e == PL_OK && describes_its_copy(&j->d[i], &j->shown[i]) && !is_lifted(j, i))
+            j->counting |= UINT64_C(1) << i;
+    }
+    for (size_t i = 0; i < j->reg->n; i++)
+        lost |= (uint64_t)((j->counting >> i & 1) && is_lost(j, i)) << i;
+    j->counting &= ~lost;
+    return PL_OK;
+}
+
+/* The usual case, which needs no signature to be verified. */
+static bool all_have_newest(const struct judgement *j)
+{
+    for (size_t i = 0; i < j->reg->n; i++)
+        if ((j->counting >> i & 1) &&
+            !pl_span_eq(descriptor_of(&j->shown[i].value), descriptor_of(&j->cell->value)))
+            return false;
+    return true;
+}
+
+/* Pins that all fail to verify still count, so that they never give way to another key. */
+static void ignore_forgeries(struct judgement *j)
+{
+    uint64_t valid = 0;
+    for (size_t i = 0; i < j->reg->n; i++)
+        valid |= (uint64_t)((j->counting >> i & 1) && verifies(j, &j->shown[i].value)) << i;
+    j->counting = valid ? valid : j->counting;
+}
+
+static bool is_before(const struct judgement *j, size_t a, size_t b)
+{
+    return pl_ballot_compare(j->shown[a].value.ballot, j->shown[b].value.ballot) < 0;
+}
+
+/* The oldest pin says what the key is and who named it, and the newest where its copies are. */
+static void take_key(struct judgement *j, size_t place)
+{
+    struct pl_pins *pins = &j->cell->pins;
+    size_t oldest = (size_t)__builtin_ctzll(j->counting);
+    for (size_t i = 0; i < j->reg->n; i++)
+        oldest = (j->counting >> i & 1) && is_before(j, i, oldest) ? i : oldest;
+    const uint64_t own = pins_of_key(j, oldest);
+    size_t newest = oldest;
+    for (size_t i = 0; i < j->reg->n; i++)
+        if ((own >> i & 1) && is_same(&j->d[i], &j->d[oldest]) && is_before(j, newest, i))
+            newest = i;
+    pins->key[place] = j->shown[newest].value;
+    j->shown[newest].value = (struct pl_value){0};
+    memcpy(pins->key[place].maker, j->shown[oldest].by, PL_RECORD_MAKER);
+    j->counting &= ~own;
+}
+
+static enum pl_pin_state conclude(struct judgement *j)
+{
+    const struct pl_value *newest = &j->cell->value, *pinned = j->cell->pins.key;
+    const bool usual = all_have_newest(j);
+    if (!usual)
+        ignore_forgeries(j);
+    take_key(j, 0);
+    if (j->counting) {
+        take_key(j, 1);
+        return PL_PINS_DISPUTED;
+    }
+    if (newest->removed || !pl_is_same_key(descriptor_of(pinned), descriptor_of(newest)))
+        return PL_PINS_CONTESTED;
+    return usual || verifies(j, newest) || !verifies(j, pinned) ? PL_PINS_AGREE : PL_PINS_CONTESTED;
+}
+
+pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
+                     struct pl_shown_pin *shown, uint64_t heard)
+{
+    struct pl_pins *pins = &cell->pins;
+    pl_pins_free(pins);
+    if (!pl_pins_apply(reg, cell->name))
+        return PL_OK;
+    struct judgement *j PL_CLEANUP(judgement_free) = malloc(sizeof(*j));
+    PL_REQUIRE(j, NO_MEMORY);
+    *j = (struct judgement){.reg = reg, .cell = cell, .shown = shown};
+    pins->too_few = 2 * (size_t)__builtin_popcountll(heard) <= reg->n;
+    pins->vacant = heard;
+    for (size_t i = 0; i < reg->n; i++) {
+        pins->vacant &= ~((uint64_t)shown[i].live << i);
+        if (shown[i].live && ((cell->holders | cell->altered) >> i & 1))
+            memcpy(pins->writer, shown[i].writer, sizeof(pins->writer));
+    }
+    PL_TRY(find_counting(j));
+    pins->state = j->counting ? conclude(j) : PL_PINS_NONE;
+    return PL_OK;
+}
+
+/* ---- For readers ----------------------------------------------------------------------------- */
+
+const struct pl_roster_member *pl_register_member(const struct pl_register *reg,
+                                                  const uint8_t maker[static PL_RECORD_MAKER])
+{
+    const struct pl_roster *roster = reg->anchor ? pl_anchor_roster(reg->anchor) : NULL;
+    struct pl_register_caller by;
+    for (size_t i = 0; roster && i < roster->m.members.n; i++)
+        if (pl_register_caller(&by, reg->crypto, roster, &roster->member[i]) == PL_OK &&
+            memcmp(by.maker, maker, sizeof(by.maker)) == 0)
+            return &roster->member[i];
+    return NULL;
+}
+
+const char *pl_register_name(const struct pl_register *reg,
+                             const uint8_t maker[static PL_RECORD_MAKER])
+{
+    const struct pl_roster_member *member = pl_register_member(reg, maker);
+    if (pl_span_zero(pl_span(maker, PL_RECORD_MAKER)))
+        return "a member";
+    return member ? member->name : "a former member";
+}
+
+pl_err pl_pins_choose(const struct pl_value **out, const struct pl_register *reg,
+                      const struct pl_cell *cell)
+{
+    const struct pl_pins *pins = &cell->pins;
+    *out = pins->state >= PL_PINS_CONTESTED ? pins->key : &cell->value;
+    if (pins->too_few && descriptor_of(*out).n)
+        return pl_hsm_explain(PL_FAIL(RECORD_FEW), "a majority must confirm which key is called %s",
+                              cell->name);
+    if (pins->state != PL_PINS_DISPUTED)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                          "%s and %s have given the name %s to different keys; `pleiad status` "
+                          "says how to settle that",
+                          pl_register_name(reg, pins->key[0].maker),
+                          pl_register_name(reg, pins->key[1].maker), cell->name);
+}

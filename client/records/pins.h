@@ -1,0 +1,53 @@
+/* Which key a name belongs to, according to the pins of its record (vault/register.h).
+ *
+ * A vault cannot read what it pins, so a pin counts only if its value is a descriptor of the pinned
+ * copy. It no longer counts once another of its holders has lifted it, or once too few of its
+ * shares remain in the team's vaults. The values of KV secrets have no pins. */
+#ifndef PL_CLIENT_RECORDS_PINS_H
+#define PL_CLIENT_RECORDS_PINS_H
+
+#include "client/records/register.h"
+
+/* One vault's answer. Free `value`. */
+struct pl_shown_pin {
+    bool live;
+    uint8_t handle[16], by[PL_RECORD_MAKER], writer[PL_RECORD_MAKER];
+    struct pl_value value; /* zero if it is unreadable */
+    uint8_t lifted[PL_LIFTS_BYTES];
+    size_t lifted_n;
+};
+
+/* The copy that each vault should have of a value's key. */
+struct pl_pin_order {
+    uint64_t vaults;
+    uint8_t handle[PL_VAULTS_MAX][16];
+    bool lifts;
+};
+
+bool pl_pins_apply(const struct pl_register *reg, const char *name);
+/* `slot` may be NULL. */
+PL_CHECKED pl_err pl_pin_read(struct pl_shown_pin *out, const struct pl_register *reg, size_t vault,
+                              const struct pl_api_record_slot *slot);
+/* Sets cell->pins for cell->value. `shown` has an element for each vault, of which `heard` have
+ * answered. It takes over the values that it keeps. */
+PL_CHECKED pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
+                                struct pl_shown_pin *shown, uint64_t heard);
+void pl_pins_free(struct pl_pins *pins);
+/* A payload without a descriptor has no holders. */
+void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
+                     struct pl_span payload);
+/* Whether two descriptors differ at most in where the copies are. */
+bool pl_is_same_key(struct pl_span a, struct pl_span b);
+
+/* The value that a reader without a descriptor must use. RECORD_FEW unless a majority has answered;
+ * RECORD_OTHER_KEY if the name is pinned to several keys. */
+PL_CHECKED pl_err pl_pins_choose(const struct pl_value **out, const struct pl_register *reg,
+                                 const struct pl_cell *cell);
+/* The member of the roster with this `maker`; NULL if there is none. */
+const struct pl_roster_member *pl_register_member(const struct pl_register *reg,
+                                                  const uint8_t maker[static PL_RECORD_MAKER]);
+/* That member's name, or "a former member". */
+const char *pl_register_name(const struct pl_register *reg,
+                             const uint8_t maker[static PL_RECORD_MAKER]);
+
+#endif
