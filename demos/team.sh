@@ -18,21 +18,17 @@ enacts() {
 }
 signs() { pleiad sign --key release --dir "$1" app.txt | cmp -s - app.sig || die "$1 cannot sign"; }
 
-step "Ann founds a team, with four vaults and two signing keys"
-quietly pleiad team init ann --name acme --no-passphrase
-quietly pleiad dev up --witnesses
+step "Ann, Ben and Cy found a team in which two must agree, with four vaults and two signing keys"
+for who in ben cy; do quietly pleiad identity new --out "$who.pem" --no-passphrase; done
+expect 0 '2 of 3' pleiad team init ann --name acme --admin ben=ben.pem.pub --admin cy=cy.pem.pub --quorum 2 \
+    --no-passphrase
+quietly pleiad dev up --witnesses --sign-with ben.pem
 quietly pleiad team invite --out invitation.json
+for who in ben cy; do quietly pleiad join invitation.json --dir "$who" --identity "$who.pem"; done
 expect 0 created pleiad key create --type ed25519 --name release
 quietly pleiad key create --type ed25519 --name firmware
 echo 'release 1.0' > app.txt
 pleiad sign --key release app.txt > app.sig
-
-step "Ben and Cy become administrators, and from now on two of the three must agree"
-join ben
-join cy
-expect 0 QUORUM pleiad team add --role admin --quorum 2 ben=ben/identity.pem.pub cy=cy/identity.pem.pub \
-    --out request.json
-enacts ben
 
 step "A CI job gets the right to sign with one key"
 join ci

@@ -20,7 +20,9 @@ set -- "${@/#kvm/tcg}"
 exec nice -n 15 /usr/bin/qemu-system-x86_64 "${@/#host/max,erms=off,la57=off}" ${CLOCK:+-rtc base=$CLOCK}
 """
 # Emulated vaults on a busy machine can miss the deadline for a response. The remedy is to repeat the command.
+# It also adds the second administrator's signature.
 PATIENT = """#!/bin/bash
+[[ "$1 $2" =~ ^constellation.(add|update)$ ]] && set -- "$@" --sign-with ben.pem
 [[ $1 == key || $1 == sign ]] || exec "$PLEIAD" "$@"
 for _ in 1 2 3 4 5; do
     { errors=$("$PLEIAD" "$@" < /dev/stdin 2>&1 >&3); } 3>&1 && exit
@@ -93,6 +95,7 @@ def make_site():
     write("bin/qemu-system-x86_64", EMULATOR, 0o700)
     write("bin/pleiad", PATIENT, 0o700)
     write("passphrase", "a long passphrase\n")
+    must("for who in ben cy; do pleiad identity new --out $who.pem; done")
     must("mkdir -m 700 gnupg; export GNUPGHOME=$PWD/gnupg; for name in dee eli fay; do"
          " gpg --batch --passphrase '' --quick-generate-key $name future-default; done;"
          "gpg --export --armor > custodians.asc")

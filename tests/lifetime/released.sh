@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the lifetime test can fail: its first check must find the two losses of release 0.2.0.
+# It also upgrades a team of that release.
 # usage: released.sh [BIN]    BIN is build/bin of that release; without it, the release is built from git's history.
 set -eu
 release=bbe2c74c
@@ -17,6 +18,8 @@ if [[ -z $bin ]]; then
     bin=$tree/build/bin
 fi
 ci/meson.py build gcc lifetime > /dev/null
+
+tests/lifetime/upgrade.py "$bin/pleiad" build/gcc/tools/pleiad
 
 # Three running hosts are replaced, and nobody gives the thing new shares in between.
 for thing in kv-secret disk; do

@@ -80,11 +80,19 @@ def paused(vault_ids):
 # ---- Rosters, as a program that is not ours would read and write them
 
 def canonical(value):
-    return json.dumps(value, sort_keys=True, separators=(',', ':'))
+    return json.dumps(value, sort_keys=True, separators=(',', ':'), ensure_ascii=False)
 
 
 def digest(roster):
     return hashlib.sha256(canonical(roster).encode()).hexdigest()
+
+
+ANNEX = {'typ': 'pleiad-annex-1'}
+
+
+def annex_entry(annex):
+    text = 'pleiad annex 1\0' + canonical(annex)
+    return {'name': 'pleiad.annex', 'sha256': hashlib.sha256(text.encode()).hexdigest()}
 
 
 def b64u(data):

@@ -13,3 +13,9 @@ foreach name, suites : {'signing': [], 'commands': ['long'], 'following': ['long
   test('many_keys_' + name, find_program('many_keys.py'), args: name, env: reference_env, depends: reference_programs,
     suite: ['e2e', 'plain'] + suites, protocol: 'tap', timeout: 900)
 endforeach
+test('team_display', find_program('display.py'), env: custody_env, suite: ['e2e', 'plain'], depends: pleiad,
+  protocol: 'tap', timeout: 300)
+test('team_display_policies', find_program('display.py'), args: '--policies', env: custody_env, suite: ['e2e', 'long'],
+  depends: pleiad, protocol: 'tap', timeout: 600)
+test('team_founding', find_program('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
+  depends: reference_programs, protocol: 'tap', timeout: 300)

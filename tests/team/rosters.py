@@ -8,8 +8,8 @@ import signal
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
-from desks import (at, b64u, canonical, chain_at, change, digest, does, end, found, http, join, ok, paused, play,
-                   pleiad, private_key, read, refused, said, send, serial_at, until, vaults, write)
+from desks import (ANNEX, annex_entry, at, b64u, canonical, chain_at, change, digest, does, end, found, http, join, ok,
+                   paused, play, pleiad, private_key, read, refused, said, send, serial_at, until, vaults, write)
 
 
 def proof(roster, key):
@@ -55,7 +55,14 @@ def vault_refuses():
     harmless = after(now, replicas=2)
     coup = after(now, quorum=1, new_basis=True, members=[{**m, 'role': 'admin'} for m in now['members']])
     altered = {**signed(harmless, 'ann', 'ben'), 'roster': after(now, replicas=1)}
+    later = {**ANNEX, 'later': 1}
+    annexed = signed(after(now, policies=[annex_entry(later)]), 'ann', 'ben')
     for name, roster, code in [
+        ('that drops the annex', signed(after(now, policies=[], new_basis=True), 'ann', 'ben'), 'roster-annex'),
+        ('with two annexes', signed(after(now, policies=now['policies'] * 2), 'ann', 'ben'), 'roster-annex'),
+        ('without the annex that it names', annexed, 'roster-annex'),
+        ('with another annex than it names', {**annexed, 'annex': ANNEX}, 'roster-annex'),
+        ('whose annex has an unknown member', {**annexed, 'annex': later}, 'roster-annex'),
         ('altered after it was signed', altered, 'roster-forged'),
         ('that nobody signed', signed(harmless), 'roster-quorum'),
         ('that one administrator signed twice', signed(harmless, 'cy', 'cy'), 'roster-quorum'),
@@ -75,6 +82,22 @@ def vault_refuses():
     ok('it accepts one that the quorum signed', put(vault, signed(harmless, 'ann', 'ben')) is None)
     until(lambda: has_everywhere(harmless))
     ok('and passes it on, and desks follow', f'roster  {harmless["serial"]} ' in does('cy', 'team', 'show'))
+
+
+def annex():
+    endpoint, later = everyone()[0]['endpoint'], {**ANNEX, 'later': 1}
+    known, unknown = (http(endpoint, '/v1/team/annexes/' + annex_entry(each)['sha256']) for each in (ANNEX, later))
+    ok('a vault serves the annex, and no other', known == ANNEX and unknown['code'] == 'roster-none')
+    refused('no command withdraws it', at('ann', 'team', 'remove', '--policy', 'pleiad.annex'), 'reserved')
+    shutil.copytree('cy', 'ahead')
+    name, = glob.glob('ahead/rosters.*.json')
+    chain = chain_at(everyone()[0])
+    chain.append(signed(after(chain[-1]['roster'], name='later', policies=[annex_entry(later)]), 'ann', 'ben'))
+    write(name, json.dumps({'rosters': chain}))
+    refused('nobody signs without the annex', at('ahead', 'team', 'set', '--replicas', '1'), 'names is missing')
+    write(f'ahead/annex.{annex_entry(later)["sha256"]}.json', json.dumps(later))
+    refused('or with one from a later release', at('ahead', 'team', 'set', '--replicas', '1'), 'this release lacks')
+    ok('which a reader accepts', 'team    later' in does('ahead', 'team', 'show'))
 
 
 def requests():
@@ -166,7 +189,7 @@ def restart():
 
 def test():
     found('--witnesses')
-    for case in vault_refuses, requests, absent_vault, tie, desk_refuses, restart:
+    for case in vault_refuses, annex, requests, absent_vault, tie, desk_refuses, restart:
         case()
 
 

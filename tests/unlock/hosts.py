@@ -8,6 +8,7 @@ import pty
 import re
 import shutil
 import subprocess
+from types import SimpleNamespace
 
 from updates import all_serve, status
 
@@ -106,7 +107,7 @@ def lose(*hosts):
         install(host)
 
 
-def follow(section, number=0, custodian=None):
+def follow(section, number=0, person=None):
     """Runs a block of the guide at a terminal, where the user answers yes."""
     guide = read(os.path.join(ROOT, 'docs', 'guides', 'deployment.md'))
     text = re.search(rf'^## {section}\n(.*?)^## ', guide, re.M | re.S)[1]
@@ -114,7 +115,7 @@ def follow(section, number=0, custodian=None):
     functions = ''.join(re.findall(r'^\w+\(\) \{.*\n', guide, re.M))
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'yes\n' * 8)
-    done = shell(functions + block, custodian and custodian.env, stdin=terminal)
+    done = shell(functions + block, person and person.env, stdin=terminal)
     os.close(keyboard)
     os.close(terminal)
     if done.returncode:
@@ -134,9 +135,13 @@ class Hosts:
             make_host(number, host)
 
     def set_up(self):
+        must('for who in ben cy; do pleiad identity new --out $who.pem; done')
         _, done = follow('Set up')
         ok('the set-up asks about the measurement', 'Type yes' in done.stderr, done.stderr)
-        follow('Set up', 1)
+        follow('Set up', 1, SimpleNamespace(env={'PLEIAD_HOME': 'founder-ben'}))
+        follow('Set up', 2)
+        follow('Set up', 3)
+        must('pleiad team set --quorum 1 --sign-with ben.pem')  # the later blocks leave out the second signature
         must('cp .pleiad/anchor.json first-anchor.json; cp .pleiad/tpm-ca.key kept-ca.key')
 
     def release(self):
