@@ -294,6 +294,9 @@ pl_err pl_problem_read(struct pl_report_vault *seen, struct pl_api_in *in)
     PL_TRY(pl_api_read_problem(&p, in));
     if (p.has_request_id)
         pl_b64u(seen->request_id, PL_ARR(p.request_id));
+    /* These travel under codes that released clients know. */
+    PL_REQUIRE(!p.has_detail || strcmp(p.detail, "GENERATION_AWAITED") != 0, GENERATION_AWAITED);
+    PL_REQUIRE(!p.has_detail || strcmp(p.detail, "GENERATION_STALE") != 0, GENERATION_STALE);
     snprintf(seen->detail, sizeof(seen->detail), "%s%s%s", p.has_pointer ? p.pointer : "",
              p.has_pointer && p.has_detail ? ": " : "", p.has_detail ? p.detail : "");
     return pl_told_err(pl_api_code_of(pl_span_str(p.code)));

@@ -3,6 +3,7 @@
 #include "client/custody/custody.h"
 #include "client/vault_list/team.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -288,6 +289,13 @@ static pl_err carry(struct pl_copy **out_blamed, struct pl_custody *c, struct pl
     const struct pl_replica vault = {.place = pl_location_of(c, target)->replica.place};
     struct pl_api_transferred parcel;
     pl_err e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
+    /* The administrators have changed since the target made its offer. */
+    for (unsigned i = 0; pl_err_code(e) == PL_E_GENERATION_STALE && *out_blamed == source &&
+                         i < PL_GENERATION_TRIES;
+         i++) {
+        (void)poll(NULL, 0, PL_GENERATION_MS);
+        e = offer_and_seal(&sealed, out_blamed, c, source, target, "/v1/import-key?hybrid");
+    }
     /* A target of an earlier release does not know the query, and such a source cannot read the
      * offer. Either says so over its attested channel. */
     const enum pl_code code = pl_err_code(e);

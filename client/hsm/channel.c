@@ -257,7 +257,8 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     const bool unknown = code == PL_E_OUTCOME_UNKNOWN;
     const int64_t retry_ms = 1000 * (int64_t)(r->retry_after_s ? r->retry_after_s : 1);
     c->retired |= expired;
-    if (r->status == 429 && pl_code_retry(code) && delay(all, x, retry_ms, seen.why))
+    if (r->status == 429 && code != PL_E_GENERATION_AWAITED && pl_code_retry(code) &&
+        delay(all, x, retry_ms, seen.why))
         return;
     if (code == PL_E_GENERATION_AWAITED && x->generation_waits++ < PL_GENERATION_TRIES &&
         delay(all, x, PL_GENERATION_MS, seen.why))

@@ -1,5 +1,6 @@
 #include "client/threshold/ceremony.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -346,7 +347,7 @@ static pl_err vote_and_commit(struct pl_ceremony *c)
     return commit(c);
 }
 
-pl_err pl_ceremony_run(struct pl_ceremony *c)
+static pl_err deal_and_certify(struct pl_ceremony *c)
 {
     uint64_t joining = 0;
     PL_TRY(begin(c));
@@ -359,7 +360,20 @@ pl_err pl_ceremony_run(struct pl_ceremony *c)
     PL_TRY(pl_ceremony_session(c->crypto, r->session,
                                (struct pl_spans){r->data[PL_API_STEP_OPEN], c->parties}));
     PL_TRY(run_at_all(c, PL_API_STEP_DEAL, r->dealers));
-    PL_TRY(run_at_all(c, PL_API_STEP_CERTIFY, r->members));
+    return run_at_all(c, PL_API_STEP_CERTIFY, r->members);
+}
+
+/* A change of administrators voids what has been dealt, so the ceremony then starts again. */
+pl_err pl_ceremony_run(struct pl_ceremony *c)
+{
+    enum { RESTARTS = 2 };
+    pl_err e = deal_and_certify(c);
+    for (unsigned i = 1; pl_err_code(e) == PL_E_GENERATION_STALE && i <= RESTARTS; i++) {
+        (void)poll(NULL, 0, (int)i * 2 * PL_GENERATION_MS);
+        pl_hsm_enter();
+        e = deal_and_certify(c);
+    }
+    PL_TRY(e);
     return pl_terms_are_new(&c->terms) ? commit(c) : vote_and_commit(c);
 }
 

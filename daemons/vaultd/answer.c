@@ -23,6 +23,15 @@ void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, b
     pl_answer(w->w, conn, stream, &r);
 }
 
+struct pl_told told_compatibly(struct pl_told told)
+{
+    if (told.code != PL_E_GENERATION_AWAITED && told.code != PL_E_GENERATION_STALE)
+        return told;
+    told.detail = pl_code_name(told.code);
+    told.code = told.code == PL_E_GENERATION_STALE ? PL_E_TRANSFER_TARGET : PL_E_QUOTE_QUEUE_FULL;
+    return told;
+}
+
 pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index)
 {
     struct pl_api_problem p;
@@ -48,6 +57,7 @@ void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_
                   const uint64_t *index)
 {
     struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_NET_REQUEST_MAX);
+    told = told_compatibly(told);
     pl_err e = write_problem(&body, told, index);
     if (e != PL_OK)
         pl_event_error("problem", NULL, e);

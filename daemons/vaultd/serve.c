@@ -99,6 +99,9 @@ static void release(struct worker *w, struct parked_list *list, const struct pl_
         r.spread = p->problem ? 0 : p->spread;
         if (now == PL_LEAVES)
             pl_answer(w->w, p->conn, p->stream, &r);
+        else if (now == PL_OVERTAKEN && p->repeatable && p->on.roster != k->roster)
+            answer_error(w, p->conn, p->stream,
+                         PL_FAIL(SESSION_EXPIRED)); /* so it is asked again */
         else
             send_unknown(w, p);
     }
@@ -281,7 +284,7 @@ static void refuse(struct pl_conn *c, struct worker *w, struct parked *p, pl_err
     struct pl_told told = bare ? (struct pl_told){.code = PL_E_DENIED,
                                                   .detail = "too many requests from this address; "
                                                             "the reason is withheld for now"}
-                               : pl_turn_problem(w->turn, e);
+                               : told_compatibly(pl_turn_problem(w->turn, e));
     p->problem = true;
     p->hidden = told.hidden;
     p->status = pl_code_http(told.code);
@@ -378,6 +381,7 @@ static void run_turn(struct pl_conn *c, uint32_t stream, const struct pl_call *c
     e = decide(w, call, &cl->peer, &p.on.size);
     p.on.now.latest_s = w->latest_s;
     p.on.roster = pl_turn_roster(w->turn);
+    p.repeatable = call->op == PL_OP_EXPORT || call->op == PL_OP_REPLICATE || looks(call);
     const bool shown = e == PL_OK && (call->op != PL_OP_LIST || p.on.size);
     if (e == PL_OK) {
         e = show(w, &p);

@@ -353,6 +353,7 @@ struct parked {
     const char *type; /* of the body; NULL: JSON */
     uint32_t spread;  /* see pl_turn_spread() */
     bool problem, hidden;
+    bool repeatable;   /* clients repeat such a request after a lost answer too */
     bool held;         /* no answer: a request that waits to be decided; the body is for too late */
     struct pl_wait on; /* hidden answers wait for the clock alone */
     uint64_t due_ms;
@@ -391,6 +392,10 @@ void send_typed(struct worker *w, pl_conn_id conn, uint32_t stream, int status, 
                 struct pl_span body);
 void send_body(struct worker *w, pl_conn_id conn, uint32_t stream, int status, bool problem,
                struct pl_span body);
+/* Clients of release 0.2.0 give up on a code that they do not know. So a refusal that passes with a
+ * new generation travels under a code on which they wait or try another vault, with its own name as
+ * the detail. pl_problem_read() restores it. */
+struct pl_told told_compatibly(struct pl_told told);
 PL_CHECKED pl_err write_problem(struct pl_wr *out, struct pl_told told, const uint64_t *index);
 void send_problem(struct worker *w, pl_conn_id conn, uint32_t stream, struct pl_told told,
                   const uint64_t *index);

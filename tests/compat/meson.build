@@ -24,6 +24,8 @@ test('compat_survivors', find_program('survivors.py'), env: compat_env, depends:
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_custodians', find_program('custodians.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
+test('compat_annex', find_program('annex.py'), env: compat_env, depends: compat_depends + [pleiad_secret],
+  suite: ['e2e', 'plain'], protocol: 'tap', timeout: 240)
 test('compat_records', find_program('records.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
 test('compat_kv', find_program('secrets_by_path.py'), env: compat_env, depends: compat_depends + [pleiad_agent],

@@ -8,6 +8,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 OLD, NEW = map(os.path.realpath, sys.argv[1:])
@@ -16,7 +17,7 @@ os.environ['PLEIAD'] = OLD
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'fixture'))
 from by_hand import ByHand  # noqa: E402
-from reference import HANG_S, Agent, Failed, Host, end, ok, play, policy, read, said, until, write  # noqa: E402
+from reference import HANG_S, Agent, Failed, Host, end, ok, play, policy, read, said, write  # noqa: E402
 
 HELLO = 'aGVsbG8='
 KINDS = {'whole': (), 'joint': ('--threshold', '2')}
@@ -51,22 +52,25 @@ class Caller(threading.Thread):
     def __init__(self, name):
         super().__init__(name=name, daemon=True)
         self.rounds, self.failures, self.writes, self.ending = 0, [], False, threading.Event()
+        self.longest_s = 0
         self.start()
 
     def run(self):
         while not self.ending.wait(0.1):
+            began = time.monotonic()
             try:
                 self.use()
                 if self.writes:
                     self.create(f'{self.who}-{self.rounds}')
             except Failed as failure:
                 self.failures.append(failure)
+            self.longest_s = max(self.longest_s, time.monotonic() - began)
             self.rounds += 1
 
 
 class Client(Caller):
     def __init__(self, name, team, who, does):
-        self.who, self.does = who, does
+        self.team, self.who, self.does = team, who, does
         for kind, options in KINDS.items():
             team.does(who, 'key', 'create', '--type', 'ed25519', '--name', f'{who}-{kind}', *options)
         team.does(who, 'key', 'split', '--name', who + '-split', '-k', '2', '-n', '4', input='a secret')
@@ -75,10 +79,14 @@ class Client(Caller):
     def use(self):
         for kind in KINDS:
             self.does(self.who, 'sign', '--key', f'{self.who}-{kind}', input='a message')
-        expect(self.does(self.who, 'key', 'recover', '--key', self.who + '-split'), 'a secret')
+        # Released vaults fail a recovery that a roster overtakes, such as the one that begins their update.
+        if any(host.build == NEW_VAULT for host in self.team.hosts):
+            expect(self.does(self.who, 'key', 'recover', '--key', self.who + '-split'), 'a secret')
 
     def create(self, name):
         self.does(self.who, 'key', 'create', '--type', 'ed25519', '--name', name)
+        if self.does == self.team.new_does:  # a released client does not start an overtaken ceremony again
+            self.does(self.who, 'key', 'create', '--type', 'ed25519', '--name', name + '-joint', *KINDS['joint'])
 
 
 class Application(Caller):
@@ -102,10 +110,11 @@ class Application(Caller):
 
 def check(callers, step):
     for caller, seen in [(caller, caller.rounds) for caller in callers]:
-        goes_on = until(lambda caller=caller, seen=seen: caller.rounds > seen + 1)
+        while caller.is_alive() and caller.rounds <= seen + 1:  # each call has a timeout of its own
+            caller.join(0.1)
         failures, caller.failures = caller.failures, []
-        ok(f'{step}: {caller.name} has had no failed call by round {caller.rounds}', goes_on and not failures,
-           len(failures), *failures[:3])
+        ok(f'{step}: {caller.name} has had no failed call in {caller.rounds} rounds of up to {caller.longest_s:.0f} s',
+           caller.is_alive() and not failures, len(failures), *failures[:3])
 
 
 def update(team):
@@ -150,10 +159,17 @@ def released_keys(team):
         team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', kind, *options)
         team.does('ben', 'key', 'rotate', '--key', kind)
         ok(f'a released client creates, rotates and uses a {kind} key', sign(kind) and sign(kind, team.new_does))
-    holder = json.loads(read(team.folder('ben') + '/keys/whole.key'))['vaults'][0]['vault_id']
-    team.does('ben', 'key', 'replicate', '--key', 'whole', '--replace', holder)
+
+    def holders(name):
+        return [vault['vault_id'] for vault in json.loads(read(f'{team.folder("ben")}/keys/{name}.key'))['vaults']]
+    shown = json.loads(team.does('ben', 'policy', 'show', '--key', 'whole', '--json'))[0]['policy']
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'single', '--vault', holders('whole')[0],
+              '--policy', write('three.json', json.dumps(shown)))
+    before = holders('single')
+    team.does('ben', 'key', 'replicate', '--key', 'single', '--replicas', '3')
+    ok('it replicates a key', (len(before), len(holders('single'))) == (1, 3) and sign('single'))
     team.does('ben', 'key', 'reshare', '--key', 'ben-split')
-    ok('it replicates and reshares', team.new_does('ben', 'key', 'recover', '--key', 'ben-split') == 'a secret')
+    ok('it reshares a secret', team.new_does('ben', 'key', 'recover', '--key', 'ben-split') == 'a secret')
     for name in 'whole', 'joint', 'ben-whole':
         team.does('ben', 'key', 'delete', '--key', name,
                   *team.approval('ben', 'approval', 'request', '--op', 'delete', '--key', name))
@@ -182,6 +198,10 @@ def test():
         caller.writes = True
     upgrade(team)
     check(callers, 'upgrade')
+    team.new_does('ann', 'team', 'add', *team.members('dan'), *team.quorum())
+    for role in 'admin', 'user':
+        team.new_does('ann', 'team', 'add', '--role', role, 'dan', *team.quorum())
+        check(callers, 'a change of administrators')
     for caller in callers:
         caller.ending.set()
         caller.join()
