@@ -95,14 +95,15 @@ def renewed(dee, fay, gus):
 
 
 def forged(dee, eli):
-    """A quorum signs rosters whose entries somebody has altered."""
+    """A quorum signs rosters whose entries somebody has altered, as release 0.2.0 would."""
     def alter(change):
         request = f'altered-{roster()["serial"]}.json'
         eli.does('team', 'custodians', '--renew', '--out', request)
         file = json.loads(read(request))
         entries = {entry['name']: entry for entry in file['next']['roster']['custodians']}
         change(entries['Eli'], entries['Dee'], next(e for e in roster()['custodians'] if e['name'] == 'Eli'))
-        pleiad('team', 'apply', sign(write(request, json.dumps(file))))
+        file['next'] = desks.signed(file['next']['roster'], 'ann', 'ben')
+        pleiad('team', 'apply', write(request, json.dumps(file)))
 
     alter(lambda entry, other, _: entry.update(signature=other['signature']))
     refused('a drill exposes a signature that the custodian did not make', drill(eli), 'CUSTODIAN_SIGNATURE')

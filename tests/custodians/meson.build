@@ -5,5 +5,5 @@ foreach name, suites : {'recover': [], 'appoint': ['long'], 'guards': ['long'], 
   test('custodians_' + name, find_program(name + '.py'), env: custody_env, suite: ['e2e'] + suites,
     depends: custodian_programs, protocol: 'tap', timeout: 600)
 endforeach
-test('custodians_signatures', find_program('signatures.py'), env: custody_env, suite: ['e2e'],
+test('custodians_signatures', find_program('signatures.py'), env: custody_env, suite: ['e2e', 'long'],
   depends: custodian_programs + [pleiad_console], protocol: 'tap', timeout: 600)

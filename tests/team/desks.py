@@ -7,7 +7,8 @@ import sys
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from contextlib import contextmanager
 
-from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'custody'))
 from constellation import (PLEIAD, Agent, end, holders, ok, play, pleiad, read, run, said, stop,  # noqa: E402,F401
@@ -105,6 +106,19 @@ def unb64u(text):
 
 def private_key(member):
     return serialization.load_pem_private_key(read(key_of(member)).encode(), None)
+
+
+def proof(roster, key):
+    protected = b64u(b'{"alg":"ES256","typ":"pleiad-roster-1"}')
+    signed = f'{protected}.{b64u(canonical(roster).encode())}'.encode()
+    r, s = utils.decode_dss_signature(key.sign(signed, ec.ECDSA(hashes.SHA256())))
+    spki = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    return {'jws': {'protected': protected, 'signature': b64u(r.to_bytes(32, 'big') + s.to_bytes(32, 'big'))},
+            'spki': b64u(spki)}
+
+
+def signed(roster, *members):
+    return {'roster': roster, 'proofs': [proof(roster, private_key(member)) for member in members]}
 
 
 def http(endpoint, path, body=None, method='PUT', member=None):

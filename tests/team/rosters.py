@@ -6,23 +6,8 @@ import json
 import shutil
 import signal
 
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, utils
-from desks import (ANNEX, annex_entry, at, b64u, canonical, chain_at, change, digest, does, end, found, http, join, ok,
-                   paused, play, pleiad, private_key, read, refused, said, send, serial_at, until, vaults, write)
-
-
-def proof(roster, key):
-    protected = b64u(b'{"alg":"ES256","typ":"pleiad-roster-1"}')
-    signed = f'{protected}.{b64u(canonical(roster).encode())}'.encode()
-    r, s = utils.decode_dss_signature(key.sign(signed, ec.ECDSA(hashes.SHA256())))
-    spki = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
-    return {'jws': {'protected': protected, 'signature': b64u(r.to_bytes(32, 'big') + s.to_bytes(32, 'big'))},
-            'spki': b64u(spki)}
-
-
-def signed(roster, *members):
-    return {'roster': roster, 'proofs': [proof(roster, private_key(member)) for member in members]}
+from desks import (ANNEX, annex_entry, at, chain_at, change, digest, does, end, found, http, join, ok,
+                   paused, play, pleiad, read, refused, said, send, serial_at, signed, until, vaults, write)
 
 
 def after(roster, **changes):
