@@ -244,6 +244,11 @@ static void advise(struct advisor *a, enum pl_health_status status, const char *
     add(a, name, p);
 }
 
+static void add_warning(void *advisor, const char *name, const char *text)
+{
+    advise(advisor, PL_HEALTH_OK, name, text, "");
+}
+
 /* ---- The constellation ----------------------------------------------------------------------- */
 
 static bool folder_has(const struct pl_health *h, const char *file)
@@ -259,6 +264,10 @@ static void advise_on_vault(struct advisor *a, const struct pl_health_vault *v)
     for (size_t i = 0; i < PL_ITEM_CLASSES; i++)
         outage |= h->summary.count[i][PL_VERDICT_UNAVAILABLE] > 0;
     struct pl_problem p = {.status = outage ? PL_HEALTH_UNAVAILABLE : PL_HEALTH_DEGRADED};
+    if (pl_generation_problem(&p, v)) {
+        add(a, v->place.endpoint, p);
+        return;
+    }
     if (!pl_code_is_silence(pl_err_code(v->error)))
         say(&p, "", "not serving: %s [%s]; `pleiad constellation status` shows more",
             pl_error_text(v->error), pl_error_name(v->error));
@@ -280,7 +289,7 @@ static void advise_on_vaults(struct advisor *a)
                "pleiad constellation add ADDRESS...");
     for (size_t i = 0; i < h->summary.members; i++) {
         const struct pl_health_vault *v = h->vault[i];
-        if (v->error != PL_OK)
+        if (v->error != PL_OK || v->refusal)
             advise_on_vault(a, v);
         pending |= v->answered && roster && roster->m.has_config &&
                    memcmp(v->config_root, roster->m.config, sizeof(v->config_root)) != 0;
@@ -458,6 +467,7 @@ pl_err pl_health_advise(struct pl_health *h)
         advise_on_name(a, h->entry[i]);
     advise_on_leftovers(a);
     advise_on_roster(a);
+    pl_health_exposures(h, add_warning, a);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static bool is_still_admin(const struct pl_api_team_member *was, const struct pl_roster *now)
+bool pl_is_still_admin(const struct pl_api_team_member *was, const struct pl_roster *now)
 {
     for (size_t i = 0; i < now->m.members.n; i++) {
         const struct pl_api_team_member *m = &now->m.members.v[i];
@@ -33,7 +33,7 @@ const char *pl_health_former_keeper(const struct pl_health *h, const struct pl_a
             continue;
         for (size_t i = 0; i < before->members.n; i++)
             if (before->members.v[i].role == PL_API_ROLE_ADMIN &&
-                !is_still_admin(&before->members.v[i], pl_chain_head(chain)))
+                !pl_is_still_admin(&before->members.v[i], pl_chain_head(chain)))
                 return before->members.v[i].name;
     }
     return NULL;

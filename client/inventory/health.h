@@ -40,7 +40,8 @@ struct pl_health_vault {
     pl_err error; /* why it does not serve */
     const char *detail;
     unsigned witnesses, witnesses_needed;
-    bool witnessed_by_peers;
+    bool witnessed_by_peers, host_readable;
+    const char *refusal; /* why peers refuse its generation; NULL: none does */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;
@@ -100,6 +101,7 @@ struct pl_health_entry {
     struct pl_descent lineage;
     enum pl_pin_state pins;
     const char *contest;    /* who has contested or disputed its name; NULL: nobody */
+    int64_t created_s;      /* of a typed key; 0: unknown */
     const char *source;     /* the name of its record or file; NULL outside an inventory */
     bool reshared;          /* it is tracked, and so are later shares of it */
     bool superseded;        /* and its own were frozen on request */
@@ -190,6 +192,7 @@ void pl_health_warn(struct pl_health *h, struct pl_health_entry *e, const char *
 
 /* ---- authorities.c --------------------------------------------------------------------------- */
 
+bool pl_is_still_admin(const struct pl_api_team_member *was, const struct pl_roster *now);
 /* The latest former administrator in whose time the team accepted this authority, or NULL. */
 const char *pl_health_former_keeper(const struct pl_health *h,
                                     const struct pl_authority *authority);
@@ -285,5 +288,15 @@ PL_CHECKED pl_err pl_health_advise(struct pl_health *h);
 /* Completes h->summary, once the items are judged. */
 PL_CHECKED pl_err pl_health_summarise(struct pl_health *h);
 PL_CHECKED pl_err pl_tracked_remove(struct pl_hsm *hsm, const struct pl_health_entry *e);
+
+/* ---- generations.c, exposure.c --------------------------------------------------------------- */
+
+/* Sets `refusal` of the members, once their status is known. */
+PL_CHECKED pl_err pl_health_check_generations(struct pl_health *h);
+/* Sets the text and command if peers refuse the vault, or if its generation is stale. */
+bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v);
+/* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
+typedef void pl_health_warning(void *arg, const char *name, const char *text);
+void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
 
 #endif

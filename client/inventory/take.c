@@ -224,6 +224,7 @@ static pl_err take(struct pl_health *h, const struct pl_inventory_order *order)
     PL_TRY(add_vaults(h, order));
     PL_TRY(pl_sources_read(&s));
     PL_TRY(pl_health_check_vaults(h));
+    PL_TRY(pl_health_check_generations(h));
     for (size_t i = 0; i < h->summary.members; i++)
         h->vault[i]->member = true;
     PL_TRY(pl_holdings_read(h, h->vaults, PL_FROM_HOLDINGS));

@@ -25,6 +25,8 @@ struct pl_rivals {
     bool has_annex; /* one of them has */
 };
 PL_CHECKED pl_err pl_team_rivals(struct pl_rivals *out, const struct pl_team *team);
+/* peers.c: fails if the vaults that answer would not accept each other under `next`. */
+PL_CHECKED pl_err pl_team_check_peers(const struct pl_team *team, const struct pl_roster *next);
 /* Sets team->info from the anchor. */
 PL_CHECKED pl_err pl_team_inform(struct pl_team *team);
 

@@ -1,4 +1,5 @@
 #include "client/unlock/unlock.h"
+#include "client/inventory/generations.h"
 #include "platform/net/calls.h"
 
 #include <stdlib.h>
@@ -78,7 +79,11 @@ static void count_holders(struct pl_unlock_info *out, const struct pl_unlock_vie
     const size_t others = roster->m.vaults.n - 1;
     out->peers.holding = pl_parts_listed_peers(parts, roster);
     out->peers.quorum = (unsigned)parts->m.peer_quorum;
-    out->peers.current = out->peers.holding == parts->m.peers.n &&
+    /* A vault that has yet to follow the basis is about to replace these parts. */
+    const bool behind = pl_roster_has_annex(roster) && !view->m.has_request &&
+                        parts->m.serial < roster->m.serial &&
+                        memcmp(parts->m.basis, roster->basis, sizeof(roster->basis)) != 0;
+    out->peers.current = !behind && out->peers.holding == parts->m.peers.n &&
                          out->peers.holding == (others < PL_PARTS_PEERS ? others : PL_PARTS_PEERS);
     for (size_t i = 0; i < roster->m.custodians.n; i++)
         out->custodians.holding += pl_parts_find(parts, roster->m.custodians.v[i].key) != NULL;
@@ -100,10 +105,8 @@ void pl_unlock_view_cleanup(struct pl_unlock_view **view)
 
 static pl_err problem_of(const struct pl_api_unlock_status *m)
 {
-    for (unsigned code = PL_E_OK + 1; m->has_problem && code < PL_E_COUNT; code++)
-        if (strcmp(pl_code_name((enum pl_code)code), m->problem) == 0)
-            return pl_told_err((enum pl_code)code);
-    return NULL;
+    const enum pl_code code = m->has_problem ? pl_code_named(m->problem) : PL_E_OK;
+    return code == PL_E_OK ? NULL : pl_told_err(code);
 }
 
 pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,

@@ -59,13 +59,15 @@ static pl_err pull(void *ctx, uint8_t *out, size_t cap, size_t *out_n)
 static void *write_snapshot(void *arg)
 {
     struct vaultd *vd = arg;
+    const int64_t began_ms = pl_clock_mono_ms();
     pl_err e = pl_store_snapshot(vd->store, &job.mark, pull, vd);
     pthread_mutex_lock(&vd->mutex);
     if (e == PL_OK)
         e = pl_vault_snapshot(vd->vault, &vd->log, job.mark.index, vaultd_now(vd));
     pthread_mutex_unlock(&vd->mutex);
     if (e == PL_OK)
-        pl_event(PL_LOG_INFO, "snapshot", "entries", pl_num(job.mark.index), NULL);
+        pl_event(PL_LOG_INFO, "snapshot", "entries", pl_num(job.mark.index), "ms",
+                 pl_num((uint64_t)(pl_clock_mono_ms() - began_ms)), NULL);
     else
         pl_event_error("snapshot", NULL, e);
     pthread_mutex_lock(&vd->mutex);

@@ -37,6 +37,11 @@ struct pl_unlock_info {
  * the network and of evidence. */
 PL_API_CHECKED pl_err pl_unlock_status(struct pl_unlock_info *out, const struct pl_team *team,
                                        const uint8_t vault_id[PL_ID_BYTES]);
+/* Explains why one of the roster's vaults has no witnesses. It fails if most of the other vaults
+ * say that they refuse it: GENERATION_FORK, GENERATION_ORIGIN, TRANSFER_PROFILE for its build, or
+ * an error of its evidence. Success proves nothing, since silent vaults are not counted. */
+PL_API_CHECKED pl_err pl_team_peers_accept(const struct pl_team *team,
+                                           const uint8_t vault_id[PL_ID_BYTES]);
 
 #ifdef __cplusplus
 }

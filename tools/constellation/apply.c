@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FIRST_POLL_MS = 30, POLL_MS = 250, PUBLISH_MS = 3000 };
+enum { FIRST_POLL_MS = 30, POLL_MS = 250, PUBLISH_MS = 3000, ASK_PEERS_MS = 2000 };
 
 /* ---- Files ----------------------------------------------------------------------------------- */
 
@@ -141,10 +141,19 @@ static pl_err advance(const struct constellation *c, const struct member *m)
     return PL_FAIL(WITNESSES_AWAITED);
 }
 
+/* Peers that only fail to verify a vault may yet get its root of trust, or newer collateral. */
+static bool is_final_refusal(pl_err e)
+{
+    const enum pl_code code = pl_err_code(e);
+    return code == PL_E_GENERATION_ORIGIN || code == PL_E_GENERATION_FORK ||
+           code == PL_E_TRANSFER_PROFILE;
+}
+
 static bool is_permanent(pl_err e)
 {
     const enum pl_code code = pl_err_code(e);
-    return code == PL_E_VAULT_OTHER || strncmp(pl_code_name(code), "CONFIG_", 7) == 0;
+    return code == PL_E_VAULT_OTHER || is_final_refusal(e) ||
+           strncmp(pl_code_name(code), "CONFIG_", 7) == 0;
 }
 
 /* One pass over the vaults that are not done. Returns how many still are not. Those that join come
@@ -160,9 +169,30 @@ static size_t advance_all(const struct constellation *c, pl_err *why)
     return waiting;
 }
 
+/* Reports each new reason for which peers refuse a vault that waits for them. */
+static void ask_peers(const struct constellation *c, pl_err *why, enum pl_code *reported)
+{
+    uint8_t id[PL_ID_BYTES];
+    for (size_t i = 0; c->team.team && i < c->r.members; i++) {
+        const enum pl_code state = pl_err_code(why[i]);
+        if ((state != PL_E_WITNESSES_AWAITED && state != PL_E_WITNESSES_AWAY) ||
+            pl_unhex(id, sizeof(id), pl_span_str(c->r.member[i].id)) != PL_OK)
+            continue;
+        const pl_err e = pl_team_peers_accept(c->team.team, id);
+        if (e == PL_OK || pl_err_code(e) == reported[i])
+            continue;
+        tool_progress_end(c->t);
+        (void)tool_use_fail(c->t, c->r.member[i].endpoint, e);
+        reported[i] = pl_err_code(e);
+        why[i] = is_final_refusal(e) ? e : why[i];
+    }
+}
+
 int converge(struct constellation *c)
 {
     pl_err why[2 * MEMBERS_MAX];
+    enum pl_code reported[2 * MEMBERS_MAX] = {0};
+    int64_t ask_ms = pl_clock_mono_ms() + ASK_PEERS_MS;
     const size_t n = c->r.members;
     int pause_ms = FIRST_POLL_MS;
     const int64_t until_ms = pl_clock_mono_ms() + 1000 * (int64_t)c->order.wait_s;
@@ -173,13 +203,17 @@ int converge(struct constellation *c)
         tool_progress(c->t, "waiting for the vaults to restart", n - waiting, n);
         (void)poll(NULL, 0, pause_ms);
         pause_ms += pause_ms < POLL_MS ? FIRST_POLL_MS : 0;
+        if (pl_clock_mono_ms() >= ask_ms) {
+            ask_peers(c, why, reported);
+            ask_ms = pl_clock_mono_ms() + ASK_PEERS_MS;
+        }
     }
     tool_progress_end(c->t);
-    for (size_t i = 0; i < n; i++)
-        if (why[i] != PL_OK) {
+    for (size_t i = 0; i < n; i++) {
+        failed += why[i] != PL_OK;
+        if (why[i] != PL_OK && pl_err_code(why[i]) != reported[i])
             (void)tool_fail(c->t, c->r.member[i].endpoint, why[i]);
-            failed++;
-        }
+    }
     if (failed == 0)
         return -1;
     return tool_fail_with(c->t, c->r.name, PL_FAIL(CONSTELLATION_PENDING),

@@ -263,6 +263,8 @@ PL_CHECKED pl_err parts_ask(struct pl_unlock_info *out, const struct pl_team *te
 bool parts_are_current(const struct pl_unlock_info *info);
 /* Gives the vaults a few seconds to follow a change of the roster. */
 void parts_await(const struct tool_team *team);
+/* The same, and unless `t` is NULL, names each vault that its peers could not open yet. */
+void parts_await_and_warn(const struct tool *t, const struct tool_team *team);
 const char *parts_ways(const struct pl_unlock_info *info); /* who would open it after an update */
 /* Says why the vault is locked or its parts are not current, and what to do; else nothing. */
 void parts_explain(const struct constellation *c, const struct member *m,

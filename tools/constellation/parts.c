@@ -20,21 +20,36 @@ bool parts_are_current(const struct pl_unlock_info *info)
     return info->peers.current && info->custodians.current;
 }
 
-void parts_await(const struct tool_team *team)
+static bool is_dealing(struct pl_unlock_info *info, const struct tool_team *team, const char *id)
+{
+    return parts_ask(info, team->team, id) == PL_OK && info->unlockable && !info->locked &&
+           !parts_are_current(info);
+}
+
+void parts_await_and_warn(const struct tool *t, const struct tool_team *team)
 {
     static struct pl_unlock_info info;
     const int64_t until_ms = pl_clock_mono_ms() + AWAIT_MS;
     char id[HEX_SIZE];
+    struct pl_place place;
     struct pl_span vault;
     struct pl_json j;
     pl_json_init(&j, tool_roster_field(team, "vaults"));
     for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &vault);) {
+        bool dealing;
         tool_json_text(id, sizeof(id), vault, "vault_id");
-        while (parts_ask(&info, team->team, id) == PL_OK && info.unlockable && !info.locked &&
-               !parts_are_current(&info) && pl_clock_mono_ms() < until_ms)
+        tool_json_text(place.endpoint, sizeof(place.endpoint), vault, "endpoint");
+        while ((dealing = is_dealing(&info, team, id)) && pl_clock_mono_ms() < until_ms)
             (void)poll(NULL, 0, POLL_MS);
+        if (t && dealing && (!info.peers.quorum || info.peers.holding < info.peers.quorum))
+            tool_note(t,
+                      "warning: its peers could not open %s yet, because only %u of them have a "
+                      "part of its root; start all vaults before its host is updated",
+                      place.endpoint, info.peers.holding);
     }
 }
+
+void parts_await(const struct tool_team *team) { parts_await_and_warn(NULL, team); }
 
 const char *parts_ways(const struct pl_unlock_info *info)
 {

@@ -4,6 +4,7 @@
  * runs it as program-I, until all do and it becomes program-vault. Once a folder has that file, its
  * machines no longer seal a root again for another build, just as hardware would not. */
 #include "platform/platform.h"
+#include "tools/constellation/constellation.h"
 #include "tools/dev/dev.h"
 
 #include <errno.h>
@@ -94,6 +95,14 @@ static pl_err settle(struct dev *d, struct pl_span program)
     return PL_OK;
 }
 
+/* This stands for a host's reboot, which nothing can refuse. */
+static void await_parts(const struct dev *d)
+{
+    struct tool_team team PL_CLEANUP(tool_team_close) = {0};
+    if (pl_team_is_folder(d->h.dir) && tool_team_open(&team, &d->h) == PL_OK)
+        parts_await_and_warn(d->t, &team);
+}
+
 pl_err tool_dev_update(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_MAX + 1])
 {
     struct pl_wr program PL_CLEANUP(pl_wr_free) = pl_wr_heap(PATH_MAX);
@@ -101,6 +110,7 @@ pl_err tool_dev_update(struct dev *d, const bool chosen[static TOOL_DEV_VAULTS_M
     unsigned stopped = 0;
     tool_path(path, &d->h, "next-build");
     PL_TRY(tool_dev_about(d, path, pl_file_read(&program, path, PATH_MAX)));
+    await_parts(d);
     for (unsigned i = 1; i <= d->n; i++) {
         if (!chosen[i])
             continue;

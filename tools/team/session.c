@@ -1,6 +1,7 @@
 /* Opening a team's folder, and committing a change of its roster. */
 #include "platform/platform.h"
 #include "tools/console/send.h"
+#include "tools/constellation/constellation.h"
 #include "tools/constellation/vault_list.h"
 #include "tools/input/input.h"
 #include "tools/team/team.h"
@@ -232,7 +233,12 @@ int tool_team_apply(struct tool *t, struct tool_team *team, const struct pl_appr
     static struct pl_report report;
     const pl_err e = pl_team_apply(team->team, request, &report);
     tool_report_failures(t, &report);
-    return e == PL_OK ? -1 : tool_use_fail(t, "roster", e);
+    if (e != PL_OK)
+        return tool_use_fail(t, "roster", e);
+    if (pl_team_about(team->team)->upgraded &&
+        pl_span_is(tool_roster_field(team, "new_basis"), "true"))
+        parts_await_and_warn(t, team);
+    return -1;
 }
 
 /* The console applies most rosters itself at the last tap, and then closes the request. */
