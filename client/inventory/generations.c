@@ -1,4 +1,5 @@
 #include "client/inventory/generations.h"
+#include "base/message.h"
 #include "client/inventory/health.h"
 #include "client/vault_list/team.h"
 

@@ -97,15 +97,16 @@ static pl_err gather(struct peers *p, const struct pl_roster *now)
 static pl_err check_builds(const struct peers *p, const struct pl_roster *next, uint64_t vaults)
 {
     for (size_t i = 0; i < p->n; i++)
-        if (vaults >> i & 1)
-            PL_TRY(pl_hsm_explain(
-                pl_roster_accepts_witness(next, &p->claims[i], pl_app_now()),
+        if ((vaults >> i & 1) &&
+            pl_roster_accepts_witness(next, &p->claims[i], pl_app_now()) != PL_OK)
+            return pl_hsm_explain(
+                PL_FAIL(CONFIG_PROGRAM),
                 "nothing was changed, because the new roster does not accept the build or platform "
                 "of the vault at %s, so its peers would refuse it; first accept that with `pleiad "
                 "constellation update`, or %s",
                 p->vault[i].place.endpoint,
                 p->joining >> i & 1 ? "start an accepted build in an empty directory"
-                                    : "stop or replace that vault"));
+                                    : "stop or replace that vault");
     return PL_OK;
 }
 

@@ -182,7 +182,7 @@ static void ask_peers(const struct constellation *c, pl_err *why, enum pl_code *
         if (e == PL_OK || pl_err_code(e) == reported[i])
             continue;
         tool_progress_end(c->t);
-        (void)tool_use_fail(c->t, c->r.member[i].endpoint, e);
+        (void)tool_fail_as(c->t, c->r.member[i].endpoint, e, "%s", pl_hsm_detail());
         reported[i] = pl_err_code(e);
         why[i] = is_final_refusal(e) ? e : why[i];
     }
