@@ -1,0 +1,19 @@
+# Changes of administrators, with the real programs.
+generation_preloads = [shared_module('generation_fault', 'fault.c', override_options: ['b_sanitize=none']),
+                       kill_at_message, compat_preload]
+preload_paths = []
+foreach library : generation_preloads
+  preload_paths += library.full_path()
+endforeach
+generations_env = reference_env + {'PRELOADS': ':'.join(preload_paths), 'SOURCE_ROOT': meson.project_source_root()}
+foreach script, scenarios : {
+  'changes.py': ['warnings', 'absence', 'witnessed_time', 'expired_collateral', 'ceremony', 'load'],
+  'crashes.py': ['power_cut', 'power_cuts', 'kills', 'kills_and_updates', 'full_disk'],
+  'old_roots.py': ['old_disks', 'unaccepted_root'],
+}
+  foreach name : scenarios
+    test('generations_' + name, find_program(script), args: name, env: generations_env, protocol: 'tap', timeout: 900,
+      depends: reference_programs + generation_preloads,
+      suite: ['e2e', 'plain'] + (name == 'power_cut' ? [] : ['long']))
+  endforeach
+endforeach
