@@ -164,6 +164,10 @@ static int begin(struct change *x)
         return code;
     if (c->pending)
         code = apply(c);
+    /* A vault that has missed a change of administrators serves only once its build is accepted. */
+    if (x->d->team && pl_team_about(c->team.team)->upgraded && !x->d->members_change &&
+        has_new_build(x))
+        return code;
     return code < 0 ? tool_dev_report(x->d, tool_dev_await_members(x->d)) : code;
 }
 
