@@ -59,7 +59,7 @@ SECTIONS = {
     'Using keys': r'typed-|sdk-',
     'The agent': r'agent-|kv-',
     'Memory, disk and starts': r'growth-|share-memory|scale',
-    'Maintenance and the console': r'hand-over|repair|update|status|console-',
+    'Maintenance and the console': r'hand-over|repair|update|status|generation|console-',
     'Split secrets': r'cold-start|.*silent-vault|share-|workers|shamir',
     'Under attack': r'hostile-peers|refusal-timing',
     'Components': r'',

@@ -11,6 +11,7 @@ import time
 import console
 import custody
 import deployment
+import generations
 import growth
 import items
 import kv
@@ -665,6 +666,7 @@ ROWS = {
     **kv.ROWS,
     **logins.ROWS,
     **items.ROWS,
+    **generations.ROWS,
     'cold-start': p1,
     'one-silent-vault': p2,
     'two-silent-vaults': p3,
