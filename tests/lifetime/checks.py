@@ -3,6 +3,7 @@
 Until a history's last step, they only sample the things that the step concerned, because each case runs a command.
 """
 import advice
+import keepsakes
 import smuggling
 from model import ACTIVE, DELETED, FROZEN, LOST, Violation
 from reference import Failed
@@ -78,6 +79,17 @@ def one_person_is_no_quorum(life):
             admin, file = outsider(life, thing, life.admin()), life.dice.choice([None, *thing.old_files])
             must_refuse('quorum', thing, f'{admin} alone uses it through {file or "its name"}',
                         thing.attempt, admin, file)
+    for kept in life.model.keepsakes if life.is_over else ():
+        if kept.host in life.team.hosts:
+            keepsake_is_useless(life, kept)
+
+
+def keepsake_is_useless(life, kept):
+    with keepsakes.running(life.team, kept):
+        for thing in life.model.having(ACTIVE):
+            if kept.who not in (thing.user, *thing.guests):
+                must_refuse('quorum', thing, f'{kept.who} alone uses it, with an old folder and disk',
+                            thing.attempt, kept.folder, (thing.old_files or [None])[-1])
 
 
 def verdicts(status):

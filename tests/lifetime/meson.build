@@ -5,6 +5,8 @@ foreach name, run : {
   'lifetime': [['--seeds', '1', '2'], []],
   'lifetime_unrepaired': [['create:kv-secret', 'create:disk', 'reshare:disk:omitted', 'replace:disk:omitted',
                            'replace:disk:omitted', 'replace:disk:omitted'], ['long']],
+  'lifetime_keepsakes': [['create:split-secret:cy', 'leave:split-secret:cy', 'create:replicated-key:ben',
+                          'create:transit-key', 'create:disk'], ['long']],
   'lifetime_pairs': [['--pairs'], ['long']],
   'lifetime_waiting': [['--waiting'], ['long']],
   'lifetime_seeds_a': [['--seeds', '101', '115'], ['long']],

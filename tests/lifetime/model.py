@@ -54,6 +54,7 @@ class Promises:
 class Model:
     things: list = field(default_factory=list)
     old_folders: list = field(default_factory=list)  # of leavers and of lost laptops
+    keepsakes: list = field(default_factory=list)  # folders and disks from before a change of administrators
     unrepaired: int = 0  # vaults that have left since the last repair
     backed_up: dict | None = None  # each thing's state and number of results in the last backup, while that is usable
     awaits_restore: bool = False

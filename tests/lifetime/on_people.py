@@ -1,16 +1,20 @@
 """Events that change the team's administrators."""
+import keepsakes
 import on_things
 from model import ACTIVE
 
 
-def change_roster(team, admin, *change):
+def change_roster(life, admin, *change):
+    team = life.team
+    if not any(kept.who == 'ann' for kept in life.model.keepsakes):
+        keepsakes.keep(life, 'ann')  # the founder
     team.insist(team.main, admin, 'team', *change, *team.quorum(admin), already='changes nothing|no member')
 
 
 def join(life, _, admin):
     team = life.team
     name = f'admin{len(team.admins) + len(life.model.old_folders) + 1}'
-    change_roster(team, admin, 'add', '--role', 'admin', f'{name}={team.insist(team.join, name, admin)}')
+    change_roster(life, admin, 'add', '--role', 'admin', f'{name}={team.insist(team.join, name, admin)}')
     team.admins.append(name)
 
 
@@ -26,14 +30,16 @@ def leave(life, _, leaver):
                 on_things.allow(life, thing, admin)
             thing.user = thing.guests.pop()
         thing.guests = [guest for guest in thing.guests if guest != leaver]
-    change_roster(team, admin, 'remove', leaver)
+    keepsakes.keep(life, leaver)
+    change_roster(life, admin, 'remove', leaver)
     life.model.old_folders.append(team.folder(leaver))
 
 
 def lose_laptop(life, _, loser):
     """The finder has the old folder, with its key."""
     team, found = life.team, life.team.folder(loser)
+    keepsakes.keep(life, loser)
     team.admins.sort(key=lambda admin: admin == loser)  # so that the two others sign
     team.folders[loser] = team.new_name(loser)
-    change_roster(team, team.admins[0], 'add', f'{loser}={team.insist(team.join, loser, team.admins[0])}')
+    change_roster(life, team.admins[0], 'add', f'{loser}={team.insist(team.join, loser, team.admins[0])}')
     life.model.old_folders.append(found)
