@@ -169,7 +169,7 @@ def load(team):
                 return n, failures
             try:
                 call(n)
-            except Failed as failure:
+            except (Failed, OSError) as failure:
                 failures.append(failure)
 
     request('PUT', 'transit/keys/data', type='aes256-gcm96')
