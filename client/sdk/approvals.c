@@ -31,6 +31,19 @@ pl_err pl_manage_approval_request(struct pl_manage_call *c)
     return PL_OK;
 }
 
+/* The name in a request is the requester's claim. As in `pleiad approval sign`, the records are
+ * fetched only if the folder does not know the handles, and signing also works without them. */
+static pl_err check_name(struct pl_approval *a, struct pl_hsm *hsm)
+{
+    for (bool synced = false;; synced = true) {
+        struct pl_app *app = pl_hsm_lock(hsm);
+        PL_TRY(pl_hsm_unlock(hsm, pl_approval_find_key(a, app, hsm->anchor, hsm->folder)));
+        if (synced || *pl_approval_about(a)->known_key)
+            return PL_OK;
+        (void)!pl_hsm_sync(hsm, NULL);
+    }
+}
+
 /* A roster needs checks that only the command makes, such as those of the custodians' keys. */
 static pl_err open_request(struct pl_approval **out, const struct pl_manage_call *c)
 {
@@ -39,7 +52,7 @@ static pl_err open_request(struct pl_approval **out, const struct pl_manage_call
         return pl_hsm_explain(
             PL_FAIL(CALL_ARGUMENT),
             "this request changes the team, not a key; use `pleiad approval sign`");
-    return PL_OK;
+    return c->hsm->folder ? check_name(*out, c->hsm) : PL_OK;
 }
 
 pl_err pl_manage_approval_show(struct pl_manage_call *c)

@@ -115,8 +115,8 @@ struct pl_hsm_config {
 #define PL_HSM_CONFIG(...)                                                                         \
     ((struct pl_hsm_config){.size = sizeof(struct pl_hsm_config), __VA_ARGS__})
 
-/* Opens the TEE, reads the anchor and starts the I/O thread; no vault is contacted yet. Call it
- * before the process starts other threads, as pl_app_open() requires. Errors: DEV_NONE,
+/* Opens the TEE, reads the anchor and starts the I/O thread; no vault is contacted yet. Any
+ * thread may call it; libpleiad-sdk(3) says why it should come early. Errors: DEV_NONE,
  * HOME_OTHERS, ANCHOR_*, FILE_*, CALL_ARGUMENT, and those of pl_app_open(). */
 PL_API_CHECKED pl_err pl_hsm_open(struct pl_hsm **out, const struct pl_hsm_config *config);
 /* Completes every pending call with NET_CANCELLED, stops the thread and frees everything. No other
