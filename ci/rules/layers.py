@@ -89,7 +89,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/threshold/membership.h', 'core/threshold/terms.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/luks/disk.h',
               'integrations/luks/plugin/settings.h', 'platform/net/lookup.h', 'platform/net/slots.h',
-              'core/policy/unlock.h', 'core/vault/unlock.h', 'platform/net/calls.h'}
+              'core/policy/unlock.h', 'core/vault/unlock.h', 'platform/net/calls.h', 'platform/store/generation.h'}
 
 
 def public(path):

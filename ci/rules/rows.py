@@ -58,6 +58,7 @@ TOOL_SEES = {
     'policy/': 'core/policy/',
     'secret/': 'core/api/ core/attest/ core/policy/ integrations/locksmith/',
     'sim/': 'daemons/simd/',
+    'team/': 'core/policy/annex.h',
     'tee/': 'core/attest/ core/crypto/ core/policy/',
 }
 

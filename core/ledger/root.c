@@ -3,7 +3,7 @@
 static const char magic[4][8] = {{'P', 'L', 'R', 'O', 'O', 'T', '0', '1'},
                                  {'P', 'L', 'R', 'O', 'O', 'T', '0', '2'},
                                  {'P', 'L', 'R', 'O', 'O', 'T', '0', '3'},
- {'P', 'L', 'R', 'O', 'O', 'T', '0', '4'}};
+                                 {'P', 'L', 'R', 'O', 'O', 'T', '0', '4'}};
 enum {
     CLEAR = sizeof(magic[0]) + PL_SEALER_BYTES + PL_EPOCH_SALT_BYTES,
     PLAIN_MAX = PL_ROOT_BLOB_MAX - CLEAR - PL_GCM_TAG_BYTES,

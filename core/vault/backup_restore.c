@@ -67,7 +67,9 @@ static pl_err take_share(struct pl_restoring *r, const struct pl_env *env, struc
     *shares = same ? r->secrets->shares : (struct pl_shares){0};
     PL_REQUIRE(sent->has_not_after, UNLOCK_PART);
     PL_REQUIRE(pl_time_before(env->now, sent->not_after) == PL_TRUE, IMPORT_EXPIRED);
-    PL_TRY(pl_import_private(&key, env, sent->hybrid, (struct pl_offered){pl_generation_newest(env->keys), sent->not_after}));
+    PL_TRY(
+        pl_import_private(&key, env, sent->hybrid,
+                          (struct pl_offered){pl_generation_newest(env->keys), sent->not_after}));
     PL_TRY(pl_shares_take(shares, env->crypto, parts, sent, key));
     r->secrets->shares = *shares;
     pl_parts_free(&r->parts);

@@ -1,4 +1,5 @@
-/* Lines share the table of the pages that a vault keeps as a witness, under the other vault's id. */
+/* Lines share the table of the pages that a vault keeps as a witness, under the other vault's id.
+ */
 #include "vault/lines.h"
 #include "vault/internal.h"
 

@@ -196,8 +196,8 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
 }
 
 /* Pinned values have as much room again as the newest ones. */
-static pl_err accept(struct pl_vault *v, const struct pl_log *log, const struct cell *old,
-                     const struct pl_register_call *call)
+static pl_err accept_value(struct pl_vault *v, const struct pl_log *log, const struct cell *old,
+                           const struct pl_register_call *call)
 {
     uint8_t lifted[PL_LIFTS_BYTES];
     struct cell c = accepted_cell(call);
@@ -229,7 +229,7 @@ static pl_err vote(bool *out_granted, struct pl_vault *v, const struct pl_log *l
         return PL_OK;
     PL_TRY(check_room(v, old, call));
     if (accepts)
-        return accept(v, log, old, call);
+        return accept_value(v, log, old, call);
     struct cell c = {.promised = ballot};
     memcpy(c.address, call->m.address, sizeof(c.address));
     return pl_cell_write(v, log, call->op, c, call->now);

@@ -303,9 +303,9 @@ struct pl_store {
     struct pl_log_end marked;
     struct pl_frontier marked_tree;
     enum pl_cut cut_wanted;
-    uint64_t cut_size;        /* of the last public cut */
-    struct pl_frontier shown; /* of the last cut */
-    bool end_wanted;          /* pl_store_end_segment */
+    uint64_t cut_size;            /* of the last public cut */
+    struct pl_frontier shown;     /* of the last cut */
+    bool end_wanted;              /* pl_store_end_segment */
     _Atomic uint64_t least_epoch; /* of the next frame: a generation has begun since the last */
     bool marked_known, stopping, running;
     bool tree_unsynced; /* this start rebuilt it, and no snapshot has synced it since */

@@ -196,8 +196,7 @@ static bool segment_is_full(const struct pl_store *s, const struct pl_frame *f)
 {
     const struct segments *g = &s->segments;
     return (g->ends_early && g->next_ready && g->at > 0) ||
-           s->secrets->writer.number < s->least_epoch ||
-           f->n + PL_GCM_TAG_BYTES > g->bytes - g->at;
+           s->secrets->writer.number < s->least_epoch || f->n + PL_GCM_TAG_BYTES > g->bytes - g->at;
 }
 
 /* How many blank leaves the next head ends with. One for witnesses needs none, unless it would be

@@ -156,11 +156,17 @@ TEST(a_reader_reshares_while_a_holder_is_down)
     }
 }
 
+static unsigned roll(unsigned *dice)
+{
+    *dice = *dice * 1664525u + 1013904223u;
+    return *dice >> 16;
+}
+
 /* Returns the generation that the name must have afterwards. */
 static uint64_t step(unsigned *dice, uint64_t right)
 {
-    const size_t vault = (size_t)rand_r(dice) % N;
-    switch (rand_r(dice) % 6) {
+    const size_t vault = (size_t)roll(dice) % N;
+    switch (roll(dice) % 6) {
     case 0:
         CHECK_OK(put(&ben, ALL));
         return splits;
@@ -174,7 +180,7 @@ static uint64_t step(unsigned *dice, uint64_t right)
         vault_restart(vault);
         break;
     default:
-        while (vault_snapshot_step(vault) && rand_r(dice) % 8)
+        while (vault_snapshot_step(vault) && roll(dice) % 8)
             continue;
     }
     return right;
@@ -188,7 +194,7 @@ TEST(a_name_stays_with_the_readers_last_split_in_random_histories)
         CHECK_OK(put(&ben, ALL));
         for (unsigned dice = seed, i = 0; i < STEPS; i++) {
             right = step(&dice, right);
-            set_down(UINT64_C(1) << rand_r(&dice) % (2 * N));
+            set_down(UINT64_C(1) << roll(&dice) % (2 * N));
             CHECK(resolve() == right);
         }
         end();

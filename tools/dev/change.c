@@ -143,6 +143,13 @@ static int finish_adoption(struct change *x)
     return code < 0 ? adopt_constellation(x->c) : code;
 }
 
+/* A vault that has missed a change of administrators serves only once its build is accepted. */
+static bool may_await_its_build(struct change *x)
+{
+    return x->d->team && pl_team_about(x->c->team.team)->upgraded && !x->d->members_change &&
+           has_new_build(x);
+}
+
 /* Brings the present vaults into service, unless too few of them are left. */
 static int begin(struct change *x)
 {
@@ -164,9 +171,7 @@ static int begin(struct change *x)
         return code;
     if (c->pending)
         code = apply(c);
-    /* A vault that has missed a change of administrators serves only once its build is accepted. */
-    if (x->d->team && pl_team_about(c->team.team)->upgraded && !x->d->members_change &&
-        has_new_build(x))
+    if (may_await_its_build(x))
         return code;
     return code < 0 ? tool_dev_report(x->d, tool_dev_await_members(x->d)) : code;
 }

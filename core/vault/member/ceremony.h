@@ -30,9 +30,9 @@ struct ceremony {
     uint8_t outcome[32];      /* from certify on */
     struct pl_membership old; /* in certify; zero for a new key */
     struct pl_offer_parts offer[PL_PARTICIPANTS_MAX]; /* in deal and certify */
-    struct pl_span signers;       /* of this ceremony; only until the commit */
-    const struct pl_priv *signer; /* this vault's key among them */
-    uint8_t offered[32];          /* what an offer's signature covers */
+    struct pl_span signers;                           /* of this ceremony; only until the commit */
+    const struct pl_priv *signer;                     /* this vault's key among them */
+    uint8_t offered[32];                              /* what an offer's signature covers */
 };
 
 /* ---- ceremony.c ----------------------------------------------------------------------------- */

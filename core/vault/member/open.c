@@ -33,7 +33,8 @@ static pl_err check_build(const struct pl_turn *t, const struct pl_env *env,
         return PL_OK;
     PL_TRY(pl_policy_accepts_vault(t->policy->policy, t->roster, claims, env->now));
     PL_TRY(pl_policy_check_unlock(env->crypto, t->policy->policy, claims));
-    PL_TRY(pl_sha256_one(env->crypto, machine, pl_span(claims->platform_id, claims->platform_id_n)));
+    PL_TRY(
+        pl_sha256_one(env->crypto, machine, pl_span(claims->platform_id, claims->platform_id_n)));
     PL_REQUIRE(rotates || memcmp(machine, p->machine, sizeof(machine)) == 0, TRANSFER_TARGET);
     return PL_OK;
 }

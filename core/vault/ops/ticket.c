@@ -15,7 +15,8 @@ static const uint8_t zero_iv[PL_GCM_IV_BYTES];
 static pl_err ticket_key(uint8_t out[static 32], const struct pl_env *env, const uint8_t *salt)
 {
     const struct pl_span parts[] = {PL_LIT("pleiad ticket 1"), pl_span(salt, SALT_BYTES)};
-    return pl_hmac(env->crypto, out, pl_generation_secret(env->keys, pl_generation_newest(env->keys)), parts, 2);
+    return pl_hmac(env->crypto, out,
+                   pl_generation_secret(env->keys, pl_generation_newest(env->keys)), parts, 2);
 }
 
 pl_err pl_ticket_seal(struct use_run *u, struct pl_api_used *out, const struct ticket *ticket)
