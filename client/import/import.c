@@ -6,7 +6,9 @@
 #include "client/import/offline.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
+#include "client/vault_list/team.h"
 #include "crypto/hpke.h"
+#include "policy/generation.h"
 #include "policy/params.h"
 
 #include <stdlib.h>
@@ -286,6 +288,9 @@ static pl_err verify_offer(struct import *m, struct pl_app *app, const struct pl
     PL_TRY(pl_offline_vault_admits(&m->vault, app->crypto, m->terms.policy));
     PL_TRY(read_import_key(&m->to, app->crypto, m->offer.import_key, &self->use[PL_USE_ATTESTATION],
                            self->vault_id));
+    PL_TRY(pl_roster_accepts_generation(pl_anchor_roster(anchor), &m->vault.claims));
+    if (m->vault.claims.pleiad.generation.number)
+        PL_TRY(pl_generation_check_offer(app->crypto, &m->vault.claims, &m->to.key));
     if (pl_time_before(pl_app_now(), m->to.key.not_after) == PL_TRUE)
         return PL_OK;
     pl_time_format(expiry, m->to.key.not_after);

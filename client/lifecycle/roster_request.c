@@ -95,7 +95,9 @@ pl_err pl_roster_request_read(struct pl_roster_request *out, struct pl_crypto *c
                ROSTER_FORK);
     struct pl_wr names = pl_wr_fixed(out->unsigned_admins, sizeof(out->unsigned_admins) - 1);
     list_unsigned(&names, out, out->current, NULL);
-    list_unsigned(&names, out, out->next, lacking(out, out->current) ? out->current : NULL);
+    /* Otherwise a new administrator's signature would not lower the number that is missing. */
+    if (lacking(out, out->next) > lacking(out, out->current))
+        list_unsigned(&names, out, out->next, lacking(out, out->current) ? out->current : NULL);
     PL_TRY(read_annexes(out, c));
     return pl_roster_request_show(out, c);
 }
