@@ -148,11 +148,16 @@ int tool_key_reshare(struct tool *t)
     struct tool_reshare r PL_CLEANUP(tool_reshare_end) = {0};
     if (tool_many_keys(t))
         return tool_keys_reshare(t);
+    /* Only the team's record shows the kind of a key that the folder lacks. */
+    const bool fetches = tool_text(t, "key") && !tool_exists(tool_text(t, "descriptor"));
+    int code = fetches ? tool_reshare_begin(t, &r, TOOL_APP) : -1;
+    if (code >= 0)
+        return code;
     if (tool_is_threshold_key(tool_text(t, "descriptor")))
         return tool_threshold_reshare(t, tool_text(t, "descriptor"));
     if (tool_flag(t, "force") || tool_text(t, "request") || tool_number(t, "threshold", 0))
         return tool_usage(t, "--threshold, --force and --request are for threshold keys");
-    const int code = tool_reshare_begin(t, &r, TOOL_APP);
+    code = fetches ? -1 : tool_reshare_begin(t, &r, TOOL_APP);
     if (code >= 0)
         return code;
     r.order.descriptor = tool_text(t, "descriptor");
