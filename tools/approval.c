@@ -19,6 +19,7 @@
 #include "platform/input/input.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
+#include "tools/status/names.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -264,6 +265,8 @@ static int sign(struct tool *t)
     if (code >= 0)
         return code;
     e = check_and_show(a, t);
+    if (e == PL_OK)
+        tool_warn_signer_of_names(t, a);
     if (e == PL_OK && !agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
     if (e == PL_OK)

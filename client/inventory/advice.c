@@ -366,13 +366,15 @@ static void advise_on_name(struct advisor *a, const struct pl_health_entry *e)
 {
     struct pl_problem p = {.status = e->contest ? PL_HEALTH_DEGRADED : PL_HEALTH_OK};
     if (e->pins == PL_PINS_DISPUTED)
-        say(&p, "",
-            "the name is disputed between the keys of %s; the quorum deletes the wrong one with "
-            "`pleiad key delete --key FILE`, from an administrator's keys/",
-            e->contest);
+        say(&p, "", "the name is disputed between the keys of %s", e->contest);
     else if (e->pins == PL_PINS_CONTESTED)
         say(&p, REPAIR,
             "the name is contested: %s wrote a record without its key, which readers ignore",
+            e->contest);
+    else if (e->contest)
+        say(&p, "",
+            "the name is wrongly pinned at %s, which no repair corrects; move that copy to another "
+            "vault before any other holder leaves",
             e->contest);
     else if (e->key.unpinned && pl_roster_has_annex(pl_anchor_roster(a->report->hsm->anchor)))
         say(&p, REPAIR,

@@ -303,13 +303,32 @@ static const char *rival_text(const struct pl_sources *s, const struct pl_value 
                           pl_register_name(&s->reader->reg, v->maker), v->name, id);
 }
 
+static const char *dispute_text(const struct pl_sources *s, const struct pl_pins *pins)
+{
+    if (pl_rivals_overlap(pins))
+        return pl_health_text(s->report,
+                              "%s and %s, which have shares in common; delete neither, and have a "
+                              "reader split the secret under another name",
+                              pl_register_name(&s->reader->reg, pins->key[0].maker),
+                              pl_register_name(&s->reader->reg, pins->key[1].maker));
+    return pl_health_text(s->report,
+                          "%s and %s; the quorum deletes the wrong one with `pleiad key delete "
+                          "--key FILE`, from an administrator's keys/",
+                          rival_text(s, &pins->key[0]), rival_text(s, &pins->key[1]));
+}
+
 /* The item of a contested name is the pinned key. */
 static pl_err take_pins(struct pl_sources *s, const char *name)
 {
     struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
     const struct pl_pins *pins = &cell.pins;
     memcpy(cell.name, name, sizeof(cell.name));
-    if (pl_register_read(&s->reader->reg, &cell) != PL_OK || pins->state < PL_PINS_CONTESTED)
+    if (pl_register_read(&s->reader->reg, &cell) != PL_OK)
+        return PL_OK;
+    struct pl_named *named = pl_sources_find(s, name);
+    if (named)
+        named->occupied = (cell.holders | cell.lacking) & ~pins->vacant;
+    if (pins->state < PL_PINS_CONTESTED)
         return PL_OK;
     on_newer(s, pins->key);
     PL_TRY(s->failure ? s->failure : PL_OK);
@@ -320,8 +339,7 @@ static pl_err take_pins(struct pl_sources *s, const char *name)
     e->pins = pins->state;
     e->contest =
         pins->state == PL_PINS_DISPUTED
-            ? pl_health_text(s->report, "%s and %s", rival_text(s, &pins->key[0]),
-                             rival_text(s, &pins->key[1]))
+            ? dispute_text(s, pins)
             : pl_health_text(s->report, "%s", pl_register_name(&s->reader->reg, pins->writer));
     return PL_OK;
 }
@@ -334,6 +352,14 @@ static pl_err take_doubted(struct pl_sources *s)
     return PL_OK;
 }
 
+static uint64_t vault_of(const struct pl_register *reg, const struct pl_copy_health *c)
+{
+    for (size_t i = 0; i < reg->n; i++)
+        if (memcmp(reg->vault_id[i], c->vault->place.vault_id, PL_ID_BYTES) == 0)
+            return UINT64_C(1) << i;
+    return 0;
+}
+
 void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named *named)
 {
     const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
@@ -341,11 +367,14 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
     if (!e || !listed || e->key.outside || e->fresh ||
         pl_kv_name_kind(pl_span_str(named->name)) != PL_KV_OTHER)
         return;
-    PL_EACH_HOLDER(c, e)
-        for (size_t i = 0; c->presence == PL_HELD && i < s->reader->reg.n; i++)
-            e->key.unpinned |=
-                ((s->listing.vaults & ~listed->pinned) >> i & 1) &&
-                memcmp(s->reader->reg.vault_id[i], c->vault->place.vault_id, PL_ID_BYTES) == 0;
+    PL_EACH_HOLDER(c, e) {
+        const uint64_t vault = vault_of(&s->reader->reg, c) & s->listing.vaults & ~listed->pinned;
+        if (c->presence != PL_HELD || !vault)
+            continue;
+        e->key.unpinned = true;
+        if (!e->contest && (vault & named->occupied))
+            e->contest = c->vault->place.endpoint;
+    }
 }
 
 /* A listing that reaches no vault leaves listing.vaults empty, which the caller reports. */

@@ -15,6 +15,7 @@ struct pl_named {
     bool removed;                     /* the record says that the name is free */
     bool handing_over;                /* the only live copy may be one that no descriptor names */
     uint8_t sha256[PL_SHA256_BYTES];  /* of the record's descriptor */
+    uint64_t occupied; /* of a doubted name: the vaults that have a pin, valid or not */
 
     /* Of a KV path. */
     const char *path;

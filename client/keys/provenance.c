@@ -2,6 +2,7 @@
 #include "client/hsm/round.h"
 #include "client/records/sync.h"
 #include "client/vault_list/team.h"
+#include "pleiad/access.h"
 #include "policy/change.h"
 
 #include <stdlib.h>
@@ -114,20 +115,31 @@ static pl_err inquire(struct inquiry *q, const struct pl_hsm_key *key)
                           key->name);
 }
 
-pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
+/* Leaves q->rosters NULL without a policy or an upgraded team. */
+static pl_err begin(struct inquiry *q, const struct pl_anchor *anchor, struct pl_bytes policy)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
-    struct inquiry q PL_CLEANUP(inquiry_free) = {0};
-    const struct pl_anchor *anchor = key->hsm->anchor;
     pl_hsm_enter();
-    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
     if (!policy.n || !anchor || !pl_roster_has_annex(pl_anchor_roster(anchor)))
         return PL_OK;
-    q.rosters = &anchor->list->chain;
-    PL_TRY(pl_crypto_new(&q.crypto));
+    q->rosters = &anchor->list->chain;
+    PL_TRY(pl_crypto_new(&q->crypto));
     PL_TRY(pl_team_fill(&text, pl_without_bom(pl_span_of(policy)), anchor->owner_sha256));
-    PL_TRY(pl_policy_common(q.crypto, q.policy, pl_wr_span(&text)));
-    if (!is_approved_as(&q, NULL))
+    return pl_policy_common(q->crypto, q->policy, pl_wr_span(&text));
+}
+
+bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy)
+{
+    struct inquiry q PL_CLEANUP(inquiry_free) = {0};
+    return begin(&q, hsm->anchor, policy) != PL_OK || (q.rosters && !is_approved_as(&q, NULL));
+}
+
+pl_err pl_hsm_key_check_provenance(struct pl_hsm_key *key, struct pl_bytes policy)
+{
+    struct inquiry q PL_CLEANUP(inquiry_free) = {0};
+    PL_TRY(begin(&q, key->hsm->anchor, policy));
+    PL_REQUIRE(!pl_engine_is_current(key->hsm->engine), CALL_BLOCKING);
+    if (!q.rosters || !is_approved_as(&q, NULL))
         return PL_OK;
     const pl_err e = inquire(&q, pl_hsm_key_follow(key, false));
     if (e == PL_OK || q.refused || !pl_hsm_key_may_refetch(key))

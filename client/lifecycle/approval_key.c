@@ -1,7 +1,10 @@
 /* Finding the key that a request acts on. Its statement covers vaults and handles, but no name. */
+#include "client/keys/refuted.h"
 #include "client/lifecycle/approval.h"
 #include "client/store/store.h"
+#include "client/vault_list/team.h"
 #include "platform/input/input.h"
+#include "pleiad/access.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +13,7 @@ struct search {
     struct pl_approval *request;
     struct pl_app *app;
     const struct pl_anchor *anchor;
+    bool asks_vaults;
     bool misnamed;
 };
 
@@ -49,7 +53,9 @@ static size_t count_targets(const struct search *s, const char *path, const char
         .descriptor = text.p, .descriptor_bytes = text.n, .anchor = s->anchor, .name = name};
     const pl_err e = s->anchor ? pl_descriptor_verify(&key, s->app, &order)
                                : pl_descriptor_info(&key, s->app, text.p, text.n);
-    if (e != PL_OK)
+    bool refuted = false;
+    if (e != PL_OK || (s->asks_vaults &&
+                       (pl_descriptor_is_refuted(&refuted, s->app, &order) != PL_OK || refuted)))
         return 0;
     struct pl_descriptor_info moved = key;
     pl_descriptor_follow(&moved, s->anchor);
@@ -71,25 +77,43 @@ static pl_err compare_file(void *arg, const struct pl_store_entry *file)
 {
     struct search *s = arg;
     const bool is_former = file->kind == PL_STORE_RETIRED || file->kind == PL_STORE_REMOVED;
-    if (!s->misnamed && (file->kind == PL_STORE_KEY || is_former))
+    const bool is_known = strcmp(file->name, s->request->known_key) == 0;
+    if (!s->misnamed && !is_known && (file->kind == PL_STORE_KEY || is_former))
         compare(s, file->path, file->name);
+    return PL_OK;
+}
+
+static pl_err find(struct search s, const char *folder)
+{
+    struct pl_approval *a = s.request;
+    const struct pl_approval_info *info = pl_approval_about(a);
+    char path[PL_HSM_PATH_SIZE];
+    *a->known_key = '\0';
+    if (info->targets && pl_hsm_folder_file(path, folder, info->key, "key") == PL_OK)
+        compare(&s, path, info->key);
+    /* A member can invent a team's descriptor, so a name is unknown if two keys claim a copy. */
+    const bool matches = *a->known_key != '\0';
+    if (info->targets && (!matches || (s.anchor && s.anchor->team)))
+        PL_TRY(pl_store_each(folder, compare_file, &s));
+    pl_hsm_enter();
+    if (s.misnamed && matches)
+        *a->known_key = '\0';
+    else if (s.misnamed)
+        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it acts on the key %s, but calls it %s",
+                              a->known_key, info->key);
     return PL_OK;
 }
 
 pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app *app,
                             const struct pl_anchor *anchor, const char *folder)
 {
-    struct search s = {.request = a, .app = app, .anchor = anchor};
-    const struct pl_approval_info *info = pl_approval_about(a);
-    char path[PL_HSM_PATH_SIZE];
-    *a->known_key = '\0';
-    if (info->targets && pl_hsm_folder_file(path, folder, info->key, "key") == PL_OK)
-        compare(&s, path, info->key);
-    if (info->targets && !*a->known_key)
-        PL_TRY(pl_store_each(folder, compare_file, &s));
-    pl_hsm_enter();
-    if (s.misnamed)
-        return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it acts on the key %s, but calls it %s",
-                              a->known_key, info->key);
-    return PL_OK;
+    return find((struct search){.request = a, .app = app, .anchor = anchor}, folder);
+}
+
+pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
+                               const struct pl_anchor *anchor, const char *folder)
+{
+    const struct search s = {
+        .request = a, .app = app, .anchor = anchor, .asks_vaults = anchor && anchor->team};
+    return find(s, folder);
 }

@@ -67,9 +67,20 @@ static struct pl_span stated(const struct pl_descriptor *d, size_t entry, const 
     return pl_json_member(pl_json_member(d->m.vaults.v[entry].statement, "statement"), member);
 }
 
-/* Nothing certifies the statements in a team's descriptor, so a writer can invent a public key. */
+static bool states_first_version(const struct pl_descriptor *d)
+{
+    for (size_t i = 0; i < d->m.vaults.n; i++)
+        if (pl_span_is(stated(d, i, "version"), "1") && stated(d, i, "public_key").n)
+            return true;
+    return false;
+}
+
+/* Nothing certifies the statements in a team's descriptor, so a writer can invent a public key.
+ * Clients take that of version 1 from there, so `b` may have it only if `a` does. */
 static bool has_same_public_keys(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
+    if (states_first_version(b) && !states_first_version(a))
+        return false;
     for (size_t i = 0; i < a->m.vaults.n; i++)
         for (size_t j = 0; j < b->m.vaults.n; j++)
             if (pl_span_eq(stated(a, i, "version"), stated(b, j, "version")) &&
@@ -78,9 +89,26 @@ static bool has_same_public_keys(const struct pl_descriptor *a, const struct pl_
     return true;
 }
 
+static struct pl_span signer_of(const struct pl_api_descriptor_vault *v)
+{
+    return pl_json_member(pl_json_member(v->statement, "proof"), "spki");
+}
+
+/* A client refuses a vault that has not signed its statement, so another signer disables a copy. */
+static bool has_same_signers(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    for (size_t i = 0; i < a->m.vaults.n; i++)
+        for (size_t j = 0; j < b->m.vaults.n; j++)
+            if (memcmp(a->m.vaults.v[i].vault_id, b->m.vaults.v[j].vault_id, PL_ID_BYTES) == 0 &&
+                !pl_span_eq(signer_of(&a->m.vaults.v[i]), signer_of(&b->m.vaults.v[j])))
+                return false;
+    return true;
+}
+
 static bool is_same(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
-    if (a->type != b->type || a->prior_versions != b->prior_versions || !has_same_copies(a, b))
+    if (a->type != b->type || a->prior_versions != b->prior_versions || !has_same_copies(a, b) ||
+        !has_same_signers(a, b))
         return false;
     if (a->type != PL_KEY_RAW_SHARE)
         return has_same_public_keys(a, b);
@@ -144,11 +172,34 @@ static struct pl_span descriptor_of(const struct pl_value *v)
     return pl_payload_file(v->payload, PL_STORE_KEY);
 }
 
-/* A reader whose program knows no pins leaves new shares pinned to the share that they replace. */
+/* All copies of a typed key have one handle. A reader whose program knows no pins leaves new shares
+ * pinned to the share that they replace. */
 static bool describes_its_copy(const struct pl_descriptor *d, const struct pl_shown_pin *pin)
 {
+    for (size_t i = 0; d->type != PL_KEY_RAW_SHARE && i < d->m.vaults.n; i++)
+        if (memcmp(d->m.vaults.v[i].handle, pin->handle, HANDLE_BYTES) != 0)
+            return false;
     return has_handle(d, pin->handle) ||
            (pin->lifted_n && memcmp(pin->lifted, pin->handle, HANDLE_BYTES) == 0);
+}
+
+bool pl_pin_protects(const struct pl_shown_pin *pin, const struct pl_value *value)
+{
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    const struct pl_span pinned = descriptor_of(&pin->value);
+    return !value->removed && pl_is_same_key(pinned, descriptor_of(value)) &&
+           pl_descriptor_read(&d, NULL, pinned) == PL_OK && describes_its_copy(&d, pin);
+}
+
+bool pl_rivals_overlap(const struct pl_pins *pins)
+{
+    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
+    bool overlap = pl_descriptor_read(&a, NULL, descriptor_of(&pins->key[0])) != PL_OK ||
+                   pl_descriptor_read(&b, NULL, descriptor_of(&pins->key[1])) != PL_OK;
+    for (size_t i = 0; !overlap && i < a.m.vaults.n; i++)
+        overlap = has_handle(&b, a.m.vaults.v[i].handle);
+    return overlap;
 }
 
 static bool is_lifted(const struct judgement *j, size_t vault)
@@ -229,6 +280,18 @@ static void ignore_forgeries(struct judgement *j)
     j->counting = valid ? valid : j->counting;
 }
 
+/* Only its vaults can tell that a rival describes the copies of another key. */
+static void ignore_refuted(struct judgement *j)
+{
+    uint64_t left = j->counting;
+    if (!j->reg->verify || pins_of_key(j, (size_t)__builtin_ctzll(left)) == left)
+        return;
+    for (size_t i = 0; i < j->reg->n; i++)
+        if ((left >> i & 1) && pl_register_refutes(j->reg, descriptor_of(&j->shown[i].value)))
+            left &= ~(UINT64_C(1) << i);
+    j->counting = left ? left : j->counting;
+}
+
 static bool is_before(const struct judgement *j, size_t a, size_t b)
 {
     return pl_ballot_compare(j->shown[a].value.ballot, j->shown[b].value.ballot) < 0;
@@ -244,7 +307,7 @@ static void take_key(struct judgement *j, size_t place)
     const uint64_t own = pins_of_key(j, oldest);
     size_t newest = oldest;
     for (size_t i = 0; i < j->reg->n; i++)
-        if ((own >> i & 1) && is_same(&j->d[i], &j->d[oldest]) && is_before(j, newest, i))
+        if ((own >> i & 1) && is_same(&j->d[oldest], &j->d[i]) && is_before(j, newest, i))
             newest = i;
     pins->key[place] = j->shown[newest].value;
     j->shown[newest].value = (struct pl_value){0};
@@ -256,8 +319,10 @@ static enum pl_pin_state conclude(struct judgement *j)
 {
     const struct pl_value *newest = &j->cell->value, *pinned = j->cell->pins.key;
     const bool usual = all_have_newest(j);
-    if (!usual)
+    if (!usual) {
         ignore_forgeries(j);
+        ignore_refuted(j);
+    }
     take_key(j, 0);
     if (j->counting) {
         take_key(j, 1);

@@ -36,8 +36,14 @@ void pl_pins_free(struct pl_pins *pins);
 /* A payload without a descriptor has no holders. */
 void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
-/* Whether two descriptors differ at most in where the copies are. */
+/* Whether the later descriptor `b` differs from `a` at most in where the copies are. */
 bool pl_is_same_key(struct pl_span a, struct pl_span b);
+/* Whether a live pin ties the name to the key of this value. */
+bool pl_pin_protects(const struct pl_shown_pin *pin, const struct pl_value *value);
+/* Whether deleting one key of a disputed name could delete copies of the other. */
+bool pl_rivals_overlap(const struct pl_pins *pins);
+/* register_net.c: see client/keys/refuted.h. */
+bool pl_register_refutes(const struct pl_register *reg, struct pl_span descriptor);
 
 /* The value that a reader without a descriptor must use. RECORD_FEW unless a majority has answered;
  * RECORD_OTHER_KEY if the name is pinned to several keys. */

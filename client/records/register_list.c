@@ -101,10 +101,9 @@ static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size
     if (!pin.live || !pl_pins_apply(reg, name))
         return PL_OK;
     PL_TRY(find_or_add(&listed, l, name));
-    listed->pinned |= UINT64_C(1) << vault;
-    listed->doubted |= !value || value->removed ||
-                       !pl_is_same_key(pl_payload_file(pin.value.payload, PL_STORE_KEY),
-                                       pl_payload_file(value->payload, PL_STORE_KEY));
+    const bool protects = value && pl_pin_protects(&pin, value);
+    listed->pinned |= (uint64_t)protects << vault;
+    listed->doubted |= !protects;
     return PL_OK;
 }
 
@@ -296,7 +295,7 @@ static bool is_spread(const struct fill *f, const struct pl_listed *listed)
 
 static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
 {
-    return listed->removed && !listed->pinned && !listed->joint &&
+    return listed->removed && !listed->pinned && !listed->doubted && !listed->joint &&
            listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= DROPPED_ROUND_MAX;
 }
 

@@ -1,6 +1,7 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
 #include "client/hsm/round.h"
-#include "client/records/register.h"
+#include "client/keys/refuted.h"
+#include "client/records/pins.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"
 
@@ -65,6 +66,17 @@ static pl_err verify(const struct pl_register *reg, const char *name, struct pl_
         pl_hsm_unlock(reg->arg, pl_descriptor_verify(info, pl_hsm_lock(reg->arg), &order));
     free(info);
     return e;
+}
+
+bool pl_register_refutes(const struct pl_register *reg, struct pl_span descriptor)
+{
+    const struct pl_recover_order order = {.descriptor = descriptor.p,
+                                           .descriptor_bytes = descriptor.n,
+                                           .anchor = reg->anchor,
+                                           .deadline_ms = reg->deadline_ms};
+    bool refuted;
+    pl_hsm_unlock(reg->arg, pl_descriptor_is_refuted(&refuted, pl_hsm_lock(reg->arg), &order));
+    return refuted;
 }
 
 bool pl_register_exists(const struct pl_hsm *hsm)

@@ -233,7 +233,7 @@ static pl_err follow_pin(struct pl_sync *r, struct sides *s)
     const struct pl_span known = key_in(&s->local);
     r->overruled = true;
     r->lease = (struct pl_lease){0};
-    if (pl_is_same_key(known, key_in(&s->next)) && pl_sync_verify(r, known) == PL_OK)
+    if (pl_is_same_key(key_in(&s->next), known) && pl_sync_verify(r, known) == PL_OK)
         return PL_OK;
     if (known.n && pl_kinship_of(known, key_in(&s->next)) == PL_KIN_NONE) {
         const enum pl_tri gone = pl_key_is_gone(r, known);
@@ -263,7 +263,7 @@ static pl_err choose_value(const struct pl_value **out, const struct pl_sync *r,
     const struct pl_pins *pins = &r->cell.pins;
     *out = pins->state == PL_PINS_CONTESTED ? pins->key : &r->cell.value;
     if (pins->state == PL_PINS_DISPUTED)
-        PL_TRY(r->reg.by.admin ? keep_rivals(r) : PL_OK);
+        PL_TRY(r->reg.by.admin && !pl_rivals_overlap(pins) ? keep_rivals(r) : PL_OK);
     else if (pins->too_few && pl_is_same_key(known, pl_payload_file((*out)->payload, PL_STORE_KEY)))
         return PL_OK;
     return pl_pins_choose(out, &r->reg, &r->cell);

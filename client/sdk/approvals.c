@@ -1,5 +1,6 @@
 /* The actions on approvals. A request travels as the text of its file. */
 #include "client/sdk/manage.h"
+#include "pleiad/access.h"
 
 #include <string.h>
 
@@ -37,7 +38,7 @@ static pl_err check_name(struct pl_approval *a, struct pl_hsm *hsm)
 {
     for (bool synced = false;; synced = true) {
         struct pl_app *app = pl_hsm_lock(hsm);
-        PL_TRY(pl_hsm_unlock(hsm, pl_approval_find_key(a, app, hsm->anchor, hsm->folder)));
+        PL_TRY(pl_hsm_unlock(hsm, pl_approval_confirm_key(a, app, hsm->anchor, hsm->folder)));
         if (synced || *pl_approval_about(a)->known_key)
             return PL_OK;
         (void)!pl_hsm_sync(hsm, NULL);

@@ -342,6 +342,16 @@ static bool is_admin(const struct pl_hsm *hsm)
     return who && who->admin_bit;
 }
 
+/* Backups have no pins. A pin is final, so this waits until the review has chosen each descriptor.
+ */
+static void pin_names(struct review *r)
+{
+    if (!pl_roster_has_annex(pl_anchor_roster(r->run.hsm->anchor)))
+        return;
+    if (r->failed || pl_sync_all(r->run.hsm, &(struct pl_sync_order){.fills = true}) != PL_OK)
+        report(r, "(records)", "may lack their pins until `pleiad repair --all` has run", PL_OK);
+}
+
 pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
 {
     struct review r PL_CLEANUP(review_free) = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -365,6 +375,7 @@ pl_err pl_backup_review(struct pl_hsm *hsm, const struct pl_review_order *order)
         PL_REVIEW_ORDER(.vault = r.order.vault, .vaults = r.order.vaults, .report = report,
                         .arg = &r);
     PL_TRY(pl_review_unrecorded(hsm, &rest, &r.recorded));
+    pin_names(&r);
     pl_hsm_enter();
     return pl_hsm_explain(r.failed ? PL_FAIL(KEYS_SOME) : PL_OK,
                           "a confirmation could unfreeze keys that must stay frozen");

@@ -3,6 +3,7 @@
  * every hour. Calls in flight finish on the old handle, and it stays in use if a new one cannot be
  * opened. */
 #include "daemons/agent/internal.h"
+#include "pleiad/access.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -103,6 +104,11 @@ static pl_err open_session(const struct agent_config *config)
     if (config->hsm.anchor && !config->hsm.as_owner && !pl_hsm_anchor_measured(session->hsm))
         pl_event(PL_LOG_WARN, "anchor", "path", config->hsm.anchor, "text",
                  "it is not measured input of this process, and is trusted as a file", NULL);
+    if (pl_hsm_policy_is_unapproved(session->hsm, session->new_key.policy))
+        pl_event(PL_LOG_WARN, "policy-unapproved", "text",
+                 "the team has not approved the --policy, so this agent also serves keys that one "
+                 "member has planted; approve it with `pleiad team add --policy`",
+                 NULL);
     replace(session);
     session = NULL;
     return PL_OK;

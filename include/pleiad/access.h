@@ -8,6 +8,7 @@
 #ifndef PLEIAD_ACCESS_H
 #define PLEIAD_ACCESS_H
 
+#include "approval.h"
 #include "policy.h"
 
 #ifdef __cplusplus
@@ -45,6 +46,16 @@ PL_API_CHECKED pl_err pl_admin_plan_disallow(struct pl_admin *admin,
  * CHANGE_ALONE. */
 PL_API_CHECKED pl_err pl_admin_access(struct pl_admin *admin, const struct pl_access_spec *spec,
                                       struct pl_hsm_result **out);
+
+/* pl_approval_find_key() for a signer who can reach the vaults. Any member of a team can invent a
+ * descriptor, so this asks the vaults of each one that matches, and ignores it if they contradict
+ * it. Blocks. */
+PL_API_CHECKED pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
+                                              const struct pl_anchor *anchor, const char *folder);
+
+/* Whether the team is upgraded, but no roster that `hsm` knows has approved this policy, so that
+ * pl_hsm_key_check_provenance() accepts every key. It contacts no vault. */
+PL_API bool pl_hsm_policy_is_unapproved(struct pl_hsm *hsm, struct pl_bytes policy);
 
 #ifdef __cplusplus
 }

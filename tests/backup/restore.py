@@ -91,6 +91,8 @@ def test():
     ok('the quorum does', done.returncode == 0 and until(lambda: signature(SIGNING) == signed), said(done))
     ok('earlier ciphertexts and secrets open', binary('unwrap', '--key', 'data', data=blob) == b'earlier' and
        recovers(SECRET))
+    advice = json.loads(ann('status', '--json').stdout)['advice']
+    ok('their names are pinned before any repair', not any('the name is' in piece['text'] for piece in advice), advice)
     laptop = fresh_desk('laptop')
     ok('a fresh desk finds the keys by name', signature(SIGNING, laptop) == signed and recovers(SECRET, laptop))
     done, drilled = ann('repair', '--all'), ann('drill', '--all')

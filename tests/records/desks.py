@@ -209,8 +209,10 @@ def no_majority(ann, laptop):
     survivor = laptop.holders(NAME)[0]
     for vault in set(vaults()) - {survivor}:
         stop(vault)
-    shutil.rmtree(laptop.file(''))
-    ok('one vault serves a record', laptop.signs(NAME))
+    ok('one vault serves a key that the folder knows', laptop.signs(NAME))
+    shutil.rmtree(ann.file(''))
+    done = ann.run('key', 'public', '--key', NAME)
+    ok('but cannot say which key has a new name', 'RECORD_FEW' in done.stderr, said(done))
     done = laptop.run('key', 'delete', '--key', NAME)
     ok('but without a majority nothing is changed', 'RECORD_FEW' in done.stderr and laptop.signs(NAME), said(done))
     laptop.run('key', 'freeze', '--key', NAME)

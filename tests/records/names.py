@@ -1,32 +1,12 @@
 #!/usr/bin/env python3
 """A name stays with its key, and an agent serves no planted key, on the reference deployment. TAP."""
 import json
-import os
 import re
-import struct
-import subprocess
 
-from reference import Reference, b64, end, ok, play, policy, read, said, write
+from naming import advice, new_folder, overwrite
+from reference import Agent, Reference, b64, end, ok, play, policy, read, said, write
 
 SIGN = 3  # in the protocol of the PKCS#11 module's socket
-
-
-def overwrite(team, name, descriptor, *options):
-    """Cy makes this file the name's whole record."""
-    text = read(descriptor).encode()
-    payload = struct.pack('>Q24xI3sI', 1, 3, b'key', len(text)) + text
-    subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('cy'), name, *options], input=payload, check=True)
-
-
-def new_folder(team, who):
-    folder = team.new_name('laptop')
-    invitation = write('invitation.json', team.does('ann', 'team', 'invite'))
-    team.does(folder, 'join', invitation, '--identity', team.folder(who) + '/identity.pem')
-    return folder
-
-
-def advice(team, words):
-    return [piece for piece in team.status()['advice'] if words in piece['text']]
 
 
 def delete(team, key):
@@ -68,6 +48,13 @@ def unpinned(team):
     team.does('cy', 'key', 'create', '--type', 'ed25519', '--name', 'older', '--descriptor', 'older.key')
     overwrite(team, 'older', 'older.key')
     ok('status shows a name without pins', advice(team, 'older: the name is not pinned'), team.status())
+    done = team.at('ann', 'constellation', 'backup', 'backups')
+    ok('so does a backup', 'older: the name is not pinned' in done.stderr, said(done))
+    vault = json.loads(read('older.key'))['vaults'][0]['vault_id']
+    done = team.at('cy', 'constellation', 'remove', vault, '--yes', '--force', '--out', 'removal.json')
+    signed = team.at('ben', 'approval', 'sign', 'removal.json', '--yes', '--out', 'removal.signed')
+    ok('and both administrators hear of it before a vault leaves',
+       all('older: the name is not pinned' in each.stderr for each in (done, signed)), said(done), said(signed))
     team.at('ann', 'repair', '--all')
     ok('a repair pins it', not advice(team, 'the name is'), team.status())
 
@@ -116,6 +103,9 @@ def planted(team, agent):
     create = 'key', 'create', '--type', 'ed25519', '--policy'
     shared = team.policy_for_creators('cy', 'victim')
     team.does('cy', *create, shared, '--name', 'planted')
+    unprotected = Agent('unprotected', '--dir', team.folder('agent2'), '--policy', shared)
+    ok('only an agent with an unapproved policy warns of it',
+       unprotected.stop() and unprotected.events('policy-unapproved') and not agent.events('policy-unapproved'))
     for who, file, name in ('cy', shared, 'joint'), ('agent2', policy('transit'), 'own'):
         team.does(who, *create, file, '--name', name, '--threshold', '2', '-n', '3')
         reshare = 'key', 'reshare', '--key', name, '-n', '4'

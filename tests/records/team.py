@@ -103,12 +103,13 @@ def memory(vault_id):
 
 
 def alter(name, vault_id):
-    """Flips a bit of the record in the vault's memory, where the value follows its address and a pointer to it."""
-    wanted, found_at = address(name, vault_id), []
+    """Flips a bit of the record and of its pin in the vault's memory, where they follow their `struct cell`."""
+    wanted, found_at, cell = address(name, vault_id), [], struct.Struct('112xQ72xQ24x')
     for low, data in memory(vault_id):
         for match in re.finditer(re.escape(wanted), data):
-            words = struct.unpack('24Q', data[match.start():match.start() + 192].ljust(192, b'\0'))
-            found_at += [p for i, p in enumerate(words[:-1]) if p == low + match.start() + 8 * (i + 2)]
+            value, pinned = cell.unpack(data[match.start():match.start() + cell.size].ljust(cell.size, b'\0'))
+            if value == low + match.start() + cell.size:
+                found_at += {value, pinned or value}
     with open(f'/proc/{vaults()[vault_id]["vault_pid"]}/mem', 'r+b', 0) as mem:
         for at in found_at:
             mem.seek(at + 100)

@@ -1,4 +1,5 @@
 #include "tools/approval/names.h"
+#include "pleiad/access.h"
 #include "tools/client.h"
 
 static pl_err open_folder(struct tool_names *names, const struct tool *t)
@@ -28,7 +29,7 @@ static void fetch(struct tool_names *names, const struct tool *t, const char *na
         tool_note(t, "the team's names were not fetched: %s", pl_error_message(e, pl_hsm_detail()));
 }
 
-/* Vaults sign a key's name into its descriptor, so a cached one that matches needs no record. */
+/* A cached descriptor that matches needs no record, since its vaults are asked about it. */
 pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct pl_approval *request)
 {
     if (!tool_takes(t, "dir") || !tool_exists(tool_home_name(t)))
@@ -36,8 +37,10 @@ pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct p
     PL_TRY(names->app ? PL_OK : open_folder(names, t));
     PL_TRY(names->team ? pl_team_check(names->team, request) : PL_OK);
     const struct pl_approval_info *info = pl_approval_about(request);
+    const bool online = names->team && pl_team_about(names->team)->confirmed;
     for (const char *name = info->key;; name = NULL) {
-        PL_TRY(pl_approval_find_key(request, names->app, names->anchor, tool_home_name(t)));
+        PL_TRY((online ? pl_approval_confirm_key : pl_approval_find_key)(
+            request, names->app, names->anchor, tool_home_name(t)));
         if (*info->known_key || !info->targets || names->synced)
             return PL_OK;
         fetch(names, t, name);

@@ -120,7 +120,8 @@ static void print_heading(const struct summary *s, size_t change)
     pl_hex(client, pl_span(info->requester, 8));
     (void)fprintf(s->out, "Change %zu: %s, for %zu key%s, requested by %s%s%s\n", change, info->op,
                   n, n == 1 ? "" : "s", member ? "" : "the client ", member ? member : client,
-                  *info->known_key ? "" : "; NAMES NOT VERIFIED, as your folder lacks these keys");
+                  *info->known_key ? ""
+                                   : "; NAMES NOT VERIFIED, as your folder cannot confirm them");
 }
 
 static void print_key(const struct summary *s, const struct row *row)

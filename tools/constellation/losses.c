@@ -1,5 +1,6 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
+#include "tools/status/names.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -212,6 +213,8 @@ static int check(struct survey *s, bool retiring)
         return without_inventory(c, e);
     name_lost(s);
     name_superseded(s);
+    if (!retiring)
+        tool_warn_of_names(c->t, s->health, TOOL_PINS_LEAVE);
     const char *unreadable = pl_inventory_summary(s->health)->unreadable;
     if (pl_inventory_summary(s->health)->records_unread && !accepts_losses(c)) {
         tool_fail_as(c->t, NULL, PL_FAIL(CONSTELLATION_MEMBER),

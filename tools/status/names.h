@@ -1,0 +1,17 @@
+/* The status's advice on names, for commands after which a missing pin would matter. */
+#ifndef PL_TOOLS_STATUS_NAMES_H
+#define PL_TOOLS_STATUS_NAMES_H
+
+#include "pleiad/approval.h"
+#include "pleiad/inventory.h"
+
+struct tool;
+
+#define TOOL_PINS_LEAVE "a vault that leaves takes its pins with it, so correct that first"
+
+/* Prints what is wrong with the pins of names, and then `consequence` if anything is. */
+void tool_warn_of_names(const struct tool *t, const struct pl_health *h, const char *consequence);
+/* The same for the signer of a request, if it removes a vault from the folder's team. */
+void tool_warn_signer_of_names(const struct tool *t, const struct pl_approval *request);
+
+#endif
