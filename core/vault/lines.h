@@ -7,7 +7,11 @@
  *
  * A line is stored as be64 number, 65 key, and the 65 bytes of the key of this vault's generation
  * when it verified the evidence. Nobody can predict that last key, so a forged log has no verified
- * lines, and each new generation verifies its peers again. */
+ * lines, and each new generation verifies its peers again.
+ *
+ * An outdated disk that is started by mistake also begins a generation, before it finds out. So a
+ * new key is provisional until this vault has cosigned a checkpoint under it. Until then the line
+ * ends with the previous settled key, from which the right disk can still continue. */
 #ifndef PL_VAULT_LINES_H
 #define PL_VAULT_LINES_H
 
@@ -17,13 +21,14 @@ enum { PL_REPORT_NONCE_BYTES = 16, PL_REPORTED_LINE_BYTES = 32 + PL_P256_PUB_BYT
 
 struct pl_vault_line {
     bool followed; /* the vaults witness each other, so they keep each other's lines current */
-    bool known;    /* with the number 0, the first generation that it shows will be accepted */
+    bool known;
     bool verified; /* by this vault's present generation */
     uint64_t number;
     uint8_t key[PL_P256_PUB_BYTES];
+    uint8_t settled[PL_P256_PUB_BYTES]; /* zeros: any generation of a known vault is accepted */
 };
 
-/* These two need the vault's mutex. */
+/* These three need the vault's mutex. */
 void pl_vault_line(struct pl_vault_line *out, const struct pl_vault *v,
                    const struct pl_vault_keys *keys, const uint8_t vault_id[static 32]);
 /* Logs a generation that `by` has verified. If both are NULL, the vault becomes known without one.
@@ -32,6 +37,9 @@ PL_CHECKED pl_err pl_vault_set_line(struct pl_vault *v, const struct pl_log *log
                                     const uint8_t vault_id[static 32],
                                     const struct pl_generation_claim *theirs,
                                     const struct pl_own_generation *by);
+/* Before a new checkpoint of that vault is cosigned. */
+PL_CHECKED pl_err pl_vault_settle_line(struct pl_vault *v, const struct pl_log *log,
+                                       const uint8_t vault_id[static 32]);
 
 /* Whether a generation with accepted evidence continues the line, or may begin one. `outvoted` says
  * that most of the other vaults follow it. GENERATION_FORK, GENERATION_ORIGIN. */

@@ -27,9 +27,13 @@ static void read_page(struct worker *w, const uint8_t id[static 32], struct pl_w
 static pl_err keep(struct asked *a)
 {
     struct vaultd *vd = a->w->vd;
+    uint8_t id[32];
+    const bool is_vault = vault_of_log(id, a->x.log.keys);
     pthread_mutex_lock(&vd->mutex);
-    pl_err e = pl_vault_cosign(vd->vault, &vd->log, a->x.id, pl_wr_span(&a->x.before),
-                               pl_wr_span(&a->x.after), &a->p->on.size);
+    pl_err e = is_vault ? pl_vault_settle_line(vd->vault, &vd->log, id) : PL_OK;
+    if (e == PL_OK)
+        e = pl_vault_cosign(vd->vault, &vd->log, a->x.id, pl_wr_span(&a->x.before),
+                            pl_wr_span(&a->x.after), &a->p->on.size);
     pthread_mutex_unlock(&vd->mutex);
     return e;
 }

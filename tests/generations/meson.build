@@ -9,7 +9,7 @@ generations_env = reference_env + {'PRELOADS': ':'.join(preload_paths), 'SOURCE_
 foreach script, scenarios : {
   'changes.py': ['warnings', 'absence', 'witnessed_time', 'expired_collateral', 'ceremony', 'load'],
   'crashes.py': ['power_cut', 'power_cuts', 'kills', 'kills_and_updates', 'full_disk'],
-  'old_roots.py': ['old_disks', 'unaccepted_root'],
+  'old_roots.py': ['old_disks', 'wrong_disk', 'unaccepted_root'],
 }
   foreach name : scenarios
     test('generations_' + name, find_program(script), args: name, env: generations_env, protocol: 'tap', timeout: 900,

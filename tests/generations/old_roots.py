@@ -71,6 +71,27 @@ def old_disks(team):
     ok('the real vault is not shut out by that', team.is_whole())
 
 
+def wrong_disk(team):
+    """A host misses a change, and is started from an older copy while too few peers run to tell it so."""
+    host, others = team.hosts[3], team.hosts[1:3]
+    host.keep_disk(host.disk + '.old')
+    team.new_key()
+    host.kill()
+    team.change()
+    for other in others:
+        other.kill()
+    host.disk += '.old'
+    restart(host)
+    team.at('ann', 'team', 'apply')
+    ok('the older copy begins a generation', until(lambda: host.events('generation')), team.logs())
+    for other in others:
+        other.start()
+    ok('and then finds out what it is', until(lambda: host.events('rolled-back')), team.logs())
+    host.disk = host.disk.removesuffix('.old')
+    restart(host)
+    ok('the right disk serves', until(lambda: host.events('ready')) and team.is_whole(), team.logs())
+
+
 def unaccepted_root(team):
     """The program that made the newcomer's root never shows itself to the peers. Its host then starts their build."""
     accepted, newcomer = team.hosts[0].build, Host(5, build=team.new_build())
@@ -100,4 +121,4 @@ def unaccepted_root(team):
        not newcomer.events('ready') and all(team.peers_with_parts(host) == 3 for host in team.hosts), team.logs())
 
 
-main(old_disks, unaccepted_root)
+main(old_disks, wrong_disk, unaccepted_root)

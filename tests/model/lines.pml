@@ -2,6 +2,8 @@
  * and may return updated. Lines are logged before they count, so a crash only delays a step.
  * A former quorum runs an old disk of vault 0 under the new roster. It knows generation 1,
  * so the generation of that disk, FORK, descends from 1 but from no later one.
+ * Following a line stands for verifying it and cosigning under it; the provisional state between
+ * those two is not modelled.
  *
  * Held: vault 0 and its old disk never both have witnesses, a vault that two peers have followed
  * into the new basis keeps them, and once nothing more can happen, every vault has witnesses. Only

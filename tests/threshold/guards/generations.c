@@ -168,6 +168,7 @@ TEST(a_peer_follows_one_line_unless_it_is_outvoted)
     CHECK_OK(follow(false));
     renew("000000000000000");
     CHECK_OK(follow(false));
+    CHECK_OK(pl_vault_settle_line(vault[1].vault, &vault[1].log, vault[0].self.vault_id));
     root[0].generation = old_disk;
     memset(&lineage[0], 0, sizeof(lineage[0]));
     renew("0000000000000000");
@@ -175,6 +176,23 @@ TEST(a_peer_follows_one_line_unless_it_is_outvoted)
     CHECK_ERR(check_target(offered[0]), GENERATION_AWAITED);
     CHECK_OK(follow(true));
     CHECK_OK(check_target(offered[0]));
+    stop();
+}
+
+TEST(a_disk_that_was_never_cosigned_does_not_shut_out_the_right_one)
+{
+    start_generations();
+    const struct pl_root_generation common = root[0].generation;
+    CHECK_OK(follow(false));
+    for (unsigned disk = 0; disk < 3; disk++) {
+        root[0].generation = common;
+        memset(&lineage[0], 0, sizeof(lineage[0]));
+        renew("0");
+        CHECK(pl_err_code(follow(false)) == (disk < 2 ? PL_E_OK : PL_E_GENERATION_FORK));
+        if (disk == 1)
+            CHECK_OK(pl_vault_settle_line(vault[1].vault, &vault[1].log, vault[0].self.vault_id));
+        restart(1, vault[1].entries);
+    }
     stop();
 }
 
