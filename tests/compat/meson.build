@@ -91,6 +91,8 @@ test('compat_unlock', find_program('unlock.py'), env: compat_env, depends: compa
   protocol: 'tap', timeout: 240)
 test('compat_generations', find_program('generations.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
   protocol: 'tap', timeout: 240)
+test('compat_pins', find_program('pins.py'), env: compat_env, depends: compat_depends, suite: ['e2e', 'plain'],
+  protocol: 'tap', timeout: 240)
 test('compat_image', find_program('image_disks.py'), depends: [pleiad, vaultd, image_init, enrold, compat_preload],
   env: compat_env + {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(), 'VAULTD': vaultd.full_path()},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
