@@ -76,8 +76,19 @@ func (c *Client) Promote(ctx context.Context, review Review, approvals ...string
 	return c.Manage(ctx, "profile.promote", args, nil)
 }
 
-// An Approval describes a request. The action "approval.show" returns further members.
+// A Target identifies a key at one vault, as the key's descriptor does.
+type Target struct {
+	VaultID string `json:"vault_id"`
+	Handle  string `json:"handle"`
+}
+
+// An Approval describes a request. Its Display says only "this key", so check Targets too. The
+// action "approval.show" returns further members.
 type Approval struct {
+	Key      string          `json:"name"`    // as named by the requester
+	Targets  []Target        `json:"vaults"`  // the key that the signature applies to
+	Changes  json.RawMessage `json:"changes"` // the differences in the policy
+	Signs    string          `json:"signs"`   // a description of what is signed, if there is one
 	Op       string          `json:"op"`
 	Display  string          `json:"display"`  // the sentence that an approver signs
 	Document json.RawMessage `json:"document"` // the operation's parameter, if it has one

@@ -149,6 +149,14 @@ func TestApprovals(t *testing.T) {
 	expect(t, pleiad.Code("STATEMENT_SPENT"), errorOf(key.Run(ctx, call)))
 }
 
+func TestApprovalIdentifiesItsKey(t *testing.T) {
+	ann := open(t, ".pleiad")
+	request := must(must(ann.OpenKey(ctx, "guarded")).RequestApproval(ctx, pleiad.Call{Op: pleiad.OpSign}, "", 0))
+	shown, descriptor := must(ann.ShowApproval(ctx, request)), must(os.ReadFile(".pleiad/keys/guarded.key"))
+	equal(t, "guarded", shown.Key)
+	equal(t, true, strings.Contains(string(descriptor), `"handle":"`+shown.Targets[0].Handle+`"`))
+}
+
 func TestWrongArguments(t *testing.T) {
 	ann := open(t, ".pleiad")
 	key := must(ann.OpenKey(ctx, "www"))
