@@ -72,6 +72,9 @@ class Story(Case):
         self.assertEqual(ann.recover_secret('password', descriptor=descriptor), b'a\0b')
         self.refused('ANCHOR_KEY', ann.recover_secret, 'other', descriptor=descriptor)
 
+    def test_a_result_hides_its_data(self):
+        self.assertNotIn('plaintext', repr(pleiad.Result(b'plaintext', 1)))
+
     def test_approvals(self):
         with ann.open_key('guarded') as key:
             self.refused('DENIED', key.sign, b'release')

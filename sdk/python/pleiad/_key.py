@@ -42,6 +42,10 @@ class Result(NamedTuple):
     data: bytes
     version: int
 
+    def __repr__(self) -> str:
+        """Leaves out the data, which may be a plaintext or a private key."""
+        return f'Result(data=<{len(self.data)} bytes>, version={self.version})'
+
 
 @dataclasses.dataclass(kw_only=True)
 class Options:

@@ -63,7 +63,7 @@ pub struct Output {
 
 impl Output {
     fn into_public(mut self) -> Vec<u8> {
-        mem::take(&mut self.data)
+        mem::take(&mut self.data.0)
     }
 
     fn into_text(self) -> Result<String> {

@@ -11,13 +11,12 @@ mod key;
 mod management;
 mod native;
 mod options;
+mod secret;
 
 pub use client::Client;
 pub use error::{Error, Result};
 pub use key::{Format, Key, Operation, Output};
 pub use management::{Review, Vault};
 pub use options::{Call, Config, KeySpec, SecretOptions, SecretSpec};
+pub use secret::Secret;
 pub use serde_json::{json, Value};
-
-/// Bytes that are wiped when they are dropped.
-pub type Secret = zeroize::Zeroizing<Vec<u8>>;

@@ -1,6 +1,6 @@
 //! Conversions to and from the types of C, and the ownership of its objects.
 use crate::ffi::{self, Bytes, Handle, Status, Text};
-use crate::{Error, Output, Result};
+use crate::{Error, Output, Result, Secret};
 use std::ffi::{CStr, CString, OsStr};
 use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
@@ -73,8 +73,8 @@ pub unsafe fn output(call: impl FnOnce(&mut Handle) -> Status) -> Result<Output>
     unsafe {
         check(call(&mut result))?;
         let p = ffi::pl_hsm_result_bytes(result, &mut n);
-        let output =
-            Output { data: slice::from_raw_parts(p, n).to_vec().into(), version: ffi::pl_hsm_result_version(result) };
+        let data = Secret(slice::from_raw_parts(p, n).to_vec().into());
+        let output = Output { data, version: ffi::pl_hsm_result_version(result) };
         ffi::pl_hsm_result_free(result);
         Ok(output)
     }

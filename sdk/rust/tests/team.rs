@@ -57,7 +57,7 @@ fn every_type() -> Result<()> {
     }
     for key_type in ["x25519", "p256_ecdh", "p384_ecdh"] {
         let (a, b) = (create(key_type)?, ann.create_key(KeySpec::new(&format!("{key_type}-peer"), key_type))?);
-        assert_eq!(a.agree(&b.public_key(Format::Raw, None)?)?, b.agree(&a.public_key(Format::Raw, Some(1))?)?);
+        assert_eq!(*a.agree(&b.public_key(Format::Raw, None)?)?, *b.agree(&a.public_key(Format::Raw, Some(1))?)?);
     }
     let key = create("aes256_gcm")?;
     assert_eq!(code(key.decrypt(&key.encrypt(b"", b"one")?, b"two")), "BLOB_CONTEXT");
@@ -78,6 +78,7 @@ fn secrets() -> Result<()> {
     let ann = open(".pleiad")?;
     ann.create_secret(SecretSpec::new("password").threshold(3).shares(4), b"a\0b")?;
     assert_eq!(*ann.recover_secret("password", SecretOptions::new())?, b"a\0b");
+    assert_eq!(format!("{:?}", ann.recover_secret("password", SecretOptions::new())), "Ok(Secret { .. })");
     assert!(open(".pleiad/ben")?.recover_secret("password", SecretOptions::new()).unwrap_err().is_denied());
     Ok(())
 }
