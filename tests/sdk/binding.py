@@ -90,6 +90,8 @@ class Story(Case):
             self.assertRaises(TypeError, key.sign, value)
         self.assertRaises(TypeError, key.sign, b'', approvals='one')
         self.assertRaises(TypeError, ann.open_key, 5)
+        self.assertRaises(TypeError, ann.create_key, 'new', 'p256', exportable='false')
+        self.assertRaises(TypeError, connect, attested=None)
         self.assertRaises(ValueError, ann.open_key, 'www\0')
         self.assertRaises(ValueError, key.run, 99)
         self.assertRaises(ValueError, key.public_key, version=1 << 32 | 1)

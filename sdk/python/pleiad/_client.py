@@ -8,7 +8,7 @@ from typing import Any
 from . import _native as native
 from ._key import Key
 from ._management import Management
-from ._native import Data, Path, count, document, optional_text, text
+from ._native import Data, Path, count, document, flag, optional_text, text
 
 
 class Client(Management):
@@ -33,6 +33,7 @@ class Client(Management):
                  as_owner: bool = False, identity: Path | None = None, token: Path | None = None,
                  collateral: Path | None = None, tee: str | None = None, timeout: float | None = None,
                  connections: int = 0, parallel_secrets: int = 0, simulated: bool = False) -> None:
+        attested, as_owner, simulated = flag(attested), flag(as_owner), flag(simulated)
         app = native.AppConfig(tee=optional_text(tee), must_attest=attested, collateral=optional_text(collateral),
                                client_key=optional_text(identity), token=optional_text(token))
         config = native.HsmConfig(
@@ -75,7 +76,7 @@ class Client(Management):
         """
         return self._key(self._library.pl_hsm_key_create, native.HsmKeySpec(
             name=text(name), type=text(type), policy=document(policy), grant=document(grant),
-            descriptor=optional_text(descriptor), vault=optional_text(vault), exportable=exportable,
+            descriptor=optional_text(descriptor), vault=optional_text(vault), exportable=flag(exportable),
             replicas=count(replicas), threshold=count(threshold), members=count(members), vendors=count(vendors)))
 
     def open_key(self, name: Path) -> Key:

@@ -77,9 +77,9 @@ class Options:
 
 def _call(operation: Operation, data: Data, proof: Data, o: Options, reason: str | None = None) -> native.HsmCall:
     options = native.HsmOptions(
-        version=native.count(o.version), digest=o.digest, scheme=native.optional_text(o.scheme),
-        context=native.data(o.context), path=native.optional_text(o.path), plain_gcm=o.plain_gcm, iv=native.data(o.iv),
-        min_version=native.count(o.min_version), deadline_ms=native.milliseconds(o.timeout),
+        version=native.count(o.version), digest=native.flag(o.digest), scheme=native.optional_text(o.scheme),
+        context=native.data(o.context), path=native.optional_text(o.path), plain_gcm=native.flag(o.plain_gcm),
+        iv=native.data(o.iv), min_version=native.count(o.min_version), deadline_ms=native.milliseconds(o.timeout),
         reason=native.optional_text(reason), **native.approvals(o.approvals))
     return native.HsmCall(Operation(operation), native.data(data), native.data(proof), ctypes.pointer(options))
 

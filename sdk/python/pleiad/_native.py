@@ -251,6 +251,13 @@ def approvals(files: Sequence[str]) -> dict[str, object]:
     return {'approval': (Bytes * len(items))(*items), 'approvals': len(items)} if items else {}
 
 
+def flag(value: bool) -> bool:
+    """ctypes alone would take 'false' for True, and None for False."""
+    if not isinstance(value, bool):
+        raise TypeError(f'a flag must be True or False, not of type {type(value).__name__}')
+    return value
+
+
 def count(value: int) -> int:
     if not 0 <= operator.index(value) < 1 << 31:
         raise ValueError(f'{value} is negative or too large')
