@@ -242,6 +242,19 @@ class Long(Case):
         for _ in range(5):
             subprocess.run([sys.executable, '-c', program], check=True)
 
+    def test_exit_while_clients_open(self):
+        program = '''if True:
+            import hashlib, threading, time, pleiad
+            def work():
+                try:
+                    while pleiad.Client('.pleiad', as_owner=True, simulated=True): pass
+                except pleiad.ClosedError: pass
+            for _ in range(4):
+                threading.Thread(target=work, daemon=True).start()
+            time.sleep(0.3)'''
+        for _ in range(25):
+            subprocess.run([sys.executable, '-c', program], check=True)
+
     def test_odd_values_are_refused(self):
         key, vault = ann.open_key('www'), ann.vaults()[0]
         profile = Path('v2.profile').read_text()

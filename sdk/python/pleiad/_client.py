@@ -41,9 +41,7 @@ class Client(Management):
             app=ctypes.pointer(app), connections=count(connections), deadline_ms=native.milliseconds(timeout),
             parallel_values=count(parallel_secrets))
         self._library = native.library(simulated)
-        client = ctypes.c_void_p()
-        self._library.check(self._library.pl_hsm_open(client, config))
-        self._handles = native.Handles(self._library, client)
+        self._handles = native.Handles(self._library, config)
 
     def close(self) -> None:
         """Closes the client and its keys. Calls in other threads finish, and later ones raise ClosedError."""

@@ -134,14 +134,19 @@ class _Handle:
     """Owns a C object, and frees it when the last reference is dropped. Its parent stays alive until then."""
 
     def __init__(self, pointer: c_void_p, free: Callable[[c_void_p], None], parent: '_Handle | None' = None) -> None:
-        self.pointer, self.freed = pointer, threading.Event()
-        weakref.finalize(self, _free, pointer, free, os.getpid(), self.freed, parent).atexit = False
+        self.pointer = pointer
+        weakref.finalize(self, _free, pointer, free, os.getpid(), parent).atexit = False
 
 
-def _free(pointer: c_void_p, free: Callable[[c_void_p], None], pid: int, freed: threading.Event, _: object) -> None:
+def _free(pointer: c_void_p, free: Callable[[c_void_p], None], pid: int, _: object) -> None:
     if pid == os.getpid():  # a child process lacks the thread that libpleiad would wait for
         free(pointer)
-        freed.set()
+
+
+def _free_client(library: Library, freed: threading.Event, client: c_void_p) -> None:
+    library.pl_hsm_close(client)
+    del _clients[freed]
+    freed.set()
 
 
 class Use:
@@ -163,11 +168,19 @@ class Handles:
     Closing only drops references. It therefore takes no lock, and is safe in a finalizer or a signal handler.
     """
 
-    def __init__(self, library: Library, client: c_void_p) -> None:
+    def __init__(self, library: Library, config: HsmConfig) -> None:
         self.library, self._pid = library, os.getpid()
-        self._open: dict[object, _Handle] = {None: _Handle(client, library.pl_hsm_close)}
-        self._freed = self._open[None].freed
-        _clients.add(self)
+        client, freed = c_void_p(), threading.Event()
+        self._open: dict[object, _Handle] = {None: _Handle(client, functools.partial(_free_client, library, freed))}
+        _clients[freed] = weakref.ref(self)
+        try:
+            if not _at_exit.alive and threading.current_thread().daemon:
+                raise ClosedError('CALL_ARGUMENT', 'INVALID', 'the interpreter is exiting')
+            with self.use():
+                library.check(library.pl_hsm_open(client, config))
+        except BaseException:
+            self.close()
+            raise
 
     def use(self, token: object = None) -> Use:
         if self._pid != os.getpid():
@@ -197,20 +210,19 @@ class Handles:
     def close(self) -> None:
         self._open.clear()
 
-    def close_and_wait(self) -> None:
-        self.close()
-        if self._pid == os.getpid():
-            self._freed.wait(EXIT_PATIENCE_S)
-
 
 def _close_all() -> None:
     """OpenSSL frees its tables when the process exits, so the calls of daemon threads must end first."""
-    for handles in list(_clients):
-        handles.close_and_wait()
+    for freed, reference in _clients.copy().items():
+        if handles := reference():
+            handles.close()
+        freed.wait(EXIT_PATIENCE_S)
 
 
-_clients: weakref.WeakSet[Handles] = weakref.WeakSet()
-weakref.finalize(_clients, _close_all)  # unlike a function of `atexit`, it runs while other finalizers still work
+# A client is listed from before pl_hsm_open until after pl_hsm_close, which sets its event.
+_clients: dict[threading.Event, weakref.ref[Handles]] = {}
+os.register_at_fork(after_in_child=_clients.clear)
+_at_exit = weakref.finalize(Handles, _close_all)  # unlike `atexit`, it runs while other finalizers still work
 
 
 def text(value: Path) -> bytes:
