@@ -40,8 +40,8 @@ type Config struct {
 // A Client keeps attested connections to a constellation's vaults.
 type Client struct {
 	hsm  *C.struct_pl_hsm
-	gate gate
-	keys sync.Map // the set of its open keys
+	gate *gate
+	keys *sync.Map // its open keys, by their gates
 }
 
 // Open opens the TEE, if there is one, and reads the anchor.
@@ -70,7 +70,7 @@ func Open(ctx context.Context, config Config) (*Client, error) {
 		if err := check(C.pl_hsm_open(&hsm, &native)); err != nil {
 			return nil, err
 		}
-		return &Client{hsm: hsm, gate: gate{open: true}}, nil
+		return &Client{hsm: hsm, gate: &gate{open: true}, keys: new(sync.Map)}, nil
 	})
 }
 
@@ -79,7 +79,7 @@ func Open(ctx context.Context, config Config) (*Client, error) {
 func (c *Client) Close() error {
 	if c != nil {
 		c.gate.close(func() {
-			c.keys.Range(func(key, _ any) bool { return key.(*Key).Close() == nil })
+			c.keys.Range(func(_, key any) bool { return key.(*Key).Close() == nil })
 			C.pl_hsm_close(c.hsm)
 		})
 	}
@@ -91,7 +91,7 @@ func (c *Client) begin() *arguments {
 	if c == nil {
 		return &arguments{err: ErrClosed}
 	}
-	return enter(&c.gate)
+	return enter(c.gate)
 }
 
 // KeySpec describes a new key. Numbers that are left zero follow the team's defaults.
@@ -156,8 +156,8 @@ func (c *Client) key(ctx context.Context, a *arguments, open func(**C.struct_pl_
 		if err := check(open(&native)); err != nil {
 			return nil, err
 		}
-		k := &Key{client: c, key: native, keyType: C.GoString(C.pl_hsm_key_type(native)), gate: gate{open: true}}
-		c.keys.Store(k, nil)
+		k := &Key{client: c, key: native, keyType: C.GoString(C.pl_hsm_key_type(native)), gate: &gate{open: true}}
+		c.keys.Store(k.gate, k)
 		return k, nil
 	})
 }

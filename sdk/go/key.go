@@ -68,7 +68,7 @@ type Key struct {
 	client  *Client
 	key     *C.struct_pl_hsm_key
 	keyType string
-	gate    gate
+	gate    *gate
 	// Only a blocking call lets libpleiad finish a key's replicas or wait for its new descriptor.
 	// An operation therefore uses the queue only for a while after such a call has succeeded.
 	queueUntil [OpAgree + 1]atomic.Pointer[time.Time]
@@ -90,7 +90,7 @@ func (k *Key) Close() error {
 	if k != nil {
 		k.gate.close(func() {
 			C.pl_hsm_key_close(k.key)
-			k.client.keys.Delete(k)
+			k.client.keys.Delete(k.gate)
 		})
 	}
 	return nil
@@ -100,7 +100,7 @@ func (k *Key) begin() *arguments {
 	if k == nil || k.client == nil {
 		return &arguments{err: ErrClosed}
 	}
-	return enter(&k.client.gate, &k.gate)
+	return enter(k.client.gate, k.gate)
 }
 
 func (call *Call) native(ctx context.Context, a *arguments, reason string) C.struct_pl_hsm_call {

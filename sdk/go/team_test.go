@@ -184,6 +184,20 @@ func TestWrongArguments(t *testing.T) {
 	}
 }
 
+func copyOf[T any](original *T) *T {
+	value := *original
+	return &value
+}
+
+func TestCopiesShareTheirHandle(t *testing.T) {
+	ann := open(t, ".pleiad")
+	key := must(ann.OpenKey(ctx, "www"))
+	expect(t, nil, copyOf(key).Close())
+	expect(t, pleiad.ErrClosed, errorOf(key.Sign(ctx, message)))
+	expect(t, nil, copyOf(ann).Close())
+	expect(t, pleiad.ErrClosed, errorOf(ann.Vaults(ctx)))
+}
+
 func TestCloseDuringCalls(t *testing.T) {
 	ann := open(t, ".pleiad")
 	key := create(ann, "shared", "aes256_gcm")
