@@ -88,6 +88,17 @@ static pl_err choose_salt(uint8_t out[static PL_SHA256_BYTES], const struct pl_p
     return pl_hmac(app->crypto, out, PL_ARR(anchor->id), parts, 2);
 }
 
+/* The vaults of a replicated or threshold key verify each other, for which the latter needs only
+ * vault profiles. Any addition would make a policy differ from the one that the team approved. */
+static bool needs_additions(const struct pl_policy *policy, const struct pl_anchor *anchor,
+                            const struct pl_hsm_key_spec *spec)
+{
+    const bool has_profiles =
+        pl_json_member(pl_policy_text(policy), "vault_profiles").n > strlen("{}");
+    return spec->replicas > 1 ||
+           (spec->threshold > 1 && !(anchor->team && spec->policy.n && has_profiles));
+}
+
 static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
                              const struct pl_anchor *anchor, const struct pl_hsm_key_spec *spec)
 {
@@ -110,7 +121,7 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);
     if (spec->replicas > 1)
         PL_TRY(pl_policy_permits_replicas(pl_policy_text(policy), policy, spec->replicas));
-    if (spec->replicas > 1 || spec->threshold > 1) { /* its vaults verify each other */
+    if (needs_additions(policy, anchor, spec)) {
         PL_TRY(pl_policy_with_replicas(&replicated, template, anchor,
                                        spec->replicas ? spec->replicas : 1, true));
         template = pl_wr_span(&replicated);
