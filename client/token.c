@@ -3,6 +3,7 @@
 #include "platform/input/input.h"
 
 #include <string.h>
+#include <unistd.h>
 
 static const char scheme[] = "Bearer ";
 
@@ -16,6 +17,12 @@ pl_err pl_tokens_read(struct pl_app *app, const char *path)
 {
     struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
     char *save = NULL;
+    /* A JWT starts with these letters, and must not appear in an error. */
+    if (strstr(path, "eyJ") && access(path, F_OK) != 0) {
+        pl_app_say(app, "token",
+                   "give the path of a file that has the token, not the token itself");
+        return PL_FAIL(FILE_MISSING);
+    }
     pl_app_say(app, path, "");
     PL_TRY(pl_input_read_token(&file, path, PL_TOKENS_BYTES - 1));
     app->tokens = pl_wr_heap(2 * PL_TOKENS_BYTES);
