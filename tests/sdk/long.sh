@@ -5,6 +5,6 @@ ci/meson.py product gcc >&2 || exit 1
 export PLEIAD="$PWD/build/gcc/tools/pleiad" PYTHONDONTWRITEBYTECODE=1
 status=0
 for language in python go rust; do
-    PYTHONPATH=$PWD/tests/fixture tests/sdk/story.py build/gcc "$language" || status=1
+    PYTHONPATH=$PWD/tests/fixture tests/sdk/story.py "$PWD/build/gcc" "$language" || status=1
 done
 exit $status
