@@ -1,5 +1,36 @@
 /* Opening a key by its name or path: from its file, or from its team's record. */
+#include "client/keys/open.h"
 #include "client/custody/custody.h"
+#include "pleiad/sdk.h"
+
+#include <string.h>
+
+/* Like pl_hsm_key_find(), but looks for a name only in the folder and the team's records. */
+static pl_err find_strictly(char out[static PL_HSM_PATH_SIZE], bool *out_named, struct pl_hsm *hsm,
+                            const char *name_or_path)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (strchr(name_or_path, '/'))
+        return pl_hsm_key_find(out, out_named, hsm, name_or_path);
+    pl_hsm_enter();
+    PL_TRY(pl_hsm_check_name(name_or_path));
+    PL_REQUIRE(hsm->folder, NAME_UNKNOWN);
+    PL_TRY(pl_store_path(path, hsm->folder, name_or_path, PL_STORE_KEY));
+    PL_TRY(pl_hsm_key_find(out, out_named, hsm, path));
+    *out_named = true;
+    return PL_OK;
+}
+
+pl_err pl_hsm_read_descriptor(struct pl_wr *out, char out_path[static PL_HSM_PATH_SIZE],
+                              struct pl_hsm *hsm, const char *name_or_path)
+{
+    bool named;
+    const pl_err e = find_strictly(out_path, &named, hsm, name_or_path);
+    if (e == PL_OK)
+        return pl_hsm_explain(pl_file_read(out, out_path, PL_DESCRIPTOR_MAX), "%s", out_path);
+    out_path[0] = '\0';
+    return pl_sync_is_uncached(hsm, e) ? pl_sync_fetch(out, hsm, name_or_path) : e;
+}
 
 static pl_err open_file(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *path,
                         const char *name)
@@ -22,12 +53,13 @@ static pl_err open_recorded(struct pl_hsm_key **out, struct pl_hsm *hsm, const c
 }
 
 /* A damaged file in a team's folder is fetched again. */
-pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+static pl_err open_key(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path,
+                       bool strict)
 {
     char path[PL_HSM_PATH_SIZE];
-    bool named;
+    bool named = false;
     *out = NULL;
-    pl_err e = pl_hsm_key_find(path, &named, hsm, name_or_path);
+    pl_err e = (strict ? find_strictly : pl_hsm_key_find)(path, &named, hsm, name_or_path);
     if (pl_sync_is_uncached(hsm, e))
         return open_recorded(out, hsm, name_or_path);
     PL_TRY(e);
@@ -38,4 +70,18 @@ pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *
     }
     return named ? pl_hsm_explain(e, "%s%s%s", path, *pl_hsm_detail() ? ": " : "", pl_hsm_detail())
                  : e;
+}
+
+pl_err pl_hsm_key_open(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+{
+    return open_key(out, hsm, name_or_path, false);
+}
+
+pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm, const char *name_or_path)
+{
+    pl_hsm_enter();
+    PL_REQUIRE(out, CALL_ARGUMENT);
+    *out = NULL;
+    PL_REQUIRE(hsm && name_or_path, CALL_ARGUMENT);
+    return open_key(out, hsm, name_or_path, true);
 }

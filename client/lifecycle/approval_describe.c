@@ -123,6 +123,7 @@ pl_err pl_approval_describe(const struct pl_approval *a, struct pl_hsm_result **
     pl_put_json(&j, "document", info->document);
     pl_jw_key(&j, "exp");
     pl_jw_time(&j, info->expires_s);
+    pl_put_text(&j, "known_key", *a->known_key ? a->known_key : NULL);
     pl_put_text(&j, "name", info->key);
     pl_put_text(&j, "op", info->op);
     put_passkeys(&j, a);

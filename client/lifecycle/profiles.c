@@ -2,7 +2,7 @@
  *
  * Each call decides what to send from what the vaults hold now, so a call that was interrupted at
  * any point can be repeated, and does what is left. */
-#include "client/lifecycle/lifecycle.h"
+#include "client/lifecycle/profiles.h"
 #include "policy/staged.h"
 #include "policy/transfer.h"
 
@@ -256,6 +256,15 @@ static pl_err find(const struct pl_api_pending_profile **out, struct pl_admin *a
     return *out ? PL_OK : none;
 }
 
+static pl_err select_proposal(struct pl_admin *a, const struct pl_api_pending_profile *p)
+{
+    memcpy(a->id, p->id, sizeof(a->id));
+    pl_hex(a->plan.id, PL_ARR(a->id));
+    pl_wr_bytes(&a->document, p->document);
+    a->plan.document = pl_bytes_of(pl_wr_span(&a->document));
+    return pl_wr_end(&a->document);
+}
+
 static pl_err select_staged(struct pl_admin *a, const char *name_or_id, size_t need)
 {
     const struct pl_api_pending_profile *found = NULL;
@@ -263,11 +272,18 @@ static pl_err select_staged(struct pl_admin *a, const char *name_or_id, size_t n
     PL_TRY(read_staged(a));
     PL_TRY(find(&found, a, name_or_id, need));
     PL_ASSERT(found);
-    memcpy(a->id, found->id, sizeof(a->id));
-    pl_hex(a->plan.id, PL_ARR(a->id));
-    pl_wr_bytes(&a->document, found->document);
-    a->plan.document = pl_bytes_of(pl_wr_span(&a->document));
-    return pl_wr_end(&a->document);
+    return select_proposal(a, found);
+}
+
+static pl_err select_promoted(struct pl_admin *a, const char *name_or_id, struct pl_span document)
+{
+    struct pl_wr canonical PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)2 * PL_STAGED_BYTES);
+    PL_TRY(pl_jcs(&canonical, document));
+    struct pl_api_pending_profile p = {.document = pl_wr_span(&canonical)};
+    PL_TRY(pl_sha256_one(a->app->crypto, p.id, p.document));
+    PL_TRY(check_document(a->app->crypto, &p));
+    PL_REQUIRE(matches(&p, name_or_id) && vaults_that_know(a, &p) >= a->info.k, STAGED_NONE);
+    return select_proposal(a, &p);
 }
 
 /* ---- Promoting ------------------------------------------------------------------------------- */
@@ -294,9 +310,12 @@ static pl_err apply_promote(struct pl_admin *a, const struct pl_admin_options *o
     return PL_OK;
 }
 
-static pl_err plan_promote(struct pl_admin *a, const char *name_or_id)
+static pl_err plan_promote(struct pl_admin *a, const char *name_or_id, struct pl_span reviewed)
 {
-    PL_TRY(select_staged(a, name_or_id, a->info.k));
+    const pl_err e = select_staged(a, name_or_id, a->info.k);
+    PL_TRY(pl_err_code(e) == PL_E_STAGED_NONE && reviewed.n
+               ? select_promoted(a, name_or_id, reviewed)
+               : e);
     PL_TRY(pl_admin_compute(a, PL_OP_PROMOTE));
     PL_TRY(pl_update_alike(&a->update, a->app->crypto));
     for (size_t i = 0; i < a->info.vaults; i++) {
@@ -313,8 +332,14 @@ static pl_err plan_promote(struct pl_admin *a, const char *name_or_id)
 
 pl_err pl_admin_plan_promote(struct pl_admin *admin, const char *name_or_id)
 {
+    return pl_admin_plan_reviewed(admin, name_or_id, (struct pl_span){0});
+}
+
+pl_err pl_admin_plan_reviewed(struct pl_admin *admin, const char *name_or_id,
+                              struct pl_span document)
+{
     PL_TRY(pl_admin_begin(admin));
-    return pl_admin_leave(admin, plan_promote(admin, name_or_id));
+    return pl_admin_leave(admin, plan_promote(admin, name_or_id, document));
 }
 
 /* ---- Dropping -------------------------------------------------------------------------------- */

@@ -15,15 +15,15 @@ static const struct field {
     enum kind kind;
     size_t offset;
 } fields[] = {
-    FIELD(app, TEXT),         FIELD(approval, TEXT), FIELD(approvals, LIST),
-    FIELD(body, DOCUMENT),    FIELD(claims, LIST),   FIELD(deadline_ms, NUMBER),
-    FIELD(identity, TEXT),    FIELD(key, TEXT),      FIELD(label, TEXT),
-    FIELD(life_s, NUMBER),    FIELD(limit, NUMBER),  FIELD(measurement, TEXT),
-    FIELD(method, TEXT),      FIELD(name, TEXT),     FIELD(note, TEXT),
-    FIELD(op, TEXT),          FIELD(path, TEXT),     FIELD(policy, DOCUMENT),
-    FIELD(profile, DOCUMENT), FIELD(reason, TEXT),   FIELD(requester, TEXT),
-    FIELD(seen, TEXT),        FIELD(tee, TEXT),      FIELD(url, TEXT),
-    FIELD(vault, TEXT),
+    FIELD(app, TEXT),          FIELD(approval, TEXT),    FIELD(approvals, LIST),
+    FIELD(body, DOCUMENT),     FIELD(claims, LIST),      FIELD(deadline_ms, NUMBER),
+    FIELD(document, DOCUMENT), FIELD(identity, TEXT),    FIELD(key, TEXT),
+    FIELD(label, TEXT),        FIELD(life_s, NUMBER),    FIELD(limit, NUMBER),
+    FIELD(measurement, TEXT),  FIELD(method, TEXT),      FIELD(name, TEXT),
+    FIELD(note, TEXT),         FIELD(op, TEXT),          FIELD(path, TEXT),
+    FIELD(policy, DOCUMENT),   FIELD(profile, DOCUMENT), FIELD(reason, TEXT),
+    FIELD(requester, TEXT),    FIELD(seen, TEXT),        FIELD(tee, TEXT),
+    FIELD(url, TEXT),          FIELD(vault, TEXT),
 };
 enum { FIELDS = sizeof(fields) / sizeof(*fields) };
 

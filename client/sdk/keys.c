@@ -1,6 +1,6 @@
-/* The actions on keys: their states, policies, profiles and logs. */
+/* The actions on keys: their states, policies and profiles. */
 #include "client/sdk/manage.h"
-#include "pleiad/audit.h"
+#include "client/lifecycle/profiles.h"
 
 #include <string.h>
 
@@ -14,7 +14,7 @@ static struct pl_admin_options with_approvals(struct pl_bytes memory[static PL_M
 {
     for (size_t i = 0; i < approvals->n; i++)
         memory[i] = pl_bytes_of(pl_span_str(approvals->text[i]));
-    return PL_ADMIN_OPTIONS(.approval = memory, .approvals = approvals->n);
+    return PL_ADMIN_OPTIONS(.approval = memory, .approvals = approvals->n, .resume = true);
 }
 
 pl_err pl_manage_key_list(struct pl_manage_call *c)
@@ -57,20 +57,12 @@ pl_err pl_manage_key_change(struct pl_manage_call *c)
     return described(c, pl_admin_change(c->admin, c->change, &options));
 }
 
-pl_err pl_manage_audit_read(struct pl_manage_call *c)
-{
-    struct pl_hsm_result *vaults PL_CLEANUP(pl_result_cleanup) = NULL;
-    PL_TRY(pl_admin_history(c->admin, c->in.limit, &vaults));
-    pl_put_json(&c->json, "vaults", (struct pl_bytes){vaults->bytes, vaults->n});
-    return PL_OK;
-}
-
 /* ---- Policies and profiles ------------------------------------------------------------------- */
 
-static pl_err plan_promotion(struct pl_admin *admin, const char *name, const char *seen)
+static pl_err plan_promotion(struct pl_admin *admin, const struct pl_manage_arguments *in)
 {
-    PL_TRY(pl_admin_plan_promote(admin, name));
-    if (!seen || strcmp(seen, pl_admin_planned(admin)->becomes) == 0)
+    PL_TRY(pl_admin_plan_reviewed(admin, in->name, pl_span_of(in->document)));
+    if (!in->seen || strcmp(in->seen, pl_admin_planned(admin)->becomes) == 0)
         return PL_OK;
     return pl_hsm_explain(
         PL_FAIL(POLICY_VERSION),
@@ -89,11 +81,13 @@ pl_err pl_manage_plan(struct pl_manage_call *c, const char *op)
         return pl_hsm_explain(
             PL_FAIL(CALL_ARGUMENT),
             "promote, revoke and retire need `name`, and no other operation takes it");
+    if (in->document.n && !promotes)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only promote takes `document`");
     if (replaces)
         return pl_admin_plan_policy(c->admin,
                                     &PL_POLICY_SPEC(.policy = in->policy, .seen = in->seen));
     if (promotes)
-        return plan_promotion(c->admin, in->name, in->seen);
+        return plan_promotion(c->admin, in);
     if (in->seen)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "only update_policy and promote take `seen`");
     if (revokes)

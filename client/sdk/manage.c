@@ -1,5 +1,6 @@
 /* pl_hsm_manage(): the table of actions. docs/man/libpleiad-sdk.3 describes each row. */
 #include "client/sdk/manage.h"
+#include "client/keys/open.h"
 
 #include <string.h>
 
@@ -29,10 +30,10 @@ static const struct action {
     {"profile.list", KEY, pl_manage_profile_list, 0},
     {"profile.stage", KEY "app name profile claims? note?", pl_manage_profile_stage, 0},
     {"profile.review", KEY "name", pl_manage_profile_review, 0},
-    {"profile.promote", KEY "name seen approvals?", pl_manage_profile_promote, 0},
+    {"profile.promote", KEY "name seen document? approvals?", pl_manage_profile_promote, 0},
     {"profile.revoke", KEY "name approvals?", pl_manage_profile_revoke, 0},
     {"profile.retire", KEY "name approvals?", pl_manage_profile_retire, 0},
-    {"approval.request", KEY "op name? policy? seen? requester? life_s? reason?",
+    {"approval.request", KEY "op name? policy? seen? document? requester? life_s? reason?",
      pl_manage_approval_request, 0},
     {"approval.show", "approval", pl_manage_approval_show, 0},
     {"approval.sign", "approval seen identity?", pl_manage_approval_sign, 0},
@@ -56,18 +57,20 @@ static void end_call(struct pl_manage_call *c)
 
 static pl_err open_key(struct pl_manage_call *c)
 {
-    struct pl_hsm_result *descriptor PL_CLEANUP(pl_result_cleanup) = NULL;
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
     /* A colleague may have moved the key. Without its record, a freeze must still be sent. */
     pl_hsm_refresh(c->hsm);
     (void)!pl_hsm_sync(c->hsm, c->in.key);
-    pl_err e = pl_admin_open(&c->admin, c->hsm, c->in.key);
-    if (pl_err_code(e) == PL_E_NAME_UNKNOWN) { /* without a folder, only the record has it */
-        PL_TRY(pl_hsm_descriptor(&descriptor, c->hsm, c->in.key));
-        e = pl_admin_load(&c->admin, c->hsm, descriptor->bytes, descriptor->n, c->in.key);
-    }
-    if (e == PL_OK && c->in.deadline_ms)
-        c->admin->key.deadline_ms = (unsigned)c->in.deadline_ms;
-    return e;
+    PL_TRY(pl_hsm_read_descriptor(&text, path, c->hsm, c->in.key));
+    const struct pl_recover_order key = {
+        .descriptor = text.p,
+        .descriptor_bytes = text.n,
+        .name = strchr(c->in.key, '/') ? NULL : c->in.key,
+        .deadline_ms = c->in.deadline_ms ? (unsigned)c->in.deadline_ms : c->hsm->deadline_ms};
+    const pl_err e = pl_admin_open_as(&c->admin, c->hsm, &key, *path ? path : NULL);
+    return pl_hsm_explain(e, "%s%s%s", *path ? path : c->in.key, *pl_hsm_detail() ? ": " : "",
+                          pl_hsm_detail());
 }
 
 /* Replaces a summary by a vault's refusal, unless another vault has done what was asked. */

@@ -16,7 +16,7 @@ struct pl_manage_list {
 struct pl_manage_arguments {
     const char *app, *approval, *identity, *key, *label, *measurement, *method, *name, *note, *op,
         *path, *reason, *requester, *seen, *tee, *url, *vault;
-    struct pl_bytes body, policy, profile;
+    struct pl_bytes body, document, policy, profile;
     struct pl_manage_list approvals, claims;
     uint64_t deadline_ms, life_s, limit;
     struct pl_wr memory; /* of the strings */
@@ -45,10 +45,12 @@ pl_manage_action pl_manage_status, pl_manage_registry_list, pl_manage_vault_list
 pl_manage_action pl_manage_key_list, pl_manage_key_descriptor, pl_manage_key_status,
     pl_manage_key_change, pl_manage_policy_show, pl_manage_policy_set, pl_manage_profile_list,
     pl_manage_profile_stage, pl_manage_profile_review, pl_manage_profile_promote,
-    pl_manage_profile_revoke, pl_manage_profile_retire, pl_manage_audit_read;
+    pl_manage_profile_revoke, pl_manage_profile_retire;
 /* Plans the operation with the call's arguments, if it is one that changes the policy or the staged
  * profiles. POLICY_VERSION if in.seen is given and outdated. */
 PL_CHECKED pl_err pl_manage_plan(struct pl_manage_call *c, const char *op);
+/* audit.c */
+pl_manage_action pl_manage_audit_read;
 /* approvals.c */
 pl_manage_action pl_manage_approval_request, pl_manage_approval_show, pl_manage_approval_sign;
 

@@ -1,2 +1,2 @@
 # What include/pleiad/sdk.h adds to the other headers.
-client_sources += files('approvals.c', 'arguments.c', 'keys.c', 'manage.c', 'secret.c', 'vaults.c')
+client_sources += files('approvals.c', 'arguments.c', 'audit.c', 'keys.c', 'manage.c', 'names.c', 'secret.c', 'vaults.c')

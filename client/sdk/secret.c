@@ -1,23 +1,14 @@
 /* Split secrets by name. */
+#include "client/keys/open.h"
 #include "client/keys/shares.h"
 #include "client/owner_grant.h"
+#include "client/sdk/names.h"
 #include "pleiad/sdk.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 static void free_report(struct pl_report **r) { free(*r); }
-
-static pl_err choose_path(char out[static PL_HSM_PATH_SIZE], const struct pl_hsm *hsm,
-                          const struct pl_hsm_secret_spec *spec)
-{
-    PL_TRY(pl_hsm_check_name(spec->name));
-    if (spec->descriptor)
-        return pl_hsm_join(out, spec->descriptor, "");
-    if (!hsm->folder)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "without a folder, name a descriptor file");
-    return pl_hsm_folder_new_key(out, hsm->folder, spec->name);
-}
 
 static pl_err resume_or_split(struct pl_app *app, const struct pl_split_order *order,
                               struct pl_report *report)
@@ -64,7 +55,7 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
                SHARE_PARAMS);
     if (s.grant.n && s.policy.n)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "a grant brings its own policy");
-    PL_TRY(choose_path(path, hsm, &s));
+    PL_TRY(pl_sdk_new_path(path, hsm, s.name, s.descriptor));
     if (!s.grant.n && !s.policy.n) {
         PL_TRY(pl_owner_policy(&fallback, PL_KEY_RAW_SHARE, true));
         s.policy = (struct pl_bytes){fallback.p, fallback.n};
@@ -93,8 +84,12 @@ pl_err pl_hsm_secret_create(struct pl_hsm *hsm, const struct pl_hsm_secret_spec 
 static pl_err find_descriptor(struct pl_hsm_result **out, struct pl_hsm *hsm, const char *name,
                               const struct pl_hsm_secret_options *o)
 {
-    if (!o->descriptor.n)
-        return pl_hsm_descriptor(out, hsm, name);
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
+    char path[PL_HSM_PATH_SIZE];
+    if (!o->descriptor.n) {
+        PL_TRY(pl_hsm_read_descriptor(&text, path, hsm, name));
+        return pl_result_of(out, &text, 0);
+    }
     PL_REQUIRE(o->descriptor.n <= PL_DESCRIPTOR_MAX, DESCRIPTOR_FORM);
     return pl_result_deliver(out, pl_result_new(pl_span_of(o->descriptor), 0));
 }

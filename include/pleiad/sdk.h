@@ -1,10 +1,10 @@
 /* libpleiad for applications. These functions are all that an application needs, and the Go, Rust
- * and Python bindings call no others. The last three are declared here. The rest come from
+ * and Python bindings call no others. Five of them are declared here. The rest come from
  * pleiad/key.h and pleiad/pleiad.h, where their contracts are; libpleiad-sdk(3) describes them all.
  *
  *     Connecting    pl_hsm_open, pl_hsm_close
- *     Keys          pl_hsm_key_create, pl_hsm_key_open, pl_hsm_key_load, pl_hsm_key_type,
- *                   pl_hsm_key_close
+ *     Keys          pl_hsm_key_add, pl_hsm_key_keep, pl_hsm_key_get, pl_hsm_key_load,
+ *                   pl_hsm_key_type, pl_hsm_key_close
  *     Operations    pl_hsm_run, pl_hsm_start, pl_hsm_verify_any, pl_hsm_approval_request
  *     Formats       pl_hsm_public_key, pl_hsm_signature_encode
  *     Results       pl_hsm_result_bytes, pl_hsm_result_version, pl_hsm_result_free, and after
@@ -13,7 +13,7 @@
  *     Secrets       pl_hsm_secret_create, pl_hsm_secret_recover
  *     Management    pl_hsm_manage
  *
- * The conventions of pleiad/key.h apply. The three functions below block, and any number of threads
+ * The conventions of pleiad/key.h apply. The functions below block, and any number of threads
  * may call them at once. When the vaults refuse, the error is a vault's own, such as DENIED. */
 #ifndef PLEIAD_SDK_H
 #define PLEIAD_SDK_H
@@ -23,6 +23,20 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/* ---- Keys ------------------------------------------------------------------------------------ */
+
+/* Creates a key as pl_hsm_key_create() does, after checking its name. The team has no record of an
+ * application's keys, so for such a caller it reads the metadata of each key that the vaults list
+ * to it. The error is NAME_TAKEN if one has this name, which means that its descriptor is missing.
+ * A key whose vaults do not answer is not found. */
+PL_API_CHECKED pl_err pl_hsm_key_add(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                     const struct pl_hsm_key_spec *spec);
+
+/* Opens a key as pl_hsm_key_open() does, but only text with a "/" is a path. Anything else is a
+ * name (or NAME_FORM), and never refers to a file in the working directory. */
+PL_API_CHECKED pl_err pl_hsm_key_get(struct pl_hsm_key **out, struct pl_hsm *hsm,
+                                     const char *name_or_path);
 
 /* ---- Split secrets --------------------------------------------------------------------------- */
 
@@ -43,7 +57,10 @@ struct pl_hsm_secret_spec {
 
 /* Splits a secret of 1 byte to 64 KiB over the vaults, and writes its descriptor. An interrupted
  * call for that name is discarded, unless it had stored its secret (NAME_TAKEN). Errors: NAME_FORM,
- * NAME_TAKEN, SECRET_*, SHARE_PARAMS, POLICY_*, SPLIT_FEW, FILE_*, and a vault's refusal. */
+ * NAME_TAKEN, SECRET_*, SHARE_PARAMS, POLICY_*, SPLIT_FEW, FILE_*, and a vault's refusal.
+ *
+ * An application must keep the descriptor. The vaults do not know a secret's name, so without that
+ * file this call creates a second secret. */
 PL_API_CHECKED pl_err pl_hsm_secret_create(struct pl_hsm *hsm,
                                            const struct pl_hsm_secret_spec *spec,
                                            struct pl_bytes secret);

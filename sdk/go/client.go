@@ -109,10 +109,8 @@ type KeySpec struct {
 	Vendors    int    // the members run on TEEs of at least so many vendors
 }
 
-// CreateKey has the vaults generate a key, and opens it.
-func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*Key, error) {
-	a := c.begin()
-	native := C.struct_pl_hsm_key_spec{
+func (spec *KeySpec) native(a *arguments) C.struct_pl_hsm_key_spec {
+	return C.struct_pl_hsm_key_spec{
 		size:       C.sizeof_struct_pl_hsm_key_spec,
 		name:       a.text(spec.Name),
 		_type:      a.text(spec.Type),
@@ -126,17 +124,23 @@ func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*Key, error) {
 		members:    a.count(spec.Members),
 		vendors:    a.count(spec.Vendors),
 	}
+}
+
+// CreateKey has the vaults generate a key, and opens it.
+func (c *Client) CreateKey(ctx context.Context, spec KeySpec) (*Key, error) {
+	a := c.begin()
+	native := spec.native(a)
 	return c.key(ctx, a, func(out **C.struct_pl_hsm_key) C.pl_err {
-		return C.pl_hsm_key_create(out, c.hsm, &native)
+		return C.pl_hsm_key_add(out, c.hsm, &native)
 	})
 }
 
-// OpenKey opens a key by its name, or else by the path of its descriptor.
+// OpenKey opens a key by its name, or by the path of its descriptor, which must contain a slash.
 func (c *Client) OpenKey(ctx context.Context, name string) (*Key, error) {
 	a := c.begin()
 	text := a.text(name)
 	return c.key(ctx, a, func(out **C.struct_pl_hsm_key) C.pl_err {
-		return C.pl_hsm_key_open(out, c.hsm, text)
+		return C.pl_hsm_key_get(out, c.hsm, text)
 	})
 }
 

@@ -36,7 +36,7 @@ func (e *Error) Is(target error) bool {
 	case ErrNotFound:
 		return e.Kind == "NOT_FOUND"
 	case ErrMismatch:
-		return e.Code == "SIGNATURE" || e.Code == "MAC_MISMATCH"
+		return e.Code == "SIGNATURE" || e.Code == "SIGNATURE_SIZE" || e.Code == "MAC_MISMATCH" || e.Code == "MAC_SIZE"
 	case context.DeadlineExceeded:
 		return e.Code == "NET_DEADLINE"
 	}

@@ -160,6 +160,21 @@ func (k *Key) runBlocking(ctx context.Context, a *arguments, call C.struct_pl_hs
 	})
 }
 
+// StoreBlob stores one of this key's blobs in its vault, as a key of type "wrapped_blob", which
+// spec must name. The new key unwraps without data, if both keys' policies allow it. This key must
+// not be a threshold key.
+func (k *Key) StoreBlob(ctx context.Context, spec KeySpec, blob, blobContext []byte, approvals ...string) (*Key, error) {
+	if k == nil {
+		return nil, ErrClosed
+	}
+	a := k.begin()
+	unwrap := Call{Op: OpUnwrap, Data: blob, Context: blobContext, Approvals: approvals}
+	call, native := unwrap.native(ctx, a, ""), spec.native(a)
+	return k.client.key(ctx, a, func(out **C.struct_pl_hsm_key) C.pl_err {
+		return C.pl_hsm_key_keep(out, k.key, &call, &native)
+	})
+}
+
 // RequestApproval returns the request that approvers sign for exactly this call, by this client's
 // identity. The reason may be empty, and a lifetime of zero means five minutes.
 func (k *Key) RequestApproval(ctx context.Context, call Call, reason string, lifetime time.Duration) (string, error) {

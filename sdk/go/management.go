@@ -64,7 +64,7 @@ func (c *Client) Review(ctx context.Context, key, name string) (Review, error) {
 // RequestPromotion returns the request that the rest of the quorum signs.
 func (c *Client) RequestPromotion(ctx context.Context, review Review) (string, error) {
 	var r struct{ Approval string }
-	args := Args{"key": review.Key, "op": "promote", "name": review.ID, "seen": review.Seen}
+	args := Args{"key": review.Key, "op": "promote", "name": review.ID, "seen": review.Seen, "document": review.Document}
 	err := c.Manage(ctx, "approval.request", args, &r)
 	return r.Approval, err
 }
@@ -72,7 +72,7 @@ func (c *Client) RequestPromotion(ctx context.Context, review Review) (string, e
 // Promote lets the reviewed build use the key. The error's code is POLICY_VERSION if the review is
 // outdated.
 func (c *Client) Promote(ctx context.Context, review Review, approvals ...string) error {
-	args := Args{"key": review.Key, "name": review.ID, "seen": review.Seen, "approvals": approvals}
+	args := Args{"key": review.Key, "name": review.ID, "seen": review.Seen, "document": review.Document, "approvals": approvals}
 	return c.Manage(ctx, "profile.promote", args, nil)
 }
 
@@ -82,13 +82,14 @@ type Target struct {
 	Handle  string `json:"handle"`
 }
 
-// An Approval describes a request. Its Display says only "this key", so check Targets too. The
-// action "approval.show" returns further members.
+// An Approval describes a request. Its Display says only "this key", so show KnownKey too, or
+// check Targets if that is empty. The action "approval.show" returns further members.
 type Approval struct {
-	Key      string          `json:"name"`    // as named by the requester
-	Targets  []Target        `json:"vaults"`  // the key that the signature applies to
-	Changes  json.RawMessage `json:"changes"` // the differences in the policy
-	Signs    string          `json:"signs"`   // a description of what is signed, if there is one
+	Key      string          `json:"name"`      // as named by the requester
+	KnownKey string          `json:"known_key"` // the verified name; empty if the folder lacks the key
+	Targets  []Target        `json:"vaults"`    // the key that the signature applies to
+	Changes  json.RawMessage `json:"changes"`   // the differences in the policy
+	Signs    string          `json:"signs"`     // a description of what is signed, if there is one
 	Op       string          `json:"op"`
 	Display  string          `json:"display"`  // the sentence that an approver signs
 	Document json.RawMessage `json:"document"` // the operation's parameter, if it has one

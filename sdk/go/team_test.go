@@ -99,6 +99,7 @@ func TestEveryType(t *testing.T) {
 		signature := must(key.Sign(ctx, message))
 		expect(t, nil, key.Verify(ctx, message, signature))
 		expect(t, pleiad.ErrMismatch, key.Verify(ctx, nil, signature))
+		expect(t, pleiad.ErrMismatch, key.Verify(ctx, message, signature[1:]))
 		signer, err := key.PrivateKey(ctx, 0)
 		if equal(t, algorithm == 0, err != nil); err != nil {
 			continue
@@ -153,8 +154,18 @@ func TestApprovalIdentifiesItsKey(t *testing.T) {
 	ann := open(t, ".pleiad")
 	request := must(must(ann.OpenKey(ctx, "guarded")).RequestApproval(ctx, pleiad.Call{Op: pleiad.OpSign}, "", 0))
 	shown, descriptor := must(ann.ShowApproval(ctx, request)), must(os.ReadFile(".pleiad/keys/guarded.key"))
-	equal(t, "guarded", shown.Key)
+	equal(t, []string{"guarded", "guarded"}, []string{shown.Key, shown.KnownKey})
+	misnamed := strings.Replace(request, `"guarded"`, `"www"`, 1)
+	expect(t, pleiad.Code("APPROVAL_FILE"), errorOf(ann.ShowApproval(ctx, misnamed)))
 	equal(t, true, strings.Contains(string(descriptor), `"handle":"`+shown.Targets[0].Handle+`"`))
+}
+
+func TestStoredBlob(t *testing.T) {
+	key := create(open(t, ".pleiad"), "kek", "aes256_gcm")
+	spec := pleiad.KeySpec{Name: "stored", Type: "wrapped_blob"}
+	stored := must(key.StoreBlob(ctx, spec, must(key.Wrap(ctx, message, nil)), nil))
+	equal(t, message, must(stored.Unwrap(ctx, nil, nil)))
+	expect(t, pleiad.ErrClosed, errorOf(new(pleiad.Key).StoreBlob(ctx, spec, nil, nil)))
 }
 
 func TestWrongArguments(t *testing.T) {

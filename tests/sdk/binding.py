@@ -23,6 +23,10 @@ def connect(folder='.pleiad', **more):
 ann, ben = connect(), connect('.pleiad/ben')
 
 
+def command(*words):
+    return subprocess.check_output([os.environ['PLEIAD'], *words], text=True)
+
+
 def signed(request):
     return [ben.sign_approval(request, ben.show_approval(request)['statement_sha256'])]
 
@@ -83,6 +87,36 @@ class Story(Case):
             self.assertEqual(len(key.sign(b'release', approvals=approvals)), 64)
             self.refused('STATEMENT_SPENT', key.sign, b'release', approvals=approvals)
         self.assertRaises(pleiad.ClosedError, key.sign, b'')
+
+    def test_a_request_with_a_false_name(self):
+        request = ann.open_key('guarded').request_approval(Operation.SIGN, b'release')
+        shown, misnamed = ben.show_approval(request), request.replace('"guarded"', '"www"')
+        self.assertEqual(shown['known_key'], 'guarded')
+        self.assertIn('but calls it www', self.refused('APPROVAL_FILE', ben.show_approval, misnamed).message)
+        self.refused('APPROVAL_FILE', ben.sign_approval, misnamed, shown['statement_sha256'])
+
+    def test_a_name_is_never_a_path(self):
+        for file in 'decoy', 'guarded', 'no name':
+            Path(file).write_bytes(Path('.pleiad/keys/www.key').read_bytes())
+        os.mkdir('www')
+        for call in ann.open_key, ann.audit, ann.recover_secret:
+            self.refused('NAME_UNKNOWN', call, 'decoy')
+            self.refused('NAME_FORM', call, 'no name')
+        with connect('.pleiad/cy') as cy:  # this folder has neither descriptor yet
+            for text, name in ('guarded', 'guarded'), ('www', 'www'), ('./decoy', 'www'):
+                self.assertEqual(cy.open_key(text).public_key(), ann.open_key(name).public_key())
+                self.assertEqual(cy.manage('key.descriptor', key=text)['name'], name)
+
+    def test_names_that_belong_to_others(self):
+        for create, argument in (ann.create_secret, b'x'), (ann.create_key, 'p256'):
+            self.refused('CALL_ARGUMENT', create, f'kv-{0:040}-{0:016}-00', argument)
+            self.refused('CALL_ARGUMENT', create, 'new', argument, descriptor='.pleiad/keys/other.key')
+
+    def test_a_token_is_not_echoed(self):
+        for token in 'eyJhbGciOiJub25lIn0.e30.c2ln', 'Bearer eyJhbGciOiJub25lIn0.e30.' + 'A' * 5000:
+            message = self.refused('FILE_MISSING', connect, token=token).message
+            self.assertNotIn('eyJ', message)
+            self.assertIn('not the token itself', message)
 
     def test_wrong_arguments(self):
         key = ann.open_key('www')
@@ -162,6 +196,39 @@ class Long(Case):
         self.assertEqual((key.rotate(), len(key.export())), (2, 32))
         key.verify_mac(b'message', tag)
         self.assertRegex(ann.create_key('seed', 'bip32_seed').derive("m/0'"), '^xpub')
+
+    def test_proofs_of_a_wrong_length(self):
+        for verify in (ann.open_key('www').verify, ann.create_key('lengths', 'p256').verify,
+                       ann.create_key('tags', 'hmac_sha256').verify_mac):
+            for n in 0, 5, 65, 10000:
+                self.assertRaises(pleiad.MismatchError, verify, b'message', bytes(n))
+
+    def test_a_stored_blob(self):
+        with ann.create_key('kek', 'aes256_gcm') as key:
+            blob = key.wrap(b'text', context=b'one')
+            self.refused('BLOB_CONTEXT', key.store_blob, 'stored', blob)
+            stored = key.store_blob('stored', blob, context=b'one')
+        self.assertEqual((stored.type, stored.unwrap(b'')), ('wrapped_blob', b'text'))
+        self.assertRaises(pleiad.ClosedError, key.store_blob, 'other', blob)
+
+    def test_audit_with_an_outdated_descriptor(self):
+        ann.create_key('grown', 'p256', replicas=1, policy=command('policy', 'new', 'signing', '--client=ann'))
+        Path('grown.old').write_bytes(Path('.pleiad/keys/grown.key').read_bytes())
+        command('key', 'replicate', '--key=grown', '--replicas=2')
+        self.assertEqual([v['error'] for v in ann.audit('grown')], ['', ''])
+        self.assertEqual([v['error'] for v in ann.audit('./grown.old')], ['', 'NOT_A_MEMBER'])
+
+    def test_an_application_creates_threshold_keys_with_an_approver(self):
+        app = '--as=signer', '--measured=.pleiad/anchor.json', '--', sys.executable, '-c', '''if True:
+            import pleiad
+            with pleiad.Client('.pleiad/app', anchor='anchor.json', attested=True, simulated=True, timeout=120) as c:
+                for name in 'first', 'second':
+                    key = c.create_key(name, 'ed25519', grant=open('signer.json').read(), threshold=2)
+                    print(key.describe()['custody'])'''
+        Path('signer.profile').write_text(command('sim', 'measure', '--run', *app))
+        command('policy', 'new', 'signing', '--app=signer.profile', '--approver=ben', '--out=signer.json')
+        command('team', 'add', '--policy=signer.json', 'signer', '--sign-with=.pleiad/ben/identity.pem')
+        self.assertEqual(command('sim', 'run', *app).split(), ['threshold'] * 2)
 
     def test_cryptography(self):
         import jwt
@@ -281,6 +348,30 @@ class Long(Case):
         for count in 'threshold', 'members', 'replicas', 'vendors':
             self.assertRaises(pleiad.Error, ann.create_key, 'odd', 'ed25519', **{'threshold': 2, count: 2 ** 31 - 1})
         self.refused('DESCRIPTOR_KIND', ann.recover_secret, 'www')
+
+
+class VaultOutage(Case):
+    """This runs last, because it outdates vault-pids.json."""
+
+    def test_repeating_changes_that_missed_a_vault(self):
+        command('key', 'replicate', '--key', ORDERS)
+        profile = json.loads(Path('v2.profile').read_text())
+        profile['measurements']['mrenclave'] = ['cd' * 32]
+        holder = ann.manage('key.status', key=ORDERS)['vaults'][-1]['vault_id']
+        vaults = json.loads(command('dev', 'status', '--json'))['vaults']
+        os.kill(next(v['vault_pid'] for v in vaults if v['vault_id'] == holder), signal.SIGKILL)
+        self.refused('KEYS_SOME', ann.stage, ORDERS, 'billing', 'missed', profile)
+        review = ann.review(ORDERS, 'missed')
+        self.refused('KEYS_SOME', ann.promote, review, approvals=signed(ann.request_promotion(review)))
+        self.refused('KEYS_SOME', ann.manage, 'key.freeze', key='www')
+        command('dev', 'up')
+        with connect() as again:
+            again.promote(review, approvals=signed(again.request_promotion(review)))
+            self.assertEqual([v['seen'] for v in again.manage('policy.show', key=ORDERS)['vaults']], [review.seen] * 3)
+            again.promote(review)
+            self.assertEqual({v['state'] for v in again.manage('key.freeze', key='www')['vaults']}, {'frozen'})
+            again.manage('profile.retire', key=ORDERS, name='missed')
+            self.refused('STAGED_NONE', again.request_promotion, review)
 
 
 unittest.main()

@@ -15,6 +15,7 @@ from bindings import Toolchains  # noqa: E402
 from reference import ANCHOR, HANG_S, Reference, constellation, end, ok, play, read, run, said, write  # noqa: E402
 
 TOOLS, LANGUAGE = Toolchains(sys.argv[1]), sys.argv[2]
+ORDERS = '.pleiad/app/keys/orders.key'
 
 
 def own_tests():
@@ -61,9 +62,14 @@ def test():
     def enclave(what, build, expected, works):
         done = team.at('ann', 'sim', 'run', *build)
         ok(what, done.returncode == (0 if works else 1) and expected in said(done), said(done))
-    enclave('the application creates no key before its policy is approved', v1, 'TEAM_CONSENT', False)
+    enclave('the application creates no key before its policy is approved', [*v1, 'create'], 'TEAM_CONSENT', False)
     team.does('ann', 'team', 'add', '--policy=billing.json', 'billing', *team.quorum())
-    enclave('then it creates its key and uses it', v1, 'two coffees', True)
+    enclave('then it creates its key and uses it', [*v1, 'create'], 'two coffees', True)
+    team.does('ann', 'key', 'track', ORDERS)
+    os.rename(ORDERS, 'orders.saved')
+    enclave('without its descriptor it fails', v1, 'NAME_UNKNOWN', False)
+    enclave('and cannot create a second key with that name', [*v1, 'create'], 'its descriptor is missing', False)
+    os.rename('orders.saved', ORDERS)
     enclave('its next build is refused', v2, 'DENIED', False)
     prepare(team)
     done = subprocess.run(tests, capture_output=True, text=True, timeout=HANG_S)

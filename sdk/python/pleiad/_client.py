@@ -62,7 +62,7 @@ class Client(Management):
         """Has the vaults generate a key. Numbers that are left zero follow the team's defaults.
 
         Args:
-            type: Such as 'ed25519', 'p256', 'rsa3072' or 'aes256_gcm'; see pleiad-key(1).
+            type: Such as 'ed25519', 'p256', 'rsa3072' or 'aes256_gcm'; see pleiad-key(1) and Key.store_blob.
             policy: The text of a policy; by default only the creator may use the key.
             grant: For an application: the text of a policy that the team has approved, or of an owner's grant.
             descriptor: The file to write; by default keys/NAME.key in the folder.
@@ -72,14 +72,14 @@ class Client(Management):
             threshold: How many of its `members` can use a key that is never whole; 1 for a whole key.
             vendors: The members run on TEEs of at least so many vendors.
         """
-        return self._key(self._library.pl_hsm_key_create, native.HsmKeySpec(
+        return self._key(self._library.pl_hsm_key_add, native.HsmKeySpec(
             name=text(name), type=text(type), policy=document(policy), grant=document(grant),
             descriptor=optional_text(descriptor), vault=optional_text(vault), exportable=flag(exportable),
             replicas=count(replicas), threshold=count(threshold), members=count(members), vendors=count(vendors)))
 
     def open_key(self, name: Path) -> Key:
-        """Opens a key by its name, or else by the path of its descriptor."""
-        return self._key(self._library.pl_hsm_key_open, text(name))
+        """Opens a key by its name, or by the path of its descriptor, which must contain a slash."""
+        return self._key(self._library.pl_hsm_key_get, text(name))
 
     def load_key(self, name: str, descriptor: Data) -> Key:
         """Opens a key from a descriptor that need not be trusted. The error is ANCHOR_KEY if it is another key's."""

@@ -33,6 +33,6 @@ class ClosedError(Error):
 
 
 def error_for(code: str, kind: str, message: str) -> Error:
-    if code in ('SIGNATURE', 'MAC_MISMATCH'):
+    if code in ('SIGNATURE', 'SIGNATURE_SIZE', 'MAC_MISMATCH', 'MAC_SIZE'):
         return MismatchError(code, kind, message)
     return {'DENIED': DeniedError, 'NOT_FOUND': NotFoundError}.get(kind, Error)(code, kind, message)

@@ -139,6 +139,19 @@ class Key:
         """Decrypts a blob that was made with the same context."""
         return self.run(Operation.UNWRAP, blob, Options(context=context, approvals=approvals)).data
 
+    def store_blob(self, name: str, blob: Data, *, context: Data = b'', policy: str | Data | None = None,
+                   grant: str | Data | None = None, descriptor: native.Path | None = None,
+                   approvals: Sequence[str] = ()) -> 'Key':
+        """Stores one of this key's blobs in its vault, as a key of type 'wrapped_blob'.
+
+        The new key's unwrap(b'') returns the plaintext if both keys' policies allow it. This key must not be a
+        threshold key. `policy`, `grant` and `descriptor` are as for Client.create_key.
+        """
+        call = _call(Operation.UNWRAP, blob, b'', Options(context=context, approvals=approvals))
+        spec = native.HsmKeySpec(name=native.text(name), type=b'wrapped_blob', policy=native.document(policy),
+                                 grant=native.document(grant), descriptor=native.optional_text(descriptor))
+        return Key(self._handles, self._handles.add_key(self._library.pl_hsm_key_keep, call, spec, source=self._token))
+
     def mac(self, message: Data, *, approvals: Sequence[str] = ()) -> bytes:
         """Returns the HMAC-SHA-256 tag."""
         return self.run(Operation.MAC, message, Options(approvals=approvals)).data

@@ -56,12 +56,14 @@ class Management(abc.ABC):
 
     def request_promotion(self, review: Review) -> str:
         """Returns the request that the rest of the quorum signs."""
-        request = self.manage('approval.request', key=review.key, op='promote', name=review.id, seen=review.seen)
+        request = self.manage('approval.request', key=review.key, op='promote', name=review.id, seen=review.seen,
+                              document=review.plan['document'])
         return str(request['approval'])
 
     def promote(self, review: Review, *, approvals: Sequence[str] = ()) -> None:
         """Lets the reviewed build use the key. The error is POLICY_VERSION if the review is outdated."""
-        self.manage('profile.promote', key=review.key, name=review.id, seen=review.seen, approvals=approvals)
+        self.manage('profile.promote', key=review.key, name=review.id, seen=review.seen,
+                    document=review.plan['document'], approvals=approvals)
 
     def show_approval(self, request: str) -> dict[str, Any]:
         """Verifies a request and describes it. 'display' is the sentence that an approver signs."""

@@ -74,8 +74,9 @@ OUT = POINTER(c_void_p)
 FUNCTIONS: dict[str, tuple[Any, ...]] = {  # the type of the result, then those of the parameters
     'pl_hsm_open': (ERROR, OUT, POINTER(HsmConfig)),
     'pl_hsm_close': (None, HANDLE),
-    'pl_hsm_key_create': (ERROR, OUT, HANDLE, POINTER(HsmKeySpec)),
-    'pl_hsm_key_open': (ERROR, OUT, HANDLE, c_char_p),
+    'pl_hsm_key_add': (ERROR, OUT, HANDLE, POINTER(HsmKeySpec)),
+    'pl_hsm_key_keep': (ERROR, OUT, HANDLE, POINTER(HsmCall), POINTER(HsmKeySpec)),
+    'pl_hsm_key_get': (ERROR, OUT, HANDLE, c_char_p),
     'pl_hsm_key_load': (ERROR, OUT, HANDLE, c_char_p, c_size_t, c_char_p),
     'pl_hsm_key_type': (c_char_p, HANDLE),
     'pl_hsm_key_close': (None, HANDLE),
@@ -194,10 +195,10 @@ class Handles:
         with self.use(token) as pointer:
             return self.library.result(function, pointer, *arguments)
 
-    def add_key(self, function: Callable[..., int], *arguments: object) -> object:
-        """Calls a function that opens a key, and returns the key's token."""
+    def add_key(self, function: Callable[..., int], *arguments: object, source: object = None) -> object:
+        """Calls a function that opens a key, on the client or on the key `source`. Returns the new key's token."""
         key, token, client = c_void_p(), object(), self.use()
-        with client as pointer:
+        with client, self.use(source) as pointer:
             self.library.check(function(key, pointer, *arguments))
             self._open[token] = _Handle(key, self.library.pl_hsm_key_close, client.handle)
         if None not in self._open:  # another thread has closed the client meanwhile

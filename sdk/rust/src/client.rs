@@ -10,6 +10,27 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct Client(Arc<Owned>);
 
+/// The result borrows from `strings`, and from what `spec` borrows.
+pub(crate) fn key_spec(spec: KeySpec, strings: &mut Strings) -> Result<ffi::HsmKeySpec> {
+    Ok(ffi::HsmKeySpec {
+        size: size_of::<ffi::HsmKeySpec>(),
+        name: strings.add(spec.name)?,
+        r#type: strings.add(spec.key_type)?,
+        policy: document(spec.policy)?,
+        owner_name: null(),
+        grant: document(spec.grant)?,
+        descriptor: strings.optional(spec.descriptor)?,
+        vault: strings.optional(spec.vault)?,
+        exportable: spec.exportable,
+        fault_check: false,
+        auto_migrate: false,
+        replicas: spec.replicas.into(),
+        threshold: spec.threshold.into(),
+        members: spec.members.into(),
+        vendors: spec.vendors.into(),
+    })
+}
+
 // SAFETY of the calls below: their pointers borrow from locals or parameters, and libpleiad keeps none of them.
 impl Client {
     /// Opens the TEE, if there is one, and reads the anchor.
@@ -52,31 +73,15 @@ impl Client {
     /// Has the vaults generate a key, and opens it.
     pub fn create_key(&self, spec: KeySpec) -> Result<Key> {
         let (hsm, mut strings) = (self.0.get()?, Strings::default());
-        let spec = ffi::HsmKeySpec {
-            size: size_of::<ffi::HsmKeySpec>(),
-            name: strings.add(spec.name)?,
-            r#type: strings.add(spec.key_type)?,
-            policy: document(spec.policy)?,
-            owner_name: null(),
-            grant: document(spec.grant)?,
-            descriptor: strings.optional(spec.descriptor)?,
-            vault: strings.optional(spec.vault)?,
-            exportable: spec.exportable,
-            fault_check: false,
-            auto_migrate: false,
-            replicas: spec.replicas.into(),
-            threshold: spec.threshold.into(),
-            members: spec.members.into(),
-            vendors: spec.vendors.into(),
-        };
-        unsafe { Key::new(self, |out| ffi::pl_hsm_key_create(out, hsm, &spec)) }
+        let spec = key_spec(spec, &mut strings)?;
+        unsafe { Key::new(self, |out| ffi::pl_hsm_key_add(out, hsm, &spec)) }
     }
 
-    /// Opens a key by its name, or else by the path of its descriptor.
+    /// Opens a key by its name, or by the path of its descriptor, which must contain a slash.
     pub fn open_key(&self, name: impl AsRef<OsStr>) -> Result<Key> {
         let (hsm, mut strings) = (self.0.get()?, Strings::default());
         let name = strings.add(name)?;
-        unsafe { Key::new(self, |out| ffi::pl_hsm_key_open(out, hsm, name)) }
+        unsafe { Key::new(self, |out| ffi::pl_hsm_key_get(out, hsm, name)) }
     }
 
     /// Opens a key from a descriptor that need not be trusted. The error is `ANCHOR_KEY` if it is another key's.

@@ -47,7 +47,7 @@ impl Error {
 
     /// Whether a signature or tag does not match.
     pub fn is_mismatch(&self) -> bool {
-        self.code == "SIGNATURE" || self.code == "MAC_MISMATCH"
+        matches!(self.code(), "SIGNATURE" | "SIGNATURE_SIZE" | "MAC_MISMATCH" | "MAC_SIZE")
     }
 }
 

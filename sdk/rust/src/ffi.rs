@@ -115,8 +115,9 @@ pub struct HsmSecretOptions {
 extern "C" {
     pub fn pl_hsm_open(out: &mut Handle, config: &HsmConfig) -> Status;
     pub fn pl_hsm_close(hsm: Handle);
-    pub fn pl_hsm_key_create(out: &mut Handle, hsm: Handle, spec: &HsmKeySpec) -> Status;
-    pub fn pl_hsm_key_open(out: &mut Handle, hsm: Handle, name: Text) -> Status;
+    pub fn pl_hsm_key_add(out: &mut Handle, hsm: Handle, spec: &HsmKeySpec) -> Status;
+    pub fn pl_hsm_key_keep(out: &mut Handle, parent: Handle, call: &HsmCall, spec: &HsmKeySpec) -> Status;
+    pub fn pl_hsm_key_get(out: &mut Handle, hsm: Handle, name: Text) -> Status;
     pub fn pl_hsm_key_load(out: &mut Handle, hsm: Handle, descriptor: *const u8, n: usize, name: Text) -> Status;
     pub fn pl_hsm_key_type(key: Handle) -> Text;
     pub fn pl_hsm_key_close(key: Handle);

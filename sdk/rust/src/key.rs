@@ -1,6 +1,7 @@
+use crate::client::key_spec;
 use crate::ffi::{self, Handle, Status};
 use crate::native::{self, bytes, milliseconds, Owned, Strings};
-use crate::{Call, Client, Error, Result, Secret};
+use crate::{Call, Client, Error, KeySpec, Result, Secret};
 use std::time::Duration;
 use std::{fmt, mem, ptr};
 
@@ -81,7 +82,7 @@ impl fmt::Debug for Output {
 #[derive(Debug)]
 pub struct Key {
     owned: Owned, // fields are dropped in order, and the key must be closed before its client
-    _client: Client,
+    client: Client,
     key_type: String,
 }
 
@@ -92,7 +93,7 @@ impl Key {
     pub(crate) unsafe fn new(client: &Client, open: impl FnOnce(&mut Handle) -> Status) -> Result<Self> {
         let owned = unsafe { Owned::new(ffi::pl_hsm_key_close, open) }?;
         let key_type = unsafe { native::string(ffi::pl_hsm_key_type(owned.get()?)) };
-        Ok(Self { owned, _client: client.clone(), key_type })
+        Ok(Self { owned, client: client.clone(), key_type })
     }
 
     /// # Safety
@@ -102,6 +103,10 @@ impl Key {
         call: Call,
         send: impl FnOnce(Handle, &ffi::HsmCall, &mut Handle) -> Status,
     ) -> Result<Output> {
+        self.with_call(call, |key, call| unsafe { native::output(|out| send(key, call, out)) })
+    }
+
+    fn with_call<T>(&self, call: Call, body: impl FnOnce(Handle, &ffi::HsmCall) -> Result<T>) -> Result<T> {
         let (key, mut strings, approvals) = (self.owned.get()?, Strings::default(), native::list(call.approvals));
         let options = ffi::HsmOptions {
             size: mem::size_of::<ffi::HsmOptions>(),
@@ -126,7 +131,7 @@ impl Key {
             proof: bytes(call.proof),
             options: &options,
         };
-        unsafe { native::output(|out| send(key, &call, out)) }
+        body(key, &call)
     }
 
     /// The key's type, such as `ed25519`.
@@ -141,6 +146,17 @@ impl Key {
             _ => ffi::pl_hsm_run,
         };
         unsafe { self.send(call, |key, call, out| function(key, call, out)) }
+    }
+
+    /// Stores one of this key's blobs in its vault, as a key of type `wrapped_blob`, which `spec` must name. The new
+    /// key decrypts without data, if both keys' policies allow it. This key must not be a threshold key.
+    pub fn store_blob(&self, spec: KeySpec, blob: &[u8], context: &[u8], approvals: &[String]) -> Result<Key> {
+        let mut strings = Strings::default();
+        let spec = key_spec(spec, &mut strings)?;
+        let call = Call::new(Operation::Unwrap).data(blob).context(context).approvals(approvals);
+        self.with_call(call, |key, call| unsafe {
+            Key::new(&self.client, |out| ffi::pl_hsm_key_keep(out, key, call, &spec))
+        })
     }
 
     /// Returns the request that approvers sign for exactly this call, by this client's identity. By default it is

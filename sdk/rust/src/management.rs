@@ -74,13 +74,19 @@ impl Client {
 
     /// Returns the request that the rest of the quorum signs.
     pub fn request_promotion(&self, review: &Review) -> Result<String> {
-        let arguments = json!({"key": review.key, "op": "promote", "name": review.id, "seen": review.seen});
+        let arguments = json!({
+            "key": review.key, "op": "promote", "name": review.id, "seen": review.seen,
+            "document": review.plan["document"],
+        });
         text(&self.manage("approval.request", arguments)?, "approval")
     }
 
     /// Lets the reviewed build use the key. The error is `POLICY_VERSION` if the review is outdated.
     pub fn promote(&self, review: &Review, approvals: &[String]) -> Result<()> {
-        let arguments = json!({"key": review.key, "name": review.id, "seen": review.seen, "approvals": approvals});
+        let arguments = json!({
+            "key": review.key, "name": review.id, "seen": review.seen, "document": review.plan["document"],
+            "approvals": approvals,
+        });
         self.manage("profile.promote", arguments).map(drop)
     }
 

@@ -53,6 +53,7 @@ fn every_type() -> Result<()> {
         let signature = key.sign(b"message")?;
         key.verify(b"message", &signature)?;
         assert!(key.verify(b"other", &signature).unwrap_err().is_mismatch());
+        assert!(key.verify(b"message", &signature[1..]).unwrap_err().is_mismatch());
         assert_eq!(key.key_type(), key_type);
     }
     for key_type in ["x25519", "p256_ecdh", "p384_ecdh"] {
@@ -61,6 +62,8 @@ fn every_type() -> Result<()> {
     }
     let key = create("aes256_gcm")?;
     assert_eq!(code(key.decrypt(&key.encrypt(b"", b"one")?, b"two")), "BLOB_CONTEXT");
+    let stored = key.store_blob(KeySpec::new("stored", "wrapped_blob"), &key.encrypt(b"text", b"")?, b"", &[])?;
+    assert_eq!(*stored.decrypt(b"", b"")?, b"text");
     let key = create("aes256_gcm_caller_iv")?;
     let sealed = key.run(Call::new(Operation::Wrap).data(b"text").plain_gcm(true).iv(&[7; 12]))?;
     assert_eq!((sealed.data.len(), sealed.version), (4 + 16, 1));

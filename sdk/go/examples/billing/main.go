@@ -1,9 +1,8 @@
-// Billing is an attested application, which creates its key when it first runs.
+// Billing is an attested application. Run it once with the argument `create` to create its key.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -23,14 +22,11 @@ func main() {
 	client := must(pleiad.Open(ctx, pleiad.Config{Folder: ".pleiad/app", Anchor: "anchor.json", Attested: true}))
 	defer client.Close()
 
-	key, err := client.OpenKey(ctx, "orders")
-	if errors.Is(err, pleiad.ErrNotFound) {
+	if len(os.Args) == 2 && os.Args[1] == "create" {
 		policy := must(os.ReadFile("billing.json"))
-		key, err = client.CreateKey(ctx, pleiad.KeySpec{Name: "orders", Type: "aes256_gcm", Grant: policy})
+		must(client.CreateKey(ctx, pleiad.KeySpec{Name: "orders", Type: "aes256_gcm", Grant: policy}))
 	}
-	if err != nil {
-		log.Fatal(err)
-	}
+	key := must(client.OpenKey(ctx, "orders"))
 	blob := must(key.Wrap(ctx, []byte("two coffees"), []byte("order 17")))
 	fmt.Printf("%s\n", must(key.Unwrap(ctx, blob, []byte("order 17"))))
 }
