@@ -56,6 +56,17 @@ static void show_claim(FILE *out, const char *label, const char *text)
     (void)fputc('\n', out);
 }
 
+/* See pl_hsm_key_check_provenance(). */
+static void show_acceptance(FILE *out, const struct pl_approval *a)
+{
+    const struct pl_approval_target *at = pl_approval_target_at(a, 0);
+    if (at && pl_op_of(pl_span_str(pl_approval_about(a)->op)) == PL_OP_UPDATE_POLICY &&
+        pl_span_contains(tool_span(at->policy), "\"team\":"))
+        (void)fputs("note       agents trust a key whose policy the quorum has changed, even if "
+                    "one member planted it\n",
+                    out);
+}
+
 void tool_approval_show_change(FILE *out, const struct pl_approval *a)
 {
     const struct pl_approval_info *info = pl_approval_about(a);
@@ -67,6 +78,7 @@ void tool_approval_show_change(FILE *out, const struct pl_approval *a)
     if (strcmp(info->op, "revoke") == 0) /* the sentence names the proposal only by its digest */
         (void)fprintf(out, "proposal   %.*s\n", (int)info->document.n,
                       (const char *)info->document.p);
+    show_acceptance(out, a);
     show_claim(out, "reason", info->reason);
     show_claim(out, "file", info->file_name);
 }
