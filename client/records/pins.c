@@ -315,6 +315,16 @@ static void take_key(struct judgement *j, size_t place)
     j->counting &= ~own;
 }
 
+/* Copies may move without getting pins, but a writer can also invent a move to hide the key. */
+static bool is_invented_move(const struct judgement *j, uint64_t pinned)
+{
+    struct pl_pin_order holders;
+    pl_pin_order_of(&holders, j->reg, j->cell->value.payload);
+    if (!j->reg->verify || (holders.vaults & pinned))
+        return false;
+    return !holders.vaults || pl_register_refutes(j->reg, descriptor_of(&j->cell->value));
+}
+
 static enum pl_pin_state conclude(struct judgement *j)
 {
     const struct pl_value *newest = &j->cell->value, *pinned = j->cell->pins.key;
@@ -323,12 +333,15 @@ static enum pl_pin_state conclude(struct judgement *j)
         ignore_forgeries(j);
         ignore_refuted(j);
     }
+    const uint64_t counting = j->counting;
     take_key(j, 0);
     if (j->counting) {
         take_key(j, 1);
         return PL_PINS_DISPUTED;
     }
     if (newest->removed || !pl_is_same_key(descriptor_of(pinned), descriptor_of(newest)))
+        return PL_PINS_CONTESTED;
+    if (!usual && is_invented_move(j, counting))
         return PL_PINS_CONTESTED;
     return usual || verifies(j, newest) || !verifies(j, pinned) ? PL_PINS_AGREE : PL_PINS_CONTESTED;
 }

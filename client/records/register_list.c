@@ -90,6 +90,13 @@ static pl_err take_unreadable(struct pl_listing *l, const struct pl_register *re
 
 static void pin_free(struct pl_shown_pin *pin) { pl_value_free(&pin->value); }
 
+static bool is_holder(const struct pl_register *reg, size_t vault, const struct pl_value *value)
+{
+    struct pl_pin_order holders;
+    pl_pin_order_of(&holders, reg, value->payload);
+    return holders.vaults >> vault & 1;
+}
+
 /* A pin keeps its name listed even if the value, which is then NULL, is unreadable or dropped. */
 static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size_t vault,
                        const struct pl_api_record_slot *slot, const struct pl_value *value)
@@ -103,7 +110,7 @@ static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size
     PL_TRY(find_or_add(&listed, l, name));
     const bool protects = value && pl_pin_protects(&pin, value);
     listed->pinned |= (uint64_t)protects << vault;
-    listed->doubted |= !protects;
+    listed->doubted |= !protects || !is_holder(reg, vault, value);
     return PL_OK;
 }
 

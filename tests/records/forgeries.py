@@ -83,6 +83,19 @@ def public_keys(team, other):
     ok('nor is one taken if the pins have only later versions', public(key, 1) == real)
 
 
+def moves(team):
+    key = create(team, 'ben', 'hidden', 3)
+    for where, vault in ('another vault', spare_vault(key)), ('an unknown vault', 'ab' * 32):
+        record(team, key, [forged(key['vaults'][0], vault_id=vault)])
+        folder = new_folder(team, 'ben')
+        team.does(folder, 'key', 'list')
+        done = team.at(folder, 'sign', '--key', 'hidden', input='text')
+        ok(f'an invented move to {where} hides no key',
+           done.returncode == 0 and advice(team, 'hidden: the name is contested: cy'), done.stderr)
+    done = team.at('ann', 'repair', '--all')
+    ok('a repair undoes it', done.returncode == 0 and not advice(team, 'the name is'), said(done))
+
+
 def renamed(entries, key):
     return [forged(entry, commitment=stated(key['vaults'][0])['commitment']) for entry in entries]
 
@@ -149,6 +162,7 @@ def resumed_reshare(team):
 
 def test():
     team = Reference()
+    moves(team)
     resumed_reshare(team)
     junk_pin(team)
     other = create(team, 'ben', 'other', 4)
