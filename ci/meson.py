@@ -15,7 +15,8 @@ The check tier runs each test once, under sanitizers. A test's meson suites can 
     sweep         in gcc's build, and under sanitizers in the long tier
 
 Sanitizers triple the cost of starting a process, so the end-to-end suites (e2e, story, client, registry, sim) count
-as `sweep`. The exceptions are in ALWAYS_SANITIZED: the tests of the servers and of the parsers outside the core.
+as `sweep`, except those in ALWAYS_SANITIZED. So does every test that needs the `pleiad` command, which saves building
+the command and its servers twice.
 A test that the sanitizers' build does not define runs in gcc's.
 """
 import contextlib
@@ -55,8 +56,7 @@ SANITIZE_ENV = {'ASAN_OPTIONS': 'detect_leaks=1:strict_string_checks=1:detect_st
 HUGE_PAGES = {'GLIBC_TUNABLES': 'glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216'}  # fewer page faults in compilers
 NOT_IN_CHECK, CHECKED_WITH_GCC = {'long', 'siege', 'ct'}, {'plain', 'sweep'}
 END_TO_END = {'e2e', 'story', 'client', 'registry', 'sim'}
-ALWAYS_SANITIZED = {'client_combine', 'console', 'import_forms', 'lifecycle', 'locksmith_delivery', 'registryd',
-                    'saved_files', 'typed_sdk', 'witnessd'}
+ALWAYS_SANITIZED = {'client_combine', 'registryd', 'witnessd'}
 SANITIZED = ('sanitize', 'fuzz', 'threads')
 
 
@@ -174,7 +174,9 @@ def build_aloud(config, *targets):
 
 def suites(test):
     names = {s.split(':')[-1] for s in test['suite']}
-    return names | {'sweep'} if names & END_TO_END and test['name'] not in ALWAYS_SANITIZED and 'siege' not in names else names
+    is_costly = (names & END_TO_END and test['name'] not in ALWAYS_SANITIZED or
+                 any(target.endswith('@@pleiad@exe') for target in test['depends']))
+    return names | {'sweep'} if is_costly and not names & {'siege', 'ct'} else names
 
 
 def tap(entry):
@@ -228,23 +230,11 @@ def rest():
     return run_tests('gcc', [t for t in introspect('gcc', 'tests') if t['name'] not in done and 'ct' not in suites(t)])
 
 
-def sanitized_files():
-    """What the check tier builds with sanitizers: every target, except the test programs that gcc builds for its share.
-    run_tests() adds those of them that a sanitized test needs too."""
-    by_gcc = {target for t in introspect('sanitize', 'tests')
-              if suites(t) & CHECKED_WITH_GCC and not suites(t) & NOT_IN_CHECK for target in t['depends']}
-    files = {t['id']: os.path.relpath(t['filename'][0], folder('sanitize')) for t in introspect('sanitize', 'targets')
-             if t['build_by_default']}
-    return [f for target, f in files.items() if not (target in by_gcc and f.startswith('tests/'))]
-
-
 def check(config):
-    """Runs the tests of the check tier that belong to `config`. Between them, the two builds compile every target."""
+    """Runs the tests of the check tier that belong to `config`. Only the long tier compiles every test."""
     if config == 'gcc':
         build_product(config)
         os.environ['MALLOC_PERTURB_'] = '0'  # meson's default fills every allocation; the long tier has the sanitizers
-    else:
-        build(config, *sanitized_files())
     return run_tests(config, share(config))
 
 

@@ -56,7 +56,8 @@ function drawHistory(root, logs) {
   const draw = (limit) => {
     const words = search.value.trim().toLowerCase();
     const matches = rows.filter(KINDS[kind.selectedIndex][2]).filter((entry) => entry.vault.startsWith(vault.value)
-      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.approvers, entry.rule].join(' ').toLowerCase().includes(words));
+      && [entry.text, entry.reason, entry.op, entry.error, entry.member, entry.principals, entry.approvers, entry.rule]
+        .join(' ').toLowerCase().includes(words));
     fill(list, matches.length
       ? el('section', 'card flush', table(['Event', 'By', 'When', 'Vault', 'Proof'], matches.slice(0, limit).map(cells), 'log'))
       : empty('audit', 'No entry matches', 'Change the filters to see more.'),
