@@ -74,7 +74,8 @@ def public_keys(team, other):
     moved = write('./moved.key', canonical(create(team, 'ben', 'moved', 2, named=False)))
     team.does('ben', 'key', 'rotate', '--key', moved)
     key = json.loads(read(moved))
-    team.does('ben', 'key', 'hand-over', '--key', moved, '--from', key['vaults'][0]['vault_id'], '--to', spare_vault(key))
+    team.does('ben', 'key', 'hand-over', '--key', moved,
+              '--from', key['vaults'][0]['vault_id'], '--to', spare_vault(key))
     key = json.loads(read(moved))
     later = [entry for entry in key['vaults'] if stated(entry)['version'] == 2]
     record(team, key, later, '--pin')
@@ -157,7 +158,8 @@ def resumed_reshare(team):
         path = f'{team.folder("ben")}/keys/{name}.key'
         places = [path] if name == 'equal' else glob.glob(path + '.retired-*')
         ok(f'a resumed reshare {"takes" if name == "equal" else "retires"} the shares of an {name} secret',
-           read(file) in map(read, places) and team.does('ben', 'key', 'recover', '--key', name) == 'original', said(done))
+           read(file) in map(read, places) and team.does('ben', 'key', 'recover', '--key', name) == 'original',
+           said(done))
 
 
 def test():

@@ -114,7 +114,8 @@ def planted(team, agent):
         team.does('cy', *reshare, '--approval', name + '.signed')
     for name in 'planted', 'joint':
         answer = agent.put('sign/' + name, input=b64(b'text'))
-        ok(f'no copy of {name} passes at Transit', answer[0] == 403 and name + ' was not created' in read(agent.log), answer)
+        ok(f'no copy of {name} passes at Transit',
+           answer[0] == 403 and name + ' was not created' in read(agent.log), answer)
     ok("the module's socket serves only the agents' own key",
        [agent.native(SIGN, name, b'text')[0] == 0 for name in ('own', 'planted')] == [True, False])
     document = json.loads(team.does('ann', 'policy', 'show', '--key', 'planted', '--json'))[0]['policy']

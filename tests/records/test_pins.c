@@ -42,7 +42,7 @@ static pl_err split(struct pl_wr *out_file, uint64_t holders)
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
     struct pl_api_descriptor_vault vault[N];
     struct pl_api_descriptor m = {.generation = ++splits, .k = 2, .name = "db", .vaults.v = vault};
-    for (uint8_t i = 0; i < N; i++) {
+    for (size_t i = 0; i < N; i++) {
         const uint8_t handle = (uint8_t)(splits * N + i);
         if (!(holders >> i & 1))
             continue;
@@ -51,7 +51,7 @@ static pl_err split(struct pl_wr *out_file, uint64_t holders)
                                                         .endpoints = {&endpoint, 1},
                                                         .handle = {handle},
                                                         .statement = PL_LIT("{}"),
-                                                        .vault_id = {i}};
+                                                        .vault_id = {(uint8_t)i}};
     }
     m.vaults.n = m.n;
     PL_TRY(pl_api_write_descriptor(&text, &m));
