@@ -246,6 +246,14 @@ static void on_refusal(struct pl_channel *ch, struct pl_exchange *x,
     }
 }
 
+/* A vault drops a response that does not fit beside the others on its connection. */
+static bool await_room(struct pl_channels *all, struct pl_exchange *x, pl_err why)
+{
+    enum { TRIES = 8, PAUSE_MS = 100 };
+    return pl_err_code(why) == PL_E_NET_UNANSWERED && x->repeatable && x->repeats++ < TRIES &&
+           delay(all, x, PAUSE_MS, why);
+}
+
 static void on_problem(struct connection *c, struct pl_exchange *x, const struct pl_response *r,
                        struct pl_api_in *in)
 {
@@ -266,7 +274,7 @@ static void on_problem(struct connection *c, struct pl_exchange *x, const struct
     if ((expired || (unknown && (x->idempotency_key[0] || x->idempotent))) &&
         x->repeats++ < REPEATS_MAX)
         pl_channels_route(all, x);
-    else
+    else if (!await_room(all, x, seen.why))
         on_refusal(c->channel, x, &seen);
 }
 
