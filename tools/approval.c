@@ -163,7 +163,12 @@ static pl_err read_one(struct pl_approval **out, const char *path)
 static pl_err check_names(const struct tool *t, struct pl_approval *a)
 {
     struct tool_names names PL_CLEANUP(tool_names_close) = {0};
-    return pl_approval_about(a)->targets ? tool_names_check(&names, t, a) : tool_team_check(t, a);
+    if (!pl_approval_about(a)->targets)
+        return tool_team_check(t, a);
+    PL_TRY(tool_names_check(&names, t, a));
+    if (tool_names_retired(&names, t, a))
+        tool_note(t, "this request acts on retired shares; your folder has later ones");
+    return PL_OK;
 }
 
 /* Shows the approver what a request asks for, if it can still be signed. */

@@ -12,8 +12,13 @@ void tool_approval_show(FILE *out, const struct pl_approval *a);
 /* Two parts of that: what is signed, with the requester's claims; and who has signed. */
 void tool_approval_show_change(FILE *out, const struct pl_approval *a);
 void tool_approval_show_signatures(FILE *out, const struct pl_approval *a);
-/* Prints n > 0 requests for keys, with each distinct change and policy once. `team` may be NULL. */
-PL_CHECKED pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, size_t n,
+/* Appends a line for each value that a change of policy drops where the sentence only says WIDENS.
+ */
+PL_CHECKED pl_err tool_approval_losses(struct pl_wr *out, const struct pl_approval *a);
+/* Prints n > 0 requests for keys, with each distinct change and policy once. `team` may be NULL.
+ * retired[i] says that request i acts only on retired shares. */
+PL_CHECKED pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request,
+                                          const bool *retired, size_t n,
                                           const struct pl_team *team);
 /* Prints the policy once for each distinct one, since a faulty vault may claim another. */
 PL_CHECKED pl_err tool_approval_show_policy(FILE *out, const struct pl_approval *a);

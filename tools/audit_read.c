@@ -186,6 +186,9 @@ int audit_read(struct tool *t)
         struct reading r = {
             .t = t, .k = &k, .table = tool_table(COLUMNS, heads), .json = pl_wr_heap(JSON_MAX)};
         e = read_all(&r, &k);
+        if (k.info->generation)
+            tool_note(t, "this history begins at the last reshare; --since or --all also reads the "
+                         "shares that it retired");
         code = r.unsaved ? tool_fail(t, r.path, e)
                          : tool_job_done(t, &k.s.j, tool_text(t, "descriptor"), e);
         pl_wr_free(&r.table.cells);

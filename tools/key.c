@@ -435,6 +435,8 @@ static int unfreeze(struct tool *t)
 static int restore(struct tool *t) { return at_each(t, PL_HSM_RESTORE, NULL); }
 static int destroy(struct tool *t)
 {
+    if (!tool_many_keys(t))
+        tool_note(t, "a key's audit history goes with it; `pleiad audit read --save` keeps a copy");
     return at_each(t, PL_HSM_DESTROY, "The key can never be recovered afterwards. Destroy it?");
 }
 

@@ -216,11 +216,20 @@ static pl_err rewrite(struct pl_custody *c, const struct pl_copy *added,
     return PL_OK;
 }
 
+/* The source of a team's replica stays until the quorum deletes it, and has part of the history. A
+ * command for all keys empties a vault that is about to leave. */
+static bool source_stays(const struct pl_custody *c, const struct pl_copy *source)
+{
+    return c->record && !pl_plan_has_own_handles(&c->plan) && !c->run->files.directory &&
+           pl_run_find(c->run, pl_location_of(c, source)->entry) < c->run->places;
+}
+
 /* A person who names a replica to replace gets a descriptor of it. */
 static pl_err describe_removed(struct pl_custody *c, const struct pl_copy *removed)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    if (!removed || c->plan.moves || removed != pl_custody_holder(c, c->order.leaving))
+    if (!removed || (c->plan.moves ? !source_stays(c, removed)
+                                   : removed != pl_custody_holder(c, c->order.leaving)))
         return PL_OK;
     const struct pl_api_descriptor_vault *v = c->stored.d.m.vaults.v;
     while (memcmp(v->vault_id, pl_location_of(c, removed)->entry, PL_ID_BYTES) != 0)

@@ -106,11 +106,14 @@ struct removal {
 
 static bool is_settled(const struct removal *r, const struct pl_api_descriptor_vault *v)
 {
+    /* To destroy a deleted key, a quorum needs the descriptors of its former copies. */
+    const struct pl_plan *p = &r->c->plan;
+    const bool needed = p->of_team && pl_is_removal(p->state);
     PL_EACH_COPY(copy, &r->c->plan)
         if (memcmp(copy->vault_id, v->vault_id, PL_ID_BYTES) == 0 &&
             memcmp(copy->handle, v->handle, sizeof(v->handle)) == 0)
             return copy->role != PL_ROLE_FORMER || (r->gone && copy->gone && r->c->records) ||
-                   copy->deleted;
+                   (copy->deleted && !needed);
     return false;
 }
 

@@ -87,6 +87,30 @@ static pl_err want(bool *out_wanted, struct pl_api_wanted *out_before, struct pl
     return change == PL_HSM_FREEZE ? PL_OK : pl_custody_hold(c, false);
 }
 
+static const char *how_to_delete(const struct pl_plan *p, const struct pl_copy *former)
+{
+    return pl_plan_is_superseded(p, former)
+               ? "; `pleiad key delete --out FOLDER` also requests retired shares"
+               : "; the quorum removes it with `pleiad key hand-over --destroy-source`";
+}
+
+/* A quorum's destruction would otherwise end the key, and leave copies that can be unfrozen. */
+static pl_err require_formers_deleted(struct pl_custody *c, const struct pl_state_order *o)
+{
+    bool has_former = false;
+    if (o->change != PL_HSM_DESTROY || !o->key->approvals || !c->plan.of_team ||
+        pl_plan_has_members(&c->plan))
+        return PL_OK;
+    PL_EACH_COPY(copy, &c->plan)
+        has_former |= copy->role == PL_ROLE_FORMER && !copy->deleted;
+    PL_TRY(has_former ? pl_custody_survey(c) : PL_OK);
+    PL_EACH_COPY(copy, &c->plan)
+        if (copy->role == PL_ROLE_FORMER && !copy->gone && pl_copy_is_live(copy))
+            return pl_hsm_explain(PL_FAIL(STATE), "a former copy is not deleted yet%s",
+                                  how_to_delete(&c->plan, copy));
+    return PL_OK;
+}
+
 /* Other local failures do not keep a change from the vaults. */
 static bool forbids(pl_err e)
 {
@@ -146,6 +170,14 @@ static void note_unsearched(const struct pl_custody *c)
             pl_short_id(&pl_location_of(c, silent)->replica.place).text);
 }
 
+/* An approval covers only the copies of one descriptor. */
+static const char *remedy_for(const struct pl_plan *p, const struct pl_copy *copy)
+{
+    if (p->of_team && copy->state == PL_COPY_DELETED)
+        return "; it is deleted, so its vault destroys it within seven days";
+    return copy->retained ? how_to_delete(p, copy) : "";
+}
+
 /* Success leaves a detail if a copy is out of reach for good, or is unrecorded but not active. */
 static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
 {
@@ -155,9 +187,10 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
     note_unsearched(c);
     if (pl_custody_left(&left, c, PL_PART_NARROWING))
-        return pl_hsm_explain(PL_FAIL(KEYS_SOME), "a further copy in vault %s was not reached: %s",
+        return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                              "a further copy in vault %s was not reached: %s%s",
                               pl_short_id(&pl_location_of(c, left.at)->replica.place).text,
-                              left.text);
+                              left.text, remedy_for(&c->plan, left.at));
     PL_EACH_COPY(copy, &c->plan)
         if (pl_is_removal(change) && copy->role != PL_ROLE_UNRECORDED && copy->gone)
             pl_hsm_explain(PL_FAIL(KEYS_SOME),
@@ -258,6 +291,8 @@ pl_err pl_custody_change_state(struct pl_hsm *hsm, const struct pl_state_order *
     pl_err e = open_key(&c, &run, o, PL_CUSTODY_PATIENT);
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && freezes)
         e = open_key(&c, &run, o, PL_CUSTODY_READING);
+    if (e == PL_OK)
+        e = require_formers_deleted(&c, o);
     if (e == PL_OK)
         e = want(&wanted, &before, &c, o->change);
     snprintf(cause, sizeof(cause), "%s", pl_hsm_detail());

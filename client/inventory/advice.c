@@ -111,6 +111,11 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
             "%s; its writer has left the team, so only a new member with the same name and groups, "
             "or an administrator who may read it, can repair it",
             what);
+    else if (e->unfinished && e->key.maker && (!lacks_copies || t.deleted))
+        say(p, REPAIR,
+            "%s; if that change needs the quorum, repeat its command with --out FOLDER instead of "
+            "a repair",
+            what);
     else {
         say(p, REPAIR, "%s", what);
         p->as = reader ? reader : "";
@@ -422,6 +427,14 @@ static void advise_on_leftovers(struct advisor *a)
         s->stale ? "; a vault has left since, so other copies may be missing" : "");
     if (s->unaccounted)
         add(a, NULL, p);
+    for (size_t i = 0; i < a->report->entries; i++) {
+        const struct pl_health_entry *e = a->report->entry[i];
+        if (e->ended && e->has_former && !pl_kind_is_restored(e->kind, PL_BY_CEREMONY))
+            advise(a, PL_HEALTH_DEGRADED, e->key.name,
+                   "deleted, but its former copies are not; the source of a move may need `pleiad "
+                   "key hand-over --destroy-source`",
+                   "pleiad key delete --key NAME --out FOLDER");
+    }
     for (size_t i = 0; i < a->report->entries; i++)
         if (a->report->entry[i]->key.not_backed_up)
             advise(a, PL_HEALTH_OK, a->report->entry[i]->key.name, "AT RISK, in no backup",

@@ -110,6 +110,7 @@ struct pl_health_entry {
     bool fresh;             /* its copies may be newer than the vaults' answers */
     bool ended;             /* it was deleted on request */
     bool unfinished;        /* its wanted state has something that is still due */
+    bool has_former;        /* a former copy of it is not deleted */
     bool lacks_copy;        /* one of its vaults has left */
     bool hidden;            /* some vault has a copy that it does not list to the caller */
     uint32_t value_version; /* of the KV secret that it is a part of */

@@ -145,6 +145,13 @@ static bool is_lost(const struct pl_health_entry *e)
     return e && (e->damaged || e->key.verdict == PL_VERDICT_LOST);
 }
 
+static void explain_spare_copy(struct pl_held *held, const struct pl_named *by)
+{
+    if (by->recorded && held->live && !held->explained)
+        by->recorded->has_former = true;
+    held->explained = true;
+}
+
 /* A former or unfinished copy is spare only while its key does not depend on it. */
 static pl_err explain_spare_copies(const struct pl_sources *s)
 {
@@ -158,7 +165,7 @@ static pl_err explain_spare_copies(const struct pl_sources *s)
             if (h->vault[i]->shown.unaccounted)
                 PL_TRY(pl_held_find(&held, h, h->vault[i], m->handle));
             if (held)
-                held->explained = true;
+                explain_spare_copy(held, m->by);
         }
     }
     return PL_OK;

@@ -361,7 +361,10 @@ pl_err pl_admin_change(struct pl_admin *admin, enum pl_hsm_change change,
     if (!admin->hsm)
         PL_TRY(pl_hsm_borrow(&borrowed, admin->app, key->anchor, key->place,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
-    const struct pl_state_order order = {.key = key,
+    struct pl_recover_order approved = *key;
+    approved.approval = c.options.approval;
+    approved.approvals = c.options.approvals;
+    const struct pl_state_order order = {.key = &approved,
                                          .path = admin->path,
                                          .change = change,
                                          .as = c.options.client_key ? PL_AS_CALLER : PL_AS_OWNER,

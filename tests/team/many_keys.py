@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 
+from desks import http
 from reference import HOME, PLEIAD, Reference, constellation, end, ok, play, policy, read, said, write
 
 team = None
@@ -197,6 +198,144 @@ def commands():
     ok('the keys are gone', not os.path.exists(HOME + '/keys/a.key') and team.at('ann', *command).returncode == 0)
 
 
+def reshared():
+    for name in 's1', 's2':
+        team.does('ann', 'key', 'split', '--name', name, input=name)
+    team.does('ann', 'key', 'recover', '--key', 's1')
+    team.does('ben', 'key', 'list')
+    keys = '--key', 's?'
+    team.does('ann', 'key', 'reshare', *keys, '-k', '3', '-n', '4', '--yes')
+    retired, = glob.glob(HOME + '/keys/s1.key.retired-' + '?' * 8)
+    team.does('ann', 'key', 'delete', '--key', retired, '--out', 'old')
+    ok('a signer is told of retired shares', 'retired shares' in team.does('ben', 'approval', 'show', 'old')
+       and 'retired shares' in team.at('cy', 'approval', 'show', request_of('old', 's1')).stderr)
+    acts = history('--all')
+    ok('the history reaches back before a reshare', not any('problem' in a for a in acts)
+       and {('s1@0', 'EXPORT'), ('s1', 'CREATE')} <= {(a.get('key'), a['kind']) for a in acts}, acts)
+    acts = history('--key', shutil.copy(HOME + '/keys/s1.key', 'alone.key'), '--since', '2000-01-01')
+    ok('or says that it does not', any(a.get('problem') == 'RESHARED' for a in acts)
+       and 'last reshare' in team.at('ann', 'audit', 'read', '--key', 's1').stderr, acts)
+
+    refused('one request does not delete retired shares', '--out FOLDER', 'ann', 'key', 'delete', '--key', 's2',
+            *team.approval('ann', 'approval', 'request', '--op', 'delete', '--key', 's2'))
+    refused('and the status says so', 's2: deleted, but its former copies are not', 'ann', 'status')
+    destroy = 'key', 'destroy', '--key', 's2', '--yes'
+    refused('nor is it destroyed before them', 'not deleted yet', 'ann', *destroy, *team.approval('ann', *destroy))
+    ok('so its shares remain', states('s2') == {'deleted'})
+    for verb, secrets in ('delete', '1 key'), ('destroy', '2 keys'):
+        signed = team.approval('ann', 'key', verb, *keys)
+        shown = team.does('ben', 'approval', 'show', signed[1])
+        ok('the signer sees secrets and retired shares apart',
+           f'{verb}, for {secrets},' in shown and f'{verb}, for 2 sets of retired shares,' in shown, shown)
+        done = team.at('ann', 'key', verb, *keys, *signed, '--yes')
+        ok(f'{verb} includes retired shares', done.returncode == 0 and '0 not concerned' in done.stdout, said(done))
+        team.does('ann', 'repair', '--all')
+        status = team.at('ann', 'status')
+        ok('and leaves none', status.returncode == 0 and 'no unaccounted copies' in status.stdout, said(status))
+    ok('the names are free', not glob.glob(HOME + '/keys/s?.key') + glob.glob(HOME + '/keys/*.retired-*'),
+       os.listdir(HOME + '/keys'))
+    ok('the loss of their history is announced', 'audit history goes with them' in done.stdout
+       and 'destroyed keys' in team.at('ann', 'audit', 'read', '--all').stderr)
+
+
+def moved():
+    first, second, *_ = constellation.vaults()
+    create('m1', 'm2', options=('--replicas', '1', '--vault', first))
+    team.does('ann', 'sign', '--key', 'm1', input='text')
+    swapped = json.loads(team.does('ann', 'policy', 'show', '--key', 'm1', '--json'))[0]['policy']
+    for rule in swapped['operations']:
+        rule['allow'] = ['unwrap' if op == 'sign' else op for op in rule['allow']]
+    team.does('ann', 'policy', 'set', '--key', 'm?', write('swapped.json', json.dumps(swapped)), '--out', 'swap')
+    shown = team.does('ben', 'approval', 'show', 'swap')
+    ok('a signer sees what a widening removes', 'removes    "sign" from /operations/' in shown, shown)
+    swapped['owner_quorum'] = 1
+    for name, digit in ('m1', '1'), ('m2', '2'):
+        swapped['principals']['owner']['other'] = {'kind': 'key', 'spki_sha256': digit * 64}
+        team.does('ann', 'policy', 'set', '--key', name, write('owned.json', json.dumps(swapped)), '--out', 'o' + digit)
+    shutil.copy(request_of('o2', 'm2'), 'o1')
+    ok('policies with other owners are shown apart', 'Policy 2,' in team.does('ben', 'approval', 'show', 'o1'))
+
+    between = '--from', first, '--to', second
+    earlier = shutil.copy(HOME + '/keys/m2.key', 'earlier.key')
+    team.does('ann', 'key', 'hand-over', '--key', 'm1', *between)
+    acts = history('--all')
+    ok('the history reaches back before a move', ('m1', 'USE') in {(a.get('key'), a.get('kind')) for a in acts}, acts)
+    for verb in 'delete', 'destroy':
+        command = 'key', verb, '--key', 'm1', '--yes'
+        done = team.at('ann', *command, *team.approval('ann', *command))
+        ok(f'{verb} includes the source', done.returncode == 0 and '0 not concerned' in done.stdout, said(done))
+    ok('the name is free', not os.path.exists(HOME + '/keys/m1.key'))
+
+    # The source seals its parcel, which never arrives.
+    endpoint = {vault_id: vault['endpoint'] for vault_id, vault in constellation.vaults().items()}
+    handle = json.loads(read(earlier))['vaults'][0]['handle']
+    order = {'offer': http(endpoint[second], '/v1/import-key'), 'vault_id': second}
+    http(endpoint[first], f'/v1/keys/{handle}/hand_over', order, 'POST', 'ann')
+    ok('an interrupted move leaves its source frozen', states(earlier) == {'frozen'})
+    write(earlier + '.hand-over', f'{first} {second}\n')
+    abort = 'key', 'hand-over', '--key', earlier, *between, '--abort'
+    done = team.at('ann', *abort, *team.approval('ann', *abort))
+    ok('--abort takes a folder', done.returncode == 0 and states(earlier) == {'active'}, said(done))
+
+
+def unfinished():
+    def restart():
+        host.start()
+        eventually(lambda: team.at('ann', 'key', 'freeze', '--key', 'probe').returncode == 0)
+
+    names, keys = ['a', 'b'], ('--key', 'a,b')
+    create(*names, 'probe', options=('--replicas', '4'))
+    access = *keys, '--to', 'cy', '--op', 'sign', '--yes'
+    team.does('ann', 'key', 'allow', *access, *team.approval('ann', 'key', 'allow', *access))
+    strict = json.loads(team.does('ann', 'policy', 'show', '--key', 'a', '--json'))[0]['policy']
+    strict['mutability']['narrow'] = {'by': ['owner/*']}
+    for rule in strict['operations']:
+        rule['allow'] = [op for op in rule['allow'] if op != 'rotate']
+    strict['operations'].append({'id': 'rotate', 'allow': ['rotate'], 'to': ['owner/*']})
+    change = 'policy', 'set', *keys, write('strict.json', json.dumps(strict))
+    team.does('ann', *change, *team.approval('ann', *change), '--yes')
+    signed = team.approval('ann', 'key', 'disallow', *access)
+    ok('a request to disallow changes nothing', signs('cy', 'a'))
+    team.does('ann', 'key', 'disallow', *access, *signed)
+    ok('disallow takes a folder', not signs('cy', 'a') and not signs('cy', 'b'))
+
+    signed = team.approval('ann', 'key', 'rotate', *keys)
+    unmarked = shutil.copytree(signed[1], 'unmarked')
+    team.does('ann', 'key', 'rotate', *keys, *signed)
+    refused('an interrupted rotation does not ask for another', 'probably has the change', 'ann', 'key', 'rotate',
+            *keys, '--approval', unmarked)
+
+    team.take_over_hosts()
+    host = team.hosts[0]
+    eventually(lambda: team.at('ann', 'key', 'freeze', '--key', 'probe').returncode == 0)
+    delete = 'key', 'delete', *keys
+    host.kill()
+    done = team.at('ann', *delete, '--out', 'partial')
+    ok('requests that omit a vault come with a warning', '2 of the requests cannot' in done.stderr, said(done))
+    restart()
+    team.does('ben', 'approval', 'sign', 'partial', '--yes')
+    refused('applying them asks for new ones', 'omits a vault', 'ann', *delete, '--approval', 'partial')
+    refused('and so does the status', '--out FOLDER', 'ann', 'status')
+    signed = team.approval('ann', *delete)
+    team.does('ann', *delete, *signed)
+    ok('new requests finish the deletion', states('a') == states('b') == {'deleted'})
+    before = [a for a in history(*keys) if a.get('op') == 'delete']
+    team.does('ann', *delete, *signed)
+    ok('a finished key is not sent again', len([a for a in history(*keys) if a.get('op') == 'delete']) == len(before))
+
+    team.does('ann', 'key', 'restore', *keys, '--out', 'left')
+    team.does('ann', 'approval', 'sign', 'left', '--yes', '--out', 'own')
+    refused("the requester's signature is named as the cause", 'own signature', 'ann', 'key', 'restore', *keys,
+            '--approval', 'own')
+    team.does('cy', 'approval', 'sign', 'left', '--yes')
+    team.does('ann', 'team', 'remove', 'cy', *team.quorum())
+    restore = 'key', 'restore', *keys, '--approval', 'left'
+    refused("a leaver's signature is named as the cause", 'has left the team', 'ann', *restore)
+    team.does('ben', 'approval', 'sign', 'left', '--yes')
+    team.does('ann', *restore)
+    refused('a restored key is not taken for finished', '2 failed', 'ann', *delete, *signed)
+
+
 def following():
     def lines():
         return [json.loads(line) for line in read('followed').split('\n')[:-1]]
@@ -258,7 +397,8 @@ def following():
 def test():
     global team
     team = Reference()
-    {'signing': signing, 'commands': commands, 'following': following}[sys.argv[1]]()
+    {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared,
+     'moved': moved, 'unfinished': unfinished}[sys.argv[1]]()
 
 
 play(test, end)

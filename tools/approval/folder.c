@@ -18,6 +18,7 @@ enum { REQUESTS_MAX = 10000 };
 struct folder {
     struct dirent **file;
     struct pl_approval **request;
+    bool retired[REQUESTS_MAX];
     size_t n;
     struct tool_names names;
     struct pl_signing_key *key;
@@ -58,6 +59,7 @@ static pl_err read_all(struct folder *f, struct tool *t, const char *folder)
         PL_TRY(pl_approval_open(&f->request[i], text.p, text.n));
         PL_TRY(pl_approval_current(f->request[i]));
         PL_TRY(tool_names_check(&f->names, t, f->request[i]));
+        f->retired[i] = tool_names_retired(&f->names, t, f->request[i]);
         tool_progress(t, "checking requests", i, f->n);
     }
     return PL_OK;
@@ -78,7 +80,7 @@ static int read_and_show(struct folder *f, struct tool *t, const char *folder, F
             return tool_usage(t, "%s is no change of a key; sign it on its own",
                               f->file[i]->d_name);
     }
-    e = tool_approval_show_many(out, f->request, f->n, f->names.team);
+    e = tool_approval_show_many(out, f->request, f->retired, f->n, f->names.team);
     return e == PL_OK ? -1 : tool_fail(t, folder, e);
 }
 

@@ -1,6 +1,11 @@
 #include "tools/approval/names.h"
 #include "pleiad/access.h"
+#include "policy/params.h"
+#include "tools/cli/retired.h"
 #include "tools/client.h"
+#include "tools/seats.h"
+
+#include <string.h>
 
 static pl_err open_folder(struct tool_names *names, const struct tool *t)
 {
@@ -24,6 +29,7 @@ static void fetch(struct tool_names *names, const struct tool *t, const char *na
     pl_err e = names->hsm ? PL_OK : pl_hsm_open(&names->hsm, &config);
     if (e == PL_OK)
         e = pl_hsm_sync(names->hsm, name);
+    names->offline |= e != PL_OK;
     names->synced = !name || !names->hsm;
     if (e != PL_OK && names->synced)
         tool_note(t, "the team's names were not fetched: %s", pl_error_message(e, pl_hsm_detail()));
@@ -45,6 +51,70 @@ pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct p
             return PL_OK;
         fetch(names, t, name);
     }
+}
+
+static pl_err read_key(struct pl_descriptor_info *out, const struct tool_names *names,
+                       const char *path, const char *name)
+{
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+    PL_TRY(tool_read(&text, path, TOOL_FILE_MAX));
+    const struct pl_recover_order order = {
+        .descriptor = text.p, .descriptor_bytes = text.n, .anchor = names->anchor, .name = name};
+    return pl_descriptor_verify(out, names->app, &order);
+}
+
+/* A share keeps its handle when it moves to another vault. */
+static size_t count_targets(const struct pl_approval *request, const struct pl_descriptor_info *key)
+{
+    const struct pl_approval_target *target;
+    size_t n = 0;
+    for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++) {
+        bool found = false;
+        for (size_t k = 0; k < key->vaults; k++)
+            found |= memcmp(key->vault[k].handle, target->handle, sizeof(target->handle)) == 0;
+        n += found;
+    }
+    return n;
+}
+
+/* A member can invent a descriptor, so enough vaults must confirm the later shares. */
+static bool has_shares(const struct tool_names *names, const char *name)
+{
+    struct pl_admin *admin;
+    size_t confirmed = 0;
+    if (!names->hsm || pl_admin_open(&admin, names->hsm, name) != PL_OK)
+        return false;
+    (void)!pl_admin_status(admin); /* the rows have its errors */
+    for (size_t i = 0; i < pl_admin_report(admin)->vaults; i++)
+        confirmed += !pl_admin_report(admin)->vault[i].why;
+    const bool enough = confirmed >= pl_admin_key(admin)->k;
+    pl_admin_close(admin);
+    return enough;
+}
+
+bool tool_names_retired(struct tool_names *names, const struct tool *t,
+                        const struct pl_approval *request)
+{
+    struct tool_retired retired PL_CLEANUP(tool_retired_free) = {0};
+    const struct pl_approval_info *info = pl_approval_about(request);
+    const char *name = info->known_key;
+    struct pl_descriptor_info now, old;
+    char path[PL_HSM_PATH_SIZE];
+    if (!names->anchor || !*name || pl_op_is_use(pl_op_of(pl_span_str(info->op))) ||
+        pl_hsm_folder_file(path, tool_home_name(t), name, "key") != PL_OK ||
+        read_key(&now, names, path, name) != PL_OK || now.k < 2)
+        return false;
+    if (!names->synced && !names->offline) /* the folder may have missed a reshare */
+        fetch(names, t, name);
+    if (read_key(&now, names, path, name) != PL_OK || count_targets(request, &now) ||
+        tool_retired_list(&retired, t) != PL_OK)
+        return false;
+    for (size_t i = 0; i < retired.n; i++)
+        if (strcmp(retired.file[i].key, name) == 0 &&
+            read_key(&old, names, retired.file[i].path, name) == PL_OK &&
+            old.generation < now.generation && count_targets(request, &old) == info->targets)
+            return has_shares(names, name);
+    return false;
 }
 
 void tool_names_close(struct tool_names *names)

@@ -11,12 +11,17 @@ struct tool_names {
     struct pl_team *team; /* NULL unless the folder is a team's */
     struct pl_anchor *anchor;
     struct pl_hsm *hsm;
-    bool synced; /* all records were fetched, or they cannot be */
+    bool synced;  /* all records were fetched, or they cannot be */
+    bool offline; /* a record could not be fetched */
 };
 /* pl_team_check() and pl_approval_find_key(), with the team's records if the vaults answer. Without
  * a folder, the request's key stays unknown. */
 PL_CHECKED pl_err tool_names_check(struct tool_names *names, const struct tool *t,
                                    struct pl_approval *request);
+/* After that check: whether it acts only on shares that a reshare of a team's secret has replaced.
+ */
+bool tool_names_retired(struct tool_names *names, const struct tool *t,
+                        const struct pl_approval *request);
 void tool_names_close(struct tool_names *names);
 
 /* folder.c: `pleiad approval sign FOLDER` and `show FOLDER`. They return the exit code. */

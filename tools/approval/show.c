@@ -67,10 +67,20 @@ static void show_acceptance(FILE *out, const struct pl_approval *a)
                     out);
 }
 
+static void show_losses(FILE *out, const struct pl_approval *a)
+{
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TOOL_APPROVAL_JSON);
+    if (tool_approval_losses(&w, a) != PL_OK)
+        (void)fputs("removes    values that could not be listed\n", out);
+    else if (w.n)
+        (void)fwrite(w.p, 1, w.n, out);
+}
+
 void tool_approval_show_change(FILE *out, const struct pl_approval *a)
 {
     const struct pl_approval_info *info = pl_approval_about(a);
     show_display(out, pl_span_str(info->display));
+    show_losses(out, a);
     if (info->signs[0])
         (void)fprintf(out, "signs      %s\n", info->signs);
     if (pl_op_is_use(pl_op_of(pl_span_str(info->op))))
@@ -125,6 +135,56 @@ static void policies_free(struct policies *p)
     for (size_t i = 0; i < p->n; i++)
         pl_policy_free(p->at[i]);
     pl_crypto_free(p->c);
+}
+
+static void put_loss(struct pl_wr *w, struct pl_span value, const char *pointer)
+{
+    pl_wr_str(w, "removes    ");
+    pl_wr_bytes(w, value); /* canonical, so it has no control characters */
+    pl_wr_str(w, " from ");
+    pl_wr_str(w, pointer);
+    pl_wr_str(w, "\n");
+}
+
+static bool has_item(struct pl_span array, struct pl_span item)
+{
+    struct pl_json j;
+    struct pl_span other;
+    pl_json_init(&j, array);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &other);)
+        if (pl_span_eq(other, item))
+            return true;
+    return false;
+}
+
+static void put_losses(void *w, const struct pl_difference *d)
+{
+    struct pl_json j;
+    struct pl_span item;
+    if (d->narrows || !d->was.n)
+        return;
+    if (d->was.p[0] != '[' || !d->is.n) {
+        put_loss(w, d->was, d->pointer);
+        return;
+    }
+    pl_json_init(&j, d->was);
+    for (pl_json_array(&j); pl_json_item(&j) && pl_json_raw(&j, &item);) {
+        if (!has_item(d->is, item))
+            put_loss(w, item, d->pointer);
+    }
+}
+
+pl_err tool_approval_losses(struct pl_wr *out, const struct pl_approval *a)
+{
+    struct policies p PL_CLEANUP(policies_free) = {.n = 2};
+    const struct pl_approval_target *at = pl_approval_target_at(a, 0);
+    if (!at || !at->next.n)
+        return PL_OK;
+    PL_TRY(pl_crypto_new(&p.c));
+    PL_TRY(pl_policy_load(&p.at[0], p.c, tool_span(at->policy), NULL));
+    PL_TRY(pl_policy_load(&p.at[1], p.c, tool_span(at->next), NULL));
+    pl_policy_change(p.at[0], p.at[1], put_losses, out);
+    return pl_wr_end(out);
 }
 
 /* The number of vaults with the policy of vault i; 0 if an earlier vault has it. */

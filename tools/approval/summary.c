@@ -12,6 +12,7 @@ enum { TEXT_MAX = 16 << 20 };
 
 struct row {
     const struct pl_approval *request;
+    bool retired;
     size_t change, policy; /* numbers of groups, from 1 */
     uint8_t change_sha256[32], policy_sha256[32];
 };
@@ -54,23 +55,31 @@ static pl_err digest_change(struct summary *s, struct row *row)
     put_field(&w, pl_span_str(info->reason));
     put_field(&w, pl_span_str(info->file_name));
     pl_wr_u8(&w, *info->known_key != '\0');
+    pl_wr_u8(&w, row->retired);
     for (size_t i = 0; (by = pl_approval_signature_at(row->request, i)); i++) {
         pl_wr_u8(&w, by->error == PL_OK);
         put_field(&w, PL_ARR(by->authenticator));
     }
+    PL_TRY(tool_approval_losses(&w, row->request));
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(s->crypto, row->change_sha256, pl_wr_span(&w));
 }
 
+/* Outside a team, one owner has another key at each vault, so those keys are not compared. */
 static pl_err digest_policy(struct summary *s, struct row *row)
 {
-    uint8_t common[PL_VAULTS_MAX][32];
+    struct pl_wr w PL_CLEANUP(pl_wr_free) = pl_wr_heap(TEXT_MAX);
     const struct pl_approval_target *at;
-    size_t n = 0;
-    for (; (at = pl_approval_target_at(row->request, n)); n++)
-        PL_TRY(
-            pl_policy_common(s->crypto, common[n], tool_span(at->next.n ? at->next : at->policy)));
-    return pl_sha256_one(s->crypto, row->policy_sha256, pl_span(common, n * sizeof(*common)));
+    for (size_t i = 0; (at = pl_approval_target_at(row->request, i)); i++) {
+        const struct pl_span policy = tool_span(at->next.n ? at->next : at->policy);
+        uint8_t common[32];
+        PL_TRY(pl_policy_common(s->crypto, common, policy));
+        put_field(&w, PL_ARR(common));
+        if (s->team)
+            put_field(&w, pl_json_member(policy, "principals"));
+    }
+    PL_TRY(pl_wr_end(&w));
+    return pl_sha256_one(s->crypto, row->policy_sha256, pl_wr_span(&w));
 }
 
 static pl_err assign_groups(struct summary *s, struct row *row)
@@ -117,11 +126,15 @@ static void print_heading(const struct summary *s, size_t change)
     const struct pl_approval_info *info = pl_approval_about(sample_of(&n, s, change));
     const char *member = s->team ? pl_team_member(s->team, info->requester) : NULL;
     char client[17];
+    bool retired = false;
+    for (const struct row *row = s->row; row < s->row + s->rows; row++)
+        retired |= row->change == change && row->retired;
     pl_hex(client, pl_span(info->requester, 8));
-    (void)fprintf(s->out, "Change %zu: %s, for %zu key%s, requested by %s%s%s\n", change, info->op,
-                  n, n == 1 ? "" : "s", member ? "" : "the client ", member ? member : client,
-                  *info->known_key ? ""
-                                   : "; NAMES NOT VERIFIED, as your folder cannot confirm them");
+    (void)fprintf(
+        s->out, "Change %zu: %s, for %zu %s%s%s, requested by %s%s%s\n", change, info->op, n,
+        retired ? "set" : "key", n == 1 ? "" : "s", retired ? " of retired shares" : "",
+        member ? "" : "the client ", member ? member : client,
+        *info->known_key ? "" : "; NAMES NOT VERIFIED, as your folder cannot confirm them");
 }
 
 static void print_key(const struct summary *s, const struct row *row)
@@ -155,15 +168,15 @@ static void print_change(const struct summary *s, size_t change)
     (void)fputc('\n', s->out);
 }
 
-pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, size_t n,
-                               const struct pl_team *team)
+pl_err tool_approval_show_many(FILE *out, struct pl_approval *const *request, const bool *retired,
+                               size_t n, const struct pl_team *team)
 {
     struct summary s PL_CLEANUP(summary_free) = {
         .out = out, .team = team, .row = calloc(n, sizeof(*s.row)), .rows = n};
     PL_REQUIRE(s.row, NO_MEMORY);
     PL_TRY(pl_crypto_new(&s.crypto));
     for (size_t i = 0; i < n; i++)
-        s.row[i].request = request[i];
+        s.row[i] = (struct row){.request = request[i], .retired = retired[i]};
     qsort(s.row, n, sizeof(*s.row), by_name);
     for (size_t i = 0, shown = 0; i < n; i++) {
         PL_TRY(assign_groups(&s, &s.row[i]));

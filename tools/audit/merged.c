@@ -44,6 +44,7 @@ struct history {
 struct reading {
     struct history *h;
     struct audit_source *source;
+    char name[AUDIT_WORDS]; /* as it is shown */
     struct pl_admin *admin;
     struct pl_audit_reader *reader;
     struct audit_events events;
@@ -113,9 +114,11 @@ static pl_err report_error(struct history *h, const char *key, const uint8_t *va
         return PL_OK;
     h->incomplete = true;
     h->unreachable |= tool_exit_of(pl_err_code(why)) != TOOL_REFUSED;
-    (void)snprintf(text, sizeof(text), "%s: %s",
-                   key || vault ? "its log is not read to the end" : "keys may be missing",
-                   pl_error_text(why));
+    (void)snprintf(
+        text, sizeof(text), "%s: %s%s",
+        key || vault ? "its log is not read to the end" : "keys may be missing", pl_error_text(why),
+        key && pl_err_code(why) == PL_E_DENIED ? "; vaults also deny the log of a destroyed key"
+                                               : "");
     return report(h, key, vault, pl_error_name(why), text);
 }
 
@@ -178,7 +181,7 @@ static bool take(void *arg, const struct pl_audit_entry *m)
         }
         h->matched = true;
         r->fatal = h->follows || h->ready.n + r->events.n < EVENTS_MAX
-                       ? audit_events_add(&r->events, m, r->source->name, pl_admin_key(r->admin))
+                       ? audit_events_add(&r->events, m, r->name, pl_admin_key(r->admin))
                        : PL_FAIL(AUDIT_LONG);
     }
     if (m->receipt)
@@ -226,6 +229,21 @@ static pl_err report_archive(struct history *h, const struct vault *v, int64_t a
     return report(h, NULL, v->id, "ARCHIVED", text);
 }
 
+static bool is_former(const struct audit_source *s) { return s->retired || !s->listed; }
+
+/* A vault denies the log of a copy that it has destroyed. Another may have left for good. */
+static bool is_gone(const struct reading *r, size_t i)
+{
+    const uint8_t *id = pl_admin_key(r->admin)->vault[i].place.vault_id;
+    const struct pl_place *listed;
+    if (pl_err_code(r->at[i].error) == PL_E_DENIED)
+        return true;
+    for (size_t k = 0; (listed = pl_hsm_vault_at(r->h->hsm, k)); k++)
+        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
+            return false;
+    return r->at[i].error != PL_OK && is_former(r->source);
+}
+
 static pl_err read_copy(struct reading *r, size_t i)
 {
     const struct pl_descriptor_place *copy = &pl_admin_key(r->admin)->vault[i];
@@ -241,7 +259,7 @@ static pl_err read_copy(struct reading *r, size_t i)
     r->at[i].error = r->taken > BATCH ? PL_OK : why;
     if (pl_code_is_silence(pl_err_code(r->at[i].error))) {
         v->silent = why;
-        return report_error(h, NULL, v->id, why);
+        return is_gone(r, i) ? PL_OK : report_error(h, NULL, v->id, why);
     }
     if (h->follows && !v->checked)
         PL_TRY(report_error(h, NULL, v->id, check_growth(r, i, position)));
@@ -250,19 +268,6 @@ static pl_err read_copy(struct reading *r, size_t i)
 }
 
 /* ---- One key --------------------------------------------------------------------------------- */
-
-/* A vault denies the log of a copy that it has destroyed. Another may have left for good. */
-static bool is_gone(const struct reading *r, size_t i)
-{
-    const uint8_t *id = pl_admin_key(r->admin)->vault[i].place.vault_id;
-    const struct pl_place *listed;
-    if (pl_err_code(r->at[i].error) == PL_E_DENIED)
-        return true;
-    for (size_t k = 0; (listed = pl_hsm_vault_at(r->h->hsm, k)); k++)
-        if (memcmp(listed->vault_id, id, PL_ID_BYTES) == 0)
-            return false;
-    return r->at[i].error != PL_OK && !r->source->listed;
-}
 
 /* One line for a cause that all vaults of the key share. */
 static pl_err report_refusals(const struct reading *r)
@@ -273,11 +278,11 @@ static pl_err report_refusals(const struct reading *r)
         same &= pl_err_code(r->at[i].error) == pl_err_code(r->at[0].error);
     for (size_t i = 0; i < key->vaults; i++) {
         const uint8_t *vault = same ? NULL : key->vault[i].place.vault_id;
-        if (!r->source->listed && is_gone(r, i))
-            PL_TRY(report(r->h, r->source->name, vault, "GONE",
+        if (is_former(r->source) && is_gone(r, i))
+            PL_TRY(report(r->h, r->name, vault, "GONE",
                           "it was destroyed or moved, and its last entries can no longer be read"));
         else if (same || !pl_code_is_silence(pl_err_code(r->at[i].error)))
-            PL_TRY(report_error(r->h, r->source->name, vault, r->at[i].error));
+            PL_TRY(report_error(r->h, r->name, vault, r->at[i].error));
     }
     return PL_OK;
 }
@@ -315,12 +320,19 @@ static pl_err hold_back(struct reading *r)
 
 static pl_err open_source(struct reading *r)
 {
-    const struct audit_source *s = r->source;
+    struct audit_source *s = r->source;
     const char *name = tool_text(r->h->t, "name");
     const unsigned patience_s = (unsigned)tool_number(r->h->t, "patience", 0);
     PL_TRY(s->error);
     PL_TRY(pl_admin_load(&r->admin, r->h->hsm, s->descriptor.p, s->descriptor.n,
                          s->named && !name ? s->name : name));
+    s->generation = pl_admin_key(r->admin)->generation;
+    memcpy(s->key_id, pl_admin_key(r->admin)->key_id, sizeof(s->key_id));
+    (void)snprintf(r->name, sizeof(r->name), "%s", s->name);
+    /* Freezing or deleting retired shares does not affect the secret, so they have another name. */
+    if (s->retired && pl_admin_key(r->admin)->k > 1)
+        (void)snprintf(r->name, sizeof(r->name), "%s@%llu", s->name,
+                       (unsigned long long)s->generation);
     return pl_audit_open(&r->reader, r->admin, &PL_AUDIT_OPTIONS(.patience_s = patience_s));
 }
 
@@ -336,6 +348,22 @@ static pl_err read_source(struct history *h, struct audit_source *source)
     PL_TRY(report_refusals(&r));
     source->finished &= !h->has_more;
     return h->follows ? hold_back(&r) : audit_events_move(&h->ready, &r.events);
+}
+
+static pl_err report_reshares(struct history *h)
+{
+    const struct audit_source *all = h->sources.source;
+    for (size_t i = 0; i < h->sources.n; i++) {
+        bool complete = all[i].generation == 0;
+        for (size_t k = 0; !complete && k < h->sources.n; k++)
+            complete = all[k].generation + 1 == all[i].generation &&
+                       memcmp(all[k].key_id, all[i].key_id, sizeof(all[i].key_id)) == 0;
+        if (!complete)
+            PL_TRY(report(h, all[i].name, NULL, "RESHARED",
+                          "its history before a reshare cannot be read, because the folder has no "
+                          "descriptor of those shares"));
+    }
+    return PL_OK;
 }
 
 /* ---- The commands ---------------------------------------------------------------------------- */
@@ -374,6 +402,7 @@ static pl_err read_pass(struct history *h)
             PL_TRY(audit_events_print(&h->ready, h->t, true));
     }
     tool_progress_end(h->t);
+    PL_TRY(report_reshares(h));
     return audit_events_print(&h->ready, h->t, h->follows || h->t->json);
 }
 
@@ -435,10 +464,13 @@ int audit_merged(struct tool *t, bool follows)
         return tool_fail(t, ferror(stdout) ? "standard output" : tool_nth_if_taken(t, "state", 0),
                          e);
     if (!follows && !h.matched && tool_text(t, "by"))
-        tool_note(t, "no entry names %s as its caller or approver", tool_text(t, "by"));
+        tool_note(t, "no entry that was read names %s as its caller or approver",
+                  tool_text(t, "by"));
+    (void)fflush(stdout);
+    tool_note(t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
+                 "that have moved; only a running `pleiad audit follow` keeps those");
     if (!h.incomplete)
         return TOOL_DONE;
-    (void)fflush(stdout);
     tool_note(t, "this history is incomplete, because some logs could not be read");
     return h.unreachable ? TOOL_UNREACHABLE : TOOL_REFUSED;
 }

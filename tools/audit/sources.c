@@ -22,16 +22,20 @@ void audit_sources_free(struct audit_sources *s)
     for (size_t i = 0; i < s->n; i++)
         source_free(&s->source[i]);
     free(s->source);
+    tool_retired_free(&s->retired);
     tool_key_items_free(&s->items);
 }
 
-static pl_err add(struct audit_sources *s, const char *name, struct pl_span descriptor, bool named,
-                  pl_err error)
+enum origin { OUTSIDE, NAMED, RETIRED };
+
+static pl_err add(struct audit_sources *s, const char *name, struct pl_span descriptor,
+                  enum origin origin, pl_err error)
 {
     for (size_t i = 0; i < s->n; i++)
         if (strcmp(s->source[i].name, name) == 0 &&
             pl_span_eq(pl_wr_span(&s->source[i].descriptor), descriptor)) {
             s->source[i].listed = true;
+            s->source[i].retired = origin == RETIRED;
             s->source[i].error = error;
             return PL_OK;
         }
@@ -42,12 +46,26 @@ static pl_err add(struct audit_sources *s, const char *name, struct pl_span desc
     *source = (struct audit_source){.name = strdup(name),
                                     .descriptor = pl_wr_heap(TOOL_FILE_MAX),
                                     .error = error,
-                                    .named = named,
+                                    .named = origin != OUTSIDE,
+                                    .retired = origin == RETIRED,
                                     .listed = true};
     PL_REQUIRE(source->name, NO_MEMORY);
     s->n++;
     pl_wr_bytes(&source->descriptor, descriptor);
     return pl_wr_end(&source->descriptor);
+}
+
+/* Vaults log by copy, so retired copies have the history before a reshare or a move. */
+static pl_err add_retired(struct audit_sources *s, const char *name)
+{
+    for (size_t i = 0; i < s->retired.n; i++) {
+        struct pl_wr text PL_CLEANUP(pl_wr_free) = {0};
+        if (strcmp(s->retired.file[i].key, name) != 0)
+            continue;
+        const pl_err e = tool_read(&text, s->retired.file[i].path, TOOL_FILE_MAX);
+        PL_TRY(add(s, name, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), RETIRED, e));
+    }
+    return PL_OK;
 }
 
 /* `key` is a name or the path of a descriptor. */
@@ -59,7 +77,8 @@ static pl_err add_key(struct audit_sources *s, struct pl_hsm *hsm, const char *k
     pl_err e = pl_hsm_key_find(path, &named, hsm, key);
     if (e == PL_OK)
         e = tool_read(&text, path, TOOL_FILE_MAX);
-    return add(s, key, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named, e);
+    PL_TRY(named ? add_retired(s, key) : PL_OK);
+    return add(s, key, e == PL_OK ? pl_wr_span(&text) : PL_LIT(""), named ? NAMED : OUTSIDE, e);
 }
 
 static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm,
@@ -76,7 +95,7 @@ static pl_err add_matches(struct audit_sources *s, const struct tool *t, struct 
         PL_TRY(add_key(s, hsm, name));
     }
     return matches || !s->items.n ? PL_OK
-                                  : add(s, pattern, PL_LIT(""), true, PL_FAIL(NAME_UNKNOWN));
+                                  : add(s, pattern, PL_LIT(""), NAMED, PL_FAIL(NAME_UNKNOWN));
 }
 
 /* Disks and applications keep their own descriptors, of which the inventory has copies. */
@@ -89,7 +108,7 @@ static pl_err add_tracked(struct audit_sources *s, struct pl_hsm *hsm)
     for (size_t i = 0; (item = pl_health_key(inventory, i)); i++) {
         s->secrets += item->is_path;
         if (item->descriptor.n)
-            PL_TRY(add(s, item->name, tool_span(item->descriptor), false, PL_OK));
+            PL_TRY(add(s, item->name, tool_span(item->descriptor), OUTSIDE, PL_OK));
     }
     return PL_OK;
 }
@@ -102,7 +121,7 @@ static pl_err add_only_key(struct audit_sources *s, const struct tool *t, struct
     if (!pl_luks_is_container(given))
         return add_key(s, hsm, given);
     PL_TRY(tool_read(&text, tool_text(t, "descriptor"), TOOL_FILE_MAX));
-    return add(s, given, pl_wr_span(&text), false, PL_OK);
+    return add(s, given, pl_wr_span(&text), OUTSIDE, PL_OK);
 }
 
 static pl_err add_selected(struct audit_sources *s, const struct tool *t, struct pl_hsm *hsm)
@@ -132,6 +151,7 @@ pl_err audit_sources_update(struct audit_sources *s, const struct tool *t, struc
     }
     s->n = kept;
     const pl_err synced = pl_hsm_sync(hsm, NULL);
+    PL_TRY(tool_retired_list(&s->retired, t));
     PL_TRY(add_selected(s, t, hsm));
     return !s->items.n || s->items.has_pattern ? synced : PL_OK;
 }

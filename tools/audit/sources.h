@@ -4,13 +4,17 @@
 
 #include "tools/audit/acts.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/retired.h"
 
 /* One descriptor. A key that has moved has two, until its former copies have been read. */
 struct audit_source {
     char *name;
     struct pl_wr descriptor;
-    pl_err error;     /* why it has no descriptor */
-    bool named;       /* the descriptor must have this name */
+    pl_err error;       /* why it has no descriptor */
+    bool named;         /* the descriptor must have this name */
+    bool retired;       /* a reshare or a move has replaced these copies */
+    uint8_t key_id[32]; /* this and the generation are set once it has been opened */
+    uint64_t generation;
     bool listed;      /* the last listing found it */
     int64_t listed_s; /* when a listing last did */
     bool finished;    /* it is no longer listed, and has been read to the end */
@@ -19,6 +23,7 @@ struct audit_source {
 
 struct audit_sources {
     struct tool_key_items items; /* none with --all */
+    struct tool_retired retired;
     struct audit_source *source;
     size_t n;
     size_t secrets; /* KV secrets, which --all leaves out */

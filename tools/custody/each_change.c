@@ -1,4 +1,5 @@
 #include "tools/custody/each_change.h"
+#include "base/message.h"
 #include "platform/platform.h"
 #include "pleiad/policy.h"
 #include "pleiad/team.h"
@@ -16,11 +17,13 @@ struct run {
     const struct tool_change *change;
     bool one_file;           /* the only request is written as a file */
     unsigned approvals;      /* the most that any key needs; 0: not known */
+    size_t partial;          /* requests that omit a vault because it did not answer */
     char requests[PATH_MAX]; /* the file or folder that they were written to */
 };
 
 static void close_approval(struct pl_approval **a) { pl_approval_close(*a); }
 static void free_result(struct pl_hsm_result **r) { pl_hsm_result_free(*r); }
+static void close_team(struct pl_team **team) { pl_team_close(*team); }
 static void changing_end(struct tool_changing *k) { tool_approvals_end(&k->approvals); }
 
 bool tool_plan_is_due(const struct pl_admin *admin)
@@ -43,6 +46,23 @@ static pl_err path_in(char out[static PATH_MAX], const char *folder, const struc
     PL_REQUIRE(snprintf(out, PATH_MAX, "%s/%s%s.json", folder, id, former ? former : "") < PATH_MAX,
                FILE_KIND);
     return PL_OK;
+}
+
+/* Whether the request omits a vault that has failed in the handle's last call, either by silence or
+ * by a refusal. */
+static bool omits_failed_vault(const struct pl_approval *request, const struct pl_admin *admin,
+                               bool silent)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    for (const struct pl_report_vault *v = report->vault; v < report->vault + report->vaults; v++) {
+        const struct pl_approval_target *target;
+        bool named = false;
+        for (size_t i = 0; (target = pl_approval_target_at(request, i)); i++)
+            named |= memcmp(target->vault_id, v->vault_id, PL_ID_BYTES) == 0;
+        if (!named && v->why && pl_code_is_silence(pl_err_code(v->why)) == silent)
+            return true;
+    }
+    return false;
 }
 
 /* ---- Requesting ------------------------------------------------------------------------------ */
@@ -97,6 +117,7 @@ static pl_err request(struct run *r, const struct tool_changing *k)
     const pl_err why = write_request(r, k, made);
     if (why != PL_OK)
         return fail_at_file(k, r->requests, why);
+    r->partial += !k->key->retired && omits_failed_vault(made, k->admin, true);
     r->approvals = k->key->approvals > r->approvals ? k->key->approvals : r->approvals;
     k->key->outcome = TOOL_KEY_REQUESTED;
     return PL_OK;
@@ -115,6 +136,12 @@ static void say_next(const struct run *r, const struct tool *t)
               r->one_file ? " --out SIGNED.json" : "");
     tool_note(t, "then repeat this command with --approval %s",
               r->one_file ? "SIGNED.json, once for each" : r->requests);
+    if (r->partial)
+        tool_note(
+            t,
+            "warning: a vault did not answer, so %zu of the requests cannot change its copies; "
+            "when it is back, those keys need new requests and signatures",
+            r->partial);
 }
 
 /* ---- Applying -------------------------------------------------------------------------------- */
@@ -181,6 +208,72 @@ static pl_err send_change(const struct tool_change *c, const struct tool_changin
     return pl_admin_apply(k->admin, &options);
 }
 
+static bool has_unknown_signer(struct pl_approval *request, const struct tool *t)
+{
+    struct pl_app *app PL_CLEANUP(tool_app_close) = NULL;
+    struct pl_team *team PL_CLEANUP(close_team) = NULL;
+    const struct pl_approval_signature *by;
+    struct tool_home home;
+    if (tool_home(&home, t, false) != PL_OK || tool_app(&app, &home, false) != PL_OK ||
+        pl_team_open(&team, app, tool_home_name(t)) != PL_OK ||
+        pl_team_check(team, request) != PL_OK)
+        return false;
+    for (size_t i = 0; (by = pl_approval_signature_at(request, i)); i++)
+        if (!*by->principal && !*by->iss)
+            return true;
+    return false;
+}
+
+static bool was_refused(const struct pl_admin *admin, pl_err why, enum pl_code code)
+{
+    const struct pl_report *report = pl_admin_report(admin);
+    for (size_t i = 0; i < report->vaults; i++)
+        if (report->vault[i].why && pl_err_code(report->vault[i].why) == code)
+            return true;
+    return pl_err_code(why) == code;
+}
+
+static bool is_signed_by_requester(const struct pl_approval *request)
+{
+    const struct pl_approval_signature *by;
+    for (size_t i = 0; (by = pl_approval_signature_at(request, i)); i++)
+        if (memcmp(by->authenticator, pl_approval_about(request)->requester, 32) == 0)
+            return true;
+    return false;
+}
+
+/* Vaults give no cause for a denial, but the request may show one. NULL: the error says enough. */
+static const char *cause_of(const struct tool_change *c, const struct tool_changing *k, pl_err why)
+{
+    struct pl_approval *a PL_CLEANUP(close_approval) = NULL;
+    if (!k->approvals.n || k->key->retired ||
+        pl_approval_open(&a, k->approvals.file[0].p, k->approvals.file[0].n) != PL_OK)
+        return NULL;
+    if (c->leaves_no_state && was_refused(k->admin, why, PL_E_STATEMENT_SPENT))
+        return "an earlier run has used this approval, so the key probably has the change; run "
+               "`pleiad repair`, and check the key before you request it again [STATEMENT_SPENT]";
+    if (was_refused(k->admin, why, PL_E_STATEMENT_TARGET) && omits_failed_vault(a, k->admin, false))
+        return "the request omits a vault, which may have been down when it was written; write a "
+               "new one with --out [STATEMENT_TARGET]";
+    if (!was_refused(k->admin, why, PL_E_DENIED))
+        return NULL;
+    if (has_unknown_signer(a, k->each->t))
+        return "a signer has left the team, or is unknown to the key's policy; have a present "
+               "approver sign [DENIED]";
+    return is_signed_by_requester(a)
+               ? "the requester's own signature adds nothing; have another approver sign [DENIED]"
+               : "the request may need more signatures; `pleiad audit read` shows the vault's "
+                 "reason [DENIED]";
+}
+
+static pl_err explain_refusal(const struct tool_change *c, const struct tool_changing *k,
+                              pl_err why)
+{
+    tool_each_fail(k->each, k->key, k->admin, why);
+    const char *cause = cause_of(c, k, why);
+    return cause ? tool_each_set(k->each, k->key, TOOL_KEY_FAILED, cause) : PL_OK;
+}
+
 static pl_err apply(const struct tool_change *c, struct tool_changing *k, bool needs_others)
 {
     struct found found = {0};
@@ -192,10 +285,12 @@ static pl_err apply(const struct tool_change *c, struct tool_changing *k, bool n
                              k->approvals.n
                                  ? "nobody has signed the request; use `pleiad approval sign`"
                                  : "the folder has no request for the key; write one with --out");
-    const bool marks = c->leaves_no_state && *found.mark;
-    if (marks && tool_exists(found.mark))
+    const bool marks = (c->leaves_no_state || c->removes) && *found.mark;
+    if (marks && (c->leaves_no_state || k->key->has_it) && tool_exists(found.mark))
         return tool_each_set(k->each, k->key, TOOL_KEY_ALREADY, "");
-    PL_TRY(send_change(c, k));
+    const pl_err why = send_change(c, k);
+    if (why != PL_OK)
+        return explain_refusal(c, k, why);
     if (k->key->outcome != TOOL_KEY_PLANNED)
         return PL_OK;
     k->key->outcome = TOOL_KEY_CHANGED;
@@ -304,8 +399,9 @@ int tool_change_planned(struct tool_each *e, const struct tool_change *change)
         say_next(&r, t);
     else if (e->denied && !change->counts_approvals && !is_approved(t) && !tool_text(t, "out"))
         tool_note(t, "if others must approve this, write the requests with --out FOLDER");
-    else if (e->items.n && tool_each_count(e, TOOL_KEY_FAILED) && tool_text(t, "approval"))
-        tool_note(t, "the same command does what is left, until the requests expire");
+    else if (e->items.n && code == TOOL_UNREACHABLE && tool_text(t, "approval"))
+        tool_note(t, "when the vaults answer, the same command does what is left, until the "
+                     "requests expire");
     return code;
 }
 
@@ -321,5 +417,12 @@ int tool_change_keys(struct tool *t, tool_each_step *plan, const struct tool_cha
         if (e.key[i].deleted)
             e.key[i].outcome = TOOL_KEY_OPEN;
     tool_each_run(&e, "reading keys", TOOL_KEY_OPEN, plan, change->arg);
+    if (change->removes && pl_team_is_folder(tool_home_name(t)) &&
+        (tool_text(t, "out") || is_approved(t))) {
+        const pl_err why = tool_each_add_retired(&e);
+        if (why != PL_OK)
+            return tool_fail(t, tool_home_name(t), why);
+        tool_each_run(&e, "reading retired copies", TOOL_KEY_OPEN, plan, change->arg);
+    }
     return tool_change_planned(&e, change);
 }

@@ -29,6 +29,9 @@ struct tool_change {
     bool always_asks;            /* also for keys that are named, or whose change is approved */
     bool never_asks;
     bool with_deleted; /* patterns also select deleted keys */
+    /* The change must also reach further copies. Retired copies get requests of their own, and the
+     * folder of approvals records the keys that are finished. */
+    bool removes;
     /* A key does not show whether it has had this change, so the folder of approvals records it. */
     bool leaves_no_state;
     /* Plans say who must approve. Other keys are changed at once, and --out has a default. */

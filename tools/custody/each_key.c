@@ -170,6 +170,30 @@ int tool_each_list(struct tool_each *e, unsigned deadline_ms)
     return -1;
 }
 
+pl_err tool_each_add_retired(struct tool_each *e)
+{
+    size_t n = 0;
+    PL_TRY(tool_retired_list(&e->retired, e->t));
+    e->of_retired = calloc(e->retired.n + 1, sizeof(*e->of_retired));
+    PL_REQUIRE(e->of_retired, NO_MEMORY);
+    struct tool_each_key *all = calloc(e->retired.n + e->keys + 1, sizeof(*all));
+    PL_REQUIRE(all, NO_MEMORY);
+    for (size_t i = 0; i < e->retired.n; i++) {
+        const struct tool_retired_file *file = &e->retired.file[i];
+        const struct tool_each_key *key = tool_each_find(e, file->key);
+        if (!key || (key->outcome != TOOL_KEY_PLANNED && key->outcome != TOOL_KEY_ALREADY) ||
+            tool_each_find(e, file->path))
+            continue;
+        e->of_retired[i].name = file->path;
+        all[n++] = (struct tool_each_key){.health = &e->of_retired[i], .text = "", .retired = true};
+    }
+    memcpy(all + n, e->key, e->keys * sizeof(*all));
+    free(e->key);
+    e->key = all;
+    e->keys += n;
+    return PL_OK;
+}
+
 void tool_each_end(struct tool_each *e)
 {
     for (size_t i = 0; i < e->texts; i++)
@@ -179,6 +203,8 @@ void tool_each_end(struct tool_each *e)
         free(e->key[i].descriptor);
     free(e->key);
     free(e->named);
+    free(e->of_retired);
+    tool_retired_free(&e->retired);
     tool_key_items_free(&e->items);
     pl_health_free(e->health);
     tool_use_end(&e->use);
@@ -221,6 +247,9 @@ pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_o
                      const char *text)
 {
     const char *kept = keep_text(e, text);
+    /* Retired copies may be gone with their vault. If any are left, their key fails. */
+    if (key->retired && outcome == TOOL_KEY_FAILED)
+        outcome = TOOL_KEY_SKIPPED;
     key->outcome = kept ? outcome : TOOL_KEY_FAILED;
     key->text = kept ? kept : "out of memory";
     return PL_OK;
@@ -235,8 +264,8 @@ static const char *reason(const struct pl_key_health *key, pl_err why)
 }
 
 /* The reason leaves out what differs from key to key, so that one cause is shown once. */
-static void fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
-                 pl_err why)
+void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
+                    pl_err why)
 {
     char text[1024], vault[32] = "", id[2 * PL_ID_BYTES + 1];
     const enum pl_code code = pl_err_code(why);
@@ -273,7 +302,7 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
         if (why == PL_OK)
             why = step(e, key, admin, arg);
         if (why != PL_OK)
-            fail(e, key, admin, why);
+            tool_each_fail(e, key, admin, why);
         for (size_t i = 0; admin && i < pl_admin_report(admin)->vaults; i++)
             note_vault(e, &pl_admin_key(admin)->vault[i].place,
                        pl_admin_report(admin)->vault[i].why);

@@ -6,6 +6,7 @@
 #include "pleiad/admin.h"
 #include "pleiad/drill.h"
 #include "tools/cli/keys.h"
+#include "tools/cli/retired.h"
 #include "tools/use/use.h"
 
 enum tool_outcome {
@@ -27,6 +28,7 @@ struct tool_each_key {
     char id[65], seen[65]; /* of a promotion */
     bool named;            /* by --key, and not through a pattern; `health` has only its name */
     bool deleted;
+    bool retired;       /* it stands for the retired copies of another key of the list */
     bool has_it;        /* it seems to have the change, so it may lack a request */
     unsigned approvals; /* that its change needs, if the plan tells */
 };
@@ -39,6 +41,8 @@ struct tool_each {
     struct pl_key_health *named; /* one for each item */
     struct tool_each_key *key;   /* in the order of the items, and otherwise by name */
     size_t keys;
+    struct tool_retired retired;
+    struct pl_key_health *of_retired; /* one for each of those */
     char **text;
     size_t texts;
     uint8_t down[PL_VAULTS_MAX][PL_ID_BYTES]; /* vaults that are not asked again */
@@ -55,6 +59,8 @@ int tool_each_open(struct tool_each *e, struct tool *t, bool as_owner, const cha
 /* The same in two steps, between which the caller opens e->use.hsm. */
 void tool_each_init(struct tool_each *e, struct tool *t);
 int tool_each_list(struct tool_each *e, unsigned deadline_ms); /* 0: the default */
+/* Puts the retired copies of the keys that are planned or already done before all keys. */
+PL_CHECKED pl_err tool_each_add_retired(struct tool_each *e);
 void tool_each_end(struct tool_each *e);
 struct tool_each_key *tool_each_find(const struct tool_each *e, const char *name); /* or NULL */
 const char *tool_each_path(const struct tool_each_key *key); /* for pl_admin_open() */
@@ -68,6 +74,9 @@ void tool_each_run(struct tool_each *e, const char *doing, enum tool_outcome fro
 /* Sets a key's outcome, with a copy of `text`, and returns PL_OK. */
 pl_err tool_each_set(struct tool_each *e, struct tool_each_key *key, enum tool_outcome outcome,
                      const char *text);
+/* Fails a key with the error of the last call. `admin` may be NULL. */
+void tool_each_fail(struct tool_each *e, struct tool_each_key *key, const struct pl_admin *admin,
+                    pl_err why);
 size_t tool_each_count(const struct tool_each *e, enum tool_outcome outcome);
 size_t tool_each_to_request(const struct tool_each *e); /* planned keys with `approvals` */
 /* Prints each distinct text of the keys with this outcome once, with their names. */

@@ -22,7 +22,9 @@ static const struct state_change {
     [PL_HSM_RESTORE] = {"restore", "Restore these keys?", "restored",
                         "Restore: they come back frozen.", ACTIVE | FROZEN, 0, NULL},
     [PL_HSM_DESTROY] = {"destroy", "Destroy these keys?", "destroyed",
-                        "Destroy: they can never be recovered.", 0, ACTIVE | FROZEN,
+                        "Destroy: they can never be recovered, and their audit history goes with "
+                        "them; save it first with `pleiad audit read`.",
+                        0, ACTIVE | FROZEN,
                         "the key is not deleted; run `pleiad key delete` first"},
 };
 
@@ -79,12 +81,14 @@ static pl_err apply(const struct tool_changing *k)
 int tool_keys_change_state(struct tool *t, enum pl_hsm_change change)
 {
     const struct state_change *c = &changes[change];
-    return tool_change_keys(t, plan,
-                            &(struct tool_change){.question = c->question,
-                                                  .done = c->done,
-                                                  .always_asks = change == PL_HSM_DESTROY,
-                                                  .with_deleted = !(c->unfit & DELETED),
-                                                  .op = c->op,
-                                                  .apply = apply,
-                                                  .arg = &change});
+    return tool_change_keys(
+        t, plan,
+        &(struct tool_change){.question = c->question,
+                              .done = c->done,
+                              .always_asks = change == PL_HSM_DESTROY,
+                              .with_deleted = !(c->unfit & DELETED),
+                              .removes = change == PL_HSM_DELETE || change == PL_HSM_DESTROY,
+                              .op = c->op,
+                              .apply = apply,
+                              .arg = &change});
 }

@@ -133,7 +133,9 @@ int tool_reshare_done(struct tool *t, const struct tool_reshare *r, const char *
         tool_note(t,
                   "WARNING: the old shares may still recover the secret, under their old policy");
     if (o->old_left && pl_team_is_folder(tool_home_name(t)))
-        tool_note(t, "the quorum deletes them with `pleiad key delete --key %s.retired-*`",
+        tool_note(t,
+                  "the quorum deletes them with `pleiad key delete`, with one --key for each "
+                  "%s.retired-ID",
                   r->order.descriptor);
     else if (o->old_left)
         tool_note(t,
