@@ -2,16 +2,19 @@
 
 #include <stdlib.h>
 
-pl_err pl_descriptor_is_refuted(bool *out, struct pl_app *app, const struct pl_recover_order *order)
+pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app *app,
+                                   const struct pl_recover_order *order)
 {
     struct pl_report *report = calloc(1, sizeof(*report));
-    *out = false;
+    *out = (struct pl_entry_verdicts){0};
     PL_REQUIRE(report, NO_MEMORY);
     (void)!pl_keys_status(app, order, report);
     for (size_t i = 0; i < report->vaults; i++) {
         const pl_err why = report->vault[i].why;
-        *out |= why && (pl_err_code(why) == PL_E_ANCHOR_STATEMENT ||
-                        pl_err_code(why) == PL_E_ANCHOR_COMMITMENT);
+        const bool refutes = why && (pl_err_code(why) == PL_E_ANCHOR_STATEMENT ||
+                                     pl_err_code(why) == PL_E_ANCHOR_COMMITMENT);
+        out->refuted |= (uint64_t)refutes << i;
+        out->confirmed |= (uint64_t)(!why && report->vault[i].step == PL_STEP_VERIFIED) << i;
     }
     free(report);
     return PL_OK;

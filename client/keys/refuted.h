@@ -5,9 +5,14 @@
 
 #include "client/internal.h"
 
-/* Asks the descriptor's vaults. *out is true if one of them has not signed its statement, or has
- * the copy under another name. A silent vault refutes nothing. Blocks. NO_MEMORY. */
-PL_CHECKED pl_err pl_descriptor_is_refuted(bool *out, struct pl_app *app,
-                                           const struct pl_recover_order *order);
+/* Sets of a descriptor's entries. Anybody can add a false entry to a genuine descriptor. */
+struct pl_entry_verdicts {
+    uint64_t
+        refuted; /* the vault has not signed the statement, or has the copy under another name */
+    uint64_t confirmed;
+};
+/* Asks the descriptor's vaults. A silent vault refutes nothing. Blocks. NO_MEMORY. */
+PL_CHECKED pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app *app,
+                                              const struct pl_recover_order *order);
 
 #endif

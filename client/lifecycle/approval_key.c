@@ -30,10 +30,12 @@ static bool mentions_a_handle(const struct pl_approval *request, struct pl_span 
     return false;
 }
 
-static bool has_copy(const struct pl_descriptor_info *key, const struct pl_approval_target *target)
+static bool has_copy(const struct pl_descriptor_info *key, const struct pl_approval_target *target,
+                     uint64_t refuted)
 {
     for (size_t i = 0; i < key->vaults; i++)
-        if (memcmp(key->vault[i].place.vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
+        if (!(refuted >> i & 1) &&
+            memcmp(key->vault[i].place.vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
             memcmp(key->vault[i].handle, target->handle, sizeof(target->handle)) == 0)
             return true;
     return false;
@@ -53,14 +55,15 @@ static size_t count_targets(const struct search *s, const char *path, const char
         .descriptor = text.p, .descriptor_bytes = text.n, .anchor = s->anchor, .name = name};
     const pl_err e = s->anchor ? pl_descriptor_verify(&key, s->app, &order)
                                : pl_descriptor_info(&key, s->app, text.p, text.n);
-    bool refuted = false;
-    if (e != PL_OK || (s->asks_vaults &&
-                       (pl_descriptor_is_refuted(&refuted, s->app, &order) != PL_OK || refuted)))
+    struct pl_entry_verdicts said = {0};
+    if (e != PL_OK ||
+        (s->asks_vaults && pl_descriptor_judge_entries(&said, s->app, &order) != PL_OK) ||
+        (said.refuted && !said.confirmed))
         return 0;
     struct pl_descriptor_info moved = key;
     pl_descriptor_follow(&moved, s->anchor);
     for (size_t i = 0; (target = pl_approval_target_at(s->request, i)); i++)
-        n += has_copy(&key, target) || has_copy(&moved, target);
+        n += has_copy(&key, target, said.refuted) || has_copy(&moved, target, said.refuted);
     return n;
 }
 

@@ -42,7 +42,7 @@ bool pl_is_same_key(struct pl_span a, struct pl_span b);
 bool pl_pin_protects(const struct pl_shown_pin *pin, const struct pl_value *value);
 /* Whether deleting one key of a disputed name could delete copies of the other. */
 bool pl_rivals_overlap(const struct pl_pins *pins);
-/* register_net.c: see client/keys/refuted.h. */
+/* register_net.c: whether a vault refutes its entry, and none confirms one. */
 bool pl_register_refutes(const struct pl_register *reg, struct pl_span descriptor);
 
 /* The value that a reader without a descriptor must use. RECORD_FEW unless a majority has answered;

@@ -74,9 +74,9 @@ bool pl_register_refutes(const struct pl_register *reg, struct pl_span descripto
                                            .descriptor_bytes = descriptor.n,
                                            .anchor = reg->anchor,
                                            .deadline_ms = reg->deadline_ms};
-    bool refuted;
-    pl_hsm_unlock(reg->arg, pl_descriptor_is_refuted(&refuted, pl_hsm_lock(reg->arg), &order));
-    return refuted;
+    struct pl_entry_verdicts said;
+    pl_hsm_unlock(reg->arg, pl_descriptor_judge_entries(&said, pl_hsm_lock(reg->arg), &order));
+    return said.refuted && !said.confirmed;
 }
 
 bool pl_register_exists(const struct pl_hsm *hsm)

@@ -23,14 +23,26 @@ static void read_page(struct worker *w, const uint8_t id[static 32], struct pl_w
     pthread_mutex_unlock(&w->vd->mutex);
 }
 
-/* The next page in place of the one that was judged from. */
-static pl_err keep(struct asked *a)
+/* Under the mutex. The line may have moved to another disk since the request was verified. */
+static pl_err settle_line(const struct asked *a, struct pl_span query)
 {
     struct vaultd *vd = a->w->vd;
+    struct pl_vault_line line;
     uint8_t id[32];
-    const bool is_vault = vault_of_log(id, a->x.log.keys);
+    if (!vault_of_log(id, a->x.log.keys))
+        return PL_OK;
+    pl_vault_line(&line, vd->vault, vd->keys, id);
+    return generation_tag(line.key) == countersign_asked(&query)
+               ? pl_vault_settle_line(vd->vault, &vd->log, id)
+               : PL_OK;
+}
+
+/* The next page in place of the one that was judged from. */
+static pl_err keep(struct asked *a, struct pl_span query)
+{
+    struct vaultd *vd = a->w->vd;
     pthread_mutex_lock(&vd->mutex);
-    pl_err e = is_vault ? pl_vault_settle_line(vd->vault, &vd->log, id) : PL_OK;
+    pl_err e = settle_line(a, query);
     if (e == PL_OK)
         e = pl_vault_cosign(vd->vault, &vd->log, a->x.id, pl_wr_span(&a->x.before),
                             pl_wr_span(&a->x.after), &a->p->on.size);
@@ -55,7 +67,7 @@ static pl_err cosign(struct asked *a, struct pl_span query, struct pl_span body)
     PL_TRY(pl_cosign_judge(&a->x, c, &by, &a->p->body));
     if (!a->x.after.n) /* what is known already: anybody can say that again */
         pl_conn_budget(a->c, 1);
-    return a->x.after.n ? keep(a) : PL_OK;
+    return a->x.after.n ? keep(a, query) : PL_OK;
 }
 
 static pl_err show(struct asked *a, struct pl_span path)

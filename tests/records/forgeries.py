@@ -132,6 +132,24 @@ def alias(team, other):
     ok('without vaults, copies that two keys claim have no verified name', 'NOT VERIFIED' in said(done), said(done))
 
 
+def false_entries(team):
+    """One invented entry must not discredit a genuine descriptor."""
+    def with_false_entry(key):
+        return key['vaults'] + [forged(key['vaults'][0], vault_id=spare_vault(key))]
+
+    key = create(team, 'ben', 'padded', 3)
+    team.does('cy', 'approval', 'request', '--op', 'delete', '--key', 'padded', '--out', 'padded.json')
+    record(team, key, with_false_entry(key))
+    request = write('misnamed.json', read('padded.json').replace('"padded"', '"unused"'))
+    done = team.at(new_folder(team, 'ben'), 'approval', 'sign', request, '--yes', '--out', 'misnamed.signed')
+    ok('a false entry does not let a false name pass', 'acts on the key padded' in done.stderr, said(done))
+    key, rival = create(team, 'ben', 'victim', 3, named=False), create(team, 'cy', 'victim', 4, named=False)
+    record(team, key, with_false_entry(key), '--pin')
+    record(team, rival, [entry for entry in rival['vaults'] if entry['vault_id'] == spare_vault(key)], '--pin')
+    done = team.at(new_folder(team, 'ben'), 'key', 'public', '--key', 'victim')
+    ok('nor does it give the name to a rival', done.returncode and 'different keys' in done.stderr, said(done))
+
+
 def junk_pin(team):
     key = create(team, 'cy', 'spoiled', 3, named=False)
     *first, last = key['vaults']
@@ -170,6 +188,7 @@ def test():
     other = create(team, 'ben', 'other', 4)
     rivals(team, other)
     public_keys(team, other)
+    false_entries(team)
     alias(team, other)
 
 
