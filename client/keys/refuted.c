@@ -14,7 +14,8 @@ pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app 
         const bool refutes = why && (pl_err_code(why) == PL_E_ANCHOR_STATEMENT ||
                                      pl_err_code(why) == PL_E_ANCHOR_COMMITMENT);
         out->refuted |= (uint64_t)refutes << i;
-        out->confirmed |= (uint64_t)(!why && report->vault[i].step == PL_STEP_VERIFIED) << i;
+        out->confirmed |= (uint64_t)(!refutes && report->vault[i].step >= PL_STEP_REQUEST) << i;
+        out->described |= (uint64_t)(!why && report->vault[i].step == PL_STEP_VERIFIED) << i;
     }
     free(report);
     return PL_OK;

@@ -9,7 +9,8 @@
 struct pl_entry_verdicts {
     uint64_t
         refuted; /* the vault has not signed the statement, or has the copy under another name */
-    uint64_t confirmed;
+    uint64_t confirmed; /* it was reached, and has not refuted the entry */
+    uint64_t described; /* it has shown the name, as it does only to callers who may describe */
 };
 /* Asks the descriptor's vaults. A silent vault refutes nothing. Blocks. NO_MEMORY. */
 PL_CHECKED pl_err pl_descriptor_judge_entries(struct pl_entry_verdicts *out, struct pl_app *app,

@@ -57,13 +57,15 @@ static size_t count_targets(const struct search *s, const char *path, const char
                                : pl_descriptor_info(&key, s->app, text.p, text.n);
     struct pl_entry_verdicts said = {0};
     if (e != PL_OK ||
-        (s->asks_vaults && pl_descriptor_judge_entries(&said, s->app, &order) != PL_OK) ||
-        (said.refuted && !said.confirmed))
+        (s->asks_vaults && pl_descriptor_judge_entries(&said, s->app, &order) != PL_OK))
         return 0;
     struct pl_descriptor_info moved = key;
     pl_descriptor_follow(&moved, s->anchor);
+    /* A successor has not signed the statement, so only its description can verify a name. */
+    const bool verifies = s->asks_vaults && strcmp(name, pl_approval_about(s->request)->key) == 0;
+    const uint64_t doubted = verifies ? ~said.described : said.refuted;
     for (size_t i = 0; (target = pl_approval_target_at(s->request, i)); i++)
-        n += has_copy(&key, target, said.refuted) || has_copy(&moved, target, said.refuted);
+        n += has_copy(&key, target, said.refuted) || has_copy(&moved, target, doubted);
     return n;
 }
 

@@ -27,6 +27,9 @@ static void fetch(struct tool_names *names, const struct tool *t, const char *na
     const struct pl_hsm_config config =
         PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true, .connections = 1);
     pl_err e = names->hsm ? PL_OK : pl_hsm_open(&names->hsm, &config);
+    struct tool_home home;
+    if (e == PL_OK && !names->member && tool_home(&home, t, false) == PL_OK)
+        e = tool_caller(&names->member, &home, true, (struct pl_app_config){0});
     if (e == PL_OK)
         e = pl_hsm_sync(names->hsm, name);
     names->offline |= e != PL_OK;
@@ -46,7 +49,7 @@ pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct p
     const bool online = names->team && pl_team_about(names->team)->confirmed;
     for (const char *name = info->key;; name = NULL) {
         PL_TRY((online ? pl_approval_confirm_key : pl_approval_find_key)(
-            request, names->app, names->anchor, tool_home_name(t)));
+            request, names->member ? names->member : names->app, names->anchor, tool_home_name(t)));
         if (*info->known_key || !info->targets || names->synced)
             return PL_OK;
         fetch(names, t, name);
@@ -119,6 +122,7 @@ bool tool_names_retired(struct tool_names *names, const struct tool *t,
 
 void tool_names_close(struct tool_names *names)
 {
+    pl_app_close(names->member);
     pl_hsm_close(names->hsm);
     pl_anchor_free(names->anchor);
     pl_team_close(names->team);

@@ -11,8 +11,9 @@ struct tool_names {
     struct pl_team *team; /* NULL unless the folder is a team's */
     struct pl_anchor *anchor;
     struct pl_hsm *hsm;
-    bool synced;  /* all records were fetched, or they cannot be */
-    bool offline; /* a record could not be fetched */
+    struct pl_app *member; /* with the folder's key, once that was needed for the records */
+    bool synced;           /* all records were fetched, or they cannot be */
+    bool offline;          /* a record could not be fetched */
 };
 /* pl_team_check() and pl_approval_find_key(), with the team's records if the vaults answer. Without
  * a folder, the request's key stays unknown. */
