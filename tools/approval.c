@@ -19,7 +19,7 @@
 #include "platform/input/input.h"
 #include "tools/custodian/custodian.h"
 #include "tools/team/team.h"
-#include "tools/status/names.h"
+#include "tools/cli/pins.h"
 
 #include <dirent.h>
 #include <stdio.h>

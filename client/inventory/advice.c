@@ -94,6 +94,11 @@ static void say_outside(struct pl_problem *p, const struct pl_health_entry *e, c
         }
 }
 
+static bool may_await_quorum(const struct pl_health_entry *e, bool lacks_copies)
+{
+    return e->unfinished && e->key.maker && (!lacks_copies || pl_tally(e).deleted);
+}
+
 static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, const char *what,
                        bool lacks_copies)
 {
@@ -111,7 +116,7 @@ static void say_remedy(struct pl_problem *p, const struct pl_health_entry *e, co
             "%s; its writer has left the team, so only a new member with the same name and groups, "
             "or an administrator who may read it, can repair it",
             what);
-    else if (e->unfinished && e->key.maker && (!lacks_copies || t.deleted))
+    else if (may_await_quorum(e, lacks_copies))
         say(p, REPAIR,
             "%s; if that change needs the quorum, repeat its command with --out FOLDER instead of "
             "a repair",

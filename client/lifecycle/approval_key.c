@@ -1,5 +1,5 @@
 /* Finding the key that a request acts on. Its statement covers vaults and handles, but no name. */
-#include "client/keys/refuted.h"
+#include "client/records/refuted.h"
 #include "client/lifecycle/approval.h"
 #include "client/store/store.h"
 #include "client/vault_list/team.h"

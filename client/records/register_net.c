@@ -1,6 +1,6 @@
 /* The register of a pl_hsm: the vaults of its roster, reached by rounds. */
 #include "client/hsm/round.h"
-#include "client/keys/refuted.h"
+#include "client/records/refuted.h"
 #include "client/records/pins.h"
 #include "client/store/stored.h"
 #include "client/vault_list/team.h"

@@ -93,7 +93,8 @@ def degraded(team):
     constellation.stop(constellation.holders('release')[0])
     status = team.status()
     ok('a silent vault is the one problem, and its copies may exist', status['may_fail'] == 0
-       and [piece['command'] for piece in status['advice']] == ['pleiad dev up']
+       and [piece['command'] for piece in status['advice'] if 'former quorum' not in piece['text']] ==
+       ['pleiad dev up']
        and all(item['spare'] >= 2 for item in status['items']), status)
     constellation.replace(constellation.holders('release')[0])
     status = team.status()

@@ -95,13 +95,23 @@ static bool has_shares(const struct tool_names *names, const char *name)
     return enough;
 }
 
+/* Whether the request acts only on the shares in this file, which are older than those of `now`. */
+static bool is_earlier(const struct tool_names *names, const struct pl_approval *request,
+                       const char *path, const struct pl_descriptor_info *now)
+{
+    const struct pl_approval_info *info = pl_approval_about(request);
+    struct pl_descriptor_info old;
+    return read_key(&old, names, path, info->known_key) == PL_OK &&
+           old.generation < now->generation && count_targets(request, &old) == info->targets;
+}
+
 bool tool_names_retired(struct tool_names *names, const struct tool *t,
                         const struct pl_approval *request)
 {
     struct tool_retired retired PL_CLEANUP(tool_retired_free) = {0};
     const struct pl_approval_info *info = pl_approval_about(request);
     const char *name = info->known_key;
-    struct pl_descriptor_info now, old;
+    struct pl_descriptor_info now;
     char path[PL_HSM_PATH_SIZE];
     if (!names->anchor || !*name || pl_op_is_use(pl_op_of(pl_span_str(info->op))) ||
         pl_hsm_folder_file(path, tool_home_name(t), name, "key") != PL_OK ||
@@ -114,8 +124,7 @@ bool tool_names_retired(struct tool_names *names, const struct tool *t,
         return false;
     for (size_t i = 0; i < retired.n; i++)
         if (strcmp(retired.file[i].key, name) == 0 &&
-            read_key(&old, names, retired.file[i].path, name) == PL_OK &&
-            old.generation < now.generation && count_targets(request, &old) == info->targets)
+            is_earlier(names, request, retired.file[i].path, &now))
             return has_shares(names, name);
     return false;
 }

@@ -2,7 +2,7 @@
 #include "tools/constellation/backup.h"
 #include "pleiad/inventory.h"
 #include "tools/constellation/constellation.h"
-#include "tools/status/names.h"
+#include "tools/cli/pins.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* What a removal would lose and what a restart interrupts, according to the inventory. */
 #include "tools/constellation/constellation.h"
-#include "tools/status/names.h"
+#include "tools/cli/pins.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The status's advice on names, for commands after which a missing pin would matter. */
-#ifndef PL_TOOLS_STATUS_NAMES_H
-#define PL_TOOLS_STATUS_NAMES_H
+#ifndef PL_TOOLS_CLI_PINS_H
+#define PL_TOOLS_CLI_PINS_H
 
 #include "pleiad/approval.h"
 #include "pleiad/inventory.h"

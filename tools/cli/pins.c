@@ -1,5 +1,7 @@
-#include "tools/status/names.h"
-#include "tools/constellation/constellation.h"
+#include "tools/cli/pins.h"
+#include "platform/input/input.h"
+#include "pleiad/team.h"
+#include "tools/client.h"
 
 #include <string.h>
 
@@ -25,7 +27,7 @@ static bool removes_a_vault(const struct pl_approval *request, const char *folde
     const struct pl_span next =
         pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
     struct pl_place listed[PL_VAULTS_MAX];
-    char id[HEX_SIZE];
+    char id[2 * PL_ID_BYTES + 1];
     size_t n;
     if (!next.n || !pl_team_is_folder(folder) || pl_hsm_folder_vaults(listed, &n, folder) != PL_OK)
         return false;

@@ -1,7 +1,7 @@
 /* Nothing certifies the signers of the statements in a team's descriptor, so any member can invent
  * one that verifies. Only its vaults can tell. */
-#ifndef PL_CLIENT_KEYS_REFUTED_H
-#define PL_CLIENT_KEYS_REFUTED_H
+#ifndef PL_CLIENT_RECORDS_REFUTED_H
+#define PL_CLIENT_RECORDS_REFUTED_H
 
 #include "client/internal.h"
 

@@ -1,4 +1,4 @@
-#include "client/keys/refuted.h"
+#include "client/records/refuted.h"
 
 #include <stdlib.h>
 
