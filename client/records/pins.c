@@ -105,10 +105,15 @@ static bool has_same_signers(const struct pl_descriptor *a, const struct pl_desc
     return true;
 }
 
+static bool is_same_but_for_contents(const struct pl_descriptor *a, const struct pl_descriptor *b)
+{
+    return a->type == b->type && a->prior_versions == b->prior_versions && has_same_copies(a, b) &&
+           has_same_signers(a, b);
+}
+
 static bool is_same(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
-    if (a->type != b->type || a->prior_versions != b->prior_versions || !has_same_copies(a, b) ||
-        !has_same_signers(a, b))
+    if (!is_same_but_for_contents(a, b))
         return false;
     if (a->type != PL_KEY_RAW_SHARE)
         return has_same_public_keys(a, b);
@@ -183,12 +188,18 @@ static bool describes_its_copy(const struct pl_descriptor *d, const struct pl_sh
            (pin->lifted_n && memcmp(pin->lifted, pin->handle, HANDLE_BYTES) == 0);
 }
 
-bool pl_pin_protects(const struct pl_shown_pin *pin, const struct pl_value *value)
+bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struct pl_value *value)
 {
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor later PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_span pinned = descriptor_of(&pin->value);
-    return !value->removed && pl_is_same_key(pinned, descriptor_of(value)) &&
-           pl_descriptor_read(&d, NULL, pinned) == PL_OK && describes_its_copy(&d, pin);
+    *out_same = !value->removed && pl_is_same_key(pinned, descriptor_of(value));
+    if (value->removed || pl_descriptor_read(&d, NULL, pinned) != PL_OK ||
+        !describes_its_copy(&d, pin))
+        return false;
+    return *out_same || (d.type != PL_KEY_RAW_SHARE &&
+                         pl_descriptor_read(&later, NULL, descriptor_of(value)) == PL_OK &&
+                         is_same_but_for_contents(&d, &later));
 }
 
 bool pl_rivals_overlap(const struct pl_pins *pins)
@@ -280,6 +291,12 @@ static void ignore_forgeries(struct judgement *j)
     j->counting = valid ? valid : j->counting;
 }
 
+static bool is_refuted(const struct pl_register *reg, struct pl_span descriptor)
+{
+    const struct pl_entry_verdicts said = pl_register_judge_entries(reg, descriptor);
+    return said.refuted && !said.confirmed;
+}
+
 /* Only its vaults can tell that a rival describes the copies of another key. */
 static void ignore_refuted(struct judgement *j)
 {
@@ -287,7 +304,7 @@ static void ignore_refuted(struct judgement *j)
     if (!j->reg->verify || pins_of_key(j, (size_t)__builtin_ctzll(left)) == left)
         return;
     for (size_t i = 0; i < j->reg->n; i++)
-        if ((left >> i & 1) && pl_register_refutes(j->reg, descriptor_of(&j->shown[i].value)))
+        if ((left >> i & 1) && is_refuted(j->reg, descriptor_of(&j->shown[i].value)))
             left &= ~(UINT64_C(1) << i);
     j->counting = left ? left : j->counting;
 }
@@ -322,7 +339,37 @@ static bool is_invented_move(const struct judgement *j, uint64_t pinned)
     pl_pin_order_of(&holders, j->reg, j->cell->value.payload);
     if (!j->reg->verify || (holders.vaults & pinned))
         return false;
-    return !holders.vaults || pl_register_refutes(j->reg, descriptor_of(&j->cell->value));
+    return !holders.vaults || is_refuted(j->reg, descriptor_of(&j->cell->value));
+}
+
+/* Whether a listed vault has signed the same public key as this entry states. */
+static bool is_vouched_for(const struct judgement *j, const struct pl_descriptor *d, size_t entry,
+                           uint64_t confirmed)
+{
+    for (size_t i = 0; i < d->m.vaults.n && i < PL_VAULTS_MAX; i++)
+        if ((confirmed >> i & 1) &&
+            pl_roster_vault(pl_anchor_roster(j->reg->anchor), d->m.vaults.v[i].vault_id) &&
+            pl_span_eq(stated(d, i, "version"), stated(d, entry, "version")) &&
+            pl_span_eq(stated(d, i, "public_key"), stated(d, entry, "public_key")))
+            return true;
+    return false;
+}
+
+/* A restore can lose versions of a threshold key, whose vaults then state other public keys than
+ * the pins have. They are believed if they confirm that themselves. */
+static bool is_restated(const struct judgement *j, struct pl_span pinned, struct pl_span newest)
+{
+    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
+    if (!j->reg->verify || pl_descriptor_read(&a, NULL, pinned) != PL_OK ||
+        pl_descriptor_read(&b, NULL, newest) != PL_OK || a.type == PL_KEY_RAW_SHARE ||
+        !is_same_but_for_contents(&a, &b))
+        return false;
+    const struct pl_entry_verdicts said = pl_register_judge_entries(j->reg, newest);
+    bool vouched = !said.refuted;
+    for (size_t i = 0; vouched && i < b.m.vaults.n; i++)
+        vouched = is_vouched_for(j, &b, i, said.confirmed);
+    return vouched;
 }
 
 static enum pl_pin_state conclude(struct judgement *j)
@@ -339,7 +386,8 @@ static enum pl_pin_state conclude(struct judgement *j)
         take_key(j, 1);
         return PL_PINS_DISPUTED;
     }
-    if (newest->removed || !pl_is_same_key(descriptor_of(pinned), descriptor_of(newest)))
+    if (newest->removed || !(pl_is_same_key(descriptor_of(pinned), descriptor_of(newest)) ||
+                             is_restated(j, descriptor_of(pinned), descriptor_of(newest))))
         return PL_PINS_CONTESTED;
     if (!usual && is_invented_move(j, counting))
         return PL_PINS_CONTESTED;

@@ -6,6 +6,7 @@
 #ifndef PL_CLIENT_RECORDS_PINS_H
 #define PL_CLIENT_RECORDS_PINS_H
 
+#include "client/records/refuted.h"
 #include "client/records/register.h"
 
 /* One vault's answer. Free `value`. */
@@ -38,12 +39,14 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
 /* Whether the later descriptor `b` differs from `a` at most in where the copies are. */
 bool pl_is_same_key(struct pl_span a, struct pl_span b);
-/* Whether a live pin ties the name to the key of this value. */
-bool pl_pin_protects(const struct pl_shown_pin *pin, const struct pl_value *value);
+/* Whether a live pin ties the name to the copies of this value. Unless *out_same, the value states
+ * other public keys, which only its vaults can confirm. */
+bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struct pl_value *value);
 /* Whether deleting one key of a disputed name could delete copies of the other. */
 bool pl_rivals_overlap(const struct pl_pins *pins);
-/* register_net.c: whether a vault refutes its entry, and none confirms one. */
-bool pl_register_refutes(const struct pl_register *reg, struct pl_span descriptor);
+/* register_net.c: asks the vaults of a descriptor. */
+struct pl_entry_verdicts pl_register_judge_entries(const struct pl_register *reg,
+                                                   struct pl_span descriptor);
 
 /* The value that a reader without a descriptor must use. RECORD_FEW unless a majority has answered;
  * RECORD_OTHER_KEY if the name is pinned to several keys. */

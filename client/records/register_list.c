@@ -108,9 +108,10 @@ static pl_err take_pin(struct pl_listing *l, const struct pl_register *reg, size
     if (!pin.live || !pl_pins_apply(reg, name))
         return PL_OK;
     PL_TRY(find_or_add(&listed, l, name));
-    const bool protects = value && pl_pin_protects(&pin, value);
+    bool same = false;
+    const bool protects = value && pl_pin_protects(&same, &pin, value);
     listed->pinned |= (uint64_t)protects << vault;
-    listed->doubted |= !protects || !is_holder(reg, vault, value);
+    listed->doubted |= !protects || !same || !is_holder(reg, vault, value);
     return PL_OK;
 }
 

@@ -68,7 +68,8 @@ static pl_err verify(const struct pl_register *reg, const char *name, struct pl_
     return e;
 }
 
-bool pl_register_refutes(const struct pl_register *reg, struct pl_span descriptor)
+struct pl_entry_verdicts pl_register_judge_entries(const struct pl_register *reg,
+                                                   struct pl_span descriptor)
 {
     const struct pl_recover_order order = {.descriptor = descriptor.p,
                                            .descriptor_bytes = descriptor.n,
@@ -76,7 +77,7 @@ bool pl_register_refutes(const struct pl_register *reg, struct pl_span descripto
                                            .deadline_ms = reg->deadline_ms};
     struct pl_entry_verdicts said;
     pl_hsm_unlock(reg->arg, pl_descriptor_judge_entries(&said, pl_hsm_lock(reg->arg), &order));
-    return said.refuted && !said.confirmed;
+    return said;
 }
 
 bool pl_register_exists(const struct pl_hsm *hsm)
