@@ -363,12 +363,20 @@ static pl_err deal_and_certify(struct pl_ceremony *c)
     return run_at_all(c, PL_API_STEP_CERTIFY, r->members);
 }
 
+/* A vault withholds an answer if its roster changes meanwhile. That step may have spent approvals.
+ */
+static bool was_overtaken(const struct pl_ceremony *c, pl_err e)
+{
+    return pl_err_code(e) == PL_E_GENERATION_STALE ||
+           (pl_err_code(e) == PL_E_OUTCOME_UNKNOWN && !c->approved.approvals);
+}
+
 /* A change of administrators voids what has been dealt, so the ceremony then starts again. */
 pl_err pl_ceremony_run(struct pl_ceremony *c)
 {
     enum { RESTARTS = 2 };
     pl_err e = deal_and_certify(c);
-    for (unsigned i = 1; pl_err_code(e) == PL_E_GENERATION_STALE && i <= RESTARTS; i++) {
+    for (unsigned i = 1; was_overtaken(c, e) && i <= RESTARTS; i++) {
         (void)poll(NULL, 0, (int)i * 2 * PL_GENERATION_MS);
         pl_hsm_enter();
         e = deal_and_certify(c);

@@ -7,6 +7,8 @@ import resource
 from changing import main, restart
 from reference import ok, read, said, until, write
 
+RENAMED = 'root.sealed', 'root.parts', 'snapshot.'
+
 
 def interrupt(team, hosts, steps, fault='kill'):
     """Changes the administrators. Returns the request, and the call at which each host has failed, if it has."""
@@ -30,8 +32,13 @@ def each_step(team, hosts, fault='kill'):
         yield request, f'step {step} ({calls[0] or "the end"})'
         if not any(calls):
             break
+    # The log's own syncs shift the numbers from round to round, so a rename may have been passed over.
+    for name in (name for name in RENAMED if not any(name in call for call in seen)):
+        request, calls = interrupt(team, hosts, [1] * len(hosts), f'{fault} at {name}')
+        seen.append(calls[0])
+        yield request, calls[0]
     ok('those steps include the renames of the root, its parts and the snapshot',
-       all(any(name in call for call in seen) for name in ('root.sealed', 'root.parts', 'snap')), seen)
+       all(any(name in call for call in seen) for name in RENAMED), seen)
 
 
 def kills(team):

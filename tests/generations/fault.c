@@ -2,7 +2,8 @@
  *
  * A test writes "N kill" or "N full" into $FAULT_DIR/fault-PID. Just before the Nth such call from
  * then on, the process appends that call's name to the file. It then kills itself, or lets that
- * call and all later ones fail as on a full disk. */
+ * call and all later ones fail as on a full disk. With " at NAME" after that, counting begins at
+ * the first rename to a file with NAME in its name. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -28,7 +29,8 @@ static bool fails(const char *call, const char *name)
         return false;
     const unsigned long at =
         read(fd, order, sizeof(order) - 1) > 0 ? strtoul(order, NULL, 10) : ULONG_MAX;
-    const unsigned long n = ++calls;
+    const char *from = strstr(order, " at ");
+    const unsigned long n = calls || !from || strstr(name, from + strlen(" at ")) ? ++calls : 0;
     if (n == at)
         dprintf(fd, "\n%s %s", call, name);
     close(fd);
