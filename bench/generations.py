@@ -5,7 +5,6 @@ import signal
 import subprocess
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,7 @@ import deployment
 from report import Row
 
 KEYS, QUICK_KEYS = int(os.environ.get('BENCH_KEYS', 2000)), 4
-CREATORS, ROUNDS, WAIT_S = 8, 5, 120
+ROUNDS, WAIT_S = 5, 120
 
 
 def durations(log: Path, event: str) -> list[float]:
@@ -57,9 +56,7 @@ def measure(b: Any) -> Row:
     keys, rounds = (QUICK_KEYS, 1) if b.quick else (KEYS, ROUNDS)
     with deployment.reference(b.w) as home:
         print(f'  creating {keys:,} keys', file=sys.stderr)
-        create = ['pleiad', 'key', 'create', '--type', 'ed25519', '--replicas', '4', '--dir', home, '--name']
-        with ThreadPoolExecutor(CREATORS) as pool:
-            list(pool.map(b.w.run, ([*create, f'key-{n}'] for n in range(keys))))
+        b.w.run(['bench_custody', home, str(keys), str(deployment.REFERENCE.vaults)])
         row.put('the whole command', 'pleiad', 'ms', change_administrators(b.w, home, rounds))
         workload = f'one vault with {keys:,} keys'
         row.put(workload, 'pleiad', 'ms', durations(Path(home, 'log/vault-1.log'), 'generation')[-rounds:])
