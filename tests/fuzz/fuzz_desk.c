@@ -60,7 +60,11 @@ static void read_entry(struct pl_span in)
         .op = "op",
         .payload = pl_span_sub(in, PL_HANDLE_BYTES, in.n - PL_HANDLE_BYTES)};
     FUZZ_CHECK(pl_err_code(pl_entry_check(in.p, &m)) == PL_E_VAULT_ANSWER);
-    const pl_err e = pl_entry_deliver(in.p, &m, 0, check_text, NULL);
+    static struct pl_anchor anchor;
+    static struct pl_admin admin;
+    admin.key.anchor = &anchor;
+    memcpy(admin.info.vault[0].handle, in.p, PL_HANDLE_BYTES);
+    const pl_err e = pl_entry_deliver(&admin, &m, 0, check_text, NULL);
     FUZZ_CHECK(pl_err_code(e) != PL_E_BUG);
 }
 

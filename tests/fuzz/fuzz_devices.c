@@ -250,3 +250,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FUZZ_CHECK(crypto || pl_crypto_new(&crypto) == PL_OK);
     return fuzz_one_of(parsers, data, size);
 }
+
+/* tools/attest/roots.c is linked for its reader of files, and gets no options. */
+const char *tool_text(const struct tool *t, const char *name)
+{
+    (void)t, (void)name;
+    return NULL;
+}
