@@ -73,10 +73,13 @@ static void read_logs(struct pl_span in)
 static void read_query(struct pl_span in)
 {
     static struct pl_config config = {.authority.is_team = true};
-    static struct vaultd vd = {.config = &config, .mutex = PTHREAD_MUTEX_INITIALIZER};
+    static struct pl_vault_keys keys;
+    static struct vaultd vd = {
+        .config = &config, .keys = &keys, .mutex = PTHREAD_MUTEX_INITIALIZER};
     static struct worker w = {.vd = &vd};
     static const struct pl_vault_self self;
-    static const struct pl_cosign cosign;
+    static const struct pl_note_key log;
+    static const struct pl_cosign cosign = {.log.keys = &log};
     struct parked p = {.body = pl_wr_heap(PL_NET_RESPONSE_MAX)};
     FUZZ_CHECK(vd.vault || pl_vault_new(&vd.vault, &self, (const uint8_t[16]){1}) == PL_OK);
     FUZZ_CHECK(team_differs(&w, in, &cosign, &p) == (p.body.n > 0));

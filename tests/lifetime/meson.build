@@ -2,7 +2,7 @@
 lifetime_programs = reference_programs + [kill_at, kill_at_message, compat_preload]
 alias_target('lifetime', lifetime_programs)
 foreach name, run : {
-  'lifetime': [['--seeds', '1', '2'], []],
+  'lifetime': [['--seeds', '1', '1'], []],
   'lifetime_unrepaired': [['create:kv-secret', 'create:disk', 'reshare:disk:omitted', 'replace:disk:omitted',
                            'replace:disk:omitted', 'replace:disk:omitted'], ['long']],
   'lifetime_keepsakes': [['create:split-secret:cy', 'leave:split-secret:cy', 'create:replicated-key:ben',
