@@ -21,7 +21,7 @@ endforeach
 kill_at = shared_library('kill_at', 'kill_at.c')
 kill_at_env = {'KILL_AT_LIB': get_option('b_sanitize') == 'none' ? kill_at.full_path() : ''}
 test('luks', find_program('luks.py'), env: e2e_env + kill_at_env + {'LIBPLEIAD': libpleiad.full_path()},
-  depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: 'e2e', protocol: 'tap', timeout: 240,
+  depends: [pleiad, simd, vaultd_sim, registryd, kill_at, libpleiad], suite: ['e2e', 'long'], protocol: 'tap', timeout: 240,
   priority: 1)
 story_suites = {'own': ['story'], 'policy_set': ['story', 'long', 'plain'], 'profile': ['story', 'long']}
 foreach name, script : {'own': 'own.sh', 'policy_set': 'policy.sh', 'profile': 'profile.sh'}
