@@ -241,6 +241,7 @@ struct pl_call {
     uint64_t page;                  /* list: from this creation index on; audit: from this entry */
     bool details;                   /* list: with the optional members of key_item */
     bool holdings;                  /* list: a holdings_page instead; see vault/holdings.h */
+    bool history;                   /* holdings: a key_log instead; see vault/auditable.h */
     bool profiles;                  /* read_policy: what is staged instead */
     bool copies;                    /* describe: the client reads the members about other copies */
     bool provenance;                /* describe: it reads those about the provenance */

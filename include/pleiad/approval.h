@@ -122,7 +122,7 @@ PL_API_CHECKED pl_err pl_approval_describe(const struct pl_approval *a, struct p
 
 /* Looks for the request's vaults and handles in the folder's descriptors, and sets `known_key` if
  * one key has them all. Only descriptors that verify against `anchor` count, unless it is NULL. No
- * vault is contacted, so a member of a team calls pl_hsm_sync() first. APPROVAL_FILE if any handle
+ * vault is contacted, so a team's key stays unknown: see access.h. APPROVAL_FILE if any handle
  * belongs to another key than the request names; `known_key` is then that key. FILE_*. */
 PL_API_CHECKED pl_err pl_approval_find_key(struct pl_approval *a, struct pl_app *app,
                                            const struct pl_anchor *anchor, const char *folder);
