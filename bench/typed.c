@@ -151,7 +151,10 @@ static void measure_bare(enum typed_op op, unsigned ms)
            (double)(kit_cpu_ns(getpid()) - cpu_before_ns) / 1e9);
 }
 
-static bool is_bare(enum typed_op op) { return op < TYPED_CREATE || op == TYPED_FROST; }
+static bool is_bare(enum typed_op op)
+{
+    return op < TYPED_CREATE || (op >= TYPED_FROST && op < TYPED_OPS);
+}
 
 static void repeat(char **argv)
 {

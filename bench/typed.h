@@ -15,7 +15,10 @@ enum typed_op {
     TYPED_RSA2048,
     TYPED_RSA3072,
     TYPED_UNWRAP,
-    TYPED_FROST, /* one signer's two rounds; only for typed_bare() */
+    /* The rest are only for typed_bare(). */
+    TYPED_FROST,           /* one signer's two rounds */
+    TYPED_FROST_COMBINE,   /* the client's work, given the group commitment */
+    TYPED_FROST_AGGREGATE, /* the client's work without it */
     TYPED_OPS
 };
 const char *typed_op_word(enum typed_op op);

@@ -223,6 +223,18 @@ def threshold_signing(bench: Any) -> Row:
     return row
 
 
+def threshold_client(bench: Any) -> Row:
+    row = Row('typed-threshold-client', "The client's arithmetic for a threshold signature, 2 of 4",
+              ['bench_typed bare frost-combine|frost-aggregate MS'], "a fifth of the full aggregation's time")
+
+    def microseconds(op: str) -> Callable[[], float]:
+        command = ['bench_typed', 'bare', op, str(ROUND_MS // 4)]
+        return lambda: 1e6 / per_cpu_second(json.loads(bench.w.run(command, cpu=bench.cpu(LOAD_CPU))))
+    bench.turns(row, 'processor time for one signature', 'us', {
+        'pleiad': microseconds('frost-combine'), 'the full aggregation': microseconds('frost-aggregate')})
+    return row
+
+
 def threshold_wrapping(bench: Any) -> Row:
     row = Row('typed-threshold-wrap', 'Threshold encryption, 2 of 4, on 64 connections, with witnesses',
               [f'BENCH_KEY=joint bench_typed sdk|transit TARGET wrap|unwrap 1 {CONNECTIONS} MS PID'], "Vault's rate")
@@ -288,5 +300,6 @@ def agent_pkcs11(bench: Any) -> Row:
 
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-creation': creation,
         'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa,
+        'typed-threshold-client': threshold_client,
         'typed-threshold-sign': threshold_signing, 'typed-threshold-wrap': threshold_wrapping,
         'agent-busy': agent_busy, 'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

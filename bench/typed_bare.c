@@ -7,8 +7,9 @@
 #include <sodium.h>
 #include <string.h>
 
-static const char *const words[TYPED_OPS] = {"ed25519", "p256",    "wrap",   "mac",  "create",
-                                             "rsa2048", "rsa3072", "unwrap", "frost"};
+static const char *const words[TYPED_OPS] = {"ed25519", "p256",          "wrap",           "mac",
+                                             "create",  "rsa2048",       "rsa3072",        "unwrap",
+                                             "frost",   "frost-combine", "frost-aggregate"};
 
 const char *typed_op_word(enum typed_op op) { return words[op]; }
 
@@ -67,8 +68,11 @@ static size_t sign_share(uint8_t *out, const uint8_t *data)
     static struct pl_threshold_key key;
     static struct pl_threshold_share share[4];
     static uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES], commitments[2][PL_FROST_COMMITMENT_BYTES];
+    static enum pl_point_check check;
     struct pl_frost_nonce nonce;
+    struct pl_frost_answer answer;
     if (!key.k) {
+        MUST(pl_edwards_self_test(&check));
         MUST(pl_entropy(entropy, sizeof(entropy)));
         MUST(pl_threshold_deal(&key, share, 2, 4, entropy, entropy));
         pl_frost_commit(&nonce, &share[1], entropy);
@@ -80,8 +84,53 @@ static size_t sign_share(uint8_t *out, const uint8_t *data)
     const struct pl_frost_request request = {pl_members_all(2),
                                              pl_span(commitments, sizeof(commitments)),
                                              pl_span(data, TYPED_DATA_BYTES)};
-    MUST(pl_frost_sign(out, &nonce, &key, &share[0], &request));
+    MUST(pl_frost_sign(&answer, &nonce, &key, &share[0], &request, check));
+    memcpy(out, answer.share, sizeof(answer.share));
     return PL_FROST_SHARE_BYTES;
+}
+
+/* A signature for which two members have answered. */
+struct answered {
+    struct pl_threshold_key key;
+    uint8_t commitments[2][PL_FROST_COMMITMENT_BYTES];
+    struct pl_frost_request request;
+    struct pl_frost_answer answer[2];
+    struct pl_span shares[PL_MEMBERS_MAX];
+};
+
+static void run_both_rounds(struct answered *a)
+{
+    static const uint8_t message[TYPED_DATA_BYTES];
+    uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
+    struct pl_threshold_share share[4];
+    struct pl_frost_nonce nonce[2];
+    MUST(pl_entropy(entropy, sizeof(entropy)));
+    MUST(pl_threshold_deal(&a->key, share, 2, 4, entropy, entropy));
+    a->request =
+        (struct pl_frost_request){pl_members_all(2), PL_ARR(a->commitments), PL_ARR(message)};
+    for (size_t i = 0; i < 2; i++) {
+        pl_frost_commit(&nonce[i], &share[i], entropy);
+        memcpy(a->commitments[i], nonce[i].commitment, sizeof(a->commitments[i]));
+    }
+    for (size_t i = 0; i < 2; i++) {
+        MUST(pl_frost_sign(&a->answer[i], &nonce[i], &a->key, &share[i], &a->request,
+                           PL_POINT_CHECK_OWN));
+        a->shares[i] = PL_ARR(a->answer[i].share);
+    }
+}
+
+static size_t finish_signature(enum typed_op op, uint8_t *out)
+{
+    static struct answered a;
+    pl_member_set faulty;
+    if (!a.key.k)
+        run_both_rounds(&a);
+    if (op == TYPED_FROST_AGGREGATE)
+        MUST(pl_frost_aggregate(out, &faulty, &a.key, &a.request, a.shares));
+    else
+        kit_need(pl_frost_combine(out, a.answer->group_commitment, &a.key, &a.request, a.shares),
+                 "FROST");
+    return PL_ED25519_SIG_BYTES;
 }
 
 size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
@@ -95,6 +144,8 @@ size_t typed_bare(enum typed_op op, uint8_t out[static TYPED_RESULT_MAX],
         return wrap(out, data);
     if (op == TYPED_FROST)
         return sign_share(out, data);
+    if (op == TYPED_FROST_COMBINE || op == TYPED_FROST_AGGREGATE)
+        return finish_signature(op, out);
     if (op == TYPED_ED25519) {
         crypto_sign_detached(out, NULL, data, TYPED_DATA_BYTES, keys.ed25519);
         return crypto_sign_BYTES;

@@ -129,6 +129,17 @@ static struct answer *new_answer(struct pl_span data, struct pl_span sharing)
     return a;
 }
 
+static void take_signature_share(struct answer *a, const struct pl_api_used *used, pl_err e)
+{
+    a->error = e;
+    a->has_share = used->data.n == sizeof(a->share);
+    if (a->has_share)
+        memcpy(a->share, used->data.p, sizeof(a->share));
+    a->has_group_commitment = used->ticket.n == sizeof(a->group_commitment);
+    if (a->has_group_commitment)
+        memcpy(a->group_commitment, used->ticket.p, sizeof(a->group_commitment));
+}
+
 static pl_err take_used(struct joint *j, struct item *item, size_t m,
                         const struct pl_api_used *used)
 {
@@ -136,12 +147,8 @@ static pl_err take_used(struct joint *j, struct item *item, size_t m,
     const pl_err e =
         used->has_error ? pl_told_err(pl_api_code_of(pl_span_str(used->error))) : PL_OK;
     struct answer *a = item->answer[m];
-    if (errand == ERRAND_SIGN && (item->signers & pl_bit(m))) {
-        a->error = e;
-        a->has_share = used->data.n == sizeof(a->share);
-        if (a->has_share)
-            memcpy(a->share, used->data.p, sizeof(a->share));
-    }
+    if (errand == ERRAND_SIGN && (item->signers & pl_bit(m)))
+        take_signature_share(a, used, e);
     if (errand == ERRAND_SIGN || item->result || (errand == ERRAND_RENEW && (!a || a->fresh)))
         return PL_OK;
     PL_REQUIRE(used->data.n <= PL_ITEM_ROOM, VAULT_ANSWER);

@@ -16,8 +16,8 @@ struct answer {
     unsigned number; /* that it claims to have */
     bool valid;
     bool fresh; /* its nonce is unused */
-    bool has_share;
-    uint8_t ticket[16], share[PL_FROST_SHARE_BYTES];
+    bool has_share, has_group_commitment;
+    uint8_t ticket[16], share[PL_FROST_SHARE_BYTES], group_commitment[PL_POINT_BYTES];
     struct pl_span data, sharing; /* in `bytes` */
     size_t n;
     uint8_t bytes[];

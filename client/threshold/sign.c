@@ -110,6 +110,15 @@ static void blame_commitments(struct joint *j, struct item *item)
     }
 }
 
+/* The group commitment as some signer has stated it. Vaults of earlier releases state none. */
+static const uint8_t *stated_commitment(const struct joint *j, const struct item *item)
+{
+    for (size_t m = 0; m < pl_joint_members(j); m++)
+        if ((item->signers & pl_bit(m)) && item->answer[m]->has_group_commitment)
+            return item->answer[m]->group_commitment;
+    return NULL;
+}
+
 static void aggregate(struct joint *j, struct item *item)
 {
     uint8_t commitments[PL_ITEM_ROOM], signature[PL_ED25519_SIG_BYTES];
@@ -124,7 +133,10 @@ static void aggregate(struct joint *j, struct item *item)
     for (size_t m = 0; m < pl_joint_members(j); m++)
         if ((item->signers & pl_bit(m)) && item->answer[m]->has_share)
             shares[item->answer[m]->number - 1] = PL_ARR(item->answer[m]->share);
-    const pl_err e = pl_frost_aggregate(signature, &wrong, &key, &request, shares);
+    const uint8_t *stated = stated_commitment(j, item);
+    const pl_err e = stated && pl_frost_combine(signature, stated, &key, &request, shares)
+                         ? PL_OK
+                         : pl_frost_aggregate(signature, &wrong, &key, &request, shares);
     for (size_t m = 0; m < pl_joint_members(j); m++)
         if ((item->signers & pl_bit(m)) && (wrong & pl_member(item->answer[m]->number)))
             faulty |= pl_bit(m);

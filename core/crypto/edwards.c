@@ -127,21 +127,67 @@ bool pl_point_eq(const struct pl_point *a, const struct pl_point *b)
 
 bool pl_point_is_identity(const struct pl_point *p) { return pl_point_eq(p, &PL_POINT_IDENTITY); }
 
-pl_err pl_edwards_self_test(bool *library_flawed)
+pl_err pl_point_read_sum(struct pl_point *out, const uint8_t a[static PL_POINT_BYTES],
+                         const struct pl_scalar *s, const uint8_t b[static PL_POINT_BYTES],
+                         enum pl_point_check check)
+{
+    struct pl_point p;
+    if (check == PL_POINT_CHECK_LIBRARY) { /* the multiplication checks b */
+        PL_REQUIRE(crypto_core_ed25519_is_valid_point(a) == 1, GROUP_ELEMENT);
+    } else {
+        PL_TRY(pl_point_read(&p, a));
+        PL_TRY(pl_point_read(&p, b));
+    }
+    PL_REQUIRE(crypto_scalarmult_ed25519_noclamp(p.bytes, s->bytes, b) == 0, GROUP_ELEMENT);
+    PL_REQUIRE(crypto_core_ed25519_add(out->bytes, a, p.bytes) == 0, GROUP_ELEMENT);
+    return PL_OK;
+}
+
+/* Tries an invalid encoding with either sign bit, and sets *flawed if libsodium accepts one. */
+static pl_err probe(bool *flawed, struct pl_point invalid)
+{
+    const struct pl_scalar one = pl_scalar_of(1);
+    struct pl_point ignored;
+    for (unsigned sign = 0; sign < 2; sign++) {
+        PL_REQUIRE(pl_point_read(&ignored, invalid.bytes) != PL_OK, CRYPTO_INIT);
+        if (crypto_core_ed25519_is_valid_point(invalid.bytes) != 0 ||
+            crypto_scalarmult_ed25519_noclamp(ignored.bytes, one.bytes, invalid.bytes) == 0)
+            *flawed = true;
+        invalid.bytes[PL_POINT_BYTES - 1] ^= 0x80;
+    }
+    return PL_OK;
+}
+
+/* The 19 values of y from 2^255 - 19 upwards. */
+static pl_err probe_unreduced(bool *flawed)
+{
+    struct pl_point p;
+    memset(&p, 0xff, sizeof(p));
+    for (; p.bytes[0] >= 0xed; p.bytes[0]--)
+        PL_TRY(probe(flawed, p));
+    return PL_OK;
+}
+
+pl_err pl_edwards_self_test(enum pl_point_check *out)
 {
     static const uint8_t order_8[PL_POINT_BYTES] = {0x26, 0xe8, 0x95, 0x8f, 0xc2, 0xb2, 0x27, 0xb0,
                                                     0x45, 0xc3, 0xf4, 0x89, 0xf2, 0xef, 0x98, 0xf0,
                                                     0xd5, 0xdf, 0xac, 0x05, 0xd3, 0xc6, 0x33, 0x39,
                                                     0xb1, 0x38, 0x02, 0x88, 0x6d, 0x53, 0xfc, 0x05};
     const struct pl_scalar one = pl_scalar_of(1);
-    struct pl_point sum, ignored;
-    *library_flawed = false;
-    pl_point_base(&sum, &one);
+    struct pl_point mixed, small = PL_POINT_IDENTITY;
+    bool flawed = false;
+    *out = PL_POINT_CHECK_OWN;
+    pl_point_base(&mixed, &one);
     for (unsigned i = 1; i <= 8; i++) { /* the eighth sum is the base point again */
-        PL_REQUIRE(crypto_core_ed25519_add(sum.bytes, sum.bytes, order_8) == 0, CRYPTO_INIT);
-        PL_REQUIRE((pl_point_read(&ignored, sum.bytes) == PL_OK) == (i == 8), CRYPTO_INIT);
-        if (i < 8 && crypto_core_ed25519_is_valid_point(sum.bytes))
-            *library_flawed = true;
+        PL_REQUIRE(crypto_core_ed25519_add(mixed.bytes, mixed.bytes, order_8) == 0 &&
+                       crypto_core_ed25519_add(small.bytes, small.bytes, order_8) == 0,
+                   CRYPTO_INIT);
+        PL_TRY(i < 8 ? probe(&flawed, mixed) : PL_OK);
+        PL_TRY(probe(&flawed, small));
     }
+    PL_REQUIRE(pl_point_read(&mixed, mixed.bytes) == PL_OK, CRYPTO_INIT);
+    PL_TRY(probe_unreduced(&flawed));
+    *out = flawed ? PL_POINT_CHECK_OWN : PL_POINT_CHECK_LIBRARY;
     return PL_OK;
 }

@@ -1,7 +1,7 @@
 /* The prime-order group of Ed25519 and its scalars, by libsodium, in the encodings of RFC 8032.
  *
  * Only the functions here produce a pl_point or a pl_scalar, and bytes from outside enter only
- * through the two readers. The arithmetic therefore cannot fail. An output may be one of the
+ * through the readers. The arithmetic therefore cannot fail. An output may be one of the
  * inputs. Time does not depend on a scalar, except on whether it is zero. Safe from any thread. */
 #ifndef PL_CRYPTO_EDWARDS_H
 #define PL_CRYPTO_EDWARDS_H
@@ -49,9 +49,21 @@ void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct p
 bool pl_point_eq(const struct pl_point *a, const struct pl_point *b);
 bool pl_point_is_identity(const struct pl_point *p);
 
-/* For the start of a process: CRYPTO_INIT unless pl_point_read() accepts the base point and refuses
- * its sum with each point of small order. `library_flawed` tells whether libsodium's own check
- * accepts one of those sums (CVE-2025-69277); pl_point_read() does not depend on that check. */
-PL_CHECKED pl_err pl_edwards_self_test(bool *library_flawed);
+/* Who checks that a point has order L. libsodium's own check is faster, but some of its releases
+ * accept points of mixed order (CVE-2025-69277). Only pl_edwards_self_test() may choose it. */
+enum pl_point_check { PL_POINT_CHECK_OWN = 0, PL_POINT_CHECK_LIBRARY };
+
+/* Computes a + s * b for two encoded public points, where s is not zero. GROUP_ELEMENT unless
+ * pl_point_read() would accept both points. */
+PL_CHECKED pl_err pl_point_read_sum(struct pl_point *out, const uint8_t a[static PL_POINT_BYTES],
+                                    const struct pl_scalar *s,
+                                    const uint8_t b[static PL_POINT_BYTES],
+                                    enum pl_point_check check);
+
+/* For the start of a process. It tries seven points of mixed order, the eight points of small order
+ * and every non-canonical encoding. Returns CRYPTO_INIT unless pl_point_read() refuses them all and
+ * accepts the base point. *out is PL_POINT_CHECK_LIBRARY only if both libsodium's check of a point
+ * and its multiplication refuse them all too. */
+PL_CHECKED pl_err pl_edwards_self_test(enum pl_point_check *out);
 
 #endif

@@ -3,7 +3,6 @@
  * checks that it did. */
 #include "threshold/dealing.h"
 #include "threshold/internal.h"
-#include "threshold/schnorr.h"
 
 #include <string.h>
 
@@ -257,28 +256,4 @@ pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d, pl_member_s
     if (e != PL_OK)
         pl_wipe(out, sizeof(*out));
     return e;
-}
-
-pl_err pl_dkg_certify(uint8_t out[static PL_DKG_SIGNATURE_BYTES], const struct pl_dkg *d,
-                      const struct pl_scalar *secret, const struct pl_threshold_share *share)
-{
-    PL_CLEAR_STACK_ON_RETURN;
-    PL_REQUIRE(d->transcript_bytes, DKG_TRANSCRIPT);
-    PL_REQUIRE(share->member == find_self(d->member_key, pl_members_all(d->n), secret) &&
-                   pl_share_matches(&d->key, share),
-               THRESHOLD_SHARE);
-    pl_schnorr_sign(out, secret, transcript(d));
-    return PL_OK;
-}
-
-pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_member_set *faulty, const struct pl_dkg *d,
-                     const struct pl_span signatures[static PL_MEMBERS_MAX])
-{
-    *faulty = 0;
-    PL_REQUIRE(d->transcript_bytes, DKG_TRANSCRIPT);
-    for (unsigned i = 1; i <= d->n; i++)
-        if (!pl_schnorr_verify(&d->member_key[i - 1], transcript(d), signatures[i - 1]))
-            return blame(faulty, i, PL_FAIL(DKG_CERTIFICATE));
-    *out = d->key;
-    return PL_OK;
 }

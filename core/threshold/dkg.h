@@ -4,10 +4,12 @@
  *   1. Each participant makes a key for this ceremony, and signs the public half with its identity.
  *   2. Each verifies the others' signatures, and calls pl_dkg_start() with the approved terms.
  *   3. Each dealer calls pl_dkg_deal(), and the relay hands all dealings to everyone.
- *   4. Each member calls pl_dkg_receive(), makes its share durable, and calls pl_dkg_certify().
- *      Anyone else calls pl_dkg_review().
- *   5. Everyone calls pl_dkg_finish(). Only after it succeeds may new shares be used, or old ones
- *      erased. Wipe the ceremony key then, or on abort: it decrypts the member's new share.
+ *   4. Each member calls pl_dkg_receive() and makes its share durable. Anyone else calls
+ *      pl_dkg_review().
+ *   5. Each member certifies what it has seen. Vaults do that with their attestation keys, in place
+ *      of the specification's last round. Only when all have certified the same may new shares be
+ *      used, or old ones erased. Wipe the ceremony key then, or on abort: it decrypts the member's
+ *      new share.
  *
  * In a generation, the members are the dealers. In a reshare, which keeps the public key, the
  * dealers are members of the old sharing and go by their old numbers. One vault may have both
@@ -22,7 +24,6 @@
 #include "threshold/threshold.h"
 
 enum {
-    PL_DKG_SIGNATURE_BYTES = 64,
     PL_DKG_PAYLOAD_MAX = 512,
     PL_DKG_EXTENSION_MAX = 64,
     PL_DKG_TRANSCRIPT_MAX =
@@ -103,17 +104,5 @@ PL_CHECKED pl_err pl_dkg_review(struct pl_dkg *d, pl_member_set *faulty,
 PL_CHECKED pl_err pl_dkg_receive(struct pl_dkg_received *out, struct pl_dkg *d,
                                  pl_member_set *faulty, const struct pl_scalar *secret,
                                  const struct pl_dkg_dealings *in);
-
-/* Signs the transcript. DKG_TRANSCRIPT if there is none, THRESHOLD_SHARE unless `share` is the new
- * share of the member whose ceremony key is `secret`. */
-PL_CHECKED pl_err pl_dkg_certify(uint8_t out[static PL_DKG_SIGNATURE_BYTES], const struct pl_dkg *d,
-                                 const struct pl_scalar *secret,
-                                 const struct pl_threshold_share *share);
-
-/* Returns the new key if all n members signed this transcript; otherwise DKG_CERTIFICATE or
- * DKG_TRANSCRIPT. The terms, dealings and signatures let anyone repeat this check later. */
-PL_CHECKED pl_err pl_dkg_finish(struct pl_threshold_key *out, pl_member_set *faulty,
-                                const struct pl_dkg *d,
-                                const struct pl_span signatures[static PL_MEMBERS_MAX]);
 
 #endif

@@ -39,17 +39,12 @@ void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share
     out->unused = true;
 }
 
-static pl_err read_commitment(struct pl_point *hiding, struct pl_point *binding, const uint8_t *in)
-{
-    PL_TRY(pl_point_read(hiding, in));
-    return pl_point_read(binding, in + PL_POINT_BYTES);
-}
-
 pl_err pl_frost_check_commitment(struct pl_span commitment)
 {
     struct pl_point hiding, binding;
     PL_REQUIRE(commitment.n == PL_FROST_COMMITMENT_BYTES, GROUP_ELEMENT);
-    return read_commitment(&hiding, &binding, commitment.p);
+    PL_TRY(pl_point_read(&hiding, commitment.p));
+    return pl_point_read(&binding, commitment.p + PL_POINT_BYTES);
 }
 
 void pl_frost_take_nonce(struct pl_frost_nonce *to, struct pl_frost_nonce *from)
@@ -82,9 +77,9 @@ static pl_err list_commitments(struct round *round, uint8_t hash[static PL_SHA51
 
 /* A signer knows the nonces of its own commitment, so it needs to check neither point, and one
  * multiplication of the base point gives their weighted sum. */
-static pl_err contribute(struct signer *s, const struct pl_frost_nonce *own)
+static pl_err contribute(struct signer *s, const struct pl_frost_nonce *own,
+                         enum pl_point_check check)
 {
-    struct pl_point hiding, binding;
     if (own && memcmp(s->commitment, own->commitment, PL_FROST_COMMITMENT_BYTES) == 0) {
         PL_SECRET_SCALAR(sum);
         pl_scalar_mul(&sum, &own->binding, &s->binding_factor);
@@ -92,19 +87,18 @@ static pl_err contribute(struct signer *s, const struct pl_frost_nonce *own)
         pl_point_base(&s->contribution, &sum);
         return PL_OK;
     }
-    PL_TRY(read_commitment(&hiding, &binding, s->commitment));
-    pl_point_mul(&s->contribution, &s->binding_factor, &binding);
-    pl_point_add(&s->contribution, &s->contribution, &hiding);
-    return PL_OK;
+    return pl_point_read_sum(&s->contribution, s->commitment, &s->binding_factor,
+                             s->commitment + PL_POINT_BYTES, check);
 }
 
 /* Sections 4.4 to 4.6. The coordinator has no `own` nonce. */
 static pl_err derive_round(struct round *round, const struct pl_threshold_key *key,
-                           const struct pl_frost_request *request, const struct pl_frost_nonce *own)
+                           const struct pl_frost_request *request, const struct pl_frost_nonce *own,
+                           enum pl_point_check check)
 {
     const struct pl_span public_key = PL_ARR(key->commitment[0].bytes);
     uint8_t list_hash[PL_SHA512_BYTES], message_hash[PL_SHA512_BYTES];
-    *round = (struct round){.group_commitment = PL_POINT_IDENTITY};
+    *round = (struct round){0};
     PL_TRY(list_commitments(round, list_hash, key, request));
     pl_edwards_hash(message_hash, PL_PARTS(DOMAIN("msg"), request->message));
     PL_EACH_MEMBER(i, request->signers) {
@@ -112,8 +106,11 @@ static pl_err derive_round(struct round *round, const struct pl_threshold_key *k
         struct signer *s = &round->signer[i - 1];
         pl_scalar_hash(&s->binding_factor, PL_PARTS(DOMAIN("rho"), public_key, PL_ARR(message_hash),
                                                     PL_ARR(list_hash), PL_ARR(identifier.bytes)));
-        PL_TRY(contribute(s, own));
-        pl_point_add(&round->group_commitment, &round->group_commitment, &s->contribution);
+        PL_TRY(contribute(s, own, check));
+        if (i == pl_members_next(request->signers, 0))
+            round->group_commitment = s->contribution;
+        else
+            pl_point_add(&round->group_commitment, &round->group_commitment, &s->contribution);
     }
     PL_REQUIRE(!pl_point_is_identity(&round->group_commitment), GROUP_ELEMENT);
     pl_scalar_hash(&round->challenge,
@@ -131,9 +128,9 @@ static void share_weight(struct pl_scalar *out, const struct round *round, pl_me
 
 static void wipe_nonce(struct pl_frost_nonce *nonce) { pl_wipe(nonce, sizeof(*nonce)); }
 
-pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_nonce *nonce,
+pl_err pl_frost_sign(struct pl_frost_answer *out, struct pl_frost_nonce *nonce,
                      const struct pl_threshold_key *key, const struct pl_threshold_share *share,
-                     const struct pl_frost_request *request)
+                     const struct pl_frost_request *request, enum pl_point_check check)
 {
     PL_CLEAR_STACK_ON_RETURN;
     struct pl_frost_nonce taken PL_CLEANUP(wipe_nonce);
@@ -141,10 +138,10 @@ pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_n
     PL_SECRET_SCALAR(z);
     PL_SECRET_SCALAR(term);
     pl_frost_take_nonce(&taken, nonce);
-    pl_wipe(out, PL_FROST_SHARE_BYTES);
+    pl_wipe(out, sizeof(*out));
     PL_REQUIRE(taken.unused, THRESHOLD_NONCE);
     PL_ASSERT(share->member >= 1 && share->member <= key->n);
-    PL_TRY(derive_round(&round, key, request, &taken));
+    PL_TRY(derive_round(&round, key, request, &taken, check));
     const struct signer *own = &round.signer[share->member - 1];
     PL_REQUIRE(own->commitment &&
                    memcmp(own->commitment, taken.commitment, PL_FROST_COMMITMENT_BYTES) == 0,
@@ -155,7 +152,8 @@ pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_n
     pl_scalar_mul(&term, &taken.binding, &own->binding_factor);
     pl_scalar_add(&z, &z, &term);
     pl_scalar_add(&z, &z, &taken.hiding);
-    memcpy(out, z.bytes, PL_FROST_SHARE_BYTES);
+    memcpy(out->share, z.bytes, sizeof(out->share));
+    memcpy(out->group_commitment, round.group_commitment.bytes, sizeof(out->group_commitment));
     return PL_OK;
 }
 
@@ -180,25 +178,34 @@ static bool answer_verifies(const struct round *round, const struct pl_threshold
     return pl_point_eq(&actual, &expected);
 }
 
+bool pl_frost_combine(uint8_t out[static PL_ED25519_SIG_BYTES],
+                      const uint8_t group_commitment[static PL_POINT_BYTES],
+                      const struct pl_threshold_key *key, const struct pl_frost_request *request,
+                      const struct pl_span answers[static PL_MEMBERS_MAX])
+{
+    struct pl_scalar sum = {{0}}, z;
+    PL_EACH_MEMBER(i, request->signers)
+        if (read_answer(&z, answers[i - 1]))
+            pl_scalar_add(&sum, &sum, &z);
+    memcpy(out, group_commitment, PL_POINT_BYTES);
+    memcpy(out + PL_POINT_BYTES, sum.bytes, PL_SCALAR_BYTES);
+    if (pl_ed25519_verify(key->commitment[0].bytes, request->message, out) == PL_OK)
+        return true;
+    pl_wipe(out, PL_ED25519_SIG_BYTES);
+    return false;
+}
+
 pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES], pl_member_set *faulty,
                           const struct pl_threshold_key *key,
                           const struct pl_frost_request *request,
                           const struct pl_span answers[static PL_MEMBERS_MAX])
 {
     struct round round;
-    struct pl_scalar sum = {{0}}, z;
     *faulty = 0;
     pl_wipe(out, PL_ED25519_SIG_BYTES);
-    PL_TRY(derive_round(&round, key, request, NULL));
-    PL_EACH_MEMBER(i, request->signers)
-        if (read_answer(&z, answers[i - 1]))
-            pl_scalar_add(&sum, &sum, &z);
-    memcpy(out, round.group_commitment.bytes, PL_POINT_BYTES);
-    memcpy(out + PL_POINT_BYTES, sum.bytes, PL_SCALAR_BYTES);
-    if (pl_ed25519_verify(key->commitment[0].bytes, request->message, out) == PL_OK)
+    PL_TRY(derive_round(&round, key, request, NULL, PL_POINT_CHECK_OWN));
+    if (pl_frost_combine(out, round.group_commitment.bytes, key, request, answers))
         return PL_OK;
-
-    pl_wipe(out, PL_ED25519_SIG_BYTES);
     PL_EACH_MEMBER(i, request->signers)
         if (!answer_verifies(&round, key, request->signers, i, answers[i - 1]))
             *faulty |= pl_member(i);

@@ -24,6 +24,12 @@ struct pl_frost_request {
     struct pl_span message;
 };
 
+/* What a signer returns in round two. */
+struct pl_frost_answer {
+    uint8_t share[PL_FROST_SHARE_BYTES];
+    uint8_t group_commitment[PL_POINT_BYTES]; /* for pl_frost_combine() */
+};
+
 /* Round one (section 5.1). */
 void pl_frost_commit(struct pl_frost_nonce *out, const struct pl_threshold_share *share,
                      const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
@@ -39,12 +45,21 @@ void pl_frost_take_nonce(struct pl_frost_nonce *to, struct pl_frost_nonce *from)
 /* Round two (section 5.2). Wipes the nonce, also on failure. THRESHOLD_NONCE if it was spent;
  * GROUP_ELEMENT for an invalid commitment; THRESHOLD_SIGNERS unless the request lists at least k
  * members of the key, among them this member with this nonce's commitment. */
-PL_CHECKED pl_err pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES],
-                                struct pl_frost_nonce *nonce, const struct pl_threshold_key *key,
+PL_CHECKED pl_err pl_frost_sign(struct pl_frost_answer *out, struct pl_frost_nonce *nonce,
+                                const struct pl_threshold_key *key,
                                 const struct pl_threshold_share *share,
-                                const struct pl_frost_request *request);
+                                const struct pl_frost_request *request, enum pl_point_check check);
 
-/* Aggregates the signers' answers (section 5.3), and returns only a signature that verifies.
+/* A cheap attempt at the signature: adds the signature shares, and takes the group commitment from
+ * a signer instead of computing it. Returns whether the result verifies; if not, `out` is zero.
+ * That says nothing about who is wrong, so call pl_frost_aggregate() next. */
+PL_CHECKED bool pl_frost_combine(uint8_t out[static PL_ED25519_SIG_BYTES],
+                                 const uint8_t group_commitment[static PL_POINT_BYTES],
+                                 const struct pl_threshold_key *key,
+                                 const struct pl_frost_request *request,
+                                 const struct pl_span answers[static PL_MEMBERS_MAX]);
+
+/* Aggregates the signature shares (section 5.3), and returns only a signature that verifies.
  * Otherwise it verifies each answer (section 5.4) and returns THRESHOLD_PART, with the senders of
  * the wrong ones in `faulty`. An invalid request fails as in pl_frost_sign(). */
 PL_CHECKED pl_err pl_frost_aggregate(uint8_t out[static PL_ED25519_SIG_BYTES],

@@ -21,6 +21,7 @@
 
 #include "attest/identity.h"
 #include "key/type.h"
+#include "crypto/edwards.h"
 #include "ledger/ledger.h"
 #include "policy/statement.h"
 #include "policy/config.h"
@@ -311,6 +312,7 @@ struct pl_env {
     /* See vault/confirm.h. Both may be NULL. The key is 32 random bytes that are never stored. */
     const uint8_t *stamp_key;
     const struct pl_confirmation *confirmation;
+    enum pl_point_check point_check; /* from pl_edwards_self_test(), or zero */
 };
 
 struct pl_turn; /* one request on its way; about 32 KiB of plain heap, reusable */

@@ -735,6 +735,7 @@ static pl_err on_start(void *arg, struct pl_worker *pw, void **out)
                              .keys = vd->keys,
                              .self = &vd->self,
                              .stamp_key = vd->stamp_key,
+                             .point_check = vd->point_check,
                              .vendor = pl_span_str(vendor_of(pl_tee_self(vd->tee)->tee)),
                              .host_readable = pl_tee_self(vd->tee)->host_readable,
                              .vault_claims = peers_vault_claims,

@@ -555,8 +555,7 @@ pl_err vaultd_start(struct vaultd *vd)
     struct pl_store_report report = {0};
     vd->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pl_err e = vd->wake_fd >= 0 ? pl_crypto_new(&vd->crypto) : PL_FAIL(DAEMON_START);
-    bool library_flawed; /* which the vault's own check of points makes up for */
-    e = e == PL_OK ? pl_edwards_self_test(&library_flawed) : e;
+    e = e == PL_OK ? pl_edwards_self_test(&vd->point_check) : e;
     if (e != PL_OK)
         return fail("start", NULL, e);
     PL_TRY(open_tee(vd));

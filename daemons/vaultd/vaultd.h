@@ -195,6 +195,7 @@ struct vaultd {
     struct pl_vault_keys *keys; /* in locked memory, as is root */
     struct pl_vault_root *root;
     struct pl_vault_self self;
+    enum pl_point_check point_check;
     struct pl_wr key_list;
     struct pl_crypto *crypto;     /* the main thread's */
     struct pl_tee_device *tee;    /* under tee_mutex, once there are threads */

@@ -53,7 +53,8 @@ static bool deal(void)
 TEST(dealing_and_signing)
 {
     struct pl_frost_nonce nonce[2];
-    uint8_t commitments[2][PL_FROST_COMMITMENT_BYTES], answer[PL_FROST_SHARE_BYTES];
+    uint8_t commitments[2][PL_FROST_COMMITMENT_BYTES];
+    struct pl_frost_answer answer;
     const struct pl_frost_request request = {0x3, PL_ARR(commitments), PL_LIT("message")};
     CT_BEGIN();
     NEED(deal());
@@ -62,9 +63,9 @@ TEST(dealing_and_signing)
         memcpy(commitments[i], nonce[i].commitment, sizeof(commitments[i]));
     }
     CHECK(ct_is_secret(&nonce[0].hiding, PL_SCALAR_BYTES));
-    CHECK_OK(pl_frost_sign(answer, &nonce[0], &key, &share[0], &request));
+    CHECK_OK(pl_frost_sign(&answer, &nonce[0], &key, &share[0], &request, PL_POINT_CHECK_LIBRARY));
     CT_END();
-    CHECK(ct_is_secret(answer, sizeof(answer)));
+    CHECK(ct_is_secret(answer.share, sizeof(answer.share)));
 }
 
 /* A generation runs a subset of this code. */
@@ -76,7 +77,7 @@ TEST(a_reshare)
         .session = PL_LIT("one"), .k = 2, .n = 2, .payload_bytes = 32, .old = &key, .dealers = 0x3};
     struct pl_dkg_dealings dealings = {0};
     struct pl_scalar secret[2];
-    uint8_t bytes[2][512], signature[PL_DKG_SIGNATURE_BYTES];
+    uint8_t bytes[2][512];
     pl_member_set faulty;
     CT_BEGIN();
     NEED(deal());
@@ -94,7 +95,6 @@ TEST(a_reshare)
         dealings.dealing[i] = pl_wr_span(&w);
     }
     CHECK_OK(pl_dkg_receive(&got, &d, &faulty, &secret[0], &dealings));
-    CHECK_OK(pl_dkg_certify(signature, &d, &secret[0], &got.share));
     CT_END();
     CHECK(ct_is_secret(&got.share.secret, PL_SCALAR_BYTES) && ct_is_secret(got.payload[1], 32));
 }

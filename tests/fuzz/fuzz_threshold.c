@@ -12,12 +12,14 @@ static struct pl_threshold_share share[3];
 static struct pl_frost_nonce first_nonce;
 static struct pl_dkg ceremony;
 static struct pl_scalar secret[2];
+static enum pl_point_check point_check;
 
 static void set_up(void)
 {
     struct pl_dkg_terms terms = {.session = PL_LIT("fuzz"), .k = 2, .n = 2, .payload_bytes = 1};
     uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES] = {0};
     FUZZ_CHECK(pl_threshold_deal(&key, share, 2, 3, entropy, entropy) == PL_OK);
+    FUZZ_CHECK(pl_edwards_self_test(&point_check) == PL_OK);
     pl_frost_commit(&first_nonce, &share[0], entropy);
     for (uint8_t i = 0; i < 2; i++) {
         struct pl_point public_key;
@@ -45,12 +47,17 @@ static void sign(struct pl_span in)
     struct pl_rd r = pl_rd(in);
     struct pl_frost_request request = {.signers = pl_rd_be32(&r), .message = PL_LIT("fuzz")};
     struct pl_frost_nonce nonce = first_nonce;
-    uint8_t answer[PL_FROST_SHARE_BYTES], signature[PL_ED25519_SIG_BYTES];
-    const struct pl_span answers[PL_MEMBERS_MAX] = {PL_ARR(answer)};
+    struct pl_frost_answer answer, quick;
+    uint8_t signature[PL_ED25519_SIG_BYTES];
+    const struct pl_span answers[PL_MEMBERS_MAX] = {PL_ARR(answer.share)};
     pl_member_set faulty;
     request.commitments = pl_rd_bytes(&r, pl_rd_left(&r));
-    const pl_err e = pl_frost_sign(answer, &nonce, &key, &share[0], &request);
+    const pl_err e = pl_frost_sign(&answer, &nonce, &key, &share[0], &request, PL_POINT_CHECK_OWN);
     FUZZ_CHECK(!nonce.unused);
+    nonce = first_nonce;
+    FUZZ_CHECK(pl_err_code(pl_frost_sign(&quick, &nonce, &key, &share[0], &request, point_check)) ==
+               pl_err_code(e));
+    FUZZ_CHECK(memcmp(&quick, &answer, sizeof(answer)) == 0);
     if (e != PL_OK)
         return;
     FUZZ_CHECK(memcmp(request.commitments.p, first_nonce.commitment, PL_FROST_COMMITMENT_BYTES) ==

@@ -61,14 +61,14 @@ pl_err __wrap_pl_api_write(enum pl_api_msg kind, struct pl_wr *w, const void *m)
 
 __typeof__(pl_frost_sign) __real_pl_frost_sign, __wrap_pl_frost_sign;
 
-pl_err __wrap_pl_frost_sign(uint8_t out[static PL_FROST_SHARE_BYTES], struct pl_frost_nonce *nonce,
+pl_err __wrap_pl_frost_sign(struct pl_frost_answer *out, struct pl_frost_nonce *nonce,
                             const struct pl_threshold_key *key,
                             const struct pl_threshold_share *share,
-                            const struct pl_frost_request *request)
+                            const struct pl_frost_request *request, enum pl_point_check check)
 {
-    PL_TRY(__real_pl_frost_sign(out, nonce, key, share, request));
+    PL_TRY(__real_pl_frost_sign(out, nonce, key, share, request, check));
     if (corrupts_results())
-        out[0] ^= 1;
+        out->share[0] ^= 1;
     return PL_OK;
 }
 

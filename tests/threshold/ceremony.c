@@ -42,9 +42,9 @@ void signing_commit(struct signing *s, const struct group *g, pl_member_set sign
 pl_err signing_answer(struct signing *s, const struct group *g)
 {
     PL_EACH_MEMBER(i, s->request.signers) {
-        PL_TRY(pl_frost_sign(s->answer[i - 1], &s->nonce[i - 1], &g->key, &g->share[i - 1],
-                             &s->request));
-        s->answers[i - 1] = PL_ARR(s->answer[i - 1]);
+        PL_TRY(pl_frost_sign(&s->answer[i - 1], &s->nonce[i - 1], &g->key, &g->share[i - 1],
+                             &s->request, s->check));
+        s->answers[i - 1] = PL_ARR(s->answer[i - 1].share);
     }
     return PL_OK;
 }
@@ -126,11 +126,39 @@ pl_err ceremony_complete(struct ceremony *c, struct group *out)
     for (unsigned i = 0; i < c->terms.n; i++) {
         view = c->started;
         PL_TRY(pl_dkg_receive(&got, &view, &faulty, &c->member_secret[i], &c->dealings));
-        PL_TRY(pl_dkg_certify(c->signature[i], &view, &c->member_secret[i], &got.share));
+        PL_TRY(cocktail_certify(c->signature[i], &view, &c->member_secret[i], &got.share));
         c->signatures[i] = PL_ARR(c->signature[i]);
         out->share[i] = got.share;
     }
     view = c->started;
     PL_TRY(pl_dkg_review(&view, &faulty, &c->dealings));
-    return pl_dkg_finish(&out->key, &faulty, &view, c->signatures);
+    return cocktail_finish(&out->key, &faulty, &view, c->signatures);
+}
+
+pl_err cocktail_certify(uint8_t out[static PL_SCHNORR_BYTES], const struct pl_dkg *d,
+                        const struct pl_scalar *secret, const struct pl_threshold_share *share)
+{
+    struct pl_point own;
+    pl_point_base(&own, secret);
+    PL_REQUIRE(d->transcript_bytes, DKG_TRANSCRIPT);
+    PL_REQUIRE(pl_share_matches(&d->key, share) &&
+                   pl_point_eq(&own, &d->member_key[share->member - 1]),
+               THRESHOLD_SHARE);
+    pl_schnorr_sign(out, secret, pl_span(d->transcript, d->transcript_bytes));
+    return PL_OK;
+}
+
+pl_err cocktail_finish(struct pl_threshold_key *out, pl_member_set *faulty, const struct pl_dkg *d,
+                       const struct pl_span signatures[static PL_MEMBERS_MAX])
+{
+    *faulty = 0;
+    PL_REQUIRE(d->transcript_bytes, DKG_TRANSCRIPT);
+    for (unsigned i = 1; i <= d->n; i++)
+        if (!pl_schnorr_verify(&d->member_key[i - 1], pl_span(d->transcript, d->transcript_bytes),
+                               signatures[i - 1])) {
+            *faulty = pl_member(i);
+            return PL_FAIL(DKG_CERTIFICATE);
+        }
+    *out = d->key;
+    return PL_OK;
 }

@@ -7,6 +7,7 @@
 #include "threshold/dkg.h"
 #include "threshold/frost.h"
 #include "threshold/internal.h"
+#include "threshold/schnorr.h"
 
 struct group {
     struct pl_threshold_key key;
@@ -17,7 +18,8 @@ struct signing {
     struct pl_frost_nonce nonce[PL_MEMBERS_MAX];
     uint8_t commitments[PL_MEMBERS_MAX * PL_FROST_COMMITMENT_BYTES];
     struct pl_frost_request request;
-    uint8_t answer[PL_MEMBERS_MAX][PL_FROST_SHARE_BYTES];
+    enum pl_point_check check;
+    struct pl_frost_answer answer[PL_MEMBERS_MAX];
     struct pl_span answers[PL_MEMBERS_MAX];
 };
 
@@ -29,7 +31,7 @@ struct ceremony {
     struct pl_dkg started; /* the view of a participant that has seen no dealing */
     uint8_t dealing[PL_MEMBERS_MAX][2048];
     struct pl_dkg_dealings dealings;
-    uint8_t signature[PL_MEMBERS_MAX][PL_DKG_SIGNATURE_BYTES];
+    uint8_t signature[PL_MEMBERS_MAX][PL_SCHNORR_BYTES];
     struct pl_span signatures[PL_MEMBERS_MAX];
 };
 
@@ -53,5 +55,19 @@ void ceremony_forge(struct ceremony *c, unsigned dealer, const struct pl_dkg *vi
 pl_err ceremony_receive(const struct ceremony *c, unsigned member, pl_member_set *faulty);
 /* Every member receives and certifies, and an observer checks the certificate. */
 pl_err ceremony_complete(struct ceremony *c, struct group *out);
+
+/* The last round of COCKTAIL-DKG, which its published vectors cover and vaults do not use. */
+
+/* Signs the transcript. DKG_TRANSCRIPT if there is none, THRESHOLD_SHARE unless `share` is the new
+ * share of the member whose ceremony key is `secret`. */
+PL_CHECKED pl_err cocktail_certify(uint8_t out[static PL_SCHNORR_BYTES], const struct pl_dkg *d,
+                                   const struct pl_scalar *secret,
+                                   const struct pl_threshold_share *share);
+
+/* Returns the new key if all n members signed this transcript; otherwise DKG_CERTIFICATE or
+ * DKG_TRANSCRIPT. The terms, dealings and signatures let anyone repeat this check later. */
+PL_CHECKED pl_err cocktail_finish(struct pl_threshold_key *out, pl_member_set *faulty,
+                                  const struct pl_dkg *d,
+                                  const struct pl_span signatures[static PL_MEMBERS_MAX]);
 
 #endif

@@ -81,7 +81,7 @@ static void certify_vector(const json_t *v, unsigned i)
     CHECK_OK(pl_threshold_share_read(&g.share[i], &view.key, i + 1, hex(round2, "secret_share").p));
     pl_verification_share(&verification, &view.key, i + 1);
     CHECK_BYTES(PL_ARR(verification.bytes), hex(round2, "verification_share"));
-    CHECK_OK(pl_dkg_certify(c.signature[i], &view, &c.member_secret[i], &g.share[i]));
+    CHECK_OK(cocktail_certify(c.signature[i], &view, &c.member_secret[i], &g.share[i]));
     c.signatures[i] = PL_ARR(c.signature[i]);
     CHECK_BYTES(c.signatures[i], hex(item(round3, "signatures", i), "signature"));
 }
@@ -101,7 +101,7 @@ TEST(the_vectors_of_cocktail_dkg)
             certify_vector(v, i);
         pl_edwards_hash(hash, PL_PARTS(pl_span(view.transcript, view.transcript_bytes)));
         CHECK_BYTES(PL_ARR(hash), hex(json_object_get(v, "round3"), "transcript_hash"));
-        CHECK_OK(pl_dkg_finish(&g.key, &faulty, &view, c.signatures));
+        CHECK_OK(cocktail_finish(&g.key, &faulty, &view, c.signatures));
         CHECK_BYTES(PL_ARR(g.key.commitment[0].bytes), hex(v, "group_public_key"));
         CHECK_OK(group_sign(&g, pl_members_all(c.terms.k)));
     }
@@ -251,8 +251,8 @@ TEST(members_that_saw_different_dealings_do_not_finish)
     NEED(CHECK_OK(ceremony_complete(&c, &g)));
     ceremony_forge(&c, 3, &view, NULL); /* a second valid dealing, for member 1 only */
     CHECK_OK(pl_dkg_receive(&got, &view, &faulty, &c.member_secret[0], &c.dealings));
-    CHECK_OK(pl_dkg_certify(c.signature[0], &view, &c.member_secret[0], &got.share));
-    CHECK_ERR(pl_dkg_finish(&g.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
+    CHECK_OK(cocktail_certify(c.signature[0], &view, &c.member_secret[0], &got.share));
+    CHECK_ERR(cocktail_finish(&g.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
     CHECK(faulty == pl_member(2));
 }
 
@@ -271,17 +271,19 @@ TEST(a_member_accepts_one_transcript)
 
 TEST(a_certificate_needs_every_member_with_its_own_share)
 {
-    uint8_t signature[PL_DKG_SIGNATURE_BYTES];
+    uint8_t signature[PL_SCHNORR_BYTES];
     deal(2, 3);
     NEED(CHECK_OK(ceremony_complete(&c, &g)));
-    CHECK_ERR(pl_dkg_certify(signature, &view, &c.member_secret[0], &g.share[0]), DKG_TRANSCRIPT);
-    CHECK_ERR(pl_dkg_finish(&g.key, &faulty, &view, c.signatures), DKG_TRANSCRIPT);
+    CHECK_ERR(cocktail_certify(signature, &view, &c.member_secret[0], &g.share[0]), DKG_TRANSCRIPT);
+    CHECK_ERR(cocktail_finish(&g.key, &faulty, &view, c.signatures), DKG_TRANSCRIPT);
     CHECK_OK(pl_dkg_review(&view, &faulty, &c.dealings));
-    CHECK_ERR(pl_dkg_certify(signature, &view, &c.member_secret[0], &g.share[1]), THRESHOLD_SHARE);
+    CHECK_ERR(cocktail_certify(signature, &view, &c.member_secret[0], &g.share[1]),
+              THRESHOLD_SHARE);
     g.share[0].secret = g.share[1].secret;
-    CHECK_ERR(pl_dkg_certify(signature, &view, &c.member_secret[0], &g.share[0]), THRESHOLD_SHARE);
+    CHECK_ERR(cocktail_certify(signature, &view, &c.member_secret[0], &g.share[0]),
+              THRESHOLD_SHARE);
     c.signatures[2] = pl_span(NULL, 0);
-    CHECK_ERR(pl_dkg_finish(&g.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
+    CHECK_ERR(cocktail_finish(&g.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
     CHECK(faulty == pl_member(3));
 }
 

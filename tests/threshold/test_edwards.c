@@ -10,6 +10,8 @@
 #define BASE  "5866666666666666666666666666666666666666666666666666666666666666"
 
 static enum { INSTALLED, NO_SUBGROUP_CHECK, ALWAYS_NEGATES } library;
+/* One invalid encoding that the installed check, or the installed multiplication, lets pass. */
+static struct pl_span check_accepts, multiplication_accepts;
 
 int __real_crypto_core_ed25519_is_valid_point(const uint8_t *p);
 int __wrap_crypto_core_ed25519_is_valid_point(const uint8_t *p);
@@ -18,13 +20,14 @@ int __wrap_crypto_scalarmult_ed25519_noclamp(uint8_t *q, const uint8_t *n, const
 
 int __wrap_crypto_core_ed25519_is_valid_point(const uint8_t *p)
 {
-    return library != INSTALLED || __real_crypto_core_ed25519_is_valid_point(p);
+    return library != INSTALLED || pl_span_eq(check_accepts, pl_span(p, PL_POINT_BYTES)) ||
+           __real_crypto_core_ed25519_is_valid_point(p);
 }
 
 int __wrap_crypto_scalarmult_ed25519_noclamp(uint8_t *q, const uint8_t *n, const uint8_t *p)
 {
     struct pl_point product = PL_POINT_IDENTITY;
-    if (library == INSTALLED)
+    if (library == INSTALLED && !pl_span_eq(multiplication_accepts, pl_span(p, PL_POINT_BYTES)))
         return __real_crypto_scalarmult_ed25519_noclamp(q, n, p);
     if (library == ALWAYS_NEGATES)
         return crypto_core_ed25519_sub(q, product.bytes, p);
@@ -60,28 +63,52 @@ static void check_points(void)
 
 TEST(only_canonical_points_of_prime_order_are_read)
 {
-    bool flawed;
+    enum pl_point_check check;
     check_points();
-    CHECK_OK(pl_edwards_self_test(&flawed));
-    printf("# the installed libsodium %s the fix for CVE-2025-69277\n", flawed ? "lacks" : "has");
+    CHECK_OK(pl_edwards_self_test(&check));
+    printf("# the installed libsodium %s the fix for CVE-2025-69277\n",
+           check == PL_POINT_CHECK_OWN ? "lacks" : "has");
 }
 
 TEST(the_check_does_not_rely_on_that_of_libsodium)
 {
-    bool flawed;
+    enum pl_point_check check;
     library = NO_SUBGROUP_CHECK;
     check_points();
-    CHECK_OK(pl_edwards_self_test(&flawed));
-    CHECK(flawed);
+    CHECK_OK(pl_edwards_self_test(&check));
+    CHECK(check == PL_POINT_CHECK_OWN);
     library = INSTALLED;
 }
 
 TEST(the_self_test_fails_when_a_point_of_mixed_order_is_accepted)
 {
-    bool flawed;
+    enum pl_point_check check;
     library = ALWAYS_NEGATES;
-    CHECK_ERR(pl_edwards_self_test(&flawed), CRYPTO_INIT);
+    CHECK_ERR(pl_edwards_self_test(&check), CRYPTO_INIT);
     library = INSTALLED;
+}
+
+TEST(one_flaw_in_either_function_of_libsodium_keeps_the_own_check)
+{
+    static const char *const invalid[] = {
+        "9599999999999999999999999999999999999999999999999999999999999999", /* order 2L */
+        "26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc85", /* order 8 */
+        "ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff", /* x = -0 */
+        "f0ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f", /* y = p + 3 */
+    };
+    const struct pl_scalar one = pl_scalar_of(1);
+    struct pl_point base, sum;
+    enum pl_point_check check;
+    pl_point_base(&base, &one);
+    for (size_t i = 0; i < 2 * (sizeof(invalid) / sizeof(*invalid)); i++) {
+        struct pl_span *flaw = i % 2 ? &check_accepts : &multiplication_accepts;
+        *flaw = test_hex(invalid[i / 2]);
+        CHECK_OK(pl_edwards_self_test(&check));
+        CHECK(check == PL_POINT_CHECK_OWN);
+        CHECK_ERR(pl_point_read_sum(&sum, flaw->p, &one, base.bytes, check), GROUP_ELEMENT);
+        CHECK_ERR(pl_point_read_sum(&sum, base.bytes, &one, flaw->p, check), GROUP_ELEMENT);
+        *flaw = (struct pl_span){0};
+    }
 }
 
 TEST(only_reduced_scalars_are_read)

@@ -15,9 +15,10 @@ static pl_err aggregate(void)
 
 static pl_err first_member_signs(void)
 {
-    const pl_err e = pl_frost_sign(s.answer[0], &s.nonce[0], &g.key, &g.share[0], &s.request);
+    const pl_err e =
+        pl_frost_sign(&s.answer[0], &s.nonce[0], &g.key, &g.share[0], &s.request, s.check);
     CHECK(pl_span_zero(pl_span(&s.nonce[0], sizeof(s.nonce[0]))));
-    CHECK(pl_span_zero(PL_ARR(s.answer[0])) == (e != PL_OK));
+    CHECK(pl_span_zero(PL_ARR(s.answer[0].share)) == (e != PL_OK));
     return e;
 }
 
@@ -59,6 +60,7 @@ TEST(the_vector_of_rfc_9591)
     }
     s.request = (struct pl_frost_request){0x5, pl_wr_span(&w),
                                           hex(json_object_get(root, "inputs"), "message")};
+    CHECK_OK(pl_edwards_self_test(&s.check));
     CHECK_OK(signing_answer(&s, &g));
     CHECK_OK(aggregate());
     for (size_t i = 0; i < 2; i++)
@@ -175,12 +177,14 @@ TEST(a_commitment_outside_the_group_is_refused)
 {
     uint8_t *second = s.commitments + PL_FROST_COMMITMENT_BYTES;
     group_deal(&g, 2, 3);
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < 8; i++) {
         uint8_t *point = second + i % 2 * PL_POINT_BYTES;
         signing_commit(&s, &g, 0x3);
         CHECK_OK(pl_frost_check_commitment(pl_span(second, PL_FROST_COMMITMENT_BYTES)));
         CHECK_ERR(pl_frost_check_commitment(pl_span(second, PL_POINT_BYTES)), GROUP_ELEMENT);
-        if (i < 2)
+        if (i >= 4)
+            CHECK_OK(pl_edwards_self_test(&s.check));
+        if (i % 4 < 2)
             add_order_2(point);
         else
             memcpy(point, &PL_POINT_IDENTITY, PL_POINT_BYTES);
@@ -197,14 +201,44 @@ TEST(every_wrong_signature_share_is_named)
     signing_commit(&s, &g, 0x3d);
     NEED(CHECK_OK(signing_answer(&s, &g)));
     CHECK(aggregate() == PL_OK && faulty == 0);
-    s.answer[2][0] ^= 1;
+    s.answer[2].share[0] ^= 1;
     CHECK_ERR(aggregate(), THRESHOLD_PART);
     CHECK(faulty == pl_member(3) && pl_span_zero(PL_ARR(signature)));
-    s.answer[3][31] |= 0x80;
+    s.answer[3].share[31] |= 0x80;
     s.answers[4].n--;
-    memset(s.answer[5], 0, PL_FROST_SHARE_BYTES);
+    memset(s.answer[5].share, 0, PL_FROST_SHARE_BYTES);
     CHECK_ERR(aggregate(), THRESHOLD_PART);
     CHECK(faulty == 0x3c);
+}
+
+TEST(a_stated_group_commitment_gives_the_same_signature_or_none)
+{
+    uint8_t quick[PL_ED25519_SIG_BYTES];
+    group_deal(&g, 2, 3);
+    signing_commit(&s, &g, 0x5);
+    NEED(CHECK_OK(signing_answer(&s, &g)));
+    s.answer[0].group_commitment[31] ^= 0x80;
+    CHECK(!pl_frost_combine(quick, s.answer[0].group_commitment, &g.key, &s.request, s.answers));
+    CHECK(pl_span_zero(PL_ARR(quick)));
+    CHECK(aggregate() == PL_OK && faulty == 0);
+    CHECK(pl_frost_combine(quick, s.answer[2].group_commitment, &g.key, &s.request, s.answers));
+    CHECK_BYTES(PL_ARR(quick), PL_ARR(signature));
+    s.answer[0].share[0] ^= 1;
+    CHECK(!pl_frost_combine(quick, s.answer[2].group_commitment, &g.key, &s.request, s.answers));
+}
+
+TEST(the_weights_of_every_pair_of_members_match_an_inversion)
+{
+    PL_EACH_MEMBER(member, pl_members_all(PL_MEMBERS_MAX))
+        PL_EACH_MEMBER(other, ~pl_member(member)) {
+            const struct pl_scalar x = pl_scalar_of((uint8_t)other);
+            struct pl_scalar got, want = pl_scalar_of((uint8_t)member);
+            pl_scalar_sub(&want, &x, &want);
+            pl_scalar_invert(&want, &want);
+            pl_scalar_mul(&want, &want, &x);
+            pl_lagrange(&got, pl_member(member) | pl_member(other), member);
+            CHECK_BYTES(PL_ARR(got.bytes), PL_ARR(want.bytes));
+        }
 }
 
 TEST_MAIN()

@@ -125,7 +125,7 @@ TEST(an_old_member_gets_no_certificate_until_every_new_member_has_signed)
     view = c.started;
     CHECK_OK(pl_dkg_review(&view, &faulty, &c.dealings));
     c.signatures[3] = c.signatures[2];
-    CHECK_ERR(pl_dkg_finish(&next.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
+    CHECK_ERR(cocktail_finish(&next.key, &faulty, &view, c.signatures), DKG_CERTIFICATE);
     CHECK(faulty == pl_member(4));
 }
 

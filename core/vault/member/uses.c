@@ -77,6 +77,7 @@ struct signer {
     struct pl_threshold_key key;
     struct pl_threshold_share share;
     struct pl_frost_nonce nonce;
+    struct pl_frost_answer answer;
     uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
 };
 
@@ -111,9 +112,10 @@ static pl_err sign(struct use_run *u, const struct pl_api_use *item, struct pl_a
     out->has_data = true;
     if (!item->has_commitments)
         return commit(u, s, out);
-    uint8_t *answer = pl_use_output(u, &out->data, PL_FROST_SHARE_BYTES);
-    PL_REQUIRE(answer, NO_MEMORY);
-    return pl_frost_sign(answer, &s->nonce, &s->key, &s->share, &request);
+    out->has_ticket = true; /* clients of earlier releases would refuse a new member */
+    out->ticket = PL_ARR(s->answer.group_commitment);
+    out->data = PL_ARR(s->answer.share);
+    return pl_frost_sign(&s->answer, &s->nonce, &s->key, &s->share, &request, u->env->point_check);
 }
 
 const struct use_kind pl_use_sign_share = {

@@ -163,7 +163,7 @@ TEST(an_import_has_k_valid_commitments_and_shares_that_match)
 
 TEST(a_dealing_with_a_point_outside_the_group_is_refused)
 {
-    const size_t points[] = {0, PL_POINT_BYTES, 2 * PL_POINT_BYTES + PL_DKG_SIGNATURE_BYTES};
+    const size_t points[] = {0, PL_POINT_BYTES, 2 * PL_POINT_BYTES + PL_SCHNORR_BYTES};
     start();
     for (int reshares = 0; reshares < 2; reshares++) {
         struct relay r;
