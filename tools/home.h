@@ -87,7 +87,7 @@ PL_CHECKED pl_err tool_defaults_write(const struct tool_home *h, const struct to
  * code. */
 int tool_defaults_check(const struct tool *t, size_t vaults);
 /* Prints a line if new keys are threshold keys. */
-void tool_default_threshold_print(unsigned threshold);
+void tool_default_threshold_print(unsigned threshold, size_t vaults);
 
 PL_CHECKED pl_err tool_vault_of(struct tool_vault *out, const struct pl_place *place);
 /* pl_hsm_folder_vaults(), as text. */

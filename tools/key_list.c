@@ -72,6 +72,8 @@ static void name_json(struct pl_jw *j, const struct shown *s, size_t i)
         pl_jw_i64(j, row->margin);
         pl_jw_key(j, "name");
         pl_jw_text(j, row->name);
+        pl_jw_key(j, "whole");
+        pl_jw_bool(j, row->whole);
     }
     if (row && row->threshold) {
         pl_jw_key(j, "members");

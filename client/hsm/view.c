@@ -171,6 +171,12 @@ void pl_hsm_refresh_start(struct pl_hsm *hsm, bool urgent)
         hsm->refresher_busy = false;
 }
 
+bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm)
+{
+    const struct pl_roster *roster = pl_anchor_roster(hsm->anchor);
+    return roster && roster->m.threshold > 1 && pl_roster_has_annex(roster);
+}
+
 /* A caller's policy is never given more replicas than it states, since each counts its own quotas.
  */
 size_t pl_hsm_replicas_for(const struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec)

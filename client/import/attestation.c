@@ -2,6 +2,7 @@
  * a threshold key is one such chain for each member. */
 #include "client/import/offline.h"
 #include "policy/change.h"
+#include "client/inventory/vendors.h"
 #include "threshold/threshold.h"
 
 #include <stdlib.h>
@@ -510,6 +511,24 @@ static void report_members(struct pl_jw *j, const struct attestations *all)
     pl_jw_close(j, ']');
 }
 
+/* The file has no evidence of the team's other vaults, so their vendors stay unknown. */
+static void report_vendors(struct pl_jw *j, const struct attestations *all, struct pl_crypto *c,
+                           const struct pl_anchor *anchor)
+{
+    struct pl_vendors v = {.threshold = (unsigned)all->of->statement.threshold,
+                           .members = all->n,
+                           .to_open =
+                               pl_opened_by_peers(anchor, c, all->of->vault.self.operator_id)};
+    char text[PL_VENDORS_TEXT_SIZE];
+    v.vaults = v.to_open ? pl_anchor_roster(anchor)->m.vaults.n : 0;
+    PL_ASSERT(v.members <= PL_HSM_MEMBERS_MAX && v.vaults <= PL_VAULTS_MAX);
+    for (size_t i = 0; i < all->n; i++)
+        v.member[i] = v.vault[i] = pl_tee_vendor(all->of[i].vault.claims.tee);
+    pl_vendors_describe(text, &v);
+    pl_jw_key(j, "vendors");
+    pl_jw_text(j, text);
+}
+
 static pl_err report(struct pl_hsm_result **out, const struct attestations *all,
                      struct pl_crypto *c, const struct pl_anchor *anchor)
 {
@@ -524,10 +543,12 @@ static pl_err report(struct pl_hsm_result **out, const struct attestations *all,
         pl_jw_hex(&j, PL_ARR(anchor->owner_sha256));
     }
     report_key(&j, a);
-    if (all->joint)
+    if (all->joint) {
         report_members(&j, all);
-    else
+        report_vendors(&j, all, c, anchor);
+    } else {
         pl_report_offline_vault(&j, &a->vault);
+    }
     PL_TRY(pl_report_policy(&j, c, a->file.policy, a->statement.exportable,
                             anchor ? pl_anchor_roster(anchor) : NULL));
     pl_jw_close(&j, '}');

@@ -1,5 +1,5 @@
 /* From what the vaults said of a key's copies to whether each is present, current and ready. */
-#include "client/inventory/health.h"
+#include "client/inventory/vendors.h"
 #include "client/records/wanted.h"
 #include "client/split.h"
 #include "client/vault_list/list.h"
@@ -215,13 +215,7 @@ static void follow_refusals(struct pl_health_entry *e)
 static void check_threshold(struct pl_health *h, struct pl_health_entry *e)
 {
     const unsigned k = e->need.to_survive;
-    const struct pl_app *app = k > 2 ? pl_hsm_lock(h->hsm) : NULL;
-    unsigned enough = 0;
-    for (size_t i = 0; app && !enough && i < e->key.holders; i++)
-        if (e->copy[i].vault)
-            enough = pl_opened_by_peers(h->hsm->anchor, app->crypto, e->copy[i].vault->operator_id);
-    if (app)
-        pl_hsm_unlock(h->hsm, PL_OK);
+    const unsigned enough = k > 2 ? pl_health_opened_by_peers(h, e) : 0;
     if (enough && enough < k)
         pl_health_warn(
             h, e,
@@ -335,6 +329,7 @@ static void conclude_members(struct pl_health *h, struct pl_health_entry *e)
     unsigned described = 0;
     for (size_t i = 0; i < k->holders; i++)
         described += e->copy[i].share.described;
+    k->vendors = pl_health_vendors(h, e);
     k->repairable &= described >= k->threshold;
     if (k->margin < 0 && k->ready >= k->threshold)
         pl_health_warn(h, e, "it can still unwrap, but not wrap");

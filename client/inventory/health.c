@@ -117,7 +117,9 @@ pl_err pl_entry_new(struct pl_health_entry **out, struct pl_health *h, const cha
                                          .type = "",
                                          .custody = "",
                                          .operation = "",
-                                         .warning = ""};
+                                         .warning = "",
+                                         .vendors = "",
+                                         .prefers_threshold = pl_hsm_prefers_threshold(h->hsm)};
     pl_entry_set_kind(*out, PL_KIND_REPLICAS, 1, 1);
     return PL_OK;
 }
@@ -156,6 +158,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
     const size_t n = d->m.vaults.n;
     PL_TRY(pl_entry_new(out, h, d->m.name));
     struct pl_health_entry *e = *out;
+    e->key.whole = pl_kind_of(d->type, d->m.k) == PL_KIND_REPLICAS;
     e->copy = pl_health_alloc(h, n * sizeof(*e->copy));
     PL_REQUIRE(e->copy, NO_MEMORY);
     for (size_t i = 0; i < n; i++) {

@@ -42,6 +42,7 @@ struct pl_health_vault {
     unsigned witnesses, witnesses_needed;
     bool witnessed_by_peers, host_readable;
     const char *refusal; /* why peers refuse its generation; NULL: none does */
+    const char *vendor;  /* NULL until it has answered */
     uint8_t operator_id[32];
     char path[64]; /* of its next request; "": none */
     unsigned requests;

@@ -72,8 +72,10 @@ pl_err pl_health_json(struct pl_hsm_result **out, const struct pl_key_health *ke
     for (size_t i = 0; i < key->holders; i++)
         put_holder(&j, pl_health_holder(key, i));
     pl_jw_close(&j, ']');
+    put_text(&j, "vendors", key->vendors);
     put_text(&j, "verdict", verdicts[key->verdict]);
     put_text(&j, "warning", key->warning);
+    put_flag(&j, "whole", key->whole);
     pl_jw_close(&j, '}');
     return pl_result_of(out, &w, 0);
 }
@@ -145,6 +147,8 @@ static void put_items(struct pl_jw *j, const struct pl_health *h)
         put_text(j, "name", item->name);
         put_text(j, "class", classes[item->item_class]);
         put_text(j, "custody", item->custody);
+        put_flag(j, "whole", item->whole);
+        put_text(j, "vendors", item->vendors);
         put_text(j, "verdict", verdicts[item->verdict]);
         put_number(j, "margin", item->margin);
         put_number(j, "spare", spare_copies(h->entry[i]));

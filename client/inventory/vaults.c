@@ -4,6 +4,7 @@
 #include "ledger/note.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { REQUESTS_MAX = 4100 }; /* to one vault; a full one lists its keys in 4096 pages */
@@ -53,20 +54,25 @@ static bool answered(struct pl_round *r, size_t i)
     const struct asking *a = r->user;
     struct pl_health_vault *v = a->vault[i];
     v->path[0] = '\0';
-    if (r->answer[i]->error == PL_OK)
+    if (r->answer[i]->error == PL_OK) {
         memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
+        v->vendor = pl_tee_vendor(r->claims[i].tee);
+    }
     v->error = ++v->requests > REQUESTS_MAX ? PL_FAIL(LIST_LONG) : a->take(a->arg, v, r->answer[i]);
     if (v->error != PL_OK && r->answer[i]->error != PL_OK)
         v->detail = pl_health_text(a->report, "%s", pl_hsm_result_detail(r->answer[i]));
     return v->error == PL_OK && v->path[0];
 }
 
+static void free_claims(struct pl_claims **c) { free(*c); }
+
 pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
 {
     struct pl_replica *replica = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*replica));
     struct pl_round_request each[PL_VAULTS_MAX] = {0};
     struct pl_vault_self *self = pl_health_alloc(h, PL_VAULTS_MAX * sizeof(*self));
-    PL_REQUIRE(replica && self, NO_MEMORY);
+    struct pl_claims *claims PL_CLEANUP(free_claims) = calloc(h->vaults + 1, sizeof(*claims));
+    PL_REQUIRE(replica && self && claims, NO_MEMORY);
     for (size_t first = 0; first < h->vaults; first += PL_VAULTS_MAX) {
         struct asking a = {.report = h, .vault = &h->vault[first], .take = take, .arg = arg};
         struct pl_round r PL_CLEANUP(pl_round_free) = {.replica = replica,
@@ -76,6 +82,7 @@ pl_err pl_health_ask(struct pl_health *h, pl_health_take *take, void *arg)
                                                        .as = PL_AS_OWNER,
                                                        .answered = answered,
                                                        .self = self,
+                                                       .claims = claims,
                                                        .user = &a};
         for (size_t i = 0; i < PL_VAULTS_MAX && first + i < h->vaults; i++) {
             replica[i] = (struct pl_replica){.place = a.vault[i]->place};

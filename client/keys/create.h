@@ -63,12 +63,17 @@ struct pl_sync;
 PL_CHECKED pl_err pl_hsm_open_rival(struct pl_hsm_key **out, const struct pl_sync *r,
                                     const struct pl_hsm_key_spec *spec);
 
-/* ---- create_threshold.c ---------------------------------------------------------------------- */
+/* ---- defaults.c ------------------------------------------------------------------------------ */
 
-/* Makes spec->threshold 0 for a whole key, or else completes it and spec->members from the
- * defaults. `imports`: the key is not generated. */
+/* Makes spec->threshold 0 for a whole key, or else completes it from the defaults.
+ * `imports`: the key is not generated. */
 PL_CHECKED pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm,
                                         bool imports);
+/* The number of members for such a spec: spec->members, or by default what suits the vaults. */
+size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *spec);
+
+/* ---- create_threshold.c ---------------------------------------------------------------------- */
+
 /* Generates the key, or with a seed imports it. */
 PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                                       const struct pl_hsm_key_spec *spec, const uint8_t *seed);

@@ -8,51 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { DEFAULT_MEMBERS = 4 };
-
-static pl_err check_options(const struct pl_hsm_key_spec *spec)
-{
-    if (spec->exportable)
-        return pl_hsm_explain(
-            PL_FAIL(KEY_THRESHOLD),
-            "a threshold key cannot be exportable; leave out --exportable, or give --threshold 1");
-    if (spec->replicas || spec->vault)
-        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                              "a threshold key has members instead of replicas or one vault; give "
-                              "their number with -n");
-    return PL_OK;
-}
-
-static bool leaves_it_open(const struct pl_hsm_key_spec *spec)
-{
-    return !spec->threshold && !spec->exportable && !spec->replicas && !spec->vault &&
-           !spec->grant.n;
-}
-
-pl_err pl_threshold_defaults(struct pl_hsm_key_spec *spec, struct pl_hsm *hsm, bool imports)
-{
-    const enum pl_key_type type = pl_key_type_of(pl_span_str(spec->type));
-    const bool possible = type == PL_KEY_ED25519 || (pl_type_has_threshold(type) && !imports);
-    if (possible && leaves_it_open(spec) && pl_hsm_manages(hsm))
-        spec->threshold = hsm->default_threshold;
-    if (spec->threshold <= 1) {
-        spec->threshold = 0;
-        return spec->members || spec->vendors
-                   ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
-                                    "only a threshold key has members; add --threshold")
-                   : PL_OK;
-    }
-    PL_REQUIRE(possible, THRESHOLD_TYPE);
-    PL_TRY(check_options(spec));
-    if (!spec->members) {
-        const size_t wanted =
-            spec->threshold + 2 > DEFAULT_MEMBERS ? spec->threshold + 2 : DEFAULT_MEMBERS;
-        spec->members = hsm->places < wanted ? hsm->places : wanted;
-    }
-    return pl_hsm_explain(pl_threshold_check(type, spec->threshold, spec->members), "%zu of %zu",
-                          spec->threshold, spec->members);
-}
-
 struct creation {
     struct pl_run run;
     struct pl_crypto *crypto;
@@ -88,7 +43,8 @@ static pl_err choose(struct pl_selection *out, struct creation *c,
             able[ables++] = place;
     }
     *out = (struct pl_selection){.run = &c->run};
-    PL_TRY(pl_selection_fill(out, able, ables, spec->members, spec->vendors));
+    PL_TRY(
+        pl_selection_fill(out, able, ables, pl_threshold_members(c->run.hsm, spec), spec->vendors));
     return pl_selection_check_threshold(out, c->crypto, spec->threshold);
 }
 

@@ -18,6 +18,16 @@ uint64_t pl_policy_never(const struct pl_policy *p)
     return ops;
 }
 
+uint64_t pl_policy_approved_ops(const struct pl_policy *p)
+{
+    uint64_t ops = 0;
+    for (const struct rule *r = p->rule; r < p->rule + p->rules; r++)
+        for (unsigned i = r->when; i < r->end; i++)
+            if (pl_node(p, i)->kind == PL_COND_APPROVALS || pl_node(p, i)->kind == PL_COND_STEP_UP)
+                ops |= r->ops;
+    return ops;
+}
+
 uint64_t pl_policy_guard_by(const struct pl_policy *p, enum pl_guard g)
 {
     return pl_guard_of(p, g).by;

@@ -15,6 +15,8 @@ size_t pl_policy_rules(const struct pl_policy *p);
 struct pl_rule_info pl_policy_rule(const struct pl_policy *p, size_t i);
 /* The operations that a rule denies without a condition. */
 uint64_t pl_policy_never(const struct pl_policy *p);
+/* The operations that some rule allows with approvals or a step-up, which a use spends. */
+uint64_t pl_policy_approved_ops(const struct pl_policy *p);
 
 /* Whom an entry of `mutability`, or its default, names under `by`. */
 uint64_t pl_policy_guard_by(const struct pl_policy *p, enum pl_guard g);

@@ -16,8 +16,9 @@ pl_err agent_key_import(const struct agent_client *c, const char *name,
     spec.exportable = exportable;
     spec.prior_versions = prior_versions;
     spec.replicas = 0;
-    spec.threshold = 1;
+    spec.threshold = !order.replicas && pl_hsm_prefers_threshold(session->hsm) ? 0 : 1;
     const pl_err e = agent_sdk(pl_hsm_key_import(&handle, session->hsm, &spec, material));
+    agent_key_log_caveat(handle, &spec);
     pl_hsm_key_close(handle);
     PL_TRY(e);
     pl_event(PL_LOG_INFO, "key-imported", "key", name, "type", type->word, "uid", pl_num(c->user),

@@ -261,12 +261,18 @@ PL_CHECKED pl_err agent_key_describe(json_t **out, struct agent_key *key);
 PL_CHECKED pl_err agent_key_check_manager(const struct agent_client *c, const char *name);
 enum agent_custody {
     AGENT_DEFAULT_CUSTODY, /* a threshold key, if that is the folder's default for the type */
+    AGENT_RESTORED,        /* likewise, but only if pl_hsm_prefers_threshold() */
     AGENT_WHOLE,
     AGENT_EXPORTABLE, /* and therefore whole */
 };
 PL_CHECKED pl_err agent_key_create(struct agent_key **out, const struct agent_client *c,
                                    const char *name, const struct pl_type_row *type,
                                    enum agent_custody custody, uint32_t prior_versions);
+/* pl_hsm_key_caveat() for a key that the agent has created, or "". */
+enum { AGENT_CAVEAT_SIZE = 256 };
+void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key);
+/* Logs it instead. `handle` is NULL if the creation has failed. */
+void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec);
 PL_CHECKED pl_err agent_key_public(struct pl_hsm_result **out, struct agent_key *key,
                                    uint32_t version, enum pl_hsm_format format);
 /* A string that tells this key from others that have had its name; NULL without memory. */
@@ -288,8 +294,8 @@ static inline struct pl_bytes agent_bytes(struct pl_span s) { return (struct pl_
 
 /* ---- import.c -------------------------------------------------------------------------------- */
 
-/* Creates a whole key with the agent's policy and replicas. The caller has checked that the client
- * may. */
+/* Creates a key with the agent's policy and replicas, as for AGENT_RESTORED. The caller has checked
+ * that the client may. */
 PL_CHECKED pl_err agent_key_import(const struct agent_client *c, const char *name,
                                    const struct pl_type_row *type,
                                    const struct pl_import_key *material, bool exportable,

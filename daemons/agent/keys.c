@@ -349,6 +349,23 @@ pl_err agent_key_check_manager(const struct agent_client *c, const char *name)
                                               : "no --manage option gives this key to this user");
 }
 
+void agent_key_log_caveat(const struct pl_hsm_key *handle, const struct pl_hsm_key_spec *spec)
+{
+    struct pl_hsm_result *line PL_CLEANUP(agent_result_free) = NULL;
+    if (handle && pl_hsm_key_caveat(handle, spec, &line) == PL_OK && line)
+        pl_event(PL_LOG_WARN, "key-custody", "key", spec->name, "text",
+                 (const char *)pl_hsm_result_bytes(line, NULL), NULL);
+}
+
+void agent_key_caveat(char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key)
+{
+    struct agent_session *session PL_CLEANUP(agent_session_put) = agent_session_get();
+    struct pl_hsm_result *line PL_CLEANUP(agent_result_free) = NULL;
+    *out = '\0';
+    if (pl_hsm_key_caveat(key->handle, &session->new_key, &line) == PL_OK && line)
+        snprintf(out, AGENT_CAVEAT_SIZE, "%s", (const char *)pl_hsm_result_bytes(line, NULL));
+}
+
 pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, const char *name,
                         const struct pl_type_row *type, enum agent_custody custody,
                         uint32_t prior_versions)
@@ -363,11 +380,15 @@ pl_err agent_key_create(struct agent_key **out, const struct agent_client *c, co
     spec.name = name;
     spec.type = type->word;
     spec.exportable = custody == AGENT_EXPORTABLE;
-    spec.threshold = custody == AGENT_WHOLE ? 1 : 0;
+    spec.threshold = custody == AGENT_WHOLE ||
+                             (custody == AGENT_RESTORED && !pl_hsm_prefers_threshold(session->hsm))
+                         ? 1
+                         : 0;
     spec.prior_versions = prior_versions;
     pthread_mutex_lock(&creating);
     const pl_err e = agent_sdk(pl_hsm_key_create(&handle, session->hsm, &spec));
     pthread_mutex_unlock(&creating);
+    agent_key_log_caveat(handle, &spec);
     pl_hsm_key_close(handle);
     PL_TRY(e);
     pl_event(PL_LOG_INFO, "key-created", "key", name, "type", type->word, "uid", pl_num(c->user),

@@ -177,14 +177,21 @@ static pl_err perform(struct transit_exchange *x)
     return PL_OK;
 }
 
+static json_t *warnings_of(const struct transit_exchange *x)
+{
+    const char *caveat = *x->caveat ? x->caveat : NULL;
+    if (!x->warning[0] && !caveat)
+        return NULL;
+    return json_pack("[s* s* s*]", x->warning[0], x->warning[1], caveat);
+}
+
 struct transit_response transit_success(const struct transit_exchange *x)
 {
     if (!x->data && !x->auth)
         return (struct transit_response){.status = x->status, .body = json_pack("{s[]}", "errors")};
-    json_t *body = json_pack(
-        "{ss ss sb si so? sn so? so?}", "request_id", "", "lease_id", "", "renewable", false,
-        "lease_duration", 0, "data", x->data, "wrap_info", "warnings",
-        x->warning[0] ? json_pack("[s s*]", x->warning[0], x->warning[1]) : NULL, "auth", x->auth);
+    json_t *body = json_pack("{ss ss sb si so? sn so? so?}", "request_id", "", "lease_id", "",
+                             "renewable", false, "lease_duration", 0, "data", x->data, "wrap_info",
+                             "warnings", warnings_of(x), "auth", x->auth);
     /* Vault repeats these for its older clients. */
     if (body && (x->request.op == TRANSIT_MOUNTS || x->request.op == TRANSIT_READ_MOUNT))
         json_object_update_missing(body, x->data);

@@ -230,8 +230,9 @@ struct transit_exchange {
     bool is_changer;
     struct transit_exchange *next_changer;
     unsigned status;
-    json_t *data, *auth;    /* the response's members of these names */
-    const char *warning[2]; /* static texts, or NULL */
+    json_t *data, *auth;            /* the response's members of these names */
+    const char *warning[2];         /* static texts, or NULL */
+    char caveat[AGENT_CAVEAT_SIZE]; /* a further warning, about a new key; may be "" */
 };
 
 /* Whether a request logs in or asks for the agent's status, and so needs no token. */

@@ -244,6 +244,8 @@ pl_err transit_key_ensure(struct agent_key **out, struct transit_exchange *x)
     const pl_err e = agent_key_create(out, x->client, x->request.name, type,
                                       exportable ? AGENT_EXPORTABLE : AGENT_DEFAULT_CUSTODY, 0);
     transit_end_exclusion(x);
+    if (e == PL_OK)
+        agent_key_caveat(x->caveat, *out);
     PL_TRY(agent_status(e) == PL_AGENT_EXISTS ? PL_OK : e);
     agent_detail_clear();
     agent_key_put(out);

@@ -203,7 +203,7 @@ static pl_err create_key(struct restore *r)
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
     const pl_err e = r->backup.cipher ? agent_key_create(&r->key, x->client, name, r->backup.type,
-                                                         AGENT_WHOLE, older_versions(r))
+                                                         AGENT_RESTORED, older_versions(r))
                                       : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
     const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);
@@ -243,6 +243,7 @@ pl_err transit_restore(struct transit_exchange *x)
     PL_TRY(check_sample(&r));
     transit_exclusively(x);
     PL_TRY(perform(&r));
+    agent_key_caveat(x->caveat, r.key);
     pl_event(PL_LOG_INFO, "key-restored", "key", x->request.name, "versions",
              pl_num(r.backup.versions), "uid", pl_num(x->client->user), NULL);
     return transit_describe_changed(x, r.key);

@@ -70,6 +70,9 @@ struct pl_key_health {
 
     enum pl_item_verdict verdict;
     enum pl_item_class item_class;
+    bool whole;             /* it is a key that each of its vaults has whole */
+    bool prefers_threshold; /* pl_hsm_prefers_threshold() of its deployment */
+    const char *vendors;    /* of a threshold key, as from pl_hsm_key_vendors(); otherwise "" */
     /* The remaining members are set only by pl_inventory_take(). */
     bool is_path;       /* a KV secret: the name is its path, and the holders its weakest value's */
     bool outside;       /* it is tracked, so only the descriptor's user can repair it */

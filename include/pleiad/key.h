@@ -259,7 +259,7 @@ struct pl_hsm_key_spec {
      * see pleiad/threshold.h. With 1 the key is whole. The default is the number in the folder's
      * file `threshold` or in its roster, unless `exportable`, `replicas` or `vault` is set. */
     size_t threshold;
-    size_t members; /* default: threshold + 2, at least 4, and at most the listed vaults */
+    size_t members; /* default: usually threshold + 2; see libpleiad-threshold(3) */
     size_t vendors; /* the members run on TEEs of at least so many vendors */
     /* How many versions the key had in the system that it comes from, at most 1024. Only the
      * descriptor records this, for programs that continue that system's numbering. */

@@ -20,6 +20,20 @@ PL_API size_t pl_hsm_key_threshold(const struct pl_hsm_key *key);
  * for one that is 2 of 4. It never changes. */
 PL_API size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key);
 
+/* Whether this is an upgraded team whose default is threshold keys. That default then also covers
+ * applications' keys, and keys whose uses need approval get a size at which one approval is one use
+ * if the vaults allow it. */
+PL_API bool pl_hsm_prefers_threshold(const struct pl_hsm *hsm);
+/* One line for the creator of a key, or NULL in *out if there is nothing to say: that the key is
+ * whole although threshold keys are the default, that it needs all its members, or that one
+ * approval can be spent more than once. `spec` is what created it, or NULL. Contacts no vault. */
+PL_API_CHECKED pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key,
+                                        const struct pl_hsm_key_spec *spec,
+                                        struct pl_hsm_result **out);
+/* One line that says how many members each vendor has, and which vendors could use the key alone.
+ * *out is NULL for a whole key. Blocks while it asks the vaults. */
+PL_API_CHECKED pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out);
+
 /* Hears of a member that has sent a wrong part, and was passed over. It may run in any thread, and
  * must not block or call this library. */
 typedef void pl_hsm_faulty(void *arg, const char *key_name, const struct pl_place *member);

@@ -113,6 +113,12 @@ FUZZ_DOUBLE(pl_err, agent_key_create,
     return __wrap_agent_key_get(out, c, type->word);
 }
 
+FUZZ_DOUBLE(void, agent_key_caveat,
+            (char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key))
+{
+    strcpy(out, key->type->public_n ? "" : "a caveat");
+}
+
 FUZZ_DOUBLE(pl_err, agent_key_import,
             (const struct agent_client *c, const char *name, const struct pl_type_row *type,
              const struct pl_import_key *material, bool exportable, uint32_t prior))

@@ -196,7 +196,7 @@ static pl_err print_table(const struct summary *s, const struct constellation *c
     PL_TRY(tool_table_print(c->t, &table));
     printf("%zu of %zu vaults are serving, and %zu more may fail.\n", s->serving, s->vaults,
            s->spare);
-    tool_default_threshold_print(s->threshold);
+    tool_default_threshold_print(s->threshold, s->vaults);
     if (c->pending)
         printf("A change is unfinished; run: pleiad constellation resume\n");
     return tool_drills_print(c->t, c->team.team);

@@ -7,7 +7,8 @@
 
 static int print_key(struct tool *t, struct tool_use *u, const char *subject, pl_err e)
 {
-    return e == PL_OK ? tool_use_print_created(t, u->key, tool_text(t, "descriptor"))
+    return e == PL_OK ? tool_use_print_created(
+                            t, u->key, &PL_HSM_KEY_SPEC(.descriptor = tool_text(t, "descriptor")))
                       : tool_use_fail(t, subject, e);
 }
 
@@ -35,7 +36,8 @@ int tool_key_import(struct tool *t)
     if (code >= 0)
         return code;
     const pl_err e = pl_hsm_key_import(&u.key, u.hsm, &spec, key);
-    return print_key(t, &u, subject_of(t), e);
+    return e == PL_OK ? tool_use_print_created(t, u.key, &spec)
+                      : tool_use_fail(t, subject_of(t), e);
 }
 
 static int prepare(struct tool *t)

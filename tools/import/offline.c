@@ -213,6 +213,7 @@ static void put_sharing(FILE *f, struct pl_span report, size_t members)
     fprintf(f, "%-21s", "Threshold");
     put_text(f, pl_json_member(report, "threshold"), "");
     fprintf(f, " of %zu members, each on another machine\n", members);
+    put_row(f, "Vendors", pl_json_member(report, "vendors"));
     put_row(f, "Generation", pl_json_member(report, "generation"));
     fprintf(f, "%-21s%s\n", "Ever whole",
             has_value(report, "origin", "\"generated\"") ? "no: this version was generated jointly"

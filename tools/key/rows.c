@@ -151,13 +151,17 @@ static void unnamed_cells(struct tool_table *tab, const struct pl_key_info *k)
 
 pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
 {
-    static const char *const heads[] = {"NAME",   "TYPE",    "STATE", "POLICY VERSION",
-                                        "VAULTS", "CUSTODY", "MARGIN"};
-    struct tool_table tab = tool_table(7, heads);
+    static const char *const heads[] = {"NAME",   "TYPE",    "STATE",  "POLICY VERSION",
+                                        "VAULTS", "CUSTODY", "MARGIN", "HELD"};
+    /* Scripts that read the table of other deployments expect it to end with the margin. */
+    const bool shows_held = r->rows && r->row->key->prefers_threshold;
+    struct tool_table tab = tool_table(shows_held ? 8 : 7, heads);
     size_t unwell = 0, repairable = 0;
     for (size_t i = 0; i < r->rows; i++) {
         named_cells(&tab, &r->row[i]);
         custody_cells(&tab, r->row[i].key);
+        if (shows_held)
+            tool_cell(&tab, r->row[i].key->whole ? "whole" : "in shares");
         unwell += r->row[i].key->status != PL_HEALTH_OK;
         repairable += r->row[i].key->repairable;
         PL_TRY(tool_table_flow(t, &tab));
@@ -165,6 +169,8 @@ pl_err tool_key_rows_print(const struct tool *t, const struct tool_key_rows *r)
     for (size_t i = 0; i < r->items; i++) {
         if (!r->row_of[i])
             unnamed_cells(&tab, &r->item[i]);
+        if (!r->row_of[i] && shows_held)
+            tool_cell(&tab, "");
         PL_TRY(tool_table_flow(t, &tab));
     }
     PL_TRY(tool_table_print(t, &tab));

@@ -120,7 +120,10 @@ static pl_err print_holders(const struct tool *t, const struct pl_key_health *k)
         else
             tool_cellf(&tab, "ready; but not to %s for this caller", k->operation);
     }
-    return tool_table_print(t, &tab);
+    PL_TRY(tool_table_print(t, &tab));
+    if (*k->vendors)
+        printf("Vendors: %s\n", k->vendors);
+    return PL_OK;
 }
 
 /* With --json there is one line for each key. */

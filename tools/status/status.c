@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { ADVICE_SHOWN = 8 };
+enum { ADVICE_SHOWN = 8, NAMES_SHOWN = 3, CUSTODIES_SHOWN = 6 };
 
 static void show_progress(void *t, const char *doing, uint64_t done)
 {
@@ -78,8 +78,54 @@ static void print_team(const struct pl_inventory_summary *s)
            plural(s->administrators), s->quorum, s->custodians, plural(s->custodians));
 }
 
-static void print_rows(const struct pl_inventory_summary *s)
+/* Who could have the key; "" for an item that is no key. */
+static const char *custody_of(const struct pl_key_health *k)
 {
+    return k->whole ? "whole in each vault that holds it" : k->vendors;
+}
+
+/* The custodies in reverse alphabetical order, which puts whole keys first. "" follows the last. */
+static const char *next_custody(const struct pl_health *h, const char *after)
+{
+    const char *next = "";
+    for (size_t i = 0; i < pl_health_keys(h); i++) {
+        const char *custody = custody_of(pl_health_key(h, i));
+        if ((!after || strcmp(custody, after) < 0) && strcmp(custody, next) > 0)
+            next = custody;
+    }
+    return next;
+}
+
+static void print_names(const struct tool *t, const struct pl_health *h, const char *custody)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < pl_health_keys(h); i++) {
+        const struct pl_key_health *k = pl_health_key(h, i);
+        if (strcmp(custody_of(k), custody) != 0 || (++n > NAMES_SHOWN && !t->verbose))
+            continue;
+        fputs(n > 1 ? ", " : "", stdout);
+        tool_put(stdout, k->name);
+    }
+    if (n > NAMES_SHOWN && !t->verbose)
+        printf(" and %zu more", n - NAMES_SHOWN);
+}
+
+static void print_custodies(const struct tool *t, const struct pl_health *h)
+{
+    const char *custody = next_custody(h, NULL);
+    for (size_t i = 0; *custody && (i < CUSTODIES_SHOWN || t->verbose); i++) {
+        printf("%-10s", i ? "" : "Custody");
+        print_names(t, h, custody);
+        printf(": %s\n", custody);
+        custody = next_custody(h, custody);
+    }
+    if (*custody)
+        printf("%-10s--verbose shows the other keys.\n", "");
+}
+
+static void print_rows(const struct tool *t, const struct pl_health *h)
+{
+    const struct pl_inventory_summary *s = pl_inventory_summary(h);
     printf("Vaults    %u of %u serving; %u may fail", s->serving, s->members, s->may_fail);
     print_counts("Keys", s->count[PL_ITEM_KEY]);
     print_counts("Secrets", s->count[PL_ITEM_SECRET]);
@@ -87,6 +133,7 @@ static void print_rows(const struct pl_inventory_summary *s)
     print_unaccounted(s);
     if (*s->team)
         print_team(s);
+    print_custodies(t, h);
 }
 
 static void print_advice(const struct tool *t, const struct pl_inventory_summary *s)
@@ -118,7 +165,7 @@ static pl_err print(struct tool *t, struct tool_use *u, const struct pl_health *
     }
     print_headline(t, s);
     if (*s->member || !*s->team) /* the vaults show anybody else too little to count */
-        print_rows(s);
+        print_rows(t, h);
     print_advice(t, s);
     return PL_OK;
 }

@@ -115,7 +115,7 @@ static pl_err print_page(const struct page *p, const struct pl_team_info *info)
         "key\n",
         id, (unsigned long long)info->serial, digest, info->quorum, count_admins(&p->m),
         (unsigned)p->m.replicas);
-    tool_default_threshold_print((unsigned)p->m.threshold);
+    tool_default_threshold_print((unsigned)p->m.threshold, p->m.vaults.n);
     putchar('\n');
     PL_TRY(print_members(p));
     PL_TRY(p->m.vaults.n ? print_vaults(p) : PL_OK);

@@ -90,7 +90,7 @@ int tool_key_create(struct tool *t)
     const bool about_policy = strncmp(pl_hsm_detail(), "policy", strlen("policy")) == 0;
     if (e != PL_OK)
         return tool_use_fail(t, about_policy ? tool_text(t, "policy") : spec.name, e);
-    code = tool_use_print_created(t, key, spec.descriptor);
+    code = tool_use_print_created(t, key, &spec);
     pl_hsm_key_close(key);
     return code;
 }

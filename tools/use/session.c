@@ -189,10 +189,26 @@ static pl_err print_created(const struct tool *t, const struct pl_hsm_key *key,
     return tool_json(t, pl_wr_span(&w));
 }
 
-int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
-                           const char *descriptor)
+/* The key exists by now, so a failure here is not the command's. */
+static void print_custody(const struct tool *t, struct pl_hsm_key *key,
+                          const struct pl_hsm_key_spec *spec)
 {
+    struct pl_hsm_result *line;
+    fflush(stdout);
+    if (pl_hsm_key_caveat(key, spec, &line) == PL_OK && line)
+        tool_note(t, "warning: %s", (const char *)pl_hsm_result_bytes(line, NULL));
+    pl_hsm_result_free(line);
+    if (pl_hsm_key_vendors(key, &line) == PL_OK && line)
+        tool_note(t, "vendors: %s", (const char *)pl_hsm_result_bytes(line, NULL));
+    pl_hsm_result_free(line);
+}
+
+int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
+                           const struct pl_hsm_key_spec *spec)
+{
+    const char *descriptor = spec ? spec->descriptor : NULL;
     const pl_err e = print_created(t, key, descriptor);
+    print_custody(t, key, spec);
     tool_advise_tracking(t, descriptor);
     return e == PL_OK ? TOOL_DONE : tool_fail(t, pl_hsm_key_name(key), e);
 }

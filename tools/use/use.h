@@ -55,8 +55,8 @@ int tool_use_print_bytes(const struct tool *t, const struct tool_use *u, const c
 void tool_put_replicas(const struct pl_hsm_key *key);
 void tool_replicas_json(struct pl_jw *j, const struct pl_hsm_key *key);
 /* Reports a new key. `descriptor` is its file, or NULL when it is in the folder. */
-int tool_use_print_created(const struct tool *t, const struct pl_hsm_key *key,
-                           const char *descriptor);
+int tool_use_print_created(const struct tool *t, struct pl_hsm_key *key,
+                           const struct pl_hsm_key_spec *spec);
 
 /* The operation on a typed key that `approval request --op` names; 0 for any other. */
 enum pl_hsm_op tool_use_op(const struct tool *t, const char *word);
@@ -120,7 +120,7 @@ extern const struct tool_opt tool_key_create_opts[], tool_key_public_opts[], too
     {.name = "threshold", .arg = TOOL_NUMBER, .meta = "K", .min = 1, .max = PL_HSM_MEMBERS_MAX, \
      .help = "ed25519, aes256_gcm: no vault has the key, and any K members use it (1: a whole key)"}, \
     {.name = "n", .letter = 'n', .arg = TOOL_NUMBER, .meta = "N", .min = 2, .max = PL_HSM_MEMBERS_MAX, \
-     .help = "its number of members (default: K + 2, or all vaults if those are fewer)"}, \
+     .help = "its number of members (default: usually K + 2, or all vaults if those are fewer)"}, \
     TOOL_DIVERSITY_OPT
 #define TOOL_KEY_VERSION_OPT \
     {.name = "key-version", .arg = TOOL_NUMBER, .meta = "N", .min = 1, .max = 1024, \

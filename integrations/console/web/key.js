@@ -23,6 +23,8 @@ function health(view, key, vaults) {
         mayChange(view) && [isFrozen(key) && key.ready > 0 && change('freeze'), change(action)]]),
     key.threshold > 0 && el('p', 'faint', `No vault has the whole key. Any ${key.threshold} of its members can `,
       key.needed > key.threshold ? `decrypt, and any ${key.needed} can encrypt.` : 'sign.'),
+    key.vendors && el('p', 'faint', `Vendors: ${key.vendors}.`),
+    key.whole && el('p', 'faint', 'This key is whole in each vault that holds it.'),
     key.warning && notice('warn', key.warning),
     key.repairable && notice('warn', el('code', '', `pleiad repair --key ${key.name}`), ' restores what is missing.'),
     key.at_risk && key.vaults.length === 1 && notice('warn', 'This key has one copy, and is lost with its vault. Add more with ',

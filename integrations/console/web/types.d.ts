@@ -61,6 +61,7 @@ interface KeyHealth {
   name: string; type: string; custody: string; status: string; warning: string;
   class: string; verdict: Verdict; named: boolean; not_backed_up: boolean;
   needed: number; threshold: number; ready: number; margin: number; at_risk: boolean; repairable: boolean; vaults: Holder[];
+  whole: boolean; vendors: string;
 }
 interface Vault {
   vault_id: string; endpoint: string; error: string; reason?: string; trusted?: boolean;

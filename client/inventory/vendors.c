@@ -1,0 +1,119 @@
+#include "client/inventory/vendors.h"
+#include "client/vault_list/team.h"
+
+#include <string.h>
+
+enum { ASK_MS = 2000 };
+
+static unsigned count(const char *const *list, size_t n, const char *vendor)
+{
+    unsigned found = 0;
+    for (size_t i = 0; i < n; i++)
+        found += list[i] && strcmp(list[i], vendor) == 0;
+    return found;
+}
+
+/* Alphabetical order gives keys with the same vendors the same line. NULL follows the last one. */
+static const char *next_vendor(const struct pl_vendors *v, const char *after)
+{
+    const char *next = NULL;
+    for (size_t i = 0; i < v->members + v->vaults; i++) {
+        const char *name = i < v->members ? v->member[i] : v->vault[i - v->members];
+        if (name && strcmp(name, after) > 0 && (!next || strcmp(name, next) < 0))
+            next = name;
+    }
+    return next;
+}
+
+static void put_members(struct pl_wr *w, const char *vendor, size_t n)
+{
+    const bool first = w->n == 0;
+    if (!n)
+        return;
+    pl_wr_str(w, first ? "" : ", ");
+    pl_wr_str(w, vendor);
+    pl_wr_str(w, " has ");
+    pl_wr_decimal(w, n);
+    if (first)
+        pl_wr_str(w, n == 1 ? " member" : " members");
+}
+
+/* Returns whether this vendor can use the key. */
+static bool put_verdict(struct pl_wr *w, const struct pl_vendors *v, const char *vendor)
+{
+    const bool has_shares = count(v->member, v->members, vendor) >= v->threshold;
+    if (!has_shares && !(v->to_open && count(v->vault, v->vaults, vendor) >= v->to_open))
+        return false;
+    pl_wr_str(w, "; ");
+    pl_wr_str(w, vendor);
+    pl_wr_str(w, " alone can use this key");
+    pl_wr_str(w, has_shares ? "" : ", because its vaults can open the others");
+    return true;
+}
+
+void pl_vendors_describe(char out[static PL_VENDORS_TEXT_SIZE], const struct pl_vendors *v)
+{
+    struct pl_wr w = pl_wr_fixed(out, PL_VENDORS_TEXT_SIZE - 1);
+    size_t unknown = v->members;
+    bool settled = false, all_known = true;
+    for (const char *vendor = ""; (vendor = next_vendor(v, vendor));) {
+        const unsigned n = count(v->member, v->members, vendor);
+        put_members(&w, vendor, n);
+        unknown -= n;
+    }
+    put_members(&w, "an unknown vendor", unknown);
+    for (const char *vendor = ""; (vendor = next_vendor(v, vendor));)
+        settled |= put_verdict(&w, v, vendor);
+    for (size_t i = 0; v->to_open && i < v->vaults; i++)
+        all_known &= v->vault[i] != NULL;
+    if (!settled && !all_known)
+        pl_wr_str(&w, "; the vendors of some vaults that can open them are unknown");
+    out[w.n] = '\0';
+}
+
+unsigned pl_health_opened_by_peers(const struct pl_health *h, const struct pl_health_entry *e)
+{
+    unsigned enough = 0;
+    for (size_t i = 0; !enough && i < e->key.holders; i++)
+        if (e->copy[i].vault)
+            enough = pl_opened_by_peers(h->hsm->anchor, h->crypto, e->copy[i].vault->operator_id);
+    return enough;
+}
+
+const char *pl_health_vendors(struct pl_health *h, const struct pl_health_entry *e)
+{
+    const struct pl_roster *roster = pl_anchor_roster(h->hsm->anchor);
+    struct pl_vendors v = {.threshold = e->key.threshold,
+                           .to_open = pl_health_opened_by_peers(h, e)};
+    char text[PL_VENDORS_TEXT_SIZE];
+    for (; v.members < e->key.holders && v.members < PL_HSM_MEMBERS_MAX; v.members++)
+        v.member[v.members] = e->copy[v.members].vault ? e->copy[v.members].vault->vendor : NULL;
+    for (; roster && v.vaults < roster->m.vaults.n && v.vaults < PL_VAULTS_MAX; v.vaults++) {
+        const struct pl_health_vault *vault =
+            pl_health_vault_of(h, roster->m.vaults.v[v.vaults].vault_id);
+        v.vault[v.vaults] = vault ? vault->vendor : NULL;
+    }
+    pl_vendors_describe(text, &v);
+    return pl_health_text(h, "%s", text);
+}
+
+pl_err pl_hsm_key_vendors(struct pl_hsm_key *key, struct pl_hsm_result **out)
+{
+    struct pl_health *h PL_CLEANUP(pl_health_cleanup) = NULL;
+    struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
+    struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_VENDORS_TEXT_SIZE);
+    struct pl_health_entry *e;
+    size_t n;
+    *out = NULL;
+    pl_hsm_enter();
+    if (!key->threshold)
+        return PL_OK;
+    const void *descriptor = pl_hsm_key_descriptor(key, &n);
+    PL_TRY(pl_descriptor_read(&d, NULL, pl_span(descriptor, n)));
+    PL_TRY(pl_health_new(&h, key->hsm, ASK_MS));
+    PL_TRY(pl_entry_of(&e, h, &d));
+    PL_TRY(pl_health_check_vaults(h));
+    pl_wr_str(&text, pl_health_vendors(h, e));
+    PL_REQUIRE(!h->no_memory, NO_MEMORY);
+    return pl_result_of(out, &text, 0);
+}
