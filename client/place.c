@@ -25,7 +25,7 @@ bool pl_same_platform(const struct pl_vc *one, const struct pl_vc *other)
 
 static const char *vendor_of(const struct pl_vc *vc)
 {
-    return pl_tee_vendor(pl_session_leaf_claims(&vc->session)->tee);
+    return pl_claims_vendor(pl_session_leaf_claims(&vc->session));
 }
 
 bool pl_same_vendor(const struct pl_vc *a, const struct pl_vc *b)

@@ -74,7 +74,7 @@ def resolve(file, name):
 PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/runtime.h', 'core/attest/snp/snp.h',
               'core/attest/tpm/authority.h', 'core/attest/tpm/eventlog.h', 'core/attest/tpm/tpm.h', 'core/attest/x509.h',
               'core/attest/carrier.h', 'core/attest/entry.h', 'core/attest/identity.h', 'core/attest/issued.h',
-              'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h',
+              'core/attest/ratls.h', 'core/attest/session.h', 'core/attest/session_state.h', 'core/attest/tpm/provider.h',
               'core/ledger/note.h', 'core/ledger/pack.h', 'core/ledger/receipt.h',
               'core/ledger/rounds.h', 'core/ledger/tree.h', 'core/ledger/witness.h',
               'core/policy/backup.h', 'core/vault/backup.h',

@@ -35,7 +35,7 @@ enum {
     PL_TCB_LEVELS_MAX = 64,
     PL_ADVISORIES_MAX = 64,
     PL_ADVISORY_BYTES = 32,
-    PL_ROOTS_MAX = 32,
+    PL_ROOTS_MAX = 33,    /* 8 are compiled in */
     PL_LABEL_MAX = 32,    /* a root's label: a-z 0-9 - . _ */
     PL_TEE_NAME_MAX = 47, /* "custom-" and a label fit */
     PL_REPORT_DATA_BYTES = 64,
@@ -102,7 +102,7 @@ const struct pl_roots *pl_roots_builtin(void);
 /* Adds a root; spki is borrowed. A key that is compiled in becomes VENDOR whatever is asked, and
  * VENDOR asked for any other key is refused (ROOT_NOT_VENDOR). ROOT_LABEL for a bad label or one
  * that another key has, ROOTS_FULL past PL_ROOTS_MAX. A root that is there already stays as it is.
- */
+ * The exception is Google's "EK/AK CA Root", which stays CUSTOM if it is added as that. */
 PL_CHECKED pl_err pl_roots_add(struct pl_roots *roots, enum pl_tee tee, enum pl_trust trust,
                                const char *label, struct pl_span spki);
 /* The same from a root certificate (DER), whose own signature and form are checked. */
@@ -393,6 +393,9 @@ void pl_claims_write(struct pl_jw *w, const struct pl_claims *claims);
  * verified claims. */
 enum pl_claim pl_tee_measurement(enum pl_tee tee);
 struct pl_span pl_claims_measurement(const struct pl_claims *claims);
+/* The party that could break this machine's isolation, as a static string: the provider that its
+ * enrolment certificate names, or else the vendor of its TEE. Rules of diversity count these. */
+const char *pl_claims_vendor(const struct pl_claims *claims);
 /* A digest of trust, platform and every measurement, as a vault's log records a caller. */
 PL_CHECKED pl_err pl_claims_digest(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                                    const struct pl_claims *claims);

@@ -16,7 +16,7 @@ struct pl_tee_ops {
     bool (*is_mine)(struct pl_span evidence); /* by magic values alone */
 };
 extern const struct pl_tee_ops pl_tee_sgx, pl_tee_tdx, pl_tee_snp, pl_tee_nitro, pl_tee_tpm,
-    pl_tee_azure_snp, pl_tee_azure_tdx;
+    pl_tee_azure_snp, pl_tee_azure_tdx, pl_tee_nitro_tpm;
 const struct pl_tee_ops *pl_tee_ops(enum pl_tee tee); /* NULL: not in this build */
 
 /* The trusted root with this key that serves this TEE; NULL when there is none. */
@@ -49,6 +49,7 @@ extern const uint8_t pl_amd_ark_milan[PL_AMD_ARK_BYTES + 1], pl_amd_ark_genoa[PL
     pl_amd_ark_turin[PL_AMD_ARK_BYTES + 1];
 extern const uint8_t pl_aws_nitro_root_spki[PL_P384_SPKI_BYTES];
 extern const uint8_t pl_google_vtpm_root_spki[PL_GOOGLE_VTPM_SPKI_BYTES];
+extern const uint8_t pl_google_ek_ak_root_spki[PL_GOOGLE_VTPM_SPKI_BYTES];
 extern const uint8_t pl_azure_vtpm_root_spki[PL_AZURE_VTPM_SPKI_BYTES];
 
 #endif

@@ -26,13 +26,13 @@ static bool text_ok(uint8_t tag, struct pl_span s)
     return tag == PL_DER_PRINTABLE || tag == PL_DER_IA5;
 }
 
-/* Name ::= SEQUENCE OF SET OF SEQUENCE { OID, text }. *out_cn: the common name when there is
- * exactly one, else empty. */
-static bool read_name(struct pl_span name, struct pl_span *out_cn)
+/* Name ::= SEQUENCE OF SET OF SEQUENCE { OID, text }. *out_text: the attribute `wanted` when there
+ * is exactly one, else empty. */
+static bool read_name(struct pl_span name, struct pl_span wanted, struct pl_span *out_text)
 {
     struct pl_rd all = pl_rd(name), rdns = pl_rd(pl_der(&all, PL_DER_SEQ));
-    unsigned cns = 0;
-    *out_cn = pl_span(NULL, 0);
+    unsigned found = 0;
+    *out_text = pl_span(NULL, 0);
     while (pl_rd_left(&rdns) > 0) {
         struct pl_rd set = pl_rd(pl_der(&rdns, PL_DER_SET));
         if (rdns.bad || pl_rd_left(&set) == 0)
@@ -44,8 +44,8 @@ static bool read_name(struct pl_span name, struct pl_span *out_cn)
             struct pl_span text = pl_der_any(&a, &tag, NULL);
             if (set.bad || pl_rd_end(&a) != PL_OK || !pl_oid_ok(oid) || !text_ok(tag, text))
                 return false;
-            if (pl_span_eq(oid, oid_cn))
-                *out_cn = cns++ == 0 ? text : pl_span(NULL, 0);
+            if (pl_span_eq(oid, wanted))
+                *out_text = found++ == 0 ? text : pl_span(NULL, 0);
         }
     }
     return pl_rd_end(&all) == PL_OK && !rdns.bad;
@@ -54,11 +54,17 @@ static bool read_name(struct pl_span name, struct pl_span *out_cn)
 bool pl_name_ok(struct pl_span name)
 {
     struct pl_span cn;
-    return read_name(name, &cn);
+    return read_name(name, oid_cn, &cn);
 }
 
 struct pl_span pl_name_cn(struct pl_span name)
 {
     struct pl_span cn;
-    return read_name(name, &cn) ? cn : pl_span(NULL, 0);
+    return read_name(name, oid_cn, &cn) ? cn : pl_span(NULL, 0);
+}
+
+struct pl_span pl_name_unit(struct pl_span name)
+{
+    struct pl_span unit;
+    return read_name(name, PL_LIT("\x55\x04\x0b"), &unit) ? unit : pl_span(NULL, 0);
 }

@@ -13,7 +13,7 @@ static bool label_ok(const char *label)
 #define ARK(der)  der + PL_AMD_ARK_SPKI_AT, PL_AMD_ARK_SPKI_BYTES
 #define KEY(spki) spki, sizeof(spki)
 static const struct pl_roots builtin = {
-    .n = 7,
+    .n = 8,
     .root =
         {
             {PL_TEE_SGX, PL_TRUST_VENDOR, "intel-sgx-root-ca", {KEY(pl_sgx_root_spki)}},
@@ -23,6 +23,7 @@ static const struct pl_roots builtin = {
             {PL_TEE_NITRO, PL_TRUST_VENDOR, "aws-nitro-enclaves-g1", {KEY(pl_aws_nitro_root_spki)}},
             {PL_TEE_TPM, PL_TRUST_VENDOR, "google-vtpm-v1", {KEY(pl_google_vtpm_root_spki)}},
             {PL_TEE_TPM, PL_TRUST_VENDOR, "azure-vtpm-2023", {KEY(pl_azure_vtpm_root_spki)}},
+            {PL_TEE_TPM, PL_TRUST_VENDOR, "google-vtpm-ek-ak", {KEY(pl_google_ek_ak_root_spki)}},
         },
 };
 const struct pl_roots *pl_roots_builtin(void) { return &builtin; }
@@ -45,13 +46,25 @@ static bool serves(const struct pl_root *root, enum pl_tee tee)
     return root->trust == PL_TRUST_DEV || same_vendor(root->tee, tee);
 }
 
+static void remove_builtin(struct pl_roots *roots, struct pl_span spki)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < roots->n; i++)
+        if (roots->root[i].trust != PL_TRUST_VENDOR || !pl_span_eq(roots->root[i].spki, spki))
+            roots->root[kept++] = roots->root[i];
+    roots->n = kept;
+}
+
 pl_err pl_roots_add(struct pl_roots *roots, enum pl_tee tee, enum pl_trust trust, const char *label,
                     struct pl_span spki)
 {
     PL_REQUIRE(pl_tee_ops(tee), TEE_UNSUPPORTED);
     PL_REQUIRE(label_ok(label), ROOT_LABEL);
     PL_REQUIRE(pl_spki_known(spki), X509_KEY);
-    if (compiled_in(tee, spki))
+    /* Earlier releases lacked this root, so stored profiles name it by the operator's label. */
+    if (trust == PL_TRUST_CUSTOM && pl_span_eq(spki, PL_ARR(pl_google_ek_ak_root_spki)))
+        remove_builtin(roots, spki);
+    else if (compiled_in(tee, spki))
         trust = PL_TRUST_VENDOR;
     else
         PL_REQUIRE(trust == PL_TRUST_DEV || trust == PL_TRUST_CUSTOM, ROOT_NOT_VENDOR);

@@ -6,6 +6,7 @@ static const enum pl_claim runtime_register[PL_TEE_COUNT] = {
     [PL_TEE_TDX] = PL_CLAIM_RTMR3,       [PL_TEE_SNP] = PL_CLAIM_HOST_DATA,
     [PL_TEE_NITRO] = PL_CLAIM_PCR16,     [PL_TEE_TPM] = PL_CLAIM_PCR15,
     [PL_TEE_AZURE_SNP] = PL_CLAIM_PCR15, [PL_TEE_AZURE_TDX] = PL_CLAIM_PCR15,
+    [PL_TEE_NITRO_TPM] = PL_CLAIM_PCR15,
 };
 
 void pl_runtime_attach(struct pl_wr *w, struct pl_span log)

@@ -8,6 +8,7 @@
 
 enum { /* keyUsage bits as RFC 5280 4.2.1.3 numbers them */
        PL_KU_DIGITAL_SIGNATURE = 1 << 0,
+       PL_KU_KEY_ENCIPHERMENT = 1 << 2,
        PL_KU_KEY_CERT_SIGN = 1 << 5,
        PL_KU_CRL_SIGN = 1 << 6,
 };
@@ -48,7 +49,8 @@ PL_CHECKED pl_err pl_cert_is_leaf(const struct pl_cert *cert);
 bool pl_name_ok(struct pl_span name);
 /* Its one common name; empty when there is not exactly one. */
 struct pl_span pl_name_cn(struct pl_span name);
-bool pl_oid_ok(struct pl_span oid); /* contents of a well-formed OBJECT IDENTIFIER */
+struct pl_span pl_name_unit(struct pl_span name); /* the same for its organizational unit */
+bool pl_oid_ok(struct pl_span oid);               /* contents of a well-formed OBJECT IDENTIFIER */
 
 struct pl_crl {
     struct pl_span tbs, issuer, sig;

@@ -47,7 +47,7 @@ static void load_tee_name(struct ctx *x)
     if (tee == PL_TEE_NONE && !custom)
         pl_load_refuse(x->why, x->j, PL_FAIL(POLICY_NAME),
                        "unknown TEE `%s`: use sgx, tdx, snp, nitro, tpm, azure-snp, azure-tdx, "
-                       "sim-TEE or custom-LABEL",
+                       "nitro-tpm, sim-TEE or custom-LABEL",
                        pl_shown(s).text);
     else
         memcpy(x->p->tee, s.p, s.n);
@@ -173,6 +173,7 @@ static const char *measurement_names(unsigned tees)
         [PL_TEE_TPM] = "pcr_digest, or pcr0 to pcr23",
         [PL_TEE_AZURE_SNP] = "pcr_digest, or measurement with pcr0 to pcr23",
         [PL_TEE_AZURE_TDX] = "pcr_digest, or mrtd with pcr0 to pcr23",
+        [PL_TEE_NITRO_TPM] = "pcr4",
     };
     return names[__builtin_ctz(tees)];
 }

@@ -14,6 +14,8 @@ static const enum pl_claim listed[PL_TEE_COUNT][LISTED_MAX] = {
     [PL_TEE_TPM] = {PL_CLAIM_PCR_DIGEST},
     [PL_TEE_AZURE_SNP] = {PL_CLAIM_PCR_DIGEST},
     [PL_TEE_AZURE_TDX] = {PL_CLAIM_PCR_DIGEST},
+    [PL_TEE_NITRO_TPM] = {PL_CLAIM_PCR2, PL_CLAIM_PCR4, PL_CLAIM_PCR8, PL_CLAIM_PCR9,
+                          PL_CLAIM_PCR11, PL_CLAIM_PCR12},
 };
 
 static void hex_list(struct pl_jw *w, const char *key, struct pl_span value)

@@ -179,8 +179,8 @@ static pl_err join_tpm(struct folder *f, struct pl_wr *out, struct pl_span attes
 /* Sets f->dir, and f->failed to the main file, whose base name is *out_name. */
 static pl_err locate(struct folder *f, const char **out_name, const char *path)
 {
-    static const char *const usual[] = {"tpm_quote.attest", "quote_sha256.attest", "quote.attest",
-                                        "document.cbor",    "report.bin",          "cert.der",
+    static const char *const usual[] = {"tpm_quote.attest", "quote_sha256.attest", "document.cbor",
+                                        "quote.attest",     "report.bin",          "cert.der",
                                         "quote.bin",        "td_quote.bin"};
     struct stat st;
     const char *slash = strrchr(path, '/');

@@ -82,7 +82,7 @@ static void claims(struct pl_jw *w, const struct pl_claims *c)
     pl_jw_key(w, "claims");
     pl_jw_open(w, '{');
     text(w, "tee", c->name);
-    text(w, "vendor", pl_tee_vendor(c->tee));
+    text(w, "vendor", pl_claims_vendor(c));
     text(w, "root", c->root_label);
     hex(w, "root_spki_sha256", PL_ARR(c->root_spki_sha256));
     boolean(w, "debug", c->debug);

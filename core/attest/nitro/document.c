@@ -45,7 +45,7 @@ static void read_member(struct pl_nitro_document *out, struct pl_rd *r, struct p
         r->bad |= !pl_span_is(pl_cbor_text(r), "SHA384");
     else if (pl_span_is(name, "timestamp"))
         out->fields.timestamp_ms = pl_cbor_head(r, PL_CBOR_UINT);
-    else if (pl_span_is(name, "pcrs"))
+    else if (pl_span_is(name, "pcrs") || pl_span_is(name, "nitrotpm_pcrs"))
         read_pcrs(out, r);
     else if (pl_span_is(name, "certificate"))
         out->certificate = pl_cbor_bytes(r);
@@ -57,8 +57,6 @@ static void read_member(struct pl_nitro_document *out, struct pl_rd *r, struct p
         out->fields.user_data = optional_bytes(r);
     else if (pl_span_is(name, "nonce"))
         out->fields.nonce = optional_bytes(r);
-    else if (pl_span_is(name, "nitrotpm_pcrs")) /* an EC2 instance, under the same root */
-        r->bad = true;
     else
         pl_cbor_skip(r);
 }
@@ -86,6 +84,8 @@ static pl_err read_payload(struct pl_nitro_document *out)
         read_member(out, &r, name);
     }
     PL_REQUIRE(pl_rd_end(&r) == PL_OK && among(PL_LIT("digest"), names, n), NITRO_PAYLOAD);
+    out->of_instance = among(PL_LIT("nitrotpm_pcrs"), names, n);
+    PL_REQUIRE(out->of_instance != among(PL_LIT("pcrs"), names, n), NITRO_PAYLOAD);
     PL_REQUIRE(out->fields.module_id.n && out->fields.timestamp_ms, NITRO_PAYLOAD);
     PL_REQUIRE(out->certificate.n && out->bundle_n, NITRO_PAYLOAD);
     PL_REQUIRE(out->pcr[0].n && out->pcr[1].n && out->pcr[2].n, NITRO_PAYLOAD);
@@ -114,6 +114,7 @@ pl_err pl_nitro_fields(struct pl_nitro_fields *out, struct pl_span document)
     struct pl_nitro_document parsed;
     *out = (struct pl_nitro_fields){0};
     PL_TRY(pl_nitro_parse(&parsed, document));
+    PL_REQUIRE(!parsed.of_instance, NITRO_PAYLOAD);
     *out = parsed.fields;
     return PL_OK;
 }

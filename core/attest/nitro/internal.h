@@ -14,6 +14,7 @@ struct pl_nitro_document {
     struct pl_span payload, signature;
     struct pl_nitro_fields fields;
     struct pl_span pcr[PL_NITRO_PCRS]; /* empty when absent */
+    bool of_instance; /* the PCRs are those of an EC2 instance's NitroTPM, not an enclave's */
     struct pl_span certificate;
     size_t bundle_n;
     struct pl_span bundle[PL_NITRO_BUNDLE_MAX]; /* root first */

@@ -1,4 +1,4 @@
-/* From a Nitro Enclaves attestation document to claims. AWS publishes no CRLs for these chains. */
+/* From a Nitro Enclaves or NitroTPM document to claims. AWS publishes no CRLs for these chains. */
 #include "attest/internal.h"
 #include "attest/nitro/internal.h"
 #include "base/cbor.h"
@@ -46,11 +46,12 @@ static pl_err put_document(struct pl_claims *out, const struct pl_nitro_document
     return put_present(out, PL_CLAIM_PUBLIC_KEY, f->public_key);
 }
 
-/* The platform is the parent instance: the part of "i-0123-enc4567" before "-enc". */
-static pl_err put_platform(struct pl_claims *out, struct pl_span module_id)
+/* The platform is the parent instance: the part of "i-0123-enc4567" before "-enc". A NitroTPM's
+ * id has "-tpm" there. */
+static pl_err put_platform(struct pl_claims *out, struct pl_span module_id, const char *mark)
 {
     size_t n = 0;
-    while (n < module_id.n && (module_id.n - n < 4 || memcmp(module_id.p + n, "-enc", 4) != 0))
+    while (n < module_id.n && (module_id.n - n < 4 || memcmp(module_id.p + n, mark, 4) != 0))
         n++;
     PL_REQUIRE(n > 0 && n <= sizeof(out->platform_id), NITRO_PAYLOAD);
     memcpy(out->platform_id, module_id.p, n);
@@ -66,11 +67,12 @@ static pl_err verify(const struct pl_verifier *v, struct pl_claims *out, struct 
     PL_TRY(pl_path_add(&path, doc.certificate));
     for (size_t i = doc.bundle_n; i > 0; i--)
         PL_TRY(pl_path_add(&path, doc.bundle[i - 1]));
-    PL_TRY(pl_path_claims(v, out, PL_TEE_NITRO, &path));
+    PL_TRY(pl_path_claims(v, out, doc.of_instance ? PL_TEE_NITRO_TPM : PL_TEE_NITRO, &path));
     PL_TRY(pl_cert_is_leaf(&path.cert[0]));
     PL_TRY(check_signature(v->crypto, &doc, path.cert[0].spki));
-    out->memory = PL_MEMORY_ENCRYPTED; /* isolated from the parent instance */
-    PL_TRY(put_platform(out, doc.fields.module_id));
+    /* An enclave is isolated from the parent instance. */
+    out->memory = doc.of_instance ? PL_MEMORY_HOST_READABLE : PL_MEMORY_ENCRYPTED;
+    PL_TRY(put_platform(out, doc.fields.module_id, doc.of_instance ? "-tpm" : "-enc"));
     return put_document(out, &doc);
 }
 
@@ -83,10 +85,23 @@ static pl_err stated(struct pl_crypto *c, struct pl_claims *out, struct pl_span 
 }
 
 /* A COSE_Sign1, tagged or not, whose protected header holds one algorithm. */
-static bool is_mine(struct pl_span evidence)
+static bool is_document(struct pl_span evidence)
 {
     const size_t tag = evidence.n > 0 && evidence.p[0] == 0xd2;
     return evidence.n >= tag + 4 && memcmp(evidence.p + tag, "\x84\x44\xa1\x01", 4) == 0;
 }
 
-const struct pl_tee_ops pl_tee_nitro = {verify, stated, is_mine};
+static bool is_instance(struct pl_span evidence)
+{
+    struct pl_nitro_document doc;
+    return is_document(evidence) && pl_nitro_parse(&doc, evidence) == PL_OK && doc.of_instance;
+}
+
+/* A malformed document is claimed here, so that it gets this verifier's error. */
+static bool is_enclave(struct pl_span evidence)
+{
+    return is_document(evidence) && !is_instance(evidence);
+}
+
+const struct pl_tee_ops pl_tee_nitro = {verify, stated, is_enclave};
+const struct pl_tee_ops pl_tee_nitro_tpm = {verify, stated, is_instance};

@@ -1,6 +1,7 @@
 /* From a TPM quote to claims, with an attestation key that is certified or pinned. */
 #include "attest/internal.h"
 #include "attest/tpm/internal.h"
+#include "attest/tpm/provider.h"
 
 #include <string.h>
 
@@ -41,6 +42,15 @@ static bool has_tpm_purpose(const struct pl_cert *leaf)
     return false;
 }
 
+/* Only an enrolment authority names a provider. A vendor's certificate may contain names that its
+ * customer chose. */
+static pl_err put_provider(struct pl_claims *out, enum pl_provider provider)
+{
+    if (!provider || out->trust == PL_TRUST_VENDOR)
+        return PL_OK;
+    return pl_claim_put(out, PL_CLAIM_PROVIDER, pl_span_str(pl_provider_text(provider)));
+}
+
 static pl_err verify_chain(const struct pl_verifier *v, struct pl_claims *out,
                            struct pl_span *out_spki, struct pl_span certificates)
 {
@@ -51,7 +61,7 @@ static pl_err verify_chain(const struct pl_verifier *v, struct pl_claims *out,
     PL_TRY(pl_cert_is_leaf(&path.cert[0]));
     PL_REQUIRE(has_tpm_purpose(&path.cert[0]), X509_KEY_USAGE);
     *out_spki = path.cert[0].spki;
-    return PL_OK;
+    return put_provider(out, pl_provider_of(&path.cert[0]));
 }
 
 /* What a verified chain established. An RSA signature costs no more than parsing a chain does, so
@@ -60,6 +70,7 @@ struct known_chain {
     struct pl_period valid;
     size_t root, spki_at, spki_bytes; /* positions in v->roots and in the certificates */
     uint8_t root_spki_sha256[PL_SHA256_BYTES];
+    enum pl_provider provider;
 };
 
 /* False if the chain's root is no longer trusted in that position, or the chain is not valid now.
@@ -88,12 +99,13 @@ static pl_err certified_key(const struct pl_verifier *v, struct pl_claims *out,
     PL_TRY(pl_sha256(v->crypto, id, parts, 2));
     if (pl_cache_get(v->cache, id, &known, sizeof(known)) && reuse_chain(v, out, &known)) {
         *out_spki = pl_span_sub(certificates, known.spki_at, known.spki_bytes);
-        return PL_OK;
+        return put_provider(out, known.provider);
     }
     PL_TRY(verify_chain(v, out, out_spki, certificates));
     known = (struct known_chain){.valid = {out->earliest_s, out->latest_s},
                                  .spki_at = (size_t)(out_spki->p - certificates.p),
                                  .spki_bytes = out_spki->n};
+    known.provider = pl_provider_parse(pl_claim_get(out, PL_CLAIM_PROVIDER));
     while (known.root < v->roots->n &&
            strcmp(v->roots->root[known.root].label, out->root_label) != 0)
         known.root++;
