@@ -3,6 +3,7 @@
  *     GET  /v1/enrolment/key          the attestation key, as TPMT_PUBLIC
  *     GET  /v1/enrolment/endorsement  the TPM's endorsement certificate
  *     POST /v1/enrolment/credential   proves that both keys are in one TPM
+ *     POST /v1/enrolment/proof        a cloud provider's proof (attest/tpm/provider.h)
  *     PUT  /v1/enrolment/certificate  accepted only from the authority that --authority names
  *
  * Nothing here is secret, and no caller is authenticated. An error's body is the name of its code.
@@ -68,6 +69,14 @@ static pl_err store(struct pl_crypto *c, struct pl_span file)
     return PL_OK;
 }
 
+static pl_err prove(struct pl_wr *out, struct pl_span request)
+{
+    const pl_err e = pl_tee_tpm_proof(out, request);
+    if (e != PL_OK && pl_err_code(e) != PL_E_TPM_FORMAT)
+        pl_event_error("tee", pl_tee_detail(), e);
+    return e;
+}
+
 static bool is_route(const struct pl_request *r, const char *method, const char *path)
 {
     return pl_span_eq(r->method, pl_span_str(method)) && pl_span_eq(r->path, pl_span_str(path));
@@ -80,6 +89,8 @@ static pl_err handle(struct pl_crypto *c, struct pl_wr *out, const struct pl_req
         return pl_tee_tpm_endorsement(out);
     if (is_route(r, "POST", ROUTE("credential")))
         return pl_tee_tpm_activate(out, r->body);
+    if (is_route(r, "POST", ROUTE("proof")))
+        return prove(out, r->body);
     if (is_route(r, "PUT", ROUTE("certificate")))
         return store(c, r->body);
     PL_REQUIRE(is_route(r, "GET", ROUTE("key")), NO_ROUTE);

@@ -49,6 +49,17 @@ PL_CHECKED pl_err pl_tee_files_check(struct pl_tee_files *out, struct pl_span la
  * PLEIAD_MEASURED_DIGEST. */
 PL_CHECKED pl_err pl_tee_measured_by_environment(void *dev, struct pl_tee_files *out);
 
+/* A way to reach AWS's Nitro Secure Module. `exchange` writes the response into an empty writer. */
+struct pl_nsm_channel {
+    const char *name; /* for messages */
+    pl_err (*exchange)(struct pl_wr *out, struct pl_span request);
+};
+/* Appends an attestation document whose user data is the report data. */
+PL_CHECKED pl_err pl_nsm_document(struct pl_wr *out, const struct pl_nsm_channel *channel,
+                                  const uint8_t *report_data);
+/* The same, through the TPM of an EC2 instance. TEE_NONE on another TPM. */
+PL_CHECKED pl_err pl_nitro_tpm_document(struct pl_wr *out, const uint8_t *report_data);
+
 /* A request to Linux's configfs-tsm (Documentation/ABI/testing/configfs-tsm-report). */
 struct pl_tsm_request {
     const char *provider; /* the driver that must answer: "tdx_guest" or "sev_guest" */

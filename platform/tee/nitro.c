@@ -25,8 +25,19 @@ enum {
 };
 
 struct nsm {
+    const struct pl_nsm_channel *channel;
     uint8_t request[REQUEST_BYTES], response[RESPONSE_BYTES];
 };
+
+static pl_err exchange_with_device(struct pl_wr *out, struct pl_span request)
+{
+    struct nsm_call c = {(uintptr_t)request.p, request.n, (uintptr_t)out->p, RESPONSE_BYTES};
+    PL_TRY(pl_tee_ioctl(DEVICE, NSM_CALL, &c));
+    out->n = c.response_bytes <= RESPONSE_BYTES ? c.response_bytes : 0;
+    return PL_OK;
+}
+
+static const struct pl_nsm_channel device = {DEVICE, exchange_with_device};
 
 static struct pl_wr begin_request(struct nsm *nsm, const char *operation, unsigned arguments)
 {
@@ -43,7 +54,7 @@ static bool find(struct pl_rd map, const char *key, struct pl_rd *out)
 }
 
 /* Reports a response that lacks the result, by the name of the module's error if it has one. */
-static pl_err response_error(struct pl_rd response)
+static pl_err response_error(const struct nsm *nsm, struct pl_rd response)
 {
     struct pl_rd value;
     struct pl_span name = find(response, "Error", &value) ? pl_cbor_text(&value) : PL_LIT("");
@@ -51,26 +62,25 @@ static pl_err response_error(struct pl_rd response)
     while (n < name.n && isalpha(name.p[n]))
         n++;
     if (n == 0)
-        return pl_tee_explain(PL_FAIL(TEE_DEVICE), DEVICE ": malformed response");
-    return pl_tee_explain(PL_FAIL(TEE_DEVICE), DEVICE ": %.*s", (int)n, (const char *)name.p);
+        return pl_tee_explain(PL_FAIL(TEE_DEVICE), "%s: malformed response", nsm->channel->name);
+    return pl_tee_explain(PL_FAIL(TEE_DEVICE), "%s: %.*s", nsm->channel->name, (int)n,
+                          (const char *)name.p);
 }
 
 /* Sends the request. *out is the byte string response[operation][member], in nsm->response. */
 static pl_err call(struct nsm *nsm, struct pl_span *out, const struct pl_wr *request,
                    const char *operation, const char *member)
 {
-    struct nsm_call c = {(uintptr_t)request->p, request->n, (uintptr_t)nsm->response,
-                         sizeof(nsm->response)};
+    struct pl_wr w = pl_wr_fixed(nsm->response, sizeof(nsm->response));
     struct pl_rd result;
     struct pl_rd value;
     PL_TRY(pl_wr_end(request));
-    PL_TRY(pl_tee_ioctl(DEVICE, NSM_CALL, &c));
-    const size_t n = c.response_bytes <= sizeof(nsm->response) ? c.response_bytes : 0;
-    const struct pl_rd response = pl_rd(pl_span(nsm->response, n));
+    PL_TRY(nsm->channel->exchange(&w, pl_wr_span(request)));
+    const struct pl_rd response = pl_rd(pl_wr_span(&w));
     if (!find(response, operation, &result) || !find(result, member, &value))
-        return response_error(response);
+        return response_error(nsm, response);
     *out = pl_cbor_bytes(&value);
-    return value.bad ? response_error(response) : PL_OK;
+    return value.bad ? response_error(nsm, response) : PL_OK;
 }
 
 static pl_err describe(struct nsm *nsm, struct pl_tee_self *self)
@@ -96,6 +106,7 @@ static pl_err nitro_open(void **out_dev, struct pl_tee_self *self)
     PL_REQUIRE(access(DEVICE, F_OK) == 0, TEE_NONE);
     struct nsm *nsm = calloc(1, sizeof(*nsm));
     PL_REQUIRE(nsm, NO_MEMORY);
+    nsm->channel = &device;
     pl_err e = describe(nsm, self);
     if (e != PL_OK) {
         free(nsm);
@@ -135,6 +146,16 @@ static pl_err nitro_evidence(void *dev, struct pl_wr *out, const uint8_t *report
                                              pl_span(report_data, PL_TEE_REPORT_DATA_BYTES)};
     PL_TRY(pl_tee_attach_runtime_log(out));
     return nitro_evidence_fields(dev, out, &fields, timeout_ms);
+}
+
+pl_err pl_nsm_document(struct pl_wr *out, const struct pl_nsm_channel *channel,
+                       const uint8_t *report_data)
+{
+    struct nsm nsm = {.channel = channel};
+    const struct pl_tee_fields fields = {.user_data =
+                                             pl_span(report_data, PL_TEE_REPORT_DATA_BYTES)};
+    PL_TRY(nitro_evidence_fields(&nsm, out, &fields, 0));
+    return pl_wr_end(out);
 }
 
 const struct pl_tee_backend pl_backend_nitro = {

@@ -151,6 +151,9 @@ PL_CHECKED pl_err pl_tee_tpm_endorsement(struct pl_wr *out);
 /* Appends the secret of a TPM2B_ID_OBJECT and a TPM2B_ENCRYPTED_SECRET that were made for that
  * endorsement key and the attestation key. TPM_FORMAT, or TEE_DEVICE if they are for others. */
 PL_CHECKED pl_err pl_tee_tpm_activate(struct pl_wr *out, struct pl_span credential);
+/* Appends a cloud provider's proof of the attestation key, for a request of attest/tpm/provider.h.
+ */
+PL_CHECKED pl_err pl_tee_tpm_proof(struct pl_wr *out, struct pl_span request);
 /* Extends the PCR for measured input with a digest of pl_tee_files_digest, unless it already holds
  * that digest. Returns TEE_SETUP and leaves the PCR alone if it holds anything else. */
 PL_CHECKED pl_err pl_tee_tpm_measure(const uint8_t digest[static PL_TEE_DIGEST_BYTES]);

@@ -6,7 +6,7 @@
 #include "platform/tee/internal.h"
 #include "platform/tee/tss.h"
 
-#include "attest/tpm/tpm.h"
+#include "attest/tpm/provider.h"
 #include "platform/platform.h"
 
 #include <stdlib.h>
@@ -19,12 +19,11 @@
 /* Firmware, option ROMs, boot loader, Secure Boot state, and what GRUB or systemd-stub loaded. */
 #define DEFAULT_PCRS      "0,2,4,7,8,9,11,12"
 #define DEFAULT_INPUT_PCR "13"
+#define AZURE_KEY         "0x81000003"
 
 #define FIXED_KEY                                                                                  \
     (TPMA_OBJECT_FIXEDTPM | TPMA_OBJECT_FIXEDPARENT | TPMA_OBJECT_SENSITIVEDATAORIGIN |            \
      TPMA_OBJECT_NODA)
-#define NO_SESSIONS    ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE
-#define EMPTY_PASSWORD ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE
 
 enum {
     PCRS = 16, /* the others can be reset without a reboot */
@@ -33,7 +32,8 @@ enum {
     QUOTE_ATTEMPTS = 3,
     CERTIFICATES_BYTES = 16 * 1024,
     ENDORSEMENT_INDEX = 0x01c00002, /* of the RSA 2048 certificate */
-    NV_READ_BYTES = 512,
+    AZURE_REPORT_INDEX = 0x01400001,
+    AZURE_CERTIFICATE_INDEX = 0x01c101d0,
     COORDINATE_BYTES = PL_P256_PUB_BYTES / 2,
 };
 
@@ -543,21 +543,46 @@ pl_err pl_tee_tpm_endorsement(struct pl_wr *out)
 {
     struct tpm *t PL_CLEANUP(close_pointer) = NULL;
     ESYS_TR index = ESYS_TR_NONE;
-    TPM2B_NV_PUBLIC *public = NULL;
     PL_TRY(connect_tpm(&t));
     PL_TRY(PL_TSS(&t->tss, TR_FromTPMPublic, ENDORSEMENT_INDEX, NO_SESSIONS, &index));
-    PL_TRY(PL_TSS(&t->tss, NV_ReadPublic, index, NO_SESSIONS, &public, NULL));
-    const size_t size = public->nvPublic.dataSize;
-    free(public);
-    for (size_t at = 0; at < size; at += NV_READ_BYTES) {
-        const size_t n = size - at < NV_READ_BYTES ? size - at : NV_READ_BYTES;
-        TPM2B_MAX_NV_BUFFER *part = NULL;
-        PL_TRY(
-            PL_TSS(&t->tss, NV_Read, index, index, EMPTY_PASSWORD, (UINT16)n, (UINT16)at, &part));
-        pl_wr_bytes(out, pl_span(part->buffer, part->size));
-        free(part);
-    }
-    return pl_wr_end(out);
+    return pl_tss_nv_read(&t->tss, out, index, index, 0);
+}
+
+/* Only the paravisor knows the passwords of its indices, but the owner may read them. It defines
+ * the report's index again at each boot, so no earlier system can have written it. */
+static pl_err read_paravisor(struct tpm *t, struct pl_wr *out_report,
+                             struct pl_span *out_runtime_data)
+{
+    struct pl_span hardware;
+    ESYS_TR index = ESYS_TR_NONE;
+    PL_TRY(PL_TSS(&t->tss, TR_FromTPMPublic, AZURE_REPORT_INDEX, NO_SESSIONS, &index));
+    PL_TRY(pl_tss_nv_read(&t->tss, out_report, ESYS_TR_RH_OWNER, index, TPMA_NV_PLATFORMCREATE));
+    PL_TRY(pl_hcl_parse(&hardware, out_runtime_data, pl_wr_span(out_report)));
+    PL_TRY(PL_TSS(&t->tss, TR_FromTPMPublic, AZURE_CERTIFICATE_INDEX, NO_SESSIONS, &index));
+    PL_TRY(pl_tss_nv_read(&t->tss, &t->certificates, ESYS_TR_RH_OWNER, index, 0));
+    return open_persistent_key(t, AZURE_KEY);
+}
+
+pl_err pl_tee_tpm_proof(struct pl_wr *out, struct pl_span request)
+{
+    struct tpm *t PL_CLEANUP(close_pointer) = NULL;
+    struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RSA_SPKI_MAX);
+    struct pl_wr report PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    struct pl_proof proof = {0};
+    uint8_t binding[PL_REPORT_DATA_BYTES];
+    PL_TRY(pl_proof_read_request(&proof, request));
+    PL_TRY(pl_tee_tpm_key(&spki));
+    proof.spki = pl_wr_span(&spki);
+    PL_TRY(connect_tpm(&t));
+    if (proof.provider == PL_PROVIDER_AZURE)
+        PL_TRY(read_paravisor(t, &report, &proof.runtime_data));
+    else if (proof.provider == PL_PROVIDER_GOOGLE)
+        PL_TRY(open_key(t));
+    PL_TRY(pl_proof_binding(t->crypto, binding, &proof));
+    pl_wr_be16(out, (uint16_t)proof.runtime_data.n);
+    pl_wr_bytes(out, proof.runtime_data);
+    return proof.provider == PL_PROVIDER_AWS ? pl_nitro_tpm_document(out, binding)
+                                             : tpm_evidence(t, out, binding, 0);
 }
 
 /* Template L-1 of the TCG EK Credential Profile. `session` is made to satisfy its policy. */

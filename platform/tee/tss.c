@@ -11,6 +11,7 @@
 
 #define DEVICE_PREFIX "device:"
 
+enum { NV_READ_BYTES = 512 };
 enum library { ESYS, MU, RC, TCTILDR, LIBRARIES };
 
 /* The libraries stay loaded until the process ends. */
@@ -44,7 +45,8 @@ static pl_err load(struct pl_tss *tss)
 
 pl_err pl_tss_open(struct pl_tss *tss)
 {
-    tss->address = pl_tee_setting("PLEIAD_TPM", DEVICE_PREFIX "/dev/tpmrm0");
+    tss->address =
+        pl_tee_setting("PLEIAD_TPM", tss->address ? tss->address : DEVICE_PREFIX "/dev/tpmrm0");
     if (strncmp(tss->address, DEVICE_PREFIX, strlen(DEVICE_PREFIX)) == 0) {
         const char *path = tss->address + strlen(DEVICE_PREFIX); /* tpm2-tss would hide errno */
         if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) != 0)
@@ -96,4 +98,24 @@ void pl_tss_flush(const struct pl_tss *tss, ESYS_TR handle)
 {
     if (handle != ESYS_TR_NONE)
         (void)tss->Esys_FlushContext(tss->esys, handle);
+}
+
+pl_err pl_tss_nv_read(struct pl_tss *tss, struct pl_wr *out, ESYS_TR reader, ESYS_TR index,
+                      TPMA_NV required)
+{
+    TPM2B_NV_PUBLIC *public = NULL;
+    PL_TRY(PL_TSS(tss, NV_ReadPublic, index, NO_SESSIONS, &public, NULL));
+    const size_t size = public->nvPublic.dataSize;
+    const TPMA_NV missing = required & ~public->nvPublic.attributes;
+    free(public);
+    if (missing)
+        return pl_tee_explain(PL_FAIL(TEE_SETUP), "an NV index lacks the attributes %#x", missing);
+    for (size_t at = 0; at < size; at += NV_READ_BYTES) {
+        const size_t n = size - at < NV_READ_BYTES ? size - at : NV_READ_BYTES;
+        TPM2B_MAX_NV_BUFFER *part = NULL;
+        PL_TRY(PL_TSS(tss, NV_Read, reader, index, EMPTY_PASSWORD, (UINT16)n, (UINT16)at, &part));
+        pl_wr_bytes(out, pl_span(part->buffer, part->size));
+        free(part);
+    }
+    return pl_wr_end(out);
 }

@@ -17,10 +17,14 @@
     X(ESYS, Esys_CreatePrimary)                                                                    \
     X(ESYS, Esys_Finalize)                                                                         \
     X(ESYS, Esys_FlushContext)                                                                     \
+    X(ESYS, Esys_GetCapability)                                                                    \
     X(ESYS, Esys_HMAC)                                                                             \
     X(ESYS, Esys_Initialize)                                                                       \
+    X(ESYS, Esys_NV_DefineSpace)                                                                   \
     X(ESYS, Esys_NV_Read)                                                                          \
     X(ESYS, Esys_NV_ReadPublic)                                                                    \
+    X(ESYS, Esys_NV_UndefineSpace)                                                                 \
+    X(ESYS, Esys_NV_Write)                                                                         \
     X(ESYS, Esys_PCR_Extend)                                                                       \
     X(ESYS, Esys_PCR_Read)                                                                         \
     X(ESYS, Esys_PolicyGetDigest)                                                                  \
@@ -37,6 +41,9 @@
     X(TCTILDR, Tss2_TctiLdr_Finalize)                                                              \
     X(TCTILDR, Tss2_TctiLdr_Initialize)
 
+#define NO_SESSIONS    ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE
+#define EMPTY_PASSWORD ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE
+
 struct pl_tss {
     const char *address; /* the TCTI's configuration, for messages */
     TSS2_TCTI_CONTEXT *tcti;
@@ -47,8 +54,8 @@ struct pl_tss {
 #undef PL_TSS_MEMBER
 };
 
-/* Loads tpm2-tss and connects to the TPM that PLEIAD_TPM names. `tss` must be zeroed, and must be
- * closed even after an error. */
+/* Loads tpm2-tss and connects to the TPM that PLEIAD_TPM names. `tss` must be zeroed, except that
+ * `address` may give another default. It must be closed even after an error. */
 PL_CHECKED pl_err pl_tss_open(struct pl_tss *tss);
 void pl_tss_close(struct pl_tss *tss);
 /* Converts the result of a TPM command to an error whose detail names the command. */
@@ -58,5 +65,9 @@ PL_CHECKED pl_err pl_tss_check(const struct pl_tss *tss, const char *command, TS
     pl_tss_check((tss), #command, (tss)->Esys_##command((tss)->esys, __VA_ARGS__))
 /* Removes a transient object or a session from the TPM. ESYS_TR_NONE is allowed. */
 void pl_tss_flush(const struct pl_tss *tss, ESYS_TR handle);
+/* Appends a whole NV index, authorized by the empty password of `reader`. TEE_SETUP unless the
+ * index has all of the `required` attributes. */
+PL_CHECKED pl_err pl_tss_nv_read(struct pl_tss *tss, struct pl_wr *out, ESYS_TR reader,
+                                 ESYS_TR index, TPMA_NV required);
 
 #endif

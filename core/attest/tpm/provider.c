@@ -5,7 +5,9 @@
 
 #define AUTHORITY_INFO_OID "\x2b\x06\x01\x05\x05\x07\x01\x01"
 #define CA_ISSUERS_OID     "\x2b\x06\x01\x05\x05\x07\x30\x02"
-#define HOST_CHARACTERS    "abcdefghijklmnopqrstuvwxyz0123456789-."
+#define GOOGLE_INSTANCE_OID                                                                        \
+    "\x2b\x06\x01\x04\x01\xd6\x79\x02\x01\x15" /* 1.3.6.1.4.1.11129.2.1.21 */
+#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-."
 
 enum { DER_URI = 0x86, URL_MAX = 512 };
 
@@ -164,7 +166,7 @@ pl_err pl_google_machine(char out[static PL_MACHINE_SIZE], const struct pl_cert 
 {
     struct pl_wr w = pl_wr_fixed(out, PL_MACHINE_SIZE);
     struct pl_span value = {0};
-    pl_cert_extension(leaf, PL_LIT(PL_GOOGLE_INSTANCE_OID), &value);
+    pl_cert_extension(leaf, PL_LIT(GOOGLE_INSTANCE_OID), &value);
     struct pl_rd all = pl_rd(value);
     struct pl_rd r = pl_rd(pl_der(&all, PL_DER_SEQ));
     pl_der(&r, PL_DER_UTF8); /* the zone */

@@ -26,8 +26,6 @@ enum { PL_PROOF_NONCE_BYTES = 32, PL_MACHINE_SIZE = 160 };
 
 /* An enrolment certificate's organizational unit is this text and the provider's name. */
 #define PL_PROVIDER_UNIT "pleiad provider "
-/* The extension of Google's certificates that names the instance: 1.3.6.1.4.1.11129.2.1.21. */
-#define PL_GOOGLE_INSTANCE_OID "\x2b\x06\x01\x04\x01\xd6\x79\x02\x01\x15"
 
 const char *pl_provider_text(enum pl_provider provider); /* "aws" */
 enum pl_provider pl_provider_parse(struct pl_span text); /* NONE when unknown */
