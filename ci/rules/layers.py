@@ -84,7 +84,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/holdings.h', 'core/vault/survivor.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h',
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
-              'core/crypto/aead.h', 'core/crypto/edwards.h',
+              'core/crypto/aead.h', 'core/crypto/edwards.h', 'core/crypto/montgomery.h', 'core/threshold/agree.h',
               'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
               'core/threshold/membership.h', 'core/threshold/terms.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/luks/disk.h',

@@ -8,11 +8,10 @@
 
 enum { ATTEMPTS_MAX = 7, PAUSE_MS = 50, ROUND_TWO_MS = 3000 };
 
-static const struct joint_kind *const kinds[PL_HSM_OPS] = {[PL_HSM_SIGN] = &pl_joint_sign,
-                                                           [PL_HSM_VERIFY] = &pl_joint_verify,
-                                                           [PL_HSM_WRAP] = &pl_joint_wrap,
-                                                           [PL_HSM_UNWRAP] = &pl_joint_unwrap,
-                                                           [PL_HSM_DESCRIBE] = &pl_joint_describe};
+static const struct joint_kind *const kinds[PL_HSM_OPS] = {
+    [PL_HSM_SIGN] = &pl_joint_sign,   [PL_HSM_VERIFY] = &pl_joint_verify,
+    [PL_HSM_WRAP] = &pl_joint_wrap,   [PL_HSM_UNWRAP] = &pl_joint_unwrap,
+    [PL_HSM_AGREE] = &pl_joint_agree, [PL_HSM_DESCRIBE] = &pl_joint_describe};
 
 size_t pl_hsm_key_threshold(const struct pl_hsm_key *key) { return key->threshold; }
 

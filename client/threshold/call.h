@@ -32,6 +32,7 @@ struct item {
     uint8_t digest[PL_SHA256_BYTES]; /* of an unwrap: what stands for the blob in approvals */
     uint8_t *blob;                   /* of a wrap */
     size_t blob_n;
+    struct pl_point peer; /* of an agreement */
 };
 
 enum errand { ERRAND_ASK = 1, ERRAND_SIGN, ERRAND_RENEW };
@@ -80,7 +81,7 @@ struct joint_kind {
 };
 enum { PL_ITEM_ROOM = 1024 };
 extern const struct joint_kind pl_joint_sign, pl_joint_wrap, pl_joint_unwrap, pl_joint_verify,
-    pl_joint_describe;
+    pl_joint_describe, pl_joint_agree;
 
 /* ---- call.c --------------------------------------------------------------------------------- */
 

@@ -1,50 +1,26 @@
 /* The coordinator of FROST. Every member commits to a nonce, and the first k that agree on the
  * sharing sign. If one of them fails, the others' tickets get new nonces, which spends no further
  * quota or approval. */
-#include "client/threshold/call.h"
+#include "client/threshold/sharing.h"
 
 #include <string.h>
 
 static bool is_commitment(const struct joint *j, const struct answer *a)
 {
-    const struct pl_span s = a ? a->sharing : (struct pl_span){0};
-    return s.n > 2 && s.n == 2 + (size_t)s.p[0] * PL_POINT_BYTES && s.p[0] >= 2 &&
-           s.p[0] <= s.p[1] && s.p[1] <= PL_MEMBERS_MAX && a->number >= 1 && a->number <= s.p[1] &&
-           a->data.n == PL_FROST_COMMITMENT_BYTES &&
-           !pl_hsm_contradicts(j->key, a->version, pl_span(s.p + 2, PL_POINT_BYTES));
-}
-
-/* Among `from`, enough members with distinct numbers that agree with this answer; or none. Since
- * one of them is honest, so is their sharing. */
-static pl_member_set complete(const struct joint *j, const struct item *item, pl_member_set from,
-                              const struct answer *first)
-{
-    const unsigned k = first->sharing.p[0] > j->needed ? first->sharing.p[0] : j->needed;
-    pl_member_set chosen = 0, numbers = 0;
-    for (size_t m = 0; m < pl_joint_members(j) && pl_members_count(chosen) < k; m++) {
-        const struct answer *a = item->answer[m];
-        if (!(from & pl_bit(m)) || a->version != first->version ||
-            !pl_span_eq(a->sharing, first->sharing) || (numbers & pl_member(a->number)))
-            continue;
-        chosen |= pl_bit(m);
-        numbers |= pl_member(a->number);
-    }
-    return pl_members_count(chosen) == k ? chosen : 0;
+    return pl_answer_has_sharing(a) && a->data.n == PL_FROST_COMMITMENT_BYTES &&
+           !pl_hsm_contradicts(j->key, a->version, pl_span_sub(a->sharing, 2, PL_POINT_BYTES));
 }
 
 static pl_member_set choose_among(const struct joint *j, const struct item *item,
                                   pl_member_set allowed, bool fresh)
 {
-    pl_member_set from = 0, chosen = 0;
+    pl_member_set from = 0;
     for (size_t m = 0; m < pl_joint_members(j); m++) {
         const struct answer *a = pl_joint_answer(j, item, m);
         if ((allowed & ~j->busy & pl_bit(m)) && is_commitment(j, a) && (a->fresh || !fresh))
             from |= pl_bit(m);
     }
-    for (size_t m = 0; !chosen && m < pl_joint_members(j); m++)
-        if (from & pl_bit(m))
-            chosen = complete(j, item, from, item->answer[m]);
-    return chosen;
+    return pl_joint_same_sharing(j, item, from);
 }
 
 /* A member that has sent a wrong part before signs only if the others cannot. */
@@ -128,7 +104,7 @@ static void aggregate(struct joint *j, struct item *item)
     const struct pl_span points = pl_span_sub(first->sharing, 2, first->sharing.n - 2);
     struct pl_span shares[PL_MEMBERS_MAX] = {{0}};
     struct pl_threshold_key key;
-    pl_member_set wrong = 0, faulty = 0;
+    pl_member_set wrong = 0;
     pl_threshold_key_load(&key, first->sharing.p[1], points);
     for (size_t m = 0; m < pl_joint_members(j); m++)
         if ((item->signers & pl_bit(m)) && item->answer[m]->has_share)
@@ -137,14 +113,11 @@ static void aggregate(struct joint *j, struct item *item)
     const pl_err e = stated && pl_frost_combine(signature, stated, &key, &request, shares)
                          ? PL_OK
                          : pl_frost_aggregate(signature, &wrong, &key, &request, shares);
-    for (size_t m = 0; m < pl_joint_members(j); m++)
-        if ((item->signers & pl_bit(m)) && (wrong & pl_member(item->answer[m]->number)))
-            faulty |= pl_bit(m);
-    pl_joint_blame(j, faulty);
+    pl_joint_blame(j, pl_joint_with_numbers(j, item, item->signers, wrong));
     if (e == PL_OK) {
         pl_hsm_learn(j->key, first->version, pl_span(points.p, PL_POINT_BYTES));
         item->result = pl_result_new(PL_ARR(signature), first->version);
-    } else if (!faulty) {
+    } else if (!wrong) {
         item->result = pl_result_failed(e, "");
     }
 }

@@ -45,14 +45,21 @@ void pl_scalar_hash(struct pl_scalar *out, const struct pl_span *parts, size_t n
     reduce_and_wipe(out, wide);
 }
 
-void pl_scalar_from_seed(struct pl_scalar *out, const uint8_t seed[static PL_ED25519_SEED_BYTES])
+void pl_scalar_clamp(struct pl_scalar *out, const uint8_t key[static PL_SCALAR_BYTES])
 {
-    uint8_t wide[PL_SHA512_BYTES];
-    pl_edwards_hash(wide, &(struct pl_span){seed, PL_ED25519_SEED_BYTES}, 1);
-    pl_wipe(wide + PL_SCALAR_BYTES, sizeof(wide) - PL_SCALAR_BYTES);
+    uint8_t wide[PL_SHA512_BYTES] = {0};
+    memcpy(wide, key, PL_SCALAR_BYTES);
     wide[0] &= 0xf8;
     wide[31] = (uint8_t)((wide[31] & 0x7f) | 0x40);
     reduce_and_wipe(out, wide);
+}
+
+void pl_scalar_from_seed(struct pl_scalar *out, const uint8_t seed[static PL_ED25519_SEED_BYTES])
+{
+    uint8_t hash[PL_SHA512_BYTES];
+    pl_edwards_hash(hash, &(struct pl_span){seed, PL_ED25519_SEED_BYTES}, 1);
+    pl_scalar_clamp(out, hash);
+    pl_wipe(hash, sizeof(hash));
 }
 
 void pl_scalar_add(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b)
@@ -88,7 +95,7 @@ pl_err pl_point_read(struct pl_point *out, const uint8_t in[static PL_POINT_BYTE
     crypto_core_ed25519_scalar_negate(minus_one.bytes, one.bytes);
     PL_REQUIRE(crypto_scalarmult_ed25519_noclamp(p.bytes, minus_one.bytes, in) == 0, GROUP_ELEMENT);
     p.bytes[PL_POINT_BYTES - 1] ^= 0x80;
-    PL_REQUIRE(memcmp(p.bytes, in, PL_POINT_BYTES) == 0, GROUP_ELEMENT);
+    PL_REQUIRE(pl_ct_eq(p.bytes, in, PL_POINT_BYTES), GROUP_ELEMENT);
     *out = p;
     return PL_OK;
 }

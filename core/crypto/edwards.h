@@ -1,8 +1,9 @@
 /* The prime-order group of Ed25519 and its scalars, by libsodium, in the encodings of RFC 8032.
  *
- * Only the functions here produce a pl_point or a pl_scalar, and bytes from outside enter only
- * through the readers. The arithmetic therefore cannot fail. An output may be one of the
- * inputs. Time does not depend on a scalar, except on whether it is zero. Safe from any thread. */
+ * Only the functions here and in montgomery.h produce a pl_point or a pl_scalar, and bytes from
+ * outside enter only through the readers. The arithmetic therefore cannot fail. An output may be
+ * one of the inputs. Time does not depend on a scalar or a point, except on whether it is valid,
+ * zero or the identity. Safe from any thread. */
 #ifndef PL_CRYPTO_EDWARDS_H
 #define PL_CRYPTO_EDWARDS_H
 
@@ -30,6 +31,8 @@ PL_CHECKED pl_err pl_scalar_read(struct pl_scalar *out, const uint8_t in[static 
 struct pl_scalar pl_scalar_of(uint8_t number);
 /* pl_edwards_hash(), reduced modulo L. */
 void pl_scalar_hash(struct pl_scalar *out, const struct pl_span *parts, size_t n);
+/* The secret scalar of an X25519 private key (RFC 7748, section 5), reduced. It is never zero. */
+void pl_scalar_clamp(struct pl_scalar *out, const uint8_t key[static PL_SCALAR_BYTES]);
 /* The secret scalar of an Ed25519 private key (RFC 8032, 5.1.5). */
 void pl_scalar_from_seed(struct pl_scalar *out, const uint8_t seed[static PL_ED25519_SEED_BYTES]);
 void pl_scalar_add(struct pl_scalar *out, const struct pl_scalar *a, const struct pl_scalar *b);
@@ -42,10 +45,10 @@ void pl_scalar_invert(struct pl_scalar *out, const struct pl_scalar *a); /* zero
 PL_CHECKED pl_err pl_point_read(struct pl_point *out, const uint8_t in[static PL_POINT_BYTES]);
 /* s times the base point. The result counts as public. */
 void pl_point_base(struct pl_point *out, const struct pl_scalar *s);
-/* s times p, where p is public. The result is secret if s is. */
+/* The results of these two are secret if an input is. */
 void pl_point_mul(struct pl_point *out, const struct pl_scalar *s, const struct pl_point *p);
-/* These three are for public points only. */
 void pl_point_add(struct pl_point *out, const struct pl_point *a, const struct pl_point *b);
+/* These two are for public points only. */
 bool pl_point_eq(const struct pl_point *a, const struct pl_point *b);
 bool pl_point_is_identity(const struct pl_point *p);
 

@@ -186,25 +186,43 @@ pl_err pl_threshold_share_read(struct pl_threshold_share *out, const struct pl_t
     return PL_FAIL(THRESHOLD_SHARE);
 }
 
-pl_err pl_threshold_deal(struct pl_threshold_key *key, struct pl_threshold_share *shares,
-                         unsigned k, unsigned n, const uint8_t seed[static PL_ED25519_SEED_BYTES],
-                         const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+static pl_err deal(struct pl_threshold_key *key, struct pl_threshold_share *shares, unsigned k,
+                   unsigned n, const struct pl_scalar *secret,
+                   const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
 {
-    PL_CLEAR_STACK_ON_RETURN;
     struct pl_polynomial f PL_CLEANUP(pl_polynomial_wipe) = {0};
-    PL_SECRET_SCALAR(secret);
     PL_SECRET_SCALAR(stream);
     PL_TRY(pl_threshold_check_size(k, n));
-    pl_scalar_from_seed(&secret, seed);
     /* With the secret mixed in, poor entropy does not reveal the key to a single member. */
-    pl_scalar_hash(&stream, PL_PARTS(PL_LIT("pleiad deal 1"), PL_ARR(secret.bytes),
+    pl_scalar_hash(&stream, PL_PARTS(PL_LIT("pleiad deal 1"), PL_ARR(secret->bytes),
                                      pl_span(entropy, PL_THRESHOLD_ENTROPY_BYTES),
                                      pl_span(&(uint8_t){(uint8_t)k}, 1)));
-    pl_polynomial_generate(&f, k, &secret, PL_ARR(stream.bytes));
+    pl_polynomial_generate(&f, k, secret, PL_ARR(stream.bytes));
     pl_polynomial_commit(key, &f, n);
     for (unsigned i = 1; i <= n; i++) {
         shares[i - 1].member = i;
         pl_polynomial_evaluate(&shares[i - 1].secret, &f, i);
     }
     return PL_OK;
+}
+
+pl_err pl_threshold_deal(struct pl_threshold_key *key, struct pl_threshold_share *shares,
+                         unsigned k, unsigned n, const uint8_t seed[static PL_ED25519_SEED_BYTES],
+                         const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+{
+    PL_CLEAR_STACK_ON_RETURN;
+    PL_SECRET_SCALAR(secret);
+    pl_scalar_from_seed(&secret, seed);
+    return deal(key, shares, k, n, &secret, entropy);
+}
+
+pl_err pl_threshold_deal_x25519(struct pl_threshold_key *key, struct pl_threshold_share *shares,
+                                unsigned k, unsigned n,
+                                const uint8_t private_key[static PL_SCALAR_BYTES],
+                                const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+{
+    PL_CLEAR_STACK_ON_RETURN;
+    PL_SECRET_SCALAR(secret);
+    pl_scalar_clamp(&secret, private_key);
+    return deal(key, shares, k, n, &secret, entropy);
 }

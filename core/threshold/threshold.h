@@ -1,6 +1,6 @@
-/* Ed25519 keys shared among n members, any k of whom can sign: Shamir's sharing with Feldman's
- * commitments (RFC 9591, appendix C). frost.h signs with such a key, and dkg.h generates and
- * reshares it.
+/* Ed25519 and X25519 keys shared among n members, any k of whom can use them: Shamir's sharing with
+ * Feldman's commitments (RFC 9591, appendix C). frost.h signs with such a key, agree.h computes
+ * shared secrets with it, and dkg.h generates and reshares it.
  *
  * In this folder, members are numbered from 1 to n, and arrays are indexed by that number minus 1.
  * Nothing keeps state of its own. The caller supplies fresh entropy, and keeps structs that are
@@ -27,7 +27,7 @@ unsigned pl_members_count(pl_member_set set);
 /* The public side of one sharing. The commitments determine each member's verification share. */
 struct pl_threshold_key {
     unsigned k, n;
-    struct pl_point commitment[PL_MEMBERS_MAX]; /* k of them; the first is the Ed25519 public key */
+    struct pl_point commitment[PL_MEMBERS_MAX]; /* k of them; the first is the public key */
 };
 
 /* Secret. */
@@ -57,5 +57,10 @@ PL_CHECKED pl_err pl_threshold_deal(struct pl_threshold_key *key, struct pl_thre
                                     unsigned k, unsigned n,
                                     const uint8_t seed[static PL_ED25519_SEED_BYTES],
                                     const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
+/* The same for an X25519 private key. */
+PL_CHECKED pl_err
+pl_threshold_deal_x25519(struct pl_threshold_key *key, struct pl_threshold_share *shares,
+                         unsigned k, unsigned n, const uint8_t private_key[static PL_SCALAR_BYTES],
+                         const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES]);
 
 #endif

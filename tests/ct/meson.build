@@ -9,6 +9,7 @@ ct_link_args = {
 if get_option('debug') # It is slow, so only the four builds of the long tier run it; that of ./check has no `debug`.
   ct_link_args += {'threshold': [
     '-Wl,--wrap=crypto_scalarmult_ed25519_base_noclamp,--wrap=crypto_scalarmult_ed25519_noclamp',
+    '-Wl,--wrap=crypto_core_ed25519_add,--wrap=crypto_core_ed25519_scalar_invert,--wrap=crypto_scalarmult',
     '-Wl,--wrap=crypto_aead_xchacha20poly1305_ietf_decrypt,--wrap=EVP_CipherUpdate,--wrap=EVP_CipherFinal_ex']}
 endif
 foreach name, link_args : ct_link_args

@@ -1,13 +1,15 @@
-/* Threshold keys: dealing, signing, a reshare, and both sides of a wrap. */
+/* Threshold keys: dealing, signing, a reshare, and both sides of an agreement and of a wrap. */
 #include "ct.h"
+#include "threshold/agree.h"
 #include "threshold/dkg.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
 
 #include <string.h>
 
-/* These library functions branch on their verdict, which is public: whether a scalar is zero, or a
- * tag matches. Memcheck still tracks secrets through them, but reports nothing inside. */
+/* These library functions branch on their verdict, which is public: whether a scalar is zero, a
+ * point is valid, or a tag matches. Memcheck still tracks secrets through them, but reports nothing
+ * inside. */
 #define PUBLIC_VERDICT(name, params, args)                                                         \
     int __real_##name params;                                                                      \
     int __wrap_##name params;                                                                      \
@@ -23,6 +25,9 @@
 PUBLIC_VERDICT(crypto_scalarmult_ed25519_base_noclamp, (void *q, const void *n), (q, n))
 PUBLIC_VERDICT(crypto_scalarmult_ed25519_noclamp, (void *q, const void *n, const void *p),
                (q, n, p))
+PUBLIC_VERDICT(crypto_core_ed25519_add, (void *r, const void *p, const void *q), (r, p, q))
+PUBLIC_VERDICT(crypto_core_ed25519_scalar_invert, (void *r, const void *s), (r, s))
+PUBLIC_VERDICT(crypto_scalarmult, (void *q, const void *n, const void *p), (q, n, p))
 PUBLIC_VERDICT(crypto_aead_xchacha20poly1305_ietf_decrypt,
                (void *m, void *m_n, void *unused, const void *c, unsigned long long c_n,
                 const void *ad, unsigned long long ad_n, const void *nonce, const void *key),
@@ -66,6 +71,24 @@ TEST(dealing_and_signing)
     CHECK_OK(pl_frost_sign(&answer, &nonce[0], &key, &share[0], &request, PL_POINT_CHECK_LIBRARY));
     CT_END();
     CHECK(ct_is_secret(answer.share, sizeof(answer.share)));
+}
+
+TEST(dealing_and_agreeing)
+{
+    const uint8_t base_point[PL_X25519_BYTES] = {9};
+    uint8_t part[2][PL_AGREE_PART_BYTES] = {{0}}, secret[PL_X25519_BYTES];
+    const struct pl_agree_parts parts = {0x3, {PL_ARR(part[0]), PL_ARR(part[1])}};
+    struct pl_point peer;
+    pl_member_set faulty;
+    CT_BEGIN();
+    NEED(CHECK_OK(pl_point_of_peer(&peer, PL_ARR(base_point))));
+    NEED(CHECK_OK(pl_threshold_deal_x25519(&key, share, 2, 2, secret_entropy(), secret_entropy())));
+    for (unsigned i = 0; i < 2; i++)
+        pl_agree_part(part[i], &key, &share[i], &peer, secret_entropy());
+    CHECK(ct_is_secret(part, sizeof(part)));
+    CHECK_OK(pl_agree_combine(secret, &faulty, &key, &peer, &parts));
+    CT_END();
+    CHECK(ct_is_secret(secret, sizeof(secret)));
 }
 
 /* A generation runs a subset of this code. */

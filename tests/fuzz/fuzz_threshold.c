@@ -1,7 +1,9 @@
-/* What a relay sends to a member of a threshold signing key. The first byte selects an encoded key,
- * a signing request, or a dealing. The seeds are valid for the fixed sharing and ceremony below. */
+/* What the members and the client of a threshold Ed25519 or X25519 key receive. The first byte
+ * selects an encoded key, a signing request, a dealing, a peer's key, or a part of a shared secret.
+ * The seeds are valid for the fixed sharing and ceremony below. */
 #include "fuzz.h"
 
+#include "threshold/agree.h"
 #include "threshold/dealing.h"
 #include "threshold/frost.h"
 
@@ -77,12 +79,43 @@ static void open_dealing(struct pl_span in)
     FUZZ_CHECK(e == PL_OK ? got.payload[0][0] == 'b' : pl_err_code(e) == PL_E_DKG_SHARE);
 }
 
+/* Member 2 sends `forged` unless that is NULL. A result must be that of the whole key. */
+static void agree(struct pl_span peer_key, const struct pl_span *forged)
+{
+    const uint8_t zeros[PL_THRESHOLD_ENTROPY_BYTES] = {0};
+    uint8_t part[2][PL_AGREE_PART_BYTES] = {{0}}, whole[PL_SHA512_BYTES];
+    uint8_t got[PL_X25519_BYTES], want[PL_X25519_BYTES];
+    const struct pl_agree_parts parts = {0x3,
+                                         {PL_ARR(part[0]), forged ? *forged : PL_ARR(part[1])}};
+    struct pl_point peer;
+    pl_member_set faulty;
+    if (pl_point_of_peer(&peer, peer_key) != PL_OK)
+        return;
+    for (size_t i = 0; i < (forged ? 1 : 2); i++)
+        pl_agree_part(part[i], &key, &share[i], &peer, zeros);
+    if (pl_agree_combine(got, &faulty, &key, &peer, &parts) != PL_OK) {
+        FUZZ_CHECK(forged && faulty == pl_member(2));
+        return;
+    }
+    pl_edwards_hash(whole, &(struct pl_span){zeros, PL_ED25519_SEED_BYTES}, 1);
+    FUZZ_CHECK(pl_x25519(want, whole, peer_key.p) == PL_OK && memcmp(got, want, sizeof(got)) == 0);
+}
+
+static void read_peer(struct pl_span in) { agree(in, NULL); }
+
+static void read_part(struct pl_span in)
+{
+    const uint8_t base_point[PL_X25519_BYTES] = {9};
+    agree(PL_ARR(base_point), &in);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static void (*const readers[])(struct pl_span) = {read_key, sign, open_dealing};
+    static void (*const readers[])(struct pl_span) = {read_key, sign, open_dealing, read_peer,
+                                                      read_part};
     if (key.k == 0)
         set_up();
-    if (size > 0 && data[0] < 3)
+    if (size > 0 && data[0] < sizeof(readers) / sizeof(*readers))
         readers[data[0]](pl_span(data + 1, size - 1));
     return 0;
 }

@@ -52,7 +52,7 @@ def newer(key):
 
 def flip_data(document):
     for result in document.get('results', [document]):
-        if 'data' in result and 'ticket' not in result:
+        if 'data' in result and 'sharing' not in result:
             result['data'] = ('B' if result['data'][0] == 'A' else 'A') + result['data'][1:]
 
 
@@ -136,7 +136,7 @@ def withholding(faulty):
         return agent.put('sign/' + name, input='YQ==')[0]
 
     sign()
-    edits['answer'] = lambda answer: NO_ANSWER if 'data' in answer and 'ticket' not in answer else None
+    edits['answer'] = lambda answer: NO_ANSWER if 'data' in answer and 'sharing' not in answer else None
     paused = [vaults()[v]['vault_pid'] for v in holders(name)[2:]]
     with ThreadPoolExecutor(400) as pool:
         calls = []

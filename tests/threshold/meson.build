@@ -1,6 +1,6 @@
 # The protocols of core/threshold, with every participant in one process.
 lib_ceremony = static_library('pl_ceremony', 'ceremony.c', c_args: test_args, include_directories: test_inc)
-foreach name : ['edwards', 'frost', 'dkg', 'reshare', 'subkeys']
+foreach name : ['edwards', 'frost', 'agree', 'dkg', 'reshare', 'subkeys']
   exe = executable('threshold_' + name, 'test_' + name + '.c', c_args: test_args, include_directories: test_inc,
     link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps + [jansson],
     link_args: name == 'edwards' ? ['-Wl,--wrap=crypto_scalarmult_ed25519_noclamp,--wrap=crypto_core_ed25519_is_valid_point'] : [])
