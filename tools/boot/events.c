@@ -7,9 +7,8 @@
 #include <string.h>
 
 /* TCG PC Client Platform Firmware Profile, and the tags of Linux's EFI stub. */
-#define EV_EFI_BOOT_SERVICES_APPLICATION 0x80000003U
-#define TAG_INITRD                       0x8f3b22ecU
-#define TAG_LOAD_OPTIONS                 0x8f3b22edU
+#define TAG_INITRD       0x8f3b22ecU
+#define TAG_LOAD_OPTIONS 0x8f3b22edU
 enum { EV_NO_ACTION = 3, EV_EVENT_TAG = 6 };
 
 int boot_refuse(struct boot_prediction *p, const char *subject, const char *format, ...)
@@ -40,21 +39,22 @@ int boot_read(struct boot_prediction *p, struct pl_wr *out, const char *path, si
 int boot_digest(struct boot_prediction *p, struct boot_digest *out, struct pl_span data)
 {
     *out = (struct boot_digest){.given = true};
-    return boot_check(p, "this process", pl_sha256_one(p->crypto, out->sha256, data));
+    return boot_check(p, "this process",
+                      pl_tpm_hash(p->crypto, boot_bank(p), out->bytes, &data, 1));
 }
 
-int boot_extend(struct boot_prediction *p, uint32_t pcr, const uint8_t *sha256)
+int boot_extend(struct boot_prediction *p, uint32_t pcr, const uint8_t *digest)
 {
     uint8_t *value = p->pcrs.value[pcr];
-    const struct pl_span parts[] = {pl_span(value, PL_SHA256_BYTES),
-                                    pl_span(sha256, PL_SHA256_BYTES)};
-    return boot_check(p, "this process", pl_sha256(p->crypto, value, parts, 2));
+    const size_t n = pl_tpm_hash_bytes(boot_bank(p));
+    const struct pl_span parts[] = {pl_span(value, n), pl_span(digest, n)};
+    return boot_check(p, "this process", pl_tpm_hash(p->crypto, boot_bank(p), value, parts, 2));
 }
 
 int boot_measure(struct boot_prediction *p, uint32_t pcr, struct pl_span data)
 {
     struct boot_digest digest;
-    return boot_digest(p, &digest, data) >= 0 ? p->status : boot_extend(p, pcr, digest.sha256);
+    return boot_digest(p, &digest, data) >= 0 ? p->status : boot_extend(p, pcr, digest.bytes);
 }
 
 /* Events are recognised by their digests, because two parties may measure the same image. */
@@ -101,25 +101,32 @@ static void classify(struct boot_prediction *p, const struct pl_event *event)
         p->cmdline = event->digest;
 }
 
-int boot_events_read(struct boot_prediction *p, const char *path)
+int boot_events_list(struct boot_prediction *p, struct pl_replay *out, const char *path)
 {
     struct pl_eventlog log;
     struct pl_event event;
     if (boot_read(p, &p->log, path, PL_EVENTLOG_MAX) >= 0)
         return p->status;
-    pl_err e = pl_eventlog_replay(p->crypto, &p->pcrs, pl_wr_span(&p->log), PL_TPM_SHA256);
+    pl_err e = pl_eventlog_replay(p->crypto, out, pl_wr_span(&p->log), boot_bank(p));
     if (e == PL_OK)
-        e = pl_eventlog_open(&log, pl_wr_span(&p->log), PL_TPM_SHA256);
+        e = pl_eventlog_open(&log, pl_wr_span(&p->log), boot_bank(p));
     if (e != PL_OK)
         return boot_check(p, path, e);
-    p->event = calloc(p->pcrs.events + 1, sizeof(*p->event));
+    p->event = calloc(out->events + 1, sizeof(*p->event));
     if (!p->event)
         return boot_check(p, path, PL_FAIL(NO_MEMORY));
     while (pl_eventlog_next(&log, &event))
-        if (event.type != EV_NO_ACTION) {
-            p->event[p->events] = event;
-            classify(p, &p->event[p->events++]);
-        }
+        if (event.type != EV_NO_ACTION)
+            p->event[p->events++] = event;
+    return p->status;
+}
+
+int boot_events_read(struct boot_prediction *p, const char *path)
+{
+    if (boot_events_list(p, &p->pcrs, path) >= 0)
+        return p->status;
+    for (size_t i = 0; i < p->events; i++)
+        classify(p, &p->event[i]);
     if (p->image && p->kind == BOOT_SEPARATE_FILES)
         p->kernel = p->image->digest;
     if (p->image && (p->kind == BOOT_GRUB || (p->initrd.n && p->cmdline.n)))

@@ -82,7 +82,8 @@ int boot_authenticode(struct boot_prediction *p, struct boot_digest *out, struct
     *out = (struct boot_digest){.given = true};
     if (p->status < 0 && !select_parts(&image))
         p->status = tool_usage(p->t, "%s is not a whole 64-bit EFI kernel image", path);
-    return boot_check(p, path, pl_sha256(p->crypto, out->sha256, image.part, image.n));
+    return boot_check(p, path,
+                      pl_tpm_hash(p->crypto, boot_bank(p), out->bytes, image.part, image.n));
 }
 
 struct pl_span boot_pe_section(struct pl_span file, const char *name)

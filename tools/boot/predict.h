@@ -10,6 +10,8 @@
 #define BOOT_APPROVE_AFTERWARDS                                                                    \
     "boot it with the passphrase, and run `pleiad luks predict --this-boot`"
 
+#define EV_EFI_BOOT_SERVICES_APPLICATION 0x80000003U
+
 enum { BOOT_IMAGE_MAX = 1 << 30, BOOT_INITRDS_MAX = 8 };
 enum { PCR_APPLICATIONS = 4, PCR_COMMANDS = 8, PCR_FILES = 9, PCR_STUB = 11, PCR_OPTIONS = 12 };
 
@@ -17,7 +19,10 @@ enum { PCR_APPLICATIONS = 4, PCR_COMMANDS = 8, PCR_FILES = 9, PCR_STUB = 11, PCR
 struct boot_images {
     struct boot_digest {
         bool given;
-        uint8_t sha256[PL_SHA256_BYTES];
+        union {
+            uint8_t sha256[PL_SHA256_BYTES];
+            uint8_t bytes[PL_SHA384_BYTES]; /* in the prediction's bank */
+        };
     } unified, kernel, initrd, cmdline;
     char cmdline_text[4096];
 };
@@ -29,6 +34,7 @@ struct boot_prediction {
     struct pl_crypto *crypto;
     const char *root; /* the prefix of /boot and /sys */
     int status;       /* -1 until the first error, which is the only one that is printed */
+    bool sha384;      /* the bank; only a vault image is predicted in another than SHA-256 */
     /* This boot. */
     struct pl_wr log;
     struct pl_event *event; /* those that extended a PCR */
@@ -42,6 +48,11 @@ struct boot_prediction {
     struct boot_images *images;
     struct pl_replay pcrs;
 };
+
+static inline uint16_t boot_bank(const struct boot_prediction *p)
+{
+    return p->sha384 ? PL_TPM_SHA384 : PL_TPM_SHA256;
+}
 
 /* ---- predict.c ---- */
 
@@ -61,10 +72,12 @@ int boot_check(struct boot_prediction *p, const char *subject, pl_err e);
 int boot_read(struct boot_prediction *p, struct pl_wr *out, const char *path, size_t max);
 int boot_digest(struct boot_prediction *p, struct boot_digest *out, struct pl_span data);
 /* Extends a PCR of the next boot with a digest, or with the digest of the data. */
-int boot_extend(struct boot_prediction *p, uint32_t pcr, const uint8_t *sha256);
+int boot_extend(struct boot_prediction *p, uint32_t pcr, const uint8_t *digest);
 int boot_measure(struct boot_prediction *p, uint32_t pcr, struct pl_span data);
 /* Extends with an event of this boot, in which p->images replace this boot's images. */
 int boot_repeat(struct boot_prediction *p, const struct pl_event *event);
+/* Reads a log into p->log and p->event, and replays it into *out. */
+int boot_events_list(struct boot_prediction *p, struct pl_replay *out, const char *path);
 /* Reads the log, and sets the members that describe this boot. p->pcrs is its replay. */
 int boot_events_read(struct boot_prediction *p, const char *path);
 bool boot_is_application(const struct pl_event *event);
@@ -87,9 +100,8 @@ int boot_predict_files(struct boot_prediction *p, const char *entry);
 /* ---- unified.c ---- */
 
 int boot_predict_unified(struct boot_prediction *p, const char *path);
-/* Predicts PCRs 4, 9 and 11 without a log, for an image that is the firmware's first boot option.
- */
-int boot_predict_direct(struct boot_prediction *p, const char *path);
+/* Sets p->images, and extends the stub's PCR. */
+int boot_digest_unified(struct boot_prediction *p, const char *path);
 
 /* ---- grub/replay.c ---- */
 

@@ -130,8 +130,7 @@ static int check_this_boot(struct boot_prediction *p)
     return p->status;
 }
 
-/* Sets p->images, and extends the stub's PCR. */
-static int digest_image(struct boot_prediction *p, const char *path)
+int boot_digest_unified(struct boot_prediction *p, const char *path)
 {
     struct pl_wr contents PL_CLEANUP(pl_wr_free) = {0};
     if (boot_read(p, &contents, path, BOOT_IMAGE_MAX) >= 0)
@@ -149,24 +148,10 @@ static int digest_image(struct boot_prediction *p, const char *path)
 
 int boot_predict_unified(struct boot_prediction *p, const char *path)
 {
-    if (check_this_boot(p) >= 0 || digest_image(p, path) >= 0)
+    if (check_this_boot(p) >= 0 || boot_digest_unified(p, path) >= 0)
         return p->status;
     for (size_t i = 0; i < p->events; i++)
         if (p->event[i].index != PCR_STUB)
             boot_repeat(p, &p->event[i]);
     return p->status;
-}
-
-/* The first two events are those of the TCG PC Client Platform Firmware Profile. */
-int boot_predict_direct(struct boot_prediction *p, const char *path)
-{
-    static const uint8_t separator[4];
-    if (digest_image(p, path) >= 0)
-        return p->status;
-    boot_measure(p, PCR_APPLICATIONS, PL_LIT("Calling EFI Application from Boot Option"));
-    boot_measure(p, PCR_APPLICATIONS, PL_ARR(separator));
-    boot_extend(p, PCR_APPLICATIONS, p->images->unified.sha256);
-    boot_extend(p, PCR_APPLICATIONS, p->images->kernel.sha256);
-    boot_extend(p, PCR_FILES, p->images->cmdline.sha256);
-    return boot_extend(p, PCR_FILES, p->images->initrd.sha256);
 }

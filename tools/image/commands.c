@@ -76,6 +76,7 @@ static const struct tool_opt enrol_opts[] = {
     TOOL_HOME_OPT,
     {0}};
 static const struct tool_opt predict_opts[] = {
+    IMAGE_BOOT_OPTS,
     {.name = "firmware",
      .arg = TOOL_FILE,
      .meta = "FILE",

@@ -15,6 +15,22 @@ int image_predict(struct tool *t);
  * only choose a message. */
 bool image_awaits_enrolment(const char *endpoint, pl_err e);
 
+/* ---- pcrs.c ---- */
+
+struct pl_replay; /* attest/tpm/eventlog.h */
+
+/* clang-format off */
+#define IMAGE_BOOT_OPTS                                                                            \
+    {.name = "secure-boot", .arg = TOOL_FLAG, .help = "the machine boots with Secure Boot on"},    \
+    {.name = "events", .arg = TOOL_FILE, .meta = "FILE",                                           \
+     .help = "take the firmware's events from this TPM event log"}
+/* clang-format on */
+
+/* Predicts the PCRs that an image selects, in the bank PL_TPM_SHA256 or PL_TPM_SHA384. The command
+ * must have IMAGE_BOOT_OPTS. Returns -1 to go on, or an exit code after it printed the error. */
+int image_expected_pcrs(const struct tool *t, const char *image, uint16_t bank, uint32_t *out_mask,
+                        struct pl_replay *out);
+
 /* ---- endorsement.c ---- */
 
 /* Checks that one of `issuers`, which are concatenated DER, vouches for an RSA endorsement

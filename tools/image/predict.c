@@ -6,13 +6,6 @@
 #include "tools/image/image.h"
 #include "tools/tee/tee.h"
 
-#include <string.h>
-
-/* daemons/image/init.c selects the same. The last two stay zero unless the stub is given a
- * command line, credentials or extensions from outside. */
-static const unsigned selected[] = {PCR_APPLICATIONS, PCR_FILES, PCR_STUB, PCR_OPTIONS, 13};
-enum { SELECTED = sizeof(selected) / sizeof(*selected) };
-
 static void put_measurement(struct pl_jw *j, const char *name, struct pl_span value)
 {
     pl_jw_key(j, name);
@@ -21,33 +14,38 @@ static void put_measurement(struct pl_jw *j, const char *name, struct pl_span va
     pl_jw_close(j, ']');
 }
 
-static int put_pcrs(struct pl_jw *j, struct boot_prediction *p)
-{
-    uint8_t values[SELECTED][PL_SHA256_BYTES];
-    uint8_t digest[PL_SHA256_BYTES] = {0};
-    uint32_t mask = 0;
-    for (size_t i = 0; i < SELECTED; i++) {
-        char name[16];
-        (void)snprintf(name, sizeof(name), "pcr%u", selected[i]);
-        memcpy(values[i], p->pcrs.value[selected[i]], PL_SHA256_BYTES);
-        put_measurement(j, name, PL_ARR(values[i]));
-        mask |= 1U << selected[i];
-    }
-    const pl_err e =
-        pl_tpm_pcr_digest(p->crypto, digest, PL_TPM_SHA256, mask, pl_span(values, sizeof(values)));
-    put_measurement(j, "pcr_digest", PL_ARR(digest));
-    return boot_check(p, "this process", e);
-}
-
 static int put_tpm(struct pl_jw *j, const struct tool *t)
 {
-    struct boot_images images = {0};
-    struct boot_prediction p = {.t = t, .status = -1, .images = &images};
-    if (boot_check(&p, "this process", pl_crypto_new(&p.crypto)) < 0 &&
-        boot_predict_direct(&p, t->args[0]) < 0)
-        put_pcrs(j, &p);
-    pl_crypto_free(p.crypto);
-    return p.status;
+    uint8_t memory[PL_TPM_PCRS * PL_SHA256_BYTES];
+    uint8_t digest[PL_SHA256_BYTES] = {0};
+    struct pl_wr values = pl_wr_fixed(memory, sizeof(memory));
+    struct pl_crypto *c = NULL;
+    struct pl_replay pcrs;
+    uint32_t mask = 0;
+    const int code = image_expected_pcrs(t, t->args[0], PL_TPM_SHA256, &mask, &pcrs);
+    if (code >= 0)
+        return code;
+    for (unsigned i = 0; i < PL_TPM_PCRS; i++) {
+        char name[16];
+        if (!(mask >> i & 1))
+            continue;
+        (void)snprintf(name, sizeof(name), "pcr%u", i);
+        pl_wr_bytes(&values, pl_span(pcrs.value[i], PL_SHA256_BYTES));
+        put_measurement(j, name, pl_span(pcrs.value[i], PL_SHA256_BYTES));
+    }
+    pl_err e = pl_crypto_new(&c);
+    if (e == PL_OK)
+        e = pl_tpm_pcr_digest(c, digest, PL_TPM_SHA256, mask, pl_wr_span(&values));
+    pl_crypto_free(c);
+    put_measurement(j, "pcr_digest", PL_ARR(digest));
+    return e == PL_OK ? -1 : tool_fail(t, "this process", e);
+}
+
+static bool is_for_tpm(const char *image)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    return pl_input_read_bytes(&file, image, BOOT_IMAGE_MAX) == PL_OK &&
+           pl_span_contains(boot_pe_section(pl_wr_span(&file), ".cmdline"), " PLEIAD_IMAGE=tpm");
 }
 
 static int put_snp(struct pl_jw *j, const struct tool *t)
@@ -55,6 +53,11 @@ static int put_snp(struct pl_jw *j, const struct tool *t)
     uint8_t measurement[PL_SHA384_BYTES];
     if (!tool_text(t, "vcpus") || !tool_text(t, "cpu"))
         return tool_usage(t, "--firmware needs --vcpus and --cpu");
+    if (tool_flag(t, "secure-boot") || tool_text(t, "events"))
+        return tool_usage(t, "--secure-boot and --events describe a TPM, and exclude --firmware");
+    if (is_for_tpm(t->args[0]))
+        return tool_usage(t, "%s runs the host's ACPI code; on SEV-SNP, use vault-snp.efi",
+                          t->args[0]);
     const int code = tool_snp_predict(t, measurement, t->args[0], NULL, NULL);
     if (code < 0)
         put_measurement(j, "measurement", PL_ARR(measurement));
