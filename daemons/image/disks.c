@@ -1,4 +1,4 @@
-/* The boot disk and the data disk, which are virtio disks with known serial numbers. */
+/* The boot disk and the data disk. */
 #include "daemons/image/init.h"
 #include "platform/platform.h"
 
@@ -19,25 +19,9 @@
 #define UNTRUSTED          (MS_NOEXEC | MS_NODEV | MS_NOSUID | MS_NOSYMFOLLOW)
 #define EXT4_IOC_RESIZE_FS _IOW('f', 16, uint64_t)
 
-enum { DEVICE_SIZE = 16, COPY_BYTES = 8 << 20, COPY_ENTRY_BYTES = 4096, OPEN_FOLDERS = 8 };
+enum { COPY_BYTES = 8 << 20, COPY_ENTRY_BYTES = 4096, OPEN_FOLDERS = 8 };
 
 static size_t copy_room = COPY_BYTES; /* nftw passes no argument */
-
-static bool find_disk(char out[static DEVICE_SIZE], const char *serial)
-{
-    for (int letter = 'a'; letter <= 'z'; letter++) {
-        char path[64];
-        uint8_t text[64];
-        struct pl_wr w = pl_wr_fixed(text, sizeof(text));
-        (void)snprintf(path, sizeof(path), "/sys/block/vd%c/serial", letter);
-        (void)snprintf(out, DEVICE_SIZE, "/dev/vd%c", letter);
-        if (pl_file_read(&w, path, sizeof(text)) == PL_OK &&
-            pl_span_eq(pl_wr_span(&w), pl_span_str(serial)))
-            return true;
-    }
-    errno = ENODEV;
-    return failed("disk", serial, "attach a virtio disk with this serial number");
-}
 
 /* Returns 0 to go on, or 1 after it logged an error. */
 static int copy_entry(const char *from, const struct stat *st, int type, struct FTW *position)
@@ -59,27 +43,24 @@ static int copy_entry(const char *from, const struct stat *st, int type, struct 
     return !put_file(to, pl_wr_span(&bytes));
 }
 
-static bool copy(const char *path, const char *if_missing)
+/* A file that does not exist is skipped. */
+static bool copy(const char *path)
 {
     const int result = nftw(path, copy_entry, OPEN_FOLDERS, FTW_PHYS);
     if (result >= 0)
         return result == 0;
-    return (errno == ENOENT && !if_missing) || failed("disk", path, if_missing);
+    return errno == ENOENT || failed("disk", path, NULL);
 }
 
 /* The disk is not read afterwards, so its files can be replaced while the machine runs. */
-bool disks_copy_settings(void)
+bool disks_copy_settings(struct machine *m)
 {
     char disk[DEVICE_SIZE];
-    char partition[DEVICE_SIZE + 1];
-    if (!find_disk(disk, "pleiad-boot"))
+    if (!volume_find(m, disk, BOOT_DISK))
         return false;
-    (void)snprintf(partition, sizeof(partition), "%s1", disk);
-    if (mount(access(partition, F_OK) == 0 ? partition : disk, BOOT, "vfat", UNTRUSTED | MS_RDONLY,
-              NULL) != 0)
-        return failed("disk", "pleiad-boot", "the disk or its first partition must be FAT");
-    const bool ok = copy(BOOT "/vault.conf", "write this file as pleiad-image(1) describes") &&
-                    copy(BOOT "/snp.pem", NULL) && copy(BOOT "/collateral", NULL);
+    if (mount(disk, BOOT, "vfat", UNTRUSTED | MS_RDONLY, NULL) != 0)
+        return failed("disk", BOOT_DISK, "the disk or its first partition must be FAT");
+    const bool ok = copy(BOOT "/vault.conf") && copy(BOOT "/snp.pem") && copy(BOOT "/collateral");
     (void)umount(BOOT);
     return ok;
 }
@@ -93,7 +74,7 @@ static void grow(const char *disk)
     struct statvfs fs;
     if (bytes <= 0 || fstatvfs(folder, &fs) != 0 ||
         ioctl(folder, EXT4_IOC_RESIZE_FS, &(uint64_t){(uint64_t)bytes / fs.f_bsize}) != 0)
-        failed("disk", "pleiad-data", "it keeps its size; run e2fsck and resize2fs on the host");
+        failed("disk", DATA_DISK, "it keeps its size; run e2fsck and resize2fs on the host");
     close(device);
     close(folder);
 }
@@ -105,13 +86,13 @@ static bool make_private(const char *path)
            failed("disk", path, "the data disk must be writable and have free space");
 }
 
-bool disks_mount_data(void)
+bool disks_mount_data(struct machine *m)
 {
     char disk[DEVICE_SIZE];
-    if (!find_disk(disk, "pleiad-data"))
+    if (!volume_find(m, disk, DATA_DISK))
         return false;
     if (mount(disk, DATA, "ext4", UNTRUSTED | MS_NOATIME, "errors=remount-ro") != 0)
-        return failed("disk", "pleiad-data",
+        return failed("disk", DATA_DISK,
                       "it needs a writable ext4 file system without partitions; on the host, run "
                       "e2fsck on a used disk, or mkfs.ext4 on a new one");
     grow(disk);

@@ -1,5 +1,6 @@
 /* pleiad-enrold listens on the vault's port until `pleiad image enrol` has certified the TPM.
  *
+ *     GET  /v1/enrolment/events       the firmware's event log
  *     GET  /v1/enrolment/key          the attestation key, as TPMT_PUBLIC
  *     GET  /v1/enrolment/endorsement  the TPM's endorsement certificate
  *     POST /v1/enrolment/credential   proves that both keys are in one TPM
@@ -9,6 +10,7 @@
  * Nothing here is secret, and no caller is authenticated. An error's body is the name of its code.
  */
 #include "attest/tpm/tpm.h"
+#include "daemons/common/boot_events.h"
 #include "daemons/common/service.h"
 #include "platform/platform.h"
 #include "platform/tee/tee.h"
@@ -93,6 +95,8 @@ static pl_err handle(struct pl_crypto *c, struct pl_wr *out, const struct pl_req
         return prove(out, r->body);
     if (is_route(r, "PUT", ROUTE("certificate")))
         return store(c, r->body);
+    if (is_route(r, "GET", PL_BOOT_EVENTS_PATH))
+        return pl_boot_events(out);
     PL_REQUIRE(is_route(r, "GET", ROUTE("key")), NO_ROUTE);
     pl_wr_bytes(out, pl_wr_span(&key));
     return pl_wr_end(out);
@@ -100,7 +104,7 @@ static pl_err handle(struct pl_crypto *c, struct pl_wr *out, const struct pl_req
 
 static void on_request(struct pl_conn *conn, uint32_t stream, const struct pl_request *r)
 {
-    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(DOCUMENT_BYTES);
+    struct pl_wr body PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_BOOT_EVENTS_BYTES);
     struct pl_worker *w = pl_conn_worker(conn);
     const pl_err e = handle(pl_worker_crypto(w), &body, r);
     const struct pl_response response = {

@@ -8,60 +8,15 @@
 #include <sys/mount.h>
 #include <sys/reboot.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
-enum { TICK_MS = 10000, RETRY_MS = 10000, STOP_MS = 20000, EXIT_USAGE = 2, FIXED_OPTIONS = 12 };
-
-struct machine {
-    struct settings settings;
-    bool snp;
-    int children, button; /* descriptors */
-    bool stopping;        /* the power button was pressed */
-};
-
-/* Waits for at most this long, or until a child ends or the power button is pressed. */
-static void wait_for_event(struct machine *m, int64_t ms)
-{
-    struct pollfd fds[] = {{.fd = m->children, .events = POLLIN},
-                           {.fd = m->stopping ? -1 : m->button, .events = POLLIN}};
-    struct signalfd_siginfo info;
-    clock_follow_host();
-    if (poll(fds, 2, (int)ms) <= 0)
-        return;
-    m->stopping |= (fds[1].revents & POLLIN) != 0;
-    if (fds[0].revents && read(m->children, &info, sizeof(info)) < 0)
-        failed("system", "signals", NULL);
-}
-
-/* Runs a program to its end. Returns its exit status, or -1 if it has none. */
-static int run(struct machine *m, const char *const *argv)
-{
-    char *const *arguments = NULL;
-    memcpy(&arguments, &argv, sizeof(argv)); /* execv's type lacks a const */
-    const pid_t pid = system_spawn(arguments, m->snp);
-    int64_t kill_at = 0;
-    int status = 0;
-    if (pid < 0)
-        return -1;
-    while (waitpid(pid, &status, WNOHANG) == 0) {
-        if (m->stopping && (!kill_at || pl_clock_mono_ms() >= kill_at)) {
-            kill(pid, kill_at ? SIGKILL : SIGTERM);
-            kill_at = pl_clock_mono_ms() + STOP_MS;
-        }
-        wait_for_event(m, TICK_MS);
-    }
-    if (WIFEXITED(status))
-        return WEXITSTATUS(status);
-    pl_event(PL_LOG_ERROR, "killed", "what", argv[0], "signal", pl_num((uint64_t)WTERMSIG(status)),
-             NULL);
-    return -1;
-}
+enum { RETRY_MS = 10000, EXIT_USAGE = 2, FIXED_OPTIONS = 12 };
 
 static const char *listen_address(const struct settings *s)
 {
-    return s->own.n == 1 && s->own.at[0].family == AF_INET ? "0.0.0.0:8443" : "[::]:8443";
+    const bool ipv6 = s->own.at[0].family == AF_INET6 || s->own.at[1].family == AF_INET6;
+    return ipv6 ? "[::]:8443" : "0.0.0.0:8443";
 }
 
 /* It returns 0 at once if the TPM is enrolled already. */
@@ -76,10 +31,13 @@ static int enrol(struct machine *m)
                                 "--certificate",
                                 certificate,
                                 NULL};
-    return run(m, argv);
+    /* AWS's proof needs a vendor command, which the kernel's resource manager refuses. */
+    const int status =
+        system_give("/dev/tpm0", VAULT_USER) ? machine_run(m, argv, ROLE_VAULT, -1) : -1;
+    return system_give("/dev/tpm0", 0) ? status : -1;
 }
 
-static int serve(struct machine *m)
+static int run_vault(struct machine *m, bool only_check)
 {
     const struct settings *s = &m->settings;
     const char *argv[FIXED_OPTIONS + VAULT_OPTIONS_MAX] = {"/pleiad-vaultd",
@@ -95,17 +53,11 @@ static int serve(struct machine *m)
     size_t n = 0;
     while (argv[n])
         n++;
+    if (only_check)
+        argv[n++] = "--check";
     for (size_t i = 0; i < VAULT_OPTIONS_MAX; i++)
         argv[n + i] = s->vault_options[i];
-    return run(m, argv);
-}
-
-/* Each start adds a log segment, so failures must not follow each other quickly. */
-static void pause_before_retry(struct machine *m)
-{
-    const int64_t end = pl_clock_mono_ms() + RETRY_MS;
-    for (int64_t left = RETRY_MS; left > 0 && !m->stopping; left = end - pl_clock_mono_ms())
-        wait_for_event(m, left);
+    return machine_run(m, argv, m->snp ? ROLE_SNP_VAULT : ROLE_VAULT, -1);
 }
 
 /* Restarts the vault as its systemd unit does, until only an operator can help. */
@@ -113,33 +65,35 @@ static void supervise(struct machine *m)
 {
     bool enrolled = m->snp;
     while (!m->stopping) {
-        const int status = enrolled ? serve(m) : enrol(m);
+        const int status = enrolled ? run_vault(m, false) : enrol(m);
         if (status == EXIT_USAGE || status == EX_CONFIG)
             return;
         enrolled |= status == 0;
+        /* Each start adds a log segment, so failures must not follow each other quickly. */
         if (status != 0 && status != EX_TEMPFAIL)
-            pause_before_retry(m);
+            machine_pause(m, RETRY_MS);
     }
 }
 
-/* The rest of the environment comes from the kernel's command line, which is measured.
- *
- * These PCRs depend on the image alone, so tools/image/predict.c can compute them. Those of the
- * firmware would add nothing, because whoever supplies it also runs the virtual TPM. */
+/* The rest of the environment, including the selection of PCRs, comes from the kernel's command
+ * line, which is measured. */
 static bool set_environment(void)
 {
-    return (setenv("PLEIAD_TPM_PCRS", "4,9,11,12", 1) == 0 &&
+    return (setenv("PLEIAD_TPM_EVENT_LOG", EVENT_LOG, 1) == 0 &&
             setenv("PLEIAD_TPM_CERTIFICATE", TPM_CERTIFICATE, 1) == 0) ||
            failed("system", "environment", NULL);
 }
 
+/* Each image uses one TEE. A cloud's machine may have both, but its SEV-SNP cannot seal a vault. */
 static bool find_tee(struct machine *m)
 {
-    m->snp = access("/dev/sev-guest", F_OK) == 0;
     if (m->snp)
-        return true;
+        return access("/dev/sev-guest", F_OK) == 0 ||
+               failed("tee", "/dev/sev-guest",
+                      "launch this image on SEV-SNP, or boot vault.efi with a TPM");
     if (access("/dev/tpmrm0", F_OK) != 0)
-        return failed("tee", "/dev/tpmrm0", "give this machine a TPM 2.0, or launch it on SEV-SNP");
+        return failed("tee", "/dev/tpmrm0",
+                      "give this machine a TPM 2.0, or launch vault-snp.efi on SEV-SNP");
     errno = EINVAL;
     return m->settings.authority ||
            failed("tee", "authority", "copy this line from `pleiad image settings` to vault.conf");
@@ -147,37 +101,42 @@ static bool find_tee(struct machine *m)
 
 static bool prepare(struct machine *m)
 {
-    char *argv[] = {"pleiad-init", "--settings", SETTINGS_FILE, NULL};
     if (!set_environment() || !system_prepare())
         return false;
+    m->snp = pl_span_is(pl_span_str(getenv("PLEIAD_IMAGE")), "snp");
     m->button = system_power_button();
-    if (!disks_copy_settings() || settings_read(&m->settings, 3, argv) >= 0 ||
-        !network_start(&m->settings) || !relay_start(&m->settings))
+    if (!configure(m))
         return false;
-    pl_event(PL_LOG_INFO, "image", "commit", getenv("PLEIAD_COMMIT"), "address",
-             m->settings.own.at[0].text, NULL);
-    return system_close() && find_tee(m) && disks_mount_data();
+    const char *address = m->settings.dhcp ? m->dhcp.address : m->settings.own.at[0].text;
+    if (!relay_start(&m->settings, address))
+        return false;
+    pl_event(PL_LOG_INFO, "image", "commit", getenv("PLEIAD_COMMIT"), "address", address, NULL);
+    /* The data disk is mounted only after every setting has been checked. */
+    return system_close() && find_tee(m) && run_vault(m, true) == 0 && disks_mount_data(m);
 }
 
 int main(int argc, char **argv)
 {
     static struct machine m = {.button = -1};
-    sigset_t children;
+    sigset_t signals;
+    if (strcmp(argv[0], "/sbin/poweroff") == 0) /* the kernel runs this link for Hyper-V */
+        return kill(1, SIGTERM) != 0;
     if (getpid() != 1) {
         const int code = settings_read(&m.settings, argc, argv);
         return code < 0 ? 0 : code;
     }
-    sigemptyset(&children);
-    sigaddset(&children, SIGCHLD);
-    sigprocmask(SIG_BLOCK, &children, NULL);
-    m.children = signalfd(-1, &children, SFD_CLOEXEC);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGCHLD);
+    sigaddset(&signals, SIGTERM);
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    m.signals = signalfd(-1, &signals, SFD_CLOEXEC);
     if (prepare(&m))
         supervise(&m);
     if (!m.stopping)
         pl_event(PL_LOG_ERROR, "halted", "text", "correct the error above, and restart the machine",
                  NULL);
     while (!m.stopping)
-        wait_for_event(&m, TICK_MS);
+        machine_wait(&m, TICK_MS);
     pl_event(PL_LOG_INFO, "power-off", NULL);
     relay_stop();
     sync();

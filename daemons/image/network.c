@@ -1,6 +1,8 @@
-/* Static addresses, routes and name servers for the first network card. */
+/* Addresses, routes and name servers for the first network card. */
 #include "daemons/image/init.h"
 
+#include <arpa/inet.h>
+#include <errno.h>
 #include <net/if.h>
 #include <net/route.h>
 #include <stdio.h>
@@ -10,7 +12,7 @@
 
 #include <linux/ipv6.h>
 
-#define CARD "eth0"
+enum { ETHERNET_MTU = 1500 };
 
 static bool control(int family, unsigned long request, void *argument)
 {
@@ -29,37 +31,45 @@ static bool bring_up(const char *name)
 {
     struct ifreq request = {.ifr_flags = IFF_UP};
     (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
-    return control(AF_INET, SIOCSIFFLAGS, &request) ||
-           failed("network", name, "attach a virtio network card");
+    return control(AF_INET, SIOCSIFFLAGS, &request) || failed("network", name, NULL);
+}
+
+static bool set_ipv4(unsigned long what, in_addr_t value)
+{
+    struct ifreq request = {.ifr_name = NETWORK_CARD};
+    put_ipv4(&request.ifr_addr, value);
+    return control(AF_INET, what, &request);
 }
 
 static bool add_address(const struct address *a)
 {
-    struct ifreq address = {.ifr_name = CARD};
-    struct ifreq mask = {.ifr_name = CARD};
     if (a->family == AF_INET6)
         return control(AF_INET6, SIOCSIFADDR,
-                       &(struct in6_ifreq){a->v6, a->prefix, (int)if_nametoindex(CARD)});
-    put_ipv4(&address.ifr_addr, a->v4.s_addr);
-    put_ipv4(&mask.ifr_netmask, htonl(UINT32_MAX << (32 - a->prefix)));
-    return control(AF_INET, SIOCSIFADDR, &address) && control(AF_INET, SIOCSIFNETMASK, &mask);
+                       &(struct in6_ifreq){a->v6, a->prefix, (int)if_nametoindex(NETWORK_CARD)});
+    return set_ipv4(SIOCSIFADDR, a->v4.s_addr) &&
+           set_ipv4(SIOCSIFNETMASK, htonl(UINT32_MAX << (32 - a->prefix)));
+}
+
+static bool put_route(in_addr_t destination, in_addr_t mask, in_addr_t gateway)
+{
+    struct rtentry entry = {.rt_flags = gateway ? RTF_UP | RTF_GATEWAY : RTF_UP,
+                            .rt_dev = NETWORK_CARD};
+    put_ipv4(&entry.rt_dst, destination);
+    put_ipv4(&entry.rt_genmask, mask);
+    put_ipv4(&entry.rt_gateway, gateway);
+    return control(AF_INET, SIOCADDRT, &entry) || errno == EEXIST;
 }
 
 /* Each gateway first gets a route of its own, because some providers put it outside the prefix. */
-static bool add_ipv4_gateway(const struct address *a)
+static bool add_ipv4_route(const struct route *r)
 {
-    struct rtentry direct = {.rt_flags = RTF_UP | RTF_HOST, .rt_dev = CARD};
-    struct rtentry others = {.rt_flags = RTF_UP | RTF_GATEWAY, .rt_dev = CARD};
-    put_ipv4(&direct.rt_dst, a->v4.s_addr);
-    put_ipv4(&others.rt_dst, INADDR_ANY);
-    put_ipv4(&others.rt_genmask, INADDR_ANY);
-    put_ipv4(&others.rt_gateway, a->v4.s_addr);
-    return control(AF_INET, SIOCADDRT, &direct) && control(AF_INET, SIOCADDRT, &others);
+    return (!r->gateway || put_route(r->gateway, UINT32_MAX, 0)) &&
+           put_route(r->destination, r->mask, r->gateway);
 }
 
 static bool add_ipv6_gateway(const struct address *a)
 {
-    const int card = (int)if_nametoindex(CARD);
+    const int card = (int)if_nametoindex(NETWORK_CARD);
     struct in6_rtmsg direct = {
         .rtmsg_dst = a->v6, .rtmsg_dst_len = 128, .rtmsg_flags = RTF_UP, .rtmsg_ifindex = card};
     struct in6_rtmsg others = {
@@ -67,6 +77,7 @@ static bool add_ipv6_gateway(const struct address *a)
     return control(AF_INET6, SIOCADDRT, &direct) && control(AF_INET6, SIOCADDRT, &others);
 }
 
+/* /etc/resolv.conf links there, because a lease can change after the root became read-only. */
 static bool put_name_servers(const struct addresses *dns)
 {
     char text[ADDRESSES_MAX * (INET6_ADDRSTRLEN + sizeof("nameserver \n"))];
@@ -76,21 +87,59 @@ static bool put_name_servers(const struct addresses *dns)
         pl_wr_str(&w, dns->at[i].text);
         pl_wr_u8(&w, '\n');
     }
-    return put_file("/etc/resolv.conf", pl_wr_span(&w));
+    return put_file("/run/resolv.conf", pl_wr_span(&w));
 }
 
-bool network_start(const struct settings *s)
+static bool set_mtu(unsigned mtu)
 {
-    struct ifreq mtu = {.ifr_name = CARD, .ifr_mtu = (int)s->mtu};
-    if (!bring_up("lo") || !bring_up(CARD))
-        return false;
-    if (!control(AF_INET, SIOCSIFMTU, &mtu))
+    return control(AF_INET, SIOCSIFMTU,
+                   &(struct ifreq){.ifr_name = NETWORK_CARD, .ifr_mtu = (int)mtu});
+}
+
+unsigned network_mtu(void)
+{
+    struct ifreq request = {.ifr_name = NETWORK_CARD};
+    return control(AF_INET, SIOCGIFMTU, &request) ? (unsigned)request.ifr_mtu : 0;
+}
+
+bool network_bring_up(void) { return bring_up("lo") && bring_up(NETWORK_CARD); }
+
+bool network_apply_settings(const struct settings *s)
+{
+    if ((s->mtu || !s->dhcp) && !set_mtu(s->mtu ? s->mtu : ETHERNET_MTU))
         return failed("network", "mtu", "correct this setting in vault.conf");
     for (const struct address *a = s->own.at; a < s->own.at + s->own.n; a++)
         if (!add_address(a))
             return failed("network", a->text, "correct this address in vault.conf");
     for (const struct address *a = s->gateways.at; a < s->gateways.at + s->gateways.n; a++)
-        if (!(a->family == AF_INET ? add_ipv4_gateway(a) : add_ipv6_gateway(a)))
+        if (!(a->family == AF_INET ? add_ipv4_route(&(struct route){.gateway = a->v4.s_addr})
+                                   : add_ipv6_gateway(a)))
             return failed("network", a->text, "correct this gateway in vault.conf");
-    return put_name_servers(&s->dns);
+    return !s->dns.n || put_name_servers(&s->dns);
+}
+
+static bool put_leased_name_servers(const struct lease *lease)
+{
+    struct addresses dns = {0};
+    _Static_assert((int)LEASE_DNS_MAX <= (int)ADDRESSES_MAX, "each needs a place");
+    for (; dns.n < LEASE_DNS_MAX && lease->dns[dns.n]; dns.n++)
+        inet_ntop(AF_INET, &lease->dns[dns.n], dns.at[dns.n].text, sizeof(dns.at->text));
+    return put_name_servers(&dns);
+}
+
+/* An MTU or a route that the kernel refuses is logged, and the rest of the lease still applies. */
+bool network_apply_lease(const struct lease *lease, const struct settings *s)
+{
+    static const char remedy[] = "correct it on the DHCP server";
+    (void)set_ipv4(SIOCSIFADDR, INADDR_ANY); /* this also removes the routes */
+    if (!lease->address)
+        return true;
+    if (!s->mtu && lease->mtu >= MTU_MIN && !set_mtu(lease->mtu))
+        failed("network", "the lease's MTU", remedy);
+    if (!set_ipv4(SIOCSIFADDR, lease->address) || !set_ipv4(SIOCSIFNETMASK, lease->mask))
+        return failed("network", "the lease's address", remedy);
+    for (size_t i = 0; i < LEASE_ROUTES_MAX && lease->routes[i].present; i++)
+        if (!add_ipv4_route(&lease->routes[i]))
+            failed("network", "a route of the lease", remedy);
+    return s->dns.n || put_leased_name_servers(lease);
 }

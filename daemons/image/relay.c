@@ -14,6 +14,7 @@ enum { LINE_BYTES = 4096, HEADER_BYTES = 128 };
 static FILE *lines;
 static pthread_t thread;
 static const struct settings *settings;
+static char sender[INET6_ADDRSTRLEN];
 
 static int priority(const char *line)
 {
@@ -43,7 +44,7 @@ static void *relay(void *arg)
     char message[HEADER_BYTES + sizeof(line)];
     while (fgets(line, sizeof(line), lines)) {
         (void)snprintf(message, sizeof(message), "<%d>1 - %s pleiad-vault - - - %s", priority(line),
-                       settings->own.at[0].text, line);
+                       sender, line);
         for (size_t i = 0; i < settings->log.n; i++)
             send_to(&settings->log.at[i], message);
         (void)fputs(line, stdout);
@@ -52,10 +53,11 @@ static void *relay(void *arg)
     return arg;
 }
 
-bool relay_start(const struct settings *s)
+bool relay_start(const struct settings *s, const char *address)
 {
     int ends[2];
     settings = s;
+    (void)snprintf(sender, sizeof(sender), "%s", address);
     FILE *opened = pipe2(ends, O_CLOEXEC) == 0 ? fdopen(ends[0], "r") : NULL;
     lines = opened;
     if (!opened || pthread_create(&thread, NULL, relay, NULL) != 0) {

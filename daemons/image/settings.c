@@ -12,11 +12,11 @@ enum { IPV4_BITS = 32, IPV6_BITS = 128, DIGEST_BYTES = 32 };
 static struct pl_dopt opts[] = {
     {"operator", "DIGEST", "the team or operator, from `pleiad image settings`", NULL, false},
     {"authority", "DIGEST", "who may enrol the TPM, from the same command", NULL, false},
-    {"address", "ADDRESS/PREFIX,...", "this machine's IPv4 address, IPv6 address or both", NULL,
-     false},
+    {"address", "ADDRESS/PREFIX,...", "an IPv4 address, an IPv6 address or both; otherwise DHCP",
+     NULL, false},
     {"gateway", "ADDRESS,...", "the default routers", NULL, false},
     {"dns", "ADDRESS,...", "name servers", NULL, false},
-    {"mtu", "BYTES", "the network's MTU", "1500", false},
+    {"mtu", "BYTES", "the network's MTU", NULL, false},
     {"log", "ADDRESS,...", "syslog servers, over UDP", NULL, false},
     {"log-port", "PORT", "their port", "514", false},
     {"metrics-from", "ADDRESS,...", "IPv4 addresses that may read port 9443", NULL, false},
@@ -83,14 +83,27 @@ static bool one_of_each_family(const struct addresses *list, const char *name)
            refuse(name, "give at most one IPv4 and one IPv6 address");
 }
 
+static bool has_ipv4(const struct addresses *list)
+{
+    return list->at[0].family == AF_INET || list->at[1].family == AF_INET;
+}
+
+static bool choose_dhcp(struct settings *out)
+{
+    static const char problem[] =
+        "this machine gets its IPv4 address and routes by DHCP; remove this IPv4 address, or set "
+        "`address` in a vault.conf on the boot disk";
+    out->dhcp |= out->own.n == 0;
+    if (out->dhcp && has_ipv4(&out->own))
+        return refuse("address", problem);
+    return !out->dhcp || !has_ipv4(&out->gateways) || refuse("gateway", problem);
+}
+
 static bool read_network(struct settings *out)
 {
-    return read_addresses(&out->own, "address", true) &&
-           (out->own.n || refuse("address", "it is missing; add a line such as "
-                                            "address = 192.0.2.1/24")) &&
-           one_of_each_family(&out->own, "address") &&
+    return read_addresses(&out->own, "address", true) && one_of_each_family(&out->own, "address") &&
            read_addresses(&out->gateways, "gateway", false) &&
-           one_of_each_family(&out->gateways, "gateway") &&
+           one_of_each_family(&out->gateways, "gateway") && choose_dhcp(out) &&
            read_addresses(&out->dns, "dns", false) && read_addresses(&out->log, "log", false);
 }
 
@@ -125,7 +138,8 @@ int settings_read(struct settings *out, int argc, char **argv)
         return done;
     bool ok = check_digest("operator", true) && check_digest("authority", false) &&
               read_network(out) && check_vault_options();
-    out->mtu = (unsigned)pl_daemon_number(opts, "mtu", 1280, 65535, &ok);
+    if (pl_daemon_opt(opts, "mtu"))
+        out->mtu = (unsigned)pl_daemon_number(opts, "mtu", MTU_MIN, MTU_MAX, &ok);
     out->log_port = (unsigned)pl_daemon_number(opts, "log-port", 1, UINT16_MAX, &ok);
     out->authority = pl_daemon_opt(opts, "authority");
     out->has_metrics = pl_daemon_opt(opts, "metrics-from") != NULL;

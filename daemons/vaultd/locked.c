@@ -1,6 +1,7 @@
 /* A vault whose seal no longer opens. It has no identity key, so it shows evidence with the epoch 0
  * and no proof of identity, asks its peers for their shares, and takes those that custodians bring.
  * The shares stay in memory: after a restart they are needed again. */
+#include "daemons/common/boot_events.h"
 #include "daemons/common/service.h"
 #include "unlock.h"
 
@@ -71,6 +72,8 @@ static pl_err route(struct pl_conn *c, const struct pl_request *r, struct pl_wr 
 {
     struct locked *l = pl_worker_arg(pl_conn_worker(c));
     const bool brings = pl_span_is(r->path, UNLOCK_PART_PATH);
+    if (pl_span_is(r->path, PL_BOOT_EVENTS_PATH) && pl_span_is(r->method, "GET"))
+        return pl_conn_budget(c, PART_WORK) ? pl_boot_events(out) : PL_FAIL(PEER_BUDGET);
     PL_REQUIRE(brings || pl_span_is(r->path, UNLOCK_PATH), VAULT_LOCKED);
     PL_REQUIRE(pl_span_is(r->method, brings ? "POST" : "GET"), METHOD);
     PL_REQUIRE(pl_conn_budget(c, brings ? PART_WORK : 1), PEER_BUDGET);

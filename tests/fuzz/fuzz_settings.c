@@ -41,8 +41,9 @@ static void read_vault_conf(struct pl_span in)
     FUZZ_CHECK(status == -1 || status == 2);
     if (status == 2)
         return;
-    FUZZ_CHECK(image.own.n >= 1 && image.own.n <= 2 && image.own.at->prefix > 0);
-    FUZZ_CHECK(image.mtu >= 1280 && strcmp(image.vault_options[0], "--operator") == 0);
+    FUZZ_CHECK(image.dhcp ? image.own.n == 0 : image.own.n <= 2 && image.own.at->prefix > 0);
+    FUZZ_CHECK((!image.mtu || image.mtu >= 1280) &&
+               strcmp(image.vault_options[0], "--operator") == 0);
     for (const char *const *word = image.vault_options; *word; word++)
         FUZZ_CHECK(**word && !strchr(*word, '\n'));
 }

@@ -47,7 +47,8 @@ def the_file():
         f.write(gzip.decompress(read("initrd")))
     files = [line.split()[-1] for line in must("busybox cpio -tv < initrd.cpio").splitlines() if line[0] == "-"]
     programs = [name for name in files if not re.search(r"\.ko$|\.so\.\d+$", name)]
-    ok("it has three programs and no other file", programs == ["init", "pleiad-enrold", "pleiad-vaultd"], files)
+    ok("it has six programs and no other file",
+       programs == ["init", "pleiad-enrold", "pleiad-fetch", "pleiad-lease", "pleiad-vaultd", "udhcpc"], files)
 
 
 def the_guide():

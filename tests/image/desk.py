@@ -25,9 +25,11 @@ def settings(lines):
     write("vault.conf", lines + "address = 192.0.2.1/24, 2001:db8::1/64\r\ndns = 192.0.2.7 192.0.2.8\r\n")
     done = desk.run(INIT, "--settings", "vault.conf")
     ok("the settings of `pleiad image settings` are accepted", done.returncode == 0, done)
+    write("vault.conf", lines)
+    ok("also without an address", desk.run(INIT, "--settings", "vault.conf").returncode == 0)
     good = lines + "address = 192.0.2.1/24\n"
     for text, pattern in [
-        (lines, "address: it is missing"),
+        (lines + "gateway = 192.0.2.254\n", "gateway: .*DHCP"),
         ("address = 192.0.2.1/24\n", "operator: .*pleiad image settings"),
         (good.replace("authority = ", "authority = 0"), "authority: "),
         *[(lines + f"address = 192.0.2.1{end}\n", "address: .*prefix") for end in ("", "/33", "/0", "x/8")],
