@@ -31,7 +31,7 @@ step "Start four vaults that witness each other, owned by three administrators. 
 run pleiad dev up --team
 
 step "Sign a file with a key that no vault has and any two can use. OpenSSH verifies the signature."
-run pleiad key create --type ed25519 --name release --threshold 2
+run pleiad key create --type ed25519 --name release
 echo "acme $(pleiad key public --key release --format ssh)" > allowed_signers
 sign_and_verify 'version 1.0'
 

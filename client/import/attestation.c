@@ -523,7 +523,7 @@ static void report_vendors(struct pl_jw *j, const struct attestations *all, stru
     v.vaults = v.to_open ? pl_anchor_roster(anchor)->m.vaults.n : 0;
     PL_ASSERT(v.members <= PL_HSM_MEMBERS_MAX && v.vaults <= PL_VAULTS_MAX);
     for (size_t i = 0; i < all->n; i++)
-        v.member[i] = v.vault[i] = pl_tee_vendor(all->of[i].vault.claims.tee);
+        v.member[i] = v.vault[i] = pl_claims_vendor(&all->of[i].vault.claims);
     pl_vendors_describe(text, &v);
     pl_jw_key(j, "vendors");
     pl_jw_text(j, text);

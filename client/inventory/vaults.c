@@ -56,7 +56,7 @@ static bool answered(struct pl_round *r, size_t i)
     v->path[0] = '\0';
     if (r->answer[i]->error == PL_OK) {
         memcpy(v->operator_id, r->self[i].operator_id, sizeof(v->operator_id));
-        v->vendor = pl_tee_vendor(r->claims[i].tee);
+        v->vendor = pl_claims_vendor(&r->claims[i]);
     }
     v->error = ++v->requests > REQUESTS_MAX ? PL_FAIL(LIST_LONG) : a->take(a->arg, v, r->answer[i]);
     if (v->error != PL_OK && r->answer[i]->error != PL_OK)

@@ -198,12 +198,21 @@ static pl_err take_existing(struct restore *r)
     return r->backup.cipher ? PL_OK : finish_import(x->request.name);
 }
 
+/* A threshold key's blobs are larger, and those of all older versions must fit in one record. */
+enum { SHARED_VERSIONS_MAX = 100 };
+
+static enum agent_custody custody_of(const struct restore *r)
+{
+    return r->backup.cipher && older_versions(r) > SHARED_VERSIONS_MAX ? AGENT_WHOLE
+                                                                       : AGENT_RESTORED;
+}
+
 static pl_err create_key(struct restore *r)
 {
     const struct transit_exchange *x = r->x;
     const char *name = x->request.name;
     const pl_err e = r->backup.cipher ? agent_key_create(&r->key, x->client, name, r->backup.type,
-                                                         AGENT_RESTORED, older_versions(r))
+                                                         custody_of(r), older_versions(r))
                                       : import(r, name, r->backup.versions);
     /* Creation also succeeds if it finds a matching key with replicas, or another desk's. */
     const bool may_exist = agent_status(e) == PL_AGENT_EXISTS || (e == PL_OK && r->backup.cipher);
@@ -244,6 +253,10 @@ pl_err transit_restore(struct transit_exchange *x)
     transit_exclusively(x);
     PL_TRY(perform(&r));
     agent_key_caveat(x->caveat, r.key);
+    if (*x->caveat && custody_of(&r) == AGENT_WHOLE)
+        snprintf(x->caveat, sizeof(x->caveat),
+                 "this key is whole in each of its vaults, because it had more than %d versions",
+                 SHARED_VERSIONS_MAX);
     pl_event(PL_LOG_INFO, "key-restored", "key", x->request.name, "versions",
              pl_num(r.backup.versions), "uid", pl_num(x->client->user), NULL);
     return transit_describe_changed(x, r.key);

@@ -161,7 +161,7 @@ func TestApprovalIdentifiesItsKey(t *testing.T) {
 }
 
 func TestStoredBlob(t *testing.T) {
-	key := create(open(t, ".pleiad"), "kek", "aes256_gcm")
+	key := must(open(t, ".pleiad").CreateKey(ctx, pleiad.KeySpec{Name: "kek", Type: "aes256_gcm", Threshold: 1}))
 	spec := pleiad.KeySpec{Name: "stored", Type: "wrapped_blob"}
 	stored := must(key.StoreBlob(ctx, spec, must(key.Wrap(ctx, message, nil)), nil))
 	equal(t, message, must(stored.Unwrap(ctx, nil, nil)))

@@ -89,7 +89,7 @@ def successors(dee, path):
 def test():
     dee, eli, fay = deploy()
     gus = Custodian('Gus')
-    create('signing')
+    create('signing', 'ed25519', '--replicas', '3')
     split('secret')
     split('reshared')
     format_disk()

@@ -57,7 +57,7 @@ def restoring(dee, eli):
 
 def test():
     dee, eli, _ = deploy()
-    create('signing')
+    create('signing', 'ed25519', '--replicas', '3')
     create('data', 'aes256_gcm')
     split('secret')
     for i in range(12):

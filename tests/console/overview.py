@@ -39,7 +39,8 @@ def populate(team):
     team.does('ann', *create, 'single', '--replicas', '1')
     document = json.loads(team.does('ann', 'policy', 'new', 'signing', '--client', 'ann'))
     document['lifecycle']['recoverable'] = False
-    team.does('ann', *create, 'excluded', '--policy', write('excluded.json', json.dumps(document)))
+    team.does('ann', *create, 'excluded', '--replicas', '3',
+              '--policy', write('excluded.json', json.dumps(document)))
     agent = team.agent()
     assert agent.http('POST', '/v1/secret/data/db', '{"data": {"password": "x"}}')[0] == 200
     agent.stop()

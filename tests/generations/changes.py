@@ -177,7 +177,7 @@ def load(team):
     calls = {
         'signatures': lambda n: team.does('ben', 'sign', '--key', key, input='text'),
         'recoveries': lambda n: team.does('cy', 'key', 'recover', '--key', 'split'),
-        'new replicated keys': lambda n: create(f'replicated-{n}'),
+        'new replicated keys': lambda n: create(f'replicated-{n}', '--replicas', '3'),
         'new threshold keys': lambda n: create(f'threshold-{n}', '--threshold', '2'),
         'new Transit keys': lambda n: request('PUT', f'transit/keys/transit-{n}', type='aes256-gcm96'),
         'encryptions': lambda n: request('PUT', 'transit/encrypt/data', plaintext=b64(b'text')),

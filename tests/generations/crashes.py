@@ -91,7 +91,7 @@ def full_disk(team):
     host = team.hosts[1]
     resource.prlimit(host.process.pid, resource.RLIMIT_FSIZE, (0, 0))
     ok('a change names the vault whose disk is full', host.endpoint in team.change())
-    done = team.at('ben', 'key', 'create', '--type', 'ed25519', '--name', 'meanwhile')
+    done = team.at('ben', 'key', 'create', '--type', 'ed25519', '--name', 'meanwhile', '--replicas', '3')
     ok('the others go on, and the status names it too',
        done.returncode == 0 and until(lambda: team.advice(host.endpoint)), said(done))
     restart(host)

@@ -13,7 +13,8 @@ from scene import ok, path, play  # noqa: E402
 
 IMAGES = os.environ["IMAGES"]
 BOOT_FILE = "boot/EFI/BOOT/BOOTX64.EFI"
-SIGNS = "pleiad sign --key release image/packages.txt | cmp - signature"
+SIGNS = ("pleiad sign --key release image/packages.txt > again && for s in signature again; do "
+         "pleiad verify --key release --signature $s image/packages.txt || exit; done")
 
 
 def read(*parts):

@@ -41,7 +41,7 @@ def tracked(team):
 
 def damaged(team):
     entry = 'kv-' + hashlib.sha256(b'secret/db').hexdigest()[:40]
-    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release')
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'release', '--replicas', '3')
     team.agent().http('PUT', '/v1/secret/data/db', '{"data": {"value": "password"}}')
     for name in 'release', entry:
         overwrite(name, b'damaged')

@@ -269,7 +269,8 @@ class ApplicationKey(Attested, Cipher):
         self.team.main(self.user, 'key', 'create', '--name', self.name, '--descriptor', self.key, *self.options)
 
     def follow_up(self, admin):
-        self.team.does(admin, 'key', 'replicate', '--key', self.key)
+        if 'threshold' not in json.loads(read(self.key)):  # The team of release 0.2.0 has no default threshold.
+            self.team.does(admin, 'key', 'replicate', '--key', self.key)
         super().follow_up(admin)
 
     def repair(self, admin):
@@ -400,7 +401,7 @@ THINGS = {  # the class, and the options of its creation
     'replicated-key': (Cipher, '--type aes256_gcm --replicas 3'),
     'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
     'threshold-cipher': (Cipher, '--type aes256_gcm --threshold 2'),
-    'imported-key': (Imported, '--type ed25519'),
+    'imported-key': (Imported, '--type ed25519 --threshold 1'),
     'smuggled-key': (SmuggledSigner, '--type ed25519 --replicas 3'),
     'split-secret': (Secret, '-k 2 -n 4'),
     'disk': (Disk, '--grant ' + policy('disk')),

@@ -102,7 +102,7 @@ def forged_former_share(team):
 def planted(team, agent):
     create = 'key', 'create', '--type', 'ed25519', '--policy'
     shared = team.policy_for_creators('cy', 'victim')
-    team.does('cy', *create, shared, '--name', 'planted')
+    team.does('cy', *create, shared, '--name', 'planted', '--replicas', '3')
     unprotected = Agent('unprotected', '--dir', team.folder('agent2'), '--policy', shared)
     ok('only an agent with an unapproved policy warns of it',
        unprotected.stop() and unprotected.events('policy-unapproved') and not agent.events('policy-unapproved'))

@@ -204,7 +204,7 @@ class Long(Case):
                 self.assertRaises(pleiad.MismatchError, verify, b'message', bytes(n))
 
     def test_a_stored_blob(self):
-        with ann.create_key('kek', 'aes256_gcm') as key:
+        with ann.create_key('kek', 'aes256_gcm', threshold=1) as key:
             blob = key.wrap(b'text', context=b'one')
             self.refused('BLOB_CONTEXT', key.store_blob, 'stored', blob)
             stored = key.store_blob('stored', blob, context=b'one')
@@ -354,7 +354,6 @@ class VaultOutage(Case):
     """This runs last, because it outdates vault-pids.json."""
 
     def test_repeating_changes_that_missed_a_vault(self):
-        command('key', 'replicate', '--key', ORDERS)
         profile = json.loads(Path('v2.profile').read_text())
         profile['measurements']['mrenclave'] = ['cd' * 32]
         holder = ann.manage('key.status', key=ORDERS)['vaults'][-1]['vault_id']

@@ -119,7 +119,7 @@ def signing():
     acts = history('--all', '--by', 'ben')
     ok('the log has one line for an act, with its people', [
         (a['key'], a['member'], a['approved_by'], len(a['vaults'])) for a in acts if a['kind'] == 'DELETE'] == [
-        ('old-1', 'ann', 'ben', 3), ('old-2', 'ann', 'ben', 3)], acts)
+        ('old-1', 'ann', 'ben', 4), ('old-2', 'ann', 'ben', 4)], acts)
     ok('--by leaves out the others', not any(a['kind'] in ('CREATE', 'USE') for a in acts), acts)
     ok('equal uses stay apart', [a['kind'] for a in history('--key', 'prod', '--by', 'cy')].count('USE') == 2)
     ok('--since leaves out the past', history('--key', 'prod', '--since', '2999-01-01') == [])
@@ -128,7 +128,7 @@ def signing():
 
 def commands():
     names, keys = ['a', 'b'], ('--key', 'a,b')
-    create(*names)
+    create(*names, options=('--replicas', '3'))
     in_three_commands(names, 'key', 'allow', *keys, '--to', 'cy', '--op', 'sign')
     team.does('cy', 'key', 'freeze', *keys)
     ok('several keys are frozen', not signs('cy', 'a') and not signs('cy', 'b'))

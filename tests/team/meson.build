@@ -20,3 +20,7 @@ test('team_display_policies', find_program('display.py'), args: '--policies', en
   depends: pleiad, protocol: 'tap', timeout: 600)
 test('team_founding', find_program('founding.py'), env: reference_env, suite: ['e2e', 'plain'],
   depends: reference_programs, protocol: 'tap', timeout: 300)
+foreach name : ['commands', 'agents', 'two_vaults', 'seven_vaults', 'sole_owner']
+  test('defaults_' + name, find_program('defaults.py'), args: name, env: reference_env, depends: reference_programs,
+    suite: ['e2e', 'plain'] + (name == 'commands' ? [] : ['long']), protocol: 'tap', timeout: 300)
+endforeach

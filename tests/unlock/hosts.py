@@ -214,7 +214,8 @@ class Hosts:
         ok("the guide's keys work, and OpenSSL verifies a signature", done.returncode == 0, done)
         done = shell('mkdir -m 700 bare; cp -r .pleiad/roots bare;'
                      'pleiad sign --dir bare --anchor first-anchor.json --identity .pleiad/identity.pem'
-                     ' --key .pleiad/keys/release.key secret | cmp - signature')
+                     ' --key .pleiad/keys/release.key --format raw secret > raw;'
+                     'openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in secret -sigfile raw')
         ok('the first anchor finds the current vaults', done.returncode == 0, done)
         before = must('cat .pleiad/*.json')
         for address in 'spare', 'host3:1', 'host7':

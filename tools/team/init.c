@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { OTHERS_MAX = 15, NAME_SIZE = 128, DEFAULT_QUORUM = 2 };
+enum { OTHERS_MAX = 15, NAME_SIZE = 128, DEFAULT_QUORUM = 2, DEFAULT_THRESHOLD = 2 };
 
 /* What the first roster has besides the founder: a change for each --admin, and one for the rest.
  */
@@ -81,8 +81,9 @@ static int create(struct tool *t, const struct tool_home *h, const struct founde
         PL_TEAM_SPEC(.name = tool_text(t, "name") ? tool_text(t, "name") : "team",
                      .member = t->args[0], .key = {spki, 0},
                      .replicas = (unsigned)tool_number(t, "replicas", 0),
-                     .threshold = (unsigned)tool_number(t, "threshold", 0), .change = others->list,
-                     .changes = others->n);
+                     .threshold =
+                         (unsigned)tool_number(t, "threshold", others->n ? DEFAULT_THRESHOLD : 0),
+                     .change = others->list, .changes = others->n);
     const bool adopts = tool_flag(t, "adopt");
     int code = adopts ? adopt_prepare(t, h, &spec, owner) : -1;
     if (code < 0)

@@ -60,7 +60,7 @@ fn every_type() -> Result<()> {
         let (a, b) = (create(key_type)?, ann.create_key(KeySpec::new(&format!("{key_type}-peer"), key_type))?);
         assert_eq!(*a.agree(&b.public_key(Format::Raw, None)?)?, *b.agree(&a.public_key(Format::Raw, Some(1))?)?);
     }
-    let key = create("aes256_gcm")?;
+    let key = ann.create_key(KeySpec::new("kek", "aes256_gcm").threshold(1))?;
     assert_eq!(code(key.decrypt(&key.encrypt(b"", b"one")?, b"two")), "BLOB_CONTEXT");
     let stored = key.store_blob(KeySpec::new("stored", "wrapped_blob"), &key.encrypt(b"text", b"")?, b"", &[])?;
     assert_eq!(*stored.decrypt(b"", b"")?, b"text");
