@@ -225,7 +225,7 @@ static void read_enrolment(struct pl_span in)
     if (endorsement.n && !endorsement_check(endorsement, named_file("issuers")))
         FUZZ_CHECK(endorsement_challenge(crypto, &out, endorsement, key, secret) != PL_OK || out.n);
     out.n = 0;
-    if (tool_tpm_ca_certify(&home, &out, pl_wr_span(&spki), "host", 1) == PL_OK &&
+    if (tool_tpm_ca_certify(&home, &out, pl_wr_span(&spki), "host", PL_PROVIDER_AWS, 1) == PL_OK &&
         pl_certs_der(&der, pl_wr_span(&out)) == PL_OK)
         FUZZ_CHECK(memmem(der.p, der.n, spki.p, spki.n));
 }

@@ -1,6 +1,6 @@
 /* The proof that an attestation key is in a certified TPM (TPM 2.0 Library, part 1, "Credential
  * Protection"), for the default RSA 2048 endorsement key. */
-#include "attest/tpm/tpm.h"
+#include "attest/tpm/provider.h"
 #include "platform/platform.h"
 #include "tools/image/image.h"
 
@@ -36,6 +36,18 @@ static bool is_for_endorsement(const X509 *certificate)
     return found;
 }
 
+/* Google's present certificates have no extKeyUsage. They name an instance, and only the keyUsage
+ * tells its endorsement key from its attestation key. */
+static bool is_googles(struct pl_span certificate)
+{
+    struct pl_rd r = pl_rd(certificate);
+    struct pl_path path = {0};
+    char machine[PL_MACHINE_SIZE];
+    return pl_path_add(&path, pl_certs_next(&r)) == PL_OK && !path.cert[0].ca &&
+           path.cert[0].usage == PL_KU_KEY_ENCIPHERMENT &&
+           pl_google_machine(machine, &path.cert[0]) == PL_OK;
+}
+
 const char *endorsement_check(struct pl_span certificate, struct pl_span issuers)
 {
     X509 *leaf = parse(certificate);
@@ -48,7 +60,7 @@ const char *endorsement_check(struct pl_span certificate, struct pl_span issuers
         problem = "a certificate is malformed";
     else if (X509_verify_cert(context) != 1)
         problem = X509_verify_cert_error_string(X509_STORE_CTX_get_error(context));
-    else if (!is_for_endorsement(leaf))
+    else if (!is_for_endorsement(leaf) && !is_googles(certificate))
         problem = "it is not marked as an endorsement certificate";
     X509_STORE_CTX_free(context);
     X509_STORE_free(store);

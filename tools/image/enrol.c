@@ -1,11 +1,12 @@
 /* pleiad image enrol: certifies the TPMs of running images. daemons/image/enrold.c has the routes.
- * The connection is not authenticated; the key is trusted only after one of the two proofs. */
+ * The connection is not authenticated; the key is trusted only after one of the proofs. */
 #include "attest/tpm/tpm.h"
 #include "platform/input/input.h"
 #include "platform/net/net.h"
 #include "platform/platform.h"
 #include "tools/constellation/constellation.h"
 #include "tools/image/image.h"
+#include "tools/image/provider.h"
 #include "tools/tee/tpm_ca.h"
 
 #include <poll.h>
@@ -31,6 +32,7 @@ struct enrolment {
     struct pl_crypto *crypto;
     struct pl_tls_ctx *tls;
     struct pl_wr issuers; /* concatenated DER */
+    struct provider_check cloud;
     char endpoint[128];
     /* The current request. */
     struct pl_request request;
@@ -41,6 +43,7 @@ struct enrolment {
 
 static void enrolment_end(struct enrolment *en)
 {
+    provider_end(&en->cloud);
     pl_wr_free(&en->issuers);
     pl_wr_free(&en->body);
     pl_tls_ctx_free(en->tls);
@@ -168,6 +171,15 @@ static int await(struct enrolment *en, bool for_vault)
 
 /* ---- The proofs ---- */
 
+static int check_endorsement(struct enrolment *en, struct pl_span certificate)
+{
+    if (en->cloud.provider)
+        return provider_check_endorsement(&en->cloud, certificate);
+    const char *problem = endorsement_check(certificate, pl_wr_span(&en->issuers));
+    return problem ? refuse(en, "no --issuer vouches for its endorsement certificate: ", problem)
+                   : -1;
+}
+
 static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
 {
     struct pl_wr challenge PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
@@ -176,11 +188,10 @@ static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
     uint8_t secret[IMAGE_SECRET_BYTES];
     int code = call(en, "GET", ROUTE("endorsement"), PL_LIT(""),
                     "its TPM has no RSA 2048 endorsement certificate; use --fingerprint");
+    if (code < 0)
+        code = check_endorsement(en, pl_wr_span(&en->body));
     if (code >= 0)
         return code;
-    const char *problem = endorsement_check(pl_wr_span(&en->body), pl_wr_span(&en->issuers));
-    if (problem)
-        return refuse(en, "no --issuer vouches for its endorsement certificate: ", problem);
     pl_err e = pl_entropy(secret, sizeof(secret));
     if (e == PL_OK)
         e = endorsement_challenge(en->crypto, &challenge, pl_wr_span(&en->body), key, secret);
@@ -192,14 +203,34 @@ static int prove_by_endorsement(struct enrolment *en, struct pl_span key)
     return code;
 }
 
+static int prove_by_provider(struct enrolment *en, struct pl_span key, struct pl_span spki)
+{
+    uint8_t bytes[PL_PROOF_NONCE_BYTES + NAME_SIZE];
+    struct pl_wr request = pl_wr_fixed(bytes, sizeof(bytes));
+    struct pl_proof proof = {.provider = en->cloud.provider, .spki = spki};
+    int code = check(en, pl_entropy(proof.nonce, sizeof(proof.nonce)));
+    pl_wr_bytes(&request, PL_ARR(proof.nonce));
+    pl_wr_str(&request, pl_provider_text(proof.provider));
+    if (code < 0 && proof.provider == PL_PROVIDER_GOOGLE)
+        code = prove_by_endorsement(en, key);
+    if (code < 0)
+        code = call(en, "POST", ROUTE("proof"), pl_wr_span(&request),
+                    "its TPM gave no proof from that provider; check the address and the kind of "
+                    "machine, and see its console");
+    return code < 0 ? provider_check_proof(&en->cloud, &proof, pl_wr_span(&en->body)) : code;
+}
+
 /* A refusal does not print the key's fingerprint, which would invite copying it from there. */
-static int prove(struct enrolment *en, struct pl_span key, const char *fingerprint)
+static int prove(struct enrolment *en, struct pl_span key, struct pl_span spki,
+                 const char *fingerprint)
 {
     const char *given = NULL;
     for (unsigned i = 0; (given = tool_nth(en->t, "fingerprint", i)); i++)
         if (strcmp(given, fingerprint) == 0)
             return -1;
-    if (en->issuers.n)
+    if (en->cloud.provider && !tool_text(en->t, "fingerprint"))
+        return prove_by_provider(en, key, spki);
+    if (!en->cloud.provider && en->issuers.n)
         return prove_by_endorsement(en, key);
     return refuse(en,
                   "its key has none of the given fingerprints; compare them with the event "
@@ -214,7 +245,8 @@ static int certify(struct enrolment *en, struct pl_span spki)
     struct pl_wr pem PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
     char name[NAME_SIZE];
     (void)snprintf(name, sizeof(name), "%.*s", NAME_SIZE - 1, en->endpoint);
-    const pl_err e = tool_tpm_ca_certify(&en->h, &pem, spki, name, CERTIFICATE_DAYS);
+    const pl_err e =
+        tool_tpm_ca_certify(&en->h, &pem, spki, name, en->cloud.provider, CERTIFICATE_DAYS);
     if (e != PL_OK)
         return tool_fail(en->t, TOOL_TPM_CA_KEY, e);
     return call(en, "PUT", ROUTE("certificate"), pl_wr_span(&pem),
@@ -251,7 +283,7 @@ static int enrol_one(struct enrolment *en)
     if (e != PL_OK)
         return check(en, e);
     pl_hex(fingerprint, PL_ARR(digest));
-    code = prove(en, pl_wr_span(&key), fingerprint);
+    code = prove(en, pl_wr_span(&key), pl_wr_span(&spki), fingerprint);
     if (code < 0)
         code = certify(en, pl_wr_span(&spki));
     if (code < 0)
@@ -299,16 +331,23 @@ static int begin(struct enrolment *en)
         return tool_fail_with(en->t, path, PL_FAIL(FILE_MISSING),
                               "enrol from the desk that first ran `pleiad image settings`");
     e = prepare_requests(en);
-    return e == PL_OK ? read_issuers(en) : tool_fail(en->t, "this process", e);
+    const int code = e == PL_OK ? read_issuers(en) : tool_fail(en->t, "this process", e);
+    en->cloud.crypto = en->crypto;
+    en->cloud.endpoint = en->endpoint;
+    en->cloud.issuers = pl_wr_span(&en->issuers);
+    return code < 0 ? provider_begin(&en->cloud) : code;
 }
 
 int image_enrol(struct tool *t)
 {
-    struct enrolment en PL_CLEANUP(enrolment_end) = {.t = t, .issuers = pl_wr_heap(ISSUERS_BYTES)};
+    struct enrolment en PL_CLEANUP(enrolment_end) = {
+        .t = t, .issuers = pl_wr_heap(ISSUERS_BYTES), .cloud.t = t};
     for (unsigned i = 0; i < t->n_args; i++)
         if (!endpoint_of(en.endpoint, t->args[i]))
             return tool_usage(t, "%s is not an address; give HOST or HOST:PORT", t->args[i]);
     int code = check_fingerprints(t);
+    if (code < 0)
+        code = provider_options(&en.cloud);
     if (code < 0)
         code = begin(&en);
     if (code >= 0)

@@ -89,7 +89,7 @@ static int certify(struct tool *t)
     const int code = open_ca(t, &h);
     if (code >= 0)
         return code;
-    e = tool_tpm_ca_certify(&h, &pem, pl_span(spki, n), name,
+    e = tool_tpm_ca_certify(&h, &pem, pl_span(spki, n), name, PL_PROVIDER_NONE,
                             (int64_t)tool_number(t, "days", DEFAULT_DAYS));
     return e == PL_OK ? deliver(t, pl_wr_span(&pem)) : tool_fail(t, TOOL_TPM_CA_KEY, e);
 }

@@ -49,6 +49,7 @@ struct subject {
     const char *name;
     struct pl_span spki, extensions;
     int64_t days;
+    enum pl_provider provider;
 };
 
 static void ca_end(struct ca *ca)
@@ -73,16 +74,24 @@ static pl_err derive_public(struct ca *ca)
     return PL_OK;
 }
 
-static void put_name(struct pl_wr *w, const char *common_name)
+static void put_attribute(struct pl_wr *w, struct pl_span oid, const char *text)
 {
-    static const uint8_t oid[] = {0x55, 0x04, 0x03};
-    const size_t name = pl_der_open(w, PL_DER_SEQ);
     const size_t set = pl_der_open(w, PL_DER_SET);
     const size_t pair = pl_der_open(w, PL_DER_SEQ);
-    pl_der_put(w, PL_DER_OID, PL_ARR(oid));
-    pl_der_put(w, PL_DER_UTF8, pl_span_str(common_name));
+    pl_der_put(w, PL_DER_OID, oid);
+    pl_der_put(w, PL_DER_UTF8, pl_span_str(text));
     pl_der_close(w, pair);
     pl_der_close(w, set);
+}
+
+static void put_name(struct pl_wr *w, const char *common_name, enum pl_provider provider)
+{
+    char unit[64];
+    const size_t name = pl_der_open(w, PL_DER_SEQ);
+    (void)snprintf(unit, sizeof(unit), PL_PROVIDER_UNIT "%s", pl_provider_text(provider));
+    if (provider)
+        put_attribute(w, PL_LIT("\x55\x04\x0b"), unit);
+    put_attribute(w, PL_LIT("\x55\x04\x03"), common_name);
     pl_der_close(w, name);
 }
 
@@ -100,12 +109,12 @@ static pl_err put_body(struct pl_wr *w, const struct subject *subject)
     pl_der_close(w, version);
     pl_der_put_uint(w, PL_ARR(serial));
     pl_wr_bytes(w, PL_ARR(ecdsa_sha256));
-    put_name(w, ca_name);
+    put_name(w, ca_name, PL_PROVIDER_NONE);
     const size_t validity = pl_der_open(w, PL_DER_SEQ);
     pl_der_put_time(w, now_s - DAY_S);
     pl_der_put_time(w, now_s + subject->days * DAY_S);
     pl_der_close(w, validity);
-    put_name(w, subject->name);
+    put_name(w, subject->name, subject->provider);
     pl_wr_bytes(w, subject->spki);
     const size_t extensions = pl_der_open(w, PL_DER_CTX | 3);
     pl_der_put(w, PL_DER_SEQ, subject->extensions);
@@ -146,7 +155,7 @@ static pl_err create(struct ca *ca)
     pl_priv_to_pkcs8(&der, &s->key);
     pl_wr_pem(&file, pl_wr_span(&der), "PRIVATE KEY");
     const struct subject self = {ca_name, pl_span(ca->spki, ca->spki_n), PL_ARR(ca_extensions),
-                                 CA_DAYS};
+                                 CA_DAYS, PL_PROVIDER_NONE};
     PL_TRY(issue(ca, &file, &self));
     return pl_file_write(ca->path, pl_wr_span(&file), 0600, PL_FILE_NEW);
 }
@@ -203,13 +212,13 @@ pl_err tool_tpm_ca_open(const struct tool_home *h, bool *out_created)
 }
 
 pl_err tool_tpm_ca_certify(const struct tool_home *h, struct pl_wr *out, struct pl_span spki,
-                           const char *name, int64_t days)
+                           const char *name, enum pl_provider provider, int64_t days)
 {
     struct ca ca PL_CLEANUP(ca_end) = {0};
     struct pl_wr own PL_CLEANUP(pl_wr_free) = pl_wr_heap(FILE_BYTES);
     PL_TRY(ca_begin(&ca, h));
     PL_TRY(load(&ca, &own));
-    PL_TRY(issue(&ca, out, &(struct subject){name, spki, PL_ARR(key_extensions), days}));
+    PL_TRY(issue(&ca, out, &(struct subject){name, spki, PL_ARR(key_extensions), days, provider}));
     pl_wr_bytes(out, pl_wr_span(&own));
     return pl_wr_end(out);
 }

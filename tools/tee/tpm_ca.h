@@ -2,6 +2,7 @@
 #ifndef PL_TOOLS_TEE_TPM_CA_H
 #define PL_TOOLS_TEE_TPM_CA_H
 
+#include "attest/tpm/provider.h"
 #include "tools/home.h"
 
 /* The authority's certificate. Commands trust it as the root of `custom-tpm` evidence. */
@@ -14,9 +15,11 @@
  * certificate trusts an authority kept elsewhere, and gives FILE_MISSING. */
 PL_CHECKED pl_err tool_tpm_ca_open(const struct tool_home *h, bool *out_created);
 /* Appends a PEM certificate for an attestation key, then the authority's certificate. `name` has 1
- * to 64 bytes. Returns TPM_CA if the key file is damaged. */
+ * to 64 bytes. The certificate names the provider, unless that is NONE. Returns TPM_CA if the key
+ * file is damaged. */
 PL_CHECKED pl_err tool_tpm_ca_certify(const struct tool_home *h, struct pl_wr *out,
-                                      struct pl_span spki, const char *name, int64_t days);
+                                      struct pl_span spki, const char *name,
+                                      enum pl_provider provider, int64_t days);
 
 /* Tests whether TPM evidence carries the certificate of such an authority, and if so computes the
  * SHA-256 of its key. Nothing is verified. */
