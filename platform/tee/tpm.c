@@ -7,6 +7,7 @@
 #include "platform/tee/tss.h"
 
 #include "attest/tpm/provider.h"
+#include "attest/tpm/tpm.h"
 #include "platform/platform.h"
 
 #include <stdlib.h>
@@ -568,7 +569,7 @@ pl_err pl_tee_tpm_proof(struct pl_wr *out, struct pl_span request)
     struct tpm *t PL_CLEANUP(close_pointer) = NULL;
     struct pl_wr spki PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_RSA_SPKI_MAX);
     struct pl_wr report PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
-    struct pl_proof proof = {0};
+    struct pl_provider_proof proof = {0};
     uint8_t binding[PL_REPORT_DATA_BYTES];
     PL_TRY(pl_proof_read_request(&proof, request));
     PL_TRY(pl_tee_tpm_key(&spki));

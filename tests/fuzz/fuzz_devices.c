@@ -173,13 +173,51 @@ COMMAND(read_index, (ESYS_CONTEXT * esys, ESYS_TR auth, ESYS_TR index, SESSIONS,
     return 0;
 }
 
+COMMAND(read_capability, (ESYS_CONTEXT * esys, SESSIONS, TPM2_CAP kind, UINT32 property, UINT32 n,
+                          TPMI_YES_NO *out_more, TPMS_CAPABILITY_DATA **out))
+{
+    RESPOND(TPMS_CAPABILITY_DATA, "capability", *out);
+    return 0;
+}
+
+COMMAND(define_index, (ESYS_CONTEXT * esys, ESYS_TR owner, SESSIONS, const TPM2B_AUTH *password,
+                       const TPM2B_NV_PUBLIC *public, ESYS_TR *out))
+{
+    return 0;
+}
+
+COMMAND(write_index, (ESYS_CONTEXT * esys, ESYS_TR auth, ESYS_TR index, SESSIONS,
+                      const TPM2B_MAX_NV_BUFFER *data, UINT16 at))
+{
+    return 0;
+}
+
+COMMAND(remove_index, (ESYS_CONTEXT * esys, ESYS_TR owner, ESYS_TR index, SESSIONS)) { return 0; }
+COMMAND(transmit, (TSS2_TCTI_CONTEXT * tcti, size_t n, const uint8_t *command)) { return 0; }
+
+COMMAND(receive, (TSS2_TCTI_CONTEXT * tcti, size_t *n, uint8_t *out, int32_t timeout))
+{
+    struct pl_wr w = pl_wr_fixed(out, *n);
+    pl_wr_bytes(&w, named_file("vendor"));
+    *n = w.n;
+    return 0;
+}
+
+static void disconnect(TSS2_TCTI_CONTEXT **tcti) {}
 static const char *describe_error(TSS2_RC rc) { return "error"; }
 #pragma GCC diagnostic pop
 // NOLINTEND(misc-unused-parameters)
 
 FUZZ_DOUBLE(pl_err, pl_tss_open, (struct pl_tss * tss))
 {
+    static TSS2_TCTI_CONTEXT_COMMON_V1 tcti = {.transmit = transmit, .receive = receive};
     *tss = (struct pl_tss){.address = "double",
+                           .tcti = (void *)&tcti,
+                           .Tss2_TctiLdr_Finalize = disconnect,
+                           .Esys_GetCapability = read_capability,
+                           .Esys_NV_DefineSpace = define_index,
+                           .Esys_NV_UndefineSpace = remove_index,
+                           .Esys_NV_Write = write_index,
                            .Esys_NV_Read = read_index,
                            .Esys_NV_ReadPublic = describe_index,
                            .Esys_PCR_Read = read_pcrs,
@@ -197,12 +235,14 @@ static void read_tpm(struct pl_span in)
 {
     static char log[] = "TSS2_LOG=all+none";
     struct pl_wr endorsement PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
+    struct pl_wr proof PL_CLEANUP(pl_wr_free) = pl_wr_heap(IMAGE_DOCUMENT_BYTES);
     FUZZ_CHECK(putenv(log) == 0);
     named_files = in;
     if (!__wrap_pl_tee_setting("PLEIAD_TPM_KEY", NULL))
         return;
     use(&pl_backend_tpm, in);
     FUZZ_CHECK(pl_err_code(pl_tee_tpm_endorsement(&endorsement)) != PL_E_BUG);
+    FUZZ_CHECK(pl_err_code(pl_tee_tpm_proof(&proof, named_file("request"))) != PL_E_BUG);
 }
 
 /* ---- Enrolment ------------------------------------------------------------------------------- */

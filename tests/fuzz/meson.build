@@ -100,6 +100,8 @@ fuzz_more = {
   'nitro': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'snp': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
   'tpm': {'libs': [lib_fixture, lib_platform], 'any_signature': true},
+  'proof': {'libs': [lib_trust], 'deps': [platform_dep], 'wraps': ['pl_clock_about', 'pl_file_read'], 'any_signature': true,
+            'sources': ['silent_tool.c', '../../tools/attest/roots.c', '../../tools/image/provider.c']},
   'runtime': {'libs': [lib_trust]},
   'approval': {'deps': [client_sim_dep], 'any_signature': true},
   'config': {'any_signature': true},
@@ -118,7 +120,7 @@ fuzz_more = {
   'cose': {'deps': [libcbor]},
   'webauthn': {'deps': [jansson], 'any_signature': true},
 }
-fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
+fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
   'logins', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
@@ -134,7 +136,7 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'snp', 'tpm',
 # sanitizers.
 slowest_targets = ['ceremony', 'request']
 slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'logins', 'pkcs11',
-  'state', 'web']
+  'proof', 'state', 'web']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})

@@ -1,7 +1,7 @@
 # The verifiers of SEV-SNP, Nitro and TPM evidence. The long tier changes every byte of every vector.
 lib_vendor_tests = static_library('pl_vendor_tests', 'common.c', '../../tools/attest/evidence_files.c',
   c_args: test_args, include_directories: test_inc)
-foreach name : ['nitro', 'snp', 'tpm']
+foreach name : ['cloud', 'nitro', 'snp', 'tpm']
   exe = executable('kat_' + name, 'test_' + name + '.c', c_args: test_args,
     include_directories: test_inc, link_with: [lib_vendor_tests, lib_test] + core_libs,
     dependencies: [fixture_dep] + crypto_deps)

@@ -1,6 +1,7 @@
 /* The proof that an attestation key is in a certified TPM (TPM 2.0 Library, part 1, "Credential
  * Protection"), for the default RSA 2048 endorsement key. */
 #include "attest/tpm/provider.h"
+#include "attest/tpm/tpm.h"
 #include "platform/platform.h"
 #include "tools/image/image.h"
 

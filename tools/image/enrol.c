@@ -207,7 +207,7 @@ static int prove_by_provider(struct enrolment *en, struct pl_span key, struct pl
 {
     uint8_t bytes[PL_PROOF_NONCE_BYTES + NAME_SIZE];
     struct pl_wr request = pl_wr_fixed(bytes, sizeof(bytes));
-    struct pl_proof proof = {.provider = en->cloud.provider, .spki = spki};
+    struct pl_provider_proof proof = {.provider = en->cloud.provider, .spki = spki};
     int code = check(en, pl_entropy(proof.nonce, sizeof(proof.nonce)));
     pl_wr_bytes(&request, PL_ARR(proof.nonce));
     pl_wr_str(&request, pl_provider_text(proof.provider));

@@ -270,7 +270,7 @@ int provider_check_endorsement(struct provider_check *p, struct pl_span certific
 /* ---- Proofs ---- */
 
 static pl_err verify(const struct pl_verifier *v, struct pl_claims *out,
-                     const struct pl_proof *proof, struct pl_span evidence)
+                     const struct pl_provider_proof *proof, struct pl_span evidence)
 {
     uint8_t binding[PL_REPORT_DATA_BYTES];
     PL_TRY(pl_proof_binding(v->crypto, binding, proof));
@@ -278,7 +278,8 @@ static pl_err verify(const struct pl_verifier *v, struct pl_claims *out,
 }
 
 /* AWS's certificate may be seconds old, so a clock that is slightly behind must not refuse it. */
-static int check_aws(struct provider_check *p, struct pl_claims *out, const struct pl_proof *proof)
+static int check_aws(struct provider_check *p, struct pl_claims *out,
+                     const struct pl_provider_proof *proof)
 {
     struct pl_verifier v = verifier(p);
     char machine[PL_MACHINE_SIZE];
@@ -295,7 +296,7 @@ static int check_aws(struct provider_check *p, struct pl_claims *out, const stru
 
 /* Verifies a quote by a key that is already trusted. */
 static pl_err verify_quote(const struct provider_check *p, struct pl_claims *out,
-                           const struct pl_proof *proof, struct pl_span spki)
+                           const struct pl_provider_proof *proof, struct pl_span spki)
 {
     struct pl_wr evidence PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_EVIDENCE_MAX);
     struct pl_verifier v = verifier(p);
@@ -313,7 +314,7 @@ static pl_err verify_quote(const struct provider_check *p, struct pl_claims *out
 }
 
 static int check_azure(struct provider_check *p, struct pl_claims *out,
-                       const struct pl_proof *proof)
+                       const struct pl_provider_proof *proof)
 {
     struct chain chain = {0};
     struct pl_tpm_parts parts;
@@ -328,7 +329,8 @@ static int check_azure(struct provider_check *p, struct pl_claims *out,
     return code < 0 ? check_machine(p, machine) : code;
 }
 
-int provider_check_proof(struct provider_check *p, struct pl_proof *proof, struct pl_span response)
+int provider_check_proof(struct provider_check *p, struct pl_provider_proof *proof,
+                         struct pl_span response)
 {
     struct pl_claims claims = {0};
     int code = check(p, pl_proof_read_response(proof, response));

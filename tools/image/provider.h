@@ -4,6 +4,7 @@
 #define PL_TOOLS_IMAGE_PROVIDER_H
 
 #include "attest/tpm/provider.h"
+#include "attest/tpm/tpm.h"
 #include "tools/roots.h"
 
 struct provider_check {
@@ -31,6 +32,7 @@ void provider_end(struct provider_check *p);
 int provider_check_endorsement(struct provider_check *p, struct pl_span certificate);
 /* Requires that the response is fresh, is for proof->spki, and comes from the image on one of the
  * named machines. On Google, the caller must first have tied that key to the endorsement key. */
-int provider_check_proof(struct provider_check *p, struct pl_proof *proof, struct pl_span response);
+int provider_check_proof(struct provider_check *p, struct pl_provider_proof *proof,
+                         struct pl_span response);
 
 #endif

@@ -37,7 +37,7 @@ static pl_err find_jwk(struct pl_span *out, struct pl_span runtime_data)
     return PL_OK;
 }
 
-static pl_err attestation_key(struct pl_wr *out_spki, struct pl_span runtime_data)
+pl_err pl_azure_attestation_key(struct pl_wr *out_spki, struct pl_span runtime_data)
 {
     uint8_t n[PL_RSA_BYTES_MAX], e[4];
     size_t n_bytes = 0, e_bytes = 0;
@@ -82,7 +82,7 @@ static pl_err verify(const struct pl_verifier *v, struct pl_claims *out, struct 
     PL_REQUIRE(pl_claim_number(out, PL_CLAIM_VMPL) == 0, SNP_VMPL);
     PL_TRY(pl_sha256_one(v->crypto, binding, parts.runtime_data));
     PL_REQUIRE(memcmp(binding, out->report_data, sizeof(binding)) == 0, AZURE_BINDING);
-    PL_TRY(attestation_key(&key, parts.runtime_data));
+    PL_TRY(pl_azure_attestation_key(&key, parts.runtime_data));
     PL_TRY(pl_tpm_quote_verify(v->crypto, &quote, &parts, pl_wr_span(&key)));
     pl_claims_set_tee(out, hardware == PL_TEE_SNP ? PL_TEE_AZURE_SNP : PL_TEE_AZURE_TDX);
     return add_quote(v->crypto, out, hardware, &parts, &quote);

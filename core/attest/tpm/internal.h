@@ -15,5 +15,8 @@ PL_CHECKED pl_err pl_tpm_quote_verify(struct pl_crypto *c, struct pl_tpm_quote *
 PL_CHECKED pl_err pl_tpm_claims_add(struct pl_crypto *c, struct pl_claims *out,
                                     const struct pl_tpm_parts *parts,
                                     const struct pl_tpm_quote *quote);
+/* Appends the key that Azure's runtime data names as the signer of quotes. AZURE_FORMAT, TPM_KEY.
+ */
+PL_CHECKED pl_err pl_azure_attestation_key(struct pl_wr *out_spki, struct pl_span runtime_data);
 
 #endif

@@ -1,4 +1,5 @@
 #include "attest/tpm/provider.h"
+#include "attest/tpm/tpm.h"
 #include "attest/internal.h"
 
 #include <string.h>
@@ -65,7 +66,7 @@ const char *pl_claims_vendor(const struct pl_claims *claims)
 
 /* ---- Messages ---- */
 
-pl_err pl_proof_read_request(struct pl_proof *proof, struct pl_span request)
+pl_err pl_proof_read_request(struct pl_provider_proof *proof, struct pl_span request)
 {
     PL_REQUIRE(request.n > sizeof(proof->nonce), TPM_FORMAT);
     memcpy(proof->nonce, request.p, sizeof(proof->nonce));
@@ -74,7 +75,7 @@ pl_err pl_proof_read_request(struct pl_proof *proof, struct pl_span request)
     return PL_OK;
 }
 
-pl_err pl_proof_read_response(struct pl_proof *proof, struct pl_span response)
+pl_err pl_proof_read_response(struct pl_provider_proof *proof, struct pl_span response)
 {
     const enum pl_tee tee = proof->provider == PL_PROVIDER_AWS ? PL_TEE_NITRO_TPM : PL_TEE_TPM;
     struct pl_rd r = pl_rd(response);
@@ -87,7 +88,7 @@ pl_err pl_proof_read_response(struct pl_proof *proof, struct pl_span response)
 
 /* The key's DER has its own length, so the concatenation is unambiguous. */
 pl_err pl_proof_binding(struct pl_crypto *c, uint8_t out[static PL_REPORT_DATA_BYTES],
-                        const struct pl_proof *proof)
+                        const struct pl_provider_proof *proof)
 {
     const struct pl_span parts[] = {PL_LIT("pleiad enrolment 1\0"), PL_ARR(proof->nonce),
                                     proof->spki, proof->runtime_data};

@@ -13,7 +13,7 @@
 #ifndef PL_ATTEST_TPM_PROVIDER_H
 #define PL_ATTEST_TPM_PROVIDER_H
 
-#include "attest/tpm/tpm.h"
+#include "attest/path.h"
 
 enum pl_provider {
     PL_PROVIDER_NONE = 0,
@@ -33,7 +33,7 @@ enum pl_provider pl_provider_parse(struct pl_span text); /* NONE when unknown */
 enum pl_provider pl_provider_of(const struct pl_cert *certificate);
 
 /* The spans are borrowed. */
-struct pl_proof {
+struct pl_provider_proof {
     enum pl_provider provider;
     uint8_t nonce[PL_PROOF_NONCE_BYTES];
     struct pl_span spki; /* of the key that is being enrolled */
@@ -41,13 +41,13 @@ struct pl_proof {
 };
 
 /* Sets the provider and the nonce from a request. TPM_FORMAT. */
-PL_CHECKED pl_err pl_proof_read_request(struct pl_proof *proof, struct pl_span request);
+PL_CHECKED pl_err pl_proof_read_request(struct pl_provider_proof *proof, struct pl_span request);
 /* Sets the runtime data and the evidence from a response. Nothing is verified. TPM_FORMAT, or
  * EVIDENCE_UNKNOWN if the evidence is not of the provider's kind. */
-PL_CHECKED pl_err pl_proof_read_response(struct pl_proof *proof, struct pl_span response);
+PL_CHECKED pl_err pl_proof_read_response(struct pl_provider_proof *proof, struct pl_span response);
 /* The report data, which covers the nonce, the key and the runtime data. */
 PL_CHECKED pl_err pl_proof_binding(struct pl_crypto *c, uint8_t out[static PL_REPORT_DATA_BYTES],
-                                   const struct pl_proof *proof);
+                                   const struct pl_provider_proof *proof);
 
 /* Verifies the path of Google's endorsement key or of Azure's attestation key, and that the leaf
  * has that purpose. Of the built-in roots, only the provider's own count. Returns the errors of
