@@ -5,3 +5,10 @@ test('image_desk', find_program('desk.py'), depends: [pleiad, vaultd, image_init
   env: tee_env + {'INIT': image_init.full_path(), 'ENROLD': enrold.full_path(),
                   'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee'},
   suite: ['e2e', 'plain'], protocol: 'tap', timeout: 120)
+foreach name : ['enrolment', 'three_clouds']
+  test('image_' + name, find_program(name + '.py'), depends: [pleiad, vaultd, enrold],
+    env: tee_env + {'ENROLD': enrold.full_path(),
+                    'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee'},
+    suite: ['e2e', 'long'], protocol: 'tap', timeout: 300)
+endforeach
+test('opentofu_update', find_program('../opentofu/update.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')

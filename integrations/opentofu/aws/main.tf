@@ -1,0 +1,86 @@
+# Vaults on EC2 instances with a NitroTPM. See docs/guides/cloud.md.
+
+terraform {
+  required_version = ">= 1.9"
+  required_providers {
+    aws = { source = "hashicorp/aws", version = "~> 6.46" }
+  }
+}
+
+variable "network" {
+  description = "The id of the VPC that has the subnets."
+  type        = string
+}
+
+variable "machine_type" {
+  description = "An x86-64 instance type that supports NitroTPM."
+  type        = string
+  default     = "m6a.large"
+}
+
+locals {
+  provider  = "aws"
+  addresses = { for name, address in aws_eip.vault : name => address.public_ip }
+  machines = { for name, machine in aws_instance.vault : name => {
+    id       = machine.id
+    identity = machine.id
+    region   = machine.region
+    image    = aws_ami.vault.id
+  } }
+}
+
+resource "aws_eip" "vault" {
+  for_each = var.vaults
+  domain   = "vpc"
+  tags     = { Name = "${var.name}-${each.key}" }
+}
+
+resource "aws_security_group" "vault" {
+  name_prefix = "${var.name}-"
+  vpc_id      = var.network
+  ingress {
+    protocol    = "tcp"
+    from_port   = local.port
+    to_port     = local.port
+    cidr_blocks = local.sources
+  }
+  egress {
+    protocol    = "-1"
+    from_port   = 0
+    to_port     = 0
+    cidr_blocks = ["0.0.0.0/0"]
+  }
+}
+
+resource "aws_instance" "vault" {
+  for_each               = var.vaults
+  ami                    = aws_ami.vault.id
+  instance_type          = var.machine_type
+  availability_zone      = each.value.zone
+  subnet_id              = each.value.subnet
+  vpc_security_group_ids = [aws_security_group.vault.id]
+  user_data              = var.settings
+  tags                   = { Name = "${var.name}-${each.key}" }
+  metadata_options {
+    http_endpoint = "enabled"
+    http_tokens   = "required"
+  }
+  ebs_block_device {
+    device_name = "/dev/sdf"
+    snapshot_id = aws_ebs_snapshot_import.disk["data"].id
+    volume_size = var.data_gib
+    volume_type = "gp3"
+    encrypted   = true
+  }
+  # A new instance has a new TPM, which cannot open the vault.
+  lifecycle {
+    prevent_destroy = true
+    ignore_changes  = [ami, root_block_device, ebs_block_device]
+  }
+}
+
+resource "aws_eip_association" "vault" {
+  for_each      = var.vaults
+  allocation_id = aws_eip.vault[each.key].id
+  instance_id   = aws_instance.vault[each.key].id
+}

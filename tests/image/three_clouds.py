@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""The commands of docs/guides/cloud.md, on the providers' mocks. A script gives OpenTofu's outputs."""
+import os
+import re
+import shlex
+import time
+from pathlib import Path
+
+from fleet import PLEIAD, desk, read, refused, write
+from rented import Rented, machines, open_clouds, stop_machines
+from scene import ok, path, play
+
+GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/cloud.md"
+_, FOUND, RENT, FORM, USE, *_ = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
+PROGRAMS = {"tofu": '[ "$2" != output ] || cat "output.$4"',
+            "pleiad": f'[ "$2" != add ] || set -- "$@" --sign-with ben.pem\nexec {shlex.quote(PLEIAD)} "$@"'}
+
+
+def run(script):
+    """Meanwhile, it starts and restarts the vaults as the image's first process does."""
+    shell = desk.spawn(path("script.log"), "bash", "-euc", script)
+    while shell.poll() is None:
+        for machine in machines:
+            machine.supervise()
+        time.sleep(0.05)
+    if shell.returncode:
+        raise RuntimeError(script + read("script.log"))
+    return read("script.log")
+
+
+def prepare():
+    for folder in "bin", "gnupg", "cloud/three-clouds":
+        os.makedirs(path(folder), 0o700)
+    for name, text in PROGRAMS.items():
+        write("bin/" + name, f"#!/bin/sh\n{text}\n")
+        os.chmod(path("bin", name), 0o700)
+    desk.env.update(PATH=path("bin") + ":" + os.environ["PATH"], GNUPGHOME=path("gnupg"), no_proxy="*")
+    run("""trap 'gpgconf --kill all' EXIT
+           for name in ben cy; do
+               pleiad identity new --no-passphrase --out $name.pem
+               gpg --batch --passphrase '' --quick-generate-key $name@example.org future-default
+           done
+           gpg --armor --export > custodians.asc
+           pleiad image predict --out image/tpm.profile image/vault.efi""")
+
+
+def rent(clouds):
+    commands = ""
+    for cloud, count in zip(clouds, (2, 2, 1)):
+        own = [Rented(cloud, f"{cloud.name}{n}", read("vault.conf")) for n in range(count)]
+        named = [word for machine in own for word in (*machine.tpm.options[:2], machine.vault.endpoint)]
+        commands += f"pleiad image enrol --image image/vault.efi {shlex.join(cloud.options + named)}\n"
+    write("output.enrol", commands)
+    write("output.addresses", " ".join(machine.vault.endpoint for machine in machines))
+
+
+def test():
+    clouds = open_clouds()
+    prepare()
+    run(FOUND + RENT)
+    rent(clouds)
+    said = run(FORM)
+    ok("five machines of three providers enrol", said.count(" is enrolled") == 5, said)
+    said = run(USE)
+    ok("the key's members are counted by provider",
+       all(part in said for part in ("aws has 2", "google has 2", "azure has 1")), said)
+    ok("no provider can use it alone", "alone can use" not in said, said)
+    said = run("pleiad key create --type ed25519 --name weak --threshold 2 -n 5")
+    ok("with a threshold of 2, the providers of two vaults can",
+       set(re.findall(r"(\w+) alone can use", said)) == {"aws", "google"}, said)
+    said = desk.pleiad("status").stdout
+    ok("and the status says so", "aws alone can use" in said, said)
+    refused("there is no fourth vendor",
+            desk.pleiad("key", "create", "--type", "ed25519", "--name", "four", "--diversity", "vendor:4"), "3 of the 4")
+    said = run("echo hidden | pleiad key split --name db -k 3 -n 3 --diversity vendor:3; pleiad key recover --name db")
+    ok("a split secret counts them too", "hidden" in said, said)
+
+
+play(test, stop_machines)

@@ -1,0 +1,47 @@
+variables {
+  image_folder    = "../../image"
+  settings        = "operator = 11\r\nauthority = 22\r\n"
+  allowed_clients = ["203.0.113.0/24"]
+  peers           = ["198.51.100.1"]
+  network         = "vpc-1"
+  vaults          = {
+    one = { zone = "eu-central-1a", subnet = "subnet-1" }
+    two = { zone = "eu-central-1b", subnet = "subnet-1" }
+  }
+}
+
+run "create" {
+  assert {
+    condition     = aws_ami.vault.tpm_support == "v2.0" && aws_ami.vault.boot_mode == "uefi" && aws_instance.vault["one"].user_data == var.settings
+    error_message = "The machines need a TPM and their settings."
+  }
+  assert {
+    condition     = toset(one(aws_security_group.vault.ingress).cidr_blocks) == toset(["203.0.113.0/24", "198.51.100.1/32", "192.0.2.1/32"])
+    error_message = "Only the clients and the vaults may connect."
+  }
+  assert {
+    condition     = endswith(output.enrol, "/image/vault.efi' --aws i-0123456789abcdef0 --aws i-0123456789abcdef0 192.0.2.1 192.0.2.1")
+    error_message = "The command must name each machine."
+  }
+}
+
+run "new_image" {
+  variables {
+    image_folder = "../../ann's image"
+  }
+  plan_options {
+    replace = [aws_ami.vault]
+  }
+  override_resource {
+    target = aws_ami.vault
+    values = { id = "ami-second" }
+  }
+  assert {
+    condition     = output.machines.one.image == "ami-second"
+    error_message = "The new image must be offered for the update."
+  }
+  assert {
+    condition     = aws_instance.vault["one"].ami != output.machines.one.image
+    error_message = "A new image must leave the machines alone."
+  }
+}
