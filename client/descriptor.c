@@ -44,6 +44,19 @@ static pl_err read_split(struct pl_descriptor *d, struct pl_api_in *in)
     return check_shape(&d->m, 2);
 }
 
+/* A threshold key's statements say how many members it lacks. */
+static pl_err read_vacancies(struct pl_descriptor *d)
+{
+    const struct pl_span count =
+        pl_json_member(pl_json_member(d->m.vaults.v->statement, "statement"), "vacancies");
+    PL_REQUIRE(count.n == 0 || (count.n == 1 && *count.p >= '1' && *count.p <= '9'),
+               DESCRIPTOR_FORM);
+    d->vacancies = count.n ? (unsigned)(*count.p - '0') : 0;
+    PL_REQUIRE(pl_threshold_check(d->type, d->m.k, d->m.n + d->vacancies) == PL_OK,
+               DESCRIPTOR_FORM);
+    return PL_OK;
+}
+
 static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
 {
     struct pl_api_key_descriptor m;
@@ -57,9 +70,8 @@ static pl_err read_typed(struct pl_descriptor *d, struct pl_api_in *in)
     memcpy(d->m.key_id, m.key_id, sizeof(m.key_id));
     d->prior_versions = m.has_prior_versions ? m.prior_versions : 0;
     d->origin = d->m.vaults.v;
-    PL_REQUIRE(!m.has_threshold || pl_threshold_check(d->type, m.threshold, m.vaults.n) == PL_OK,
-               DESCRIPTOR_FORM);
-    return check_shape(&d->m, 1);
+    PL_TRY(check_shape(&d->m, 1));
+    return m.has_threshold ? read_vacancies(d) : PL_OK;
 }
 
 static pl_err read_both(struct pl_descriptor *d, struct pl_app *app)

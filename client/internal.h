@@ -313,6 +313,7 @@ struct pl_descriptor {
     /* The vaults for which the shares were made; m.vaults says where they are now. */
     const struct pl_api_descriptor_vault *origin;
     uint64_t prior_versions; /* as in struct pl_hsm_key_spec */
+    unsigned vacancies;      /* of a threshold key: members that have no share and no entry yet */
     struct pl_span text;     /* canonical, what the MAC covers */
     uint8_t mac[32];
     void *scratch; /* behind it all */

@@ -112,6 +112,7 @@ static void take_description(struct drill *d, size_t i)
     c->share = (struct pl_share_health){.described = true,
                                         .voted = o->key.voted,
                                         .member = o->key.member,
+                                        .epoch = pl_described_epoch(&o->key),
                                         .generation = o->key.generation};
     memcpy(c->share.membership, o->key.membership, sizeof(o->key.membership));
     c->has_policy = o->policy != NULL;

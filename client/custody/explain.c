@@ -62,7 +62,7 @@ static const struct {
                        "--key KEY` gives it to the others"},
     [PL_LEFT_VERSION_LOST] =
         {PL_E_REPLICA_LAGS, "vault %s and the other members lack the key's last version; restore a "
-                            "newer backup, or make a new version with `pleiad key rotate`"},
+                            "newer backup, or make a new version with `pleiad key rotate --fresh`"},
     [PL_LEFT_BEHIND] = {PL_E_REPLICA_LAGS,
                         "vault %s missed a rotation, and can catch up only while "
                         "the key is active; unfreeze it"},

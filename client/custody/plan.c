@@ -263,7 +263,7 @@ unsigned pl_plan_witnesses(const struct pl_plan *p)
 
 uint32_t pl_plan_newest(const struct pl_plan *p)
 {
-    const bool rotates = p->insists && p->goals == PL_GOAL_VERSIONS;
+    const bool rotates = p->insists && p->goals == PL_GOAL_VERSIONS && !pl_plan_has_members(p);
     return pl_plan_confirmed_version(p, rotates ? 1 : pl_plan_witnesses(p));
 }
 
@@ -278,7 +278,10 @@ static bool min_version_in_force(const struct pl_plan *p)
 /* Without a shared secret a new version is random, so only the key's one holder may add it. */
 static bool may_rotate(const struct pl_plan *p, const struct pl_copy *c)
 {
-    return !pl_plan_has_members(p) && (c->derives || (c->versions_due && is_holder(c)));
+    if (pl_plan_has_members(p))
+        return c->version < pl_plan_usable_version(p) ||
+               (c->epoch == p->epoch && c->version < p->derived);
+    return c->derives || (c->versions_due && is_holder(c));
 }
 
 /* Only a person makes a retired version usable again. */
@@ -290,7 +293,8 @@ static bool needs_min_version(const struct pl_plan *p, const struct pl_copy *c)
 
 static struct pl_action behind(const struct pl_plan *p, struct pl_copy *c, uint32_t newest)
 {
-    const bool lost = pl_plan_has_members(p) && c->version && c->version < newest;
+    const bool lost =
+        pl_plan_has_members(p) && c->version && c->version < newest && !may_rotate(p, c);
     return left(lost ? PL_LEFT_VERSION_LOST : PL_LEFT_BEHIND, c);
 }
 
@@ -306,6 +310,7 @@ static struct pl_action update_versions(const struct pl_plan *p, struct pl_copy 
     return retires && c->version >= p->min_version ? act(PL_DO_SET_MIN_VERSION, c, NULL) : nothing;
 }
 
+/* An interrupted rotation may leave a member one version ahead, which does no harm. */
 static struct pl_action plan_versions(const struct pl_plan *p)
 {
     const uint32_t newest = pl_plan_newest(p);
@@ -320,7 +325,7 @@ static struct pl_action plan_versions(const struct pl_plan *p)
             return here;
         if (here.obstacle)
             a = here;
-        else if (pl_copy_stays(c) && c->version > newest)
+        else if (pl_copy_stays(c) && c->version > newest + pl_plan_has_members(p))
             a = left(PL_LEFT_AHEAD, c);
     }
     return a;
@@ -558,7 +563,8 @@ static struct pl_action plan_copies(const struct pl_plan *p)
     const enum pl_restoration by = pl_kind_row(p->kind)->restored_by;
     PL_ASSERT(by != PL_BY_REWRITING); /* records have no plan */
     struct pl_copy *holder = pl_plan_departing(p);
-    const bool lacks = by == PL_BY_REPLICATION ? pl_plan_staying(p) < p->copies : p->resharing;
+    const bool lacks = by == PL_BY_REPLICATION ? pl_plan_staying(p) < p->copies
+                                               : p->resharing || pl_plan_member_is_stuck(p);
     if (!(p->goals & PL_GOAL_COPIES) || is_being_removed(p) || conflict(p).obstacle ||
         pl_plan_find(p, PL_ROLE_INCOMING))
         return nothing;

@@ -80,6 +80,7 @@ struct pl_copy {
     bool empty;    /* and without any share */
     bool differs;  /* for some version, a holder that stays has other material */
     uint32_t version, min_version;
+    uint32_t epoch; /* of a member with a usable share: its newest version that is not derived */
     uint8_t policy[32]; /* pl_policy_common(); zeros: not read */
 };
 
@@ -98,6 +99,7 @@ struct pl_plan {
     enum pl_hsm_change state; /* the last change of state */
     uint8_t policy[32];
     uint32_t version, min_version;
+    uint32_t derived, epoch; /* as in struct pl_derived */
     unsigned copies;
     bool moves; /* the transfer is a hand-over from the holder that is leaving */
 
@@ -106,7 +108,7 @@ struct pl_plan {
     unsigned limit;  /* lifecycle.replicas */
     enum pl_custody_kind kind;
     bool of_team;
-    bool resharing;     /* a reshare was interrupted */
+    bool resharing;     /* a reshare was interrupted, or a threshold key has vacancies */
     bool changing;      /* a change of policy is unfinished */
     bool reviewed;      /* it results in `policy`, so the owner has signed it */
     bool profiles_gone; /* PL_DO_UPDATE_PROFILES would remove a profile */
@@ -200,6 +202,8 @@ bool pl_plan_is_current(const struct pl_plan *p, const struct pl_copy *c);
 struct pl_copy *pl_plan_source(const struct pl_plan *p);
 /* PL_DO_UPDATE_PROFILES if a threshold key needs that before a vault can become a member. */
 struct pl_action pl_plan_update_profiles(const struct pl_plan *p);
+/* The newest version that k members of a threshold key have; 0 if too few answer. */
+uint32_t pl_plan_usable_version(const struct pl_plan *p);
 /* The first copy with this role; NULL if there is none. */
 struct pl_copy *pl_plan_find(const struct pl_plan *p, enum pl_copy_role role);
 /* The number of holders that are neither leaving nor gone. */

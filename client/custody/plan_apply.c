@@ -57,6 +57,8 @@ void pl_plan_observe(struct pl_plan *p)
     }
     p->min_version = versions_due ? p->min_version : 0;
     p->version = pl_plan_confirmed_version(p, pl_plan_witnesses(p));
+    if (pl_plan_has_members(p))
+        pl_plan_observe_derived(p);
     if (!policy_is_due(p))
         observe_policy(p);
 }

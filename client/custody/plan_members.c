@@ -26,3 +26,40 @@ struct pl_action pl_plan_replace_members(const struct pl_plan *p)
         return left(PL_LEFT_INACTIVE, inactive);
     return a.kind ? a : act(PL_DO_RESHARE, p->copy, NULL);
 }
+
+/* One of k members is honest, so a faulty one can invent neither a version nor an epoch. */
+static const struct pl_copy *newest_usable(const struct pl_plan *p)
+{
+    const struct pl_copy *best = NULL;
+    PL_EACH_COPY(c, p) {
+        unsigned have = 0;
+        PL_EACH_COPY(other, p)
+            have += other->epoch == c->epoch && other->version >= c->version;
+        if (c->epoch && c->version && have >= p->needed && (!best || c->version > best->version))
+            best = c;
+    }
+    return best;
+}
+
+uint32_t pl_plan_usable_version(const struct pl_plan *p)
+{
+    const struct pl_copy *c = newest_usable(p);
+    return c ? c->version : 0;
+}
+
+void pl_plan_observe_derived(struct pl_plan *p)
+{
+    const struct pl_copy *c = newest_usable(p);
+    if (c && c->version > c->epoch && c->version > p->derived) {
+        p->derived = c->version;
+        p->epoch = c->epoch;
+    }
+}
+
+bool pl_plan_member_is_stuck(const struct pl_plan *p)
+{
+    PL_EACH_COPY(c, p)
+        if (c->version && has_failed(c, PL_DO_ROTATE) && c->version < pl_plan_usable_version(p))
+            return true;
+    return false;
+}

@@ -49,6 +49,10 @@ static inline struct pl_action left(enum pl_obstacle obstacle, struct pl_copy *a
 
 /* Whether this vault can take a copy, perhaps after PL_DO_UPDATE_PROFILES. */
 bool pl_plan_can_receive(const struct pl_plan *p, const struct pl_copy *c);
+/* Notes the highest derived version that the members can use. */
+void pl_plan_observe_derived(struct pl_plan *p);
+/* Whether a member that lags has refused to catch up, so that only a reshare can bring it along. */
+bool pl_plan_member_is_stuck(const struct pl_plan *p);
 struct pl_action pl_plan_replace_members(const struct pl_plan *p);
 /* Whether the copy is as this change would leave it. */
 bool pl_copy_has_state(const struct pl_copy *c, enum pl_hsm_change change);

@@ -241,6 +241,8 @@ static void take_wanted(struct pl_custody *c, const struct pl_api_wanted *m)
     struct pl_plan *p = &c->plan;
     pl_custody_take_state(c, m);
     p->version = (uint32_t)m->version;
+    p->derived = pl_wanted_derived(m).version;
+    p->epoch = pl_wanted_derived(m).epoch;
     p->min_version = (uint32_t)m->min_version;
     p->reviewed = m->reviewed;
     memcpy(p->policy, m->policy, sizeof(p->policy));
@@ -479,6 +481,7 @@ static pl_err write_record(struct pl_custody *c, struct lists *l)
     m->state = pl_action_word((enum pl_action_kind)p->state);
     m->reviewed = p->reviewed && p->changing;
     m->version = p->version;
+    pl_wanted_set_derived(m, (struct pl_derived){p->derived, p->epoch});
     memcpy(m->policy, p->policy, sizeof(m->policy));
     if (!p->changing)
         PL_TRY(pl_wanted_set_change(&c->wanted, (struct pl_span){0}));

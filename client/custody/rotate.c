@@ -143,17 +143,33 @@ static pl_err rotate(struct pl_hsm_result **out, struct pl_custody *c, uint32_t 
 }
 
 static pl_err rotate_jointly(struct pl_hsm_result **out, struct pl_hsm_key *key,
-                             struct pl_custody *c)
+                             struct pl_custody *c, bool fresh)
 {
     uint32_t version;
     bool resumed = false;
-    PL_TRY(pl_members_rotate(&version, &resumed, c));
+    PL_TRY(pl_members_rotate(&version, &resumed, c, fresh));
     pl_hsm_key_saw_version(key, version);
-    c->plan.version = version; /* a repair then notices if a restore has lost it */
+    if (!resumed || version > c->plan.version)
+        c->plan.version = version; /* a repair then notices if a restore has lost it */
     (void)!pl_custody_record(c);
     pl_hsm_enter();
     return pl_result_deliver(out,
                              pl_result_new(pl_span_str(resumed ? PL_HSM_CAUGHT_UP : ""), version));
+}
+
+static pl_err check_fresh(const struct pl_custody *c, const struct pl_hsm_options *options)
+{
+    bool derives = c->stored.d.m.vaults.n > 1;
+    PL_EACH_COPY(copy, &c->plan)
+        derives |= copy->derives;
+    if (options->min_version)
+        return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                              "--min-version adds no version; rotate with --fresh first, and "
+                              "retire the old versions afterwards");
+    return derives ? pl_hsm_explain(PL_FAIL(CALL_ARGUMENT),
+                                    "replicas derive each version from a secret that they share, "
+                                    "so none can be fresh; create a new key instead")
+                   : PL_OK;
 }
 
 pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *options,
@@ -177,7 +193,8 @@ pl_err pl_custody_rotate(struct pl_hsm_key *key, const struct pl_hsm_options *op
     PL_TRY(pl_custody_open(&c, &run, &order));
     PL_TRY(pl_custody_survey(&c));
     if (pl_plan_has_members(&c.plan) && !options->min_version)
-        return rotate_jointly(out, key, &c);
+        return rotate_jointly(out, key, &c, options->fresh);
+    PL_TRY(options->fresh ? check_fresh(&c, options) : PL_OK);
     PL_EACH_COPY(copy, &c.plan)
         seen |= copy->role == PL_ROLE_HOLDER && copy->version;
     const pl_err e = seen ? rotate(out, &c, options->min_version)

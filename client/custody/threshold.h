@@ -17,8 +17,13 @@ PL_CHECKED pl_err pl_threshold_reshare(struct pl_threshold_outcome *out, struct 
 void pl_members_observe(struct pl_custody *c);
 /* Finishes an interrupted ceremony, and replaces the members that do not stay. */
 PL_CHECKED pl_err pl_members_repair(struct pl_custody *c);
-/* Adds a version, or with *out_resumed finishes the ceremony that has added it. */
-PL_CHECKED pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c);
+/* Adds a version, or with *out_resumed finishes the rotation that has added it. The version is
+ * derived unless `fresh` is set or the key's history rules that out. */
+PL_CHECKED pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c,
+                                    bool fresh);
+/* Before a reshare, whose dealers must have the same versions: gives them one that an interrupted
+ * rotation left at too few, if the caller may rotate. It surveys again if versions have changed. */
+PL_CHECKED pl_err pl_members_level(bool *out_changed, struct pl_custody *c);
 /* As pl_hsm_key_reshare() and its request, for a key that was opened with every goal. */
 PL_CHECKED pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c,
                                      const struct pl_threshold_order *order);
@@ -31,6 +36,7 @@ PL_CHECKED pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custo
 struct pl_selection {
     const struct pl_run *run;
     size_t place[PL_MEMBERS_MAX], n; /* indices of the run's places */
+    bool balances; /* each member is taken from the vendor that has the fewest so far */
 };
 bool pl_selection_admits(const struct pl_selection *s, size_t place);
 /* Adds candidates, in their order, until there are n. Those of a further vendor come first while
@@ -47,6 +53,7 @@ struct pl_members_view {
     struct pl_wr text;
     struct pl_membership m;
     uint8_t digest[32];
+    bool outdated; /* some vault is too old for derived versions and for membership format 2 */
     /* The copy that has each member's share, or NULL. Valid until the plan changes. */
     struct pl_copy *copy[PL_MEMBERS_MAX];
 };
@@ -58,6 +65,11 @@ PL_CHECKED pl_err pl_members_finish(bool *out_resumed, struct pl_custody *c);
 /* Makes the descriptor name these members, if all of them answer, and then surveys again. */
 PL_CHECKED pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c,
                                    const struct pl_members_view *v);
+/* Begins the terms of a ceremony that replaces this membership. STATE if no member is active. */
+PL_CHECKED pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
+                                   const struct pl_members_view *v, enum pl_api_ceremony_kind kind);
+/* The first active member among those with which the most others agree; or NULL. */
+const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct pl_members_view *v);
 /* Reads the files and asks the vaults again. */
 PL_CHECKED pl_err pl_members_survey(struct pl_custody *c);
 

@@ -1,6 +1,7 @@
 /* The vaults, and not the descriptor, say who a threshold key's members are. A descriptor follows
  * them, since a command may have been interrupted after they changed. */
 #include "client/custody/threshold.h"
+#include "threshold/dkg.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -66,7 +67,7 @@ static void note_members(struct pl_custody *c, const struct pl_api_key *key)
 void pl_members_observe(struct pl_custody *c)
 {
     const uint8_t *newest = newest_membership(c);
-    c->plan.resharing = false;
+    c->plan.resharing = c->stored.d.vacancies > 0;
     PL_EACH_COPY(copy, &c->plan) {
         const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
         const struct pl_api_key *key = key_of(c, copy);
@@ -78,6 +79,7 @@ void pl_members_observe(struct pl_custody *c)
         copy->unusable = !is_member || key->voted;
         if (copy->unusable)
             copy->version = copy->min_version = 0;
+        copy->epoch = copy->unusable ? 0 : pl_described_epoch(key);
         if (is_member)
             note_members(c, key);
         if (copy->role == PL_ROLE_HOLDER || is_member)
@@ -100,6 +102,7 @@ struct states {
     struct pl_parsed parsed[PL_VAULTS_MAX];
     struct pl_round round;
     size_t n;
+    bool outdated; /* some vault knows no epochs */
 };
 
 static void states_free(struct states **s)
@@ -120,13 +123,22 @@ static pl_err ask_states(struct states **out, const struct pl_custody *c)
             s->replica[s->n] = pl_location_of(c, copy)->replica;
             s->copy[s->n++] = copy;
         }
-    s->round = (struct pl_round){.replica = s->replica,
-                                 .vaults = pl_first_vaults(s->n),
-                                 .method = "GET",
-                                 .path = "/ceremony",
-                                 .deadline_ms = pl_round_ms(c->run->hsm, c->order.deadline_ms),
-                                 .as = PL_AS_OWNER};
+    const struct pl_round request = {.replica = s->replica,
+                                     .vaults = pl_first_vaults(s->n),
+                                     .method = "GET",
+                                     .path = "/ceremony?epochs",
+                                     .deadline_ms = pl_round_ms(c->run->hsm, c->order.deadline_ms),
+                                     .as = PL_AS_OWNER};
+    s->round = request;
     PL_TRY(pl_round_run(&s->round, c->run->hsm));
+    for (size_t i = 0; i < s->n; i++)
+        s->outdated |= pl_err_code(s->round.answer[i]->error) == PL_E_PATH_QUERY;
+    if (s->outdated) {
+        pl_round_free(&s->round);
+        s->round = request;
+        s->round.path = "/ceremony";
+        PL_TRY(pl_round_run(&s->round, c->run->hsm));
+    }
     for (size_t i = 0; i < s->n; i++) {
         const struct pl_hsm_result *r = s->round.answer[i];
         if (r->error == PL_OK)
@@ -178,6 +190,8 @@ pl_err pl_members_read(struct pl_members_view *out, struct pl_custody *c)
         pl_wr_bytes(&out->text, s->m[i].membership);
         PL_TRY(pl_wr_end(&out->text));
         PL_TRY(pl_membership_read(&out->m, pl_wr_span(&out->text)));
+        PL_REQUIRE(out->m.body.n > 0, VAULT_ANSWER);
+        out->outdated = s->outdated;
         find_copies(out, c);
         return PL_OK;
     }
@@ -286,15 +300,77 @@ static pl_err rewrite(struct pl_custody *c, const struct pl_members_view *v)
 pl_err pl_members_adopt(bool *out_changed, struct pl_custody *c, const struct pl_members_view *v)
 {
     const struct pl_api_descriptor *d = &c->stored.d.m;
-    bool same = d->k == v->m.k && d->vaults.n == v->m.n, complete = true;
-    for (unsigned i = 0; i < v->m.n; i++) {
+    bool same = d->k == v->m.k && d->vaults.n == pl_membership_present(&v->m),
+         complete = !v->m.vacancies;
+    for (unsigned i = 0; i < pl_membership_present(&v->m); i++) {
         const uint8_t *id = pl_membership_id(&v->m, i + 1);
         same = same && memcmp(d->vaults.v[i].vault_id, id, PL_ID_BYTES) == 0;
         complete &= v->copy[i] && memcmp(v->copy[i]->vault_id, id, PL_ID_BYTES) == 0;
     }
-    if (same || !complete)
+    if ((same && c->stored.d.vacancies == v->m.vacancies) || !complete)
         return PL_OK;
     PL_TRY(rewrite(c, v));
     *out_changed = true;
     return pl_members_survey(c);
+}
+
+/* ---- What a reshare and a rotation share ---------------------------------------------------- */
+
+static uint32_t latest_at(const struct pl_custody *c, const struct pl_copy *copy)
+{
+    return pl_observed_version(&pl_location_of(c, copy)->seen);
+}
+
+static bool have_same_terms(const struct pl_custody *c, const struct pl_copy *a,
+                            const struct pl_copy *b)
+{
+    return a && b && latest_at(c, a) == latest_at(c, b) && a->state == PL_COPY_ACTIVE &&
+           b->state == PL_COPY_ACTIVE && memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
+           pl_location_of(c, a)->seen.key.min_version == pl_location_of(c, b)->seen.key.min_version;
+}
+
+const struct pl_copy *pl_members_first(const struct pl_custody *c, const struct pl_members_view *v)
+{
+    const struct pl_copy *best = NULL;
+    unsigned most = 0;
+    for (unsigned i = 0; i < v->m.n; i++) {
+        unsigned same = 0;
+        for (unsigned other = 0; other < v->m.n; other++)
+            same += have_same_terms(c, v->copy[i], v->copy[other]);
+        /* Of two groups of the same size, the one that has not missed a rotation counts. */
+        const bool newer = same && same == most && latest_at(c, v->copy[i]) > latest_at(c, best);
+        best = same > most || newer ? v->copy[i] : best;
+        most = same > most ? same : most;
+    }
+    return best;
+}
+
+pl_err pl_members_begin(struct pl_ceremony *out, const struct pl_custody *c,
+                        const struct pl_members_view *v, enum pl_api_ceremony_kind kind)
+{
+    const struct pl_copy *first = pl_members_first(c, v);
+    pl_ceremony_free(out);
+    if (!first)
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is frozen or deleted; unfreeze or restore it");
+    *out = (struct pl_ceremony){
+        .hsm = c->run->hsm,
+        .crypto = c->crypto,
+        .m = {.has_handle = true,
+              .kind = kind,
+              .min_version = pl_location_of(c, first)->seen.key.min_version,
+              .has_previous = true,
+              .threshold = v->m.k,
+              .type = pl_key_type_word(c->stored.d.type),
+              .votes = pl_reshare_quorum(&(struct pl_threshold_key){.k = v->m.k, .n = v->m.n})},
+        .membership = pl_wr_span(&v->text),
+        .approved = {.approval = c->order.approval,
+                     .approvals = c->order.approvals,
+                     .deadline_ms = c->order.deadline_ms},
+        .as = c->order.as};
+    out->m.latest = latest_at(c, first);
+    out->m.has_latest = v->m.format > 1 || out->m.latest != v->m.epochs;
+    memcpy(out->m.handle, first->handle, sizeof(first->handle));
+    memcpy(out->m.previous, v->digest, sizeof(v->digest));
+    return pl_name_commitment(c->crypto, out->m.commitment, c->stored.d.m.key_id);
 }

@@ -1,11 +1,10 @@
-/* Ceremonies on an existing key: the custody loop's reshare, the command, and rotation. */
+/* Ceremonies on an existing key: the custody loop's reshare, and the command's. */
 #include "client/custody/threshold.h"
 #include "client/use_document.h"
 #include "client/vault_list/list.h"
 #include "pleiad/approval.h"
 #include "policy/params.h"
 #include "policy/transfer.h"
-#include "threshold/dkg.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +23,7 @@ struct reshare {
     unsigned n;
     struct pl_wr policy[PL_MEMBERS_MAX]; /* at those that lack the key */
     struct pl_span absent[PL_MEMBERS_MAX];
+    uint8_t dates[PL_KEY_VERSIONS_MAX][sizeof(uint32_t)];
     struct pl_ceremony ceremony;
 };
 
@@ -79,27 +79,9 @@ static struct pl_copy *successor_of(const struct pl_custody *c, const uint8_t *v
 
 /* ---- The new members ------------------------------------------------------------------------ */
 
-static bool have_same_terms(const struct pl_custody *c, const struct pl_copy *a,
-                            const struct pl_copy *b)
-{
-    return a && b && a->state == PL_COPY_ACTIVE && b->state == PL_COPY_ACTIVE &&
-           memcmp(a->policy, b->policy, sizeof(a->policy)) == 0 &&
-           pl_location_of(c, a)->seen.key.min_version == pl_location_of(c, b)->seen.key.min_version;
-}
-
-/* The first active member among those with which the most others agree; or NULL. */
 static const struct pl_copy *first_member(const struct reshare *r)
 {
-    const struct pl_copy *best = NULL;
-    unsigned most = 0;
-    for (unsigned i = 0; i < r->view.m.n; i++) {
-        unsigned same = 0;
-        for (unsigned other = 0; other < r->view.m.n; other++)
-            same += have_same_terms(r->c, r->view.copy[i], r->view.copy[other]);
-        best = same > most ? r->view.copy[i] : best;
-        most = same > most ? same : most;
-    }
-    return best;
+    return pl_members_first(r->c, &r->view);
 }
 
 static bool can_be_member(const struct reshare *r, const struct pl_copy *copy)
@@ -265,7 +247,7 @@ static pl_err choose_members(struct reshare *r)
                               "one that leaves with --replace",
                               s.n, n);
     const pl_err e =
-        pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->o.vendors);
+        pl_selection_fill(&s, candidate, list_candidates(candidate, r), n, r->ceremony.m.vendors);
     if (e != PL_OK && s.n < n && r->view.m.encrypts)
         return pl_hsm_explain(e, "no vault can take the vacant place; start or add one, on a "
                                  "machine that has never had another member's subkeys");
@@ -287,40 +269,34 @@ static struct pl_party *party_of(struct reshare *r, const struct pl_copy *copy)
     return &c->party[c->parties++];
 }
 
-static pl_err begin_terms(struct reshare *r, enum pl_api_ceremony_kind kind)
+/* A new member takes the dates of derived versions from the terms. */
+static void list_dates(struct reshare *r)
 {
-    const struct pl_custody *c = r->c;
-    const struct pl_copy *first = first_member(r);
-    struct pl_ceremony *ceremony = &r->ceremony;
-    pl_ceremony_free(ceremony);
-    if (!first)
-        return pl_hsm_explain(PL_FAIL(STATE),
-                              "the key is frozen or deleted; unfreeze or restore it");
-    *ceremony =
-        (struct pl_ceremony){.hsm = c->run->hsm,
-                             .crypto = c->crypto,
-                             .m = {.has_handle = true,
-                                   .kind = kind,
-                                   .min_version = pl_location_of(c, first)->seen.key.min_version,
-                                   .has_previous = true,
-                                   .threshold = r->view.m.k,
-                                   .type = pl_key_type_word(c->stored.d.type),
-                                   .votes = pl_reshare_quorum(&(struct pl_threshold_key){
-                                       .k = r->view.m.k, .n = r->view.m.n})},
-                             .membership = pl_wr_span(&r->view.text),
-                             .approved = {.approval = c->order.approval,
-                                          .approvals = c->order.approvals,
-                                          .deadline_ms = c->order.deadline_ms},
-                             .as = c->order.as};
-    memcpy(ceremony->m.handle, first->handle, sizeof(first->handle));
-    memcpy(ceremony->m.previous, r->view.digest, sizeof(r->view.digest));
-    return pl_name_commitment(c->crypto, ceremony->m.commitment, c->stored.d.m.key_id);
+    struct pl_api_terms *m = &r->ceremony.m;
+    const struct pl_api_key *key = &pl_location_of(r->c, first_member(r))->seen.key;
+    for (size_t i = 0; i < key->versions.n; i++) {
+        const struct pl_api_key_version *v = &key->versions.v[i];
+        struct pl_wr w = pl_wr_fixed(r->dates[v->version - 1], sizeof(*r->dates));
+        pl_wr_be32(&w, (uint32_t)v->created);
+        m->has_dates |= m->has_latest && v->has_seed;
+    }
+    m->dates = pl_span(r->dates, m->latest * sizeof(*r->dates));
+}
+
+/* The rule stays unless the order names another. Older vaults cannot store one. */
+static void set_vendors(struct reshare *r)
+{
+    struct pl_api_terms *m = &r->ceremony.m;
+    m->vendors = r->o.vendors ? r->o.vendors : r->view.m.vendors;
+    m->has_vendors = r->view.m.vendors || (m->vendors > 1 && !r->view.outdated);
+    m->has_latest |= m->has_vendors;
 }
 
 static bool can_deal(const struct reshare *r, unsigned number, bool forced)
 {
     const struct pl_copy *copy = r->view.copy[number - 1];
     return copy && copy->state == PL_COPY_ACTIVE && (forced || !copy->unusable) &&
+           pl_observed_version(&pl_location_of(r->c, copy)->seen) == r->ceremony.m.latest &&
            !(r->distrusted & pl_member(number)) && (copy->accepted || !copy->eligible) &&
            place_of(r, copy) < r->c->run->places;
 }
@@ -369,7 +345,7 @@ static pl_err add_dealers(struct reshare *r)
     bool given_up = true;
     for (unsigned i = 1; i <= r->view.m.n; i++) {
         regular += can_deal(r, i, false);
-        given_up &= can_deal(r, i, false) ||
+        given_up &= can_deal(r, i, false) || i > pl_membership_present(&r->view.m) ||
                     pl_run_find(r->c->run, pl_membership_id(&r->view.m, i)) == r->c->run->places;
     }
     m->has_absent = regular < m->votes || find_ahead(r);
@@ -417,7 +393,9 @@ static pl_err make_terms(struct reshare *r)
 {
     struct pl_api_terms *m = &r->ceremony.m;
     const char *owner;
-    PL_TRY(begin_terms(r, PL_API_CEREMONY_RESHARE));
+    PL_TRY(pl_members_begin(&r->ceremony, r->c, &r->view, PL_API_CEREMONY_RESHARE));
+    set_vendors(r);
+    list_dates(r);
     PL_TRY(pl_custody_owner_name(&owner, r->c, first_member(r)));
     const struct pl_policy *policy = pl_location_of(r->c, first_member(r))->seen.policy;
     m->has_owner_name = !r->c->plan.of_team;
@@ -450,7 +428,7 @@ static void note_outcome(struct reshare *r)
     struct pl_threshold_outcome *o = &r->outcome;
     o->changed = true;
     o->forced = r->ceremony.m.has_absent;
-    for (unsigned i = 1; i <= r->view.m.n; i++) {
+    for (unsigned i = 1; i <= pl_membership_present(&r->view.m); i++) {
         const uint8_t *id =
             r->view.copy[i - 1] ? r->view.copy[i - 1]->vault_id : pl_membership_id(&r->view.m, i);
         bool took_part = false;
@@ -499,7 +477,9 @@ static pl_err explain_failure(const struct pl_failure *f)
 static pl_err run_ceremony(struct reshare *r)
 {
     struct pl_failure f = {0};
-    bool finished = false;
+    bool finished = false, changed;
+    PL_TRY(pl_members_level(&changed, r->c));
+    PL_TRY(changed ? pl_members_read(&r->view, r->c) : PL_OK);
     for (unsigned attempt = 1;; attempt++) {
         PL_TRY(make_terms(r));
         PL_TRY(record_new_members(r));
@@ -523,7 +503,9 @@ pl_err pl_members_repair(struct pl_custody *c)
     PL_TRY(catch_up(r, &r->outcome.resumed));
     bool lost = c->plan.resharing;
     PL_EACH_COPY(copy, &c->plan)
-        lost |= copy->role == PL_ROLE_HOLDER && !pl_copy_stays(copy);
+        lost |= copy->role == PL_ROLE_HOLDER &&
+                (!pl_copy_stays(copy) ||
+                 (copy->version && copy->version < pl_plan_usable_version(&c->plan)));
     PL_TRY(lost ? run_ceremony(r) : PL_OK);
     for (size_t i = 0, n = 0; r->outcome.forced && i < r->outcome.absent; i++)
         n += (size_t)snprintf(c->absent + n, sizeof(c->absent) - n, "%s%s", n ? ", " : "",
@@ -539,6 +521,7 @@ static bool satisfies_order(const struct reshare *r)
     size_t added = 0;
     bool good = (!r->o.threshold || r->o.threshold == m->k) &&
                 (!r->o.members || r->o.members == m->n) && !r->c->plan.resharing;
+    good &= !r->o.vendors || r->view.outdated || r->o.vendors == (m->vendors ? m->vendors : 1);
     for (unsigned i = 1; i <= m->n; i++) {
         good &= !is_named(pl_membership_id(m, i), r->o.replace, r->o.replaced) &&
                 pl_run_find(r->c->run, pl_membership_id(m, i)) < r->c->run->places;
@@ -588,8 +571,12 @@ pl_err pl_members_reshare(struct pl_threshold_outcome *out, struct pl_custody *c
     r->outcome.members = r->view.m.n;
     r->outcome.generation = r->view.m.generation;
     *out = r->outcome;
-    if (order->force && c->plan.version > r->view.m.versions) /* the owners have given those up */
-        c->plan.version = r->view.m.versions;
+    /* The owners have given up the versions that cannot be derived again. */
+    const struct pl_version_range newest = pl_membership_range(&r->view.m, r->view.m.epochs);
+    if (order->force && c->plan.version > newest.last) {
+        c->plan.derived = c->plan.epoch == newest.first ? c->plan.derived : 0;
+        c->plan.version = c->plan.derived > newest.last ? c->plan.derived : newest.last;
+    }
     PL_TRY(settle(c, PL_GOAL_FORMERS));
     return pl_custody_remove_files(c, false);
 }
@@ -619,37 +606,4 @@ pl_err pl_members_request(struct pl_hsm_result **out, struct pl_custody *c,
                                                .document_bytes = document.n,
                                                .life_s = order->life_s};
     return pl_custody_request_at(out, c, approval, seat, seats);
-}
-
-/* Every member holds a share of each version, so all of them take part. */
-pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c)
-{
-    struct reshare *r PL_CLEANUP(reshare_free) = NULL;
-    uint32_t before = UINT32_MAX;
-    PL_TRY(reshare_new(&r, c));
-    PL_EACH_COPY(copy, &c->plan) {
-        const uint32_t version = pl_observed_version(&pl_location_of(c, copy)->seen);
-        before = copy->role == PL_ROLE_HOLDER && version && version < before ? version : before;
-    }
-    PL_TRY(pl_members_finish(out_resumed, c));
-    PL_TRY(pl_members_read(&r->view, c));
-    *out_version = r->view.m.versions;
-    *out_resumed &= r->view.m.versions > before;
-    if (*out_resumed)
-        return PL_OK;
-    PL_TRY(begin_terms(r, PL_API_CEREMONY_ROTATE));
-    for (unsigned i = 1; i <= r->view.m.n; i++) {
-        const struct pl_copy *copy = r->view.copy[i - 1];
-        if (!copy)
-            return pl_hsm_explain(
-                PL_FAIL(THRESHOLD_FEW),
-                "a new version needs every member, and vault %s cannot take part; "
-                "start it, or run `pleiad repair`",
-                short_id(pl_membership_id(&r->view.m, i)).text);
-        struct pl_party *p = party_of(r, copy);
-        p->member = p->dealer = i;
-    }
-    PL_TRY(pl_ceremony_run(&r->ceremony));
-    ++*out_version;
-    return PL_OK;
 }

@@ -16,45 +16,74 @@ bool pl_selection_admits(const struct pl_selection *s, size_t place)
     return s->n < PL_MEMBERS_MAX;
 }
 
-/* Whether one of the first n has the vendor of this place. */
-static bool has_vendor(const struct pl_selection *s, size_t n, size_t place)
+static const char *vendor_of(const struct pl_selection *s, size_t place)
 {
-    const char *vendor = pl_tee_vendor(s->run->claims[place].tee);
+    return pl_claims_vendor(&s->run->claims[place]);
+}
+
+/* How many of the first n have the vendor of this place. */
+static size_t count_like(const struct pl_selection *s, size_t n, size_t place)
+{
+    size_t count = 0;
     for (size_t i = 0; i < n; i++)
-        if (strcmp(vendor, pl_tee_vendor(s->run->claims[s->place[i]].tee)) == 0)
-            return true;
-    return false;
+        count += strcmp(vendor_of(s, place), vendor_of(s, s->place[i])) == 0;
+    return count;
 }
 
 static size_t count_vendors(const struct pl_selection *s)
 {
     size_t vendors = 0;
     for (size_t i = 0; i < s->n; i++)
-        vendors += !has_vendor(s, i, s->place[i]);
+        vendors += count_like(s, i, s->place[i]) == 0;
     return vendors;
+}
+
+/* Returns false if no candidate can be added. */
+static bool add_best(struct pl_selection *s, const size_t *candidate, size_t candidates,
+                     bool balances)
+{
+    size_t best = candidates, fewest = SIZE_MAX;
+    for (size_t i = 0; i < candidates; i++) {
+        const size_t like = balances ? count_like(s, s->n, candidate[i]) : 0;
+        if (like < fewest && pl_selection_admits(s, candidate[i])) {
+            best = i;
+            fewest = like;
+        }
+    }
+    if (best < candidates)
+        s->place[s->n++] = candidate[best];
+    return best < candidates;
+}
+
+static pl_err explain_vendors(const struct pl_selection *s, size_t vendors)
+{
+    char names[PL_DETAIL_SIZE / 2] = "";
+    struct pl_wr w = pl_wr_fixed(names, sizeof(names) - 1);
+    for (size_t i = 0; i < s->n; i++)
+        if (count_like(s, i, s->place[i]) == 0) {
+            pl_wr_str(&w, i ? " or " : "");
+            pl_wr_str(&w, vendor_of(s, s->place[i]));
+        }
+    return pl_hsm_explain(
+        PL_FAIL(SPLIT_FEW),
+        "the members would run on TEEs of %zu of the %zu vendors that are required; start or add a "
+        "vault of another vendor than %s%s",
+        count_vendors(s), vendors, names,
+        s->balances ? "" : ", or lower the rule with `pleiad key reshare --diversity`");
 }
 
 pl_err pl_selection_fill(struct pl_selection *s, const size_t *candidate, size_t candidates,
                          size_t n, size_t vendors)
 {
-    for (size_t i = 0; i < candidates && s->n < n && count_vendors(s) < vendors; i++)
-        if (pl_selection_admits(s, candidate[i]) && !has_vendor(s, s->n, candidate[i]))
-            s->place[s->n++] = candidate[i];
-    for (size_t i = 0; i < candidates && s->n < n; i++)
-        if (pl_selection_admits(s, candidate[i]))
-            s->place[s->n++] = candidate[i];
+    for (bool more = true; more && s->n < n;)
+        more = add_best(s, candidate, candidates, s->balances || count_vendors(s) < vendors);
     if (s->n < n)
         return pl_hsm_explain(
             PL_FAIL(SPLIT_FEW),
             "the key needs %zu members on different machines, and only %zu vaults "
             "can be members now; start or add a vault, or ask for fewer members",
             n, s->n);
-    if (count_vendors(s) < vendors)
-        return pl_hsm_explain(PL_FAIL(SPLIT_FEW),
-                              "the members would run on TEEs of %zu of the %zu vendors that are "
-                              "required; add a vault of another vendor",
-                              count_vendors(s), vendors);
-    return PL_OK;
+    return count_vendors(s) < vendors ? explain_vendors(s, vendors) : PL_OK;
 }
 
 pl_err pl_selection_check_threshold(const struct pl_selection *s, struct pl_crypto *c, size_t k)

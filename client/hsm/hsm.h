@@ -78,6 +78,7 @@ struct pl_hsm_key {
     struct pl_replica *replica;
     size_t replicas;
     unsigned threshold;             /* 0: it is whole; otherwise the replicas are its members */
+    unsigned vacancies;             /* further members, which have no share yet */
     uint8_t handle[16];             /* the same at every replica */
     const struct pl_anchor *anchor; /* with which the replicas were located */
     _Atomic uint64_t lagging;       /* the replicas that have sent an old version or a wrong part */

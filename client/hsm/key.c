@@ -136,6 +136,7 @@ static pl_err load(struct pl_hsm_key *key, struct pl_app *app, const char *name)
     snprintf(key->name, sizeof(key->name), "%s", d.m.name);
     key->type = d.type;
     key->threshold = pl_descriptor_is_joint(&d) ? (unsigned)d.m.k : 0;
+    key->vacancies = d.vacancies;
     memcpy(key->handle, d.m.vaults.v->handle, sizeof(key->handle));
     PL_TRY(pl_name_commitment(app->crypto, key->commitment, d.m.key_id));
     key->replica = calloc(d.m.vaults.n, sizeof(*key->replica));

@@ -143,6 +143,13 @@ static void say_repairable(struct pl_problem *p, const struct pl_health_entry *e
     say_remedy(p, e, what, left < e->total);
 }
 
+static void say_lost_versions(struct pl_problem *p, const struct pl_health_entry *e)
+{
+    char command[sizeof("pleiad key rotate --fresh --key ") + PL_NAME_MAX];
+    (void)snprintf(command, sizeof(command), "pleiad key rotate --fresh --key %s", e->key.name);
+    say(p, command, "%s; without one, go on with a fresh version", e->key.warning);
+}
+
 static void say_other(struct pl_problem *p, const struct pl_health_entry *e)
 {
     const struct pl_copy_health *c = find_failing(e);
@@ -196,6 +203,8 @@ bool pl_problem_of(struct pl_problem *out, const struct pl_health_entry *e)
         say(out, "pleiad key unfreeze --all", "frozen by a change of the vaults' configuration");
     else if (e->key.repairable || e->unfinished || e->lacks_copy)
         say_repairable(out, e);
+    else if (e->lost_versions)
+        say_lost_versions(out, e);
     else
         say_other(out, e);
     return *out->text != '\0';
@@ -488,6 +497,7 @@ pl_err pl_health_advise(struct pl_health *h)
     advise_on_leftovers(a);
     advise_on_roster(a);
     pl_health_exposures(h, add_warning, a);
+    pl_health_last_versions(h, add_warning, a);
     h->summary.advice = advice;
     for (enum pl_health_status status = PL_HEALTH_UNAVAILABLE; status <= PL_HEALTH_OK; status++)
         for (const struct group *g = a->group; g < a->group + a->groups; g++)

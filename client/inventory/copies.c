@@ -66,6 +66,7 @@ void pl_health_take_wanted(struct pl_health *h, struct pl_health_entry *e,
                            const struct pl_api_wanted *m, bool is_signed)
 {
     e->wanted_version = (uint32_t)m->version;
+    e->derived = pl_wanted_derived(m);
     e->wanted_state = m->has_state ? state_after(m->state) : NULL;
     if (!pl_kind_is_restored(e->kind, PL_BY_RESHARING) && m->copies > e->key.holders)
         warn_of_gap(h, e,
@@ -108,7 +109,7 @@ static bool is_denied(const struct pl_holder_health *v)
 static void compare_with_wanted(struct pl_health *h, struct pl_health_entry *e,
                                 struct pl_holder_health *v)
 {
-    if (v->version && v->version < e->wanted_version)
+    if (!e->key.threshold && v->version && v->version < e->wanted_version)
         warn_of_gap(h, e,
                     pl_health_text(h, "a replica lacks version %u", (unsigned)e->wanted_version));
     if (!e->wanted_state)
@@ -156,7 +157,7 @@ static void compare(struct pl_health *h, struct pl_health_entry *e, struct pl_co
         const char *differs = disagreement(c, other);
         if (differs)
             pl_health_warn(h, e, differs);
-        if (c->holder.version && c->holder.version < other->holder.version) {
+        if (!e->key.threshold && c->holder.version && c->holder.version < other->holder.version) {
             pl_holder_fail(&c->holder, PL_FAIL(REPLICA_LAGS), "it missed a rotation");
             e->key.repairable = true;
         }

@@ -171,7 +171,7 @@ pl_err pl_entry_of(struct pl_health_entry **out, struct pl_health *h, const stru
         pl_hex(c->named.text, pl_span(d->m.vaults.v[i].vault_id, sizeof(c->named.text) / 2));
         memcpy(c->holder.handle, d->m.vaults.v[i].handle, sizeof(c->holder.handle));
     }
-    pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n);
+    pl_entry_set_kind(e, pl_kind_of(d->type, d->m.k), (unsigned)d->m.k, (unsigned)n + d->vacancies);
     e->key.type = pl_key_type_word(d->type);
     e->key.custody =
         pl_api_custody_word(n > 1 ? pl_kind_row(e->kind)->custody : PL_API_CUSTODY_IN_VAULT);

@@ -28,8 +28,9 @@ struct pl_held {
     const struct pl_api_key_item *item; /* NULL: the caller may not list it */
     const char *frozen_by;              /* NULL: it is not frozen, or the vault does not say why */
     bool live, recoverable, backed_up;
-    bool stale;     /* the team owns it, and a vault has left since it was made */
-    bool explained; /* by a descriptor */
+    uint16_t epoch, epochs; /* as in struct pl_share_health */
+    bool stale;             /* the team owns it, and a vault has left since it was made */
+    bool explained;         /* by a descriptor */
 };
 
 struct pl_health_vault {
@@ -59,7 +60,8 @@ struct pl_health_vault {
 /* What a vault says of its share of a threshold key. */
 struct pl_share_health {
     bool described, voted;
-    uint64_t member; /* 0: it has none */
+    uint64_t member;        /* 0: it has none */
+    uint32_t epoch, epochs; /* its newest version that is not derived, and the number of those */
     uint64_t generation;
     uint8_t membership[32];
 };
@@ -112,12 +114,14 @@ struct pl_health_entry {
     bool ended;             /* it was deleted on request */
     bool unfinished;        /* its wanted state has something that is still due */
     bool has_former;        /* a former copy of it is not deleted */
+    bool lost_versions;     /* its members cannot derive a version that it once had */
     bool lacks_copy;        /* one of its vaults has left */
     bool hidden;            /* some vault has a copy that it does not list to the caller */
     uint32_t value_version; /* of the KV secret that it is a part of */
     struct pl_health_entry *parts, *next; /* of a KV secret; other items have no parts */
     /* From the key's wanted state; 0 or NULL if it does not say. */
     uint32_t wanted_version;
+    struct pl_derived derived;
     const char *wanted_state; /* "frozen", "deleted" or "destroyed"; otherwise NULL */
 };
 
@@ -300,5 +304,9 @@ bool pl_generation_problem(struct pl_problem *p, const struct pl_health_vault *v
 /* Calls `warn` for everything that the quorum does not protect. `name` may be NULL. */
 typedef void pl_health_warning(void *arg, const char *name, const char *text);
 void pl_health_exposures(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* versions.c: warns of keys that have used three quarters of their versions or epochs. */
+void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg);
+/* Finds the members of a threshold key that lag, and the versions that all of them lack. */
+void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e);
 
 #endif

@@ -100,6 +100,8 @@ static pl_err take_holdings(struct pl_health *h, struct pl_health_vault *v, stru
                                .stale = c->team && c->vault_left,
                                .recoverable = c->recoverable,
                                .backed_up = c->backed_up,
+                               .epoch = (uint16_t)c->epoch,
+                               .epochs = (uint16_t)c->epochs,
                                .frozen_by = keep_word(h, c->has_frozen_by, c->frozen_by)};
         memcpy(held.digest, c->digest, sizeof(held.digest));
         PL_TRY(add(h, v, held, c->key.n ? c->key.v : NULL));
@@ -227,6 +229,8 @@ static void take_held(struct pl_health_entry *e, struct pl_copy_health *c, struc
     c->holder.state = held->frozen_by ? "frozen" : "active";
     if (held->item)
         take_item(c, held->item);
+    c->share.epoch = held->epoch;
+    c->share.epochs = held->epochs;
     e->hidden |= !held->item;
     c->undescribed = !held->item && e->key.threshold;
     if (c->undescribed && c->vault->error == PL_OK)

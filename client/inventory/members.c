@@ -64,4 +64,9 @@ void pl_health_judge_members(struct pl_health *h, struct pl_health_entry *e)
             e->key.repairable = true;
         }
     }
+    if (e->total > e->key.holders) {
+        pl_health_warn(h, e, "a vault was down when it was created");
+        e->key.repairable = true;
+    }
+    pl_health_judge_versions(h, e);
 }

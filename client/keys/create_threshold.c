@@ -5,6 +5,7 @@
 #include "client/keys/create.h"
 #include "policy/transfer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,38 +14,59 @@ struct creation {
     struct pl_crypto *crypto;
     struct pl_place candidate[PL_VAULTS_MAX];
     struct pl_placement placement[PL_MEMBERS_MAX];
+    struct pl_span vacancy[PL_VAULTS_MAX];
+    size_t vacancies;
+    bool outdated; /* some vault knows neither vacancies nor a stored rule on vendors */
     struct pl_policy *policy;
     struct pl_ceremony ceremony;
 };
+
+static void forget_attempt(struct creation *c)
+{
+    pl_ceremony_free(&c->ceremony);
+    for (size_t i = 0; i < PL_MEMBERS_MAX; i++)
+        pl_placement_free(&c->placement[i]);
+    memset(c->placement, 0, sizeof(c->placement));
+    pl_policy_free(c->policy);
+    c->policy = NULL;
+}
 
 static void creation_free(struct creation **p)
 {
     struct creation *c = *p;
     if (!c)
         return;
-    pl_ceremony_free(&c->ceremony);
-    for (size_t i = 0; i < PL_MEMBERS_MAX; i++)
-        pl_placement_free(&c->placement[i]);
-    pl_policy_free(c->policy);
+    forget_attempt(c);
     pl_crypto_free(c->crypto);
     pl_run_end(&c->run);
     free(c);
 }
 
+/* Unless the caller has named the number of members, vaults that cannot take part become vacancies.
+ */
 static pl_err choose(struct pl_selection *out, struct creation *c,
                      const struct pl_hsm_key_spec *spec)
 {
-    size_t n, able[PL_VAULTS_MAX], ables = 0;
+    size_t n, able[PL_VAULTS_MAX], ables = 0, unable = 0;
+    const size_t members = pl_threshold_members(c->run.hsm, spec);
     PL_TRY(pl_hsm_candidates(c->candidate, &n, c->run.hsm, spec));
     PL_TRY(pl_run_probe(&c->run));
     for (size_t i = 0; i < n; i++) {
         const size_t place = pl_run_find(&c->run, c->candidate[i].vault_id);
         if (place < c->run.places && !c->run.vault[place].refusal)
             able[ables++] = place;
+        else
+            c->vacancy[unable++] = PL_ARR(c->candidate[i].vault_id);
     }
-    *out = (struct pl_selection){.run = &c->run};
-    PL_TRY(
-        pl_selection_fill(out, able, ables, pl_threshold_members(c->run.hsm, spec), spec->vendors));
+    size_t most = spec->members || c->outdated
+                      ? 0
+                      : pl_threshold_vacancies_max((unsigned)spec->threshold, (unsigned)members);
+    most = most < unable ? most : unable;
+    *out = (struct pl_selection){.run = &c->run, .balances = true};
+    if (pl_selection_fill(out, able, ables, members, spec->vendors) != PL_OK)
+        PL_TRY(pl_selection_fill(out, able, ables, members - most, spec->vendors));
+    pl_hsm_enter();
+    c->vacancies = members - out->n;
     return pl_selection_check_threshold(out, c->crypto, spec->threshold);
 }
 
@@ -80,7 +102,11 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, c
                              .m = {.kind = seed ? PL_API_CEREMONY_IMPORT : PL_API_CEREMONY_GENERATE,
                                    .min_version = 1,
                                    .threshold = spec->threshold,
-                                   .type = spec->type},
+                                   .type = spec->type,
+                                   .has_vacancies = c->vacancies > 0,
+                                   .vacancies = {c->vacancy, c->vacancies},
+                                   .has_vendors = spec->vendors > 1 && !c->outdated,
+                                   .vendors = spec->vendors},
                              .parties = chosen.n,
                              .seed = seed};
     for (unsigned i = 0; i < chosen.n; i++) {
@@ -97,6 +123,39 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, c
     return pl_ceremony_run(ceremony);
 }
 
+/* Whether other terms may succeed after this failure. Each vault is given up at most once. */
+static bool learn_from(struct creation *c, pl_err e)
+{
+    const struct pl_ceremony *failed = &c->ceremony;
+    if (!failed->relay || failed->culprit >= failed->parties || failed->accused)
+        return false;
+    if (pl_err_code(e) == PL_E_JSON_UNKNOWN && (failed->m.has_vacancies || failed->m.has_vendors)) {
+        c->outdated = true;
+        return true;
+    }
+    if (pl_is_refusal(e) && !pl_refuses_all_keys(e) && pl_err_code(e) != PL_E_DISK_FULL)
+        return false;
+    c->run.vault[pl_run_find(&c->run, failed->party[failed->culprit].place.vault_id)].refusal = e;
+    return true;
+}
+
+/* If too few vaults remain, the failure of the last one says more than their number does. */
+static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_key_spec *spec,
+                                        const uint8_t *seed)
+{
+    struct pl_failure last = {0};
+    pl_err e = generate(c, spec, seed);
+    while (e != PL_OK && learn_from(c, e)) {
+        last.error = pl_err_code(e) == PL_E_JSON_UNKNOWN ? NULL : e;
+        snprintf(last.detail, sizeof(last.detail), "%s", pl_hsm_detail());
+        forget_attempt(c);
+        e = generate(c, spec, seed);
+    }
+    return last.error && pl_err_code(e) == PL_E_SPLIT_FEW
+               ? pl_hsm_explain(last.error, "%s", last.detail)
+               : e;
+}
+
 pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
                            const struct pl_hsm_key_spec *spec, const uint8_t *seed)
 {
@@ -104,7 +163,7 @@ pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
     PL_REQUIRE(c, NO_MEMORY);
     pl_run_begin(&c->run, hsm);
     PL_TRY(pl_crypto_new(&c->crypto));
-    PL_TRY(generate(c, spec, seed));
+    PL_TRY(generate_despite_failures(c, spec, seed));
     return pl_hsm_finish_creation(out, hsm, spec, c->placement, c->ceremony.statement,
                                   c->ceremony.parties);
 }

@@ -168,7 +168,7 @@ static void say_whole(char out[static CAVEAT_BYTES], const struct pl_hsm_key *ke
 static void say_shared(char out[static CAVEAT_BYTES], const struct pl_hsm_key *key,
                        const struct pl_hsm_key_spec *spec)
 {
-    const unsigned k = key->threshold, n = (unsigned)key->replicas;
+    const unsigned k = key->threshold, n = (unsigned)key->replicas + key->vacancies;
     const unsigned needed = pl_kind_row(pl_kind_of(key->type, k))->need(k, n).to_use;
     if (needed == n)
         snprintf(out, CAVEAT_BYTES,
@@ -197,5 +197,12 @@ pl_err pl_hsm_key_caveat(const struct pl_hsm_key *key, const struct pl_hsm_key_s
     else if (key->hsm->default_threshold > 1)
         say_whole(text, key, &s);
     pl_wr_str(&w, text);
+    if (key->vacancies) {
+        snprintf(text, sizeof(text),
+                 "%sthis key has only %zu of its %zu members, because too few vaults could take "
+                 "part; run `pleiad repair --all` once they serve again",
+                 w.n ? "; " : "", key->replicas, key->replicas + key->vacancies);
+        pl_wr_str(&w, text);
+    }
     return *text ? pl_result_of(out, &w, 0) : PL_OK;
 }

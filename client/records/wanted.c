@@ -227,3 +227,18 @@ pl_err pl_wanted_write(struct pl_wanted *w)
         return PL_OK;
     return pl_store_remove(w->descriptor, PL_STORE_CHANGE);
 }
+
+enum { EPOCH_SHIFT = 31, VERSION_SHIFT = 42, NUMBER_MASK = 0x7ff };
+
+struct pl_derived pl_wanted_derived(const struct pl_api_wanted *m)
+{
+    const struct pl_derived derived = {(uint32_t)(m->serial >> VERSION_SHIFT),
+                                       (uint32_t)(m->serial >> EPOCH_SHIFT & NUMBER_MASK)};
+    return derived.version <= m->version ? derived : (struct pl_derived){0};
+}
+
+void pl_wanted_set_derived(struct pl_api_wanted *m, struct pl_derived derived)
+{
+    m->serial = (uint64_t)derived.version << VERSION_SHIFT |
+                (uint64_t)derived.epoch << EPOCH_SHIFT | (m->serial & INT32_MAX);
+}

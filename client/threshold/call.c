@@ -438,7 +438,8 @@ static void on_start(struct pl_exchange *x, pl_err e, struct pl_api_in *in, cons
         open |= begun == PL_OK;
     }
     for (size_t m = 0; m < pl_joint_members(j); m++)
-        if (j->located->replica[m].successor) /* a newer descriptor may name it */
+        if (j->located->replica[m].successor ||
+            j->located->vacancies) /* a newer descriptor may name it */
             pl_hsm_key_doubt(j->key);
     if (open)
         ask(j, pl_members_all((unsigned)pl_joint_members(j)));

@@ -9,7 +9,8 @@
 size_t pl_hsm_key_blob_overhead(const struct pl_hsm_key *key)
 {
     struct pl_subkey_layout layout;
-    if (pl_subkey_layout(&layout, key->threshold, (unsigned)key->replicas) != PL_OK)
+    if (pl_subkey_layout(&layout, key->threshold, (unsigned)key->replicas + key->vacancies) !=
+        PL_OK)
         return PL_BLOB_OVERHEAD;
     return pl_blob_overhead(&layout);
 }
@@ -20,7 +21,7 @@ static pl_err new_job(struct pl_blob_job **out, const struct pl_hsm_key *key,
     struct pl_blob_job *job = *out = calloc(1, sizeof(*job));
     PL_REQUIRE(job, NO_MEMORY);
     job->binding.context = use->context;
-    return pl_subkey_layout(&job->layout, key->threshold, (unsigned)key->replicas);
+    return pl_subkey_layout(&job->layout, key->threshold, (unsigned)key->replicas + key->vacancies);
 }
 
 static void write_binding(struct pl_wr *w, const struct pl_blob_job *job)

@@ -336,6 +336,11 @@ pl_err pl_params_of_reshare(struct pl_crypto *c, struct pl_params *out,
         pl_wr_bytes(&covered, terms->absent.v[i]);
         say_vault(&w, terms->absent.v[i].p);
     }
+    if (terms->has_vendors) {
+        pl_wr_u8(&covered, (uint8_t)terms->vendors);
+        pl_wr_str(&w, "; vendors required: ");
+        pl_wr_decimal(&w, terms->vendors);
+    }
     PL_TRY(pl_wr_end(&covered));
     PL_TRY(pl_wr_end(&w));
     return pl_sha256_one(c, out->document_sha256, pl_wr_span(&covered));

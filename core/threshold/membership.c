@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { FORMAT = 1 };
+enum { TYPE_NAME_MAX = 31 };
 
 bool pl_lines_have(struct pl_span lines, const uint8_t line[static PL_LINE_BYTES])
 {
@@ -29,8 +29,11 @@ bool pl_lines_cross(struct pl_span lines, const uint8_t line[static PL_LINE_BYTE
 
 void pl_membership_write_head(struct pl_wr *w, const struct pl_membership *m)
 {
-    pl_wr_u8(w, FORMAT);
-    pl_wr_u8(w, m->encrypts);
+    pl_wr_u8(w, (uint8_t)m->format);
+    if (m->format == 1)
+        pl_wr_u8(w, m->type == PL_KEY_AES256_GCM);
+    else
+        pl_wr_vec(w, pl_span_str(pl_key_type_word(m->type)));
     pl_wr_u8(w, m->imported);
     pl_wr_u8(w, (uint8_t)m->k);
     pl_wr_u8(w, (uint8_t)m->n);
@@ -39,6 +42,12 @@ void pl_membership_write_head(struct pl_wr *w, const struct pl_membership *m)
     pl_wr_bytes(w, PL_ARR(m->transcript));
     pl_wr_bytes(w, m->ids);
     pl_wr_vec(w, m->lines);
+    if (m->format == 1)
+        return;
+    pl_wr_u8(w, (uint8_t)m->vacancies);
+    pl_wr_u8(w, (uint8_t)m->vendors);
+    pl_wr_u8(w, m->reshared);
+    pl_wr_vec(w, m->ranges);
 }
 
 size_t pl_membership_public_bytes(const struct pl_membership *m)
@@ -47,10 +56,48 @@ size_t pl_membership_public_bytes(const struct pl_membership *m)
                        : (size_t)m->k * PL_POINT_BYTES;
 }
 
+static enum pl_key_type read_type(struct pl_rd *r, unsigned format)
+{
+    if (format != 1)
+        return format == 2 ? pl_key_type_of(pl_rd_vec(r, TYPE_NAME_MAX)) : PL_KEY_NONE;
+    const uint8_t flag = pl_rd_u8(r);
+    return flag == 0 ? PL_KEY_ED25519 : flag == 1 ? PL_KEY_AES256_GCM : PL_KEY_NONE;
+}
+
+static pl_err check_ranges(const struct pl_membership *m)
+{
+    uint32_t before = 0;
+    PL_REQUIRE(m->epochs > 0 && pl_membership_range(m, 1).first == 1, CEREMONY_STATE);
+    for (uint32_t epoch = 1; epoch <= m->epochs; epoch++) {
+        const struct pl_version_range range = pl_membership_range(m, epoch);
+        PL_REQUIRE(before < range.first && range.first <= range.last, CEREMONY_STATE);
+        PL_REQUIRE(range.first == range.last || pl_membership_derives(m, epoch), CEREMONY_STATE);
+        before = range.last;
+    }
+    PL_REQUIRE(before <= pl_threshold_last_version(m->type), CEREMONY_STATE);
+    return PL_OK;
+}
+
+static pl_err read_format_2(struct pl_membership *m, struct pl_rd *r)
+{
+    m->vacancies = pl_rd_u8(r);
+    m->vendors = pl_rd_u8(r);
+    const uint8_t reshared = pl_rd_u8(r);
+    m->reshared = reshared;
+    m->ranges = pl_rd_vec(r, UINT16_MAX);
+    m->epochs = (uint32_t)(m->ranges.n / PL_RANGE_BYTES);
+    PL_REQUIRE(!r->bad && reshared <= 1 && m->ranges.n % PL_RANGE_BYTES == 0, CEREMONY_STATE);
+    PL_REQUIRE(m->vacancies <= pl_threshold_vacancies_max(m->k, m->n) && m->vendors <= m->n,
+               CEREMONY_STATE);
+    return check_ranges(m);
+}
+
 static pl_err read_head(struct pl_membership *m, struct pl_rd *r)
 {
-    const uint8_t format = pl_rd_u8(r), encrypts = pl_rd_u8(r), imported = pl_rd_u8(r);
-    m->encrypts = encrypts;
+    m->format = pl_rd_u8(r);
+    m->type = read_type(r, m->format);
+    m->encrypts = !pl_type_has_shares(m->type);
+    const uint8_t imported = pl_rd_u8(r);
     m->imported = imported;
     m->k = pl_rd_u8(r);
     m->n = pl_rd_u8(r);
@@ -59,12 +106,10 @@ static pl_err read_head(struct pl_membership *m, struct pl_rd *r)
     pl_rd_copy(r, m->transcript, sizeof(m->transcript));
     m->ids = pl_rd_bytes(r, (size_t)32 * m->n);
     m->lines = pl_rd_vec(r, (size_t)PL_LINES_MAX * PL_LINE_BYTES);
-    PL_REQUIRE(!r->bad && format == FORMAT && encrypts <= 1 && imported <= 1, CEREMONY_STATE);
+    PL_REQUIRE(!r->bad && m->type != PL_KEY_NONE && imported <= 1, CEREMONY_STATE);
     PL_REQUIRE(m->lines.n % PL_LINE_BYTES == 0 && m->generation < PL_U53_MAX, CEREMONY_STATE);
-    PL_REQUIRE(pl_threshold_check(encrypts ? PL_KEY_AES256_GCM : PL_KEY_ED25519, m->k, m->n) ==
-                   PL_OK,
-               CEREMONY_STATE);
-    return PL_OK;
+    PL_REQUIRE(pl_threshold_check(m->type, m->k, m->n) == PL_OK, CEREMONY_STATE);
+    return m->format == 2 ? read_format_2(m, r) : PL_OK;
 }
 
 pl_err pl_membership_read(struct pl_membership *out, struct pl_span in)
@@ -76,16 +121,42 @@ pl_err pl_membership_read(struct pl_membership *out, struct pl_span in)
     const size_t each = sizeof(uint64_t) + pl_membership_public_bytes(&m);
     m.head = pl_span(in.p, in.n - pl_rd_left(&r));
     m.body = pl_rd_bytes(&r, pl_rd_left(&r));
-    m.versions = (uint32_t)(m.body.n / each);
-    PL_REQUIRE(m.body.n % each == 0, CEREMONY_STATE);
+    if (m.format == 1) {
+        m.epochs = (uint32_t)(m.body.n / each);
+        m.reshared = m.generation > m.epochs;
+    }
+    PL_REQUIRE(m.body.n == 0 || m.body.n == m.epochs * each, CEREMONY_STATE);
     *out = m;
     return PL_OK;
 }
 
-struct pl_public_version pl_membership_version(const struct pl_membership *m, uint32_t number)
+struct pl_public_version pl_membership_version(const struct pl_membership *m, uint32_t epoch)
 {
     const size_t n = pl_membership_public_bytes(m), each = sizeof(uint64_t) + n;
-    struct pl_rd r = pl_rd(pl_span_sub(m->body, (number - 1) * each, each));
+    struct pl_rd r = pl_rd(pl_span_sub(m->body, (epoch - 1) * each, each));
     const int64_t created_s = (int64_t)pl_rd_be64(&r);
     return (struct pl_public_version){created_s, pl_rd_bytes(&r, n)};
+}
+
+struct pl_version_range pl_membership_range(const struct pl_membership *m, uint32_t epoch)
+{
+    if (m->format == 1)
+        return (struct pl_version_range){epoch, epoch};
+    struct pl_rd r =
+        pl_rd(pl_span_sub(m->ranges, (size_t)(epoch - 1) * PL_RANGE_BYTES, PL_RANGE_BYTES));
+    const uint32_t first = pl_rd_be16(&r);
+    return (struct pl_version_range){first, pl_rd_be16(&r)};
+}
+
+uint32_t pl_membership_epoch_of(const struct pl_membership *m, uint32_t version)
+{
+    uint32_t epoch = m->epochs;
+    while (epoch > 1 && pl_membership_range(m, epoch).first > version)
+        epoch--;
+    return epoch;
+}
+
+bool pl_membership_derives(const struct pl_membership *m, uint32_t epoch)
+{
+    return pl_type_derives(m->type) && !(m->imported && epoch == 1);
 }

@@ -10,17 +10,23 @@ pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n)
     struct pl_subkey_layout layout;
     PL_REQUIRE(pl_type_has_threshold(type), THRESHOLD_TYPE);
     PL_REQUIRE(k <= PL_MEMBERS_MAX && n <= PL_MEMBERS_MAX, THRESHOLD_PARAMS);
-    return type == PL_KEY_ED25519 ? pl_threshold_check_size((unsigned)k, (unsigned)n)
-                                  : pl_subkey_layout(&layout, (unsigned)k, (unsigned)n);
+    return pl_type_has_shares(type) ? pl_threshold_check_size((unsigned)k, (unsigned)n)
+                                    : pl_subkey_layout(&layout, (unsigned)k, (unsigned)n);
 }
 
 uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n)
 {
-    const bool signs = type == PL_KEY_ED25519;
+    const bool signs = pl_type_has_shares(type);
     const unsigned most = signs ? PL_LIMIT_THRESHOLD_SIGNING_VERSIONS : PL_LIMIT_THRESHOLD_VERSIONS;
     /* A reshare's messages grow with this number, which is 16 for a key that is 2 of 4. */
     const unsigned weight = n * (signs ? n : pl_subkey_count(k, n));
     return weight > 16 ? most * 16 / weight : most;
+}
+
+unsigned pl_threshold_vacancies_max(unsigned k, unsigned n)
+{
+    const unsigned needed = (k > n - k ? k : n - k) + 1;
+    return n > needed ? n - needed : 0;
 }
 
 static pl_err check_distinct(const struct pl_api_terms *m, size_t i)
@@ -66,8 +72,37 @@ static pl_err read_participants(struct pl_terms *terms)
         PL_TRY(place(terms->member_at, &members, p->member, i));
         PL_TRY(place(terms->dealer_at, &terms->dealers, p->dealer, i));
     }
-    terms->n = pl_members_count(members);
-    PL_REQUIRE(members == pl_members_all(terms->n), CEREMONY_TERMS);
+    terms->present = pl_members_count(members);
+    terms->n = terms->present + (unsigned)m->vacancies.n;
+    PL_REQUIRE(members == pl_members_all(terms->present), CEREMONY_TERMS);
+    return PL_OK;
+}
+
+static pl_err check_vacancies(const struct pl_terms *terms)
+{
+    const struct pl_api_terms *m = &terms->m;
+    PL_REQUIRE(!m->has_vacancies || pl_terms_are_new(terms), CEREMONY_TERMS);
+    PL_REQUIRE(m->vacancies.n <= pl_threshold_vacancies_max(terms->k, terms->n), THRESHOLD_FEW);
+    for (size_t i = 0; i < m->vacancies.n; i++) {
+        for (size_t other = 0; other < i; other++)
+            PL_REQUIRE(!pl_span_eq(m->vacancies.v[i], m->vacancies.v[other]), CEREMONY_TERMS);
+        for (size_t p = 0; p < m->participants.n; p++)
+            PL_REQUIRE(!pl_span_eq(m->vacancies.v[i], PL_ARR(m->participants.v[p].vault_id)),
+                       CEREMONY_TERMS);
+    }
+    return PL_OK;
+}
+
+static pl_err check_versions(const struct pl_terms *terms)
+{
+    const struct pl_api_terms *m = &terms->m;
+    const bool rotates = m->kind == PL_API_CEREMONY_ROTATE;
+    PL_REQUIRE(m->has_latest == (!pl_terms_are_new(terms) && pl_terms_format(terms) == 2),
+               CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_first || (rotates && m->has_latest && m->first > m->latest), CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_dates || (!rotates && m->dates.n == m->latest * sizeof(uint32_t)),
+               CEREMONY_TERMS);
+    PL_REQUIRE(!m->has_vendors || (!rotates && m->vendors <= terms->present), CEREMONY_TERMS);
     return PL_OK;
 }
 
@@ -79,7 +114,7 @@ static pl_err check_kind(const struct pl_terms *terms)
     PL_REQUIRE(m->has_policy == (m->kind != PL_API_CEREMONY_ROTATE), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_absent || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
     PL_REQUIRE(m->has_sharing == (m->kind == PL_API_CEREMONY_IMPORT), CEREMONY_TERMS);
-    PL_REQUIRE(!m->has_sharing || terms->type == PL_KEY_ED25519, THRESHOLD_TYPE);
+    PL_REQUIRE(!m->has_sharing || pl_type_has_shares(terms->type), THRESHOLD_TYPE);
     PL_REQUIRE(is_new ? m->votes == 0 && m->min_version == 1 : m->votes >= 2, CEREMONY_TERMS);
     PL_REQUIRE(m->votes <= pl_members_count(terms->dealers), RESHARE_QUORUM);
     return PL_OK;
@@ -94,6 +129,8 @@ pl_err pl_terms_read(struct pl_terms *out, struct pl_crypto *c, struct pl_api_in
     PL_TRY(pl_threshold_check(out->type, out->m.threshold, out->n));
     out->k = (unsigned)out->m.threshold;
     PL_TRY(check_kind(out));
+    PL_TRY(check_vacancies(out));
+    PL_TRY(check_versions(out));
     return pl_sha256_one(c, out->sha256, out->text);
 }
 

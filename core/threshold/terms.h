@@ -13,10 +13,27 @@ static inline bool pl_type_has_threshold(enum pl_key_type type)
 {
     return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
 }
+/* Whether a threshold key of this type is a Shamir sharing. The others have replicated subkeys. */
+static inline bool pl_type_has_shares(enum pl_key_type type)
+{
+    return type == PL_KEY_ED25519 || type == PL_KEY_X25519;
+}
+/* Whether it can have derived versions. Only these types fit a membership of format 1. */
+static inline bool pl_type_derives(enum pl_key_type type)
+{
+    return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
+}
 /* THRESHOLD_TYPE, THRESHOLD_PARAMS, SUBKEY_PARAMS. */
 PL_CHECKED pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n);
-/* Few enough that one request holds the dealings for all of them. The sizes must be valid. */
+/* The limit on epochs, so that one request holds the dealings for all. The sizes must be valid. */
 uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n);
+/* The highest number that a version may have. Released clients refuse a blob above 256. */
+static inline uint32_t pl_threshold_last_version(enum pl_key_type type)
+{
+    return type == PL_KEY_AES256_GCM ? PL_LIMIT_THRESHOLD_VERSIONS : 1024;
+}
+/* How many members a new key may lack. The others suffice to wrap, and to reshare without force. */
+unsigned pl_threshold_vacancies_max(unsigned k, unsigned n);
 
 struct pl_terms {
     struct pl_api_terms m;
@@ -24,6 +41,7 @@ struct pl_terms {
     uint8_t sha256[32];
     enum pl_key_type type;
     unsigned k, n;
+    unsigned present; /* the members that take part; the remaining numbers are vacancies */
     pl_member_set dealers;
     /* The position among the participants of each member, and of each dealer. */
     uint8_t member_at[PL_MEMBERS_MAX], dealer_at[PL_MEMBERS_MAX];
@@ -38,6 +56,14 @@ static inline bool pl_terms_are_new(const struct pl_terms *terms)
 {
     return terms->m.kind == PL_API_CEREMONY_GENERATE || terms->m.kind == PL_API_CEREMONY_IMPORT;
 }
+/* The format of the membership that results. Released programs read only format 1. */
+static inline unsigned pl_terms_format(const struct pl_terms *terms)
+{
+    const struct pl_api_terms *m = &terms->m;
+    return m->has_latest || m->has_vacancies || m->has_vendors || !pl_type_derives(terms->type) ? 2
+                                                                                                : 1;
+}
+/* The number is at most terms->present. */
 static inline const struct pl_api_participant *pl_terms_member(const struct pl_terms *terms,
                                                                unsigned number)
 {
@@ -57,7 +83,7 @@ struct pl_offer_parts {
 };
 static inline bool pl_terms_use_dkg(const struct pl_terms *terms)
 {
-    return terms->type == PL_KEY_ED25519 && terms->m.kind != PL_API_CEREMONY_IMPORT;
+    return pl_type_has_shares(terms->type) && terms->m.kind != PL_API_CEREMONY_IMPORT;
 }
 /* Does not verify the signature. CEREMONY_SIGNATURE. */
 PL_CHECKED pl_err pl_offer_read(struct pl_offer_parts *out, const struct pl_terms *terms,

@@ -280,7 +280,7 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
     size_t n = 0;
     PL_REQUIRE(items, NO_MEMORY);
     for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
-         n < typed->versions && pl_version_next(&in, &v); n++) {
+         n < typed->versions && pl_version_next(&in, &v) && v.number != MEMBER_STATE; n++) {
         items[n] = (struct pl_api_key_version){.created = v.created_s,
                                                .has_public_key = public_key_of(r, &v).n > 0,
                                                .public_key = public_key_of(r, &v),

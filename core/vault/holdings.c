@@ -37,7 +37,8 @@ static bool backups_take(const struct record *r)
 
 bool pl_change_outdates_backups(const struct change *ch, const struct record *old)
 {
-    return !old || !backups_take(old) || (ch->kind == PL_ENTRY_ROTATE && ch->use.version) ||
+    return !old || !backups_take(old) ||
+           (ch->kind == PL_ENTRY_ROTATE && ch->use.version && !old->birth.typed.threshold) ||
            (ch->kind == PL_ENTRY_CEREMONY && ch->step == PL_API_STEP_COMMIT && ch->sealed.n);
 }
 
@@ -107,6 +108,16 @@ static pl_err describe(struct pl_api_holding *out, const struct pl_turn *t,
     return pl_holding_digest(env->crypto, out->digest, env->self->vault_id, r->handle);
 }
 
+static void describe_epochs(struct pl_api_holding *out, const struct record *r)
+{
+    struct member m;
+    if (!out->key.n || !out->key.v->has_member || pl_member_read(&m, r) != PL_OK)
+        return;
+    out->has_epoch = out->has_epochs = true;
+    out->epoch = pl_membership_range(&m.of, m.of.epochs).first;
+    out->epochs = m.of.epochs;
+}
+
 pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env,
                          const struct pl_api_key_item *items)
 {
@@ -126,6 +137,7 @@ pl_err pl_holdings_write(struct pl_wr *out, const struct pl_turn *t, const struc
             PL_TRY(describe(copy, t, env, t->look[i]));
             copy->key.v = &items[listed];
             copy->key.n = has_item;
+            describe_epochs(copy, t->look[i]);
         } else if (has_item) {
             ended[m.ended.n++] = items[listed];
         }

@@ -127,6 +127,8 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     PL_TRY(match(out, method, word));
     out->copies = out->op == PL_OP_DESCRIBE && take(&query, "?copies");
     out->provenance = out->op == PL_OP_DESCRIBE && take(&query, "?provenance");
+    if (out->ceremony && out->op == PL_OP_DESCRIBE)
+        (void)take(&query, "?epochs"); /* a client tells older vaults by their refusal */
     PL_REQUIRE(query.n == 0 || out->op == PL_OP_LIST || out->op == PL_OP_AUDIT, PATH_QUERY);
     return read_query(out, query);
 }

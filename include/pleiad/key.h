@@ -322,6 +322,9 @@ struct pl_hsm_options {
     struct pl_bytes iv;
     /* pl_hsm_approval_request(): as for pl_approval_set_claims() in pleiad/approval.h. */
     const char *reason, *file_name;
+    /* rotate: generate material that is independent of the earlier versions. For a threshold key
+     * this needs every member, and no earlier backup has the result. Replicas cannot do it. */
+    bool fresh;
 };
 #define PL_HSM_OPTIONS(...)                                                                        \
     ((struct pl_hsm_options){.size = sizeof(struct pl_hsm_options), __VA_ARGS__})

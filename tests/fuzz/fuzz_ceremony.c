@@ -203,7 +203,7 @@ static void check_membership(struct pl_span bytes)
         return;
     pl_membership_write_head(&head, &m);
     FUZZ_CHECK(pl_span_eq(pl_wr_span(&head), m.head) && m.k >= 2 && m.k <= m.n);
-    for (uint32_t number = 1; number <= m.versions; number++)
+    for (uint32_t number = 1; m.body.n && number <= m.epochs; number++)
         FUZZ_CHECK(pl_membership_version(&m, number).pub.n == pl_membership_public_bytes(&m));
 }
 

@@ -61,7 +61,8 @@ static pl_err plan_rotation(struct tool_each *e, struct tool_each_key *key, stru
 static struct pl_hsm_options rotation_options(const struct tool_changing *k)
 {
     return PL_HSM_OPTIONS(.min_version = (uint32_t)tool_number(k->each->t, "min-version", 0),
-                          .approval = k->approvals.file, .approvals = k->approvals.n);
+                          .fresh = tool_flag(k->each->t, "fresh"), .approval = k->approvals.file,
+                          .approvals = k->approvals.n);
 }
 
 static pl_err request_rotation(struct pl_hsm_result **out, const struct tool_changing *k)
@@ -82,7 +83,7 @@ static pl_err rotate(const struct tool_changing *k)
     bool *new_shares = k->arg;
     PL_TRY(pl_hsm_key_open(&key, k->each->use.hsm, k->path));
     PL_TRY(pl_hsm_run(key, &call, &result));
-    *new_shares |= pl_hsm_key_threshold(key) && !options.min_version;
+    *new_shares = *new_shares || (!options.min_version && tool_has_fresh_epoch(key));
     return PL_OK;
 }
 

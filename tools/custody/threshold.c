@@ -51,7 +51,10 @@ static void print_outcome(struct tool *t, const struct pl_threshold_outcome *o, 
     if (o->resumed)
         tool_note(t, "an interrupted reshare was completed");
     if (encrypts && !o->changed && !o->resumed)
-        tool_note(t, "subkeys cannot be refreshed; `pleiad key rotate` generates new ones");
+        tool_note(t, "subkeys cannot be refreshed; `pleiad key rotate --fresh` generates new ones");
+    if (!tool_text(t, "replace") && !o->resumed)
+        tool_note(t, "this does not shut out whoever once broke into a member; for that, replace "
+                     "the member by a new vault, rotate, and retire the old versions");
     tool_threshold_warn(t, o);
     if (o->changed && !encrypts && pl_team_is_folder(tool_home_name(t)))
         tool_note(t, "earlier backups have only the old shares; take a new one, and erase those");

@@ -40,6 +40,7 @@ static struct pl_hsm_options options_of(const struct tool *t, const struct tool_
     const struct pl_span context = pl_span_str(tool_use_option(t, "context"));
     return PL_HSM_OPTIONS(.version = version_option(t, "key-version"),
                           .min_version = version_option(t, "min-version"),
+                          .fresh = tool_use_option(t, "fresh") != NULL,
                           .digest = tool_use_option(t, "digest") != NULL,
                           .scheme = scheme && (has_schemes || strcmp(scheme, "ecdsa") != 0) ? scheme
                                                                                             : NULL,

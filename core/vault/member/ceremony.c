@@ -6,9 +6,9 @@
 
 const struct scheme *pl_ceremony_scheme(const struct pl_terms *terms)
 {
-    return terms->type != PL_KEY_ED25519 ? &pl_scheme_subkeys
-           : pl_terms_use_dkg(terms)     ? &pl_scheme_shares
-                                         : &pl_scheme_imported;
+    return !pl_type_has_shares(terms->type) ? &pl_scheme_subkeys
+           : pl_terms_use_dkg(terms)        ? &pl_scheme_shares
+                                            : &pl_scheme_imported;
 }
 
 struct pl_span pl_ceremony_terms(const struct pl_turn *t) { return t->ceremony->terms.text; }
@@ -236,6 +236,7 @@ static pl_err deal(struct pl_turn *t, const struct pl_env *env)
     if (pl_terms_are_new(&c->terms))
         return PL_OK;
     PL_TRY(pl_ceremony_may_deal(c));
+    PL_TRY(pl_ceremony_check_latest(t));
     PL_TRY(pl_ceremony_check_policy(t, env)); /* a later one may not accept the new members */
     memcpy(next.dealt, c->id, sizeof(c->id));
     next.signers[SIGNERS_DEALT] = c->signers;

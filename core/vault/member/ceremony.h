@@ -62,9 +62,20 @@ PL_CHECKED pl_err pl_signers_key(struct pl_pub *out, const struct ceremony *c, s
 PL_CHECKED pl_err pl_ceremony_open(struct pl_turn *t, const struct pl_env *env);
 /* The key's policy is the one that the terms name, if they name one. CEREMONY_POLICY. */
 PL_CHECKED pl_err pl_ceremony_check_policy(const struct pl_turn *t, const struct pl_env *env);
-/* Whether the terms fit the membership that they replace, which has so many versions. */
-PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old,
-                                   uint32_t versions);
+/* Whether the terms fit the membership that they replace. */
+PL_CHECKED pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old);
+/* A dealer's newest version is the one that the terms assume. CEREMONY_STATE. */
+PL_CHECKED pl_err pl_ceremony_check_latest(const struct pl_turn *t);
+/* That version, and the one that a rotation adds. */
+static inline uint32_t pl_terms_latest(const struct pl_terms *terms,
+                                       const struct pl_membership *old)
+{
+    return terms->m.has_latest ? (uint32_t)terms->m.latest : old->epochs;
+}
+static inline uint32_t pl_terms_next(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    return terms->m.has_first ? (uint32_t)terms->m.first : pl_terms_latest(terms, old) + 1;
+}
 /* A dealer's state is the one that the terms replace. CEREMONY_STATE, RESHARE_UNFINISHED. */
 PL_CHECKED pl_err pl_ceremony_may_deal(const struct ceremony *c);
 void pl_line_of(uint8_t out[static PL_LINE_BYTES], const struct pl_api_participant *member);
@@ -77,7 +88,7 @@ PL_CHECKED pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env
 
 /* ---- shares.c, subkeys.c: what differs between signing and encryption keys ------------------- */
 
-/* What a member takes from the dealings. Both are appended to, for versions in ascending order. */
+/* What a member takes from the dealings. Both are appended to, for epochs in ascending order. */
 struct received {
     struct pl_wr body;    /* of the next membership */
     struct pl_wr secrets; /* in the arena */

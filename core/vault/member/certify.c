@@ -5,10 +5,10 @@
 
 /* Vaults that are no members of this key must not replace it with another of their making. */
 static pl_err check_descends(const struct ceremony *c, const struct pl_membership *known,
-                             uint64_t generation, uint32_t versions)
+                             uint64_t generation, uint32_t epochs)
 {
     PL_REQUIRE(memcmp(c->old.origin, known->origin, sizeof(known->origin)) == 0 &&
-                   c->old.generation >= generation && c->old.versions >= versions,
+                   c->old.generation >= generation && c->old.epochs >= epochs,
                CEREMONY_STATE);
     PL_REQUIRE(pl_members_count(c->terms.dealers) >= known->k || c->old.generation == generation,
                RESHARE_QUORUM);
@@ -28,13 +28,13 @@ static pl_err check_against_own(const struct pl_turn *t)
         PL_REQUIRE(c->old.generation != c->member.of.generation ||
                        memcmp(c->terms.m.previous, c->member.digest, sizeof(c->member.digest)) == 0,
                    CEREMONY_STATE);
-        return check_descends(c, &c->member.of, c->member.of.generation, r->birth.typed.versions);
+        return check_descends(c, &c->member.of, c->member.of.generation, c->member.of.epochs);
     }
     if (pl_version_find(&v, pl_span(r->sealed, r->sealed_n), PENDING) != PL_OK)
         return PL_OK;
     PL_TRY(
         pl_membership_read(&pending, pl_span_sub(v.pub, sizeof(c->id), v.pub.n - sizeof(c->id))));
-    return check_descends(c, &pending, pending.generation - 1, pending.versions);
+    return check_descends(c, &pending, pending.generation - 1, pending.epochs);
 }
 
 /* Every dealer has compared terms.previous with its own state. */
@@ -45,7 +45,8 @@ static pl_err read_old(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_sha256_one(env->crypto, digest, c->m.membership));
     PL_REQUIRE(memcmp(digest, c->terms.m.previous, sizeof(digest)) == 0, CEREMONY_STATE);
     PL_TRY(pl_membership_read(&c->old, c->m.membership));
-    PL_TRY(pl_ceremony_fits(&c->terms, &c->old, c->old.versions));
+    PL_REQUIRE(c->old.body.n > 0, CEREMONY_STATE);
+    PL_TRY(pl_ceremony_fits(&c->terms, &c->old));
     return check_against_own(t);
 }
 
@@ -82,23 +83,50 @@ static pl_err merge_lines(struct pl_wr *lines, const struct ceremony *c)
     return PL_OK;
 }
 
+static pl_err write_ranges(struct pl_wr *out, const struct ceremony *c)
+{
+    const uint16_t next = (uint16_t)pl_terms_next(&c->terms, &c->old);
+    for (uint32_t epoch = 1; epoch <= c->old.epochs; epoch++) {
+        const struct pl_version_range range = pl_membership_range(&c->old, epoch);
+        pl_wr_be16(out, (uint16_t)range.first);
+        pl_wr_be16(out, (uint16_t)(epoch < c->old.epochs ? range.last
+                                                         : pl_terms_latest(&c->terms, &c->old)));
+    }
+    if (c->terms.m.kind != PL_API_CEREMONY_RESHARE) {
+        pl_wr_be16(out, next);
+        pl_wr_be16(out, next);
+    }
+    return pl_wr_end(out);
+}
+
 static pl_err write_head(struct pl_wr *out, const struct ceremony *c,
                          const uint8_t transcript[static 32])
 {
     struct pl_wr lines PL_CLEANUP(pl_wr_free) = pl_wr_heap((size_t)PL_LINES_MAX * PL_LINE_BYTES);
+    struct pl_wr ranges PL_CLEANUP(pl_wr_free) = pl_wr_heap(UINT16_MAX);
+    const struct pl_api_terms *m = &c->terms.m;
     uint8_t ids[PL_MEMBERS_MAX][HOLDER_BYTES];
-    struct pl_membership next = {.encrypts = c->terms.type != PL_KEY_ED25519,
+    struct pl_membership next = {.format = pl_terms_format(&c->terms),
+                                 .type = c->terms.type,
+                                 .encrypts = !pl_type_has_shares(c->terms.type),
+                                 .reshared = m->kind == PL_API_CEREMONY_RESHARE,
+                                 .vacancies = (unsigned)m->vacancies.n,
+                                 .vendors = m->has_vendors ? (unsigned)m->vendors : c->old.vendors,
                                  .imported =
                                      c->old.imported || c->terms.m.kind == PL_API_CEREMONY_IMPORT,
                                  .k = c->terms.k,
                                  .n = c->terms.n,
                                  .generation = c->old.generation + 1,
                                  .ids = pl_span(ids, (size_t)c->terms.n * HOLDER_BYTES)};
-    for (unsigned i = 1; i <= c->terms.n; i++)
+    for (unsigned i = 1; i <= c->terms.present; i++)
         memcpy(ids[i - 1], pl_terms_member(&c->terms, i)->vault_id, HOLDER_BYTES);
+    for (size_t i = 0; i < m->vacancies.n; i++)
+        memcpy(ids[c->terms.present + i], m->vacancies.v[i].p, HOLDER_BYTES);
     memcpy(next.origin, pl_terms_are_new(&c->terms) ? c->id : c->old.origin, sizeof(next.origin));
     memcpy(next.transcript, transcript, sizeof(next.transcript));
     PL_TRY(next.encrypts ? merge_lines(&lines, c) : PL_OK);
+    PL_TRY(write_ranges(&ranges, c));
+    next.ranges = pl_wr_span(&ranges);
     next.lines = pl_wr_span(&lines);
     pl_membership_write_head(out, &next);
     return PL_OK;
@@ -116,8 +144,8 @@ pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(pl_terms_are_new(&c->terms) ? PL_OK : read_old(t, env));
     PL_TRY(verify_dealings(transcript, t, env));
     const size_t each =
-        c->terms.type == PL_KEY_ED25519 ? 1 : pl_subkey_count(c->terms.k, c->terms.n);
-    const size_t room = ((size_t)c->old.versions + 1) * each * SUBKEY_SEED_BYTES;
+        pl_type_has_shares(c->terms.type) ? 1 : pl_subkey_count(c->terms.k, c->terms.n);
+    const size_t room = ((size_t)c->old.epochs + 1) * each * SUBKEY_SEED_BYTES;
     uint8_t *secrets = pl_arena_take(env->secrets, room);
     PL_REQUIRE(secrets, NO_MEMORY);
     got.secrets = pl_wr_fixed(secrets, room);

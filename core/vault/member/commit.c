@@ -7,7 +7,7 @@
 static pl_err verify_certificates(struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
-    for (unsigned i = 1; i <= c->terms.n; i++) {
+    for (unsigned i = 1; i <= c->terms.present; i++) {
         const size_t at = c->terms.member_at[i - 1];
         PL_TRY(pl_contribution_verify(t, env, PL_API_STEP_CERTIFY, at, c->m.certificates.v[at]));
     }
@@ -45,6 +45,7 @@ pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env)
     PL_TRY(verify_certificates(t, env));
     if (has_committed(c))
         return PL_OK;
+    PL_TRY(pl_ceremony_check_latest(t));
     PL_TRY(pl_api_write_ceremony(&proof, &c->m));
     next.voted = true;
     /* Subkeys stay as they are, so only a member that leaves stops using them. */
@@ -80,6 +81,37 @@ static pl_err read_pending(struct pl_membership *out, struct pl_span *out_secret
     return pl_member_open(out_secrets, env, t->record, &v);
 }
 
+/* The relay's dates are only shown, and are kept between the epoch's and the ceremony's. */
+static int64_t date_of(const struct pl_api_terms *m, uint32_t number, int64_t epoch_s)
+{
+    struct pl_rd dates = pl_rd(m->dates);
+    pl_rd_bytes(&dates, (number - 1) * sizeof(uint32_t));
+    const int64_t date_s = pl_rd_be32(&dates);
+    return date_s < epoch_s ? epoch_s : date_s > m->date ? m->date : date_s;
+}
+
+/* Appends the versions of one epoch, newest first. An empty secret stands for the present one. */
+static pl_err install_epoch(struct pl_turn *t, const struct pl_env *env,
+                            const struct pl_membership *m, uint32_t epoch, struct pl_span secret)
+{
+    const struct ceremony *c = t->ceremony;
+    const struct pl_version_range range = pl_membership_range(m, epoch);
+    const struct pl_public_version shared = pl_membership_version(m, epoch);
+    struct key_version v = {.pub = shared.pub};
+    for (v.number = range.last; v.number > range.first; v.number--) {
+        v.created_s = date_of(&c->terms.m, v.number, shared.created_s);
+        if (c->self->dealer)
+            pl_member_keep_version(t, v.number);
+        else
+            PL_TRY(pl_member_seal_derived(t, env, m, v));
+    }
+    v.created_s = shared.created_s;
+    if (secret.n)
+        return pl_seal_version(t, env, &v, secret);
+    pl_member_keep_version(t, v.number);
+    return PL_OK;
+}
+
 static pl_err install(struct member *next, struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
@@ -87,21 +119,20 @@ static pl_err install(struct member *next, struct pl_turn *t, const struct pl_en
     PL_TRY(read_pending(&next->of, &secrets, t, env));
     const struct pl_membership *m = &next->of;
     const size_t each = (size_t)SUBKEY_SEED_BYTES * (m->encrypts ? pl_subkeys_held(m->k, m->n) : 1);
-    const uint32_t kept = m->versions - (uint32_t)(secrets.n / each);
-    for (uint32_t number = m->versions; number > kept; number--) {
-        const struct pl_public_version shared = pl_membership_version(m, number);
-        const struct key_version v = {
-            .number = number, .created_s = shared.created_s, .pub = shared.pub};
-        PL_TRY(pl_seal_version(t, env, &v, pl_span_sub(secrets, (number - kept - 1) * each, each)));
-    }
-    for (uint32_t number = kept; number > 0; number--)
-        pl_member_keep_version(t, number);
+    const uint32_t kept = m->epochs - (uint32_t)(secrets.n / each);
+    for (uint32_t epoch = m->epochs; epoch > 0; epoch--)
+        PL_TRY(install_epoch(t, env, m, epoch,
+                             epoch > kept ? pl_span_sub(secrets, (epoch - kept - 1) * each, each)
+                                          : PL_LIT("")));
     next->number = (unsigned)c->self->member;
     next->joined =
         c->terms.m.kind == PL_API_CEREMONY_RESHARE && (c->member.joined || !has_dealt(c));
-    t->change.use.version = m->versions;
+    t->change.use.version = pl_membership_range(m, m->epochs).last;
     if (!c->self->dealer)
         t->change.min_version = (uint32_t)c->terms.m.min_version;
+    /* A dealer that did not vote may have added versions since, which nobody could use. */
+    if (t->change.min_version > t->change.use.version)
+        t->change.min_version = t->change.use.version;
     return PL_OK;
 }
 

@@ -29,6 +29,16 @@ static void code_member(struct coder *k, struct member *m)
         pl_code_vec(k, &m->signers[i], UINT16_MAX);
 }
 
+/* In format 1, an epoch's first version has the epoch's number. */
+static uint32_t count_epochs(const struct record *r)
+{
+    struct key_version v;
+    for (struct pl_rd in = pl_rd(versions_of(r)); pl_version_next(&in, &v);)
+        if (!pl_version_is_derived(&v))
+            return v.number;
+    return 0;
+}
+
 pl_err pl_member_read(struct member *out, const struct record *r)
 {
     struct key_version v;
@@ -40,6 +50,8 @@ pl_err pl_member_read(struct member *out, const struct record *r)
     PL_REQUIRE(pl_rd_end(&k.r) == PL_OK, ENTRY_BODY);
     PL_TRY(out->number ? pl_membership_read(&out->of, out->of.head) : PL_OK);
     PL_REQUIRE(out->number <= out->of.n, ENTRY_BODY);
+    if (out->of.format == 1)
+        out->of.epochs = count_epochs(r);
     return PL_OK;
 }
 
@@ -103,8 +115,7 @@ pl_err pl_member_open(struct pl_span *out, const struct pl_env *env, const struc
 pl_err pl_member_allows(const struct pl_turn *t)
 {
     struct member m;
-    PL_REQUIRE(t->call.op != PL_OP_HAND_OVER && (t->call.op != PL_OP_ROTATE || t->version),
-               KEY_THRESHOLD);
+    PL_REQUIRE(t->call.op != PL_OP_HAND_OVER, KEY_THRESHOLD);
     if (t->call.op != PL_OP_ACTIVATE)
         return PL_OK;
     PL_TRY(pl_member_read(&m, t->record));
@@ -118,7 +129,7 @@ static struct pl_spans list_ids(struct pl_span ids[static PL_MEMBERS_MAX], const
 {
     for (unsigned i = 1; i <= m->of.n; i++)
         ids[i - 1] = pl_span(pl_membership_id(&m->of, i), HOLDER_BYTES);
-    return (struct pl_spans){ids, m->of.n};
+    return (struct pl_spans){ids, pl_membership_present(&m->of)};
 }
 
 /* A statement and a description have these members in common. */
@@ -141,6 +152,8 @@ pl_err pl_member_state(struct pl_api_key_statement *m, struct pl_span ids[static
     struct member member;
     PL_TRY(pl_member_read(&member, r));
     SHOW_MEMBER(m, ids, member);
+    m->has_vacancies = member.of.vacancies > 0;
+    m->vacancies = member.of.vacancies;
     m->origin = member.of.imported && m->version == 1 ? PL_API_ORIGIN_IMPORTED
                 : member.joined                       ? PL_API_ORIGIN_HANDED_OVER
                                                       : PL_API_ORIGIN_GENERATED;
@@ -177,8 +190,8 @@ pl_err pl_member_show(struct pl_wr *body, const struct record *r)
     struct key_version v;
     PL_TRY(pl_member_read(&m, r));
     pl_wr_bytes(&whole, m.of.head);
-    for (uint32_t number = 1; m.number && number <= r->birth.typed.versions; number++) {
-        PL_TRY(pl_version_find(&v, versions_of(r), number));
+    for (uint32_t epoch = 1; epoch <= m.of.epochs; epoch++) {
+        PL_TRY(pl_member_epoch(&v, r, &m, epoch));
         pl_wr_be64(&whole, (uint64_t)v.created_s);
         pl_wr_bytes(&whole, v.pub);
     }

@@ -8,14 +8,16 @@
 
 /* ---- member.c: the record of a threshold key ---------------------------------------------------
  *
- * Its versions (vault/versions.h) have the membership's public bytes. Their secret is this member's
- * share, or the 32-byte seed of each of its subkeys. Version MEMBER_STATE follows, with
+ * The first version of each epoch (vault/versions.h) has the membership's public bytes. Its secret
+ * is this member's share, or the 32-byte seed of each of its subkeys. A derived version has no
+ * secret, its number as its seed, and any public key as its public bytes. Version MEMBER_STATE
+ * follows, with
  *
  *     u8 number, flag voted, flag retired, 32 digest, 32 dealt, vec head, vec promised, vec proof
  *
  * as its public bytes. Between certifying and committing, version PENDING ends the list. Its public
  * bytes are a ceremony's id and the next membership, and its secret has those of that membership's
- * last versions, as far as they differ from the present ones. */
+ * last epochs, as far as they differ from the present ones. */
 enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = 32 };
 #define PENDING UINT32_MAX
 
@@ -66,6 +68,28 @@ PL_CHECKED pl_err pl_member_list(struct pl_api_key_item *item, const struct reco
 /* Appends a ceremony_state. */
 PL_CHECKED pl_err pl_member_show(struct pl_wr *body, const struct record *r);
 
+/* ---- epochs.c: derived versions ------------------------------------------------------------- */
+
+static inline bool pl_version_is_derived(const struct key_version *v)
+{
+    return !pl_span_zero(pl_span(v->seed, VERSION_SEED_BYTES));
+}
+/* The record's entry for the first version of an epoch. */
+PL_CHECKED pl_err pl_member_epoch(struct key_version *out, const struct record *r,
+                                  const struct member *m, uint32_t epoch);
+/* Appends a derived version to t->sealed. `v` has its number and time, and the public bytes of its
+ * epoch. */
+PL_CHECKED pl_err pl_member_seal_derived(struct pl_turn *t, const struct pl_env *env,
+                                         const struct pl_membership *m, struct key_version v);
+/* A rotation without a ceremony: derives the next version. KEY_THRESHOLD if the newest epoch has no
+ * derived versions, RESHARE_UNFINISHED after a vote, ROTATE_VERSION, THRESHOLD_VERSIONS. */
+PL_CHECKED pl_err pl_member_advance(struct pl_turn *t, const struct pl_env *env);
+/* Sets u->held and u->pub to this version as the epoch gives it. They borrow the record and
+ * u->secret, which has MEMBER_SECRET_ROOM bytes. */
+enum { MEMBER_SECRET_ROOM = PL_SUBKEYS_MAX * SUBKEY_SEED_BYTES };
+PL_CHECKED pl_err pl_member_load(struct use_run *u, const struct member *m, uint32_t epoch,
+                                 uint32_t version);
+
 /* ---- ceremony.c ----------------------------------------------------------------------------- */
 
 /* Reads a request into t->ceremony, and sets what is asked and what statements must cover. */
@@ -89,6 +113,8 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t);
 /* ---- uses.c --------------------------------------------------------------------------------- */
 
 extern const struct use_kind pl_use_sign_share, pl_use_wrap_parts, pl_use_unwrap_parts;
+/* pl_member_load() for the epoch to which the version belongs. */
+PL_CHECKED pl_err pl_member_open_version(struct use_run *u, uint32_t version);
 /* After the items' versions are chosen. */
 PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env);
 

@@ -39,10 +39,25 @@ static pl_err check_build(const struct pl_turn *t, const struct pl_env *env,
     return PL_OK;
 }
 
+static pl_err own_vendor(const char **out, const struct pl_env *env, struct pl_span evidence)
+{
+    struct pl_api_in in = {.body = evidence, .scratch = env->secrets};
+    struct pl_api_import_offer offer;
+    struct pl_claims claims;
+    PL_TRY(pl_api_read_import_offer(&offer, &in));
+    PL_REQUIRE(env->vault_claims, TRANSFER_TARGET);
+    PL_TRY(env->vault_claims(env->vault_claims_arg, &claims, offer.certificate));
+    PL_REQUIRE(claims.has_pleiad &&
+                   memcmp(claims.pleiad.vault_id, env->self->vault_id, HOLDER_BYTES) == 0,
+               TRANSFER_TARGET);
+    *out = pl_claims_vendor(&claims);
+    return PL_OK;
+}
+
 /* Sets out_key if participant i has a generation. A rotation stays with the vaults that have the
  * key, so without generations it needs only their identities. */
-static pl_err check_participant(uint8_t out_key[static PL_P256_PUB_BYTES], const struct pl_turn *t,
-                                const struct pl_env *env, size_t i)
+static pl_err check_participant(uint8_t out_key[static PL_P256_PUB_BYTES], const char **out_vendor,
+                                const struct pl_turn *t, const struct pl_env *env, size_t i)
 {
     const struct ceremony *c = t->ceremony;
     const struct pl_api_participant *p = &c->terms.m.participants.v[i];
@@ -52,26 +67,43 @@ static pl_err check_participant(uint8_t out_key[static PL_P256_PUB_BYTES], const
     PL_TRY(check_attestation_key(p, env, c->m.evidence.v[i]));
     if (p == c->self && own)
         memcpy(out_key, own->claim.key, PL_P256_PUB_BYTES);
+    if (p == c->self && p->member && c->terms.m.has_vendors)
+        return own_vendor(out_vendor, env, c->m.evidence.v[i]);
     if (p == c->self || (c->terms.m.kind == PL_API_CEREMONY_ROTATE && !own))
         return PL_OK;
     PL_TRY(pl_import_offer_read(&key, &claims, env, p->vault_id, c->m.evidence.v[i]));
+    *out_vendor = p->member ? pl_claims_vendor(&claims) : NULL;
     PL_TRY(check_build(t, env, p, &claims));
     memcpy(out_key, claims.pleiad.generation.key, PL_P256_PUB_BYTES);
     return pl_generation_check_target(env, t->roster, &claims, &key);
+}
+
+static size_t count_vendors(const char *const vendor[static PL_PARTICIPANTS_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < PL_PARTICIPANTS_MAX; i++) {
+        bool is_new = vendor[i] != NULL;
+        for (size_t other = 0; is_new && other < i; other++)
+            is_new = !vendor[other] || strcmp(vendor[i], vendor[other]) != 0;
+        count += is_new;
+    }
+    return count;
 }
 
 static pl_err check_participants(struct pl_turn *t, const struct pl_env *env)
 {
     struct ceremony *c = t->ceremony;
     const size_t n = c->terms.m.participants.n * PL_P256_PUB_BYTES;
+    const char *vendor[PL_PARTICIPANTS_MAX] = {0};
     uint8_t *keys = pl_arena_take(env->secrets, n);
     PL_REQUIRE(keys, NO_MEMORY);
     for (size_t i = 0; i < c->terms.m.participants.n; i++) {
         const size_t mark = pl_arena_mark(env->secrets);
-        const pl_err e = check_participant(keys + i * PL_P256_PUB_BYTES, t, env, i);
+        const pl_err e = check_participant(keys + i * PL_P256_PUB_BYTES, &vendor[i], t, env, i);
         pl_arena_release(env->secrets, mark);
         PL_TRY(pl_ceremony_blame(t, i, e));
     }
+    PL_REQUIRE(count_vendors(vendor) >= c->terms.m.vendors, CEREMONY_TERMS);
     c->member.signers[SIGNERS_OPENED] = pl_span(keys, pl_span_zero(pl_span(keys, n)) ? 0 : n);
     return pl_signers_choose(t, env);
 }
@@ -135,21 +167,42 @@ static pl_err check_numbers(const struct pl_terms *terms, const struct pl_member
     return PL_OK;
 }
 
-pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old,
-                        uint32_t versions)
+static pl_err check_epochs(const struct pl_terms *terms, const struct pl_membership *old)
+{
+    const bool rotates = terms->m.kind == PL_API_CEREMONY_ROTATE;
+    const uint32_t latest = pl_terms_latest(terms, old);
+    const struct pl_version_range newest = pl_membership_range(old, old->epochs);
+    PL_REQUIRE(pl_terms_format(terms) >= old->format, CEREMONY_TERMS);
+    PL_REQUIRE(latest >= newest.last && latest >= terms->m.min_version, CEREMONY_TERMS);
+    PL_REQUIRE(latest == newest.first || pl_membership_derives(old, old->epochs), CEREMONY_TERMS);
+    PL_REQUIRE(old->epochs + rotates <= pl_threshold_versions_max(terms->type, terms->k, terms->n),
+               THRESHOLD_VERSIONS);
+    PL_REQUIRE((rotates ? pl_terms_next(terms, old) : latest) <=
+                   pl_threshold_last_version(terms->type),
+               THRESHOLD_VERSIONS);
+    return PL_OK;
+}
+
+pl_err pl_ceremony_check_latest(const struct pl_turn *t)
+{
+    const struct ceremony *c = t->ceremony;
+    PL_REQUIRE(pl_terms_latest(&c->terms, &c->member.of) == t->record->birth.typed.versions,
+               CEREMONY_STATE);
+    return PL_OK;
+}
+
+pl_err pl_ceremony_fits(const struct pl_terms *terms, const struct pl_membership *old)
 {
     const struct pl_threshold_key sizes = {.k = old->k, .n = old->n};
     const bool rotates = terms->m.kind == PL_API_CEREMONY_ROTATE;
-    PL_REQUIRE(old->encrypts == (terms->type != PL_KEY_ED25519), CEREMONY_TERMS);
-    PL_REQUIRE(!(terms->dealers & ~pl_members_all(old->n)), CEREMONY_TERMS);
-    PL_REQUIRE(terms->m.min_version <= versions, CEREMONY_TERMS);
+    PL_REQUIRE(old->type == terms->type, CEREMONY_TERMS);
+    PL_REQUIRE(!(terms->dealers & ~pl_members_all(pl_membership_present(old))), CEREMONY_TERMS);
+    PL_REQUIRE(rotates || terms->m.has_vendors || !old->vendors, CEREMONY_TERMS);
     PL_REQUIRE(terms->m.votes == (terms->m.has_absent ? old->k : pl_reshare_quorum(&sizes)),
                RESHARE_QUORUM);
     PL_TRY(terms->m.has_absent ? check_absent(terms, old) : PL_OK);
     PL_TRY(old->encrypts || rotates ? check_numbers(terms, old) : PL_OK);
-    PL_REQUIRE(versions + rotates <= pl_threshold_versions_max(terms->type, terms->k, terms->n),
-               THRESHOLD_VERSIONS);
-    return PL_OK;
+    return check_epochs(terms, old);
 }
 
 pl_err pl_ceremony_may_deal(const struct ceremony *c)
@@ -191,7 +244,9 @@ static bool absent_are_given_up(const struct pl_turn *t)
     const struct pl_threshold_key sizes = {.k = t->ceremony->member.of.k,
                                            .n = t->ceremony->member.of.n};
     given_up &= pl_members_count(terms->dealers) < pl_reshare_quorum(&sizes);
-    for (size_t i = 0; given_up && i < terms->m.absent.n; i++) {
+    /* Vacancies are listed last, and have no share to give up. */
+    const size_t holders = terms->m.absent.n - t->ceremony->member.of.vacancies;
+    for (size_t i = 0; given_up && i < holders; i++) {
         const uint8_t *id = terms->m.absent.v[i].p;
         given_up = !pl_roster_vault(r, id);
         for (size_t v = 0; v < r->m.vaults.n; v++)
@@ -208,7 +263,7 @@ static bool is_beyond_one_member(const struct pl_turn *t)
     const struct pl_terms *terms = &t->ceremony->terms;
     const struct pl_membership *old = &t->ceremony->member.of;
     bool beyond = t->ceremony->forced || terms->k != old->k || terms->n != old->n ||
-                  pl_team_limits_creator(t, t->record->created);
+                  terms->m.vendors < old->vendors || pl_team_limits_creator(t, t->record->created);
     for (unsigned i = 1; !beyond && i <= old->n; i++)
         beyond = !stands_for(t, pl_terms_member(terms, i), i) &&
                  (old->encrypts || pl_roster_vault(t->roster, pl_membership_id(old, i)));
@@ -251,7 +306,8 @@ static pl_err check_as_dealer(struct pl_turn *t)
     struct ceremony *c = t->ceremony;
     const struct typed *typed = &t->record->birth.typed;
     PL_TRY(pl_ceremony_may_deal(c));
-    PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of, typed->versions));
+    PL_TRY(pl_ceremony_check_latest(t));
+    PL_TRY(pl_ceremony_fits(&c->terms, &c->member.of));
     PL_REQUIRE(c->terms.m.min_version == typed->min_version, CEREMONY_STATE);
     for (unsigned i = 1; i <= c->member.of.n; i++)
         if (c->terms.dealers & pl_member(i))

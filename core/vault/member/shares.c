@@ -1,5 +1,5 @@
-/* The shares of a signing key. A ceremony runs COCKTAIL-DKG once for a new version, and once for
- * each version that it reshares. A dealing is the concatenation of those runs' dealings. */
+/* The shares of a signing key. A ceremony runs COCKTAIL-DKG once for a new epoch, and once for
+ * each epoch that it reshares. A dealing is the concatenation of those runs' dealings. */
 #include "threshold/dkg.h"
 #include "vault/member/ceremony.h"
 
@@ -54,7 +54,8 @@ static pl_err start(struct run *r, const struct ceremony *c, uint32_t version)
 {
     uint8_t session[sizeof(c->id) + sizeof(version)];
     struct pl_wr w = pl_wr_fixed(session, sizeof(session));
-    struct pl_dkg_terms terms = {.session = PL_ARR(session), .k = c->terms.k, .n = c->terms.n};
+    struct pl_dkg_terms terms = {
+        .session = PL_ARR(session), .k = c->terms.k, .n = c->terms.present};
     pl_wr_bytes(&w, PL_ARR(c->id));
     pl_wr_be32(&w, version);
     for (size_t i = 0; i < c->terms.m.participants.n; i++) {
@@ -72,14 +73,14 @@ static pl_err start(struct run *r, const struct ceremony *c, uint32_t version)
     return pl_dkg_start(&r->dkg, &terms);
 }
 
-static pl_err load_version(struct run *r, const struct pl_turn *t, const struct pl_env *env,
-                           uint32_t number)
+static pl_err load_epoch(struct run *r, const struct pl_turn *t, const struct pl_env *env,
+                         uint32_t epoch)
 {
     const struct member *member = &t->ceremony->member;
     const size_t mark = pl_arena_mark(env->secrets);
     struct key_version v;
     struct pl_span secret;
-    PL_TRY(pl_version_find(&v, pl_span(t->record->sealed, t->record->sealed_n), number));
+    PL_TRY(pl_member_epoch(&v, t->record, member, epoch));
     pl_threshold_key_load(&r->old, member->of.n, v.pub);
     PL_TRY(pl_member_open(&secret, env, t->record, &v));
     PL_TRY(pl_share_load(&r->share, member, secret));
@@ -90,11 +91,11 @@ static pl_err load_version(struct run *r, const struct pl_turn *t, const struct 
 static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
-    const uint32_t runs = reshares(c) ? t->record->birth.typed.versions : 1;
+    const uint32_t runs = reshares(c) ? c->member.of.epochs : 1;
     struct run *r = NULL;
     PL_TRY(new_run(&r, c, env));
     for (uint32_t i = 1; i <= runs; i++) {
-        PL_TRY(reshares(c) ? load_version(r, t, env, i) : PL_OK);
+        PL_TRY(reshares(c) ? load_epoch(r, t, env, i) : PL_OK);
         PL_TRY(start(r, c, i));
         PL_TRY(pl_dkg_deal(out, &r->dkg, &r->secret, reshares(c) ? &r->share : NULL, PL_LIT("")));
     }
@@ -143,7 +144,7 @@ static pl_err read_old_sharing(struct run *r, const struct pl_membership *old, s
 static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_env *env)
 {
     const struct ceremony *c = t->ceremony;
-    const uint32_t runs = reshares(c) ? c->old.versions : 1;
+    const uint32_t runs = reshares(c) ? c->old.epochs : 1;
     struct run *r = NULL;
     PL_TRY(new_run(&r, c, env));
     if (!reshares(c))
@@ -173,7 +174,7 @@ static pl_err receive_imported(struct received *out, struct pl_turn *t, const st
     struct pl_span plain;
     PL_REQUIRE(share, NO_MEMORY);
     PL_TRY(pl_threshold_key_read(&key, c->terms.m.sharing));
-    PL_REQUIRE(key.k == c->terms.k && key.n == c->terms.n, DKG_DEALING);
+    PL_REQUIRE(key.k == c->terms.k && key.n == c->terms.present, DKG_DEALING);
     PL_TRY(
         pl_channel_open(&plain, t, env, 0, c->m.dealings.v[c->self - c->terms.m.participants.v]));
     PL_REQUIRE(plain.n == PL_SCALAR_BYTES, DKG_SHARE);

@@ -92,7 +92,7 @@ static pl_err own_seeds(uint8_t **out, size_t each, const struct transfer *x,
     if (x->generates)
         return pl_round_secret(*out, each, env, &c->round, PL_ARR(c->id));
     for (uint32_t number = 1; number <= x->versions; number++) {
-        PL_TRY(pl_version_find(&v, pl_span(t->record->sealed, t->record->sealed_n), number));
+        PL_TRY(pl_member_epoch(&v, t->record, &c->member, number));
         PL_REQUIRE(pl_version_secret_bytes(&v) == each, THRESHOLD_SHARE);
         PL_TRY(pl_version_open(*out + (number - 1) * each, &at, &v));
     }
@@ -128,7 +128,7 @@ static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_e
     const size_t each = (size_t)pl_subkeys_held(c->terms.k, c->terms.n) * SUBKEY_SEED_BYTES;
     struct transfer x;
     uint8_t *seeds = NULL, hash[PL_SHA256_BYTES];
-    PL_TRY(plan(&x, c, t->record->birth.typed.versions));
+    PL_TRY(plan(&x, c, c->member.of.epochs));
     PL_TRY(own_seeds(&seeds, each, &x, t, env));
     for (size_t i = 0, held = 0; x.generates && i < x.layout.count; i++) {
         if (x.sender[i] == self) {
@@ -137,7 +137,7 @@ static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_e
         }
         held += holds(&x.layout, self, (unsigned)i);
     }
-    for (unsigned member = 1; member <= c->terms.n; member++)
+    for (unsigned member = 1; member <= c->terms.present; member++)
         PL_TRY(deal_to(out, &x, t, env, member, pl_span(seeds, each * x.versions)));
     return PL_OK;
 }
@@ -158,7 +158,7 @@ static pl_err open_dealing(struct inbox *box, const struct transfer *x, const st
     for (unsigned i = 0; x->generates && i < x->layout.count; i++)
         if (x->sender[i] == dealer)
             pl_rd_copy(&in, box->hash[i], PL_SHA256_BYTES);
-    for (unsigned member = 1; member <= c->terms.n; member++) {
+    for (unsigned member = 1; member <= c->terms.present; member++) {
         const struct pl_span part = pl_rd_vec(&in, PL_LIMIT_BODY_BYTES);
         sealed = member == c->self->member ? part : sealed;
     }
@@ -192,7 +192,7 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
     const struct ceremony *c = t->ceremony;
     struct transfer x;
     struct inbox box = {0};
-    PL_TRY(plan(&x, c, c->old.versions));
+    PL_TRY(plan(&x, c, c->old.epochs));
     pl_wr_bytes(&out->body, c->old.body);
     if (!receives(&x, c, (unsigned)c->self->member))
         return PL_OK;

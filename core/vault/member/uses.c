@@ -47,6 +47,12 @@ pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
     return PL_OK;
 }
 
+pl_err pl_member_open_version(struct use_run *u, uint32_t version)
+{
+    const struct member *m = &u->turn->use.member->member;
+    return pl_member_load(u, m, pl_membership_epoch_of(&m->of, version), version);
+}
+
 /* A rotation reaches the members one after another, and may be interrupted. */
 static pl_err agreed_version(uint32_t *out, const struct record *r, const struct pl_api_use *item)
 {
@@ -153,13 +159,38 @@ static pl_err process_parts(struct use_run *u, const struct pl_api_use *item,
     return PL_OK;
 }
 
+/* A restore can lower the newest version, so that a later epoch takes numbers which an earlier one
+ * has used. Each earlier epoch is therefore tried, unless all of its own versions are retired. */
+static pl_err unwrap_earlier(struct use_run *u, const struct pl_api_use *item,
+                             struct pl_api_used *out)
+{
+    const struct member *m = &u->turn->use.member->member;
+    const uint32_t oldest = pl_membership_epoch_of(&m->of, u->record->birth.typed.min_version);
+    const size_t mark = pl_arena_mark(u->env->secrets);
+    for (uint32_t epoch = pl_membership_epoch_of(&m->of, u->version); epoch-- > oldest;) {
+        PL_REQUIRE(++u->tries <= VERIFY_TRIES, USE_TRIES);
+        PL_TRY(pl_member_load(u, m, epoch, u->version));
+        const pl_err e = process_parts(u, item, out);
+        if (pl_err_code(e) != PL_E_BLOB_CONTEXT)
+            return e;
+        pl_arena_release(u->env->secrets, mark);
+    }
+    PL_TRY(pl_check_key_version(u->record, u->version));
+    return PL_FAIL(BLOB_CONTEXT);
+}
+
 /* An approval covers `digest`, which stands for the blob. */
 static pl_err unwrap(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
 {
     uint8_t digest[PL_SHA256_BYTES];
     PL_TRY(pl_sha256_one(u->env->crypto, digest, pl_span_sub(item->parts, 0, BINDING_BYTES)));
     PL_REQUIRE(pl_span_eq(PL_ARR(digest), item->digest), BLOB_CONTEXT);
-    return process_parts(u, item, out);
+    pl_err e = process_parts(u, item, out);
+    if (pl_err_code(e) != PL_E_BLOB_CONTEXT)
+        return e;
+    e = unwrap_earlier(u, item, out);
+    PL_TRY(pl_member_open_version(u, u->version)); /* for the next item */
+    return e;
 }
 
 const struct use_kind pl_use_wrap_parts = {

@@ -1,7 +1,7 @@
 /* New typed keys and new versions. The material is sealed before the request is decided, and is
  * dropped if the request is refused. */
 #include "policy/params.h"
-#include "vault/ops/ops.h"
+#include "vault/member/member.h"
 
 #include <string.h>
 
@@ -216,6 +216,8 @@ pl_err pl_prepare_rotate(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(t->change.min_version <= typed->versions, KEY_VERSION);
     if (t->version)
         return PL_OK;
+    if (typed->threshold)
+        return pl_member_advance(t, env);
     struct key_version newest;
     PL_TRY(
         pl_version_find(&newest, pl_span(t->record->sealed, t->record->sealed_n), typed->versions));

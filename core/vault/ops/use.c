@@ -108,9 +108,18 @@ pl_err pl_bind_uses(struct pl_turn *t, const struct pl_env *env)
 
 /* ---- Choosing versions ---------------------------------------------------------------------- */
 
+/* The numbers of a threshold key have a gap where a restore has lost an epoch. */
+static bool has_version(const struct record *r, uint64_t version)
+{
+    struct key_version v;
+    return version >= 1 && version <= r->birth.typed.versions &&
+           (!r->birth.typed.threshold ||
+            pl_version_find(&v, pl_span(r->sealed, r->sealed_n), (uint32_t)version) == PL_OK);
+}
+
 pl_err pl_check_key_version(const struct record *r, uint64_t version)
 {
-    PL_REQUIRE(version >= 1 && version <= r->birth.typed.versions, KEY_VERSION);
+    PL_REQUIRE(has_version(r, version), KEY_VERSION);
     PL_REQUIRE(version >= r->birth.typed.min_version, KEY_VERSION_RETIRED);
     return PL_OK;
 }
@@ -121,6 +130,10 @@ static pl_err choose_version(uint32_t *out, const struct pl_turn *t, const struc
     *out = item->has_version ? (uint32_t)item->version : t->record->birth.typed.versions;
     if (kind->version)
         PL_TRY(kind->version(out, t->record, item));
+    /* A member can derive the subkeys of a version that it has missed, or that a restore undid. */
+    if (kind == &pl_use_unwrap_parts && *out >= t->record->birth.typed.min_version &&
+        *out <= PL_LIMIT_THRESHOLD_VERSIONS)
+        return PL_OK;
     return pl_check_key_version(t->record, *out);
 }
 
@@ -155,8 +168,8 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
  * wiping of the arena cheap for small keys. */
 static size_t secret_room(const struct record *r)
 {
-    if (r->birth.typed.threshold && r->birth.type != PL_KEY_ED25519)
-        return (size_t)PL_SUBKEYS_MAX * SUBKEY_SEED_BYTES;
+    if (r->birth.typed.threshold)
+        return MEMBER_SECRET_ROOM;
     return 2 * pl_type_row(r->birth.type)->raw_max + 1;
 }
 
@@ -177,25 +190,32 @@ static void close_version(struct use_run *u)
     u->version = 0;
 }
 
-static pl_err open_version(struct use_run *u, uint32_t number)
+static pl_err open_whole(struct use_run *u, uint32_t number)
 {
     const struct record *r = u->record;
     const struct version_seal at = {u->env->crypto, u->env->keys, r->handle};
     struct key_version v;
-    if (u->version == number)
-        return PL_OK;
-    close_version(u);
     PL_TRY(pl_version_find(&v, pl_span(r->sealed, r->sealed_n), number));
     const size_t n = pl_version_secret_bytes(&v);
     PL_REQUIRE(n <= secret_room(r), BUG);
     PL_TRY(pl_version_open(u->secret, &at, &v));
     u->held = pl_span(u->secret, n);
     u->pub = v.pub;
+    return PL_OK;
+}
+
+static pl_err open_version(struct use_run *u, uint32_t number)
+{
+    const struct record *r = u->record;
+    if (u->version == number)
+        return PL_OK;
+    close_version(u);
+    PL_TRY(r->birth.typed.threshold ? pl_member_open_version(u, number) : open_whole(u, number));
     if (r->birth.typed.threshold) /* by itself, a member has only the public key */
         pl_type_open(u->key, u->env->crypto, r->birth.type, (struct pl_span){0},
-                     pl_span_sub(v.pub, 0, pl_type_row(r->birth.type)->public_n));
+                     pl_span_sub(u->pub, 0, pl_type_row(r->birth.type)->public_n));
     else
-        pl_type_open(u->key, u->env->crypto, r->birth.type, u->held, v.pub);
+        pl_type_open(u->key, u->env->crypto, r->birth.type, u->held, u->pub);
     u->version = number;
     return PL_OK;
 }
@@ -215,10 +235,12 @@ pl_err pl_use_any_version(struct use_run *u, const struct pl_api_use *item, stru
     /* A request may try each version of a slow secret once. */
     const uint32_t slow_try = VERIFY_TRIES / pl_versions_max(u->record->birth.type);
     pl_err e = check(u, item);
-    while (pl_err_code(e) == mismatch && u->version > oldest) {
+    for (uint32_t next = u->version; pl_err_code(e) == mismatch && next-- > oldest;) {
+        if (!has_version(u->record, next))
+            continue;
         u->tries += u->key->row->slow && u->turn->call.op != PL_OP_VERIFY ? slow_try : 1;
         PL_REQUIRE(u->tries <= VERIFY_TRIES, USE_TRIES);
-        PL_TRY(open_version(u, u->version - 1));
+        PL_TRY(open_version(u, next));
         e = check(u, item);
     }
     out->has_valid = true;

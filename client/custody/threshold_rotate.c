@@ -1,0 +1,202 @@
+/* Rotation of a threshold key. As a rule each member derives the next version by itself, and a
+ * quorum suffices. A fresh epoch takes a ceremony of all members.
+ *
+ * Nothing is recorded beforehand. A version that fewer than k members have cannot be used, and the
+ * custody loop gives one that k members have to the others. */
+#include "client/custody/threshold.h"
+#include "threshold/dkg.h"
+
+#include <stdlib.h>
+
+struct rotation {
+    struct pl_custody *c;
+    struct pl_members_view view;
+    struct pl_ceremony ceremony;
+};
+
+static void rotation_free(struct rotation **r)
+{
+    if (!*r)
+        return;
+    pl_ceremony_free(&(*r)->ceremony);
+    pl_members_view_free(&(*r)->view);
+    free(*r);
+}
+
+static unsigned quorum_of(const struct rotation *r)
+{
+    return pl_reshare_quorum(&(struct pl_threshold_key){.k = r->view.m.k, .n = r->view.m.n});
+}
+
+static bool has_version(const struct pl_copy *copy, uint32_t version)
+{
+    return copy && copy->state == PL_COPY_ACTIVE && copy->version >= version;
+}
+
+static unsigned count_with(const struct rotation *r, uint32_t version)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->view.m.n; i++)
+        n += has_version(r->view.copy[i], version);
+    return n;
+}
+
+/* Has each member that answers derive the versions up to this one. So many must succeed. */
+static pl_err advance(struct rotation *r, uint32_t version, unsigned needed)
+{
+    struct pl_custody *c = r->c;
+    for (unsigned i = 0; i < r->view.m.n; i++) {
+        struct pl_copy *copy = r->view.copy[i];
+        while (has_version(copy, 1) && copy->version < version &&
+               !(copy->failed >> PL_DO_ROTATE & 1))
+            PL_TRY(pl_custody_perform(c, (struct pl_action){PL_DO_ROTATE, .at = copy}));
+    }
+    (void)!pl_custody_record(c); /* or else the next repair does it */
+    const struct pl_failure *f = &c->failure[PL_DO_ROTATE];
+    const unsigned have = count_with(r, version);
+    if (have >= needed)
+        return PL_OK;
+    if (have < r->view.m.k && f->error)
+        return pl_hsm_explain(f->error, "%s", f->detail);
+    return pl_hsm_explain(PL_FAIL(REPLICA_LAGS),
+                          "%u members have version %u, and %u must have it; %s", have,
+                          (unsigned)version, needed, f->error ? f->detail : "start the others");
+}
+
+static pl_err derive(uint32_t *out_version, struct rotation *r)
+{
+    *out_version = pl_plan_usable_version(&r->c->plan) + 1;
+    PL_REQUIRE(*out_version <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
+    if (count_with(r, 1) < quorum_of(r))
+        return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
+                              "a new version needs %u members, and %u can take part; start the "
+                              "others, or run `pleiad repair`",
+                              quorum_of(r), count_with(r, 1));
+    return advance(r, *out_version, quorum_of(r));
+}
+
+/* What a rotation is called if it must be fresh; otherwise NULL. */
+static const char *why_fresh(const struct rotation *r, bool asked)
+{
+    const struct pl_membership *m = &r->view.m;
+    if (asked)
+        return "a fresh rotation";
+    if (!pl_type_derives(m->type))
+        return "a rotation of this type of key";
+    if (!pl_membership_derives(m, m->epochs))
+        return "the first rotation after an import";
+    if (r->view.outdated)
+        return "until the vaults are updated, a rotation";
+    if (r->c->plan.version > pl_plan_usable_version(&r->c->plan))
+        return "the first rotation after a version was lost";
+    return m->reshared ? "the first rotation after a reshare or repair" : NULL;
+}
+
+static pl_err require_all(const struct rotation *r, const char *why)
+{
+    for (unsigned i = 1; i <= r->view.m.n; i++) {
+        struct pl_short_id id;
+        pl_hex(id.text, pl_span(pl_membership_id(&r->view.m, i), sizeof(id.text) / 2));
+        if (!r->view.copy[i - 1])
+            return pl_hsm_explain(PL_FAIL(THRESHOLD_FEW),
+                                  "%s needs every member, and vault %s cannot take part; start it, "
+                                  "or run `pleiad repair`",
+                                  why, id.text);
+    }
+    return PL_OK;
+}
+
+static pl_err begin_epoch(uint32_t *out_version, struct rotation *r)
+{
+    struct pl_custody *c = r->c;
+    struct pl_api_terms *m = &r->ceremony.m;
+    PL_TRY(pl_members_begin(&r->ceremony, c, &r->view, PL_API_CEREMONY_ROTATE));
+    /* The numbers of lost versions are not used again. */
+    m->has_first = c->plan.version > m->latest && !r->view.outdated;
+    m->first = (m->has_first ? c->plan.version : m->latest) + 1;
+    /* Format 1 cannot record that a rotation has followed the last reshare. */
+    m->has_latest |= m->has_first || (r->view.m.reshared && !r->view.outdated);
+    PL_REQUIRE(m->first <= pl_threshold_last_version(r->view.m.type), THRESHOLD_VERSIONS);
+    r->ceremony.parties = r->view.m.n;
+    for (unsigned i = 1; i <= r->view.m.n; i++)
+        r->ceremony.party[i - 1] =
+            (struct pl_party){.place = pl_location_of(c, r->view.copy[i - 1])->replica.place,
+                              .member = i,
+                              .dealer = i};
+    *out_version = (uint32_t)m->first;
+    return pl_ceremony_run(&r->ceremony);
+}
+
+static uint32_t oldest_epoch(const struct pl_custody *c)
+{
+    uint32_t oldest = UINT32_MAX;
+    PL_EACH_COPY(copy, &c->plan) {
+        const struct pl_observed *seen = &pl_location_of(c, copy)->seen;
+        const uint32_t epoch = seen->error == PL_OK ? pl_described_epoch(&seen->key) : 0;
+        oldest = copy->role == PL_ROLE_HOLDER && epoch && epoch < oldest ? epoch : oldest;
+    }
+    return oldest;
+}
+
+/* The version that the members must have before another is added. A ceremony needs all at the same
+ * one, so it also takes up a version that an interrupted rotation gave to too few. */
+static uint32_t due_version(const struct rotation *r, bool fresh)
+{
+    const struct pl_plan *p = &r->c->plan;
+    const uint32_t usable = pl_plan_usable_version(p);
+    if (p->epoch == pl_membership_range(&r->view.m, r->view.m.epochs).first && p->derived > usable)
+        return p->derived;
+    return usable + (why_fresh(r, fresh) && count_with(r, usable + 1));
+}
+
+/* *out_resumed: this has completed an earlier rotation, or has spent the caller's approvals. */
+static pl_err catch_up(bool *out_resumed, struct rotation *r, bool fresh)
+{
+    const uint32_t due = due_version(r, fresh);
+    const unsigned have = count_with(r, due), active = count_with(r, 1);
+    if (have >= active)
+        return PL_OK;
+    const bool needs_all = why_fresh(r, fresh) != NULL;
+    *out_resumed = r->c->order.approvals > 0 || (!needs_all && have < quorum_of(r));
+    PL_TRY(advance(r, due, needs_all || r->c->order.approvals ? active : quorum_of(r)));
+    PL_TRY(pl_members_survey(r->c));
+    return pl_members_read(&r->view, r->c);
+}
+
+pl_err pl_members_rotate(uint32_t *out_version, bool *out_resumed, struct pl_custody *c, bool fresh)
+{
+    struct rotation *r PL_CLEANUP(rotation_free) = calloc(1, sizeof(*r));
+    const uint32_t before = oldest_epoch(c);
+    PL_REQUIRE(r, NO_MEMORY);
+    r->c = c;
+    PL_TRY(pl_members_finish(out_resumed, c));
+    PL_TRY(pl_members_read(&r->view, c));
+    if (!pl_members_first(c, &r->view))
+        return pl_hsm_explain(PL_FAIL(STATE),
+                              "the key is frozen or deleted; unfreeze or restore it");
+    PL_REQUIRE(pl_plan_usable_version(&c->plan), RESHARE_UNFINISHED);
+    *out_resumed &= pl_membership_range(&r->view.m, r->view.m.epochs).first > before;
+    PL_TRY(*out_resumed ? PL_OK : catch_up(out_resumed, r, fresh));
+    *out_version = pl_plan_usable_version(&c->plan);
+    if (*out_resumed)
+        return PL_OK;
+    const char *why = why_fresh(r, fresh);
+    PL_TRY(why ? require_all(r, why) : PL_OK);
+    return why ? begin_epoch(out_version, r) : derive(out_version, r);
+}
+
+pl_err pl_members_level(bool *out_changed, struct pl_custody *c)
+{
+    const uint32_t usable = pl_plan_usable_version(&c->plan);
+    bool ahead = false;
+    PL_EACH_COPY(copy, &c->plan)
+        ahead |= usable && copy->version == usable + 1;
+    *out_changed = false;
+    PL_EACH_COPY(copy, &c->plan) {
+        if (ahead && copy->version == usable)
+            PL_TRY(pl_custody_perform(c, (struct pl_action){PL_DO_ROTATE, .at = copy}));
+        *out_changed |= copy->version > pl_observed_version(&pl_location_of(c, copy)->seen);
+    }
+    pl_hsm_enter();
+    return *out_changed ? pl_members_survey(c) : PL_OK;
+}

@@ -1,0 +1,83 @@
+/* The versions of keys: those that members lack, and how many remain. */
+#include "client/inventory/health.h"
+#include "threshold/terms.h"
+#include "vault/version_limits.h"
+
+/* The copy with the newest version that enough copies have to use the key; or NULL. */
+static const struct pl_copy_health *newest_usable(const struct pl_health_entry *e)
+{
+    const struct pl_copy_health *best = NULL;
+    PL_EACH_HOLDER(c, e) {
+        unsigned have = 0;
+        PL_EACH_HOLDER(other, e)
+            have += other->holder.version >= c->holder.version;
+        if (have >= e->need.to_survive && c->holder.version > (best ? best->holder.version : 0))
+            best = c;
+    }
+    return best;
+}
+
+static const char *range_text(struct pl_health *h, uint32_t first, uint32_t last)
+{
+    return first == last ? pl_health_text(h, "version %u", (unsigned)first)
+                         : pl_health_text(h, "versions %u to %u", (unsigned)first, (unsigned)last);
+}
+
+void pl_health_judge_versions(struct pl_health *h, struct pl_health_entry *e)
+{
+    const struct pl_copy_health *newest = newest_usable(e);
+    if (!newest)
+        return;
+    uint32_t version = newest->holder.version;
+    PL_EACH_HOLDER(c, e)
+        if (c->holder.version && c->holder.version < version) {
+            pl_holder_fail(&c->holder, PL_FAIL(REPLICA_LAGS), "it missed a rotation");
+            e->key.repairable = true;
+        }
+    /* A vault's list names no epoch, and a repair then finds out more. */
+    if (e->derived.version > version &&
+        (!newest->share.epoch || newest->share.epoch == e->derived.epoch)) {
+        pl_health_warn(h, e,
+                       pl_health_text(h, "%s must be derived again",
+                                      range_text(h, version + 1, e->derived.version)));
+        e->key.repairable = e->unfinished = true;
+        version = e->derived.version;
+    }
+    e->lost_versions = e->wanted_version > version;
+    if (e->lost_versions)
+        pl_health_warn(
+            h, e,
+            pl_health_text(h, "its members have lost %s, which only a newer backup can restore",
+                           range_text(h, version + 1, e->wanted_version)));
+}
+
+static bool is_nearly_spent(uint32_t used, uint32_t limit) { return 4 * used >= 3 * limit; }
+
+static const char *say_remaining(struct pl_health *h, const struct pl_health_entry *e,
+                                 const struct pl_copy_health *c)
+{
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(e->key.type));
+    const unsigned k = e->key.threshold;
+    const uint32_t last = k ? pl_threshold_last_version(type) : pl_versions_max(type);
+    const uint32_t epochs = k ? pl_threshold_versions_max(type, k, e->total) : last;
+    if (is_nearly_spent(c->holder.version, last))
+        return pl_health_text(h, "it is at version %u, and can have no more than %u",
+                              (unsigned)c->holder.version, (unsigned)last);
+    if (is_nearly_spent(c->share.epochs, epochs))
+        return pl_health_text(
+            h, "%u of its versions are fresh ones, and it can have no more than %u of those",
+            (unsigned)c->share.epochs, (unsigned)epochs);
+    return NULL;
+}
+
+void pl_health_last_versions(struct pl_health *h, pl_health_warning *warn, void *arg)
+{
+    for (size_t i = 0; i < h->entries; i++) {
+        const struct pl_health_entry *e = h->entry[i];
+        const struct pl_copy_health *c = e->key.item_class == PL_ITEM_KEY ? newest_usable(e) : NULL;
+        const char *text = c && c->holder.version > 1 && !e->ended ? say_remaining(h, e, c) : NULL;
+        if (text)
+            warn(arg, e->key.name,
+                 pl_health_text(h, "%s; rotate it less often, or move to a new key", text));
+    }
+}
