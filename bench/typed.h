@@ -15,6 +15,7 @@ enum typed_op {
     TYPED_RSA2048,
     TYPED_RSA3072,
     TYPED_UNWRAP,
+    TYPED_AGREE,
     /* The rest are only for typed_bare(). */
     TYPED_FROST,           /* one signer's two rounds */
     TYPED_FROST_COMBINE,   /* the client's work, given the group commitment */

@@ -235,6 +235,21 @@ def threshold_client(bench: Any) -> Row:
     return row
 
 
+def threshold_agreement(bench: Any) -> Row:
+    row = Row('typed-threshold-agree', 'Threshold X25519, 2 of 4, with witnesses',
+              [f'BENCH_KEY=joint bench_typed sdk FOLDER x25519 1 {CONNECTIONS}|1 MS PID'], '')
+    with servers(bench, with_peer=False) as s:
+        def contenders(value: Callable[[Any], float], connections: int) -> Contenders:
+            return {'pleiad': lambda: value(threshold_load(s, 'x25519', connections)),
+                    'a whole key': s.contenders(value, 'x25519', 1, connections)['pleiad']}
+        s.ms = ROUND_MS  # a shorter round could end before any response
+        s.create('x25519', 'x25519')
+        s.pleiad('key', 'create', '--type', 'x25519', '--name', 'joint', '--threshold', '2')
+        bench.turns(row, 'shared secrets', '1/cpu-s', contenders(per_cpu_second, CONNECTIONS))
+        bench.turns(row, 'one secret at a time, median latency', 'us', contenders(median_latency, 1))
+    return row
+
+
 def threshold_wrapping(bench: Any) -> Row:
     row = Row('typed-threshold-wrap', 'Threshold encryption, 2 of 4, on 64 connections, with witnesses',
               [f'BENCH_KEY=joint bench_typed sdk|transit TARGET wrap|unwrap 1 {CONNECTIONS} MS PID'], "Vault's rate")
@@ -300,6 +315,6 @@ def agent_pkcs11(bench: Any) -> Row:
 
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-creation': creation,
         'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa,
-        'typed-threshold-client': threshold_client,
+        'typed-threshold-client': threshold_client, 'typed-threshold-agree': threshold_agreement,
         'typed-threshold-sign': threshold_signing, 'typed-threshold-wrap': threshold_wrapping,
         'agent-busy': agent_busy, 'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

@@ -135,9 +135,9 @@ static void wrap_data(struct pl_hsm_key *key)
 void typed_start_sdk(const struct typed_load *load)
 {
     static const enum pl_hsm_op ops[TYPED_OPS] = {
-        PL_HSM_SIGN, PL_HSM_SIGN,  PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
-        PL_HSM_SIGN, PL_HSM_UNWRAP};
-    static const uint8_t data[TYPED_DATA_BYTES];
+        PL_HSM_SIGN, PL_HSM_SIGN,   PL_HSM_WRAP, PL_HSM_MAC, [TYPED_RSA2048] = PL_HSM_SIGN,
+        PL_HSM_SIGN, PL_HSM_UNWRAP, PL_HSM_AGREE};
+    static const uint8_t data[TYPED_DATA_BYTES] = {9}; /* also a valid X25519 public key */
     for (size_t i = 0; i < PL_HSM_BATCH_MAX; i++)
         calls[i] = (struct pl_hsm_call){.op = ops[load->op], .data = {data, sizeof(data)}};
     const char *name = getenv("BENCH_KEY");

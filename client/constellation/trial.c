@@ -3,6 +3,8 @@
 
 /* No protocol gives this text a meaning, and the signature is discarded. */
 static const char sample[] = "pleiad drill";
+/* The secret that an X25519 key shares with the base point is its own public key. */
+static const uint8_t base_point[PL_X25519_BYTES] = {9};
 
 struct trial {
     struct pl_health *report;
@@ -20,6 +22,8 @@ static void trial_end(struct trial *t)
 
 static struct pl_bytes input_of(const struct trial *t)
 {
+    if (t->op == PL_HSM_AGREE)
+        return (struct pl_bytes){base_point, sizeof(base_point)};
     return t->op == PL_HSM_UNWRAP ? (struct pl_bytes){t->blob->bytes, t->blob->n}
                                   : (struct pl_bytes){sample, sizeof(sample) - 1};
 }
@@ -104,6 +108,8 @@ pl_err pl_health_exercise_members(struct pl_health *h, struct pl_health_entry *e
     PL_TRY(pl_hsm_key_load(&t.key, h->hsm, descriptor.p, descriptor.n, NULL));
     if (t.key->type == PL_KEY_ED25519)
         try_members(&t, PL_HSM_SIGN, free_to_use(e, s, PL_OP_SIGN), k);
+    else if (t.key->type == PL_KEY_X25519)
+        try_members(&t, PL_HSM_AGREE, free_to_use(e, s, PL_OP_AGREE), k);
     else
         try_members(&t, PL_HSM_WRAP, free_to_use(e, s, PL_OP_WRAP), k + 1);
     if (t.blob)

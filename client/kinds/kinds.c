@@ -53,5 +53,5 @@ enum pl_custody_kind pl_kind_of(enum pl_key_type type, uint64_t k)
         return PL_KIND_SPLIT;
     if (k <= 1)
         return PL_KIND_REPLICAS;
-    return type == PL_KEY_ED25519 ? PL_KIND_THRESHOLD_SIGNING : PL_KIND_THRESHOLD_ENCRYPTION;
+    return type == PL_KEY_AES256_GCM ? PL_KIND_THRESHOLD_ENCRYPTION : PL_KIND_THRESHOLD_SIGNING;
 }

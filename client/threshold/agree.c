@@ -15,8 +15,9 @@ static bool fits_request(const struct item *item, const struct answer *a)
     return pl_answer_has_sharing(a) && (!item->use.has_version || a->version == item->use.version);
 }
 
-/* Sets the item's result from members that state the same sharing, or returns the faulty ones. */
-static pl_member_set combine(const struct joint *j, struct item *item, pl_member_set chosen)
+/* Sets the item's result from members that state the same sharing, or returns those to pass over.
+ */
+static pl_member_set combine(struct joint *j, struct item *item, pl_member_set chosen)
 {
     const struct answer *first = item->answer[__builtin_ctz(chosen)];
     uint8_t public_key[PL_X25519_BYTES], secret[PL_X25519_BYTES];
@@ -41,7 +42,9 @@ static pl_member_set combine(const struct joint *j, struct item *item, pl_member
         item->result = pl_result_failed(e, "");
     }
     pl_wipe(secret, sizeof(secret));
-    return pl_joint_with_numbers(j, item, chosen, wrong);
+    const pl_member_set faulty = pl_joint_with_numbers(j, item, chosen, wrong);
+    pl_joint_blame(j, faulty);
+    return faulty;
 }
 
 static void decide(struct joint *j, struct item *item)
@@ -55,10 +58,10 @@ static void decide(struct joint *j, struct item *item)
             pl_joint_blame(j, pl_bit(m));
     }
     while (!item->result) { /* each pass that gives no result excludes a member */
-        const pl_member_set chosen = pl_joint_same_sharing(j, item, answered & ~j->faulty);
+        const pl_member_set chosen = pl_joint_same_sharing(j, item, answered);
         if (!chosen)
             return;
-        pl_joint_blame(j, combine(j, item, chosen));
+        answered &= ~combine(j, item, chosen);
     }
 }
 

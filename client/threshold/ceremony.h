@@ -57,7 +57,7 @@ void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
 struct pl_dealer;
 /* Deals the key, and returns the encoded sharing, which borrows from *out. */
 PL_CHECKED pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing,
-                                const uint8_t *seed, unsigned k, unsigned n);
+                                enum pl_key_type type, const uint8_t *seed, unsigned k, unsigned n);
 /* Appends a member's share, sealed to its offer. */
 PL_CHECKED pl_err pl_dealer_seal(struct pl_wr *out, const struct pl_dealer *dealer,
                                  const struct pl_ceremony *c, struct pl_spans offers, size_t party);

@@ -12,8 +12,8 @@ struct pl_dealer {
     uint8_t sharing[PL_THRESHOLD_KEY_MAX];
 };
 
-pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing, const uint8_t *seed,
-                     unsigned k, unsigned n)
+pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing, enum pl_key_type type,
+                     const uint8_t *seed, unsigned k, unsigned n)
 {
     struct pl_locked locked;
     struct pl_threshold_key key;
@@ -22,7 +22,8 @@ pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing, const 
     struct pl_wr w = pl_wr_fixed(d->sharing, sizeof(d->sharing));
     d->locked = locked;
     PL_TRY(pl_entropy(d->entropy, sizeof(d->entropy)));
-    PL_TRY(pl_threshold_deal(&key, d->share, k, n, seed, d->entropy));
+    PL_TRY((type == PL_KEY_X25519 ? pl_threshold_deal_x25519
+                                  : pl_threshold_deal)(&key, d->share, k, n, seed, d->entropy));
     pl_threshold_key_write(&w, &key);
     *out_sharing = pl_wr_span(&w);
     return PL_OK;

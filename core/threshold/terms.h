@@ -11,7 +11,7 @@ enum { PL_PARTICIPANTS_MAX = 2 * PL_MEMBERS_MAX, PL_CONTRIBUTION_SIGNATURE_BYTES
 
 static inline bool pl_type_has_threshold(enum pl_key_type type)
 {
-    return type == PL_KEY_ED25519 || type == PL_KEY_AES256_GCM;
+    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_AES256_GCM;
 }
 /* Whether a threshold key of this type is a Shamir sharing. The others have replicated subkeys. */
 static inline bool pl_type_has_shares(enum pl_key_type type)

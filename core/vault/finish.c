@@ -1,4 +1,5 @@
 /* The only use of key material, under a permit. */
+#include "crypto/montgomery.h"
 #include "vault/member/member.h"
 
 #include <stdlib.h>
@@ -29,12 +30,20 @@ static void find_owners(struct owners *o, const struct record *r)
 
 static bool is_typed(const struct record *r) { return r->birth.type != PL_KEY_RAW_SHARE; }
 
-/* The chain code of a bip32_seed is left out: it is for those who may derive. */
-static struct pl_span public_key_of(const struct record *r, const struct key_version *v)
+/* The chain code of a bip32_seed is left out: it is for those who may derive. The members of an
+ * X25519 key store an Edwards point, which is converted into `room`. */
+static struct pl_span public_key_of(uint8_t room[static PL_X25519_BYTES], const struct record *r,
+                                    const struct key_version *v)
 {
     const size_t shown = pl_type_row(r->birth.type)->public_n;
     if (r->birth.typed.threshold && (!shown || !v->pub.n))
         return (struct pl_span){0};
+    if (r->birth.typed.threshold && r->birth.type == PL_KEY_X25519) {
+        struct pl_point point;
+        memcpy(point.bytes, pl_span_sub(v->pub, 0, sizeof(point)).p, sizeof(point));
+        pl_point_to_x25519(room, &point);
+        return pl_span(room, PL_X25519_BYTES);
+    }
     return shown ? pl_span_sub(v->pub, 0, shown) : v->pub;
 }
 
@@ -59,7 +68,8 @@ static void state_custody(struct pl_api_key_statement *m, const struct record *r
     m->has_children_kept = m->children_kept = r->kept && copies;
 }
 
-static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r, bool copies)
+static pl_err state_typed(struct pl_api_key_statement *m, uint8_t room[static PL_X25519_BYTES],
+                          const struct record *r, bool copies)
 {
     const struct typed *typed = &r->birth.typed;
     struct key_version v;
@@ -80,7 +90,7 @@ static pl_err state_typed(struct pl_api_key_statement *m, const struct record *r
     m->origin = inherited ? typed->origin : PL_API_ORIGIN_GENERATED;
     m->policy_version = r->policy_version;
     m->version = v.number;
-    m->public_key = public_key_of(r, &v);
+    m->public_key = public_key_of(room, r, &v);
     m->has_public_key = m->public_key.n > 0;
     return PL_OK;
 }
@@ -104,6 +114,7 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
 {
     struct owners owners;
     char approved[PL_POLICY_NAME + 1];
+    uint8_t converted[PL_X25519_BYTES];
     struct pl_span members[PL_MEMBERS_MAX];
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_CARRIER_MAX);
     struct pl_api_key_statement m = {
@@ -113,7 +124,7 @@ static pl_err sign_key(const struct pl_turn *t, const struct pl_env *env, struct
         .type = pl_key_type_word(r->birth.type),
     };
     if (is_typed(r))
-        PL_TRY(state_typed(&m, r, t->call.copies));
+        PL_TRY(state_typed(&m, converted, r, t->call.copies));
     if (r->birth.typed.threshold)
         PL_TRY(pl_member_state(&m, members, r));
     if (t->call.provenance)
@@ -275,15 +286,17 @@ static pl_err write_typed_key(struct pl_wr *body, struct pl_api_key *m, const st
                               bool copies)
 {
     const struct typed *typed = &r->birth.typed;
-    struct pl_api_key_version *items = calloc(typed->versions, sizeof(*items));
+    struct pl_api_key_version *items = calloc(typed->versions, sizeof(*items) + PL_X25519_BYTES);
     struct key_version v;
     size_t n = 0;
     PL_REQUIRE(items, NO_MEMORY);
+    uint8_t *converted = (uint8_t *)(items + typed->versions);
     for (struct pl_rd in = pl_rd(pl_span(r->sealed, r->sealed_n));
          n < typed->versions && pl_version_next(&in, &v) && v.number != MEMBER_STATE; n++) {
+        const struct pl_span pub = public_key_of(converted + n * PL_X25519_BYTES, r, &v);
         items[n] = (struct pl_api_key_version){.created = v.created_s,
-                                               .has_public_key = public_key_of(r, &v).n > 0,
-                                               .public_key = public_key_of(r, &v),
+                                               .has_public_key = pub.n > 0,
+                                               .public_key = pub,
                                                .version = v.number};
         items[n].has_seed = copy_seed(items[n].seed, &v);
     }

@@ -249,7 +249,9 @@ static pl_err try_key(struct session *s, struct pl_hsm_key *key)
     pl_err e = PL_OK;
     for (uint32_t version = 1; e == PL_OK && has_work(s); version++) {
         e = version == newest ? PL_OK : try_version(s, key, &version);
-        e = pl_err_code(e) == PL_E_KEY_VERSION_RETIRED ? PL_OK : e;
+        /* A threshold key lacks the versions that a restore has lost. */
+        const bool lost = pl_err_code(e) == PL_E_KEY_VERSION && version < newest;
+        e = lost || pl_err_code(e) == PL_E_KEY_VERSION_RETIRED ? PL_OK : e;
     }
     return e == PL_OK || pl_err_code(e) == PL_E_KEY_VERSION ? first : e;
 }

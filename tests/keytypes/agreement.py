@@ -8,7 +8,7 @@ import sys
 sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', name) for name in ('agent', 'e2e')]
 os.environ['PATH'] = os.path.dirname(os.path.abspath(os.environ['AGE_PLUGIN'])) + ':' + os.environ['PATH']
 
-from cryptoki import Module  # noqa: E402
+from cryptoki import derive_x25519  # noqa: E402
 from programs import PKCS11_TOOL, contents, public, refused, to_file  # noqa: E402
 from world import PLEIAD, Agent, end, must, ok, play, pleiad, read, run, write  # noqa: E402
 
@@ -145,16 +145,6 @@ def lagging_replica():
     ok('so does an age file', done.stdout == 'text', done.stderr)
     refused('a wrong one is still called that', 'BLOB_CONTEXT', 'unwrap', '--key', 'lag-rsa2048', '--context', 'other',
             'lag.rsa')
-
-
-def derive_x25519(label, peer):
-    """The result of C_DeriveKey, and the secret. No program of Debian 12 knows this type of key."""
-    with Module() as m:
-        derived, parameter = m.words(0), m.words(1, 0, 0, *reversed(m.buffer(peer)))
-        result = m.call('DeriveKey', m.session, m.words(0x1050, parameter, 40), m.find(3, label), 0, 0, derived)
-        secret = m.attribute(m.value(derived), 0x11)
-        gone = [m.call('DestroyObject', m.session, m.value(derived)) for _ in range(2)] == [0, 0x82]
-    return result, gone and secret
 
 
 def pkcs11():

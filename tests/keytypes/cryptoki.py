@@ -64,3 +64,13 @@ class Module:
     def verify(self, mechanism, key, message, signature):
         return self.call('VerifyInit', self.session, mechanism, key) or self.call(
             'Verify', self.session, *self.buffer(message), *self.buffer(signature))
+
+
+def derive_x25519(label, peer):
+    """The result of C_DeriveKey, and the secret. No program of Debian 12 knows this type of key."""
+    with Module() as m:
+        derived, parameter = m.words(0), m.words(1, 0, 0, *reversed(m.buffer(peer)))
+        result = m.call('DeriveKey', m.session, m.words(0x1050, parameter, 40), m.find(3, label), 0, 0, derived)
+        secret = m.attribute(m.value(derived), 0x11)
+        gone = [m.call('DestroyObject', m.session, m.value(derived)) for _ in range(2)] == [0, 0x82]
+    return result, gone and secret

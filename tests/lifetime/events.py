@@ -19,6 +19,10 @@ def usable(model, thing):
     return active(model, thing) and thing.missing < TOLERATED
 
 
+def rotatable(model, thing):
+    return active(model, thing) and not (thing.rotates_by_ceremony and thing.missing)
+
+
 def always(model, thing):
     return True
 
@@ -55,7 +59,7 @@ REPAIR = 'repair', 'reshare'
 EVENTS = {
     'create': Event(on_things.create, 'create', always, DISTURBED, 3, keeps_backup=True),
     'use': Event(on_things.use, 'use', usable, DISTURBED, keeps_backup=True),
-    'rotate': Event(on_things.rotate, 'rotate', active, DISTURBED, 2, keeps_backup=True),
+    'rotate': Event(on_things.rotate, 'rotate', rotatable, DISTURBED, 2, keeps_backup=True),
     'reshare': Event(on_things.reshare, 'reshare', active, DISTURBED, 2),
     'hide-copy': Event(smuggling.hide_copy, 'seal', lambda model, thing: movable(model, thing) and not thing.has_hidden,
                        weight=2),

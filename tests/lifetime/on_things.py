@@ -20,6 +20,8 @@ def use(life, thing, admin):
 
 def rotate(life, thing, admin):
     life.team.insist(thing.rotate, admin)
+    if thing.rotates_by_ceremony:
+        life.model.backed_up = None
     use(life, thing, admin)
 
 

@@ -9,7 +9,8 @@ import os
 import shutil
 
 from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives.serialization import load_pem_public_key
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from model import Promises, Violation
 from reference import AGENTS, ANCHOR, APP, HOME, PLEIAD, Build, Failed, b64, policy, read, write
@@ -22,6 +23,7 @@ class Thing(Promises):
     """use() returns a result that verify() must accept from then on. attempt() only tries somebody's right."""
     owner = None  # by default, the administrator who creates it
     omissions = ()  # the events in which a guide asks for a further step
+    rotates_by_ceremony = False  # Then a rotation needs every member, and a new backup.
 
     def __init__(self, team, kind, admin, options=''):
         super().__init__(kind, team.new_name(kind), self.owner or admin)
@@ -162,6 +164,26 @@ class SmuggledSigner(Smuggled, Signer):
 class ThresholdSigner(Signer):
     def reshare(self, admin):
         self.team.main(admin, 'key', 'reshare', '--key', self.key)
+
+
+class ThresholdAgreer(ThresholdSigner):
+    operations = 'agree'
+    rotates_by_ceremony = True
+
+    def use(self):
+        """Returns the version that answered, a peer's key, and the secret that this peer computes."""
+        peer = X25519PrivateKey.generate()
+        pem = peer.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
+        version = json.loads(self.team.main(self.user, 'agree', '--key', self.key, '--json', input=pem))['version']
+        return version, pem, peer.exchange(load_pem_public_key(self.public(version).encode()))
+
+    def verify(self, result):
+        version, peer, secret = result
+        got = self.team.does(self.user, 'agree', '--key', self.key, '--key-version', str(version), input=peer)
+        self.expect(os.fsencode(got), secret)
+
+    def attempt(self, who, key=None):
+        self.team.does(who, 'agree', '--key', key or self.key, input=self.results[0][1])
 
 
 class Secret(Key):
@@ -401,6 +423,7 @@ THINGS = {  # the class, and the options of its creation
     'replicated-key': (Cipher, '--type aes256_gcm --replicas 3'),
     'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
     'threshold-cipher': (Cipher, '--type aes256_gcm --threshold 2'),
+    'threshold-agreer': (ThresholdAgreer, '--type x25519 --threshold 2'),
     'imported-key': (Imported, '--type ed25519 --threshold 1'),
     'smuggled-key': (SmuggledSigner, '--type ed25519 --replicas 3'),
     'split-secret': (Secret, '-k 2 -n 4'),

@@ -12,6 +12,7 @@
 #include "platform/net/stream.h"
 #include "platform/platform.h"
 #include "platform/tls/tls.h"
+#include "threshold/agree.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
 
@@ -70,6 +71,18 @@ pl_err __wrap_pl_frost_sign(struct pl_frost_answer *out, struct pl_frost_nonce *
     if (corrupts_results())
         out->share[0] ^= 1;
     return PL_OK;
+}
+
+__typeof__(pl_agree_part) __real_pl_agree_part, __wrap_pl_agree_part;
+
+void __wrap_pl_agree_part(uint8_t out[static PL_AGREE_PART_BYTES],
+                          const struct pl_threshold_key *key,
+                          const struct pl_threshold_share *share, const struct pl_point *peer,
+                          const uint8_t entropy[static PL_THRESHOLD_ENTROPY_BYTES])
+{
+    __real_pl_agree_part(out, key, share, peer, entropy);
+    if (corrupts_results())
+        out[PL_POINT_BYTES - 1] ^= 0x80; /* a valid point, so only the proof shows the fault */
 }
 
 /* Flips a bit in each part that `out` has after `from`. */

@@ -189,6 +189,8 @@ class Long(Case):
         for name in 'x25519', 'p256_ecdh', 'p384_ecdh':
             a, b = ann.create_key(name, name), ann.create_key(name + '-peer', name)
             self.assertEqual(a.agree(b.public_key(Format.RAW)), b.agree(a.public_key(Format.RAW)))
+        a, b = ann.create_key('joint-x25519', 'x25519', threshold=2), ann.open_key('x25519')
+        self.assertEqual(a.agree(b.public_key(Format.RAW)), b.agree(a.public_key(Format.RAW)))
         key = ann.create_key('iv', 'aes256_gcm_caller_iv')
         self.assertEqual(len(key.run(Operation.WRAP, b'text', Options(plain_gcm=True, iv=b'twelve bytes')).data), 20)
         key = ann.create_key('mac', 'hmac_sha256', exportable=True)

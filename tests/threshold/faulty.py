@@ -169,6 +169,29 @@ def descriptions(faulty):
        said(done))
 
 
+def last_two(faulty, led):
+    """Only the faulty member and one other are left, so each call needs its answer."""
+    def answering(change, *command):
+        return while_editing('answer', lambda answer: 'data' in answer and change(answer), *command, '--json',
+                             '--deadline', '3000')
+
+    agree = 'agree', '--key', 'files', '--key-version', '1', write('peer', b'\x09' + bytes(31))
+    ok('two members compute a secret', answering(lambda a: None, *agree).returncode == 0)
+    for what, change in (('part', lambda a: a.update(data=a['data'][::-1])),
+                         ('length', lambda a: a.update(data=a['data'][4:])),
+                         ('version', lambda a: a.update(version=2)),
+                         ('number', lambda a: a.update(member=9)),
+                         ('sharing', lambda a: a.pop('sharing'))):
+        done = answering(change, *agree)
+        ok(f'a wrong {what} gives no secret, and its sender is named',
+           done.returncode and '"secret"' not in done.stdout and f'{faulty[:8]} sent a wrong part' in said(done),
+           said(done))
+    for what, change in ('a wrong', lambda a: a.update(ticket='A' * 43)), ('no', lambda a: a.pop('ticket')):
+        done = answering(lambda a: 'sharing' in a or change(a), 'sign', '--key', led, 'peer')
+        ok(f'a signer that states {what} group commitment does not prevent the signature', done.returncode == 0,
+           said(done))
+
+
 def test():
     listener = socket.create_server(os.path.abspath('tell'), family=socket.AF_UNIX)
     threading.Thread(target=serve, args=[listener], daemon=True).start()
@@ -181,7 +204,10 @@ def test():
     if '--long' in sys.argv:
         replacement(faulty)
         withholding(faulty)
-        return descriptions(faulty)
+        pleiad('key', 'create', '--type', 'x25519', '--name', 'files', '--threshold', '2', *ANCHOR[:2])
+        led = key_led_by(faulty, 'first')
+        descriptions(faulty)
+        return last_two(faulty, led)
     drills(faulty)
     attestations()
     policies()

@@ -27,6 +27,8 @@ test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, in
 test('threshold_lying', find_program('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
   env: e2e_env + {'SDK_TEST': test_lying.full_path(), 'LYING': vaultd_lying.full_path()},
   suite: 'e2e', protocol: 'tap', timeout: 180)
+test('threshold_x25519', find_program('x25519.py'), env: custody_env + reference_env + keytypes_with_programs['env'],
+  depends: reference_programs + [pkcs11_module, age_plugin], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 600)
 test('threshold_attestation', bash, args: files('attestation.sh'), env: e2e_env, depends: typed_programs, suite: 'e2e',
   protocol: 'tap', timeout: 240)
 if get_option('console')
@@ -35,7 +37,7 @@ if get_option('console')
 endif
 
 # Vaults in memory, against a client that has broken one of them.
-test('threshold_guards', executable('threshold_guards', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
+test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
   'guards/generations.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: 'threshold', protocol: 'tap', timeout: 120)
 if is_variable('siege_search')

@@ -108,6 +108,32 @@ static void check_signatures(void)
     pl_hsm_key_close(key);
 }
 
+/* The last peer of the batch has small order, and fails alone. */
+static void check_agreements(void)
+{
+    uint8_t peer[BATCH][PL_X25519_BYTES] = {{0}}, expected[BATCH][PL_X25519_BYTES];
+    struct pl_hsm_call calls[BATCH];
+    struct pl_hsm_key *key;
+    struct pl_hsm_result *pub;
+    NEED(CHECK_OK(pl_hsm_key_create(
+        &key, hsm, &PL_HSM_KEY_SPEC(.name = "files", .type = "x25519", .threshold = 2))));
+    NEED(CHECK_OK(pl_hsm_public_key(key, PL_HSM_RAW, NULL, &pub)));
+    for (size_t i = 0; i < BATCH; i++) {
+        const uint8_t private_key[PL_X25519_BYTES] = {0, (uint8_t)i};
+        CHECK_OK(i < BATCH - 1 ? pl_x25519_public(peer[i], private_key) : PL_OK);
+        CHECK_OK(pl_x25519(expected[i], private_key, bytes_of(pub).p));
+        calls[i] = (struct pl_hsm_call){.op = PL_HSM_AGREE, .data = {peer[i], sizeof(peer[i])}};
+    }
+    struct pl_hsm_result *r = run_with_liar("files", calls, BATCH);
+    NEED(CHECK(r && pl_hsm_result_count(r) == BATCH));
+    for (size_t i = 0; i < BATCH - 1; i++)
+        CHECK_BYTES(bytes_of(pl_hsm_result_item(r, i)), PL_ARR(expected[i]));
+    CHECK_ERR(pl_hsm_result_error(pl_hsm_result_item(r, BATCH - 1)), AGREE_PEER);
+    pl_hsm_result_free(r);
+    pl_hsm_result_free(pub);
+    pl_hsm_key_close(key);
+}
+
 static void check_blobs(void)
 {
     struct pl_hsm_key *key;
@@ -145,6 +171,7 @@ TEST(a_lying_member_is_named_and_passed_over)
     if (CHECK_OK(pl_hsm_key_create(
             &probe, hsm, &PL_HSM_KEY_SPEC(.name = "probe", .type = "ed25519", .vault = liar)))) {
         check_signatures();
+        check_agreements();
         check_blobs();
     }
     pl_hsm_key_close(probe);

@@ -93,6 +93,8 @@ int tool_threshold_reshare(struct tool *t, const char *descriptor)
     const pl_err e = pl_hsm_key_reshare(&outcome, u.hsm, descriptor, &order);
     if (e != PL_OK)
         return tool_use_fail(t, tool_key_given(t), e);
-    print_outcome(t, &outcome, strcmp(pl_hsm_key_type(u.key), "ed25519") != 0);
+    print_outcome(t, &outcome,
+                  strcmp(pl_hsm_key_type(u.key), "ed25519") != 0 &&
+                      strcmp(pl_hsm_key_type(u.key), "x25519") != 0);
     return TOOL_DONE;
 }

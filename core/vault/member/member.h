@@ -112,9 +112,10 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t);
 
 /* ---- uses.c --------------------------------------------------------------------------------- */
 
-extern const struct use_kind pl_use_sign_share, pl_use_wrap_parts, pl_use_unwrap_parts;
 /* pl_member_load() for the epoch to which the version belongs. */
 PL_CHECKED pl_err pl_member_open_version(struct use_run *u, uint32_t version);
+extern const struct use_kind pl_use_sign_share, pl_use_agree_part, pl_use_wrap_parts,
+    pl_use_unwrap_parts;
 /* After the items' versions are chosen. */
 PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env);
 

@@ -1,4 +1,5 @@
-/* A member's part of a signature, and of wrapping or unwrapping a data key. */
+/* A member's part of a signature, of a shared secret, and of wrapping or unwrapping a data key. */
+#include "threshold/agree.h"
 #include "threshold/frost.h"
 #include "vault/member/ceremony.h"
 
@@ -42,7 +43,7 @@ pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(!m->member.retired, RESHARE_UNFINISHED);
     if (m->member.of.encrypts)
         return pl_subkey_layout(&m->layout, m->member.of.k, m->member.of.n);
-    for (size_t i = 0; i < t->use.items; i++)
+    for (size_t i = 0; t->call.op == PL_OP_SIGN && i < t->use.items; i++)
         PL_TRY(prepare_round(&t->use.state[i], t, env, i));
     return PL_OK;
 }
@@ -68,6 +69,20 @@ static void mark_counted(struct pl_api_used *out, const struct use_run *u)
     out->has_counted = out->counted = u->turn->counted > 0;
 }
 
+static pl_err state_sharing(struct use_run *u, const struct pl_threshold_key *key,
+                            struct pl_api_used *out)
+{
+    struct pl_span room;
+    uint8_t *p = pl_use_output(u, &room, PL_THRESHOLD_KEY_MAX);
+    PL_REQUIRE(p, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(p, room.n);
+    pl_threshold_key_write(&w, key);
+    out->has_member = out->has_sharing = true;
+    out->member = u->turn->use.member->member.number;
+    out->sharing = pl_wr_span(&w);
+    return PL_OK;
+}
+
 /* ---- sign ----------------------------------------------------------------------------------- */
 
 static pl_err check_sign(const struct pl_api_use *item)
@@ -89,14 +104,8 @@ struct signer {
 
 static pl_err commit(struct use_run *u, const struct signer *s, struct pl_api_used *out)
 {
-    struct pl_span room;
-    uint8_t *p = pl_use_output(u, &room, PL_THRESHOLD_KEY_MAX);
-    PL_REQUIRE(p, NO_MEMORY);
-    struct pl_wr w = pl_wr_fixed(p, room.n);
-    pl_threshold_key_write(&w, &s->key);
-    out->has_member = out->has_sharing = out->has_ticket = true;
-    out->member = s->share.member;
-    out->sharing = pl_wr_span(&w);
+    PL_TRY(state_sharing(u, &s->key, out));
+    out->has_ticket = true;
     out->ticket = PL_ARR(u->turn->use.state[u->item].round->ticket);
     out->data = PL_ARR(s->nonce.commitment);
     mark_counted(out, u);
@@ -132,6 +141,40 @@ const struct use_kind pl_use_sign_share = {
     .check = check_sign,
     .version = agreed_version,
     .run = sign,
+};
+
+/* ---- agree ---------------------------------------------------------------------------------- */
+
+/* Secret. */
+struct agreement {
+    struct pl_threshold_share share;
+    uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES], part[PL_AGREE_PART_BYTES];
+};
+
+static pl_err agree(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct member *member = &u->turn->use.member->member;
+    struct pl_threshold_key key;
+    struct pl_point peer;
+    struct agreement *a = (void *)pl_arena_take(u->env->secrets, sizeof(*a));
+    PL_REQUIRE(a, NO_MEMORY);
+    PL_TRY(pl_point_of_peer(&peer, item->data));
+    pl_threshold_key_load(&key, member->of.n, u->pub);
+    PL_TRY(pl_share_load(&a->share, member, u->held));
+    /* The items of a batch get the same entropy, but the nonce also depends on the peer. */
+    PL_TRY(pl_random_secret(a->entropy, sizeof(a->entropy), u->env, "agree"));
+    pl_agree_part(a->part, &key, &a->share, &peer, a->entropy);
+    out->has_data = true;
+    out->data = PL_ARR(a->part);
+    mark_counted(out, u);
+    return state_sharing(u, &key, out);
+}
+
+const struct use_kind pl_use_agree_part = {
+    .takes = USE_DATA | USE_OPERATION | USE_VERSION,
+    .needs = USE_DATA | USE_OPERATION,
+    .logs_input = true,
+    .run = agree,
 };
 
 /* ---- wrap and unwrap ------------------------------------------------------------------------ */

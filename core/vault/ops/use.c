@@ -23,6 +23,7 @@ static const struct use_kind *const threshold_kinds[PL_OP_COUNT] = {
     [PL_OP_SIGN] = &pl_use_sign_share,
     [PL_OP_WRAP] = &pl_use_wrap_parts,
     [PL_OP_UNWRAP] = &pl_use_unwrap_parts,
+    [PL_OP_AGREE] = &pl_use_agree_part,
 };
 
 /* ---- Reading -------------------------------------------------------------------------------- */

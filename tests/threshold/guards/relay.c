@@ -83,10 +83,12 @@ void plan_reshare(struct relay *r, unsigned k, const char *dealers, const char *
         membership_at((unsigned)(dealers[strspn(dealers, "-")] - '0'));
     struct pl_membership old;
     CHECK_OK(pl_membership_read(&old, membership));
-    plan(r, old.encrypts ? "aes256_gcm" : "ed25519", k, dealers, members);
+    plan(r, pl_key_type_word(old.type), k, dealers, members);
     r->m.kind = PL_API_CEREMONY_RESHARE;
     r->m.has_handle = r->m.has_previous = true;
     r->m.votes = pl_reshare_quorum(&(struct pl_threshold_key){.k = old.k, .n = old.n});
+    r->m.has_latest = old.type == PL_KEY_X25519; /* which never derives a version */
+    r->m.latest = old.epochs;
     r->membership = membership;
     memcpy(r->m.handle, handle, sizeof(handle));
     CHECK_OK(pl_sha256_one(vault->c, r->m.previous, membership));
