@@ -313,6 +313,13 @@ static pl_err write_offer(struct pl_wr *out, const struct ceremony *c, const str
     return pl_wr_end(out);
 }
 
+/* Logging the step has replaced the record from which the member's state borrowed. */
+static pl_err write_dealing(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env)
+{
+    PL_TRY(pl_member_read(&t->ceremony->member, t->record));
+    return pl_ceremony_scheme(&t->ceremony->terms)->deal(out, t, env);
+}
+
 pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env, const struct permit *p,
                           struct pl_span statement, struct pl_wr *body)
 {
@@ -325,7 +332,7 @@ pl_err pl_finish_ceremony(const struct pl_turn *t, const struct pl_env *env, con
     if (step == PL_API_STEP_OPEN && t->asked == PL_OP_HAND_OVER && c->self->dealer)
         PL_TRY(pl_voucher_write(&voucher, t, env, c->terms.text));
     if (step == PL_API_STEP_DEAL)
-        PL_TRY(pl_ceremony_scheme(&c->terms)->deal(&data, t, env));
+        PL_TRY(write_dealing(&data, t, env));
     if (step != PL_API_STEP_COMMIT)
         PL_TRY(sign(&data, c, env));
     struct pl_api_contribution m = {.has_data = data.n > 0,
