@@ -236,9 +236,13 @@ PL_CHECKED pl_err pl_custody_freeze_further(struct pl_custody *c);
 PL_CHECKED pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change);
 /* A silent vault that a repair must ask for a further copy, or NULL. */
 const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c);
-/* Opens the key and searches, after a change of its policy. `hsm` and `path` may be NULL. */
+/* After a search: KEYS_SOME names a silent vault, where a further copy could have escaped it. */
+PL_CHECKED pl_err pl_custody_require_searched(const struct pl_custody *c);
+/* Opens the key and searches, after a change of its policy. `hsm` and `path` may be NULL. A change
+ * that `only_widens` succeeds although a vault is silent. */
 PL_CHECKED pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
-                                            const struct pl_recover_order *key, const char *path);
+                                            const struct pl_recover_order *key, const char *path,
+                                            bool only_widens);
 
 /* ---- transfer.c ------------------------------------------------------------------------------ */
 

@@ -133,19 +133,38 @@ pl_err pl_custody_search(struct pl_custody *c, enum pl_action_kind change)
     return PL_OK;
 }
 
-const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c)
+static const struct pl_copy *find_silent(const struct pl_custody *c)
 {
     PL_EACH_COPY(copy, &c->plan)
         if (copy->role == PL_ROLE_UNRECORDED && copy->state == PL_COPY_UNKNOWN && !copy->gone &&
-            !pl_plan_has_own_handles(&c->plan) && pl_custody_binds_all(c))
+            pl_custody_binds_all(c))
             return copy;
     return NULL;
+}
+
+const struct pl_copy *pl_custody_unsearched(const struct pl_custody *c)
+{
+    return pl_plan_has_own_handles(&c->plan) ? NULL : find_silent(c);
+}
+
+/* A repair does not look for further shares of a split secret. */
+pl_err pl_custody_require_searched(const struct pl_custody *c)
+{
+    const struct pl_copy *silent = find_silent(c);
+    if (!silent || pl_kv_name_kind(pl_span_str(c->name)) == PL_KV_PART)
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(KEYS_SOME),
+                          "the recorded copies have the change, but vault %s could not be asked "
+                          "for a further copy; %s when it is back",
+                          pl_short_id(&pl_location_of(c, silent)->replica.place).text,
+                          pl_custody_unsearched(c) ? "run `pleiad repair`" : "repeat the command");
 }
 
 static void close_hsm(struct pl_hsm **hsm) { pl_hsm_close(*hsm); }
 
 pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
-                                 const struct pl_recover_order *key, const char *path)
+                                 const struct pl_recover_order *key, const char *path,
+                                 bool only_widens)
 {
     struct pl_hsm *borrowed PL_CLEANUP(close_hsm) = NULL;
     struct pl_run run PL_CLEANUP(pl_run_end) = {0};
@@ -165,5 +184,6 @@ pl_err pl_custody_policy_changed(struct pl_hsm *hsm, struct pl_app *app,
                              key->places < PL_VAULTS_MAX ? key->places : PL_VAULTS_MAX));
     pl_run_begin(&run, hsm ? hsm : borrowed);
     PL_TRY(pl_custody_open(&c, &run, &order));
-    return pl_custody_search(&c, PL_DO_SET_POLICY);
+    PL_TRY(pl_custody_search(&c, PL_DO_SET_POLICY));
+    return only_widens ? PL_OK : pl_custody_require_searched(&c);
 }

@@ -159,17 +159,6 @@ static bool only_searches(const struct pl_custody *c)
     return true;
 }
 
-static void note_unsearched(const struct pl_custody *c)
-{
-    const struct pl_copy *silent = pl_custody_unsearched(c);
-    if (silent)
-        pl_hsm_explain(
-            PL_FAIL(KEYS_SOME),
-            "vault %s could not be asked for a further copy; run `pleiad repair` when it "
-            "is back",
-            pl_short_id(&pl_location_of(c, silent)->replica.place).text);
-}
-
 /* An approval covers only the copies of one descriptor. */
 static const char *remedy_for(const struct pl_plan *p, const struct pl_copy *copy)
 {
@@ -185,7 +174,6 @@ static pl_err outcome(struct pl_custody *c, enum pl_hsm_change change)
     if (!pl_is_narrowing(change))
         return PL_OK;
     PL_TRY(pl_custody_search(c, (enum pl_action_kind)change));
-    note_unsearched(c);
     if (pl_custody_left(&left, c, PL_PART_NARROWING))
         return pl_hsm_explain(PL_FAIL(KEYS_SOME),
                               "a further copy in vault %s was not reached: %s%s",
@@ -210,6 +198,9 @@ static pl_err conclude(struct pl_custody *c, enum pl_hsm_change change)
     char detail[PL_DETAIL_SIZE];
     bool removed;
     PL_TRY(outcome(c, change));
+    const pl_err searched = pl_is_narrowing(change) ? pl_custody_require_searched(c) : PL_OK;
+    /* A destruction cannot be repeated, and its deletion has searched already. */
+    PL_TRY(change == PL_HSM_DESTROY ? PL_OK : searched);
     snprintf(detail, sizeof(detail), "%s", pl_hsm_detail());
     if (change == PL_HSM_DESTROY)
         (void)!pl_custody_forget(&removed, c); /* or else a repair does it */
@@ -222,7 +213,7 @@ static pl_err follow_up(struct pl_custody *c, const struct pl_state_order *o, bo
 {
     const bool refused = take_report(c, o, wanted);
     c->surveyed = false;
-    if (o->change == PL_HSM_FREEZE && only_searches(c))
+    if (o->change == PL_HSM_FREEZE && only_searches(c) && !pl_custody_binds_all(c))
         c->order.deadline_ms = SEARCH_MS;
     if (!is_settled(c))
         PL_TRY(pl_custody_survey(c));

@@ -140,6 +140,7 @@ static pl_err plan(struct pl_admin *a, const struct pl_access_spec *spec, edit_f
                    (const char *)e.summary.p);
     a->plan.summary = a->summary;
     a->remains = e.remains;
+    a->widens = edit == pl_access_allow;
     for (const struct pl_update_seat *s = a->update.at; s < a->update.at + a->update.vaults; s++)
         PL_TRY(pl_update_due(s) ? count_approvals(a, s) : PL_OK);
     return PL_OK;

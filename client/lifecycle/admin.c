@@ -30,7 +30,7 @@ static void forget(struct pl_admin *a)
     a->document = pl_wr_heap(PL_DOCUMENT_BYTES);
     memset(&a->report, 0, sizeof(a->report));
     a->plan = (struct pl_admin_plan){0};
-    a->derived = a->remains = false;
+    a->derived = a->widens = a->remains = false;
     a->apply = NULL;
     unlock_descriptor(a);
 }

@@ -412,5 +412,6 @@ pl_err pl_admin_apply(struct pl_admin *admin, const struct pl_admin_options *opt
     PL_TRY(pl_admin_leave(admin, e));
     if (admin->update.op != PL_OP_UPDATE_POLICY && admin->update.op != PL_OP_RETIRE)
         return PL_OK;
-    return pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path);
+    return pl_custody_policy_changed(admin->hsm, admin->app, &admin->key, admin->path,
+                                     admin->widens);
 }

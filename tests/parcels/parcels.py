@@ -149,9 +149,11 @@ def outages(team):
 
     await_vaults()
     hosts[hidden.target].kill()
-    done = hidden.run('freeze')
-    ok('a freeze names a vault that it could not search',
-       done.returncode == 0 and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+    for change, status, done in (('narrowing', 1, hidden.narrow()), ('retirement', 3, hidden.retire_version()),
+                                 ('freeze', 3, hidden.run('freeze'))):
+        ok(f'a {change} fails, and names a vault that it could not search',
+           done.returncode == status and f'{hidden.target[:8]} could not be asked' in said(done), said(done))
+    ok('the recorded copies are frozen', hidden.ann.state(hidden.source, hidden.handle) == 'frozen')
     hosts[hidden.target].start()
     await_vaults()
     done = team.at('cy', 'repair', '--all')
