@@ -27,7 +27,10 @@ pl_err pl_pin_read(struct pl_shown_pin *out, const struct pl_register *reg, size
         return PL_OK;
     const struct pl_api_record_pin *pin = slot->pin.v;
     struct pl_api_record_slot pinned = *slot;
-    *out = (struct pl_shown_pin){.live = pin->has_handle, .lifted_n = pin->lifted.n};
+    *out = (struct pl_shown_pin){.live = pin->has_handle,
+                                 .held = pin->held,
+                                 .threshold = pin->threshold,
+                                 .lifted_n = pin->lifted.n};
     memcpy(out->handle, pin->handle, sizeof(out->handle));
     memcpy(out->by, pin->by, sizeof(out->by));
     memcpy(out->writer, pin->writer, sizeof(out->writer));
@@ -107,7 +110,8 @@ static bool has_same_signers(const struct pl_descriptor *a, const struct pl_desc
 
 static bool is_same_but_for_contents(const struct pl_descriptor *a, const struct pl_descriptor *b)
 {
-    return a->type == b->type && a->prior_versions == b->prior_versions && has_same_copies(a, b) &&
+    return a->type == b->type && a->prior_versions == b->prior_versions &&
+           pl_descriptor_is_joint(a) == pl_descriptor_is_joint(b) && has_same_copies(a, b) &&
            has_same_signers(a, b);
 }
 
@@ -151,7 +155,7 @@ void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_span text = pl_payload_file(payload, PL_STORE_KEY);
     out->vaults = 0;
-    if (text.n && pl_descriptor_read(&d, NULL, text) == PL_OK)
+    if (text.n && pl_transit_is_complete(payload) && pl_descriptor_read(&d, NULL, text) == PL_OK)
         locate(out, reg, &d);
 }
 
@@ -162,13 +166,18 @@ struct judgement {
     struct pl_cell *cell;
     struct pl_shown_pin *shown;
     struct pl_descriptor d[PL_VAULTS_MAX];
+    struct pl_descriptor newest; /* zero unless it had to be compared with the pins */
+    uint64_t heard;
     uint64_t counting; /* the vaults whose pins count */
+    size_t chosen;     /* the vault whose pin is cell->pins.key[0] */
 };
 
 static void judgement_free(struct judgement **j)
 {
     for (size_t i = 0; *j && i < PL_VAULTS_MAX; i++)
         pl_descriptor_free(&(*j)->d[i]);
+    if (*j)
+        pl_descriptor_free(&(*j)->newest);
     free(*j);
 }
 
@@ -193,13 +202,15 @@ bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struc
     struct pl_descriptor d PL_CLEANUP(pl_descriptor_free) = {0};
     struct pl_descriptor later PL_CLEANUP(pl_descriptor_free) = {0};
     const struct pl_span pinned = descriptor_of(&pin->value);
-    *out_same = !value->removed && pl_is_same_key(pinned, descriptor_of(value));
+    *out_same = false;
     if (value->removed || pl_descriptor_read(&d, NULL, pinned) != PL_OK ||
-        !describes_its_copy(&d, pin))
+        !describes_its_copy(&d, pin) || !pl_transit_is_kept(pin->value.payload, value->payload))
         return false;
-    return *out_same || (d.type != PL_KEY_RAW_SHARE &&
-                         pl_descriptor_read(&later, NULL, descriptor_of(value)) == PL_OK &&
-                         is_same_but_for_contents(&d, &later));
+    *out_same = pl_span_eq(pinned, descriptor_of(value));
+    if (*out_same || pl_descriptor_read(&later, NULL, descriptor_of(value)) != PL_OK)
+        return *out_same;
+    *out_same = is_same(&d, &later) && (!pin->threshold || pin->threshold == later.m.k);
+    return *out_same || (d.type != PL_KEY_RAW_SHARE && is_same_but_for_contents(&d, &later));
 }
 
 bool pl_rivals_overlap(const struct pl_pins *pins)
@@ -314,7 +325,37 @@ static bool is_before(const struct judgement *j, size_t a, size_t b)
     return pl_ballot_compare(j->shown[a].value.ballot, j->shown[b].value.ballot) < 0;
 }
 
-/* The oldest pin says what the key is and who named it, and the newest where its copies are. */
+static uint64_t holders_of(const struct judgement *j, const struct pl_descriptor *d)
+{
+    struct pl_pin_order order = {0};
+    locate(&order, j->reg, d);
+    return order.vaults;
+}
+
+/* The vaults that hold the copy which this descriptor expects there, according to their pins. */
+static uint64_t confirmed_holders(const struct judgement *j, const struct pl_descriptor *d)
+{
+    struct pl_pin_order order = {0};
+    uint64_t confirmed = 0;
+    locate(&order, j->reg, d);
+    for (size_t i = 0; i < j->reg->n; i++) {
+        const struct pl_shown_pin *pin = &j->shown[i];
+        if (pin->held && memcmp(pin->handle, order.handle[i], HANDLE_BYTES) == 0 &&
+            (!pin->threshold || pin->threshold == d->m.k))
+            confirmed |= UINT64_C(1) << i;
+    }
+    return confirmed & order.vaults;
+}
+
+/* Whoever makes a copy writes its pin, so the newest pin may omit holders too. */
+static bool locates_better(const struct judgement *j, size_t a, size_t b)
+{
+    const int more = __builtin_popcountll(confirmed_holders(j, &j->d[a])) -
+                     __builtin_popcountll(confirmed_holders(j, &j->d[b]));
+    return more ? more > 0 : is_before(j, b, a);
+}
+
+/* The oldest pin says what the key is and who named it. A later one may know where it is now. */
 static void take_key(struct judgement *j, size_t place)
 {
     struct pl_pins *pins = &j->cell->pins;
@@ -322,12 +363,15 @@ static void take_key(struct judgement *j, size_t place)
     for (size_t i = 0; i < j->reg->n; i++)
         oldest = (j->counting >> i & 1) && is_before(j, i, oldest) ? i : oldest;
     const uint64_t own = pins_of_key(j, oldest);
-    size_t newest = oldest;
+    size_t best = oldest;
     for (size_t i = 0; i < j->reg->n; i++)
-        if ((own >> i & 1) && is_same(&j->d[oldest], &j->d[i]) && is_before(j, newest, i))
-            newest = i;
-    pins->key[place] = j->shown[newest].value;
-    j->shown[newest].value = (struct pl_value){0};
+        if ((own >> i & 1) && is_same(&j->d[oldest], &j->d[i]) &&
+            pl_transit_is_kept(j->shown[oldest].value.payload, j->shown[i].value.payload) &&
+            locates_better(j, i, best))
+            best = i;
+    j->chosen = place == 0 ? best : j->chosen;
+    pins->key[place] = j->shown[best].value;
+    j->shown[best].value = (struct pl_value){0};
     memcpy(pins->key[place].maker, j->shown[oldest].by, PL_RECORD_MAKER);
     j->counting &= ~own;
 }
@@ -335,11 +379,28 @@ static void take_key(struct judgement *j, size_t place)
 /* Copies may move without getting pins, but a writer can also invent a move to hide the key. */
 static bool is_invented_move(const struct judgement *j, uint64_t pinned)
 {
-    struct pl_pin_order holders;
-    pl_pin_order_of(&holders, j->reg, j->cell->value.payload);
-    if (!j->reg->verify || (holders.vaults & pinned))
+    const uint64_t holders = holders_of(j, &j->newest);
+    if (!j->reg->verify || (holders & pinned))
         return false;
-    return !holders.vaults || is_refuted(j->reg, descriptor_of(&j->cell->value));
+    return !holders || is_refuted(j->reg, descriptor_of(&j->cell->value));
+}
+
+/* Whether the newest value leaves the key without a spare copy, although the pinned one finds more.
+ * An honest value can omit a holder too, such as one that was replaced while it was down. */
+static bool omits_holders(const struct judgement *j)
+{
+    const uint64_t confirmed = confirmed_holders(j, &j->newest);
+    const uint64_t holders = holders_of(j, &j->newest);
+    const int pinned = __builtin_popcountll(confirmed_holders(j, &j->d[j->chosen]));
+    const int enough = pinned <= (int)j->newest.m.k ? pinned : (int)j->newest.m.k + 1;
+    const int found = __builtin_popcountll(confirmed | (holders & ~j->heard));
+    int unpinned = __builtin_popcountll(holders & j->cell->pins.vacant);
+    if (found >= enough)
+        return false;
+    if (unpinned && j->reg->verify)
+        unpinned -= __builtin_popcountll(
+            pl_register_judge_entries(j->reg, descriptor_of(&j->cell->value)).refuted);
+    return found + unpinned < enough;
 }
 
 /* Whether a listed vault has signed the same public key as this entry states. */
@@ -357,19 +418,28 @@ static bool is_vouched_for(const struct judgement *j, const struct pl_descriptor
 
 /* A restore can lose versions of a threshold key, whose vaults then state other public keys than
  * the pins have. They are believed if they confirm that themselves. */
-static bool is_restated(const struct judgement *j, struct pl_span pinned, struct pl_span newest)
+static bool is_restated(const struct judgement *j)
 {
-    struct pl_descriptor a PL_CLEANUP(pl_descriptor_free) = {0};
-    struct pl_descriptor b PL_CLEANUP(pl_descriptor_free) = {0};
-    if (!j->reg->verify || pl_descriptor_read(&a, NULL, pinned) != PL_OK ||
-        pl_descriptor_read(&b, NULL, newest) != PL_OK || a.type == PL_KEY_RAW_SHARE ||
-        !is_same_but_for_contents(&a, &b))
+    const struct pl_descriptor *pinned = &j->d[j->chosen];
+    if (!j->reg->verify || pinned->type == PL_KEY_RAW_SHARE ||
+        !is_same_but_for_contents(pinned, &j->newest))
         return false;
-    const struct pl_entry_verdicts said = pl_register_judge_entries(j->reg, newest);
+    const struct pl_entry_verdicts said =
+        pl_register_judge_entries(j->reg, descriptor_of(&j->cell->value));
     bool vouched = !said.refuted;
-    for (size_t i = 0; vouched && i < b.m.vaults.n; i++)
-        vouched = is_vouched_for(j, &b, i, said.confirmed);
+    for (size_t i = 0; vouched && i < j->newest.m.vaults.n; i++)
+        vouched = is_vouched_for(j, &j->newest, i, said.confirmed);
     return vouched;
+}
+
+/* Whether the newest descriptor may replace that of the chosen pin. */
+static bool may_follow(struct judgement *j, uint64_t pinned)
+{
+    if (pl_descriptor_read(&j->newest, NULL, descriptor_of(&j->cell->value)) != PL_OK ||
+        !(is_same(&j->d[j->chosen], &j->newest) || is_restated(j)))
+        return false;
+    return !is_invented_move(j, pinned) && !omits_holders(j) &&
+           (verifies(j, &j->cell->value) || !verifies(j, j->cell->pins.key));
 }
 
 static enum pl_pin_state conclude(struct judgement *j)
@@ -386,12 +456,9 @@ static enum pl_pin_state conclude(struct judgement *j)
         take_key(j, 1);
         return PL_PINS_DISPUTED;
     }
-    if (newest->removed || !(pl_is_same_key(descriptor_of(pinned), descriptor_of(newest)) ||
-                             is_restated(j, descriptor_of(pinned), descriptor_of(newest))))
+    if (newest->removed || !pl_transit_is_kept(pinned->payload, newest->payload))
         return PL_PINS_CONTESTED;
-    if (!usual && is_invented_move(j, counting))
-        return PL_PINS_CONTESTED;
-    return usual || verifies(j, newest) || !verifies(j, pinned) ? PL_PINS_AGREE : PL_PINS_CONTESTED;
+    return usual || may_follow(j, counting) ? PL_PINS_AGREE : PL_PINS_CONTESTED;
 }
 
 pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
@@ -403,7 +470,7 @@ pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
         return PL_OK;
     struct judgement *j PL_CLEANUP(judgement_free) = malloc(sizeof(*j));
     PL_REQUIRE(j, NO_MEMORY);
-    *j = (struct judgement){.reg = reg, .cell = cell, .shown = shown};
+    *j = (struct judgement){.reg = reg, .cell = cell, .shown = shown, .heard = heard};
     pins->too_few = 2 * (size_t)__builtin_popcountll(heard) <= reg->n;
     pins->vacant = heard;
     for (size_t i = 0; i < reg->n; i++) {

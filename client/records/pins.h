@@ -8,10 +8,13 @@
 
 #include "client/records/refuted.h"
 #include "client/records/register.h"
+#include "client/records/transit.h"
 
 /* One vault's answer. Free `value`. */
 struct pl_shown_pin {
     bool live;
+    bool held;          /* the copy is active, so it has not moved to another vault */
+    uint64_t threshold; /* of a held share of a threshold key; otherwise 0 */
     uint8_t handle[16], by[PL_RECORD_MAKER], writer[PL_RECORD_MAKER];
     struct pl_value value; /* zero if it is unreadable */
     uint8_t lifted[PL_LIFTS_BYTES];
@@ -34,13 +37,13 @@ PL_CHECKED pl_err pl_pin_read(struct pl_shown_pin *out, const struct pl_register
 PL_CHECKED pl_err pl_pins_judge(struct pl_cell *cell, const struct pl_register *reg,
                                 struct pl_shown_pin *shown, uint64_t heard);
 void pl_pins_free(struct pl_pins *pins);
-/* A payload without a descriptor has no holders. */
+/* A payload has no holders if it lacks a descriptor, or if its restore is unfinished. */
 void pl_pin_order_of(struct pl_pin_order *out, const struct pl_register *reg,
                      struct pl_span payload);
 /* Whether the later descriptor `b` differs from `a` at most in where the copies are. */
 bool pl_is_same_key(struct pl_span a, struct pl_span b);
 /* Whether a live pin ties the name to the copies of this value. Unless *out_same, the value states
- * other public keys, which only its vaults can confirm. */
+ * other public keys or another threshold, which only its vaults can confirm. */
 bool pl_pin_protects(bool *out_same, const struct pl_shown_pin *pin, const struct pl_value *value);
 /* Whether deleting one key of a disputed name could delete copies of the other. */
 bool pl_rivals_overlap(const struct pl_pins *pins);

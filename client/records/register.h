@@ -131,7 +131,8 @@ struct pl_listed {
     uint64_t promised;      /* the highest round */
     uint64_t pinned;        /* the vaults that have a pin */
     uint64_t to_pin;        /* those that should have one; only in a fenced listing */
-    uint8_t descriptor[32]; /* its SHA-256, if the name can have pins */
+    uint8_t descriptor[32]; /* the SHA-256 of the files that pins protect, if it can have any */
+    bool restoring;         /* it cannot be pinned yet; see transit.h */
     bool doubted;           /* a pin is not of its vault's value */
 };
 

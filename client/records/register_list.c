@@ -119,6 +119,7 @@ static void take_newer(struct pl_listing *l, struct pl_listed *listed,
                        const struct pl_register *reg, const struct pl_value *v)
 {
     struct pl_pin_order order;
+    listed->restoring = pl_pins_apply(reg, v->name) && !pl_transit_is_complete(v->payload);
     if (l->fenced && pl_pins_apply(reg, v->name)) {
         pl_pin_order_of(&order, reg, v->payload);
         listed->to_pin = order.vaults;
@@ -134,7 +135,9 @@ static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_regi
     uint8_t digest[sizeof(listed->descriptor)];
     if (!pl_pins_apply(reg, v->name))
         return PL_OK;
-    PL_TRY(pl_sha256_one(reg->crypto, digest, pl_payload_file(v->payload, PL_STORE_KEY)));
+    const struct pl_span files[] = {pl_payload_file(v->payload, PL_STORE_KEY), PL_LIT("\0"),
+                                    pl_payload_file(v->payload, PL_STORE_TRANSIT)};
+    PL_TRY(pl_sha256(reg->crypto, digest, files, 3));
     listed->doubted |= order == 0 && memcmp(digest, listed->descriptor, sizeof(digest)) != 0;
     memcpy(listed->descriptor, digest, sizeof(digest));
     return PL_OK;

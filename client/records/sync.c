@@ -311,6 +311,20 @@ static pl_err check_lifted(struct pl_sync *r)
                           r->cell.name);
 }
 
+/* Another writer may have pinned the key before its restore had stored all versions. */
+static pl_err check_transit(struct pl_sync *r, struct pl_span payload)
+{
+    const struct pl_pins *pins = &r->cell.pins;
+    if (pins->state == PL_PINS_NONE || leaves_pinned_key(r, payload) ||
+        pl_transit_is_kept(pins->key->payload, payload))
+        return PL_OK;
+    return pl_hsm_explain(PL_FAIL(RECORD_OTHER_KEY),
+                          "keys/%s.transit differs from the pinned file in the versions from Vault "
+                          "or in their use, which never change; remove that file, or restore the "
+                          "key under another name",
+                          r->cell.name);
+}
+
 static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
 {
     struct pl_wr payload PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_RECORD_BYTES);
@@ -326,6 +340,7 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     PL_TRY(describe(&next, r, b));
     next.payload = pl_wr_span(&payload);
     r->held = false;
+    PL_TRY(check_transit(r, next.payload));
     /* If another key fails to lift the pins, pins of its own would leave the name disputed. So it
      * gets those with the next write. */
     const bool replaces = leaves_pinned_key(r, next.payload);
@@ -334,7 +349,7 @@ static pl_err push(struct pl_sync *r, struct pl_bundle *b, bool leased)
     if (pl_err_code(e) == PL_E_DESCRIPTOR_BUSY && pl_sync_follow(r) == PL_OK)
         return pl_sync_overtaken(r);
     PL_TRY(e);
-    PL_TRY(replaces ? check_lifted(r) : PL_OK);
+    PL_TRY(replaces ? check_lifted(r) : check_transit(r, next.payload));
     r->held = leased;
     r->lacking = r->overruled = false;
     r->lease = b->lease;

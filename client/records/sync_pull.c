@@ -227,6 +227,25 @@ static void keep_lasting_files(struct pl_bundle *b)
             pl_bundle_remove(b, &b->file[i]);
 }
 
+static struct pl_span transit_in(const struct pl_bundle *b)
+{
+    const struct pl_bundled *file = pl_bundle_file(b, PL_STORE_TRANSIT);
+    return file ? pl_wr_span(&file->bytes) : (struct pl_span){0};
+}
+
+/* The folder may have taken a forged file while the holders were silent. */
+static pl_err take_pinned_transit(struct pl_sync *r, const struct sides *s)
+{
+    const struct pl_span pinned = transit_in(&s->next);
+    if (pl_transit_is_same(transit_in(&s->local), pinned))
+        return PL_OK;
+    PL_TRY(keep_older_versions(r, s));
+    r->changed = true;
+    r->displaced |= !agree(&r->cached.bundle, &s->local, PL_STORE_TRANSIT);
+    return pl_store_write(r->cache.folder, r->cell.name, pl_store_row(PL_STORE_TRANSIT)->suffix,
+                          NULL, pinned.n ? pinned : PL_LIT("{}"));
+}
+
 /* A folder that knows the pinned key keeps its own files, which may be newer than the pin. */
 static pl_err follow_pin(struct pl_sync *r, struct sides *s)
 {
@@ -234,7 +253,7 @@ static pl_err follow_pin(struct pl_sync *r, struct sides *s)
     r->overruled = true;
     r->lease = (struct pl_lease){0};
     if (pl_is_same_key(key_in(&s->next), known) && pl_sync_verify(r, known) == PL_OK)
-        return PL_OK;
+        return take_pinned_transit(r, s);
     if (known.n && pl_kinship_of(known, key_in(&s->next)) == PL_KIN_NONE) {
         const enum pl_tri gone = pl_key_is_gone(r, known);
         PL_TRY(gone == PL_TRUE ? PL_OK : other_key(r, gone));

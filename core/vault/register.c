@@ -51,7 +51,8 @@ static void show_cell(struct pl_register_answer *out, const struct pl_vault *v,
     show(slot, out, c, call);
     if (!call->m.pins || call->op > PL_REGISTER_PREPARE || !pl_cell_has_pin(c))
         return;
-    const bool live = pl_pinned_copy(v, c, call->now) != NULL;
+    const struct record *copy = pl_pinned_copy(v, c, call->now);
+    const bool live = copy != NULL;
     const struct pl_span value = live ? pl_cell_older_value(c) : (struct pl_span){0};
     *pin = (struct pl_api_record_pin){.has_handle = live,
                                       .lifted.n = c->pin.lifted.n,
@@ -59,6 +60,8 @@ static void show_cell(struct pl_register_answer *out, const struct pl_vault *v,
                                       .serial = c->pin.ballot.serial,
                                       .has_value = value.n > 0,
                                       .value.n = value.n};
+    if (live)
+        pl_pin_describe(pin, copy);
     memcpy(pin->by, c->pin.by, sizeof(pin->by));
     memcpy(pin->handle, c->pin.handle, sizeof(pin->handle));
     memcpy(pin->writer, c->pin.writer, sizeof(pin->writer));

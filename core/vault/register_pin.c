@@ -1,4 +1,5 @@
 /* When a write sets, keeps or lifts a pin. The rules are in register.h. */
+#include "vault/member/member.h"
 #include "vault/register_state.h"
 
 #include <string.h>
@@ -17,6 +18,15 @@ const struct record *pl_pinned_copy(const struct pl_vault *v, const struct cell 
                                     struct pl_interval now)
 {
     return c && c->pin.value.n ? live_copy(v, c->pin.handle, now) : NULL;
+}
+
+void pl_pin_describe(struct pl_api_record_pin *out, const struct record *copy)
+{
+    struct member m;
+    /* A frozen copy may be the source of a finished hand-over. */
+    out->has_held = out->held = copy->state == PL_STATE_ACTIVE && pl_record_is_held(copy);
+    out->has_threshold = out->held && pl_member_read(&m, copy) == PL_OK && m.number;
+    out->threshold = out->has_threshold ? m.of.k : 0;
 }
 
 void pl_note_approved_export(struct pl_vault *v, const struct change *ch)

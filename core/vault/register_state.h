@@ -78,6 +78,8 @@ PL_CHECKED pl_err pl_cell_write(struct pl_vault *v, const struct pl_log *log,
 /* The live copy to which the cell is pinned; NULL if there is none. `c` may be NULL. */
 const struct record *pl_pinned_copy(const struct pl_vault *v, const struct cell *c,
                                     struct pl_interval now);
+/* Tells a reader whether the pinned copy is still in use here, and its threshold. */
+void pl_pin_describe(struct pl_api_record_pin *out, const struct record *copy);
 /* Sets the pin of a cell that is being accepted. It borrows from the old cell and from `storage`.
  */
 void pl_pin_follow(struct cell *next, uint8_t storage[static PL_LIFTS_BYTES],

@@ -1,0 +1,41 @@
+#include "client/records/transit.h"
+#include "client/records/bundle.h"
+
+enum { CANONICAL_BYTES = 2 * PL_LIMIT_RECORD_BYTES };
+
+/* A repeated or escaped name must not let the agent read other members than these functions do. */
+static bool canonicalise(struct pl_wr *out, struct pl_span file)
+{
+    *out = pl_wr_heap(CANONICAL_BYTES);
+    return pl_jcs(out, file.n ? file : PL_LIT("{}")) == PL_OK && out->n && out->p[0] == '{';
+}
+
+bool pl_transit_is_same(struct pl_span a, struct pl_span b)
+{
+    static const char *const fixed[] = {"cipher", "derived", "older", "unfinished"};
+    struct pl_wr x PL_CLEANUP(pl_wr_free) = {0};
+    struct pl_wr y PL_CLEANUP(pl_wr_free) = {0};
+    if (pl_span_eq(a, b))
+        return true;
+    bool same = canonicalise(&x, a) && canonicalise(&y, b);
+    for (size_t i = 0; same && i < sizeof(fixed) / sizeof(*fixed); i++)
+        same = pl_span_eq(pl_json_member(pl_wr_span(&x), fixed[i]),
+                          pl_json_member(pl_wr_span(&y), fixed[i]));
+    return same;
+}
+
+bool pl_transit_is_kept(struct pl_span payload, struct pl_span later)
+{
+    return pl_transit_is_same(pl_payload_file(payload, PL_STORE_TRANSIT),
+                              pl_payload_file(later, PL_STORE_TRANSIT));
+}
+
+bool pl_transit_is_complete(struct pl_span payload)
+{
+    struct pl_wr file PL_CLEANUP(pl_wr_free) = {0};
+    if (!canonicalise(&file, pl_payload_file(payload, PL_STORE_TRANSIT)) ||
+        pl_json_member(pl_wr_span(&file), "unfinished").n)
+        return false;
+    return pl_json_member(pl_wr_span(&file), "older").n ||
+           !pl_json_member(pl_payload_file(payload, PL_STORE_KEY), "prior_versions").n;
+}
