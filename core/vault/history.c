@@ -1,4 +1,5 @@
 /* What the log says of a key, for whoever may read it. */
+#include "vault/auditable.h"
 #include "vault/internal.h"
 
 #include <string.h>
@@ -18,6 +19,15 @@ bool pl_entry_when(struct pl_interval *out, const struct pl_entry *entry)
         return false;
     *out = ch.now;
     return ch.now.latest_s < INT64_MAX;
+}
+
+void pl_entry_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_entry *entry)
+{
+    struct change ch;
+    memset(out, 0, PL_HANDLE_BYTES);
+    if (entry->kind != PL_ENTRY_MATERIAL && entry->kind != PL_ENTRY_BLANK &&
+        pl_change_read(&ch, entry) == PL_OK && ch.has_handle)
+        memcpy(out, ch.handle, PL_HANDLE_BYTES);
 }
 
 /* Changes of the vault that each key hangs on. */

@@ -64,6 +64,8 @@ pl_err pl_holdings_admit(struct pl_turn *t, struct pl_crypto *c)
     const struct pl_roster_member *member = pl_roster_by_key(t->roster, t->peer.spki_sha256);
     PL_TRY(is_sole_operator(&t->holdings.all, t, c));
     PL_REQUIRE(member || t->holdings.all, DENIED);
+    PL_REQUIRE(member || !t->call.history, DENIED);
+    t->witnessed = t->call.history; /* a policy may allow no read ahead of the witnesses */
     t->holdings.all |= member && member->admin_bit;
     return PL_OK;
 }

@@ -44,6 +44,8 @@ static void consider(struct pl_turn *t, const struct pl_env *env, size_t i)
 void pl_begin_list(struct pl_vault *v, struct pl_turn *t)
 {
     struct record *next;
+    if (t->call.history)
+        return;
     t->holdings.milestones = v->milestones;
     t->looked = pl_order_from(&v->order, t->look, PL_LIST_PAGE, t->call.page);
     for (size_t i = 0; i < t->looked; i++)
@@ -89,7 +91,7 @@ pl_err pl_commit_list(struct pl_vault *v, struct pl_turn *t, const struct pl_log
     ch->kind = PL_ENTRY_LIST;
     ch->count = t->call.holdings ? t->holdings.copies : t->listed;
     if (t->call.holdings)
-        ch->rule = PL_LIT("holdings");
+        ch->rule = t->call.history ? PL_LIT("audit") : PL_LIT("holdings");
     t->entry.n = 0;
     PL_TRY(pl_change_write(&t->entry, ch));
     PL_TRY(log->room(log->ctx, 1, t->entry.n));

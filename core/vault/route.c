@@ -101,6 +101,16 @@ static pl_err read_handle(struct pl_call *out, struct pl_span text)
     return PL_OK;
 }
 
+static pl_err read_collection(struct pl_call *out, struct pl_span *path)
+{
+    out->history = pl_span_is(*path, "/v1/audit");
+    out->holdings = out->history || pl_span_is(*path, "/v1/holdings");
+    if (out->holdings)
+        path->n = 0;
+    PL_REQUIRE(out->holdings || take(path, "/v1/keys"), NO_ROUTE);
+    return PL_OK;
+}
+
 pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span path)
 {
     struct pl_span query = path, word = {0};
@@ -109,8 +119,7 @@ pl_err pl_call_route(struct pl_call *out, struct pl_span method, struct pl_span 
     out->page = 0;
     memset(out->staged, 0, sizeof(out->staged));
     struct pl_span rest = until(&query, '?');
-    out->holdings = pl_span_is(rest, "/v1/holdings");
-    PL_REQUIRE(take(&rest, out->holdings ? "/v1/holdings" : "/v1/keys"), NO_ROUTE);
+    PL_TRY(read_collection(out, &rest));
     PL_REQUIRE(!out->holdings || pl_span_is(method, "GET"), METHOD);
     if (rest.n) {
         PL_REQUIRE(take(&rest, "/"), NO_ROUTE);

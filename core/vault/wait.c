@@ -96,7 +96,7 @@ pl_err pl_wait_show(struct pl_wait *w, struct pl_looks *looks, const struct pl_t
     const uint64_t oldest = looks->n + PL_UNWITNESSED_MAX - most + acts - 1;
     /* Holdings without items show nothing that a policy governs, and are needed most when the
      * witnesses are lost. */
-    if (!pl_wait_ahead(w, k) || (t->call.holdings && t->listed == 0))
+    if (!pl_wait_ahead(w, k) || (t->call.holdings && !t->call.history && t->listed == 0))
         return PL_OK;
     if (most >= acts && looks->size[oldest % PL_UNWITNESSED_MAX] <= k->cosigned) {
         for (size_t i = 0; i < acts; i++)

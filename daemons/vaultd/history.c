@@ -1,6 +1,7 @@
 /* The history of a key: a thread reads the log, which may take a while, for one request at a time.
  * Each entry leaves with what proves it to anybody: its payload, its salt, and a receipt.
  * Between requests, the thread does the work of storage.c. */
+#include "auditors.h"
 #include "unlock.h"
 
 #include "api/api.h"
@@ -30,6 +31,7 @@ struct page {
     struct vaultd *vd;
     struct pl_crypto *c;
     const struct job *job;
+    const struct pl_auditable *keys; /* NULL: the job has one key */
     struct pl_store_view view;
     struct pl_head head; /* that is signed */
     struct pl_wr note;
@@ -117,7 +119,10 @@ static bool each(void *ctx, const struct pl_epoch *epoch, const struct pl_entry 
 {
     struct page *p = ctx;
     struct pl_entry_said said;
-    if (!pl_entry_about(&said, entry, p->job->handle))
+    if (p->keys && entry->index >= p->job->on.size) /* later policies are not known yet */
+        return false;
+    if (p->keys ? !pl_auditable_about(&said, p->keys, entry)
+                : !pl_entry_about(&said, entry, p->job->handle))
         return true;
     if (p->n == ENTRIES || p->bytes + entry->body.n > PAGE_BYTES)
         return false;
@@ -140,14 +145,17 @@ static pl_err read_head(struct page *p)
 }
 
 /* One file of the log at most: `next` leads on, also from a page without entries. */
-static pl_err fill(struct page *p, struct job *job)
+static pl_err fill(struct page *p, struct job *job, struct auditors *auditors)
 {
     struct vaultd *vd = p->vd;
     uint64_t from = job->from;
     PL_TRY(pl_store_wait(vd->store, job->on.size));
     PL_TRY(read_head(p));
     PL_TRY(pl_store_view(vd->store, &p->view, p->c));
-    PL_TRY(pl_store_read(vd->store, p->c, &from, each, p));
+    if (job->all_keys)
+        PL_TRY(auditors_keys(&p->keys, auditors, vd, p->c, job));
+    if (p->keys || !job->all_keys)
+        PL_TRY(pl_store_read(vd->store, p->c, &from, each, p));
     PL_TRY(p->err);
     struct pl_vault_status s;
     pthread_mutex_lock(&vd->mutex);
@@ -161,13 +169,14 @@ static pl_err fill(struct page *p, struct job *job)
     return pl_api_write_key_log(&job->body, &m);
 }
 
-static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job)
+static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job,
+                     struct auditors *auditors)
 {
     struct page *p = calloc(1, sizeof(*p));
     PL_REQUIRE(p, NO_MEMORY);
     *p = (struct page){
         .vd = vd, .c = c, .job = job, .note = pl_wr_heap(HEAD_NOTE_BYTES), .err = PL_OK};
-    pl_err e = fill(p, job);
+    pl_err e = fill(p, job, auditors);
     for (size_t i = 0; i < p->n; i++) {
         pl_wr_free(&p->kept[i].payload);
         pl_wr_free(&p->kept[i].receipt);
@@ -179,10 +188,11 @@ static pl_err answer(struct vaultd *vd, struct pl_crypto *c, struct job *job)
 
 /* ---- the thread ---- */
 
-static void run_job(struct vaultd *vd, struct pl_crypto *c, struct job *job)
+static void run_job(struct vaultd *vd, struct pl_crypto *c, struct job *job,
+                    struct auditors *auditors)
 {
     const int64_t began_ns = pl_clock_cpu_ns();
-    const pl_err e = c ? answer(vd, c, job) : PL_FAIL(NO_MEMORY);
+    const pl_err e = c ? answer(vd, c, job, auditors) : PL_FAIL(NO_MEMORY);
     job->work = (unsigned)((pl_clock_cpu_ns() - began_ns) / PL_WORK_NS);
     if (e != PL_OK)
         pl_event_error("key-log", NULL, e);
@@ -193,11 +203,12 @@ static void *run(void *arg)
 {
     struct vaultd *vd = arg;
     struct pl_crypto *c = NULL;
+    struct auditors auditors PL_CLEANUP(auditors_free) = {0};
     storage_start(vd);
     for (struct job *job; job_queue_wait(&vd->history, &job);) {
         const bool ready = c || pl_crypto_new(&c) == PL_OK;
         if (job)
-            run_job(vd, c, job);
+            run_job(vd, c, job, &auditors);
         if (ready)
             parts_step(vd, c);
         if (ready && storage_step(vd, c))
@@ -231,6 +242,7 @@ pl_err history_queue(struct vaultd *vd, struct pl_conn *c, uint32_t stream, cons
     PL_REQUIRE(job, NO_MEMORY);
     job->on = *on;
     job->from = pl_turn_history(t, job->handle);
+    job->all_keys = pl_turn_auditor(t, job->auditor);
     job_queue_push(&vd->history, job);
     return PL_OK;
 }

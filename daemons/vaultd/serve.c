@@ -251,6 +251,11 @@ static void failed(struct worker *w, pl_err why, uint64_t *out_wait)
         pl_event_error("operation", NULL, why);
 }
 
+static bool reads_log(const struct pl_call *call)
+{
+    return call->op == PL_OP_AUDIT || call->history;
+}
+
 /* True: another thread answers, or it is decided later. */
 static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *call,
                     const struct parked *p, pl_err *e)
@@ -268,7 +273,7 @@ static bool hand_on(struct pl_conn *c, uint32_t stream, const struct pl_call *ca
         *e = generator_queue(w->vd, c, stream, w->env.order);
         return *e == PL_OK;
     }
-    if (*e != PL_OK || call->op != PL_OP_AUDIT)
+    if (*e != PL_OK || !reads_log(call))
         return false;
     pl_conn_budget(c, PL_WORK_EVIDENCE); /* it reads a whole segment */
     *e = history_queue(w->vd, c, stream, w->turn, &p->on);
@@ -353,9 +358,9 @@ static pl_err admit(struct pl_conn *c, struct worker *w, const struct pl_call *c
     PL_TRY(pl_wait_begin(out, call->op, witnesses_away(w->vd)));
     w->env.unwitnessed = out->pending;
     w->place = false;
-    if (call->op == PL_OP_AUDIT)
+    if (reads_log(call))
         PL_TRY(history_reserve(w->vd));
-    w->place = call->op == PL_OP_AUDIT;
+    w->place = reads_log(call);
     return PL_OK;
 }
 

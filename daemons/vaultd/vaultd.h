@@ -97,6 +97,8 @@ struct job {
     uint8_t binding[PL_BINDING_BYTES];
     /* The log of a key, for history.c, from an entry on, as far as the answer waits for it. */
     uint8_t handle[PL_HANDLE_BYTES];
+    bool all_keys; /* instead of that key, all that this caller may audit */
+    uint8_t auditor[32];
     uint64_t from;
     struct pl_wait on;
     struct pl_locked generation; /* a key, for generator.c */

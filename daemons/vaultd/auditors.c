@@ -1,0 +1,71 @@
+#include "auditors.h"
+
+#include "vault/team.h"
+
+#include <string.h>
+
+struct scan {
+    struct auditor *auditor;
+    struct pl_crypto *crypto;
+    struct pl_roster *roster;
+    pl_err error;
+};
+
+void auditors_free(struct auditors *all)
+{
+    for (size_t i = 0; i < AUDITORS; i++)
+        pl_auditable_free(all->at[i].keys);
+}
+
+/* A new caller replaces the one who has not asked for the longest time. */
+static pl_err find(struct auditor **out, struct auditors *all, const struct job *job,
+                   uint64_t roster)
+{
+    struct auditor *idlest = all->at;
+    uint64_t seed[2];
+    for (struct auditor *a = all->at; a < all->at + AUDITORS; a++) {
+        *out = a;
+        if (a->keys && a->roster == roster && memcmp(a->caller, job->auditor, 32) == 0)
+            return PL_OK;
+        idlest = a->asked < idlest->asked ? a : idlest;
+    }
+    pl_auditable_free(idlest->keys);
+    *idlest = (struct auditor){.roster = roster};
+    memcpy(idlest->caller, job->auditor, sizeof(idlest->caller));
+    *out = idlest;
+    PL_TRY(pl_entropy(seed, sizeof(seed)));
+    return pl_auditable_new(&idlest->keys, job->auditor, seed);
+}
+
+static bool take(void *arg, const struct pl_epoch *epoch, const struct pl_entry *entry)
+{
+    struct scan *s = arg;
+    (void)epoch;
+    s->error = pl_auditable_take(s->auditor->keys, s->crypto, s->roster, entry);
+    return s->error == PL_OK;
+}
+
+static pl_err read_file(struct scan *s, struct auditors *all, struct vaultd *vd,
+                        const struct job *job)
+{
+    PL_TRY(find(&s->auditor, all, job, s->roster->m.serial));
+    s->auditor->asked = job->on.size;
+    PL_TRY(pl_store_read(vd->store, s->crypto, &s->auditor->next, take, s));
+    return s->error;
+}
+
+pl_err auditors_keys(const struct pl_auditable **out, struct auditors *all, struct vaultd *vd,
+                     struct pl_crypto *c, const struct job *job)
+{
+    struct scan s = {.crypto = c, .error = PL_OK};
+    pthread_mutex_lock(&vd->mutex);
+    s.roster = pl_chain_head(pl_vault_rosters(vd->vault));
+    s.roster->refs++; /* there is one, since the caller is a member */
+    pthread_mutex_unlock(&vd->mutex);
+    const pl_err e = read_file(&s, all, vd, job);
+    pthread_mutex_lock(&vd->mutex);
+    pl_roster_put(s.roster);
+    pthread_mutex_unlock(&vd->mutex);
+    *out = e == PL_OK && s.auditor->next >= job->on.size ? s.auditor->keys : NULL;
+    return e;
+}

@@ -1,0 +1,27 @@
+/* The history thread's memory of which keys the last callers of GET /v1/audit may read. */
+#ifndef PL_VAULTD_AUDITORS_H
+#define PL_VAULTD_AUDITORS_H
+
+#include "vault/auditable.h"
+#include "vaultd.h"
+
+enum { AUDITORS = 4 };
+
+/* Zero it first. */
+struct auditors {
+    struct auditor {
+        struct pl_auditable *keys;
+        uint8_t caller[32];
+        uint64_t roster; /* its serial */
+        uint64_t next;   /* the first entry that `keys` has not seen */
+        uint64_t asked;  /* the log's size at the caller's last request */
+    } at[AUDITORS];
+};
+
+/* The keys of the job's caller, as of their request. *out is NULL if more of the log has to be read
+ * first, which the next call does. */
+PL_CHECKED pl_err auditors_keys(const struct pl_auditable **out, struct auditors *all,
+                                struct vaultd *vd, struct pl_crypto *c, const struct job *job);
+void auditors_free(struct auditors *all);
+
+#endif
