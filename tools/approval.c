@@ -270,8 +270,9 @@ static int sign(struct tool *t)
     if (code >= 0)
         return code;
     e = check_and_show(a, t);
-    if (e == PL_OK)
-        tool_warn_signer_of_names(t, a);
+    const int refusal = e == PL_OK ? tool_check_signers_pins(t, &a, 1) : -1;
+    if (refusal >= 0)
+        return refusal;
     if (e == PL_OK && !agreed(t))
         e = PL_FAIL(APPROVAL_REFUSED);
     if (e == PL_OK)
@@ -536,6 +537,7 @@ static const struct tool_opt sign_opts[] = {
      .arg = TOOL_FILE,
      .meta = "FILE",
      .help = "approve with an ID token issued for the nonce from `pleiad approval nonce`"},
+    {.name = "force", .arg = TOOL_FLAG, .help = "sign although a name could lose its pins"},
     {.name = "yes", .arg = TOOL_FLAG, .help = "do not ask for confirmation"},
     {.name = "out", .arg = TOOL_FILE, .meta = "FILE", .help = "write to a new file"},
     TOOL_HOME_OPT,

@@ -108,6 +108,7 @@ struct pl_health_entry {
     const char *source;     /* the name of its record or file; NULL outside an inventory */
     bool reshared;          /* it is tracked, and so are later shares of it */
     bool superseded;        /* and its own were frozen on request */
+    bool partly_pinned;     /* its name has a pin, but not at every holder */
     bool by_admin;          /* its maker is an administrator */
     bool damaged;           /* its descriptor is unreadable, and key.warning says why */
     bool fresh;             /* its copies may be newer than the vaults' answers */

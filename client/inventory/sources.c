@@ -364,12 +364,15 @@ void pl_sources_note_unpinned(const struct pl_sources *s, const struct pl_named 
 {
     const struct pl_listed *listed = pl_listing_find(&s->listing, named->name);
     struct pl_health_entry *e = named->recorded;
-    if (!e || !listed || e->key.outside || e->fresh ||
+    if (!e || !listed || listed->restoring || e->key.outside ||
         pl_kv_name_kind(pl_span_str(named->name)) != PL_KV_OTHER)
         return;
     PL_EACH_HOLDER(c, e) {
         const uint64_t vault = vault_of(&s->reader->reg, c) & s->listing.vaults & ~listed->pinned;
         if (c->presence != PL_HELD || !vault)
+            continue;
+        e->partly_pinned = listed->pinned != 0; /* a writer can keep a record fresh */
+        if (e->fresh)
             continue;
         e->key.unpinned = true;
         if (!e->contest && (vault & named->occupied))

@@ -14,7 +14,10 @@ struct search {
     struct pl_app *app;
     const struct pl_anchor *anchor;
     bool asks_vaults;
-    bool misnamed;
+    bool is_team;  /* any member can then invent a descriptor */
+    bool by_name;  /* this pass reads the files of the claimed name; otherwise, all others */
+    bool matches;  /* a descriptor of the claimed name has all handles */
+    bool misnamed; /* that of another name has one */
 };
 
 /* This spares parsing the descriptors of all other keys. */
@@ -30,51 +33,60 @@ static bool mentions_a_handle(const struct pl_approval *request, struct pl_span 
     return false;
 }
 
-static bool has_copy(const struct pl_descriptor_info *key, const struct pl_approval_target *target,
-                     uint64_t refuted)
+/* How many of the request's targets have the handle of one of these entries. A copy keeps its
+ * handle and its name when it moves. */
+static size_t count_targets(const struct pl_approval *request, const struct pl_descriptor_info *key,
+                            uint64_t entries)
 {
-    for (size_t i = 0; i < key->vaults; i++)
-        if (!(refuted >> i & 1) &&
-            memcmp(key->vault[i].place.vault_id, target->vault_id, PL_ID_BYTES) == 0 &&
-            memcmp(key->vault[i].handle, target->handle, sizeof(target->handle)) == 0)
-            return true;
-    return false;
+    const struct pl_approval_target *target;
+    size_t n = 0;
+    for (size_t t = 0; (target = pl_approval_target_at(request, t)); t++) {
+        bool found = false;
+        for (size_t i = 0; i < key->vaults; i++)
+            found |= (entries >> i & 1) &&
+                     memcmp(key->vault[i].handle, target->handle, sizeof(target->handle)) == 0;
+        n += found;
+    }
+    return n;
 }
 
-/* How many of the request's targets this descriptor names. One that is invalid names none. */
-static size_t count_targets(const struct search *s, const char *path, const char *name)
+/* A successor has not signed the statement, so only its description can confirm a name. */
+static uint64_t confirmed_entries(const struct search *s, const struct pl_descriptor_info *key,
+                                  const struct pl_entry_verdicts *said)
+{
+    uint64_t confirmed = 0;
+    for (size_t i = 0; i < key->vaults; i++) {
+        struct pl_place place;
+        const bool moved = pl_anchor_locate_info(&place, s->anchor, key, i) != NULL;
+        if (pl_roster_vault(pl_anchor_roster(s->anchor), place.vault_id))
+            confirmed |= (moved ? said->described : said->confirmed) & UINT64_C(1) << i;
+    }
+    return confirmed;
+}
+
+/* A descriptor that is invalid proves nothing. */
+static void compare(struct search *s, const char *path, const char *name)
 {
     struct pl_wr text PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_DESCRIPTOR_MAX);
-    const struct pl_approval_target *target;
+    const size_t targets = pl_approval_about(s->request)->targets;
+    struct pl_entry_verdicts said = {0};
     struct pl_descriptor_info key;
-    size_t n = 0;
     if (pl_file_read(&text, path, PL_DESCRIPTOR_MAX) != PL_OK ||
         !mentions_a_handle(s->request, pl_wr_span(&text)))
-        return 0;
+        return;
     const struct pl_recover_order order = {
         .descriptor = text.p, .descriptor_bytes = text.n, .anchor = s->anchor, .name = name};
     const pl_err e = s->anchor ? pl_descriptor_verify(&key, s->app, &order)
                                : pl_descriptor_info(&key, s->app, text.p, text.n);
-    struct pl_entry_verdicts said = {0};
     if (e != PL_OK ||
         (s->asks_vaults && pl_descriptor_judge_entries(&said, s->app, &order) != PL_OK))
-        return 0;
-    struct pl_descriptor_info moved = key;
-    pl_descriptor_follow(&moved, s->anchor);
-    /* A successor has not signed the statement, so only its description can verify a name. */
-    const bool verifies = s->asks_vaults && strcmp(name, pl_approval_about(s->request)->key) == 0;
-    const uint64_t doubted = verifies ? ~said.described : said.refuted;
-    for (size_t i = 0; (target = pl_approval_target_at(s->request, i)); i++)
-        n += has_copy(&key, target, said.refuted) || has_copy(&moved, target, doubted);
-    return n;
-}
-
-static void compare(struct search *s, const char *path, const char *name)
-{
-    const struct pl_approval_info *info = pl_approval_about(s->request);
-    const size_t n = count_targets(s, path, name);
-    s->misnamed = n > 0 && strcmp(name, info->key) != 0;
-    if (s->misnamed || n == info->targets)
+        return;
+    const uint64_t confirmed = s->is_team ? confirmed_entries(s, &key, &said) : UINT64_MAX;
+    /* Once one entry is refuted, those of silent vaults get no benefit of the doubt. */
+    const size_t n = count_targets(s->request, &key, said.refuted ? confirmed : UINT64_MAX);
+    s->misnamed = !s->by_name && n > 0;
+    s->matches = s->by_name && n == targets;
+    if (s->misnamed || count_targets(s->request, &key, confirmed) == targets)
         (void)snprintf(s->request->known_key, sizeof(s->request->known_key), "%s", name);
 }
 
@@ -82,28 +94,31 @@ static pl_err compare_file(void *arg, const struct pl_store_entry *file)
 {
     struct search *s = arg;
     const bool is_former = file->kind == PL_STORE_RETIRED || file->kind == PL_STORE_REMOVED;
-    const bool is_known = strcmp(file->name, s->request->known_key) == 0;
-    if (!s->misnamed && !is_known && (file->kind == PL_STORE_KEY || is_former))
+    const bool has_name = strcmp(file->name, pl_approval_about(s->request)->key) == 0;
+    if (!s->matches && !s->misnamed && has_name == s->by_name &&
+        (is_former || (file->kind == PL_STORE_KEY && !has_name)))
         compare(s, file->path, file->name);
     return PL_OK;
 }
 
+/* The descriptors of other keys are read only if none of the claimed name matches. */
 static pl_err find(struct search s, const char *folder)
 {
     struct pl_approval *a = s.request;
     const struct pl_approval_info *info = pl_approval_about(a);
     char path[PL_HSM_PATH_SIZE];
     *a->known_key = '\0';
-    if (info->targets && pl_hsm_folder_file(path, folder, info->key, "key") == PL_OK)
+    if (!info->targets)
+        return PL_OK;
+    s.is_team = s.anchor && s.anchor->team;
+    s.by_name = true;
+    if (pl_hsm_folder_file(path, folder, info->key, "key") == PL_OK)
         compare(&s, path, info->key);
-    /* A member can invent a team's descriptor, so a name is unknown if two keys claim a copy. */
-    const bool matches = *a->known_key != '\0';
-    if (info->targets && (!matches || (s.anchor && s.anchor->team)))
-        PL_TRY(pl_store_each(folder, compare_file, &s));
+    PL_TRY(s.matches ? PL_OK : pl_store_each(folder, compare_file, &s));
+    s.by_name = false;
+    PL_TRY(s.matches ? PL_OK : pl_store_each(folder, compare_file, &s));
     pl_hsm_enter();
-    if (s.misnamed && matches)
-        *a->known_key = '\0';
-    else if (s.misnamed)
+    if (s.misnamed)
         return pl_hsm_explain(PL_FAIL(APPROVAL_FILE), "it acts on the key %s, but calls it %s",
                               a->known_key, info->key);
     return PL_OK;
@@ -121,4 +136,16 @@ pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
     const struct search s = {
         .request = a, .app = app, .anchor = anchor, .asks_vaults = anchor && anchor->team};
     return find(s, folder);
+}
+
+pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm)
+{
+    PL_REQUIRE(hsm->folder, CALL_ARGUMENT);
+    for (bool synced = false;; synced = true) {
+        struct pl_app *app = pl_hsm_lock(hsm);
+        PL_TRY(pl_hsm_unlock(hsm, pl_approval_confirm_key(a, app, hsm->anchor, hsm->folder)));
+        if (synced || *pl_approval_about(a)->known_key)
+            return PL_OK;
+        (void)!pl_hsm_sync(hsm, NULL); /* without the records, the name stays a claim */
+    }
 }

@@ -1,6 +1,7 @@
 # Administering keys: include/pleiad/{admin,policy,approval,audit,signer}.h.
 client_sources += files('access.c', 'access_edit.c', 'access_plan.c', 'admin.c', 'approval.c', 'approval_describe.c',
-  'approval_key.c', 'audit.c', 'audit_entry.c', 'describe.c', 'explain.c', 'history.c', 'policy.c', 'profiles.c',
+  'approval_key.c', 'approval_pins.c',
+  'audit.c', 'audit_entry.c', 'describe.c', 'explain.c', 'history.c', 'policy.c', 'profiles.c',
   'request.c', 'roster_builds.c', 'roster_difference.c', 'roster_paths.c',
   'roster_request.c', 'templates.c', 'threshold.c', 'vault_status.c')
 foreach header : ['access', 'admin', 'approval', 'audit', 'policy', 'signer', 'team']

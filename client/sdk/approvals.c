@@ -1,6 +1,7 @@
 /* The actions on approvals. A request travels as the text of its file. */
 #include "client/sdk/manage.h"
 #include "pleiad/access.h"
+#include "pleiad/inventory.h"
 
 #include <string.h>
 
@@ -32,17 +33,16 @@ pl_err pl_manage_approval_request(struct pl_manage_call *c)
     return PL_OK;
 }
 
-/* The name in a request is the requester's claim. As in `pleiad approval sign`, the records are
- * fetched only if the folder does not know the handles, and signing also works without them. */
-static pl_err check_name(struct pl_approval *a, struct pl_hsm *hsm)
+/* As in `pleiad approval sign`, signing also works without the vaults. */
+static pl_err check_pins(const struct pl_approval *a, struct pl_hsm *hsm)
 {
-    for (bool synced = false;; synced = true) {
-        struct pl_app *app = pl_hsm_lock(hsm);
-        PL_TRY(pl_hsm_unlock(hsm, pl_approval_confirm_key(a, app, hsm->anchor, hsm->folder)));
-        if (synced || *pl_approval_about(a)->known_key)
-            return PL_OK;
-        (void)!pl_hsm_sync(hsm, NULL);
-    }
+    struct pl_health *inventory = NULL;
+    if (!hsm->anchor->team || !pl_approval_ends_pins(a) ||
+        pl_inventory_take(&inventory, hsm, NULL) != PL_OK)
+        return PL_OK;
+    const pl_err e = pl_approval_check_pins(a, inventory);
+    pl_health_free(inventory);
+    return e;
 }
 
 /* A roster needs checks that only the command makes, such as those of the custodians' keys. */
@@ -53,7 +53,7 @@ static pl_err open_request(struct pl_approval **out, const struct pl_manage_call
         return pl_hsm_explain(
             PL_FAIL(CALL_ARGUMENT),
             "this request changes the team, not a key; use `pleiad approval sign`");
-    return c->hsm->folder ? check_name(*out, c->hsm) : PL_OK;
+    return c->hsm->folder ? pl_approval_resolve_key(*out, c->hsm) : PL_OK;
 }
 
 pl_err pl_manage_approval_show(struct pl_manage_call *c)
@@ -76,6 +76,7 @@ pl_err pl_manage_approval_sign(struct pl_manage_call *c)
         return pl_hsm_explain(
             PL_FAIL(APPROVAL_FILE),
             "`seen` is not this request's statement_sha256; read it with approval.show");
+    PL_TRY(check_pins(a, c->hsm));
     if (c->in.identity)
         PL_TRY(pl_signing_key_open(&named, c->in.identity));
     else if (!own)

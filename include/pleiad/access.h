@@ -48,10 +48,19 @@ PL_API_CHECKED pl_err pl_admin_access(struct pl_admin *admin, const struct pl_ac
                                       struct pl_hsm_result **out);
 
 /* pl_approval_find_key() for a signer who can reach the vaults. Any member of a team can invent a
- * descriptor, so this asks the vaults of each one that matches, and ignores it if they contradict
- * it. Blocks. */
+ * descriptor, so a name counts only if the vaults confirm it for each handle. Blocks. */
 PL_API_CHECKED pl_err pl_approval_confirm_key(struct pl_approval *a, struct pl_app *app,
                                               const struct pl_anchor *anchor, const char *folder);
+/* The same with the folder of `hsm`. It fetches the team's records if the folder lacks the key. */
+PL_API_CHECKED pl_err pl_approval_resolve_key(struct pl_approval *a, struct pl_hsm *hsm);
+
+struct pl_health;
+/* Whether the request removes a vault or deletes copies, whose pins of names end with them. */
+PL_API bool pl_approval_ends_pins(const struct pl_approval *a);
+/* APPROVAL_REFUSED if, according to this inventory, the request could end the pins that keep a name
+ * with its key while that key stays. NULL stands for the removal of any vault. */
+PL_API_CHECKED pl_err pl_approval_check_pins(const struct pl_approval *a,
+                                             const struct pl_health *inventory);
 
 /* Whether the team is upgraded, but no roster that `hsm` knows has approved this policy, so that
  * pl_hsm_key_check_provenance() accepts every key. It contacts no vault. */

@@ -11,7 +11,8 @@
  * The page asks for the check, so that a silent vault does not delay a requester. */
 #include "integrations/console/roster.h"
 #include "integrations/console/vaults.h"
-#include "pleiad/policy.h"
+#include "pleiad/access.h"
+#include "pleiad/inventory.h"
 
 #include <string.h>
 
@@ -130,7 +131,7 @@ static bool is_due(const json_t *record)
                       json_integer_value(json_object_get(check, "at")) + AGAIN_S <= console_now());
 }
 
-/* A team's key may be newer than the console's copy of the records. */
+/* A team's key may be newer than the console's copy of the records, or its descriptor invented. */
 static void find_key_again(struct console *c, json_t *record)
 {
     struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
@@ -139,8 +140,33 @@ static void find_key_again(struct console *c, json_t *record)
         pl_approval_open(&request, file, strlen(file)) != PL_OK)
         return;
     struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
-    (void)!pl_hsm_sync(handle->hsm, NULL); /* without it, the name stays a claim */
-    json_object_set_new(record, "key_known", request_key_known(c, request));
+    const pl_err e = pl_approval_resolve_key(request, handle->hsm);
+    const char *name = pl_approval_about(request)->known_key;
+    json_object_set_new(record, "key_known",
+                        !*name       ? json_null()
+                        : e == PL_OK ? json_true()
+                                     : json_string(name));
+}
+
+static void inventory_free(struct pl_health **h) { pl_health_free(*h); }
+
+pl_err request_check_pins(struct console *c, const char *id)
+{
+    struct pl_approval *request PL_CLEANUP(approval_close) = NULL;
+    struct pl_health *inventory PL_CLEANUP(inventory_free) = NULL;
+    json_auto_t *record = inbox_get(c, id);
+    const char *file = text_of(record, "file");
+    if (!c->roster || strcmp(text_of(record, "state"), "waiting") != 0 ||
+        pl_approval_open(&request, file, strlen(file)) != PL_OK || !pl_approval_ends_pins(request))
+        return PL_OK;
+    struct handle *handle PL_CLEANUP(handle_release) = handle_take(c);
+    pl_err e = pl_inventory_take(&inventory, handle->hsm, NULL);
+    if (e == PL_OK && is_roster_record(record) && pl_inventory_summary(inventory)->records_unread)
+        return console_explain(PL_FAIL(RECORD_FEW), "the console cannot check the pins of the "
+                                                    "team's names; sign this at a terminal");
+    if (e == PL_OK)
+        e = pl_approval_check_pins(request, inventory);
+    return console_explain(e, "%s", pl_hsm_detail());
 }
 
 struct reply request_check(const struct call *call)

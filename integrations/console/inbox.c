@@ -155,8 +155,9 @@ struct reply inbox_add(struct console *c, struct pl_approval *request, const cha
     if (info->expires_s > console_now() + LIFE_MAX_S && !is_roster_request(request))
         return reply_refuse(422, "LIFETIME", "the request is valid for longer than vaults accept");
     pl_hex(id, PL_ARR(info->challenge));
-    json_auto_t *key_known =
-        is_roster_request(request) ? json_true() : request_key_known(c, request);
+    json_auto_t *key_known = is_roster_request(request) || (change && c->roster)
+                                 ? json_true()
+                                 : request_key_known(c, request);
     LOCK_INBOX(c);
     json_t *known = json_object_get(c->inbox, id);
     if (known)

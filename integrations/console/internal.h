@@ -147,6 +147,8 @@ struct reply inbox_check_waiting(const json_t *record);
  * `requester_member`. The request has passed roster_check(). */
 json_t *request_summary(const struct console *c, const struct pl_approval *request);
 json_t *request_key_known(const struct console *c, struct pl_approval *request);
+/* check.c: pl_approval_check_pins() for a request in the inbox. It asks the vaults. */
+PL_CHECKED pl_err request_check_pins(struct console *c, const char *id);
 /* GROUP/NAME of the principal whose key has this hash, or null. */
 json_t *principal_with(const json_t *policy, const char *hash);
 /* The position of the target among the key's vaults; key->vaults if it is not one of them. */

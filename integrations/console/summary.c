@@ -45,13 +45,14 @@ static json_t *check_name(struct pl_app *app, const char *folder, struct pl_appr
     if (*info->known_key)
         return e == PL_OK ? json_true() : json_string(info->known_key);
     const bool exists = pl_hsm_folder_find(path, &named, folder, info->key) == PL_OK && named;
-    return exists ? json_false() : json_null();
+    return exists && !pl_team_is_folder(folder) ? json_false() : json_null();
 }
 
 /* A request names its key by handles; the name beside them is the requester's claim. The result is
  * true if the folder confirms the name, the real name if the handles are those of another key, and
- * otherwise false, or null if the folder has no key of that name. The console's own handle is not
- * used, since a call to a silent vault may be holding it. */
+ * otherwise false, or null if the folder has no key of that name. Only check.c confirms the name of
+ * a team's key. The console's own handle is not used here, since a call to a silent vault may be
+ * holding it. */
 json_t *request_key_known(const struct console *c, struct pl_approval *request)
 {
     static pthread_mutex_t reading = PTHREAD_MUTEX_INITIALIZER;

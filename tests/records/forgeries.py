@@ -3,11 +3,12 @@
 import base64
 import glob
 import json
+import os
 import shutil
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
-from naming import advice, new_folder, overwrite
+from naming import advice, at_console, new_folder, overwrite
 from reference import Reference, constellation, end, ok, play, read, said, write
 
 ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551  # of P-256
@@ -97,6 +98,27 @@ def moves(team):
     ok('a repair undoes it', done.returncode == 0 and not advice(team, 'the name is'), said(done))
 
 
+def omissions(team):
+    team.does('ben', 'key', 'create', '--type', 'ed25519', '--name', 'joint', '--threshold', '2')
+    joint, whole = json.loads(read(team.folder('ben') + '/keys/joint.key')), create(team, 'ben', 'thinned', 3)
+    first = whole['vaults'][0]
+    for what, key, entries in (
+            ('omits holders', whole, [first]),
+            ('replaces holders by a false one', whole, [first, forged(first, vault_id=spare_vault(whole))]),
+            ('omits members', joint, joint['vaults'][:2]),
+            ('raises the threshold', {**joint, 'threshold': 3}, joint['vaults']),
+            ('calls members replicas', {name: joint[name] for name in joint.keys() - {'threshold'}}, joint['vaults'])):
+        record(team, key, entries)
+        folder, name = new_folder(team, 'ben'), key['name']
+        team.does(folder, 'key', 'list')
+        done = team.at(folder, 'sign', '--key', name, input='text')
+        ok(f'a record that {what} is ignored, and its writer is named',
+           done.returncode == 0 and json.loads(read(f'{folder}/keys/{name}.key')) in (joint, whole)
+           and any(name in piece['text'] for piece in advice(team, 'the name is contested: cy')), done.stderr)
+    done = team.at('ann', 'repair', '--all')
+    ok('a repair restores those records', done.returncode == 0 and not advice(team, 'the name is'), said(done))
+
+
 def renamed(entries, key):
     return [forged(entry, commitment=stated(key['vaults'][0])['commitment']) for entry in entries]
 
@@ -127,9 +149,17 @@ def alias(team, other):
        done.returncode and 'acts on the key other' in done.stderr, said(done))
     done = team.at(folder, 'approval', 'sign', 'delete.json', '--yes', '--out', 'delete.signed')
     ok('nor does it hinder an honest request', 'other, as verified' in said(done), said(done))
+    for file, verdict in (request, 'other'), ('delete.json', True):
+        server = new_folder(team, 'ben')
+        team.at(server, 'key', 'public', '--key', 'scrap')
+        known = [shown['key_known'] for shown in at_console(server, file, 'check', {})]
+        ok(f'the console asks the vaults about the name in {file}', known[0] is not True and known[1] == verdict, known)
     team.does('ann', 'dev', 'down')
     done = team.at(folder, 'approval', 'sign', request, '--yes', '--out', 'scrap.signed')
     ok('without vaults, copies that two keys claim have no verified name', 'NOT VERIFIED' in said(done), said(done))
+    os.remove(folder + '/keys/other.key')
+    done = team.at(folder, 'approval', 'show', request)
+    ok('nor has a name for which the folder has only an invented descriptor', 'NOT VERIFIED' in said(done), said(done))
 
 
 def false_entries(team):
@@ -183,6 +213,7 @@ def resumed_reshare(team):
 def test():
     team = Reference()
     moves(team)
+    omissions(team)
     resumed_reshare(team)
     junk_pin(team)
     other = create(team, 'ben', 'other', 4)

@@ -15,8 +15,9 @@ foreach name, run : {'records': [[], []], 'records_long': [['--long'], ['long']]
 endforeach
 test('records_pins', executable('test_records_pins', 'test_pins.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: ['unit', 'sweep'], protocol: 'tap', timeout: 120)
-foreach name : ['names', 'forgeries']
+foreach name : ['names', 'forgeries', 'lasting']
   test('records_' + name, find_program(name + '.py'),
     env: reference_env + {'OVERWRITE_RECORD': overwrite_record.full_path()},
-    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record], protocol: 'tap', timeout: 600)
+    suite: ['e2e', 'plain', 'long'], depends: reference_programs + [overwrite_record, pleiad_console],
+    protocol: 'tap', timeout: 600)
 endforeach

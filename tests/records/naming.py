@@ -2,14 +2,18 @@
 import os
 import struct
 import subprocess
+import sys
 
 from reference import read, write
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'console'))
+import guards  # noqa: E402
 
-def overwrite(team, name, descriptor, *options):
-    """Cy makes this file the name's whole record."""
-    text = read(descriptor).encode()
-    payload = struct.pack('>Q24xI3sI', 1, 3, b'key', len(text)) + text
+
+def overwrite(team, name, descriptor, *options, transit=None, version=1):
+    """Cy makes this file the name's whole record, along with any text for NAME.transit."""
+    parts = ['key', read(descriptor), *(['transit', transit] if transit else [])]
+    payload = struct.pack('>Q24x', version) + b''.join(struct.pack('>I', len(part)) + part.encode() for part in parts)
     subprocess.run([os.environ['OVERWRITE_RECORD'], team.folder('cy'), name, *options], input=payload, check=True)
 
 
@@ -22,3 +26,13 @@ def new_folder(team, who):
 
 def advice(team, words):
     return [piece for piece in team.status()['advice'] if words in piece['text']]
+
+
+def at_console(folder, file, action, body):
+    """Posts a request to a console in this folder. Returns what it shows at first, and its answer to an action."""
+    console = guards.Console(0, '--dir', folder)
+    try:
+        path = '/api/requests/' + console.send('/inbox', read(file), console.token)[1]['id']
+        return console.send(path)[1], console.send(f'{path}/{action}', body)[1]
+    finally:
+        console.stop()

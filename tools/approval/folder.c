@@ -3,6 +3,7 @@
 #include "platform/platform.h"
 #include "policy/params.h"
 #include "tools/approval/names.h"
+#include "tools/cli/pins.h"
 #include "tools/approval_show.h"
 #include "tools/cli/keys.h"
 #include "tools/seats.h"
@@ -116,7 +117,9 @@ int tool_sign_folder(struct tool *t, const char *folder, const char *key_name)
     char question[64];
     if (out && tool_exists(out))
         return tool_fail(t, out, PL_FAIL(FILE_EXISTS));
-    const int code = read_and_show(&f, t, folder, stderr);
+    int code = read_and_show(&f, t, folder, stderr);
+    if (code < 0)
+        code = tool_check_signers_pins(t, f.request, f.n);
     if (code >= 0)
         return code;
     (void)snprintf(question, sizeof(question), "Approve these %zu requests?", f.n);

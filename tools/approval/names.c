@@ -47,7 +47,14 @@ pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct p
     PL_TRY(names->team ? pl_team_check(names->team, request) : PL_OK);
     const struct pl_approval_info *info = pl_approval_about(request);
     const bool online = names->team && pl_team_about(names->team)->confirmed;
-    for (const char *name = info->key;; name = NULL) {
+    char path[PL_HSM_PATH_SIZE];
+    /* Fetching a new name first spares a search of the whole folder. */
+    const bool is_new = info->targets && !names->synced &&
+                        pl_hsm_folder_file(path, tool_home_name(t), info->key, "key") == PL_OK &&
+                        !tool_exists(path);
+    if (is_new)
+        fetch(names, t, info->key);
+    for (const char *name = is_new ? NULL : info->key;; name = NULL) {
         PL_TRY((online ? pl_approval_confirm_key : pl_approval_find_key)(
             request, names->member ? names->member : names->app, names->anchor, tool_home_name(t)));
         if (*info->known_key || !info->targets || names->synced)

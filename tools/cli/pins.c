@@ -1,5 +1,5 @@
 #include "tools/cli/pins.h"
-#include "platform/input/input.h"
+#include "pleiad/access.h"
 #include "pleiad/team.h"
 #include "tools/client.h"
 
@@ -20,39 +20,43 @@ void tool_warn_of_names(const struct tool *t, const struct pl_health *h, const c
         tool_note(t, "%s", consequence);
 }
 
-/* Vaults that are declared lost have no pins left to lose. */
-static bool removes_a_vault(const struct pl_approval *request, const char *folder)
+int tool_check_pins(struct tool *t, const struct pl_approval *request, const struct pl_health *h,
+                    bool forced)
 {
-    const struct pl_bytes text = pl_approval_bytes(request);
-    const struct pl_span next =
-        pl_json_member(pl_json_member(pl_span(text.p, text.n), "next"), "roster");
-    struct pl_place listed[PL_VAULTS_MAX];
-    char id[2 * PL_ID_BYTES + 1];
-    size_t n;
-    if (!next.n || !pl_team_is_folder(folder) || pl_hsm_folder_vaults(listed, &n, folder) != PL_OK)
-        return false;
-    for (size_t i = 0; i < n; i++) {
-        pl_hex(id, PL_ARR(listed[i].vault_id));
-        if (!pl_span_contains(pl_json_member(next, "vaults"), id) &&
-            !pl_span_contains(pl_json_member(next, "lost"), id))
-            return true;
+    const pl_err e = pl_approval_check_pins(request, h);
+    if (e == PL_OK)
+        return -1;
+    if (forced) {
+        tool_note(t, "--force overrides this: %s", pl_hsm_detail());
+        return -1;
     }
-    return false;
+    tool_fail_as(t, NULL, e, "%s, or else give --force", pl_hsm_detail());
+    return TOOL_REFUSED;
 }
 
-void tool_warn_signer_of_names(const struct tool *t, const struct pl_approval *request)
+static void free_health(struct pl_health **h) { pl_health_free(*h); }
+
+int tool_check_signers_pins(struct tool *t, struct pl_approval *const *requests, size_t n)
 {
+    struct pl_health *h PL_CLEANUP(free_health) = NULL;
     struct pl_hsm *hsm = NULL;
-    struct pl_health *h = NULL;
-    if (!removes_a_vault(request, tool_home_name(t)))
-        return;
+    bool ends_pins = false;
+    for (size_t i = 0; i < n; i++)
+        ends_pins |= pl_approval_ends_pins(requests[i]);
+    if (!ends_pins || !pl_team_is_folder(tool_home_name(t)))
+        return -1;
     pl_err e = pl_hsm_open(&hsm, &PL_HSM_CONFIG(.folder = tool_home_name(t), .as_owner = true));
     if (e == PL_OK)
         e = pl_inventory_take(&h, hsm, NULL);
     pl_hsm_close(hsm);
-    if (e == PL_OK && !pl_inventory_summary(h)->records_unread)
-        tool_warn_of_names(t, h, TOOL_PINS_LEAVE);
-    else
+    if (e != PL_OK || pl_inventory_summary(h)->records_unread) {
         tool_note(t, "the pins of the team's names were not checked; see `pleiad status`");
-    pl_health_free(h);
+        return -1;
+    }
+    if (!pl_approval_about(requests[0])->targets)
+        tool_warn_of_names(t, h, TOOL_PINS_LEAVE);
+    int code = -1;
+    for (size_t i = 0; code < 0 && i < n; i++)
+        code = tool_check_pins(t, requests[i], h, tool_flag(t, "force"));
+    return code;
 }

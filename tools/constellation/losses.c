@@ -236,7 +236,11 @@ static int check(struct survey *s, bool retiring)
 static int conclude(const struct survey *s, bool retiring)
 {
     const bool is_safe = !s->lost && (!s->doubts || s->c->order.accept_unaccounted);
-    return is_safe || accepts_losses(s->c) ? -1 : refuse(s, retiring);
+    if (!is_safe && !accepts_losses(s->c))
+        return refuse(s, retiring);
+    if (retiring || !s->health || !s->n || s->c->quorum_lost)
+        return -1;
+    return tool_check_pins(s->c->t, NULL, s->health, s->c->order.force);
 }
 
 /* A request's reason must be printable, so the name is cut at its first other character. */
