@@ -436,7 +436,8 @@ static int restore(struct tool *t) { return at_each(t, PL_HSM_RESTORE, NULL); }
 static int destroy(struct tool *t)
 {
     if (!tool_many_keys(t))
-        tool_note(t, "a key's audit history goes with it; `pleiad audit read --save` keeps a copy");
+        tool_note(t, "a key's audit history goes with it, except in a team's `pleiad audit read "
+                     "--all`; `pleiad audit read --save` keeps a copy");
     return at_each(t, PL_HSM_DESTROY, "The key can never be recovered afterwards. Destroy it?");
 }
 

@@ -1,5 +1,6 @@
 /* Reading a key's entries from a vault, and checking them against its signed log. */
 #include "client/lifecycle/audit.h"
+#include "client/hsm/round.h"
 #include "platform/tlog/tlog.h"
 
 #include <inttypes.h>
@@ -126,6 +127,8 @@ static pl_err learn_key(const struct visit *x)
     PL_REQUIRE(memcmp(m.vault_id, v->place.vault_id, PL_ID_BYTES) == 0, VAULT_ANSWER);
     PL_TRY(pl_key_list_read(x->c, &self, v->place.vault_id, m.key_list));
     PL_TRY(pl_pub_sha256(x->c, signer, &self.use[PL_USE_ATTESTATION]));
+    if (x->reader->all_keys)
+        memcpy(x->reader->admin->info.vault[x->i].signer_sha256, signer, sizeof(signer));
     PL_REQUIRE(v->successor ||
                    memcmp(signer, x->reader->admin->info.vault[x->i].signer_sha256, 32) == 0,
                ANCHOR_STATEMENT);
@@ -161,6 +164,8 @@ static pl_err check(const struct visit *x, uint64_t *first_unproved,
                     const struct pl_api_key_log_entry *m)
 {
     PL_REQUIRE(m->index >= x->v->page, VAULT_ANSWER);
+    if (x->reader->all_keys)
+        pl_entry_read_handle(x->reader->admin->info.vault[x->i].handle, m);
     PL_TRY(pl_entry_check(x->reader->admin->info.vault[x->i].handle, m));
     if (m->has_receipt)
         PL_TRY(check_receipt(x, m));
@@ -191,7 +196,8 @@ static pl_err take_page(const struct visit *x, const struct pl_api_key_log *m, b
         v->position.unproved += !entry->has_receipt;
         v->page = v->delivered = entry->index + 1;
     }
-    PL_REQUIRE(!m->has_next || (m->next > page && m->next >= v->page), VAULT_ANSWER);
+    PL_REQUIRE(!m->has_next || ((m->next > page || x->reader->all_keys) && m->next >= v->page),
+               VAULT_ANSWER);
     v->page = m->has_next ? m->next : v->page;
     return PL_OK;
 }
@@ -292,7 +298,8 @@ static pl_err visit(struct pl_audit_reader *r, size_t i, pl_err (*work)(const st
     const struct visit x = {
         r, i, &r->vault[i], a->app->crypto, pl_clock_mono_ms() + 1000 * patience_s, each, arg};
     const bool no_redial = a->app->no_redial;
-    a->app->no_redial |= a->info.vaults > 1; /* a vault that is down must not delay the others */
+    /* A vault that is down must not delay the others. */
+    a->app->no_redial |= a->info.vaults > 1 || r->all_keys;
     const pl_err e = work(&x);
     a->app->no_redial = no_redial;
     update_position(r, x.v);
@@ -315,4 +322,29 @@ pl_err pl_audit_check_growth(struct pl_audit_reader *reader, size_t vault)
 pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault)
 {
     return visit(reader, vault, verify, NULL, NULL);
+}
+
+static void close_admin(struct pl_admin **a) { pl_admin_close(*a); }
+static void close_reader(struct pl_audit_reader **r) { pl_audit_close(*r); }
+
+pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
+                           const struct pl_place *vault, const struct pl_audit_options *options,
+                           pl_audit_callback *each, void *arg)
+{
+    struct pl_audit_reader *r PL_CLEANUP(close_reader) = calloc(1, sizeof(*r) + sizeof(*r->vault));
+    struct pl_admin *admin PL_CLEANUP(close_admin) = r ? calloc(1, sizeof(*admin)) : NULL;
+    *out_archived_s = 0;
+    PL_REQUIRE(admin, NO_MEMORY);
+    admin->hsm = hsm;
+    admin->app = hsm->app;
+    admin->lock = -1;
+    admin->info.vaults = 1;
+    admin->key.deadline_ms = pl_round_ms(hsm, 0);
+    r->admin = admin;
+    r->all_keys = true;
+    r->vault[0] = (struct pl_audit_vault){.place = *vault, .prefix = "/v1"};
+    PL_TRY(pl_hsm_copy_sized(&r->options, sizeof(r->options), options));
+    const pl_err e = pl_audit_read(r, 0, each, arg);
+    *out_archived_s = r->vault[0].position.archived_s;
+    return e;
 }

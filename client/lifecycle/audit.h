@@ -22,11 +22,15 @@ struct pl_audit_vault {
 
 struct pl_audit_reader {
     struct pl_admin *admin;
+    bool all_keys; /* `admin` has no key: its one copy takes the handle of each entry */
     struct pl_audit_options options;
     struct pl_log_trust log_policy;
     struct pl_audit_vault vault[]; /* admin->info.vaults */
 };
 
+/* The handle in the entry's payload; zeros if it has none. */
+void pl_entry_read_handle(uint8_t out[static PL_HANDLE_BYTES],
+                          const struct pl_api_key_log_entry *m);
 /* A receipt proves only the entry's payload. Checks that it is about this key, and that the other
  * members of `m` say what it says. VAULT_ANSWER. */
 PL_CHECKED pl_err pl_entry_check(const uint8_t handle[static PL_HANDLE_BYTES],

@@ -4,7 +4,7 @@
 #include "ledger/ledger.h"
 #include "platform/input/input.h"
 #include "policy/denial.h"
-#include "vault/vault.h"
+#include "vault/auditable.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,12 +27,23 @@ static unsigned kind_of(const struct pl_api_key_log_entry *m)
     return (unsigned)m->payload.p[0] << 8 | m->payload.p[1];
 }
 
+static struct pl_entry entry_of(const struct pl_api_key_log_entry *m)
+{
+    return (struct pl_entry){.index = m->index,
+                             .kind = kind_of(m),
+                             .body = pl_span_sub(m->payload, 2, m->payload.n - 2)};
+}
+
+void pl_entry_read_handle(uint8_t out[static PL_HANDLE_BYTES], const struct pl_api_key_log_entry *m)
+{
+    const struct pl_entry entry = entry_of(m);
+    pl_entry_handle(out, &entry);
+}
+
 static pl_err read_payload(struct pl_entry_said *out, const uint8_t handle[static PL_HANDLE_BYTES],
                            const struct pl_api_key_log_entry *m)
 {
-    const struct pl_entry entry = {.index = m->index,
-                                   .kind = kind_of(m),
-                                   .body = pl_span_sub(m->payload, 2, m->payload.n - 2)};
+    const struct pl_entry entry = entry_of(m);
     PL_REQUIRE(pl_entry_about(out, &entry, handle) && out->kind, VAULT_ANSWER);
     return PL_OK;
 }
@@ -199,6 +210,8 @@ pl_err pl_entry_deliver(const struct pl_admin *admin, const struct pl_api_key_lo
         .caller = optional(said.has_caller, caller),
         .approved_by = approving_members(approved_by, optional(m->has_approvers, m->approvers)),
         .of_vault = said.of_vault,
+        .handle = admin->info.vault[vault].handle,
+        .signer_sha256 = admin->info.vault[vault].signer_sha256,
     };
     if (said.has_caller)
         name_member(&entry, admin->key.anchor, said.caller);

@@ -60,6 +60,9 @@ struct pl_audit_entry {
     const char *approved_by; /* the members among `approvers`, with commas between them */
     bool former;             /* the newest roster does not have that member */
     bool of_vault;           /* it concerns every key of the vault, such as a backup */
+    const uint8_t *handle;   /* 16 bytes; meaningless if it is of_vault */
+    /* From pl_audit_read_vault(): 32 bytes, as a genuine descriptor has them for this vault. */
+    const uint8_t *signer_sha256;
 };
 /* Receives an entry. Returning false ends the reading with NET_CANCELLED, and the next read starts
  * with that entry. It must not call functions of this reader, its handle or its pl_hsm. */
@@ -77,6 +80,14 @@ PL_API_CHECKED pl_err pl_audit_check_growth(struct pl_audit_reader *reader, size
  * that it extends the reader's checkpoint and that of the newest receipt. Errors: those of the two
  * functions above, AUDIT_TILE, AUDIT_ROOT, AUDIT_MISSING, TRUST_*. */
 PL_API_CHECKED pl_err pl_audit_verify(struct pl_audit_reader *reader, size_t vault);
+
+/* For a member of a team: delivers one vault's entries about all keys whose last policy lets the
+ * caller audit them without conditions, including destroyed keys. *out_archived_s is as in
+ * pl_audit_position. The errors are those of pl_audit_read(), and NO_ROUTE from an older vault. */
+PL_API_CHECKED pl_err pl_audit_read_vault(int64_t *out_archived_s, struct pl_hsm *hsm,
+                                          const struct pl_place *vault,
+                                          const struct pl_audit_options *options,
+                                          pl_audit_callback *each, void *arg);
 
 /* How far one vault's log was read. Later versions may add members. */
 struct pl_audit_position {

@@ -234,8 +234,37 @@ def reshared():
         ok('and leaves none', status.returncode == 0 and 'no unaccounted copies' in status.stdout, said(status))
     ok('the names are free', not glob.glob(HOME + '/keys/s?.key') + glob.glob(HOME + '/keys/*.retired-*'),
        os.listdir(HOME + '/keys'))
-    ok('the loss of their history is announced', 'audit history goes with them' in done.stdout
-       and 'destroyed keys' in team.at('ann', 'audit', 'read', '--all').stderr)
+    ok('the signer learns where their history stays', 'audit read --all' in done.stdout, done.stdout)
+    ok('and it does', ('s1@former', 'DESTROY') in {(a.get('key'), a.get('kind')) for a in history('--all', who='ann')})
+
+
+def whole_logs():
+    def logged(who):
+        lines = team.at(who, 'audit', 'read', '--all', '--json').stdout.splitlines()
+        return [act for act in map(json.loads, lines) if 'kind' in act and 'key' in act]
+
+    create('live', 'ended', 'private', options=('--threshold', '2'))
+    names = {name: '#' + json.loads(read(f'{HOME}/keys/{name}.key'))['vaults'][0]['handle']
+             for name in ('ended', 'private')}
+    for name in 'live', 'ended', 'private':
+        team.does('ann', 'sign', '--key', name, input='text')
+    ok('a colleague reads a key while its policy allows that', 'private' in {a['key'] for a in logged('ben')})
+    team.does('ann', 'key', 'disallow', '--key', 'private', '--to', 'admins', '--op', 'audit')
+    for verb in 'delete', 'destroy':
+        command = 'key', verb, '--key', 'ended,private'
+        team.does('ann', *command, '--yes', *team.approval('ann', *command))
+    destroyed = {(a['key'], a['member'], a['approved_by'], len(a['vaults']))
+                 for a in logged('ann') if a['kind'] == 'DESTROY'}
+    ok('a destruction is one act', destroyed == {(name + '@former', 'ann', 'ben', 4) for name in names}, destroyed)
+    for who, ended in ('ben', 'ended@former'), ('cy', names['ended']):
+        acts = logged(who)
+        ok(f'{who} reads what the last policies allow', {a['key'] for a in acts} == {'live', ended}, acts)
+    ok('a member without the right reads nothing', logged('agent1') == [])
+    own = team.does('ann', 'audit', 'read', '--key', 'live', '--json')
+    ok('no request was made for a single key', own.count('"AUDIT"') == 4, own)
+    alone = [a for a in history('--key', 'live', '--since', '2000-01-01') if a.get('kind') == 'USE']
+    ok('both ways give the same uses', alone and [a['operation'] for a in alone] == [
+        a['operation'] for a in acts if (a['key'], a['kind']) == ('live', 'USE')], alone, acts)
 
 
 def moved():
@@ -397,7 +426,7 @@ def following():
 def test():
     global team
     team = Reference()
-    {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared,
+    {'signing': signing, 'commands': commands, 'following': following, 'reshared': reshared, 'whole_logs': whole_logs,
      'moved': moved, 'unfinished': unfinished}[sys.argv[1]]()
 
 

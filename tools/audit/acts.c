@@ -99,6 +99,27 @@ pl_err audit_events_move(struct audit_events *to, struct audit_events *from)
     return e;
 }
 
+static int by_entry(const void *a, const void *b)
+{
+    const struct audit_event *x = a, *y = b;
+    const int order = memcmp(x->vault_id, y->vault_id, PL_ID_BYTES);
+    return order ? order : ORDER(x->index, y->index);
+}
+
+pl_err audit_events_move_new(struct audit_events *to, struct audit_events *from)
+{
+    if (from->n == 0)
+        return PL_OK;
+    qsort(from->event, from->n, sizeof(*from->event), by_entry);
+    for (size_t i = 0; i < to->n; i++) {
+        struct audit_event *same =
+            bsearch(&to->event[i], from->event, from->n, sizeof(*same), by_entry);
+        if (same)
+            same->held = true;
+    }
+    return audit_events_move(to, from);
+}
+
 void audit_events_free(struct audit_events *all)
 {
     for (size_t i = 0; i < all->n; i++) {

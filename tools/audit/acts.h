@@ -36,6 +36,8 @@ void audit_events_merge(struct audit_events *all);
 void audit_events_hold(struct audit_events *all, int64_t now_s);
 /* Moves the events that are not held to `to`. */
 PL_CHECKED pl_err audit_events_move(struct audit_events *to, struct audit_events *from);
+/* The same, except for those whose log entries `to` has already, under whatever name. */
+PL_CHECKED pl_err audit_events_move_new(struct audit_events *to, struct audit_events *from);
 /* Merges, prints as JSON lines or as a table, and empties the list. */
 PL_CHECKED pl_err audit_events_print(struct audit_events *all, const struct tool *t, bool json);
 void audit_events_free(struct audit_events *all); /* leaves an empty list */

@@ -2,7 +2,9 @@
 #include "base/message.h"
 #include "platform/input/input.h"
 #include "platform/platform.h"
+#include "pleiad/team.h"
 #include "tools/audit.h"
+#include "tools/audit/copies.h"
 #include "tools/audit/positions.h"
 #include "tools/audit/sources.h"
 #include "tools/audit_key.h"
@@ -25,6 +27,7 @@ struct vault {
     uint8_t id[PL_ID_BYTES];
     pl_err silent; /* NULL: it is still asked */
     bool checked;  /* its log was compared with the last checkpoint */
+    bool whole;    /* it has given the entries of all keys at once */
 };
 
 struct history {
@@ -33,11 +36,14 @@ struct history {
     struct pl_hsm *hsm;
     struct audit_sources sources;
     struct audit_positions positions;
+    struct audit_copies copies;
     struct audit_events ready;
+    struct audit_events unnamed;    /* of copies that no descriptor is known to name */
     struct pl_wr problems, earlier; /* JSON lines, of this pass and of the last */
     struct vault vault[2 * PL_VAULTS_MAX];
     size_t vaults;
     bool unreachable, incomplete, has_more, matched;
+    bool whole; /* as in struct vault, for every listed vault */
 };
 
 /* One source in one pass. */
@@ -60,7 +66,9 @@ static void history_end(struct history *h)
 {
     audit_sources_free(&h->sources);
     audit_positions_free(&h->positions);
+    audit_copies_free(&h->copies);
     audit_events_free(&h->ready);
+    audit_events_free(&h->unnamed);
     pl_wr_free(&h->problems);
     pl_wr_free(&h->earlier);
     pl_hsm_close(h->hsm);
@@ -250,6 +258,9 @@ static pl_err read_copy(struct reading *r, size_t i)
     struct history *h = r->h;
     struct vault *v = vault_of(h, copy->place.vault_id);
     struct audit_position *position;
+    r->at[i].error = PL_OK;
+    if (v->whole && audit_copies_shown(&h->copies, copy))
+        return PL_OK;
     PL_TRY(audit_position_of(&position, &h->positions, copy));
     PL_TRY(pl_audit_seek(r->reader, i, position->next, 0, NULL));
     r->at[i].next = position->next;
@@ -366,6 +377,75 @@ static pl_err report_reshares(struct history *h)
     return PL_OK;
 }
 
+/* ---- All keys of a vault at once ------------------------------------------------------------- */
+
+struct whole_log {
+    struct history *h;
+    struct pl_descriptor_info key; /* of the current entry, with only this vault */
+    pl_err fatal;
+};
+
+static bool take_any(void *arg, const struct pl_audit_entry *m)
+{
+    struct whole_log *w = arg;
+    struct history *h = w->h;
+    const struct audit_copy *copy = audit_copies_match(&h->copies, w->key.vault->place.vault_id, m);
+    char handle[PL_B64U_LEN(16) + 2] = "#";
+    if (!is_selected(h->t, m))
+        return true;
+    pl_b64u(handle + 1, pl_span(m->handle, 16));
+    h->matched = true;
+    w->key.k = copy ? copy->k : !m->operation;
+    if (h->ready.n + h->unnamed.n >= EVENTS_MAX)
+        w->fatal = PL_FAIL(AUDIT_LONG);
+    else if (copy)
+        w->fatal = audit_events_add(&h->ready, m, copy->name, &w->key);
+    else
+        w->fatal = audit_events_add(&h->unnamed, m, handle, &w->key);
+    return w->fatal == PL_OK;
+}
+
+/* Whatever a vault does not give here is asked for key by key, which also reports why. */
+static pl_err read_whole_log(struct history *h, const struct pl_place *place)
+{
+    struct whole_log w = {.h = h, .key.vault[0].place = *place, .fatal = PL_OK};
+    struct vault *v = vault_of(h, place->vault_id);
+    const unsigned patience_s = (unsigned)tool_number(h->t, "patience", 0);
+    int64_t archived_s;
+    const pl_err why = pl_audit_read_vault(
+        &archived_s, h->hsm, place, &PL_AUDIT_OPTIONS(.patience_s = patience_s), take_any, &w);
+    PL_TRY(w.fatal);
+    v->whole = why == PL_OK;
+    h->whole &= v->whole;
+    if (pl_code_is_silence(pl_err_code(why)))
+        v->silent = why;
+    return report_archive(h, v, archived_s);
+}
+
+static pl_err name_copies(struct history *h, struct audit_source *source)
+{
+    struct reading r PL_CLEANUP(reading_end) = {.h = h, .source = source};
+    if (open_source(&r) != PL_OK) /* read_source() reports that */
+        return PL_OK;
+    return audit_copies_add(&h->copies, r.name, pl_admin_key(r.admin));
+}
+
+static pl_err read_whole_logs(struct history *h)
+{
+    const struct pl_place *place;
+    if (h->follows || !tool_flag(h->t, "all") || !pl_team_is_folder(tool_home_name(h->t)))
+        return PL_OK;
+    for (size_t i = 0; i < h->sources.n; i++)
+        PL_TRY(name_copies(h, &h->sources.source[i]));
+    PL_TRY(audit_copies_finish(&h->copies, h->t, h->hsm));
+    h->whole = true;
+    for (size_t i = 0; (place = pl_hsm_vault_at(h->hsm, i)); i++) {
+        tool_progress(h->t, "reading the vaults' logs", i, 0);
+        PL_TRY(read_whole_log(h, place));
+    }
+    return PL_OK;
+}
+
 /* ---- The commands ---------------------------------------------------------------------------- */
 
 /* A new handle has the newest roster. After an error, the old one stays in use. */
@@ -393,7 +473,8 @@ static pl_err read_pass(struct history *h)
     h->vaults = 0;
     h->has_more = false;
     PL_TRY(report_error(h, NULL, NULL, audit_sources_update(&h->sources, h->t, h->hsm)));
-    if (h->sources.secrets)
+    PL_TRY(read_whole_logs(h));
+    if (h->sources.secrets && !h->whole)
         PL_TRY(report(h, NULL, NULL, "KV", "the logs of KV secrets are not included"));
     for (size_t i = 0; i < h->sources.n; i++) {
         tool_progress(h->t, "reading logs", i, h->sources.n);
@@ -402,7 +483,8 @@ static pl_err read_pass(struct history *h)
             PL_TRY(audit_events_print(&h->ready, h->t, true));
     }
     tool_progress_end(h->t);
-    PL_TRY(report_reshares(h));
+    PL_TRY(audit_events_move_new(&h->ready, &h->unnamed));
+    PL_TRY(h->whole ? PL_OK : report_reshares(h));
     return audit_events_print(&h->ready, h->t, h->follows || h->t->json);
 }
 
@@ -467,8 +549,13 @@ int audit_merged(struct tool *t, bool follows)
         tool_note(t, "no entry that was read names %s as its caller or approver",
                   tool_text(t, "by"));
     (void)fflush(stdout);
-    tool_note(t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
-                 "that have moved; only a running `pleiad audit follow` keeps those");
+    if (h.whole)
+        tool_note(t, "this history lacks vaults that have left, and destroyed keys that you could "
+                     "not audit");
+    else
+        tool_note(
+            t, "this history lacks destroyed keys and vaults that have left, and may lack copies "
+               "that have moved; only a running `pleiad audit follow` keeps those");
     if (!h.incomplete)
         return TOOL_DONE;
     tool_note(t, "this history is incomplete, because some logs could not be read");

@@ -23,7 +23,7 @@ static const struct state_change {
                         "Restore: they come back frozen.", ACTIVE | FROZEN, 0, NULL},
     [PL_HSM_DESTROY] = {"destroy", "Destroy these keys?", "destroyed",
                         "Destroy: they can never be recovered, and their audit history goes with "
-                        "them; save it first with `pleiad audit read`.",
+                        "them, except in a team's `pleiad audit read --all`.",
                         0, ACTIVE | FROZEN,
                         "the key is not deleted; run `pleiad key delete` first"},
 };
