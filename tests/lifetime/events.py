@@ -66,6 +66,7 @@ EVENTS = {
     'keep-parcel': Event(smuggling.keep_parcel, 'seal', movable, weight=4),
     'freeze': Event(on_things.freeze, 'freeze', active, DISTURBED, 2),
     'unfreeze': Event(on_things.unfreeze, 'unfreeze', lambda model, thing: thing.state == FROZEN, DISTURBED, 4),
+    'unfreeze-many': Event(on_things.unfreeze_many, 'is_named', movable),
     'allow': Event(on_things.allow, 'allow', lambda model, thing: active(model, thing) and not thing.guests,
                    DISTURBED, 2),
     'disallow': Event(on_things.disallow, 'disallow', lambda model, thing: thing.guests, DISTURBED, 4),

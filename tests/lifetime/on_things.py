@@ -41,6 +41,24 @@ def unfreeze(life, thing, admin):
     thing.state = ACTIVE
 
 
+def unfreeze_many(life, thing, admin):
+    """Every active key with a name is frozen, and one folder of requests unfreezes them all."""
+    team = life.team
+    keys = [key for key in life.model.having(ACTIVE) if getattr(key, 'is_named', False)]
+    for key in keys:
+        freeze(life, key, admin)
+    # A pattern selects the form for many keys even if there is only one.
+    command = 'key', 'unfreeze', '--key', ','.join(f'[{key.name[0]}]{key.name[1:]}' for key in keys)
+    unsigned = team.new_name('unsigned')
+    team.must(admin, *command, '--out', unsigned)
+    must_refuse('quorum', thing, f'{admin} applies requests that nobody has signed',
+                team.does, admin, *command, '--yes', '--approval', unsigned)
+    life.check('ended')
+    team.must(admin, *command, '--yes', *team.insist(team.approval, admin, *command))
+    for key in keys:
+        key.state = ACTIVE
+
+
 def allow(life, thing, admin):
     guest = outsider(life, thing, admin)
     life.team.insist(thing.allow, admin, guest, already=SAME_POLICY)

@@ -56,6 +56,7 @@ class Thing(Promises):
 
 class Key(Thing):
     """Anything that `pleiad key` manages."""
+    is_named = True  # in the team's records
 
     def descriptor(self):
         return f'{self.team.folder(self.user)}/keys/{self.name}.key'
@@ -211,7 +212,7 @@ class Secret(Key):
 
 class Attested(Key):
     """The application creates it and keeps its descriptor, which it lends to the administrators."""
-    owner, replace_alone = APP, None
+    owner, replace_alone, is_named = APP, None, False
 
     def __init__(self, *args, **more):
         super().__init__(*args, **more)
