@@ -66,8 +66,10 @@ def copies(descriptor):
 
 def forged_former(team, agent):
     """Cy lists one key's copies as former copies of another, whose user may delete both."""
+    for name in 'victim', 'bait':
+        team.does('agent1', 'key', 'create', '--type', 'aes256_gcm', '--name', name, '--replicas', '3',
+                  '--policy', policy('transit'))
     ciphertext = agent.put('encrypt/victim', plaintext=b64(b'text'))[1]['ciphertext']
-    agent.put('keys/bait')
     team.does('cy', 'key', 'list')
     keys = team.folder('cy') + '/keys/'
     file = json.loads(read(keys + 'bait.key.wanted'))
