@@ -8,6 +8,7 @@ import re
 import shutil
 import socket
 import subprocess
+import tempfile
 import threading
 import time
 
@@ -48,7 +49,7 @@ def write(name, text, mode=0o600):
 
 def run(script):
     """Its output goes through files, because the processes that it leaves would keep a pipe open."""
-    with open(path("out"), "w+") as out, open(path("err"), "w+") as err:
+    with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
         status = subprocess.run(["bash", "-euo", "pipefail", "-c", FUNCTIONS + script], cwd=path(), env=ENVIRONMENT,
                                 stdin=subprocess.DEVNULL, stdout=out, stderr=err, timeout=4 * WAIT_S).returncode
         out.seek(0)
@@ -91,14 +92,18 @@ def collect_syslog(server):
         syslog.append(server.recv(65536).decode())
 
 
-def make_site():
-    write("bin/qemu-system-x86_64", EMULATOR, 0o700)
+def make_people():
     write("bin/pleiad", PATIENT, 0o700)
     write("passphrase", "a long passphrase\n")
     must("for who in ben cy; do pleiad identity new --out $who.pem; done")
     must("mkdir -m 700 gnupg; export GNUPGHOME=$PWD/gnupg; for name in dee eli fay; do"
          " gpg --batch --passphrase '' --quick-generate-key $name future-default; done;"
          "gpg --export --armor > custodians.asc")
+
+
+def make_site():
+    make_people()
+    write("bin/qemu-system-x86_64", EMULATOR, 0o700)
     write("etc/qemu/bridge.conf", "allow br0\n")
     write("etc/nsswitch.conf", "hosts: files\n")
     write("etc/hosts", "".join(f"192.0.2.{n} vault{n}\n" for n in range(1, 6)))
