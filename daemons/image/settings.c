@@ -1,13 +1,21 @@
 /* vault.conf. The operator is part of the vault's evidence. No other setting affects what the vault
  * permits, so none is measured, and all vaults of one image have the same measurement. */
+#include "attest/entry.h"
 #include "daemons/image/init.h"
 #include "daemons/common/service.h"
+#include "platform/input/input.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { IPV4_BITS = 32, IPV6_BITS = 128, DIGEST_BYTES = 32 };
+enum {
+    IPV4_BITS = 32,
+    IPV6_BITS = 128,
+    DIGEST_BYTES = 32,
+    ADVERTISED_MAX = 8,
+    ENTRY_LABELS_MAX = 16
+};
 
 static struct pl_dopt opts[] = {
     {"operator", "DIGEST", "the team or operator, from `pleiad image settings`", NULL, false},
@@ -116,6 +124,25 @@ static bool check_digest(const char *name, bool required)
     return valid || refuse(name, "copy this line from `pleiad image settings`");
 }
 
+static bool is_list(const char *name, size_t max, bool (*is_valid)(struct pl_span))
+{
+    const char *rest = pl_daemon_opt(opts, name);
+    struct pl_span item;
+    for (size_t n = 0; rest && *rest && pl_text_item(&item, &rest, ","); n++)
+        if (n == max || !is_valid(item))
+            return false;
+    return true;
+}
+
+/* pleiad-vaultd would refuse these only once it has joined a constellation. */
+static bool check_registry_entry(void)
+{
+    if (!is_list("advertise", ADVERTISED_MAX, pl_endpoint_ok))
+        return refuse("advertise", "give at most eight of HOST:PORT, with commas and no spaces");
+    return !pl_daemon_opt(opts, "advertise") || is_list("label", ENTRY_LABELS_MAX, pl_label_ok) ||
+           refuse("label", "give at most sixteen of name=value, with commas and no spaces");
+}
+
 /* pleiad-vaultd would refuse these only after the enrolment. */
 static bool check_vault_options(void)
 {
@@ -137,7 +164,7 @@ int settings_read(struct settings *out, int argc, char **argv)
     if (done >= 0)
         return done;
     bool ok = check_digest("operator", true) && check_digest("authority", false) &&
-              read_network(out) && check_vault_options();
+              read_network(out) && check_vault_options() && check_registry_entry();
     if (pl_daemon_opt(opts, "mtu"))
         out->mtu = (unsigned)pl_daemon_number(opts, "mtu", MTU_MIN, MTU_MAX, &ok);
     out->log_port = (unsigned)pl_daemon_number(opts, "log-port", 1, UINT16_MAX, &ok);

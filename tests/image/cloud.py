@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
 from guest import GUEST, MOCK, PEERS, Guest, make_network  # noqa: E402
-from machines import BLOCKS, EMULATOR, SOURCE, WAIT_S, make_people, must, run, wait, write  # noqa: E402
+from machines import BLOCKS, EMULATOR, ENVIRONMENT, SOURCE, WAIT_S, make_people, must, run, wait, write  # noqa: E402
 from rental import Rental  # noqa: E402
 from scene import events, ok, path, play  # noqa: E402
 from wire import MTU  # noqa: E402
@@ -294,6 +294,7 @@ def end():
 
 def test():
     make_network()
+    del ENVIRONMENT["PLEIAD_PASSPHRASE_FILE"]  # each command would spend a second on it
     make_people()
     must(f"ln -s {os.environ['IMAGES']}/{{image,again,image2,released}} .")
     for scenario in SCENARIOS:

@@ -36,6 +36,8 @@ def settings(lines):
         (lines + "address = 192.0.2.1/24, 192.0.2.2/24\n", "one IPv4 and one IPv6"),
         (good + "log = loghost:514\n", "log: .*numeric"),
         (good + "dns = ::1,::2,::3,::4\n", "at most three"),
+        (good + "advertise = vault1\n", "advertise: .*HOST:PORT"),
+        (good + "advertise = vault1:8443\nlabel = zone\n", "label: .*name=value"),
         (good + "mtu = 9\n", "mtu"),
         (good + "workers = 32\n", "vault.conf: workers"),
         (good + "metrics-from = 192.0.2.0/24\n", "vault.conf: metrics-from: .*networks"),

@@ -37,9 +37,10 @@ def image(name, options):
 
 
 def log(*events):
+    """Each event has the data of a separator."""
     header = struct.pack("<16sI4BIHHB", b"Spec ID Event03", 0, 0, 2, 0, 2, 1, 11, 32, 0)
     Path(path("events")).write_bytes(struct.pack("<II20xI", 0, 3, len(header)) + header + b"".join(
-        struct.pack("<IIIH32sI", pcr, kind, 1, 11, digest, 0) for pcr, kind, digest in events))
+        struct.pack("<IIIH32sI4x", pcr, kind, 1, 11, digest, 4) for pcr, kind, digest in events))
     return "--events", "events"
 
 
@@ -86,6 +87,9 @@ def test():
     done = predict("new.efi", *log((2, DRIVER, other), *boot))
     ok("a driver is adopted, and named",
        extended(other, end)[0] in done.stdout and f"PCR 2: {other.hex()}, a driver" in done.stderr, done)
+    done = predict("new.efi", *log((2, SEPARATOR, other), *boot))
+    ok("it cannot pass as a separator",
+       f"{other.hex()}, unexplained" in done.stderr and f"{end.hex()}, a separator" in done.stderr, done)
     for name, events, pattern in [("a boot loader", [program, *boot], "another program"),
                                   ("a program after the kernel", [*boot, program], "another program"),
                                   ("no stub", [*start, program], "another program"),

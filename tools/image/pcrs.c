@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SELECTION " PLEIAD_TPM_PCRS="
+#define EV_EFI_BOOT_SERVICES_DRIVER    0x80000004U
+#define EV_EFI_RUNTIME_SERVICES_DRIVER 0x80000005U
+#define SELECTION                      " PLEIAD_TPM_PCRS="
 
-enum { PCR_DRIVERS = 2, PCR_EXTENSIONS = 13 };
+enum { PCR_DRIVERS = 2, PCR_EXTENSIONS = 13, SEPARATOR_BYTES = 4 };
 
 static void prediction_end(struct boot_prediction *p)
 {
@@ -38,7 +40,7 @@ static int read_selection(struct boot_prediction *p, uint32_t *out, const char *
  * bypasses the firmware's check of the inner kernel, which is then not measured separately. */
 static void assume_events(struct boot_prediction *p)
 {
-    static const uint8_t separator[4];
+    static const uint8_t separator[SEPARATOR_BYTES];
     boot_measure(p, PCR_DRIVERS, PL_ARR(separator));
     boot_measure(p, PCR_APPLICATIONS, PL_LIT("Calling EFI Application from Boot Option"));
     boot_measure(p, PCR_APPLICATIONS, PL_ARR(separator));
@@ -47,27 +49,30 @@ static void assume_events(struct boot_prediction *p)
         boot_extend(p, PCR_APPLICATIONS, p->images->kernel.bytes);
 }
 
-static const char *describe(const struct pl_event *event)
+/* No PCR covers an event's type, so a program could be labelled as something harmless. An event
+ * counts as harmless only if its digest is that of its data, and that data is no program. */
+static const char *describe(struct boot_prediction *p, const struct pl_event *event)
 {
-    static const struct {
-        uint32_t type;
-        const char *text;
-    } kinds[] = {{0x4, "a separator"},
-                 {0x80000004, "a driver, which can read and change the vault"},
-                 {0x80000005, "a run-time driver, which can read and change the vault"},
-                 {0x80000006, "a partition table"},
-                 {0x80000007, "an action of the firmware"}};
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++)
-        if (kinds[i].type == event->type)
-            return kinds[i].text;
-    return "an event of an unknown kind";
+    struct boot_digest own;
+    if (event->type == EV_EFI_BOOT_SERVICES_DRIVER || event->type == EV_EFI_RUNTIME_SERVICES_DRIVER)
+        return "a driver, which can read and change the vault";
+    boot_digest(p, &own, event->data);
+    if (event->data.n && pl_span_eq(event->digest, pl_span(own.bytes, event->digest.n))) {
+        if (event->data.n == SEPARATOR_BYTES)
+            return "a separator";
+        if (pl_text_from(event->data, "EFI PART").p == event->data.p)
+            return "a partition table";
+        if (!memchr(event->data.p, 0, event->data.n))
+            return "a message of the firmware";
+    }
+    return "unexplained, so it may be a program that can read and change the vault";
 }
 
 static void adopt(struct boot_prediction *p, const struct pl_event *event)
 {
     char digest[2 * PL_SHA512_BYTES + 1];
     pl_hex(digest, event->digest);
-    tool_note(p->t, "adopted in PCR %u: %s, %s", event->index, digest, describe(event));
+    tool_note(p->t, "adopted in PCR %u: %s, %s", event->index, digest, describe(p, event));
     boot_extend(p, event->index, event->digest.p);
 }
 
