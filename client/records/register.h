@@ -18,14 +18,31 @@
 
 enum { PL_VALUE_ID = 16, PL_HOLD_FOREVER = 0x7fffffff };
 
+/* Work for the caller's thread while a round's requests are under way. It may contact vaults. */
+struct pl_meanwhile {
+    void (*run)(void *arg); /* NULL: there is none */
+    void *arg;
+};
+
+/* Whether a round needs the answers that are still missing. */
+enum pl_patience { PL_WAIT_FULLY = 0, PL_WAIT_BRIEFLY, PL_WAIT_NO_LONGER };
+
+enum { PL_ROUND_HINTS = 1 << 14, PL_POLICY_NAME_SIZE = 32 };
+
 /* One request to each of some vaults. Bit i selects vault i of the register. */
 struct pl_asked {
     enum pl_register_op op;
     uint64_t vaults;
     struct pl_wr body[PL_VAULTS_MAX];
     struct pl_hsm_result *answer[PL_VAULTS_MAX];
+    /* Hears of each answer as it arrives, and may end the round. The other requests are still
+     * delivered, but their answers stay NULL. May be NULL, and `meanwhile` is then ignored. */
+    enum pl_patience (*heard)(struct pl_asked *x, size_t vault);
+    struct pl_meanwhile meanwhile;
 };
 void pl_asked_free(struct pl_asked *x);
+
+struct pl_cell;
 
 /* The register under one roster, for one thread. */
 struct pl_register {
@@ -43,6 +60,10 @@ struct pl_register {
     void (*pause)(const struct pl_register *reg, unsigned attempt); /* before another attempt */
     /* Checks a descriptor against the anchor and a name. NULL without register_net.c. */
     pl_err (*verify)(const struct pl_register *reg, const char *name, struct pl_span descriptor);
+    /* pl_register_reopen(). May be NULL. */
+    bool (*reopen)(struct pl_register *reg, struct pl_cell *cell, pl_err why);
+    _Atomic uint64_t *hints; /* PL_ROUND_HINTS promises seen for guarded records; may be NULL */
+    unsigned threads;        /* that may call `exchange` at once, besides the caller's */
     void *arg;
     const struct pl_anchor *anchor; /* NULL without register_net.c */
     unsigned deadline_ms;
@@ -65,6 +86,9 @@ struct pl_value {
     char name[PL_HSM_NAME_MAX + 1]; /* empty for the mark */
     struct pl_span sets;            /* each: u8 count, and the start of that many vault ids */
     struct pl_wr plain;             /* behind `payload` and `sets` */
+    /* Set only in a guarded value; see guarded.h. */
+    char policy[PL_POLICY_NAME_SIZE];
+    struct pl_span body, history;
 };
 void pl_value_free(struct pl_value *v);
 
@@ -127,6 +151,7 @@ struct pl_listed {
     struct pl_ballot ballot; /* the highest; the next four are about that value */
     uint8_t id[PL_VALUE_ID];
     bool removed, joint;
+    char policy[PL_POLICY_NAME_SIZE]; /* of a guarded record */
     uint64_t holders;
     uint64_t promised;      /* the highest round */
     uint64_t pinned;        /* the vaults that have a pin */
@@ -140,6 +165,9 @@ struct pl_listing {
     /* Where each vault's list begins, and afterwards where the next one does. 0: everything. */
     uint64_t cursor[PL_VAULTS_MAX];
     bool fenced; /* only vaults with the same roster count; needed for pl_register_fill() */
+    /* Lists the guarded records instead of the plain ones. A name that is `doubted`, or whose
+     * holders are too few, must be read. A vault of an older release counts as having none. */
+    bool guarded;
     /* Hears of each value that all answering vaults have. May be NULL. */
     void (*agreed)(void *arg, struct pl_cell *cell);
     /* Hears of each value that is newer than all that its name has shown so far. May be NULL. */
@@ -149,6 +177,7 @@ struct pl_listing {
 
     uint64_t vaults;         /* that were listed to the end */
     uint64_t restarted;      /* of those: they were listed from the start */
+    uint64_t guarding;       /* in a fenced listing: those that also have guarded records */
     struct pl_listed **name; /* sorted */
     size_t names;
     struct pl_value mark; /* the newest */
