@@ -16,7 +16,10 @@ enacts() {
     quietly pleiad team apply signed.json --dir "$1"
     say "${1^} has signed the request too, and the new roster is in force."
 }
-signs() { pleiad sign --key release --dir "$1" app.txt | cmp -s - app.sig || die "$1 cannot sign"; }
+signs() {
+    pleiad sign --key release --dir "$1" app.txt > app.sig || die "$1 cannot sign"
+    quietly openssl pkeyutl -verify -pubin -inkey release.pem -rawin -in app.txt -sigfile app.sig
+}
 
 step "Ann, Ben and Cy found a team in which two must agree, with four vaults and two signing keys"
 for who in ben cy; do quietly pleiad identity new --out "$who.pem" --no-passphrase; done
@@ -28,7 +31,7 @@ for who in ben cy; do quietly pleiad join invitation.json --dir "$who" --identit
 expect 0 created pleiad key create --type ed25519 --name release
 quietly pleiad key create --type ed25519 --name firmware
 echo 'release 1.0' > app.txt
-pleiad sign --key release app.txt > app.sig
+pleiad key public --key release > release.pem
 
 step "A CI job gets the right to sign with one key"
 join ci

@@ -4,6 +4,7 @@
 #include "client/kv/kv.h"
 #include "key/type.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -116,7 +117,7 @@ FUZZ_DOUBLE(pl_err, agent_key_create,
 FUZZ_DOUBLE(void, agent_key_caveat,
             (char out[static AGENT_CAVEAT_SIZE], const struct agent_key *key))
 {
-    strcpy(out, key->type->public_n ? "" : "a caveat");
+    snprintf(out, AGENT_CAVEAT_SIZE, "%s", key->type->public_n ? "" : "a caveat");
 }
 
 FUZZ_DOUBLE(pl_err, agent_key_import,
