@@ -120,7 +120,13 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, c
     }
     memcpy(ceremony->m.commitment, c->placement[0].commitment, sizeof(ceremony->m.commitment));
     PL_TRY(describe_policy(c));
-    return pl_ceremony_run(ceremony);
+    const pl_err e = pl_ceremony_run(ceremony);
+    if (pl_err_code(e) != PL_E_THRESHOLD_TYPE)
+        return e;
+    return pl_hsm_explain(e,
+                          "%s runs a release without threshold %s keys; update the vaults, or "
+                          "create a whole key",
+                          pl_hsm_detail(), spec->type);
 }
 
 /* Whether other terms may succeed after this failure. Each vault is given up at most once. */

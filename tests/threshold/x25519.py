@@ -113,8 +113,9 @@ def changes(first):
     done = reshare_by_quorum('files', '--threshold', '3')
     ok('the quorum raises the threshold', done.returncode == 0, said(done))
     lose(list(vaults())[:1])
-    pleiad('repair', '--all')
-    ok('a repair replaces a lost member', set(desks.holders('files')) == set(vaults()))
+    done = ann('repair', '--all')
+    ok('a repair replaces a lost member', done.returncode == 0 and set(desks.holders('files')) == set(vaults()),
+       said(done))
     opens('both files still open', 'files', *files)
     return files
 
@@ -126,7 +127,9 @@ def restore(custodians, files):
     lose(list(vaults()), *custodians)
     done = [recover(custodian) for custodian in custodians] + [ann('constellation', 'confirm', *BEN)]
     ok('all vaults are restored', not any(d.returncode for d in done), *map(said, done))
-    print('#', said(ann('repair', '--all')), said(ann('status')))
+    ann('repair', '--all')
+    done = ann('status')
+    ok('status names the lost version', 'files: its members have lost version 3' in done.stdout, said(done))
     opens("the backup opens its versions' files", 'files', *files)
     opens('and that of the imported key', 'moved', 'earlier')
     ok('but none of a later version', 'no identity matched' in decrypt('files', unsaved).stderr)
@@ -139,11 +142,11 @@ def restore(custodians, files):
 def test():
     custodians = deploy()[1:]
     uses()
-    approvals()
     imports()
     first = encrypt('files', 'first')
     outages(first)
     restore(custodians, changes(first))
+    approvals()
 
 
 play(test, end)

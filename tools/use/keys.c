@@ -228,6 +228,7 @@ const struct tool_opt tool_key_rotate_opts[] = {
     TOOL_KEYS_OPT(true),
     TOOL_MIN_VERSION_OPT,
     {.name = "fresh",
+     .arg = TOOL_FLAG,
      .help = "of a threshold key: generate independent material; every member must take part"},
     TOOL_CHANGE_OPTS,
     TOOL_YES_OPT,
