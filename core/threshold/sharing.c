@@ -133,7 +133,7 @@ static const struct pl_scalar inverse[PL_MEMBERS_MAX - 1] = {
 void pl_lagrange(struct pl_scalar *out, pl_member_set set, unsigned member)
 {
     const struct pl_scalar zero = pl_scalar_of(0);
-    PL_ASSERT(member <= PL_MEMBERS_MAX && (set & pl_member(member)));
+    PL_ASSERT(member >= 1 && member <= PL_MEMBERS_MAX && (set & pl_member(member)));
     *out = pl_scalar_of(1);
     PL_EACH_MEMBER(i, set & ~pl_member(member)) {
         const struct pl_scalar x = pl_scalar_of((uint8_t)i);

@@ -8,8 +8,8 @@ sys.path[1:1] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 
                  for name in ('backup', 'keytypes')]
 os.environ['PATH'] = os.path.dirname(os.path.abspath(os.environ['AGE_PLUGIN'])) + ':' + os.environ['PATH']
 
-from disaster import (BEN, ann, approved, backup, binary, deploy, desks, end, lose, ok, play, pleiad, read,  # noqa: E402
-                      recover, refused, run, said, stop, vaults, write)
+from disaster import (BEN, ann, approved, backup, binary, deploy, desks, end, lose, ok, play, pleiad,  # noqa: E402
+                      read, recover, refused, run, said, stop, vaults, write)
 from cryptoki import derive_x25519  # noqa: E402
 from joint import reshare_by_quorum  # noqa: E402
 from programs import contents  # noqa: E402
