@@ -2,6 +2,7 @@
 #include "client/change.h"
 #include "client/custody/custody.h"
 #include "client/custody/threshold.h"
+#include "client/store/kv_names.h"
 #include "policy/change.h"
 #include "policy/transfer.h"
 
@@ -270,6 +271,8 @@ pl_err pl_custody_assess(struct pl_custody *c)
     c->profiles = pl_wr_heap((size_t)2 * PL_POLICY_BYTES);
     c->plan.profiles_gone = false;
     c->plan.limit = policy ? pl_policy_lifecycle(policy)->replicas : 0;
+    if (pl_kv_is_key_name(c->name))
+        c->plan.limit = PL_REPLICAS_MAX;
     if (follows_vaults(policy))
         PL_TRY(pl_policy_follow_vaults(&c->profiles, &c->plan.profiles_gone, c->crypto,
                                        pl_policy_text(policy), run));

@@ -3,6 +3,7 @@
 #include "client/change.h"
 #include "client/custody/threshold.h"
 #include "client/keys/create.h"
+#include "client/store/kv_names.h"
 #include "policy/transfer.h"
 
 #include <stdio.h>
@@ -119,6 +120,7 @@ static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, c
                                                .grant = pl_wr_span(&p->grant)};
     }
     memcpy(ceremony->m.commitment, c->placement[0].commitment, sizeof(ceremony->m.commitment));
+    ceremony->kv = pl_kv_is_key_name(spec->name);
     PL_TRY(describe_policy(c));
     const pl_err e = pl_ceremony_run(ceremony);
     if (pl_err_code(e) != PL_E_THRESHOLD_TYPE)

@@ -2,6 +2,7 @@
 #include "client/custody/custody.h"
 #include "client/keys/create.h"
 #include "client/lifecycle/signing_key.h"
+#include "client/store/kv_names.h"
 #include "client/vault_list/team.h"
 
 #include <stdlib.h>
@@ -95,6 +96,8 @@ static bool needs_additions(const struct pl_policy *policy, const struct pl_anch
 {
     const bool has_profiles =
         pl_json_member(pl_policy_text(policy), "vault_profiles").n > strlen("{}");
+    if (pl_kv_is_key_name(spec->name))
+        return false;
     return spec->replicas > 1 ||
            (spec->threshold > 1 && !(anchor->team && spec->policy.n && has_profiles));
 }
@@ -112,14 +115,15 @@ static pl_err place_as_owner(struct pl_placement *p, struct pl_app *app,
     PL_TRY(choose_template(&template, &fallback, app, anchor, spec));
     /* The template is loaded first because the loader says where a mistake is. */
     pl_err e = pl_policy_load(&policy, app->crypto, template, &why);
-    if (e == PL_OK)
+    const bool is_kv = pl_kv_is_key_name(spec->name);
+    if (e == PL_OK && !is_kv)
         e = pl_policy_check_new(
             policy, NULL,
             pl_type_operations(pl_key_type_of(pl_span_str(spec->type)), spec->exportable), &why);
     PL_TRY(
         pl_hsm_explain(e, "policy%s%s: %s", why.pointer[0] ? " at " : "", why.pointer, why.text));
     PL_REQUIRE(spec->auto_migrate || !pl_policy_lifecycle(policy)->release.by, POLICY_MIGRATES);
-    if (spec->replicas > 1)
+    if (spec->replicas > 1 && !is_kv)
         PL_TRY(pl_policy_permits_replicas(pl_policy_text(policy), policy, spec->replicas));
     if (needs_additions(policy, anchor, spec)) {
         PL_TRY(pl_policy_with_replicas(&replicated, template, anchor,
@@ -257,6 +261,7 @@ struct pl_api_create pl_placement_request(const struct pl_placement *p,
                               .fault_check = spec->fault_check,
                               .policy = pl_wr_span(&p->policy),
                               .type = spec->type};
+    m.has_kv = m.kv = pl_kv_is_key_name(spec->name);
     memcpy(m.commitment, p->commitment, sizeof(m.commitment));
     return m;
 }

@@ -46,3 +46,11 @@ pl_err pl_kv_part_id(uint8_t out[static PL_KV_ID_BYTES], const char *name)
     return pl_unhex(out, PL_KV_ID_BYTES,
                     pl_span(name + PL_KV_ENTRY_NAME + 1, (size_t)2 * PL_KV_ID_BYTES));
 }
+
+bool pl_kv_is_key_name(const char *name)
+{
+    if (!name || strncmp(name, PL_KV_KEY_PREFIX, strlen(PL_KV_KEY_PREFIX)) != 0)
+        return false;
+    const char *digest = strrchr(name, '.') + 1;
+    return strspn(digest, "0123456789abcdef") == 8 && digest[8] == '-';
+}

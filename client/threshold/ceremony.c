@@ -110,6 +110,7 @@ static pl_err write_open(struct pl_wr *body, struct pl_api_ceremony m, const str
                                    .type = c->m.type,
                                    .has_voucher = c->relay->voucher.n > 0,
                                    .voucher = c->relay->voucher};
+    create.has_kv = create.kv = c->kv;
     memcpy(create.commitment, c->m.commitment, sizeof(create.commitment));
     return pl_api_write_create(body, &create);
 }

@@ -29,6 +29,7 @@ struct pl_ceremony {
     const uint8_t *seed;            /* of an imported key */
     struct pl_hsm_options approved; /* the approvals, and the deadline of each step */
     enum pl_connect_as as;
+    bool kv; /* it generates a KV key */
 
     /* Results. Sets have one bit for each party. */
     struct pl_terms terms;

@@ -1,5 +1,6 @@
 /* The decision. Everything here runs under the vault's mutex: no I/O, no public-key operation, no
  * sealing. */
+#include "vault/kv_key.h"
 #include "vault/member/member.h"
 #include "vault/unlock.h"
 
@@ -153,7 +154,7 @@ static pl_err check_key(const struct pl_turn *t)
 /* Replicas count on their own, so each has its part of the limit. */
 static pl_err check_wraps(const struct pl_turn *t)
 {
-    const uint64_t most = WRAPS_MAX / pl_policy_lifecycle(t->policy->policy)->replicas;
+    const uint64_t most = WRAPS_MAX / pl_record_replicas(t->record);
     PL_REQUIRE(t->record->birth.typed.wraps + t->use.items <= most, KEY_WRAP_LIMIT);
     return PL_OK;
 }
@@ -205,7 +206,7 @@ static pl_err decide(const struct pl_vault *v, struct pl_turn *t)
     if (!birth && !t->answered && t->use.round != 2 && check_spent(v, &t->change) == PL_OK)
         pl_ask_counters(v, t);
     pl_ask_quotas(v, t);
-    t->decision = pl_policy_evaluate(t->policy->policy, &t->facts, &t->trace);
+    t->decision = pl_turn_decide(t, &t->facts, t->asked, &t->trace);
     t->decided = true;
     pl_err e = check_all(v, t);
     return t->call.explain ? only_explain(t, e) : e;
@@ -394,7 +395,7 @@ static pl_err decide_item(const struct pl_vault *v, struct pl_turn *t)
     memset(t->facts.room_is, 0, sizeof(t->facts.room_is));
     memset(t->facts.room_maybe, 0xff, sizeof(t->facts.room_maybe));
     pl_ask_quotas(v, t);
-    t->decision = pl_policy_evaluate(t->policy->policy, &t->facts, NULL);
+    t->decision = pl_turn_decide(t, &t->facts, t->asked, NULL);
     return t->decision.verdict == PL_ALLOW ? PL_OK : PL_FAIL(DENIED);
 }
 

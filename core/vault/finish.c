@@ -1,5 +1,6 @@
 /* The only use of key material, under a permit. */
 #include "crypto/montgomery.h"
+#include "vault/kv_key.h"
 #include "vault/member/member.h"
 
 #include <stdlib.h>
@@ -102,6 +103,7 @@ static void state_provenance(struct pl_api_key_statement *m, char name[static PL
     name[sizeof(p->policy)] = '\0';
     m->has_approved_policy = *name != '\0';
     m->approved_policy = name;
+    m->has_kv = m->kv = p->by == BY_KV_WRITER;
     m->has_provenance = true;
     m->provenance = !p->by               ? PL_API_PROVENANCE_EARLIER
                     : p->by == BY_QUORUM ? PL_API_PROVENANCE_QUORUM
@@ -276,7 +278,7 @@ static size_t allowed(const struct pl_turn *t, struct pl_span *out)
         bool born = pl_op_row(f.op)->event == PL_EVENT_CREATE || f.op == PL_OP_ACTIVATE;
         if (born || pl_record_fits(t->record, f.op) != PL_OK)
             continue;
-        if (pl_policy_evaluate(t->policy->policy, &f, NULL).verdict == PL_ALLOW)
+        if (pl_turn_decide(t, &f, f.op, NULL).verdict == PL_ALLOW)
             out[n++] = pl_span_str(pl_op_row(f.op)->word);
     }
     return n;

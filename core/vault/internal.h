@@ -56,7 +56,7 @@ struct typed {
 
 /* Who stands behind a key that a team with an annex created; all zeros for any other key. It is
  * stored and sent as these 32 bytes. */
-enum { BY_MEMBER = 1, BY_QUORUM = 2 };
+enum { BY_MEMBER = 1, BY_QUORUM = 2, BY_KV_WRITER = 3 /* in any team; see kv_key.h */ };
 struct provenance {
     uint8_t by;      /* BY_QUORUM also once the quorum has changed its policy */
     char policy[31]; /* the name of the approved policy of its creation, padded with zeros */

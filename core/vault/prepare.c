@@ -1,6 +1,7 @@
 /* The part of a request that needs no lock: its body, its statements, new key material. */
 #include "policy/change.h"
 #include "policy/params.h"
+#include "vault/kv_key.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -657,7 +658,7 @@ static pl_err prepare(struct pl_turn *t, const struct pl_env *env)
     bool hidden = !t->record || (t->record->state == PL_STATE_PREPARED && !t->creator);
     t->principal = !hidden && (pl_facts_is(&t->facts) || t->creator);
     name_beneficiary(t);
-    t->facts.op = t->asked;
+    t->facts.op = pl_turn_ruling_op(t, t->asked);
     if (e == PL_OK)
         return prepare_change(t, env, &m);
     /* commit knows whether it was answered before */

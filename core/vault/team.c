@@ -4,6 +4,7 @@
 #include "policy/annex.h"
 #include "policy/change.h"
 #include "policy/unlock.h"
+#include "vault/kv_key.h"
 #include "vault/lines.h"
 #include "vault/member/member.h"
 
@@ -222,11 +223,13 @@ static void note_provenance(struct pl_turn *t, const struct pl_env *env,
                             const struct pl_api_create *m, bool by_quorum, const char *approved)
 {
     struct provenance *p = &t->change.birth.provenance;
+    const bool unvouched =
+        t->received && t->ceremony && by_quorum && check_voucher(t, env, m) != PL_OK;
     if (!pl_roster_has_annex(t->roster))
         return;
     if (!t->received)
         p->by = by_quorum ? BY_QUORUM : BY_MEMBER;
-    else if (t->ceremony && by_quorum && check_voucher(t, env, m) != PL_OK)
+    else if (unvouched)
         p->by = BY_MEMBER;
     if (approved)
         memcpy(p->policy, approved, strlen(approved));
@@ -241,7 +244,7 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     const bool creates = pl_member_creates(caller_of(t));
     bool consents = (t->facts.is & owner) != 0;
     if (!owner)
-        return PL_OK;
+        return m->kv ? PL_FAIL(TEAM_CONSENT) : PL_OK;
     if (!consents && creates && t->received) {
         PL_REQUIRE(!pl_team_limits_creator(t, t->change.created), TEAM_ROLE);
         PL_TRY(check_voucher(t, env, m));
@@ -257,5 +260,5 @@ pl_err pl_team_consent(struct pl_turn *t, const struct pl_env *env, const struct
     t->team_consents = consents;
     /* The configuration may let another owner create a key that names the team too. */
     PL_REQUIRE(consents || owner != pl_policy_group(p, PL_GROUP_OWNER), TEAM_CONSENT);
-    return PL_OK;
+    return m->kv ? pl_kv_key_mark(t, approved) : PL_OK;
 }

@@ -175,7 +175,8 @@ pl_err pl_prepare_member(struct pl_turn *t, const struct pl_env *env, const stru
     struct pl_api_in in = {.body = m->ceremony, .scratch = env->secrets};
     const uint64_t takes = PL_API_BIT(create, ceremony) | PL_API_BIT(create, commitment) |
                            PL_API_BIT(create, policy) | PL_API_BIT(create, statements) |
-                           PL_API_BIT(create, type) | PL_API_BIT(create, voucher);
+                           PL_API_BIT(create, type) | PL_API_BIT(create, voucher) |
+                           PL_API_BIT(create, kv);
     PL_REQUIRE(!m->exportable, KEY_THRESHOLD);
     PL_REQUIRE(!(pl_api_members(PL_API_create, m) & ~takes), USE_MEMBER);
     PL_TRY(read_step(t, env, &in));

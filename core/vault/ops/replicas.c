@@ -3,6 +3,7 @@
  * A vault cannot know that another one is lost, so an owner declares it. A hand-over is never
  * refused here, because its target takes the place of its source.
  */
+#include "vault/kv_key.h"
 #include "vault/ops/ops.h"
 
 #include <string.h>
@@ -82,9 +83,8 @@ static pl_err refuse(struct pl_turn *t, size_t limit)
 
 pl_err pl_prepare_holders(struct pl_turn *t, const uint8_t self[static HOLDER_BYTES])
 {
-    const struct pl_policy *p = t->policy->policy;
     const struct pl_span known = pl_record_holders(t->record);
-    const size_t limit = pl_policy_lifecycle(p)->replicas;
+    const size_t limit = pl_record_replicas(t->record);
     const bool replicates = t->call.op == PL_OP_REPLICATE;
     const bool repeated = pl_holders_have(known, t->change.to_vault);
     PL_REQUIRE(!replicates || limit > 1, TRANSFER_REPLICAS);

@@ -1,6 +1,7 @@
 /* What all uses of a typed key have in common: reading their items, choosing the key version, and
  * running them under a permit. */
 #include "policy/params.h"
+#include "vault/kv_key.h"
 #include "vault/member/member.h"
 
 #include <string.h>
@@ -156,7 +157,9 @@ pl_err pl_prepare_uses(struct pl_turn *t, const struct pl_env *env)
         s->logged.has_input = kind->logs_input;
         s->logged.has_operation = t->use.item[i].has_operation;
         memcpy(s->logged.operation, t->use.item[i].operation, sizeof(s->logged.operation));
-        if (kind->logs_input)
+        if (pl_is_kv_key(t->record))
+            PL_TRY(pl_kv_key_log(&s->logged, env->crypto, t->use.item[i].context));
+        else if (kind->logs_input)
             PL_TRY(pl_use_input_sha256(env->crypto, s->logged.input, &t->use.item[i]));
     }
     PL_TRY(threshold ? pl_prepare_threshold_uses(t, env) : PL_OK);
