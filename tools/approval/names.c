@@ -38,6 +38,18 @@ static void fetch(struct tool_names *names, const struct tool *t, const char *na
         tool_note(t, "the team's names were not fetched: %s", pl_error_message(e, pl_hsm_detail()));
 }
 
+/* Fetching a new name first spares a search of the whole folder. */
+static bool fetch_if_new(struct tool_names *names, const struct tool *t,
+                         const struct pl_approval_info *info)
+{
+    char path[PL_HSM_PATH_SIZE];
+    if (!info->targets || names->synced ||
+        pl_hsm_folder_file(path, tool_home_name(t), info->key, "key") != PL_OK || tool_exists(path))
+        return false;
+    fetch(names, t, info->key);
+    return true;
+}
+
 /* A cached descriptor that matches needs no record, since its vaults are asked about it. */
 pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct pl_approval *request)
 {
@@ -47,14 +59,7 @@ pl_err tool_names_check(struct tool_names *names, const struct tool *t, struct p
     PL_TRY(names->team ? pl_team_check(names->team, request) : PL_OK);
     const struct pl_approval_info *info = pl_approval_about(request);
     const bool online = names->team && pl_team_about(names->team)->confirmed;
-    char path[PL_HSM_PATH_SIZE];
-    /* Fetching a new name first spares a search of the whole folder. */
-    const bool is_new = info->targets && !names->synced &&
-                        pl_hsm_folder_file(path, tool_home_name(t), info->key, "key") == PL_OK &&
-                        !tool_exists(path);
-    if (is_new)
-        fetch(names, t, info->key);
-    for (const char *name = is_new ? NULL : info->key;; name = NULL) {
+    for (const char *name = fetch_if_new(names, t, info) ? NULL : info->key;; name = NULL) {
         PL_TRY((online ? pl_approval_confirm_key : pl_approval_find_key)(
             request, names->member ? names->member : names->app, names->anchor, tool_home_name(t)));
         if (*info->known_key || !info->targets || names->synced)
