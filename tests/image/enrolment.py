@@ -17,7 +17,8 @@ IMAGE = "--image", "image/vault.efi"
 
 
 def refuses(machine, name, pattern, *options):
-    done = desk.pleiad("image", "enrol", machine.vault.endpoint, "--wait", "5", *IMAGE, *(options or machine.tpm.options))
+    done = desk.pleiad("image", "enrol", machine.vault.endpoint, "--wait", "5", *IMAGE,
+                       *(options or machine.tpm.options))
     ok(f"{machine.name}: {name} is refused", done.returncode == 1 and re.search(pattern, done.stderr) and
        not os.path.exists(path(machine.name + ".pem")), done)
 
@@ -74,7 +75,8 @@ def on_aws(machine):
     tpm.indices[0x01000e50] = providers.Index(b"an interrupted request")
     enrols(machine, "it enrols, despite a leftover index and a small clock error", *IMAGE, *tpm.options)
     refused("a wrong fingerprint is not saved by the provider's name",
-            desk.pleiad("image", "enrol", machine.vault.endpoint, "--aws", tpm.id, "--fingerprint", "00" * 32), "none of")
+            desk.pleiad("image", "enrol", machine.vault.endpoint, "--aws", tpm.id, "--fingerprint", "00" * 32),
+            "none of")
     enrols(machine, "it enrols by its fingerprint", "--aws", tpm.id,
            "--fingerprint", event(read(machine.log), "enrolment")["fingerprint"])
 
@@ -101,7 +103,8 @@ def boots_with_log(machine, events):
         f.write(struct.pack("<II20xI", 0, 3, len(header)) + header)
         for pcr, kind, data in events:
             shown = b"" if kind == APPLICATION else data
-            f.write(struct.pack("<IIIH32sI", pcr, kind, 1, providers.SHA256, hashlib.sha256(data).digest(), len(shown)) + shown)
+            f.write(struct.pack("<IIIH32sI", pcr, kind, 1, providers.SHA256, hashlib.sha256(data).digest(), len(shown)))
+            f.write(shown)
     refuses(machine, "without --events, the boot of a TDX machine", "PCR 2 .*--events")
 
 
@@ -116,7 +119,8 @@ def intermediates(machine):
     ok("nothing was fetched", not cloud.mirror.requests, cloud.mirror.requests)
     with open(path("issuers.der"), "wb") as f:
         f.write(b"".join(authority.certificate for authority in cloud.chain))
-    refuses(machine, "a root in --issuer", "UNTRUSTED_ROOT", *tpm.options[:2], "--url", cloud.url, "--issuer", "issuers.der")
+    refuses(machine, "a root in --issuer", "UNTRUSTED_ROOT", *tpm.options[:2], "--url", cloud.url,
+            "--issuer", "issuers.der")
     enrols(machine, "--issuer completes the path", *IMAGE, *tpm.options, "--issuer", "issuers.der")
     tpm.certify()
     with mock.patch.object(cloud.mirror, "files", {}):
@@ -133,7 +137,7 @@ def on_google(machine, other_key):
                                   ("a signing key's certificate", {"usage": "digital_signature"}, "another purpose")]:
         tpm.certify(**defect)
         refuses(machine, name, pattern)
-    refused("also with --issuer alone", desk.pleiad("image", "enrol", machine.vault.endpoint, "--issuer", "issuers.der"),
+    refused("also by --issuer alone", desk.pleiad("image", "enrol", machine.vault.endpoint, "--issuer", "issuers.der"),
             "not marked")
     tpm.certify()
     boots_with_log(machine, boot_events(programs_pcr=2))

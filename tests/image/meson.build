@@ -12,6 +12,6 @@ foreach name : ['enrolment', 'three_clouds']
   test('image_' + name, find_program(name + '.py'), depends: [pleiad, vaultd, enrold],
     env: tee_env + {'ENROLD': enrold.full_path(),
                     'PYTHONPATH': tee_env['PYTHONPATH'] + ':' + meson.project_source_root() / 'tests/tee'},
-    suite: ['e2e', 'long'], protocol: 'tap', timeout: 300)
+    suite: ['e2e', 'long'], protocol: 'tap', timeout: 900)
 endforeach
 test('opentofu_update', find_program('../opentofu/update.py'), env: tee_env, suite: ['e2e', 'plain'], protocol: 'tap')

@@ -223,7 +223,8 @@ class Tpm:
     def serve_commands(self, channel):
         with channel:
             while command := receive(channel):
-                channel.sendall(self.answer(int.from_bytes(command[6:10], "big"), command[10:]) or self.forward(command))
+                channel.sendall(self.answer(int.from_bytes(command[6:10], "big"), command[10:]) or
+                                self.forward(command))
 
     def forward(self, command):
         with connect(self.inner) as inner:
@@ -268,7 +269,8 @@ class Aws(Tpm):
 
     def nsm(self, request):
         key = ec.generate_private_key(ec.SECP384R1())
-        leaf = self.cloud.chain[-1].issue(self.id, key.public_key(), ["digital_signature"], age_s=3 - self.clock_ahead_s)
+        leaf = self.cloud.chain[-1].issue(self.id, key.public_key(), ["digital_signature"],
+                                          age_s=3 - self.clock_ahead_s)
         protected = cbor2.dumps({1: -35})
         payload = cbor2.dumps({**self.payload(request["Attestation"]), "certificate": leaf})
         signature = key.sign(cbor2.dumps(["Signature1", protected, b"", payload]), ec.ECDSA(hashes.SHA384()))

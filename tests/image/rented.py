@@ -22,18 +22,24 @@ def application(**sections):
 
 PCRS = "2,4,9,11,12"
 COMMAND_LINE = f"quiet PLEIAD_TPM_PCRS={PCRS} PLEIAD_IMAGE=tpm"
-SECTIONS = {"linux": application(text=b"code"), "cmdline": COMMAND_LINE.encode(), "initrd": b"archive"}
-IMAGE = application(sdmagic=b"systemd-stub 252", **SECTIONS)
 ACTION, SEPARATOR, APPLICATION, TAG, IPL = 0x80000007, 4, 0x80000003, 6, 13
 
 
-def boot_events(programs_pcr=4):
+def build(folder):
+    """An image, which differs for each folder, and its measured sections."""
+    sections = {"linux": application(text=b"code"), "cmdline": COMMAND_LINE.encode(), "initrd": folder.encode()}
+    return application(sdmagic=b"systemd-stub 252", **sections), sections
+
+
+def boot_events(folder="image", programs_pcr=4):
     """Each event's PCR, type and measured bytes. Google's firmware for TDX measures programs into PCR 2."""
-    return [(4, ACTION, b"Calling EFI Application from Boot Option"), (2, SEPARATOR, bytes(4)), (4, SEPARATOR, bytes(4)),
-            (programs_pcr, APPLICATION, authenticated(IMAGE)),
-            *[(11, IPL, part) for name, data in SECTIONS.items() for part in (f".{name}\0".encode(), data)],
-            (programs_pcr, APPLICATION, authenticated(SECTIONS["linux"])),
-            (9, TAG, (COMMAND_LINE + "\0").encode("utf-16-le")), (9, TAG, SECTIONS["initrd"])]
+    image, sections = build(folder)
+    return [(4, ACTION, b"Calling EFI Application from Boot Option"),
+            (2, SEPARATOR, bytes(4)), (4, SEPARATOR, bytes(4)),
+            (programs_pcr, APPLICATION, authenticated(image)),
+            *[(11, IPL, part) for name, data in sections.items() for part in (f".{name}\0".encode(), data)],
+            (programs_pcr, APPLICATION, authenticated(sections["linux"])),
+            (9, TAG, (COMMAND_LINE + "\0").encode("utf-16-le")), (9, TAG, sections["initrd"])]
 
 
 def authenticated(image):
@@ -42,9 +48,10 @@ def authenticated(image):
 
 
 def open_clouds():
-    os.mkdir(path("image"))
-    with open(path("image/vault.efi"), "wb") as f:
-        f.write(IMAGE)
+    for folder in "image", "image2":
+        os.mkdir(path(folder))
+        with open(path(folder, "vault.efi"), "wb") as f:
+            f.write(build(folder)[0])
     return [providers.Cloud(name, path()) for name in ("aws", "google", "azure")]
 
 

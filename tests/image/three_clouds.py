@@ -1,30 +1,42 @@
 #!/usr/bin/python3
 """The commands of docs/guides/cloud.md, on the providers' mocks. A script gives OpenTofu's outputs."""
+import json
 import os
 import re
 import shlex
 import time
 from pathlib import Path
 
-from fleet import PLEIAD, desk, read, refused, write
-from rented import Rented, machines, open_clouds, stop_machines
+from fleet import desk, read, refused, stop, write
+from rented import Rented, boot_events, machines, open_clouds, stop_machines
 from scene import ok, path, play
 
 GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/cloud.md"
-_, FOUND, RENT, FORM, USE, *_ = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
+_, FOUND, RENT, FORM, USE, UPDATE, REPLACE, *_ = re.findall(r"^```sh\n(.*?)^```", GUIDE.read_text(), re.M | re.S)
+# `pleiad` adds the second signature, and confirms the removal.
 PROGRAMS = {"tofu": '[ "$2" != output ] || cat "output.$4"',
-            "pleiad": f'[ "$2" != add ] || set -- "$@" --sign-with ben.pem\nexec {shlex.quote(PLEIAD)} "$@"'}
+            "pleiad": 'case $2 in add | update) set -- "$@" --sign-with ben.pem; esac;'
+                      '[ "$4" != --replace ] || set -- "$@" --yes; exec "$PLEIAD" "$@"',
+            "../cloud/update": 'touch "update-$PLEIAD_ENDPOINT"'}
 
 
 def run(script):
-    """Meanwhile, it starts and restarts the vaults as the image's first process does."""
+    """Meanwhile, it exchanges boot disks on request, and starts the vaults as the image does."""
     shell = desk.spawn(path("script.log"), "bash", "-euc", script)
     while shell.poll() is None:
         for machine in machines:
+            request = Path(path("update-" + machine.vault.endpoint))
+            if request.exists():
+                request.unlink()
+                stop(machine.vault.process)
+                machine.boot(boot_events("image2"))
+                machine.start_vault()
             machine.supervise()
         time.sleep(0.05)
     if shell.returncode:
-        raise RuntimeError(script + read("script.log"))
+        ended = [f"{m.name} ended with {m.vault.process.returncode}: {read(m.vault.log)[-500:]}" for m in machines
+                 if m.vault.process and m.vault.process.poll() is not None]
+        raise RuntimeError("\n".join([script, read("script.log"), *ended]))
     return read("script.log")
 
 
@@ -41,7 +53,7 @@ def prepare():
                gpg --batch --passphrase '' --quick-generate-key $name@example.org future-default
            done
            gpg --armor --export > custodians.asc
-           pleiad image predict --out image/tpm.profile image/vault.efi""")
+           for image in image image2; do pleiad image predict --out $image/tpm.profile $image/vault.efi; done""")
 
 
 def rent(clouds):
@@ -52,6 +64,19 @@ def rent(clouds):
         commands += f"pleiad image enrol --image image/vault.efi {shlex.join(cloud.options + named)}\n"
     write("output.enrol", commands)
     write("output.addresses", " ".join(machine.vault.endpoint for machine in machines))
+
+
+def update(azure):
+    old, new = machines[-1], Rented(azure, "azure1", read("vault.conf"))
+    new.boot(boot_events("image2"))
+    ok("a machine with the next image enrols", *new.enrol("--image", "image2/vault.efi", *new.tpm.options))
+    run(REPLACE.replace("NEW", new.vault.endpoint).replace("OLD", old.vault.endpoint) + UPDATE)
+    vaults = json.loads(desk.must("constellation", "status", "--json"))["vaults"]
+    ok("after Azure's replacement and the others' update, all run that image",
+       [v["measurement"] for v in vaults] == json.loads(read("image2/tpm.profile"))["measurements"]["pcr_digest"] * 5,
+       vaults)
+    said = run("pleiad sign --key release vault.conf > signature; pleiad drill --key release")
+    ok("the key still signs, and has a member at Azure", "azure has 1" in said, said)
 
 
 def test():
@@ -71,9 +96,12 @@ def test():
     said = desk.pleiad("status").stdout
     ok("and the status says so", "aws alone can use" in said, said)
     refused("there is no fourth vendor",
-            desk.pleiad("key", "create", "--type", "ed25519", "--name", "four", "--diversity", "vendor:4"), "3 of the 4")
-    said = run("echo hidden | pleiad key split --name db -k 3 -n 3 --diversity vendor:3; pleiad key recover --name db")
+            desk.pleiad("key", "create", "--type", "ed25519", "--name", "four",
+                        "--diversity", "vendor:4"), "3 of the 4")
+    said = run("echo hidden | pleiad key split --name db -k 3 -n 5 --diversity vendor:3;"
+               "pleiad key recover --key db")
     ok("a split secret counts them too", "hidden" in said, said)
+    update(clouds[-1])
 
 
 play(test, stop_machines)

@@ -54,7 +54,8 @@ class Clouds:
 
     def update(self, host):
         """The error's text, which is empty after a success."""
-        with mock.patch("subprocess.run", self.run), mock.patch("time.sleep"), mock.patch.dict(os.environ, PLEIAD_HOST=host):
+        os.environ["PLEIAD_HOST"] = host
+        with mock.patch("subprocess.run", self.run), mock.patch("time.sleep"):
             try:
                 MAIN()
             except SystemExit as error:
@@ -71,7 +72,8 @@ def test():
     ok("a failed task is an error", "failed-detached" in Clouds(["failed-detached"]).update("aws1.example.org"))
     ok("the status 255 of `aws` is not passed on", "repeat the update" in Clouds(fails_at=2).update("aws1"))
     clouds = Clouds()
-    ok("on Google, it exchanges the boot disk", not clouds.update("google1") and clouds.is_updated() and "vm" not in clouds.disks)
+    ok("on Google, it exchanges the boot disk",
+       not clouds.update("google1") and clouds.is_updated() and "vm" not in clouds.disks)
     for step in range(1, len(clouds.calls) + 1):
         clouds = Clouds(fails_at=step)
         ok(f"after a failure of step {step}, a second run finishes",

@@ -8,7 +8,6 @@
 #define CA_ISSUERS_OID     "\x2b\x06\x01\x05\x05\x07\x30\x02"
 #define GOOGLE_INSTANCE_OID                                                                        \
     "\x2b\x06\x01\x04\x01\xd6\x79\x02\x01\x15" /* 1.3.6.1.4.1.11129.2.1.21 */
-#define HOST_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-."
 
 enum { DER_URI = 0x86, URL_MAX = 512 };
 
@@ -115,6 +114,11 @@ pl_err pl_provider_path(const struct pl_verifier *v, enum pl_provider provider,
     return pl_cert_is_leaf(leaf);
 }
 
+static bool is_in_host_name(uint8_t c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.';
+}
+
 static bool split_url(struct pl_span *out_origin, struct pl_span *out_path, struct pl_span url)
 {
     static const char *const hosts[] = {".storage.googleapis.com", "//pki.goog",
@@ -124,7 +128,7 @@ static bool split_url(struct pl_span *out_origin, struct pl_span *out_path, stru
     size_t n = strlen(scheme);
     if (!begins(url, scheme) || !is_word(url) || url.n > URL_MAX)
         return false;
-    while (n < url.n && memchr(HOST_CHARACTERS, url.p[n], strlen(HOST_CHARACTERS)))
+    while (n < url.n && is_in_host_name(url.p[n]))
         n++;
     *out_origin = pl_span(url.p, n);
     *out_path = after(url, n);
