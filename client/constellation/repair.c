@@ -16,9 +16,10 @@
 struct repair {
     struct pl_run run;
     struct pl_repair_order order;
-    pthread_mutex_t lock;        /* guards `left`, and calls of order.report */
-    size_t left;                 /* keys with something left */
-    struct pl_health *inventory; /* its items are sorted by_source; NULL for one key */
+    pthread_mutex_t lock;         /* guards `left`, and calls of order.report */
+    size_t left;                  /* keys with something left */
+    struct pl_health *inventory;  /* its items are sorted by_source; NULL for one key */
+    struct pl_kv_slots abandoned; /* the interrupted writes of secrets */
 };
 
 struct job {
@@ -32,6 +33,7 @@ static void repair_free(struct repair *r)
 {
     pl_run_end(&r->run);
     pl_health_free(r->inventory);
+    free(r->abandoned.at);
 }
 
 static int by_source(const void *a, const void *b)
@@ -236,13 +238,26 @@ static pl_err repair_key(struct job *j, const char *key)
     return removed ? PL_OK : pl_store_leftovers(&c->run->files, c->path, report_claimed, j);
 }
 
+static void report_unlisted(struct job *j, const char *name)
+{
+    char text[PL_DETAIL_SIZE];
+    snprintf(text, sizeof(text),
+             "keep a value that its secret no longer lists; a client of its policy can remove it "
+             "with `pleiad key delete --key %s`",
+             name);
+    report(j, PL_REPAIR_ACTION, "keep", NULL, text, NULL);
+}
+
 /* Only a value that is in use is repaired. After a loss, the entry may be older than the value. */
 static pl_err repair_value(struct job *j, const char *name)
 {
     enum pl_kv_part part;
     if (j->repair->order.accept_loss)
         return repair_key(j, name);
-    PL_TRY(pl_kv_collect_part(&part, j->repair->run.hsm, name, j->repair->order.dry_run));
+    PL_TRY(pl_kv_collect_part(&part, &j->repair->run, name, &j->repair->abandoned,
+                              j->repair->order.dry_run));
+    if (part == PL_KV_UNLISTED)
+        report_unlisted(j, name);
     if (part == PL_KV_GARBAGE)
         report(j, PL_REPAIR_ACTION, "destroy", NULL, "destroy a value that no secret has", NULL);
     return part == PL_KV_IN_USE ? repair_key(j, name) : PL_OK;
@@ -272,9 +287,11 @@ static pl_err run_job(struct pl_each_key *each, const char *key)
 static void collect_entry(void *arg, const struct pl_cell *cell)
 {
     struct job *j = arg;
-    bool found;
-    if (pl_kv_collect_entry(&found, j->repair->run.hsm, cell, j->repair->order.dry_run) == PL_OK &&
-        found)
+    struct pl_kv_slots *abandoned = &j->repair->abandoned;
+    const size_t before = abandoned->n;
+    if (pl_kv_collect_entry(abandoned, j->repair->run.hsm, cell, j->repair->order.dry_run) ==
+            PL_OK &&
+        abandoned->n > before)
         report(j, PL_REPAIR_ACTION, "record", NULL, "discard an interrupted write of a secret",
                NULL);
 }

@@ -1,4 +1,5 @@
 /* Finding what interrupted writes, and vaults that were down, have left behind. */
+#include "client/custody/custody.h"
 #include "client/kv/kv.h"
 
 #include <time.h>
@@ -9,9 +10,32 @@ static pl_err expire(struct pl_kv_entry *e, bool dry_run)
     return pl_kv_entry_expire(e) && !dry_run ? pl_kv_entry_store(e) : PL_OK;
 }
 
-/* The part's record exists, so it was announced before the entry is read here. */
-pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_hsm *hsm, const char *name, bool dry_run)
+static bool is_expired(const struct pl_kv_slot *slot)
 {
+    return slot && !slot->version && slot->until_s < time(NULL);
+}
+
+/* Any administrator can remove a value from its entry, but only its clients can delete a share. */
+static pl_err check_deletion(bool *out_begun, struct pl_run *run, const char *name)
+{
+    struct pl_custody c PL_CLEANUP(pl_custody_close) = {0};
+    const pl_err e = pl_custody_open(
+        &c, run, &(struct pl_custody_order){.key = name, .mode = PL_CUSTODY_READING});
+    *out_begun = pl_err_code(e) == PL_E_NAME_UNKNOWN;
+    if (e != PL_OK)
+        return *out_begun ? PL_OK : e;
+    PL_TRY(pl_custody_survey(&c));
+    PL_EACH_COPY(copy, &c.plan)
+        *out_begun |= copy->role == PL_ROLE_HOLDER &&
+                      (copy->state == PL_COPY_DELETED || copy->state == PL_COPY_ABSENT);
+    return PL_OK;
+}
+
+/* The part's record exists, so it was announced before the entry is read here. */
+pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_run *run, const char *name,
+                          const struct pl_kv_slots *abandoned, bool dry_run)
+{
+    struct pl_hsm *hsm = run->hsm;
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
     uint8_t id[PL_KV_ID_BYTES];
     *out = PL_KV_IN_USE;
@@ -19,7 +43,8 @@ pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_hsm *hsm, const char *
     PL_TRY(pl_kv_entry_new(&e, hsm, NULL, name));
     PL_TRY(pl_kv_entry_load(e));
     const struct pl_kv_slot *slot = pl_kv_slots_find(&e->slots, id);
-    if (slot && !slot->version && slot->until_s < time(NULL)) {
+    bool garbage = is_expired(slot) || pl_kv_slots_find(abandoned, id);
+    if (is_expired(slot)) {
         PL_TRY(expire(e, dry_run));
         slot = pl_kv_slots_find(&e->slots, id);
     }
@@ -27,8 +52,9 @@ pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_hsm *hsm, const char *
         *out = slot->version ? PL_KV_IN_USE : PL_KV_BEING_WRITTEN;
         return PL_OK;
     }
-    *out = PL_KV_GARBAGE;
-    if (dry_run)
+    PL_TRY(garbage ? PL_OK : check_deletion(&garbage, run, name));
+    *out = garbage ? PL_KV_GARBAGE : PL_KV_UNLISTED;
+    if (dry_run || !garbage)
         return PL_OK;
     /* This caller could not confirm the entry itself, and the write may yet be undone. */
     if (!e->cell.committed && *e->cell.value.name)
@@ -36,13 +62,15 @@ pl_err pl_kv_collect_part(enum pl_kv_part *out, struct pl_hsm *hsm, const char *
     return pl_sealed_discard_part(hsm, name);
 }
 
-pl_err pl_kv_collect_entry(bool *out_found, struct pl_hsm *hsm, const struct pl_cell *listed,
-                           bool dry_run)
+pl_err pl_kv_collect_entry(struct pl_kv_slots *abandoned, struct pl_hsm *hsm,
+                           const struct pl_cell *listed, bool dry_run)
 {
     struct pl_kv_entry *e PL_CLEANUP(pl_kv_entry_cleanup) = NULL;
-    *out_found = false;
+    const size_t before = abandoned->n;
     PL_TRY(pl_kv_entry_new(&e, hsm, NULL, listed->name));
     PL_TRY(pl_kv_entry_parse(e, &listed->value));
-    *out_found = pl_kv_entry_expire(e);
-    return *out_found ? expire(e, dry_run) : PL_OK;
+    for (size_t i = 0; i < e->slots.n; i++)
+        if (is_expired(&e->slots.at[i]))
+            PL_TRY(pl_kv_slots_add(abandoned, e->slots.at[i]));
+    return abandoned->n > before ? expire(e, dry_run) : PL_OK;
 }

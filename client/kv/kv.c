@@ -124,6 +124,7 @@ struct change {
     pl_kv_edit *edit;
     void *arg;
     struct pl_sealed sealed;
+    bool once;   /* the step cannot recognise its own effect, so it must not be repeated */
     bool stored; /* the entry is as this call has just written it */
     /* The values that the entry had when it was edited. Those that it lacks in the end are garbage,
      * also if it is unknown whose write has dropped them. */
@@ -171,6 +172,7 @@ static pl_err swap_locked(struct change *c, step_fn *step)
         PL_TRY(apply(c, step));
         const pl_err e = pl_kv_entry_store(c->entry);
         c->stored = e == PL_OK;
+        PL_REQUIRE(c->stored || !c->once || !c->entry->cell.offered, RECORD_OUTCOME);
         /* A swap that was outbid too often also ends with RECORD_FEW. If vaults are the cause, the
          * next load says so. */
         const bool busy = pl_err_code(e) == PL_E_DESCRIPTOR_BUSY, late = pl_now_ms() >= until_ms;
@@ -286,6 +288,7 @@ pl_err pl_kv_change(struct pl_kv *kv, const char *path, struct pl_bytes value, p
     if (value.n > PL_KV_VALUE_MAX)
         return pl_hsm_explain(PL_FAIL(INPUT_SIZE), "a value has at most %d bytes", PL_KV_VALUE_MAX);
     PL_TRY(pl_kv_entry_new(&c.entry, kv->hsm, path, NULL));
+    c.once = value.n == 0;
     PL_TRY(value.n ? write_value(&c, pl_span_of(value)) : swap(&c, only_edit));
     discard_dropped(&c);
     return PL_OK;

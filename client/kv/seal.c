@@ -34,13 +34,42 @@ static pl_err record_part(void *arg, struct pl_span descriptor)
     return pl_sync_create(p->hsm, p->name, descriptor);
 }
 
+static void free_places(struct pl_place **p) { free(*p); }
+
+static bool is_reported(const struct pl_report *report, const struct pl_place *place)
+{
+    for (size_t i = 0; i < report->vaults; i++)
+        if (strcmp(report->vault[i].endpoint, place->endpoint) == 0)
+            return true;
+    return false;
+}
+
+/* Leaves out the vaults that are known to be silent, provided that enough others remain. */
+static void skip_silent(struct pl_split_order *o, struct pl_place *kept,
+                        const struct pl_report *silent)
+{
+    unsigned n = 0;
+    for (size_t i = 0; i < o->places; i++)
+        if (!is_reported(silent, &o->place[i]))
+            kept[n++] = o->place[i];
+    if (n < o->min_vaults)
+        return;
+    o->place = kept;
+    o->places = n;
+    o->n = n < o->n ? n : o->n;
+}
+
 static pl_err split_part(struct part *p, struct pl_app *app, struct pl_span policy,
                          struct pl_span bytes)
 {
     struct pl_report *report PL_CLEANUP(free_report) = calloc(1, sizeof(*report));
     const struct pl_secret secret = {.p = (uint8_t *)(uintptr_t)bytes.p, .n = bytes.n};
     struct pl_split_order o = pl_shares_order(p->hsm, 0);
-    PL_REQUIRE(report, NO_MEMORY);
+    struct pl_place *kept PL_CLEANUP(free_places) = calloc(o.places + 1, sizeof(*kept));
+    PL_REQUIRE(report && kept, NO_MEMORY);
+    pl_hsm_unreachable(p->hsm, report);
+    skip_silent(&o, kept, report);
+    report->vaults = 0;
     o.name = p->name;
     o.secret = &secret;
     o.policy = policy.p;

@@ -126,6 +126,7 @@ struct pl_cell {
     uint64_t round; /* that a majority has promised to this cell; 0: none */
     uint64_t promised[PL_VAULTS_MAX];
     uint64_t dropped; /* the highest round of a record that a vault has dropped */
+    bool offered;     /* a swap has sent its new value, which may have won; the caller clears it */
 };
 void pl_cell_free(struct pl_cell *cell);
 
