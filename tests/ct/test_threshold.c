@@ -1,6 +1,7 @@
 /* Threshold keys: dealing, signing, a reshare, and both sides of an agreement and of a wrap. */
 #include "ct.h"
 #include "threshold/agree.h"
+#include "threshold/derive.h"
 #include "threshold/dkg.h"
 #include "threshold/frost.h"
 #include "threshold/subkeys.h"
@@ -120,6 +121,24 @@ TEST(a_reshare)
     CHECK_OK(pl_dkg_receive(&got, &d, &faulty, &secret[0], &dealings));
     CT_END();
     CHECK(ct_is_secret(&got.share.secret, PL_SCALAR_BYTES) && ct_is_secret(got.payload[1], 32));
+}
+
+TEST(deriving_a_version)
+{
+    static const uint8_t origin[PL_SHA256_BYTES];
+    const struct pl_derivation d = {origin, 2};
+    struct pl_crypto *c;
+    struct pl_scalar secret;
+    uint8_t seed[PL_SHA256_BYTES];
+    CT_BEGIN();
+    NEED(CHECK_OK(pl_crypto_new(&c)));
+    pl_scalar_from_seed(&secret, secret_entropy());
+    memcpy(seed, secret_entropy(), sizeof(seed));
+    pl_derive_share(&secret, &PL_POINT_IDENTITY, d);
+    CHECK_OK(pl_derive_seed(c, seed, d));
+    CT_END();
+    CHECK(ct_is_secret(&secret, PL_SCALAR_BYTES - 1) && ct_is_secret(seed, sizeof(seed)));
+    pl_crypto_free(c);
 }
 
 static void ask_all(struct pl_crypto *c, struct pl_span *answers, const struct pl_blob_job *job,

@@ -22,6 +22,10 @@ foreach name, run : {
   test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
 endforeach
+foreach name, long : {'threshold_epochs': [], 'threshold_epochs_long': ['long']}
+  test(name, find_program('epochs.py'), args: long.length() > 0 ? ['--long'] : [], env: reference_env,
+    depends: reference_programs, suite: ['e2e', 'plain'] + long, protocol: 'tap', timeout: 900)
+endforeach
 test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs)
 test('threshold_lying', find_program('lying.sh'), depends: typed_programs + [test_lying, vaultd_lying],
@@ -38,7 +42,7 @@ endif
 
 # Vaults in memory, against a client that has broken one of them.
 test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
-  'guards/generations.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
+  'guards/epochs.c', 'guards/generations.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: 'threshold', protocol: 'tap', timeout: 120)
 if is_variable('siege_search')
   test('threshold_no_key_anywhere', find_program('no_key_anywhere.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',

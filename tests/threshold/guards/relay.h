@@ -103,6 +103,14 @@ void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share 
 #define VOTE    PL_API_STEP_VOTE
 #define COMMIT  PL_API_STEP_COMMIT
 
+/* ---- epochs.c ------------------------------------------------------------------------------- */
+
+/* Has each of these vaults derive this version, until one refuses. */
+pl_err advance(const char *vaults, uint32_t version);
+void set_latest(struct relay *r, uint32_t version);
+/* Plans a 2-of-4 key at vaults 0 to 2, whose last place is kept for vault 3. */
+void plan_vacant_key(struct relay *r, const char *type);
+
 /* ---- signing.c ------------------------------------------------------------------------------ */
 
 /* Both rounds at these vaults. Succeeds only with a valid signature. */

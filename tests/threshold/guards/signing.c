@@ -104,6 +104,28 @@ static void start_signing(struct attempt *a)
 
 /* ---- Nonces --------------------------------------------------------------------------------- */
 
+TEST(a_nonce_and_a_signature_share_serve_one_derived_version)
+{
+    struct attempt a;
+    start_signing(&a);
+    const struct pl_threshold_key first = a.key;
+    CHECK_OK(advance("0123", 2));
+    CHECK_ERR(round_two(&a, 1, "12"), THRESHOLD_NONCE);
+    begin(&a);
+    CHECK_OK(round_one(&a, "12"));
+    /* Aggregation hashes the derived key into both the binding factors and the challenge. */
+    CHECK(!pl_point_eq(a.key.commitment, first.commitment));
+    CHECK_OK(complete(&a, "12"));
+    begin(&a);
+    CHECK_OK(round_one(&a, "12"));
+    a.key = first;
+    CHECK(complete(&a, "12") != PL_OK);
+    a.use.has_version = true;
+    a.use.version = 3;
+    CHECK_ERR(round_one(&a, "1"), KEY_VERSION);
+    stop();
+}
+
 TEST(a_nonce_answers_once)
 {
     struct attempt a, other;

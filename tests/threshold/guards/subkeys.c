@@ -312,3 +312,54 @@ TEST(an_abandoned_reshare_also_gives_a_machine_its_place)
     CHECK_ERR(step(&r, OPEN, 6), SUBKEY_MACHINE);
     stop();
 }
+
+/* ---- Derived versions and vacancies --------------------------------------------------------- */
+
+TEST(a_blob_opens_after_its_number_has_recurred_until_its_epoch_is_retired)
+{
+    struct blob b;
+    struct relay r;
+    size_t saved[VAULTS];
+    start_with_blob(&b);
+    EACH_VAULT(v, "0123")
+    saved[v] = vault[v].entries;
+    CHECK_OK(advance("0123", 2));
+    b.job.binding.version = 2;
+    CHECK_OK(wrap(&b, "123"));
+    EACH_VAULT(v, "0123")
+    restart(v, saved[v]);
+    CHECK_OK(unwrap(&b, "12"));
+    struct pl_api_use ahead = request(&b.job, true, 2);
+    ahead.has_agreed_version = true;
+    ahead.agreed_version = 2;
+    CHECK_ERR(send_parts(1, "/wrap", ahead), KEY_VERSION);
+    plan_rotation(&r, 2, "0123");
+    CHECK_OK(run_all(&r));
+    CHECK_OK(unwrap(&b, "12"));
+    CHECK_OK(post(1, "/rotate", "{\"min_version\":2}"));
+    CHECK_ERR(unwrap(&b, "12"), BLOB_CONTEXT);
+    stop();
+}
+
+TEST(a_vacancy_is_not_filled_on_another_members_machine)
+{
+    struct blob b;
+    struct relay r;
+    start();
+    plan_vacant_key(&r, "aes256_gcm");
+    CHECK_OK(run_all(&r));
+    encrypt(&b, PLAINTEXT, 1);
+    CHECK_OK(wrap(&b, "012"));
+    plan_reshare(&r, 2, "-12-", "4120");
+    set_latest(&r, 1);
+    CHECK_ERR(step(&r, OPEN, 1), RESHARE_QUORUM);
+    evidence[5].platform_id[0] = evidence[BROKEN].platform_id[0];
+    plan_reshare(&r, 2, "012-", "4125");
+    set_latest(&r, 1);
+    CHECK_ERR(step(&r, OPEN, 1), SUBKEY_MACHINE);
+    plan_reshare(&r, 2, "012-", "0123");
+    set_latest(&r, 1);
+    CHECK_OK(run_all(&r));
+    CHECK_OK(unwrap(&b, "23"));
+    stop();
+}

@@ -1,0 +1,177 @@
+/* Derived versions beside ceremonies, vacancies, and the rule on vendors. */
+#include "relay.h"
+#include "threshold/membership.h"
+
+#include <string.h>
+
+pl_err advance(const char *vaults, uint32_t version)
+{
+    const struct pl_api_rotate m = {.has_version = true, .version = version};
+    EACH_VAULT(v, vaults)
+    PL_TRY(post(v, "/rotate", text_of(PL_API_rotate, &m)));
+    return PL_OK;
+}
+
+void set_latest(struct relay *r, uint32_t version)
+{
+    r->m.has_latest = true;
+    r->m.latest = version;
+}
+
+static struct pl_api_key described(unsigned v)
+{
+    struct pl_api_key key = {0};
+    CHECK_OK(call(v, "GET", key_path("?copies"), NULL));
+    answer_of(v, PL_API_key, &key);
+    return key;
+}
+
+static struct pl_span newest_key(unsigned v)
+{
+    const struct pl_api_key key = described(v);
+    return key.versions.n ? key.versions.v->public_key : PL_LIT("");
+}
+
+/* ---- Derived versions ----------------------------------------------------------------------- */
+
+TEST(a_member_derives_only_the_next_version_and_takes_no_tweak)
+{
+    const struct pl_api_rotate seeded = {
+        .has_seed = true, .seed = {1}, .has_version = true, .version = 2};
+    start_with_key("ed25519");
+    const struct pl_span first = newest_key(1);
+    CHECK_ERR(advance("1", 3), ROTATE_VERSION);
+    CHECK_ERR(post(1, "/rotate", text_of(PL_API_rotate, &seeded)), USE_MEMBER);
+    caller = &app;
+    CHECK_ERR(advance("1", 2), DENIED);
+    caller = &owner;
+    CHECK_OK(advance("12", 2));
+    CHECK(pl_span_eq(newest_key(1), newest_key(2)) && !pl_span_eq(newest_key(1), first));
+    CHECK_OK(sign_with("12"));
+    stop();
+}
+
+TEST(a_ceremony_must_name_each_dealers_newest_version)
+{
+    struct relay r;
+    start_with_key("ed25519");
+    CHECK_OK(advance("012", 2));
+    const struct pl_span second = newest_key(1);
+    plan_reshare(&r, 2, "012-", "0143");
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_STATE);
+    set_latest(&r, 3);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_STATE);
+    set_latest(&r, 2);
+    CHECK_OK(run_all(&r));
+    CHECK(pl_span_eq(newest_key(3), second) && pl_span_eq(newest_key(4), second));
+    CHECK_OK(sign_with("43"));
+    plan_rotation(&r, 2, "0143");
+    set_latest(&r, 2);
+    r.m.has_first = true;
+    r.m.first = 2;
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    r.m.first = 5;
+    CHECK_OK(run_all(&r));
+    CHECK(described(1).versions.n == 3);
+    CHECK_OK(advance("14", 6));
+    CHECK_OK(sign_with("14"));
+    stop();
+}
+
+TEST(a_member_either_derives_a_number_or_votes_to_generate_it)
+{
+    struct relay r;
+    start_with_key("ed25519");
+    plan_rotation(&r, 2, "0123");
+    CHECK_OK(run(&r, OPEN, CERTIFY));
+    CHECK_OK(advance("3", 2));
+    CHECK_OK(advance("3", 3));
+    CHECK_OK(post(3, "/rotate", "{\"min_version\":3}"));
+    CHECK_ERR(step(&r, VOTE, 3), CEREMONY_STATE);
+    CHECK_OK(steps(&r, VOTE, "012"));
+    CHECK_ERR(advance("1", 2), RESHARE_UNFINISHED);
+    CHECK_OK(steps(&r, COMMIT, "0123"));
+    CHECK(pl_span_eq(newest_key(1), newest_key(3)) && described(3).min_version == 2);
+    CHECK_OK(sign_with("13"));
+    stop();
+}
+
+/* ---- Vacancies ------------------------------------------------------------------------------ */
+
+static void leave_vacant(struct relay *r, const char *vaults)
+{
+    r->m.has_vacancies = true;
+    r->m.vacancies = (struct pl_spans){r->absent, 0};
+    EACH_VAULT(v, vaults)
+    r->absent[r->m.vacancies.n++] = PL_ARR(vault[v].self.vault_id);
+}
+
+void plan_vacant_key(struct relay *r, const char *type)
+{
+    plan_key(r, type, 2, "012");
+    leave_vacant(r, "3");
+}
+
+TEST(enough_members_must_take_part_in_a_creation)
+{
+    struct relay r;
+    start();
+    plan_key(&r, "ed25519", 2, "01");
+    leave_vacant(&r, "2");
+    CHECK_ERR(step(&r, OPEN, 1), THRESHOLD_FEW);
+    plan_key(&r, "ed25519", 2, "012");
+    leave_vacant(&r, "34");
+    CHECK_ERR(step(&r, OPEN, 1), THRESHOLD_FEW);
+    leave_vacant(&r, "0");
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    stop();
+}
+
+TEST(a_vacancy_deals_nothing_and_only_a_creation_leaves_one)
+{
+    struct relay r;
+    start();
+    plan_vacant_key(&r, "ed25519");
+    CHECK_OK(run_all(&r));
+    CHECK_OK(sign_with("12"));
+    plan_reshare(&r, 2, "01-3", "0123");
+    set_latest(&r, 1);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    plan_reshare(&r, 2, "012-", "012");
+    set_latest(&r, 1);
+    leave_vacant(&r, "3");
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    plan_reshare(&r, 2, "012-", "0123");
+    set_latest(&r, 1);
+    CHECK_OK(run_all(&r));
+    CHECK_OK(sign_with("13"));
+    stop();
+}
+
+/* ---- Vendors -------------------------------------------------------------------------------- */
+
+static void require_vendors(struct relay *r, unsigned vendors)
+{
+    r->m.has_vendors = true;
+    r->m.vendors = vendors;
+}
+
+TEST(members_check_the_vendors_of_those_that_take_part)
+{
+    struct relay r;
+    start();
+    plan_key(&r, "ed25519", 2, "0123");
+    require_vendors(&r, 2);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    require_vendors(&r, 1);
+    CHECK_OK(run_all(&r));
+    plan_reshare(&r, 2, "0123", "0123");
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS); /* format 1 would forget the rule */
+    set_latest(&r, 1);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    require_vendors(&r, 2);
+    CHECK_ERR(step(&r, OPEN, 1), CEREMONY_TERMS);
+    require_vendors(&r, 1);
+    CHECK_OK(run_all(&r));
+    stop();
+}
