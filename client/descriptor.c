@@ -143,7 +143,7 @@ pl_err pl_descriptor_info(struct pl_descriptor_info *out, struct pl_app *app,
     memcpy(out->key_id, d.m.key_id, sizeof(out->key_id));
     memcpy(out->bound, d.m.bound, sizeof(out->bound));
     out->k = (unsigned)d.m.k;
-    out->n = (unsigned)d.m.n;
+    out->n = (unsigned)d.m.n + d.vacancies;
     out->generation = d.m.generation;
     out->vaults = d.m.vaults.n;
     for (size_t i = 0; i < d.m.vaults.n; i++)

@@ -48,7 +48,7 @@ pl_err pl_update_begin(struct pl_update *u, struct pl_app *app, const struct pl_
     pl_err e = pl_descriptor_info(info, app, key->descriptor, key->descriptor_bytes);
     if (e == PL_OK) {
         pl_descriptor_follow(info, key->anchor);
-        *u = (struct pl_update){.k = info->k, .n = info->n, .vaults = info->vaults};
+        *u = (struct pl_update){.k = info->k, .n = (unsigned)info->vaults, .vaults = info->vaults};
         snprintf(u->name, sizeof(u->name), "%s", info->name);
     }
     for (size_t i = 0; e == PL_OK && i < u->vaults; i++) {

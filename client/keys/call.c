@@ -316,6 +316,14 @@ pl_err pl_hsm_batch(struct pl_hsm_key *key, const struct pl_hsm_call *calls, siz
     return run(key, calls, n, true, out);
 }
 
+/* Only a mismatch is an error with a version. A threshold key lacks those that a restore has lost.
+ */
+static bool may_try_older(const struct pl_hsm_key *key, const struct pl_hsm_result *r)
+{
+    return r->error != PL_OK &&
+           (r->version || (key->threshold && pl_err_code(r->error) == PL_E_KEY_VERSION));
+}
+
 pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
                          struct pl_hsm_result **out)
 {
@@ -329,8 +337,7 @@ pl_err pl_hsm_verify_any(struct pl_hsm_key *key, const struct pl_hsm_call *call,
     const pl_err first = r->error;
     if (e.options.version || e.options.approvals)
         return pl_result_deliver(out, r);
-    /* Only a mismatch is an error with a version. */
-    for (uint32_t tried = r->version; r->error != PL_OK && r->version && tried > 1;) {
+    for (uint32_t tried = r->version; tried > 1 && may_try_older(key, r);) {
         pl_hsm_result_free(r);
         e.item->has_version = true;
         e.item->version = --tried;

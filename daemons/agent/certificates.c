@@ -66,7 +66,10 @@ static pl_err check_subject(X509 *certificate, struct agent_key *key)
         pl_span(ASN1_STRING_get0_data(bits), (size_t)ASN1_STRING_length(bits));
     for (uint32_t version = key->newest; version > 0; version--) {
         struct pl_hsm_result *point PL_CLEANUP(agent_result_free) = NULL;
-        PL_TRY(agent_key_public(&point, key, version, PL_HSM_RAW));
+        const pl_err e = agent_key_public(&point, key, version, PL_HSM_RAW);
+        if (pl_err_code(e) == PL_E_KEY_VERSION) /* a restore has lost it */
+            continue;
+        PL_TRY(e);
         if (pl_span_eq(agent_result_span(point), subject))
             return PL_OK;
     }

@@ -79,6 +79,11 @@ def test():
     ok("a reshare continues the generations", f.json("key", "reshare", "--key", "early-sign")["generation"] == 4)
     f.must("key", "rotate", "--key", "early-wrap")
     check_keys("early", "after a new ceremony")
+    for name in "early-sign", "early-sign", "early-wrap":
+        f.must("key", "rotate", "--key", name)
+    ok("after one fresh rotation, both keys derive their versions",
+       all(["seed" in v for v in f.json("key", "describe", "--key", name)[0]["versions"]] == [True, False, False, False]
+           for name in ("early-sign", "early-wrap")))
 
 
 if sys.argv[1:] == ["--write"]:

@@ -20,7 +20,7 @@ def usable(model, thing):
 
 
 def rotatable(model, thing):
-    return active(model, thing) and not (thing.rotates_by_ceremony and thing.missing)
+    return (usable if thing.derives else active)(model, thing) and not (thing.rotates_by_ceremony and thing.missing)
 
 
 def always(model, thing):
@@ -60,6 +60,10 @@ EVENTS = {
     'create': Event(on_things.create, 'create', always, DISTURBED, 3, keeps_backup=True),
     'use': Event(on_things.use, 'use', usable, DISTURBED, keeps_backup=True),
     'rotate': Event(on_things.rotate, 'rotate', rotatable, DISTURBED, 2, keeps_backup=True),
+    'rotate-fresh': Event(on_things.rotate_fresh, 'derives', movable, DISTURBED),
+    'rotate-in-outage': Event(on_hosts.rotate_in_outage, 'derives',
+                              lambda model, thing: movable(model, thing) and not thing.reshared, (KILLED,)),
+    'create-in-outage': Event(on_hosts.create_in_outage, 'derives', movable, (KILLED,)),
     'reshare': Event(on_things.reshare, 'reshare', active, DISTURBED, 2),
     'hide-copy': Event(smuggling.hide_copy, 'seal', lambda model, thing: movable(model, thing) and not thing.has_hidden,
                        weight=2),

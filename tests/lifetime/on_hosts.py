@@ -86,6 +86,27 @@ def outage(failure):
     return happen
 
 
+def rotate_in_outage(life, thing, admin):
+    with killed(*victims(life, thing, 1)):
+        on_things.rotate(life, thing, admin)
+    life.team.await_vaults()
+    life.check('status')
+    life.team.insist(thing.repair, admin)
+    repair(life, thing, admin)
+
+
+def create_in_outage(life, thing, admin):
+    """Makes a second thing of this kind, which lacks a member until the repair."""
+    other = type(thing)(life.team, thing.kind, admin, ' '.join(thing.options))
+    with killed(*victims(life, thing, 1)):
+        on_things.create(life, other, admin)
+    other.missing = 1
+    life.touched.append(other)
+    life.team.await_vaults()
+    life.check('status')
+    repair(life, other, admin)
+
+
 # ---- Updates, restarts and time
 
 def update(life, _, admin):
@@ -235,6 +256,6 @@ def restore(life, _, admin):
     team.must(admin, 'constellation', 'confirm', *team.quorum(admin))
     model.awaits_restore = False
     for thing, (state, saved) in model.backed_up.items():
-        thing.state = state
+        thing.state, thing.reshared = state, True
         thing.unsaved += thing.results[saved:]
     repair(life, None, admin)

@@ -22,11 +22,19 @@ def rotate(life, thing, admin):
     life.team.insist(thing.rotate, admin)
     if thing.rotates_by_ceremony:
         life.model.backed_up = None
+    thing.reshared = False
+    use(life, thing, admin)
+
+
+def rotate_fresh(life, thing, admin):
+    life.team.insist(thing.rotate_fresh, admin)
+    thing.reshared = False
     use(life, thing, admin)
 
 
 def reshare(life, thing, admin):
     life.team.insist(thing.reshare, admin)
+    thing.reshared = True
     if not life.omits:
         life.team.insist(thing.follow_up, admin)
 

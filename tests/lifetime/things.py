@@ -23,12 +23,17 @@ class Thing(Promises):
     """use() returns a result that verify() must accept from then on. attempt() only tries somebody's right."""
     owner = None  # by default, the administrator who creates it
     omissions = ()  # the events in which a guide asks for a further step
-    rotates_by_ceremony = False  # Then a rotation needs every member, and a new backup.
+    derives = False  # It is a threshold key whose members derive its versions.
 
     def __init__(self, team, kind, admin, options=''):
         super().__init__(kind, team.new_name(kind), self.owner or admin)
         self.team, self.options = team, options.split()
         self.key = self.label = self.name  # what --key takes, and what `pleiad status` shows
+
+    @property
+    def rotates_by_ceremony(self):
+        """If so, its next rotation needs every member, and a new backup."""
+        return self.derives and self.reshared
 
     def expect(self, got, wanted):
         if got != wanted:
@@ -83,6 +88,9 @@ class Key(Thing):
 
     def rotate(self, admin):
         self.team.main(admin, 'key', 'rotate', '--key', self.key)
+
+    def rotate_fresh(self, admin):
+        self.team.main(admin, 'key', 'rotate', '--fresh', '--key', self.key)
 
     def allow(self, admin, guest):
         command = 'key', 'allow', *self.right(guest)
@@ -162,14 +170,20 @@ class SmuggledSigner(Smuggled, Signer):
     pass
 
 
+class ThresholdCipher(Cipher):
+    derives = True
+
+
 class ThresholdSigner(Signer):
+    derives = True
+
     def reshare(self, admin):
         self.team.main(admin, 'key', 'reshare', '--key', self.key)
 
 
 class ThresholdAgreer(ThresholdSigner):
     operations = 'agree'
-    rotates_by_ceremony = True
+    derives, rotates_by_ceremony = False, True
 
     def use(self):
         """Returns the version that answered, a peer's key, and the secret that this peer computes."""
@@ -285,7 +299,7 @@ class Disk(Attested):
         self.follow_up(admin)
 
 
-class ApplicationKey(Attested, Cipher):
+class ApplicationKey(Attested, ThresholdCipher):
     suffix, omissions = '.key', ('create',)
 
     def create(self):
@@ -329,6 +343,7 @@ class Served(Thing):
 
 
 class TransitKey(Served, Key):
+    derives = True
     is_created_on_demand = True
     operations = 'wrap,unwrap'
 
@@ -423,7 +438,7 @@ class LoginRole(Role, Served):
 THINGS = {  # the class, and the options of its creation
     'replicated-key': (Cipher, '--type aes256_gcm --replicas 3'),
     'threshold-signer': (ThresholdSigner, '--type ed25519 --threshold 2'),
-    'threshold-cipher': (Cipher, '--type aes256_gcm --threshold 2'),
+    'threshold-cipher': (ThresholdCipher, '--type aes256_gcm --threshold 2'),
     'threshold-agreer': (ThresholdAgreer, '--type x25519 --threshold 2'),
     'imported-key': (Imported, '--type ed25519 --threshold 1'),
     'smuggled-key': (SmuggledSigner, '--type ed25519 --replicas 3'),

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Derived and fresh versions, vacancies and the rule on vendors, on the reference deployment. TAP.
 
-With --long, it also loses all vaults and restores them, and takes a key to its last version.
+With --long, it also loses all vaults and restores them. With --last, it only takes a key to its last version.
 """
 import json
+import os
 import sys
 
 import reference
@@ -15,7 +16,7 @@ KEYS = {'release': 'ed25519', 'orders': 'aes256_gcm'}
 
 def versions(team, key):
     """Each version, and whether it is derived."""
-    described = json.loads(team.does('ann', 'key', 'describe', '--key', key, '--json'))
+    described = json.loads(team.does('ann', 'key', 'describe', '--key', key, '--json'))[0]
     return {version['version']: 'seed' in version for version in described['versions']}
 
 
@@ -25,7 +26,8 @@ def rotate(team, key, *options):
 
 def use(team):
     signature = team.new_name('signature')
-    team.does('ann', 'sign', '--key', 'release', '--out', signature, input='text')
+    with open(signature, 'wb') as file:
+        file.write(os.fsencode(team.does('ann', 'sign', '--key', 'release', input='text')))
     return signature, team.does('ann', 'wrap', '--key', 'orders', input='text')
 
 
@@ -125,12 +127,13 @@ def last_version(team):
 
 def test():
     team = Reference('--tee', 'snp,sgx,snp,sgx')
+    if '--last' in sys.argv:
+        return last_version(team)
     early = with_a_vault_down(team)
     lagging(team)
     if '--long' in sys.argv:
         other_keys(team)
         restore(team, early)
-        last_version(team)
 
 
 play(test, reference.end)

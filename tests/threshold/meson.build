@@ -22,9 +22,9 @@ foreach name, run : {
   test('threshold_' + name, find_program(run[0]), args: run[1], env: custody_env, suite: ['e2e'] + run[2],
     depends: typed_programs + [pleiad_agent, kill_at, kill_at_message], protocol: 'tap', timeout: 1800)
 endforeach
-foreach name, long : {'threshold_epochs': [], 'threshold_epochs_long': ['long']}
-  test(name, find_program('epochs.py'), args: long.length() > 0 ? ['--long'] : [], env: reference_env,
-    depends: reference_programs, suite: ['e2e', 'plain'] + long, protocol: 'tap', timeout: 900)
+foreach name, args : {'threshold_epochs': [], 'threshold_epochs_long': ['--long'], 'threshold_last_version': ['--last']}
+  test(name, find_program('epochs.py'), args: args, env: reference_env, depends: reference_programs,
+    suite: ['e2e', 'plain'] + (args.length() > 0 ? ['long'] : []), protocol: 'tap', timeout: 900)
 endforeach
 test_lying = executable('threshold_lying', 'test_lying.c', c_args: test_args, include_directories: test_inc,
   dependencies: client_sim_dep, link_with: [lib_test] + core_libs)

@@ -155,6 +155,7 @@ TEST(an_import_has_k_valid_commitments_and_shares_that_match)
     deal_imported(&r, 1, &g.share[1]);
     CHECK_OK(run(&r, CERTIFY, COMMIT));
     CHECK_BYTES(stored_secret(1), PL_ARR(g.share[1].secret.bytes)); /* and nothing more */
+    CHECK_ERR(advance("1", 2), KEY_THRESHOLD);
     CHECK_OK(sign_with("123"));
     stop();
 }
