@@ -250,6 +250,21 @@ def threshold_agreement(bench: Any) -> Row:
     return row
 
 
+def threshold_rsa(bench: Any) -> Row:
+    row = Row('typed-threshold-rsa', 'Threshold RSA-2048 signatures, 2 of 4, with witnesses',
+              ['BENCH_KEY=joint bench_typed sdk FOLDER rsa2048 1 1 MS PID'], '')
+    with servers(bench, with_peer=False) as s:
+        def contenders(value: Callable[[Any], float]) -> Contenders:
+            return {'pleiad': lambda: value(threshold_load(s, 'rsa2048', 1)),
+                    'a whole key': s.contenders(value, 'rsa2048', 1, 1)['pleiad']}
+        s.ms = ROUND_MS  # a shorter round could end before any response
+        s.create('rsa2048', 'rsa2048')
+        s.pleiad('key', 'create', '--type', 'rsa2048', '--name', 'joint', '--threshold', '2')
+        bench.turns(row, 'signatures, one at a time', '1/cpu-s', contenders(per_cpu_second))
+        bench.turns(row, 'median latency', 'us', contenders(median_latency))
+    return row
+
+
 def threshold_wrapping(bench: Any) -> Row:
     row = Row('typed-threshold-wrap', 'Threshold encryption, 2 of 4, on 64 connections, with witnesses',
               [f'BENCH_KEY=joint bench_typed sdk|transit TARGET wrap|unwrap 1 {CONNECTIONS} MS PID'], "Vault's rate")
@@ -316,5 +331,6 @@ def agent_pkcs11(bench: Any) -> Row:
 ROWS = {'typed-operations': operations, 'typed-batches': batches, 'typed-creation': creation,
         'typed-replicas': replicas, 'typed-latency': latency, 'typed-rsa': rsa,
         'typed-threshold-client': threshold_client, 'typed-threshold-agree': threshold_agreement,
+        'typed-threshold-rsa': threshold_rsa,
         'typed-threshold-sign': threshold_signing, 'typed-threshold-wrap': threshold_wrapping,
         'agent-busy': agent_busy, 'agent-transit': agent_transit, 'agent-pkcs11': agent_pkcs11}

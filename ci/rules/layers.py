@@ -86,6 +86,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',
               'core/crypto/aead.h', 'core/crypto/edwards.h', 'core/crypto/montgomery.h', 'core/threshold/agree.h',
               'core/threshold/derive.h', 'core/threshold/dkg.h', 'core/threshold/frost.h', 'core/threshold/subkeys.h',
+              'core/crypto/modular.h', 'core/threshold/rsa.h',
               'core/threshold/membership.h', 'core/threshold/terms.h',
               'daemons/common/boot_events.h',
               'daemons/common/daemon.h', 'daemons/common/service.h', 'daemons/simd/measure.h', 'integrations/luks/disk.h',

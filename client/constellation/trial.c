@@ -106,7 +106,7 @@ pl_err pl_health_exercise_members(struct pl_health *h, struct pl_health_entry *e
     struct trial t PL_CLEANUP(trial_end) = {.report = h, .entry = e};
     const unsigned k = e->key.threshold;
     PL_TRY(pl_hsm_key_load(&t.key, h->hsm, descriptor.p, descriptor.n, NULL));
-    if (t.key->type == PL_KEY_ED25519)
+    if (pl_type_has(pl_hsm_row(t.key), PL_OP_SIGN))
         try_members(&t, PL_HSM_SIGN, free_to_use(e, s, PL_OP_SIGN), k);
     else if (t.key->type == PL_KEY_X25519)
         try_members(&t, PL_HSM_AGREE, free_to_use(e, s, PL_OP_AGREE), k);

@@ -39,6 +39,9 @@ pl_err pl_hsm_check_op(const struct pl_hsm_key *key, enum pl_hsm_op op)
         return pl_hsm_explain(PL_FAIL(CALL_ARGUMENT), "unknown operation");
     const struct pl_op_row *row = pl_op_row(operations[op].op);
     /* The vault decides; this only gives a better message sooner. */
+    if (key->threshold && pl_hsm_row(key)->family == PL_FAMILY_RSA &&
+        (op == PL_HSM_WRAP || op == PL_HSM_UNWRAP))
+        return pl_hsm_explain(PL_FAIL(KEY_THRESHOLD), "a threshold RSA key only signs");
     if (op == PL_HSM_EXPORT || pl_op_fits(operations[op].op, key->type))
         return PL_OK;
     return pl_hsm_explain(PL_FAIL(DESCRIPTOR_KIND), "a key of type %s cannot %s",

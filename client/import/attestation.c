@@ -340,6 +340,7 @@ static pl_err compare_member(const struct attestation *one, const struct attesta
         return mismatch("its statement is about another generation than that of member 1");
     if (!same_members(a, b) || a->version != b->version ||
         (a->origin == PL_API_ORIGIN_IMPORTED) != (b->origin == PL_API_ORIGIN_IMPORTED) ||
+        a->has_dealer != b->has_dealer || memcmp(a->dealer, b->dealer, sizeof(a->dealer)) != 0 ||
         a->exportable != b->exportable || !pl_span_eq(a->public_key, b->public_key))
         return mismatch("it describes the key differently from member 1");
     PL_TRY(pl_policy_common(c, policy[0], one->file.policy));
@@ -428,8 +429,16 @@ static pl_err require_threshold(const struct pl_api_key_statement *s, size_t k)
                           (unsigned)s->threshold);
 }
 
+/* No version of a threshold RSA key is generated jointly. */
+static bool was_dealt(const struct pl_api_key_statement *s)
+{
+    return s->has_dealer && s->origin == PL_API_ORIGIN_GENERATED;
+}
+
 static pl_err require_origin(const struct pl_api_key_statement *s, bool joint)
 {
+    if (was_dealt(s))
+        return unmet("one vault had it whole while it generated the key", "");
     if (s->origin == PL_API_ORIGIN_GENERATED)
         return PL_OK;
     if (joint && s->origin == PL_API_ORIGIN_HANDED_OVER)
@@ -464,7 +473,11 @@ static void report_key(struct pl_jw *j, const struct attestation *a)
     pl_jw_key(j, "version");
     pl_jw_u64(j, s->version);
     pl_jw_key(j, "origin");
-    pl_jw_text(j, pl_api_origin_word(s->origin));
+    pl_jw_text(j, was_dealt(s) ? "dealt" : pl_api_origin_word(s->origin));
+    if (s->has_dealer) {
+        pl_jw_key(j, "dealer");
+        pl_jw_hex(j, PL_ARR(s->dealer));
+    }
     pl_jw_key(j, "exportable");
     pl_jw_bool(j, s->exportable);
     pl_jw_key(j, "custody");

@@ -280,7 +280,7 @@ static pl_err generate(struct pl_hsm_key **out, struct pl_hsm *hsm,
     struct pl_place *place PL_CLEANUP(free_places) = calloc(PL_VAULTS_MAX, sizeof(*place));
     size_t n;
     if (spec->threshold)
-        return pl_threshold_create(out, hsm, spec, NULL);
+        return pl_threshold_create(out, hsm, spec, (struct pl_span){0});
     PL_REQUIRE(place, NO_MEMORY);
     PL_TRY(pl_hsm_candidates(place, &n, hsm, spec));
     pl_err e = PL_FAIL(BUG);

@@ -76,7 +76,7 @@ size_t pl_threshold_members(struct pl_hsm *hsm, const struct pl_hsm_key_spec *sp
 
 /* Generates the key, or with a seed imports it. */
 PL_CHECKED pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                                      const struct pl_hsm_key_spec *spec, const uint8_t *seed);
+                                      const struct pl_hsm_key_spec *spec, struct pl_span imported);
 /* Activates the members of a new key. It is enough that k confirm, unless `all`. */
 PL_CHECKED pl_err pl_threshold_activate(struct pl_hsm_key *key, bool all);
 

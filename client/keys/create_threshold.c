@@ -92,30 +92,31 @@ static pl_err describe_policy(struct creation *c)
                                    ceremony->m.owner_name);
 }
 
-static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec, const uint8_t *seed)
+static pl_err generate(struct creation *c, const struct pl_hsm_key_spec *spec,
+                       struct pl_span imported)
 {
     struct pl_ceremony *ceremony = &c->ceremony;
     struct pl_selection chosen;
     PL_TRY(choose(&chosen, c, spec));
-    *ceremony =
-        (struct pl_ceremony){.hsm = c->run.hsm,
-                             .crypto = c->crypto,
-                             .m = {.kind = seed ? PL_API_CEREMONY_IMPORT : PL_API_CEREMONY_GENERATE,
-                                   .min_version = 1,
-                                   .threshold = spec->threshold,
-                                   .type = spec->type,
-                                   .has_vacancies = c->vacancies > 0,
-                                   .vacancies = {c->vacancy, c->vacancies},
-                                   .has_vendors = spec->vendors > 1 && !c->outdated,
-                                   .vendors = spec->vendors},
-                             .parties = chosen.n,
-                             .seed = seed};
+    *ceremony = (struct pl_ceremony){
+        .hsm = c->run.hsm,
+        .crypto = c->crypto,
+        .m = {.kind = imported.n ? PL_API_CEREMONY_IMPORT : PL_API_CEREMONY_GENERATE,
+              .min_version = 1,
+              .threshold = spec->threshold,
+              .type = spec->type,
+              .has_vacancies = c->vacancies > 0,
+              .vacancies = {c->vacancy, c->vacancies},
+              .has_vendors = spec->vendors > 1 && !c->outdated,
+              .vendors = spec->vendors},
+        .parties = chosen.n,
+        .imported = imported};
     for (unsigned i = 0; i < chosen.n; i++) {
         struct pl_placement *p = &c->placement[i];
         PL_TRY(pl_hsm_place(p, c->run.hsm, spec, &c->run.place[chosen.place[i]]));
         ceremony->party[i] = (struct pl_party){.place = p->place,
                                                .member = i + 1,
-                                               .dealer = seed ? 0 : i + 1,
+                                               .dealer = imported.n ? 0 : i + 1,
                                                .policy = pl_wr_span(&p->policy),
                                                .grant = pl_wr_span(&p->grant)};
     }
@@ -149,15 +150,15 @@ static bool learn_from(struct creation *c, pl_err e)
 
 /* If too few vaults remain, the failure of the last one says more than their number does. */
 static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_key_spec *spec,
-                                        const uint8_t *seed)
+                                        struct pl_span imported)
 {
     struct pl_failure last = {0};
-    pl_err e = generate(c, spec, seed);
+    pl_err e = generate(c, spec, imported);
     while (e != PL_OK && learn_from(c, e)) {
         last.error = pl_err_code(e) == PL_E_JSON_UNKNOWN ? NULL : e;
         snprintf(last.detail, sizeof(last.detail), "%s", pl_hsm_detail());
         forget_attempt(c);
-        e = generate(c, spec, seed);
+        e = generate(c, spec, imported);
     }
     return last.error && pl_err_code(e) == PL_E_SPLIT_FEW
                ? pl_hsm_explain(last.error, "%s", last.detail)
@@ -165,13 +166,13 @@ static pl_err generate_despite_failures(struct creation *c, const struct pl_hsm_
 }
 
 pl_err pl_threshold_create(struct pl_hsm_key **out, struct pl_hsm *hsm,
-                           const struct pl_hsm_key_spec *spec, const uint8_t *seed)
+                           const struct pl_hsm_key_spec *spec, struct pl_span imported)
 {
     struct creation *c PL_CLEANUP(creation_free) = calloc(1, sizeof(*c));
     PL_REQUIRE(c, NO_MEMORY);
     pl_run_begin(&c->run, hsm);
     PL_TRY(pl_crypto_new(&c->crypto));
-    PL_TRY(generate_despite_failures(c, spec, seed));
+    PL_TRY(generate_despite_failures(c, spec, imported));
     return pl_hsm_finish_creation(out, hsm, spec, c->placement, c->ceremony.statement,
                                   c->ceremony.parties);
 }

@@ -2,6 +2,7 @@
 #include "client/records/sync.h"
 #include "client/base/behalf.h"
 #include "client/threshold/call.h"
+#include "threshold/rsa.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -150,7 +151,8 @@ static pl_err take_used(struct joint *j, struct item *item, size_t m,
         take_signature_share(a, used, e);
     if (errand == ERRAND_SIGN || item->result || (errand == ERRAND_RENEW && (!a || a->fresh)))
         return PL_OK;
-    PL_REQUIRE(used->data.n <= PL_ITEM_ROOM, VAULT_ANSWER);
+    const size_t room = j->kind == &pl_joint_sign_rsa ? (size_t)PL_RSA_POWERS_MAX : PL_ITEM_ROOM;
+    PL_REQUIRE(used->data.n <= room, VAULT_ANSWER);
     PL_REQUIRE((a = new_answer(used->data, used->sharing)), NO_MEMORY);
     a->error = e;
     a->version = (uint32_t)used->version;
@@ -456,8 +458,8 @@ static pl_err copy_items(struct joint *j, const struct pl_encoded *e)
     for (const struct pl_api_use *u = e->item; u < e->item + e->items; u++) {
         PL_REQUIRE(!u->has_raw && !u->has_iv && !u->has_keep, KEY_THRESHOLD);
         PL_REQUIRE(!u->has_path, KEY_PATH);
-        PL_REQUIRE(!u->has_digest, DIGEST_SIZE);
-        bytes += u->context.n + u->data.n + u->signature.n;
+        PL_REQUIRE(!u->has_digest || pl_hsm_row(j->key)->digest_n, DIGEST_SIZE);
+        bytes += u->context.n + u->data.n + u->digest.n + u->signature.n;
     }
     j->input = pl_wr_heap(bytes);
     struct pl_wr w = pl_wr_fixed(pl_wr_take(&j->input, bytes), bytes);
@@ -465,7 +467,7 @@ static pl_err copy_items(struct joint *j, const struct pl_encoded *e)
     for (size_t i = 0; i < e->items; i++) {
         struct pl_api_use *u = &j->item[i].use;
         *u = e->item[i];
-        struct pl_span *const spans[] = {&u->context, &u->data, &u->signature};
+        struct pl_span *const spans[] = {&u->context, &u->data, &u->digest, &u->signature};
         for (size_t s = 0; s < sizeof(spans) / sizeof(*spans); s++) {
             pl_wr_bytes(&w, *spans[s]);
             spans[s]->p = w.p + w.n - spans[s]->n;
@@ -497,10 +499,12 @@ static pl_err prepare(struct joint *j, const struct pl_encoded *e)
 pl_err pl_joint_start(struct pl_hsm_key *key, const struct pl_encoded *e, pl_hsm_done *done,
                       void *arg)
 {
+    const bool signs_rsa = e->op == PL_HSM_SIGN && pl_type_is_rsa(key->type);
+    PL_REQUIRE(!signs_rsa || e->items == 1, BATCH_SLOW);
     struct joint *j = calloc(1, sizeof(*j) + e->items * sizeof(*j->item));
     PL_REQUIRE(j, NO_MEMORY);
     j->key = key;
-    j->kind = kinds[e->op];
+    j->kind = signs_rsa ? &pl_joint_sign_rsa : kinds[e->op];
     j->request = (struct pl_encoded){.op = e->op,
                                      .batch = e->batch,
                                      .options.approvals = e->options.approvals,

@@ -80,8 +80,8 @@ struct joint_kind {
     bool (*proceed)(struct joint *j);
 };
 enum { PL_ITEM_ROOM = 1024 };
-extern const struct joint_kind pl_joint_sign, pl_joint_wrap, pl_joint_unwrap, pl_joint_verify,
-    pl_joint_describe, pl_joint_agree;
+extern const struct joint_kind pl_joint_sign, pl_joint_sign_rsa, pl_joint_wrap, pl_joint_unwrap,
+    pl_joint_verify, pl_joint_describe, pl_joint_agree;
 
 /* ---- call.c --------------------------------------------------------------------------------- */
 

@@ -313,10 +313,8 @@ static pl_err write_terms(struct pl_ceremony *c)
     PL_TRY(gather_evidence(c, ids));
     PL_TRY(pl_entropy(m.nonce, sizeof(m.nonce)));
     PL_TRY(pl_clock_wall(&m.date));
-    m.has_sharing = c->seed != NULL;
-    if (c->seed)
-        PL_TRY(pl_dealer_new(&r->dealer, &m.sharing, pl_key_type_of(pl_span_str(m.type)), c->seed,
-                             (unsigned)m.threshold, (unsigned)c->parties));
+    m.has_sharing = c->imported.n > 0;
+    PL_TRY(m.has_sharing ? pl_dealer_new(&r->dealer, &m.sharing, c) : PL_OK);
     PL_TRY(pl_api_write_terms(&r->text, &m));
     return read_terms(c);
 }

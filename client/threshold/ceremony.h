@@ -26,7 +26,7 @@ struct pl_ceremony {
     struct pl_party party[PL_PARTICIPANTS_MAX];
     size_t parties;
     struct pl_span membership;      /* that is replaced */
-    const uint8_t *seed;            /* of an imported key */
+    struct pl_span imported;        /* the private key; empty unless this is an import */
     struct pl_hsm_options approved; /* the approvals, and the deadline of each step */
     enum pl_connect_as as;
     bool kv; /* it generates a KV key */
@@ -58,7 +58,7 @@ void pl_ceremony_list(struct pl_api_participant out[static PL_PARTICIPANTS_MAX],
 struct pl_dealer;
 /* Deals the key, and returns the encoded sharing, which borrows from *out. */
 PL_CHECKED pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing,
-                                enum pl_key_type type, const uint8_t *seed, unsigned k, unsigned n);
+                                const struct pl_ceremony *c);
 /* Appends a member's share, sealed to its offer. */
 PL_CHECKED pl_err pl_dealer_seal(struct pl_wr *out, const struct pl_dealer *dealer,
                                  const struct pl_ceremony *c, struct pl_spans offers, size_t party);

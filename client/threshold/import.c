@@ -10,21 +10,58 @@ struct pl_dealer {
     uint8_t entropy[PL_THRESHOLD_ENTROPY_BYTES];
     struct pl_threshold_share share[PL_MEMBERS_MAX];
     uint8_t sharing[PL_THRESHOLD_KEY_MAX];
+    /* An RSA key has these instead of shares. */
+    struct pl_rsa_shape shape;
+    uint8_t seeds[PL_SUBKEYS_MAX * PL_SUBKEY_SEED_BYTES];
+    uint8_t held[PL_MEMBERS_MAX][PL_SUBKEYS_MAX * PL_SUBKEY_SEED_BYTES];
+    struct pl_wr announcement;
+
+    struct pl_span secret[PL_MEMBERS_MAX]; /* what each member gets */
 };
 
-pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing, enum pl_key_type type,
-                     const uint8_t *seed, unsigned k, unsigned n)
+static pl_err deal_shares(struct pl_dealer *d, struct pl_wr *sharing, const struct pl_ceremony *c,
+                          enum pl_key_type type, unsigned n)
 {
-    struct pl_locked locked;
     struct pl_threshold_key key;
+    PL_REQUIRE(c->imported.n == PL_SCALAR_BYTES, KEY_PUBLIC_ONLY);
+    PL_TRY(pl_entropy(d->entropy, sizeof(d->entropy)));
+    PL_TRY((type == PL_KEY_X25519 ? pl_threshold_deal_x25519 : pl_threshold_deal)(
+        &key, d->share, (unsigned)c->m.threshold, n, c->imported.p, d->entropy));
+    for (unsigned i = 0; i < n; i++)
+        d->secret[i] = PL_ARR(d->share[i].secret.bytes);
+    pl_threshold_key_write(sharing, &key);
+    return PL_OK;
+}
+
+static pl_err deal_rsa(struct pl_dealer *d, struct pl_wr *sharing, const struct pl_ceremony *c,
+                       enum pl_key_type type, unsigned n)
+{
+    static const uint8_t no_vault[PL_RSA_DEALER_BYTES] = {0};
+    PL_TRY(pl_rsa_shape(&d->shape, type, (unsigned)c->m.threshold, n));
+    PL_REQUIRE(c->imported.n > PL_RSA_SPKI_MAX, KEY_PUBLIC_ONLY);
+    PL_TRY(pl_entropy(d->seeds, sizeof(d->seeds)));
+    d->announcement = pl_wr_heap(pl_rsa_announcement_bytes(&d->shape));
+    PL_TRY(pl_rsa_deal(c->crypto, &d->announcement, &d->shape, c->imported, d->seeds, no_vault));
+    for (unsigned i = 0; i < n; i++) {
+        struct pl_wr w = pl_wr_fixed(d->held[i], sizeof(d->held[i]));
+        pl_rsa_seeds_of(&w, &d->shape, d->seeds, i + 1);
+        d->secret[i] = pl_wr_span(&w);
+    }
+    return pl_rsa_commit(c->crypto, pl_wr_take(sharing, PL_RSA_COMMITMENT_BYTES), &d->shape,
+                         pl_wr_span(&d->announcement));
+}
+
+pl_err pl_dealer_new(struct pl_dealer **out, struct pl_span *out_sharing,
+                     const struct pl_ceremony *c)
+{
+    const enum pl_key_type type = pl_key_type_of(pl_span_str(c->m.type));
+    const unsigned n = (unsigned)(c->parties + c->m.vacancies.n);
+    struct pl_locked locked;
     PL_TRY(pl_locked_map(&locked, sizeof(**out)));
     struct pl_dealer *d = *out = (void *)locked.base;
     struct pl_wr w = pl_wr_fixed(d->sharing, sizeof(d->sharing));
     d->locked = locked;
-    PL_TRY(pl_entropy(d->entropy, sizeof(d->entropy)));
-    PL_TRY((type == PL_KEY_X25519 ? pl_threshold_deal_x25519
-                                  : pl_threshold_deal)(&key, d->share, k, n, seed, d->entropy));
-    pl_threshold_key_write(&w, &key);
+    PL_TRY((pl_type_is_rsa(type) ? deal_rsa : deal_shares)(d, &w, c, type, n));
     *out_sharing = pl_wr_span(&w);
     return PL_OK;
 }
@@ -34,6 +71,7 @@ void pl_dealer_free(struct pl_dealer *dealer)
     if (!dealer)
         return;
     struct pl_locked locked = dealer->locked;
+    pl_wr_free(&dealer->announcement);
     pl_locked_unmap(&locked);
 }
 
@@ -51,13 +89,13 @@ pl_err pl_dealer_seal(struct pl_wr *out, const struct pl_dealer *dealer,
         .info = pl_dealing_info(info, &c->terms, session, 0, member)};
     pl_hpke_choose(c->crypto, &to, offer.key.p,
                    pl_span_sub(offer.key, PL_X25519_BYTES, offer.key.n - PL_X25519_BYTES));
+    pl_wr_bytes(out, pl_wr_span(&dealer->announcement));
     pl_wr_u8(out, (uint8_t)to.kem);
-    uint8_t *sealed = pl_wr_take(out, PL_SCALAR_BYTES + pl_hpke_overhead(to.kem));
+    uint8_t *sealed = pl_wr_take(out, dealer->secret[member - 1].n + pl_hpke_overhead(to.kem));
     PL_REQUIRE(sealed, NO_MEMORY);
     pl_err e = pl_entropy(entropy, sizeof(entropy));
     if (e == PL_OK)
-        e = pl_hpke_seal(c->crypto, sealed, &to, entropy, &binding,
-                         PL_ARR(dealer->share[member - 1].secret.bytes));
+        e = pl_hpke_seal(c->crypto, sealed, &to, entropy, &binding, dealer->secret[member - 1]);
     pl_wipe(entropy, sizeof(entropy));
     return e;
 }

@@ -75,7 +75,7 @@ static bool sign_block(struct pl_crypto *c, RSA *rsa, uint8_t *out, uint8_t *blo
 }
 
 /* RFC 8017 section 9.2. The identifiers of SHA-256, SHA-384 and SHA-512 end in 1, 2 and 3. */
-static bool pad_pkcs1(uint8_t *block, int size, struct pl_span digest)
+pl_err pl_rsa_encode_pkcs1(uint8_t *out, size_t size, struct pl_span digest)
 {
     uint8_t mem[PL_SHA512_BYTES + 32];
     struct pl_wr info = pl_wr_fixed(mem, sizeof(mem));
@@ -85,7 +85,32 @@ static bool pad_pkcs1(uint8_t *block, int size, struct pl_span digest)
     pl_der_put(&info, PL_DER_NULL, PL_LIT(""));
     pl_der_put(&info, PL_DER_OCTETS, digest);
     pl_der_close(&info, sequence);
-    return !info.bad && RSA_padding_add_PKCS1_type_1(block, size, info.p, (int)info.n) == 1;
+    PL_REQUIRE(!info.bad && RSA_padding_add_PKCS1_type_1(out, (int)size, info.p, (int)info.n) == 1,
+               CRYPTO_FAILED);
+    return PL_OK;
+}
+
+/* OpenSSL's own encoder takes no salt from its caller. */
+pl_err pl_rsa_encode_pss(struct pl_crypto *c, uint8_t *out, size_t size, struct pl_span digest,
+                         const uint8_t *salt)
+{
+    uint8_t mem[8 + 2 * PL_SHA512_BYTES];
+    struct pl_wr salted = pl_wr_fixed(mem, sizeof(mem));
+    PL_ASSERT(digest.n <= PL_SHA512_BYTES && size >= 2 * digest.n + 2);
+    const size_t hash_at = size - 1 - digest.n, salt_at = hash_at - digest.n;
+    pl_wr_zeros(&salted, 8);
+    pl_wr_bytes(&salted, digest);
+    pl_wr_bytes(&salted, pl_span(salt, digest.n));
+    PL_TRY(pl_sha2(c, out + hash_at, digest.n, pl_wr_span(&salted)));
+    PL_REQUIRE(
+        PKCS1_MGF1(out, (long)hash_at, out + hash_at, (long)digest.n, hash_of(c, digest.n)) == 0,
+        CRYPTO_FAILED);
+    out[salt_at - 1] ^= 1;
+    for (size_t i = 0; i < digest.n; i++)
+        out[salt_at + i] ^= salt[i];
+    out[0] &= 0x7f;
+    out[size - 1] = 0xbc;
+    return PL_OK;
 }
 
 pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *out, struct pl_span digest,
@@ -96,7 +121,7 @@ pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *out, struct
     uint8_t block[PL_RSA_BYTES_MAX] PL_CLEANUP(wipe_block) = {0};
     const bool padded = pss ? RSA_padding_add_PKCS1_PSS_mgf1(rsa, block, digest.p, hash, hash,
                                                              RSA_PSS_SALTLEN_DIGEST) == 1
-                            : pad_pkcs1(block, RSA_size(rsa), digest);
+                            : pl_rsa_encode_pkcs1(block, (size_t)RSA_size(rsa), digest) == PL_OK;
     PL_REQUIRE(padded && sign_block(c, rsa, out, block), CRYPTO_FAILED);
     return PL_OK;
 }

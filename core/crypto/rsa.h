@@ -48,6 +48,12 @@ PL_CHECKED pl_err pl_rsa_sign(struct pl_crypto *c, struct pl_rsa *key, uint8_t *
 PL_CHECKED pl_err pl_rsa_verify(struct pl_crypto *c, struct pl_rsa *key, const uint8_t *sig,
                                 struct pl_span digest, bool pss);
 
+/* The encodings of a digest for a modulus of exactly 8 * size bits (RFC 8017, 9.2 and 9.1.1). The
+ * salt is as long as the digest. */
+PL_CHECKED pl_err pl_rsa_encode_pkcs1(uint8_t *out, size_t size, struct pl_span digest);
+PL_CHECKED pl_err pl_rsa_encode_pss(struct pl_crypto *c, uint8_t *out, size_t size,
+                                    struct pl_span digest, const uint8_t *salt);
+
 struct pl_oaep {
     size_t digest_n; /* selects SHA-1 or SHA-2, also for MGF1 */
     struct pl_span label;

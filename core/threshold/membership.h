@@ -12,7 +12,7 @@
  *
  * The kind is a vec of the type's name. In format 1 it is a flag that is set for an AES key, and
  * epoch i has only version i. The public bytes are the k commitments of a signing key, or the hash
- * of each subkey. */
+ * of each subkey. Those of an RSA key end with such hashes (rsa.h). */
 #ifndef PL_THRESHOLD_MEMBERSHIP_H
 #define PL_THRESHOLD_MEMBERSHIP_H
 

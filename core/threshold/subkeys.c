@@ -35,6 +35,23 @@ pl_err pl_subkey_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
     return pl_sha256(c, out, PL_PARTS(PL_LIT("pleiad subkey 1"), pl_span(subkey, PL_SUBKEY_BYTES)));
 }
 
+void pl_subkey_expand(uint8_t out[static PL_SUBKEY_BYTES], const uint8_t *seed)
+{
+    pl_edwards_hash(out,
+                    PL_PARTS(PL_LIT("pleiad subkey seed 1"), pl_span(seed, PL_SUBKEY_SEED_BYTES)));
+}
+
+pl_err pl_subkey_seed_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
+                           const uint8_t *seed)
+{
+    uint8_t subkey[PL_SUBKEY_BYTES];
+    pl_subkey_expand(subkey, seed);
+    const pl_err e = pl_subkey_hash(c, out, subkey);
+    pl_wipe(subkey, sizeof(subkey));
+    pl_ct_declassify(out, PL_SHA256_BYTES);
+    return e;
+}
+
 /* The associated data of a part. Only its last field varies in length. */
 static pl_err hash_binding(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                            const struct pl_subkey_binding *b, unsigned subkey)

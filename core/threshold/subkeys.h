@@ -18,6 +18,7 @@
 enum {
     PL_SUBKEYS_MAX = 20,
     PL_SUBKEY_BYTES = PL_SIV_KEY_BYTES,
+    PL_SUBKEY_SEED_BYTES = 32,
     PL_KEY_PART_BYTES = PL_AES_KEY_BYTES,
     PL_WRAPPED_PART_BYTES = PL_KEY_PART_BYTES + PL_AEAD_TAG_BYTES,
 };
@@ -56,6 +57,11 @@ struct pl_subkeys {
 /* The public hash by which members confirm that they hold the same subkey. */
 PL_CHECKED pl_err pl_subkey_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
                                  const uint8_t subkey[static PL_SUBKEY_BYTES]);
+
+/* A subkey travels and is stored as a seed. The second function gives the hash of its subkey. */
+void pl_subkey_expand(uint8_t out[static PL_SUBKEY_BYTES], const uint8_t *seed);
+PL_CHECKED pl_err pl_subkey_seed_hash(struct pl_crypto *c, uint8_t out[static PL_SHA256_BYTES],
+                                      const uint8_t *seed);
 
 /* These append the answer to a request, or nothing: TRUNCATED, TRAILING, NO_SPACE, or BLOB_CONTEXT
  * for a part that was wrapped with another binding. The answer to an unwrap is secret. */

@@ -16,6 +16,8 @@ pl_err pl_threshold_check(enum pl_key_type type, uint64_t k, uint64_t n)
 
 uint32_t pl_threshold_versions_max(enum pl_key_type type, unsigned k, unsigned n)
 {
+    if (pl_type_is_rsa(type))
+        return PL_LIMIT_THRESHOLD_RSA_VERSIONS;
     const bool signs = pl_type_has_shares(type);
     const unsigned most = signs ? PL_LIMIT_THRESHOLD_SIGNING_VERSIONS : PL_LIMIT_THRESHOLD_VERSIONS;
     /* A reshare's messages grow with this number, which is 16 for a key that is 2 of 4. */
@@ -114,7 +116,7 @@ static pl_err check_kind(const struct pl_terms *terms)
     PL_REQUIRE(m->has_policy == (m->kind != PL_API_CEREMONY_ROTATE), CEREMONY_TERMS);
     PL_REQUIRE(!m->has_absent || m->kind == PL_API_CEREMONY_RESHARE, CEREMONY_TERMS);
     PL_REQUIRE(m->has_sharing == (m->kind == PL_API_CEREMONY_IMPORT), CEREMONY_TERMS);
-    PL_REQUIRE(!m->has_sharing || pl_type_has_shares(terms->type), THRESHOLD_TYPE);
+    PL_REQUIRE(!m->has_sharing || terms->type != PL_KEY_AES256_GCM, THRESHOLD_TYPE);
     PL_REQUIRE(is_new ? m->votes == 0 && m->min_version == 1 : m->votes >= 2, CEREMONY_TERMS);
     PL_REQUIRE(m->votes <= pl_members_count(terms->dealers), RESHARE_QUORUM);
     return PL_OK;

@@ -5,13 +5,14 @@
 
 #include "api/api.h"
 #include "key/key.h"
-#include "threshold/subkeys.h"
+#include "threshold/rsa.h"
 
 enum { PL_PARTICIPANTS_MAX = 2 * PL_MEMBERS_MAX, PL_CONTRIBUTION_SIGNATURE_BYTES = 64 };
 
 static inline bool pl_type_has_threshold(enum pl_key_type type)
 {
-    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_AES256_GCM;
+    return type == PL_KEY_ED25519 || type == PL_KEY_X25519 || type == PL_KEY_AES256_GCM ||
+           pl_type_is_rsa(type);
 }
 /* Whether a threshold key of this type is a Shamir sharing. The others have replicated subkeys. */
 static inline bool pl_type_has_shares(enum pl_key_type type)

@@ -7,7 +7,7 @@ lib_vault = static_library('pl_vault',
   'ops/confirm.c', 'ops/parcel.c', 'ops/receive.c', 'ops/replicas.c', 'ops/transfer.c', 'ops/wrap.c',
   'collateral.c',
   'member/ceremony.c', 'member/certify.c', 'member/channel.c', 'member/commit.c', 'member/epochs.c', 'member/member.c',
-  'generation.c', 'lines.c', 'member/open.c', 'member/signers.c', 'member/rounds.c', 'member/shares.c', 'member/subkeys.c', 'member/uses.c',
+  'generation.c', 'lines.c', 'member/open.c', 'member/signers.c', 'member/rounds.c', 'member/rsa.c', 'member/shares.c', 'member/subkeys.c', 'member/uses.c',
   'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'register_pin.c',
   include_directories: core_inc)
 # What libpleiad needs to check a vault's description of a log entry.

@@ -110,7 +110,8 @@ static pl_err describe(struct transit_exchange *x, struct agent_key *key)
     json_auto_t *description = NULL;
     json_auto_t *versions = json_object();
     const struct transit_settings *s = &x->settings;
-    const bool cipher = pl_type_has(key->type, PL_OP_WRAP);
+    const bool cipher = pl_type_has(key->type, PL_OP_WRAP) &&
+                        !(key->type->family == PL_FAMILY_RSA && pl_hsm_key_threshold(key->handle));
     PL_TRY(agent_key_describe(&description, key));
     const json_t *listed = json_object_get(description, "versions");
     const uint32_t oldest = oldest_version(

@@ -152,10 +152,16 @@ static pl_err flush(struct pass *p)
     return PL_OK;
 }
 
+static size_t batch_limit(const struct pass *p)
+{
+    if (!p->key->type->slow)
+        return PL_HSM_BATCH_MAX;
+    return p->op == PL_HSM_SIGN && pl_hsm_key_threshold(p->key->handle) ? 1 : PL_LIMIT_SLOW_BATCH;
+}
+
 static pl_err run_chunks(struct pass *p)
 {
-    const size_t batch_max =
-        p->key->type->slow ? (size_t)PL_LIMIT_SLOW_BATCH : (size_t)PL_HSM_BATCH_MAX;
+    const size_t batch_max = batch_limit(p);
     /* Only the newest version encrypts, and a blob names its own. */
     const bool no_version =
         p->op == PL_HSM_WRAP || (p->op == PL_HSM_UNWRAP && p->key->type->family != PL_FAMILY_RSA);

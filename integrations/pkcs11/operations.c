@@ -128,6 +128,9 @@ static CK_RV start_gcm(struct p11_operation *op, const CK_MECHANISM *m)
 static CK_RV start_rsa(struct p11_operation *op, const CK_MECHANISM *m)
 {
     struct pl_span label = {0};
+    if (m->mechanism == CKM_RSA_PKCS_OAEP && (op->key->flags & PL_AGENT_KEY_THRESHOLD))
+        return p11_refuse(CKR_KEY_FUNCTION_NOT_PERMITTED,
+                          "a threshold RSA key only signs; create a whole key for RSA-OAEP");
     P11_TRY(p11_rsa_scheme(&op->scheme, &label, op->mechanism, m));
     P11_REQUIRE(label.n <= ASSOCIATED_MAX, CKR_MECHANISM_PARAM_INVALID);
     op->associated = pl_wr_heap(ASSOCIATED_MAX);

@@ -11,6 +11,7 @@ if get_option('debug') # It is slow, so only the four builds of the long tier ru
     '-Wl,--wrap=crypto_scalarmult_ed25519_base_noclamp,--wrap=crypto_scalarmult_ed25519_noclamp',
     '-Wl,--wrap=crypto_core_ed25519_add,--wrap=crypto_core_ed25519_scalar_invert,--wrap=crypto_scalarmult',
     '-Wl,--wrap=crypto_aead_xchacha20poly1305_ietf_decrypt,--wrap=EVP_CipherUpdate,--wrap=EVP_CipherFinal_ex']}
+  ct_link_args += {'rsa_parts': ['-Wl,--wrap=BN_bin2bn']}
 endif
 foreach name, link_args : ct_link_args
   if get_option('ct_check')

@@ -11,6 +11,7 @@
 
 #include "threshold/frost.h"
 #include "threshold/guards/relay.h"
+#include "threshold/rsa_key.h"
 #include "vault/member/ceremony.h"
 
 #include <string.h>
@@ -141,6 +142,21 @@ static void record_encryption_key(void)
     FUZZ_CHECK(run_all(&r) == PL_OK);
 }
 
+/* The recorded member does not generate keys, which would be slow. */
+static void record_rsa_key(void)
+{
+    static struct rsa_key key;
+    const struct pl_api_use use = {.has_data = true, .data = PL_LIT("m"), .has_operation = true};
+    struct relay r;
+    recorded = &vault[2];
+    FUZZ_CHECK(rsa_key_deal(&key, 2, 3) == PL_OK);
+    deal_imported_rsa(&r, &key, "523");
+    FUZZ_CHECK(run(&r, CERTIFY, COMMIT) == PL_OK);
+    FUZZ_CHECK(post(2, "/sign", text_of(PL_API_use, &use)) == PL_OK);
+    plan_rotation(&r, 2, "523");
+    FUZZ_CHECK(run(&r, OPEN, CERTIFY) == PL_OK);
+}
+
 static pl_err claims_of(void *arg, struct pl_claims *out, struct pl_span certificate)
 {
     (void)arg;
@@ -157,6 +173,7 @@ static void set_up(void)
     record_signing_key();
     record_import();
     record_encryption_key();
+    record_rsa_key();
     recorded = NULL;
     for (size_t i = 0; i < recordings; i++)
         recording[i].entries = recording[i].w->entries;

@@ -122,7 +122,7 @@ fuzz_more = {
 }
 fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
   'agent_messages', 'agent_transit', 'backup', 'client_text', 'lukstab', 'public_key', 'sshsig',
-  'logins', 'subkeys', 'threshold',
+  'logins', 'rsa_parts', 'subkeys', 'threshold',
   'agent_server', 'ceremony', 'desk', 'listeners', 'local_peers', 'request', 'settings',
   'devices', 'pkcs11', 'servers', 'tool_files', 'web',
   'documents', 'host', 'manage', 'options',
@@ -136,7 +136,7 @@ fuzz_targets = ['eventlog', 'nitro', 'ovmf', 'proof', 'snp', 'tpm',
 # sanitizers.
 slowest_targets = ['ceremony', 'request']
 slow_targets = slowest_targets + ['agent_server', 'descriptor', 'desk', 'devices', 'evidence', 'logins', 'pkcs11',
-  'proof', 'state', 'web']
+  'proof', 'rsa_parts', 'state', 'web']
 lib_replay = static_library('pl_replay', 'replay.c', include_directories: test_inc) # in place of libFuzzer
 foreach name : fuzz_targets
   more = fuzz_more.get(name, {})

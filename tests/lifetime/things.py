@@ -9,7 +9,9 @@ import os
 import shutil
 
 from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
+from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from model import Promises, Violation
@@ -134,6 +136,7 @@ class Cipher(Key):
 
 class Signer(Key):
     operations = 'sign,verify'
+    scheme = ()  # what the public key needs to verify
 
     def use(self):
         """Returns the version that signed, and its public key."""
@@ -149,7 +152,7 @@ class Signer(Key):
         if version != self.results[-1][0]:
             return self.expect(self.public(version), public)
         try:
-            load_pem_public_key(public.encode()).verify(os.fsencode(self.attempt(self.user)), b'text')
+            load_pem_public_key(public.encode()).verify(os.fsencode(self.attempt(self.user)), b'text', *self.scheme)
         except InvalidSignature:
             raise Violation('lost', self, f'it no longer signs with version {version}') from None
 
@@ -199,6 +202,11 @@ class ThresholdAgreer(ThresholdSigner):
 
     def attempt(self, who, key=None):
         self.team.does(who, 'agree', '--key', key or self.key, input=self.results[0][1])
+
+
+class RsaSigner(Signer):
+    rotates_by_ceremony = True
+    scheme = PKCS1v15(), SHA256()
 
 
 class Secret(Key):
@@ -441,6 +449,7 @@ THINGS = {  # the class, and the options of its creation
     'threshold-cipher': (ThresholdCipher, '--type aes256_gcm --threshold 2'),
     'threshold-agreer': (ThresholdAgreer, '--type x25519 --threshold 2'),
     'imported-key': (Imported, '--type ed25519 --threshold 1'),
+    'threshold-rsa': (RsaSigner, '--type rsa2048 --threshold 2'),
     'smuggled-key': (SmuggledSigner, '--type ed25519 --replicas 3'),
     'split-secret': (Secret, '-k 2 -n 4'),
     'disk': (Disk, '--grant ' + policy('disk')),

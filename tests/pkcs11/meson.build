@@ -10,3 +10,5 @@ foreach part, suites : {'api': [], 'programs': ['plain'], 'java': ['plain', 'lon
     depends: [pleiad, pleiad_agent, simd, vaultd_sim, registryd, pkcs11_module, pkcs11_api], suite: ['e2e'] + suites,
     protocol: 'tap', timeout: 240)
 endforeach
+test('pkcs11_threshold', find_program('threshold.py'), env: reference_env + {'MODULE': pkcs11_module.full_path()},
+  depends: reference_programs + [pkcs11_module], suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)

@@ -6,6 +6,7 @@ import signal
 import socket
 import ssl
 import subprocess
+from contextlib import contextmanager
 
 from scene import free_port
 from tools import ENGINE, uri
@@ -51,7 +52,6 @@ def exercise(server, port, agent):
         bodies = [fetch(port, version) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3) * 3]
         return ok(name, bodies == [text] * 6, bodies, read('nginx.log'), read(agent.log))
 
-    until(lambda: server.poll() is not None or fetch(port))
     if not serves('nginx serves TLS 1.2 and 1.3', 'first'):
         return
     bodies = [fetch(port, version, 'rsa.test', 'rsa.crt')
@@ -72,19 +72,31 @@ def exercise(server, port, agent):
     ok('no worker crashed', 'exited on signal' not in read('nginx.log'), read('nginx.log'))
 
 
-def test(agent):
-    if not NGINX:
-        return skip('nginx serves TLS', 'nginx is not installed')
-    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'web-rsa')
-    must('openssl', 'req', *ENGINE, '-keyform', 'engine', '-key', uri('web-rsa'), '-x509', '-subj', '/CN=rsa.test',
-         '-out', 'rsa.crt')
+def certify(key, host, file):
+    must('openssl', 'req', *ENGINE, '-keyform', 'engine', '-key', uri(key), '-x509', '-subj', '/CN=' + host,
+         '-out', file)
+
+
+@contextmanager
+def running():
+    """Yields the process and its port. It needs the keys `web` and `web-rsa`, and web.crt."""
+    certify('web-rsa', 'rsa.test', 'rsa.crt')
     port = free_port()
     os.chmod(work, 0o711)
     configure(port, 'first')
     server = subprocess.Popen([NGINX, '-p', work, '-c', 'nginx.conf', '-e', write('nginx.log', '')],
                               env={**os.environ, 'OPENSSL_CONF': path(write('openssl.cnf', OPENSSL_CONF))})
     try:
-        exercise(server, port, agent)
+        until(lambda: server.poll() is not None or fetch(port, host='rsa.test', root='rsa.crt'))
+        yield server, port
     finally:
         server.terminate()  # it stops its workers
         server.wait()
+
+
+def test(agent):
+    if not NGINX:
+        return skip('nginx serves TLS', 'nginx is not installed')
+    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'web-rsa')
+    with running() as (server, port):
+        exercise(server, port, agent)

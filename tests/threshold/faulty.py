@@ -192,6 +192,32 @@ def last_two(faulty, led):
            said(done))
 
 
+def rsa_parts(faulty):
+    def wrong(field):
+        """Changes the second power, or the remainder."""
+        def edit(answer):
+            if 'sharing' in answer:
+                text = answer[field]
+                answer[field] = text[:400] + text[400:440].swapcase() + text[440:]
+        return edit
+
+    pleiad('key', 'create', '--type', 'rsa2048', '--name', 'rsa', '--threshold', '2', '-n', '4', *ANCHOR[:2])
+    command = 'sign', '--key', 'rsa', '--json', write('message', 'text')
+    expected = json.loads(pleiad(*command, *ANCHOR))['signature']
+    done = while_editing('answer', wrong('data'), 'drill', '--key', 'rsa', '--json')
+    ok('a drill finds the member whose RSA parts are wrong', unready(done)[0] == {faulty: 'THRESHOLD_PART'}, said(done))
+    honest = [vault for vault in holders('rsa') if vault != faulty]
+    stop(honest[0])
+    for field in 'data', 'sharing':
+        done = while_editing('answer', wrong(field), *command)
+        ok(f'wrong {field}: two other members make the signature', expected in done.stdout, said(done))
+    stop(honest[1])
+    for field in 'data', 'sharing':
+        done = while_editing('answer', wrong(field), *command)
+        ok(f'wrong {field}: with one other, the call fails and names both', done.returncode and all(
+            word in said(done) for word in ('THRESHOLD_PART', faulty[:8], honest[2][:8])), said(done))
+
+
 def test():
     listener = socket.create_server(os.path.abspath('tell'), family=socket.AF_UNIX)
     threading.Thread(target=serve, args=[listener], daemon=True).start()
@@ -201,6 +227,8 @@ def test():
     for name, kind in ('signer', 'ed25519'), ('cipher', 'aes256_gcm'):
         pleiad('key', 'create', '--type', kind, '--name', name, '--threshold', '2', '-n', '4', *ANCHOR[:2])
     faulty = next(vault_id for vault_id, vault in vaults().items() if vault['number'] == 4)
+    if '--rsa' in sys.argv:
+        return rsa_parts(faulty)
     if '--long' in sys.argv:
         replacement(faulty)
         withholding(faulty)

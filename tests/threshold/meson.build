@@ -9,6 +9,13 @@ endforeach
 test('threshold_noble', find_program('noble.sh'), suite: ['threshold', 'long'], protocol: 'tap', timeout: 200,
   args: executable('threshold_print_shares', 'print_shares.c', c_args: test_args, include_directories: test_inc,
     link_with: [lib_ceremony, lib_test, lib_threshold, lib_crypto, lib_base], dependencies: crypto_deps))
+test('threshold_rsa', executable('threshold_rsa', 'test_rsa.c', c_args: test_args, include_directories: test_inc,
+  link_with: [lib_test, lib_threshold, lib_key, lib_crypto, lib_base], dependencies: crypto_deps),
+  suite: 'threshold', protocol: 'tap', timeout: 120)
+foreach name, long : {'rsa_keys': false, 'rsa_keys_long': true}
+  test('threshold_' + name, find_program('rsa_keys.py'), args: long ? ['--long'] : [], env: reference_env,
+    depends: reference_programs, suite: long ? ['e2e', 'long'] : 'e2e', protocol: 'tap', timeout: 600)
+endforeach
 # The programs, on a development constellation.
 foreach name, run : {
   'custody': ['custody.py', [], ['long']],
@@ -42,7 +49,7 @@ endif
 
 # Vaults in memory, against a client that has broken one of them.
 test('threshold_guards', executable('threshold_guards', 'guards/agreement.c', 'guards/ceremonies.c', 'guards/relay.c', 'guards/routes.c',
-  'guards/epochs.c', 'guards/generations.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
+  'guards/epochs.c', 'guards/generations.c', 'guards/rsa.c', 'guards/signing.c', 'guards/subkeys.c', 'guards/vaults.c', c_args: test_args, include_directories: test_inc,
   link_with: [lib_ceremony, lib_test] + core_libs, dependencies: crypto_deps), suite: 'threshold', protocol: 'tap', timeout: 120)
 if is_variable('siege_search')
   test('threshold_no_key_anywhere', find_program('no_key_anywhere.py'), suite: ['e2e', 'plain', 'long'], protocol: 'tap',
@@ -55,3 +62,6 @@ test('threshold_faulty', find_program('faulty.py'), env: custody_env + {'LYING':
 test('threshold_faulty_long', find_program('faulty.py'), args: '--long',
   env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying, pleiad_agent],
   suite: ['e2e', 'plain', 'long'], protocol: 'tap', timeout: 240)
+test('threshold_faulty_rsa', find_program('faulty.py'), args: '--rsa',
+  env: custody_env + {'LYING': vaultd_lying.full_path()}, depends: typed_programs + [vaultd_lying],
+  suite: ['e2e', 'long'], protocol: 'tap', timeout: 240)

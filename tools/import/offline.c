@@ -208,6 +208,25 @@ static size_t list_holders(struct pl_span out[static PL_HSM_MEMBERS_MAX], struct
     return n;
 }
 
+static void put_ever_whole(FILE *f, struct pl_span report)
+{
+    const struct pl_span dealer = pl_json_member(report, "dealer");
+    const bool unwitnessed = has_value(report, "origin", "\"handed_over\"");
+    fprintf(f, "%-21s", "Ever whole");
+    if (dealer.n) {
+        fputs("YES: in vault ", f);
+        put_text(f, dealer, "");
+        fputs(unwitnessed ? ", according to earlier members\n" : ", which generated this version\n",
+              f);
+    } else if (has_value(report, "origin", "\"generated\"")) {
+        fputs("no: this version was generated jointly\n", f);
+    } else {
+        fputs(unwitnessed ? "UNKNOWN: no present member took part in generating this version\n"
+                          : "YES: one machine had it whole, and imported it\n",
+              f);
+    }
+}
+
 static void put_sharing(FILE *f, struct pl_span report, size_t members)
 {
     fprintf(f, "%-21s", "Threshold");
@@ -215,11 +234,7 @@ static void put_sharing(FILE *f, struct pl_span report, size_t members)
     fprintf(f, " of %zu members, each on another machine\n", members);
     put_row(f, "Vendors", pl_json_member(report, "vendors"));
     put_row(f, "Generation", pl_json_member(report, "generation"));
-    fprintf(f, "%-21s%s\n", "Ever whole",
-            has_value(report, "origin", "\"generated\"") ? "no: this version was generated jointly"
-            : has_value(report, "origin", "\"handed_over\"")
-                ? "UNKNOWN: no present member took part in generating this version"
-                : "YES: one machine had it whole, and imported it");
+    put_ever_whole(f, report);
     if (!has_value(report, "generation", "1"))
         fprintf(f, "%-21s%s\n", "Earlier members",
                 "not shown; if there were others, the key's policy at that time accepted their "

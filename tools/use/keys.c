@@ -1,4 +1,5 @@
 /* pleiad key create, public, rotate and export. */
+#include "pleiad/replicas.h"
 #include "pleiad/team.h"
 #include "tools/policy_set.h"
 #include "tools/custody/each_change.h"
@@ -72,6 +73,17 @@ static int begin_create(struct tool *t, struct tool_use *u)
     return code < 0 && kek ? tool_use_prepare(t, u, PL_HSM_UNWRAP) : code;
 }
 
+/* The first member generates a threshold RSA key. */
+static void note_dealer(const struct tool *t, const struct pl_hsm_key *key)
+{
+    char id[9];
+    if (!pl_hsm_key_threshold(key) || strncmp(pl_hsm_key_type(key), "rsa", 3) != 0)
+        return;
+    pl_hex(id, pl_span(pl_hsm_key_replica(key, 0)->vault_id, sizeof(id) / 2));
+    tool_note(t, "vault %s had this key whole while it generated it, and now has only its parts",
+              id);
+}
+
 int tool_key_create(struct tool *t)
 {
     struct tool_use u PL_CLEANUP(tool_use_end) = {0};
@@ -91,6 +103,7 @@ int tool_key_create(struct tool *t)
     if (e != PL_OK)
         return tool_use_fail(t, about_policy ? tool_text(t, "policy") : spec.name, e);
     code = tool_use_print_created(t, key, &spec);
+    note_dealer(t, key);
     pl_hsm_key_close(key);
     return code;
 }

@@ -6,6 +6,8 @@
 
 const struct scheme *pl_ceremony_scheme(const struct pl_terms *terms)
 {
+    if (pl_type_is_rsa(terms->type))
+        return pl_rsa_scheme(terms);
     return !pl_type_has_shares(terms->type) ? &pl_scheme_subkeys
            : pl_terms_use_dkg(terms)        ? &pl_scheme_shares
                                             : &pl_scheme_imported;
@@ -234,6 +236,8 @@ static pl_err deal(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(c->self->dealer, DKG_MEMBERS);
     PL_REQUIRE(!c->round.used, CEREMONY_CLOSED);
     c->round.used = true;
+    const struct scheme *scheme = pl_ceremony_scheme(&c->terms);
+    PL_TRY(scheme->prepare ? scheme->prepare(t, env) : PL_OK);
     if (pl_terms_are_new(&c->terms))
         return PL_OK;
     PL_TRY(pl_ceremony_may_deal(c));

@@ -33,6 +33,7 @@ struct ceremony {
     struct pl_span signers;                           /* of this ceremony; only until the commit */
     const struct pl_priv *signer;                     /* this vault's key among them */
     uint8_t offered[32];                              /* what an offer's signature covers */
+    struct pl_key_material *whole; /* in the deal of the vault that generates an RSA key */
 };
 
 /* ---- ceremony.c ----------------------------------------------------------------------------- */
@@ -86,7 +87,7 @@ PL_CHECKED pl_err pl_ceremony_certify(struct pl_turn *t, const struct pl_env *en
 PL_CHECKED pl_err pl_ceremony_vote(struct pl_turn *t, const struct pl_env *env);
 PL_CHECKED pl_err pl_ceremony_commit(struct pl_turn *t, const struct pl_env *env);
 
-/* ---- shares.c, subkeys.c: what differs between signing and encryption keys ------------------- */
+/* ---- shares.c, subkeys.c, rsa.c: what differs between the types of keys ---------------------- */
 
 /* What a member takes from the dealings. Both are appended to, for epochs in ascending order. */
 struct received {
@@ -100,7 +101,10 @@ struct scheme {
     pl_err (*deal)(struct pl_wr *out, const struct pl_turn *t, const struct pl_env *env);
     /* The dealings' signatures have been verified. */
     pl_err (*receive)(struct received *out, struct pl_turn *t, const struct pl_env *env);
+    /* Optional: what `deal` needs before the step is decided. */
+    pl_err (*prepare)(struct pl_turn *t, const struct pl_env *env);
 };
+const struct scheme *pl_rsa_scheme(const struct pl_terms *terms);
 extern const struct scheme pl_scheme_shares, pl_scheme_imported, pl_scheme_subkeys;
 const struct scheme *pl_ceremony_scheme(const struct pl_terms *terms);
 

@@ -1,4 +1,5 @@
 #include "vault/member/member.h"
+#include "threshold/rsa.h"
 
 #include <string.h>
 
@@ -146,6 +147,17 @@ static struct pl_spans list_ids(struct pl_span ids[static PL_MEMBERS_MAX], const
         memcpy((out)->membership, (m).digest, sizeof((m).digest));                                 \
     } while (0)
 
+static pl_err state_dealer(struct pl_api_key_statement *m, const struct record *r)
+{
+    struct key_version v;
+    PL_TRY(pl_version_find(&v, versions_of(r), (uint32_t)m->version));
+    struct pl_rd in = pl_rd(v.pub);
+    pl_rd_bytes(&in, pl_rsa_sharing_bytes(pl_type_row(r->birth.type)));
+    pl_rd_copy(&in, m->dealer, sizeof(m->dealer));
+    PL_REQUIRE(!in.bad, ENTRY_BODY);
+    return PL_OK;
+}
+
 pl_err pl_member_state(struct pl_api_key_statement *m, struct pl_span ids[static PL_MEMBERS_MAX],
                        const struct record *r)
 {
@@ -157,7 +169,8 @@ pl_err pl_member_state(struct pl_api_key_statement *m, struct pl_span ids[static
     m->origin = member.of.imported && m->version == 1 ? PL_API_ORIGIN_IMPORTED
                 : member.joined                       ? PL_API_ORIGIN_HANDED_OVER
                                                       : PL_API_ORIGIN_GENERATED;
-    return PL_OK;
+    m->has_dealer = pl_type_is_rsa(member.of.type) && m->origin != PL_API_ORIGIN_IMPORTED;
+    return m->has_dealer ? state_dealer(m, r) : PL_OK;
 }
 
 pl_err pl_member_describe(struct pl_api_key *m, struct pl_span ids[static PL_MEMBERS_MAX],

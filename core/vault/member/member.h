@@ -18,7 +18,7 @@
  * as its public bytes. Between certifying and committing, version PENDING ends the list. Its public
  * bytes are a ceremony's id and the next membership, and its secret has those of that membership's
  * last epochs, as far as they differ from the present ones. */
-enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = 32 };
+enum { MEMBER_STATE = 0, SUBKEY_SEED_BYTES = PL_SUBKEY_SEED_BYTES };
 #define PENDING UINT32_MAX
 
 /* The ceremonies whose signatures a member may have to verify: the last that it opened, the last in
@@ -114,8 +114,8 @@ struct pl_span pl_ceremony_terms(const struct pl_turn *t);
 
 /* pl_member_load() for the epoch to which the version belongs. */
 PL_CHECKED pl_err pl_member_open_version(struct use_run *u, uint32_t version);
-extern const struct use_kind pl_use_sign_share, pl_use_agree_part, pl_use_wrap_parts,
-    pl_use_unwrap_parts;
+extern const struct use_kind pl_use_sign_share, pl_use_sign_parts, pl_use_agree_part,
+    pl_use_wrap_parts, pl_use_unwrap_parts;
 /* After the items' versions are chosen. */
 PL_CHECKED pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env);
 

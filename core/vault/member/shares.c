@@ -161,7 +161,7 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
     return PL_OK;
 }
 
-const struct scheme pl_scheme_shares = {offer, deal, receive};
+const struct scheme pl_scheme_shares = {offer, deal, receive, NULL};
 
 /* ---- An imported key ------------------------------------------------------------------------ */
 
@@ -183,4 +183,4 @@ static pl_err receive_imported(struct received *out, struct pl_turn *t, const st
     return PL_OK;
 }
 
-const struct scheme pl_scheme_imported = {pl_channel_offer, NULL, receive_imported};
+const struct scheme pl_scheme_imported = {pl_channel_offer, NULL, receive_imported, NULL};

@@ -7,13 +7,6 @@
 
 #include <string.h>
 
-static void expand(uint8_t out[static PL_SUBKEY_BYTES], const uint8_t *seed)
-{
-    const struct pl_span parts[] = {PL_LIT("pleiad subkey seed 1"),
-                                    pl_span(seed, SUBKEY_SEED_BYTES)};
-    pl_edwards_hash(out, parts, 2);
-}
-
 static bool holds(const struct pl_subkey_layout *layout, unsigned member, unsigned subkey)
 {
     return layout->holders[subkey] & pl_member(member);
@@ -30,21 +23,9 @@ pl_err pl_subkeys_load(struct pl_subkeys *out, const struct pl_subkey_layout *la
             continue;
         const struct pl_span seed = pl_rd_bytes(&seeds, SUBKEY_SEED_BYTES);
         PL_REQUIRE(!seeds.bad, THRESHOLD_SHARE);
-        expand(out->subkey[i], seed.p);
+        pl_subkey_expand(out->subkey[i], seed.p);
     }
     return PL_OK;
-}
-
-static pl_err hash_seed(uint8_t out[static PL_SHA256_BYTES], const struct pl_env *env,
-                        const uint8_t *seed)
-{
-    const size_t mark = pl_arena_mark(env->secrets);
-    uint8_t *subkey = pl_arena_take(env->secrets, PL_SUBKEY_BYTES);
-    PL_REQUIRE(subkey, NO_MEMORY);
-    expand(subkey, seed);
-    const pl_err e = pl_subkey_hash(env->crypto, out, subkey);
-    pl_arena_release(env->secrets, mark);
-    return e;
 }
 
 /* ---- Who sends what ------------------------------------------------------------------------- */
@@ -132,7 +113,7 @@ static pl_err deal(struct pl_wr *out, const struct pl_turn *t, const struct pl_e
     PL_TRY(own_seeds(&seeds, each, &x, t, env));
     for (size_t i = 0, held = 0; x.generates && i < x.layout.count; i++) {
         if (x.sender[i] == self) {
-            PL_TRY(hash_seed(hash, env, seeds + held * SUBKEY_SEED_BYTES));
+            PL_TRY(pl_subkey_seed_hash(env->crypto, hash, seeds + held * SUBKEY_SEED_BYTES));
             pl_wr_bytes(out, PL_ARR(hash));
         }
         held += holds(&x.layout, self, (unsigned)i);
@@ -179,12 +160,19 @@ static pl_err take_version(struct received *out, struct inbox *box, const struct
             continue;
         struct pl_rd *from = &box->seeds[x->sender[i] - 1];
         const struct pl_span seed = pl_rd_bytes(from, SUBKEY_SEED_BYTES);
-        PL_TRY(from->bad ? PL_OK : hash_seed(hash, env, seed.p));
+        PL_TRY(from->bad ? PL_OK : pl_subkey_seed_hash(env->crypto, hash, seed.p));
         if (from->bad || memcmp(hash, hashes + (size_t)i * sizeof(hash), sizeof(hash)) != 0)
             return pl_ceremony_blame(t, c->terms.dealer_at[x->sender[i] - 1], PL_FAIL(DKG_SHARE));
         pl_wr_bytes(&out->secrets, seed);
     }
     return PL_OK;
+}
+
+/* They end an epoch's public bytes. */
+static const uint8_t *hashes_of(const struct pl_membership *m, uint32_t epoch)
+{
+    const struct pl_span pub = pl_membership_version(m, epoch).pub;
+    return pub.p + pub.n - (size_t)pl_subkey_count(m->k, m->n) * PL_SHA256_BYTES;
 }
 
 static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_env *env)
@@ -201,7 +189,7 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
             PL_TRY(
                 pl_ceremony_blame(t, c->terms.dealer_at[i - 1], open_dealing(&box, &x, t, env, i)));
     for (uint32_t number = 1; !x.generates && number <= x.versions; number++)
-        PL_TRY(take_version(out, &box, &x, t, env, pl_membership_version(&c->old, number).pub.p));
+        PL_TRY(take_version(out, &box, &x, t, env, hashes_of(&c->old, number)));
     if (!x.generates)
         return PL_OK;
     pl_wr_be64(&out->body, (uint64_t)c->terms.m.date);
@@ -209,4 +197,4 @@ static pl_err receive(struct received *out, struct pl_turn *t, const struct pl_e
     return take_version(out, &box, &x, t, env, (const uint8_t *)box.hash);
 }
 
-const struct scheme pl_scheme_subkeys = {pl_channel_offer, deal, receive};
+const struct scheme pl_scheme_subkeys = {pl_channel_offer, deal, receive, NULL};

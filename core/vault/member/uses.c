@@ -31,6 +31,19 @@ static pl_err prepare_round(struct use_state *s, const struct pl_turn *t, const 
     return pl_random_public(round->random, sizeof(round->random), env, 2 * i + 1);
 }
 
+/* The request chose its kind before the key was known. A signature costs a member of an RSA key one
+ * full exponentiation for each of its parts, so a batch would hold up a worker. */
+static pl_err check_kind(const struct pl_turn *t)
+{
+    const bool asks_powers = t->use.kind == &pl_use_sign_parts;
+    if (!pl_type_is_rsa(t->record->birth.type))
+        return asks_powers ? PL_FAIL(JSON_MISSING) : PL_OK;
+    PL_REQUIRE(t->call.op == PL_OP_SIGN, KEY_THRESHOLD);
+    PL_REQUIRE(asks_powers, USE_MEMBER);
+    PL_REQUIRE(t->use.items == 1, BATCH_SLOW);
+    return PL_OK;
+}
+
 pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
 {
     struct use_member_state *m = (void *)pl_arena_take(env->secrets, sizeof(*m));
@@ -40,6 +53,7 @@ pl_err pl_prepare_threshold_uses(struct pl_turn *t, const struct pl_env *env)
     PL_REQUIRE(m->member.number, NOT_A_MEMBER);
     if (t->call.op == PL_OP_VERIFY)
         return PL_OK;
+    PL_TRY(check_kind(t));
     PL_REQUIRE(!m->member.retired, RESHARE_UNFINISHED);
     if (m->member.of.encrypts)
         return pl_subkey_layout(&m->layout, m->member.of.k, m->member.of.n);
@@ -141,6 +155,42 @@ const struct use_kind pl_use_sign_share = {
     .check = check_sign,
     .version = agreed_version,
     .run = sign,
+};
+
+/* ---- sign with RSA -------------------------------------------------------------------------- */
+
+static pl_err check_sign_parts(const struct pl_api_use *item)
+{
+    PL_TRY(check_sign(item));
+    return pl_use_sign.check(item);
+}
+
+static pl_err sign_parts(struct use_run *u, const struct pl_api_use *item, struct pl_api_used *out)
+{
+    const struct pl_type_row *row = u->key->row;
+    const struct pl_sign_input in = {.data = item->has_digest ? item->digest : item->data,
+                                     .is_digest = item->has_digest,
+                                     .scheme = pl_use_scheme(item)};
+    uint8_t encoded[PL_RSA_BYTES_MAX];
+    uint8_t *p = pl_use_output(u, &out->data, u->held.n / SUBKEY_SEED_BYTES * row->signature_n);
+    PL_REQUIRE(p, NO_MEMORY);
+    struct pl_wr w = pl_wr_fixed(p, out->data.n);
+    PL_TRY(pl_rsa_encode_input(u->env->crypto, encoded, row, &in, item->operation));
+    out->has_data = out->has_member = out->has_sharing = true;
+    out->member = u->turn->use.member->member.number;
+    out->sharing = pl_span_sub(u->pub, 0, pl_rsa_sharing_bytes(row));
+    mark_counted(out, u);
+    return pl_rsa_powers(u->env->crypto, &w, pl_span_sub(u->pub, 0, row->signature_n), encoded,
+                         u->held);
+}
+
+const struct use_kind pl_use_sign_parts = {
+    .takes = USE_AGREED_VERSION | USE_DATA | USE_DIGEST | USE_OPERATION | USE_SCHEME | USE_VERSION,
+    .needs = USE_OPERATION,
+    .logs_input = true,
+    .check = check_sign_parts,
+    .version = agreed_version,
+    .run = sign_parts,
 };
 
 /* ---- agree ---------------------------------------------------------------------------------- */

@@ -25,8 +25,8 @@ static pl_err make_key(struct pl_key_material *out, struct pl_turn *t, const str
     return PL_OK;
 }
 
-static pl_err generate(struct pl_key_material *out, struct pl_turn *t, const struct pl_env *env,
-                       enum pl_key_type type)
+pl_err pl_generate_material(struct pl_key_material *out, struct pl_turn *t,
+                            const struct pl_env *env, enum pl_key_type type)
 {
     uint8_t *entropy = pl_arena_take(env->secrets, PL_KEY_ENTROPY_BYTES);
     PL_REQUIRE(entropy, NO_MEMORY);
@@ -112,7 +112,7 @@ static pl_err from_material(struct pl_turn *t, const struct pl_env *env,
     struct spent source;
     PL_REQUIRE(key, NO_MEMORY);
     PL_TRY(m->has_import ? pl_import_open(key, &source, t, env, m)
-                         : generate(key, t, env, b->type));
+                         : pl_generate_material(key, t, env, b->type));
     if (m->has_import)
         PL_TRY(pl_spend_source(t, &source));
     b->typed.origin = m->has_import ? PL_API_ORIGIN_IMPORTED : PL_API_ORIGIN_GENERATED;
@@ -201,7 +201,8 @@ static pl_err add_version(struct pl_turn *t, const struct pl_env *env)
     t->change.use.version = b->typed.versions + 1;
     if (b->typed.replicated)
         PL_TRY(set_seed(t));
-    PL_TRY(b->typed.replicated ? generate_shared(key, t, env) : generate(key, t, env, b->type));
+    PL_TRY(b->typed.replicated ? generate_shared(key, t, env)
+                               : pl_generate_material(key, t, env, b->type));
     struct key_version v = new_version(env, t->change.use.version, pl_span(key->pub, key->pub_n));
     v.seed = t->seed;
     PL_TRY(pl_seal_version(t, env, &v, pl_span(key->secret, key->secret_n)));

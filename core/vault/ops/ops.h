@@ -175,6 +175,9 @@ PL_CHECKED pl_err pl_import_open(struct pl_key_material *out, struct spent *out_
 
 /* ---- create.c: new keys and new versions ---------------------------------------------------- */
 
+/* While a turn is prepared. A slow type may leave *out empty: see struct pl_generation. */
+PL_CHECKED pl_err pl_generate_material(struct pl_key_material *out, struct pl_turn *t,
+                                       const struct pl_env *env, enum pl_key_type type);
 /* Generates, imports or redeems the first version, and seals it into t->sealed. */
 PL_CHECKED pl_err pl_prepare_typed_key(struct pl_turn *t, const struct pl_env *env,
                                        const struct pl_api_create *m);

@@ -86,6 +86,8 @@ pl_err pl_read_uses(struct pl_turn *t, struct pl_spans *out_statements, struct p
     PL_TRY(read_items(t, out_statements, in));
     const bool joint = t->use.item->has_operation && threshold_kinds[t->call.op];
     t->use.kind = (joint ? threshold_kinds : kinds)[t->call.op];
+    if (t->use.kind == &pl_use_sign_share && !t->use.item->has_round)
+        t->use.kind = &pl_use_sign_parts;
     for (size_t i = 0; i < t->use.items; i++) {
         PL_TRY(check_item(t, i, in->pointer));
         PL_REQUIRE(t->use.item[i].round == t->use.item->round, JSON_VALUE);

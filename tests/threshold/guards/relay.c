@@ -4,6 +4,7 @@
 #include "policy/transfer.h"
 #include "threshold/dealing.h"
 #include "threshold/internal.h"
+#include "threshold/rsa_key.h"
 #include "vault/member/ceremony.h"
 
 #include <string.h>
@@ -87,7 +88,7 @@ void plan_reshare(struct relay *r, unsigned k, const char *dealers, const char *
     r->m.kind = PL_API_CEREMONY_RESHARE;
     r->m.has_handle = r->m.has_previous = true;
     r->m.votes = pl_reshare_quorum(&(struct pl_threshold_key){.k = old.k, .n = old.n});
-    r->m.has_latest = old.type == PL_KEY_X25519; /* which never derives a version */
+    r->m.has_latest = !pl_type_derives(old.type);
     r->m.latest = old.epochs;
     r->membership = membership;
     memcpy(r->m.handle, handle, sizeof(handle));
@@ -327,7 +328,7 @@ void forge_dealing(struct relay *r, unsigned k, uint8_t seed, uint8_t offset)
     forge(r, DEAL, BROKEN, pl_wr_span(&dealing));
 }
 
-void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share *share)
+static void deal_secret(struct relay *r, unsigned v, struct pl_span prefix, struct pl_span secret)
 {
     struct pl_wr out PL_CLEANUP(pl_wr_free) = pl_wr_heap(PL_LIMIT_BODY_BYTES);
     uint8_t info[PL_DEALING_INFO_BYTES], entropy[PL_HPKE_ENTROPY_BYTES];
@@ -338,8 +339,28 @@ void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share 
     struct pl_hpke_public to;
     test_fill(entropy, sizeof(entropy), v);
     pl_hpke_choose(vault->c, &to, offered_key(r, v).p, PL_LIT(""));
+    pl_wr_bytes(&out, prefix);
     pl_wr_u8(&out, (uint8_t)to.kem);
-    CHECK_OK(pl_hpke_seal(vault->c, pl_wr_take(&out, PL_SCALAR_BYTES + pl_hpke_overhead(to.kem)),
-                          &to, entropy, &binding, PL_ARR(share->secret.bytes)));
+    CHECK_OK(pl_hpke_seal(vault->c, pl_wr_take(&out, secret.n + pl_hpke_overhead(to.kem)), &to,
+                          entropy, &binding, secret));
     r->data[DEAL][v] = kept(pl_wr_span(&out));
+}
+
+void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share *share)
+{
+    deal_secret(r, v, PL_LIT(""), PL_ARR(share->secret.bytes));
+}
+
+void deal_imported_rsa(struct relay *r, const struct rsa_key *key, const char *members)
+{
+    uint8_t commitment[PL_RSA_COMMITMENT_BYTES];
+    const struct pl_span announcement = pl_wr_span(&key->announcement);
+    CHECK_OK(pl_rsa_commit(key->c, commitment, &key->shape, announcement));
+    plan(r, key->shape.row->word, key->shape.k, "", members);
+    r->m.kind = PL_API_CEREMONY_IMPORT;
+    r->m.has_sharing = true;
+    r->m.sharing = kept(PL_ARR(commitment));
+    CHECK_OK(run(r, OPEN, OPEN));
+    for (size_t i = 0; members[i]; i++)
+        deal_secret(r, r->vault[i], announcement, pl_wr_span(&key->held[i]));
 }

@@ -96,6 +96,9 @@ struct pl_wr unsigned_copy(const struct relay *r, enum pl_api_step which);
 void forge_dealing(struct relay *r, unsigned k, uint8_t seed, uint8_t offset);
 /* Deals the share of an imported key to vault v. */
 void deal_imported(struct relay *r, unsigned v, const struct pl_threshold_share *share);
+/* Plans and opens the import of this key, and deals it to all members. */
+struct rsa_key;
+void deal_imported_rsa(struct relay *r, const struct rsa_key *key, const char *members);
 
 #define OPEN    PL_API_STEP_OPEN
 #define DEAL    PL_API_STEP_DEAL
