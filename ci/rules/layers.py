@@ -80,7 +80,7 @@ PUBLIC_TOO = {'core/attest/nitro/nitro.h', 'core/attest/path.h', 'core/attest/ru
               'core/policy/backup.h', 'core/vault/auditable.h', 'core/vault/backup.h',
               'integrations/locksmith/custodian.h',
               'core/policy/denial.h', 'core/policy/extraction.h', 'core/policy/rights.h', 'core/policy/roster.h', 'core/vault/register.h', 'core/vault/team.h',
-              'core/policy/annex.h', 'core/policy/generation.h', 'core/vault/generation.h', 'core/vault/lines.h',
+              'core/policy/annex.h', 'core/policy/generation.h', 'core/vault/generation.h', 'core/vault/guarded.h', 'core/vault/lines.h',
               'core/vault/collateral.h', 'core/vault/confirm.h', 'core/vault/holdings.h', 'core/vault/survivor.h', 'core/vault/version_limits.h',
               'core/policy/change.h', 'core/policy/config.h', 'core/policy/staged.h', 'core/policy/jwt.h', 'core/policy/statement.h', 'core/policy/webauthn.h', 'core/vault/cosign.h', 'core/vault/wait.h',
               'core/crypto/hpke.h', 'core/crypto/lattice.h', 'core/crypto/rsa.h', 'core/crypto/secp256k1.h', 'core/crypto/signer.h', 'core/key/type.h', 'core/key/op.def', 'core/key/type.def', 'core/policy/params.h', 'core/policy/transfer.h',

@@ -48,7 +48,7 @@ static struct votes *votes_new(const struct pl_register *reg)
 
 static bool is_majority(const struct pl_register *reg, uint64_t vaults)
 {
-    return 2 * (size_t)__builtin_popcountll(vaults) > reg->n;
+    return pl_is_majority(vaults, reg->n);
 }
 
 /* ---- Answers --------------------------------------------------------------------------------- */
@@ -127,33 +127,40 @@ pl_err pl_register_few(const struct pl_register *reg, const pl_err error[static 
 }
 
 /* A refusal explains more than a vault that does not answer. */
-static pl_err too_few(const struct votes *v, const struct pl_register *reg, const char *needed)
+static pl_err too_few(const struct pl_register *reg, const pl_err error[static PL_VAULTS_MAX],
+                      uint64_t answered, const char *needed)
 {
     char count[PL_DETAIL_SIZE];
     for (size_t i = 0; i < reg->n; i++) {
-        const enum pl_class c = pl_err_class(v->error[i]);
+        const enum pl_class c = pl_err_class(error[i]);
         char id[9];
         pl_hex(id, pl_span(reg->vault_id[i], 4));
-        if (v->altered >> i & 1)
+        if (pl_err_code(error[i]) == PL_E_RECORD_ALTERED)
             return pl_hsm_explain(PL_FAIL(RECORD_ALTERED), "vault %s", id);
-        if (pl_err_code(v->error[i]) == PL_E_DENIED && !reg->by.member)
-            return pl_hsm_explain(v->error[i], "this key is not a member of the team; ask an "
-                                               "administrator to run `pleiad team add`");
-        if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(v->error[i]) == PL_E_RECORD_ROSTER)
-            return pl_hsm_explain(v->error[i], "vault %s", id);
+        if (pl_err_code(error[i]) == PL_E_DENIED && !reg->by.member)
+            return pl_hsm_explain(error[i], "this key is not a member of the team; ask an "
+                                            "administrator to run `pleiad team add`");
+        if (c == PL_C_DENIED || c == PL_C_LIMIT || pl_err_code(error[i]) == PL_E_RECORD_ROSTER)
+            return pl_hsm_explain(error[i], "vault %s", id);
     }
     snprintf(count, sizeof(count), "%d of %zu answer, and it needs %s",
-             __builtin_popcountll(v->answered), reg->n, needed);
-    return pl_register_few(reg, v->error, count);
+             __builtin_popcountll(answered), reg->n, needed);
+    return pl_register_few(reg, error, count);
+}
+
+pl_err pl_register_no_majority(const struct pl_register *reg,
+                               const pl_err error[static PL_VAULTS_MAX], uint64_t answered)
+{
+    return too_few(reg, error, answered,
+                   is_majority(reg, answered)
+                       ? "most of the vaults from before the last change, until `pleiad repair "
+                         "--all` has filled the new ones"
+                       : "a majority");
 }
 
 static pl_err no_majority(const struct votes *v, const struct pl_register *reg)
 {
-    return too_few(v, reg,
-                   is_majority(reg, v->answered)
-                       ? "most of the vaults from before the last change, until `pleiad repair "
-                         "--all` has filled the new ones"
-                       : "a majority");
+    return pl_register_no_majority(reg, v->error, v->answered);
 }
 
 /* ---- The newest value ------------------------------------------------------------------------ */
@@ -196,6 +203,8 @@ static uint64_t choose(struct pl_cell *cell, struct votes *v, const struct pl_re
     for (; holders && is_usurped(v, reg, holders); holders = highest(v, reg, among)) {
         among &= ~holders;
         v->altered |= holders;
+        for (size_t i = 0; i < reg->n; i++)
+            v->error[i] = holders >> i & 1 ? PL_FAIL(RECORD_ALTERED) : v->error[i];
     }
     pl_value_free(&cell->value);
     cell->value.removed = true;
@@ -223,7 +232,7 @@ pl_err pl_register_read(const struct pl_register *reg, struct pl_cell *cell)
         return PL_OK;
     /* The refused value may be the only one. */
     if (!any || (cell->altered && cell->value.removed && !cell->newest))
-        return too_few(v, reg, "one");
+        return too_few(reg, v->error, v->answered, "one");
     return PL_OK;
 }
 
@@ -235,8 +244,8 @@ static int ascending(const void *a, const void *b)
            (*(const uint64_t *)a < *(const uint64_t *)b);
 }
 
-static uint64_t next_round(const struct pl_register *reg, const struct pl_cell *cell,
-                           unsigned attempt)
+uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_cell *cell,
+                                unsigned attempt)
 {
     uint64_t promised[PL_VAULTS_MAX], round = PL_ROUND_FIRST - 1;
     const size_t outbid = reg->n / 2 + 1 + (attempt > FAIR_ATTEMPTS ? attempt - FAIR_ATTEMPTS : 0);
@@ -252,7 +261,7 @@ static pl_err prepare(struct pl_wr *out_sets, const struct pl_register *reg, str
                       unsigned attempt)
 {
     struct votes *v PL_CLEANUP(votes_free) = votes_new(reg);
-    const uint64_t round = next_round(reg, cell, attempt);
+    const uint64_t round = pl_register_next_round(reg, cell, attempt);
     PL_REQUIRE(v, NO_MEMORY);
     PL_REQUIRE(round <= (reg->by.admin ? UINT32_MAX : PL_ROUND_CREATOR), RECORD_DENIED);
     PL_TRY(ask(v, reg, cell, round));

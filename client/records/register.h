@@ -13,21 +13,10 @@
 #define PL_CLIENT_RECORDS_REGISTER_H
 
 #include "client/base/steps.h"
-#include "client/hsm/hsm.h"
+#include "client/hsm/quorum.h"
 #include "vault/register.h"
 
-enum { PL_VALUE_ID = 16, PL_HOLD_FOREVER = 0x7fffffff };
-
-/* Work for the caller's thread while a round's requests are under way. It may contact vaults. */
-struct pl_meanwhile {
-    void (*run)(void *arg); /* NULL: there is none */
-    void *arg;
-};
-
-/* Whether a round needs the answers that are still missing. */
-enum pl_patience { PL_WAIT_FULLY = 0, PL_WAIT_BRIEFLY, PL_WAIT_NO_LONGER };
-
-enum { PL_ROUND_HINTS = 1 << 14, PL_POLICY_NAME_SIZE = 32 };
+enum { PL_VALUE_ID = 16, PL_HOLD_FOREVER = 0x7fffffff, PL_ROUND_HINTS = 1 << 14 };
 
 /* One request to each of some vaults. Bit i selects vault i of the register. */
 struct pl_asked {
@@ -39,6 +28,7 @@ struct pl_asked {
      * delivered, but their answers stay NULL. May be NULL, and `meanwhile` is then ignored. */
     enum pl_patience (*heard)(struct pl_asked *x, size_t vault);
     struct pl_meanwhile meanwhile;
+    bool skips_down; /* with `heard`: a vault that is known to be down fails at once */
 };
 void pl_asked_free(struct pl_asked *x);
 
@@ -69,9 +59,10 @@ struct pl_register {
     unsigned deadline_ms;
 };
 
-struct pl_ballot {
-    uint64_t serial, round;
-};
+static inline struct pl_voters pl_register_voters(const struct pl_register *reg)
+{
+    return (struct pl_voters){reg->n, reg->vault_id};
+}
 
 struct pl_value {
     uint8_t id[PL_VALUE_ID]; /* names one write; zeros for the mark */
@@ -144,6 +135,14 @@ PL_CHECKED pl_err pl_register_swap(const struct pl_register *reg, struct pl_cell
 PL_CHECKED pl_err pl_register_few(const struct pl_register *reg,
                                   const pl_err error[static PL_VAULTS_MAX], const char *count);
 
+/* Why the vaults that have answered are too few for a write. */
+PL_CHECKED pl_err pl_register_no_majority(const struct pl_register *reg,
+                                          const pl_err error[static PL_VAULTS_MAX],
+                                          uint64_t answered);
+/* The round that outbids the promises that the cell has seen. */
+uint64_t pl_register_next_round(const struct pl_register *reg, const struct pl_cell *cell,
+                                unsigned attempt);
+
 /* ---- register_list.c ------------------------------------------------------------------------- */
 
 /* What the listed vaults have under one name. */
@@ -157,7 +156,7 @@ struct pl_listed {
     uint64_t promised;      /* the highest round */
     uint64_t pinned;        /* the vaults that have a pin */
     uint64_t to_pin;        /* those that should have one; only in a fenced listing */
-    uint8_t descriptor[32]; /* the SHA-256 of the files that pins protect, if it can have any */
+    uint8_t descriptor[32]; /* the SHA-256 of the files that pins protect, or of a guarded body */
     bool restoring;         /* it cannot be pinned yet; see transit.h */
     bool doubted;           /* a pin is not of its vault's value */
 };
@@ -252,7 +251,7 @@ PL_CHECKED pl_err pl_inherited_write(const struct pl_register *reg,
                                      const struct pl_listed *listed);
 /* For pl_register_fill(): writes those for which the vaults have nothing newer, and counts them. */
 PL_CHECKED pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg,
-                                      const struct pl_listing *l);
+                                      const struct pl_listing *l, const struct pl_listing *guarded);
 
 /* ---- register_net.c -------------------------------------------------------------------------- */
 
@@ -269,9 +268,6 @@ void pl_register_close(struct pl_register *reg);
 
 /* ---- register_value.c: for the files above --------------------------------------------------- */
 
-enum { PL_SETS_BYTES = 8 * (1 + 16 * PL_VAULTS_MAX) };
-
-int pl_ballot_compare(struct pl_ballot a, struct pl_ballot b);
 /* The address of a name at a vault; the empty name has that of the mark. */
 PL_CHECKED pl_err pl_register_address(uint8_t out[static 32], const struct pl_register *reg,
                                       size_t vault, const char *name);
@@ -295,10 +291,6 @@ PL_CHECKED pl_err pl_value_open(struct pl_value *out, const struct pl_register *
 /* Parses a vault's answer, or returns its error. Free *memory in any case. */
 PL_CHECKED pl_err pl_page_read(struct pl_api_record_page *out, struct pl_parsed *memory,
                                const struct pl_hsm_result *answer);
-struct pl_record_set {
-    unsigned size;
-    uint64_t vaults; /* those that are still in the roster */
-};
 /* Takes the next of a value's sets. */
 struct pl_record_set pl_sets_next(const struct pl_register *reg, struct pl_rd *sets);
 /* Whether these vaults are a majority of each set. */

@@ -117,11 +117,14 @@ pl_err pl_inherited_write(const struct pl_register *reg, const struct pl_inherit
     return pl_register_swap(reg, &cell, &value);
 }
 
-pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const struct pl_listing *l)
+pl_err pl_register_inherit(size_t *out_n, const struct pl_register *reg, const struct pl_listing *l,
+                           const struct pl_listing *guarded)
 {
     for (size_t at = 0; at < l->inheritances;) {
         const struct pl_inherited *record = pl_inherited_next(l, &at);
         const struct pl_listed *listed = pl_listing_find(l, record->name);
+        if (pl_listing_find(guarded, record->name)) /* converted since the backup */
+            continue;
         if (listed ? !record->admin || pl_ballot_compare(listed->ballot, record->ballot) >= 0
                    : record->removed)
             continue;

@@ -1,6 +1,7 @@
 /* All of a team's records: listing them, filling new vaults, and dropping removed ones. */
 #include "client/hsm/round.h"
 #include "client/records/bundle.h"
+#include "client/records/guarded_internal.h"
 #include "client/records/pins.h"
 #include "client/vault_list/team.h"
 #include "policy/backup.h"
@@ -10,9 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A drop raises the promise of every unused name. One with a higher round would let its writer use
- * up those rounds, so it waits for the next roster. */
-enum { DROPPED_ROUND_MAX = 1 << 24, PAGES_MAX = 8192 };
+enum { PAGES_MAX = 8192 };
 
 static int by_name(const void *a, const void *b) { return strcmp(a, b); }
 
@@ -133,7 +132,7 @@ static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_regi
                                   const struct pl_value *v, int order)
 {
     uint8_t digest[sizeof(listed->descriptor)];
-    if (!pl_pins_apply(reg, v->name))
+    if (*v->policy || !pl_pins_apply(reg, v->name))
         return PL_OK;
     const struct pl_span files[] = {pl_payload_file(v->payload, PL_STORE_KEY), PL_LIT("\0"),
                                     pl_payload_file(v->payload, PL_STORE_TRANSIT)};
@@ -143,19 +142,14 @@ static pl_err compare_descriptors(struct pl_listed *listed, const struct pl_regi
     return PL_OK;
 }
 
-static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, size_t vault,
-                        const struct pl_api_record_slot *slot)
+/* Takes one vault's value, which is in the cell. */
+static pl_err take_value(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         struct pl_cell *cell, uint64_t promised)
 {
-    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
-    const struct pl_value *v = &cell.value;
+    const struct pl_value *v = &cell->value;
     struct pl_listed *listed;
-    const pl_err e = pl_value_open(&cell.value, reg, vault, slot);
-    PL_TRY(take_pin(l, reg, vault, slot, e == PL_OK ? v : NULL));
-    if (pl_err_code(e) == PL_E_RECORD_ALTERED || (e == PL_OK && !*v->name))
-        return take_unreadable(l, reg, vault, slot);
-    PL_TRY(e);
     PL_TRY(find_or_add(&listed, l, v->name));
-    listed->promised = slot->promised > listed->promised ? slot->promised : listed->promised;
+    listed->promised = promised > listed->promised ? promised : listed->promised;
     const int order = pl_ballot_compare(v->ballot, listed->ballot);
     if (order < 0)
         return PL_OK;
@@ -164,16 +158,51 @@ static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, siz
     listed->removed = v->removed;
     listed->joint = !pl_sets_are_current(reg, v->sets);
     memcpy(listed->id, v->id, sizeof(listed->id));
-    memcpy(cell.name, v->name, sizeof(cell.name));
-    cell.newest = cell.committed = pl_sets_covered(reg, v->sets, listed->holders);
-    cell.pins.too_few =
+    memcpy(cell->name, v->name, sizeof(cell->name));
+    cell->newest = cell->committed = pl_sets_covered(reg, v->sets, listed->holders);
+    cell->pins.too_few =
         pl_pins_apply(reg, v->name) && 2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n;
     PL_TRY(compare_descriptors(listed, reg, v, order));
     if (order > 0)
         take_newer(l, listed, reg, v);
     if (l->agreed && listed->holders == l->vaults && !listed->doubted)
-        l->agreed(l->arg, &cell);
+        l->agreed(l->arg, cell);
     return PL_OK;
+}
+
+/* A value with a wrong MAC, or of another policy, is left to a read, which can judge it. */
+static pl_err take_guarded(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                           const struct pl_api_record_slot *slot)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    struct pl_listed *listed;
+    struct pl_vote vote;
+    bool authentic;
+    const pl_err e = pl_guarded_open(&cell.value, &vote, &authentic, reg, slot);
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED)
+        return add_stray(l, vault, slot);
+    PL_TRY(e);
+    PL_TRY(find_or_add(&listed, l, cell.value.name));
+    listed->doubted |=
+        !authentic || (*listed->policy && strcmp(listed->policy, cell.value.policy) != 0);
+    if (pl_ballot_compare(vote.ballot, listed->ballot) > 0) {
+        memcpy(listed->policy, cell.value.policy, sizeof(listed->policy));
+        memcpy(listed->descriptor, vote.digest, sizeof(vote.digest));
+    }
+    return take_value(l, reg, vault, &cell, slot->promised);
+}
+
+static pl_err take_slot(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                        const struct pl_api_record_slot *slot)
+{
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {0};
+    const struct pl_value *v = &cell.value;
+    const pl_err e = pl_value_open(&cell.value, reg, vault, slot);
+    PL_TRY(take_pin(l, reg, vault, slot, e == PL_OK ? v : NULL));
+    if (pl_err_code(e) == PL_E_RECORD_ALTERED || (e == PL_OK && !*v->name))
+        return take_unreadable(l, reg, vault, slot);
+    PL_TRY(e);
+    return take_value(l, reg, vault, &cell, slot->promised);
 }
 
 static pl_err take_mark(struct pl_listing *l, const struct pl_register *reg, size_t vault,
@@ -210,7 +239,7 @@ static pl_err take_page(bool *out_more, struct pl_listing *l, const struct pl_re
     }
     PL_TRY(m.mark.n ? take_mark(l, reg, vault, m.mark.v) : PL_OK);
     for (size_t i = 0; i < m.slots.n; i++)
-        PL_TRY(take_slot(l, reg, vault, &m.slots.v[i]));
+        PL_TRY((l->guarded ? take_guarded : take_slot)(l, reg, vault, &m.slots.v[i]));
     *out_more = m.more;
     if (!m.pending || m.more) /* what may still be undone is listed again */
         *cursor = m.next;
@@ -229,6 +258,21 @@ static void lose(struct pl_listing *l, const struct pl_register *reg, size_t vau
     snprintf(l->detail, sizeof(l->detail), "vault %s", id);
 }
 
+/* Released vaults refuse the member `guarded`, so a plain listing sends it only to those that ask
+ * for it. Returns whether to ask the vault again. */
+static bool take_refusal(struct pl_listing *l, const struct pl_register *reg, size_t vault,
+                         pl_err e)
+{
+    const uint64_t bit = UINT64_C(1) << vault;
+    if (pl_err_code(e) == PL_E_RECORD_GUARDED && !(l->guarding & bit)) {
+        l->guarding |= bit;
+        return true;
+    }
+    if (!l->guarded || pl_err_code(e) != PL_E_JSON_UNKNOWN)
+        lose(l, reg, vault, e);
+    return false;
+}
+
 /* Takes a page from each of *open, and leaves those that have more. */
 static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct pl_listing *l)
 {
@@ -238,6 +282,8 @@ static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct p
     memcpy(m.roster, reg->by.roster, sizeof(m.roster));
     for (size_t i = 0; i < reg->n; i++) {
         m.from = l->cursor[i];
+        m.has_guarded = l->guarded || (l->guarding >> i & 1);
+        m.guarded = l->guarded;
         x.body[i] = pl_wr_heap(PL_LIMIT_BODY_BYTES);
         PL_TRY(pl_api_write_record_request(&x.body[i], &m));
     }
@@ -245,11 +291,12 @@ static pl_err list_pages(uint64_t *open, const struct pl_register *reg, struct p
     *open = 0;
     for (size_t i = 0; i < reg->n; i++)
         if (x.answer[i] && x.answer[i]->error != PL_OK)
-            lose(l, reg, i, x.answer[i]->error);
+            *open |= (uint64_t)take_refusal(l, reg, i, x.answer[i]->error) << i;
     for (size_t i = 0; i < reg->n; i++) {
         bool more = false;
-        const pl_err e =
-            (x.vaults & l->vaults) >> i & 1 ? take_page(&more, l, reg, i, x.answer[i]) : PL_OK;
+        const pl_err e = x.answer[i] && x.answer[i]->error == PL_OK
+                             ? take_page(&more, l, reg, i, x.answer[i])
+                             : PL_OK;
         if (e != PL_OK)
             lose(l, reg, i, e);
         *open |= (uint64_t)more << i;
@@ -288,7 +335,7 @@ pl_err pl_register_list(const struct pl_register *reg, struct pl_listing *l)
 
 struct fill {
     const struct pl_register *reg;
-    const struct pl_listing *l;
+    const struct pl_listing *l, *guarded;
     struct pl_filled *out;
     uint64_t complete; /* the vaults that have every record */
     bool garbage;      /* something can be dropped */
@@ -300,6 +347,9 @@ struct fill {
 
 static bool is_spread(const struct fill *f, const struct pl_listed *listed)
 {
+    const struct pl_listed *converted = pl_listing_find(f->guarded, listed->name);
+    if (converted && *converted->policy)
+        return true;
     /* Without holders it has only a pin, from which it is written again afterwards. */
     return !listed->holders || (!listed->joint && (listed->holders & f->l->vaults) == f->l->vaults);
 }
@@ -307,7 +357,7 @@ static bool is_spread(const struct fill *f, const struct pl_listed *listed)
 static bool is_garbage(const struct fill *f, const struct pl_listed *listed)
 {
     return listed->removed && !listed->pinned && !listed->doubted && !listed->joint &&
-           listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= DROPPED_ROUND_MAX;
+           listed->holders == pl_first_vaults(f->reg->n) && listed->promised <= PL_ROUND_DROPPED;
 }
 
 static pl_err spread(struct fill *f, const struct pl_listed *listed)
@@ -429,7 +479,7 @@ static pl_err drop_stray(struct fill *f, const struct pl_stray *s)
     struct pl_asked x PL_CLEANUP(pl_asked_free) = {0};
     if (s->altered && is_replaced(f, s))
         return PL_OK;
-    if (s->promised > DROPPED_ROUND_MAX ||
+    if (s->promised > PL_ROUND_DROPPED ||
         (s->altered && (!f->reg->accept_loss || f->reg->keeps_unreadable))) {
         f->out->unreadable += s->altered;
         return PL_OK;
@@ -456,7 +506,27 @@ static pl_err check_founding(const struct pl_register *reg, const struct pl_list
     if (!all)
         return pl_hsm_explain(PL_FAIL(RECORD_UNFILLED), "%s%s", l->detail,
                               l->failure ? " is unavailable" : "");
-    PL_REQUIRE(founding != PL_FOUND_NEVER && !l->names, RECORD_LOST);
+    PL_REQUIRE(founding != PL_FOUND_NEVER && !l->names && !l->guarding, RECORD_LOST);
+    return PL_OK;
+}
+
+/* Copies the records of both kinds, and computes the sets of the next mark. A guarded record that
+ * fails does not hold up the plain ones. */
+static pl_err spread_both(struct pl_wr *out_sets, struct fill *f, struct pl_listing *guarded)
+{
+    const struct pl_register *reg = f->reg;
+    const pl_err e = f->l->guarding ? pl_guarded_spread(f->out, &f->complete, reg, guarded) : PL_OK;
+    if (e != PL_OK) {
+        f->first.error = e;
+        snprintf(f->first.detail, sizeof(f->first.detail), "%s", pl_hsm_detail());
+    }
+    PL_TRY(spread_all(f));
+    PL_TRY(pl_sets_join(out_sets, reg, f->l->mark.sets, f->l->vaults));
+    if (!pl_sets_covered(reg, pl_wr_span(out_sets), f->l->vaults))
+        return listing_failure(f->l, reg);
+    if (f->l->guarding &&
+        !pl_sets_covered(reg, pl_wr_span(out_sets), f->l->vaults & guarded->vaults))
+        return listing_failure(guarded, reg);
     return PL_OK;
 }
 
@@ -464,21 +534,20 @@ pl_err pl_register_fill(struct pl_filled *out, const struct pl_register *reg,
                         const struct pl_listing *l, enum pl_founding founding)
 {
     struct pl_wr sets PL_CLEANUP(pl_wr_free) = {0};
-    struct fill f = {.reg = reg, .l = l, .out = out, .complete = l->vaults};
+    struct pl_listing guarded PL_CLEANUP(pl_listing_free) = {
+        .fenced = true, .guarded = true, .steps = l->steps};
+    struct fill f = {.reg = reg, .l = l, .guarded = &guarded, .out = out, .complete = l->vaults};
     const uint64_t all = pl_first_vaults(reg->n);
     *out = (struct pl_filled){0};
     PL_REQUIRE(l->fenced && l->restarted == l->vaults, BUG);
     if (2 * (size_t)__builtin_popcountll(l->vaults) <= reg->n)
         return listing_failure(l, reg);
     PL_TRY(check_founding(reg, l, founding));
-    PL_TRY(spread_all(&f));
-    PL_TRY(pl_sets_join(&sets, reg, l->mark.sets, l->vaults));
-    if (!pl_sets_covered(reg, pl_wr_span(&sets), l->vaults))
-        return listing_failure(l, reg);
+    PL_TRY(spread_both(&sets, &f, &guarded));
     const bool drops = f.complete == all && (f.garbage || l->strays);
     out->marked = !pl_sets_are_current(reg, l->mark.sets) || (f.complete & ~l->marked);
     if (out->marked || (drops && l->mark.ballot.serial != reg->by.serial))
         PL_TRY(mark(&f, pl_wr_span(&sets)));
-    PL_TRY(pl_register_inherit(&out->inherited, reg, l));
+    PL_TRY(pl_register_inherit(&out->inherited, reg, l, &guarded));
     return drops && f.complete == all ? drop_garbage(&f) : PL_OK;
 }

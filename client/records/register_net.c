@@ -10,9 +10,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PAUSE_MS = 10 };
+enum { PAUSE_MS = 10, THREADS = 31 };
+
+/* A wrong hint only costs a round trip, so all teams of a process share them. */
+static _Atomic uint64_t round_hints[PL_ROUND_HINTS];
 
 static void free_replicas(struct pl_replica **r) { free(*r); }
+
+static enum pl_patience hear(void *arg, size_t vault, struct pl_hsm_result *answer)
+{
+    struct pl_asked *x = arg;
+    x->answer[vault] = answer;
+    return x->heard(x, vault);
+}
 
 static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 {
@@ -33,6 +43,17 @@ static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
         vault[i].place = pl_newest_place(listed, hsm->given_place, hsm->given_places);
         each[i] = (struct pl_round_request){.body = pl_wr_span(&x->body[i])};
     }
+    if (x->heard)
+        return pl_quorum_round_run(&(struct pl_quorum_round){.replica = vault,
+                                                             .vaults = x->vaults,
+                                                             .path = paths[x->op],
+                                                             .body = x->body,
+                                                             .deadline_ms = reg->deadline_ms,
+                                                             .skips_down = x->skips_down,
+                                                             .meanwhile = x->meanwhile,
+                                                             .heard = hear,
+                                                             .arg = x},
+                                   hsm);
     struct pl_round round = {.replica = vault,
                              .vaults = x->vaults,
                              .method = "POST",
@@ -95,6 +116,9 @@ pl_err pl_register_open(struct pl_register *reg, struct pl_hsm *hsm, unsigned de
                                 .exchange = exchange,
                                 .pause = pause_randomly,
                                 .verify = verify,
+                                .reopen = pl_register_reopen,
+                                .hints = round_hints,
+                                .threads = hsm->borrowed ? 0 : THREADS,
                                 .arg = hsm,
                                 .anchor = anchor,
                                 .deadline_ms = deadline_ms ? deadline_ms : pl_round_ms(hsm, 0)};

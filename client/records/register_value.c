@@ -17,7 +17,6 @@ enum {
     FORMAT = 1,
     REMOVED = 1,
     VOUCHED = 2,
-    VAULT_TAG = 16,
     OVERHEAD = PL_GCM_IV_BYTES + PL_GCM_TAG_BYTES,
     SMALL_PAYLOAD = 128, /* it has no file */
     SMALL_BYTES = 1024,
@@ -39,73 +38,21 @@ void pl_value_free(struct pl_value *v)
     *v = (struct pl_value){0};
 }
 
-int pl_ballot_compare(struct pl_ballot a, struct pl_ballot b)
-{
-    if (a.serial != b.serial)
-        return a.serial < b.serial ? -1 : 1;
-    return (a.round > b.round) - (a.round < b.round);
-}
-
 /* ---- Sets of vaults -------------------------------------------------------------------------- */
-
-static struct pl_span next_set(struct pl_rd *r)
-{
-    const size_t n = pl_rd_u8(r);
-    return pl_rd_bytes(r, n * VAULT_TAG);
-}
-
-static bool sets_are_valid(struct pl_span sets)
-{
-    struct pl_rd r = pl_rd(sets);
-    bool valid = sets.n > 0;
-    while (valid && pl_rd_left(&r))
-        valid = next_set(&r).n > 0;
-    return valid;
-}
-
-static size_t count_in(const struct pl_register *reg, struct pl_span set, uint64_t vaults)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < reg->n; i++) {
-        bool found = false;
-        for (size_t at = 0; at < set.n; at += VAULT_TAG)
-            found |= memcmp(set.p + at, reg->vault_id[i], VAULT_TAG) == 0;
-        count += found && (vaults >> i & 1);
-    }
-    return count;
-}
 
 struct pl_record_set pl_sets_next(const struct pl_register *reg, struct pl_rd *sets)
 {
-    const struct pl_span tags = next_set(sets);
-    struct pl_record_set set = {.size = (unsigned)(tags.n / VAULT_TAG)};
-    for (size_t i = 0; i < reg->n; i++)
-        set.vaults |= (uint64_t)count_in(reg, tags, UINT64_C(1) << i) << i;
-    return set;
-}
-
-static bool has_majority(const struct pl_register *reg, struct pl_span set, uint64_t vaults)
-{
-    return 2 * count_in(reg, set, vaults) > set.n / VAULT_TAG;
-}
-
-static bool is_roster(const struct pl_register *reg, struct pl_span set)
-{
-    return set.n == reg->n * VAULT_TAG && count_in(reg, set, UINT64_MAX) == reg->n;
+    return pl_voters_next_set(pl_register_voters(reg), sets);
 }
 
 bool pl_sets_covered(const struct pl_register *reg, struct pl_span sets, uint64_t vaults)
 {
-    bool covered = sets.n > 0;
-    for (struct pl_rd r = pl_rd(sets); covered && pl_rd_left(&r);)
-        covered = has_majority(reg, next_set(&r), vaults);
-    return covered;
+    return pl_voters_cover(pl_register_voters(reg), sets, vaults);
 }
 
 bool pl_sets_are_current(const struct pl_register *reg, struct pl_span sets)
 {
-    struct pl_rd r = pl_rd(sets);
-    return is_roster(reg, next_set(&r)) && pl_rd_end(&r) == PL_OK;
+    return sets.n == 1 + reg->n * PL_VAULT_TAG && pl_voters_end(pl_register_voters(reg), sets);
 }
 
 pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg, struct pl_span sets,
@@ -114,19 +61,13 @@ pl_err pl_sets_join(struct pl_wr *out, const struct pl_register *reg, struct pl_
     const bool forgets = reg->accept_loss && (size_t)__builtin_popcountll(answered) == reg->n;
     *out = pl_wr_heap(PL_SETS_BYTES);
     for (struct pl_rd r = pl_rd(sets); !forgets && pl_rd_left(&r);) {
-        const struct pl_span set = next_set(&r);
-        if (!has_majority(reg, set, UINT64_MAX))
-            return pl_hsm_explain(PL_FAIL(RECORD_LOST), "%zu of those %zu vaults remain%s",
-                                  count_in(reg, set, UINT64_MAX), set.n / VAULT_TAG,
+        const struct pl_record_set set = pl_sets_next(reg, &r);
+        if (!pl_is_majority(set.vaults, set.size))
+            return pl_hsm_explain(PL_FAIL(RECORD_LOST), "%d of those %u vaults remain%s",
+                                  __builtin_popcountll(set.vaults), set.size,
                                   reg->accept_loss ? ", and not every vault answers" : "");
-        if (is_roster(reg, set))
-            continue;
-        pl_wr_u8(out, (uint8_t)(set.n / VAULT_TAG));
-        pl_wr_bytes(out, set);
     }
-    pl_wr_u8(out, (uint8_t)reg->n);
-    for (size_t i = 0; i < reg->n; i++)
-        pl_wr_bytes(out, pl_span(reg->vault_id[i], VAULT_TAG));
+    pl_voters_join(out, pl_register_voters(reg), forgets ? (struct pl_span){0} : sets);
     PL_REQUIRE(pl_wr_end(out) == PL_OK, RECORD_LOST);
     return PL_OK;
 }
@@ -145,7 +86,7 @@ static pl_err parse(struct pl_value *v)
     v->sets = pl_rd_vec(&r, PL_SETS_BYTES);
     v->payload = pl_rd_vec(&r, PL_LIMIT_RECORD_BYTES);
     PL_REQUIRE(!r.bad && format == FORMAT && flags <= (REMOVED | VOUCHED) &&
-                   sets_are_valid(v->sets),
+                   pl_sets_are_valid(v->sets),
                RECORD_ALTERED);
     v->removed = flags & REMOVED;
     v->vouched = flags & VOUCHED;

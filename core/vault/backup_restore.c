@@ -217,6 +217,8 @@ pl_err pl_restore_prepare(struct pl_restoring *r, const struct pl_env *env)
 static pl_err commit_cell(const struct cell *cell, struct pl_vault *v, const struct pl_log *log,
                           struct pl_interval now)
 {
+    if (cell->guarded)
+        return pl_guarded_restore(v, log, *cell, now);
     const struct cell *old = pl_cell_at(v, cell->address);
     if (old && pl_span_eq(old->value, cell->value))
         return PL_OK;

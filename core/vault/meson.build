@@ -5,10 +5,10 @@ lib_vault = static_library('pl_vault',
   'token.c', 'turn.c', 'unlock.c', 'update.c', 'versions.c', 'wait.c',
   'ops/agree.c', 'ops/create.c', 'ops/derive.c', 'ops/import.c', 'ops/mac.c', 'ops/random.c', 'ops/sign.c', 'ops/ticket.c', 'ops/use.c',
   'ops/confirm.c', 'ops/parcel.c', 'ops/receive.c', 'ops/replicas.c', 'ops/transfer.c', 'ops/wrap.c',
-  'collateral.c',
+  'collateral.c', 'guarded.c', 'guarded_proofs.c', 'guarded_votes.c',
   'member/ceremony.c', 'member/certify.c', 'member/channel.c', 'member/commit.c', 'member/epochs.c', 'member/member.c',
   'generation.c', 'lines.c', 'member/open.c', 'member/signers.c', 'member/rounds.c', 'member/rsa.c', 'member/shares.c', 'member/subkeys.c', 'member/uses.c',
   'backup_pages.c', 'backup_receipt.c', 'backup_restore.c', 'holdings.c', 'register_pin.c',
   include_directories: core_inc)
 # What libpleiad needs to check a vault's description of a log entry.
-vault_entry_objects = lib_vault.extract_objects('change.c', 'code.c', 'history.c', 'register_caller.c', 'source.c')
+vault_entry_objects = lib_vault.extract_objects('change.c', 'code.c', 'guarded_votes.c', 'history.c', 'register_caller.c', 'source.c')

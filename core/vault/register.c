@@ -14,6 +14,28 @@ enum pl_register_op pl_register_op_of(struct pl_span word)
     return 0;
 }
 
+static struct cell *cell_for(const struct pl_vault *v, const struct pl_api_record_request *m)
+{
+    return m->has_id ? pl_guarded_at(v, m->id) : pl_cell_at(v, m->address);
+}
+
+/* The guarded cell that has taken the address of a plain request. A request that knows of pins is
+ * about a key, whose name no secret's writer may occupy. */
+static const struct cell *occupant(const struct pl_vault *v, const struct pl_api_record_request *m)
+{
+    return m->has_id || m->has_pins || m->has_lifts ? NULL : pl_guarded_by_alias(v, m->address);
+}
+
+/* Until a guarded cell has a value, it and the plain cell of its name are one register. */
+struct pl_ballot pl_promise_for(const struct pl_vault *v, const struct pl_api_record_request *m)
+{
+    const struct cell *own = cell_for(v, m), *bound = own ? own : pl_cell_mark(v);
+    const struct cell *other =
+        m->has_id && !pl_cell_has_value(own) ? pl_cell_at(v, m->address) : occupant(v, m);
+    const struct pl_ballot promised = bound ? bound->promised : (struct pl_ballot){0};
+    return other && pl_ballot_below(promised, other->promised) ? other->promised : promised;
+}
+
 /* ---- Answers --------------------------------------------------------------------------------- */
 
 static void depend_on(struct pl_register_answer *out, const struct cell *c)
@@ -22,19 +44,25 @@ static void depend_on(struct pl_register_answer *out, const struct cell *c)
         out->wait = c->last + 1;
 }
 
+static uint64_t round_of(struct pl_ballot promised, const struct pl_register_call *call)
+{
+    return promised.serial == call->by.serial ? promised.round : 0;
+}
+
 /* Sets only the length of slot->value, since `values` may still move. */
 static void show(struct pl_api_record_slot *slot, struct pl_register_answer *out,
                  const struct cell *c, const struct pl_register_call *call)
 {
     const bool with_value = call->op <= PL_REGISTER_PREPARE && c->value.n;
-    *slot = (struct pl_api_record_slot){
-        .admin = c->by_admin,
-        .claim = c->claim,
-        .promised = c->promised.serial == call->by.serial ? c->promised.round : 0,
-        .round = c->accepted.round,
-        .serial = c->accepted.serial,
-        .has_value = with_value,
-        .value.n = with_value ? c->value.n : 0};
+    *slot = (struct pl_api_record_slot){.admin = c->by_admin,
+                                        .claim = c->claim,
+                                        .has_guarded = c->guarded,
+                                        .guarded = c->guarded,
+                                        .promised = round_of(c->promised, call),
+                                        .round = c->accepted.round,
+                                        .serial = c->accepted.serial,
+                                        .has_value = with_value,
+                                        .value.n = with_value ? c->value.n : 0};
     memcpy(slot->address, c->address, sizeof(slot->address));
     memcpy(slot->maker, c->maker, sizeof(slot->maker));
     if (with_value)
@@ -75,18 +103,23 @@ static void show_cell(struct pl_register_answer *out, const struct pl_vault *v,
 static void show_page(struct pl_register_answer *out, const struct pl_vault *v,
                       const struct pl_register_call *call)
 {
-    const struct cell *mark = pl_cell_mark(v), *c = pl_cell_from(v, call->m.from);
+    const struct cell *mark = pl_cell_mark(v),
+                      *c = pl_cell_listed(v, call->m.guarded, call->m.from);
+    out->m.mark.n = mark != NULL;
+    if (mark)
+        show(&out->mark, out, mark, call);
     /* A cursor beyond the log is from before the vault was set back. */
     out->m.next = call->m.from <= v->applied ? call->m.from : 0;
     for (; c && out->m.slots.n < PL_RECORD_PAGE &&
            out->values.n + c->value.n + pl_cell_older_value(c).n <= PAGE_BYTES;
-         c = pl_cell_from(v, out->m.next)) {
+         c = pl_cell_listed(v, call->m.guarded, out->m.next)) {
         if (c != mark)
             show_cell(out, v, c, call);
         out->m.next = c->changed + 1;
     }
     out->m.more = c != NULL;
-    out->m.dropped = mark ? mark->dropped : 0;
+    if (mark)
+        out->m.dropped = call->m.guarded ? v->registers->guarded_dropped : mark->dropped;
     if (!c && out->m.dropped && out->m.next <= out->m.dropped)
         out->m.next = out->m.dropped + 1;
 }
@@ -104,18 +137,39 @@ static void point_into_values(struct pl_register_answer *out)
     }
 }
 
+static void show_room(struct pl_api_record_page *m, struct pl_allowance used,
+                      struct pl_allowance most)
+{
+    m->has_room_bytes = m->has_room_records = true;
+    m->room_bytes = most.bytes > used.bytes ? most.bytes - used.bytes : 0;
+    m->room_records = most.records > used.records ? most.records - used.records : 0;
+}
+
+/* A guarded record without a value shows the plain one that it would replace. The mark then comes
+ * too, since its promise tells a writer whether an earlier attempt may have been dropped. */
+static void show_record(struct pl_register_answer *out, const struct pl_vault *v,
+                        const struct pl_register_call *call)
+{
+    const struct cell *mark = pl_cell_mark(v), *own = cell_for(v, &call->m), *shown = own;
+    const struct cell *plain = pl_cell_at(v, call->m.address);
+    if (!pl_cell_has_value(own) && pl_cell_has_value(plain)) {
+        shown = plain;
+        depend_on(out, own);
+    }
+    out->m.mark.n = mark && !pl_cell_has_value(own);
+    if (out->m.mark.n)
+        show(&out->mark, out, mark, call);
+    if (shown)
+        show_cell(out, v, shown, call);
+    (shown ? out->slot : &out->mark)->promised = round_of(pl_promise_for(v, &call->m), call);
+    if (call->m.has_id)
+        show_room(&out->m, pl_guarded_used(v), call->allowance);
+}
+
 static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,
                      const struct pl_register_call *call)
 {
-    const struct cell *mark = pl_cell_mark(v);
-    const struct cell *c = call->op == PL_REGISTER_LIST ? NULL : pl_cell_at(v, call->m.address);
-    if (mark && (!c || !c->value.n))
-        show(&out->mark, out, mark, call);
-    out->m.mark.n = mark && (!c || !c->value.n);
-    if (call->op == PL_REGISTER_LIST)
-        show_page(out, v, call);
-    else if (c)
-        show_cell(out, v, c, call);
+    (call->op == PL_REGISTER_LIST ? show_page : show_record)(out, v, call);
     PL_TRY(pl_wr_end(&out->values));
     point_into_values(out);
     return PL_OK;
@@ -123,7 +177,7 @@ static pl_err answer(struct pl_register_answer *out, const struct pl_vault *v,
 
 /* ---- Writes ---------------------------------------------------------------------------------- */
 
-static bool may_write(const struct cell *c, const struct pl_register_call *call)
+bool pl_cell_is_writable(const struct cell *c, const struct pl_register_call *call)
 {
     if (call->by.admin)
         return true;
@@ -143,9 +197,9 @@ static pl_err check_room(const struct pl_vault *v, const struct cell *old,
     const uint64_t quarters = call->by.admin ? 4 : 3, had = old ? old->value.n : 0;
     if (!r)
         return PL_OK;
-    PL_REQUIRE(old || r->at.n < PL_LIMIT_RECORDS / 4 * quarters, RECORDS_FULL);
+    PL_REQUIRE(old || r->plain.at.n < PL_LIMIT_RECORDS / 4 * quarters, RECORDS_FULL);
     PL_REQUIRE(call->m.value.n <= had ||
-                   r->bytes + call->m.value.n - had <= PL_LIMIT_RECORDS_BYTES / 4 * quarters,
+                   r->plain.bytes + call->m.value.n - had <= PL_LIMIT_RECORDS_BYTES / 4 * quarters,
                RECORDS_FULL);
     return PL_OK;
 }
@@ -174,7 +228,7 @@ static pl_err accept_mark(bool *out_granted, struct pl_vault *v, const struct pl
     *out_granted = true;
     if (old && !pl_ballot_below(old->accepted, c.accepted))
         return PL_OK;
-    c.promised = old ? old->promised : (struct ballot){0};
+    c.promised = old ? old->promised : (struct pl_ballot){0};
     c.dropped = old ? old->dropped : 0;
     return pl_cell_write(v, log, PL_REGISTER_ACCEPT, c, call->now);
 }
@@ -184,7 +238,7 @@ static pl_err drop(bool *out_granted, struct pl_vault *v, const struct pl_log *l
                    const struct pl_register_call *call)
 {
     const struct cell *old = pl_cell_at(v, call->m.address), *mark = pl_cell_mark(v);
-    const struct ballot seen = {call->by.serial, call->m.round};
+    const struct pl_ballot seen = {call->by.serial, call->m.round};
     *out_granted = mark && mark->accepted.serial == call->by.serial &&
                    (!old || !pl_ballot_below(seen, old->promised));
     const bool pinned = pl_pinned_copy(v, old, call->now) != NULL;
@@ -216,15 +270,16 @@ static pl_err accept_value(struct pl_vault *v, const struct pl_log *log, const s
 static pl_err vote(bool *out_granted, struct pl_vault *v, const struct pl_log *log,
                    const struct pl_register_call *call)
 {
-    const struct cell *old = pl_cell_at(v, call->m.address), *bound = old ? old : pl_cell_mark(v);
-    const struct ballot ballot = {call->by.serial, call->m.round};
-    const struct ballot promised = bound ? bound->promised : (struct ballot){0};
+    const struct cell *old = pl_cell_at(v, call->m.address);
+    const struct pl_ballot ballot = {call->by.serial, call->m.round};
+    const struct pl_ballot promised = pl_promise_for(v, &call->m);
     const bool accepts = call->op == PL_REGISTER_ACCEPT;
     PL_REQUIRE(ballot.round >= PL_ROUND_FIRST, RECORD_FORM);
     if (accepts && old && old->accepted.serial == ballot.serial &&
         old->accepted.round == ballot.round) { /* its response was lost */
-        *out_granted = pl_span_eq(old->value, call->m.value) &&
-                       !pl_ballot_below((struct ballot){ballot.serial, ballot.round + 1}, promised);
+        *out_granted =
+            pl_span_eq(old->value, call->m.value) &&
+            !pl_ballot_below((struct pl_ballot){ballot.serial, ballot.round + 1}, promised);
         return PL_OK;
     }
     *out_granted = accepts ? !pl_ballot_below(ballot, promised) : pl_ballot_below(promised, ballot);
@@ -243,10 +298,47 @@ static pl_err change(bool *out_granted, struct pl_vault *v, const struct pl_log 
 {
     PL_REQUIRE(call->m.has_round && call->m.has_value == (call->op == PL_REGISTER_ACCEPT),
                RECORD_FORM);
-    PL_REQUIRE(may_write(pl_cell_at(v, call->m.address), call), RECORD_DENIED);
+    if (call->m.has_id)
+        return pl_guarded_change(out_granted, v, log, call);
+    PL_REQUIRE(pl_cell_is_writable(pl_cell_at(v, call->m.address), call), RECORD_DENIED);
     if (pl_span_zero(PL_ARR(call->m.address)))
         return accept_mark(out_granted, v, log, call);
     return (call->op == PL_REGISTER_DROP ? drop : vote)(out_granted, v, log, call);
+}
+
+/* A client that knows no guarded records would take one for absent, or would mark a new vault as
+ * complete without them. */
+static bool would_mislead(const struct pl_vault *v, const struct pl_register_call *call)
+{
+    const struct pl_api_record_request *m = &call->m;
+    const struct registers *r = v->registers;
+    if (call->op == PL_REGISTER_LIST)
+        return m->has_roster && !m->has_guarded && r && r->guarded.bytes > 0;
+    return call->op != PL_REGISTER_DROP && pl_cell_has_value(occupant(v, m)) &&
+           !pl_cell_has_value(pl_cell_at(v, m->address));
+}
+
+static pl_err admit(const struct pl_vault *v, const struct pl_register_call *call, bool fenced)
+{
+    const struct pl_register_caller *by = &call->by;
+    PL_REQUIRE(by->serial && (by->member || (by->attested && call->op == PL_REGISTER_READ)),
+               DENIED);
+    PL_REQUIRE(call->m.has_address == (call->op != PL_REGISTER_LIST), RECORD_FORM);
+    PL_REQUIRE(!call->m.has_id || !pl_span_zero(PL_ARR(call->m.id)), RECORD_FORM);
+    PL_REQUIRE(!fenced || (by->vault_listed && memcmp(call->m.roster, by->roster, 32) == 0),
+               RECORD_ROSTER);
+    PL_REQUIRE(!would_mislead(v, call), RECORD_GUARDED);
+    return PL_OK;
+}
+
+bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
+                              uint64_t settled)
+{
+    const struct cell *c = cell_for(v, &call->m);
+    const struct pl_ballot ballot = {call->by.serial, call->m.round};
+    return call->op == PL_REGISTER_ACCEPT && c && c->last < settled &&
+           pl_ballot_compare(c->promised, ballot) == 0 &&
+           memcmp(c->preparer, call->by.maker, sizeof(c->preparer)) == 0;
 }
 
 pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
@@ -258,12 +350,10 @@ pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
     out->mark = (struct pl_api_record_slot){0};
     out->values = pl_wr_heap((size_t)2 * PAGE_BYTES);
     out->wait = 0;
-    PL_REQUIRE(by->serial && (by->member || (by->attested && call->op == PL_REGISTER_READ)),
-               DENIED);
-    PL_REQUIRE(call->m.has_address == (call->op != PL_REGISTER_LIST), RECORD_FORM);
-    PL_REQUIRE(!fenced || (by->vault_listed && memcmp(call->m.roster, by->roster, 32) == 0),
-               RECORD_ROSTER);
+    PL_TRY(admit(v, call, fenced));
     PL_TRY(writes ? change(&out->m.granted, v, log, call) : PL_OK);
+    if (out->m.granted && call->op == PL_REGISTER_PREPARE)
+        memcpy(cell_for(v, &call->m)->preparer, by->maker, sizeof(by->maker));
     out->m.serial = by->serial;
     if (fenced && !writes) /* nobody may be able to undo the roster's entry either */
         out->wait = v->applied;

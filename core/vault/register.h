@@ -17,8 +17,7 @@
 #ifndef PL_VAULT_REGISTER_H
 #define PL_VAULT_REGISTER_H
 
-#include "api/api.h"
-#include "crypto/crypto.h"
+#include "vault/guarded.h"
 
 struct pl_log;
 struct pl_peer;
@@ -66,6 +65,10 @@ struct pl_register_call {
     /* For the policy of a pinned share. Without a peer, no pin is lifted. */
     const struct pl_peer *peer;
     struct pl_span vendor;
+    /* For guarded records. */
+    struct pl_voters voters;
+    struct pl_guarded_rights rights;
+    struct pl_allowance allowance;
 };
 
 /* `m` borrows from the rest. */
@@ -79,8 +82,12 @@ struct pl_register_answer {
 
 /* The operation whose route is /v1/team/records/WORD; 0 if there is none. */
 enum pl_register_op pl_register_op_of(struct pl_span word);
+/* Under the mutex. Whether this accept follows the caller's own prepare, and that is among the
+ * `settled` entries. The witnesses have then confirmed the roster since the write began. */
+bool pl_register_is_confirmed(const struct pl_vault *v, const struct pl_register_call *call,
+                              uint64_t settled);
 /* Under the mutex. A ballot that is too low is no error: m.granted is false. Free out->values in
- * any case. DENIED, RECORD_DENIED, RECORD_ROSTER, RECORD_FORM, RECORDS_FULL, LOG_FULL. */
+ * any case. DENIED, RECORD_*, RECORDS_FULL, SECRETS_FULL, LOG_FULL. */
 PL_CHECKED pl_err pl_vault_register(struct pl_register_answer *out, struct pl_vault *v,
                                     const struct pl_log *log, const struct pl_register_call *call);
 

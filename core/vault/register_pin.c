@@ -67,7 +67,7 @@ static bool may_export(const struct pl_vault *v, const struct record *r,
     return pl_policy_evaluate(r->policy->policy, &facts, NULL).verdict == PL_ALLOW;
 }
 
-static void note_lift(struct pin *pin, uint8_t storage[static PL_LIFTS_BYTES], struct ballot at)
+static void note_lift(struct pin *pin, uint8_t storage[static PL_LIFTS_BYTES], struct pl_ballot at)
 {
     struct pl_wr w = pl_wr_fixed(storage, PL_LIFTS_BYTES);
     pl_wr_bytes(&w, PL_ARR(pin->handle));

@@ -1,5 +1,6 @@
 /* The routes below /v1/team/records/. */
 #include "vault/register.h"
+#include "vault/lines.h"
 #include "vault/team.h"
 #include "vaultd.h"
 
@@ -11,14 +12,29 @@
 struct request {
     struct pl_register_call call;
     struct pl_register_answer answer;
+    struct worker *w;
+    /* The rest serves a change of a guarded record. */
+    struct pl_roster *roster;
+    uint8_t vault_id[PL_VOTERS_MAX][32];
+    struct pl_api_record_promise promise;
+    struct pl_wr key_list, shown;
     _Alignas(max_align_t) uint8_t scratch[];
 };
 
-static void request_free(struct request **q)
+static void request_free(struct request **request)
 {
-    if (*q)
-        pl_wr_free(&(*q)->answer.values);
-    free(*q);
+    struct request *q = *request;
+    if (!q)
+        return;
+    if (q->roster) {
+        pthread_mutex_lock(&q->w->vd->mutex);
+        pl_roster_put(q->roster);
+        pthread_mutex_unlock(&q->w->vd->mutex);
+    }
+    pl_wr_free(&q->answer.values);
+    pl_wr_free(&q->key_list);
+    pl_wr_free(&q->shown);
+    free(q);
 }
 
 enum pl_register_op register_route(struct pl_span path)
@@ -30,29 +46,118 @@ enum pl_register_op register_route(struct pl_span path)
 }
 
 /* Under the mutex. */
-static pl_err identify(struct pl_register_caller *out, struct worker *w, const struct pl_peer *peer)
+static pl_err identify(struct request *q)
 {
-    const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(w->vd->vault));
+    const struct pl_roster *roster = pl_chain_head(pl_vault_rosters(q->w->vd->vault));
+    const struct pl_peer *peer = q->call.peer;
     const struct pl_roster_member *who =
         peer->has_key ? pl_roster_by_key(roster, peer->spki_sha256) : NULL;
-    PL_TRY(pl_register_caller(out, w->env.crypto, roster, who));
-    out->vault_listed = pl_roster_vault(roster, w->vd->self.vault_id) != NULL;
-    out->attested = peer->claims != NULL;
+    PL_TRY(pl_register_caller(&q->call.by, q->w->env.crypto, roster, who));
+    q->call.by.vault_listed = pl_roster_vault(roster, q->w->vd->self.vault_id) != NULL;
+    q->call.by.attested = peer->claims != NULL;
     return PL_OK;
 }
 
+/* ---- Guarded records ------------------------------------------------------------------------- */
+
+/* Promises are signed as vouchers are: by generations where the vaults follow each other's, and
+ * otherwise by attestation keys. Returns NULL in the second case. */
+static const struct pl_own_generation *signing_generation(const struct pl_env *env)
+{
+    struct pl_vault_line line;
+    env->vault_line(env->vault_claims_arg, &line, env->self->vault_id);
+    return line.followed ? pl_generation_newest(env->keys) : NULL;
+}
+
+static pl_err find_key(void *arg, struct pl_pub *out, const struct pl_api_record_promise *promise)
+{
+    const struct pl_env *env = arg;
+    const struct pl_own_generation *own = signing_generation(env);
+    const bool is_self = memcmp(promise->vault_id, env->self->vault_id, 32) == 0;
+    struct pl_vault_self signer;
+    struct pl_vault_line line;
+    if (!own) {
+        PL_TRY(pl_key_list_read(env->crypto, &signer, promise->vault_id, promise->key_list));
+        *out = signer.use[PL_USE_ATTESTATION];
+        return PL_OK;
+    }
+    env->vault_line(env->vault_claims_arg, &line, promise->vault_id);
+    PL_REQUIRE(is_self || line.verified, GENERATION_AWAITED);
+    out->type = PL_PUB_P256;
+    memcpy(out->raw, is_self ? own->claim.key : line.key, sizeof(out->raw));
+    return PL_OK;
+}
+
+static pl_err sign_promise(struct request *q)
+{
+    const struct pl_env *env = &q->w->env;
+    const struct pl_own_generation *own = signing_generation(env);
+    struct pl_api_record_page *m = &q->answer.m;
+    q->key_list = pl_wr_heap(PL_KEY_LIST_BYTES);
+    q->shown = pl_wr_heap(PL_SHOWN_BYTES);
+    if (!own)
+        PL_TRY(pl_key_list_make(env->crypto, &q->key_list, env->self, &env->keys->identity));
+    q->promise =
+        (struct pl_api_record_promise){.has_key_list = !own, .key_list = pl_wr_span(&q->key_list)};
+    memcpy(q->promise.vault_id, env->self->vault_id, sizeof(q->promise.vault_id));
+    m->has_promise = true;
+    m->promise.v = &q->promise;
+    m->promise.n = 1;
+    return pl_promise_sign(&q->promise, &q->shown, env->crypto,
+                           own ? &own->key : &env->keys->use[PL_USE_ATTESTATION], &q->call.m, m);
+}
+
+/* Checks the policy or the promises without the mutex. The request names its roster, so it is
+ * refused later if that has changed meanwhile. */
+static pl_err check_rights(struct request *q)
+{
+    struct pl_register_call *call = &q->call;
+    struct worker *w = q->w;
+    pthread_mutex_lock(&w->vd->mutex);
+    q->roster = pl_vault_roster(w->vd->vault);
+    const pl_err e = identify(q);
+    pthread_mutex_unlock(&w->vd->mutex);
+    PL_TRY(e);
+    PL_REQUIRE(call->by.member, DENIED);
+    PL_REQUIRE(memcmp(call->m.roster, q->roster->sha256, 32) == 0, RECORD_ROSTER);
+    for (size_t i = 0; i < q->roster->m.vaults.n; i++)
+        memcpy(q->vault_id[i], q->roster->m.vaults.v[i].vault_id, sizeof(*q->vault_id));
+    call->voters = (struct pl_voters){q->roster->m.vaults.n, (const uint8_t(*)[32])q->vault_id};
+    PL_TRY(pl_guarded_check_writer(call, w->env.crypto, q->roster));
+    return pl_guarded_check_copy(call, w->env.crypto, &(struct pl_promise_keys){find_key, &w->env});
+}
+
+/* ---- Requests -------------------------------------------------------------------------------- */
+
 /* A value is accepted only after witnesses have confirmed the roster. Otherwise a former member's
  * host could keep the new roster from its vault, and plant a value there that a later write adopts.
- */
-static pl_err decide(struct request *q, struct worker *w, const struct pl_peer *peer, bool away)
+ * The round that the prepare waited for serves for one accept. */
+static pl_err decide(struct request *q, bool away, uint64_t settled)
 {
-    PL_TRY(identify(&q->call.by, w, peer));
-    if (q->call.op >= PL_REGISTER_PREPARE && q->call.by.creator) {
+    const struct pl_register_call *call = &q->call;
+    struct vaultd *vd = q->w->vd;
+    PL_TRY(identify(q));
+    if (call->op >= PL_REGISTER_PREPARE && (call->by.creator || call->m.has_id)) {
         PL_REQUIRE(!away, WITNESSES_AWAY);
-        PL_REQUIRE(q->call.op == PL_REGISTER_PREPARE || w->proved || !w->vd->witnesses.running,
+        PL_REQUIRE(call->op == PL_REGISTER_PREPARE || q->w->proved || !vd->witnesses.running ||
+                       pl_register_is_confirmed(vd->vault, call, settled),
                    TIME_UNKNOWN);
     }
-    return pl_vault_register(&q->answer, w->vd->vault, &w->vd->log, &q->call);
+    return pl_vault_register(&q->answer, vd->vault, &vd->log, call);
+}
+
+static pl_err perform(struct request *q, bool away)
+{
+    const struct pl_register_call *call = &q->call;
+    struct vaultd *vd = q->w->vd;
+    PL_TRY(call->m.has_id && call->op >= PL_REGISTER_PREPARE ? check_rights(q) : PL_OK);
+    const struct pl_known k = vaultd_known(vd);
+    pthread_mutex_lock(&vd->mutex);
+    const pl_err e = decide(q, away, pl_known_settled(&k));
+    pthread_mutex_unlock(&vd->mutex);
+    PL_TRY(e);
+    const bool promises = call->op == PL_REGISTER_PREPARE && call->m.has_id && call->m.has_copies;
+    return promises && q->answer.m.granted ? sign_promise(q) : PL_OK;
 }
 
 pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct parked *p)
@@ -65,17 +170,17 @@ pl_err register_request(struct pl_conn *c, const struct pl_request *r, struct pa
     struct request *q PL_CLEANUP(request_free) = malloc(sizeof(*q) + scratch_bytes);
     PL_REQUIRE(q, NO_MEMORY);
     struct pl_arena scratch = pl_arena(q->scratch, scratch_bytes);
-    q->answer.values = (struct pl_wr){0};
+    q->w = w;
+    q->roster = NULL;
+    q->key_list = q->shown = q->answer.values = (struct pl_wr){0};
     q->call = (struct pl_register_call){.op = register_route(r->path),
                                         .now = vaultd_now(w->vd),
                                         .peer = &cl->peer,
-                                        .vendor = w->env.vendor};
+                                        .vendor = w->env.vendor,
+                                        .allowance = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES}};
     PL_TRY(pl_api_read_record_request(&q->call.m,
                                       &(struct pl_api_in){.body = r->body, .scratch = &scratch}));
-    pthread_mutex_lock(&w->vd->mutex);
-    const pl_err e = decide(q, w, &cl->peer, away);
-    pthread_mutex_unlock(&w->vd->mutex);
-    PL_TRY(e);
+    PL_TRY(perform(q, away));
     const struct pl_known k = vaultd_known(w->vd);
     const bool unsettled = q->answer.wait > pl_known_settled(&k);
     q->answer.m.pending = unsettled && away;

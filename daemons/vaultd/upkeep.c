@@ -1,5 +1,6 @@
 /* What is done now and then, by the main thread: lapses, the time for a snapshot, metrics. */
 #include "unlock.h"
+#include "vault/guarded.h"
 
 #include <string.h>
 
@@ -186,6 +187,7 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
     struct pl_server_stats n;
     pthread_mutex_lock(&vd->mutex);
     pl_vault_status(vd->vault, &s);
+    const struct pl_allowance secrets = pl_guarded_used(vd->vault);
     pthread_mutex_unlock(&vd->mutex);
     pl_server_stats(vd->server, &n);
     const struct {
@@ -195,6 +197,11 @@ void vaultd_metrics(void *arg, struct pl_wr *w)
         {"pleiad_keys", "gauge", "keys in any state", s.keys},
         {"pleiad_keys_prepared", "gauge", "keys created but not activated", s.prepared},
         {"pleiad_keys_deleted", "gauge", "keys that are deleted and not yet destroyed", s.deleted},
+        {"pleiad_secret_records", "gauge", "records of KV secrets", secrets.records},
+        {"pleiad_secret_records_limit", "gauge", "allowed records of KV secrets", PL_LIMIT_SECRETS},
+        {"pleiad_secret_bytes", "gauge", "bytes of KV secrets", secrets.bytes},
+        {"pleiad_secret_bytes_limit", "gauge", "allowed bytes of KV secrets",
+         PL_LIMIT_SECRETS_BYTES},
         {"pleiad_log_entries", "counter", "durable log entries", pl_store_durable(vd->store)},
         {"pleiad_witnessed_entries", "gauge", "log entries that a quorum of witnesses cosigned",
          atomic_load(&vd->witnesses.size)},

@@ -1,11 +1,15 @@
 # A team's records: the register in one process, and the programs on real vaults.
 records_args = {'c_args': test_args, 'include_directories': test_inc, 'dependencies': client_sim_dep,
   'link_with': [lib_test] + core_libs}
-records_model = executable('test_records_model', 'test_model.c', 'copies.c', 'world.c', kwargs: records_args)
+records_model = executable('test_records_model', 'test_model.c', 'abuse.c', 'copies.c', 'linearizable.c', 'world.c',
+  kwargs: records_args)
 test('records_model', records_model, suite: ['unit', 'plain'], protocol: 'tap', timeout: 180)
 test('records_model_long', records_model, env: {'HISTORIES': full_size ? '1000' : '200'}, suite: ['unit', 'long'],
   protocol: 'tap', timeout: 1800)
 test('records_register', executable('test_records_register', 'test_register.c', 'copies.c', 'world.c', kwargs: records_args),
+  suite: 'unit', protocol: 'tap', timeout: 120)
+test('records_guarded',
+  executable('test_records_guarded', 'test_guarded.c', 'abuse.c', 'copies.c', 'world.c', kwargs: records_args),
   suite: 'unit', protocol: 'tap', timeout: 120)
 by_name = executable('by_name', 'by_name.c', kwargs: records_args)
 foreach name, run : {'records': [[], []], 'records_long': [['--long'], ['long']]}

@@ -2,8 +2,12 @@
  * Messages are lost, repeated and late, vaults restart, and rosters change them.
  *
  * Each write names the one that it replaces. Whatever is acknowledged, or read as the newest, must
- * descend from the last write that was acknowledged before, and all such writes form one line. */
-#include "records/world.h"
+ * descend from the last write that was acknowledged before, and all such writes form one line.
+ *
+ * Histories of guarded records must be linearizable, with each edit taking effect at most once. */
+#include "client/records/guarded_internal.h"
+#include "records/abuse.h"
+#include "records/linearizable.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +15,9 @@
 
 enum { NAMES = 2, DESKS = 3, WRITES = 4096, LATE = 16, STEPS = 60, HISTORIES = 8 };
 enum changes { REPAIRED, UNREPAIRED, ANY_CHANGE };
+/* In the last two, a member abuses copying, or older clients keep writing plain values. */
+enum kind { PLAIN, GUARDED, ABUSED, CONVERTED };
+enum { HOARD = 3 };
 
 static struct write {
     unsigned name, parent; /* 0: the name had no value */
@@ -20,11 +27,16 @@ static struct write {
 static struct history {
     uint64_t dice;
     enum changes changes;
+    enum kind kind;
+    struct operation operation[NAMES][OPERATIONS];
+    unsigned operations[NAMES], clock;
+    struct pl_value hoard[HOARD]; /* what the abusive member has seen */
     unsigned writes, last[NAMES], depth, fresh;
     bool calm, wrong, repaired;
     struct desk {
         struct pl_register reg;
         struct pl_cell cell[NAMES];
+        struct pl_sweep sweep;
         bool busy;
     } desk[DESKS];
     struct late {
@@ -36,7 +48,8 @@ static struct history {
 } h;
 
 static struct {
-    unsigned long acknowledged, busy, lost, dropped, copied;
+    unsigned long acknowledged, busy, lost, dropped, copied, unknown, recognised, converted, abused,
+        foiled;
 } seen;
 
 static unsigned roll(unsigned n)
@@ -113,23 +126,39 @@ static struct pl_hsm_result *send_one(const struct pl_register *reg, const struc
 static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 {
     const size_t first = roll((unsigned)reg->n);
+    enum pl_patience patience = PL_WAIT_FULLY;
     for (size_t n = 0; n < reg->n; n++) {
         const size_t i = (first + n) % reg->n;
         while (!h.calm && h.depth < DESKS && roll(12) == 0)
             step();
         PL_REQUIRE(h.calm || roll(40), NET_CANCELLED); /* the desk crashes */
         if (x->vaults >> i & 1)
-            x->answer[i] = send_one(reg, x, i);
+            patience = hand_in(x, i, send_one(reg, x, i), patience);
+        if (patience == PL_WAIT_BRIEFLY && !h.calm && roll(2))
+            patience = PL_WAIT_NO_LONGER;
     }
     return PL_OK;
 }
 
 /* ---- Desks ----------------------------------------------------------------------------------- */
 
+static void learn_roster(struct desk *d);
+
+static bool reopen(struct pl_register *reg, struct pl_cell *cell, pl_err why)
+{
+    (void)cell;
+    if (reg->by.serial == world.serial || pl_err_code(why) == PL_E_NET_CANCELLED)
+        return false;
+    learn_roster(reg->arg);
+    return true;
+}
+
 static void learn_roster(struct desk *d)
 {
     d->reg = desk(ADMIN, (char)('a' + (d - h.desk)));
     d->reg.exchange = exchange;
+    d->reg.reopen = reopen;
+    d->reg.arg = d;
     for (unsigned name = 0; name < NAMES; name++) {
         d->cell[name].round = 0;
         memset(d->cell[name].promised, 0, sizeof(d->cell[name].promised));
@@ -189,6 +218,146 @@ static void act(struct desk *d)
     d->busy = false;
 }
 
+/* ---- Guarded records: a payload is the number of the attempt that wrote it ------------------- */
+
+static unsigned state_of(const struct pl_value *v)
+{
+    unsigned state = 0;
+    if (v->payload.n)
+        memcpy(&state, v->payload.p, sizeof(state));
+    return state;
+}
+
+static struct operation *invoke(unsigned name)
+{
+    PL_ASSERT(h.operations[name] < OPERATIONS);
+    struct operation *op = &h.operation[name][h.operations[name]++];
+    op->start = ++h.clock;
+    return op;
+}
+
+static void conclude(struct operation *op, struct move made)
+{
+    *op = (struct operation){.start = op->start, .end = ++h.clock, .moves = 1, .move = {made}};
+}
+
+static pl_err read_guarded(struct desk *d, unsigned name)
+{
+    struct operation *op = invoke(name);
+    const struct pl_value *v = &d->cell[name].value;
+    PL_TRY(pl_guarded_read(&d->reg, &d->cell[name], NULL));
+    if (*v->policy || !*v->name || d->cell[name].committed)
+        conclude(op, (struct move){state_of(v), state_of(v)});
+    return PL_OK;
+}
+
+struct intent {
+    enum { SETS, REMOVES, CHECKS_AND_SETS } does;
+    unsigned expected;
+    struct operation *op;
+};
+
+static pl_err apply(void *arg, struct pl_wr *out, const struct pl_value *now, unsigned attempt)
+{
+    const struct intent *intent = arg;
+    struct move *m = &intent->op->move[attempt];
+    intent->op->moves = attempt + 1;
+    m->from = m->to = state_of(now);
+    PL_REQUIRE(intent->does != CHECKS_AND_SETS || m->from == intent->expected, DESCRIPTOR_BUSY);
+    m->to = intent->does == REMOVES ? 0 : ++h.writes;
+    pl_wr_bytes(out, pl_span(&m->to, m->to ? sizeof(m->to) : 0));
+    seen.converted += *now->name && !*now->policy;
+    return PL_OK;
+}
+
+/* An edit that fails, but not with RECORD_OUTCOME, must never take effect. */
+static pl_err edit_guarded(struct desk *d, unsigned name, unsigned does)
+{
+    struct operation *op = invoke(name);
+    struct intent intent = {does, state_of(&d->cell[name].value), op};
+    struct pl_edit edit = {.writer = writer_of('p'), .apply = apply, .arg = &intent};
+    const pl_err e = pl_guarded_edit(&d->reg, &d->cell[name], &edit);
+    const enum pl_code code = pl_err_code(e);
+    if (e == PL_OK || code == PL_E_DESCRIPTOR_BUSY)
+        conclude(op, op->move[e == PL_OK ? edit.effective : op->moves - 1]);
+    else if (code != PL_E_RECORD_OUTCOME)
+        op->moves = 0;
+    seen.acknowledged += e == PL_OK;
+    seen.recognised += e == PL_OK && op->move->to != state_of(&d->cell[name].value);
+    seen.busy += code == PL_E_DESCRIPTOR_BUSY;
+    seen.unknown += code == PL_E_RECORD_OUTCOME;
+    return e;
+}
+
+static void write_as_older_client(struct desk *d, unsigned name)
+{
+    struct operation *op = invoke(name);
+    const unsigned w = ++h.writes;
+    struct pl_value next = {.hold_s = PL_HOLD_FOREVER, .payload = pl_span(&w, sizeof(w))};
+    memcpy(next.id, &w, sizeof(w));
+    if (pl_register_read(&d->reg, &d->cell[name]) != PL_OK)
+        return;
+    op->move[op->moves++] = (struct move){state_of(&d->cell[name].value), w};
+    if (pl_register_swap(&d->reg, &d->cell[name], &next) == PL_OK)
+        conclude(op, *op->move);
+}
+
+static uint64_t most_vaults(void) { return ~(uint64_t)(roll(32) & roll(32) & roll(32)); }
+
+/* The member keeps values that it sees, committed or not, and offers them again at any time. */
+static void abuse(unsigned name)
+{
+    const struct pl_register reg = desk(ADMIN, 'm');
+    struct pl_cell cell PL_CLEANUP(pl_cell_free) = {.name = {(char)('x' + name)}};
+    struct pl_value *kept = &h.hoard[roll(HOARD)];
+    (void)!pl_proposal_read(&(struct pl_proposal){.reg = &reg, .cell = &cell, .thorough = true});
+    if (*cell.value.policy && roll(2)) {
+        pl_value_free(kept);
+        *kept = cell.value;
+        cell.value = (struct pl_value){0};
+    }
+    if (!*kept->policy)
+        return;
+    struct abuse a = {.value = kept, .round = pl_register_next_round(&reg, &cell, 0)};
+    a.prepares = most_vaults();
+    a.shows = most_vaults();
+    a.sends = roll(32);
+    a.leaves_joint = roll(2);
+    a.spoils_mac = roll(3) == 0;
+    ++*(abuse_copying(&reg, &a) ? &seen.abused : &seen.foiled);
+}
+
+/* A former vault that returned with its data could bring back a record that has been dropped. */
+static void sweep(struct desk *d)
+{
+    const struct pl_writer writer = writer_of('p');
+    if (h.changes == ANY_CHANGE)
+        return;
+    (void)!pl_guarded_sweep(&d->sweep, &d->reg, &writer);
+    seen.dropped += d->sweep.dropped;
+}
+
+static void act_on_guarded(struct desk *d)
+{
+    const unsigned name = roll(NAMES), what = roll(h.kind == GUARDED ? 12 : 18);
+    d->busy = true;
+    if (d->reg.by.serial != world.serial && roll(3))
+        learn_roster(d);
+    if (what < 6)
+        (void)!edit_guarded(d, name, what % 3);
+    else if (what < 8)
+        (void)!read_guarded(d, name);
+    else if (what < 10)
+        (void)!repair(d);
+    else if (what < 12)
+        sweep(d);
+    else if (h.kind == ABUSED)
+        abuse(name);
+    else
+        write_as_older_client(d, name);
+    d->busy = false;
+}
+
 /* ---- Vaults ---------------------------------------------------------------------------------- */
 
 static uint64_t one_of(uint64_t vaults)
@@ -229,7 +398,7 @@ static void step(void)
     else if (what < 11)
         deliver_late(&h.late[roll(LATE)]);
     else if (!d->busy)
-        act(d);
+        (h.kind == PLAIN ? act : act_on_guarded)(d);
     for (size_t i = 0; i < VAULTS; i++)
         if (world.vault[i].state && (world.roster[world.serial] >> i & 1) && roll(2))
             world.vault[i].serial = world.serial;
@@ -238,8 +407,16 @@ static void step(void)
 
 /* ---- Histories ------------------------------------------------------------------------------- */
 
+static bool serves_guarded(struct desk *d)
+{
+    bool good = true;
+    for (unsigned name = 0; name < NAMES; name++)
+        good &= read_guarded(d, name) == PL_OK && edit_guarded(d, name, SETS) == PL_OK;
+    return good;
+}
+
 /* Once the network is calm, a repair succeeds or says that a majority is gone. After it, each vault
- * alone serves every record. */
+ * alone serves every plain record. */
 static bool heals(void)
 {
     struct desk *d = h.desk;
@@ -249,6 +426,8 @@ static bool heals(void)
     const pl_err e = repair(d);
     if (e != PL_OK)
         return h.changes != REPAIRED && pl_err_code(e) == PL_E_RECORD_LOST;
+    if (h.kind != PLAIN)
+        return serves_guarded(d);
     bool good = true;
     for (unsigned name = 0; name < NAMES; name++) {
         good &= read_name(d, name) == PL_OK && d->cell[name].newest;
@@ -266,10 +445,10 @@ static bool heals(void)
     return good;
 }
 
-static bool play(uint64_t seed, enum changes changes)
+static bool play(uint64_t seed, enum changes changes, enum kind kind)
 {
     struct pl_filled filled;
-    h = (struct history){.dice = seed, .changes = changes, .repaired = true};
+    h = (struct history){.dice = seed, .changes = changes, .kind = kind, .repaired = true};
     h.fresh = 3 + roll(3);
     world_begin((1U << h.fresh) - 1);
     const struct pl_register founder = desk(ADMIN, 'a');
@@ -281,7 +460,12 @@ static bool play(uint64_t seed, enum changes changes)
     }
     for (unsigned i = 0; i < STEPS; i++)
         step();
-    const bool good = heals() && !h.wrong;
+    const bool healed = heals();
+    for (unsigned name = 0; name < NAMES; name++)
+        h.wrong |= !is_linearizable(h.operation[name], h.operations[name]);
+    const bool good = healed && !h.wrong;
+    for (unsigned i = 0; i < HOARD; i++)
+        pl_value_free(&h.hoard[i]);
     for (unsigned i = 0; i < DESKS * NAMES; i++)
         pl_cell_free(&h.desk[i / NAMES].cell[i % NAMES]);
     for (unsigned i = 0; i < LATE; i++)
@@ -292,13 +476,20 @@ static bool play(uint64_t seed, enum changes changes)
     return good;
 }
 
-static void play_all(enum changes changes)
+/* Returns the number of histories. */
+static uint64_t play_seeds(enum changes changes, enum kind kind)
 {
     const char *given = getenv("HISTORIES");
     const uint64_t n = given ? strtoull(given, NULL, 10) : HISTORIES;
     memset(&seen, 0, sizeof(seen));
     for (uint64_t seed = 1; seed <= n; seed++)
-        NEED(CHECK(play(seed, changes)));
+        CHECK(play(seed, changes, kind));
+    return n;
+}
+
+static void play_all(enum changes changes)
+{
+    const uint64_t n = play_seeds(changes, PLAIN);
     printf("# %lu writes acknowledged, %lu overtaken, %lu refused for a lost majority; %lu records "
            "copied, %lu dropped\n",
            seen.acknowledged, seen.busy, seen.lost, seen.copied, seen.dropped);
@@ -309,5 +500,33 @@ static void play_all(enum changes changes)
 TEST(vaults_change_one_at_a_time_with_repairs) { play_all(REPAIRED); }
 TEST(vaults_change_one_at_a_time_without_waiting_for_repairs) { play_all(UNREPAIRED); }
 TEST(any_vaults_leave_and_return) { play_all(ANY_CHANGE); }
+
+static void play_guarded(enum changes changes, enum kind kind)
+{
+    const uint64_t n = play_seeds(changes, kind);
+    printf("# %lu edits acknowledged, %lu of them after a later one; %lu refused, %lu unknown; %lu "
+           "records copied, %lu dropped, %lu converted; %lu abusive copies taken, %lu refused\n",
+           seen.acknowledged, seen.recognised, seen.busy, seen.unknown, seen.copied, seen.dropped,
+           seen.converted, seen.abused, seen.foiled);
+    CHECK(seen.acknowledged > n && seen.busy && seen.unknown && seen.copied);
+    CHECK(changes != REPAIRED || seen.dropped);
+    CHECK(kind != ABUSED || (seen.abused && seen.foiled));
+    CHECK(kind != CONVERTED || seen.converted);
+}
+
+TEST(guarded_records_while_a_member_abuses_copying) { play_guarded(REPAIRED, ABUSED); }
+TEST(guarded_records_while_older_clients_write) { play_guarded(REPAIRED, CONVERTED); }
+TEST(guarded_records_without_waiting_for_repairs) { play_guarded(UNREPAIRED, GUARDED); }
+TEST(guarded_records_while_any_vaults_leave_and_return) { play_guarded(ANY_CHANGE, GUARDED); }
+
+TEST(the_check_refuses_a_stale_read_and_an_edit_that_acts_twice)
+{
+    const struct operation write = {1, 3, 1, {{0, 1}}};
+    const struct operation twice[] = {
+        write, {4, 0, 2, {{1, 0}, {2, 0}}}, {5, 6, 1, {{0, 2}}}, {7, 8, 1, {{0, 0}}}};
+    CHECK(is_linearizable((struct operation[]){write, {2, 5, 1, {{0, 0}}}}, 2));
+    CHECK(!is_linearizable((struct operation[]){write, {4, 5, 1, {{0, 0}}}}, 2));
+    CHECK(is_linearizable(twice, 3) && !is_linearizable(twice, 4));
+}
 
 TEST_MAIN()

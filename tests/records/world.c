@@ -104,7 +104,8 @@ void world_publish(uint64_t vaults, bool tell)
 
 void world_begin(uint64_t vaults)
 {
-    world = (struct world){.now_s = 1800000000};
+    world = (struct world){.now_s = 1800000000,
+                           .allowance = {PL_LIMIT_SECRETS, PL_LIMIT_SECRETS_BYTES}};
     CHECK_OK(pl_crypto_new(&world.crypto));
     for (struct vault *v = world.vault; v < world.vault + VAULTS; v++)
         v->log = v->taking = v->snapshot = pl_wr_heap(DISK_BYTES);
@@ -122,6 +123,51 @@ void world_end(void)
     pl_crypto_free(world.crypto);
 }
 
+struct pl_writer writer_of(char policy)
+{
+    return policy == 'p' ? (struct pl_writer){"p", PL_LIT("{\"p\":1}")}
+                         : (struct pl_writer){"q", PL_LIT("{\"q\":1}")};
+}
+
+static struct pl_priv key_of(size_t vault)
+{
+    return (struct pl_priv){.type = PL_PUB_ED25519, .raw = {(uint8_t)vault}};
+}
+
+static pl_err find_key(void *arg, struct pl_pub *out, const struct pl_api_record_promise *promise)
+{
+    const struct pl_priv key = key_of(promise->vault_id[0]);
+    return pl_priv_public(arg, out, &key);
+}
+
+static pl_err check_rights(struct pl_register_call *call)
+{
+    static uint8_t id[VAULTS][32];
+    call->allowance = world.allowance;
+    call->voters.id = (const uint8_t(*)[32])id;
+    for (int i = 0; i < VAULTS; i++)
+        if (world.roster[call->by.serial] >> i & 1)
+            id[call->voters.n++][0] = (uint8_t)i;
+    if (call->m.has_policy && call->by.creator)
+        call->rights.policy[call->rights.policies++] = writer_of((char)call->m.policy.p[2]).name;
+    return pl_guarded_check_copy(call, world.crypto,
+                                 &(struct pl_promise_keys){find_key, world.crypto});
+}
+
+static pl_err sign_promise(struct pl_api_record_page *page, size_t vault,
+                           const struct pl_api_record_request *m)
+{
+    static struct pl_api_record_promise promise;
+    static uint8_t shown[PL_SHOWN_BYTES];
+    struct pl_wr storage = pl_wr_fixed(shown, sizeof(shown));
+    const struct pl_priv key = key_of(vault);
+    promise.vault_id[0] = (uint8_t)vault;
+    page->has_promise = true;
+    page->promise.v = &promise;
+    page->promise.n = 1;
+    return pl_promise_sign(&promise, &storage, world.crypto, &key, m, page);
+}
+
 static pl_err serve(struct pl_wr *out, size_t vault, struct pl_register_call *call,
                     struct pl_span body)
 {
@@ -132,7 +178,10 @@ static pl_err serve(struct pl_wr *out, size_t vault, struct pl_register_call *ca
     PL_TRY(pl_parse(&memory, PL_API_record_request, &call->m, body));
     call->by.serial = call->by.roster[0] = (uint8_t)v->serial;
     call->by.vault_listed = world.roster[v->serial] >> vault & 1;
+    PL_TRY(check_rights(call));
     pl_err e = pl_vault_register(&answer, v->state, &(struct pl_log){room, append, v}, call);
+    if (e == PL_OK && call->m.has_copies && answer.m.granted)
+        e = sign_promise(&answer.m, vault, &call->m);
     if (e == PL_OK && world.tamper)
         world.tamper(vault, &answer.m);
     if (e == PL_OK)
@@ -155,11 +204,25 @@ struct pl_hsm_result *deliver(size_t vault, const struct pl_register_caller *by,
 
 size_t vault_of(const struct pl_register *reg, size_t i) { return reg->vault_id[i][0]; }
 
+enum pl_patience hand_in(struct pl_asked *x, size_t i, struct pl_hsm_result *answer,
+                         enum pl_patience patience)
+{
+    if (patience == PL_WAIT_NO_LONGER) {
+        pl_hsm_result_free(answer);
+        return patience;
+    }
+    x->answer[i] = answer;
+    return x->heard ? x->heard(x, i) : PL_WAIT_FULLY;
+}
+
 static pl_err exchange(const struct pl_register *reg, struct pl_asked *x)
 {
+    enum pl_patience patience = PL_WAIT_FULLY;
     for (size_t i = 0; i < reg->n; i++)
         if (x->vaults >> i & 1)
-            x->answer[i] = deliver(vault_of(reg, i), &reg->by, x->op, pl_wr_span(&x->body[i]));
+            patience =
+                hand_in(x, i, deliver(vault_of(reg, i), &reg->by, x->op, pl_wr_span(&x->body[i])),
+                        patience);
     return PL_OK;
 }
 

@@ -3,7 +3,7 @@
 #ifndef PL_TESTS_RECORDS_WORLD_H
 #define PL_TESTS_RECORDS_WORLD_H
 
-#include "client/records/register.h"
+#include "client/records/guarded.h"
 #include "test.h"
 #include "vault/vault.h"
 
@@ -27,6 +27,7 @@ struct world {
     uint64_t serial, roster[ROSTERS]; /* the vaults of each serial, one bit each */
     int64_t now_s;
     uint64_t requests;
+    struct pl_allowance allowance;
     /* May change an answer, as a faulty vault would. NULL: none does. */
     void (*tamper)(size_t vault, struct pl_api_record_page *page);
 };
@@ -39,6 +40,11 @@ void world_publish(uint64_t vaults, bool tell);
 
 /* A member under the newest roster, with an exchange that loses nothing but what `down` says. */
 struct pl_register desk(enum role role, char name);
+/* The policy p or q. These vaults have no rosters, so any creator who shows one is its writer. */
+struct pl_writer writer_of(char policy);
+/* Gives a round an answer, unless it has ended. Returns its patience from then on. */
+enum pl_patience hand_in(struct pl_asked *x, size_t i, struct pl_hsm_result *answer,
+                         enum pl_patience patience);
 size_t vault_of(const struct pl_register *reg, size_t i);
 struct pl_hsm_result *deliver(size_t vault, const struct pl_register_caller *by,
                               enum pl_register_op op, struct pl_span body);
